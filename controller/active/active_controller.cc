@@ -131,7 +131,9 @@ void ActiveController::On(const Request& event, const Instant& now,
       });
   if (!plan.ok()) {
     // Even a refusal may depend on uncommitted changes.
-    return AnswerAt(latest_.version(), Reply{event.id, plan.status()}, effects);
+    return AnswerAt(latest_.version(),
+                    Reply{event.id, plan.status(), /*needs_confirmation=*/true},
+                    effects);
   }
   const bool anew = !plan->records.empty();
   const image::ClusterImage before = latest_;
@@ -153,7 +155,7 @@ void ActiveController::On(const Request& event, const Instant& now,
         },
         plan->response);
   }
-  AnswerAt(*offset, Reply{event.id, std::move(plan->response)}, effects);
+  AnswerAt(*offset, Reply{event.id, std::move(plan->response), !anew}, effects);
 }
 
 void ActiveController::On(const SessionRegister& event, const Instant& now,

@@ -34,6 +34,9 @@ struct Append {
 struct Reply {
   CorrelationId id;
   absl::StatusOr<AdminResponse> response;
+  // The request has changed nothing, so no commit shows that this controller
+  // still leads. A majority must confirm it before the reply is sent (R18).
+  bool needs_confirmation = false;
 };
 
 struct SessionSend {

@@ -237,11 +237,11 @@ void ActiveDriver::CarryOut(active::Effects effects) {
     if (sink != sessions_.end()) sink->second->Send(send.message);
   }
   for (active::Reply& reply : effects.replies) {
-    const auto waiting = waiting_.find(reply.id);
-    CHECK(waiting != waiting_.end()) << "a request is answered once";
-    Done done = std::move(waiting->second);
-    waiting_.erase(waiting);
-    done(std::move(reply.response));
+    if (reply.needs_confirmation) {
+      AnswerWhenConfirmed(std::move(reply));
+    } else {
+      Answer(reply.id, std::move(reply.response));
+    }
   }
   for (const active::SessionEnd& end : effects.ends) {
     const auto sink = sessions_.find(end.session);
@@ -253,6 +253,30 @@ void ActiveDriver::CarryOut(active::Effects effects) {
   AnswerReads();
   NotifyDrained();
   SetTick(effects.next_deadline);
+}
+
+void ActiveDriver::Answer(active::CorrelationId id,
+                          absl::StatusOr<active::AdminResponse> response) {
+  const auto waiting = waiting_.find(id);
+  CHECK(waiting != waiting_.end()) << "a request is answered once";
+  Done done = std::move(waiting->second);
+  waiting_.erase(waiting);
+  done(std::move(response));
+}
+
+void ActiveDriver::AnswerWhenConfirmed(active::Reply reply) {
+  deps_.quorum->ConfirmRead([this, reply = std::move(reply)](
+                                absl::StatusOr<LogIndex> confirmed) mutable {
+    // Stop has answered all requests.
+    if (stopped_) return;
+    if (!confirmed.ok()) {
+      // The error of CheckReady contains the leader.
+      const absl::Status now = core_.CheckReady();
+      reply.response = now.ok() ? confirmed.status() : now;
+    }
+    Answer(reply.id, std::move(reply.response));
+    NotifyDrained();
+  });
 }
 
 void ActiveDriver::SetTick(const std::optional<absl::Duration>& deadline) {

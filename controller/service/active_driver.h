@@ -125,6 +125,9 @@ class ActiveDriver final : private quorum::QuorumEvents {
   void AnswerReads();
   void Step(const active::Event& event);
   void CarryOut(active::Effects effects);
+  void Answer(active::CorrelationId id,
+              absl::StatusOr<active::AdminResponse> response);
+  void AnswerWhenConfirmed(active::Reply reply);
   void SetTick(const std::optional<absl::Duration>& deadline);
   void NotifyDrained();
   void Fail(const absl::Status& status);

@@ -161,7 +161,9 @@ class Attack : public testing::Test {
     int served = 0;
     while (running > 0) {
       const absl::Duration asked = clock.Monotonic();
-      EXPECT_TRUE(IsServed(others_));
+      // Like a client, it repeats what was refused. On a busy machine, the
+      // broker may be fenced for a moment.
+      EXPECT_TRUE(Eventually([] { return IsServed(others_); }));
       slowest = std::max(slowest, clock.Monotonic() - asked);
       ++served;
     }

@@ -188,6 +188,25 @@ TEST_F(ControllerScriptTest, R18ALeaderWithoutMajorityServesNoCurrentRead) {
   EXPECT_OK(Read(Leader(old)));
 }
 
+// Another controller may have created the topic meanwhile.
+TEST_F(ControllerScriptTest, R18ALeaderWithoutMajorityRefusesNothing) {
+  ControllerNode* const old = Leader();
+  v1::DeleteTopicsRequest request;
+  request.add_topics()->mutable_topic()->set_name("missing");
+  std::optional<absl::Status> answered;
+  const auto ask = [&] {
+    answered.reset();
+    old->driver().Submit(
+        request, [&](const auto& answer) { answered = answer.status(); });
+    return RunUntil([&] { return answered.has_value(); });
+  };
+  ASSERT_TRUE(ask());
+  EXPECT_OK(*answered) << "the response names the missing topic";
+  Isolate(*old);
+  ASSERT_TRUE(ask());
+  EXPECT_THAT(*answered, support::HasErrorCode(ErrorCode::kNotController));
+}
+
 TEST_F(ControllerScriptTest, ARemovedControllerForgetsItsLeader) {
   ControllerNode* const leader = Leader();
   ControllerNode* const removed = Follower();
