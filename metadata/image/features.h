@@ -11,6 +11,8 @@
 //              4: no further records. Some programs support level 3, but do not
 //                 copy damaged replicas again, so replication was released with
 //                 this level
+//              5: no further records. Every broker can coordinate consumer
+//                 groups
 //
 // A feature has level 1 until it is raised, and a node that lists no features
 // supports level 1.
@@ -35,8 +37,10 @@ inline constexpr char kMetadataFeature[] = "metadata";
 inline constexpr int32_t kDrainingLevel = 2;
 // The level that replication of records requires.
 inline constexpr int32_t kReplicationLevel = 3;
+// The level that consumer groups require.
+inline constexpr int32_t kGroupsLevel = 5;
 // The level of new clusters, and the highest one.
-inline constexpr int32_t kReleasedLevel = 4;
+inline constexpr int32_t kReleasedLevel = 5;
 
 using FeatureRanges = std::vector<FeatureRange>;
 using FeatureRangeList =

@@ -170,6 +170,18 @@ constexpr ErrorAttributes kTable[] = {
     {ErrorCode::kPermissionDenied, "PERMISSION_DENIED",
      absl::StatusCode::kPermissionDenied, ErrorScope::kCall,
      RetryClass::kNever},
+    {ErrorCode::kNotCoordinator, "NOT_COORDINATOR", absl::StatusCode::kUnavailable, ErrorScope::kCall, RetryClass::kAfterRefresh},
+    {ErrorCode::kCoordinatorNotAvailable, "COORDINATOR_NOT_AVAILABLE", absl::StatusCode::kUnavailable, ErrorScope::kCall, RetryClass::kAfterDelay},
+    {ErrorCode::kUnknownMember, "UNKNOWN_MEMBER", absl::StatusCode::kNotFound, ErrorScope::kCall, RetryClass::kNever},
+    {ErrorCode::kFencedMemberEpoch, "FENCED_MEMBER_EPOCH", absl::StatusCode::kAborted, ErrorScope::kStream, RetryClass::kNever},
+    {ErrorCode::kStaleMemberEpoch, "STALE_MEMBER_EPOCH", absl::StatusCode::kAborted, ErrorScope::kPartition, RetryClass::kNever},
+    {ErrorCode::kUnreleasedInstanceId, "UNRELEASED_INSTANCE_ID", absl::StatusCode::kAlreadyExists, ErrorScope::kStream, RetryClass::kAfterDelay},
+    {ErrorCode::kUnsupportedAssignor, "UNSUPPORTED_ASSIGNOR", absl::StatusCode::kInvalidArgument, ErrorScope::kStream, RetryClass::kNever},
+    {ErrorCode::kInvalidPattern, "INVALID_PATTERN", absl::StatusCode::kInvalidArgument, ErrorScope::kStream, RetryClass::kNever},
+    {ErrorCode::kGroupNotEmpty, "GROUP_NOT_EMPTY", absl::StatusCode::kFailedPrecondition, ErrorScope::kCall, RetryClass::kNever},
+    {ErrorCode::kGroupSubscribed, "GROUP_SUBSCRIBED", absl::StatusCode::kFailedPrecondition, ErrorScope::kCall, RetryClass::kNever},
+    {ErrorCode::kGroupFull, "GROUP_FULL", absl::StatusCode::kResourceExhausted, ErrorScope::kCall, RetryClass::kNever},
+    {ErrorCode::kUnknownGroup, "UNKNOWN_GROUP", absl::StatusCode::kNotFound, ErrorScope::kCall, RetryClass::kNever},
 };
 
 }  // namespace

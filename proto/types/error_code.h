@@ -84,6 +84,18 @@ enum class ErrorCode : int32_t {
   kDirectoryUnusable = 77,
   kUnauthenticated = 80,
   kPermissionDenied = 81,
+  kNotCoordinator = 90,
+  kCoordinatorNotAvailable = 91,
+  kUnknownMember = 92,
+  kFencedMemberEpoch = 93,
+  kStaleMemberEpoch = 94,
+  kUnreleasedInstanceId = 95,
+  kUnsupportedAssignor = 96,
+  kInvalidPattern = 97,
+  kGroupNotEmpty = 98,
+  kGroupSubscribed = 99,
+  kGroupFull = 100,
+  kUnknownGroup = 101,
 };
 
 // What an error affects.

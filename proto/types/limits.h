@@ -62,6 +62,17 @@ inline constexpr int32_t kConnectionsMax = 10 * 1000;
 inline constexpr int32_t kStreamsPerConnectionMax = 1024;
 // Producer ids that a broker gets from the controller at once.
 inline constexpr int64_t kProducerIdBlock = 1000;
+// Members of a consumer group; the partitions that it reads, and those in one
+// commit.
+inline constexpr int32_t kMembersPerGroupMax = 1000;
+inline constexpr int32_t kPartitionsPerGroupMax = 20 * 1000;
+// Names of groups, members, instances, racks and clients.
+inline constexpr int32_t kGroupNameBytesMax = 255;
+// The text that an application stores with a committed offset.
+inline constexpr int32_t kCommitMetadataBytesMax = 4096;
+// JoinSession streams and Consume streams of one broker.
+inline constexpr int32_t kGroupSessionsMax = 10 * 1000;
+inline constexpr int32_t kRelayedConsumersMax = 1000;
 
 static_assert(kMessageBytesMax > kBatchBytesMax,
               "a message must hold the largest batch");

@@ -53,6 +53,18 @@ enum class SeededBug {
   kTruncatesToHighWatermark,
   kReportsBeforeSync,
   kOpensMissingLogEmpty,
+  // Consumer groups.
+  kAssignsBeforeRelease,
+  kChecksCommitOnArrivalOnly,
+  kRepliesBeforeHighWatermark,
+  kReadsWithoutConfirmation,
+  kWritesAppliedPositionSeparately,
+  kTrustsOldTable,
+  kTableIgnoresMissedTombstones,
+  kForgetsMemberEpoch,
+  kKeepsSessionTimeAfterMove,
+  kExpiresSubscribedOffsets,
+  kReleasesBeforeLastCommit,
   // Clients.
   kReportsDoubtAsFailure,
 };

@@ -9,7 +9,7 @@ A target with the tag no-pch is built without it.
 
 # Layers whose precompiled header contains no messages and no gRPC.
 _PLAIN = ("storage", "proto/types", "tests/storage", "tests/support", "tests/proto", "tests/golden")
-_MESSAGES = ("metadata", "proto", "controller/planner", "controller/active", "controller/quorum", "broker/replica", "tests/fuzz", "tests/metadata", "tests/sim")
+_MESSAGES = ("metadata", "proto", "controller/planner", "controller/active", "controller/quorum", "broker/group", "broker/replica", "tests/fuzz", "tests/metadata", "tests/sim")
 
 def _is_below(package, folders):
     for folder in folders:
