@@ -6,12 +6,21 @@
 
 #include <compare>
 #include <cstdint>
+#include <functional>
 #include <string>
+#include <vector>
 
 #include "absl/time/time.h"
 #include "client/client_options.h"
 
 namespace barnabas::client {
+
+struct PollOutcome;
+
+// Sees records before Poll returns them, on the thread that calls Poll. It may
+// replace or remove batches; their records still count as read. It must not
+// call the consumer.
+using ConsumerInterceptor = std::function<void(PollOutcome*)>;
 
 struct ConsumerOptions {
   ClientOptions client;
@@ -35,6 +44,8 @@ struct ConsumerOptions {
   // and the application seeks. Otherwise the consumer logs this and continues
   // where the log differs from what it has read.
   bool report_truncation = false;
+  // Called in this order.
+  std::vector<ConsumerInterceptor> interceptors;
 };
 
 struct ConsumerPartition {

@@ -7,15 +7,39 @@
 #define BARNABAS_CLIENT_PRODUCER_PRODUCER_OPTIONS_H_
 
 #include <cstdint>
+#include <functional>
+#include <list>
 #include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
 
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
 #include "absl/time/time.h"
 #include "client/client_options.h"
+#include "client/producer/delivery.h"
 #include "storage/record/batch_header.h"
 
 namespace barnabas::client {
 
 enum class Acks { kNone, kLeader, kAll };
+
+struct ProducerRecord;
+
+// Sees the records of Send, but not the batches of SendBatch. Both functions
+// must be thread-safe, and each may be empty.
+struct ProducerInterceptor {
+  // Runs within Send, before the partition is chosen, and may change the
+  // record. Strings that it adds to `storage` live until the record is copied.
+  // An error refuses the record, and Send returns it.
+  std::function<absl::Status(ProducerRecord*, std::list<std::string>* storage)>
+      on_send;
+  // Runs once for each record: before its callback, or within Send if that
+  // fails. It must not block.
+  std::function<void(std::string_view topic, const absl::StatusOr<Delivery>&)>
+      on_acknowledgement;
+};
 
 struct ProducerOptions {
   ClientOptions client;
@@ -35,6 +59,13 @@ struct ProducerOptions {
   absl::Duration delivery_timeout = absl::Minutes(2);
   record::Codec compression = record::Codec::kNone;
   std::optional<int> compression_level;
+  // Chooses the partition of a record that names none, from 0 to `partitions`
+  // - 1, or nullopt for the default. Runs within Send and must be thread-safe.
+  std::function<std::optional<int32_t>(const ProducerRecord&,
+                                       int32_t partitions)>
+      partitioner;
+  // Called in this order.
+  std::vector<ProducerInterceptor> interceptors;
 };
 
 }  // namespace barnabas::client
