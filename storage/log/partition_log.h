@@ -205,6 +205,15 @@ class PartitionLog {
   virtual std::optional<std::pair<LeaderEpoch, Offset>> EndOfEpoch(
       LeaderEpoch epoch) const = 0;
 
+  struct LastProduced {
+    ProducerEpoch epoch;
+    int32_t sequence = 0;
+    Offset offset;
+  };
+  // Returns the last record of a producer, or nullopt if the log does not know
+  // the producer. Only the writer may call it.
+  virtual std::optional<LastProduced> FindProducer(ProducerId id) const = 0;
+
   // Compaction and other maintenance.
   virtual LogMaintenance& cleaning() = 0;
 

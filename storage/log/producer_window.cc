@@ -155,6 +155,11 @@ void ProducerWindow::Clear() {
   recency_.clear();
 }
 
+const ProducerEntry* ProducerWindow::Find(ProducerId id) const {
+  const auto found = by_id_.find(id);
+  return found == by_id_.end() ? nullptr : &found->second->entry;
+}
+
 std::vector<ProducerEntry> ProducerWindow::Entries() const {
   std::vector<ProducerEntry> entries;
   entries.reserve(recency_.size());

@@ -89,6 +89,8 @@ class ProducerWindow {
   void Expire(int64_t before_ms);
   void Clear();
 
+  // Returns null for an unknown producer.
+  const ProducerEntry* Find(ProducerId id) const;
   // Returns all producers, least recently active first.
   std::vector<ProducerEntry> Entries() const;
   // Loads the contents of a snapshot, with all producers active at `now_ms`.

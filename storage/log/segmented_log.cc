@@ -343,6 +343,14 @@ absl::StatusOr<bool> SegmentedLog::AdvanceCompaction(CompactionJob* job,
   return false;
 }
 
+std::optional<PartitionLog::LastProduced> SegmentedLog::FindProducer(
+    ProducerId id) const {
+  const ProducerEntry* const producer = producers_.Find(id);
+  if (producer == nullptr || producer->Last() == nullptr) return std::nullopt;
+  return LastProduced{producer->epoch, producer->Last()->last_sequence,
+                      producer->Last()->last_offset};
+}
+
 absl::Status SegmentedLog::Close() {
   RETURN_IF_ERROR(shut_);
   active_->index().NoteEnd();

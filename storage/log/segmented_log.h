@@ -59,6 +59,7 @@ class SegmentedLog : public PartitionLog, private LogMaintenance {
       LeaderEpoch epoch) const override {
     return published_.EndOfEpoch(epoch);
   }
+  std::optional<LastProduced> FindProducer(ProducerId id) const override;
   LogMaintenance& cleaning() override { return *this; }
   void SetConfig(const LogConfig& config) override { config_ = config; }
   absl::Status Close() override;
