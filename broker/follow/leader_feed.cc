@@ -118,7 +118,7 @@ absl::Status LeaderFeed::OnTick() {
                      "the follower was silent for too long",
                      "open a new stream");
   }
-  if (HasControlFrames()) return absl::OkStatus();
+  if (CountControlFrames() > 0) return absl::OkStatus();
   FollowResponse response;
   response.mutable_heartbeat()->set_time_ms(deps_.loop->clock().WallMs());
   Send(response);
@@ -223,7 +223,8 @@ void LeaderFeed::OnPosition(const internal::v1::ReplicaPosition& position) {
   }
   const replica::ReplicaEnds ends{.written = Offset(position.written_end()),
                                   .durable = Offset(position.durable_end()),
-                                  .log_start = Offset(position.log_start())};
+                                  .log_start = Offset(position.log_start()),
+                                  .probe = position.probe()};
   const std::shared_ptr<Partition>& partition = found->second.partition;
   partition->loop()->RunOrPost([partition, broker = follower_->broker,
                                 self = shared_from_this(),
@@ -268,6 +269,7 @@ void LeaderFeed::Notify(uint32_t session, Changes changes) {
     Changes& all = changes_[session];
     all.grew |= changes.grew;
     all.marked |= changes.marked;
+    all.probe = std::max(all.probe, changes.probe);
     if (!changes.ended.ok()) all.ended = std::move(changes.ended);
     if (std::exchange(changes_posted_, true)) return;
   }
@@ -283,6 +285,7 @@ void LeaderFeed::TakeChanges() {
   }
   if (closed_) return;
   FollowResponse ended;
+  bool probes = false;
   for (const auto& [id, change] : changes) {
     const auto found = sessions_.find(id);
     if (found == sessions_.end()) continue;
@@ -294,11 +297,14 @@ void LeaderFeed::TakeChanges() {
       continue;
     }
     if (change.grew) Queue(id, found->second);
-    if (change.marked) {
-      marked_.insert(id);
-      ArmMarks();
+    if (change.probe > 0) {
+      found->second.probe = change.probe;
+      probes = true;
     }
+    if (change.marked || change.probe > 0) marked_.insert(id);
   }
+  if (probes && CountControlFrames() < kControlFramesMax) SendMarks();
+  if (!marked_.empty()) ArmMarks();
   if (ended.has_answers()) Send(ended);
   Pump();
 }
@@ -361,9 +367,9 @@ bool LeaderFeed::HasRoom() const {
   return data_frames_ < kFramesAhead;
 }
 
-bool LeaderFeed::HasControlFrames() const {
+size_t LeaderFeed::CountControlFrames() const {
   absl::MutexLock lock(&mutex_);
-  return outgoing_.size() > data_frames_;
+  return outgoing_.size() - data_frames_;
 }
 
 void LeaderFeed::Pump() {
@@ -448,15 +454,16 @@ absl::StatusOr<bool> LeaderFeed::ReadTurn(uint32_t id, Session& session) {
 void LeaderFeed::ArmMarks() {
   if (std::exchange(marks_armed_, true)) return;
   deps_.loop->After(kMarksDelay, [weak = weak_from_this()] {
-    if (const auto self = weak.lock()) self->SendMarks();
+    const std::shared_ptr<LeaderFeed> self = weak.lock();
+    if (self == nullptr || self->closed_) return;
+    self->marks_armed_ = false;
+    // A follower that reads slowly gets the latest marks later, in one frame.
+    if (self->CountControlFrames() > 0) return self->ArmMarks();
+    self->SendMarks();
   });
 }
 
 void LeaderFeed::SendMarks() {
-  marks_armed_ = false;
-  if (closed_) return;
-  // A follower that reads slowly gets the latest marks later, in one frame.
-  if (HasControlFrames()) return ArmMarks();
   FollowResponse response;
   for (const uint32_t id : std::exchange(marked_, {})) {
     const auto found = sessions_.find(id);
@@ -464,14 +471,16 @@ void LeaderFeed::SendMarks() {
     Session& session = found->second;
     const absl::StatusOr<Partition::Positions> now =
         session.partition->Serve(session.epoch);
-    if (!now.ok() || (now->high_watermark == session.high_watermark &&
-                      now->log_start == session.log_start)) {
+    if (!now.ok() ||
+        (now->high_watermark == session.high_watermark &&
+         now->log_start == session.log_start && session.probe == 0)) {
       continue;
     }
     session.high_watermark = now->high_watermark;
     session.log_start = now->log_start;
     internal::v1::ReplicaMark* mark = response.mutable_marks()->add_marks();
     mark->set_session(id);
+    mark->set_probe(std::exchange(session.probe, 0));
     mark->set_high_watermark(session.high_watermark.value());
     mark->set_log_start(session.log_start.value());
   }

@@ -59,6 +59,8 @@ class LeaderFeed final : public FollowerStream,
   static constexpr size_t kFramesAhead = 3;
   // Changes of the high watermark travel with batches, or after this time.
   static constexpr absl::Duration kMarksDelay = absl::Milliseconds(10);
+  // Probes wait like other marks if this many frames wait to be sent.
+  static constexpr size_t kControlFramesMax = 64;
   static constexpr absl::Duration kHeartbeat = absl::Milliseconds(500);
   static constexpr absl::Duration kSilenceMax = absl::Seconds(2);
 
@@ -95,6 +97,9 @@ class LeaderFeed final : public FollowerStream,
   void OnMarksAdvanced(uint32_t session) override {
     Notify(session, {.marked = true});
   }
+  void SendProbe(uint32_t session, uint64_t probe) override {
+    Notify(session, {.probe = probe});
+  }
   void OnLeadershipEnded(uint32_t session, const absl::Status& why) override;
 
  private:
@@ -114,10 +119,13 @@ class LeaderFeed final : public FollowerStream,
     // What was sent last.
     Offset high_watermark;
     Offset log_start;
+    // The probe to send with the next marks, or 0.
+    uint64_t probe = 0;
   };
   struct Changes {
     bool grew = false;
     bool marked = false;
+    uint64_t probe = 0;
     // Set if the session must end.
     absl::Status ended;
   };
@@ -150,8 +158,8 @@ class LeaderFeed final : public FollowerStream,
   void Send(const internal::v1::FollowResponse& response);
   void SendFrame(const grpc::ByteBuffer& frame, bool data);
   bool HasRoom() const;
-  // Whether frames without batches wait to be sent.
-  bool HasControlFrames() const;
+  // Number of frames without batches that wait to be sent.
+  size_t CountControlFrames() const;
 
   const Deps deps_;
 

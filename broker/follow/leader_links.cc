@@ -323,6 +323,7 @@ void LeaderLinks::Link::Report(uint32_t id, const replica::ReplicaEnds& ends,
   position.set_written_end(ends.written.value());
   position.set_durable_end(ends.durable.value());
   position.set_log_start(ends.log_start.value());
+  position.set_probe(ends.probe);
   if (!error.ok()) *position.mutable_error() = ToProto(error);
   Flush();
 }
@@ -385,8 +386,7 @@ void LeaderLinks::Link::OnMessage(grpc::ByteBuffer message) {
         const std::optional<Receiver> receiver = routes_->Find(mark.session());
         if (!receiver.has_value()) continue;
         receiver->Post([mark](CopyEvents& events, uint64_t session) {
-          events.OnMarks(session, Offset(mark.high_watermark()),
-                         Offset(mark.log_start()));
+          events.OnMarks(session, mark);
         });
       }
       return;

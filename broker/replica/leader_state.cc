@@ -79,7 +79,7 @@ void LeaderState::OnFollowerEnds(BrokerId broker, const ReplicaEnds& ends,
   const auto found = followers_.find(broker);
   if (found == followers_.end() || !found->second.connected) return;
   Follower& follower = found->second;
-  follower.ends = ends;
+  follower.ends = follower.last_report = ends;
   if (ends.written >= own_.written) {
     follower.caught_up = now;
   } else if (ends.written >= follower.goal) {
@@ -140,9 +140,41 @@ void LeaderState::Advance() {
   high_watermark_ = std::max(high_watermark_, lowest);
 }
 
+uint64_t LeaderState::ProbeReturnedBy(BrokerId broker) const {
+  if (broker == options_.self) return probe_;
+  const auto found = followers_.find(broker);
+  if (found == followers_.end()) return 0;
+  const Follower& follower = found->second;
+  // Another run of the broker than the one in the metadata may have led.
+  if (!follower.ends.has_value() || LiveEpoch(broker) != follower.epoch) {
+    return 0;
+  }
+  return follower.ends->probe;
+}
+
+uint64_t LeaderState::ConfirmedProbe() const {
+  if (!HasEnough()) return 0;
+  uint64_t lowest = probe_;
+  for (const BrokerId broker : members_.isr) {
+    lowest = std::min(lowest, ProbeReturnedBy(broker));
+  }
+  if (!open_.has_value()) return lowest;
+  for (const BrokerId broker : open_->isr) {
+    lowest = std::min(lowest, ProbeReturnedBy(broker));
+  }
+  return lowest;
+}
+
+FollowerPosition LeaderState::PositionOf(BrokerId follower) const {
+  const auto found = followers_.find(follower);
+  if (found == followers_.end()) return {};
+  return {found->second.connected, found->second.last_report};
+}
+
 bool LeaderState::IsBehind(const Follower* follower) const {
   if (follower == nullptr || !follower->ends.has_value()) {
-    return high_watermark_ < own_.written;
+    const bool connected = follower != nullptr && follower->connected;
+    return high_watermark_ < own_.written || (!connected && probe_ > 0);
   }
   return follower->ends->written < own_.written ||
          Counted(*follower->ends) < Counted(own_);

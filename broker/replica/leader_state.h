@@ -26,6 +26,14 @@
 // end of the log for `lag_max`, when it is behind and was disconnected for
 // `disconnected_max`, or at once when it cannot continue.
 //
+// Probes: a follower returns the number of a probe only while it follows this
+// epoch. The next leader is a replica that is in sync or proposed to be, or an
+// eligible one, and those exist only while fewer than `needed` are in sync. So
+// if enough are in sync, and they and the proposed ones have returned a probe,
+// no other broker led when the probe began. Unclean elections are an exception.
+// From the first probe on, a disconnected follower counts as behind, because it
+// blocks probes even if it has all records.
+//
 // One proposal is open at a time. The committed in-sync replicas come only from
 // the metadata (SetMembers).
 #ifndef BARNABAS_BROKER_REPLICA_LEADER_STATE_H_
@@ -49,8 +57,17 @@ struct ReplicaEnds {
   Offset written;
   Offset durable;
   Offset log_start;
+  // The highest probe that a follower has received in its session.
+  uint64_t probe = 0;
 
   bool operator==(const ReplicaEnds&) const = default;
+};
+
+// What a leader knows about a follower.
+struct FollowerPosition {
+  bool connected = false;
+  // The last report in this epoch, also of an earlier connection.
+  std::optional<ReplicaEnds> ends;
 };
 
 // A replica in one run of its broker.
@@ -138,6 +155,17 @@ class LeaderState {
   void OnProposalRefused(PartitionEpoch proposed, bool in_doubt,
                          absl::Duration now);
 
+  // Returns the number of a new probe, which the owner sends to all followers.
+  uint64_t BeginProbe() { return ++probe_; }
+  // The newest probe; 0 if there was none.
+  uint64_t probe() const { return probe_; }
+  // The highest probe that all replicas that may lead next have returned.
+  uint64_t ConfirmedProbe() const;
+
+  bool HasEnough() const {
+    return static_cast<int32_t>(members_.isr.size()) >= members_.needed;
+  }
+  FollowerPosition PositionOf(BrokerId follower) const;
   // Whether time alone may lead to a proposal.
   bool NeedsTick() const;
   bool IsInSync(BrokerId broker) const;
@@ -170,6 +198,7 @@ class LeaderState {
     bool failed = false;
     // Not set before the first report on this connection.
     std::optional<ReplicaEnds> ends;
+    std::optional<ReplicaEnds> last_report;
     // When the follower last had everything that the leader had at that time.
     absl::Duration caught_up;
     // `caught_up` becomes `goal_time` when the follower reaches `goal`.
@@ -191,12 +220,10 @@ class LeaderState {
   Offset Counted(const ReplicaEnds& ends) const {
     return options_.flush == FlushMode::kOs ? ends.written : ends.durable;
   }
-  bool HasEnough() const {
-    return static_cast<int32_t>(members_.isr.size()) >= members_.needed;
-  }
   std::optional<BrokerEpoch> LiveEpoch(BrokerId broker) const;
   // Whether the high watermark waits for this follower.
   bool IsCounted(BrokerId broker, const Follower& follower) const;
+  uint64_t ProbeReturnedBy(BrokerId broker) const;
   bool IsBehind(const Follower* follower) const;
   bool MustLeave(BrokerId broker, absl::Duration now) const;
   // Updates the joining state. Returns whether the follower can be proposed.
@@ -215,6 +242,7 @@ class LeaderState {
   std::map<BrokerId, Follower> followers_;
   std::optional<OpenProposal> open_;
   absl::Duration propose_after_;
+  uint64_t probe_ = 0;
 };
 
 // Checks the leader epoch in a request against that of the partition. Errors:

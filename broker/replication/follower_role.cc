@@ -89,6 +89,8 @@ void FollowerRole::OnAnswer(uint64_t session, const ReplicaAnswer& answer) {
 
 void FollowerRole::OnAgreed(const internal::v1::ReplicaMark& mark) {
   state_ = State::kCopying;
+  probe_ = 0;
+  leader_high_watermark_ = leader_log_start_ = Offset(0);
   retry_delay_ = kRetryMin;
   VLOG(1) << "Partition " << source_->key << ": copies from broker "
           << source_->leader << " in epoch " << source_->epoch
@@ -210,15 +212,19 @@ void FollowerRole::AppendHeld() {
   }
 }
 
-void FollowerRole::OnMarks(uint64_t session, Offset high_watermark,
-                           Offset log_start) {
+void FollowerRole::OnMarks(uint64_t session,
+                           const internal::v1::ReplicaMark& mark) {
   if (session != session_ || state_ != State::kCopying) return;
-  SetMarks(high_watermark, log_start);
+  SetMarks(Offset(mark.high_watermark()), Offset(mark.log_start()));
+  if (mark.probe() <= probe_) return;
+  probe_ = mark.probe();
+  Report();
 }
 
 void FollowerRole::SetMarks(Offset high_watermark, Offset log_start) {
-  leader_high_watermark_ = high_watermark;
-  leader_log_start_ = log_start;
+  // Batches that were held back have older marks than those received since.
+  leader_high_watermark_ = std::max(leader_high_watermark_, high_watermark);
+  leader_log_start_ = std::max(leader_log_start_, log_start);
   const log::PartitionLog::Facts facts = log_->facts();
   high_watermark_ = std::max(high_watermark_,
                              std::min(leader_high_watermark_, facts.log_end));
@@ -272,7 +278,8 @@ void FollowerRole::Report() {
       {.written = facts.log_end,
        .durable =
            SEEDED_BUG(kReportsBeforeSync) ? facts.log_end : facts.durable_end,
-       .log_start = facts.log_start},
+       .log_start = facts.log_start,
+       .probe = probe_},
       absl::OkStatus());
 }
 

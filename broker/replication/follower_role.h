@@ -85,8 +85,8 @@ class FollowerRole final : private CopyEvents {
   void OnAnswer(uint64_t session,
                 const internal::v1::ReplicaAnswer& answer) override;
   void OnBatches(uint64_t session, CopiedBatches batches) override;
-  void OnMarks(uint64_t session, Offset high_watermark,
-               Offset log_start) override;
+  void OnMarks(uint64_t session,
+               const internal::v1::ReplicaMark& mark) override;
   void OnDisconnected(uint64_t session, const absl::Status& why) override;
 
   void Connect();
@@ -121,7 +121,8 @@ class FollowerRole final : private CopyEvents {
   absl::Duration retry_delay_ = kRetryMin;
   env::TimerId retry_timer_ = 0;
   bool log_start_armed_ = false;
-  // The leader's marks.
+  // The highest marks that the leader has sent in this session.
+  uint64_t probe_ = 0;
   Offset leader_high_watermark_;
   Offset leader_log_start_;
   Offset high_watermark_;

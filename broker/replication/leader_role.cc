@@ -7,6 +7,7 @@
 #include <string_view>
 #include <utility>
 
+#include "absl/strings/str_cat.h"
 #include "absl/types/span.h"
 #include "proto/types/error.h"
 #include "proto/types/limits.h"
@@ -55,6 +56,9 @@ void LeaderRole::Lead(std::shared_ptr<log::PartitionLog> log, const Term& term,
   // With a new epoch of the same leader, the followers compare their logs
   // again. What is acknowledged later includes the batches that wait now.
   EndHandover();
+  FailConfirmations(MakeError(ErrorCode::kFencedLeaderEpoch,
+                              "the partition has a newer leader epoch",
+                              "try again"));
   if (state_.has_value()) high_watermark = state_->high_watermark();
   for (auto& [broker, connection] : followers_) {
     connection.stream->OnLeadershipEnded(
@@ -121,6 +125,7 @@ void LeaderRole::Resign(const absl::Status& why) {
   handover_.reset();
   RefuseHeld(why);
   acks_.AbandonAll(why);
+  FailConfirmations(why);
   for (StartWaiter& waiter : std::exchange(start_waiters_, {})) {
     waiter.done(why);
   }
@@ -284,6 +289,7 @@ void LeaderRole::Advance() {
   if (deps_.reporter == nullptr) return;
   if (handover_.has_value()) ContinueHandover();
   if (!start_waiters_.empty()) ReleaseStartWaiters();
+  if (!confirmations_.empty()) ContinueConfirmations();
   const std::optional<replica::IsrProposal> proposal = state_->Propose(Now());
   if (proposal.has_value()) Send(*proposal);
   ArmTick();
@@ -336,7 +342,8 @@ void LeaderRole::Send(const replica::IsrProposal& proposal) {
 
 void LeaderRole::ArmTick() {
   const bool needed = state_->NeedsTick() || !acks_.Empty() ||
-                      handover_.has_value() || !start_waiters_.empty();
+                      handover_.has_value() || !start_waiters_.empty() ||
+                      !confirmations_.empty();
   if (!needed || std::exchange(tick_armed_, true)) return;
   deps_.loop->After(replica::LeaderState::kCaughtUpMax / 2,
                     [this, weak = std::weak_ptr<void>(owner_->Share())] {
@@ -356,6 +363,9 @@ void LeaderRole::AddFollower(const replica::Member& follower,
                              std::shared_ptr<FollowerStream> stream,
                              uint32_t session) {
   if (!state_.has_value()) return;
+  // The high watermark may have risen since the logs were compared.
+  stream->OnMarksAdvanced(session);
+  if (state_->probe() > 0) stream->SendProbe(session, state_->probe());
   followers_[follower.broker] = Connection{std::move(stream), session};
   state_->OnFollowerConnected(follower, Now());
   Advance();
@@ -447,6 +457,61 @@ void LeaderRole::AwaitLogStart(Offset log_start, LogSyncer::Done done) {
       {log_start, Now() + PartitionAcks::kWaitMax, std::move(done)});
   ReleaseStartWaiters();
   ArmTick();
+}
+
+void LeaderRole::Confirm(LogSyncer::Done done) {
+  if (confirmations_.size() >= kConfirmationsMax) {
+    return done(MakeError(
+        ErrorCode::kOverloaded,
+        absl::StrCat(kConfirmationsMax,
+                     " reads wait for the in-sync replicas of the partition"),
+        "try again later"));
+  }
+  confirmations_.push_back(
+      {state_->probe() + 1, Now() + kConfirmationMax, std::move(done)});
+  ContinueConfirmations();
+  if (!confirmations_.empty()) ArmTick();
+}
+
+void LeaderRole::ContinueConfirmations() {
+  if (!state_->HasEnough()) {
+    return FailConfirmations(MakeError(
+        ErrorCode::kNotEnoughReplicas,
+        absl::StrCat("the leader cannot confirm that it still leads, because "
+                     "too few replicas are in sync: ",
+                     state_->members().isr.size(), ", min.insync.replicas is ",
+                     state_->members().needed),
+        "wait for replicas to catch up, or lower min.insync.replicas"));
+  }
+  // One probe is on its way at a time. Callers that arrive meanwhile share the
+  // next one.
+  if (confirmations_.back().probe > state_->probe() &&
+      state_->ConfirmedProbe() == state_->probe()) {
+    const uint64_t probe = state_->BeginProbe();
+    for (const auto& [broker, connection] : followers_) {
+      connection.stream->SendProbe(connection.session, probe);
+    }
+  }
+  const uint64_t confirmed = state_->ConfirmedProbe();
+  const absl::Duration now = Now();
+  while (!confirmations_.empty() &&
+         (confirmations_.front().probe <= confirmed ||
+          confirmations_.front().until <= now)) {
+    Confirmation first = std::move(confirmations_.front());
+    confirmations_.pop_front();
+    first.done(first.probe <= confirmed
+                   ? absl::OkStatus()
+                   : MakeError(ErrorCode::kRequestTimedOut,
+                               "not all in-sync replicas have confirmed that "
+                               "this broker still leads the partition",
+                               "refresh metadata and try again"));
+  }
+}
+
+void LeaderRole::FailConfirmations(const absl::Status& why) {
+  for (Confirmation& waiting : std::exchange(confirmations_, {})) {
+    waiting.done(why);
+  }
 }
 
 void LeaderRole::OnLogStartAdvanced() {

@@ -19,6 +19,7 @@
 #define BARNABAS_BROKER_REPLICATION_LEADER_ROLE_H_
 
 #include <cstdint>
+#include <deque>
 #include <map>
 #include <memory>
 #include <optional>
@@ -50,6 +51,9 @@ class LeaderRole {
   // controller may take to decide.
   static constexpr absl::Duration kYieldMax = absl::Milliseconds(500);
   static constexpr absl::Duration kYieldDecisionMax = absl::Seconds(2);
+  // How long, and how many, callers may wait for a confirmation.
+  static constexpr absl::Duration kConfirmationMax = absl::Seconds(5);
+  static constexpr size_t kConfirmationsMax = 100 * 1000;
 
   // The partition to which the role belongs.
   class Owner {
@@ -125,6 +129,9 @@ class LeaderRole {
   void AwaitLogStart(Offset log_start, LogSyncer::Done done);
   void OnLogStartAdvanced();
 
+  // See Partition::ConfirmLeadership. Call only while leading.
+  void Confirm(LogSyncer::Done done);
+
   // The lowest log end among the followers that copy now, or nullopt if there
   // are none.
   std::optional<Offset> LowestFollowerEnd() const {
@@ -150,6 +157,12 @@ class LeaderRole {
     absl::Duration until;
     LogSyncer::Done done;
   };
+  struct Confirmation {
+    // The first probe that begins after the call.
+    uint64_t probe = 0;
+    absl::Duration until;
+    LogSyncer::Done done;
+  };
 
   void Gather(ProducedBatch batch);
   void AppendOne(ProducedBatch batch);
@@ -166,6 +179,9 @@ class LeaderRole {
   void ContinueHandover();
   void EndHandover();
   void ReleaseStartWaiters();
+  // Answers the callers whose result is known, and begins the next probe.
+  void ContinueConfirmations();
+  void FailConfirmations(const absl::Status& why);
   void Send(const replica::IsrProposal& proposal);
   void ArmTick();
   void Tick();
@@ -191,6 +207,8 @@ class LeaderRole {
   // Batches that arrived during a handover.
   std::vector<ProducedBatch> held_;
   std::vector<StartWaiter> start_waiters_;
+  // Oldest first.
+  std::deque<Confirmation> confirmations_;
 };
 
 }  // namespace barnabas::broker

@@ -278,8 +278,8 @@ void Partition::Configure(const PartitionSettings& settings) {
   leader_.Configure(settings);
 }
 
-absl::Status Partition::CheckProduce(const ProducedBatch& batch) const {
-  RETURN_IF_ERROR(CheckServed(*now_, batch.leader_epoch));
+absl::Status Partition::CheckLeading(std::optional<LeaderEpoch> epoch) const {
+  RETURN_IF_ERROR(CheckServed(*now_, epoch));
   RETURN_IF_ERROR(syncer_.CheckUsable());
   if (!leader_.leading()) {
     return WithRetryAfter(
@@ -289,6 +289,17 @@ absl::Status Partition::CheckProduce(const ProducedBatch& batch) const {
                   "try again in a moment"),
         20);
   }
+  return absl::OkStatus();
+}
+
+void Partition::ConfirmLeadership(LeaderEpoch epoch, LogSyncer::Done done) {
+  const absl::Status leading = CheckLeading(epoch);
+  if (!leading.ok()) return done(leading);
+  leader_.Confirm(std::move(done));
+}
+
+absl::Status Partition::CheckProduce(const ProducedBatch& batch) const {
+  RETURN_IF_ERROR(CheckLeading(batch.leader_epoch));
   const int32_t needed = now_->leadership.needed;
   // Unknown values, such as Kafka's -1, get the strongest guarantee.
   const bool all = batch.acks != v1::ACKS_NONE && batch.acks != v1::ACKS_LEADER;

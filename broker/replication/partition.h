@@ -158,7 +158,8 @@ class Partition : public std::enable_shared_from_this<Partition>,
   // open.
   absl::StatusOr<std::shared_ptr<const log::PartitionLog>> Log() const;
 
-  // Readers that wait for more records.
+  // Readers that wait for more records, on leaders and followers. They may be
+  // woken at once while the log is not open or the partition has no leader.
   HighWatermarkWaiters* readers() { return &readers_; }
 
   // Call on the loop. `log` is the open log or the reason why there is none.
@@ -172,6 +173,13 @@ class Partition : public std::enable_shared_from_this<Partition>,
   void Lead(const Leadership& leadership);
   void Configure(const PartitionSettings& settings);
   void Produce(ProducedBatch batch);
+  // Calls `done` once on the loop, perhaps before it returns. OK means that no
+  // other broker had begun to lead when this function was called, unless by an
+  // unclean election: all replicas that may lead next have answered since.
+  // Errors: those of Serve, also when leadership ends meanwhile;
+  // NOT_ENOUGH_REPLICAS; OVERLOADED; REQUEST_TIMED_OUT after
+  // LeaderRole::kConfirmationMax.
+  void ConfirmLeadership(LeaderEpoch epoch, LogSyncer::Done done);
   // Runs `work` as the log's writer. Returns the errors of Serve.
   absl::Status RunOnLog(LogWork work);
   // The same on every replica, for work that each one does by itself.
@@ -206,6 +214,8 @@ class Partition : public std::enable_shared_from_this<Partition>,
   void Replace(Published next);
   // Leads or follows, as `now_` says. The log is open.
   void ApplyLeadership();
+  // Returns OK if the leader's role is active and its log is usable.
+  absl::Status CheckLeading(std::optional<LeaderEpoch> epoch) const;
   // Returns OK if the batch may be appended.
   absl::Status CheckProduce(const ProducedBatch& batch) const;
   absl::Status CheckServed(const Published& now,

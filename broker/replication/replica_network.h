@@ -56,8 +56,8 @@ class CopyEvents {
   virtual void OnAnswer(uint64_t session,
                         const internal::v1::ReplicaAnswer& answer) = 0;
   virtual void OnBatches(uint64_t session, CopiedBatches batches) = 0;
-  virtual void OnMarks(uint64_t session, Offset high_watermark,
-                       Offset log_start) = 0;
+  virtual void OnMarks(uint64_t session,
+                       const internal::v1::ReplicaMark& mark) = 0;
   // The connection broke or could not be opened. No more events follow.
   virtual void OnDisconnected(uint64_t session, const absl::Status& why) = 0;
 };
@@ -105,6 +105,8 @@ class FollowerStream {
   virtual void OnAppended(uint32_t session) = 0;
   // The high watermark or the log start advanced.
   virtual void OnMarksAdvanced(uint32_t session) = 0;
+  // The follower shall return `probe` with its position, without delay.
+  virtual void SendProbe(uint32_t session, uint64_t probe) = 0;
   // This broker no longer leads the partition in the epoch of the session.
   virtual void OnLeadershipEnded(uint32_t session, const absl::Status& why) = 0;
 };

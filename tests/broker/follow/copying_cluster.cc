@@ -440,6 +440,10 @@ void CopyingCluster::SetDiskFull(int32_t broker, bool full) {
       {.reserve_bytes = full ? 600 * kMiB : 1, .reserve_percent = 90});
 }
 
+void CopyingCluster::StallDisk(int32_t broker, bool stalled) {
+  nodes_.at(broker)->workers_.SetStalled(stalled);
+}
+
 void CopyingCluster::Compact(int32_t broker) {
   const std::shared_ptr<Partition> partition = PartitionOn(broker);
   CompactionRun::Options options;

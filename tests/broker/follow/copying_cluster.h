@@ -59,6 +59,8 @@ class CopyingCluster {
   int64_t TruncatedOn(int32_t broker) const;
   // Makes the broker refuse batches, or accept them again.
   void SetDiskFull(int32_t broker, bool full);
+  // Makes syncs and truncations of the broker wait, or continue.
+  void StallDisk(int32_t broker, bool stalled);
   support::FaultFiles* FilesOf(int32_t broker) {
     return disks_.at(broker).get();
   }

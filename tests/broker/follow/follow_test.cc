@@ -73,6 +73,132 @@ TEST(FollowTest, ARepeatedBatchDoesNotHideTheHighWatermarkFromFollowers) {
   EXPECT_EQ(cluster.PartitionOn(3)->high_watermark(), Offset(5));
 }
 
+// The results of calls of ConfirmLeadership in the present epoch.
+class ConfirmationTest : public testing::Test {
+ protected:
+  void Confirm(CopyingCluster& cluster, int32_t broker) {
+    const std::shared_ptr<Partition> partition = cluster.PartitionOn(broker);
+    partition->loop()->PostAlways([this, partition,
+                                   epoch = cluster.state().leader_epoch] {
+      partition->ConfirmLeadership(epoch, [this](const absl::Status& result) {
+        results_.push_back(result);
+      });
+    });
+  }
+
+  std::vector<absl::Status> results_;
+};
+
+TEST_F(ConfirmationTest, ManyCallersShareTwoProbesThatAreSentAtOnce) {
+  CopyingCluster cluster(30);
+  for (int i = 0; i < 100; ++i) Confirm(cluster, 1);
+  cluster.RunFor(LeaderFeed::kMarksDelay / 2);
+  EXPECT_EQ(results_, std::vector<absl::Status>(100));
+  EXPECT_EQ(cluster.PartitionOn(1)->leader()->state().probe(), 2);
+}
+
+TEST_F(ConfirmationTest, TheOnlyReplicaConfirmsAlone) {
+  CopyingCluster cluster(31, 1);
+  Confirm(cluster, 1);
+  cluster.RunFor(absl::Milliseconds(1));
+  EXPECT_THAT(results_, ElementsAre(absl::OkStatus()));
+}
+
+TEST_F(ConfirmationTest, AFollowerRefuses) {
+  CopyingCluster cluster(32);
+  Confirm(cluster, 2);
+  cluster.RunFor(absl::Milliseconds(1));
+  EXPECT_THAT(results_, ElementsAre(HasErrorCode(ErrorCode::kNotLeader)));
+}
+
+TEST_F(ConfirmationTest, ALeaderThatIsCutOffCannotUseAnEarlierProbe) {
+  CopyingCluster cluster(33);
+  Confirm(cluster, 1);
+  cluster.RunFor(absl::Milliseconds(100));
+  cluster.Isolate(1, true);
+  Confirm(cluster, 1);
+  cluster.RunFor(absl::Seconds(1));
+  cluster.Elect(2, {2, 3});
+  cluster.RunFor(absl::Seconds(10));
+  EXPECT_THAT(results_, ElementsAre(absl::OkStatus(),
+                                    HasErrorCode(ErrorCode::kNotLeader)));
+}
+
+TEST_F(ConfirmationTest, ItIsRefusedWhileAnEligibleReplicaMayLead) {
+  CopyingCluster cluster(34, 3, {{"min.insync.replicas", "2"}});
+  cluster.Isolate(1, true);
+  cluster.Elect(1, {1});
+  cluster.RunFor(absl::Milliseconds(100));
+  Confirm(cluster, 1);
+  cluster.RunFor(absl::Milliseconds(1));
+  EXPECT_THAT(results_,
+              ElementsAre(HasErrorCode(ErrorCode::kNotEnoughReplicas)));
+}
+
+TEST_F(ConfirmationTest, AnUnreachableFollowerLeavesAlthoughItHasAllRecords) {
+  CopyingCluster cluster(35);
+  cluster.Isolate(3, true);
+  Confirm(cluster, 1);
+  cluster.RunFor(absl::Seconds(3));
+  Confirm(cluster, 1);
+  cluster.RunFor(absl::Seconds(4));
+  EXPECT_THAT(results_, ElementsAre(HasErrorCode(ErrorCode::kRequestTimedOut),
+                                    absl::OkStatus()));
+  EXPECT_THAT(cluster.state().isr, ElementsAre(kFirst, kSecond));
+}
+
+TEST_F(ConfirmationTest, ALostProbeIsSentOnTheNextConnection) {
+  CopyingCluster cluster(36);
+  cluster.Kill(3);
+  Confirm(cluster, 1);
+  cluster.RunFor(absl::Milliseconds(500));
+  ASSERT_TRUE(results_.empty());
+  cluster.Start(3);
+  cluster.RunFor(absl::Milliseconds(500));
+  EXPECT_THAT(results_, ElementsAre(absl::OkStatus()));
+}
+
+TEST(FollowTest, ReadersOfFollowersAreWokenWhetherInSyncOrNot) {
+  CopyingCluster cluster(37);
+  cluster.Isolate(3, true);
+  cluster.Elect(1, {1, 2});
+  cluster.RunFor(absl::Milliseconds(100));
+  std::vector<std::pair<int32_t, size_t>> woken_with_in_sync;
+  for (const int32_t broker : {2, 3}) {
+    ASSERT_OK(cluster.PartitionOn(broker)->readers()->Await(
+        1, Offset(0), [&, broker](bool) {
+          EXPECT_EQ(cluster.PartitionOn(broker)->high_watermark(), Offset(5));
+          woken_with_in_sync.emplace_back(broker, cluster.state().isr.size());
+        }));
+  }
+  cluster.Produce(1, 1);
+  cluster.RunFor(absl::Seconds(3));
+  cluster.Isolate(3, false);
+  cluster.RunFor(absl::Seconds(3));
+  EXPECT_THAT(woken_with_in_sync,
+              ElementsAre(testing::Pair(2, 2), testing::Pair(3, 2)));
+}
+
+TEST(FollowTest, BatchesThatWereHeldBackDoNotHideANewerHighWatermark) {
+  CopyingCluster cluster(38);
+  cluster.Produce(1, 1);
+  cluster.Produce(1, 2);
+  cluster.RunFor(absl::Milliseconds(100));
+  // Broker 3 holds batches back while it adopts the new log start.
+  cluster.StallDisk(3, true);
+  cluster.Trim(1, Offset(5));
+  cluster.RunFor(absl::Milliseconds(100));
+  cluster.Elect(1, {1, 2});
+  cluster.RunFor(absl::Seconds(2));
+  cluster.Produce(1, 3);
+  cluster.RunFor(absl::Seconds(2));
+  ASSERT_TRUE(cluster.IsAnswered(3));
+  ASSERT_EQ(cluster.FactsOf(3).log_end, Offset(10));
+  cluster.StallDisk(3, false);
+  cluster.RunFor(absl::Milliseconds(100));
+  EXPECT_EQ(cluster.PartitionOn(3)->high_watermark(), Offset(15));
+}
+
 TEST(FollowTest, ADeadFollowerLeavesTheIsrAndReturns) {
   CopyingCluster cluster(2);
   cluster.Kill(3);

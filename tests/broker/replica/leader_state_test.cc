@@ -81,6 +81,38 @@ TEST_F(LeaderStateTest, TheHighWatermarkIsTheLowestSyncedEndInTheIsr) {
   EXPECT_EQ(HighWatermark(), 105);
 }
 
+TEST_F(LeaderStateTest, AProbeWaitsForProposedReplicas) {
+  Lead({kLeader});
+  Connect(kSecond);
+  Report(kSecond, 100, 100);
+  ASSERT_EQ(Proposed(), (Brokers{kLeader, kSecond}));
+  ReplicaEnds ends = Ends(100, 100);
+  ends.probe = state_->BeginProbe();
+  EXPECT_EQ(state_->ConfirmedProbe(), 0);
+  state_->OnFollowerEnds(kSecond, ends, now_);
+  EXPECT_EQ(state_->ConfirmedProbe(), ends.probe);
+}
+
+TEST_F(LeaderStateTest, AProbeOfAnotherRunOfTheBrokerDoesNotCount) {
+  Lead({kLeader, kSecond});
+  state_->OnFollowerConnected({kSecond, BrokerEpoch(21)}, now_);
+  ReplicaEnds ends = Ends(100, 100);
+  ends.probe = state_->BeginProbe();
+  state_->OnFollowerEnds(kSecond, ends, now_);
+  EXPECT_EQ(state_->ConfirmedProbe(), 0);
+}
+
+TEST_F(LeaderStateTest, ThePositionOfAFollowerRemainsAfterItHasGone) {
+  Lead({kLeader, kSecond, kThird});
+  Connect(kSecond);
+  Report(kSecond, 100, 90);
+  EXPECT_TRUE(state_->PositionOf(kSecond).connected);
+  state_->OnFollowerGone(kSecond, /*failed=*/false, now_);
+  EXPECT_FALSE(state_->PositionOf(kSecond).connected);
+  EXPECT_EQ(state_->PositionOf(kSecond).ends, Ends(100, 90));
+  EXPECT_EQ(state_->PositionOf(kThird).ends, std::nullopt);
+}
+
 TEST_F(LeaderStateTest, WithFlushOsWrittenEndsCount) {
   Lead({kLeader, kSecond});
   Connect(kSecond);
