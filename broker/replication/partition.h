@@ -157,6 +157,8 @@ class Partition : public std::enable_shared_from_this<Partition>,
   // Returns the open log, on leaders and followers, or the reason why it is not
   // open.
   absl::StatusOr<std::shared_ptr<const log::PartitionLog>> Log() const;
+  // For readers of Log() that find it unusable; see UnusableLog.
+  void ReportUnusable(const absl::Status& why, bool damaged) const;
 
   // Readers that wait for more records, on leaders and followers. They may be
   // woken at once while the log is not open or the partition has no leader.
@@ -221,7 +223,6 @@ class Partition : public std::enable_shared_from_this<Partition>,
   absl::Status CheckServed(const Published& now,
                            std::optional<LeaderEpoch> epoch,
                            ReadFrom from = ReadFrom::kLeader) const;
-  void ReportUnusable(const absl::Status& why, bool damaged) const;
 
   // The owner of both roles and of the syncer.
   std::shared_ptr<void> Share() override { return shared_from_this(); }
