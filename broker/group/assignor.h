@@ -6,6 +6,11 @@
 //
 // Each partition of a subscribed topic goes to exactly one member that
 // subscribes to the topic (G2). The result depends on the arguments alone.
+//
+// With equal subscriptions, uniform gives all members the same number within
+// one, and moves only what a joining member gets or a leaving member had. With
+// different ones, a partition also moves to a subscriber that has at least two
+// partitions fewer than its owner.
 #ifndef BARNABAS_BROKER_GROUP_ASSIGNOR_H_
 #define BARNABAS_BROKER_GROUP_ASSIGNOR_H_
 

@@ -4,6 +4,12 @@
 // member id. Values that Kafka does not have are tagged fields from 10,000 on,
 // which Kafka's tools skip.
 //
+//   record   tag    content
+//   kGroup   10000  array of {uuid topic, string name, i32 first partitions,
+//                   i32 partitions, i64 unsubscribed ms or -1, tagged fields}
+//   kGroup   10001  array of bytes, each a barnabas.v1.Rebalance
+//   kMember  10000  i32 session timeout ms
+//
 // Decoding fails with CORRUPT_RECORD, and with UNSUPPORTED_FORMAT for an
 // unknown type or version.
 #ifndef BARNABAS_BROKER_GROUP_GROUP_RECORDS_H_
@@ -83,6 +89,8 @@ struct GroupValue {
   std::map<TopicId, KnownTopic> topics;
   // The last rebalances, oldest first.
   std::vector<v1::Rebalance> rebalances;
+  // Kafka's hash of the subscribed topics. Barnabas uses `topics` instead.
+  int64_t metadata_hash = 0;
 };
 
 // Texts are empty if the member has none.
