@@ -155,9 +155,13 @@ void ProducerWindow::Clear() {
   recency_.clear();
 }
 
-const ProducerEntry* ProducerWindow::Find(ProducerId id) const {
+const ProducerEntry* ProducerWindow::Find(ProducerId id,
+                                          int64_t since_ms) const {
   const auto found = by_id_.find(id);
-  return found == by_id_.end() ? nullptr : &found->second->entry;
+  if (found == by_id_.end() || found->second->heard_ms < since_ms) {
+    return nullptr;
+  }
+  return &found->second->entry;
 }
 
 std::vector<ProducerEntry> ProducerWindow::Entries() const {

@@ -89,8 +89,9 @@ class ProducerWindow {
   void Expire(int64_t before_ms);
   void Clear();
 
-  // Returns null for an unknown producer.
-  const ProducerEntry* Find(ProducerId id) const;
+  // Returns null for an unknown producer, and for one that was last active
+  // before `since_ms`.
+  const ProducerEntry* Find(ProducerId id, int64_t since_ms) const;
   // Returns all producers, least recently active first.
   std::vector<ProducerEntry> Entries() const;
   // Loads the contents of a snapshot, with all producers active at `now_ms`.

@@ -345,7 +345,9 @@ absl::StatusOr<bool> SegmentedLog::AdvanceCompaction(CompactionJob* job,
 
 std::optional<PartitionLog::LastProduced> SegmentedLog::FindProducer(
     ProducerId id) const {
-  const ProducerEntry* const producer = producers_.Find(id);
+  // The next append removes expired producers.
+  const ProducerEntry* const producer = producers_.Find(
+      id, options_.clock->WallMs() - config_.producer_expiration_ms);
   if (producer == nullptr || producer->Last() == nullptr) return std::nullopt;
   return LastProduced{producer->epoch, producer->Last()->last_sequence,
                       producer->Last()->last_offset};
