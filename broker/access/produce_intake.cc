@@ -69,6 +69,13 @@ absl::StatusOr<std::shared_ptr<Partition>> ProduceIntake::FindDestination(
                    FindTopic(image, envelope.topic()));
   destination->topic = topic->name;
   destination->topic_id = topic->id.ToString();
+  if (topic->IsInternal()) {
+    return Invalid(
+        absl::StrCat("topic ", topic->name,
+                     " belongs to the system, and only brokers write to it"),
+        "produce to another topic; barnabas group seek changes committed "
+        "offsets");
+  }
   if (!envelope.has_partition()) {
     if (envelope.payload_case() != v1::ProduceBatch::kStructured) {
       return Invalid("an encoded batch has no partition",

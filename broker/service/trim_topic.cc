@@ -9,6 +9,7 @@
 #include "broker/access/partition_reader.h"
 #include "broker/service/leader_call.h"
 #include "proto/types/error.h"
+#include "proto/types/offsets_topic.h"
 #include "proto/types/status_macros.h"
 
 namespace barnabas::broker {
@@ -80,6 +81,14 @@ absl::Status Trim(const TrimCall::Part& part, Offset target) {
 }
 
 void TrimOnItsLoop(TrimCall::Part part) {
+  if (part.partition->topic() == kOffsetsTopic) {
+    return part.Set(MakeError(
+        ErrorCode::kInvalidRequest,
+        absl::StrCat(
+            "topic ", kOffsetsTopic,
+            " cannot be trimmed, because groups would lose their offsets"),
+        "barnabas group delete GROUP"));
+  }
   const absl::StatusOr<Offset> target =
       PlaceOf(*part.partition, part.request().to());
   if (!target.ok()) return part.Set(target.status());

@@ -8,6 +8,7 @@
 #include "absl/strings/str_cat.h"
 #include "controller/active/request_plans.h"
 #include "controller/planner/broker_planner.h"
+#include "controller/planner/offsets_topic_planner.h"
 #include "controller/planner/replica_rules.h"
 #include "controller/planner/yield_planner.h"
 #include "metadata/command/seeded_random.h"
@@ -17,6 +18,7 @@
 #include "metadata/image/features.h"
 #include "proto/types/error.h"
 #include "proto/types/host_port.h"
+#include "proto/types/offsets_topic.h"
 #include "proto/types/seeded_bug.h"
 
 namespace barnabas::active {
@@ -245,6 +247,7 @@ void ActiveController::On(const SessionHeartbeat& event, const Instant& now,
   SessionSend send{event.session, {}};
   *send.message.mutable_reply() = std::move(planned->response);
   AnswerAt(*offset, std::move(send), effects);
+  MaintainOffsetsTopic(now, effects);
 }
 
 void ActiveController::On(const SessionClosed& event, const Instant& now,
@@ -484,6 +487,17 @@ void ActiveController::BalanceLeaders(const Instant& now) {
                 return life != nullptr && life->serving_since.has_value() &&
                        now.monotonic - *life->serving_since >= kBalancePeriod;
               }));
+}
+
+void ActiveController::MaintainOffsetsTopic(const Instant& now,
+                                            Effects& effects) {
+  if (latest_.FindTopic(std::string_view(kOffsetsTopic)) == nullptr) return;
+  absl::StatusOr<Records> records =
+      planner::PlanOffsetsReplicas(MakeContext(now));
+  const absl::Status status =
+      records.ok() ? AppendRecords(*std::move(records), now, effects).status()
+                   : records.status();
+  if (!status.ok()) effects.failed = status;
 }
 
 void ActiveController::StepDown(Effects& effects) {

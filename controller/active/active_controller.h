@@ -133,6 +133,8 @@ class ActiveController {
                    const AdminRequest& request, absl::Duration now);
   // Asks leaders to hand over to the preferred replicas, once a minute.
   void BalanceLeaders(const Instant& now);
+  // Adapts the replicas of __consumer_offsets to the live brokers.
+  void MaintainOffsetsTopic(const Instant& now, Effects& effects);
   void StepDown(Effects& effects);
   absl::Duration SessionTimeout() const;
 

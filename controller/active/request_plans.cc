@@ -7,6 +7,7 @@
 #include "controller/planner/drain_planner.h"
 #include "controller/planner/election_planner.h"
 #include "controller/planner/isr_planner.h"
+#include "controller/planner/offsets_topic_planner.h"
 #include "controller/planner/producer_id_planner.h"
 #include "controller/planner/reassignment_planner.h"
 #include "controller/planner/topic_planner.h"
@@ -76,6 +77,9 @@ struct Planner {
   }
   auto operator()(const v1::ReassignPartitionsRequest& request) const {
     return planner::PlanReassignment(context, request);
+  }
+  auto operator()(const internal::v1::CreateOffsetsTopicRequest&) const {
+    return planner::PlanOffsetsTopic(context);
   }
 
   const planner::PlanContext& context;

@@ -32,7 +32,8 @@ using AdminRequest = std::variant<
     v1::DrainBrokersRequest, v1::UndrainBrokersRequest,
     v1::DecommissionBrokersRequest, v1::ElectLeadersRequest,
     planner::FeatureUpdates, internal::v1::AlterPartitionsRequest,
-    v1::TransferLeadersRequest, v1::ReassignPartitionsRequest>;
+    v1::TransferLeadersRequest, v1::ReassignPartitionsRequest,
+    internal::v1::CreateOffsetsTopicRequest>;
 
 using AdminResponse = std::variant<
     v1::CreateTopicsResponse, v1::AlterTopicsResponse,
@@ -41,7 +42,8 @@ using AdminResponse = std::variant<
     v1::AddVoterResponse, v1::DrainBrokersResponse, v1::UndrainBrokersResponse,
     v1::DecommissionBrokersResponse, v1::ElectLeadersResponse,
     v1::UpdateFeaturesResponse, internal::v1::AlterPartitionsResponse,
-    v1::TransferLeadersResponse, v1::ReassignPartitionsResponse>;
+    v1::TransferLeadersResponse, v1::ReassignPartitionsResponse,
+    internal::v1::CreateOffsetsTopicResponse>;
 
 // `connected` returns whether a broker has an open session.
 absl::StatusOr<command::Planned<AdminResponse>> PlanRequest(

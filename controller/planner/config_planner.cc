@@ -10,6 +10,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "controller/planner/item_error.h"
+#include "controller/planner/offsets_topic_planner.h"
 #include "controller/planner/replica_rules.h"
 #include "controller/planner/setting_effects.h"
 #include "metadata/config/quantity.h"
@@ -20,6 +21,7 @@
 #include "proto/types/error.h"
 #include "proto/types/error_proto.h"
 #include "proto/types/limits.h"
+#include "proto/types/offsets_topic.h"
 #include "proto/types/status_macros.h"
 
 namespace barnabas::planner {
@@ -96,6 +98,9 @@ absl::StatusOr<LogIndex> PlanItem(const PlanContext& context, const Item& item,
                            ? found != current.end() && found->second == *value
                            : found == current.end();
     if (holds) continue;
+    if (scope.topic != nullptr && scope.topic->name == kOffsetsTopic) {
+      RETURN_IF_ERROR(CheckOffsetsSetting(key));
+    }
     internal::v1::ConfigRecord* record =
         records.emplace_back().mutable_config();
     record->set_scope(std::string(image::NameOf(scope.target.scope)));

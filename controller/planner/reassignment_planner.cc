@@ -123,6 +123,28 @@ class Moves {
     PlanMoveYield(context_.image, key, after, yields_);
   }
 
+  // Only `found` remain for a partition whose replicas should be as many as
+  // `before`.
+  void AddWithFewer(const image::TopicState& topic, int32_t index,
+                    const Brokers& before, const Brokers& found) {
+    absl::Status error = TooFewBrokers(before.size());
+    if (!topic.IsInternal() || found.empty()) {
+      return AddFailure(topic.name, index, std::move(error));
+    }
+    for (BrokerId id : Without(before, found)) {
+      const image::BrokerState* broker = context_.image.FindBroker(id);
+      if (broker == nullptr || !broker->AcceptsNewReplicas()) continue;
+      return AddFailure(
+          topic.name, index,
+          WithHint(
+              std::move(error),
+              absl::StrCat(
+                  "start another broker, or first run barnabas broker drain ",
+                  id.value(), " to continue with fewer replicas")));
+    }
+    Add(topic, index, found, /*named=*/false);
+  }
+
   void AddFailure(const std::string& topic, int32_t index,
                   absl::Status status) {
     Fail(std::move(status), AddResult(topic, index));
@@ -304,7 +326,8 @@ void MoveOff(const image::ClusterImage& image, const std::set<BrokerId>& off,
       if (found) {
         moves.Add(*topic, index, wanted, /*named=*/false);
       } else {
-        moves.AddFailure(topic->name, index, TooFewBrokers(wanted.size()));
+        moves.AddWithFewer(*topic, index, TargetOf(topic->partitions[i]),
+                           Without(wanted, Brokers(off.begin(), off.end())));
       }
     }
   }
@@ -370,7 +393,7 @@ absl::Status MoveOver(const image::ClusterImage& image,
         spread.Count(next, 1);
       }
       if (wanted.size() < before.size()) {
-        moves.AddFailure(topic->name, index, TooFewBrokers(before.size()));
+        moves.AddWithFewer(*topic, index, before, wanted);
         continue;
       }
       // The first replica is the preferred leader.
@@ -473,6 +496,39 @@ PlanReassignment(const PlanContext& context,
     }
   }
   return moves.Finish(request.validate_only());
+}
+
+Records PlanMoreReplicas(const PlanContext& context,
+                         const image::TopicState& topic, int32_t replicas) {
+  std::set<BrokerId> all;
+  context.image.ForEachBroker(
+      [&](const image::BrokerState& broker) { all.insert(broker.id); });
+  Spread spread(context.image, all);
+  for (const PartitionState& partition : topic.partitions) {
+    for (BrokerId id : TargetOf(partition)) spread.Count(id, 1);
+  }
+  ElectionSettings settings(context.image);
+  Records records;
+  for (int32_t i = 0; i < std::ssize(topic.partitions); ++i) {
+    const PartitionState& before = topic.partitions[i];
+    // A move that an operator began ends first.
+    if (!before.HasLeader() || !before.removing.empty()) continue;
+    Brokers wanted = before.replicas;
+    while (std::ssize(wanted) < replicas) {
+      const BrokerId next = spread.Choose(wanted);
+      if (next == kNoBroker) break;
+      spread.Count(next, 1);
+      // The first replica is the preferred leader. Each new one becomes that
+      // in an equal share of the partitions.
+      const bool preferred = i % (std::ssize(wanted) + 1) == 0;
+      wanted.insert(preferred ? wanted.begin() : wanted.end(), next);
+    }
+    if (wanted == before.replicas) continue;
+    PartitionState after = before;
+    Move(wanted, settings.MinInSync(topic.id, before), after);
+    AddDifference({topic.id, PartitionIndex(i)}, before, after, records);
+  }
+  return records;
 }
 
 }  // namespace barnabas::planner

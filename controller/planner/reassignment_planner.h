@@ -16,6 +16,10 @@
 // New replicas go only to live brokers that are not draining. Results of
 // off_brokers and over_brokers contain only partitions that change or fail.
 //
+// If no other broker can take a replica of an internal topic, the partition
+// continues without it, provided that the replica's broker drains or is down.
+// Otherwise the controller would add the replica again.
+//
 // Errors of the request: INVALID_REQUEST, LIMIT_EXCEEDED, UNKNOWN_TOPIC,
 // BROKER_NOT_REGISTERED, UNSUPPORTED_FEATURE below level 3 of the feature
 // "metadata". Errors of items: UNKNOWN_TOPIC, UNKNOWN_PARTITION,
@@ -26,6 +30,7 @@
 #include "absl/status/statusor.h"
 #include "barnabas/v1/cluster_admin.pb.h"
 #include "controller/planner/plan_context.h"
+#include "controller/planner/replica_rules.h"
 #include "metadata/command/planned.h"
 
 namespace barnabas::planner {
@@ -33,6 +38,11 @@ namespace barnabas::planner {
 absl::StatusOr<command::Planned<v1::ReassignPartitionsResponse>>
 PlanReassignment(const PlanContext& context,
                  const v1::ReassignPartitionsRequest& request);
+
+// Begins to add replicas to the partitions of `topic` that have a leader and
+// fewer than `replicas`, as far as there are brokers for them.
+Records PlanMoreReplicas(const PlanContext& context,
+                         const image::TopicState& topic, int32_t replicas);
 
 }  // namespace barnabas::planner
 

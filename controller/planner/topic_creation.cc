@@ -48,18 +48,6 @@ absl::Status CheckCounts(const v1::CreateTopic& topic) {
   return absl::OkStatus();
 }
 
-internal::v1::ClusterRecord SettingRecord(const TopicId& topic,
-                                          const config::SettingChange& change) {
-  internal::v1::ClusterRecord record;
-  record.mutable_config()->set_scope("topic");
-  record.mutable_config()->set_name(topic.ToString());
-  record.mutable_config()->set_key(change.first);
-  if (change.second.has_value()) {
-    record.mutable_config()->set_value(*change.second);
-  }
-  return record;
-}
-
 // Whether the new topic acknowledges batches only after a sync.
 bool SyncsBatches(const image::ClusterImage& image,
                   const std::vector<config::SettingChange>& settings) {
@@ -82,6 +70,18 @@ void Describe(const placement::Assignment& assignment,
 }
 
 }  // namespace
+
+internal::v1::ClusterRecord TopicSettingRecord(
+    const TopicId& topic, const config::SettingChange& change) {
+  internal::v1::ClusterRecord record;
+  record.mutable_config()->set_scope("topic");
+  record.mutable_config()->set_name(topic.ToString());
+  record.mutable_config()->set_key(change.first);
+  if (change.second.has_value()) {
+    record.mutable_config()->set_value(*change.second);
+  }
+  return record;
+}
 
 TopicCreation::TopicCreation(const PlanContext& context)
     : context_(context),
@@ -223,6 +223,11 @@ TopicId TopicCreation::NewId() {
 absl::Status TopicCreation::Add(const v1::CreateTopic& topic,
                                 v1::TopicResult& result) {
   RETURN_IF_ERROR(CheckName(topic.name()));
+  return AddWithAnyName(topic, result);
+}
+
+absl::Status TopicCreation::AddWithAnyName(const v1::CreateTopic& topic,
+                                           v1::TopicResult& result) {
   ASSIGN_OR_RETURN(const placement::Assignment assignment, Assign(topic));
   ASSIGN_OR_RETURN(
       const std::vector<config::SettingChange> settings,
@@ -234,7 +239,7 @@ absl::Status TopicCreation::Add(const v1::CreateTopic& topic,
   record->set_name(topic.name());
   record->set_topic_id(id.ToString());
   for (const config::SettingChange& change : settings) {
-    records_.push_back(SettingRecord(id, change));
+    records_.push_back(TopicSettingRecord(id, change));
   }
   const bool synced = SyncsBatches(context_.image, settings);
   for (size_t i = 0; i < assignment.size(); ++i) {

@@ -32,6 +32,9 @@
 
 namespace barnabas::planner {
 
+internal::v1::ClusterRecord TopicSettingRecord(
+    const TopicId& topic, const config::SettingChange& change);
+
 class TopicCreation {
  public:
   explicit TopicCreation(const PlanContext& context);
@@ -41,6 +44,9 @@ class TopicCreation {
   void NoteNames(const v1::CreateTopicsRequest& request);
   // Sets id, counts and brokers in `result`.
   absl::Status Add(const v1::CreateTopic& topic, v1::TopicResult& result);
+  // The same for an internal topic, which must not exist yet.
+  absl::Status AddWithAnyName(const v1::CreateTopic& topic,
+                              v1::TopicResult& result);
 
   Records TakeRecords() { return std::move(records_); }
 

@@ -50,6 +50,12 @@ void Fail(const std::string& name, const absl::Status& status,
   *result.mutable_error() = ToProto(status);
 }
 
+absl::Status CheckNotInternal(const image::TopicState& topic) {
+  if (!topic.IsInternal()) return absl::OkStatus();
+  return MakeError(ErrorCode::kInvalidRequest, "it belongs to the system",
+                   "barnabas topic list --internal");
+}
+
 // The partitions planned so far by this call of AddPartitions.
 class PlannedPartitions {
  public:
@@ -65,6 +71,7 @@ class PlannedPartitions {
     reference.set_name(item.name());
     ASSIGN_OR_RETURN(const image::TopicState* const topic,
                      view::ResolveTopic(context_.image, reference));
+    RETURN_IF_ERROR(CheckNotInternal(*topic));
     if (!seen_.insert(item.name()).second) {
       return MakeError(ErrorCode::kInvalidRequest,
                        "the call names it more than once", "name it once");
@@ -163,10 +170,7 @@ absl::Status PlanDeletion(const PlanContext& context,
   if (item.has_expected_version()) {
     RETURN_IF_ERROR(CheckVersion(topic->version, item.expected_version()));
   }
-  if (topic->IsInternal()) {
-    return MakeError(ErrorCode::kInvalidRequest, "it belongs to the system",
-                     "barnabas topic list --internal");
-  }
+  RETURN_IF_ERROR(CheckNotInternal(*topic));
   if (!seen.insert(topic->id).second) {
     return MakeError(ErrorCode::kInvalidRequest,
                      "the call names it more than once", "name it once");

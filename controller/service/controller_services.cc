@@ -50,6 +50,13 @@ class ControllerService final
     return SubmitWrite(driver_, context, request, response);
   }
 
+  grpc::ServerUnaryReactor* CreateOffsetsTopic(
+      grpc::CallbackServerContext* context,
+      const internal::v1::CreateOffsetsTopicRequest* request,
+      internal::v1::CreateOffsetsTopicResponse* response) override {
+    return SubmitWrite(driver_, context, request, response);
+  }
+
  private:
   ActiveDriver* const driver_;
   BrokerSessions* const sessions_;

@@ -1,0 +1,35 @@
+// Plans the topic __consumer_offsets: its creation, replicas and settings.
+//
+// Each partition has 3 replicas, or one on every live broker that is not
+// draining if there are fewer. min.insync.replicas is 2 while all partitions
+// have 3 replicas and otherwise 1, so groups survive the loss of one broker in
+// every cluster of two or more.
+#ifndef BARNABAS_CONTROLLER_PLANNER_OFFSETS_TOPIC_PLANNER_H_
+#define BARNABAS_CONTROLLER_PLANNER_OFFSETS_TOPIC_PLANNER_H_
+
+#include <string>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "barnabas/internal/v1/controller.pb.h"
+#include "controller/planner/plan_context.h"
+#include "controller/planner/replica_rules.h"
+#include "metadata/command/planned.h"
+
+namespace barnabas::planner {
+
+// Has no records if the topic exists. Errors: UNSUPPORTED_FEATURE below level 5
+// of the feature "metadata", BROKER_NOT_AVAILABLE, LIMIT_EXCEEDED.
+absl::StatusOr<command::Planned<internal::v1::CreateOffsetsTopicResponse>>
+PlanOffsetsTopic(const PlanContext& context);
+
+// Returns the next step towards the replicas and the minimum described above,
+// or no records. It is cheap enough for every heartbeat.
+absl::StatusOr<Records> PlanOffsetsReplicas(const PlanContext& context);
+
+// INVALID_SETTING if users must not change this setting of the topic.
+absl::Status CheckOffsetsSetting(const std::string& key);
+
+}  // namespace barnabas::planner
+
+#endif  // BARNABAS_CONTROLLER_PLANNER_OFFSETS_TOPIC_PLANNER_H_
