@@ -420,7 +420,9 @@ bool LeaderRole::YieldToAny() {
 
 void LeaderRole::ContinueHandover() {
   const absl::Duration now = Now();
-  if (!handover_->proposed) {
+  // Batches that wait for this broker's sync would end as "perhaps stored".
+  const bool syncing = state_->own_position() < log_->facts().log_end;
+  if (!handover_->proposed && (!syncing || now >= handover_->until)) {
     const std::optional<replica::IsrProposal> proposal =
         state_->ProposeSuccessor(handover_->successor);
     if (proposal.has_value()) {
