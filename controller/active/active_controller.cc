@@ -328,7 +328,8 @@ planner::PlanContext ActiveController::MakeContext(const Instant& now) {
       [this, now = now.monotonic](const TopicPartition& key, BrokerId follower,
                                   BrokerId leader) {
         return MayDepose(key, follower, leader, now);
-      }};
+      },
+      options_.offsets_partitions};
 }
 
 absl::StatusOr<LogIndex> ActiveController::AppendRecords(Records records,

@@ -61,6 +61,8 @@ struct Options {
   // In-sync replicas of a new partition while the feature "metadata" is below
   // level 3 (plan_context.h).
   int32_t in_sync_max = kReplicationFactorMax;
+  // Partitions of __consumer_offsets. Only simulations change it.
+  int32_t offsets_partitions = kOffsetsPartitions;
   // Limits of uncommitted entries and pending replies. Further requests are
   // refused.
   int32_t pending_entries_max = 1024;

@@ -40,10 +40,10 @@ const char* MinInSyncFor(int64_t replicas) {
   return replicas >= kReplicas ? "2" : "1";
 }
 
-v1::CreateTopic DescribeTopic(int32_t replicas) {
+v1::CreateTopic DescribeTopic(int32_t partitions, int32_t replicas) {
   v1::CreateTopic topic;
   topic.set_name(kOffsetsTopic);
-  topic.set_partitions(kOffsetsPartitions);
+  topic.set_partitions(partitions);
   topic.set_replication_factor(replicas);
   const auto add = [&topic](const char* key, const char* value) {
     auto* const setting = topic.add_settings();
@@ -72,7 +72,8 @@ PlanOffsetsTopic(const PlanContext& context) {
   if (context.image.FindTopic(std::string_view(kOffsetsTopic)) == nullptr) {
     v1::TopicResult result;
     RETURN_IF_ERROR(creation.AddWithAnyName(
-        DescribeTopic(std::clamp(LiveBrokerCount(context.image), 1, kReplicas)),
+        DescribeTopic(context.offsets_partitions,
+                      std::clamp(LiveBrokerCount(context.image), 1, kReplicas)),
         result));
   }
   return FinishPlan(context, /*validate_only=*/false, creation.TakeRecords(),

@@ -16,6 +16,7 @@
 #include "proto/types/ids.h"
 #include "proto/types/limits.h"
 #include "proto/types/offsets.h"
+#include "proto/types/offsets_topic.h"
 #include "proto/types/topic_partition.h"
 
 namespace barnabas::planner {
@@ -37,6 +38,8 @@ struct PlanContext {
   // If absent, none may.
   std::function<bool(const TopicPartition&, BrokerId follower, BrokerId leader)>
       may_depose = nullptr;
+  // Partitions of __consumer_offsets. Only simulations change it.
+  int32_t offsets_partitions = kOffsetsPartitions;
 };
 
 // Combines the records of a plan with the response that is valid once they are

@@ -32,6 +32,7 @@ active::Options CoreOptions(const ActiveDriver::Deps& deps) {
   options.id = deps.self;
   options.seed = deps.seed;
   options.in_sync_max = deps.in_sync_max;
+  options.offsets_partitions = deps.offsets_partitions;
   return options;
 }
 

@@ -68,6 +68,8 @@ class ActiveDriver final : private quorum::QuorumEvents {
     std::function<void(const absl::Status&)> on_failed;
     // In-sync replicas of a new partition while brokers do not copy records.
     int32_t in_sync_max = kReplicasInSync;
+    // Partitions of __consumer_offsets. Only simulations change it.
+    int32_t offsets_partitions = kOffsetsPartitions;
   };
   using Done = absl::AnyInvocable<void(absl::StatusOr<active::AdminResponse>)>;
 
