@@ -20,6 +20,7 @@
 #include "broker/data_plane.h"
 #include "broker/follow/isr_reporter.h"
 #include "broker/follow/leader_links.h"
+#include "broker/group_plane.h"
 #include "broker/membership.h"
 #include "broker/node_metrics.h"
 #include "broker/replication/high_watermark_file.h"
@@ -39,6 +40,7 @@
 #include "storage/env/random.h"
 #include "storage/env/system_clock.h"
 #include "storage/log/log_directory.h"
+#include "storage/offsets/offset_store.h"
 
 namespace barnabas::broker {
 namespace {
@@ -127,6 +129,15 @@ class RunningBroker final : public BrokerProcess {
                         .network = connections_.leaders.get(),
                         .reporter = connections_.reporter.get(),
                         .files = &files_});
+    groups_ = std::make_unique<GroupPlane>(GroupPlane::Deps{
+        .context = data_->context(),
+        .metadata = &published_state_.metadata,
+        .clock = data_->clock_watch(),
+        .registry = &registry_,
+        .controller_channels = &connections_.controller_channels,
+        .controllers = &connections_.controllers});
+    data_->SetGroups(groups_->router());
+    RETURN_IF_ERROR(groups_->Start());
     membership_ = std::make_unique<Membership>(
         config_, incarnation,
         Membership::Deps{
@@ -206,8 +217,10 @@ class RunningBroker final : public BrokerProcess {
     if (listening_servers_.clients != nullptr) {
       listening_servers_.clients->StopAccepting();
       data_->DrainStreams(kStreamsPatience);
+      groups_->EndCalls();
       listening_servers_.clients->Shutdown(kCallsPatience);
     }
+    if (groups_ != nullptr) groups_->Stop();
     if (listening_servers_.peers != nullptr) {
       listening_servers_.peers->Shutdown(kCallsPatience);
     }
@@ -227,6 +240,8 @@ class RunningBroker final : public BrokerProcess {
     threads_.Stop();
     services_.reset();
     replication_.reset();
+    // Closes RocksDB.
+    groups_.reset();
     if (!closed || !epoch.has_value()) return;
     const absl::Status marked = directory_->MarkCleanStop(*epoch);
     LOG_IF(ERROR, !marked.ok())
@@ -237,14 +252,15 @@ class RunningBroker final : public BrokerProcess {
  private:
   absl::StatusOr<std::unique_ptr<log::LogDirectory>> OpenDirectory() {
     const std::optional<Uuid> cluster = Uuid::Parse(config_.cluster().id());
-    return log::LogDirectory::Open({.files = &files_,
-                                    .clock = &clock_,
-                                    .path = config_.node().data_dirs(0),
-                                    .node_id = NodeId(config_.node().id()),
-                                    .role = "broker",
-                                    .cluster_id = cluster,
-                                    .seed = env::RandomSeed(),
-                                    .owner_files = {kHighWatermarksFileName}});
+    return log::LogDirectory::Open(
+        {.files = &files_,
+         .clock = &clock_,
+         .path = config_.node().data_dirs(0),
+         .node_id = NodeId(config_.node().id()),
+         .role = "broker",
+         .cluster_id = cluster,
+         .seed = env::RandomSeed(),
+         .owner_files = {kHighWatermarksFileName, offsets::kDirectoryName}});
   }
 
   void ConnectToNodes(uint64_t seed) {
@@ -359,7 +375,10 @@ class RunningBroker final : public BrokerProcess {
                       },
                   .started =
                       [this] { return published_state_.health.StartupError(); },
-                  .metrics = [this] { return registry_.Render(); }})}));
+                  .metrics =
+                      [this] {
+                        return registry_.Render() + groups_->lag().Render();
+                      }})}));
     return absl::OkStatus();
   }
 
@@ -380,6 +399,7 @@ class RunningBroker final : public BrokerProcess {
   NodeConnections connections_;
   std::unique_ptr<DataPlane> data_;
   BrokerThreads threads_;
+  std::unique_ptr<GroupPlane> groups_;
   std::unique_ptr<Membership> membership_;
   std::unique_ptr<BrokerServices> services_;
   std::unique_ptr<ReplicationService> replication_;

@@ -1,5 +1,6 @@
 #include "broker/broker_services.h"
 
+#include "broker/service/groups_service.h"
 #include "broker/service/log_dirs.h"
 
 namespace barnabas::broker {
@@ -7,6 +8,7 @@ namespace barnabas::broker {
 BrokerServices::BrokerServices(const Deps& deps)
     : producer_(deps.context, deps.ids),
       consumer_(deps.context),
+      groups_(MakeGroupsService(deps.context)),
       discovery_(deps.context, deps.board, deps.cluster_id, deps.disk),
       topic_admin_(deps.context, deps.forwarder),
       config_admin_(deps.forwarder),
@@ -22,6 +24,7 @@ std::vector<rpc::ServedService> BrokerServices::All() {
   return {
       {v1::Producer::service_full_name(), &producer_},
       {v1::Consumer::service_full_name(), &consumer_},
+      {kGroupsService, groups_.get()},
       {v1::Discovery::service_full_name(), &discovery_},
       {v1::TopicAdmin::service_full_name(), &topic_admin_},
       {v1::ConfigAdmin::service_full_name(), &config_admin_},
@@ -34,6 +37,7 @@ std::vector<rpc::ServedService> BrokerServices::All() {
 std::vector<std::string> BrokerServices::Names() {
   return {v1::Producer::service_full_name(),
           v1::Consumer::service_full_name(),
+          kGroupsService,
           v1::Discovery::service_full_name(),
           v1::TopicAdmin::service_full_name(),
           v1::ConfigAdmin::service_full_name(),

@@ -5,6 +5,7 @@
 #ifndef BARNABAS_BROKER_BROKER_SERVICES_H_
 #define BARNABAS_BROKER_BROKER_SERVICES_H_
 
+#include <memory>
 #include <string>
 #include <vector>
 
@@ -46,6 +47,7 @@ class BrokerServices {
  private:
   ProducerService producer_;
   ConsumerService consumer_;
+  const std::unique_ptr<grpc::Service> groups_;
   DiscoveryService discovery_;
   TopicAdminService topic_admin_;
   ConfigAdminService config_admin_;

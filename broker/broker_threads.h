@@ -1,4 +1,4 @@
-// BrokerThreads: all threads of a broker except those of gRPC.
+// BrokerThreads: all threads of a broker except those of gRPC and of groups.
 //
 // These are the loops for metadata, for the controller connection, for streams
 // between brokers, for partitions and for readers, and the workers for blocking

@@ -55,6 +55,8 @@ class DataPlane {
 
   PartitionTable* table() { return &table_; }
   const ServiceContext* context() const { return &context_; }
+  // Completes the context. Groups are created later, since they use partitions.
+  void SetGroups(GroupRouter* groups) { context_.groups = groups; }
   rpc::CallMetrics* calls() { return service_metrics_.calls(); }
   DiskGuard* disk() { return &disk_; }
   ClockWatch* clock_watch() { return &clock_watch_; }

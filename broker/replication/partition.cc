@@ -10,6 +10,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "broker/replica/leader_state.h"
+#include "proto/types/offsets_topic.h"
 #include "proto/types/status_macros.h"
 #include "proto/types/text.h"
 
@@ -320,7 +321,9 @@ void Partition::Produce(ProducedBatch batch) {
   // If the disk is full, a replica with free space takes over.
   if (checked.ok() && deps_.disk != nullptr) {
     const absl::Status space = deps_.disk->Check();
-    if (!space.ok() && !leader_.YieldToAny()) checked = space;
+    // If there is none, groups use the reserve, so that consumers go on.
+    if (!space.ok() && !leader_.YieldToAny() && topic_ != kOffsetsTopic)
+      checked = space;
   }
   if (checked.ok()) {
     leader_.Produce(std::move(batch));

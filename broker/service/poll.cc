@@ -3,6 +3,7 @@
 #include <grpcpp/server_context.h>
 
 #include <algorithm>
+#include <map>
 #include <memory>
 #include <optional>
 #include <utility>
@@ -12,6 +13,7 @@
 #include "broker/access/partition_reader.h"
 #include "broker/access/read_wait.h"
 #include "broker/access/topic_lookup.h"
+#include "broker/service/group_router.h"
 #include "client/rpc/status_bridge.h"
 #include "proto/types/error.h"
 #include "proto/types/error_proto.h"
@@ -46,10 +48,14 @@ class PollCall : public grpc::ServerUnaryReactor,
         request_(*request),
         response_(response) {}
 
-  void Begin() {
+  // `deadline` limits the time for reading committed offsets.
+  void Begin(absl::Duration deadline) {
     self_ = shared_from_this();
     context_->streams->Add(self_);
-    loop_->PostAlways([self = shared_from_this()] { self->Start(); });
+    loop_->PostAlways([self = shared_from_this(), deadline] {
+      if (self->request_.group().empty()) return self->Start();
+      self->ReadCommitted(deadline);
+    });
   }
 
   void GoAway() override {
@@ -69,6 +75,25 @@ class PollCall : public grpc::ServerUnaryReactor,
   }
 
  private:
+  void ReadCommitted(absl::Duration deadline) {
+    const image::ClusterImage image = context_->table->image();
+    const auto topic = FindTopic(image, request_.topic());
+    if (!topic.ok()) return Answer(topic.status());
+    v1::GetOffsetsRequest read;
+    read.set_group(request_.group());
+    read.add_topics()->set_topic((*topic)->name);
+    context_->groups->Call<v1::GetOffsetsResponse>(
+        read, deadline, [self = shared_from_this()](auto committed) {
+          self->loop_->PostAlways([self, committed = std::move(committed)] {
+            if (!committed.ok()) return self->Answer(committed.status());
+            for (const v1::GroupOffset& offset : committed->offsets()) {
+              self->committed_[offset.partition()].set_offset(offset.offset());
+            }
+            self->Start();
+          });
+        });
+  }
+
   void Start() {
     // A stopping broker has already sent the response.
     if (answered_) return;
@@ -95,11 +120,6 @@ class PollCall : public grpc::ServerUnaryReactor,
   }
 
   absl::Status OpenPlaces() {
-    if (!request_.group().empty()) {
-      return MakeError(ErrorCode::kUnsupportedFeature,
-                       "consumer groups are not supported yet",
-                       "leave `group` empty and set the positions");
-    }
     const image::ClusterImage image = context_->table->image();
     ASSIGN_OR_RETURN(const image::TopicState* topic,
                      FindTopic(image, request_.topic()));
@@ -130,8 +150,10 @@ class PollCall : public grpc::ServerUnaryReactor,
       place.error = found.status();
       return;
     }
-    const absl::StatusOr<Offset> offset =
-        ResolvePosition(**found, from, request_.begin());
+    const auto committed = committed_.find(partition);
+    const absl::StatusOr<Offset> offset = ResolvePosition(
+        **found, from,
+        committed == committed_.end() ? request_.begin() : committed->second);
     if (!offset.ok()) {
       place.error = offset.status();
       return;
@@ -223,6 +245,8 @@ class PollCall : public grpc::ServerUnaryReactor,
 
   std::shared_ptr<PollCall> self_;
   std::string topic_;
+  // The offsets of the group, by partition.
+  std::map<int32_t, v1::Position> committed_;
   std::vector<Place> places_;
   std::shared_ptr<ReadWait> wait_;
   env::TimerId timer_ = 0;
@@ -239,7 +263,7 @@ grpc::ServerUnaryReactor* StartPoll(const ServiceContext* context,
                                     const v1::PollRequest* request,
                                     v1::PollResponse* response) {
   auto poll = std::make_shared<PollCall>(context, call, request, response);
-  poll->Begin();
+  poll->Begin(context->groups->DeadlineOf(*call));
   return poll.get();
 }
 

@@ -4,7 +4,7 @@
 // again. After the timeout, the partitions in the response are empty. Sizes are
 // limited to 1 KiB to 32 MiB. It runs on a reading loop.
 //
-// Errors of the call: UNKNOWN_TOPIC, INVALID_REQUEST, UNSUPPORTED_FEATURE for
+// Errors of the call: UNKNOWN_TOPIC, INVALID_REQUEST, those of GetOffsets for
 // `group`. Errors of a partition are in its part of the response.
 #ifndef BARNABAS_BROKER_SERVICE_POLL_H_
 #define BARNABAS_BROKER_SERVICE_POLL_H_

@@ -33,6 +33,8 @@ inline constexpr absl::Duration kHeartbeatMax = absl::Seconds(60);
 // Number of missed heartbeats after which a client counts as disconnected.
 inline constexpr int kHeartbeatsMissed = 3;
 
+class GroupRouter;
+
 struct ServiceContext {
   BrokerId self;
   const env::Clock* clock = nullptr;
@@ -50,6 +52,7 @@ struct ServiceContext {
   std::string data_dir;
   // Identifies streams in logs and responses.
   std::string incarnation;
+  GroupRouter* groups = nullptr;
 };
 
 // Returns the heartbeat interval for a requested `wanted_ms` (0 for the

@@ -1,0 +1,446 @@
+#include "broker/group/group.h"
+
+#include <algorithm>
+
+#include "absl/strings/str_cat.h"
+#include "broker/group/assignor.h"
+#include "broker/group/join_rules.h"
+#include "proto/types/error.h"
+#include "proto/types/limits.h"
+#include "proto/types/seeded_bug.h"
+#include "proto/types/status_macros.h"
+
+namespace barnabas::group {
+namespace {
+
+// Limits of the description of rebalances.
+constexpr size_t kRebalancesMax = 5;
+constexpr int kMovesMax = 16;
+constexpr int kCausesMax = 3;
+
+int32_t CountOf(const image::TopicState& topic) {
+  return static_cast<int32_t>(topic.partitions.size());
+}
+
+KnownTopic NewTopic(const image::TopicState& topic, int32_t first_partitions) {
+  return {topic.name, first_partitions, CountOf(topic), std::nullopt};
+}
+
+}  // namespace
+
+Group::Group(std::string name, GroupTable* table, const Instant& now)
+    : name_(std::move(name)), table_(table) {
+  auto stored = table_->Get<GroupValue>(KeyOf(RecordType::kGroup));
+  if (!stored.has_value()) return;
+  exists_ = true;
+  value_ = *std::move(stored);
+  table_->ForEach<MemberValue>(KeyPrefix(RecordType::kMember, name_),
+                               [&](const RecordKey& key, MemberValue& value) {
+                                 members_[key.name].value = std::move(value);
+                               });
+  for (auto& [id, member] : members_) {
+    member.target = table_->Get<TargetValue>(KeyOf(RecordType::kTarget, id))
+                        .value_or(TargetValue());
+    member.current = table_->Get<CurrentValue>(KeyOf(RecordType::kCurrent, id))
+                         .value_or(CurrentValue());
+    member.expires =
+        now.monotonic + absl::Milliseconds(member.value.session_timeout_ms);
+    member.release_by =
+        now.monotonic + absl::Milliseconds(member.value.rebalance_timeout_ms);
+    if (SEEDED_BUG(kForgetsMemberEpoch)) member.current.epoch = GroupEpoch(0);
+    if (SEEDED_BUG(kKeepsSessionTimeAfterMove)) {
+      member.expires -=
+          absl::Milliseconds(now.wall_ms - value_.rebalances.back().time_ms());
+    }
+    for (const auto& owned : member.current.assigned) owners_[owned.first] = id;
+    for (const auto& owned : member.current.revoking) owners_[owned.first] = id;
+  }
+}
+
+RecordKey Group::KeyOf(RecordType type, const std::string& member) const {
+  return {.type = type, .group = name_, .name = member};
+}
+
+std::string Group::assignor() const {
+  return members_.empty() ? "" : members_.begin()->second.value.assignor;
+}
+
+v1::GroupState Group::state() const {
+  if (members_.empty()) return v1::GROUP_STATE_EMPTY;
+  for (const auto& [id, member] : members_) {
+    if (member.current.state != MemberState::kStable)
+      return v1::GROUP_STATE_RECONCILING;
+  }
+  return v1::GROUP_STATE_STABLE;
+}
+
+bool Group::Subscribes(const TopicId& topic) const {
+  const auto known = value_.topics.find(topic);
+  return known != value_.topics.end() &&
+         !known->second.unsubscribed_ms.has_value();
+}
+
+std::string Group::OwnerOf(const TopicPartition& partition) const {
+  const auto owner = owners_.find(partition);
+  return owner == owners_.end() ? "" : owner->second;
+}
+
+std::string Group::FindInstance(const std::string& instance_id) const {
+  if (instance_id.empty()) return "";
+  for (const auto& [id, member] : members_) {
+    if (member.value.instance_id == instance_id) return id;
+  }
+  return "";
+}
+
+const std::set<TopicId>& Group::Resolve(const MemberValue& member,
+                                        const image::ClusterImage& image) {
+  const auto [entry, added] =
+      resolved_.try_emplace({member.topics, member.pattern});
+  if (added) entry->second = TopicsOf(member, image);
+  return entry->second;
+}
+
+std::set<TopicId> Group::SubscribedTopics(const image::ClusterImage& image) {
+  std::set<const std::set<TopicId>*> used;
+  std::set<TopicId> topics;
+  for (const auto& [id, member] : members_) {
+    const std::set<TopicId>& own = Resolve(member.value, image);
+    if (used.insert(&own).second) topics.insert(own.begin(), own.end());
+  }
+  std::erase_if(resolved_, [&](const auto& entry) {
+    return !used.contains(&entry.second);
+  });
+  return topics;
+}
+
+void Group::OnTopicsChanged(const image::ClusterImage& image) {
+  resolved_.clear();
+  for (const auto& [id, known] : value_.topics) {
+    if (Subscribes(id) && image.FindTopic(id) == nullptr) {
+      AddCause(v1::REBALANCE_CAUSE_TOPIC_DELETED,
+               absl::StrCat("topic ", known.name, " was deleted"));
+    }
+  }
+  for (const TopicId& id : SubscribedTopics(image)) {
+    const image::TopicState& topic = *image.FindTopic(id);
+    const auto [known, added] =
+        value_.topics.try_emplace(id, NewTopic(topic, 0));
+    if (added) {
+      AddCause(v1::REBALANCE_CAUSE_TOPIC_CREATED,
+               absl::StrCat("topic ", topic.name, " was created"));
+    } else if (known->second.partitions != CountOf(topic)) {
+      AddCause(v1::REBALANCE_CAUSE_TOPIC_GREW,
+               absl::StrCat("topic ", topic.name, " grew from ",
+                            known->second.partitions, " to ", CountOf(topic),
+                            " partitions"));
+    }
+  }
+}
+
+absl::Status Group::CheckAdmission(const MemberValue& value,
+                                   const std::string& replaced,
+                                   const image::ClusterImage& image) {
+  const size_t others = members_.size() - members_.count(replaced);
+  if (others >= kMembersPerGroupMax) {
+    return MakeError(ErrorCode::kGroupFull,
+                     absl::StrCat("group ", name_, " has ", others,
+                                  " members, which is the limit"),
+                     "stop a member, or use another group");
+  }
+  if (others > 0 && value.assignor != assignor()) {
+    return MakeError(
+        ErrorCode::kUnsupportedAssignor,
+        absl::StrCat("the members of group ", name_, " use the assignor ",
+                     assignor(), ", not ", value.assignor),
+        "use the same assignor, or stop all members to change it");
+  }
+  // A member that adds no topic is accepted, even if topics have grown beyond
+  // the limit meanwhile.
+  const std::set<TopicId>& own = Resolve(value, image);
+  if (std::all_of(own.begin(), own.end(),
+                  [&](const TopicId& id) { return Subscribes(id); })) {
+    return absl::OkStatus();
+  }
+  std::set<TopicId> topics = own;
+  topics.merge(SubscribedTopics(image));
+  int64_t partitions = 0;
+  for (const TopicId& id : topics) partitions += CountOf(*image.FindTopic(id));
+  if (partitions <= kPartitionsPerGroupMax) return absl::OkStatus();
+  return MakeError(
+      ErrorCode::kGroupFull,
+      absl::StrCat("group ", name_, " would read ", partitions,
+                   " partitions; the limit is ", kPartitionsPerGroupMax),
+      "divide the topics among several groups");
+}
+
+absl::Status Group::Put(const std::string& id, MemberValue value,
+                        const image::ClusterImage& image, const Instant& now) {
+  if (value.assignor.empty())
+    value.assignor = members_.empty() ? "uniform" : assignor();
+  const std::string old_id =
+      members_.contains(id) ? id : FindInstance(value.instance_id);
+  if (!old_id.empty()) {
+    const Member& old = members_.at(old_id);
+    if (old.value.instance_id != value.instance_id) {
+      return MakeError(
+          ErrorCode::kInvalidRequest,
+          absl::StrCat("member ", id, " has joined with another instance id"),
+          "join with a new member id");
+    }
+    if (old_id != id && old.session != 0) {
+      const absl::Duration left =
+          absl::Ceil(old.expires - now.monotonic, absl::Seconds(1));
+      return WithRetryAfter(
+          MakeError(
+              ErrorCode::kUnreleasedInstanceId,
+              absl::StrCat("member ", old_id, " on ", old.value.host,
+                           " is connected with the instance id ",
+                           value.instance_id),
+              absl::StrCat("give each process its own instance id; if that "
+                           "member has failed, its session ends within ",
+                           absl::FormatDuration(left))),
+          500);
+    }
+  }
+  RETURN_IF_ERROR(CheckAdmission(value, old_id, image));
+  if (!old_id.empty() && old_id != id) TakeOver(old_id, id);
+  Member& member = members_[id];
+  if (old_id.empty()) {
+    MarkAllRecords(id);
+    AddCause(v1::REBALANCE_CAUSE_MEMBER_JOINED,
+             absl::StrCat("member ", id, " joined"));
+  } else if (member.value.topics != value.topics ||
+             member.value.pattern != value.pattern) {
+    AddCause(v1::REBALANCE_CAUSE_SUBSCRIPTION_CHANGED,
+             absl::StrCat("member ", id, " changed its subscription"));
+  }
+  if (member.value != value) changed_.emplace(RecordType::kMember, id);
+  member.value = std::move(value);
+  exists_ = true;
+  return absl::OkStatus();
+}
+
+void Group::TakeOver(const std::string& old_id, const std::string& id) {
+  Release(old_id);
+  auto node = members_.extract(old_id);
+  node.key() = id;
+  for (const auto& owned : node.mapped().current.assigned)
+    owners_[owned.first] = id;
+  members_.insert(std::move(node));
+  MarkAllRecords(old_id);
+  MarkAllRecords(id);
+}
+
+void Group::Remove(const std::string& id, v1::RebalanceCause cause,
+                   const std::string& what) {
+  Release(id);
+  const Member& member = members_.at(id);
+  for (const auto& owned : member.current.assigned) owners_.erase(owned.first);
+  for (const TopicPartition& key : member.target.partitions) vacated_[key] = id;
+  AddCause(cause, absl::StrCat("member ", id, " ", what));
+  MarkAllRecords(id);
+  members_.erase(id);
+}
+
+void Group::Release(const std::string& id) {
+  CurrentValue& current = members_.at(id).current;
+  if (current.state != MemberState::kRevoking) return;
+  for (const auto& owned : current.revoking) owners_.erase(owned.first);
+  current.revoking.clear();
+  current.state = MemberState::kWaiting;
+  changed_.emplace(RecordType::kCurrent, id);
+}
+
+void Group::ForgetTopics(int64_t time_ms) {
+  const size_t forgotten = std::erase_if(value_.topics, [&](const auto& known) {
+    return known.second.unsubscribed_ms.value_or(INT64_MAX) <= time_ms;
+  });
+  if (forgotten > 0) changed_.emplace(RecordType::kGroup, "");
+}
+
+void Group::AddCause(v1::RebalanceCause cause, const std::string& reason) {
+  if (++causes_ == 1) {
+    next_.set_cause(cause);
+    next_.set_reason(reason);
+  } else if (causes_ <= kCausesMax) {
+    absl::StrAppend(next_.mutable_reason(), "; ", reason);
+  } else if (causes_ == kCausesMax + 1) {
+    absl::StrAppend(next_.mutable_reason(), "; and further changes");
+  }
+}
+
+std::optional<v1::Rebalance> Group::Settle(const image::ClusterImage& image,
+                                           const Instant& now) {
+  if (causes_ == 0 && changed_.empty()) return std::nullopt;
+  std::optional<v1::Rebalance> rebalance;
+  if (std::exchange(causes_, 0) > 0) {
+    value_.epoch = value_.epoch.Next();
+    UpdateKnownTopics(image, now);
+    rebalance = ComputeTargets(image, now);
+    if (value_.rebalances.size() >= kRebalancesMax)
+      value_.rebalances.erase(value_.rebalances.begin());
+    value_.rebalances.push_back(*rebalance);
+    changed_.emplace(RecordType::kGroup, "");
+    changed_.emplace(RecordType::kTargetEpoch, "");
+  }
+  for (auto& [id, member] : members_) Revoke(id, member, now);
+  for (auto& [id, member] : members_) Grant(id, member);
+  Store(now);
+  return rebalance;
+}
+
+void Group::UpdateKnownTopics(const image::ClusterImage& image,
+                              const Instant& now) {
+  std::erase_if(value_.topics, [&](const auto& known) {
+    return image.FindTopic(known.first) == nullptr;
+  });
+  for (auto& [id, known] : value_.topics) {
+    known.unsubscribed_ms = known.unsubscribed_ms.value_or(now.wall_ms);
+  }
+  for (const TopicId& id : SubscribedTopics(image)) {
+    const image::TopicState& topic = *image.FindTopic(id);
+    KnownTopic& known =
+        value_.topics.try_emplace(id, NewTopic(topic, CountOf(topic)))
+            .first->second;
+    known.partitions = CountOf(topic);
+    known.unsubscribed_ms.reset();
+  }
+}
+
+v1::Rebalance Group::ComputeTargets(const image::ClusterImage& image,
+                                    const Instant& now) {
+  std::map<TopicId, int32_t> counts;
+  for (const auto& [id, known] : value_.topics) {
+    if (Subscribes(id)) counts[id] = known.partitions;
+  }
+  // By instance id first, so that a static member keeps its place in the order
+  // when it returns with another member id.
+  std::set<std::pair<std::string, std::string>> order;
+  for (const auto& [id, member] : members_)
+    order.emplace(member.value.instance_id, id);
+  std::vector<AssignorMember> inputs;
+  for (const auto& [instance, id] : order) {
+    const Member& member = members_.at(id);
+    inputs.push_back(
+        {&Resolve(member.value, image), &member.target.partitions});
+  }
+  auto targets = Assign(AssignorNamed(assignor()).value_or(Assignor::kUniform),
+                        counts, inputs);
+
+  std::map<TopicPartition, v1::MovedPartition> moves;
+  for (const auto& [key, id] : std::exchange(vacated_, {}))
+    moves[key].set_from_member(id);
+  size_t index = 0;
+  for (const auto& [instance, id] : order) {
+    std::set<TopicPartition>& before = members_.at(id).target.partitions;
+    std::set<TopicPartition>& after = targets[index++];
+    if (before == after) continue;
+    for (const TopicPartition& key : before) {
+      if (!after.contains(key)) moves[key].set_from_member(id);
+    }
+    for (const TopicPartition& key : after) {
+      if (!before.contains(key)) moves[key].set_to_member(id);
+    }
+    before = std::move(after);
+    changed_.emplace(RecordType::kTarget, id);
+  }
+
+  v1::Rebalance rebalance = std::exchange(next_, {});
+  rebalance.set_group_epoch(value_.epoch.value());
+  rebalance.set_time_ms(now.wall_ms);
+  for (auto& [key, move] : moves) {
+    const image::TopicState* topic = image.FindTopic(key.topic);
+    if (topic == nullptr) continue;
+    rebalance.set_moved_count(rebalance.moved_count() + 1);
+    if (rebalance.moved_size() == kMovesMax) continue;
+    move.set_topic(topic->name);
+    move.set_partition(key.partition.value());
+    *rebalance.add_moved() = std::move(move);
+  }
+  return rebalance;
+}
+
+void Group::Revoke(const std::string& id, Member& member, const Instant& now) {
+  CurrentValue& current = member.current;
+  if (current.state == MemberState::kRevoking || current.epoch == value_.epoch)
+    return;
+  for (const auto& owned : current.assigned) {
+    if (!member.target.partitions.contains(owned.first))
+      current.revoking.insert(owned);
+  }
+  if (current.revoking.empty()) return;
+  for (const auto& owned : current.revoking) {
+    current.assigned.erase(owned.first);
+    if (SEEDED_BUG(kAssignsBeforeRelease)) owners_.erase(owned.first);
+  }
+  current.state = MemberState::kRevoking;
+  member.release_by =
+      now.monotonic + absl::Milliseconds(member.value.rebalance_timeout_ms);
+  member.outdated = true;
+  changed_.emplace(RecordType::kCurrent, id);
+  if (member.away) Release(id);
+}
+
+void Group::Grant(const std::string& id, Member& member) {
+  CurrentValue& current = member.current;
+  if (current.state == MemberState::kRevoking) return;
+  bool changed = current.epoch != value_.epoch;
+  if (!changed && current.state == MemberState::kStable) return;
+  if (changed)
+    current.previous_epoch = std::exchange(current.epoch, value_.epoch);
+  for (const TopicPartition& key : member.target.partitions) {
+    if (!owners_.try_emplace(key, id).second) continue;
+    current.assigned[key] = current.epoch;
+    changed = true;
+  }
+  if (!changed) return;
+  current.state = current.assigned.size() == member.target.partitions.size()
+                      ? MemberState::kStable
+                      : MemberState::kWaiting;
+  member.outdated = true;
+  changed_.emplace(RecordType::kCurrent, id);
+}
+
+void Group::MarkAllRecords(const std::string& id) {
+  changed_.emplace(RecordType::kMember, id);
+  changed_.emplace(RecordType::kTarget, id);
+  changed_.emplace(RecordType::kCurrent, id);
+}
+
+void Group::Store(const Instant& now) {
+  table_->PermitSplit();
+  for (const auto& [type, id] : std::exchange(changed_, {})) {
+    const RecordKey key = KeyOf(type, id);
+    const auto member = members_.find(id);
+    if (type == RecordType::kGroup) {
+      table_->Put(key, value_);
+    } else if (type == RecordType::kTargetEpoch) {
+      table_->Put(
+          key, TargetEpochValue{.epoch = value_.epoch, .time_ms = now.wall_ms});
+    } else if (member == members_.end()) {
+      table_->Delete(key);
+    } else if (type == RecordType::kMember) {
+      table_->Put(key, member->second.value);
+    } else if (type == RecordType::kTarget) {
+      table_->Put(key, member->second.target);
+    } else {
+      table_->Put(key, member->second.current);
+    }
+  }
+}
+
+void Group::Create() {
+  if (!std::exchange(exists_, true))
+    table_->Put(KeyOf(RecordType::kGroup), value_);
+}
+
+void Group::Delete() {
+  table_->Delete(KeyOf(RecordType::kTargetEpoch));
+  table_->Delete(KeyOf(RecordType::kGroup));
+  exists_ = false;
+  value_ = {};
+  changed_.clear();
+}
+
+}  // namespace barnabas::group

@@ -1,0 +1,145 @@
+// Group: the members of one consumer group and their partitions (KIP-848).
+//
+// GroupCore changes members and topics, and then calls Settle. Settle computes
+// new targets if necessary, moves each member towards its target, and adds the
+// records for all changes to the table:
+//
+//   state             condition                          next state
+//   stable, waiting   has a partition outside of target  revoking, same epoch
+//   stable, waiting   another member has part of target  waiting, group epoch
+//   stable, waiting   otherwise                          stable, group epoch
+//   revoking          Release                            as from waiting
+//
+// A partition has at most one owner (G1). It changes its owner only after the
+// old one has released it or was removed (G3).
+#ifndef BARNABAS_BROKER_GROUP_GROUP_H_
+#define BARNABAS_BROKER_GROUP_GROUP_H_
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/time/time.h"
+#include "barnabas/v1/groups.pb.h"
+#include "broker/group/group_records.h"
+#include "broker/group/group_table.h"
+#include "metadata/image/cluster_image.h"
+
+namespace barnabas::group {
+
+// Identifies the stream of a member. Never 0.
+using SessionId = uint64_t;
+
+struct Instant {
+  absl::Duration monotonic;
+  int64_t wall_ms = 0;
+};
+
+struct Member {
+  // Stored in the log.
+  MemberValue value;
+  TargetValue target;
+  CurrentValue current;
+
+  // In memory only. `session` is 0 while the member is not connected.
+  SessionId session = 0;
+  // The member is removed at this time, unless it sends something before.
+  absl::Duration expires;
+  // The same while it is revoking, unless it releases the partitions before.
+  absl::Duration release_by;
+  // A static member has left, so it reads nothing.
+  bool away = false;
+  // The member was not sent its present assignment yet.
+  bool outdated = false;
+};
+
+class Group {
+ public:
+  // Reads the group, if the table has it. The timeouts of its members begin
+  // again, because they must first find this coordinator (G12).
+  Group(std::string name, GroupTable* table, const Instant& now);
+
+  const std::string& name() const { return name_; }
+  bool exists() const { return exists_; }
+  const GroupValue& value() const { return value_; }
+  const std::map<std::string, Member>& members() const { return members_; }
+  // Callers change only the fields that are not stored.
+  std::map<std::string, Member>& members() { return members_; }
+  std::string assignor() const;
+  v1::GroupState state() const;
+  bool Subscribes(const TopicId& topic) const;
+  // Both return a member id, or an empty text.
+  std::string OwnerOf(const TopicPartition& partition) const;
+  std::string FindInstance(const std::string& instance_id) const;
+
+  // Call it first, and whenever topics were created, deleted or extended.
+  void OnTopicsChanged(const image::ClusterImage& image);
+  // Adds or updates a member. A new one takes over the partitions of a member
+  // with its instance id. Errors, after which nothing has changed: GROUP_FULL,
+  // UNSUPPORTED_ASSIGNOR, UNRELEASED_INSTANCE_ID, INVALID_REQUEST.
+  absl::Status Put(const std::string& id, MemberValue value,
+                   const image::ClusterImage& image, const Instant& now);
+  // `what` continues the sentence "member ID …".
+  void Remove(const std::string& id, v1::RebalanceCause cause,
+              const std::string& what);
+  // The member no longer reads the partitions that it had to release.
+  void Release(const std::string& id);
+  // Forgets the topics whose last subscription ended at `time_ms` or earlier.
+  void ForgetTopics(int64_t time_ms);
+  // Returns the rebalance, if there was one.
+  std::optional<v1::Rebalance> Settle(const image::ClusterImage& image,
+                                      const Instant& now);
+
+  // For groups without members. Both add their records immediately.
+  void Create();
+  void Delete();
+
+ private:
+  using SubscriptionKey = std::pair<std::vector<std::string>, std::string>;
+
+  RecordKey KeyOf(RecordType type, const std::string& member = "") const;
+  const std::set<TopicId>& Resolve(const MemberValue& member,
+                                   const image::ClusterImage& image);
+  std::set<TopicId> SubscribedTopics(const image::ClusterImage& image);
+  // `replaced` is the id of the member whose place `value` takes, if any.
+  absl::Status CheckAdmission(const MemberValue& value,
+                              const std::string& replaced,
+                              const image::ClusterImage& image);
+  void TakeOver(const std::string& old_id, const std::string& id);
+  // Makes the next Settle compute new targets.
+  void AddCause(v1::RebalanceCause cause, const std::string& reason);
+  void UpdateKnownTopics(const image::ClusterImage& image, const Instant& now);
+  v1::Rebalance ComputeTargets(const image::ClusterImage& image,
+                               const Instant& now);
+  void Revoke(const std::string& id, Member& member, const Instant& now);
+  void Grant(const std::string& id, Member& member);
+  void MarkAllRecords(const std::string& id);
+  void Store(const Instant& now);
+
+  const std::string name_;
+  GroupTable* const table_;
+
+  bool exists_ = false;
+  GroupValue value_;
+  std::map<std::string, Member> members_;
+  // The member that has each partition, assigned or revoking.
+  std::map<TopicPartition, std::string> owners_;
+  // The topics of each distinct subscription.
+  std::map<SubscriptionKey, std::set<TopicId>> resolved_;
+
+  // Changes since the last Settle: the records to write, by type and member id;
+  // the causes of a rebalance; the targets of removed members.
+  std::set<std::pair<RecordType, std::string>> changed_;
+  v1::Rebalance next_;
+  int causes_ = 0;
+  std::map<TopicPartition, std::string> vacated_;
+};
+
+}  // namespace barnabas::group
+
+#endif  // BARNABAS_BROKER_GROUP_GROUP_H_

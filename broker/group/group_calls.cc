@@ -1,0 +1,159 @@
+// The part of GroupCore that answers the unary calls of the service Groups.
+#include <algorithm>
+#include <iterator>
+#include <set>
+#include <string>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "broker/group/group_core.h"
+#include "broker/group/group_view.h"
+#include "broker/group/join_rules.h"
+#include "proto/types/error.h"
+#include "proto/types/status_macros.h"
+
+namespace barnabas::group {
+namespace {
+
+absl::Status CheckEmpty(const Group& group) {
+  constexpr int kNamedMax = 5;
+  if (group.members().empty()) return absl::OkStatus();
+  std::string message = absl::StrCat("group ", group.name(), " has members: ");
+  int named = 0;
+  for (const auto& [id, member] : group.members()) {
+    if (named == kNamedMax) {
+      absl::StrAppend(&message, " and ", group.members().size() - named,
+                      " more");
+      break;
+    }
+    absl::StrAppend(&message, named++ > 0 ? ", " : "", id, " on ",
+                    member.value.host);
+  }
+  return MakeError(ErrorCode::kGroupNotEmpty, message,
+                   "stop the members first; `barnabas group remove-member` "
+                   "removes one that no longer runs");
+}
+
+}  // namespace
+
+int32_t PageSizeOf(const v1::ListGroupsRequest& request) {
+  return request.groups_max() <= 0 ? 1000
+                                   : std::min(request.groups_max(), 10000);
+}
+
+void GroupCore::On(const Called& event) {
+  const auto answer = [this](const auto& request) -> absl::StatusOr<Response> {
+    if constexpr (requires { request.group(); }) {
+      RETURN_IF_ERROR(CheckGroupName(request.group()));
+      // The call sees the effects of the earlier events of this round.
+      Settle(Use(request.group()));
+    }
+    return Answer(request);
+  };
+  replies_.responses.emplace_back(event.call,
+                                  std::visit(answer, *event.request));
+}
+
+absl::StatusOr<Group*> GroupCore::UseExisting(const std::string& name) {
+  Group& group = Use(name);
+  if (group.exists()) return &group;
+  return MakeError(ErrorCode::kUnknownGroup,
+                   absl::StrCat("there is no group ", name),
+                   "`barnabas group list`");
+}
+
+absl::StatusOr<Response> GroupCore::Answer(
+    const v1::ListGroupsRequest& request) {
+  v1::ListGroupsResponse response;
+  // The table is ordered by the length of the names first.
+  std::set<std::string> names;
+  table_.ForEachGroup("", [&](const std::string& name) {
+    if (name > request.after()) names.insert(name);
+    if (std::ssize(names) > PageSizeOf(request)) {
+      names.erase(std::prev(names.end()));
+      response.set_more(true);
+    }
+    return true;
+  });
+  for (const std::string& name : names) {
+    Group& group = Use(name);
+    Settle(group);
+    v1::GroupSummary* summary = response.add_groups();
+    summary->set_group(name);
+    summary->set_state(group.state());
+    summary->set_members(static_cast<int32_t>(group.members().size()));
+    summary->set_coordinator_id(self_.value());
+  }
+  return response;
+}
+
+absl::StatusOr<Response> GroupCore::Answer(
+    const v1::DescribeGroupRequest& request) {
+  ASSIGN_OR_RETURN(Group* const group, UseExisting(request.group()));
+  v1::DescribeGroupResponse response =
+      Describe(*group, OffsetsOf(*group), request.include_lag());
+  response.set_coordinator_id(self_.value());
+  return response;
+}
+
+absl::StatusOr<Response> GroupCore::Answer(
+    const v1::GetOffsetsRequest& request) {
+  v1::GetOffsetsResponse response;
+  for (auto& offset : OffsetsOf(Use(request.group())).Read(request.topics())) {
+    *response.add_offsets() = std::move(offset);
+  }
+  return response;
+}
+
+absl::StatusOr<Response> GroupCore::Answer(
+    const v1::CommitOffsetsRequest& request) {
+  Group& group = Use(request.group());
+  RETURN_IF_ERROR(CheckEmpty(group));
+  v1::CommitOffsetsResponse response;
+  ASSIGN_OR_RETURN(*response.mutable_refused(),
+                   Commit(group, request.offsets(), std::nullopt));
+  return response;
+}
+
+absl::StatusOr<Response> GroupCore::Answer(
+    const v1::DeleteOffsetsRequest& request) {
+  ASSIGN_OR_RETURN(Group* const group, UseExisting(request.group()));
+  ASSIGN_OR_RETURN(const int32_t deleted,
+                   OffsetsOf(*group).Delete(request.topics()));
+  v1::DeleteOffsetsResponse response;
+  response.set_deleted(deleted);
+  return response;
+}
+
+absl::StatusOr<Response> GroupCore::Answer(
+    const v1::DeleteGroupRequest& request) {
+  ASSIGN_OR_RETURN(Group* const group, UseExisting(request.group()));
+  RETURN_IF_ERROR(CheckEmpty(*group));
+  v1::DeleteGroupResponse response;
+  response.set_deleted_offsets(OffsetsOf(*group).DeleteAll());
+  group->Delete();
+  return response;
+}
+
+absl::StatusOr<Response> GroupCore::Answer(
+    const v1::RemoveMemberRequest& request) {
+  RETURN_IF_ERROR(CheckLabel("member id", request.member()));
+  ASSIGN_OR_RETURN(Group* const group, UseExisting(request.group()));
+  const std::string id = group->members().contains(request.member())
+                             ? request.member()
+                             : group->FindInstance(request.member());
+  if (id.empty()) {
+    return MakeError(
+        ErrorCode::kUnknownMember,
+        absl::StrCat("group ", group->name(), " has no member or instance ",
+                     request.member()),
+        "`barnabas group describe` lists the members");
+  }
+  Fence(*group, id, v1::REBALANCE_CAUSE_MEMBER_FENCED,
+        "was removed by an operator");
+  v1::RemoveMemberResponse response;
+  response.set_member_id(id);
+  return response;
+}
+
+}  // namespace barnabas::group

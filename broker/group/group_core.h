@@ -1,0 +1,188 @@
+// GroupCore: decides for all groups in one partition of __consumer_offsets.
+//
+// It works in rounds, one at a time. Events may be queued at any moment.
+//
+// 1. Plan handles queued events and timeouts, and returns records.
+// 2. The caller appends them, and waits until they are committed and in the
+//    table. If there are none, it confirms that it still leads the partition.
+// 3. Complete returns the replies.
+//
+// A reply thus states only what every later coordinator knows (G5, G9), and a
+// commit is checked in the order of the log (G4). If any step fails, the caller
+// destroys the core and creates another one; there is no rollback. Only groups
+// with members stay in memory. They are read from the table when first needed.
+#ifndef BARNABAS_BROKER_GROUP_GROUP_CORE_H_
+#define BARNABAS_BROKER_GROUP_GROUP_CORE_H_
+
+#include <cstdint>
+#include <deque>
+#include <map>
+#include <memory>
+#include <optional>
+#include <set>
+#include <string>
+#include <utility>
+#include <variant>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "absl/time/time.h"
+#include "barnabas/v1/groups.pb.h"
+#include "broker/group/group.h"
+#include "broker/group/group_offsets.h"
+#include "broker/group/group_table.h"
+#include "metadata/image/cluster_image.h"
+
+namespace barnabas::group {
+
+// The calls that a coordinator answers.
+using Request = std::variant<v1::ListGroupsRequest, v1::DescribeGroupRequest,
+                             v1::GetOffsetsRequest, v1::CommitOffsetsRequest,
+                             v1::DeleteOffsetsRequest, v1::DeleteGroupRequest,
+                             v1::RemoveMemberRequest>;
+using Response =
+    std::variant<v1::ListGroupsResponse, v1::DescribeGroupResponse,
+                 v1::GetOffsetsResponse, v1::CommitOffsetsResponse,
+                 v1::DeleteOffsetsResponse, v1::DeleteGroupResponse,
+                 v1::RemoveMemberResponse>;
+using CallId = uint64_t;
+// The core releases a frame when it has handled it.
+using Frame = std::shared_ptr<const v1::JoinSessionRequest>;
+
+// The number of groups that a response to `request` may have.
+int32_t PageSizeOf(const v1::ListGroupsRequest& request);
+
+class GroupCore {
+ public:
+  // The caller calls Plan at this interval, also without events.
+  static constexpr absl::Duration kTick = absl::Milliseconds(100);
+  // How long a member whose stream broke keeps its partitions.
+  static constexpr absl::Duration kReconnectTimeout = absl::Seconds(3);
+
+  // The first frame of a stream, which is `join`.
+  struct Joined {
+    SessionId session = 0;
+    Frame frame;
+    std::string host;
+  };
+  struct Received {
+    SessionId session = 0;
+    Frame frame;
+  };
+  struct Closed {
+    SessionId session = 0;
+  };
+  struct Called {
+    CallId call = 0;
+    std::shared_ptr<const Request> request;
+  };
+  using Event = std::variant<Joined, Received, Closed, Called>;
+
+  struct Metadata {
+    // It must be at least as new as the image of any earlier coordinator.
+    image::ClusterImage image;
+    // Changes when a topic is created, deleted or extended.
+    int64_t topics_version = 0;
+    // Absent while nothing may expire by age.
+    std::optional<int64_t> retention_ms;
+  };
+
+  struct Replies {
+    // `left` and `failed` are the last frames of their sessions.
+    std::vector<std::pair<SessionId, v1::JoinSessionResponse>> frames;
+    std::vector<std::pair<CallId, absl::StatusOr<Response>>> responses;
+    // For the log and for metrics, by group.
+    std::vector<std::pair<std::string, v1::Rebalance>> rebalances;
+    std::vector<std::pair<std::string, int32_t>> expired_offsets;
+    int64_t committed_offsets = 0;
+    int64_t refused_offsets = 0;
+  };
+
+  GroupCore(BrokerId self, StoredRecords stored)
+      : self_(self), table_(std::move(stored)) {}
+
+  void Enqueue(Event event, const Instant& now);
+  bool HasEvents() const { return !queue_.empty(); }
+
+  // Returns the batches to append in order, or nullopt if there are neither
+  // records nor replies; no round begins then. Errors are those of the table.
+  absl::StatusOr<std::optional<std::vector<Batch>>> Plan(
+      const Metadata& metadata, const Instant& now);
+  absl::StatusOr<Replies> Complete();
+
+ private:
+  struct Queued {
+    Event event;
+    absl::Duration arrived;
+    // Only for the seeded bug kChecksCommitOnArrivalOnly.
+    std::string checked_group;
+  };
+  struct Session {
+    Group* group = nullptr;
+    std::string member;
+    // The number of assignments that were sent.
+    uint64_t assignments = 0;
+  };
+
+  // Returns the group, and makes it a part of this round.
+  Group& Use(const std::string& name);
+  absl::StatusOr<Group*> UseExisting(const std::string& name);
+  GroupOffsets OffsetsOf(Group& group) {
+    return {&group, &table_, &metadata_.image};
+  }
+  void Settle(Group& group);
+  void HandleQueue();
+  void ExtendTimeouts(absl::Duration by);
+  void RemoveOverdueMembers();
+  // Continues the pass over all stored groups, which expires offsets and finds
+  // the groups whose members did not return after the coordinator moved.
+  void Sweep();
+  void EndRound();
+  absl::StatusOr<GroupOffsets::List<v1::RefusedOffset>> Commit(
+      Group& group, const GroupOffsets::List<v1::GroupOffset>& offsets,
+      const std::optional<GroupOffsets::Committer>& committer);
+
+  // The sessions of members, in member_sessions.cc.
+  void On(const Joined& event);
+  void On(const Received& event);
+  void On(const Closed& event);
+  absl::Status Join(const Joined& event);
+  absl::Status Handle(SessionId id, const Session& session,
+                      const v1::JoinSessionRequest& frame);
+  void Leave(Group& group, const std::string& id, const v1::LeaveGroup& leave);
+  void Fence(Group& group, const std::string& id, v1::RebalanceCause cause,
+             const std::string& what);
+  void Fail(SessionId id, const absl::Status& why);
+  v1::JoinSessionResponse& Send(SessionId id);
+
+  // Calls without a session, in group_calls.cc.
+  void On(const Called& event);
+  absl::StatusOr<Response> Answer(const v1::ListGroupsRequest& request);
+  absl::StatusOr<Response> Answer(const v1::DescribeGroupRequest& request);
+  absl::StatusOr<Response> Answer(const v1::GetOffsetsRequest& request);
+  absl::StatusOr<Response> Answer(const v1::CommitOffsetsRequest& request);
+  absl::StatusOr<Response> Answer(const v1::DeleteOffsetsRequest& request);
+  absl::StatusOr<Response> Answer(const v1::DeleteGroupRequest& request);
+  absl::StatusOr<Response> Answer(const v1::RemoveMemberRequest& request);
+
+  const BrokerId self_;
+
+  GroupTable table_;
+  std::deque<Queued> queue_;
+  std::map<std::string, Group> groups_;
+  std::map<SessionId, Session> sessions_;
+  absl::Duration last_tick_ = -absl::InfiniteDuration();
+  // When the last sweep ended, and the last group of the present one.
+  absl::Duration swept_at_ = -absl::InfiniteDuration();
+  std::string swept_group_;
+
+  // The present round.
+  Metadata metadata_;
+  Instant now_;
+  std::set<std::string> used_;
+  Replies replies_;
+};
+
+}  // namespace barnabas::group
+
+#endif  // BARNABAS_BROKER_GROUP_GROUP_CORE_H_

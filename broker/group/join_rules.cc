@@ -1,0 +1,155 @@
+#include "broker/group/join_rules.h"
+
+#include <re2/re2.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "absl/strings/ascii.h"
+#include "absl/strings/escaping.h"
+#include "absl/strings/str_cat.h"
+#include "broker/group/assignor.h"
+#include "proto/types/error.h"
+#include "proto/types/limits.h"
+#include "proto/types/status_macros.h"
+#include "proto/types/text.h"
+
+namespace barnabas::group {
+namespace {
+
+constexpr int kTopicsMax = 1000;
+constexpr size_t kPatternBytesMax = 4096;
+
+// Quotes the beginning of a text that was not validated.
+std::string Quoted(const std::string& text) {
+  return absl::StrCat("\"", absl::Utf8SafeCEscape(text.substr(0, 80)), "\"");
+}
+
+absl::StatusOr<int32_t> TimeoutOf(const char* what, int32_t ms,
+                                  int32_t default_ms, int32_t ms_max) {
+  constexpr int32_t kMsMin = 1000;
+  if (ms == 0) return default_ms;
+  if (ms >= kMsMin && ms <= ms_max) return ms;
+  return MakeError(
+      ErrorCode::kInvalidRequest,
+      absl::StrCat("a ", what, " timeout of ", ms, " ms is out of range"),
+      absl::StrCat("choose a value from ", kMsMin, " to ", ms_max, " ms"));
+}
+
+// A topic with such a name can never exist, so the member would wait for ever.
+absl::Status CheckTopicName(const std::string& name) {
+  const bool valid = std::all_of(name.begin(), name.end(), [](char c) {
+    return absl::ascii_isalnum(c) || c == '.' || c == '_' || c == '-';
+  });
+  if (valid && !name.empty() && name.size() <= kTopicNameLengthMax)
+    return absl::OkStatus();
+  return MakeError(ErrorCode::kInvalidTopicName,
+                   absl::StrCat(Quoted(name), " is not a valid topic name"),
+                   "use 1 to 249 letters, digits, '.', '_' and '-', or "
+                   "subscribe to a pattern");
+}
+
+}  // namespace
+
+absl::Status CheckLabel(std::string_view what, std::string_view text) {
+  if (text.size() > kGroupNameBytesMax) {
+    return MakeError(ErrorCode::kLimitExceeded,
+                     absl::StrCat("the ", AsAbsl(what), " has ", text.size(),
+                                  " bytes; the limit is ", kGroupNameBytesMax),
+                     "choose a shorter one");
+  }
+  if (std::any_of(text.begin(), text.end(), absl::ascii_iscntrl)) {
+    return MakeError(
+        ErrorCode::kInvalidRequest,
+        absl::StrCat("the ", AsAbsl(what), " ", Quoted(std::string(text)),
+                     " contains a control character"),
+        "remove line ends, tabs and other control characters");
+  }
+  return absl::OkStatus();
+}
+
+absl::Status CheckGroupName(std::string_view name) {
+  if (!name.empty()) return CheckLabel("group name", name);
+  return MakeError(ErrorCode::kInvalidRequest, "the group name is empty",
+                   "name a group");
+}
+
+absl::StatusOr<MemberValue> MemberOf(const v1::JoinGroup& join,
+                                     const std::string& host) {
+  if (join.member_id().empty()) {
+    return MakeError(ErrorCode::kInvalidRequest, "the member id is empty",
+                     "choose a unique text, such as a random UUID");
+  }
+  RETURN_IF_ERROR(CheckLabel("member id", join.member_id()));
+  RETURN_IF_ERROR(CheckLabel("instance id", join.instance_id()));
+  RETURN_IF_ERROR(CheckLabel("rack", join.rack()));
+  RETURN_IF_ERROR(CheckLabel("client name", join.client_name()));
+  if (!join.assignor().empty() && !AssignorNamed(join.assignor()).has_value()) {
+    return MakeError(
+        ErrorCode::kUnsupportedAssignor,
+        absl::StrCat("there is no assignor ", Quoted(join.assignor())),
+        "choose uniform, range or round-robin");
+  }
+  MemberValue member;
+  member.instance_id = join.instance_id();
+  member.rack = join.rack();
+  member.client_name = join.client_name();
+  member.host = host;
+  member.assignor = join.assignor();
+  ASSIGN_OR_RETURN(
+      member.session_timeout_ms,
+      TimeoutOf("session", join.session_timeout_ms(), 15000, 30 * kMinuteMs));
+  ASSIGN_OR_RETURN(member.rebalance_timeout_ms,
+                   TimeoutOf("rebalance", join.rebalance_timeout_ms(),
+                             5 * kMinuteMs, INT32_MAX));
+  return WithSubscription(std::move(member), join.subscription());
+}
+
+absl::StatusOr<MemberValue> WithSubscription(
+    MemberValue member, const v1::Subscription& subscription) {
+  if (subscription.topics_size() > kTopicsMax) {
+    return MakeError(
+        ErrorCode::kLimitExceeded,
+        absl::StrCat("the subscription names ", subscription.topics_size(),
+                     " topics; the limit is ", kTopicsMax),
+        "subscribe to a pattern");
+  }
+  const std::string& pattern = subscription.pattern();
+  if (pattern.size() > kPatternBytesMax) {
+    return MakeError(ErrorCode::kInvalidPattern,
+                     absl::StrCat("the pattern has ", pattern.size(),
+                                  " bytes; the limit is ", kPatternBytesMax),
+                     "choose a shorter one");
+  }
+  if (const RE2 compiled(pattern, RE2::Quiet); !compiled.ok()) {
+    return MakeError(
+        ErrorCode::kInvalidPattern,
+        absl::StrCat("the pattern ", Quoted(pattern),
+                     " is not valid: ", compiled.error()),
+        "write an RE2 expression for the whole name, such as orders-.*");
+  }
+  const std::set<std::string> topics(subscription.topics().begin(),
+                                     subscription.topics().end());
+  for (const std::string& topic : topics)
+    RETURN_IF_ERROR(CheckTopicName(topic));
+  member.topics.assign(topics.begin(), topics.end());
+  member.pattern = pattern;
+  return member;
+}
+
+std::set<TopicId> TopicsOf(const MemberValue& member,
+                           const image::ClusterImage& image) {
+  std::set<TopicId> topics;
+  for (const std::string& name : member.topics) {
+    if (const auto* topic = image.FindTopic(name)) topics.insert(topic->id);
+  }
+  if (member.pattern.empty()) return topics;
+  const RE2 pattern(member.pattern, RE2::Quiet);
+  image.ForEachTopic([&](const image::TopicState& topic) {
+    if (!topic.IsInternal() && RE2::FullMatch(topic.name, pattern))
+      topics.insert(topic.id);
+  });
+  return topics;
+}
+
+}  // namespace barnabas::group

@@ -1,0 +1,63 @@
+// GroupPlane: the consumer groups of a broker, with their two threads.
+//
+// It connects the Coordinator to RocksDB, the controllers and the metadata.
+// BrokerProcess creates it after the partitions, and stops it before their logs
+// are closed.
+#ifndef BARNABAS_BROKER_GROUP_PLANE_H_
+#define BARNABAS_BROKER_GROUP_PLANE_H_
+
+#include <functional>
+#include <memory>
+#include <string>
+
+#include "broker/cluster/controller_choice.h"
+#include "broker/coordinator/coordinator.h"
+#include "broker/service/group_router.h"
+#include "broker/service/lag_reporter.h"
+#include "broker/service/metadata_notifier.h"
+#include "broker/service/service_context.h"
+#include "client/rpc/channel_pool.h"
+#include "storage/env/thread_event_loop.h"
+#include "storage/env/thread_pool.h"
+
+namespace barnabas::broker {
+
+class GroupPlane final : private MetadataWatcher {
+ public:
+  // All outlive this object.
+  struct Deps {
+    // Its field `groups` must be router() before Start is called.
+    const ServiceContext* context = nullptr;
+    MetadataNotifier* metadata = nullptr;
+    ClockWatch* clock = nullptr;
+    env::Registry* registry = nullptr;
+    rpc::ChannelPool* controller_channels = nullptr;
+    ControllerChoice* controllers = nullptr;
+  };
+
+  explicit GroupPlane(const Deps& deps);
+
+  GroupRouter* router() { return &router_; }
+  const LagReporter& lag() const { return lag_; }
+
+  absl::Status Start();
+  // Ends the calls in progress, so that the listener can stop.
+  void EndCalls();
+  void Stop();
+
+ private:
+  void OnChange(const image::ClusterImage& image,
+                const image::ImageChanges& changes) override;
+  void CreateTopic(std::function<void(const absl::Status&)> done);
+
+  const Deps deps_;
+  const std::shared_ptr<env::ThreadEventLoop> loop_;
+  env::ThreadPool worker_;
+  Coordinator coordinator_;
+  GroupRouter router_;
+  LagReporter lag_;
+};
+
+}  // namespace barnabas::broker
+
+#endif  // BARNABAS_BROKER_GROUP_PLANE_H_

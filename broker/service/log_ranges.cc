@@ -1,0 +1,218 @@
+#include "broker/service/log_ranges.h"
+
+#include <algorithm>
+#include <deque>
+#include <memory>
+#include <utility>
+
+#include "barnabas/v1/consumer.grpc.pb.h"
+#include "broker/access/topic_lookup.h"
+#include "broker/service/group_router.h"
+#include "broker/service/list_offsets.h"
+#include "broker/service/offsets_for_times.h"
+#include "client/rpc/unary_call.h"
+#include "proto/types/error_proto.h"
+#include "proto/types/status_macros.h"
+
+namespace barnabas::broker {
+namespace {
+
+// The calls to one leader follow each other. Leaders are asked in parallel.
+class RangeLookup : public std::enable_shared_from_this<RangeLookup> {
+ public:
+  RangeLookup(const ServiceContext* context, absl::Duration deadline,
+              std::function<void(const LogRanges&)> done)
+      : context_(context), deadline_(deadline), done_(std::move(done)) {}
+
+  void Begin(const RangeQueries& queries) {
+    const image::ClusterImage image = context_->table->image();
+    for (const auto& [query, partitions] : queries) {
+      for (const int32_t partition : partitions) {
+        absl::Status added = Add(image, query, partition);
+        added.Update(MakeError(ErrorCode::kProtocolError,
+                               "the leader's response lacks the partition",
+                               "try again"));
+        ranges_[query].emplace(partition, added);
+      }
+    }
+    if (leaders_.empty()) return done_(ranges_);
+    for (const auto& leader : leaders_) AskRange(leader.first);
+  }
+
+ private:
+  static constexpr absl::Duration kTimeout = absl::Seconds(3);
+
+  struct Leader {
+    std::string endpoint;
+    // The first one is being asked.
+    RangeQueries queries;
+  };
+
+  absl::Status Add(const image::ClusterImage& image, const RangeQuery& query,
+                   int32_t partition) {
+    v1::TopicRef name;
+    name.set_name(query.topic);
+    ASSIGN_OR_RETURN(const image::TopicState* topic, FindTopic(image, name));
+    if (partition < 0 || partition >= std::ssize(topic->partitions)) {
+      return FindPartition(*context_->table, image, *topic, partition).status();
+    }
+    const image::PartitionState& state = topic->partitions[partition];
+    if (!leaders_.contains(state.leader)) {
+      const Leadership leadership = context_->table->LeadershipOf(image, state);
+      if (!state.HasLeader())
+        return NotLedHere(leadership, PartitionIndex(partition), topic->name);
+      leaders_[state.leader].endpoint = leadership.leader.endpoint;
+    }
+    leaders_[state.leader].queries[query].insert(partition);
+    return absl::OkStatus();
+  }
+
+  // Sends the first query of the leader. A broker does not connect to itself,
+  // because it may be unable to reach its own advertised address.
+  template <typename Response, typename Request, typename Remote>
+  void Ask(BrokerId id, Request request,
+           absl::Status (*local)(const ServiceContext&, const Request&,
+                                 Response*),
+           Remote remote) {
+    const Leader& leader = leaders_.at(id);
+    const auto& [query, partitions] = *leader.queries.begin();
+    request.mutable_topic()->set_name(query.topic);
+    request.mutable_partitions()->Add(partitions.begin(), partitions.end());
+    auto answer =
+        [self = shared_from_this(), id,
+         loop = context_->groups->loop()](absl::StatusOr<Response> response) {
+          loop->PostAlways([self, id, response = std::move(response)] {
+            if (!response.ok()) return self->OnFailure(id, response.status());
+            self->OnResponse(id, *response);
+          });
+        };
+    if (id == context_->self) {
+      context_->reading->At(context_->streams->NewId())
+          ->PostAlways([context = context_, local, request, answer] {
+            Response response;
+            const absl::Status status = local(*context, request, &response);
+            if (!status.ok()) return answer(status);
+            answer(std::move(response));
+          });
+      return;
+    }
+    const auto stub = v1::Consumer::NewStub(
+        context_->groups->channels().Get(leader.endpoint));
+    rpc::CallUnary<Response>(
+        {.timeout =
+             std::min(kTimeout, deadline_ - context_->clock->Monotonic())},
+        std::move(request),
+        [&](auto... arguments) { remote(stub->async(), arguments...); },
+        answer);
+  }
+
+  void AskRange(BrokerId id) {
+    Ask(id, v1::ListOffsetsRequest(), &ListOffsets,
+        [](auto* stub, auto... arguments) { stub->ListOffsets(arguments...); });
+  }
+
+  void OnResponse(BrokerId id, const v1::ListOffsetsResponse& response) {
+    const RangeQuery& query = leaders_.at(id).queries.begin()->first;
+    for (const v1::PartitionOffsets& found : response.partitions()) {
+      auto& range = ranges_[query][found.partition()];
+      range = LogRange{found.log_start(), found.high_watermark(),
+                       found.high_watermark()};
+      if (found.has_error()) range = FromProto(found.error());
+    }
+    if (!query.time_ms.has_value()) return Continue(id);
+    v1::OffsetsForTimesRequest request;
+    request.set_timestamp_ms(*query.time_ms);
+    Ask(id, request, &OffsetsForTimes, [](auto* stub, auto... arguments) {
+      stub->OffsetsForTimes(arguments...);
+    });
+  }
+
+  void OnResponse(BrokerId id, const v1::OffsetsForTimesResponse& response) {
+    const RangeQuery& query = leaders_.at(id).queries.begin()->first;
+    for (const v1::PartitionTimeOffset& found : response.partitions()) {
+      auto& range = ranges_[query][found.partition()];
+      if (found.has_error()) range = FromProto(found.error());
+      if (range.ok() && found.has_offset()) range->at_time = found.offset();
+    }
+    Continue(id);
+  }
+
+  void OnFailure(BrokerId id, const absl::Status& why) {
+    RangeQueries& queries = leaders_.at(id).queries;
+    const absl::Status error = WithContext(why, "broker " + id.ToString());
+    // The other calls to a leader that cannot be reached would fail as well.
+    const bool all = CodeOf(why) != ErrorCode::kUnknownTopic;
+    while (true) {
+      const auto& [query, partitions] = *queries.begin();
+      for (const int32_t partition : partitions)
+        ranges_[query][partition] = error;
+      if (!all || queries.size() == 1) return Continue(id);
+      queries.erase(queries.begin());
+    }
+  }
+
+  void Continue(BrokerId id) {
+    RangeQueries& queries = leaders_.at(id).queries;
+    queries.erase(queries.begin());
+    if (!queries.empty()) return AskRange(id);
+    leaders_.erase(id);
+    if (leaders_.empty()) done_(ranges_);
+  }
+
+  const ServiceContext* const context_;
+  const absl::Duration deadline_;
+  const std::function<void(const LogRanges&)> done_;
+
+  std::map<BrokerId, Leader> leaders_;
+  LogRanges ranges_;
+};
+
+void SetLag(const absl::StatusOr<LogRange>& range,
+            v1::PartitionLag& partition) {
+  if (!range.ok()) {
+    *partition.mutable_error() = ToProto(range.status());
+    return;
+  }
+  partition.set_log_start(range->log_start);
+  partition.set_high_watermark(range->high_watermark);
+  const int64_t next = std::max(partition.committed_offset(), range->log_start);
+  partition.set_lag(std::max<int64_t>(0, range->high_watermark - next));
+}
+
+}  // namespace
+
+void AskLogRanges(const ServiceContext* context, const RangeQueries& queries,
+                  absl::Duration deadline,
+                  std::function<void(const LogRanges&)> done) {
+  std::make_shared<RangeLookup>(context, deadline, std::move(done))
+      ->Begin(queries);
+}
+
+void DescribeGroupWithLag(const ServiceContext* context,
+                          const v1::DescribeGroupRequest& request,
+                          absl::Duration deadline,
+                          ResultCallback<v1::DescribeGroupResponse> done) {
+  context->groups->Call<v1::DescribeGroupResponse>(
+      request, deadline,
+      [=, done = std::move(done)](
+          absl::StatusOr<v1::DescribeGroupResponse> described) {
+        if (!described.ok()) return done(described.status());
+        RangeQueries queries;
+        for (const v1::PartitionLag& partition : described->partitions()) {
+          queries[{.topic = partition.topic()}].insert(partition.partition());
+        }
+        AskLogRanges(
+            context, queries, deadline,
+            [done,
+             group = *std::move(described)](const LogRanges& ranges) mutable {
+              for (v1::PartitionLag& partition : *group.mutable_partitions()) {
+                SetLag(ranges.at({.topic = partition.topic()})
+                           .at(partition.partition()),
+                       partition);
+              }
+              done(std::move(group));
+            });
+      });
+}
+
+}  // namespace barnabas::broker

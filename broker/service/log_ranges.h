@@ -1,0 +1,58 @@
+// Asks the leaders of partitions for their log starts and high watermarks, for
+// the lag of groups and for resets.
+//
+// It makes one call for each topic and leader, and one more to look up a time.
+// It runs on the loop of the coordinator. A leader that does not answer causes
+// an error for its partitions only.
+#ifndef BARNABAS_BROKER_SERVICE_LOG_RANGES_H_
+#define BARNABAS_BROKER_SERVICE_LOG_RANGES_H_
+
+#include <compare>
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+
+#include "absl/status/statusor.h"
+#include "absl/time/time.h"
+#include "barnabas/v1/groups.pb.h"
+#include "broker/service/service_context.h"
+
+namespace barnabas::broker {
+
+struct RangeQuery {
+  std::string topic;
+  // If set, the leaders also look up this time.
+  std::optional<int64_t> time_ms;
+
+  auto operator<=>(const RangeQuery&) const = default;
+};
+
+struct LogRange {
+  int64_t log_start = 0;
+  int64_t high_watermark = 0;
+  // The first offset at or after the time, or the high watermark.
+  int64_t at_time = 0;
+};
+
+// Both by partition.
+using RangeQueries = std::map<RangeQuery, std::set<int32_t>>;
+using LogRanges =
+    std::map<RangeQuery, std::map<int32_t, absl::StatusOr<LogRange>>>;
+
+// `done` gets an entry for every partition in `queries`.
+void AskLogRanges(const ServiceContext* context, const RangeQueries& queries,
+                  absl::Duration deadline,
+                  std::function<void(const LogRanges&)> done);
+
+// Carries out Groups.DescribeGroup, with the lag if the request asks for it.
+void DescribeGroupWithLag(
+    const ServiceContext* context, const v1::DescribeGroupRequest& request,
+    absl::Duration deadline,
+    std::function<void(absl::StatusOr<v1::DescribeGroupResponse>)> done);
+
+}  // namespace barnabas::broker
+
+#endif  // BARNABAS_BROKER_SERVICE_LOG_RANGES_H_
