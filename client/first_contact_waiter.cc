@@ -27,6 +27,7 @@ absl::Status FirstContactWaiter::Wait(absl::Duration timeout,
 }
 
 void RunOnLoop(env::EventLoop* loop, env::Task task) {
+  if (loop->IsOnLoop()) return task();
   absl::Mutex mutex;
   bool done = false;
   loop->PostAlways([&] {

@@ -29,8 +29,8 @@ class FirstContactWaiter {
   std::optional<absl::Status> status_ ABSL_GUARDED_BY(mutex_);
 };
 
-// Runs `task` on the loop and waits until it has finished. Must not be called
-// on the loop.
+// Runs `task` on the loop and waits until it has finished. On the loop itself,
+// it runs the task at once.
 void RunOnLoop(env::EventLoop* loop, env::Task task);
 
 }  // namespace barnabas::client

@@ -41,6 +41,7 @@ class ConsumedRecords {
   virtual int32_t leader_epoch() const = 0;
   virtual int64_t high_watermark() const = 0;
   virtual absl::Span<const record::RecordView> records() const = 0;
+  virtual int64_t log_start() const { return 0; }
 };
 
 struct PartitionTrouble {

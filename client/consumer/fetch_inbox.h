@@ -96,10 +96,17 @@ struct FetchEvent {
 
 class FetchInbox {
  public:
+  // `on_put` is called after each Put, on its thread. May be empty.
+  explicit FetchInbox(std::function<void()> on_put = nullptr)
+      : on_put_(std::move(on_put)) {}
+
   void Put(FetchEvent event) {
-    absl::MutexLock lock(&mutex_);
-    events_.push_back(std::move(event));
-    arrived_.Signal();
+    {
+      absl::MutexLock lock(&mutex_);
+      events_.push_back(std::move(event));
+      arrived_.Signal();
+    }
+    if (on_put_ != nullptr) on_put_();
   }
 
   void Wake() {
@@ -120,6 +127,7 @@ class FetchInbox {
   }
 
  private:
+  const std::function<void()> on_put_;
   absl::Mutex mutex_;
   absl::CondVar arrived_;
   std::deque<FetchEvent> events_ ABSL_GUARDED_BY(mutex_);

@@ -59,6 +59,7 @@ class FetchLink final : public rpc::ByteStreamEvents {
   ~FetchLink() override;
 
   const std::string& endpoint() const { return endpoint_; }
+  bool IsClosed() const { return state_ == State::kClosed; }
   bool IsSilent() const;
   // Whether the broker may send more frames.
   bool HasCredit() const { return routes_ != nullptr && routes_->HasCredit(); }

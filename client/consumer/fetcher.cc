@@ -69,7 +69,14 @@ Fetcher::Fetcher(Deps deps)
                          OnLeaderOffset(partition, answer);
                        }}) {}
 
-Fetcher::~Fetcher() = default;
+Fetcher::~Fetcher() { *alive_ = false; }
+
+env::TimerId Fetcher::After(absl::Duration delay, env::Task task) {
+  return deps_.loop->After(delay,
+                           [alive = alive_, task = std::move(task)]() mutable {
+                             if (*alive) task();
+                           });
+}
 
 void Fetcher::OnViewRound() {
   if (deps_.on_contact != nullptr) deps_.on_contact(view_.last_status());
@@ -101,7 +108,7 @@ void Fetcher::MoveSessions() {
     if (IsServedElsewhere(track)) moved.emplace_back(track.link, track.session);
   }
   if (moved.empty()) return;
-  deps_.loop->After(kLateAnswers, [this, moved = std::move(moved)] {
+  After(kLateAnswers, [this, moved = std::move(moved)] {
     if (stopped_) return;
     for (const auto& [link, session] : moved) {
       Track* track = Find(link, session);
@@ -131,12 +138,15 @@ void Fetcher::ReportUnassigned() {
 }
 
 void Fetcher::Begin(const ConsumerPartition& partition, uint64_t token,
-                    StartAt from, int32_t last_epoch) {
+                    StartAt from, int32_t last_epoch,
+                    const std::string& topic_id) {
   Track& track = tracks_[partition];
   DropSession(&track);
   track = Track();
   track.partition = partition;
   track.token = token;
+  track.topic_id = topic_id;
+  track.id_given = !topic_id.empty();
   track.start = PositionOf(from);
   track.progress = std::make_shared<FetchProgress>();
   track.progress->last_epoch = last_epoch;
@@ -185,7 +195,7 @@ void Fetcher::ReturnToLeader(Track* track) {
 void Fetcher::AvoidReplicas(Track* track) {
   track->leader_until = Now() + kReplicaPause;
   // After the next round, the session may go to a replica again.
-  deps_.loop->After(kReplicaPause, [this] {
+  After(kReplicaPause, [this] {
     if (!stopped_) view_.Refresh();
   });
 }
@@ -232,6 +242,7 @@ void Fetcher::Consider(Track* track) {
   }
   const KnownTopic* topic = view_.table().Find(track->partition.topic);
   if (!track->topic_id.empty() && track->topic_id != topic->id) {
+    if (track->id_given) return view_.Refresh();
     track->stopped = true;
     return Notify(*track,
                   MakeError(ErrorCode::kInconsistentTopicId,
@@ -264,7 +275,7 @@ void Fetcher::Consider(Track* track) {
   track->session = link->Add(
       std::move(add),
       {track->partition, track->token, track->progress, !track->at_replica},
-      CreditShare());
+      link->IsClosed() ? CreditShare() : 0);
   sessions_[{track->link, track->session}] = track;
   if (!track->at_replica) return;
   track->checked_offset = next;
@@ -335,7 +346,7 @@ void Fetcher::ArmCheck(absl::Duration moment) {
   if (moment >= next_check_) return;
   next_check_ = moment;
   deps_.loop->Cancel(check_timer_);
-  check_timer_ = deps_.loop->After(moment - Now(), [this] { CheckDue(); });
+  check_timer_ = After(moment - Now(), [this] { CheckDue(); });
 }
 
 void Fetcher::CheckDue() {
@@ -398,7 +409,9 @@ void Fetcher::OnFetchFailure(FetchLink* link,
   // Only the leader knows whether the partition can be read.
   if (track->at_replica) return ReturnToLeader(track);
   DropSession(track);
-  if (!MayRetry(CodeOf(status))) {
+  const bool awaits_id =
+      track->id_given && CodeOf(status) == ErrorCode::kInconsistentTopicId;
+  if (!MayRetry(CodeOf(status)) && !awaits_id) {
     track->stopped = true;
     return Notify(*track, status);
   }
@@ -412,7 +425,7 @@ void Fetcher::OnFetchFailure(FetchLink* link,
                     rpc::BackoffDelay(*delay, track->failures++, deps_.seed));
   }
   track->not_before = Now() + wait;
-  deps_.loop->After(wait, [this, partition = track->partition] {
+  After(wait, [this, partition = track->partition] {
     const auto found = tracks_.find(partition);
     if (found != tracks_.end()) Consider(&found->second);
   });

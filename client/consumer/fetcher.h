@@ -65,11 +65,13 @@ class Fetcher final : public FetchLinkEvents {
 
   void Start() { view_.Refresh(); }
   // Starts reading `partition` at `from` and ends its previous session.
-  // `last_epoch` is the leader epoch of the record before `from`, or -1.
+  // `last_epoch` is the leader epoch of the record before `from`, or -1. With a
+  // `topic_id`, it waits while brokers know the topic under another id.
   void Begin(const ConsumerPartition& partition, uint64_t token, StartAt from,
-             int32_t last_epoch = -1);
+             int32_t last_epoch = -1, const std::string& topic_id = "");
   void End(const ConsumerPartition& partition);
   void Stop();
+  ClusterView* view() { return &view_; }
 
  private:
   // An assigned partition.
@@ -80,6 +82,8 @@ class Fetcher final : public FetchLinkEvents {
     // Updated by the routes of its sessions.
     std::shared_ptr<FetchProgress> progress;
     std::string topic_id;
+    // Whether the caller has given the id.
+    bool id_given = false;
     // The present session; null and 0 if there is none.
     FetchLink* link = nullptr;
     uint32_t session = 0;
@@ -145,11 +149,14 @@ class Fetcher final : public FetchLinkEvents {
   void ReportDelay(Track* track, const absl::Status& why);
   // Reports the partitions of assigned topics that are not assigned.
   void ReportUnassigned();
+  // Sets a timer that has no effect after the fetcher was destroyed.
+  env::TimerId After(absl::Duration delay, env::Task task);
   int64_t CreditShare() const;
   absl::Duration Now() const { return deps_.loop->clock().Monotonic(); }
 
   const Deps deps_;
   const FetchLinkDeps link_deps_;
+  const std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
   ClusterView view_;
   LeaderOffsets leader_offsets_;
 

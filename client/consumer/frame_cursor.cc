@@ -22,6 +22,16 @@ absl::Status CutShort(int64_t position, size_t left) {
       OffsetRange{Offset(position), Offset(position + 1)});
 }
 
+size_t BytesOf(const record::RecordView& record) {
+  size_t bytes =
+      record.key.value_or("").size() + record.value.value_or("").size();
+  for (const record::HeaderView& header : record.headers) {
+    bytes +=
+        sizeof(header) + header.name.size() + header.value.value_or("").size();
+  }
+  return bytes;
+}
+
 }  // namespace
 
 FrameCursor::FrameCursor(rpc::Pieces pieces, bool check_crc)
@@ -77,6 +87,11 @@ absl::Status FrameCursor::ReadBatch(int64_t records_max, int64_t* position,
     chunk->holds.push_back(batch_);
     *position = records.back().offset.value() + 1;
   }
+  if (batch_->header.codec() != record::Codec::kNone) {
+    for (size_t i = before; i < records.size(); ++i) {
+      chunk->inflated_bytes += BytesOf(records[i]);
+    }
+  }
   RETURN_IF_ERROR(more.status());
   if (!*more) {
     *position = std::max(*position, batch_->header.NextOffset().value());
@@ -88,6 +103,7 @@ absl::Status FrameCursor::ReadBatch(int64_t records_max, int64_t* position,
 absl::Status FrameCursor::Read(int64_t records_max, int64_t* position,
                                RecordChunk* chunk) {
   const auto is_full = [&] {
+    if (chunk->inflated_bytes >= kInflatedBytesAtOnce) return true;
     return records_max > 0 &&
            chunk->records.size() >= static_cast<size_t>(records_max);
   };

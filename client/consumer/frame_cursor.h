@@ -22,10 +22,16 @@
 
 namespace barnabas::client {
 
+// No further batch is opened for a result whose records have this size after
+// decompression, because a small frame can contain gigabytes.
+inline constexpr size_t kInflatedBytesAtOnce = 4 * 1024 * 1024;
+
 // Records, and the memory that they refer to besides the frame.
 struct RecordChunk {
   std::vector<record::RecordView> records;
   std::vector<std::shared_ptr<const void>> holds;
+  // The size of the records that were compressed.
+  size_t inflated_bytes = 0;
 };
 
 class FrameCursor {
@@ -39,7 +45,8 @@ class FrameCursor {
   int32_t last_epoch() const { return last_epoch_; }
 
   // Appends records from `position` on until `chunk` contains `records_max` (0
-  // for all). Moves `position` after the last one, or after the frame.
+  // for all) or kInflatedBytesAtOnce. Moves `position` after the last one, or
+  // after the frame.
   absl::Status Read(int64_t records_max, int64_t* position, RecordChunk* chunk);
 
  private:

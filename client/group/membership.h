@@ -51,7 +51,7 @@ struct MembershipEffects {
   // Cancel the present stream, if any, and report nothing more of it.
   bool close_stream = false;
   // Open a stream: to `coordinator` if it is set, otherwise to any broker,
-  // preferably not the last one.
+  // preferably not the last one. The endpoint of the hint may be empty.
   bool open_stream = false;
   std::optional<LeaderHint> coordinator;
   std::vector<v1::JoinSessionRequest> requests;
@@ -108,6 +108,8 @@ class Membership {
 
   // Whether no timeout can have removed the member from the group.
   bool MayRead(absl::Duration now) const;
+  // Whether the next change is kLost.
+  bool HasLost() const { return lost_.has_value(); }
   State state() const { return state_; }
   // OK in kJoined, otherwise the reason for the state.
   const absl::Status& status() const { return status_; }
@@ -147,6 +149,8 @@ class Membership {
   void OnHeartbeat(uint64_t number);
   void OnAssignment(const v1::MemberAssignment& assignment);
   void OnCommitted(const v1::MemberCommitted& committed, absl::Duration now);
+  // Commits without offsets succeed in their turn, without a request.
+  void FinishEmptyCommits();
   void CheckTimeouts(absl::Duration now);
   void Join(absl::Duration now, MembershipEffects* effects);
   void Send(absl::Duration now, MembershipEffects* effects);

@@ -67,7 +67,11 @@ class StreamProducer final : public Producer {
   absl::Status Start();
 
   absl::Status Send(const ProducerRecord& record,
-                    DeliveryCallback callback) override;
+                    DeliveryCallback callback) override {
+    if (options_.interceptors.empty())
+      return Accept(record, std::move(callback));
+    return Intercept(record, std::move(callback));
+  }
   absl::Status Send(const ProducerRecord& record) override {
     return Send(record, nullptr);
   }
@@ -79,6 +83,12 @@ class StreamProducer final : public Producer {
 
  private:
   TopicTable::Options TopicOptions();
+  absl::Status Accept(const ProducerRecord& record,
+                      DeliveryCallback&& callback);
+  // Accepts the record that the interceptors make of `record`.
+  absl::Status Intercept(ProducerRecord record, DeliveryCallback callback);
+  void NotifyInterceptors(std::string_view topic,
+                          const absl::StatusOr<Delivery>& result) const;
   bool Idempotent() const {
     return options_.idempotence && options_.acks != Acks::kNone;
   }
@@ -188,8 +198,39 @@ absl::Status StreamProducer::Settle(ProducerPartition* partition, int64_t bytes,
   return Closed();
 }
 
-absl::Status StreamProducer::Send(const ProducerRecord& record,
-                                  DeliveryCallback callback) {
+absl::Status StreamProducer::Intercept(ProducerRecord record,
+                                       DeliveryCallback callback) {
+  std::list<std::string> storage;
+  absl::Status status;
+  for (const ProducerInterceptor& interceptor : options_.interceptors) {
+    if (status.ok() && interceptor.on_send != nullptr) {
+      status = interceptor.on_send(&record, &storage);
+    }
+  }
+  if (status.ok()) {
+    status =
+        Accept(record, [this, topic = std::string(record.topic),
+                        callback = std::move(callback)](
+                           const absl::StatusOr<Delivery>& result) mutable {
+          NotifyInterceptors(topic, result);
+          if (callback != nullptr) callback(result);
+        });
+  }
+  if (!status.ok()) NotifyInterceptors(record.topic, status);
+  return status;
+}
+
+void StreamProducer::NotifyInterceptors(
+    std::string_view topic, const absl::StatusOr<Delivery>& result) const {
+  for (const ProducerInterceptor& interceptor : options_.interceptors) {
+    if (interceptor.on_acknowledgement != nullptr) {
+      interceptor.on_acknowledgement(topic, result);
+    }
+  }
+}
+
+absl::Status StreamProducer::Accept(const ProducerRecord& record,
+                                    DeliveryCallback&& callback) {
   if (closed_.load(std::memory_order_relaxed)) return Closed();
   const auto bytes = static_cast<int64_t>(record::BatchBuilder::RecordBytesMax(
       record.key, record.value, record.headers));
@@ -197,8 +238,13 @@ absl::Status StreamProducer::Send(const ProducerRecord& record,
     return TooLarge(bytes, options_.max_request_bytes);
   }
   ASSIGN_OR_RETURN(TopicTable::Topic * topic, Find(record.topic));
+  std::optional<int32_t> partition = record.partition;
+  if (options_.partitioner != nullptr && !partition.has_value()) {
+    const int32_t count = TopicTable::PartitionCount(*topic);
+    if (count > 0) partition = options_.partitioner(record, count);
+  }
   ASSIGN_OR_RETURN(ProducerPartition * chosen,
-                   topics_.Choose(topic, record.partition, record.key, bytes));
+                   topics_.Choose(topic, partition, record.key, bytes));
   const GatheredRecord gathered{.key = record.key,
                                 .value = record.value,
                                 .headers = record.headers,

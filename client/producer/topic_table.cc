@@ -27,9 +27,10 @@ class TopicTable::Topic {
 
   const std::string& name() const { return name_; }
 
-  bool IsKnown() const {
-    return partition_count_.load(std::memory_order_acquire) > 0;
+  int32_t partition_count() const {
+    return partition_count_.load(std::memory_order_acquire);
   }
+  bool IsKnown() const { return partition_count() > 0; }
 
   absl::Status status() const {
     absl::MutexLock lock(&mutex_);
@@ -215,6 +216,10 @@ absl::StatusOr<TopicTable::Topic*> TopicTable::Get(std::string_view name,
     }
   }
   return known;
+}
+
+int32_t TopicTable::PartitionCount(const Topic& topic) {
+  return topic.partition_count();
 }
 
 absl::StatusOr<ProducerPartition*> TopicTable::Choose(

@@ -98,6 +98,8 @@ class TopicTable {
   // Waits up to `timeout` until the topic is known.
   absl::StatusOr<Topic*> Get(std::string_view name, absl::Duration timeout);
 
+  // Returns 0 while the topic is being created again.
+  static int32_t PartitionCount(const Topic& topic);
   // Selects the partition of a record.
   absl::StatusOr<ProducerPartition*> Choose(
       Topic* topic, const std::optional<int32_t>& given,

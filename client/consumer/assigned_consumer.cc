@@ -1,4 +1,4 @@
-#include "client/consumer/consumer.h"
+#include "client/consumer/assigned_consumer.h"
 
 #include <glog/logging.h>
 
@@ -9,9 +9,6 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "client/consumer/fetch_inbox.h"
-#include "client/consumer/fetcher.h"
-#include "client/consumer/frame_cursor.h"
 #include "client/first_contact_waiter.h"
 #include "proto/types/error.h"
 #include "proto/types/limits.h"
@@ -54,6 +51,9 @@ class FrameRecords final : public ConsumedRecords {
   absl::Span<const record::RecordView> records() const override {
     return chunk_.records;
   }
+  int64_t log_start() const override {
+    return frame_->view.message.fetch().log_start();
+  }
 
  private:
   const ConsumerPartition partition_;
@@ -61,110 +61,58 @@ class FrameRecords final : public ConsumedRecords {
   const RecordChunk chunk_;
 };
 
-// The state of an assigned partition on the polling thread.
-struct Place {
-  // Events with another token are outdated.
-  uint64_t token = 0;
-  StartAt start;
-  std::optional<int64_t> position;
-  int64_t high_watermark = -1;
-  // Whether the partition ends at high_watermark.
-  bool end_known = false;
-  // The leader epoch of the last returned record; -1 if unknown.
-  int32_t last_epoch = -1;
-  // The position at which the end was reported.
-  std::optional<int64_t> end_reported;
-  std::deque<FetchEvent> frames;
-  // Reads the first of `frames`.
-  std::unique_ptr<FrameCursor> cursor;
-  bool paused = false;
-  // An error was reported. Nothing more is returned until Seek.
-  absl::Status stalled;
+// The thread of a consumer that shares none. It is a base class, so that it
+// exists before the consumer and ends after it.
+struct ConsumerThread {
+  ~ConsumerThread() { loop->Stop(); }
+
+  const env::SystemClock clock;
+  FirstContactWaiter contact;
+  const std::shared_ptr<env::ThreadEventLoop> loop =
+      std::make_shared<env::ThreadEventLoop>(
+          env::ThreadEventLoop::Options{&clock, "consumer"});
 };
 
-class AssignedConsumer final : public Consumer {
+class StandaloneConsumer final : public ConsumerThread,
+                                 public AssignedConsumer {
  public:
-  explicit AssignedConsumer(const ConsumerOptions& options)
-      : options_(options),
-        loop_(std::make_shared<env::ThreadEventLoop>(
-            env::ThreadEventLoop::Options{&clock_, "consumer"})) {}
-  ~AssignedConsumer() override { Close().IgnoreError(); }
+  explicit StandaloneConsumer(const ConsumerOptions& options)
+      : AssignedConsumer(
+            options,
+            {std::make_shared<rpc::ChannelPool>(options.client.client_name),
+             loop,
+             [waiter = &contact](const absl::Status& status) {
+               waiter->Notify(status);
+             },
+             nullptr}) {}
 
-  absl::Status Start();
-
-  absl::Status Assign(absl::Span<const ConsumerPartition> partitions,
-                      StartAt from) override;
-  absl::Status Seek(const ConsumerPartition& partition, StartAt to) override;
-  absl::Status Pause(const ConsumerPartition& partition) override;
-  absl::Status Resume(const ConsumerPartition& partition) override;
-  absl::StatusOr<int64_t> Position(const ConsumerPartition& partition) override;
-  absl::Status SkipCorrupt(const ConsumerPartition& partition) override;
-  absl::StatusOr<PollOutcome> Poll(absl::Duration timeout,
-                                   int64_t records_max) override;
-  void Wakeup() override { inbox_.Wake(); }
-  absl::Status Close() override;
-
- private:
-  absl::StatusOr<Place*> Find(const ConsumerPartition& partition);
-  // `last_epoch` is the leader epoch of the record before `from`, or -1.
-  void Begin(const ConsumerPartition& partition, StartAt from, Place* place,
-             int32_t last_epoch = -1);
-  void End(const ConsumerPartition& partition, Place* place);
-  // Distributes events to the partitions. Waits at most `timeout` for the first
-  // one.
-  bool TakeNews(absl::Duration timeout);
-  void TakeEvent(FetchEvent event);
-  // Assigns another partition of an assigned topic.
-  void Add(const ConsumerPartition& partition);
-  void Collect(int64_t records_max, PollOutcome* outcome);
-  // Reads the records of a frame of `place`, if there are any.
-  void ReadPlace(const ConsumerPartition& partition, int64_t records_max,
-                 Place* place, PollOutcome* outcome);
-  void FinishFrame(Place* place);
-  // Returns the errors for the application, and continues after truncations
-  // that it does not want to know.
-  std::vector<PartitionTrouble> TakeTroubles();
-  void Stall(const ConsumerPartition& partition, const absl::Status& why,
-             Place* place);
-  static void DropFrames(Place* place);
-
-  const ConsumerOptions options_;
-  const env::SystemClock clock_;
-  FirstContactWaiter contact_;
-  FetchInbox inbox_;
-  const std::shared_ptr<env::ThreadEventLoop> loop_;
-  // Accessed on the loop only.
-  std::unique_ptr<Fetcher> fetcher_;
-
-  // Accessed by the polling thread only.
-  std::map<ConsumerPartition, Place> places_;
-  std::vector<PartitionTrouble> troubles_;
-  std::map<ConsumerPartition, PartitionDelay> delays_;
-  uint64_t last_token_ = 0;
-  // The partition with which the next Poll begins.
-  ConsumerPartition turn_;
-  bool closed_ = false;
+  absl::Status Close() override {
+    const absl::Status closed = AssignedConsumer::Close();
+    loop->Stop();
+    return closed;
+  }
 };
 
-absl::Status AssignedConsumer::Start() {
-  Fetcher::Deps deps;
-  deps.options = options_;
-  deps.channels =
-      std::make_shared<rpc::ChannelPool>(options_.client.client_name);
-  deps.loop = loop_;
-  deps.seed = env::RandomSeed();
-  deps.inbox = &inbox_;
-  deps.on_contact = [this](const absl::Status& status) {
-    contact_.Notify(status);
-  };
+}  // namespace
+
+AssignedConsumer::AssignedConsumer(const ConsumerOptions& options, Deps deps)
+    : options_(options),
+      loop_(std::move(deps.loop)),
+      clock_(loop_->clock()),
+      inbox_(std::move(deps.on_news)) {
   RunOnLoop(loop_.get(), [&] {
-    fetcher_ = std::make_unique<Fetcher>(std::move(deps));
+    fetcher_ = std::make_shared<Fetcher>(
+        Fetcher::Deps{options_, std::move(deps.channels), loop_,
+                      env::RandomSeed(), &inbox_, std::move(deps.on_contact)});
     fetcher_->Start();
   });
-  return contact_.Wait(options_.client.request_timeout, clock_);
 }
 
-absl::StatusOr<Place*> AssignedConsumer::Find(
+AssignedConsumer::~AssignedConsumer() {
+  AssignedConsumer::Close().IgnoreError();
+}
+
+absl::StatusOr<AssignedConsumer::Place*> AssignedConsumer::Find(
     const ConsumerPartition& partition) {
   const auto found = places_.find(partition);
   if (found == places_.end()) return NotAssigned(partition);
@@ -182,13 +130,17 @@ void AssignedConsumer::DropFrames(Place* place) {
 void AssignedConsumer::Begin(const ConsumerPartition& partition, StartAt from,
                              Place* place, int32_t last_epoch) {
   DropFrames(place);
-  *place = Place();
+  *place = Place{.topic_id = std::move(place->topic_id), .held = place->held};
   place->token = ++last_token_;
   place->start = from;
   place->last_epoch = last_epoch;
   if (from.kind == StartAt::Kind::kOffset) place->position = from.value;
-  loop_->PostAlways([this, partition, from, last_epoch, token = place->token] {
-    fetcher_->Begin(partition, token, from, last_epoch);
+  loop_->PostAlways([weak = std::weak_ptr(fetcher_), partition, from,
+                     last_epoch, token = place->token,
+                     topic_id = place->topic_id] {
+    if (const auto fetcher = weak.lock()) {
+      fetcher->Begin(partition, token, from, last_epoch, topic_id);
+    }
   });
 }
 
@@ -196,7 +148,36 @@ void AssignedConsumer::End(const ConsumerPartition& partition, Place* place) {
   DropFrames(place);
   // Pending events are outdated.
   place->token = ++last_token_;
-  loop_->PostAlways([this, partition] { fetcher_->End(partition); });
+  loop_->PostAlways([weak = std::weak_ptr(fetcher_), partition] {
+    if (const auto fetcher = weak.lock()) fetcher->End(partition);
+  });
+}
+
+void AssignedConsumer::Add(const ConsumerPartition& partition,
+                           const std::string& topic_id, StartAt from,
+                           int32_t last_epoch) {
+  Place& place = places_[partition];
+  place.topic_id = topic_id;
+  Begin(partition, from, &place, last_epoch);
+}
+
+void AssignedConsumer::Remove(const ConsumerPartition& partition) {
+  const auto removed = places_.extract(partition);
+  if (removed.empty()) return;
+  End(partition, &removed.mapped());
+  delays_.erase(partition);
+  std::erase_if(troubles_, [&partition](const PartitionTrouble& trouble) {
+    return trouble.partition == partition;
+  });
+}
+
+std::optional<AssignedConsumer::ReadPosition> AssignedConsumer::KnownPosition(
+    const ConsumerPartition& partition) const {
+  const auto found = places_.find(partition);
+  if (found == places_.end() || !found->second.position.has_value()) {
+    return std::nullopt;
+  }
+  return ReadPosition{*found->second.position, found->second.last_epoch};
 }
 
 absl::Status AssignedConsumer::Assign(
@@ -294,7 +275,7 @@ bool AssignedConsumer::TakeNews(absl::Duration timeout) {
   return woken;
 }
 
-void AssignedConsumer::Add(const ConsumerPartition& partition) {
+void AssignedConsumer::Follow(const ConsumerPartition& partition) {
   if (places_.contains(partition)) return;
   // The assignment may have changed since the event was created.
   const auto first = places_.lower_bound(
@@ -304,7 +285,7 @@ void AssignedConsumer::Add(const ConsumerPartition& partition) {
 }
 
 void AssignedConsumer::TakeEvent(FetchEvent event) {
-  if (event.unassigned) return Add(event.partition);
+  if (event.unassigned) return Follow(event.partition);
   const auto found = places_.find(event.partition);
   if (found == places_.end() || found->second.token != event.token) {
     if (event.frame != nullptr) {
@@ -356,9 +337,9 @@ void AssignedConsumer::FinishFrame(Place* place) {
   place->frames.pop_front();
 }
 
-void AssignedConsumer::ReadPlace(const ConsumerPartition& partition,
-                                 int64_t records_max, Place* place,
-                                 PollOutcome* outcome) {
+size_t AssignedConsumer::ReadPlace(const ConsumerPartition& partition,
+                                   int64_t records_max, Place* place,
+                                   PollOutcome* outcome) {
   RecordChunk chunk;
   std::shared_ptr<ReceivedFetch> frame;
   absl::Status status;
@@ -378,17 +359,21 @@ void AssignedConsumer::ReadPlace(const ConsumerPartition& partition,
       }
     }
   }
+  const size_t inflated_bytes = chunk.inflated_bytes;
   if (!chunk.records.empty()) {
     outcome->batches.push_back(std::make_unique<FrameRecords>(
         partition, std::move(frame), std::move(chunk)));
   }
-  if (status.ok()) return;
-  End(partition, place);
-  Stall(partition, status, place);
+  if (!status.ok()) {
+    End(partition, place);
+    Stall(partition, status, place);
+  }
+  return inflated_bytes;
 }
 
 void AssignedConsumer::Collect(int64_t records_max, PollOutcome* outcome) {
   int64_t left = records_max > 0 ? records_max : kRecordsAtOnce;
+  size_t inflated_bytes = 0;
   auto at = places_.find(turn_);
   // Finish a partly read frame first, because its batch is in memory.
   if (at == places_.end() || at->second.cursor == nullptr) {
@@ -397,8 +382,9 @@ void AssignedConsumer::Collect(int64_t records_max, PollOutcome* outcome) {
   for (size_t turns = places_.size(); turns > 0 && left > 0; --turns, ++at) {
     if (at == places_.end()) at = places_.begin();
     auto& [partition, place] = *at;
+    if (place.held) continue;
     const size_t before = outcome->batches.size();
-    ReadPlace(partition, left, &place, outcome);
+    inflated_bytes += ReadPlace(partition, left, &place, outcome);
     if (outcome->batches.size() > before) {
       turn_ = partition;
       left -= static_cast<int64_t>(outcome->batches.back()->records().size());
@@ -411,6 +397,7 @@ void AssignedConsumer::Collect(int64_t records_max, PollOutcome* outcome) {
       place.end_reported = place.position;
       outcome->at_end.push_back(partition);
     }
+    if (inflated_bytes >= kInflatedBytesAtOnce) break;
   }
 }
 
@@ -451,6 +438,7 @@ absl::StatusOr<PollOutcome> AssignedConsumer::Poll(absl::Duration timeout,
       for (auto& [partition, delay] : std::exchange(delays_, {})) {
         outcome.delays.push_back(std::move(delay));
       }
+      Intercept(options_, &outcome);
       return outcome;
     }
     woken = TakeNews(left);
@@ -459,17 +447,22 @@ absl::StatusOr<PollOutcome> AssignedConsumer::Poll(absl::Duration timeout,
 
 absl::Status AssignedConsumer::Close() {
   if (std::exchange(closed_, true)) return absl::OkStatus();
-  if (fetcher_ != nullptr) {
-    RunOnLoop(loop_.get(), [this] { fetcher_->Stop(); });
-  }
-  // After this, no task uses the fetcher any more.
-  loop_->Stop();
-  fetcher_.reset();
+  RunOnLoop(loop_.get(), [this] {
+    fetcher_->Stop();
+    fetcher_.reset();
+  });
   places_.clear();
   return absl::OkStatus();
 }
 
-absl::Status Check(const ConsumerOptions& options) {
+void Intercept(const ConsumerOptions& options, PollOutcome* outcome) {
+  for (const ConsumerInterceptor& interceptor : options.interceptors) {
+    if (interceptor != nullptr && !outcome->batches.empty())
+      interceptor(outcome);
+  }
+}
+
+absl::Status CheckOptions(const ConsumerOptions& options) {
   const auto wrong = [](std::string_view what) {
     return MakeError(ErrorCode::kInvalidRequest, what);
   };
@@ -487,13 +480,12 @@ absl::Status Check(const ConsumerOptions& options) {
   return absl::OkStatus();
 }
 
-}  // namespace
-
 absl::StatusOr<std::unique_ptr<Consumer>> Consumer::Create(
     const ConsumerOptions& options) {
-  RETURN_IF_ERROR(Check(options));
-  auto consumer = std::make_unique<AssignedConsumer>(options);
-  RETURN_IF_ERROR(consumer->Start());
+  RETURN_IF_ERROR(CheckOptions(options));
+  auto consumer = std::make_unique<StandaloneConsumer>(options);
+  RETURN_IF_ERROR(
+      consumer->contact.Wait(options.client.request_timeout, consumer->clock));
   return consumer;
 }
 
