@@ -23,6 +23,7 @@
 #include "broker/group_plane.h"
 #include "broker/membership.h"
 #include "broker/node_metrics.h"
+#include "broker/relay/relay.h"
 #include "broker/replication/high_watermark_file.h"
 #include "broker/service/metadata_notifier.h"
 #include "broker/service/replication_service.h"
@@ -165,6 +166,7 @@ class RunningBroker final : public BrokerProcess {
         .board = &published_state_.metadata,
         .ids = membership_->producer_ids(),
         .forwarder = membership_->forwarder(),
+        .relay = &relay_,
         .levels = levels_,
         .timers = threads_.control(),
         .cluster_id = directory_->identity().cluster_id.ToString(),
@@ -180,8 +182,11 @@ class RunningBroker final : public BrokerProcess {
             .following = threads_.following()});
     RETURN_IF_ERROR(Listen());
     RETURN_IF_ERROR(ListenForPeers());
+    const image::BrokerEndpoint client =
+        Advertised("client", config_.listeners().client(), client_port());
+    relay_.Start(config::HostPort{client.host, client.port}.ToString());
     membership_->Start(
-        {Advertised("client", config_.listeners().client(), client_port()),
+        {client,
          Advertised("peer", config_.listeners().peer(),
                     listening_servers_.peers->port()),
          Advertised("http", config_.listeners().http(), http_port())});
@@ -211,6 +216,7 @@ class RunningBroker final : public BrokerProcess {
   void Stop() override {
     if (std::exchange(stopped_, true)) return;
     published_state_.health.Drain();
+    relay_.Stop();
     // Clients are still served meanwhile.
     if (membership_ != nullptr) membership_->HandOver(kHandOverPatience);
     bool closed = false;
@@ -401,6 +407,7 @@ class RunningBroker final : public BrokerProcess {
   BrokerThreads threads_;
   std::unique_ptr<GroupPlane> groups_;
   std::unique_ptr<Membership> membership_;
+  Relay relay_{BrokerId(config_.node().id()), &clock_};
   std::unique_ptr<BrokerServices> services_;
   std::unique_ptr<ReplicationService> replication_;
   ListeningServers listening_servers_;

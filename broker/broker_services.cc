@@ -7,7 +7,7 @@ namespace barnabas::broker {
 
 BrokerServices::BrokerServices(const Deps& deps)
     : producer_(deps.context, deps.ids),
-      consumer_(deps.context),
+      consumer_(deps.context, deps.relay),
       groups_(MakeGroupsService(deps.context)),
       discovery_(deps.context, deps.board, deps.cluster_id, deps.disk),
       topic_admin_(deps.context, deps.forwarder),

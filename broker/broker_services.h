@@ -33,6 +33,7 @@ class BrokerServices {
     MetadataNotifier* board = nullptr;
     ProducerIdBlock* ids = nullptr;
     AdminForwarder* forwarder = nullptr;
+    Relay* relay = nullptr;
     env::LogLevels* levels = nullptr;
     env::EventLoop* timers = nullptr;
     std::string cluster_id;

@@ -25,6 +25,16 @@ absl::StatusOr<Offset> AtTime(const Partition& partition, int64_t timestamp_ms,
   return std::min(match->offset, high_watermark);
 }
 
+// Returns the bytes that the last of `records` adds to the message.
+int64_t BytesOfLast(const v1::RecordBatch& records) {
+  const size_t size =
+      records.records(records.records_size() - 1).ByteSizeLong();
+  return static_cast<int64_t>(
+      1 + google::protobuf::io::CodedOutputStream::VarintSize64(size) + size);
+}
+
+}  // namespace
+
 void FillRecord(const record::RecordView& view, v1::Record* record) {
   record->set_offset(view.offset.value());
   record->set_timestamp_ms(view.timestamp_ms);
@@ -41,16 +51,6 @@ void FillRecord(const record::RecordView& view, v1::Record* record) {
     }
   }
 }
-
-// Returns the bytes that the last of `records` adds to the message.
-int64_t BytesOfLast(const v1::RecordBatch& records) {
-  const size_t size =
-      records.records(records.records_size() - 1).ByteSizeLong();
-  return static_cast<int64_t>(
-      1 + google::protobuf::io::CodedOutputStream::VarintSize64(size) + size);
-}
-
-}  // namespace
 
 absl::Status CheckEndKnown(const Partition& partition,
                            const Partition::Positions& now) {

@@ -38,6 +38,9 @@
 
 namespace barnabas::broker {
 
+// Copies a record into its structured form.
+void FillRecord(const record::RecordView& view, v1::Record* record);
+
 // Returns LEADER_NOT_AVAILABLE while a new leader does not know which records
 // earlier leaders have committed. The end would otherwise appear to go back.
 absl::Status CheckEndKnown(const Partition& partition,

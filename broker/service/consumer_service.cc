@@ -2,6 +2,7 @@
 
 #include <memory>
 
+#include "broker/service/consume_stream.h"
 #include "broker/service/fetch_stream.h"
 #include "broker/service/list_offsets.h"
 #include "broker/service/offsets_for_times.h"
@@ -28,6 +29,11 @@ ConsumerService::FetchStream(grpc::CallbackServerContext* context) {
   auto stream = std::make_shared<class FetchStream>(context_, context);
   stream->Begin();
   return stream.get();
+}
+
+grpc::ServerBidiReactor<grpc::ByteBuffer, grpc::ByteBuffer>*
+ConsumerService::Consume(grpc::CallbackServerContext* context) {
+  return StartConsume(context_, relay_, context);
 }
 
 grpc::ServerUnaryReactor* ConsumerService::ListOffsets(

@@ -8,6 +8,7 @@
 #include <grpcpp/support/server_callback.h>
 
 #include "barnabas/v1/consumer.grpc.pb.h"
+#include "broker/relay/relay.h"
 #include "broker/service/service_context.h"
 
 namespace barnabas::broker {
@@ -17,11 +18,13 @@ using RawConsumer =
         v1::Consumer::WithRawCallbackMethod_FetchStream<
             v1::Consumer::WithCallbackMethod_ListOffsets<
                 v1::Consumer::WithCallbackMethod_OffsetsForTimes<
-                    v1::Consumer::Service>>>>>;
+                    v1::Consumer::WithRawCallbackMethod_Consume<
+                        v1::Consumer::Service>>>>>>;
 
 class ConsumerService final : public RawConsumer {
  public:
-  explicit ConsumerService(const ServiceContext* context) : context_(context) {}
+  ConsumerService(const ServiceContext* context, Relay* relay)
+      : context_(context), relay_(relay) {}
 
   grpc::ServerUnaryReactor* Poll(grpc::CallbackServerContext* context,
                                  const v1::PollRequest* request,
@@ -30,6 +33,8 @@ class ConsumerService final : public RawConsumer {
       grpc::CallbackServerContext* context,
       const v1::TailRequest* request) override;
   grpc::ServerBidiReactor<grpc::ByteBuffer, grpc::ByteBuffer>* FetchStream(
+      grpc::CallbackServerContext* context) override;
+  grpc::ServerBidiReactor<grpc::ByteBuffer, grpc::ByteBuffer>* Consume(
       grpc::CallbackServerContext* context) override;
   grpc::ServerUnaryReactor* ListOffsets(
       grpc::CallbackServerContext* context,
@@ -42,6 +47,7 @@ class ConsumerService final : public RawConsumer {
 
  private:
   const ServiceContext* const context_;
+  Relay* const relay_;
 };
 
 }  // namespace barnabas::broker

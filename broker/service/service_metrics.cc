@@ -17,6 +17,7 @@ ServiceMetrics::ServiceMetrics(const std::vector<std::string>& services,
                                env::Registry* registry, const env::Clock* clock)
     : calls_(WithReplication(services), registry, clock),
       produce_streams_(calls_.Own("/barnabas.v1.Producer/ProduceStream")),
+      consume_streams_(calls_.Own("/barnabas.v1.Consumer/Consume")),
       fetch_streams_(calls_.Own("/barnabas.v1.Consumer/FetchStream")),
       follow_streams_(calls_.Own("/barnabas.internal.v1.Replication/Follow")),
       fetch_latency_(registry->AddHistogram(

@@ -22,6 +22,7 @@ class ServiceMetrics {
   rpc::CallMetrics* calls() { return &calls_; }
   // These streams count their calls themselves.
   rpc::CallSeries* produce_streams() const { return produce_streams_; }
+  rpc::CallSeries* consume_streams() const { return consume_streams_; }
   rpc::CallSeries* fetch_streams() const { return fetch_streams_; }
   rpc::CallSeries* follow_streams() const { return follow_streams_; }
 
@@ -32,6 +33,7 @@ class ServiceMetrics {
  private:
   rpc::CallMetrics calls_;
   rpc::CallSeries* const produce_streams_;
+  rpc::CallSeries* const consume_streams_;
   rpc::CallSeries* const fetch_streams_;
   rpc::CallSeries* const follow_streams_;
   env::Histogram* const fetch_latency_;

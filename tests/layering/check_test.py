@@ -69,6 +69,14 @@ class LayeringTest(unittest.TestCase):
         self.assertEqual(1, len(faults(
             '//broker/service:fetch -> //client/producer:producer')))
 
+    def test_only_the_relay_uses_the_group_client(self):
+        self.assertEqual([], faults(
+            '//broker/relay:relay -> //client/group:group'))
+        self.assertEqual(1, len(faults(
+            '//broker/service:service -> //client/group:group')))
+        self.assertEqual(1, len(faults(
+            '//broker/relay:relay -> //client/producer:producer')))
+
     def test_the_client_sees_only_env_and_record_of_storage(self):
         self.assertEqual(1, len(faults(
             '//client/producer:producer -> //storage/log:segment')))

@@ -41,6 +41,10 @@ LAYERS = [
           ('broker/access/', 'broker/replica/', 'broker/replication/',
            'client/rpc/core', 'client/rpc/murmur2', 'metadata/', 'storage/') +
           _TYPES + _MESSAGES),
+    # A client of the cluster on behalf of others.
+    Layer('broker/relay/',
+          ('broker/relay/', 'broker/access/', 'client/group/', 'client/rpc/') +
+          _RECORD + _TYPES + _MESSAGES, grpc=True),
     Layer('broker/replica/',
           ('broker/replica/', 'metadata/') + _TYPES + _MESSAGES),
     Layer('broker/group/',

@@ -1,0 +1,89 @@
+// FrameWindow: turns the `done` messages of a Consume stream into commits.
+//
+// It numbers the frames that need a `done` and remembers what each of them
+// commits. One commit is under way at a time, and later offsets accumulate
+// meanwhile. A confirmation carries an error if a `done` since the previous
+// confirmation was not committed. Use it on one thread at a time.
+#ifndef BARNABAS_BROKER_RELAY_FRAME_WINDOW_H_
+#define BARNABAS_BROKER_RELAY_FRAME_WINDOW_H_
+
+#include <cstddef>
+#include <cstdint>
+#include <deque>
+#include <map>
+#include <optional>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "barnabas/v1/consumer.pb.h"
+#include "client/group/group_options.h"
+
+namespace barnabas::broker {
+
+class FrameWindow {
+ public:
+  struct Frame {
+    // For records: the first offset that is not done, and the position after
+    // the frame.
+    int64_t begin = 0;
+    std::optional<client::CommitOffset> end;
+    // The revoked partitions may move when this frame is done.
+    bool releases = false;
+  };
+  struct Commit {
+    // May be empty.
+    std::vector<client::CommitOffset> offsets;
+    // It is the last commit of the revoked partitions.
+    bool releases = false;
+  };
+
+  // Returns the sequence of the frame.
+  uint64_t Add(Frame frame);
+  // PROTOCOL_ERROR for a frame or an offset that was not sent. A repeated
+  // `done` commits nothing.
+  absl::Status OnDone(const v1::ConsumeDone& done);
+  // The member has lost its partitions. The frames so far commit nothing, even
+  // if the partitions return.
+  void OnLost(const absl::Status& why);
+
+  // Returns the next commit if there is one and none is under way.
+  std::optional<Commit> TryBeginCommit();
+  // Returns the confirmations that have waited for the commit.
+  std::vector<v1::ConsumeCommitted> OnCommitted(const absl::Status& status);
+
+  // The number of frames without a `done`.
+  size_t outstanding() const { return frames_.size(); }
+  size_t waiting_confirmations() const { return next_.confirmations.size(); }
+  bool IsCommitting() const { return running_.has_value(); }
+  // The result of the last commit.
+  const absl::Status& last_error() const { return last_error_; }
+
+ private:
+  // The `done` messages that share a commit.
+  struct Round {
+    bool empty = true;
+    std::map<client::ConsumerPartition, client::CommitOffset> offsets;
+    bool releases = false;
+    std::vector<uint64_t> confirmations;
+    bool ends_with_confirmation = false;
+    absl::Status error;
+  };
+
+  // Adds an offset of the oldest outstanding frame to the next commit.
+  void AddOffset(const client::CommitOffset& offset);
+
+  std::deque<Frame> frames_;
+  uint64_t last_done_ = 0;
+  // The last frame before the partitions were lost, and the reason.
+  uint64_t last_lost_ = 0;
+  absl::Status loss_;
+  Round next_;
+  std::optional<Round> running_;
+  absl::Status last_error_;
+  // The first error that no confirmation has reported.
+  absl::Status unreported_error_;
+};
+
+}  // namespace barnabas::broker
+
+#endif  // BARNABAS_BROKER_RELAY_FRAME_WINDOW_H_

@@ -1,0 +1,74 @@
+#include "broker/relay/relay.h"
+
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "broker/relay/relayed_consumer.h"
+#include "proto/types/error.h"
+#include "proto/types/limits.h"
+
+namespace barnabas::broker {
+namespace {
+
+constexpr size_t kLoops = 4;
+// A member has up to three streams and a few calls on a connection.
+constexpr size_t kConsumersPerConnection = kStreamsPerConnectionMax / 16;
+
+}  // namespace
+
+void Relay::Start(std::string endpoint) {
+  absl::MutexLock lock(&mutex_);
+  endpoint_ = std::move(endpoint);
+}
+
+void Relay::Stop() {
+  std::map<size_t, std::shared_ptr<env::ThreadEventLoop>> loops;
+  {
+    absl::MutexLock lock(&mutex_);
+    endpoint_.clear();
+    for (const auto& entry : consumers_) entry.second->GoAway();
+    const auto ended = [this]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
+      return consumers_.empty();
+    };
+    mutex_.Await(absl::Condition(&ended));
+    loops.swap(loops_);
+    channels_.clear();
+  }
+  for (const auto& entry : loops) entry.second->Stop();
+}
+
+absl::StatusOr<std::shared_ptr<RelayedConsumer>> Relay::Add(
+    std::shared_ptr<RelayClient> client) {
+  absl::MutexLock lock(&mutex_);
+  if (endpoint_.empty()) {
+    return MakeError(ErrorCode::kBrokerNotAvailable,
+                     "the broker is starting or stopping",
+                     "open the stream on another broker");
+  }
+  if (consumers_.size() >= kRelayedConsumersMax) {
+    return MakeError(ErrorCode::kOverloaded,
+                     absl::StrCat("the broker has reached its limit of ",
+                                  kRelayedConsumersMax, " Consume streams"),
+                     "open the stream on another broker");
+  }
+  size_t key = 0;
+  while (consumers_.contains(key)) ++key;
+  auto& loop = loops_[key % kLoops];
+  if (loop == nullptr) {
+    loop = std::make_shared<env::ThreadEventLoop>(env::ThreadEventLoop::Options{
+        .clock = clock_, .name = absl::StrCat("relay-", key % kLoops)});
+  }
+  auto& channels = channels_[key / kConsumersPerConnection];
+  if (channels == nullptr) {
+    channels = std::make_shared<rpc::ChannelPool>("barnabas-relay");
+  }
+  auto consumer = std::make_shared<RelayedConsumer>(RelayedConsumer::Deps{
+      self_, endpoint_, loop, channels, std::move(client), [this, key] {
+        absl::MutexLock ended(&mutex_);
+        consumers_.erase(key);
+      }});
+  consumers_[key] = consumer;
+  return consumer;
+}
+
+}  // namespace barnabas::broker

@@ -1,0 +1,61 @@
+// Relay: runs the group members of a broker's Consume streams.
+//
+// The members share a few event loops and connections, which are created on
+// first use. They reach all brokers, including this one, at the advertised
+// client addresses. Thread-safe.
+#ifndef BARNABAS_BROKER_RELAY_RELAY_H_
+#define BARNABAS_BROKER_RELAY_RELAY_H_
+
+#include <cstddef>
+#include <map>
+#include <memory>
+#include <string>
+
+#include "absl/base/thread_annotations.h"
+#include "absl/status/statusor.h"
+#include "absl/synchronization/mutex.h"
+#include "client/rpc/channel_pool.h"
+#include "proto/types/ids.h"
+#include "storage/env/thread_event_loop.h"
+
+namespace barnabas::broker {
+
+class RelayClient;
+class RelayedConsumer;
+
+class Relay {
+ public:
+  Relay(BrokerId self, const env::Clock* clock) : self_(self), clock_(clock) {}
+  ~Relay() { Stop(); }
+
+  // `endpoint` is the client address of this broker.
+  void Start(std::string endpoint);
+  // Lets all members commit and leave, which takes a few seconds at most. Call
+  // it while the broker still serves, because it may be their coordinator.
+  void Stop();
+
+  // Returns the consumer for a new stream; it exists until the stream ends.
+  // OVERLOADED at kRelayedConsumersMax, BROKER_NOT_AVAILABLE before Start and
+  // after Stop.
+  absl::StatusOr<std::shared_ptr<RelayedConsumer>> Add(
+      std::shared_ptr<RelayClient> client);
+
+ private:
+  const BrokerId self_;
+  const env::Clock* const clock_;
+
+  absl::Mutex mutex_;
+  // Empty while no streams are accepted.
+  std::string endpoint_ ABSL_GUARDED_BY(mutex_);
+  // The key of a consumer determines those of its loop and its connections.
+  std::map<size_t, std::shared_ptr<RelayedConsumer>> consumers_
+      ABSL_GUARDED_BY(mutex_);
+  std::map<size_t, std::shared_ptr<env::ThreadEventLoop>> loops_
+      ABSL_GUARDED_BY(mutex_);
+  std::map<size_t, std::shared_ptr<rpc::ChannelPool>> channels_
+      ABSL_GUARDED_BY(mutex_);
+};
+
+}  // namespace barnabas::broker
+
+#endif  // BARNABAS_BROKER_RELAY_RELAY_H_

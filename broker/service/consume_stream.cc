@@ -1,0 +1,146 @@
+#include "broker/service/consume_stream.h"
+
+#include <deque>
+#include <memory>
+#include <utility>
+
+#include "broker/relay/relayed_consumer.h"
+#include "broker/service/raw_stream.h"
+#include "client/rpc/frame_codec.h"
+#include "proto/types/error_proto.h"
+#include "proto/types/units.h"
+
+namespace barnabas::broker {
+namespace {
+
+// Limits of the responses that wait to be written.
+constexpr int64_t kQueuedBytesMax = 256 * kKiB;
+constexpr size_t kQueuedResponsesMax = 16 * 1024;
+// The time for a client to read the last responses.
+constexpr absl::Duration kClosePatience = absl::Seconds(30);
+
+class ConsumeStream final : public RawStream, public RelayClient {
+ public:
+  ConsumeStream(const ServiceContext* context,
+                grpc::CallbackServerContext* call)
+      : RawStream(context->streams, context->held,
+                  context->metrics->consume_streams(), call),
+        timers_(context->reading->At(0)) {}
+
+  void Start(Relay* relay) {
+    absl::Status refusal;
+    {
+      // A relay that stops may call Close at once, which must wait for Begin.
+      absl::MutexLock lock(&start_mutex_);
+      const auto added = relay->Add(Self());
+      refusal = added.status();
+      if (added.ok()) consumer_ = *added;
+      Begin();
+    }
+    if (!refusal.ok()) return Close(refusal);
+    if (const auto consumer = consumer_.lock()) consumer->Wake();
+  }
+
+  void Send(const v1::ConsumeResponse& response) override {
+    grpc::ByteBuffer message = rpc::WriteMessage(response);
+    const auto bytes = static_cast<int64_t>(message.Length());
+    Hold(bytes);
+    {
+      absl::MutexLock lock(&mutex_);
+      queued_bytes_ += bytes;
+      queue_.emplace_back().Swap(&message);
+    }
+    WriteNext();
+  }
+
+  bool IsCongested() const override {
+    absl::MutexLock lock(&mutex_);
+    return IsCongestedLocked();
+  }
+
+  bool IsFull() const override {
+    absl::MutexLock lock(&mutex_);
+    return queue_.size() >= kQueuedResponsesMax;
+  }
+
+  void ReadRequest() override { ReadNext(); }
+
+  void Close(const absl::Status& status) override {
+    absl::MutexLock lock(&start_mutex_);
+    if (!status.ok()) {
+      v1::ConsumeResponse response;
+      *response.mutable_failed() = ToProto(status);
+      Send(response);
+    }
+    End(status);
+    timers_->After(kClosePatience, [weak = std::weak_ptr(Self())] {
+      if (const auto self = weak.lock()) self->Abort();
+    });
+  }
+
+ private:
+  std::shared_ptr<ConsumeStream> Self() {
+    return std::static_pointer_cast<ConsumeStream>(shared_from_this());
+  }
+
+  void OnMessage(const grpc::ByteBuffer& message) override {
+    const auto consumer = consumer_.lock();
+    if (consumer == nullptr) return;
+    v1::ConsumeRequest request;
+    const absl::Status read = rpc::ReadMessage(message, &request);
+    if (!read.ok()) return consumer->OnRequest(read);
+    consumer->OnRequest(std::move(request));
+  }
+
+  void OnHalfClose() override { OnStreamClosed(); }
+
+  void OnStreamClosed() override {
+    if (const auto consumer = consumer_.lock()) consumer->OnRequestsEnded();
+  }
+
+  // Relay::Stop has closed the stream before.
+  void GoAway() override {}
+
+  bool NextMessage(grpc::ByteBuffer* message) override {
+    bool was_congested = false;
+    {
+      absl::MutexLock lock(&mutex_);
+      if (queue_.empty()) return false;
+      was_congested = IsCongestedLocked();
+      message->Swap(&queue_.front());
+      queue_.pop_front();
+      queued_bytes_ -= static_cast<int64_t>(message->Length());
+    }
+    Hold(-static_cast<int64_t>(message->Length()));
+    const auto consumer = consumer_.lock();
+    if (was_congested && consumer != nullptr) consumer->Wake();
+    return true;
+  }
+
+  bool IsCongestedLocked() const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
+    return queued_bytes_ >= kQueuedBytesMax ||
+           queue_.size() >= kQueuedResponsesMax;
+  }
+
+  env::EventLoop* const timers_;
+  // Set before Begin.
+  std::weak_ptr<RelayedConsumer> consumer_;
+
+  // Taken before all other locks.
+  absl::Mutex start_mutex_;
+  mutable absl::Mutex mutex_;
+  std::deque<grpc::ByteBuffer> queue_ ABSL_GUARDED_BY(mutex_);
+  int64_t queued_bytes_ ABSL_GUARDED_BY(mutex_) = 0;
+};
+
+}  // namespace
+
+grpc::ServerBidiReactor<grpc::ByteBuffer, grpc::ByteBuffer>* StartConsume(
+    const ServiceContext* context, Relay* relay,
+    grpc::CallbackServerContext* call) {
+  const auto stream = std::make_shared<ConsumeStream>(context, call);
+  stream->Start(relay);
+  return stream.get();
+}
+
+}  // namespace barnabas::broker
