@@ -85,7 +85,7 @@ struct GroupConsumerOptions {
   // The group removes a member that is silent for this time; 1 s to 30 minutes.
   absl::Duration session_timeout = absl::Seconds(15);
   // The member gives up its partitions if Poll is not called for this time, and
-  // joins again with the next call; 100 ms to 24 hours.
+  // joins again with the next call; 1 s to 24 hours.
   absl::Duration poll_interval_max = absl::Minutes(5);
   // Where the group begins in a partition without a committed offset.
   // Partitions that are added to a subscribed topic begin at their start.

@@ -59,12 +59,12 @@ absl::Status CheckOptions(const GroupConsumerOptions& options) {
                                 absl::FormatDuration(options.session_timeout)),
                    "use 1 s to 30 minutes");
   }
-  if (options.poll_interval_max < absl::Milliseconds(100) ||
+  if (options.poll_interval_max < absl::Seconds(1) ||
       options.poll_interval_max > kPollIntervalMax) {
     return Invalid(
         absl::StrCat("poll_interval_max is ",
                      absl::FormatDuration(options.poll_interval_max)),
-        "use 100 ms to 24 hours");
+        "use 1 s to 24 hours");
   }
   if (options.auto_commit_interval < absl::ZeroDuration()) {
     return Invalid("auto_commit_interval is negative", "use 0 or more");

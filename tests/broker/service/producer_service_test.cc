@@ -30,7 +30,7 @@ class ServiceCallsTest : public testing::Test {
         intake_(&table_, &clock_),
         streams_(nullptr),
         producer_service_(&context_, nullptr),
-        consumer_service_(&context_) {
+        consumer_service_(&context_, /*relay=*/nullptr) {
     context_.clock = &clock_;
     context_.table = &table_;
     context_.intake = &intake_;
