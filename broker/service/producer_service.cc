@@ -2,11 +2,62 @@
 
 #include <memory>
 
+#include "broker/access/producer_lookup.h"
+#include "broker/access/topic_lookup.h"
 #include "broker/service/init_producer.h"
 #include "broker/service/produce.h"
 #include "broker/service/produce_stream.h"
+#include "client/rpc/status_bridge.h"
+#include "proto/types/error.h"
+#include "proto/types/status_macros.h"
 
 namespace barnabas::broker {
+namespace {
+
+// Finishes the call when its last owner is destroyed, also if a loop stops.
+struct DescribeCall {
+  ~DescribeCall() { reactor->Finish(rpc::ToGrpc(status)); }
+
+  void Answer(const FoundProducer& found) {
+    status = found.status();
+    if (!found.ok() || !found->has_value()) return;
+    response->set_known(true);
+    response->set_producer_epoch((*found)->epoch.value());
+    response->set_last_sequence((*found)->sequence);
+    response->set_last_offset((*found)->offset.value());
+  }
+
+  grpc::ServerUnaryReactor* reactor = nullptr;
+  v1::DescribeProducerResponse* response = nullptr;
+  absl::Status status =
+      MakeError(ErrorCode::kShuttingDown, "the broker is stopping",
+                "call the next leader of the partition");
+};
+
+absl::Status StartDescribing(const PartitionTable& table,
+                             const v1::DescribeProducerRequest& request,
+                             const std::shared_ptr<DescribeCall>& call) {
+  if (request.producer_id() < 0) {
+    return MakeError(ErrorCode::kInvalidRequest, "the producer id is negative",
+                     "use the id from InitProducer");
+  }
+  const image::ClusterImage image = table.image();
+  ASSIGN_OR_RETURN(const image::TopicState* topic,
+                   FindTopic(image, request.topic()));
+  ASSIGN_OR_RETURN(const std::shared_ptr<Partition> partition,
+                   FindPartition(table, image, *topic, request.partition()));
+  const bool taken = partition->loop()->Post(
+      [partition, call, id = ProducerId(request.producer_id())] {
+        FindCommittedProducer(
+            partition, id,
+            [call](const FoundProducer& found) { call->Answer(found); });
+      });
+  if (taken) return absl::OkStatus();
+  return MakeError(ErrorCode::kOverloaded, "the broker is overloaded",
+                   "try again later");
+}
+
+}  // namespace
 
 grpc::ServerUnaryReactor* ProducerService::InitProducer(
     grpc::CallbackServerContext* context,
@@ -28,6 +79,19 @@ ProducerService::ProduceStream(grpc::CallbackServerContext* context) {
   auto stream = std::make_shared<class ProduceStream>(context_, context);
   stream->Begin();
   return stream.get();
+}
+
+grpc::ServerUnaryReactor* ProducerService::DescribeProducer(
+    grpc::CallbackServerContext* context,
+    const v1::DescribeProducerRequest* request,
+    v1::DescribeProducerResponse* response) {
+  const auto call = std::make_shared<DescribeCall>();
+  call->reactor = context->DefaultReactor();
+  call->response = response;
+  const absl::Status started =
+      StartDescribing(*context_->table, *request, call);
+  if (!started.ok()) call->status = started;
+  return call->reactor;
 }
 
 }  // namespace barnabas::broker

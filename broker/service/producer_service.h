@@ -1,6 +1,6 @@
 // ProducerService: the gRPC service barnabas.v1.Producer.
 //
-// Each method only calls the function that implements it, for example
+// Most methods only call the function that implements them, for example
 // StartProduce in produce.h.
 #ifndef BARNABAS_BROKER_SERVICE_PRODUCER_SERVICE_H_
 #define BARNABAS_BROKER_SERVICE_PRODUCER_SERVICE_H_
@@ -16,7 +16,8 @@ namespace barnabas::broker {
 using RawProducer = v1::Producer::WithCallbackMethod_InitProducer<
     v1::Producer::WithCallbackMethod_Produce<
         v1::Producer::WithRawCallbackMethod_ProduceStream<
-            v1::Producer::Service>>>;
+            v1::Producer::WithCallbackMethod_DescribeProducer<
+                v1::Producer::Service>>>>;
 
 class ProducerService final : public RawProducer {
  public:
@@ -32,6 +33,10 @@ class ProducerService final : public RawProducer {
                                     v1::ProduceResponse* response) override;
   grpc::ServerBidiReactor<grpc::ByteBuffer, grpc::ByteBuffer>* ProduceStream(
       grpc::CallbackServerContext* context) override;
+  grpc::ServerUnaryReactor* DescribeProducer(
+      grpc::CallbackServerContext* context,
+      const v1::DescribeProducerRequest* request,
+      v1::DescribeProducerResponse* response) override;
 
  private:
   const ServiceContext* const context_;
