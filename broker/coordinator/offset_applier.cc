@@ -381,7 +381,11 @@ void OffsetApplier::FinishStep(const Step& step) {
       LOG_IF(ERROR, table->retry_delay == kRetryMin)
           << "Partition " << step.index << " of " << kOffsetsTopic
           << " cannot be applied to its table: " << step.log_status;
-      HandToAnotherReplica(step.partition);
+      if (CodeOf(step.log_status) == ErrorCode::kCorruptRecord) {
+        step.partition->ReportUnusable(step.log_status, /*damaged=*/true);
+      } else {
+        HandToAnotherReplica(step.partition);
+      }
     }
     return RetryLater(table);
   }
