@@ -2,7 +2,8 @@
 # Makes tests/golden/kafka anew with a running Apache Kafka. Not part of the
 # tests: they read what this left.
 #
-#   make_golden.sh LIBS
+#   make_golden.sh LIBS           the partitions in kafka/
+#   make_golden.sh LIBS groups    kafka_group_records.txt
 #
 # LIBS is a folder with Kafka's jars: org.apache.kafka:kafka_2.13:4.3.1 and
 # org.apache.kafka:kafka-tools:4.3.1 with all they depend on, and
@@ -125,6 +126,15 @@ transaction.state.log.min.isr=1
 PROPERTIES
 kafka_ kafka.tools.StorageTool format -t "$(kafka_ kafka.tools.StorageTool \
   random-uuid | tail -1)" -c "$WORK/node.properties" > /dev/null
+
+if [ "${2:-}" = groups ]; then
+  start
+  LC_ALL=C.UTF-8 kafka_ "$HERE/GroupRecords.java" $BROKER \
+    > "$HERE/kafka_group_records.txt"
+  stop
+  rm -rf "$WORK"
+  exit
+fi
 
 TOPICS="none gzip snappy lz4 zstd append-time transactions restart"
 start

@@ -1,0 +1,179 @@
+#include "broker/group/group_records.h"
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include <fstream>
+
+#include "absl/strings/escaping.h"
+#include "proto/types/offsets_topic.h"
+#include "proto/types/status_macros.h"
+#include "tests/support/matchers.h"
+
+namespace barnabas::group {
+namespace {
+
+using support::HasErrorCode;
+
+struct KafkaRecord {
+  int32_t partition = 0;
+  std::string key;
+  // Empty for a tombstone.
+  std::string value;
+  // As Kafka prints it.
+  std::string text;
+};
+
+std::vector<KafkaRecord> KafkaRecords() {
+  std::vector<KafkaRecord> records;
+  std::ifstream file("tests/golden/kafka_group_records.txt");
+  for (KafkaRecord record;
+       std::getline(file >> record.partition >> record.key >> record.value,
+                    record.text);) {
+    record.key = absl::HexStringToBytes(record.key);
+    record.value =
+        record.value == "-" ? "" : absl::HexStringToBytes(record.value);
+    // Kafka's caches of topics and of resolved patterns.
+    if (record.key[1] == 4 || record.key[1] == 16) {
+      EXPECT_THAT(DecodeKey(record.key),
+                  HasErrorCode(ErrorCode::kUnsupportedFormat));
+    } else {
+      records.push_back(record);
+    }
+  }
+  EXPECT_GT(records.size(), 30u);
+  return records;
+}
+
+template <typename Value>
+Value KafkaValueWith(const std::string& text) {
+  for (const KafkaRecord& record : KafkaRecords()) {
+    if (record.text.find(text) == std::string::npos) continue;
+    return DecodeValue<Value>(record.value).value();
+  }
+  ADD_FAILURE() << "no record has " << text;
+  return {};
+}
+
+template <typename Value>
+absl::StatusOr<std::string> EncodeAgain(std::string_view bytes) {
+  ASSIGN_OR_RETURN(const Value value, DecodeValue<Value>(bytes));
+  return EncodeValue(value);
+}
+
+absl::StatusOr<std::string> EncodeAgain(RecordType type,
+                                        std::string_view bytes) {
+  const std::map<RecordType, absl::StatusOr<std::string> (*)(std::string_view)>
+      codecs = {{RecordType::kOffset, EncodeAgain<OffsetValue>},
+                {RecordType::kGroup, EncodeAgain<GroupValue>},
+                {RecordType::kMember, EncodeAgain<MemberValue>},
+                {RecordType::kTargetEpoch, EncodeAgain<TargetEpochValue>},
+                {RecordType::kTarget, EncodeAgain<TargetValue>},
+                {RecordType::kCurrent, EncodeAgain<CurrentValue>}};
+  return codecs.at(type)(bytes);
+}
+
+TEST(GroupRecordsTest, RecordsOfKafkaAreEncodedToTheSameBytes) {
+  std::set<RecordType> types;
+  for (const KafkaRecord& record : KafkaRecords()) {
+    SCOPED_TRACE(record.text);
+    ASSERT_OK_AND_ASSIGN(const RecordKey key, DecodeKey(record.key));
+    EXPECT_EQ(EncodeKey(key), record.key);
+    if (record.value.empty()) continue;
+    EXPECT_EQ(EncodeAgain(key.type, record.value).value(), record.value);
+    types.insert(key.type);
+  }
+  EXPECT_EQ(types.size(), 6u);
+}
+
+TEST(GroupRecordsTest, GroupsAreInTheSamePartitionsAsInKafka) {
+  int negative_hashes = 0;
+  for (const KafkaRecord& record : KafkaRecords()) {
+    const std::string group = DecodeKey(record.key).value().group;
+    EXPECT_EQ(OffsetsPartitionOf(group).value(), record.partition) << group;
+    if (JavaStringHash(group) > 0x80000000) ++negative_hashes;
+  }
+  EXPECT_GT(negative_hashes, 0);
+}
+
+TEST(GroupRecordsTest, FieldsHaveTheValuesThatKafkaWrote) {
+  const auto offset = KafkaValueWith<OffsetValue>("leaderEpoch=7");
+  EXPECT_EQ(offset.offset, Offset(5'000'000'000));
+  EXPECT_EQ(offset.leader_epoch, LeaderEpoch(7));
+  EXPECT_EQ(offset.metadata.size(), 140u);
+  EXPECT_EQ(KafkaValueWith<OffsetValue>("offset=42").leader_epoch,
+            std::nullopt);
+  EXPECT_EQ(KafkaValueWith<MemberValue>("pod-1"),
+            (MemberValue{.instance_id = "pod-1",
+                         .rack = "east",
+                         .client_name = "first",
+                         .host = "/127.0.0.1",
+                         .topics = {"orders"},
+                         .rebalance_timeout_ms = 300'000,
+                         .assignor = "uniform"}));
+  const auto current = KafkaValueWith<CurrentValue>("state=1");
+  EXPECT_EQ(current.state, MemberState::kRevoking);
+  EXPECT_EQ(current.revoking.at({offset.topic, PartitionIndex(3)}),
+            GroupEpoch(2));
+  EXPECT_EQ(KafkaValueWith<CurrentValue>("memberEpoch=3").epoch, GroupEpoch(3));
+}
+
+TEST(GroupRecordsTest, OwnFieldsHaveAFixedFormat) {
+  GroupValue group{.epoch = GroupEpoch(9),
+                   .topics = {{TopicId({1}), {"t", 2, 3, 4}}}};
+  group.rebalances.emplace_back().set_group_epoch(9);
+  const std::string bytes = EncodeValue(group);
+  EXPECT_EQ(absl::BytesToHexString(bytes),
+            "00000000000902"
+            "904e240201000000000000000000000000000000"
+            "02740000000200000003000000000000000400"
+            "914e0402030809");
+  EXPECT_EQ(EncodeAgain<GroupValue>(bytes).value(), bytes);
+  group.topics.begin()->second.unsubscribed_ms.reset();
+  EXPECT_EQ(DecodeValue<GroupValue>(EncodeValue(group)).value().topics,
+            group.topics);
+  const MemberValue member{.session_timeout_ms = 5};
+  EXPECT_THAT(absl::BytesToHexString(EncodeValue(member)),
+              testing::EndsWith("01904e0400000005"));
+  EXPECT_EQ(DecodeValue<MemberValue>(EncodeValue(member)).value(), member);
+}
+
+TEST(GroupRecordsTest, APrefixDoesNotMatchLongerNames) {
+  constexpr RecordType kType = RecordType::kOffset;
+  const std::string key = EncodeKey({kType, "ab", "cd", PartitionIndex(1)});
+  EXPECT_TRUE(key.starts_with(KeyPrefix(kType)));
+  EXPECT_TRUE(key.starts_with(KeyPrefix(kType, "ab")));
+  EXPECT_TRUE(key.starts_with(KeyPrefix(kType, "ab", "cd")));
+  EXPECT_FALSE(key.starts_with(KeyPrefix(kType, "a")));
+  EXPECT_FALSE(key.starts_with(KeyPrefix(kType, "ab", "c")));
+}
+
+TEST(GroupRecordsTest, UnknownTagsAreSkippedAndUnknownVersionsRefused) {
+  const auto decode = [](const char* hex) {
+    return DecodeValue<TargetEpochValue>(absl::HexStringToBytes(hex));
+  };
+  EXPECT_EQ(decode("000000000007010502abcd").value().epoch, GroupEpoch(7));
+  EXPECT_THAT(decode("00010000000700"),
+              HasErrorCode(ErrorCode::kUnsupportedFormat));
+}
+
+TEST(GroupRecordsTest, MalformedRecordsAreCorrupt) {
+  const auto corrupt = HasErrorCode(ErrorCode::kCorruptRecord);
+  // An array that claims four billion elements.
+  EXPECT_THAT(
+      DecodeValue<TargetValue>(absl::HexStringToBytes("0000ffffffff0f00")),
+      corrupt);
+  for (const KafkaRecord& record : KafkaRecords()) {
+    const RecordType type = DecodeKey(record.key).value().type;
+    for (size_t size = 0; size < record.key.size(); ++size) {
+      ASSERT_THAT(DecodeKey(record.key.substr(0, size)), corrupt);
+    }
+    for (size_t size = 0; size < record.value.size(); ++size) {
+      ASSERT_THAT(EncodeAgain(type, record.value.substr(0, size)), corrupt);
+    }
+    ASSERT_THAT(EncodeAgain(type, record.value + "x"), corrupt);
+  }
+}
+
+}  // namespace
+}  // namespace barnabas::group
