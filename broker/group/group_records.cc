@@ -416,6 +416,8 @@ std::string EncodeValue(const MemberValue& value) {
   out.Int(value.rebalance_timeout_ms);
   out.TextOrNull(value.assignor);
   Writer::Tags tags;
+  // A null structure: the member does not use Kafka's classic protocol.
+  tags[kKafkaTag].Int(int8_t{0});
   if (value.session_timeout_ms != 0) {
     tags[kSessionTimeoutTag].Int(value.session_timeout_ms);
   }

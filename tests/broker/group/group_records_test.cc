@@ -134,7 +134,7 @@ TEST(GroupRecordsTest, OwnFieldsHaveAFixedFormat) {
             group.topics);
   const MemberValue member{.session_timeout_ms = 5};
   EXPECT_THAT(absl::BytesToHexString(EncodeValue(member)),
-              testing::EndsWith("01904e0400000005"));
+              testing::EndsWith("02000100904e0400000005"));
   EXPECT_EQ(DecodeValue<MemberValue>(EncodeValue(member)).value(), member);
 }
 
