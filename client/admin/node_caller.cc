@@ -26,6 +26,8 @@ constexpr size_t kEndpointsMax = 64;
 // Whether the error is not caused by the request itself.
 bool MayPass(ErrorCode code) {
   return code == ErrorCode::kNotController ||
+         code == ErrorCode::kNotCoordinator ||
+         code == ErrorCode::kCoordinatorNotAvailable ||
          code == ErrorCode::kControllerNotAvailable ||
          code == ErrorCode::kBrokerNotAvailable ||
          code == ErrorCode::kShuttingDown || code == ErrorCode::kOverloaded;
@@ -113,7 +115,16 @@ absl::Status NodeCaller::TryOnce(const std::string& endpoint, CallKind kind,
     return absl::DeadlineExceededError(absl::StrCat(
         endpoint, " did not respond within ", absl::FormatDuration(timeout)));
   }
-  return rpc::FromGrpc(status);
+  absl::Status error = rpc::FromGrpc(status);
+  if (kind == CallKind::kWrite &&
+      CodeOf(error) == ErrorCode::kCoordinatorNotAvailable) {
+    // The coordinator may have failed after it appended the change.
+    return MakeError(
+        ErrorCode::kRequestTimedOut,
+        absl::StrCat(error.message(), "; the change may have been made"),
+        "check whether it was made before you try again");
+  }
+  return error;
 }
 
 std::string NodeCaller::Current() {

@@ -1,0 +1,98 @@
+#include "client/admin/group_admin.h"
+
+#include <grpcpp/security/server_credentials.h>
+#include <grpcpp/server.h>
+#include <grpcpp/server_builder.h>
+#include <gtest/gtest.h>
+
+#include <atomic>
+#include <utility>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "barnabas/v1/groups.grpc.pb.h"
+#include "client/rpc/status_bridge.h"
+#include "proto/types/error.h"
+
+namespace barnabas::client {
+namespace {
+
+// A broker that returns the given failures in order, and then succeeds.
+class FailingBroker final : public v1::Groups::Service {
+ public:
+  explicit FailingBroker(std::vector<grpc::Status> failures)
+      : failures_(std::move(failures)) {
+    grpc::ServerBuilder builder;
+    builder.AddListeningPort("127.0.0.1:0", grpc::InsecureServerCredentials(),
+                             &port_);
+    builder.RegisterService(this);
+    server_ = builder.BuildAndStart();
+  }
+
+  grpc::Status ResetOffsets(grpc::ServerContext*,
+                            const v1::ResetOffsetsRequest*,
+                            v1::ResetOffsetsResponse*) override {
+    const size_t call = calls++;
+    return call < failures_.size() ? failures_[call] : grpc::Status::OK;
+  }
+
+  // Sends a reset to the log start, followed by a shift if `shift` is set.
+  absl::Status Reset(bool shift, bool dry_run = false) const {
+    ClientOptions options;
+    options.bootstrap = {absl::StrCat("127.0.0.1:", port_)};
+    v1::ResetOffsetsRequest request;
+    request.set_dry_run(dry_run);
+    request.add_resets()->mutable_position()->set_start(true);
+    if (shift) request.add_resets()->set_shift(5);
+    return GroupAdmin::Create(options).value()->ResetOffsets(request).status();
+  }
+
+  std::atomic<size_t> calls = 0;
+
+ private:
+  const std::vector<grpc::Status> failures_;
+  int port_ = 0;
+  std::unique_ptr<grpc::Server> server_;
+};
+
+grpc::Status Failure(ErrorCode code) {
+  return rpc::ToGrpc(MakeError(code, "scripted"));
+}
+
+std::vector<grpc::Status> UnknownOutcomes() {
+  return {{grpc::StatusCode::UNAVAILABLE, "connection reset"},
+          Failure(ErrorCode::kCoordinatorNotAvailable)};
+}
+
+TEST(GroupAdminTest, AShiftIsNotRepeatedAfterAnUnknownOutcome) {
+  for (const grpc::Status& failure : UnknownOutcomes()) {
+    FailingBroker broker({failure});
+    EXPECT_EQ(CodeOf(broker.Reset(/*shift=*/true)),
+              ErrorCode::kRequestTimedOut);
+    EXPECT_EQ(broker.calls, 1);
+  }
+}
+
+TEST(GroupAdminTest, AShiftIsRepeatedAfterARefusal) {
+  FailingBroker broker({Failure(ErrorCode::kNotCoordinator)});
+  EXPECT_EQ(broker.Reset(/*shift=*/true), absl::OkStatus());
+}
+
+TEST(GroupAdminTest, PositionsAndDryRunsAreRepeatedAfterAnUnknownOutcome) {
+  EXPECT_EQ(FailingBroker(UnknownOutcomes()).Reset(/*shift=*/false),
+            absl::OkStatus());
+  EXPECT_EQ(
+      FailingBroker(UnknownOutcomes()).Reset(/*shift=*/true, /*dry_run=*/true),
+      absl::OkStatus());
+}
+
+TEST(GroupAdminTest, ARefusalDoesNotHideAnEarlierUnknownOutcome) {
+  const grpc::Status refusal = Failure(ErrorCode::kGroupNotEmpty);
+  FailingBroker broker(
+      {refusal, Failure(ErrorCode::kCoordinatorNotAvailable), refusal});
+  EXPECT_EQ(CodeOf(broker.Reset(/*shift=*/false)), ErrorCode::kGroupNotEmpty);
+  EXPECT_EQ(CodeOf(broker.Reset(/*shift=*/false)), ErrorCode::kRequestTimedOut);
+}
+
+}  // namespace
+}  // namespace barnabas::client
