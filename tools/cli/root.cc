@@ -10,6 +10,7 @@
 #include "tools/cli/context/commands.h"
 #include "tools/cli/data/commands.h"
 #include "tools/cli/dev/commands.h"
+#include "tools/cli/group/commands.h"
 #include "tools/cli/health/commands.h"
 #include "tools/cli/help/commands.h"
 #include "tools/cli/inspect/commands.h"
@@ -25,13 +26,13 @@ Command RootCommand() {
   Command root{.name = "barnabas",
                .summary = "Event streaming over gRPC: the command line"};
   root.details = "Start with: barnabas dev start";
-  root.children = {DevCommands(),       ContextCommands(),   TopicCommands(),
-                   ProduceCommand(),    ConsumeCommand(),    ConfigCommands(),
-                   BrokerCommands(),    PartitionCommands(), ClusterCommands(),
-                   QuorumCommands(),    InspectCommands(),   StorageCommands(),
-                   BenchCommands(),     HealthCommand(),     RpcCommand(),
-                   CompletionCommand(), CompleteCommand(),   HelpCommand(),
-                   VersionCommand()};
+  root.children = {DevCommands(),     ContextCommands(),   TopicCommands(),
+                   ProduceCommand(),  ConsumeCommand(),    GroupCommands(),
+                   ConfigCommands(),  BrokerCommands(),    PartitionCommands(),
+                   ClusterCommands(), QuorumCommands(),    InspectCommands(),
+                   StorageCommands(), BenchCommands(),     HealthCommand(),
+                   RpcCommand(),      CompletionCommand(), CompleteCommand(),
+                   HelpCommand(),     VersionCommand()};
   for (Command& unsupported : UnsupportedCommands()) {
     root.children.push_back(std::move(unsupported));
   }

@@ -34,12 +34,6 @@ Command Refused(const UnsupportedCommand& definition) {
 // Commands for data and the cluster.
 std::vector<UnsupportedCommand> UnsupportedDataCommands() {
   return {
-      {"group",
-       "Consumer groups",
-       "consume with -p and -o",
-       {"groups", "g"},
-       {"list", "describe", "lag", "delete", "seek", "offsets",
-        "remove-member"}},
       {"txn",
        "Transactions",
        "idempotent producers, which are the default",

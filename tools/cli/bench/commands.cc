@@ -9,13 +9,9 @@ Command BenchCommands() {
   bench.details =
       "Example: barnabas bench produce speed --create --partitions 6 "
       "--flush os\n  --acks leader --records 10000000 --ceiling";
-  bench.children = {BenchProduce(), BenchConsume(), BenchE2e(),
-                    BenchCrowd(),   BenchCeiling(), BenchCeilingServer()};
-  bench.children.push_back(
-      {.name = "commit",
-       .summary = "Measure offset commits of groups",
-       .refused =
-           "use barnabas bench e2e; consumer groups are not supported yet"});
+  bench.children = {BenchProduce(),      BenchConsume(), BenchE2e(),
+                    BenchCommit(),       BenchCrowd(),   BenchCeiling(),
+                    BenchCeilingServer()};
   return bench;
 }
 

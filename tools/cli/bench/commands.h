@@ -16,6 +16,7 @@ Command BenchCeiling();
 Command BenchProduce();
 Command BenchConsume();
 Command BenchE2e();
+Command BenchCommit();
 Command BenchCrowd();
 // The server of the ceiling. Not shown in the help.
 Command BenchCeilingServer();

@@ -9,6 +9,7 @@
 #include "tools/cli/bench/ceiling_run.h"
 #include "tools/cli/bench/commands.h"
 #include "tools/cli/bench/consume_run.h"
+#include "tools/cli/bench/groups.h"
 #include "tools/cli/bench/results.h"
 #include "tools/cli/bench/rounds.h"
 #include "tools/cli/bench/topic_flags.h"
@@ -24,6 +25,7 @@ namespace {
 struct Flags {
   TopicFlags topic;
   ConsumeLoad load;
+  GroupLoad group;
   ResultFiles files;
   CeilingRunOptions beside;
   std::string from = "start";
@@ -113,7 +115,25 @@ absl::StatusOr<Figures> RunWatched(Session& session, ConsumeLoad load,
                  .first = report.first};
 }
 
-absl::Status Run(Session& session, const Flags& flags) {
+absl::Status CheckFlags(const Flags& flags) {
+  if (!flags.group.group.empty()) {
+    if (!flags.ceiling && flags.rounds == 1) return absl::OkStatus();
+    return UsageError("a group reads its records only once",
+                      "omit --rounds and --ceiling");
+  }
+  if (flags.group.verify || flags.group.duration.has_value()) {
+    return UsageError("--verify and --duration are for groups", "add -g GROUP");
+  }
+  return flags.topic.topic.empty() ? UsageError("TOPIC is missing")
+                                   : absl::OkStatus();
+}
+
+absl::Status Run(Session& session, Flags flags) {
+  RETURN_IF_ERROR(CheckFlags(flags));
+  if (flags.topic.topic.empty()) {
+    ASSIGN_OR_RETURN(flags.topic.topic,
+                     TopicOfGroup(session, flags.group.group));
+  }
   RETURN_IF_ERROR(CheckFiles(flags.files));
   ASSIGN_OR_RETURN(const client::StartAt from, PlaceOf(session, flags.from));
   ASSIGN_OR_RETURN(const int32_t partitions,
@@ -125,6 +145,11 @@ absl::Status Run(Session& session, const Flags& flags) {
   ASSIGN_OR_RETURN(load.consumer.client, ClientOptionsFor(session));
   const auto clients =
       static_cast<size_t>(std::min<int64_t>(flags.clients, partitions));
+  if (!flags.group.group.empty()) {
+    ASSIGN_OR_RETURN(const BenchResult result,
+                     RunGroup(session, flags.group, load, clients));
+    return ShowResult(session, result, flags.files);
+  }
   std::vector<Round> rounds;
   for (int64_t i = 0; i < flags.rounds; ++i) {
     if (flags.ceiling) CeilingRun::Settle();
@@ -174,15 +199,39 @@ void AddLoadFlags(Flags* flags, std::vector<Flag>* table) {
        .set = SetDuration(&load->patience)});
 }
 
+void AddGroupFlags(GroupLoad* group, std::vector<Flag>* table) {
+  table->push_back({.names = "-g,--group",
+                    .value = "GROUP",
+                    .help = "Read and commit as the members of this group.",
+                    .set = SetName(&group->group),
+                    .completes = CompletionKind::kGroup});
+  table->push_back(
+      {.names = "--verify",
+       .help = "With -g: check that no commit is lost and no offset skipped.",
+       .set = SetSwitch(&group->verify)});
+  table->push_back(
+      {.names = "--duration",
+       .value = "TIME",
+       .help = "With -g: read for this time instead of to the end.",
+       .set = SetDuration(&group->duration)});
+}
+
 }  // namespace
 
 Command BenchConsume() {
   auto flags = std::make_shared<Flags>();
   Command command{.name = "consume",
                   .summary = "Measure how fast a topic can be read"};
-  command.details = "Example: barnabas bench consume speed --ceiling";
+  command.details =
+      "Example: barnabas bench consume speed --ceiling\n"
+      "Example: barnabas bench consume speed -g test --verify --duration 1m\n"
+      "--verify needs a record at every offset, so no compacted topic.";
   AddTopicFlags(&flags->topic, &command);
+  command.arguments.front().min = 0;
+  command.arguments.front().help =
+      "The topic; with -g, by default that of the group.";
   AddLoadFlags(flags.get(), &command.flags);
+  AddGroupFlags(&flags->group, &command.flags);
   command.flags.push_back(
       {.names = "--ceiling",
        .help = "Also measure the limit of gRPC and the page cache.",

@@ -14,42 +14,17 @@ namespace {
 
 constexpr absl::Duration kPollStep = absl::Milliseconds(200);
 
-class Reading {
- public:
-  explicit Reading(const ConsumeLoad& load) : load_(load) {}
-
-  // Reads every record of a batch.
-  void Take(const client::ConsumedRecords& batch) {
-    for (const record::RecordView& record : batch.records()) {
-      ++report_.records;
-      Touch(record.key);
-      Touch(record.value);
-      if (load_.ledger != nullptr) Enter(batch.partition(), record);
-    }
-  }
-
-  ConsumeReport& report() { return report_; }
-
- private:
-  void Touch(const std::optional<std::string_view>& bytes) {
-    if (!bytes.has_value() || bytes->empty()) return;
-    report_.bytes += static_cast<int64_t>(bytes->size());
-    report_.touched += static_cast<uint8_t>(bytes->front());
-  }
-
-  void Enter(int32_t partition, const record::RecordView& record) {
+void Verify(const ConsumeLoad& load, const client::ConsumedRecords& batch) {
+  for (const record::RecordView& record : batch.records()) {
     const auto stamp =
-        ReadStamp(load_.run, record.value.value_or(std::string_view()));
+        ReadStamp(load.run, record.value.value_or(std::string_view()));
     if (stamp.has_value()) {
-      load_.ledger->Read(partition, stamp->sequence);
+      load.ledger->Read(batch.partition(), stamp->sequence);
     } else {
-      load_.ledger->Foreign();
+      load.ledger->Foreign();
     }
   }
-
-  const ConsumeLoad& load_;
-  ConsumeReport report_;
-};
+}
 
 // Assigns all partitions with one start position, then seeks those with another
 // one.
@@ -74,6 +49,19 @@ bool Finished(const ConsumeLoad& load, int64_t records, size_t at_end) {
 }
 
 }  // namespace
+
+void ConsumeReport::Add(const client::ConsumedRecords& batch) {
+  const auto touch = [this](const std::optional<std::string_view>& field) {
+    if (!field.has_value() || field->empty()) return;
+    bytes += static_cast<int64_t>(field->size());
+    touched += static_cast<uint8_t>(field->front());
+  };
+  for (const record::RecordView& record : batch.records()) {
+    ++records;
+    touch(record.key);
+    touch(record.value);
+  }
+}
 
 std::vector<std::pair<int32_t, client::StartAt>> AllPartitions(
     int32_t count, client::StartAt from) {
@@ -104,8 +92,7 @@ absl::StatusOr<ConsumeReport> RunConsume(const env::Clock* clock,
   if (load.partitions.empty()) return ConsumeReport();
   ASSIGN_OR_RETURN(std::unique_ptr<client::Consumer> consumer,
                    client::Consumer::Create(load.consumer));
-  Reading reading(load);
-  ConsumeReport& report = reading.report();
+  ConsumeReport report;
   const absl::Duration begin = clock->Monotonic();
   RETURN_IF_ERROR(AssignAll(load, consumer.get()));
   absl::Duration last = begin;
@@ -113,7 +100,10 @@ absl::StatusOr<ConsumeReport> RunConsume(const env::Clock* clock,
   while (!Finished(load, report.records, at_end.size())) {
     ASSIGN_OR_RETURN(client::PollOutcome outcome, consumer->Poll(kPollStep));
     if (!outcome.troubles.empty()) return outcome.troubles.front().status;
-    for (const auto& batch : outcome.batches) reading.Take(*batch);
+    for (const auto& batch : outcome.batches) {
+      report.Add(*batch);
+      if (load.ledger != nullptr) Verify(load, *batch);
+    }
     at_end.insert(outcome.at_end.begin(), outcome.at_end.end());
     if (!outcome.batches.empty()) {
       last = clock->Monotonic();

@@ -48,6 +48,9 @@ struct ConsumeReport {
   absl::Duration first;
   // Prevents the compiler from removing the access to the records.
   uint64_t touched = 0;
+
+  // Counts and accesses every record of a batch.
+  void Add(const client::ConsumedRecords& batch);
 };
 
 // Returns the present ends of `count` partitions as start positions.

@@ -88,6 +88,23 @@ Tree TreeOf(const Verdict& verdict) {
   return tree;
 }
 
+Tree TreeOf(const GroupVerdict& verdict) {
+  Tree tree = Tree::Object();
+  tree.Add("holds", Tree::Bool(verdict.Holds()));
+  const std::pair<const char*, int64_t> counts[] = {
+      {"commits", verdict.commits},
+      {"lostCommits", verdict.lost_commits},
+      {"skipped", verdict.skipped},
+      {"rewound", verdict.rewound},
+      {"repeated", verdict.repeated},
+      {"assignments", verdict.assignments},
+      {"coordinatorMoves", verdict.coordinator_moves}};
+  for (const auto& [name, count] : counts) {
+    tree.Add(name, Tree::Text(absl::StrCat(count)));
+  }
+  return tree;
+}
+
 std::vector<std::string> RowOf(const Figures& figures) {
   std::vector<std::string> row = {
       figures.work, CountText(figures.records),
@@ -118,9 +135,13 @@ double Figures::MegabytesPerSecond() const {
 
 std::string LineOf(const Figures& figures) {
   std::string line =
-      absl::StrFormat("%d records %s, %.1f records/sec (%.2f MB/sec)",
-                      figures.records, VerbOf(figures),
-                      figures.RecordsPerSecond(), figures.MegabytesPerSecond());
+      figures.work == "commit"
+          ? absl::StrFormat("%d offsets committed, %.1f offsets/sec",
+                            figures.records, figures.RecordsPerSecond())
+          : absl::StrFormat("%d records %s, %.1f records/sec (%.2f MB/sec)",
+                            figures.records, VerbOf(figures),
+                            figures.RecordsPerSecond(),
+                            figures.MegabytesPerSecond());
   if (figures.first.has_value()) {
     absl::StrAppendFormat(&line, ", first after %.3f ms",
                           absl::ToDoubleMilliseconds(*figures.first));
@@ -176,6 +197,9 @@ Document DocumentOf(const BenchResult& result) {
   }
   if (result.verdict.has_value()) {
     document.tree.Add("verdict", TreeOf(*result.verdict));
+  }
+  if (result.group_verdict.has_value()) {
+    document.tree.Add("verdict", TreeOf(*result.group_verdict));
   }
   document.sections = {{"", std::move(table)}};
   return document;

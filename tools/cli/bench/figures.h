@@ -15,6 +15,7 @@
 
 #include "absl/time/time.h"
 #include "storage/env/histogram.h"
+#include "tools/cli/bench/group_verifier.h"
 #include "tools/cli/bench/record_verifier.h"
 #include "tools/cli/output/document.h"
 
@@ -22,7 +23,8 @@ namespace barnabas::cli {
 
 // The result of a run or ceiling.
 struct Figures {
-  // "produce", "consume", "e2e" or "ceiling produce".
+  // "produce", "consume", "e2e", "ceiling produce", or "commit", whose records
+  // are offsets.
   std::string work = {};
   int64_t records = 0;
   int64_t failed = 0;
@@ -47,6 +49,7 @@ struct BenchResult {
   std::optional<std::pair<double, double>> ratio_range = {};
   int64_t rounds = 1;
   std::optional<Verdict> verdict = {};
+  std::optional<GroupVerdict> group_verdict = {};
 };
 
 // For example "5000000 records sent, 812000.3 records/sec (81.20 MB/sec), ...".

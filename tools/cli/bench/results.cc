@@ -65,6 +65,9 @@ std::string Lines(const BenchResult& result) {
   if (result.verdict.has_value()) {
     absl::StrAppend(&text, result.verdict->ToString(), "\n");
   }
+  if (result.group_verdict.has_value()) {
+    absl::StrAppend(&text, result.group_verdict->ToString(), "\n");
+  }
   return text;
 }
 
@@ -105,7 +108,8 @@ absl::Status ShowResult(Session& session, const BenchResult& result,
     RETURN_IF_ERROR(session.Print(DocumentOf(result)));
   }
   RETURN_IF_ERROR(session.out().Flush());
-  const bool holds = !result.verdict.has_value() || result.verdict->Holds();
+  const bool holds = result.verdict.value_or(Verdict()).Holds() &&
+                     result.group_verdict.value_or(GroupVerdict()).Holds();
   return holds ? absl::OkStatus()
                : SilentExit(static_cast<int>(ExitCode::kRefused));
 }

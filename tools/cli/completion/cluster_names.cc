@@ -9,6 +9,7 @@
 #include "barnabas/v1/config.pb.h"
 #include "barnabas/v1/setting.pb.h"
 #include "client/admin/admin.h"
+#include "client/admin/group_admin.h"
 #include "tools/cli/config/config_scope.h"
 #include "tools/cli/context/context_store.h"
 #include "tools/cli/frame/connect.h"
@@ -48,6 +49,31 @@ class FromCluster final : public NameSource {
                         absl::StrCat(topic.partitions(), topic.partitions() == 1
                                                              ? " partition"
                                                              : " partitions")});
+    }
+    return offers;
+  }
+
+  std::vector<Offer> Groups(const std::string& prefix) override {
+    Session session = QuietSession();
+    const auto admin = ConnectGroups(session);
+    if (!IsNamePart(prefix) || !admin.ok()) return {};
+    v1::ListGroupsRequest request;
+    if (!prefix.empty()) {
+      // A name shortly before the prefix, which may be a name itself.
+      std::string after = prefix;
+      --after.back();
+      request.set_after(after + "~");
+    }
+    const auto reply = (*admin)->ListGroups(request);
+    std::vector<Offer> offers;
+    if (!reply.ok()) return offers;
+    for (const v1::GroupSummary& group : reply->groups()) {
+      // A name is any text, and bash inserts it without quotes.
+      if (!IsNamePart(group.group())) continue;
+      offers.push_back(
+          {group.group(),
+           absl::StrCat(group.members(),
+                        group.members() == 1 ? " member" : " members")});
     }
     return offers;
   }
@@ -105,11 +131,15 @@ class FromCluster final : public NameSource {
   }
 
  private:
-  bool Dial() {
-    if (admin_ != nullptr) return true;
+  Session QuietSession() {
     flags_.timeout = kBudget;
     flags_.talk = {};
-    Session session(&world_, &flags_, &root_);
+    return Session(&world_, &flags_, &root_);
+  }
+
+  bool Dial() {
+    if (admin_ != nullptr) return true;
+    Session session = QuietSession();
     auto admin = Connect(session);
     if (admin.ok()) admin_ = *std::move(admin);
     return admin_ != nullptr;

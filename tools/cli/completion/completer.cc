@@ -187,6 +187,8 @@ Offers ValuesOf(CompletionKind kind, const Walk& walk, const std::string& word,
       return Plain({}, kFiles);
     case CompletionKind::kTopic:
       return Plain(names->Topics(word));
+    case CompletionKind::kGroup:
+      return Plain(names->Groups(word));
     case CompletionKind::kBroker:
       return Plain(names->Brokers());
     case CompletionKind::kContext:

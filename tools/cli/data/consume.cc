@@ -11,6 +11,7 @@
 #include "proto/types/status_macros.h"
 #include "tools/cli/data/commands.h"
 #include "tools/cli/data/consume_plan.h"
+#include "tools/cli/data/group_member.h"
 #include "tools/cli/data/record_printer.h"
 #include "tools/cli/frame/connect.h"
 #include "tools/cli/frame/error_text.h"
@@ -36,6 +37,7 @@ struct Flags {
   std::string format;
   bool meta_only = false;
   std::string rack;
+  MemberFlags member;
 };
 
 // Whether to read partitions that are added to the topics later: if neither
@@ -240,6 +242,7 @@ class Run {
 
 absl::Status Consume(Session& session, Flags flags) {
   for (const std::string& text : flags.offsets) {
+    if (text == "stored" && !flags.member.group.empty()) continue;
     RETURN_IF_ERROR(
         AddOffsetSpec(text, session.clock().Wall(), &flags.wish.offsets));
   }
@@ -253,6 +256,16 @@ absl::Status Consume(Session& session, Flags flags) {
   options.follow_topics = FollowsTopics(flags.wish);
   options.rack = flags.rack;
   options.report_truncation = true;
+  if (!flags.member.group.empty()) {
+    return ConsumeAsMember(session, flags.member, flags.wish, options, printer,
+                           flags.count);
+  }
+  if (flags.member != MemberFlags()) {
+    return UsageError(
+        "--instance-id, --assignor, --session-timeout and --out-of-range are "
+        "for members of a group",
+        "add -g GROUP");
+  }
   ASSIGN_OR_RETURN(const std::shared_ptr<client::Admin> admin,
                    Connect(session));
   ASSIGN_OR_RETURN(const std::vector<PlannedPartition> planned,
@@ -272,7 +285,6 @@ void AddLaterFlags(std::vector<Flag>* table) {
                          const char* instead) {
     table->push_back({.names = names, .value = value, .refused = instead});
   };
-  later("-g,--group", "GROUP", "omit it, and set the start with -o");
   later("--read-committed", "", "omit it: transactions are not supported yet");
   later("--filter", "EXPR",
         "pipe -f json into jq, or -f '%k\\t%v\\n' into awk");
@@ -312,6 +324,7 @@ void AddFlags(Flags* flags, std::vector<Flag>* table) {
                     .help = "Read from in-sync replicas in this rack, if there "
                             "are any.",
                     .set = SetText(&flags->rack)});
+  AddMemberFlags(&flags->member, table);
   AddLaterFlags(table);
 }
 
@@ -328,7 +341,12 @@ Command ConsumeCommand() {
       "For this command, -o is the offset, and -f the output format.\n"
       "Partitions that are added to a topic later are read from their first "
       "record, unless\n"
-      "-p or an end is given.";
+      "-p or an end is given.\n\n"
+      "Example: barnabas consume orders -g billing\n"
+      "Example: barnabas consume -r 'orders-.*' -g billing -o end\n"
+      "Members of a group share the partitions and commit what they print.\n"
+      "With -g, -o applies where nothing is committed; its default is start.\n"
+      "-r subscribes to patterns, and -e waits for the whole group.";
   AddFlags(flags.get(), &command.flags);
   command.arguments = {{.name = "TOPIC",
                         .help = "The topics.",

@@ -122,8 +122,8 @@ absl::StatusOr<OffsetPoint> ParseOffsetPoint(const std::string& text,
     return OffsetPoint{OffsetPoint::Kind::kEnd};
   }
   if (text == "stored") {
-    return Unsupported("-o stored (offsets of consumer groups)",
-                       "-o start, -o end, -o N or -o @TIME");
+    return UsageError("only a consumer group has stored offsets",
+                      "barnabas consume TOPIC -g GROUP");
   }
   if (text.starts_with('@')) {
     ASSIGN_OR_RETURN(const int64_t ms, ParseTimePoint(text.substr(1), now));

@@ -3,8 +3,7 @@
 // Positions: start end N -N +N @TIME s@MS e@MS; ranges: N:M, @MS:@MS, :end.
 // TIME is ms or s since 1970, 2024-05-01, 2024-05-01T12:00:00Z, or relative:
 // -1h, -PT1H. Dates and times without a zone are in UTC, like all times that
-// commands print. The default is the end. Errors are usage errors (exit 2);
-// "stored" is not supported yet.
+// commands print. The default is the end. Errors are usage errors (exit 2).
 #ifndef BARNABAS_TOOLS_CLI_FORMATS_OFFSET_SPEC_H_
 #define BARNABAS_TOOLS_CLI_FORMATS_OFFSET_SPEC_H_
 

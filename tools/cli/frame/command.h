@@ -26,6 +26,7 @@ enum class CompletionKind {
   kNothing,
   kFile,
   kTopic,
+  kGroup,
   kBroker,
   kContext,
   // KEY=VALUE or KEY of a topic setting.

@@ -5,6 +5,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "absl/strings/str_join.h"
+#include "client/admin/group_admin.h"
 #include "client/admin/raw_client.h"
 #include "proto/types/status_macros.h"
 #include "tools/cli/context/context_store.h"
@@ -51,8 +52,8 @@ absl::StatusOr<client::ClientOptions> ClientOptionsFor(const Session& session) {
 
 namespace {
 
-absl::StatusOr<std::shared_ptr<client::Admin>> ConnectWith(
-    Session& session, client::ClientOptions options) {
+// Applies -v and --trace.
+client::ClientOptions Traced(Session& session, client::ClientOptions options) {
   session.PrintVerbose(
       1, absl::StrCat("dialling ", absl::StrJoin(options.bootstrap, ",")));
   if (session.flags().talk.trace) {
@@ -63,7 +64,7 @@ absl::StatusOr<std::shared_ptr<client::Admin>> ConnectWith(
                           absl::ToDoubleMilliseconds(call.took)));
     };
   }
-  return session.world().dialing.admin(options);
+  return options;
 }
 
 }  // namespace
@@ -71,14 +72,14 @@ absl::StatusOr<std::shared_ptr<client::Admin>> ConnectWith(
 absl::StatusOr<std::shared_ptr<client::Admin>> Connect(Session& session) {
   ASSIGN_OR_RETURN(const client::ClientOptions options,
                    ClientOptionsFor(session));
-  return ConnectWith(session, options);
+  return session.world().dialing.admin(Traced(session, options));
 }
 
 absl::StatusOr<std::shared_ptr<client::Admin>> ConnectWithRetries(
     Session& session, absl::Duration patience) {
   ASSIGN_OR_RETURN(client::ClientOptions options, ClientOptionsFor(session));
   if (!session.flags().timeout.has_value()) options.request_timeout = patience;
-  return ConnectWith(session, options);
+  return session.world().dialing.admin(Traced(session, options));
 }
 
 absl::StatusOr<std::shared_ptr<client::NodeClient>> ConnectNode(
@@ -87,6 +88,13 @@ absl::StatusOr<std::shared_ptr<client::NodeClient>> ConnectNode(
                    ClientOptionsFor(session));
   session.PrintVerbose(1, absl::StrCat("dialling ", endpoint));
   return session.world().dialing.node(options, endpoint);
+}
+
+absl::StatusOr<std::unique_ptr<client::GroupAdmin>> ConnectGroups(
+    Session& session) {
+  ASSIGN_OR_RETURN(const client::ClientOptions options,
+                   ClientOptionsFor(session));
+  return client::GroupAdmin::Create(Traced(session, options));
 }
 
 Dialing RealDialing() {

@@ -14,6 +14,10 @@
 #include "client/client_options.h"
 #include "tools/cli/frame/session.h"
 
+namespace barnabas::client {
+class GroupAdmin;
+}  // namespace barnabas::client
+
 namespace barnabas::cli {
 
 absl::StatusOr<client::ClientOptions> ClientOptionsFor(const Session& session);
@@ -26,6 +30,9 @@ absl::StatusOr<std::shared_ptr<client::Admin>> ConnectWithRetries(
 
 absl::StatusOr<std::shared_ptr<client::NodeClient>> ConnectNode(
     Session& session, const std::string& endpoint);
+
+absl::StatusOr<std::unique_ptr<client::GroupAdmin>> ConnectGroups(
+    Session& session);
 
 // The implementation for main.
 Dialing RealDialing();

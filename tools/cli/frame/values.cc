@@ -9,6 +9,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
+#include "proto/types/limits.h"
 #include "proto/types/status_macros.h"
 #include "proto/types/text.h"
 #include "tools/cli/frame/exit_code.h"
@@ -200,6 +201,20 @@ Setter SetText(std::string* target) {
 
 Setter SetText(std::optional<std::string>* target) {
   return [target](const std::string& text) {
+    *target = text;
+    return absl::OkStatus();
+  };
+}
+
+Setter SetName(std::string* target) {
+  return [target](const std::string& text) {
+    if (text.empty() || text.size() > kGroupNameBytesMax || !IsUtf8(text)) {
+      return UsageError(
+          text.empty()   ? "a name is empty"
+          : IsUtf8(text) ? "a name is too long"
+                         : "a name is not UTF-8",
+          absl::StrCat("use 1 to ", kGroupNameBytesMax, " bytes of UTF-8"));
+    }
     *target = text;
     return absl::OkStatus();
   };

@@ -38,6 +38,8 @@ absl::StatusOr<std::string> Unescape(std::string_view text);
 Setter SetSwitch(bool* target);
 Setter SetText(std::string* target);
 Setter SetText(std::optional<std::string>* target);
+// The name of a group or member: 1 to 255 bytes of UTF-8.
+Setter SetName(std::string* target);
 Setter AddText(std::vector<std::string>* target);
 Setter SetInteger(std::optional<int64_t>* target, int64_t min, int64_t max);
 Setter SetInteger(std::optional<int32_t>* target, int32_t min, int32_t max);

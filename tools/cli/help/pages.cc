@@ -22,11 +22,16 @@ constexpr char kKafka[] =
   kafka-console-consumer.sh --topic t --from-beginning --max-messages 5
       consume t --from-beginning -n 5
   kafka-console-consumer.sh ... --group g
-    * consume t -g g
-  kafka-consumer-groups.sh --describe --group g
-    * group describe g
+      consume t -g g
+  kafka-consumer-groups.sh --list, --describe --group g, --delete --group g
+      group list, group describe g, group delete g
   kafka-consumer-groups.sh --reset-offsets --to-datetime X --execute
-    * group seek g --to @X --execute
+                           (--to-earliest, --shift-by, --by-duration)
+      group seek g --to @X --yes  (start, +N or -N, @-PT1H)
+  kafka-consumer-groups.sh --reset-offsets --to-current --export, --from-file F
+      group offsets export g, group seek g --to file:F
+  kafka-consumer-groups.sh --delete-offsets --group g --topic t
+      group offsets delete g t
   kafka-configs.sh --alter --entity-type topics --entity-name t
                    --add-config k=v
       config set topic/t k=v, or topic alter t -c k=v
@@ -55,7 +60,7 @@ constexpr char kKafka[] =
   kafka-producer-perf-test.sh --num-records --record-size --throughput -1
       bench produce t --records --size --rate max
   kafka-verifiable-producer.sh, kafka-verifiable-consumer.sh
-      bench produce t --verify
+      bench produce t --verify, bench consume t -g g --verify
   kafka-server-start.sh f, kafka-server-stop.sh
       barnabas-broker --config f, SIGTERM
 )";
@@ -102,7 +107,8 @@ constexpr char kExitCodes[] =
     4  not found, if a single item was requested
     5  conflict: the item exists already, or has another version or state
     6  permission denied
-    7  condition not met: cluster health, quorum transfer-leader
+    7  condition not met: cluster health, quorum transfer-leader,
+       group lag --fail-above
     8  unknown result: the request was sent, but there was no response
    70  a bug in this command
   130  ended by SIGINT; 143 by SIGTERM; 0 if consume was ended by Ctrl-C

@@ -9,6 +9,7 @@
 #include "proto/types/status_macros.h"
 #include "tools/cli/frame/exit_code.h"
 #include "tools/cli/frame/values.h"
+#include "tools/cli/output/terminal.h"
 
 namespace barnabas::cli {
 namespace {
@@ -109,7 +110,7 @@ std::string Names(const Document& document) {
   std::string out;
   if (document.sections.empty()) return out;
   for (const auto& row : document.sections.front().table.rows) {
-    if (!row.empty()) absl::StrAppend(&out, row.front(), "\n");
+    if (!row.empty()) absl::StrAppend(&out, Visible(row.front()), "\n");
   }
   return out;
 }

@@ -85,6 +85,10 @@ std::string Visible(std::string_view text) {
       out.append("\\t");
     } else if (static_cast<unsigned char>(c) < 0x20 || c == 0x7f) {
       absl::StrAppendFormat(&out, "\\x%02x", static_cast<unsigned char>(c));
+    } else if (out.ends_with('\xc2') && (c & 0xe0) == 0x80) {
+      // U+0080 to U+009F are control characters too.
+      out.pop_back();
+      absl::StrAppendFormat(&out, "\\u%04x", static_cast<unsigned char>(c));
     } else {
       out.push_back(c);
     }

@@ -1,5 +1,8 @@
 #include "tools/cli/output/text_sink.h"
 
+#include <poll.h>
+#include <sys/ioctl.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include <cerrno>
@@ -46,6 +49,24 @@ class DescriptorSink final : public TextSink {
   absl::Status Flush() override {
     Drain();
     return status_;
+  }
+
+  absl::StatusOr<size_t> WriteSome(std::string_view text) override {
+    const ssize_t wrote = ::write(descriptor_, text.data(), text.size());
+    if (wrote >= 0) return static_cast<size_t>(wrote);
+    if (errno == EINTR) return 0;
+    return CannotWrite(descriptor_, errno);
+  }
+
+  PipeState pipe_state() const override {
+    struct stat file {};
+    if (fstat(descriptor_, &file) != 0 || !S_ISFIFO(file.st_mode)) return {};
+    // The count comes second, so that it is final if the pipe is closed.
+    pollfd events{descriptor_, 0, 0};
+    const bool closed = poll(&events, 1, 0) > 0;
+    int unread = 0;
+    if (ioctl(descriptor_, FIONREAD, &unread) != 0) unread = 0;
+    return {static_cast<size_t>(unread), closed};
   }
 
  private:

@@ -6,11 +6,13 @@
 #ifndef BARNABAS_TOOLS_CLI_OUTPUT_TEXT_SINK_H_
 #define BARNABAS_TOOLS_CLI_OUTPUT_TEXT_SINK_H_
 
+#include <cstddef>
 #include <memory>
 #include <string>
 #include <string_view>
 
 #include "absl/status/status.h"
+#include "absl/status/statusor.h"
 
 namespace barnabas::cli {
 
@@ -19,6 +21,21 @@ class TextSink {
   virtual ~TextSink() = default;
   virtual void Write(std::string_view text) = 0;
   virtual absl::Status Flush() = 0;
+
+  // For callers that must know what was written. Makes one write without the
+  // buffer and returns its number of bytes, which may be 0 after a signal. A
+  // closed pipe is an error, if the process ignores SIGPIPE.
+  virtual absl::StatusOr<size_t> WriteSome(std::string_view text) {
+    Write(text);
+    return text.size();
+  }
+
+  // The state of a pipe. Other outputs have the default values.
+  struct PipeState {
+    size_t unread_bytes = 0;
+    bool closed = false;
+  };
+  virtual PipeState pipe_state() const { return {}; }
 };
 
 // Writes to `descriptor` with a buffer of 64 KiB.

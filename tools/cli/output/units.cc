@@ -60,4 +60,23 @@ std::string TimeText(int64_t unix_ms) {
                           absl::UTCTimeZone());
 }
 
+std::string PartitionsText(const PartitionSet& partitions) {
+  std::string text;
+  for (auto at = partitions.begin(); at != partitions.end();) {
+    const std::string& topic = at->first;
+    const auto in_topic = [&] {
+      return at != partitions.end() && at->first == topic;
+    };
+    absl::StrAppend(&text, text.empty() ? "" : ",", topic, "[");
+    while (in_topic()) {
+      const int32_t first = at->second;
+      int32_t last = first;
+      for (++at; in_topic() && at->second == last + 1; ++at) ++last;
+      absl::StrAppend(&text, first, last > first ? absl::StrCat("-", last) : "",
+                      in_topic() ? "," : "]");
+    }
+  }
+  return text;
+}
+
 }  // namespace barnabas::cli

@@ -3,7 +3,9 @@
 #define BARNABAS_TOOLS_CLI_OUTPUT_UNITS_H_
 
 #include <cstdint>
+#include <set>
 #include <string>
+#include <utility>
 
 #include "absl/time/time.h"
 
@@ -20,6 +22,11 @@ std::string RetentionText(int64_t ms);
 std::string CountText(int64_t count);
 // For example "2024-05-01T12:00:00.123Z".
 std::string TimeText(int64_t unix_ms);
+
+// Topics and indexes of partitions.
+using PartitionSet = std::set<std::pair<std::string, int32_t>>;
+// For example "orders[0-2,5],payments[1]".
+std::string PartitionsText(const PartitionSet& partitions);
 
 }  // namespace barnabas::cli
 

@@ -9,6 +9,7 @@
 #include "barnabas/v1/config_admin.grpc.pb.h"
 #include "barnabas/v1/consumer.grpc.pb.h"
 #include "barnabas/v1/discovery.grpc.pb.h"
+#include "barnabas/v1/groups.grpc.pb.h"
 #include "barnabas/v1/node_admin.grpc.pb.h"
 #include "barnabas/v1/producer.grpc.pb.h"
 #include "barnabas/v1/quorum_admin.grpc.pb.h"
@@ -33,7 +34,8 @@ std::vector<const MethodDescriptor*> Gather() {
         v1::ConfigAdmin::service_full_name(),
         v1::ClusterAdmin::service_full_name(),
         v1::QuorumAdmin::service_full_name(), v1::Producer::service_full_name(),
-        v1::Consumer::service_full_name(), v1::NodeAdmin::service_full_name(),
+        v1::Consumer::service_full_name(), v1::Groups::service_full_name(),
+        v1::NodeAdmin::service_full_name(),
         grpc::health::v1::Health::service_full_name()}) {
     const ServiceDescriptor* service =
         DescriptorPool::generated_pool()->FindServiceByName(name);

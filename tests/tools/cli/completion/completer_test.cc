@@ -17,6 +17,7 @@ class FixedNames final : public NameSource {
     asked.push_back("topics " + prefix);
     return {{"orders", "6 partitions"}, {"payments", ""}};
   }
+  std::vector<Offer> Groups(const std::string&) override { return {}; }
   std::vector<Offer> Brokers() override { return {{"100", ""}, {"101", ""}}; }
   std::vector<Offer> Contexts() override { return {{"prod", ""}}; }
   std::vector<Offer> Keys(const std::string& scope) override {

@@ -100,7 +100,7 @@ TEST(OffsetSpec, RefusesOtherTexts) {
 TEST(OffsetSpec, RefusesStoredByName) {
   const absl::StatusOr<OffsetSpec> spec = Parsed("stored");
   ASSERT_FALSE(spec.ok());
-  EXPECT_TRUE(absl::IsUnimplemented(spec.status()));
+  EXPECT_NE(spec.status().message().find("group"), std::string::npos);
   EXPECT_EQ(ExitCodeOf(spec.status()), 2);
 }
 

@@ -63,7 +63,7 @@ TEST(ExitCode, APrefixKeepsTheExitCode) {
 }
 
 TEST(ExitCode, AnUnsupportedFeatureIsNamed) {
-  const absl::Status status = Unsupported("barnabas group list", "use -p");
+  const absl::Status status = Unsupported("barnabas txn list", "use -p");
   EXPECT_EQ(CodeOf(status), ErrorCode::kUnsupportedFeature);
   EXPECT_EQ(HintOf(status), "use -p");
 }
