@@ -30,7 +30,7 @@
 namespace barnabas::cli {
 namespace {
 
-constexpr absl::Duration kPollStep = absl::Milliseconds(200);
+constexpr absl::Duration kMemberPollStep = absl::Milliseconds(200);
 // With --verify, a member is replaced at this interval, on average.
 constexpr absl::Duration kRejoinInterval = absl::Seconds(2);
 
@@ -135,7 +135,7 @@ class GroupRun {
     RETURN_IF_ERROR(consumer->Subscribe({load_.topic}));
     const absl::Duration leave_at = Elapsed() + lifetime;
     while (!Finished()) {
-      ASSIGN_OR_RETURN(const auto polled, consumer->Poll(kPollStep));
+      ASSIGN_OR_RETURN(const auto polled, consumer->Poll(kMemberPollStep));
       if (!polled.troubles.empty()) return polled.troubles.front().status;
       Count(polled);
       if (polled.batches.empty()) {

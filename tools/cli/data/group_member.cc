@@ -30,7 +30,7 @@ using Partition = client::ConsumerPartition;
 using Partitions = std::vector<Partition>;
 
 // The longest time until a signal is noticed.
-constexpr absl::Duration kPollTime = absl::Milliseconds(200);
+constexpr absl::Duration kMemberPollTime = absl::Milliseconds(200);
 // A rebalance waits until the records of one poll are written.
 constexpr int64_t kPollRecordsMax = 500;
 constexpr absl::Duration kCommitInterval = absl::Seconds(1);
@@ -304,7 +304,7 @@ class Member {
     while (left_ > 0 && !output_.ended() && !session_.interrupt().Raised()) {
       ASSIGN_OR_RETURN(
           const client::PollOutcome polled,
-          consumer_->Poll(kPollTime, std::min(left_, kPollRecordsMax)));
+          consumer_->Poll(kMemberPollTime, std::min(left_, kPollRecordsMax)));
       RETURN_IF_ERROR(Take(polled));
       const absl::Duration now = session_.clock().Monotonic();
       if (now - committed_at >= kCommitInterval) {
@@ -364,7 +364,7 @@ class Member {
       if (offset >= end) return Finish(partition, offset);
       text.clear();
       printer_.Print(batch, record, &text);
-      output_.Add(text, {partition, offset + 1, batch.leader_epoch(), ""});
+      output_.Add(text, {partition, offset + 1, -1, ""});
       --left_;
       if (offset + 1 == end) return Finish(partition, std::nullopt);
     }
@@ -467,7 +467,7 @@ class Member {
   absl::Status corrupt_;
 };
 
-absl::StatusOr<client::StartAt> StartOf(const OffsetPoint& from) {
+absl::StatusOr<client::StartAt> GroupStartOf(const OffsetPoint& from) {
   switch (from.kind) {
     case OffsetPoint::Kind::kStart:
       return client::StartAt::Start();
@@ -536,7 +536,7 @@ absl::Status ConsumeAsMember(Session& session, const MemberFlags& flags,
     options.out_of_range = client::OutOfRange::kFail;
   }
   if (wish.offsets.from.has_value()) {
-    ASSIGN_OR_RETURN(options.start, StartOf(*wish.offsets.from));
+    ASSIGN_OR_RETURN(options.start, GroupStartOf(*wish.offsets.from));
   }
   std::optional<GroupEnd> end;
   if (wish.until_end || wish.offsets.until.has_value()) {

@@ -37,15 +37,14 @@ std::string Shown(const std::string& cell) {
 // fraction, and so may "1,234" unless commas separate the cells.
 absl::StatusOr<int64_t> WholeNumber(const char* what, const std::string& cell,
                                     char separator, int64_t max) {
-  static const LazyRE2 kPlain = {R"('?\+?(\d+)(?:[.,]00?)?)"};
-  static const LazyRE2 kGrouped = {
-      R"(([1-9]\d{0,2}(?:[ '.,]\d{3})+)(?:[.,]00?)?)"};
+  static const RE2 kPlain(R"('?\+?(\d+)(?:[.,]00?)?)");
+  static const RE2 kGrouped(R"(([1-9]\d{0,2}(?:[ '.,]\d{3})+)(?:[.,]00?)?)");
   std::string digits;
   const char mark =
       cell.size() > 4 && cell.size() < 8 ? cell[cell.size() - 4] : ' ';
   const bool ambiguous = mark == '.' || (mark == ',' && separator != ',');
-  if (!RE2::FullMatch(cell, *kPlain, &digits) &&
-      (ambiguous || !RE2::FullMatch(cell, *kGrouped, &digits))) {
+  if (!RE2::FullMatch(cell, kPlain, &digits) &&
+      (ambiguous || !RE2::FullMatch(cell, kGrouped, &digits))) {
     return UsageError(absl::StrCat("the ", what, " ", Shown(cell),
                                    " is not a plain whole number"),
                       "write it with digits only, such as 1500");
@@ -66,9 +65,9 @@ struct Fields {
 };
 
 absl::Status Add(const Fields& fields, char separator, Offsets* offsets) {
-  static const LazyRE2 kTopic = {R"('?([\w.-]+))"};
+  static const RE2 kTopic(R"('?([\w.-]+))");
   FileOffset one{.metadata = fields.metadata};
-  if (!RE2::FullMatch(fields.topic, *kTopic, &one.topic)) {
+  if (!RE2::FullMatch(fields.topic, kTopic, &one.topic)) {
     return UsageError(
         absl::StrCat(Shown(fields.topic), " is not the name of a topic"),
         kForm);
@@ -200,11 +199,11 @@ struct Layout {
 };
 
 absl::StatusOr<Layout> LayoutOf(const std::vector<Row>& rows) {
-  static const LazyRE2 kDigits = {R"(\d+)"};
+  static const RE2 kDigits(R"(\d+)");
   for (size_t i = 0; i < std::min(rows.size(), kLeadingRows); ++i) {
     const std::vector<std::string>& cells = rows[i].cells;
     // A row with offsets is no title, even if a header follows.
-    if (cells.size() >= 3 && RE2::FullMatch(cells.back(), *kDigits)) break;
+    if (cells.size() >= 3 && RE2::FullMatch(cells.back(), kDigits)) break;
     std::map<std::string, size_t> columns;
     for (size_t column = 0; column < cells.size(); ++column) {
       const std::string name = absl::AsciiStrToLower(cells[column]);

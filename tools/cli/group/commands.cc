@@ -259,21 +259,21 @@ absl::Status Describe(Session& session, const Flags& flags) {
                           absl::StrCat(group.members_size()),
                           lag.unknown.ok() ? absl::StrCat(lag.known) : "?",
                           absl::StrCat(group.coordinator_id())});
-    document.sections.push_back({"SUMMARY", std::move(table)});
+    document.sections.push_back({"summary", std::move(table)});
   }
   if (flags.members || (all && !group.members().empty())) {
     if (document.sections.empty()) document.list = "members";
-    document.sections.push_back({"MEMBERS", MemberTable(group)});
+    document.sections.push_back({"members", MemberTable(group)});
   }
   if (all || flags.partitions) {
     if (document.sections.empty()) document.list = "partitions";
-    document.sections.push_back({"PARTITIONS", EmptyLagTable()});
+    document.sections.push_back({"partitions", EmptyLagTable()});
     AddLagRows(group, &document.sections.back().table);
   }
   if (flags.rebalances || (all && !group.rebalances().empty())) {
     if (document.sections.empty()) document.list = "rebalances";
-    document.sections.push_back({"REBALANCES", RebalanceTable(group)});
-    document.sections.push_back({"MOVES", MoveTable(group)});
+    document.sections.push_back({"rebalances", RebalanceTable(group)});
+    document.sections.push_back({"moves", MoveTable(group)});
   }
   RETURN_IF_ERROR(session.Print(document));
   if (!lag.unknown.ok()) {

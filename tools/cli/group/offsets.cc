@@ -33,7 +33,7 @@ constexpr char kTargets[] =
 
 using Topics = google::protobuf::RepeatedPtrField<v1::PartitionList>;
 
-struct Flags {
+struct OffsetFlags {
   std::string group;
   // All if empty.
   Topics topics;
@@ -156,7 +156,7 @@ absl::StatusOr<v1::OffsetReset> ParseTarget(const std::string& to,
 }
 
 absl::StatusOr<v1::ResetOffsetsRequest> SeekRequest(client::GroupAdmin& admin,
-                                                    const Flags& flags,
+                                                    const OffsetFlags& flags,
                                                     absl::Time now) {
   if (flags.to.empty()) return UsageError("--to is missing", kTargets);
   v1::ResetOffsetsRequest request;
@@ -246,7 +246,7 @@ absl::Status EndDryRun(Session& session, client::GroupAdmin& admin,
   return absl::OkStatus();
 }
 
-absl::Status Seek(Session& session, const Flags& flags) {
+absl::Status Seek(Session& session, const OffsetFlags& flags) {
   ASSIGN_OR_RETURN(const auto admin, ConnectGroups(session));
   ASSIGN_OR_RETURN(auto request,
                    SeekRequest(*admin, flags, session.clock().Wall()));
@@ -268,7 +268,7 @@ absl::Status Seek(Session& session, const Flags& flags) {
   return PrintChanges(session, reply);
 }
 
-absl::Status Export(Session& session, const Flags& flags) {
+absl::Status Export(Session& session, const OffsetFlags& flags) {
   ASSIGN_OR_RETURN(const auto admin, ConnectGroups(session));
   ASSIGN_OR_RETURN(const auto reply,
                    CommittedOffsets(*admin, flags.group, flags.topics));
@@ -324,7 +324,7 @@ absl::StatusOr<v1::ResetOffsetsResponse> PlanImport(
   return plan;
 }
 
-absl::Status Import(Session& session, const Flags& flags) {
+absl::Status Import(Session& session, const OffsetFlags& flags) {
   ASSIGN_OR_RETURN(const auto offsets, ReadOffsetFile(flags.file, flags.group));
   ASSIGN_OR_RETURN(const auto admin, ConnectGroups(session));
   ASSIGN_OR_RETURN(const auto plan,
@@ -356,7 +356,7 @@ absl::Status Import(Session& session, const Flags& flags) {
                       static_cast<int>(ExitCode::kRefused));
 }
 
-absl::Status DeleteOffsets(Session& session, const Flags& flags) {
+absl::Status DeleteOffsets(Session& session, const OffsetFlags& flags) {
   ASSIGN_OR_RETURN(const auto admin, ConnectGroups(session));
   const SafeWrites& writes = session.flags().writes;
   const auto present = CommittedOffsets(*admin, flags.group, flags.topics);
@@ -383,7 +383,7 @@ absl::Status DeleteOffsets(Session& session, const Flags& flags) {
 }
 
 Command OffsetsExport() {
-  auto flags = std::make_shared<Flags>();
+  auto flags = std::make_shared<OffsetFlags>();
   Command command{.name = "export",
                   .summary = "Print the committed offsets as CSV or JSON"};
   command.details =
@@ -397,7 +397,7 @@ Command OffsetsExport() {
 }
 
 Command OffsetsImport() {
-  auto flags = std::make_shared<Flags>();
+  auto flags = std::make_shared<OffsetFlags>();
   Command command{.name = "import", .summary = "Commit the offsets in a file"};
   command.writes = true;
   command.details =
@@ -415,7 +415,7 @@ Command OffsetsImport() {
 }
 
 Command OffsetsDelete() {
-  auto flags = std::make_shared<Flags>();
+  auto flags = std::make_shared<OffsetFlags>();
   Command command{.name = "delete",
                   .aliases = {"rm"},
                   .summary = "Delete the committed offsets of some topics"};
@@ -439,7 +439,7 @@ Command OffsetsDelete() {
 }  // namespace
 
 Command GroupSeek() {
-  auto flags = std::make_shared<Flags>();
+  auto flags = std::make_shared<OffsetFlags>();
   Command command{.name = "seek", .summary = "Set where a group continues"};
   command.writes = true;
   command.details =

@@ -2,6 +2,8 @@
 
 #include <gtest/gtest.h>
 
+#include "tools/cli/bench/group_verifier.h"
+
 namespace barnabas::cli {
 namespace {
 
@@ -74,6 +76,34 @@ TEST(RecordVerifierTest, SequencesBeyondTheRunAreForeign) {
   RecordVerifier ledger(1);
   ledger.Read(0, 7);
   EXPECT_EQ(ledger.Judge().foreign, 1);
+}
+
+// Offsets 10 and 11 of partition 0 were read, and the first one committed.
+GroupVerifier AfterOneCommit() {
+  GroupVerifier verifier;
+  verifier.Begin(0, 10);
+  verifier.Read(0, 10);
+  verifier.Acknowledged(0, 11);
+  verifier.Read(0, 11);
+  return verifier;
+}
+
+TEST(GroupVerifier, ReadingContinuesBetweenTheCommitAndTheFirstUnreadRecord) {
+  for (const int64_t offset : {10, 11, 12, 13}) {
+    GroupVerifier verifier = AfterOneCommit();
+    verifier.Read(0, offset);
+    EXPECT_EQ(verifier.verdict().Holds(), offset == 11 || offset == 12)
+        << offset;
+  }
+}
+
+TEST(GroupVerifier, TheStoredOffsetIsBetweenTheCommitAndTheFirstUnreadRecord) {
+  for (const int64_t offset : {-1, 10, 11, 12, 13}) {
+    GroupVerifier verifier = AfterOneCommit();
+    verifier.Stored(0, offset, 11);
+    EXPECT_EQ(verifier.verdict().Holds(), offset == 11 || offset == 12)
+        << offset;
+  }
 }
 
 }  // namespace

@@ -25,5 +25,10 @@ TEST(Units, ShowsTimesAndCounts) {
   EXPECT_EQ(TimeText(1714564800123), "2024-05-01T12:00:00.123Z");
 }
 
+TEST(Units, ConsecutivePartitionsOfATopicFormARange) {
+  EXPECT_EQ(PartitionsText({{"a", 0}, {"a", 1}, {"a", 2}, {"a", 5}, {"b", 6}}),
+            "a[0-2,5],b[6]");
+}
+
 }  // namespace
 }  // namespace barnabas::cli

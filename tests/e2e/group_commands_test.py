@@ -1,0 +1,343 @@
+"""The commands for consumer groups, on a cluster of three brokers.
+
+    group_commands_test.py BARNABAS BROKER CONTROLLER [unittest arguments]
+"""
+
+import json
+import os
+import pathlib
+import select
+import signal
+import subprocess
+import sys
+import unittest
+
+import dev_cluster
+from dev_cluster import ask, run
+
+PATIENCE_S = 90
+
+
+def setUpModule():
+    os.chdir(dev_cluster.prepare(sys.argv[1:4]))
+    dev_cluster.start('--brokers 3')
+    unittest.addModuleCleanup(run, 'barnabas dev stop')
+
+
+def wait_for(what, condition):
+    return dev_cluster.wait_for(what, condition, PATIENCE_S)[0]
+
+
+def lines_of(path):
+    return pathlib.Path(path).read_text(encoding='utf-8').splitlines()
+
+
+class GroupCommandsTest(unittest.TestCase):
+    """Each test has a topic and a group, both named $N in commands."""
+
+    def setUp(self):
+        self.name = os.environ['N'] = self.id().split('.test_')[1]
+
+    def create(self, records, partitions=1, flags=''):
+        run(f'barnabas topic create $N -p {partitions} {flags}')
+        self.produce(0, records, partitions)
+
+    def produce(self, begin, end, partitions=1):
+        for partition in range(partitions):
+            run(f'seq {begin + partition} {partitions} {end - 1} | '
+                f'barnabas produce $N -p {partition}')
+
+    def spawn(self, command, **options):
+        process = self.enterContext(subprocess.Popen(
+            ['bash', '-c', 'exec barnabas ' + command], **options))
+        self.addCleanup(process.kill)
+        return process
+
+    def stop(self, process, number=signal.SIGINT, code=0):
+        process.send_signal(number)
+        self.assertEqual(process.wait(PATIENCE_S), code)
+
+    def fails(self, command, code, text):
+        done = run('barnabas ' + command, check=False)
+        self.assertEqual(done.returncode, code, done)
+        self.assertIn(text, done.stderr)
+
+    def consume(self, flags):
+        done = run('barnabas consume $N -g $N ' + flags)
+        return [int(line) for line in done.stdout.split()]
+
+    def offsets(self):
+        reply = ask(f'''rpc GetOffsets -d '{{"group": "{self.name}"}}' ''')
+        return [int(one['offset']) for one in reply['offsets']]
+
+    def stable(self, members):
+        def described():
+            done = run('barnabas group describe $N -o json', check=False)
+            group = json.loads(done.stdout or '{}')
+            return (group.get('state') == 'GROUP_STATE_STABLE' and
+                    len(group['members']) == members and group)
+        return wait_for(f'{members} members', described)
+
+    def assert_left_at(self, offset):
+        self.assertEqual(ask('group describe $N -m')['members'], [])
+        self.assertEqual(self.offsets(), [offset])
+
+    def test_members_share_a_topic(self):
+        self.create(600, 6)
+        shells = [self.spawn(f'consume $N -g $N > {name}') for name in 'abc']
+        before = self.stable(3)
+        steps = (
+            (shells[0].kill, 2, 'SILENT', 2),
+            (lambda: self.stop(shells[1], signal.SIGTERM, 143), 1, 'LEFT', 3),
+            (lambda: self.spawn('consume $N -g $N > d'), 2, 'JOINED', 3))
+        for step, (change, members, cause, moved) in enumerate(steps, 1):
+            self.produce(600 * step, 600 * step + 300, 6)
+            change()
+            self.produce(600 * step + 300, 600 * step + 600, 6)
+            after = self.stable(members)
+            last = after['rebalances'][-1]
+            self.assertEqual(last['cause'], 'REBALANCE_CAUSE_MEMBER_' + cause)
+            self.assertEqual(last['movedCount'], moved)
+            self.assertEqual(
+                sorted(one['partition'] for one in last['moved']),
+                [new['partition'] for old, new in zip(
+                    before['partitions'], after['partitions'], strict=True)
+                 if old['memberId'] != new['memberId']])
+            self.assertIn(last['reason'],
+                          run('barnabas group describe $N').stdout)
+            before = after
+        wait_for('all commits', lambda: self.offsets() == [400] * 6)
+        clean = [line for name in 'bcd' for line in lines_of(name)]
+        self.assertEqual(len(clean), len(set(clean)))
+        self.assertEqual(set(map(int, clean + lines_of('a'))), set(range(2400)))
+
+    def test_count_and_end_commit_exactly(self):
+        self.create(1500, 3)
+        first = self.consume('-n 7')
+        self.assertEqual((len(first), sum(self.offsets())), (7, 7))
+        self.assertEqual(sorted(first + self.consume('-e')), list(range(1500)))
+        self.assertEqual(self.consume('-e'), [])
+
+    def test_end_includes_the_partitions_of_a_killed_member(self):
+        self.create(0, 2)
+        member = self.spawn('consume $N -g $N')
+        self.stable(1)
+        self.stop(member, signal.SIGKILL, -signal.SIGKILL)
+        self.produce(0, 10, 2)
+        self.assertEqual(sorted(self.consume('-e')), list(range(10)))
+
+    def test_records_left_in_a_closed_pipe_are_not_committed(self):
+        self.create(30000)
+        run('set -o pipefail; barnabas consume $N -g $N | (read a; read b)')
+        self.assert_left_at(2)
+
+    def test_a_signal_ends_a_member_whose_pipe_is_not_read(self):
+        self.create(30000)
+        member = self.spawn('consume $N -g $N', stdout=subprocess.PIPE,
+                            pipesize=4096)
+        self.assertTrue(select.select([member.stdout], [], [], PATIENCE_S)[0])
+        self.assertEqual(self.offsets(), [0])
+        self.stop(member)
+        text = member.stdout.read()
+        self.assertTrue(text.endswith(b'\n'))
+        self.assert_left_at(text.count(b'\n'))
+
+    def test_a_full_output_commits_only_whole_records(self):
+        self.create(1000)
+        self.fails('consume $N -g $N > /dev/full', 1, 'No space left')
+        self.assert_left_at(0)
+        done = run('trap "" XFSZ; ulimit -f 1; barnabas consume $N -g $N > cut',
+                   check=False)
+        self.assertEqual(done.returncode, 1, done)
+        self.assertEqual(lines_of('cut')[-2:], ['282', '28'])
+        self.assert_left_at(283)
+
+    def test_policies(self):
+        self.create(10)
+        self.assertEqual(self.consume('-o end -e'), [])
+        self.produce(10, 20)
+        self.assertEqual(self.consume('-o end -n 1'), [10])
+        run('barnabas topic trim $N -o 18 --yes')
+        self.fails('consume $N -g $N -e --out-of-range fail', 1, 'OUT_OF_RANGE')
+        done = run('barnabas consume $N -g $N -e')
+        self.assertEqual(done.stdout, '18\n19\n')
+        self.assertIn('offset 11 is outside of the log', done.stderr)
+
+    def test_a_pattern_follows_topics(self):
+        member = self.spawn('consume -r "$N.*" -g $N > matched')
+        self.stable(1)
+        self.create(2)
+        wait_for('the commit', lambda: self.offsets() == [2])
+        run('barnabas topic delete $N --yes')
+        self.create(3)
+        wait_for('the commit', lambda: self.offsets() == [3])
+        self.stop(member)
+        self.assertEqual(lines_of('matched'), list('01012'))
+
+    def test_refusals_name_their_cause(self):
+        self.create(1)
+        member = self.spawn('consume $N -g $N --instance-id one '
+                            '--assignor range --session-timeout 10m')
+        wait_for('the commit', lambda: self.offsets() == [1])
+        for case in (
+                ('consume $N -g $N --assignor uniform', 1, 'range'),
+                ('consume $N -g $N --instance-id one --timeout 5s', 5,
+                 'UNRELEASED_INSTANCE_ID'),
+                ('consume -r "(" -g $N', 1, 'INVALID_PATTERN'),
+                ('consume missing -g $N', 4, 'UNKNOWN_TOPIC'),
+                ('consume $N -g ""', 2, 'empty'),
+                ('consume $N -g $N -p 0', 2, 'omit -p'),
+                ('consume $N -g $N -o 5', 2, 'group seek'),
+                ('consume $N --instance-id one', 2, 'add -g'),
+                ('bench consume -g $N', 5, 'GROUP_NOT_EMPTY'),
+                ('group seek $N --to start --yes', 5, 'GROUP_NOT_EMPTY'),
+                ('group seek $N --to start --dry-run', 0, 'has members'),
+                ('group seek missing --to start --yes', 4, '--topics'),
+                ('group offsets delete $N $N --yes', 5, 'GROUP_SUBSCRIBED'),
+                ('group offsets export missing', 4, 'no committed offsets'),
+                ('group offsets import $N .', 2, 'Is a directory'),
+                ('group delete $N --yes', 5, 'GROUP_NOT_EMPTY'),
+                ('group delete $N --dry-run', 5, 'GROUP_NOT_EMPTY'),
+                ('group lag missing', 4, 'UNKNOWN_GROUP'),
+                ('group lag -r "missing.*"', 4, 'no group matches'),
+                ('group remove-member $N two --yes', 4, 'UNKNOWN_MEMBER')):
+            self.fails(*case)
+        self.stop(member)
+        run('barnabas group remove-member $N one --dry-run')
+        run('barnabas group remove-member $N one --yes')
+        run('barnabas group delete $N --dry-run')
+        self.assert_left_at(1)
+        run('barnabas group delete $N --yes')
+        self.assertEqual(self.offsets(), [])
+        run('barnabas group delete $N --yes --if-exists')
+
+    def test_seek_and_lag(self):
+        self.create(0, flags='-c retention.ms=-1')
+        # One record per millisecond; offset 500 is the first one of 2024.
+        run("seq 1704067199500 1704067201499 | sed 's/$/ 1/' | "
+            r"barnabas produce $N -f '%d %v\n'")
+        self.consume('-e')
+        run('barnabas group lag $N --fail-above 0')
+        seek = 'group seek $N --to @2024-01-01T00:00'
+        change, = ask(seek + ' --dry-run')['changes']
+        self.assertEqual(change['newOffset'], '500')
+        self.fails(seek, 2, '--yes')
+        self.assertEqual(self.offsets(), [2000])
+        self.assertEqual(ask(seek + ' --yes')['changes'], [change])
+        self.fails('group lag $N --fail-above 1000', 7, '1500')
+        run('barnabas group lag $N --fail-above 1500')
+        self.produce(0, 5)
+        run('barnabas group seek other -t $N:0 --to 77 --yes')
+        for target, offset in (
+                ('+10', 510), ('-20', 490), ('-9999', 0), ('end', 2005),
+                ('-1h', 2000), ('start', 0), ('42', 42), ('group:other', 77),
+                ('file:<(echo $N,0,9999)', 2005)):
+            ask(f'group seek $N --to {target} --yes')
+            self.assertEqual(self.offsets(), [offset], target)
+
+    def test_an_unknown_lag_is_no_success(self):
+        self.create(1, flags='--replica-assignment <(echo "[[102]]")')
+        self.consume('-e')
+        run('barnabas dev kill 102')
+        self.addCleanup(self.resume, 102)
+        wait_for('an unknown lag', lambda: '?' in run(
+            'barnabas group lag $N', check=False).stdout)
+        self.fails('group lag $N --fail-above 1000', 3, 'is unknown')
+
+    def test_export_and_import(self):
+        self.create(20, 2)
+        pathlib.Path('saved').write_text(
+            f'Topic\tPartition\tOffset\r\n{self.name}\t0\t3\r\n'
+            f'{self.name}\t1\t99\r\n', encoding='utf-16')
+        self.fails('group offsets import $N saved --dry-run', 0, 'outside')
+        self.fails('group offsets import $N <(echo $N,0,1; echo $N,7,1) --yes',
+                   4, 'UNKNOWN_PARTITION')
+        self.assertEqual(self.offsets(), [])
+        ask('group offsets import $N saved --yes')
+        self.assertEqual(run('barnabas group offsets export $N').stdout,
+                         f'{self.name},0,3\n{self.name},1,99\n')
+        exported = ask('group offsets export $N')
+        exported['offsets'][0]['metadata'] = text = '=1+1 "é"\n\x1b[2J'
+        pathlib.Path('saved').write_text(json.dumps(exported), encoding='ascii')
+        ask('group offsets import copy - --yes < saved')
+        self.assertEqual(
+            ask('group offsets export copy')['offsets'][0]['metadata'], text)
+        ask('group offsets delete $N $N:1 --dry-run')
+        ask('group offsets delete $N $N:0 --yes')
+        self.assertEqual(self.offsets(), [99])
+
+    def test_names_stay_text(self):
+        self.create(1)
+        self.consume('-e')
+        os.environ['ODD'] = self.name + '\x1b[2J\x9b$(x)'
+        for command in ('consume $N -g "$ODD" -e', 'group list',
+                        'group list -o name', 'group describe "$ODD"',
+                        'group lag -r "$N.*"', 'group delete "$ODD" --dry-run'):
+            done = run(f'barnabas {command} 2>&1')
+            self.assertIn(r'\x1b[2J\u009b$(x)', done.stdout)
+            self.assertNotRegex(done.stdout, '[\x1b\x9b]')
+        # Completion offers nothing if the cluster is slow.
+        offers = wait_for('an offer', lambda: run(
+            'barnabas __complete -- group lag $N').stdout.splitlines()[:-1])
+        self.assertEqual(offers, [self.name + '\t0 members'])
+
+    def test_bench_commit_removes_its_groups(self):
+        self.create(0, 3)
+        bench = 'bench commit $N --calls 10 --groups 3 --clients 2'
+        self.assertEqual(ask(bench)['records'], '30')
+        self.fails('group lag -r "bench-commit-.*"', 4, 'no group matches')
+        ask(bench + ' --keep')
+        kept = ask('group lag -r "bench-commit-.*"')
+        self.assertEqual(len(kept['partitions']), 9)
+
+    def test_bench_consume_reads_each_record(self):
+        self.create(3000, 3)
+        self.assertEqual(ask('bench consume $N -g $N --clients 2')['records'],
+                         '3000')
+        self.assertEqual(self.offsets(), [1000] * 3)
+
+    def test_verify_finds_skipped_records(self):
+        self.create(20)
+        self.consume('-n 5')
+        run('barnabas topic trim $N -o 8 --yes')
+        done = run('barnabas bench consume -g $N --verify', check=False)
+        self.assertEqual(done.returncode, 1, done)
+        self.assertIn(' 3 records skipped', done.stdout)
+
+    def resume(self, broker):
+        run(f'barnabas dev resume {broker}')
+        run('barnabas cluster health --exit-when-healthy '
+            f'--timeout {PATIENCE_S}s')
+
+    def test_verify_holds_while_coordinators_are_killed(self):
+        self.create(0, 6)
+        producer = self.spawn('bench produce $N --rate 100 --records 100000')
+        bench = self.spawn(
+            'bench consume $N -g $N --verify --clients 2 --duration 15m '
+            '--patience 2m --timeout 2m -o json', stdout=subprocess.PIPE)
+
+        def await_commits():
+            before = sum(self.offsets())
+            wait_for('commits', lambda: bench.poll() is not None or
+                     sum(self.offsets()) > before)
+        await_commits()
+        for _ in range(10):
+            coordinator = ask('group describe $N -m')['coordinatorId']
+            run(f'barnabas dev kill {coordinator}')
+            await_commits()
+            self.resume(coordinator)
+        self.stop(producer)
+        end = sum(int(one['highWatermark']) for one in
+                  ask('topic offsets $N')['partitions'])
+        wait_for('the end', lambda: sum(self.offsets()) == end)
+        self.stop(bench)
+        result = json.load(bench.stdout)
+        verdict = result['verdict']
+        print(verdict)
+        self.assertTrue(verdict['holds'])
+        self.assertGreaterEqual(int(verdict['coordinatorMoves']), 10)
+        self.assertEqual(int(result['records']) - int(verdict['repeated']), end)
+
+
+if __name__ == '__main__':
+    unittest.main(argv=[sys.argv[0], '-v', *sys.argv[4:]])
