@@ -6,7 +6,7 @@ from source import Finding
 
 _OS_FOLDERS = ('storage/env/', 'tools/', 'tests/')
 _ENV = ('storage/env/',)
-_PRINTERS = ('tools/', 'tests/')
+_PRINTERS = ('tools/', 'tests/', 'client/examples/')
 
 
 class Banned:
@@ -42,7 +42,7 @@ BANNED = [
     Banned(r'\bf(open|write|read|printf)\s*\(', _OS_FOLDERS, _FILE),
     Banned(r'\bstd::(o|i)?fstream\b|\bstd::filesystem::', _OS_FOLDERS, _FILE),
     Banned(r'\bstd::(cout|cerr|clog)\b|(?<![\w:])printf\s*\(', _PRINTERS,
-           'log with glog, or return the text; only tools/ print'),
+           'log with glog, or return the text; only tools and examples print'),
     Banned(r'(?<!\w)throw\b(?!\s*\()', (),
            'return an absl::Status (MakeError of proto/types/error.h)'),
     Banned(r'\babsl::(Internal|InvalidArgument|NotFound|Unavailable'

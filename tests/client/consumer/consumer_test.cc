@@ -110,6 +110,20 @@ absl::Status AwaitTrouble(Consumer* consumer) {
   }
 }
 
+TEST(ConsumerTest, InterceptorSeesTheRecordsThatPollReturns) {
+  ScriptedCluster cluster;
+  cluster.AddTopic("orders", 1);
+  Fill(&cluster, 0, 30);
+  ConsumerOptions options = OptionsFor(cluster);
+  Seen intercepted;
+  options.interceptors = {
+      [&](PollOutcome* outcome) { Note(*outcome, &intercepted); }};
+  const auto consumer = Make(options);
+  ASSERT_TRUE(consumer->Assign({kOrders}, StartAt::Start()).ok());
+  EXPECT_EQ(ReadAll(consumer.get(), 30, 7)[0], Range(0, 30));
+  EXPECT_EQ(intercepted[0], Range(0, 30));
+}
+
 TEST(ConsumerTest, WithoutAssignmentPollAnswersAtOnce) {
   ScriptedCluster cluster;
   const auto consumer = Make(OptionsFor(cluster));

@@ -65,6 +65,19 @@ TEST(FrameCursorTest, TheEpochOfTheLastBatchIsFound) {
   EXPECT_EQ(LastEpochIn(Cut(bytes.substr(0, bytes.size() - 1), 50)), -1);
 }
 
+TEST(FrameCursorTest, OneReadDecompressesALimitedAmount) {
+  record::BatchBuilder builder(record::Codec::kZstd);
+  builder.Append(1000, "key", std::string(kInflatedBytesAtOnce, 'x'));
+  const std::string bytes = builder.Finish() + Batch(1, 2);
+  FrameCursor cursor(Cut(bytes, bytes.size()), true);
+  int64_t position = 0;
+  for (const int64_t expected : {1, 3}) {
+    RecordChunk chunk;
+    ASSERT_TRUE(cursor.Read(0, &position, &chunk).ok());
+    EXPECT_EQ(position, expected);
+  }
+}
+
 TEST(FrameCursorTest, NoBytesAreAtTheirEnd) {
   FrameCursor cursor({}, true);
   EXPECT_TRUE(cursor.AtEnd());

@@ -31,6 +31,53 @@ TEST(ProducerTest, RecordsArriveOnceInOrderWithTheirOffsets) {
   EXPECT_TRUE(producer->Close(kPatience).ok());
 }
 
+TEST(ProducerTest, PartitionerChoosesForRecordsWithoutAPartition) {
+  ScriptedCluster cluster;
+  cluster.AddTopic("orders", 3);
+  ProducerOptions options = OptionsFor(cluster);
+  options.partitioner = [](const ProducerRecord& record,
+                           int32_t partitions) -> std::optional<int32_t> {
+    if (record.value == "default") return std::nullopt;
+    return record.value == "beyond" ? partitions : partitions - 1;
+  };
+  const auto producer = Make(options);
+  const auto send = [&](std::string_view value) {
+    return producer->SendFuture({.topic = "orders", .key = "a", .value = value})
+        .get();
+  };
+  EXPECT_EQ(send("last").value().partition, 2);
+  EXPECT_EQ(send("default").value().partition, 1);
+  EXPECT_EQ(CodeOf(send("beyond").status()), ErrorCode::kUnknownPartition);
+  EXPECT_EQ(producer->SendFuture(Record("given")).get().value().partition, 0);
+}
+
+TEST(ProducerTest, InterceptorsChangeRecordsInOrderAndSeeEachResult) {
+  ScriptedCluster cluster;
+  cluster.AddTopic("orders", 1);
+  ProducerOptions options = OptionsFor(cluster);
+  for (const char* suffix : {"-a", "-b"}) {
+    options.interceptors.emplace_back().on_send =
+        [suffix](ProducerRecord* record, std::list<std::string>* storage) {
+          if (record->value == "bad")
+            return MakeError(ErrorCode::kInvalidRecord, "refused");
+          record->value = storage->emplace_back(*record->value).append(suffix);
+          return absl::OkStatus();
+        };
+  }
+  std::vector<ErrorCode> results;
+  options.interceptors.emplace_back().on_acknowledgement =
+      [&](std::string_view topic, const absl::StatusOr<Delivery>& result) {
+        EXPECT_EQ(topic, "orders");
+        results.push_back(CodeOf(result.status()));
+      };
+  const auto producer = Make(options);
+  EXPECT_EQ(CodeOf(producer->Send(Record("bad"))), ErrorCode::kInvalidRecord);
+  ASSERT_TRUE(producer->SendFuture(Record("good")).get().ok());
+  EXPECT_EQ(cluster.Values("orders", 0), std::vector<std::string>{"good-a-b"});
+  EXPECT_EQ(results,
+            (std::vector{ErrorCode::kInvalidRecord, ErrorCode::kUnspecified}));
+}
+
 TEST(ProducerTest, FlushAndCloseReturnAtOnceWhenIdle) {
   ScriptedCluster cluster;
   const auto producer = Make(OptionsFor(cluster));
