@@ -35,7 +35,7 @@ new_files '*.py'
 expect_skip() {
   rm -f "$TEST_TMPDIR/report.xml"
   (XML_OUTPUT_FILE=$TEST_TMPDIR/report.xml new_files "$1"; echo "not skipped") |
-    grep SKIPPED
+    grep SKIPPED > /dev/null
   grep -q '<skipped/>' "$TEST_TMPDIR/report.xml"
 }
 expect_skip '*.cc'

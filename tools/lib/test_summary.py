@@ -3,17 +3,27 @@
     test_summary.py EVENTS…
 
 EVENTS are files written with --build_event_json_file, one per run. It prints
-each failed case and, in the last line, `N passed, N failed`. A target without
-cases of its own, because it crashed, timed out or was not built, counts as one
-failed case. A shell test counts as one case. The exit code is 1 if anything
-failed or nothing ran.
+each skipped case with its reason, each failed case and, in the last line,
+`N passed, N failed`. A target without cases of its own, because it crashed,
+timed out or was not built, counts as one failed case. A shell test counts as
+one case. The exit code is 1 if anything failed or nothing ran.
+
+A script that cannot run prints a line `SKIPPED: reason` or `NOT TESTED HERE:
+reason` and succeeds. If it leaves out only a part, it prints `NOT CHECKED HERE:
+reason`.
 """
 
 import json
 import os
+import re
 import sys
 import urllib.parse
 import xml.etree.ElementTree
+
+_SKIPPED = re.compile(r'^(?:SKIPPED|NOT TESTED HERE): (.*)', re.M)
+_PART_SKIPPED = re.compile(r'NOT CHECKED HERE: (.*)')
+# GoogleTest begins a message with the file and line.
+_LOCATION = re.compile(r'^\S+:\d+(\s|$)')
 
 
 def read_events(path):
@@ -23,8 +33,23 @@ def read_events(path):
                 yield json.loads(line)
 
 
+def read_log(path):
+    if not path or not os.path.exists(path):
+        return ''
+    with open(path, encoding='utf-8', errors='replace') as file:
+        return file.read()
+
+
+def read_reason(case):
+    element = case.find('skipped')
+    if element is None:
+        return ''
+    text = element.get('message') or element.text or ''
+    return ' '.join(_LOCATION.sub('', text).split())
+
+
 def read_cases(path):
-    """Returns (passed names, failed names, skipped names) of a test.xml."""
+    """Returns passed names, failed names and skipped (name, reason) pairs."""
     passed, failed, skipped = [], [], []
     try:
         root = xml.etree.ElementTree.parse(path).getroot()
@@ -39,7 +64,7 @@ def read_cases(path):
             failed.append(name)
         elif (case.find('skipped') is not None or
               case.get('result') == 'skipped'):
-            skipped.append(name)
+            skipped.append((name, read_reason(case)))
         else:
             passed.append(name)
     return passed, failed, skipped
@@ -49,7 +74,7 @@ class Run:
     """The test results of one bazel invocation."""
 
     def __init__(self):
-        # target -> [(status, path of test.xml or None)], one per shard.
+        # target -> [(status, paths of the outputs by name)], one per shard.
         self.results = {}
         # Targets that were expected to run.
         self.expected = set()
@@ -62,31 +87,39 @@ class Run:
                 self.expected.add(identity['targetConfigured']['label'])
         elif 'testResult' in identity and 'testResult' in event:
             result = event['testResult']
-            xml_path = None
+            paths = {}
             for output in result.get('testActionOutput', []):
-                if output.get('name') == 'test.xml':
-                    uri = urllib.parse.urlparse(output.get('uri', ''))
-                    xml_path = urllib.parse.unquote(uri.path)
+                uri = urllib.parse.urlparse(output.get('uri', ''))
+                paths[output.get('name')] = urllib.parse.unquote(uri.path)
             self.results.setdefault(
                 identity['testResult']['label'], []).append(
-                    (result.get('status', 'NO_STATUS'), xml_path))
+                    (result.get('status', 'NO_STATUS'), paths))
 
 
 def summarize(run):
-    """Returns (passed, [failed lines], skipped)."""
-    passed, failures, skips = 0, [], 0
+    """Returns (passed, [failed lines], [skipped lines])."""
+    passed, failures, skips = 0, [], []
     for label in sorted(run.expected | set(run.results)):
         if label not in run.results:
             failures.append('%s: was not built' % label)
             continue
-        for status, xml_path in run.results[label]:
-            good, bad, skipped = read_cases(xml_path or '')
+        for status, paths in run.results[label]:
+            good, bad, skipped = read_cases(paths.get('test.xml', ''))
+            log = read_log(paths.get('test.log'))
+            printed = '; '.join(_SKIPPED.findall(log))
+            skips += ['%s: %s: %s' % (label, name,
+                                      reason or printed or 'no reason given')
+                      for name, reason in skipped]
+            skips += ['%s: in part: %s' % (label, reason)
+                      for reason in _PART_SKIPPED.findall(log)]
             if status == 'PASSED':
-                passed += len(good) or (0 if skipped else 1)
-                skips += len(skipped)
+                # Bazel reports a script as one case that has passed.
+                if printed and not skipped and len(good) <= 1:
+                    skips.append('%s: %s' % (label, printed))
+                else:
+                    passed += len(good) or (0 if skipped else 1)
                 continue
             passed += len(good)
-            skips += len(skipped)
             cases = [name for name in bad if name] or [status.lower()]
             failures += ['%s: %s' % (label, name) for name in cases]
     return passed, failures, skips
@@ -95,7 +128,7 @@ def summarize(run):
 def summarize_all(paths):
     """Returns the same for all runs. A run without tests counts as a failure.
     """
-    passed, failures, skips = 0, [], 0
+    passed, failures, skips = 0, [], []
     for path in paths:
         run = Run()
         if os.path.exists(path):
@@ -112,11 +145,10 @@ def summarize_all(paths):
 
 def main():
     passed, failures, skips = summarize_all(sys.argv[1:])
-    if failures:
-        print('Failed:')
-        for line in failures:
-            print('  ' + line)
-    tail = ', %d skipped' % skips if skips else ''
+    for title, lines in (('Skipped:', skips), ('Failed:', failures)):
+        if lines:
+            print('\n  '.join([title, *lines]))
+    tail = ', %d skipped' % len(skips) if skips else ''
     print('%d passed, %d failed%s' % (passed, len(failures), tail))
     return 1 if failures or not passed else 0
 

@@ -6,6 +6,7 @@ unittest.
 
 import json
 import os
+import subprocess
 import sys
 import tempfile
 import unittest
@@ -49,7 +50,7 @@ class TestSummaryTest(unittest.TestCase):
 
     def counts(self):
         passed, failures, skipped = test_summary.summarize(self.run_)
-        return passed, len(failures), skipped
+        return passed, len(failures), len(skipped)
 
     def test_cases_are_counted_one_by_one(self):
         self.target('//a:a', 'FAILED', _GTEST)
@@ -82,9 +83,59 @@ class TestSummaryTest(unittest.TestCase):
             }, file)
         nothing = os.path.join(self.folder.name, 'nothing')
         passed, failures, skipped = test_summary.summarize_all([run, nothing])
-        self.assertEqual((1, 1, 1), (passed, len(failures), skipped))
+        self.assertEqual((1, 1, 1), (passed, len(failures), len(skipped)))
         passed, failures, skipped = test_summary.summarize_all([run, run])
-        self.assertEqual((2, 0, 2), (passed, len(failures), skipped))
+        self.assertEqual((2, 0, 2), (passed, len(failures), len(skipped)))
+
+    def printed(self, cases, log='', status='PASSED'):
+        """Returns the lines that the program prints for one target."""
+        folder = self.folder.name
+        files = {'test.xml': '<testsuites>%s</testsuites>' % cases,
+                 'test.log': log}
+        files['events'] = json.dumps({
+            'id': {'testResult': {'label': '//a:a'}},
+            'testResult': {'status': status, 'testActionOutput': [
+                {'name': name, 'uri': 'file://%s/%s' % (folder, name)}
+                for name in files]}})
+        for name, text in files.items():
+            with open(folder + '/' + name, 'w', encoding='utf-8') as file:
+                file.write(text)
+        return subprocess.run(
+            [sys.executable, test_summary.__file__, folder + '/events'],
+            stdout=subprocess.PIPE, text=True, check=False).stdout.splitlines()
+
+    def test_skipped_cases_and_reasons_precede_the_last_line(self):
+        self.assertEqual(
+            ['Skipped:', '  //a:a: A.Loop: needs root',
+             '  //a:a: A.Bare: no reason given',
+             '1 passed, 0 failed, 2 skipped'],
+            self.printed("""<testcase name="Good" classname="A"/>
+                <testcase name="Loop" classname="A">
+                <skipped message="a/a_test.cc:75&#x0A;needs root"/></testcase>
+                <testcase name="Bare" classname="A">
+                <skipped message="a/a_test.cc:80&#x0A;"/></testcase>"""))
+
+    def test_a_script_that_cannot_run_has_not_passed(self):
+        for marker in ('SKIPPED', 'NOT TESTED HERE'):
+            self.assertEqual(
+                ['Skipped:', '  //a:a: no go', '0 passed, 0 failed, 1 skipped'],
+                self.printed('<testcase name="a"/>', '\n%s: no go\n' % marker))
+
+    def test_a_report_without_a_reason_takes_that_of_the_log(self):
+        self.assertEqual(
+            ['Skipped:', '  //a:a: a: no git', '0 passed, 0 failed, 1 skipped'],
+            self.printed('<testcase name="a"><skipped/></testcase>',
+                         'SKIPPED: no git\n'))
+
+    def test_a_script_that_skips_a_part_has_passed(self):
+        self.assertEqual(
+            ['Skipped:', '  //a:a: in part: no zsh',
+             '1 passed, 0 failed, 1 skipped'],
+            self.printed('<testcase name="a"/>', 'NOT CHECKED HERE: no zsh\n'))
+
+    def test_a_skip_does_not_hide_a_failure(self):
+        self.assertEqual(['Failed:', '  //a:a: failed', '0 passed, 1 failed'],
+                         self.printed('', 'SKIPPED: no go\n', 'FAILED'))
 
     def test_libraries_are_no_tests(self):
         self.run_.add({'id': {'targetConfigured': {'label': '//a:b'}},

@@ -74,7 +74,9 @@ TEST(Table, RefusesUnknownColumnsAndBadFilters) {
 }
 
 TEST(Table, CountsColumnsOfWideCharacters) {
-  if (std::setlocale(LC_CTYPE, "C.UTF-8") == nullptr) GTEST_SKIP();
+  if (std::setlocale(LC_CTYPE, "C.UTF-8") == nullptr) {
+    GTEST_SKIP() << "the locale C.UTF-8 is not installed";
+  }
   const Table table{
       {{"KEY"}, {"N"}},
       {{"\xe6\x97\xa5\xe6\x9c\xac", "1"}, {"\xc3\xa9t\xc3\xa9", "2"}}};
