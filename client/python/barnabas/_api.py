@@ -1,0 +1,65 @@
+"""The messages of the API, built at import from the descriptors in api.binpb.
+
+Modules that protoc generates work with some versions of protobuf only. They
+also register google/rpc globally, where it conflicts with the copy in
+googleapis-common-protos. A private descriptor pool has neither problem.
+"""
+
+import datetime
+import functools
+import pkgutil
+from typing import Any, Literal
+
+from google.protobuf import (
+    any_pb2,
+    descriptor_pb2,
+    descriptor_pool,
+    message_factory,
+)
+
+# The classes exist only at run time. The public interface exposes none of them.
+Message = Any
+Position = Literal['start', 'end'] | int | datetime.datetime
+
+
+def _load_pool() -> Any:
+    pool = descriptor_pool.DescriptorPool()
+    for module in (any_pb2, descriptor_pb2):
+        pool.AddSerializedFile(module.DESCRIPTOR.serialized_pb)
+    for file in descriptor_pb2.FileDescriptorSet.FromString(
+            pkgutil.get_data(__name__, 'api.binpb')).file:
+        pool.AddSerializedFile(file.SerializeToString())
+    return pool
+
+
+_POOL = _load_pool()
+# GetMessageClass exists since protobuf 4.22, GetPrototype until 5.
+_class_of = (getattr(message_factory, 'GetMessageClass', None) or
+             message_factory.MessageFactory(_POOL).GetPrototype)
+
+
+@functools.cache
+def message_class(name: str, package: str = 'barnabas.v1') -> Any:
+    return _class_of(_POOL.FindMessageTypeByName(f'{package}.{name}'))
+
+
+def optional(message: Message, field: str) -> Any:
+    """Returns the value of a field, or None if it is absent."""
+    return getattr(message, field) if message.HasField(field) else None
+
+
+def encode_position(position: Position) -> dict[str, int]:
+    if isinstance(position, datetime.datetime):
+        return {'timestamp_ms': round(position.timestamp() * 1000)}
+    if isinstance(position, int) and position >= 0:
+        return {'offset': position}
+    if position in ('start', 'end'):
+        return {str(position): True}
+    raise ValueError(f"{position!r} is not a position; pass 'start', 'end', "
+                     'an offset or a datetime')
+
+
+def check_positive(**options: float | None) -> None:
+    for name, value in options.items():
+        if value is not None and not 0 < value < float('inf'):
+            raise ValueError(f'{name} is {value}; pass a finite number above 0')

@@ -1,0 +1,100 @@
+"""The exceptions of the package, and their conversion from the API's errors."""
+
+import grpc
+
+from ._api import Message, message_class
+from ._error_code import RETRIABLE, ErrorCode
+
+
+class Error(Exception):
+    """`code` is for programs. `message` and the next step `hint` are text."""
+
+    def __init__(self, code: ErrorCode, message: str, hint: str = '') -> None:
+        super().__init__(code, message, hint)
+        self.code = code
+        self.message = message
+        self.hint = hint
+
+    def __str__(self) -> str:
+        hint = f' (hint: {self.hint})' if self.hint else ''
+        return f'{self.code.name}: {self.message}{hint}'
+
+
+class NotFoundError(Error):
+    """The topic, partition, group or member does not exist."""
+
+
+class AlreadyExistsError(Error):
+    """The topic exists already."""
+
+
+class UnavailableError(Error):
+    """The cluster cannot serve the request now. It may be repeated."""
+
+
+class OutcomeUnknownError(Error):
+    """The record or change was sent, and may or may not have been stored."""
+
+
+class BufferFullError(Error):
+    """The producer had no memory for the record, and did not accept it."""
+
+
+class CommitError(Error):
+    """A commit was not confirmed. The records may be delivered again."""
+
+
+_CLASSES: dict[ErrorCode, type[Error]] = {
+    **dict.fromkeys(RETRIABLE, UnavailableError),
+    ErrorCode.UNKNOWN_TOPIC: NotFoundError,
+    ErrorCode.UNKNOWN_PARTITION: NotFoundError,
+    ErrorCode.UNKNOWN_GROUP: NotFoundError,
+    ErrorCode.UNKNOWN_MEMBER: NotFoundError,
+    ErrorCode.TOPIC_ALREADY_EXISTS: AlreadyExistsError,
+}
+
+# A request that fails with one of these codes may have taken effect.
+IN_DOUBT = frozenset({
+    ErrorCode.UNSPECIFIED, ErrorCode.INTERNAL, ErrorCode.REQUEST_TIMED_OUT,
+    ErrorCode.STORAGE_ERROR, ErrorCode.COORDINATOR_NOT_AVAILABLE})
+
+
+def from_message(error: Message) -> Error:
+    try:
+        code = ErrorCode(error.code)
+    except ValueError:
+        code = ErrorCode.UNSPECIFIED
+    return _CLASSES.get(code, Error)(code, error.message, error.hint)
+
+
+def from_call(call: grpc.RpcError, address: str) -> Error:
+    for key, value in call.trailing_metadata() or ():
+        if key != 'grpc-status-details-bin':
+            continue
+        status = message_class('Status', 'google.rpc').FromString(value)
+        for detail in status.details:
+            if detail.type_url.endswith('/barnabas.v1.Error'):
+                return from_message(
+                    message_class('Error').FromString(detail.value))
+    if call.code() == grpc.StatusCode.UNIMPLEMENTED:
+        return Error(ErrorCode.UNSUPPORTED_FEATURE,
+                     f'{address} does not know this call',
+                     'check the address, or upgrade the broker')
+    return no_answer(address, call.details())
+
+
+def no_answer(address: str, cause: str) -> Error:
+    return UnavailableError(
+        ErrorCode.REQUEST_TIMED_OUT, f'no answer from {address}: {cause}',
+        'check the address and the cluster: barnabas health')
+
+
+def outcome_unknown(cause: Error, what: str) -> Error:
+    return OutcomeUnknownError(
+        cause.code, f'{what} may have been stored: {cause.message}',
+        'check whether it was stored before you send it again')
+
+
+def closed() -> Error:
+    return Error(ErrorCode.SHUTTING_DOWN, 'the client was closed',
+                 'create a new client')
