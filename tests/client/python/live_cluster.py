@@ -1,0 +1,67 @@
+"""A cluster of three brokers, and programs from documents that run on it."""
+
+import contextlib
+import os
+import pathlib
+import re
+import subprocess
+import threading
+
+import dev_cluster
+from dev_cluster import run
+
+PATIENCE_S = 90
+TEMPORARY = pathlib.Path(os.environ['TEST_TMPDIR'])
+
+
+def wait_for(what, condition):
+    return dev_cluster.wait_for(what, condition, PATIENCE_S)[0]
+
+
+def code_blocks(path, language):
+    return re.findall(rf'^```{language}\n(.*?)^```',
+                      pathlib.Path(path).read_text('utf-8'), re.M | re.S)
+
+
+@contextlib.contextmanager
+def start():
+    """Yields the addresses by broker id."""
+    dev_cluster.prepare(['tools/cli/barnabas', 'broker/barnabas-broker',
+                         'controller/barnabas-controller'])
+    try:
+        dev_cluster.start('--brokers 3')
+        yield {broker['id']: f'{at["host"]}:{at["port"]}'
+               for broker in dev_cluster.ask('broker list')['brokers']
+               for at in broker['endpoints'] if at['listener'] == 'client'}
+    finally:
+        run('barnabas dev stop', check=False)
+
+
+def stored_values(topic):
+    return run(f'barnabas consume {topic} --from-beginning --exit-at-end '
+               r'-f "%v\n"').stdout.splitlines()
+
+
+class Program(subprocess.Popen):
+    """Collects the lines of a program, and kills it at the end of `with`."""
+
+    def __init__(self, command, **options):
+        super().__init__(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE,
+                         text=True, **options)
+        self.lines = []
+        self._reader = threading.Thread(target=self._read)
+        self._reader.start()
+
+    def _read(self):
+        for line in self.stdout:
+            self.lines.append(line.rstrip('\n'))
+
+    def wait_for_lines(self, expected):
+        wait_for('the output of the consumer', lambda: (
+            self.poll() is not None or set(expected) <= set(self.lines)))
+        assert self.poll() is None, f'it ended with {self.returncode}'
+
+    def __exit__(self, *raised):
+        self.kill()
+        self._reader.join()
+        super().__exit__(*raised)

@@ -1,0 +1,363 @@
+"""Tests the package and the programs of its documents on three brokers."""
+
+import asyncio
+import concurrent.futures
+import contextlib
+import datetime
+import os
+import signal
+import subprocess
+import sys
+import threading
+import unittest
+
+import barnabas
+import dev_cluster
+import live_cluster
+from barnabas import ErrorCode
+from dev_cluster import run
+from live_cluster import PATIENCE_S, TEMPORARY, stored_values, wait_for
+
+GUIDE = 'client/python/README.md'
+BROKERS = {}
+
+
+def setUpModule():
+    BROKERS.update(unittest.enterModuleContext(live_cluster.start()))
+
+
+def programs_of(path, address):
+    blocks = live_cluster.code_blocks(path, 'python')
+    assert all('localhost:9292' in block for block in blocks)
+    return [[sys.executable, '-c', block.replace('localhost:9292', address)]
+            for block in blocks]
+
+
+def in_sync(address):
+    found = dev_cluster.ask(
+        f'-b {address} rpc Discovery/DescribeTopics -d '
+        """'{"includeInternal": true}'""")
+    return all(len(partition['isr']) == len(partition['replicas'])
+               for each in found['topics']
+               for partition in each['topic']['partitions'])
+
+
+class LiveTest(unittest.TestCase):
+
+    def setUp(self):
+        self.address = BROKERS[min(BROKERS)]
+        # For the topic and the group.
+        self.name = self._testMethodName
+        self.admin = self.enterContext(barnabas.Admin(self.address))
+
+    def fill(self, count, partitions=1):
+        self.admin.create_topic(self.name, partitions)
+        with barnabas.Producer(self.address) as producer:
+            for number in range(count):
+                producer.send(self.name, str(number),
+                              partition=number % partitions)
+
+    def delete_everywhere(self, topic):
+        self.admin.delete_topic(topic)
+        for address in BROKERS.values():
+            with barnabas.Admin(address) as admin:
+                wait_for('the deletion', lambda: not admin.list_topics(topic))
+
+    def consumer(self, **options):
+        return barnabas.Consumer(self.address, self.name, group=self.name,
+                                 **options)
+
+    def committed(self):
+        return self.admin.get_offsets(self.name).get((self.name, 0))
+
+    @contextlib.contextmanager
+    def raises(self, code, kind=barnabas.Error):
+        with self.assertRaises(kind) as raised:
+            yield
+        self.assertEqual(code, raised.exception.code, raised.exception)
+        self.assertTrue(raised.exception.hint)
+
+    def fail_broker(self, broker, how=signal.SIGKILL):
+        def recover():
+            run(f'barnabas dev resume {broker}')
+            for address in BROKERS.values():
+                wait_for('all replicas in sync', lambda at=address: in_sync(at))
+        os.kill(dev_cluster.pid_of(broker), how)
+        self.addCleanup(recover)
+
+    def test_topics(self):
+        admin, name = self.admin, self.name
+        admin.create_topic(name, 2, replication_factor=2,
+                           settings={'retention.ms': 60000})
+        with self.raises(ErrorCode.TOPIC_ALREADY_EXISTS,
+                         barnabas.AlreadyExistsError):
+            admin.create_topic(name)
+        with barnabas.Producer(self.address) as producer:
+            with self.raises(ErrorCode.UNKNOWN_PARTITION):
+                producer.send(name, 'a', partition=2)
+            admin.add_partitions(name, total=3)
+            self.assertEqual((name, 2, 0),
+                             producer.send(name, 'a', partition=2).result())
+        admin.alter_topic(name, {'retention.ms': None, 'segment.ms': 70000})
+        topic = admin.describe_topic(name)
+        self.assertEqual({'segment.ms': '70000'}, topic.settings)
+        self.assertEqual([2] * 3, [len(p.replicas) for p in topic.partitions])
+        self.assertEqual([name], admin.list_topics('test_topic.'))
+        admin.delete_topic(name)
+        with self.raises(ErrorCode.UNKNOWN_TOPIC, barnabas.NotFoundError):
+            admin.describe_topic(name)
+        with (self.raises(ErrorCode.UNKNOWN_TOPIC, barnabas.NotFoundError),
+              barnabas.Producer(self.address) as producer):
+            producer.send(name, 'a')
+
+    def test_producer_continues_in_a_recreated_topic(self):
+        with barnabas.Producer(self.address) as producer:
+            for _ in range(2):
+                self.admin.create_topic(self.name, 1)
+                self.assertEqual(
+                    0, producer.send(self.name, 'a').result().offset)
+                self.delete_everywhere(self.name)
+
+    def test_producer_fails_only_invalid_records(self):
+        self.admin.create_topic(self.name, 1, settings={
+            'cleanup.policy': 'compact', 'max.message.bytes': 1024})
+        with barnabas.Producer(self.address, linger=0.2) as producer:
+            sent = [producer.send(self.name, 'x' * size, key=key)
+                    for key, size in (('a', 600), (None, 1), ('b', 2000),
+                                      ('c', 601))]
+            with self.raises(ErrorCode.INVALID_RECORD):
+                sent[1].result()
+            with self.assertRaisesRegex(barnabas.Error, '1024') as raised:
+                sent[2].result()
+            self.assertNotIn('a key', raised.exception.hint)
+        self.assertEqual(['x' * 600, 'x' * 601], stored_values(self.name))
+
+    def test_producer_stores_each_record_once_when_the_leader_is_killed(self):
+        self.admin.create_topic(self.name, 1)
+        leader = self.admin.describe_topic(self.name).partitions[0].leader
+        values = [str(number) for number in range(5000)]
+        sent = []
+        with barnabas.Producer(BROKERS[leader], batch_bytes=40_000,
+                               buffer_bytes=200_000) as producer:
+            for value in values:
+                sent.append(producer.send(self.name, value))
+                if value == '2000':
+                    self.fail_broker(leader)
+        self.assertEqual(values, [str(each.result().offset) for each in sent])
+        self.assertEqual(values, stored_values(self.name))
+
+    def test_clients_leave_a_paused_broker(self):
+        self.fill(0)
+        leader = self.admin.describe_topic(self.name).partitions[0].leader
+        self.address = BROKERS[leader]
+        with (barnabas.Producer(self.address, request_timeout=2) as producer,
+              self.consumer(session_timeout=6) as consumer):
+            producer.send(self.name, 'before')
+            self.assertEqual(b'before', next(iter(consumer)).value)
+            consumer.commit()
+            self.fail_broker(leader, signal.SIGSTOP)
+            producer.send(self.name, 'after')
+            self.assertEqual(b'after', next(iter(consumer)).value)
+
+    def test_records_keep_their_fields_with_asyncio(self):
+        headers = [('h', None), ('h', b''), ('é', b'\xff')]
+        fields = [(None, b''), (b'', None), (b'\xff', bytes(5 << 20))]
+
+        async def main():
+            async with barnabas.AsyncAdmin(self.address) as admin:
+                await admin.create_topic(
+                    self.name, 1, settings={'max.message.bytes': 8 << 20})
+            async with barnabas.AsyncProducer(self.address) as producer:
+                await asyncio.gather(*[
+                    await producer.send(self.name, value, key=key,
+                                        headers=headers, timestamp_ms=5)
+                    for key, value in fields])
+            async with barnabas.AsyncConsumer(
+                    self.address, pattern='test_records_.*',
+                    group=self.name) as consumer:
+                return [record async for batch in consumer.batches(limit=3)
+                        for record in batch]
+        self.assertTrue(asyncio.run(main()) == [
+            (self.name, 0, offset, 5, key, value, headers)
+            for offset, (key, value) in enumerate(fields)])
+        self.assertEqual(3, self.committed())
+
+    def test_each_end_of_a_loop_commits_exactly(self):
+        self.fill(100)
+        with self.consumer(records_max=4) as consumer:
+            self.assertEqual(10, len(list(consumer.records(limit=10))))
+        self.assertEqual(10, self.committed())
+        with self.assertRaises(KeyError), self.consumer() as consumer:
+            for record in consumer:
+                if record.offset == 20:
+                    raise KeyError
+        self.assertEqual(20, self.committed())
+        with self.consumer() as consumer:
+            for record in consumer:
+                if record.offset == 25:
+                    consumer.commit()
+                    self.assertEqual(26, self.committed())
+                if record.offset == 30:
+                    break
+        self.assertEqual(30, self.committed())
+        with self.consumer() as consumer:
+            for record in consumer:
+                if record.offset == 39:
+                    consumer.stop()
+        self.assertEqual(40, self.committed())
+        with self.consumer() as consumer:
+            self.assertEqual(list(range(40, 100)),
+                             [r.offset for r in consumer.records(limit=60)])
+            self.assertEqual([], list(consumer.records(timeout=0.1)))
+        self.assertEqual(100, self.committed())
+        self.assertEqual('empty', self.admin.describe_group(self.name).state)
+
+    def test_members_hand_over_partitions_without_duplicates(self):
+        self.fill(0, partitions=4)
+        seen, changes, sent = [], [], []
+        first = self.consumer(on_rebalance=changes.append)
+        second = self.consumer()
+        shared = threading.Event()
+
+        def consume(consumer):
+            with consumer:
+                for record in consumer:
+                    seen.append((self.name, record.partition, record.offset))
+                    if consumer is second:
+                        shared.set()
+
+        def produce_until(condition):
+            def step():
+                sent.extend(producer.send(self.name, '', partition=number % 4)
+                            for number in range(20))
+                return condition()
+            wait_for('a member', step)
+
+        with (concurrent.futures.ThreadPoolExecutor() as pool,
+              barnabas.Producer(self.address) as producer):
+            try:
+                loops = [pool.submit(consume, first)]
+                produce_until(lambda: seen)
+                loops.append(pool.submit(consume, second))
+                produce_until(shared.is_set)
+                first.stop()
+                produce_until(loops[0].done)
+                wait_for('all records', lambda: len(set(seen)) == len(sent))
+            finally:
+                first.stop()
+                second.stop()
+        for loop in loops:
+            loop.result()
+        self.assertCountEqual([each.result() for each in sent], seen)
+        self.assertEqual([2, 2], [len(c.revoked) for c in changes if c.revoked])
+
+    def test_a_slow_handler_loses_its_partition_and_joins_again(self):
+        self.fill(1)
+        with self.consumer(handling_timeout=2) as consumer:
+            for _ in consumer.records(limit=1):
+                wait_for('an empty group', lambda: (
+                    not self.admin.describe_group(self.name).members))
+                self.assertRaises(barnabas.CommitError, consumer.commit)
+            self.assertEqual(0, next(iter(consumer)).offset)
+
+    def test_resets_are_reported(self):
+        self.fill(10)
+        resets = []
+        with self.consumer(begin=2, on_reset=resets.append) as consumer:
+            list(consumer.records(limit=1))
+        run(f'barnabas topic trim {self.name} --to 7 --yes')
+        with (self.raises(ErrorCode.OFFSET_OUT_OF_RANGE),
+              self.consumer(fail_out_of_range=True) as consumer):
+            next(iter(consumer))
+        with self.consumer(on_reset=resets.append) as consumer:
+            self.assertEqual(7, next(iter(consumer)).offset)
+        self.assertEqual([(None, 2), (3, 7)],
+                         [(r.old_offset, r.new_offset) for r in resets])
+
+    def test_a_consumer_outlives_its_topic(self):
+        with self.consumer() as consumer:
+            self.assertEqual([], list(consumer.records(timeout=0)))
+            for _ in range(2):
+                self.fill(1)
+                [record] = consumer.records(limit=1)
+                self.assertEqual(0, record.offset)
+                consumer.commit()
+                self.delete_everywhere(self.name)
+
+    def test_invalid_subscriptions_raise(self):
+        for code, options in (
+                (ErrorCode.INVALID_PATTERN, {'pattern': '('}),
+                (ErrorCode.UNSUPPORTED_ASSIGNOR, {'assignor': 'best'})):
+            with self.raises(code), self.consumer(**options) as consumer:
+                list(consumer.records(timeout=PATIENCE_S))
+
+    def test_groups(self):
+        self.fill(10)
+        admin, name, key = self.admin, self.name, (self.name, 0)
+        admin.commit_offsets(name, {key: 3})
+        with self.raises(ErrorCode.UNKNOWN_PARTITION):
+            admin.commit_offsets(name, {(name, 1): 3})
+        with self.consumer(instance_id='one', session_timeout=300) as consumer:
+            list(consumer.records(limit=1))
+            with self.raises(ErrorCode.GROUP_NOT_EMPTY):
+                admin.delete_group(name)
+        [member] = admin.describe_group(name).members
+        self.assertEqual(('one', [key]), (member.instance_id, member.assigned))
+        admin.remove_member(name, 'one')
+        self.assertIn(name, admin.list_groups())
+        self.assertEqual({key: barnabas.OffsetChange(4, 10)},
+                         admin.reset_offsets(name, to='end', dry_run=True))
+        self.assertEqual({key: barnabas.PartitionLag(4, 10, 6, None)},
+                         admin.get_lag(name))
+        admin.reset_offsets(name, name, to=datetime.datetime(2001, 1, 1))
+        admin.reset_offsets(name, name, partitions=[0], shift=2)
+        self.assertEqual(2, self.committed())
+        self.assertEqual(1, admin.delete_offsets(name, name))
+        admin.commit_offsets(name, {key: 3})
+        admin.delete_group(name)
+        with self.raises(ErrorCode.UNKNOWN_GROUP, barnabas.NotFoundError):
+            admin.describe_group(name)
+
+    def test_the_programs_of_the_guide_run(self):
+        def output(program):
+            return subprocess.check_output(program, cwd=TEMPORARY, text=True,
+                                           timeout=PATIENCE_S)
+        produce, _, with_asyncio, resume = programs_of(GUIDE, self.address)
+        output(produce)
+        self.addCleanup(self.delete_everywhere, 'orders')
+        self.assertIn('one more', output(with_asyncio))
+        for lines in ('a\nb\n', 'a\nb\nc\n', 'a\nb\nc\n'):
+            (TEMPORARY / 'orders.txt').write_text(lines)
+            output(resume)
+        self.assertEqual(['a', 'b', 'c'],
+                         [v for v in stored_values('orders') if len(v) == 1])
+
+    def test_the_readme_consumer_survives_the_kill_of_its_broker(self):
+        self.admin.create_topic('orders', 3)
+        self.addCleanup(self.delete_everywhere, 'orders')
+        self.admin.reset_offsets('billing', 'orders', to='start')
+        # The only address that the program has is also its coordinator.
+        broker = self.admin.describe_group('billing').coordinator
+        [program] = programs_of('README.md', BROKERS[broker])
+        self.assertIn(program, programs_of(GUIDE, BROKERS[broker]))
+        expected = []
+        with (live_cluster.Program(program) as consumer,
+              barnabas.Producer(self.address) as producer):
+            for number in range(3000):
+                producer.send('orders', str(number), partition=number % 3)
+                expected.append(f"{number % 3} {number // 3} b'{number}'")
+                if number == 999:
+                    wait_for('commits', lambda: 1000 == sum(
+                        self.admin.get_offsets('billing').values()))
+                elif number == 1999:
+                    producer.flush()
+                    self.fail_broker(broker)
+            consumer.wait_for_lines(expected)
+        self.assertEqual(set(expected), set(consumer.lines))
+        self.assertFalse(set(expected[:1000]) & set(consumer.lines[1000:]))
+        print(f'python: broker {broker} killed; 3000 records, none missing, '
+              f'{len(consumer.lines) - 3000} delivered again')
+
+
+if __name__ == '__main__':
+    unittest.main(verbosity=2)

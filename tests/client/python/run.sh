@@ -1,0 +1,22 @@
+#!/usr/bin/env bash
+# Runs a test with client/python and one version of grpcio and protobuf.
+#
+#   run.sh debian|pypi FILE [ARGUMENT…]
+set -euo pipefail
+
+export CLIENTS=$HOME/.cache/barnabas/clients
+[ -f "$CLIENTS/python/installed" ] || {
+  echo "$CLIENTS/python is missing; run tools/setup --tests" >&2
+  exit 1
+}
+export PYTHONPATH=$PWD/client/python:$PWD/tests/client/python:$PWD/tests/e2e
+export PYTHONDONTWRITEBYTECODE=1
+# The tests fork only to start programs.
+export GRPC_ENABLE_FORK_SUPPORT=0
+if [ "$1" = debian ]; then
+  exec /usr/bin/python3 -s "${@:2}"
+fi
+# The environment hides Debian's packages.
+/usr/bin/python3 -m venv --without-pip "$TEST_TMPDIR/pypi"
+PYTHONPATH+=:$CLIENTS/python/site
+exec "$TEST_TMPDIR/pypi/bin/python" "${@:2}"
