@@ -12,11 +12,9 @@ fault had an effect and at least 20,000 records were acknowledged.
 Without options, it runs 8 combinations, which change every day.
 """
 
-import argparse
 import os
 import random
 import re
-import shutil
 import subprocess
 import sys
 import time
@@ -24,8 +22,8 @@ import time
 HERE = os.path.dirname(os.path.realpath(__file__))
 sys.path[:0] = [HERE, os.path.join(HERE, '..', 'e2e')]
 sys.dont_write_bytecode = True
+import combinations
 import machines
-import replicated_cluster
 from machines import BROKERS, say, wait_for
 from namespaces import Trouble
 from replicated_cluster import TOPIC, running_cluster
@@ -97,7 +95,6 @@ def settings_of(fault, role, choice):
 
 
 def run_combination(fault, role, seed, folder, programs):
-    """Returns the number of acknowledged records."""
     choice = random.Random('%s %s %d' % (fault, role, seed))
     with running_cluster(folder, programs) as cluster:
         cluster.set_up_topic(**settings_of(fault, role, choice))
@@ -113,7 +110,7 @@ def run_combination(fault, role, seed, folder, programs):
             acknowledged = load.finish()
         wait_for('all replicas in sync', cluster.in_sync)
         cluster.check_logs()
-        return acknowledged
+        return '%d acknowledged' % acknowledged
 
 
 def combinations_of_day(day):
@@ -122,49 +119,6 @@ def combinations_of_day(day):
             for i in range(DAILY)]
 
 
-def arguments():
-    names = ['/'.join(each) for each in COMBINATIONS]
-    parser = argparse.ArgumentParser(description=__doc__.split('\n')[0])
-    parser.add_argument('programs', nargs=3)
-    which = parser.add_mutually_exclusive_group()
-    which.add_argument('--all', action='store_true')
-    which.add_argument('--only', nargs='+', metavar='FAULT/ROLE',
-                       choices=names, help=' '.join(names))
-    parser.add_argument('--seed', type=int, default=replicated_cluster.day(),
-                        help='decides details; default: the number of the day')
-    chosen = parser.parse_args()
-    if chosen.all:
-        return chosen, COMBINATIONS
-    if chosen.only:
-        return chosen, [tuple(each.split('/')) for each in chosen.only]
-    return chosen, combinations_of_day(chosen.seed)
-
-
-def main():
-    chosen, combinations = arguments()
-    folder = replicated_cluster.prepare()
-    if folder is None:
-        return
-    programs = [os.path.realpath(path) for path in chosen.programs]
-    say('seed %d' % chosen.seed)
-    table = []
-    for fault, role in combinations:
-        place = os.path.join(folder, '%s-%s' % (fault, role))
-        begin = time.monotonic()
-        try:
-            result = '%d acknowledged' % run_combination(
-                fault, role, chosen.seed, place, programs)
-            shutil.rmtree(place)
-        except (AssertionError, Trouble) as failure:
-            result = 'FAILED: %s' % failure
-        table.append((fault, role, time.monotonic() - begin, result))
-        say('%s/%s: %s' % (fault, role, result))
-    print('\nseed %d' % chosen.seed)
-    for fault, role, seconds, result in table:
-        print('%-13s %-10s %5.1f s  %s' % (
-            fault, role, seconds, result.split('\n')[0]))
-    sys.exit(any(not each[3].endswith('acknowledged') for each in table))
-
-
 if __name__ == '__main__':
-    main()
+    combinations.main(__doc__, COMBINATIONS, combinations_of_day,
+                      run_combination)

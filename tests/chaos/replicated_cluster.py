@@ -100,11 +100,14 @@ class ReplicatedCluster(machines.Cluster):
 
     def set_up_topic(self, **settings):
         self.set_up('--metadata-level', str(METADATA_LEVEL))
+        self.create_topic(PARTITIONS, **settings)
+
+    def create_topic(self, partitions, **settings):
         flags = []
         for name, value in settings.items():
             flags += ['-c', '%s=%s' % (name.replace('_', '.'), value)]
         wait_for('the topic', lambda: self.call(
-            BROKERS[0], 'topic', 'create', TOPIC, '-p', str(PARTITIONS), '-r',
+            BROKERS[0], 'topic', 'create', TOPIC, '-p', str(partitions), '-r',
             '3', *flags, check=False).returncode == 0)
         wait_for('all replicas in sync', self.in_sync)
 
@@ -119,8 +122,8 @@ class ReplicatedCluster(machines.Cluster):
                 return json.loads(done.stdout)
         return None
 
-    def partitions(self):
-        described = self.ask('topic', 'describe', TOPIC, '-p')
+    def partitions(self, topic=TOPIC):
+        described = self.ask('topic', 'describe', topic, '-p')
         if not described:
             return []
         return [each.get('partition', each)
