@@ -78,7 +78,7 @@ class Group:
             process = self.cleanup.enter_context(subprocess.Popen(
                 self.cluster.network.inside(machine, *words),
                 stdin=subprocess.PIPE, stdout=output, stderr=log,
-                preexec_fn=machines.end_with_parent))
+                start_new_session=True, preexec_fn=machines.end_with_parent))
         self.cleanup.callback(process.kill)
         return process
 
@@ -224,7 +224,7 @@ def run_group(group, fault, role, choice):
     load = group.spawn(
         'callers', group.cluster.barnabas, '--bootstrap',
         ','.join(group.brokers), 'bench', 'produce', TOPIC, '--acks', 'all',
-        '--linger', '20ms', '--rate', str(RATE),
+        '--linger', '40ms', '--rate', str(RATE),
         '--duration', '%ds' % LOAD_S_MAX)
     for _ in range(3):
         group.join()

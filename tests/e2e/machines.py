@@ -138,7 +138,9 @@ class Cluster:
                                     self.node_file(node)),
                 env=self.environment(node), stdout=log, stderr=log,
                 stdin=subprocess.DEVNULL, cwd=self.folder,
-                preexec_fn=end_with_parent)
+                # Linux may share the processor by session. In one session, a
+                # whole cluster would get as much as one compiler.
+                start_new_session=True, preexec_fn=end_with_parent)
 
     def pid(self, node):
         # `nsenter` replaces itself with the program.
