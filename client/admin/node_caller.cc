@@ -164,6 +164,9 @@ absl::Status NodeCaller::Call(CallKind kind, const Attempt& attempt,
     return static_cast<int>(endpoints_.size());
   }();
   bool any_silent = false;
+  // Why a group has no coordinator. The broker that failed is often among the
+  // endpoints, and must neither end the wait nor hide this cause.
+  absl::Status no_coordinator;
   for (int attempts = 0;; ++attempts) {
     const absl::Duration left =
         begin + options_.request_timeout - clock_.Monotonic();
@@ -192,15 +195,22 @@ absl::Status NodeCaller::Call(CallKind kind, const Attempt& attempt,
       SelectNextNode(endpoint, status);
       continue;
     }
-    if (!unreachable && !MayPass(CodeOf(status))) return status;
+    if (CodeOf(status) == ErrorCode::kCoordinatorNotAvailable) {
+      no_coordinator = status;
+    }
+    const bool unanswered = unreachable || (absl::IsDeadlineExceeded(status) &&
+                                            HintOf(status).empty());
+    const absl::Status& cause =
+        unanswered && !no_coordinator.ok() ? no_coordinator : status;
+    if (!unreachable && !MayPass(CodeOf(status))) return cause;
     const absl::Duration wait =
         std::max(rpc::BackoffDelay(range, attempts, seed_),
                  absl::Milliseconds(RetryAfterOf(status).value_or(0)));
     const absl::Duration patience =
-        unreachable && !others_remain && !any_silent
+        unreachable && !others_remain && !any_silent && no_coordinator.ok()
             ? std::min(kUnreachableFor, options_.request_timeout)
             : options_.request_timeout;
-    if (spent + wait >= patience) return status;
+    if (spent + wait >= patience) return cause;
     SelectNextNode(endpoint, status);
     // The next node has not refused anything yet.
     if (!unreachable || !others_remain) Pause(wait);

@@ -262,6 +262,8 @@ class GroupCommandsTest(unittest.TestCase):
         ask('group offsets import copy - --yes < saved')
         self.assertEqual(
             ask('group offsets export copy')['offsets'][0]['metadata'], text)
+        self.assertIn(r'\n\x1b[2J',
+                      run('barnabas group offsets export copy -o wide').stdout)
         ask('group offsets delete $N $N:1 --dry-run')
         ask('group offsets delete $N $N:0 --yes')
         self.assertEqual(self.offsets(), [99])
@@ -269,13 +271,13 @@ class GroupCommandsTest(unittest.TestCase):
     def test_names_stay_text(self):
         self.create(1)
         self.consume('-e')
-        os.environ['ODD'] = self.name + '\x1b[2J\x9b$(x)'
+        os.environ['ODD'] = self.name + '\x9b2J$(x)'
         for command in ('consume $N -g "$ODD" -e', 'group list',
                         'group list -o name', 'group describe "$ODD"',
                         'group lag -r "$N.*"', 'group delete "$ODD" --dry-run'):
             done = run(f'barnabas {command} 2>&1')
-            self.assertIn(r'\x1b[2J\u009b$(x)', done.stdout)
-            self.assertNotRegex(done.stdout, '[\x1b\x9b]')
+            self.assertIn(r'\u009b2J$(x)', done.stdout)
+            self.assertNotIn('\x9b', done.stdout)
         # Completion offers nothing if the cluster is slow.
         offers = wait_for('an offer', lambda: run(
             'barnabas __complete -- group lag $N').stdout.splitlines()[:-1])

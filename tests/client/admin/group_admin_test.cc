@@ -4,6 +4,9 @@
 #include <grpcpp/server.h>
 #include <grpcpp/server_builder.h>
 #include <gtest/gtest.h>
+#include <netinet/in.h>
+#include <sys/socket.h>
+#include <unistd.h>
 
 #include <atomic>
 #include <utility>
@@ -39,7 +42,7 @@ class FailingBroker final : public v1::Groups::Service {
   // Sends a reset to the log start, followed by a shift if `shift` is set.
   absl::Status Reset(bool shift, bool dry_run = false) const {
     ClientOptions options;
-    options.bootstrap = {absl::StrCat("127.0.0.1:", port_)};
+    options.bootstrap = {absl::StrCat("127.0.0.1:", port_), other_endpoint};
     v1::ResetOffsetsRequest request;
     request.set_dry_run(dry_run);
     request.add_resets()->mutable_position()->set_start(true);
@@ -48,6 +51,8 @@ class FailingBroker final : public v1::Groups::Service {
   }
 
   std::atomic<size_t> calls = 0;
+  // A second bootstrap address, if not empty.
+  std::string other_endpoint;
 
  private:
   const std::vector<grpc::Status> failures_;
@@ -92,6 +97,20 @@ TEST(GroupAdminTest, ARefusalDoesNotHideAnEarlierUnknownOutcome) {
       {refusal, Failure(ErrorCode::kCoordinatorNotAvailable), refusal});
   EXPECT_EQ(CodeOf(broker.Reset(/*shift=*/false)), ErrorCode::kGroupNotEmpty);
   EXPECT_EQ(CodeOf(broker.Reset(/*shift=*/false)), ErrorCode::kRequestTimedOut);
+}
+
+TEST(GroupAdminTest, ADeadBrokerDoesNotEndTheWaitForACoordinator) {
+  // A port that is bound without listening refuses connections.
+  const int dead = socket(AF_INET, SOCK_STREAM, 0);
+  sockaddr_in address{AF_INET, 0, {htonl(INADDR_LOOPBACK)}, {}};
+  socklen_t size = sizeof(address);
+  ASSERT_EQ(bind(dead, reinterpret_cast<sockaddr*>(&address), size), 0);
+  ASSERT_EQ(getsockname(dead, reinterpret_cast<sockaddr*>(&address), &size), 0);
+  FailingBroker broker(
+      std::vector(2, Failure(ErrorCode::kCoordinatorNotAvailable)));
+  broker.other_endpoint = absl::StrCat("127.0.0.1:", ntohs(address.sin_port));
+  EXPECT_EQ(broker.Reset(/*shift=*/false), absl::OkStatus());
+  close(dead);
 }
 
 }  // namespace
