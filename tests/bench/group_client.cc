@@ -50,7 +50,10 @@ struct Target {
   std::string group = absl::StrCat("bench-", getpid());
 };
 
-absl::Duration Now() { return env::SystemClock().Monotonic(); }
+absl::Duration Now() {
+  static const env::SystemClock kClock;
+  return kClock.Monotonic();
+}
 
 void Pause(absl::Duration time) {
   absl::Notification().WaitForNotificationWithTimeout(time);
