@@ -61,7 +61,12 @@ void GroupLink::Advance() {
     VLOG(1) << "The group session with " << endpoint_
             << " ended: " << Access()->status();
     stream_.reset();
-    deps_.view->Refresh();
+    // The watch of the view reports most changes. A refresh for each attempt
+    // would burden brokers that are slow already.
+    if (Now() >= refresh_at_) {
+      refresh_at_ = Now() + absl::Seconds(5);
+      deps_.view->Refresh();
+    }
   }
   if (effects.open_stream) {
     endpoint_ = ChooseEndpoint(effects.coordinator);

@@ -79,6 +79,7 @@ class GroupLink final : public rpc::ByteStreamEvents,
   // The coordinator according to the view; empty if unknown.
   std::string elected_;
   int turn_ = 0;
+  absl::Duration refresh_at_ = -absl::InfiniteDuration();
   env::TimerId timer_ = 0;
 };
 

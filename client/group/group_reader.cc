@@ -287,7 +287,7 @@ absl::StatusOr<uint64_t> GroupReader::Commit(
   constexpr size_t kFieldBytes = 64;
   size_t bytes = 0;
   std::vector<Progress*> affected;
-  for (const CommitOffset& offset : offsets) {
+  for (CommitOffset& offset : offsets) {
     if (offset.offset < 0) {
       return Invalid(absl::StrCat("offset ", offset.offset, " is negative"),
                      "commit the offset of the next record to read");
@@ -298,6 +298,13 @@ absl::StatusOr<uint64_t> GroupReader::Commit(
         kFieldBytes + offset.partition.topic.size() + offset.metadata.size();
     const auto found = partitions_.find(offset.partition);
     if (found != partitions_.end()) affected.push_back(&found->second);
+    // Applications do not see the epochs of records. With the epoch, the next
+    // owner detects a truncation.
+    const auto position = consumer_.KnownPosition(offset.partition);
+    if (offset.leader_epoch < 0 && position.has_value() &&
+        position->offset == offset.offset) {
+      offset.leader_epoch = position->epoch;
+    }
   }
   if (offsets.size() > kPartitionsPerGroupMax || bytes > kBatchBytesMax) {
     return Invalid(absl::StrCat("the commit exceeds ", kPartitionsPerGroupMax,

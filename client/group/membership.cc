@@ -21,6 +21,10 @@ constexpr rpc::BackoffRange kJoinBackoff{absl::Milliseconds(10),
 // Limits the wait that a broker asks for. An instance id, for example, may
 // become free at any time.
 constexpr absl::Duration kRetryAfterMax = absl::Milliseconds(500);
+// How long the member waits for an answer before it asks another broker.
+constexpr absl::Duration kPatienceMin = absl::Seconds(1);
+constexpr absl::Duration kPatienceFirst = absl::Seconds(3);
+constexpr int kPatienceFactorMax = 8;
 constexpr absl::Duration kNever = absl::InfiniteDuration();
 
 int32_t Milliseconds(absl::Duration time) {
@@ -68,7 +72,7 @@ void Membership::OnResponse(const v1::JoinSessionResponse& response,
       reconnect_until_ = kNever;
       return;
     case v1::JoinSessionResponse::kHeartbeat:
-      return OnHeartbeat(response.heartbeat().number());
+      return OnHeartbeat(response.heartbeat().number(), now);
     case v1::JoinSessionResponse::kAssignment:
       return OnAssignment(response.assignment());
     case v1::JoinSessionResponse::kCommitted:
@@ -86,11 +90,12 @@ void Membership::OnResponse(const v1::JoinSessionResponse& response,
   }
 }
 
-void Membership::OnHeartbeat(uint64_t number) {
+void Membership::OnHeartbeat(uint64_t number, absl::Duration now) {
   const auto found = stream_.heartbeats.find(number);
   if (found == stream_.heartbeats.end()) return;
   const PendingHeartbeat& heartbeat = found->second;
   failures_ = 0;
+  if (now - heartbeat.sent_at < kPatienceMin) patience_factor_ = 1;
   session_until_ =
       heartbeat.sent_at + absl::Milliseconds(ready_.session_timeout_ms());
   // The coordinator waited for no release when it got this heartbeat, so its
@@ -190,7 +195,11 @@ void Membership::OnStreamEnded(const absl::Status& status, absl::Duration now) {
     }
   }
   state_ = State::kWaiting;
-  status_ = why;
+  // The brokers on the way to the coordinator do not know why it refuses.
+  const bool explains = code != ErrorCode::kBrokerNotAvailable &&
+                        code != ErrorCode::kNotCoordinator;
+  if (explains || status_.ok() || now >= explained_until_) status_ = why;
+  if (explains) explained_until_ = now + kPatienceFirst;
   stream_ = Stream();
   close_stream_ = true;
 }
@@ -220,6 +229,8 @@ void Membership::CheckTimeouts(absl::Duration now) {
                                          absl::FormatDuration(Patience())),
                             "barnabas cluster health"),
                   now);
+    // An overloaded coordinator would otherwise never complete a join.
+    patience_factor_ = std::min(2 * patience_factor_, kPatienceFactorMax);
   }
   // The coordinator removes a member that stays away.
   if (state_ == State::kWaiting && leave_.has_value() && commits_.empty() &&
@@ -458,7 +469,7 @@ absl::Duration Membership::HeartbeatInterval() const {
 
 absl::Duration Membership::Patience() const {
   return std::clamp(absl::Milliseconds(join_.session_timeout_ms()) / 3,
-                    absl::Seconds(1), absl::Seconds(3));
+                    kPatienceMin, kPatienceFirst * patience_factor_);
 }
 
 absl::Duration Membership::PollIntervalMax() const {

@@ -146,7 +146,7 @@ class Membership {
     bool leave_sent = false;
   };
 
-  void OnHeartbeat(uint64_t number);
+  void OnHeartbeat(uint64_t number, absl::Duration now);
   void OnAssignment(const v1::MemberAssignment& assignment);
   void OnCommitted(const v1::MemberCommitted& committed, absl::Duration now);
   // Commits without offsets succeed in their turn, without a request.
@@ -182,6 +182,10 @@ class Membership {
   bool close_stream_ = false;
   std::optional<LeaderHint> hint_;
   int failures_ = 0;
+  // Doubles with each silent coordinator, until one answers quickly.
+  int patience_factor_ = 1;
+  // Until then, status_ keeps the explanation of a coordinator.
+  absl::Duration explained_until_ = -absl::InfiniteDuration();
   absl::Duration retry_at_ = -absl::InfiniteDuration();
 
   // The earliest times at which the member can be removed: for silence, for a

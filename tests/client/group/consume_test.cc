@@ -2,6 +2,7 @@
 #include <list>
 
 #include "barnabas/v1/consumer.grpc.pb.h"
+#include "client/rpc/channel_pool.h"
 #include "client/rpc/status_bridge.h"
 #include "proto/types/limits.h"
 #include "tests/client/group/group_fixture.h"
@@ -58,7 +59,7 @@ class ConsumeTest : public GroupFixture {
  protected:
   void SetUp() override {
     GroupFixture::SetUp();
-    channel_ = cluster_->Dial(brokers_[101].endpoint);
+    channel_ = channels_.Get(brokers_[101].endpoint);
     open_.set_group(name_);
     open_.add_topics(name_);
     open_.set_frames_max(64);
@@ -72,6 +73,7 @@ class ConsumeTest : public GroupFixture {
     return streams_.back();
   }
 
+  rpc::ChannelPool channels_{"test"};
   std::shared_ptr<grpc::Channel> channel_;
   v1::ConsumeOpen open_;
   std::list<Stream> streams_;
@@ -207,8 +209,23 @@ TEST_F(ConsumeTest, BadFramesAreRefused) {
   EXPECT_EQ(stream.Finish(), ErrorCode::kProtocolError);
 }
 
+TEST_F(ConsumeTest, ConsumersShareLoopsAndConnections) {
+  Produce(0, 1);
+  // More than fit on one connection of the relay.
+  for (int i = 0; i < 70; ++i) {
+    open_.set_group(absl::StrCat(name_, i));
+    Open();
+  }
+  for (Stream& stream : streams_) {
+    stream.Done(stream.Await(Response::kRecords).sequence());
+  }
+  for (Stream& stream : streams_) {
+    EXPECT_EQ(stream.Close(), ErrorCode::kUnspecified);
+  }
+}
+
 TEST_F(ConsumeTest, StreamsOfABrokerAreLimited) {
-  channel_ = cluster_->Dial(brokers_[102].endpoint);
+  channel_ = channels_.Get(brokers_[102].endpoint);
   for (int i = 0; i < kRelayedConsumersMax; ++i)
     streams_.emplace_back(channel_);
   for (Stream& stream : streams_) stream.AwaitHeaders();
@@ -222,7 +239,7 @@ TEST_F(ConsumeTest, StoppingCoordinatorCommitsAndLeaves) {
   Produce(0, 1);
   SetOffset(0, 0);
   Broker& broker = brokers_.at(Describe().coordinator_id());
-  channel_ = cluster_->Dial(broker.endpoint);
+  channel_ = channels_.Get(broker.endpoint);
   Stream& stream = Open();
   stream.Done(stream.Await(Response::kRecords).sequence());
   const auto process = std::move(broker.process);

@@ -137,6 +137,14 @@ TEST_F(GroupConsumerTest, ListenerCommitsBeforeThePartitionMoves) {
   EXPECT_EQ(second->Committed(moved).value().value().metadata, "note");
 }
 
+TEST_F(GroupConsumerTest, ExplicitCommitOfThePositionGetsItsLeaderEpoch) {
+  Produce(0, 1);
+  GroupConsumer* member = Join();
+  ASSERT_TRUE(ReadUntil(1));
+  ASSERT_OK(member->Commit({{.partition = {name_, 0}, .offset = 1}}));
+  EXPECT_GE(member->Committed({name_, 0}).value().value().leader_epoch, 0);
+}
+
 TEST_F(GroupConsumerTest, AutomaticCommitsLeaveOutTheLastPoll) {
   Produce(0, 5);
   options_.auto_commit_interval = absl::ZeroDuration();

@@ -240,6 +240,26 @@ TEST_F(MembershipTest, LeavesASilentCoordinatorForAnyBroker) {
   EXPECT_FALSE(effects_.coordinator.has_value());
 }
 
+TEST_F(MembershipTest, WaitsLongerForACoordinatorThatWasSlow) {
+  Sent();
+  Sent(3);
+  EXPECT_EQ(Sent(0.1), "join");
+  Sent(4);
+  Ready();
+  EXPECT_EQ(member_.state(), State::kJoined);
+}
+
+TEST_F(MembershipTest, UnreachableBrokerDoesNotHideARecentRefusal) {
+  Sent();
+  Break(ErrorCode::kCoordinatorNotAvailable);
+  Sent(1);
+  Break();
+  EXPECT_EQ(CodeOf(member_.status()), ErrorCode::kCoordinatorNotAvailable);
+  Sent(2);
+  Break();
+  EXPECT_EQ(CodeOf(member_.status()), ErrorCode::kBrokerNotAvailable);
+}
+
 TEST_F(MembershipTest, FollowsOnlyTheFirstHintWithoutAWait) {
   const absl::Status refusal = WithLeader(
       MakeError(ErrorCode::kNotCoordinator, "no"), {.broker = BrokerId(5)});
