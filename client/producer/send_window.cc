@@ -46,6 +46,7 @@ PendingBatchPtr WithoutRecords(const PendingBatch& batch) {
   completed->frame = batch.frame;
   completed->shifted = batch.shifted;
   completed->perhaps_stored = batch.perhaps_stored;
+  completed->in_doubt = batch.in_doubt;
   completed->completed = true;
   return completed;
 }
@@ -157,8 +158,9 @@ Refusal SendWindow::OnRefused(uint64_t frame, ErrorCode code,
   } else if (IsSequenceError(code) && numbered) {
     refusal = Refusal::kRetry;
     if (IsOldest(*batch) && !batch->shifted) {
-      // With new numbers, the records would be stored a second time.
-      if (batch->perhaps_stored_otherwise) {
+      // With new numbers, the records could be stored a second time: an
+      // earlier leader may have them, and lead again.
+      if (batch->in_doubt || batch->perhaps_stored_otherwise) {
         refusal = Refusal::kUncertain;
       } else {
         needs_restart_ = true;

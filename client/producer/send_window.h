@@ -18,7 +18,8 @@
 //                        and nothing after the gap was stored either
 //
 // A batch without an answer (stream broken, expired in flight, or the broker's
-// REQUEST_TIMED_OUT) is in doubt, until a leader has checked its records.
+// REQUEST_TIMED_OUT) is in doubt, until a leader has checked its records. It
+// does not start again with a newer identity; its result is "perhaps stored".
 //
 // From the oldest batch without a result to the newest there are at most
 // in_flight_max batches, because the broker remembers that many

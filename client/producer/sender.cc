@@ -422,8 +422,8 @@ void Sender::OnLinkRefused(ProduceLink* link,
   } else if (refusal == Refusal::kUncertain) {
     Complete(std::move(over),
              MakeError(ErrorCode::kRequestTimedOut,
-                       "the connection broke before the broker answered, and "
-                       "the batch had to be split afterwards; it is unknown "
+                       "an earlier attempt got no result, and the leader does "
+                       "not know its sequence number; it is unknown "
                        "whether the record was stored",
                        "check whether it was stored before sending it again"));
   } else {

@@ -599,11 +599,7 @@ void ReplicationChecker::CheckOutcomes(const Tracked& tracked,
   std::map<int64_t, Offset> offsets;
   for (const auto& [offset, stored] : records) {
     const auto [first, added] = offsets.emplace(stored.number, offset);
-    // After a gap in its sequence, a producer sends all open batches again with
-    // its next epoch, although an earlier leader may have stored them.
-    const bool same =
-        records.at(first->second).producer_epoch == stored.producer_epoch;
-    if (!added && same) {
+    if (!added) {
       Break("I1", tracked,
             absl::StrCat("record ", stored.number, " is stored at ",
                          first->second.value(), " and at ", offset.value()));

@@ -200,7 +200,7 @@ TEST(SendWindowTest, AGapAtTheOldestStartsOver) {
 TEST(SendWindowTest, BytesUnderAWriteAreNotTouched) {
   SendWindow window(5);
   SendNew(&window, 1, 2);
-  window.OnBroken();
+  Refuse(&window, 1, ErrorCode::kNotLeader);
   PendingBatchPtr batch = window.TakeRetry();
   const std::shared_ptr<std::string> writing = batch->bytes;
   const std::string before = *writing;
@@ -284,8 +284,7 @@ void SendTwice(SendWindow* window) {
 
 TEST(SendWindowTest, WithoutAnAnswerABatchStaysInDoubt) {
   for (const ErrorCode code :
-       {ErrorCode::kNotLeader, ErrorCode::kNotEnoughReplicas,
-        ErrorCode::kUnknownProducerId, ErrorCode::kOutOfOrderSequence}) {
+       {ErrorCode::kNotLeader, ErrorCode::kNotEnoughReplicas}) {
     SendWindow window(5);
     SendTwice(&window);
     EXPECT_EQ(Refuse(&window, 1, code), Refusal::kRetry);
@@ -295,6 +294,26 @@ TEST(SendWindowTest, WithoutAnAnswerABatchStaysInDoubt) {
   SendNew(&window, 1);
   Refuse(&window, 1, ErrorCode::kRequestTimedOut);
   EXPECT_TRUE(window.Expire(absl::Seconds(1))[0]->in_doubt);
+}
+
+TEST(SendWindowTest, BatchesInDoubtGetNoNewIdentity) {
+  for (const ErrorCode code :
+       {ErrorCode::kUnknownProducerId, ErrorCode::kOutOfOrderSequence}) {
+    for (const bool expired : {false, true}) {
+      SendWindow window(5);
+      SendNew(&window, 1);
+      SendNew(&window, 2);
+      window.OnBroken();
+      SendAgain(&window, 3);
+      SendAgain(&window, 4);
+      if (expired) window.Expire(absl::Seconds(1));
+      SendNew(&window, 5);
+      EXPECT_EQ(Refuse(&window, 3, code), Refusal::kUncertain);
+      EXPECT_EQ(Refuse(&window, 4, code), Refusal::kUncertain);
+      EXPECT_EQ(Refuse(&window, 5, code), Refusal::kRetry);
+      EXPECT_TRUE(window.NeedsRestart());
+    }
+  }
 }
 
 TEST(SendWindowTest, WhatIsInFlightWhenItEndsIsInDoubt) {
