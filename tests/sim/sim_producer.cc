@@ -16,6 +16,7 @@ namespace barnabas::sim {
 namespace {
 
 constexpr absl::Duration kRetryDelay = absl::Milliseconds(20);
+constexpr uint64_t kRecordsPerKey = 4;
 // A silent broker is left if the metadata names another leader.
 constexpr absl::Duration kSilenceMax = absl::Milliseconds(1500);
 
@@ -136,8 +137,10 @@ client::PendingBatchPtr SimProducer::NewBatch() {
     record.producer = options_.id;
     record.acks = options_.acks;
     if (options_.keys > 0) {
+      // Keys go out of use, so that no later record hides a missed tombstone.
       record.key =
-          absl::StrCat("k", Draw(static_cast<uint64_t>(options_.keys)));
+          absl::StrCat("k", records_++ / kRecordsPerKey +
+                                Draw(static_cast<uint64_t>(options_.keys)));
       record.tombstone = Draw(4) == 0;
     }
     const std::optional<std::string> key = record.key;

@@ -34,7 +34,7 @@ class SimProducer {
     int32_t id = 0;
     TopicPartition partition;
     v1::Acks acks = v1::ACKS_ALL;
-    // Number of different keys; 0 for records without keys.
+    // Number of keys in use at a time; 0 for records without keys.
     int64_t keys = 0;
     // The longest time between two batches.
     absl::Duration pause_max = absl::Milliseconds(40);
@@ -96,6 +96,7 @@ class SimProducer {
   Leader leader_;
   std::shared_ptr<Connection> connection_;
   uint64_t frames_ = 0;
+  uint64_t records_ = 0;
   absl::Duration not_before_;
   // The last answer, or the last batch that was sent to an idle broker.
   absl::Duration last_sign_;
