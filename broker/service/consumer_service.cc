@@ -39,6 +39,9 @@ ConsumerService::Consume(grpc::CallbackServerContext* context) {
 grpc::ServerUnaryReactor* ConsumerService::ListOffsets(
     grpc::CallbackServerContext* context, const v1::ListOffsetsRequest* request,
     v1::ListOffsetsResponse* response) {
+  if (request->include_followers()) {
+    return ListOffsetsWithFollowers(context_, context, request, response);
+  }
   grpc::ServerUnaryReactor* reactor = context->DefaultReactor();
   reactor->Finish(
       rpc::ToGrpc(broker::ListOffsets(*context_, *request, response)));

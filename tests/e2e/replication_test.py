@@ -65,6 +65,26 @@ def ends():
     return [int(each['highWatermark']) for each in described['partitions']]
 
 
+def check_followers():
+    """`topic describe -p` shows followers that have everything, or are down."""
+    def first():
+        return ask('topic describe %s -p' % TOPIC)['partitions'][0]
+
+    def positions():
+        return sorted((each['connected'], int(each.get('durableEnd', -1)))
+                      for each in first().get('followers', []))
+
+    end = ends()[0]
+    wait_for('both followers', lambda: positions() == [(True, end)] * 2)
+    gone = first()['followers'][0]['brokerId']
+    run('barnabas dev kill %d' % gone)
+    wait_for('one follower', lambda: positions() == [(False, end), (True, end)])
+    shown = run('barnabas topic describe %s -p' % TOPIC).stdout
+    assert '%d:%d(disconnected)' % (gone, end) in shown, shown
+    run('barnabas dev resume %d' % gone)
+    wait_for('all replicas in sync', all_in_sync)
+
+
 def terminate(broker):
     """Stops a broker as Kubernetes does, and waits until it has ended."""
     pid = dev_cluster.pid_of(broker)
@@ -95,6 +115,7 @@ def main():
         produce('all', lambda old: run('barnabas dev kill %d' % old))
         produce('all', lambda old: run('barnabas dev kill %d --pause' % old))
         produce('leader', terminate)
+        check_followers()
         data, nodes = dev_cluster.nodes()
         brokers = [int(each['id']) for each in nodes if int(each['id']) >= 100]
         wait_for('all replicas in sync', all_in_sync)

@@ -30,7 +30,59 @@ struct Flags {
   bool Filters() const {
     return under_replicated || under_min_isr || unavailable;
   }
+  bool ShowsPartitions() const { return partitions || all || Filters(); }
 };
+
+struct DescribedTopic {
+  v1::DescribeTopicResponse topic;
+  FollowersByPartition followers;
+};
+
+// Asks only the leaders that have just answered, so that a silent one does not
+// delay the command twice.
+FollowersByPartition FetchFollowers(Session& session, client::Admin& admin,
+                                    const v1::DescribeTopicResponse& topic) {
+  v1::ListOffsetsRequest request;
+  request.mutable_topic()->set_name(topic.name());
+  request.set_include_followers(true);
+  for (const v1::PartitionDetail& detail : topic.partitions()) {
+    if (detail.has_high_watermark() && detail.partition().replicas_size() > 1) {
+      request.add_partitions(detail.partition().partition());
+    }
+  }
+  if (request.partitions().empty()) return {};
+  const absl::StatusOr<v1::ListOffsetsResponse> reply =
+      admin.leaders().ListOffsets(request);
+  if (!reply.ok()) {
+    session.PrintLine(
+        absl::StrCat("warning: topic ", topic.name(),
+                     ": the positions of the followers are unknown: ",
+                     reply.status().message()));
+    return {};
+  }
+  FollowersByPartition followers;
+  for (const v1::PartitionOffsets& offsets : reply->partitions()) {
+    if (offsets.followers().empty()) continue;
+    followers[offsets.partition()].assign(offsets.followers().begin(),
+                                          offsets.followers().end());
+  }
+  return followers;
+}
+
+Tree TopicTree(const DescribedTopic& described) {
+  Tree tree = TreeOf(described.topic);
+  for (int i = 0; i < described.topic.partitions_size(); ++i) {
+    const auto found = described.followers.find(
+        described.topic.partitions(i).partition().partition());
+    if (found == described.followers.end()) continue;
+    Tree list = Tree::List();
+    for (const v1::FollowerOffsets& follower : found->second) {
+      list.items.push_back(TreeOf(follower));
+    }
+    tree.Find("partitions")->items[i].Add("followers", std::move(list));
+  }
+  return tree;
+}
 
 Table SummaryTable(const v1::DescribeTopicResponse& topic) {
   return {{{"NAME"},
@@ -87,9 +139,10 @@ absl::Status Narrow(client::Admin& admin, const Flags& flags,
   return absl::OkStatus();
 }
 
-void AddSections(const v1::DescribeTopicResponse& topic, const Flags& flags,
+void AddSections(const DescribedTopic& described, const Flags& flags,
                  bool titled, Document* document) {
-  const bool partitions = flags.partitions || flags.all || flags.Filters();
+  const v1::DescribeTopicResponse& topic = described.topic;
+  const bool partitions = flags.ShowsPartitions();
   const bool configs = flags.configs || flags.all;
   const bool summary = flags.summary || flags.all || !(partitions || configs);
   const std::string prefix =
@@ -102,25 +155,25 @@ void AddSections(const v1::DescribeTopicResponse& topic, const Flags& flags,
   }
   if (partitions) {
     document->sections.push_back(
-        {prefix + "partitions", PartitionTable(topic)});
+        {prefix + "partitions", PartitionTable(topic, described.followers)});
   }
 }
 
 absl::Status Show(Session& session, const Flags& flags,
-                  const std::vector<v1::DescribeTopicResponse>& topics) {
+                  const std::vector<DescribedTopic>& topics) {
   Document document;
-  for (const v1::DescribeTopicResponse& topic : topics) {
+  for (const DescribedTopic& topic : topics) {
     AddSections(topic, flags, topics.size() > 1, &document);
   }
   if (topics.size() == 1 && flags.names.size() == 1) {
-    document.tree = TreeOf(topics[0]);
+    document.tree = TopicTree(topics[0]);
     if (flags.partitions) document.list = "partitions";
   } else {
     document.tree = Tree::Object();
     document.list = "topics";
     Tree list = Tree::List();
-    for (const v1::DescribeTopicResponse& topic : topics) {
-      list.items.push_back(TreeOf(topic));
+    for (const DescribedTopic& topic : topics) {
+      list.items.push_back(TopicTree(topic));
     }
     document.tree.Add("topics", std::move(list));
   }
@@ -164,7 +217,7 @@ absl::Status Run(Session& session, const Flags& flags) {
                    Connect(session));
   ASSIGN_OR_RETURN(const std::vector<std::string> names,
                    SelectedNames(session, *admin, flags));
-  std::vector<v1::DescribeTopicResponse> topics;
+  std::vector<DescribedTopic> topics;
   absl::Status first;
   int failed = 0;
   for (const std::string& name : names) {
@@ -181,12 +234,16 @@ absl::Status Run(Session& session, const Flags& flags) {
       RETURN_IF_ERROR(Narrow(*admin, flags, &*reply));
       if (reply->partitions().empty() && flags.names.empty()) continue;
     }
-    topics.push_back(*std::move(reply));
+    FollowersByPartition followers;
+    if (flags.ShowsPartitions()) {
+      followers = FetchFollowers(session, *admin, *reply);
+    }
+    topics.push_back({*std::move(reply), std::move(followers)});
   }
   if (failed > 0 && names.size() == 1) return first;
   RETURN_IF_ERROR(Show(session, flags, topics));
-  for (const v1::DescribeTopicResponse& topic : topics) {
-    PrintUnavailable(session, topic);
+  for (const DescribedTopic& described : topics) {
+    PrintUnavailable(session, described.topic);
   }
   return failed == 0 ? absl::OkStatus()
                      : WithExitCode(std::move(first),

@@ -8,8 +8,19 @@
 #include "tools/cli/partition/partition_state.h"
 
 namespace barnabas::cli {
+namespace {
 
-Table PartitionTable(const v1::DescribeTopicResponse& topic) {
+void AppendFollower(std::string* text, const v1::FollowerOffsets& follower) {
+  absl::StrAppend(
+      text, follower.broker_id(), ":",
+      follower.has_log_end() ? absl::StrCat(follower.log_end()) : "-",
+      follower.connected() ? "" : "(disconnected)");
+}
+
+}  // namespace
+
+Table PartitionTable(const v1::DescribeTopicResponse& topic,
+                     const FollowersByPartition& followers) {
   Table table{{{"PARTITION", true},
                {"LEADER", true},
                {"EPOCH", true},
@@ -23,6 +34,7 @@ Table PartitionTable(const v1::DescribeTopicResponse& topic) {
                {"DIR", false, true},
                {"OUT-OF-SYNC", false, true}},
               {}};
+  if (!followers.empty()) table.columns.push_back({"FOLLOWERS"});
   for (const v1::PartitionDetail& detail : topic.partitions()) {
     const v1::PartitionInfo& partition = detail.partition();
     const auto offset = [](bool known, int64_t value) {
@@ -42,6 +54,12 @@ Table PartitionTable(const v1::DescribeTopicResponse& topic) {
          absl::StrJoin(partition.offline_replicas(), ","),
          absl::StrCat(topic.id(), "-", partition.partition()),
          absl::StrJoin(OutOfSync(partition), ",")});
+    if (followers.empty()) continue;
+    const auto found = followers.find(partition.partition());
+    table.rows.back().push_back(
+        found == followers.end()
+            ? ""
+            : absl::StrJoin(found->second, ",", AppendFollower));
   }
   return table;
 }
