@@ -12,6 +12,7 @@
 #include "broker/access/buffer_pool.h"
 #include "broker/cluster/controller_choice.h"
 #include "broker/cluster/startup_image_gate.h"
+#include "broker/coordinator/coordinator.h"
 #include "broker/follow/catch_up_limit.h"
 #include "broker/follow/isr_reporter.h"
 #include "broker/follow/leader_links.h"
@@ -79,6 +80,8 @@ struct BrokerNode::Life final : SimMembership::Owner {
   const std::shared_ptr<support::SimEventLoop> loop;
   support::SimEventLoop partitions;
   support::SimWorkerPool workers;
+  support::SimEventLoop groups;
+  support::SimWorkerPool table_worker;
   const std::unique_ptr<log::LogDirectory> directory;
   env::Registry registry;
   broker::ReplicationMetrics metrics;
@@ -88,6 +91,7 @@ struct BrokerNode::Life final : SimMembership::Owner {
   IsrReporter reporter;
   broker::LeaderLinks links;
   broker::PartitionTable table;
+  broker::Coordinator coordinator;
   broker::StartupImageGate gate;
   std::shared_ptr<SimMembership> membership;
 
@@ -107,6 +111,8 @@ BrokerNode::Life::Life(BrokerNode* its_node,
       partitions(world.scheduler),
       workers(world.scheduler,
               {.workers = 4, .task_time_max = world.disk_time_max}),
+      groups(world.scheduler),
+      table_worker(world.scheduler, {.task_time_max = world.disk_time_max}),
       directory(std::move(its_directory)),
       metrics(&registry),
       buffers(0),
@@ -148,7 +154,20 @@ BrokerNode::Life::Life(BrokerNode* its_node,
                  },
              .network = &links,
              .reporter = &reporter,
-             .files = node->files_.get()}) {
+             .files = node->files_.get()}),
+      coordinator(
+          {.self = node->id_,
+           .loop = &groups,
+           .worker = &table_worker,
+           .partitions = &table,
+           .registry = &registry,
+           .open =
+               [this](bool discard) -> std::shared_ptr<offsets::OffsetStore> {
+             if (discard) node->store() = offsets::MemoryOffsetStore();
+             return node->store_;
+           },
+           // The cluster creates the topic before the first member starts.
+           .create_topic = [](const auto& done) { done(absl::OkStatus()); }}) {
   SimMembership::Deps deps = world.membership;
   deps.loop = loop.get();
   membership = std::make_shared<SimMembership>(
@@ -191,6 +210,7 @@ void BrokerNode::Life::ApplyNewestImage() {
   const std::optional<image::ClusterImage> image = gate.Take();
   if (!image.has_value()) return;
   table.Apply(*image, [this, version = image->version()] {
+    groups.PostAlways([this] { coordinator.OnMetadataChanged(); });
     const bool before = WantsFence();
     applied = std::max(applied, version);
     if (before != WantsFence()) membership->HeartbeatNow();
@@ -300,6 +320,7 @@ BrokerNode::~BrokerNode() {
 void BrokerNode::ReplaceDisk() {
   CHECK(!up()) << "the disk is in use";
   files_ = std::make_unique<support::FaultFiles>();
+  store_ = std::make_shared<offsets::MemoryOffsetStore>();
   ++disks_;
   const absl::Status written = log::WriteIdentity(
       files_.get(), kDirectory,
@@ -338,12 +359,19 @@ int64_t BrokerNode::truncated_records() const {
          (up() ? life_->metrics.truncated_records()->value() : 0);
 }
 
+int64_t BrokerNode::rebuilt_tables() const {
+  return rebuilt_tables_ + (up() ? life_->coordinator.applier().rebuilds() : 0);
+}
+
 void BrokerNode::End(bool silently) {
+  rebuilt_tables_ = rebuilt_tables();
   truncated_records_ = truncated_records();
   if (!silently) life_->membership->Close();
   life_->loop->Stop();
   life_->partitions.Stop();
   life_->workers.Stop();
+  life_->groups.Stop();
+  life_->table_worker.Stop();
   world_.streams->Remove(id_, silently);
   life_.reset();
 }
@@ -397,6 +425,11 @@ void BrokerNode::RemoveLog(const TopicPartition& key) {
 }
 
 broker::PartitionTable& BrokerNode::table() { return life_->table; }
+broker::Coordinator& BrokerNode::coordinator() { return life_->coordinator; }
+support::SimEventLoop& BrokerNode::coordinator_loop() { return life_->groups; }
+support::SimWorkerPool& BrokerNode::table_worker() {
+  return life_->table_worker;
+}
 
 std::shared_ptr<broker::Partition> BrokerNode::Find(const TopicPartition& key) {
   return life_->table.Find(key);
@@ -428,7 +461,8 @@ void BrokerNode::Compact(const TopicPartition& key) {
   const std::shared_ptr<broker::Partition> partition = Find(key);
   if (partition == nullptr) return;
   broker::CompactionRun::Options options;
-  options.everything = true;
+  // Followers compact only their closed segments.
+  options.everything = partition->Serve(std::nullopt).ok();
   options.memory_bytes_max = 1 << 20;
   options.bytes_per_second = 1 << 30;
   options.secret = {1, 2};

@@ -1,9 +1,10 @@
 // BrokerNode: a simulated broker with its disk, over several runs.
 //
-// Partitions, logs, follow streams and proposals are the product's own code, on
-// simulated time, files and connections. SimMembership takes the place of the
-// session with the controllers. A run ends with the death of the process, a
-// power cut, which loses unsynced data, or a clean stop.
+// Partitions, logs, follow streams, proposals and the coordinator are the
+// product's own code, on simulated time, files and connections. SimMembership
+// takes the place of the session with the controllers. A run ends with the
+// death of the process, a power cut, which loses unsynced data, or a clean
+// stop.
 #ifndef BARNABAS_TESTS_SIM_BROKER_NODE_H_
 #define BARNABAS_TESTS_SIM_BROKER_NODE_H_
 
@@ -24,8 +25,14 @@
 #include "tests/sim/sim_follow_streams.h"
 #include "tests/sim/sim_links.h"
 #include "tests/sim/sim_membership.h"
+#include "tests/storage/offsets/memory_offset_store.h"
 #include "tests/support/fault_files.h"
+#include "tests/support/sim_event_loop.h"
 #include "tests/support/sim_scheduler.h"
+
+namespace barnabas::broker {
+class Coordinator;
+}  // namespace barnabas::broker
 
 namespace barnabas::sim {
 
@@ -66,6 +73,9 @@ class BrokerNode {
   static std::string PathOf(const TopicPartition& key);
   // Records that all runs removed, because another leader did not have them.
   int64_t truncated_records() const;
+  // The tables of committed offsets, and how often all runs have rebuilt one.
+  offsets::MemoryOffsetStore& store() { return *store_; }
+  int64_t rebuilt_tables() const;
 
   void Start();
   // The process dies, and its files remain as they are.
@@ -82,6 +92,9 @@ class BrokerNode {
 
   // The following methods need a running node.
   broker::PartitionTable& table();
+  broker::Coordinator& coordinator();
+  support::SimEventLoop& coordinator_loop();
+  support::SimWorkerPool& table_worker();
   // Returns null if the broker does not have the partition.
   std::shared_ptr<broker::Partition> Find(const TopicPartition& key);
   const image::ClusterImage& image() const;
@@ -108,12 +121,14 @@ class BrokerNode {
   const BrokerId id_;
 
   std::unique_ptr<support::FaultFiles> files_;
+  std::shared_ptr<offsets::MemoryOffsetStore> store_;
   std::unique_ptr<Life> life_;
   int64_t lives_ = 0;
   int64_t disks_ = 0;
   bool stopped_cleanly_ = false;
   // Of the runs that have ended.
   int64_t truncated_records_ = 0;
+  int64_t rebuilt_tables_ = 0;
 };
 
 }  // namespace barnabas::sim

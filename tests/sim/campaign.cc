@@ -2,9 +2,9 @@
 //
 //   campaign WHAT SEEDS TWICE EVENTS
 //
-// WHAT is raft, controllers or replication. It runs SEEDS seeds of EVENTS
-// events each, and repeats the first TWICE of them, which must give the same
-// run. It prints a report for every seed that violates an invariant, and a
+// WHAT is raft, controllers, replication or groups. It runs SEEDS seeds of
+// EVENTS events each, and repeats the first TWICE of them, which must give the
+// same run. It prints a report for every seed that violates an invariant, and a
 // summary. With Bazel's test sharding, each shard runs a part of the seeds. The
 // exit code is 1 after a violation, or if too little happened in the runs.
 #include <glog/logging.h>
@@ -26,7 +26,7 @@ namespace barnabas::sim {
 namespace {
 
 constexpr char kUsage[] =
-    "campaign raft|controllers|replication SEEDS TWICE EVENTS\n";
+    "campaign raft|controllers|replication|groups SEEDS TWICE EVENTS\n";
 
 int64_t NumberOf(const char* variable, int64_t otherwise) {
   const char* const text = std::getenv(variable);
@@ -64,7 +64,7 @@ class Campaign {
     total_.events += outcome.events;
     total_.commits += outcome.commits;
     total_.terms += outcome.terms;
-    if constexpr (std::is_same_v<Cluster, ReplicatedCluster>) {
+    if constexpr (std::is_base_of_v<ReplicatedCluster, Cluster>) {
       total_.replication.Add(outcome);
     }
     if (!outcome.broken.empty()) {
@@ -109,9 +109,12 @@ int Run(const std::string& what, uint64_t seeds, uint64_t twice,
   } else if (what == "controllers") {
     total =
         Campaign<ControllerCluster>(seeds, twice, events).Run(shard, shards);
-  } else if (what == "replication") {
+  } else if (what == "replication" || what == "groups") {
     total =
-        Campaign<ReplicatedCluster>(seeds, twice, events).Run(shard, shards);
+        what == "groups"
+            ? Campaign<GroupCluster>(seeds, twice, events).Run(shard, shards)
+            : Campaign<ReplicatedCluster>(seeds, twice, events)
+                  .Run(shard, shards);
     std::cout << total.replication.Text() << std::endl;
     if (!total.replication.IsBusy()) {
       std::cout << "one of these events never occurred" << std::endl;

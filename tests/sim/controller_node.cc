@@ -112,7 +112,7 @@ absl::Status ControllerNode::Open() {
           },
           // More than one in-sync replica, so that leaders change when brokers
           // stop and return.
-          kInSyncMax});
+          kInSyncMax, kSimOffsetsPartitions});
   life_->driver->Subscribe([this](const controller::CommittedStep& step) {
     world_.checker->OnCommitted(self_.id, step);
     world_.on_committed(step.after);

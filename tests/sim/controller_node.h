@@ -25,6 +25,9 @@
 
 namespace barnabas::sim {
 
+// The partitions of __consumer_offsets. More would only make runs slower.
+inline constexpr int32_t kSimOffsetsPartitions = 2;
+
 // All must outlive the node.
 struct ControllerWorld {
   support::SimScheduler* scheduler = nullptr;

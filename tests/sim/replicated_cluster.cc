@@ -7,6 +7,8 @@
 #include "absl/strings/str_cat.h"
 #include "controller/quorum/quorum_members.h"
 #include "metadata/image/features.h"
+#include "proto/types/offsets_topic.h"
+#include "tests/sim/group_workload.h"
 
 namespace barnabas::sim {
 namespace {
@@ -16,6 +18,9 @@ constexpr int32_t kBrokerIds[] = {101, 102, 103};
 constexpr int32_t kFirstProducer = 201;
 constexpr absl::Duration kSetUpMax = absl::Seconds(60);
 constexpr absl::Duration kRecoveryMax = absl::Seconds(120);
+// From the recovery of the cluster until all groups are stable: a session and a
+// rebalance timeout of at most 6 s each, and some rounds of polls.
+constexpr absl::Duration kSettlingMax = absl::Seconds(20);
 // The most tasks during one wait. More mean a livelock.
 constexpr int64_t kStepsMax = 3'000'000;
 
@@ -58,6 +63,24 @@ void AddSetting(const std::string& key, const std::string& value,
   setting->set_value(value);
 }
 
+// The topics that groups read have one replica. The controllers refuse a broker
+// that has lost such a replica with its disk, until the topic is deleted.
+void DeleteTopicsLostBy(BrokerNode& broker, ControllerNode* leader) {
+  if (leader == nullptr || !broker.up() || broker.epoch().has_value()) return;
+  v1::DeleteTopicsRequest request;
+  leader->driver().image().ForEachTopic([&](const image::TopicState& topic) {
+    for (int32_t i = 0; i < std::ssize(topic.partitions); ++i) {
+      if (topic.partitions[i].replicas == std::vector{broker.id()} &&
+          !broker.files().Exists(
+              BrokerNode::PathOf({topic.id, PartitionIndex(i)}))) {
+        return request.add_topics()->mutable_topic()->set_name(topic.name);
+      }
+    }
+  });
+  if (request.topics().empty()) return;
+  leader->driver().Submit(request, [](const auto&) {});
+}
+
 }  // namespace
 
 void ReplicationOutcome::Add(const ReplicationOutcome& other) {
@@ -77,9 +100,18 @@ void ReplicationOutcome::Add(const ReplicationOutcome& other) {
   faults.full_disks += other.faults.full_disks;
   faults.trims += other.faults.trims;
   faults.moves += other.faults.moves;
+  if (!other.groups.has_value()) return;
+  if (!groups.has_value()) groups.emplace();
+  groups->Add(*other.groups);
 }
 
 std::string ReplicationOutcome::Text() const {
+  if (groups.has_value()) {
+    return absl::StrCat(events, " events, ", groups->Text(), ", ", elections,
+                        " elections, ", faults.crashes, " crashes, ",
+                        faults.cut_links, " cut links, ", faults.lost_disks,
+                        " lost disks");
+  }
   return absl::StrCat(
       events, " events, ", commits, " commits, ", terms, " terms, ", stored,
       " records stored, ", elections, " elections, ", isr_changes,
@@ -92,13 +124,14 @@ std::string ReplicationOutcome::Text() const {
 }
 
 bool ReplicationOutcome::IsBusy() const {
-  return stored > 0 && elections > 0 && isr_changes > 0 &&
-         truncated_records > 0 && full_copies > 0 && faults.crashes > 0 &&
-         faults.cut_links > 0;
+  return (groups.has_value() ? groups->HasAll() : stored > 0) &&
+         elections > 0 && isr_changes > 0 && truncated_records > 0 &&
+         full_copies > 0 && faults.crashes > 0 && faults.cut_links > 0;
 }
 
-ReplicatedCluster::ReplicatedCluster(const SimOptions& options)
-    : decisions_(options),
+ReplicatedCluster::ReplicatedCluster(const SimOptions& options, Clients clients)
+    : clients_(clients),
+      decisions_(options),
       scheduler_(options.seed),
       loop_(&scheduler_),
       quorum_(&scheduler_),
@@ -120,7 +153,9 @@ void ReplicatedCluster::MakeControllers() {
   world.checker = &controller_checker_;
   world.cluster = Uuid::FromRandom(1, 1);
   world.disk_time_max = absl::Milliseconds(Draw(5));
-  world.metadata_level = image::kReplicationLevel;
+  world.metadata_level = clients_ == Clients::kGroups
+                             ? image::kGroupsLevel
+                             : image::kReplicationLevel;
   world.note = [this](const std::string& event) { Note(event); };
   world.on_committed = [this](const image::ClusterImage& image) {
     NoteChanges(image);
@@ -183,6 +218,7 @@ bool ReplicatedCluster::RunUntil(const std::function<bool()>& done,
         for (const auto& controller : controllers_) controller->Look();
         for (const auto& broker : brokers_) broker->Look();
         checker_.OnTask();
+        if (groups_ != nullptr) groups_->checker().OnTask();
         return !controller_checker_.broken().empty() || done();
       },
       limit, kStepsMax);
@@ -203,7 +239,61 @@ bool ReplicatedCluster::SetUp() {
     });
   };
   if (!RunUntil(is_ready, kSetUpMax)) return false;
-  return CreateTopics();
+  v1::AlterConfigRequest config;
+  v1::AlterConfig* const change = config.add_changes();
+  change->mutable_scope()->set_kind(v1::SCOPE_KIND_CLUSTER);
+  AddSetting("replica.lag.time.max.ms", "2000", change->mutable_settings());
+  AddSetting("broker.session.timeout.ms", "1500", change->mutable_settings());
+  if (clients_ == Clients::kProducers) return Submit(config) && CreateTopics();
+  retention_ms_ = 1000 + Draw(5000);
+  AddSetting("offsets.retention.ms", absl::StrCat(retention_ms_),
+             change->mutable_settings());
+  return Submit(config) && CreateOffsetsTopic();
+}
+
+bool ReplicatedCluster::Submit(const active::AdminRequest& request) {
+  const auto accepted = std::make_shared<bool>(false);
+  // The leader may change meanwhile.
+  for (int attempt = 0; attempt < 10; ++attempt) {
+    if (ControllerNode* const leader = LeaderAmong(controllers_)) {
+      leader->driver().Submit(request, [accepted](const auto& response) {
+        *accepted |= response.ok();
+      });
+    }
+    if (RunUntil([&] { return *accepted; }, absl::Seconds(5))) return true;
+  }
+  return false;
+}
+
+bool ReplicatedCluster::CreateOffsetsTopic() {
+  v1::AlterTopicsRequest request;
+  v1::AlterTopic* const alter = request.add_topics();
+  alter->set_name(kOffsetsTopic);
+  AddSetting("segment.ms", "2000", alter->mutable_settings());
+  AddSetting("delete.retention.ms", "100", alter->mutable_settings());
+  if (!Submit(internal::v1::CreateOffsetsTopicRequest()) || !Submit(request))
+    return false;
+  const TopicId id = checker_.image().FindTopic(kOffsetsTopic)->id;
+  for (int32_t i = 0; i < kSimOffsetsPartitions; ++i) {
+    partitions_.push_back({.key = {id, PartitionIndex(i)},
+                           .name = absl::StrCat("offsets-", i),
+                           .min_in_sync = 2,
+                           .compacted = true,
+                           .internal = true});
+    checker_.Add(partitions_.back());
+  }
+  return true;
+}
+
+void ReplicatedCluster::MakeGroups(const ReplicationFaults::Deps& cluster) {
+  GroupWorkload::Deps deps{.cluster = cluster,
+                           .scheduler = &scheduler_,
+                           .violations = &controller_checker_,
+                           .retention_ms = retention_ms_};
+  if (decisions_.trace()) {
+    deps.note = [this](const std::string& event) { Note(event); };
+  }
+  groups_ = std::make_unique<GroupWorkload>(deps);
 }
 
 bool ReplicatedCluster::CreateTopics() {
@@ -211,11 +301,6 @@ bool ReplicatedCluster::CreateTopics() {
   const auto flush_of = [syncs_all](const Topic& topic) {
     return syncs_all ? FlushMode::kDisk : topic.flush;
   };
-  v1::AlterConfigRequest config;
-  v1::AlterConfig* const change = config.add_changes();
-  change->mutable_scope()->set_kind(v1::SCOPE_KIND_CLUSTER);
-  AddSetting("replica.lag.time.max.ms", "2000", change->mutable_settings());
-  AddSetting("broker.session.timeout.ms", "1500", change->mutable_settings());
   v1::CreateTopicsRequest request;
   for (const Topic& topic : kTopics) {
     v1::CreateTopic* const create = request.add_topics();
@@ -232,18 +317,7 @@ bool ReplicatedCluster::CreateTopics() {
     AddSetting("cleanup.policy", "compact", settings);
     AddSetting("delete.retention.ms", "100", settings);
   }
-  // The leader may change meanwhile.
-  for (int attempt = 0; attempt < 10; ++attempt) {
-    ControllerNode* const leader = LeaderAmong(controllers_);
-    if (leader != nullptr) {
-      leader->driver().Submit(config, [](const auto&) {});
-      leader->driver().Submit(request, [](const auto&) {});
-    }
-    const auto is_created = [this] {
-      return checker_.image().FindTopic(kTopics[0].name) != nullptr;
-    };
-    if (RunUntil(is_created, absl::Seconds(5))) break;
-  }
+  if (!Submit(request)) return false;
   for (const Topic& topic : kTopics) {
     const image::TopicState* state = checker_.image().FindTopic(topic.name);
     if (state == nullptr) return false;
@@ -411,6 +485,7 @@ void ReplicatedCluster::CheckLiveness() {
     // Some were about to stop when the faults ended.
     for (const auto& broker : brokers_) {
       if (!broker->up()) broker->Start();
+      DeleteTopicsLostBy(*broker, LeaderAmong(controllers_));
     }
     return HasRecovered();
   };
@@ -421,32 +496,63 @@ void ReplicatedCluster::CheckLiveness() {
   }
 }
 
+void ReplicatedCluster::CheckGroupsSettle() {
+  const absl::Duration until = scheduler_.clock()->Monotonic() + kSettlingMax;
+  while (controller_checker_.broken().empty()) {
+    const std::string missing = groups_->Settle();
+    if (missing.empty()) return;
+    if (scheduler_.clock()->Monotonic() > until) {
+      return controller_checker_.Break(
+          absl::StrCat("G12: ", missing, Describe()));
+    }
+    RunUntil([] { return false; }, absl::Milliseconds(200));
+    // The groups may have written since, or a broker may have ended its stop.
+    CheckLiveness();
+  }
+}
+
 ReplicationOutcome ReplicatedCluster::Run(int64_t events) {
   if (!SetUp()) {
     controller_checker_.Break("P16: the cluster does not start");
     outcome_.broken = controller_checker_.broken();
     return outcome_;
   }
-  MakeProducers();
-  ReplicationFaults faults({.decisions = &decisions_,
-                            .controllers = &controllers_,
-                            .brokers = &brokers_,
-                            .partitions = &partitions_,
-                            .quorum = &quorum_,
-                            .links = &links_,
-                            .checker = &checker_},
-                           [this](int64_t end) { return Draw(end); });
+  ReplicationFaults::Deps cluster{.decisions = &decisions_,
+                                  .controllers = &controllers_,
+                                  .brokers = &brokers_,
+                                  .partitions = &partitions_,
+                                  .quorum = &quorum_,
+                                  .links = &links_,
+                                  .checker = &checker_};
+  int64_t step_ms_max = 60;
+  if (clients_ == Clients::kGroups) {
+    MakeGroups(cluster);
+    // Fewer and longer outages, because the timeouts of members take seconds.
+    cluster.outages = 0.25;
+    step_ms_max = 200;
+  } else {
+    MakeProducers();
+  }
+  ReplicationFaults faults(cluster, [this](int64_t end) { return Draw(end); });
   outcome_.events = 0;
   while (outcome_.events < events && controller_checker_.broken().empty()) {
     decisions_.BeginStep(scheduler_.clock()->Monotonic());
-    RunUntil([] { return false; }, absl::Milliseconds(decisions_.Draw(1, 60)));
+    RunUntil([] { return false; },
+             absl::Milliseconds(decisions_.Draw(1, step_ms_max)));
     faults.Step();
+    if (groups_ == nullptr) continue;
+    groups_->Step();
+    for (const auto& broker : brokers_) {
+      DeleteTopicsLostBy(*broker, LeaderAmong(controllers_));
+    }
   }
   if (controller_checker_.broken().empty()) {
     Note("all faults end");
     faults.Heal();
     for (const auto& producer : producers_) producer->Finish();
+    if (groups_ != nullptr) groups_->Heal();
     CheckLiveness();
+    if (groups_ != nullptr) CheckGroupsSettle();
   }
   if (controller_checker_.broken().empty()) {
     checker_.CheckHealed({.planned_only = faults.planned_only(),
@@ -456,6 +562,10 @@ ReplicationOutcome ReplicatedCluster::Run(int64_t events) {
   outcome_.decisions = decisions_.taken();
   outcome_.fingerprint =
       controller_checker_.fingerprint() ^ checker_.fingerprint();
+  if (groups_ != nullptr) {
+    outcome_.fingerprint ^= groups_->checker().fingerprint();
+    outcome_.groups = groups_->checker().Counts();
+  }
   outcome_.commits = controller_checker_.commits();
   outcome_.terms = controller_checker_.terms();
   outcome_.stored = history_.stored();

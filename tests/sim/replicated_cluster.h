@@ -1,5 +1,6 @@
 // ReplicatedCluster: simulates a whole cluster from one seed: controllers,
-// brokers that copy partitions from each other, and producers.
+// brokers that copy partitions from each other, and producers or consumer
+// groups.
 //
 // After the setup, a phase with faults checks safety, and a phase without
 // faults checks that all partitions recover and all records have an answer. Run
@@ -11,6 +12,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -19,6 +21,7 @@
 #include "tests/sim/controller_checker.h"
 #include "tests/sim/controller_node.h"
 #include "tests/sim/decisions.h"
+#include "tests/sim/group_counts.h"
 #include "tests/sim/produce_history.h"
 #include "tests/sim/replication_checker.h"
 #include "tests/sim/replication_faults.h"
@@ -30,6 +33,8 @@
 #include "tests/support/sim_scheduler.h"
 
 namespace barnabas::sim {
+
+class GroupWorkload;
 
 struct ReplicationOutcome : SimReport {
   uint64_t fingerprint = 0;
@@ -43,6 +48,8 @@ struct ReplicationOutcome : SimReport {
   // Logs that were copied again from the beginning.
   int64_t full_copies = 0;
   ReplicationFaults::Counts faults;
+  // Only in runs with groups.
+  std::optional<GroupCounts> groups;
 
   // Adds the counts of another run.
   void Add(const ReplicationOutcome& other);
@@ -54,7 +61,10 @@ struct ReplicationOutcome : SimReport {
 
 class ReplicatedCluster {
  public:
-  explicit ReplicatedCluster(const SimOptions& options);
+  enum class Clients { kProducers, kGroups };
+
+  explicit ReplicatedCluster(const SimOptions& options,
+                             Clients clients = Clients::kProducers);
   ~ReplicatedCluster();
 
   // Runs about `events` events with faults, then without faults until the
@@ -67,13 +77,19 @@ class ReplicatedCluster {
   // Waits for the brokers and creates the topics.
   bool SetUp();
   bool CreateTopics();
+  bool CreateOffsetsTopic();
+  // Repeats the request until a controller has accepted it.
+  bool Submit(const active::AdminRequest& request);
   void MakeProducers();
+  void MakeGroups(const ReplicationFaults::Deps& cluster);
   int64_t Draw(int64_t end) {
     return static_cast<int64_t>(scheduler_.Draw() % static_cast<uint64_t>(end));
   }
   bool RunUntil(const std::function<bool()>& done, absl::Duration limit);
   // P16: all replicas are in sync again, and all records have an answer.
   void CheckLiveness();
+  // G12: all groups become stable.
+  void CheckGroupsSettle();
   bool HasRecovered();
   bool IsInSync(const SimPartition& partition);
   // The leader according to the metadata of a random broker.
@@ -82,6 +98,8 @@ class ReplicatedCluster {
   // Notes the partitions that change with `image`.
   void NoteChanges(const image::ClusterImage& image);
   std::string Describe();
+
+  const Clients clients_;
 
   Decisions decisions_;
   support::SimScheduler scheduler_;
@@ -97,7 +115,15 @@ class ReplicatedCluster {
   ReplicationChecker checker_;
   std::vector<SimPartition> partitions_;
   std::vector<std::unique_ptr<SimProducer>> producers_;
+  int64_t retention_ms_ = 0;
+  std::unique_ptr<GroupWorkload> groups_;
   ReplicationOutcome outcome_;
+};
+
+class GroupCluster : public ReplicatedCluster {
+ public:
+  explicit GroupCluster(const SimOptions& options)
+      : ReplicatedCluster(options, Clients::kGroups) {}
 };
 
 }  // namespace barnabas::sim

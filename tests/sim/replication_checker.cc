@@ -371,6 +371,11 @@ std::optional<ReplicationChecker::Records> ReplicationChecker::ReadLog(
           const std::string text(*view.headers[0].value);
           if (!absl::SimpleAtoi(text, &stored.number)) stored.number = -1;
         }
+        if (tracked.about.internal) {
+          const std::hash<std::optional<std::string_view>> hash;
+          stored.number =
+              static_cast<int64_t>(hash(view.key) ^ hash(view.value));
+        }
         if (view.offset >= from && view.offset < end) {
           records.emplace(view.offset, stored);
         }
@@ -483,8 +488,10 @@ void ReplicationChecker::CheckReplicas(const Tracked& tracked,
   const std::optional<Records> records =
       ReadLog(*leader, facts.log_start, facts.log_end, tracked);
   if (!records.has_value()) return;
-  CheckOutcomes(tracked, *records, facts.log_start, past.planned_only);
-  CheckOrder(tracked, *records);
+  if (!tracked.about.internal) {
+    CheckOutcomes(tracked, *records, facts.log_start, past.planned_only);
+    CheckOrder(tracked, *records);
+  }
   for (const BrokerId id : state.replicas) {
     const auto log = LogOf(id, tracked);
     if (log == nullptr) return Break("P16", tracked, "a replica is missing");
@@ -496,6 +503,7 @@ void ReplicationChecker::CheckReplicas(const Tracked& tracked,
         ReadLog(*log, from, facts.log_end, tracked, &bytes);
     if (!copied.has_value()) return;
     CheckDerived(id, *log, *copied, past, tracked);
+    if (tracked.about.internal) continue;
     CheckProducers(id, bytes, tracked);
     if (tracked.about.compacted) {
       CheckKeys(tracked, *copied, id);

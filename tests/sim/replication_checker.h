@@ -48,6 +48,8 @@ struct SimPartition {
   bool min_varies = false;
   FlushMode flush = FlushMode::kDisk;
   bool compacted = false;
+  // Coordinators write it, not producers.
+  bool internal = false;
 };
 
 class ReplicationChecker {

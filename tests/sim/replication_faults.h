@@ -49,6 +49,8 @@ class ReplicationFaults {
     SimNetwork* quorum = nullptr;
     SimLinks* links = nullptr;
     ReplicationChecker* checker = nullptr;
+    // A factor for the frequency of stops, crashes and cut links.
+    double outages = 1;
   };
 
   // `draw` returns a random number in [0, end).

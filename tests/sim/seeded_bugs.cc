@@ -1,12 +1,12 @@
 // Tests the simulator: the invariants must detect each of a list of known bugs.
 //
-//   seeded_bugs [SEEDS [NAME]]
+//   seeded_bugs [SEEDS [NAME|quorum|replication|groups [FIRST]]]
 //
 // It enables one bug at a time and runs seeds until an invariant is violated,
 // at most SEEDS: of Raft alone and of complete controllers, or, for bugs of the
-// replication between brokers, of whole clusters. It prints a table. The exit
-// code is 1 if a bug was not detected. Build it with
-// --config=bugs; otherwise the bugs do not exist.
+// replication and of groups, of whole clusters. The seeds begin at FIRST, or 1.
+// It prints a table. The exit code is 1 if a bug was not detected. Build it
+// with --config=bugs; otherwise the bugs do not exist.
 #include <glog/logging.h>
 
 #include <cstdint>
@@ -14,6 +14,7 @@
 #include <iomanip>
 #include <iostream>
 #include <string>
+#include <string_view>
 
 #include "absl/synchronization/mutex.h"
 #include "proto/types/seeded_bug.h"
@@ -29,14 +30,15 @@ namespace {
 struct Known {
   SeededBug bug;
   const char* name;
-  // Whether it concerns the replication between brokers.
-  bool of_replication;
+  std::string_view area;
 };
 
 #define KNOWN(name) \
-  { SeededBug::name, #name, false }
+  { SeededBug::name, #name, "quorum" }
 #define REPLICATION(name) \
-  { SeededBug::name, #name, true }
+  { SeededBug::name, #name, "replication" }
+#define GROUPS(name) \
+  { SeededBug::name, #name, "groups" }
 constexpr Known kKnown[] = {
     KNOWN(kVotesTwice),
     KNOWN(kVotesForShorterLog),
@@ -75,7 +77,19 @@ constexpr Known kKnown[] = {
     REPLICATION(kKeepsEligibleAboveMinimum),
     REPLICATION(kTrustsUnprovenLogs),
     REPLICATION(kTrustsReplacedDisks),
+    GROUPS(kAssignsBeforeRelease),
+    GROUPS(kChecksCommitOnArrivalOnly),
+    GROUPS(kRepliesBeforeHighWatermark),
+    GROUPS(kReadsWithoutConfirmation),
+    GROUPS(kWritesAppliedPositionSeparately),
+    GROUPS(kTrustsOldTable),
+    GROUPS(kTableIgnoresMissedTombstones),
+    GROUPS(kForgetsMemberEpoch),
+    GROUPS(kKeepsSessionTimeAfterMove),
+    GROUPS(kExpiresSubscribedOffsets),
+    GROUPS(kReleasesBeforeLastCommit),
 };
+#undef GROUPS
 #undef KNOWN
 #undef REPLICATION
 
@@ -88,14 +102,19 @@ std::string FirstWord(const std::string& broken) {
 }
 
 // Prints the row of one bug. Returns false if it was not detected.
-bool Hunt(const Known& known, uint64_t seeds) {
+bool Hunt(const Known& known, uint64_t first, uint64_t seeds) {
   seeded_bug = known.bug;
   std::string broken;
   std::string where;
   uint64_t needed = 0;
-  for (uint64_t seed = 1; seed <= seeds && broken.empty(); ++seed) {
-    needed = seed;
-    if (known.of_replication) {
+  for (uint64_t seed = first; needed < seeds && broken.empty(); ++seed) {
+    ++needed;
+    if (known.area == "groups") {
+      where = "groups";
+      broken = GroupCluster(seed).Run(kClusterEvents).broken;
+      continue;
+    }
+    if (known.area == "replication") {
       where = "clusters";
       broken = ReplicatedCluster(seed).Run(kClusterEvents).broken;
       continue;
@@ -122,14 +141,18 @@ int main(int argc, char** argv) {
   // There is only one thread, and deadlock detection takes a tenth of the time.
   absl::SetMutexDeadlockDetectionMode(absl::OnDeadlockCycle::kIgnore);
   const uint64_t seeds = argc > 1 ? std::stoull(argv[1]) : 300;
+  const uint64_t first = argc > 3 ? std::stoull(argv[3]) : 1;
   std::cout << std::left << std::setw(34) << "MISTAKE" << std::right
             << std::setw(7) << "SEEDS"
             << "  " << std::left << std::setw(13) << "FOUND IN"
             << "BY" << std::endl;
   int survived = 0;
   for (const auto& known : barnabas::sim::kKnown) {
-    if (argc > 2 && std::string(argv[2]) != known.name + 1) continue;
-    survived += barnabas::sim::Hunt(known, seeds) ? 0 : 1;
+    if (argc > 2 && std::string(argv[2]) != known.name + 1 &&
+        argv[2] != known.area) {
+      continue;
+    }
+    survived += barnabas::sim::Hunt(known, first, seeds) ? 0 : 1;
   }
   std::cout << survived << " survived" << std::endl;
   return survived == 0 ? EXIT_SUCCESS : EXIT_FAILURE;
