@@ -224,7 +224,7 @@ def run_group(group, fault, role, choice):
     load = group.spawn(
         'callers', group.cluster.barnabas, '--bootstrap',
         ','.join(group.brokers), 'bench', 'produce', TOPIC, '--acks', 'all',
-        '--linger', '40ms', '--rate', str(RATE),
+        '--keys', '100', '--linger', '40ms', '--rate', str(RATE),
         '--duration', '%ds' % LOAD_S_MAX)
     for _ in range(3):
         group.join()
