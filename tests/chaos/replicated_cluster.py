@@ -241,6 +241,8 @@ def prepare():
     os.makedirs(folder)
     if os.geteuid() == 0:
         namespaces.own_mounts()
+    # Bazel's PATH lacks the folder of mkfs.ext4.
+    os.environ['PATH'] += ':/usr/sbin:/sbin'
     reason = missing(folder)
     if reason:
         print('NOT TESTED HERE: ' + reason)
