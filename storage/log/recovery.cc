@@ -131,7 +131,14 @@ absl::Status Recovery::RestoreWindow() {
   RETURN_IF_ERROR(restored.status());
   result_.producers = std::move(restored->window);
   useless_snapshots_ = std::move(restored->skipped_snapshots);
-  return absl::OkStatus();
+  if (options_.clean) return absl::OkStatus();
+  // A snapshot at the durable point may be newer than the last sync. No later
+  // flush includes it, so a power cut would damage it.
+  const absl::StatusOr<std::unique_ptr<env::File>> newest =
+      files_->Open(Path(FileName(plan_.trusted_end, kSnapshotSuffix)),
+                   env::OpenMode::kReadWrite);
+  // Snapshots that are missing or cannot be opened are not needed.
+  return newest.ok() ? (*newest)->Sync() : absl::OkStatus();
 }
 
 absl::Status Recovery::Cut() {
@@ -205,7 +212,8 @@ absl::Status Recovery::SealAllButLast() {
     if (i + 1 == plan_.segments.size()) {
       // The next flush writes the missing parts. A full disk must not prevent
       // the log from being opened.
-      if (plan_.scanned.bytes > 0 || plan_.indexes_rebuilt > 0) {
+      if (!options_.clean || plan_.scanned.bytes > 0 ||
+          plan_.indexes_rebuilt > 0) {
         segment.index().WritePending().IgnoreError();
       }
       break;

@@ -2,6 +2,7 @@
 
 #include <gtest/gtest.h>
 
+#include "storage/log/file_names.h"
 #include "storage/log/format.h"
 #include "storage/log/offset_file.h"
 #include "tests/storage/log/recovery_fixture.h"
@@ -105,6 +106,36 @@ TEST_F(RecoveryTest, AnIndexOfTheLastSegmentIsUsedOnlyIfItIsExact) {
   ASSERT_OK_AND_ASSIGN(const auto log, Open(/*clean=*/true));
   EXPECT_EQ(log->recovery().indexes_rebuilt, 1);
   ExpectAll(*log);
+}
+
+TEST_F(RecoveryTest, IndexEntriesAfterTheEndAreRemovedWithoutAFlush) {
+  Fill(25, /*close=*/true);
+  std::string path = LastSegment();
+  path.replace(path.size() - 3, 3, "timeindex");
+  const int64_t size = SizeOfFile(path);
+  Overwrite(path, size, std::string(kTimeEntryBytes, '\x3f'));
+  ASSERT_OK_AND_ASSIGN(const auto log, Open());
+  EXPECT_EQ(SizeOfFile(path), size);
+}
+
+TEST_F(RecoveryTest, TheSnapshotOfAKilledProcessSurvivesALaterPowerCut) {
+  Fill(25, /*close=*/true);
+  const std::string name = FileName(batches_.back().next, kSnapshotSuffix);
+  const std::string path = "log/" + name;
+  const std::string bytes = Everything().at(name);
+  // The same bytes, but only in the page cache.
+  Resize(path, 0);
+  ASSERT_OK_AND_ASSIGN(const auto file,
+                       files_.Open(path, env::OpenMode::kReadWrite));
+  ASSERT_OK(file->Sync());
+  const std::string_view parts[] = {bytes};
+  ASSERT_OK(file->WriteAt(0, parts));
+  ASSERT_OK_AND_ASSIGN(const auto log, Open());
+  for (uint64_t seed = 1; seed <= 20; ++seed) {
+    EXPECT_THAT(ReadSmallFile(files_.Crash(seed).get(), path),
+                support::IsOkAndHolds(bytes))
+        << "seed " << seed;
+  }
 }
 
 TEST_F(RecoveryTest, TheEpochCheckpointIsRebuiltFromTheLog) {
