@@ -3,8 +3,6 @@
 //   replication_soak FIRST COUNT [EVENTS]
 //   group_soak FIRST COUNT [EVENTS]
 //
-// The BUILD file defines SIM_CLUSTER for each of the two programs.
-//
 // It prints a report for every seed that violates an invariant (seed,
 // invariant, necessary decisions, last events), and a summary after every 500
 // seeds and at the end. To continue, run it again with FIRST + COUNT. The exit
@@ -19,6 +17,11 @@
 #include "absl/synchronization/mutex.h"
 #include "tests/sim/replicated_cluster.h"
 #include "tests/sim/shrinker.h"
+
+// The BUILD file defines it for group_soak.
+#ifndef SIM_CLUSTER
+#define SIM_CLUSTER ReplicatedCluster
+#endif
 
 int main(int argc, char** argv) {
   FLAGS_minloglevel = google::GLOG_FATAL;

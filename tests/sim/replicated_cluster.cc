@@ -144,7 +144,13 @@ ReplicatedCluster::ReplicatedCluster(const SimOptions& options, Clients clients)
   MakeBrokers();
 }
 
-ReplicatedCluster::~ReplicatedCluster() = default;
+ReplicatedCluster::~ReplicatedCluster() {
+  // Open proposals end with these nodes, and note that in `outcome_`.
+  for (const auto& controller : controllers_) {
+    if (controller->up()) controller->Crash();
+  }
+  brokers_.clear();
+}
 
 void ReplicatedCluster::MakeControllers() {
   ControllerWorld world;
