@@ -6,6 +6,7 @@
 #include <iterator>
 #include <utility>
 
+#include "broker/replication/leader_role.h"
 #include "client/rpc/backoff.h"
 #include "proto/types/error.h"
 #include "proto/types/error_proto.h"
@@ -17,14 +18,31 @@ IsrReporter::IsrReporter(Options options, Deps deps)
 
 void IsrReporter::Propose(internal::v1::PartitionProposal proposal, Done done) {
   deps_.loop->PostAlways([self = alive_, this, proposal = std::move(proposal),
-                          done = std::move(done)]() mutable {
+                          done = std::move(done),
+                          now = deps_.loop->clock().Monotonic()]() mutable {
     if (!*self) return;
-    waiting_.push_back({std::move(proposal), std::move(done)});
+    waiting_.push_back({std::move(proposal), std::move(done), now});
     if (sent_.empty()) SendNext();
   });
 }
 
+void IsrReporter::DropLateSuccessors() {
+  const absl::Duration oldest =
+      deps_.loop->clock().Monotonic() - LeaderRole::kYieldDecisionMax;
+  for (Item& item : std::exchange(waiting_, {})) {
+    if (!item.proposal.has_successor() || item.proposed_at > oldest) {
+      waiting_.push_back(std::move(item));
+      continue;
+    }
+    item.done(MakeError(ErrorCode::kRequestTimedOut,
+                        "no controller has decided on the successor in time",
+                        "barnabas cluster health"),
+              item.in_doubt);
+  }
+}
+
 void IsrReporter::SendNext() {
+  DropLateSuccessors();
   const size_t count = std::min(waiting_.size(), kProposalsPerCall);
   if (count == 0) return;
   internal::v1::AlterPartitionsRequest request;

@@ -2,7 +2,9 @@
 //
 // Proposals of all partitions that arrive while a call is in progress are sent
 // together in the next one. A call without an answer is repeated, with another
-// controller if necessary. Thread-safe; the work runs on the given loop.
+// controller if necessary. A proposal of a successor ends with
+// REQUEST_TIMED_OUT instead when its leader accepts batches again, because the
+// successor would lack them. Thread-safe; the work runs on the given loop.
 #ifndef BARNABAS_BROKER_FOLLOW_ISR_REPORTER_H_
 #define BARNABAS_BROKER_FOLLOW_ISR_REPORTER_H_
 
@@ -57,9 +59,11 @@ class IsrReporter final : public PartitionReporter {
   struct Item {
     internal::v1::PartitionProposal proposal;
     Done done;
+    absl::Duration proposed_at;
     bool in_doubt = false;
   };
 
+  void DropLateSuccessors();
   void SendNext();
   void OnAnswer(const std::string& endpoint, absl::StatusOr<Response> answer);
 

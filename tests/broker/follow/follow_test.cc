@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "broker/follow/catch_up_limit.h"
+#include "broker/follow/isr_reporter.h"
 #include "proto/types/error.h"
 #include "tests/broker/follow/copying_cluster.h"
 #include "tests/support/batches.h"
@@ -511,6 +512,30 @@ TEST(FollowTest, AnyReplicaServesReadersThatAskForIt) {
   cluster.Produce(1, 2);
   cluster.RunFor(absl::Milliseconds(100));
   EXPECT_TRUE(woken);
+}
+
+TEST(IsrReporterTest, ASuccessorIsNotProposedAfterItsLeaderHasGoneOn) {
+  support::SimScheduler scheduler(1);
+  ControllerChoice controllers({"controller:9293"});
+  int calls = 0;
+  IsrReporter reporter(
+      {.broker = kFirst, .epoch = [] { return BrokerEpoch(1); }},
+      {.loop = std::make_shared<support::SimEventLoop>(&scheduler),
+       .controllers = &controllers,
+       .call = [&](const auto&, const auto&, IsrReporter::Answer answer) {
+         ++calls;
+         answer(MakeError(ErrorCode::kNotController, "there is an election"));
+       }});
+  internal::v1::PartitionProposal proposal;
+  proposal.set_successor(kSecond.value());
+  absl::Status result;
+  reporter.Propose(proposal,
+                   [&](const absl::Status& status, bool) { result = status; });
+  scheduler.RunFor(LeaderRole::kYieldDecisionMax);
+  EXPECT_GT(std::exchange(calls, 0), 1);
+  scheduler.RunFor(absl::Minutes(1));
+  EXPECT_EQ(calls, 0);
+  EXPECT_THAT(result, HasErrorCode(ErrorCode::kRequestTimedOut));
 }
 
 TEST(CatchUpLimitTest, KeepsTheRate) {
