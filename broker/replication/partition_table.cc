@@ -275,15 +275,24 @@ void PartitionTable::StartRound() {
   applying_ = true;
   const image::ClusterImage target = *std::move(next_);
   next_.reset();
-  auto round = std::make_shared<Round>(deps_.control,
-                                       [this, target] { RoundEnded(target); });
+  const auto added = std::make_shared<bool>(false);
+  auto round = std::make_shared<Round>(deps_.control, [this, target, added] {
+    // The loss of a log is noticed only if the file names it.
+    if (*added && image::Replicates(target) && !saving_.exchange(true)) {
+      SaveHighWatermarks([this] { saving_ = false; });
+    }
+    RoundEnded(target);
+  });
   if (!unknown_logs_moved_) MoveUnknownLogsAside(target);
   unknown_logs_moved_ = true;
   TopicSettings known;
   for (const TopicPartition& key :
        AffectedPartitions(image(), target, deps_.self)) {
     // It is updated when its old log is gone.
-    if (!copying_again_.contains(key)) Update(target, key, round, &known);
+    if (copying_again_.contains(key)) continue;
+    const bool had = Find(key) != nullptr;
+    Update(target, key, round, &known);
+    *added |= !had && Find(key) != nullptr;
   }
 }
 
@@ -311,6 +320,7 @@ void PartitionTable::Update(const image::ClusterImage& image,
       Remove(TopicDeleted(*partition), partition, round);
       break;
     case PartitionDecision::kRemoveMoved:
+      missing_.erase(key);
       Remove(NotLedHere(LeadershipOf(image, *state), key.partition,
                         partition->topic()),
              partition, round);
@@ -525,7 +535,11 @@ void PartitionTable::OpenFailed(const std::shared_ptr<Partition>& partition,
 void PartitionTable::MoveUnknownLogsAside(const image::ClusterImage& image) {
   if (high_watermarks_ != nullptr) {
     for (const auto& [key, mark] : high_watermarks_->marks()) {
-      missing_.insert(key);
+      // The log of a replica that was moved away is gone on purpose.
+      const image::PartitionState* state = image.FindPartition(key);
+      if (state != nullptr && HasReplica(*state, deps_.self)) {
+        missing_.insert(key);
+      }
     }
   }
   for (const TopicPartition& key : deps_.directory->Present()) {

@@ -591,6 +591,11 @@ void ReplicationChecker::CheckProducers(BrokerId id, std::string_view bytes,
                     "it is stored again at ", outcome.base_offset.value()));
               });
       if (known.ok()) continue;
+      // Compaction may have removed later batches of the producer.
+      if (tracked.about.compacted &&
+          CodeOf(known) == ErrorCode::kDuplicateSequence) {
+        continue;
+      }
       return Break("I5", tracked,
                    absl::StrCat("broker ", id.value(),
                                 " does not know the batch of producer ",

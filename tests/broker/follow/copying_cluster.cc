@@ -338,6 +338,16 @@ void CopyingCluster::Elect(int32_t leader, const std::vector<int32_t>& isr) {
   ApplyMetadata();
 }
 
+void CopyingCluster::Reassign(const std::vector<int32_t>& replicas) {
+  builder_.Add([&](internal::v1::ClusterRecord& record) {
+    auto* change = record.mutable_partition_change();
+    change->set_topic_id(key_.topic.ToString());
+    change->set_has_replicas(true);
+    for (const int32_t id : replicas) change->add_replicas(id);
+  });
+  ApplyMetadata();
+}
+
 void CopyingCluster::LoseLog(BrokerId broker, const image::PartitionState& now,
                              internal::v1::PartitionChangeRecord* change) {
   // The last in-sync replica keeps its role.

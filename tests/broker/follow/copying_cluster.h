@@ -77,6 +77,7 @@ class CopyingCluster {
 
   // Changes leader and in-sync replicas, as controllers do.
   void Elect(int32_t leader, const std::vector<int32_t>& isr);
+  void Reassign(const std::vector<int32_t>& replicas);
   // Applies the metadata on all brokers, and runs what follows from it.
   void ApplyMetadata();
 
