@@ -196,11 +196,12 @@ void FollowerRole::Append(const CopiedBatches& batches) {
     status = log_->AppendAsFollower(
         {.header = batch.header, .slices = batch.slices});
   }
+  // Also after an error, because earlier batches may have been appended.
+  deps_.syncer->OnAppended();
   if (!status.ok()) return Fail(status);
   if (deps_.disk != nullptr) deps_.disk->Wrote(batches.bytes);
   deps_.metrics->copied_bytes()->Add(batches.bytes);
   SetMarks(batches.high_watermark, batches.log_start);
-  deps_.syncer->OnAppended();
   Report();
 }
 

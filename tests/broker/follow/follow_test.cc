@@ -348,6 +348,26 @@ TEST(FollowTest, AFollowerWithAFullDiskLeavesTheIsrAtOnce) {
   EXPECT_THAT(cluster.state().isr, ElementsAre(kFirst, kSecond));
 }
 
+TEST(FollowTest, AFollowerSyncsTheBatchesBeforeOneThatDoesNotFit) {
+  CopyingCluster cluster(41);
+  cluster.Produce(1, 1);
+  cluster.RunFor(absl::Milliseconds(100));
+  // It gets the next two batches in one frame, and has space for one.
+  cluster.Isolate(3, true);
+  cluster.Produce(1, 2);
+  cluster.Produce(1, 3);
+  cluster.RunFor(absl::Seconds(6));
+  cluster.FilesOf(3)->plan()->Fail({.action = support::FileAction::kWrite,
+                                    .path_part = ".log",
+                                    .after = 1,
+                                    .times = support::FaultPlan::kForEver,
+                                    .error = ENOSPC});
+  cluster.Isolate(3, false);
+  cluster.RunFor(absl::Seconds(3));
+  ASSERT_EQ(cluster.FactsOf(3).log_end, Offset(10));
+  EXPECT_EQ(cluster.FactsOf(3).durable_end, Offset(10));
+}
+
 TEST(FollowTest, ALeaderWithAFullDiskHandsOver) {
   CopyingCluster cluster(15);
   cluster.Produce(1, 1);
