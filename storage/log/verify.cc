@@ -311,8 +311,9 @@ void LogVerifier::CheckEpochs() {
   const Offset end = point_.has_value() ? point_->end : result_.log_end;
   EpochHistory expected = epochs_;
   for (EpochHistory* const history : {&*stored, &expected}) {
-    history->TruncateEnd(std::min(end, result_.log_end));
+    // The start first, because the durable point may not be above it.
     history->TruncateStart(result_.log_start);
+    history->TruncateEnd(std::min(end, result_.log_end));
   }
   // The history is written with the next records after all were deleted.
   const bool agrees =

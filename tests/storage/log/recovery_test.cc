@@ -5,6 +5,7 @@
 #include "storage/log/file_names.h"
 #include "storage/log/format.h"
 #include "storage/log/offset_file.h"
+#include "storage/log/verify.h"
 #include "tests/storage/log/recovery_fixture.h"
 
 namespace barnabas::log {
@@ -150,6 +151,17 @@ TEST_F(RecoveryTest, TheEpochCheckpointIsRebuiltFromTheLog) {
         << bad;
     EXPECT_EQ(Everything().at("leader-epoch-checkpoint"), good) << bad;
   }
+}
+
+TEST_F(RecoveryTest, ALogThatStartsAtItsDurablePointHasNoFindings) {
+  ASSERT_OK_AND_ASSIGN(const auto log, Open());
+  ASSERT_OK(AppendTo(log.get(), support::SimpleBatch(1, 1), 0));
+  ASSERT_OK(Flush(log.get()));
+  ASSERT_OK(AppendTo(log.get(), support::SimpleBatch(1, 2), 0));
+  ASSERT_OK(log->AdvanceStart(Offset(1)));
+  ASSERT_OK(Flush(log.get()));
+  ASSERT_OK_AND_ASSIGN(const auto verified, VerifyLog(&files_, "log"));
+  EXPECT_TRUE(verified.findings.empty()) << verified.findings[0].what;
 }
 
 TEST_F(RecoveryTest, WithoutADurablePointTheWholeLogIsRead) {
