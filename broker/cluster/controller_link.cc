@@ -17,7 +17,8 @@
 namespace barnabas::broker {
 namespace {
 
-constexpr char kMethod[] = "/barnabas.internal.v1.Controller/BrokerSession";
+constexpr char kSessionMethod[] =
+    "/barnabas.internal.v1.Controller/BrokerSession";
 // Until the controller has returned its intervals.
 constexpr absl::Duration kHeartbeatDefault = absl::Milliseconds(500);
 constexpr absl::Duration kSessionDefault = absl::Seconds(3);
@@ -133,8 +134,8 @@ void SessionStream::Dial() {
   endpoint_ = deps_.controllers->Current();
   failed_ = absl::OkStatus();
   heartbeat_wanted_ = false;
-  stream_ = rpc::ByteStream::Open(deps_.channels->Get(endpoint_), kMethod,
-                                  deps_.loop, this);
+  stream_ = rpc::ByteStream::Open(deps_.channels->Get(endpoint_),
+                                  kSessionMethod, deps_.loop, this);
   Register();
   Watch(kRegisterTimeout);
 }

@@ -24,7 +24,8 @@
 namespace barnabas::broker {
 namespace {
 
-constexpr char kMethod[] = "/barnabas.internal.v1.Controller/FollowMetadata";
+constexpr char kFollowMethod[] =
+    "/barnabas.internal.v1.Controller/FollowMetadata";
 // The controller sends a message every 250 ms, at least its committed end.
 constexpr absl::Duration kSilenceMax = absl::Milliseconds(1250);
 // One hundred times the size for the largest cluster.
@@ -114,7 +115,7 @@ void StreamFollower::WhenApplied(
 void StreamFollower::Dial() {
   endpoint_ = deps_.controllers->Current();
   snapshot_.clear();
-  stream_ = rpc::ByteStream::Open(deps_.channels->Get(endpoint_), kMethod,
+  stream_ = rpc::ByteStream::Open(deps_.channels->Get(endpoint_), kFollowMethod,
                                   deps_.loop, this);
   internal::v1::FollowMetadataRequest request;
   request.set_cluster_id(options_.cluster_id.ToString());

@@ -20,7 +20,7 @@ constexpr absl::Duration kCallTimeout = absl::Seconds(5);
 
 using AllocateResponse = internal::v1::AllocateProducerIdsResponse;
 
-absl::Status Stopping() {
+absl::Status BrokerStopping() {
   return MakeError(ErrorCode::kShuttingDown, "this broker is stopping",
                    "call another broker");
 }
@@ -36,7 +36,7 @@ class PrefetchedBlock final : public ProducerIdBlock {
     deps_.loop->PostAlways(
         [self = alive_, this, done = std::move(done)]() mutable {
           if (*self) return Take(std::move(done));
-          done(Stopping());
+          done(BrokerStopping());
         });
   }
 
@@ -81,7 +81,7 @@ void PrefetchedBlock::Stop() {
   waiters_.clear();
   for (Waiter& waiter : waiters) {
     deps_.loop->Cancel(waiter.timer);
-    waiter.done(Stopping());
+    waiter.done(BrokerStopping());
   }
 }
 

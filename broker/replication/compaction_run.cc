@@ -20,7 +20,7 @@ constexpr int kDurableTriesMax = 1500;
 constexpr int64_t kRunBytesMin = 4 * kKiB;
 constexpr int64_t kRunBytesMax = 4 * kMiB;
 // Delay before the next attempt if the worker pool is full.
-constexpr absl::Duration kWorkerRetry = absl::Milliseconds(20);
+constexpr absl::Duration kCleanerRetry = absl::Milliseconds(20);
 
 void AddTo(const log::CompactionReport& pass, log::CompactionReport* sum) {
   sum->counts.records_removed += pass.counts.records_removed;
@@ -127,7 +127,7 @@ void CompactionRun::RunJob() {
         [self, ran, began] { self->Advance(ran, began); });
   });
   if (taken) return;
-  partition_->loop()->After(kWorkerRetry,
+  partition_->loop()->After(kCleanerRetry,
                             [self = shared_from_this()] { self->RunJob(); });
 }
 

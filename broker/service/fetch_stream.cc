@@ -19,7 +19,7 @@ constexpr int64_t kLingerMaxMs = kMinuteMs;
 // Most bytes in frames that are held back. Above this, they are sent.
 constexpr int64_t kHeldBytesMax = 2 * kFrameBytesCeiling;
 
-absl::Status Broken(std::string_view what, std::string_view hint) {
+absl::Status FetchProtocolError(std::string_view what, std::string_view hint) {
   return MakeError(ErrorCode::kProtocolError, what, hint);
 }
 
@@ -67,13 +67,14 @@ void FetchStream::OnMessage(const grpc::ByteBuffer& message) {
 
 absl::Status FetchStream::Take(const v1::FetchStreamRequest& message) {
   if (!opened_ && message.frame_case() != v1::FetchStreamRequest::kOpen) {
-    return Broken("the first frame of a stream is not Open",
-                  "send Open first, then wait for Ready");
+    return FetchProtocolError("the first frame of a stream is not Open",
+                              "send Open first, then wait for Ready");
   }
   switch (message.frame_case()) {
     case v1::FetchStreamRequest::kOpen:
       if (opened_)
-        return Broken("the stream has sent Open twice", "send Open once");
+        return FetchProtocolError("the stream has sent Open twice",
+                                  "send Open once");
       return TakeOpen(message.open());
     case v1::FetchStreamRequest::kAdd:
       return TakeAdd(message.add());
@@ -125,7 +126,8 @@ absl::Status FetchStream::TakeOpen(const v1::FetchOpen& open) {
 }
 
 absl::Status FetchStream::TakeCredit(int64_t bytes) {
-  if (bytes < 0) return Broken("credit is negative", "send a positive number");
+  if (bytes < 0)
+    return FetchProtocolError("credit is negative", "send a positive number");
   if (bytes > kFetchCreditBytesMax || credit_ + bytes > kFetchCreditBytesMax) {
     return MakeError(
         ErrorCode::kCreditExceeded,
@@ -139,11 +141,13 @@ absl::Status FetchStream::TakeCredit(int64_t bytes) {
 
 absl::Status FetchStream::TakeAdd(const v1::AddSession& add) {
   if (add.session() == 0) {
-    return Broken("the session number is 0", "number sessions from 1");
+    return FetchProtocolError("the session number is 0",
+                              "number sessions from 1");
   }
   if (sessions_.contains(add.session())) {
-    return Broken(absl::StrCat("session ", add.session(), " exists already"),
-                  "remove a session before you use its number again");
+    return FetchProtocolError(
+        absl::StrCat("session ", add.session(), " exists already"),
+        "remove a session before you use its number again");
   }
   if (sessions_.size() >= static_cast<size_t>(kSessionsPerStreamMax)) {
     FailSession(add.session(),
@@ -199,8 +203,8 @@ absl::Status FetchStream::TakeChange(const v1::ChangeSession& change) {
     case v1::ChangeSession::CHANGE_NOT_SET:
       break;
   }
-  return Broken("a ChangeSession message contains no change",
-                "set pause, resume, seek or drop");
+  return FetchProtocolError("a ChangeSession message contains no change",
+                            "set pause, resume, seek or drop");
 }
 
 absl::Status FetchStream::Seek(const v1::Position& position,

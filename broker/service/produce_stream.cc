@@ -27,7 +27,8 @@ v1::Acks AcksOr(v1::Acks acks, v1::Acks otherwise) {
   return acks == v1::ACKS_UNSPECIFIED ? otherwise : acks;
 }
 
-absl::Status Broken(std::string_view what, std::string_view hint) {
+absl::Status ProduceProtocolError(std::string_view what,
+                                  std::string_view hint) {
   return MakeError(ErrorCode::kProtocolError, what, hint);
 }
 
@@ -67,13 +68,14 @@ absl::Status ProduceStream::Take(std::shared_ptr<Received> received,
   const v1::ProduceStreamRequest& message = received->view.message;
   const bool is_open = message.frame_case() == v1::ProduceStreamRequest::kOpen;
   if (!opened_ && !is_open) {
-    return Broken("the first frame of a stream is not Open",
-                  "send Open first, then wait for Ready");
+    return ProduceProtocolError("the first frame of a stream is not Open",
+                                "send Open first, then wait for Ready");
   }
   switch (message.frame_case()) {
     case v1::ProduceStreamRequest::kOpen:
       if (opened_)
-        return Broken("the stream has sent Open twice", "send Open once");
+        return ProduceProtocolError("the stream has sent Open twice",
+                                    "send Open once");
       return TakeOpen(message.open());
     case v1::ProduceStreamRequest::kProduce:
       return TakeFrame(std::move(received), bytes);

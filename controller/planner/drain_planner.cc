@@ -100,8 +100,8 @@ void HandOver(const PlanContext& context, BrokerId broker,
   }
 }
 
-void Fail(int32_t id, std::string_view not_done, const absl::Status& status,
-          v1::BrokerResult& result) {
+void FailDrain(int32_t id, std::string_view not_done,
+               const absl::Status& status, v1::BrokerResult& result) {
   *result.mutable_error() = ToProto(ItemError(
       "broker", absl::StrCat(id), not_done, status, "barnabas broker list"));
 }
@@ -178,7 +178,7 @@ absl::StatusOr<command::Planned<v1::DrainBrokersResponse>> PlanDrain(
     result.set_broker_id(id);
     const auto broker = Known(context.image, id, seen);
     if (!broker.ok()) {
-      Fail(id, "drained", broker.status(), result);
+      FailDrain(id, "drained", broker.status(), result);
       continue;
     }
     result.set_changed(!(*broker)->draining);
@@ -202,7 +202,7 @@ absl::StatusOr<command::Planned<v1::UndrainBrokersResponse>> PlanUndrain(
     result.set_broker_id(id);
     const auto broker = Known(context.image, id, seen);
     if (!broker.ok()) {
-      Fail(id, "undrained", broker.status(), result);
+      FailDrain(id, "undrained", broker.status(), result);
       continue;
     }
     result.set_changed((*broker)->draining);
@@ -232,7 +232,7 @@ PlanDecommission(const PlanContext& context,
                               result);
     }
     if (!status.ok()) {
-      Fail(id, "decommissioned", status, result);
+      FailDrain(id, "decommissioned", status, result);
       continue;
     }
     result.set_changed(true);

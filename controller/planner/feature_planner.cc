@@ -16,9 +16,9 @@
 namespace barnabas::planner {
 namespace {
 
-constexpr char kHint[] = "barnabas cluster features";
+constexpr char kFeatureHint[] = "barnabas cluster features";
 
-absl::Status Refused(const std::string& what, std::string_view hint) {
+absl::Status FeatureRefused(const std::string& what, std::string_view hint) {
   return MakeError(ErrorCode::kFeatureUpdateFailed, what, hint);
 }
 
@@ -29,16 +29,17 @@ absl::Status CheckNode(const v1::NodeFeature& node, int32_t level) {
   const std::string who = absl::StrCat(
       node.controller() ? "controller " : "broker ", node.node_id());
   if (node.max_level() == 0) {
-    return Refused(absl::StrCat(who,
-                                " is not reached, so it is not known what it "
-                                "understands"),
-                   "start it, or take its vote: barnabas quorum remove");
+    return FeatureRefused(
+        absl::StrCat(who,
+                     " is not reached, so it is not known what it "
+                     "understands"),
+        "start it, or take its vote: barnabas quorum remove");
   }
-  return Refused(absl::StrCat(who, " understands levels ", node.min_level(),
-                              "…", node.max_level()),
-                 node.controller()
-                     ? "run a newer version of it"
-                     : "run a newer version of it, or decommission it");
+  return FeatureRefused(absl::StrCat(who, " understands levels ",
+                                     node.min_level(), "…", node.max_level()),
+                        node.controller()
+                            ? "run a newer version of it"
+                            : "run a newer version of it, or decommission it");
 }
 
 absl::Status CheckUpdate(const PlanContext& context,
@@ -52,7 +53,7 @@ absl::Status CheckUpdate(const PlanContext& context,
                      return range.name == update.name();
                    })) {
     return MakeError(ErrorCode::kInvalidRequest, "there is no such feature",
-                     kHint);
+                     kFeatureHint);
   }
   if (!seen.insert(update.name()).second) {
     return MakeError(ErrorCode::kInvalidRequest,
@@ -64,18 +65,19 @@ absl::Status CheckUpdate(const PlanContext& context,
   if (update.level() == level) {
     return MakeError(ErrorCode::kNothingToChange,
                      absl::StrCat("it stands at level ", level, " already"),
-                     kHint);
+                     kFeatureHint);
   }
   if (update.level() < level) {
-    return Refused(absl::StrCat("it stands at level ", level,
-                                ", and levels only rise: records of it may be "
-                                "in the log"),
-                   kHint);
+    return FeatureRefused(
+        absl::StrCat("it stands at level ", level,
+                     ", and levels only rise: records of it may be "
+                     "in the log"),
+        kFeatureHint);
   }
   if (update.level() > image::kReleasedLevel) {
-    return Refused(absl::StrCat("the highest level of this release is ",
-                                image::kReleasedLevel),
-                   kHint);
+    return FeatureRefused(absl::StrCat("the highest level of this release is ",
+                                       image::kReleasedLevel),
+                          kFeatureHint);
   }
   for (const v1::NodeFeature& node :
        view::NodesOf(context.image, voters, update.name())) {
@@ -96,10 +98,11 @@ absl::StatusOr<command::Planned<v1::UpdateFeaturesResponse>> PlanUpdateFeatures(
   for (const v1::FeatureUpdate& update : request.updates()) {
     v1::FeatureResult& result = *response.add_results();
     result.set_name(update.name());
-    const absl::Status status = ItemError(
-        "feature", update.name(),
-        absl::StrCat("raised to level ", update.level()),
-        CheckUpdate(context, updates.voters, update, seen, result), kHint);
+    const absl::Status status =
+        ItemError("feature", update.name(),
+                  absl::StrCat("raised to level ", update.level()),
+                  CheckUpdate(context, updates.voters, update, seen, result),
+                  kFeatureHint);
     if (!status.ok()) {
       result.clear_level();
       *result.mutable_error() = ToProto(status);

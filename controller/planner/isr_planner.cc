@@ -26,10 +26,10 @@ namespace {
 using image::PartitionState;
 using internal::v1::PartitionProposal;
 
-constexpr char kHint[] = "apply the latest metadata and propose again";
+constexpr char kProposalHint[] = "apply the latest metadata and propose again";
 
-absl::Status Refused(ErrorCode code, const std::string& what) {
-  return MakeError(code, what, kHint);
+absl::Status ProposalRefused(ErrorCode code, const std::string& what) {
+  return MakeError(code, what, kProposalHint);
 }
 
 absl::Status CheckCaller(const image::ClusterImage& image,
@@ -83,13 +83,13 @@ class Proposals {
   absl::Status Add(const PartitionProposal& proposal) {
     const std::optional<TopicId> topic = TopicId::Parse(proposal.topic_id());
     if (!topic.has_value() || image_.FindTopic(*topic) == nullptr) {
-      return Refused(ErrorCode::kUnknownTopic, "no topic has this id");
+      return ProposalRefused(ErrorCode::kUnknownTopic, "no topic has this id");
     }
     const TopicPartition key{*topic, PartitionIndex(proposal.partition())};
     const PartitionState* const present = Find(key);
     if (present == nullptr) {
-      return Refused(ErrorCode::kUnknownPartition,
-                     "the topic has no such partition");
+      return ProposalRefused(ErrorCode::kUnknownPartition,
+                             "the topic has no such partition");
     }
     if (WasCarriedOut(proposal, *present)) return absl::OkStatus();
     RETURN_IF_ERROR(CheckEpochs(proposal, *present));
@@ -108,9 +108,10 @@ class Proposals {
                          after.leader != caller_;
     Commit(key, *present, std::move(after));
     if (!deposed) return absl::OkStatus();
-    return Refused(ErrorCode::kFencedLeaderEpoch,
-                   absl::StrCat("the followers cannot connect to broker ",
-                                caller_.value(), ", so another one leads now"));
+    return ProposalRefused(
+        ErrorCode::kFencedLeaderEpoch,
+        absl::StrCat("the followers cannot connect to broker ", caller_.value(),
+                     ", so another one leads now"));
   }
 
  private:
@@ -166,7 +167,7 @@ class Proposals {
   absl::Status CheckEpochs(const PartitionProposal& proposal,
                            const PartitionState& present) const {
     if (present.leader_epoch.value() != proposal.leader_epoch()) {
-      return Refused(
+      return ProposalRefused(
           ErrorCode::kFencedLeaderEpoch,
           absl::StrCat("the leader epoch is ", present.leader_epoch.value(),
                        ", not ", proposal.leader_epoch()));
@@ -176,19 +177,19 @@ class Proposals {
       hint.broker = present.leader;
       hint.epoch = present.leader_epoch;
       hint.metadata_version = image_.version();
-      return WithLeader(Refused(ErrorCode::kNotLeader,
-                                absl::StrCat("broker ", caller_.value(),
-                                             " does not lead it")),
+      return WithLeader(ProposalRefused(ErrorCode::kNotLeader,
+                                        absl::StrCat("broker ", caller_.value(),
+                                                     " does not lead it")),
                         hint);
     }
     if (present.partition_epoch.value() == proposal.partition_epoch()) {
       return absl::OkStatus();
     }
     return WithConflict(
-        Refused(ErrorCode::kVersionMismatch,
-                absl::StrCat("the partition epoch is ",
-                             present.partition_epoch.value(), ", not ",
-                             proposal.partition_epoch())),
+        ProposalRefused(ErrorCode::kVersionMismatch,
+                        absl::StrCat("the partition epoch is ",
+                                     present.partition_epoch.value(), ", not ",
+                                     proposal.partition_epoch())),
         ConflictDetail{proposal.partition_epoch(),
                        present.partition_epoch.value()});
   }
@@ -210,9 +211,10 @@ class Proposals {
 
   absl::Status ChangeLeader(BrokerId successor, PartitionState& after) const {
     if (!Contains(after.isr, successor) || !IsLive(image_, successor)) {
-      return Refused(ErrorCode::kIneligibleReplica,
-                     absl::StrCat("broker ", successor.value(),
-                                  " is not in sync, fenced or stopping"));
+      return ProposalRefused(
+          ErrorCode::kIneligibleReplica,
+          absl::StrCat("broker ", successor.value(),
+                       " is not in sync, fenced or stopping"));
     }
     after.leader = successor;
     return absl::OkStatus();
@@ -236,8 +238,8 @@ class Proposals {
     } else {
       return absl::OkStatus();
     }
-    return Refused(ErrorCode::kIneligibleReplica,
-                   absl::StrCat("broker ", id.value(), " ", why));
+    return ProposalRefused(ErrorCode::kIneligibleReplica,
+                           absl::StrCat("broker ", id.value(), " ", why));
   }
 
   absl::Status ChangeInSync(const TopicPartition& key,
@@ -316,7 +318,7 @@ PlanAlterPartitions(const PlanContext& context,
     const absl::Status status =
         ItemError("partition",
                   absl::StrCat(proposal.topic_id(), "-", proposal.partition()),
-                  "changed", proposals.Add(proposal), kHint);
+                  "changed", proposals.Add(proposal), kProposalHint);
     if (!status.ok()) *result.mutable_error() = ToProto(status);
   }
   auto planned = FinishPlan(context, /*validate_only=*/false,

@@ -19,7 +19,7 @@ namespace barnabas::planner {
 namespace {
 
 constexpr int32_t kReplicas = 3;
-constexpr char kMinInSync[] = "min.insync.replicas";
+constexpr char kOffsetsMinInSync[] = "min.insync.replicas";
 
 // Other values would lose or refuse commits. The topic has its own values, so
 // the cluster's defaults do not apply.
@@ -51,7 +51,7 @@ v1::CreateTopic DescribeTopic(int32_t partitions, int32_t replicas) {
     setting->set_value(value);
   };
   for (const auto& [key, value] : kFixedSettings) add(key, value);
-  add(kMinInSync, MinInSyncFor(replicas));
+  add(kOffsetsMinInSync, MinInSyncFor(replicas));
   return topic;
 }
 
@@ -91,10 +91,10 @@ absl::StatusOr<Records> PlanOffsetsReplicas(const PlanContext& context) {
   }
   const image::SettingMap& settings =
       context.image.Settings(image::ConfigScope::kTopic, topic->id.ToString());
-  const auto minimum = settings.find(kMinInSync);
+  const auto minimum = settings.find(kOffsetsMinInSync);
   if (minimum == settings.end() || minimum->second != MinInSyncFor(fewest)) {
-    const internal::v1::ClusterRecord setting =
-        TopicSettingRecord(topic->id, {kMinInSync, MinInSyncFor(fewest)});
+    const internal::v1::ClusterRecord setting = TopicSettingRecord(
+        topic->id, {kOffsetsMinInSync, MinInSyncFor(fewest)});
     ASSIGN_OR_RETURN(Records records,
                      PlanSettingEffects(context, {setting}, topic));
     records.push_back(setting);
@@ -105,7 +105,7 @@ absl::StatusOr<Records> PlanOffsetsReplicas(const PlanContext& context) {
 }
 
 absl::Status CheckOffsetsSetting(const std::string& key) {
-  bool fixed = key == kMinInSync;
+  bool fixed = key == kOffsetsMinInSync;
   for (const auto& setting : kFixedSettings) fixed |= key == setting.first;
   if (!fixed) return absl::OkStatus();
   return WithSetting(

@@ -18,10 +18,10 @@
 namespace barnabas::planner {
 namespace {
 
-constexpr std::string_view kHint = "barnabas broker list";
+constexpr std::string_view kPartitionHint = "barnabas broker list";
 
 absl::Status BadAssignment(const std::string& what) {
-  return MakeError(ErrorCode::kInvalidReplicaAssignment, what, kHint);
+  return MakeError(ErrorCode::kInvalidReplicaAssignment, what, kPartitionHint);
 }
 
 absl::Status CheckReplicaList(const image::ClusterImage& image, int index,
@@ -94,20 +94,20 @@ absl::StatusOr<placement::Assignment> PlaceReplicas(
                   draining == 0
                       ? std::string("no broker is live")
                       : absl::StrCat("all ", draining, " live brokers drain"),
-                  kHint),
+                  kPartitionHint),
         1000);
   }
   if (factor < 1 || factor > kReplicationFactorMax) {
     return MakeError(ErrorCode::kInvalidReplicationFactor,
                      absl::StrCat("replication factor ", factor,
                                   " is not in 1…", kReplicationFactorMax),
-                     kHint);
+                     kPartitionHint);
   }
   if (factor > live) {
     return MakeError(ErrorCode::kInvalidReplicationFactor,
                      absl::StrCat("replication factor ", factor, " > ",
                                   CandidateText(live, draining)),
-                     kHint);
+                     kPartitionHint);
   }
   request.partitions = partitions;
   request.factor = factor;

@@ -26,13 +26,13 @@
 namespace barnabas::planner {
 namespace {
 
-using Brokers = std::vector<BrokerId>;
+using MoveBrokers = std::vector<BrokerId>;
 using image::PartitionState;
 
-constexpr char kHint[] = "barnabas broker list";
+constexpr char kMoveHint[] = "barnabas broker list";
 
 absl::Status BadReplicas(const std::string& what) {
-  return MakeError(ErrorCode::kInvalidReplicaAssignment, what, kHint);
+  return MakeError(ErrorCode::kInvalidReplicaAssignment, what, kMoveHint);
 }
 
 // The error for a partition of which not all replicas find a live broker.
@@ -45,7 +45,8 @@ absl::Status TooFewBrokers(size_t replicas) {
 }
 
 absl::Status CheckReplicas(const image::ClusterImage& image,
-                           const Brokers& present, const Brokers& wanted) {
+                           const MoveBrokers& present,
+                           const MoveBrokers& wanted) {
   if (wanted.empty() ||
       static_cast<int64_t>(wanted.size()) > kReplicationFactorMax) {
     return BadReplicas(absl::StrCat(wanted.size(), " replicas, not 1…",
@@ -68,16 +69,16 @@ absl::Status CheckReplicas(const image::ClusterImage& image,
 }
 
 // Gives the partition the replicas `wanted`, or begins the move to them.
-void Move(const Brokers& wanted, int32_t min_in_sync,
+void Move(const MoveBrokers& wanted, int32_t min_in_sync,
           PartitionState& partition) {
   // The replicas without those that an unfinished move was about to add. The
   // leader and the last in-sync replica stay until another one can replace
   // them.
   const PartitionState before = partition;
-  Brokers present;
+  MoveBrokers present;
   for (BrokerId id : before.replicas) {
     if (!Contains(before.adding, id) || id == before.leader ||
-        before.isr == Brokers{id}) {
+        before.isr == MoveBrokers{id}) {
       present.push_back(id);
     }
   }
@@ -87,7 +88,7 @@ void Move(const Brokers& wanted, int32_t min_in_sync,
   partition.replicas.insert(partition.replicas.end(),
                             partition.removing.begin(),
                             partition.removing.end());
-  const Brokers dropped = Without(before.replicas, partition.replicas);
+  const MoveBrokers dropped = Without(before.replicas, partition.replicas);
   partition.elr = Without(before.elr, dropped);
   if (!dropped.empty()) {
     SetInSync(Without(before.isr, dropped), min_in_sync, partition);
@@ -103,8 +104,8 @@ class Moves {
 
   // Adds a result if the partition changes or `wanted` is not valid, or in any
   // case if the request names the partition.
-  void Add(const image::TopicState& topic, int32_t index, const Brokers& wanted,
-           bool named) {
+  void Add(const image::TopicState& topic, int32_t index,
+           const MoveBrokers& wanted, bool named) {
     const PartitionState& before = topic.partitions[index];
     const TopicPartition key{topic.id, PartitionIndex(index)};
     absl::Status status =
@@ -126,7 +127,7 @@ class Moves {
   // Only `found` remain for a partition whose replicas should be as many as
   // `before`.
   void AddWithFewer(const image::TopicState& topic, int32_t index,
-                    const Brokers& before, const Brokers& found) {
+                    const MoveBrokers& before, const MoveBrokers& found) {
     absl::Status error = TooFewBrokers(before.size());
     if (!topic.IsInternal() || found.empty()) {
       return AddFailure(topic.name, index, std::move(error));
@@ -177,7 +178,7 @@ class Moves {
     const std::string name = absl::StrCat(result.partition().topic(), ":",
                                           result.partition().partition());
     *result.mutable_error() = ToProto(
-        ItemError("partition", name, "moved", std::move(status), kHint));
+        ItemError("partition", name, "moved", std::move(status), kMoveHint));
   }
 
   const PlanContext& context_;
@@ -214,7 +215,7 @@ class Spread {
   }
 
   // Number of `others` in the rack of `broker`.
-  int64_t SameRack(BrokerId broker, const Brokers& others) const {
+  int64_t SameRack(BrokerId broker, const MoveBrokers& others) const {
     const std::string& rack = racks_.at(broker);
     return std::count_if(others.begin(), others.end(), [&](BrokerId id) {
       const auto found = racks_.find(id);
@@ -224,7 +225,7 @@ class Spread {
 
   // Returns the best further broker for a partition on `others`, or kNoBroker.
   // Prefers brokers below their quota, if there are quotas.
-  BrokerId Choose(const Brokers& others,
+  BrokerId Choose(const MoveBrokers& others,
                   const std::map<BrokerId, int64_t>& quotas = {}) const {
     using Rank = std::tuple<int64_t, bool, int64_t>;
     BrokerId best = kNoBroker;
@@ -248,7 +249,7 @@ class Spread {
 };
 
 // The replicas that a partition keeps after an unfinished move.
-Brokers TargetOf(const PartitionState& partition) {
+MoveBrokers TargetOf(const PartitionState& partition) {
   return Without(partition.replicas, partition.removing);
 }
 
@@ -281,7 +282,7 @@ absl::StatusOr<std::set<BrokerId>> SelectBrokers(
                        absl::StrCat("partitions not moved: no broker has the "
                                     "id ",
                                     id),
-                       kHint);
+                       kMoveHint);
     }
     brokers.insert(BrokerId(id));
   }
@@ -304,7 +305,7 @@ void MoveOff(const image::ClusterImage& image, const std::set<BrokerId>& off,
   for (const image::TopicState* topic : topics) {
     for (size_t i = 0; i < topic->partitions.size(); ++i) {
       const auto index = static_cast<int32_t>(i);
-      Brokers wanted = TargetOf(topic->partitions[i]);
+      MoveBrokers wanted = TargetOf(topic->partitions[i]);
       const bool concerned =
           std::any_of(wanted.begin(), wanted.end(),
                       [&](BrokerId id) { return off.count(id) > 0; });
@@ -313,7 +314,7 @@ void MoveOff(const image::ClusterImage& image, const std::set<BrokerId>& off,
       for (BrokerId& id : wanted) {
         if (off.count(id) == 0) continue;
         // The brokers that the others replace do not count for the racks.
-        Brokers rest;
+        MoveBrokers rest;
         for (BrokerId other : wanted) {
           if (off.count(other) == 0) rest.push_back(other);
         }
@@ -326,8 +327,9 @@ void MoveOff(const image::ClusterImage& image, const std::set<BrokerId>& off,
       if (found) {
         moves.Add(*topic, index, wanted, /*named=*/false);
       } else {
-        moves.AddWithFewer(*topic, index, TargetOf(topic->partitions[i]),
-                           Without(wanted, Brokers(off.begin(), off.end())));
+        moves.AddWithFewer(
+            *topic, index, TargetOf(topic->partitions[i]),
+            Without(wanted, MoveBrokers(off.begin(), off.end())));
       }
     }
   }
@@ -371,8 +373,8 @@ absl::Status MoveOver(const image::ClusterImage& image,
   for (const image::TopicState* topic : topics) {
     for (size_t i = 0; i < topic->partitions.size(); ++i) {
       const auto index = static_cast<int32_t>(i);
-      const Brokers before = TargetOf(topic->partitions[i]);
-      Brokers wanted;
+      const MoveBrokers before = TargetOf(topic->partitions[i]);
+      MoveBrokers wanted;
       for (BrokerId id : before) {
         const auto load = spread.loads().find(id);
         if (load == spread.loads().end() || load->second >= quotas.at(id)) {
@@ -426,7 +428,7 @@ absl::Status MoveNamed(const image::ClusterImage& image,
                      "the call names it more than once", "name it once");
   }
   const PartitionState& partition = topic->partitions[index];
-  Brokers wanted;
+  MoveBrokers wanted;
   for (int32_t id : asked.replicas()) wanted.push_back(BrokerId(id));
   if (asked.cancel()) {
     if (!wanted.empty()) {
@@ -513,7 +515,7 @@ Records PlanMoreReplicas(const PlanContext& context,
     const PartitionState& before = topic.partitions[i];
     // A move that an operator began ends first.
     if (!before.HasLeader() || !before.removing.empty()) continue;
-    Brokers wanted = before.replicas;
+    MoveBrokers wanted = before.replicas;
     while (std::ssize(wanted) < replicas) {
       const BrokerId next = spread.Choose(wanted);
       if (next == kNoBroker) break;

@@ -13,11 +13,11 @@
 namespace barnabas::planner {
 namespace {
 
-constexpr std::string_view kHint =
+constexpr std::string_view kNameHint =
     "1 to 249 of letters, digits, '.', '_', '-': barnabas topic create NAME";
 
-absl::Status Refuse(std::string_view what) {
-  return MakeError(ErrorCode::kInvalidTopicName, what, kHint);
+absl::Status RefuseName(std::string_view what) {
+  return MakeError(ErrorCode::kInvalidTopicName, what, kNameHint);
 }
 
 bool IsAllowed(unsigned char letter) {
@@ -30,22 +30,23 @@ char Folded(char letter) { return letter == '.' ? '_' : letter; }
 }  // namespace
 
 absl::Status CheckTopicName(std::string_view name) {
-  if (name.empty()) return Refuse("the name is empty");
+  if (name.empty()) return RefuseName("the name is empty");
   if (name.size() > static_cast<size_t>(kTopicNameLengthMax)) {
-    return Refuse(absl::StrCat("the name has ", name.size(),
-                               " characters, at most ", kTopicNameLengthMax));
+    return RefuseName(absl::StrCat("the name has ", name.size(),
+                                   " characters, at most ",
+                                   kTopicNameLengthMax));
   }
   if (name == "." || name == "..") {
-    return Refuse("the name is that of a folder");
+    return RefuseName("the name is that of a folder");
   }
   const auto bad = std::find_if_not(name.begin(), name.end(), IsAllowed);
   if (bad != name.end()) {
-    return Refuse(absl::StrCat("the name has '",
-                               absl::CHexEscape(absl::string_view(&*bad, 1)),
-                               "' at position ", bad - name.begin() + 1));
+    return RefuseName(absl::StrCat(
+        "the name has '", absl::CHexEscape(absl::string_view(&*bad, 1)),
+        "' at position ", bad - name.begin() + 1));
   }
   if (name.substr(0, 2) == "__") {
-    return Refuse("names that begin with \"__\" belong to the system");
+    return RefuseName("names that begin with \"__\" belong to the system");
   }
   return absl::OkStatus();
 }

@@ -35,7 +35,7 @@ log::LogConfig Config() {
   return config;
 }
 
-absl::Status Damaged(Offset offset, const std::string& what) {
+absl::Status DamagedLog(Offset offset, const std::string& what) {
   return MakeError(
       ErrorCode::kCorruptLog,
       absl::StrCat("metadata log at offset ", offset.value(), ": ", what),
@@ -49,7 +49,7 @@ absl::StatusOr<QuorumEntry> EntryOf(const record::BatchView& batch) {
   record::RecordView view;
   ASSIGN_OR_RETURN(const bool found, reader.Next(&view));
   if (!found || batch.header.record_count != 1 || !view.value.has_value()) {
-    return Damaged(
+    return DamagedLog(
         batch.header.base_offset,
         "the batch does not contain exactly one record with a value");
   }
@@ -110,8 +110,8 @@ absl::StatusOr<std::vector<QuorumEntry>> DurableLog::Read(
     ASSIGN_OR_RETURN(QuorumEntry entry, EntryOf(*batch));
     if (entry.offset < from) continue;
     if (entry.offset != from.Plus(static_cast<int64_t>(entries.size()))) {
-      return Damaged(batch->header.base_offset,
-                     "there is a gap between the offsets");
+      return DamagedLog(batch->header.base_offset,
+                        "there is a gap between the offsets");
     }
     entries.push_back(std::move(entry));
   }

@@ -13,13 +13,14 @@
 namespace barnabas::quorum {
 namespace {
 
-constexpr int kVersion = 1;
+constexpr int kHardStateVersion = 1;
 
 std::string PathOf(const std::string& directory) {
   return absl::StrCat(directory, "/", kHardStateName);
 }
 
-absl::Status Damaged(const std::string& path, const std::string& what) {
+absl::Status DamagedHardState(const std::string& path,
+                              const std::string& what) {
   return MakeError(ErrorCode::kCorruptLog, absl::StrCat(path, ": ", what),
                    "restore the directory from another voter; with a wrong "
                    "vote, two leaders could be elected");
@@ -31,7 +32,7 @@ absl::StatusOr<int32_t> NumberOf(const log::KeyValues& lines,
   const std::optional<std::string> text = log::ValueOf(lines, key);
   int32_t number = 0;
   if (!text.has_value() || !absl::SimpleAtoi(*text, &number) || number < 0) {
-    return Damaged(path, absl::StrCat("no valid ", std::string(key)));
+    return DamagedHardState(path, absl::StrCat("no valid ", std::string(key)));
   }
   return number;
 }
@@ -46,11 +47,12 @@ absl::StatusOr<HardState> ReadHardState(env::FileSystem* files,
   if (!text.has_value()) return HardState{};
   ASSIGN_OR_RETURN(const log::KeyValues lines, log::OpenText(*text, path));
   ASSIGN_OR_RETURN(const int32_t version, NumberOf(lines, "version", path));
-  if (version != kVersion) {
-    return MakeError(ErrorCode::kUnsupportedFormat,
-                     absl::StrCat(path, " has version ", version,
-                                  ", this program supports ", kVersion),
-                     "start the version that wrote it");
+  if (version != kHardStateVersion) {
+    return MakeError(
+        ErrorCode::kUnsupportedFormat,
+        absl::StrCat(path, " has version ", version, ", this program supports ",
+                     kHardStateVersion),
+        "start the version that wrote it");
   }
   HardState state;
   ASSIGN_OR_RETURN(const int32_t term, NumberOf(lines, "term", path));
@@ -60,7 +62,8 @@ absl::StatusOr<HardState> ReadHardState(env::FileSystem* files,
   const std::optional<std::string> id = log::ValueOf(lines, "vote_directory");
   const std::optional<Uuid> voted =
       id.has_value() ? Uuid::Parse(*id) : std::nullopt;
-  if (!voted.has_value()) return Damaged(path, "no valid vote_directory");
+  if (!voted.has_value())
+    return DamagedHardState(path, "no valid vote_directory");
   state.vote = VoterKey{NodeId(vote), *voted};
   return state;
 }
@@ -69,7 +72,7 @@ absl::Status WriteHardState(env::FileSystem* files,
                             const std::string& directory,
                             const HardState& state) {
   log::KeyValues lines = {
-      {"version", absl::StrCat(kVersion)},
+      {"version", absl::StrCat(kHardStateVersion)},
       {"term", state.term.ToString()},
   };
   if (state.vote.has_value()) {

@@ -13,7 +13,7 @@
 namespace barnabas::quorum {
 namespace {
 
-constexpr absl::Duration kTick = absl::Milliseconds(10);
+constexpr absl::Duration kMembersTick = absl::Milliseconds(10);
 
 absl::Status Refused(const std::string& what) {
   return MakeError(ErrorCode::kInvalidRequest, what, "barnabas quorum status");
@@ -44,7 +44,7 @@ MemberFacts RaftMembers::FactsOf(const raft::Voter& member, bool votes) const {
   const auto peer = peers.find(member.key);
   if (peer == peers.end()) return facts;
   facts.log_end = peer->second.match().Next();
-  facts.silent = kTick * peer->second.silent_ticks();
+  facts.silent = kMembersTick * peer->second.silent_ticks();
   return facts;
 }
 

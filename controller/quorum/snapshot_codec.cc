@@ -33,7 +33,8 @@ uint32_t NumberAt(std::string_view bytes, size_t position) {
   return number;
 }
 
-absl::Status Damaged(const std::string& where, const std::string& what) {
+absl::Status DamagedSnapshot(const std::string& where,
+                             const std::string& what) {
   return MakeError(
       ErrorCode::kCorruptLog, absl::StrCat(where, ": ", what),
       "the controller uses an older snapshot or requests it again");
@@ -62,7 +63,7 @@ absl::StatusOr<Snapshot> OpenSnapshot(std::string_view bytes,
                                       const Uuid& cluster_id,
                                       const std::string& where) {
   if (bytes.size() < kFixedBytes || bytes.substr(0, 8) != kMagic) {
-    return Damaged(where, "is not a metadata snapshot");
+    return DamagedSnapshot(where, "is not a metadata snapshot");
   }
   // Version 1 does not include the version in the checksum; later ones do.
   // Therefore a flipped bit in the version is damage, and not a snapshot of a
@@ -79,14 +80,14 @@ absl::StatusOr<Snapshot> OpenSnapshot(std::string_view bytes,
   }
   if (version != kVersion ||
       checksum != record::Crc32c(bytes.substr(kSealBytes))) {
-    return Damaged(where, "its checksum does not match");
+    return DamagedSnapshot(where, "its checksum does not match");
   }
   const size_t head_size = NumberAt(bytes, kSealBytes);
   internal::v1::SnapshotHeader header;
   if (head_size > bytes.size() - kFixedBytes ||
       !header.ParseFromArray(bytes.data() + kFixedBytes,
                              static_cast<int>(head_size))) {
-    return Damaged(where, "its header cannot be read");
+    return DamagedSnapshot(where, "its header cannot be read");
   }
   if (header.cluster_id() != cluster_id.ToString()) {
     return MakeError(

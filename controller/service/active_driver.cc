@@ -16,7 +16,7 @@
 namespace barnabas::controller {
 namespace {
 
-absl::Status Stopping() {
+absl::Status DriverStopping() {
   return MakeError(ErrorCode::kShuttingDown, "this controller is stopping",
                    "call another controller");
 }
@@ -64,10 +64,10 @@ void ActiveDriver::Stop() {
   waiting_.clear();
   for (auto& [id, done] : waiting) done(OutcomeUnknown());
   const auto reads = std::exchange(reads_, {});
-  for (const auto& [index, done] : reads) (*done)(Stopping());
+  for (const auto& [index, done] : reads) (*done)(DriverStopping());
   auto sessions = std::move(sessions_);
   sessions_.clear();
-  for (auto& [id, sink] : sessions) sink->End(Stopping());
+  for (auto& [id, sink] : sessions) sink->End(DriverStopping());
 }
 
 void ActiveDriver::Submit(active::AdminRequest request, Done done) {
@@ -75,13 +75,14 @@ void ActiveDriver::Submit(active::AdminRequest request, Done done) {
   auto shared = std::make_shared<Done>(std::move(done));
   const bool taken =
       deps_.loop->Post([this, shared, request = std::move(request)]() mutable {
-        if (stopped_ || drained_.has_value()) return (*shared)(Stopping());
+        if (stopped_ || drained_.has_value())
+          return (*shared)(DriverStopping());
         const active::CorrelationId id(next_id_++);
         waiting_.emplace(id, std::move(*shared));
         Step(active::Request{id, std::move(request)});
       });
   if (taken) return;
-  (*shared)(stopped_ ? Stopping()
+  (*shared)(stopped_ ? DriverStopping()
                      : MakeError(ErrorCode::kOverloaded,
                                  "too many requests wait for the controller",
                                  "try again later"));
@@ -90,19 +91,19 @@ void ActiveDriver::Submit(active::AdminRequest request, Done done) {
 void ActiveDriver::ReadCurrent(ReadDone done) {
   auto shared = std::make_shared<ReadDone>(std::move(done));
   if (deps_.loop->Post([this, shared] { BeginRead(shared); })) return;
-  (*shared)(stopped_ ? Stopping()
+  (*shared)(stopped_ ? DriverStopping()
                      : MakeError(ErrorCode::kOverloaded,
                                  "too many requests wait for the controller",
                                  "try again later"));
 }
 
 void ActiveDriver::BeginRead(std::shared_ptr<ReadDone> done) {
-  if (stopped_) return (*done)(Stopping());
+  if (stopped_) return (*done)(DriverStopping());
   // The error contains the leader.
   const absl::Status ready = core_.CheckReady();
   if (!ready.ok()) return (*done)(ready);
   deps_.quorum->ConfirmRead([this, done](absl::StatusOr<LogIndex> confirmed) {
-    if (stopped_) return (*done)(Stopping());
+    if (stopped_) return (*done)(DriverStopping());
     if (!confirmed.ok()) {
       const absl::Status now = core_.CheckReady();
       return (*done)(now.ok() ? confirmed.status() : now);
@@ -126,7 +127,7 @@ active::SessionId ActiveDriver::OpenSession(
     const internal::v1::RegisterBroker& frame) {
   const active::SessionId id(next_id_++);
   if (stopped_) {
-    sink->End(Stopping());
+    sink->End(DriverStopping());
     return id;
   }
   sessions_.emplace(id, std::move(sink));

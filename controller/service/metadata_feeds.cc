@@ -23,7 +23,7 @@ constexpr absl::Duration kTick = absl::Milliseconds(250);
 // enough for an election.
 constexpr int kLeaderlessMax = 12;
 
-absl::Status Stopping() {
+absl::Status FeedsStopping() {
   return MakeError(ErrorCode::kShuttingDown, "this controller is stopping",
                    "follow another controller");
 }
@@ -198,7 +198,7 @@ void MetadataFeeds::Start() {
 
 void MetadataFeeds::Stop() {
   stopped_ = true;
-  EndAll(Stopping());
+  EndAll(FeedsStopping());
 }
 
 void MetadataFeeds::EndAll(const absl::Status& status) {
@@ -214,7 +214,7 @@ MetadataFeeds::Reactor* MetadataFeeds::Open(
 
 absl::Status MetadataFeeds::Check(
     const internal::v1::FollowMetadataRequest& request) const {
-  if (stopped_) return Stopping();
+  if (stopped_) return FeedsStopping();
   if (feeds_.size() >= static_cast<size_t>(kFeedsMax)) {
     return MakeError(
         ErrorCode::kOverloaded,

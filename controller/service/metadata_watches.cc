@@ -17,7 +17,7 @@ namespace {
 
 constexpr int64_t kHeartbeatMinMs = 100;
 
-absl::Status Stopping() {
+absl::Status WatchesStopping() {
   return MakeError(ErrorCode::kShuttingDown, "this controller is stopping",
                    "watch the metadata on another node");
 }
@@ -141,7 +141,8 @@ void MetadataWatches::Start() {
 
 void MetadataWatches::Stop() {
   stopped_ = true;
-  for (const std::shared_ptr<Watch>& watch : watches_) watch->End(Stopping());
+  for (const std::shared_ptr<Watch>& watch : watches_)
+    watch->End(WatchesStopping());
 }
 
 MetadataWatches::Reactor* MetadataWatches::Open(
@@ -153,7 +154,7 @@ MetadataWatches::Reactor* MetadataWatches::Open(
 
 absl::Status MetadataWatches::Check(
     const v1::WatchMetadataRequest& request) const {
-  if (stopped_) return Stopping();
+  if (stopped_) return WatchesStopping();
   if (watches_.size() >= kWatchesMax) {
     return MakeError(
         ErrorCode::kOverloaded,

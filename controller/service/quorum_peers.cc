@@ -14,7 +14,7 @@
 namespace barnabas::controller {
 namespace {
 
-absl::Status Stopping() {
+absl::Status PeersStopping() {
   return MakeError(ErrorCode::kShuttingDown, "this controller is stopping",
                    "reconnect later");
 }
@@ -155,7 +155,7 @@ PeerReactor* StreamPeers::Peer(grpc::CallbackServerContext*) {
 
 absl::Status StreamPeers::OnSessionOpened(
     const std::shared_ptr<PeerSession>& session) {
-  if (stopped_) return Stopping();
+  if (stopped_) return PeersStopping();
   std::shared_ptr<PeerSession>& newest = sessions_[*session->peer()];
   if (newest != nullptr) {
     newest->End(MakeError(ErrorCode::kSessionExpired,
@@ -192,7 +192,7 @@ void StreamPeers::Stop() {
   stopped_ = true;
   probe_.Stop();
   links_.clear();
-  for (auto& [key, session] : sessions_) session->End(Stopping());
+  for (auto& [key, session] : sessions_) session->End(PeersStopping());
   sessions_.clear();
 }
 

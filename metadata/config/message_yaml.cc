@@ -41,8 +41,8 @@ class Place {
   std::vector<std::string>& faults_;
 };
 
-std::string UnknownKey(const Descriptor& message, const std::string& path,
-                       const std::string& key) {
+std::string UnknownYamlKey(const Descriptor& message, const std::string& path,
+                           const std::string& key) {
   std::vector<std::string> names;
   for (int i = 0; i < message.field_count(); ++i) {
     names.push_back(message.field(i)->name());
@@ -65,8 +65,8 @@ std::string Wanted(const FieldDescriptor& field) {
   return "a whole number";
 }
 
-std::optional<int64_t> ParseNumber(const FieldDescriptor& field,
-                                   const std::string& text) {
+std::optional<int64_t> ParseYamlNumber(const FieldDescriptor& field,
+                                       const std::string& text) {
   std::optional<int64_t> number;
   if (absl::EndsWith(field.name(), "_ms")) {
     number = ParseMilliseconds(text);
@@ -105,7 +105,7 @@ void SetScalar(const FieldDescriptor& field, const std::string& name,
       return reflection->SetBool(&message, &field, text == "true");
     case FieldDescriptor::CPPTYPE_INT32:
     case FieldDescriptor::CPPTYPE_INT64: {
-      const std::optional<int64_t> number = ParseNumber(field, text);
+      const std::optional<int64_t> number = ParseYamlNumber(field, text);
       if (!number.has_value()) return refuse();
       if (field.cpp_type() == FieldDescriptor::CPPTYPE_INT32) {
         reflection->SetInt32(&message, &field, static_cast<int32_t>(*number));
@@ -150,7 +150,8 @@ class YamlReader {
       const FieldDescriptor* field =
           message.GetDescriptor()->FindFieldByName(key);
       if (field == nullptr) {
-        At(entry.first).Fault(UnknownKey(*message.GetDescriptor(), path, key));
+        At(entry.first)
+            .Fault(UnknownYamlKey(*message.GetDescriptor(), path, key));
       } else if (!seen.insert(key).second) {
         At(entry.first)
             .Fault(absl::StrCat("key \"", path, key, "\" is given twice"));
@@ -254,7 +255,7 @@ void MergeOverride(std::string_view assignment,
     }
     field = owner->GetDescriptor()->FindFieldByName(part);
     if (field == nullptr) {
-      return place.Fault(UnknownKey(*owner->GetDescriptor(), path, part));
+      return place.Fault(UnknownYamlKey(*owner->GetDescriptor(), path, part));
     }
     absl::StrAppend(&path, part, ".");
   }

@@ -14,9 +14,9 @@
 namespace barnabas::view {
 namespace {
 
-v1::DescribedSetting Describe(const image::ClusterImage& image,
-                              const SettingScope& scope,
-                              const config::Setting& setting) {
+v1::DescribedSetting DescribeSetting(const image::ClusterImage& image,
+                                     const SettingScope& scope,
+                                     const config::Setting& setting) {
   const config::EffectiveValue effective =
       config::Effective(image, setting, scope.key);
   v1::DescribedSetting message;
@@ -65,7 +65,7 @@ absl::StatusOr<v1::DescribeConfigResponse> DescribeConfig(
   for (const config::Setting* setting :
        config::SettingsOf(scope.target.scope)) {
     if (!keys.empty() && keys.count(setting->key) == 0) continue;
-    *response.add_settings() = Describe(image, scope, *setting);
+    *response.add_settings() = DescribeSetting(image, scope, *setting);
   }
   return response;
 }

@@ -14,8 +14,8 @@
 namespace barnabas::view {
 namespace {
 
-void AddTopic(const image::TopicState& topic,
-              v1::ListReassignmentsResponse& response) {
+void AddMovesOfTopic(const image::TopicState& topic,
+                     v1::ListReassignmentsResponse& response) {
   for (size_t i = 0; i < topic.partitions.size(); ++i) {
     const image::PartitionState& partition = topic.partitions[i];
     if (partition.adding.empty() && partition.removing.empty()) continue;
@@ -58,7 +58,8 @@ absl::StatusOr<v1::ListReassignmentsResponse> ListReassignments(
     named.insert(topic->id);
   }
   image.ForEachTopic([&](const image::TopicState& topic) {
-    if (named.empty() || named.count(topic.id) > 0) AddTopic(topic, response);
+    if (named.empty() || named.count(topic.id) > 0)
+      AddMovesOfTopic(topic, response);
   });
   response.set_metadata_version(image.version().value());
   return response;

@@ -8,12 +8,12 @@
 namespace barnabas::env {
 namespace {
 
-constexpr size_t kThreadNameMax = 15;
+constexpr size_t kWorkerNameMax = 15;
 
 }  // namespace
 
 ThreadPool::ThreadPool(const Options& options)
-    : name_(options.name.substr(0, kThreadNameMax)),
+    : name_(options.name.substr(0, kWorkerNameMax)),
       tasks_max_(options.tasks_max) {
   CHECK_GT(options.threads, 0) << "a pool needs a thread";
   threads_.reserve(static_cast<size_t>(options.threads));

@@ -17,7 +17,7 @@ namespace {
 
 constexpr std::string_view kChecksumKey = "checksum=";
 
-absl::Status Damaged(const std::string& path, std::string_view why) {
+absl::Status DamagedCheckpoint(const std::string& path, std::string_view why) {
   return MakeError(ErrorCode::kCorruptLog,
                    absl::StrCat(path, " is damaged: ", AsAbsl(why)),
                    "restore the file from a copy; nothing was changed");
@@ -58,7 +58,7 @@ absl::StatusOr<std::optional<std::string>> ReadSmallFile(
   RETURN_IF_ERROR(file.status());
   ASSIGN_OR_RETURN(const int64_t size, (*file)->Size());
   if (size > kSmallFileBytesMax) {
-    return Damaged(path, absl::StrCat("it has ", size, " bytes"));
+    return DamagedCheckpoint(path, absl::StrCat("it has ", size, " bytes"));
   }
   std::string contents(static_cast<size_t>(size), '\0');
   ASSIGN_OR_RETURN(const size_t got,
@@ -79,11 +79,11 @@ absl::StatusOr<KeyValues> OpenText(std::string_view text,
                                    const std::string& path) {
   const size_t at = text.rfind(kChecksumKey);
   if (at == std::string_view::npos) {
-    return Damaged(path, "its checksum line is missing");
+    return DamagedCheckpoint(path, "its checksum line is missing");
   }
   const std::string_view body = text.substr(0, at);
   if (text.substr(at) != ChecksumLine(body)) {
-    return Damaged(path, "its checksum does not match");
+    return DamagedCheckpoint(path, "its checksum does not match");
   }
   KeyValues lines;
   std::string_view rest = body;
@@ -92,7 +92,7 @@ absl::StatusOr<KeyValues> OpenText(std::string_view text,
     const std::string_view line = rest.substr(0, end);
     const size_t equals = line.find('=');
     if (end == std::string_view::npos || equals == std::string_view::npos) {
-      return Damaged(path, "a line does not have the form key=value");
+      return DamagedCheckpoint(path, "a line does not have the form key=value");
     }
     lines.emplace_back(line.substr(0, equals), line.substr(equals + 1));
     rest.remove_prefix(end + 1);

@@ -21,7 +21,7 @@ using record::StoreBigEndian;
 
 constexpr uint32_t kMagic = 0x42445031;  // "BDP1"
 constexpr size_t kSlotBytes = 68;
-constexpr size_t kBodyPosition = 8;
+constexpr size_t kSlotBodyPosition = 8;
 constexpr int64_t kSlotDistance = 512;
 
 using Slot = std::array<char, kSlotBytes>;
@@ -40,8 +40,8 @@ Slot Encode(const DurablePoint& point) {
   StoreBigEndian(point.index.times.crc, to + 48);
   StoreBigEndian(point.index.max.timestamp_ms, to + 52);
   StoreBigEndian(point.index.max.offset.value(), to + 60);
-  StoreBigEndian(record::Crc32c(std::string_view(to + kBodyPosition,
-                                                 kSlotBytes - kBodyPosition)),
+  StoreBigEndian(record::Crc32c(std::string_view(
+                     to + kSlotBodyPosition, kSlotBytes - kSlotBodyPosition)),
                  to + 4);
   return slot;
 }
@@ -52,7 +52,7 @@ std::optional<DurablePoint> Decode(std::string_view bytes) {
   const char* const from = bytes.data();
   if (LoadBigEndian<uint32_t>(from) != kMagic ||
       LoadBigEndian<uint32_t>(from + 4) !=
-          record::Crc32c(bytes.substr(kBodyPosition))) {
+          record::Crc32c(bytes.substr(kSlotBodyPosition))) {
     return std::nullopt;
   }
   DurablePoint point;

@@ -52,7 +52,7 @@ bool MayExistBeforeFormat(std::string_view name) {
   return name == "identity.tmp" || name == "lost+found" || name == "lock";
 }
 
-std::string Describe(const Identity& identity) {
+std::string DescribeIdentity(const Identity& identity) {
   return absl::StrCat(identity.role, " ", identity.node_id.value(),
                       " of cluster ", identity.cluster_id.ToString());
 }
@@ -94,10 +94,10 @@ absl::Status WriteIdentity(env::FileSystem* files, const std::string& directory,
   const absl::StatusOr<Identity> found = ReadIdentity(files, directory);
   if (found.ok() && *found == identity) return absl::OkStatus();
   if (found.ok()) {
-    return MakeError(
-        ErrorCode::kWrongIdentity,
-        absl::StrCat(directory, " already belongs to ", Describe(*found)),
-        "use another directory");
+    return MakeError(ErrorCode::kWrongIdentity,
+                     absl::StrCat(directory, " already belongs to ",
+                                  DescribeIdentity(*found)),
+                     "use another directory");
   }
   if (CodeOf(found.status()) != ErrorCode::kNotFormatted) {
     return found.status();
@@ -132,7 +132,7 @@ absl::Status RequireIdentity(const Identity& found, NodeId node_id,
                    cluster_id ? " of cluster " + cluster_id->ToString() : "");
   return MakeError(ErrorCode::kWrongIdentity,
                    absl::StrCat("the data directory belongs to ",
-                                Describe(found), ", not to ", wanted),
+                                DescribeIdentity(found), ", not to ", wanted),
                    "use another directory for this node; nothing was changed");
 }
 

@@ -16,7 +16,7 @@
 namespace barnabas::log {
 namespace {
 
-constexpr size_t kWindow = 64 * kKiB;
+constexpr size_t kInspectWindow = 64 * kKiB;
 
 absl::StatusOr<Offset> BaseOf(const std::string& path,
                               std::string_view suffix) {
@@ -49,7 +49,7 @@ SegmentInspection::SegmentInspection(std::unique_ptr<env::File> file,
                                      int64_t size_bytes)
     : file_(std::move(file)),
       size_bytes_(size_bytes),
-      walk_(file_.get(), 0, size_bytes, WalkDepth::kHeaders, kWindow) {}
+      walk_(file_.get(), 0, size_bytes, WalkDepth::kHeaders, kInspectWindow) {}
 
 absl::StatusOr<std::unique_ptr<SegmentInspection>> SegmentInspection::Open(
     env::FileSystem* files, const std::string& path) {

@@ -17,7 +17,7 @@ namespace {
 
 using TimeMatch = PartitionLog::TimeMatch;
 
-constexpr size_t kWindow = 64 * kKiB;
+constexpr size_t kReadWindow = 64 * kKiB;
 
 // Headers checked before a read, to avoid reading a batch that does not fit. In
 // a read of more batches than this, a part of one additional batch is
@@ -206,7 +206,7 @@ absl::StatusOr<std::optional<TimeMatch>> LogReader::FindTimeIn(
     }
   }
   BatchWalk walk(segment.file().get(), position, segment.size(),
-                 WalkDepth::kHeaders, kWindow);
+                 WalkDepth::kHeaders, kReadWindow);
   while (true) {
     ASSIGN_OR_RETURN(const std::optional<BatchWalk::Step> step, walk.Next());
     if (!step.has_value() || step->header.base_offset >= snapshot_.end) {
@@ -261,7 +261,7 @@ absl::StatusOr<std::optional<TimeMatch>> LogReader::FindMaxIn(
   }
   ASSIGN_OR_RETURN(const int64_t from, segment.Locate(snapshot_.start));
   BatchWalk walk(segment.file().get(), from, segment.size(),
-                 WalkDepth::kHeaders, kWindow);
+                 WalkDepth::kHeaders, kReadWindow);
   std::optional<TimeMatch> best;
   while (true) {
     ASSIGN_OR_RETURN(const std::optional<BatchWalk::Step> step, walk.Next());

@@ -51,7 +51,7 @@ absl::Status Remove(env::FileSystem* files, const std::string& directory,
   return absl::OkStatus();
 }
 
-absl::Status Refuse(std::string_view why) {
+absl::Status RefuseSwap(std::string_view why) {
   return MakeError(ErrorCode::kCorruptLog,
                    absl::StrCat(AsAbsl(why),
                                 ", in a compacted segment; nothing was "
@@ -72,13 +72,13 @@ absl::StatusOr<Offset> EndOfSwap(env::FileSystem* files,
   while (true) {
     const absl::StatusOr<std::optional<BatchWalk::Step>> step = walk.Next();
     if (CodeOf(step.status()) == ErrorCode::kCorruptRecord) {
-      return Refuse(AsStd(step.status().message()));
+      return RefuseSwap(AsStd(step.status().message()));
     }
     RETURN_IF_ERROR(step.status());
     if (!step->has_value()) return end;
     // The checksum does not cover the offset.
     if ((*step)->header.base_offset < end) {
-      return Refuse(absl::StrCat(
+      return RefuseSwap(absl::StrCat(
           file->path(), " at position ", (*step)->position, ": offset ",
           (*step)->header.base_offset.value(), " instead of ", end.value()));
     }
@@ -122,7 +122,7 @@ absl::Status FinishSwaps(env::FileSystem* files, const std::string& directory) {
     // The segment must end where an existing one begins.
     if (!std::binary_search(listing.segments.begin(), listing.segments.end(),
                             end)) {
-      return Refuse(absl::StrCat(
+      return RefuseSwap(absl::StrCat(
           JoinPath(directory, FileName(base, kLogSuffix, kSwapSuffix)),
           " ends at offset ", end.value(), ", where no segment begins"));
     }

@@ -17,7 +17,7 @@
 namespace barnabas::record {
 namespace {
 
-constexpr int8_t kCodecBitsMax = 4;
+constexpr int8_t kReadableCodecMax = 4;
 // The key of a control record consists of version and type.
 constexpr size_t kControlKeyBytes = 4;
 
@@ -240,7 +240,7 @@ absl::Status RecordReader::Check(absl::Span<const std::string_view> pieces,
                                          ", its header contains ",
                                          absl::Hex(header_.crc)));
   }
-  if (header_.CodecBits() > kCodecBitsMax) {
+  if (header_.CodecBits() > kReadableCodecMax) {
     return MakeError(ErrorCode::kUnsupportedCompression,
                      absl::StrCat("batch at offset ", base, ": codec ",
                                   header_.CodecBits(), " is not known"),

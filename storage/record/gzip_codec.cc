@@ -11,7 +11,7 @@
 namespace barnabas::record {
 namespace {
 
-constexpr int kGzipWindow = 15 + 16;
+constexpr int kGzipWindowBits = 15 + 16;
 constexpr int kMemoryLevel = 8;
 constexpr size_t kChunkMax = std::numeric_limits<uInt>::max();
 
@@ -35,7 +35,7 @@ class Deflater {
     }
     Close();
     stream_ = z_stream{};
-    if (deflateInit2(&stream_, level, Z_DEFLATED, kGzipWindow, kMemoryLevel,
+    if (deflateInit2(&stream_, level, Z_DEFLATED, kGzipWindowBits, kMemoryLevel,
                      Z_DEFAULT_STRATEGY) != Z_OK) {
       return nullptr;
     }
@@ -55,19 +55,19 @@ class Deflater {
   int level_ = 0;
 };
 
-class Inflater {
+class GzipDecoder {
  public:
-  Inflater() = default;
-  Inflater(const Inflater&) = delete;
-  Inflater& operator=(const Inflater&) = delete;
-  ~Inflater() {
+  GzipDecoder() = default;
+  GzipDecoder(const GzipDecoder&) = delete;
+  GzipDecoder& operator=(const GzipDecoder&) = delete;
+  ~GzipDecoder() {
     if (open_) inflateEnd(&stream_);
   }
 
   z_stream* Fresh() {
     if (open_) return inflateReset(&stream_) == Z_OK ? &stream_ : nullptr;
     stream_ = z_stream{};
-    if (inflateInit2(&stream_, kGzipWindow) != Z_OK) return nullptr;
+    if (inflateInit2(&stream_, kGzipWindowBits) != Z_OK) return nullptr;
     open_ = true;
     return &stream_;
   }
@@ -111,7 +111,7 @@ absl::Status GzipDecompress(std::string_view input, int64_t bytes_max,
   if (input.size() > kChunkMax) {
     return NotOfCodecError("gzip", "the input is larger than 4 GiB");
   }
-  thread_local Inflater inflater;
+  thread_local GzipDecoder inflater;
   z_stream* stream = inflater.Fresh();
   if (stream == nullptr) return ZlibError("inflateInit2");
   InflateBuffer buffer(output, input.size() * 4, bytes_max);

@@ -18,8 +18,8 @@
 namespace barnabas::chaos {
 namespace {
 
-constexpr absl::Duration kPatience = absl::Seconds(60);
-constexpr absl::Duration kLook = absl::Milliseconds(20);
+constexpr absl::Duration kFaultPatience = absl::Seconds(60);
+constexpr absl::Duration kFaultPoll = absl::Milliseconds(20);
 // Much less than the session timeout of 3 s, so that load cannot extend it
 // beyond that.
 constexpr int64_t kPauseMsMax = 800;
@@ -28,7 +28,7 @@ constexpr int64_t kStartMsMax = 250;
 constexpr int64_t kStopMsMax = 60;
 constexpr int64_t kStartsMax = 4;
 
-absl::Status NotProven(std::string_view what) {
+absl::Status FaultNotProven(std::string_view what) {
   return MakeError(ErrorCode::kInternal, what);
 }
 
@@ -104,7 +104,7 @@ absl::Status FaultInjector::Inject(Fault fault) {
     case Fault::kStopController:
       return StopController();
   }
-  return NotProven("no such fault");
+  return FaultNotProven("no such fault");
 }
 
 absl::StatusOr<v1::BrokerInfo> FaultInjector::LookUpBroker() const {
@@ -112,30 +112,31 @@ absl::StatusOr<v1::BrokerInfo> FaultInjector::LookUpBroker() const {
       v1::Discovery::NewStub(cluster_->Dial(cluster_->peer_endpoint()));
   const env::SystemClock clock;
   std::string why = "no broker is known";
-  while (clock.Monotonic() < kPatience) {
+  while (clock.Monotonic() < kFaultPatience) {
     grpc::ClientContext context;
     context.set_wait_for_ready(true);
-    context.set_deadline(e2e::Deadline(kPatience));
+    context.set_deadline(e2e::Deadline(kFaultPatience));
     v1::DescribeClusterResponse response;
     const grpc::Status status = stub->DescribeCluster(
         &context, v1::DescribeClusterRequest(), &response);
     if (status.ok() && response.brokers_size() == 1) return response.brokers(0);
     // A controller that has just started must read its log first.
     if (!status.ok()) why = status.error_message();
-    RETURN_IF_ERROR(Let(cluster_->controller(), kLook));
+    RETURN_IF_ERROR(Let(cluster_->controller(), kFaultPoll));
   }
-  return NotProven(why);
+  return FaultNotProven(why);
 }
 
 absl::Status FaultInjector::AwaitState(v1::BrokerState state) {
   const env::SystemClock clock;
-  while (clock.Monotonic() < kPatience) {
+  while (clock.Monotonic() < kFaultPatience) {
     ASSIGN_OR_RETURN(const v1::BrokerInfo broker, LookUpBroker());
     if (broker.state() == state) return absl::OkStatus();
-    RETURN_IF_ERROR(Let(cluster_->controller(), kLook));
+    RETURN_IF_ERROR(Let(cluster_->controller(), kFaultPoll));
   }
-  return NotProven(absl::StrCat("the controller never says that the broker is ",
-                                v1::BrokerState_Name(state)));
+  return FaultNotProven(
+      absl::StrCat("the controller never says that the broker is ",
+                   v1::BrokerState_Name(state)));
 }
 
 absl::Status FaultInjector::ReviveBroker(const v1::BrokerInfo& before) {
@@ -144,7 +145,7 @@ absl::Status FaultInjector::ReviveBroker(const v1::BrokerInfo& before) {
   ASSIGN_OR_RETURN(const v1::BrokerInfo after, LookUpBroker());
   if (after.incarnation_id() == before.incarnation_id() ||
       after.epoch() <= before.epoch()) {
-    return NotProven(absl::StrCat(
+    return FaultNotProven(absl::StrCat(
         "incarnation ", before.incarnation_id(), " of epoch ", before.epoch(),
         " became ", after.incarnation_id(), " of epoch ", after.epoch()));
   }
@@ -195,7 +196,7 @@ absl::Status FaultInjector::PauseBrokerUntilFenced() {
   if (after.incarnation_id() == before.incarnation_id()) {
     return absl::OkStatus();
   }
-  return NotProven("the broker that was paused is another one now");
+  return FaultNotProven("the broker that was paused is another one now");
 }
 
 absl::Status FaultInjector::PauseController() {
@@ -221,7 +222,7 @@ absl::Status FaultInjector::StopBroker() {
   ASSIGN_OR_RETURN(const v1::BrokerInfo before, LookUpBroker());
   RETURN_IF_ERROR(StopProven(cluster_->broker()));
   if (e2e::ReadText(cluster_->broker_data() + "/clean-stop").empty()) {
-    return NotProven("the broker stopped without its clean marker");
+    return FaultNotProven("the broker stopped without its clean marker");
   }
   return ReviveBroker(before);
 }

@@ -17,12 +17,12 @@
 namespace barnabas::chaos {
 namespace {
 
-constexpr absl::Duration kPatience = absl::Seconds(60);
+constexpr absl::Duration kReadPatience = absl::Seconds(60);
 
 std::unique_ptr<grpc::ClientContext> Context(const ClientSet& set) {
   auto context = std::make_unique<grpc::ClientContext>();
   context->set_wait_for_ready(true);
-  context->set_deadline(absl::ToChronoTime(set.clock->Wall() + kPatience));
+  context->set_deadline(absl::ToChronoTime(set.clock->Wall() + kReadPatience));
   return context;
 }
 
@@ -94,7 +94,7 @@ absl::StatusOr<History::Range> AskEnd(const ClientSet& set, const LogFacts& log,
   v1::ListOffsetsRequest request;
   request.mutable_topic()->set_name(log.topic);
   request.add_partitions(log.partition);
-  const absl::Duration until = set.clock->Monotonic() + kPatience;
+  const absl::Duration until = set.clock->Monotonic() + kReadPatience;
   while (set.clock->Monotonic() < until) {
     v1::ListOffsetsResponse response;
     RETURN_IF_ERROR(

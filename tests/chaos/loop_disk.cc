@@ -22,7 +22,7 @@
 namespace barnabas::chaos {
 namespace {
 
-constexpr absl::Duration kPatience = absl::Seconds(60);
+constexpr absl::Duration kDiskPatience = absl::Seconds(60);
 
 // EXT4_IOC_SHUTDOWN, _IOR('X', 125, __u32), and its flag that drops the
 // journal; the kernel's header for users lacks them.
@@ -66,7 +66,7 @@ LoopDisk::~LoopDisk() {
 absl::Status LoopDisk::Run(const std::vector<std::string>& command) const {
   const std::string output = folder_ + "/disk.txt";
   e2e::NodeProcess process(command, output);
-  const std::optional<int> code = process.WaitForExit(kPatience);
+  const std::optional<int> code = process.WaitForExit(kDiskPatience);
   if (code == 0) return absl::OkStatus();
   return MakeError(ErrorCode::kInternal,
                    absl::StrCat(absl::StrJoin(command, " "),

@@ -38,8 +38,8 @@ namespace {
 constexpr int64_t kDiskBytes = int64_t{512} << 20;
 // The least number of records acknowledged before each power failure, and after
 // it.
-constexpr int64_t kBefore = 400;
-constexpr int64_t kAfter = 400;
+constexpr int64_t kBeforeCut = 400;
+constexpr int64_t kAfterCut = 400;
 // The power fails up to this many records later, which can be any time between
 // two background syncs.
 constexpr uint64_t kLaterMax = 1500;
@@ -90,7 +90,7 @@ TEST(PowerCut, RecordsAcknowledgedAsDurableAreKept) {
   for (int round = 0; round < rounds; ++round) {
     SCOPED_TRACE(absl::StrCat("round ", round));
     bits = SplitMix64(bits);
-    const int64_t count = kBefore + static_cast<int64_t>(bits % kLaterMax);
+    const int64_t count = kBeforeCut + static_cast<int64_t>(bits % kLaterMax);
     ASSERT_TRUE(load.AwaitAcknowledged(load.acknowledged(), count))
         << load.first_failure() << "\n"
         << e2e::ReadText(cluster.broker_output());
@@ -107,7 +107,7 @@ TEST(PowerCut, RecordsAcknowledgedAsDurableAreKept) {
     ASSERT_FALSE(HasFatalFailure());
     load.NoteCut();
     load.Jump();
-    ASSERT_TRUE(load.AwaitAcknowledged(load.acknowledged(), kAfter))
+    ASSERT_TRUE(load.AwaitAcknowledged(load.acknowledged(), kAfterCut))
         << load.first_failure() << "\n"
         << e2e::ReadText(cluster.broker_output());
   }
@@ -118,7 +118,7 @@ TEST(PowerCut, RecordsAcknowledgedAsDurableAreKept) {
             << judgement.ToString() << "\n";
   EXPECT_TRUE(judgement.Holds()) << "the history lies in " << history;
   EXPECT_EQ(judgement.unknown, 0);
-  EXPECT_GE(judgement.acknowledged, rounds * (kBefore + kAfter));
+  EXPECT_GE(judgement.acknowledged, rounds * (kBeforeCut + kAfterCut));
   EXPECT_GT(judgement.receipts_on_disk, 0);
   // The power failures had an effect.
   EXPECT_GT(judgement.forgotten, 0);

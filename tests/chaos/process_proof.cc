@@ -14,7 +14,7 @@
 namespace barnabas::chaos {
 namespace {
 
-constexpr absl::Duration kPatience = absl::Seconds(60);
+constexpr absl::Duration kProofPatience = absl::Seconds(60);
 constexpr absl::Duration kLook = absl::Milliseconds(1);
 
 absl::Status NotProven(std::string_view what) {
@@ -47,7 +47,7 @@ bool AllThreads(pid_t pid, bool stopped) {
 
 absl::Status AwaitThreads(e2e::NodeProcess* process, bool stopped) {
   const env::SystemClock clock;
-  while (clock.Monotonic() < kPatience) {
+  while (clock.Monotonic() < kProofPatience) {
     if (AllThreads(process->pid(), stopped)) return absl::OkStatus();
     RETURN_IF_ERROR(Let(process, kLook));
   }
@@ -77,7 +77,7 @@ absl::Status ResumeProven(e2e::NodeProcess* process) {
 
 absl::Status StopProven(e2e::NodeProcess* process) {
   process->Signal(SIGTERM);
-  const std::optional<int> code = process->WaitForExit(kPatience);
+  const std::optional<int> code = process->WaitForExit(kProofPatience);
   if (code == 0) return absl::OkStatus();
   return NotProven(absl::StrCat("SIGTERM led to exit code ",
                                 code.value_or(-1000), " instead of 0"));

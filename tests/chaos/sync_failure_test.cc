@@ -26,7 +26,7 @@
 namespace barnabas::chaos {
 namespace {
 
-constexpr absl::Duration kPatience = absl::Seconds(60);
+constexpr absl::Duration kSyncPatience = absl::Seconds(60);
 constexpr char kStrace[] = "/usr/bin/strace";
 
 // Makes every sync of a process fail until End; only of files below `path` if
@@ -44,7 +44,7 @@ class FailingSyncs {
   // Detaches strace.
   void End() {
     strace_.Signal(SIGTERM);
-    strace_.WaitForExit(kPatience);
+    strace_.WaitForExit(kSyncPatience);
   }
 
  private:
@@ -61,7 +61,7 @@ class FailingSyncs {
 
   absl::Status AwaitOutput(const std::string& wanted) {
     const env::SystemClock clock;
-    while (clock.Monotonic() < kPatience) {
+    while (clock.Monotonic() < kSyncPatience) {
       const std::string said = e2e::ReadText(output_);
       if (absl::StrContains(said, wanted)) return absl::OkStatus();
       if (strace_.WaitForExit(absl::Milliseconds(5)).has_value()) {
@@ -88,7 +88,7 @@ class SyncFailure : public testing::Test {
   std::unique_ptr<grpc::ClientContext> Context() const {
     auto context = std::make_unique<grpc::ClientContext>();
     context->set_wait_for_ready(true);
-    context->set_deadline(e2e::Deadline(kPatience));
+    context->set_deadline(e2e::Deadline(kSyncPatience));
     return context;
   }
 
@@ -199,7 +199,7 @@ TEST_F(SyncFailure, AControllerThatCannotSyncStopsAndNamesTheCause) {
       << "created without a sync";
   ASSERT_OK(failing.AwaitInjected());
   const std::optional<int> code =
-      cluster_->controller()->WaitForExit(kPatience);
+      cluster_->controller()->WaitForExit(kSyncPatience);
   EXPECT_EQ(code, 1);
   const std::string said =
       e2e::ReadText(cluster_->folder() + "/controller.txt");

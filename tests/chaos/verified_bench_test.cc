@@ -24,7 +24,7 @@ namespace {
 
 constexpr int kKills = 20;
 constexpr char kProgram[] = "tools/cli/barnabas";
-constexpr absl::Duration kPatience = absl::Minutes(2);
+constexpr absl::Duration kBenchPatience = absl::Minutes(2);
 // Records between two kills, so that the run ends shortly after the last one.
 constexpr int64_t kRecordsBetween = 1000;
 constexpr int64_t kRecords = 40000;
@@ -52,7 +52,7 @@ int64_t StoredRecords(const e2e::LocalCluster& cluster) {
 absl::Status AwaitStored(const e2e::LocalCluster& cluster, int64_t count,
                          e2e::NodeProcess* bench) {
   const env::SystemClock clock;
-  while (clock.Monotonic() < kPatience) {
+  while (clock.Monotonic() < kBenchPatience) {
     if (StoredRecords(cluster) >= count) return absl::OkStatus();
     RETURN_IF_ERROR(Let(bench, absl::Milliseconds(10)));
   }
@@ -81,7 +81,7 @@ TEST(VerifiedBench, HoldsAgainstABrokerKilledTwentyTimes) {
     cluster.WaitForBroker();
     ASSERT_FALSE(HasFatalFailure());
   }
-  const std::optional<int> code = bench.WaitForExit(kPatience);
+  const std::optional<int> code = bench.WaitForExit(kBenchPatience);
   const std::string said = e2e::ReadText(output);
   std::cout << said << "\n";
   EXPECT_EQ(code, 0) << said;

@@ -48,7 +48,7 @@ constexpr int64_t kFloodBytesMax = 512 * kMiB;
 // Memory that the allocator and gRPC may keep after an attack.
 constexpr int64_t kKeptBytesMax = 96 * kMiB;
 
-int PortOf(const LocalCluster& cluster) {
+int ListenerPort(const LocalCluster& cluster) {
   const std::string endpoint = cluster.client_endpoint();
   int port = 0;
   EXPECT_TRUE(absl::SimpleAtoi(endpoint.substr(endpoint.find(':') + 1), &port));
@@ -215,7 +215,7 @@ std::shared_ptr<grpc::Channel> Attack::others_;
 
 TEST_F(Attack, StreamsResetAsTheyOpen) {
   const auto attack = [] {
-    Http2Caller caller(PortOf(*cluster_));
+    Http2Caller caller(ListenerPort(*cluster_));
     EXPECT_TRUE(ResetsUntilCut(&caller)) << caller.sent_bytes();
   };
   ServeDuring({attack, attack});
@@ -225,7 +225,7 @@ TEST_F(Attack, EndlessHeaders) {
   // A literal with a declared length of about 268 million bytes (RFC 7541,
   // section 5.1), of which `bytes` are sent at a time.
   const auto literal = [](size_t bytes) {
-    Http2Caller caller(PortOf(*cluster_));
+    Http2Caller caller(ListenerPort(*cluster_));
     caller.Greet();
     caller.Send(http2::Frame(http2::kHeaders, 0, 1,
                              std::string("\x10\x01x\x7f\x80\xff\xff\x7f", 8)));
@@ -235,7 +235,7 @@ TEST_F(Attack, EndlessHeaders) {
         << bytes << ", " << caller.sent_bytes();
   };
   const auto small = [] {
-    Http2Caller caller(PortOf(*cluster_));
+    Http2Caller caller(ListenerPort(*cluster_));
     caller.Greet();
     caller.Send(http2::Frame(http2::kHeaders, 0, 1, http2::Header("a", "b")));
     std::string block;
@@ -260,7 +260,7 @@ TEST_F(Attack, UselessFrames) {
   std::vector<std::function<void()>> attacks;
   for (const std::string& frame : frames) {
     attacks.push_back([frame] {
-      Http2Caller caller(PortOf(*cluster_));
+      Http2Caller caller(ListenerPort(*cluster_));
       caller.Greet();
       caller.Send(HeadersOf(1, kFetchStream));
       EXPECT_TRUE(caller.FloodsUntilCut(frame, kFloodBytesMax))
@@ -273,7 +273,7 @@ TEST_F(Attack, UselessFrames) {
 TEST_F(Attack, IncompleteConnections) {
   std::vector<std::unique_ptr<Http2Caller>> callers;
   for (int i = 0; i < 400; ++i) {
-    callers.push_back(std::make_unique<Http2Caller>(PortOf(*cluster_)));
+    callers.push_back(std::make_unique<Http2Caller>(ListenerPort(*cluster_)));
     if (i % 4 != 0) callers.back()->Send("PRI * HTTP/2.0\r\n");
   }
   ServeDuring({[&] {
@@ -295,7 +295,7 @@ TEST_F(Attack, NoFreeFileDescriptors) {
   {
     std::vector<std::unique_ptr<Http2Caller>> callers;
     for (int i = 0; i < 100; ++i) {
-      callers.push_back(std::make_unique<Http2Caller>(PortOf(*cluster_)));
+      callers.push_back(std::make_unique<Http2Caller>(ListenerPort(*cluster_)));
       callers.back()->Greet();
     }
     EXPECT_TRUE(callers.back()->WaitForCut(absl::Seconds(30)));
@@ -335,7 +335,7 @@ TEST_F(Attack, TooLargeMessages) {
   // The announced size: the server waits for it and closes the connection when
   // data arrives.
   for (const uint32_t size : {0xffffffffu, 0x7fffffffu, 100u << 20}) {
-    Http2Caller caller(PortOf(*cluster_));
+    Http2Caller caller(ListenerPort(*cluster_));
     caller.Greet();
     caller.Send(
         HeadersOf(1, kProduceStream) +
@@ -375,7 +375,7 @@ TEST_F(Attack, RandomBytesForEveryMethod) {
     for (int i = 0; i < 5000; ++i) nested += "\x0a\x7f";
     for (const std::string& body :
          {noise, nested, std::string(16000, '\xff'), std::string()}) {
-      Http2Caller caller(PortOf(*cluster_));
+      Http2Caller caller(ListenerPort(*cluster_));
       caller.Greet();
       caller.Send(HeadersOf(1, path) + http2::Frame(http2::kData,
                                                     http2::kEndStream, 1,
@@ -424,7 +424,7 @@ TEST_F(Attack, TenThousandIdleStreams) {
   std::vector<std::unique_ptr<Http2Caller>> callers;
   ServeDuring({[&] {
     for (int i = 0; i < 10; ++i) {
-      callers.push_back(std::make_unique<Http2Caller>(PortOf(*cluster_)));
+      callers.push_back(std::make_unique<Http2Caller>(ListenerPort(*cluster_)));
       OpenIdleStreams(callers.back().get(), 1000);
     }
   }});
@@ -436,11 +436,11 @@ TEST_F(Attack, TenThousandIdleStreams) {
 TEST(AttackedBroker, StopsAtOnce) {
   LocalCluster cluster("attacked");
   cluster.Start();
-  Http2Caller offender(PortOf(cluster));
+  Http2Caller offender(ListenerPort(cluster));
   EXPECT_TRUE(ResetsUntilCut(&offender));
   std::vector<std::unique_ptr<Http2Caller>> idle;
   for (int i = 0; i < 4; ++i) {
-    idle.push_back(std::make_unique<Http2Caller>(PortOf(cluster)));
+    idle.push_back(std::make_unique<Http2Caller>(ListenerPort(cluster)));
     OpenIdleStreams(idle.back().get(), 500);
   }
   cluster.broker()->Signal(SIGTERM);

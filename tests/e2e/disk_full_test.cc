@@ -37,7 +37,7 @@ namespace {
 
 using support::HasErrorCode;
 
-constexpr absl::Duration kPatience = absl::Seconds(90);
+constexpr absl::Duration kDiskPatience = absl::Seconds(90);
 constexpr int64_t kDiskBytes = 64 * kMiB;
 constexpr size_t kValueBytes = 100 * 1000;
 
@@ -76,7 +76,7 @@ class LoopDisk {
   std::string output() const { return folder_ + "/mount.txt"; }
   int Run(const std::vector<std::string>& command) {
     NodeProcess process(command, output());
-    return process.WaitForExit(kPatience).value_or(-1);
+    return process.WaitForExit(kDiskPatience).value_or(-1);
   }
 
   env::PosixFileSystem files_;
@@ -121,7 +121,7 @@ class Sender {
         });
     ASSERT_OK(sent);
   }
-  absl::Status Flush() { return producer_->Flush(kPatience); }
+  absl::Status Flush() { return producer_->Flush(kDiskPatience); }
 
   // Returns the acknowledged records: number to offset.
   std::map<int64_t, int64_t> acknowledged() {
@@ -237,7 +237,7 @@ class DiskFull : public testing::Test {
     int64_t next = from;
     bool at_end = false;
     while (!at_end) {
-      const auto polled = (*made)->Poll(kPatience);
+      const auto polled = (*made)->Poll(kDiskPatience);
       EXPECT_OK(polled);
       if (!polled.ok()) break;
       if (polled->Empty() && polled->at_end.empty()) break;
@@ -281,7 +281,7 @@ class DiskFull : public testing::Test {
   // next heartbeats.
   bool HealthNames(v1::HealthKind kind) {
     const env::SystemClock clock;
-    const absl::Duration until = clock.Monotonic() + kPatience;
+    const absl::Duration until = clock.Monotonic() + kDiskPatience;
     while (clock.Monotonic() < until) {
       v1::CheckHealthResponse response;
       const grpc::Status status =
@@ -411,7 +411,7 @@ TEST_F(DiskFull, LogsOnADiskFilledByOthersCanBeReadAndTrimmed) {
   TrimTo(150);
   ExpectAllThere(sent, 150);
   // The space is free within seconds, although file.delete.delay.ms is longer.
-  Sender patient(cluster_->client_endpoint(), kPatience);
+  Sender patient(cluster_->client_endpoint(), kDiskPatience);
   patient.Send(200);
   EXPECT_OK(patient.Flush());
   EXPECT_EQ(patient.acknowledged().size(), 1u);

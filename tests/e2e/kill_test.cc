@@ -25,10 +25,10 @@ namespace barnabas::e2e {
 namespace {
 
 constexpr int kRounds = 20;
-constexpr int kPartitions = 4;
+constexpr int kKilledPartitions = 4;
 // Records that must be acknowledged between two kills.
 constexpr int64_t kRecordsPerRound = 2000;
-constexpr absl::Duration kPatience = absl::Seconds(90);
+constexpr absl::Duration kKillPatience = absl::Seconds(90);
 
 // Sends numbered records as fast as possible until it is stopped, and stores
 // which ones were acknowledged.
@@ -53,15 +53,15 @@ class VerifiedProducer {
     const auto reached = [&] {
       return static_cast<int64_t>(offsets_.size()) >= wanted || failed_ > 0;
     };
-    return mutex_.AwaitWithTimeout(absl::Condition(&reached), kPatience) &&
+    return mutex_.AwaitWithTimeout(absl::Condition(&reached), kKillPatience) &&
            failed_ == 0;
   }
 
   absl::Status Stop() {
     stop_ = true;
     thread_.join();
-    const absl::Status flushed = producer_->Flush(kPatience);
-    const absl::Status closed = producer_->Close(kPatience);
+    const absl::Status flushed = producer_->Flush(kKillPatience);
+    const absl::Status closed = producer_->Close(kKillPatience);
     return flushed.ok() ? closed : flushed;
   }
 
@@ -80,7 +80,7 @@ class VerifiedProducer {
       const std::string text = std::to_string(number);
       client::ProducerRecord record;
       record.topic = "verified";
-      record.partition = static_cast<int32_t>(number % kPartitions);
+      record.partition = static_cast<int32_t>(number % kKilledPartitions);
       record.value = text;
       const absl::Status sent = producer_->Send(
           record, [this, number](const absl::StatusOr<client::Delivery>& d) {
@@ -119,12 +119,13 @@ Found ReadAll(const std::string& endpoint) {
   auto made = client::Consumer::Create(options);
   CHECK(made.ok()) << made.status();
   std::vector<client::ConsumerPartition> partitions;
-  for (int i = 0; i < kPartitions; ++i) partitions.push_back({"verified", i});
+  for (int i = 0; i < kKilledPartitions; ++i)
+    partitions.push_back({"verified", i});
   EXPECT_OK((*made)->Assign(partitions, client::StartAt::Start()));
   Found found;
   std::map<int32_t, int64_t> last;
   std::map<int32_t, bool> ended;
-  while (ended.size() < kPartitions) {
+  while (ended.size() < kKilledPartitions) {
     auto polled = (*made)->Poll(absl::Seconds(30));
     if (!polled.ok() || (polled->Empty() && polled->at_end.empty())) {
       ADD_FAILURE() << "nothing came: " << polled.status();
@@ -179,7 +180,7 @@ void Verify(VerifiedProducer* producer, const std::string& endpoint) {
 TEST(Kill, BrokerKilledTwentyTimesLosesNothingAcknowledged) {
   LocalCluster cluster("kill_broker");
   cluster.Start();
-  cluster.CreateTopic("verified", kPartitions);
+  cluster.CreateTopic("verified", kKilledPartitions);
   VerifiedProducer producer(cluster.client_endpoint());
   for (int round = 0; round < kRounds; ++round) {
     ASSERT_TRUE(producer.AwaitAcknowledged(kRecordsPerRound))
@@ -198,7 +199,7 @@ TEST(Kill, BrokerKilledTwentyTimesLosesNothingAcknowledged) {
 TEST(Kill, ControllerKilledTwentyTimesDoesNotAffectClients) {
   LocalCluster cluster("kill_controller");
   cluster.Start();
-  cluster.CreateTopic("verified", kPartitions);
+  cluster.CreateTopic("verified", kKilledPartitions);
   VerifiedProducer producer(cluster.client_endpoint());
   for (int round = 0; round < kRounds; ++round) {
     ASSERT_TRUE(producer.AwaitAcknowledged(kRecordsPerRound))

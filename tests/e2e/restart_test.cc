@@ -18,7 +18,7 @@
 namespace barnabas::e2e {
 namespace {
 
-constexpr absl::Duration kPatience = absl::Seconds(90);
+constexpr absl::Duration kRestartPatience = absl::Seconds(90);
 constexpr int32_t kPartitions = 4;
 constexpr int64_t kRecordBytes = 64 * 1024;
 constexpr int64_t kStoredBytes = int64_t{64} << 20;
@@ -58,7 +58,7 @@ class Restart : public testing::Test {
       record.value = value;
       ASSERT_OK((*made)->Send(record));
     }
-    ASSERT_OK((*made)->Flush(kPatience));
+    ASSERT_OK((*made)->Flush(kRestartPatience));
     // Each sync round stores the durable point of the previous one. After one
     // more small round, almost nothing is above the stored point.
     for (int32_t i = 0; i < kPartitions; ++i) {
@@ -68,8 +68,8 @@ class Restart : public testing::Test {
       record.value = "last";
       ASSERT_OK((*made)->Send(record));
     }
-    ASSERT_OK((*made)->Flush(kPatience));
-    ASSERT_OK((*made)->Close(kPatience));
+    ASSERT_OK((*made)->Flush(kRestartPatience));
+    ASSERT_OK((*made)->Close(kRestartPatience));
   }
 
   void ExpectLittleReadByNextStart() {
@@ -87,7 +87,7 @@ class Restart : public testing::Test {
 
 TEST_F(Restart, ReadsLittleAfterACleanStop) {
   cluster_.broker()->Signal(SIGTERM);
-  ASSERT_EQ(cluster_.broker()->WaitForExit(kPatience), 0);
+  ASSERT_EQ(cluster_.broker()->WaitForExit(kRestartPatience), 0);
   ExpectLittleReadByNextStart();
 }
 

@@ -22,7 +22,7 @@ constexpr absl::Duration kSurfacing = absl::Seconds(1);
 constexpr absl::Duration kDiskMax = absl::Milliseconds(200);
 constexpr size_t kTextMax = 300;
 // The most tasks during one wait. More mean a livelock.
-constexpr int64_t kStepsMax = 1'000'000;
+constexpr int64_t kControllerStepsMax = 1'000'000;
 
 quorum::Voter MakeVoter(int node) {
   return quorum::Voter{NodeId(node + 1), Uuid::FromRandom(node + 1, 7),
@@ -139,9 +139,9 @@ bool ControllerCluster::RunUntil(const std::function<bool()>& done,
         for (const auto& node : nodes_) node->Look();
         return !checker_.broken().empty() || done();
       },
-      limit, kStepsMax);
+      limit, kControllerStepsMax);
   if (waited == support::Waited::kLivelock) {
-    checker_.Break(absl::StrCat("R20: ", kStepsMax,
+    checker_.Break(absl::StrCat("R20: ", kControllerStepsMax,
                                 " tasks in one wait lead nowhere", Describe()));
   }
   return waited == support::Waited::kDone && checker_.broken().empty();

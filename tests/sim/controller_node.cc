@@ -20,7 +20,7 @@
 namespace barnabas::sim {
 namespace {
 
-constexpr char kDirectory[] = "/controller";
+constexpr char kControllerDirectory[] = "/controller";
 constexpr int32_t kInSyncMax = 3;
 
 }  // namespace
@@ -50,7 +50,7 @@ ControllerNode::ControllerNode(const ControllerWorld& world,
   quorum::FormatOptions options;
   options.files = files_.get();
   options.clock = world_.scheduler->clock();
-  options.directory = kDirectory;
+  options.directory = kControllerDirectory;
   options.cluster_id = world_.cluster;
   options.node_id = self_.id;
   options.directory_id = self_.directory;
@@ -78,7 +78,7 @@ absl::Status ControllerNode::Open() {
   log::LogDirectory::Options options;
   options.files = files_.get();
   options.clock = world_.scheduler->clock();
-  options.path = kDirectory;
+  options.path = kControllerDirectory;
   options.node_id = self_.id;
   options.role = "controller";
   options.cluster_id = world_.cluster;
@@ -97,7 +97,7 @@ absl::Status ControllerNode::Open() {
     checker->Break(what);
   };
   ASSIGN_OR_RETURN(const quorum::HardState hard,
-                   quorum::ReadHardState(files_.get(), kDirectory));
+                   quorum::ReadHardState(files_.get(), kControllerDirectory));
   world_.checker->OnFound(key(), hard);
   ASSIGN_OR_RETURN(life_->quorum, quorum::OpenRaftQuorum(deps));
   Life* const life = life_.get();
@@ -127,7 +127,7 @@ void ControllerNode::SetStalled(bool stalled) {
 
 bool ControllerNode::DamageSnapshot(uint64_t where) {
   const std::string folder =
-      absl::StrCat(kDirectory, "/", quorum::kSnapshotsName);
+      absl::StrCat(kControllerDirectory, "/", quorum::kSnapshotsName);
   const absl::StatusOr<std::vector<std::string>> names = files_->List(folder);
   if (!names.ok()) return false;
   std::vector<std::string> sealed;

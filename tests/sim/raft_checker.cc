@@ -8,7 +8,7 @@
 namespace barnabas::sim {
 namespace {
 
-uint64_t Combine(uint64_t a, uint64_t b) {
+uint64_t CombineHashes(uint64_t a, uint64_t b) {
   uint64_t mixed = a ^ (b + 0x9e3779b97f4a7c15ULL + (a << 6) + (a >> 2));
   mixed *= 0xbf58476d1ce4e5b9ULL;
   return mixed ^ (mixed >> 29);
@@ -24,14 +24,14 @@ bool HoldsDurably(const RaftDisk& disk, LogIndex index, Term term) {
 }  // namespace
 
 uint64_t HashOf(const raft::Entry& entry) {
-  uint64_t hash = Combine(entry.index.value(), entry.term.value());
-  hash = Combine(hash, static_cast<uint64_t>(entry.kind));
+  uint64_t hash = CombineHashes(entry.index.value(), entry.term.value());
+  hash = CombineHashes(hash, static_cast<uint64_t>(entry.kind));
   if (entry.payload != nullptr) {
-    hash = Combine(hash, std::hash<std::string>()(*entry.payload));
+    hash = CombineHashes(hash, std::hash<std::string>()(*entry.payload));
   }
   if (entry.voters != nullptr) {
     for (const raft::Voter& voter : entry.voters->voters()) {
-      hash = Combine(hash, voter.key.id.value());
+      hash = CombineHashes(hash, voter.key.id.value());
     }
   }
   return hash;
@@ -100,7 +100,7 @@ void RaftChecker::OnSend(const raft::Message& message, const RaftDisk& sender) {
 
 void RaftChecker::OnAppend(const raft::Entry& entry,
                            std::optional<uint64_t> before) {
-  const uint64_t hash = Combine(before.value_or(0), HashOf(entry));
+  const uint64_t hash = CombineHashes(before.value_or(0), HashOf(entry));
   if (!before.has_value()) return;
   const auto [at, fresh] =
       entries_.emplace(raft::EntryId{entry.term, entry.index}, HashOf(entry));

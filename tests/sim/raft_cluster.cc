@@ -10,25 +10,25 @@ namespace barnabas::sim {
 namespace {
 
 constexpr int64_t kTickMs = 10;
-constexpr size_t kTextMax = 300;
+constexpr size_t kRaftTextMax = 300;
 // Time to converge after healing. With very small messages, each entry takes a
 // round trip.
 constexpr int64_t kConvergenceMs = 300 * 1000;
 // Enough time for an unnecessary election to occur.
-constexpr int64_t kHealed = 4000;
+constexpr int64_t kRaftHealed = 4000;
 
-raft::Voter MakeVoter(int node, uint64_t directory) {
+raft::Voter MakeRaftVoter(int node, uint64_t directory) {
   return raft::Voter{
       raft::ReplicaKey{NodeId(node + 1), Uuid::FromRandom(node + 1, directory)},
       "", 0};
 }
 
 // Formats a message for a report.
-std::string TextOf(const raft::Message& message) {
+std::string RaftTextOf(const raft::Message& message) {
   return absl::StrCat(message.from.id.value(), " to ", message.to.id.value(),
                       " in term ", message.term.value(), ": ",
                       quorum::ToProto(message).ShortDebugString())
-      .substr(0, kTextMax);
+      .substr(0, kRaftTextMax);
 }
 
 }  // namespace
@@ -37,11 +37,11 @@ RaftCluster::RaftCluster(const SimOptions& options)
     : random_(options.seed), decisions_(options) {
   DrawSwarm();
   std::vector<raft::Voter> voters;
-  for (int i = 0; i < swarm_.voters; ++i) voters.push_back(MakeVoter(i, 7));
+  for (int i = 0; i < swarm_.voters; ++i) voters.push_back(MakeRaftVoter(i, 7));
   const raft::VoterSet bootstrap(voters);
   for (int i = 0; i < swarm_.voters + swarm_.spares; ++i) {
-    nodes_.push_back(
-        std::make_unique<RaftNode>(MakeVoter(i, 7).key, bootstrap, &checker_));
+    nodes_.push_back(std::make_unique<RaftNode>(MakeRaftVoter(i, 7).key,
+                                                bootstrap, &checker_));
     disks_[nodes_.back()->key()] = &nodes_.back()->disk();
   }
   for (size_t i = 0; i < nodes_.size(); ++i) {
@@ -130,7 +130,7 @@ void RaftCluster::Send(int from, raft::Message message) {
   const Link link(from, to);
   const bool lost = to < 0 || cuts_.contains(link);
   if (decisions_.trace())
-    Note(absl::StrCat(lost ? "loses " : "sends ", TextOf(message)));
+    Note(absl::StrCat(lost ? "loses " : "sends ", RaftTextOf(message)));
   if (lost) return;
   auto& [generation, last_ms] = streams_[link];
   // Messages of a stream stay in order.
@@ -139,7 +139,7 @@ void RaftCluster::Send(int from, raft::Message message) {
   At(last_ms - now_ms_, [this, link, sent, to, message = std::move(message)] {
     if (streams_[link].first != sent || !nodes_[to]->up()) return;
     if (paused_.contains(to)) return;
-    if (decisions_.trace()) Note(absl::StrCat("arrives ", TextOf(message)));
+    if (decisions_.trace()) Note(absl::StrCat("arrives ", RaftTextOf(message)));
     Hearing& hearing = hearing_[to];
     hearing.heard[message.from] = hearing.ticks;
     nodes_[to]->Receive(message);
@@ -243,7 +243,7 @@ void RaftCluster::ChaosOnQuorum() {
     (void)node.core().Propose(std::move(payloads)).ok();
   }
   if (member && d.Take("change voters", leader, other)) {
-    const raft::Voter voter = MakeVoter(other, 7);
+    const raft::Voter voter = MakeRaftVoter(other, 7);
     if (node.core().replica().membership.current().Contains(voter.key)) {
       (void)node.core().RemoveVoter(voter.key).ok();
     } else {
@@ -274,8 +274,8 @@ void RaftCluster::SendToWrongDirectory(int node) {
   RaftNode& replica = *nodes_[node];
   if (!replica.up()) return;
   raft::Message message;
-  message.from = MakeVoter((node + 1) % 5, 7).key;
-  message.to = MakeVoter(node, 8).key;
+  message.from = MakeRaftVoter((node + 1) % 5, 7).key;
+  message.to = MakeRaftVoter(node, 8).key;
   message.term = replica.core().replica().hard.term.Next();
   message.body =
       raft::VoteRequest{false, true, {message.term, LogIndex(1'000'000)}};
@@ -411,7 +411,7 @@ void RaftCluster::CheckCutOff() {
   const auto never = [] { return false; };
   RunUntil(never, now_ms_ + Draw(100, 20'000));
   cuts_.clear();
-  RunUntil(never, now_ms_ + kHealed);
+  RunUntil(never, now_ms_ + kRaftHealed);
   if (!checker_.broken().empty()) return;
   if (LeaderNode() != leader || replica.hard.term != term) {
     checker_.Break(absl::StrCat("R16: node ", away + 1,

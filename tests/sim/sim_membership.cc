@@ -12,7 +12,7 @@ namespace {
 
 constexpr absl::Duration kBeat = absl::Milliseconds(500);
 // After this time without a reply, the broker registers again.
-constexpr absl::Duration kSilenceMax = absl::Milliseconds(1250);
+constexpr absl::Duration kControllerSilenceMax = absl::Milliseconds(1250);
 // Interval for checking the committed end, and the longest time for a response.
 constexpr absl::Duration kLook = absl::Milliseconds(50);
 constexpr int64_t kFeedBytes = 4096;
@@ -88,7 +88,8 @@ void SimMembership::Drop(bool process_ended) {
 void SimMembership::Tick() {
   ControllerNode* const leader = deps_.leader();
   const absl::Duration now = deps_.loop->clock().Monotonic();
-  if (!Attached() || node_ != leader || now - last_received_ > kSilenceMax) {
+  if (!Attached() || node_ != leader ||
+      now - last_received_ > kControllerSilenceMax) {
     Drop(/*process_ended=*/false);
   }
   if (sink_ != nullptr) {

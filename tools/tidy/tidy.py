@@ -18,6 +18,7 @@ import sys
 
 import layers
 import invariants
+import local_names
 import tree
 import words
 from sizes import Sizes
@@ -65,6 +66,7 @@ def check_tree(root):
     found = list(tree.check_top_level(root))
     found += tree.check_readmes(paths)
     found += tree.check_tests(paths, pure_files)
+    sources = []
     for path in paths:
         if tree.is_vendored(path) or not _is_text(root, path):
             continue
@@ -72,6 +74,8 @@ def check_tree(root):
         found += check_source(source, pure_files)
         found += invariants.check(source, known)
         found += tree.check_machine_paths(source, machine)
+        sources.append(source)
+    found += local_names.check(sources)
     return sorted(found, key=lambda finding: finding.key())
 
 

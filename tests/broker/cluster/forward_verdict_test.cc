@@ -54,7 +54,7 @@ TEST(ForwardVerdictTest, DelaysGrowToALimit) {
   EXPECT_EQ(RetryDelay(20), RetryDelay(1000));
 }
 
-image::ClusterImage Image(int64_t version, int32_t term) {
+image::ClusterImage VerdictImage(int64_t version, int32_t term) {
   auto parts = std::make_shared<image::ImageParts>();
   parts->version = LogIndex(version);
   parts->term = Term(term);
@@ -63,7 +63,7 @@ image::ClusterImage Image(int64_t version, int32_t term) {
 
 TEST(ForwardVerdictTest, OnlyEntriesOfTheNextLeaderProveThatAWriteWasLost) {
   const auto outcome = [](int64_t version, int32_t term) {
-    return OutcomeOf(LogIndex(10), Term(3), Image(version, term));
+    return OutcomeOf(LogIndex(10), Term(3), VerdictImage(version, term));
   };
   EXPECT_EQ(outcome(10, 3), LostWrite::kNotKnownYet);
   EXPECT_EQ(outcome(11, 3), LostWrite::kNotKnownYet);

@@ -24,7 +24,7 @@ using testing_client::ScriptedCluster;
 using testing_client::ScriptedState;
 using testing_client::SteppedLoop;
 
-const ConsumerPartition kOrders{"orders", 0};
+const ConsumerPartition kFetched{"orders", 0};
 
 class FetcherTest : public ::testing::Test {
  protected:
@@ -87,7 +87,7 @@ class FetcherTest : public ::testing::Test {
       deps.inbox = &inbox_;
       fetcher_ = std::make_unique<Fetcher>(std::move(deps));
       fetcher_->Start();
-      fetcher_->Begin(kOrders, 1, StartAt::Start());
+      fetcher_->Begin(kFetched, 1, StartAt::Start());
     });
   }
 
@@ -200,7 +200,7 @@ TEST_F(FetcherTest, TheEpochOfTheLastRecordGoesToTheNextLeader) {
   Append();
   EXPECT_EQ(NextOffset(), 3);
   EXPECT_EQ(Sessions().back().second.last_epoch(), 1);
-  loop_.Run([this] { fetcher_->Begin(kOrders, 2, StartAt::Offset(2)); });
+  loop_.Run([this] { fetcher_->Begin(kFetched, 2, StartAt::Offset(2)); });
   EXPECT_EQ(NextOffset(), 3);
   EXPECT_FALSE(Sessions().back().second.has_last_epoch()) << "after a seek";
 }

@@ -43,7 +43,7 @@ std::vector<int64_t> Offsets(const RecordChunk& chunk) {
   return offsets;
 }
 
-std::vector<int64_t> Range(int64_t begin, int64_t end) {
+std::vector<int64_t> OffsetsIn(int64_t begin, int64_t end) {
   std::vector<int64_t> offsets;
   for (int64_t i = begin; i < end; ++i) offsets.push_back(i);
   return offsets;
@@ -123,7 +123,7 @@ TEST(FrameCursorTest, PartsAddUpAndStayValid) {
     for (const RecordChunk& chunk : chunks) {
       for (const int64_t offset : Offsets(chunk)) all.push_back(offset);
     }
-    EXPECT_EQ(all, Range(0, 20));
+    EXPECT_EQ(all, OffsetsIn(0, 20));
     EXPECT_EQ(position, 20);
   }
 }
@@ -134,7 +134,7 @@ TEST(FrameCursorTest, RecordsBelowThePositionArePassed) {
   RecordChunk chunk;
   int64_t position = 13;
   ASSERT_TRUE(cursor.Read(0, &position, &chunk).ok());
-  EXPECT_EQ(Offsets(chunk), Range(13, 20));
+  EXPECT_EQ(Offsets(chunk), OffsetsIn(13, 20));
 }
 
 TEST(FrameCursorTest, ControlBatchesAreNotHandedOut) {
@@ -162,7 +162,7 @@ TEST(FrameCursorTest, DamageIsToldWithItsOffsetsAfterWhatIsWhole) {
     const absl::Status status = cursor.Read(0, &position, &chunk);
     EXPECT_EQ(CodeOf(status), ErrorCode::kCorruptRecord);
     EXPECT_EQ(OffsetRangeOf(status), (OffsetRange{Offset(5), Offset(9)}));
-    EXPECT_EQ(Offsets(chunk), Range(0, 5));
+    EXPECT_EQ(Offsets(chunk), OffsetsIn(0, 5));
     EXPECT_EQ(position, 5);
   }
 }
@@ -174,7 +174,7 @@ TEST(FrameCursorTest, ATornBatchIsDamage) {
   int64_t position = 0;
   EXPECT_EQ(CodeOf(cursor.Read(0, &position, &chunk)),
             ErrorCode::kCorruptRecord);
-  EXPECT_EQ(Offsets(chunk), Range(0, 5));
+  EXPECT_EQ(Offsets(chunk), OffsetsIn(0, 5));
 }
 
 TEST(FrameCursorTest, NonsenseNeverHarms) {

@@ -7,7 +7,7 @@
 namespace barnabas::client {
 namespace {
 
-const absl::Status& Refused() {
+const absl::Status& RefusalOf() {
   static const absl::Status refused =
       MakeError(ErrorCode::kDiskFull, "the disk is full", "free space");
   return refused;
@@ -20,13 +20,13 @@ TEST(DeliveryErrorsTest, WithoutARefusalTheTimeIsOver) {
 }
 
 TEST(DeliveryErrorsTest, ARefusalIsTheReasonForAnExpiry) {
-  const absl::Status error = ExpiryOf(Refused(), absl::Seconds(3));
+  const absl::Status error = ExpiryOf(RefusalOf(), absl::Seconds(3));
   EXPECT_EQ(CodeOf(error), ErrorCode::kDiskFull);
   EXPECT_EQ(error.message(), "not acknowledged within 3s: the disk is full");
 }
 
 TEST(DeliveryErrorsTest, ARecordInDoubtIsNotReportedAsRefused) {
-  const absl::Status error = PerhapsStored(Refused());
+  const absl::Status error = PerhapsStored(RefusalOf());
   EXPECT_EQ(CodeOf(error), ErrorCode::kRequestTimedOut);
   EXPECT_NE(error.message().find("the disk is full"), absl::string_view::npos);
   EXPECT_NE(error.message().find("may have been stored"),

@@ -11,7 +11,7 @@
 namespace barnabas::rpc {
 namespace {
 
-std::string Join(const Pieces& pieces) {
+std::string JoinSlices(const Pieces& pieces) {
   std::string text;
   for (const std::string_view piece : pieces) text.append(piece);
   return text;
@@ -53,8 +53,8 @@ TEST(FrameCodecTest, RequestsAreDecodedUnchanged) {
     EXPECT_EQ(moved.view.message.produce().sequence(), 77u);
     EXPECT_EQ(moved.view.message.produce().acks(), v1::ACKS_LEADER);
     ASSERT_EQ(moved.view.batches.size(), 3u);
-    EXPECT_EQ(Join(moved.view.batches[0].encoded), large + "tail");
-    EXPECT_EQ(Join(moved.view.batches[1].encoded), "s");
+    EXPECT_EQ(JoinSlices(moved.view.batches[0].encoded), large + "tail");
+    EXPECT_EQ(JoinSlices(moved.view.batches[1].encoded), "s");
     EXPECT_EQ(moved.view.batches[2].envelope.payload_case(),
               v1::ProduceBatch::kEncoded);
     EXPECT_EQ(moved.view.batches[2].encoded_bytes, 0);
@@ -74,7 +74,7 @@ TEST(FrameCodecTest, ResponsesAreDecodedUnchanged) {
     ASSERT_TRUE(received.ok()) << received.status();
     ASSERT_TRUE(received->view.IsFetch());
     EXPECT_EQ(received->view.message.fetch().next_offset(), 99);
-    EXPECT_EQ(Join(received->view.encoded), std::string(300, 'a') + "b");
+    EXPECT_EQ(JoinSlices(received->view.encoded), std::string(300, 'a') + "b");
     EXPECT_EQ(received->view.encoded_bytes, 301);
   }
 }

@@ -12,7 +12,7 @@ namespace {
 using std::string_literals::operator""s;
 
 // Returns `text` in slices of `size` bytes, with empty ones in between.
-std::vector<std::string_view> Cut(std::string_view text, size_t size) {
+std::vector<std::string_view> CutText(std::string_view text, size_t size) {
   std::vector<std::string_view> slices = {{}};
   for (size_t at = 0; at < text.size(); at += size) {
     slices.push_back(text.substr(at, size));
@@ -35,7 +35,7 @@ TEST(SliceCursorTest, FindsFieldsAcrossAnySlices) {
   const std::string text =
       "\x08\xac\x02\x12\x05hello\x1d\x01\x02\x03\x04\x21"s + "12345678";
   for (size_t size = 1; size <= text.size(); ++size) {
-    const auto slices = Cut(text, size);
+    const auto slices = CutText(text, size);
     SliceCursor cursor(slices);
     std::vector<std::pair<uint32_t, size_t>> found;
     std::string hello;
@@ -54,7 +54,7 @@ TEST(SliceCursorTest, FindsFieldsAcrossAnySlices) {
 
 TEST(SliceCursorTest, ReturnedPiecesPointIntoTheSlices) {
   const std::string text = "abcdefgh";
-  const auto slices = Cut(text, 3);
+  const auto slices = CutText(text, 3);
   SliceCursor cursor(slices);
   cursor.Split(1);
   Pieces pieces;
@@ -68,7 +68,7 @@ TEST(SliceCursorTest, ReturnedPiecesPointIntoTheSlices) {
 }
 
 TEST(SliceCursorTest, PeekCopiesWithoutAdvancing) {
-  const auto slices = Cut("abcdefgh", 3);
+  const auto slices = CutText("abcdefgh", 3);
   SliceCursor cursor(slices);
   cursor.Split(1);
   char bytes[8];
@@ -93,7 +93,7 @@ TEST(SliceCursorTest, RefusesWhatIsNoPlainField) {
   };
   for (const std::string& text : bad) {
     for (size_t size = 1; size <= text.size(); ++size) {
-      const auto slices = Cut(text, size);
+      const auto slices = CutText(text, size);
       SliceCursor cursor(slices);
       WireField field;
       EXPECT_FALSE(cursor.ReadField(&field)) << text.size() << " " << size;
@@ -103,7 +103,7 @@ TEST(SliceCursorTest, RefusesWhatIsNoPlainField) {
 
 TEST(SliceCursorTest, ATakeBeyondTheEndStopsAtTheEnd) {
   const std::string text = "abc";
-  const auto slices = Cut(text, 2);
+  const auto slices = CutText(text, 2);
   SliceCursor cursor(slices);
   std::string all;
   cursor.Append(100, &all);

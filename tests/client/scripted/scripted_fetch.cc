@@ -12,14 +12,14 @@
 namespace barnabas::testing_client {
 namespace {
 
-using ServerStream =
+using FetchServerStream =
     grpc::ServerReaderWriter<v1::FetchStreamResponse, v1::FetchStreamRequest>;
 
 // Serves one fetch stream, with one thread for reading and another for writing.
 class FetchTalk {
  public:
   FetchTalk(const BrokerSelf& self, grpc::ServerContext* context,
-            ServerStream* stream)
+            FetchServerStream* stream)
       : self_(self), stream_(stream) {
     live_.context = context;
     live_.heartbeat = [stream] {
@@ -227,7 +227,7 @@ class FetchTalk {
   }
 
   const BrokerSelf self_;
-  ServerStream* const stream_;
+  FetchServerStream* const stream_;
   LiveStream live_;
   int64_t frame_bytes_ = 0;
   // Guarded by the state's mutex.
@@ -239,7 +239,7 @@ class FetchTalk {
 }  // namespace
 
 grpc::Status ScriptedConsumer::FetchStream(grpc::ServerContext* context,
-                                           ServerStream* stream) {
+                                           FetchServerStream* stream) {
   return FetchTalk(self_, context, stream).Run();
 }
 

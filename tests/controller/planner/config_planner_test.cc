@@ -21,15 +21,15 @@ using ::testing::HasSubstr;
 using ::testing::IsEmpty;
 using ::testing::SizeIs;
 
-ImageBuilder Cluster() {
+ImageBuilder ConfigCluster() {
   ImageBuilder builder;
   builder.Broker(100).Topic("a", {{100}}).Topic("b", {{100}});
   return builder;
 }
 
 template <typename Item>
-void Set(Item& item, const std::string& key,
-         const std::optional<std::string>& value) {
+void SetConfig(Item& item, const std::string& key,
+               const std::optional<std::string>& value) {
   v1::SettingValue* setting = item.add_settings();
   setting->set_key(key);
   if (value.has_value()) setting->set_value(*value);
@@ -40,7 +40,7 @@ v1::AlterTopicsRequest AlterRequest(const std::string& name,
                                     const std::optional<std::string>& value) {
   v1::AlterTopicsRequest request;
   request.add_topics()->set_name(name);
-  Set(*request.mutable_topics(0), key, value);
+  SetConfig(*request.mutable_topics(0), key, value);
   return request;
 }
 
@@ -53,7 +53,7 @@ v1::AlterConfig* AddScope(v1::AlterConfigRequest& request, v1::ScopeKind kind,
 }
 
 TEST(AlterTopics, SetsAndUnsets) {
-  ImageBuilder builder = Cluster();
+  ImageBuilder builder = ConfigCluster();
   const auto& settings = [&]() -> const image::SettingMap& {
     return builder.image().Settings(ConfigScope::kTopic, TestId(1).ToString());
   };
@@ -72,7 +72,7 @@ TEST(AlterTopics, SetsAndUnsets) {
 }
 
 TEST(AlterTopics, AValueThatHoldsAlreadyWritesNothing) {
-  ImageBuilder builder = Cluster();
+  ImageBuilder builder = ConfigCluster();
   builder.Set(ConfigScope::kTopic, TestId(1).ToString(), "retention.ms",
               "60000");
   ASSERT_OK_AND_ASSIGN(
@@ -89,11 +89,11 @@ TEST(AlterTopics, AValueThatHoldsAlreadyWritesNothing) {
 }
 
 TEST(AlterTopics, OneBadSettingRefusesTheWholeItemAndNoOther) {
-  ImageBuilder builder = Cluster();
+  ImageBuilder builder = ConfigCluster();
   v1::AlterTopicsRequest request = AlterRequest("a", "flush", "os");
-  Set(*request.mutable_topics(0), "flsh", "os");
+  SetConfig(*request.mutable_topics(0), "flsh", "os");
   request.add_topics()->set_name("b");
-  Set(*request.mutable_topics(1), "flush", "os");
+  SetConfig(*request.mutable_topics(1), "flush", "os");
   ASSERT_OK_AND_ASSIGN(const auto planned,
                        PlanAlterTopics(ContextOf(builder), request));
   const v1::Error& error = planned.response.results(0).error();
@@ -107,7 +107,7 @@ TEST(AlterTopics, OneBadSettingRefusesTheWholeItemAndNoOther) {
 }
 
 TEST(AlterTopics, VersionsNamesAndSenseAreChecked) {
-  ImageBuilder builder = Cluster();
+  ImageBuilder builder = ConfigCluster();
   v1::AlterTopicsRequest request = AlterRequest("a", "flush", "os");
   request.mutable_topics(0)->set_expected_version(1);
   *request.add_topics() = AlterRequest("none", "flush", "os").topics(0);
@@ -127,7 +127,7 @@ TEST(AlterTopics, VersionsNamesAndSenseAreChecked) {
 }
 
 TEST(AlterTopics, ATopicNamedTwiceIsRefusedTheSecondTime) {
-  ImageBuilder builder = Cluster();
+  ImageBuilder builder = ConfigCluster();
   v1::AlterTopicsRequest request = AlterRequest("a", "flush", "os");
   *request.add_topics() = request.topics(0);
   ASSERT_OK_AND_ASSIGN(const auto planned,
@@ -138,7 +138,7 @@ TEST(AlterTopics, ATopicNamedTwiceIsRefusedTheSecondTime) {
 }
 
 TEST(AlterTopics, ValidateOnlyRecordsNothing) {
-  ImageBuilder builder = Cluster();
+  ImageBuilder builder = ConfigCluster();
   v1::AlterTopicsRequest request = AlterRequest("a", "flush", "os");
   request.set_validate_only(true);
   ASSERT_OK_AND_ASSIGN(const auto planned,
@@ -149,12 +149,13 @@ TEST(AlterTopics, ValidateOnlyRecordsNothing) {
 }
 
 TEST(AlterConfig, EveryScopeHasItsOwnSettings) {
-  ImageBuilder builder = Cluster();
+  ImageBuilder builder = ConfigCluster();
   v1::AlterConfigRequest request;
-  Set(*AddScope(request, v1::SCOPE_KIND_CLUSTER, ""), "num.partitions", "3");
-  Set(*AddScope(request, v1::SCOPE_KIND_BROKER, "100"), "log.flush.interval.ms",
-      "2s");
-  Set(*AddScope(request, v1::SCOPE_KIND_TOPIC, "a"), "flush", "os");
+  SetConfig(*AddScope(request, v1::SCOPE_KIND_CLUSTER, ""), "num.partitions",
+            "3");
+  SetConfig(*AddScope(request, v1::SCOPE_KIND_BROKER, "100"),
+            "log.flush.interval.ms", "2s");
+  SetConfig(*AddScope(request, v1::SCOPE_KIND_TOPIC, "a"), "flush", "os");
   ASSERT_OK_AND_ASSIGN(const auto planned,
                        PlanAlterConfig(ContextOf(builder), request));
   for (const auto& result : planned.response.results()) {
@@ -173,15 +174,15 @@ TEST(AlterConfig, EveryScopeHasItsOwnSettings) {
 }
 
 TEST(AlterConfig, BadScopesAndVersionsAreRefused) {
-  ImageBuilder builder = Cluster();
+  ImageBuilder builder = ConfigCluster();
   builder.Set(ConfigScope::kCluster, "", "num.partitions", "2");
   v1::AlterConfigRequest request;
   v1::AlterConfig* cluster = AddScope(request, v1::SCOPE_KIND_CLUSTER, "");
-  Set(*cluster, "num.partitions", "3");
+  SetConfig(*cluster, "num.partitions", "3");
   cluster->set_expected_version(-1);
-  Set(*AddScope(request, v1::SCOPE_KIND_BROKER, "101"), "log.flush.interval.ms",
-      "2s");
-  Set(*AddScope(request, v1::SCOPE_KIND_UNSPECIFIED, ""), "x", "y");
+  SetConfig(*AddScope(request, v1::SCOPE_KIND_BROKER, "101"),
+            "log.flush.interval.ms", "2s");
+  SetConfig(*AddScope(request, v1::SCOPE_KIND_UNSPECIFIED, ""), "x", "y");
   ASSERT_OK_AND_ASSIGN(const auto planned,
                        PlanAlterConfig(ContextOf(builder), request));
   const auto& results = planned.response.results();
@@ -220,7 +221,7 @@ TEST(SettingEffects, AClusterSettingConcernsTopicsWithoutTheirOwn) {
     });
   }
   v1::AlterConfigRequest request;
-  Set(*AddScope(request, v1::SCOPE_KIND_CLUSTER, ""), "flush", "os");
+  SetConfig(*AddScope(request, v1::SCOPE_KIND_CLUSTER, ""), "flush", "os");
   ASSERT_OK_AND_ASSIGN(const auto planned,
                        PlanAlterConfig(ContextOf(builder), request));
   Apply(planned.records, builder);

@@ -22,7 +22,7 @@ using ::testing::IsEmpty;
 bool Nobody(BrokerId) { return false; }
 
 template <typename Request>
-Request For(const std::vector<int32_t>& ids) {
+Request DrainRequestFor(const std::vector<int32_t>& ids) {
   Request request;
   for (int32_t id : ids) request.add_broker_ids(id);
   return request;
@@ -38,8 +38,8 @@ void ApplyEach(const std::vector<internal::v1::ClusterRecord>& records,
 
 v1::DrainBrokersResponse Drain(ImageBuilder& builder,
                                const std::vector<int32_t>& ids) {
-  auto planned =
-      PlanDrain(ContextOf(builder), For<v1::DrainBrokersRequest>(ids));
+  auto planned = PlanDrain(ContextOf(builder),
+                           DrainRequestFor<v1::DrainBrokersRequest>(ids));
   EXPECT_OK(planned);
   ApplyEach(planned->records, builder);
   return planned->response;
@@ -47,19 +47,19 @@ v1::DrainBrokersResponse Drain(ImageBuilder& builder,
 
 v1::DecommissionBrokersResponse Decommission(ImageBuilder& builder, int32_t id,
                                              bool connected = false) {
-  auto planned = PlanDecommission(ContextOf(builder),
-                                  For<v1::DecommissionBrokersRequest>({id}),
-                                  [&](BrokerId) { return connected; });
+  auto planned = PlanDecommission(
+      ContextOf(builder), DrainRequestFor<v1::DecommissionBrokersRequest>({id}),
+      [&](BrokerId) { return connected; });
   EXPECT_OK(planned);
   ApplyEach(planned->records, builder);
   return planned->response;
 }
 
-const image::BrokerState& BrokerOf(const ImageBuilder& builder, int32_t id) {
+const image::BrokerState& BrokerIn(const ImageBuilder& builder, int32_t id) {
   return *builder.image().FindBroker(BrokerId(id));
 }
 
-const image::PartitionState& PartitionOf(const ImageBuilder& builder,
+const image::PartitionState& PartitionIn(const ImageBuilder& builder,
                                          std::string_view topic) {
   return builder.image().FindTopic(topic)->partitions[0];
 }
@@ -77,10 +77,10 @@ TEST(Drain, LeadershipMovesWhereAnotherReplicaIsInSync) {
   EXPECT_EQ(result.replicas(), 2);
   ASSERT_EQ(result.remaining_size(), 1);
   EXPECT_EQ(result.remaining(0).topic(), "alone");
-  EXPECT_TRUE(BrokerOf(builder, 100).draining);
-  EXPECT_EQ(PartitionOf(builder, "both").leader, BrokerId(101));
-  EXPECT_EQ(PartitionOf(builder, "both").isr.size(), 2u) << "it still follows";
-  EXPECT_EQ(PartitionOf(builder, "alone").leader, BrokerId(100));
+  EXPECT_TRUE(BrokerIn(builder, 100).draining);
+  EXPECT_EQ(PartitionIn(builder, "both").leader, BrokerId(101));
+  EXPECT_EQ(PartitionIn(builder, "both").isr.size(), 2u) << "it still follows";
+  EXPECT_EQ(PartitionIn(builder, "alone").leader, BrokerId(100));
   EXPECT_EQ(response.metadata_version() + 2,
             builder.image().version().value() + 1);
 }
@@ -90,8 +90,8 @@ TEST(Drain, BrokersOfOneCallDoNotHandOverToEachOther) {
   builder.Broker(100).Broker(101).Broker(102);
   builder.Topic("two", {{100, 101}}).Topic("three", {{101, 100, 102}});
   const auto response = Drain(builder, {100, 101});
-  EXPECT_EQ(PartitionOf(builder, "two").leader, BrokerId(100));
-  EXPECT_EQ(PartitionOf(builder, "three").leader, BrokerId(102));
+  EXPECT_EQ(PartitionIn(builder, "two").leader, BrokerId(100));
+  EXPECT_EQ(PartitionIn(builder, "three").leader, BrokerId(102));
   EXPECT_EQ(response.results(0).remaining_leaders(), 1);
   EXPECT_EQ(response.results(1).moved_leaders(), 1);
 }
@@ -114,17 +114,17 @@ TEST(Drain, ItOutlivesARestartAndTheBrokerLeadsWhatOnlyItHas) {
       PlanRegistration(ContextOf(builder), Registration(100, 1),
                        IncarnationState::kGone, 3000));
   Apply(again.records, builder);
-  EXPECT_TRUE(BrokerOf(builder, 100).draining);
-  EXPECT_FALSE(PartitionOf(builder, "alone").HasLeader());
+  EXPECT_TRUE(BrokerIn(builder, 100).draining);
+  EXPECT_FALSE(PartitionIn(builder, "alone").HasLeader());
   internal::v1::BrokerHeartbeat beat;
-  beat.set_broker_epoch(BrokerOf(builder, 100).epoch.value());
+  beat.set_broker_epoch(BrokerIn(builder, 100).epoch.value());
   beat.set_applied_offset(builder.image().version().value());
   ASSERT_OK_AND_ASSIGN(
       const auto back,
       PlanHeartbeat(ContextOf(builder), BrokerId(100), beat, false));
   ApplyEach(back.records, builder);
-  EXPECT_EQ(PartitionOf(builder, "alone").leader, BrokerId(100));
-  EXPECT_TRUE(BrokerOf(builder, 100).draining);
+  EXPECT_EQ(PartitionIn(builder, "alone").leader, BrokerId(100));
+  EXPECT_TRUE(BrokerIn(builder, 100).draining);
 }
 
 TEST(Drain, UnknownOnesFailByThemselves) {
@@ -144,8 +144,8 @@ TEST(Drain, UnknownOnesFailByThemselves) {
 TEST(Drain, AnOldClusterMustBeRaisedFirst) {
   ImageBuilder builder(/*level=*/1);
   builder.Broker(100);
-  const auto refused =
-      PlanDrain(ContextOf(builder), For<v1::DrainBrokersRequest>({100}));
+  const auto refused = PlanDrain(
+      ContextOf(builder), DrainRequestFor<v1::DrainBrokersRequest>({100}));
   EXPECT_THAT(refused, HasErrorCode(ErrorCode::kUnsupportedFeature));
   EXPECT_EQ(HintOf(refused.status()),
             "barnabas cluster features upgrade metadata 2");
@@ -154,7 +154,7 @@ TEST(Drain, AnOldClusterMustBeRaisedFirst) {
 TEST(Drain, ADryRunTellsAndLeavesNothing) {
   ImageBuilder builder;
   builder.Broker(100).Broker(101).Topic("both", {{100, 101}});
-  auto request = For<v1::DrainBrokersRequest>({100});
+  auto request = DrainRequestFor<v1::DrainBrokersRequest>({100});
   request.set_validate_only(true);
   ASSERT_OK_AND_ASSIGN(const auto planned,
                        PlanDrain(ContextOf(builder), request));
@@ -166,16 +166,18 @@ TEST(Undrain, ItIsWelcomeAgain) {
   ImageBuilder builder;
   builder.Broker(100);
   Drain(builder, {100});
-  EXPECT_FALSE(BrokerOf(builder, 100).AcceptsNewReplicas());
+  EXPECT_FALSE(BrokerIn(builder, 100).AcceptsNewReplicas());
   ASSERT_OK_AND_ASSIGN(
       const auto planned,
-      PlanUndrain(ContextOf(builder), For<v1::UndrainBrokersRequest>({100})));
+      PlanUndrain(ContextOf(builder),
+                  DrainRequestFor<v1::UndrainBrokersRequest>({100})));
   Apply(planned.records, builder);
   EXPECT_TRUE(planned.response.results(0).changed());
-  EXPECT_TRUE(BrokerOf(builder, 100).AcceptsNewReplicas());
+  EXPECT_TRUE(BrokerIn(builder, 100).AcceptsNewReplicas());
   ASSERT_OK_AND_ASSIGN(
       const auto again,
-      PlanUndrain(ContextOf(builder), For<v1::UndrainBrokersRequest>({100})));
+      PlanUndrain(ContextOf(builder),
+                  DrainRequestFor<v1::UndrainBrokersRequest>({100})));
   EXPECT_THAT(again.records, IsEmpty());
 }
 
@@ -208,7 +210,7 @@ TEST(Decommission, AnEmptyOneIsForgottenWithItsSettingsAndMayComeAnew) {
   ImageBuilder builder;
   builder.FencedBroker(100);
   builder.Set(image::ConfigScope::kBroker, "100", "disk.reserve.percent", "7");
-  const BrokerEpoch before = BrokerOf(builder, 100).epoch;
+  const BrokerEpoch before = BrokerIn(builder, 100).epoch;
   EXPECT_FALSE(Decommission(builder, 100).results(0).has_error());
   EXPECT_EQ(builder.image().FindBroker(BrokerId(100)), nullptr);
   EXPECT_THAT(builder.image().Settings(image::ConfigScope::kBroker, "100"),
@@ -218,8 +220,8 @@ TEST(Decommission, AnEmptyOneIsForgottenWithItsSettingsAndMayComeAnew) {
       PlanRegistration(ContextOf(builder), Registration(100, 5),
                        IncarnationState::kGone, 3000));
   Apply(anew.records, builder);
-  EXPECT_GT(BrokerOf(builder, 100).epoch, before);
-  EXPECT_FALSE(BrokerOf(builder, 100).draining);
+  EXPECT_GT(BrokerIn(builder, 100).epoch, before);
+  EXPECT_FALSE(BrokerIn(builder, 100).draining);
   EXPECT_THAT(PlanDecommission(ContextOf(builder), {}, Nobody),
               HasErrorCode(ErrorCode::kInvalidRequest));
 }

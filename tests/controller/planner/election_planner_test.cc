@@ -20,7 +20,7 @@ using ::testing::IsEmpty;
 
 // Broker 101 leads everything, although 100 is preferred. 100 is in sync in
 // "both" and not in sync in "behind".
-ImageBuilder Cluster() {
+ImageBuilder ElectionCluster() {
   ImageBuilder builder;
   builder.Broker(100).Broker(101);
   builder.Topic("both", {{100, 101}, {100, 101}}).Topic("behind", {{100, 101}});
@@ -65,7 +65,7 @@ BrokerId LeaderOf(const ImageBuilder& builder, std::string_view topic,
 }
 
 TEST(Election, ThePreferredReplicaLeadsWhereItIsInSync) {
-  ImageBuilder builder = Cluster();
+  ImageBuilder builder = ElectionCluster();
   const auto response = Elect(builder, {});
   EXPECT_EQ(response.elected(), 2);
   EXPECT_EQ(response.failed(), 1);
@@ -80,7 +80,7 @@ TEST(Election, ThePreferredReplicaLeadsWhereItIsInSync) {
 }
 
 TEST(Election, OnlyThoseAskedForMove) {
-  ImageBuilder builder = Cluster();
+  ImageBuilder builder = ElectionCluster();
   const auto response = Elect(builder, For("both", {1}));
   EXPECT_EQ(LeaderOf(builder, "both", 0), BrokerId(101));
   EXPECT_EQ(LeaderOf(builder, "both", 1), BrokerId(100));
@@ -92,7 +92,7 @@ TEST(Election, OnlyThoseAskedForMove) {
 }
 
 TEST(Election, WhatCannotBeIsToldWithItsReason) {
-  ImageBuilder builder = Cluster();
+  ImageBuilder builder = ElectionCluster();
   const auto behind = Elect(builder, For("behind", {}));
   EXPECT_EQ(behind.results(0).error().code(),
             v1::ERROR_CODE_PREFERRED_LEADER_NOT_AVAILABLE);
@@ -114,7 +114,7 @@ TEST(Election, WhatCannotBeIsToldWithItsReason) {
 }
 
 TEST(Election, UnknownTopicsAndPartitionsFailTheCall) {
-  ImageBuilder builder = Cluster();
+  ImageBuilder builder = ElectionCluster();
   EXPECT_THAT(PlanElection(ContextOf(builder), For("none", {})),
               HasErrorCode(ErrorCode::kUnknownTopic));
   EXPECT_THAT(PlanElection(ContextOf(builder), For("both", {2})),
@@ -125,7 +125,7 @@ TEST(Election, UnknownTopicsAndPartitionsFailTheCall) {
 }
 
 TEST(Election, ADryRunTellsAndLeavesNothing) {
-  ImageBuilder builder = Cluster();
+  ImageBuilder builder = ElectionCluster();
   v1::ElectLeadersRequest request;
   request.set_validate_only(true);
   ASSERT_OK_AND_ASSIGN(const auto planned,

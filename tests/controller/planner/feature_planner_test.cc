@@ -28,7 +28,8 @@ FeatureUpdates Raise(
   return updates;
 }
 
-v1::FeatureResult Plan(ImageBuilder& builder, const FeatureUpdates& updates) {
+v1::FeatureResult PlanFeatures(ImageBuilder& builder,
+                               const FeatureUpdates& updates) {
   auto planned = PlanUpdateFeatures(ContextOf(builder), updates);
   EXPECT_OK(planned);
   if (!planned->records.empty()) Apply(planned->records, builder);
@@ -42,14 +43,14 @@ int32_t Level(const ImageBuilder& builder) {
 TEST(Features, ALevelThatAllUnderstandIsRaised) {
   ImageBuilder builder(1);
   builder.Broker(100);
-  const v1::FeatureResult result = Plan(builder, Raise("metadata", 2));
+  const v1::FeatureResult result = PlanFeatures(builder, Raise("metadata", 2));
   EXPECT_FALSE(result.has_error());
   EXPECT_EQ(result.previous_level(), 1);
   EXPECT_EQ(result.level(), 2);
   EXPECT_EQ(Level(builder), 2);
-  EXPECT_EQ(Plan(builder, Raise("metadata", 2)).error().code(),
+  EXPECT_EQ(PlanFeatures(builder, Raise("metadata", 2)).error().code(),
             v1::ERROR_CODE_NOTHING_TO_CHANGE);
-  EXPECT_EQ(Plan(builder, Raise("metadata", 1)).error().code(),
+  EXPECT_EQ(PlanFeatures(builder, Raise("metadata", 1)).error().code(),
             v1::ERROR_CODE_FEATURE_UPDATE_FAILED);
 }
 
@@ -62,21 +63,22 @@ TEST(Features, WhoUnderstandsTooLittleIsNamed) {
     old->set_incarnation_id(image::TestId(7).ToString());
     old->set_directory_id(image::TestId(8).ToString());
   });
-  const v1::FeatureResult broker = Plan(builder, Raise("metadata", 2));
+  const v1::FeatureResult broker = PlanFeatures(builder, Raise("metadata", 2));
   EXPECT_EQ(
       broker.error().message(),
       "feature \"metadata\" not raised to level 2: broker 101 understands "
       "levels 1…1");
   ImageBuilder bare(1);
-  EXPECT_THAT(Plan(bare, Raise("metadata", 2, image::FeatureRanges()))
+  EXPECT_THAT(PlanFeatures(bare, Raise("metadata", 2, image::FeatureRanges()))
                   .error()
                   .message(),
               HasSubstr("controller 1 understands levels 1…1"));
-  EXPECT_THAT(Plan(bare, Raise("metadata", 2, std::nullopt)).error().message(),
-              HasSubstr("controller 1 is not reached"));
-  EXPECT_THAT(Plan(bare, Raise("metadata", 9)).error().message(),
+  EXPECT_THAT(
+      PlanFeatures(bare, Raise("metadata", 2, std::nullopt)).error().message(),
+      HasSubstr("controller 1 is not reached"));
+  EXPECT_THAT(PlanFeatures(bare, Raise("metadata", 9)).error().message(),
               HasSubstr("the highest level of this release is"));
-  EXPECT_EQ(Plan(bare, Raise("other", 2)).error().code(),
+  EXPECT_EQ(PlanFeatures(bare, Raise("other", 2)).error().code(),
             v1::ERROR_CODE_INVALID_REQUEST);
   EXPECT_EQ(Level(bare), 1);
 }
@@ -84,7 +86,7 @@ TEST(Features, WhoUnderstandsTooLittleIsNamed) {
 TEST(Features, ALevelThatIsNotReleasedCannotBeChosen) {
   ImageBuilder builder(image::kReleasedLevel);
   const v1::FeatureResult result =
-      Plan(builder, Raise("metadata", image::kReleasedLevel + 1));
+      PlanFeatures(builder, Raise("metadata", image::kReleasedLevel + 1));
   EXPECT_EQ(result.error().code(), v1::ERROR_CODE_FEATURE_UPDATE_FAILED);
   EXPECT_EQ(Level(builder), image::kReleasedLevel);
 }

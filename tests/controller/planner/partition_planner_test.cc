@@ -100,7 +100,7 @@ TEST(PartitionPlanner, WhereNothingIsCopiedTheLeaderAloneIsInSync) {
   EXPECT_THAT(record.partition().replicas(), ElementsAre(100, 101, 102));
 }
 
-ImageBuilder& Drain(ImageBuilder& builder, int32_t id) {
+ImageBuilder& SetDraining(ImageBuilder& builder, int32_t id) {
   return builder.Add([&](internal::v1::ClusterRecord& record) {
     record.mutable_broker_change()->set_broker_id(id);
     record.mutable_broker_change()->set_broker_epoch(
@@ -112,7 +112,7 @@ ImageBuilder& Drain(ImageBuilder& builder, int32_t id) {
 TEST(PartitionPlanner, DrainingBrokersGetNoReplicas) {
   ImageBuilder builder;
   builder.Broker(100).Broker(101);
-  Drain(builder, 101);
+  SetDraining(builder, 101);
   ASSERT_OK_AND_ASSIGN(const placement::Assignment assignment,
                        PlaceReplicas(builder.image(), 4, 1, 9));
   for (const auto& replicas : assignment) {
@@ -125,7 +125,7 @@ TEST(PartitionPlanner, DrainingBrokersGetNoReplicas) {
             "drains)");
   EXPECT_THAT(CheckAssignment(builder.image(), Lists({{100, 101}})),
               HasErrorCode(ErrorCode::kInvalidReplicaAssignment));
-  Drain(builder, 100);
+  SetDraining(builder, 100);
   EXPECT_THAT(PlaceReplicas(builder.image(), 1, 1, 1),
               HasErrorCode(ErrorCode::kBrokerNotAvailable));
 }
@@ -134,7 +134,7 @@ TEST(PartitionPlanner, OneThatDrainsLeadsOnlyWhereNobodyElseMay) {
   ImageBuilder builder;
   builder.Broker(100).Broker(101).Broker(102);
   builder.Topic("a", {{100, 101, 102}});
-  Drain(builder, 101);
+  SetDraining(builder, 101);
   Records records;
   PlanLeaving(builder.image(), BrokerId(100), LogState::kComplete, records);
   Apply(records, builder);

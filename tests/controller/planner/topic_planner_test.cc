@@ -20,7 +20,7 @@ using ::testing::HasSubstr;
 using ::testing::IsEmpty;
 using ::testing::SizeIs;
 
-ImageBuilder Cluster() {
+ImageBuilder TopicCluster() {
   ImageBuilder builder;
   builder.Broker(100).Broker(101).Broker(102);
   builder.Topic("old", {{100, 101}, {101, 102}});
@@ -34,7 +34,7 @@ v1::CreateTopicsRequest CreateRequest(const std::vector<std::string>& names) {
 }
 
 TEST(CreateTopics, EachItemSucceedsOrFailsByItself) {
-  ImageBuilder builder = Cluster();
+  ImageBuilder builder = TopicCluster();
   ASSERT_OK_AND_ASSIGN(
       const auto planned,
       PlanCreateTopics(ContextOf(builder),
@@ -54,7 +54,7 @@ TEST(CreateTopics, EachItemSucceedsOrFailsByItself) {
 }
 
 TEST(CreateTopics, ErrorsSayValueAndBoundAndWhatToDo) {
-  ImageBuilder builder = Cluster();
+  ImageBuilder builder = TopicCluster();
   v1::CreateTopicsRequest request = CreateRequest({"orders"});
   request.mutable_topics(0)->set_replication_factor(5);
   ASSERT_OK_AND_ASSIGN(const auto planned,
@@ -71,7 +71,7 @@ TEST(CreateTopics, ErrorsSayValueAndBoundAndWhatToDo) {
 }
 
 TEST(CreateTopics, NamesGivenTwiceOrReadingAlikeAreRefused) {
-  ImageBuilder builder = Cluster();
+  ImageBuilder builder = TopicCluster();
   ASSERT_OK_AND_ASSIGN(
       const auto planned,
       PlanCreateTopics(ContextOf(builder),
@@ -84,7 +84,7 @@ TEST(CreateTopics, NamesGivenTwiceOrReadingAlikeAreRefused) {
 }
 
 TEST(CreateTopics, ValidateOnlyChecksEverythingAndRecordsNothing) {
-  ImageBuilder builder = Cluster();
+  ImageBuilder builder = TopicCluster();
   v1::CreateTopicsRequest request = CreateRequest({"a", "old"});
   request.set_validate_only(true);
   ASSERT_OK_AND_ASSIGN(const auto planned,
@@ -97,7 +97,7 @@ TEST(CreateTopics, ValidateOnlyChecksEverythingAndRecordsNothing) {
 }
 
 TEST(CreateTopics, CallsAreBounded) {
-  ImageBuilder builder = Cluster();
+  ImageBuilder builder = TopicCluster();
   EXPECT_THAT(PlanCreateTopics(ContextOf(builder), CreateRequest({})),
               HasErrorCode(ErrorCode::kInvalidRequest));
   EXPECT_THAT(PlanCreateTopics(ContextOf(builder),
@@ -107,7 +107,7 @@ TEST(CreateTopics, CallsAreBounded) {
 }
 
 TEST(CreateTopics, ANameMadeAnewHasAnotherId) {
-  ImageBuilder builder = Cluster();
+  ImageBuilder builder = TopicCluster();
   ASSERT_OK_AND_ASSIGN(
       const auto first,
       PlanCreateTopics(ContextOf(builder, 1), CreateRequest({"a"})));
@@ -131,7 +131,7 @@ v1::AddPartitionsRequest AddRequest(const std::string& name, int32_t total) {
 }
 
 TEST(AddPartitions, ATopicGrows) {
-  ImageBuilder builder = Cluster();
+  ImageBuilder builder = TopicCluster();
   ASSERT_OK_AND_ASSIGN(
       const auto planned,
       PlanAddPartitions(ContextOf(builder), AddRequest("old", 5)));
@@ -145,7 +145,7 @@ TEST(AddPartitions, ATopicGrows) {
 }
 
 TEST(AddPartitions, ATopicNeverShrinks) {
-  ImageBuilder builder = Cluster();
+  ImageBuilder builder = TopicCluster();
   ASSERT_OK_AND_ASSIGN(auto planned, PlanAddPartitions(ContextOf(builder),
                                                        AddRequest("old", 1)));
   EXPECT_EQ(planned.response.results(0).error().code(),
@@ -169,7 +169,7 @@ TEST(AddPartitions, ATopicNeverShrinks) {
 }
 
 TEST(AddPartitions, ListsByHandAreForTheNewOnes) {
-  ImageBuilder builder = Cluster();
+  ImageBuilder builder = TopicCluster();
   v1::AddPartitionsRequest request = AddRequest("old", 3);
   v1::ReplicaAssignment* list = request.mutable_topics(0)->add_assignments();
   list->add_brokers(102);
@@ -185,7 +185,7 @@ TEST(AddPartitions, ListsByHandAreForTheNewOnes) {
 }
 
 TEST(AddPartitions, AnExpectedVersionIsHeldAgainstTheTopics) {
-  ImageBuilder builder = Cluster();
+  ImageBuilder builder = TopicCluster();
   v1::AddPartitionsRequest request = AddRequest("old", 3);
   request.mutable_topics(0)->set_expected_version(1);
   ASSERT_OK_AND_ASSIGN(const auto planned,
@@ -199,7 +199,7 @@ TEST(AddPartitions, AnExpectedVersionIsHeldAgainstTheTopics) {
 
 TEST(DeleteTopics, ByNameByIdOrByBoth) {
   for (int form = 0; form < 3; ++form) {
-    ImageBuilder builder = Cluster();
+    ImageBuilder builder = TopicCluster();
     v1::DeleteTopicsRequest request;
     v1::TopicRef* topic = request.add_topics()->mutable_topic();
     if (form != 1) topic->set_name("old");
@@ -215,7 +215,7 @@ TEST(DeleteTopics, ByNameByIdOrByBoth) {
 }
 
 TEST(DeleteTopics, WhatIsNotThereOrIsAnotherTopicIsRefused) {
-  ImageBuilder builder = Cluster();
+  ImageBuilder builder = TopicCluster();
   builder.Topic("__system", {{100}});
   v1::DeleteTopicsRequest request;
   request.add_topics()->mutable_topic()->set_name("none");

@@ -15,7 +15,7 @@ namespace {
 
 using ::barnabas::support::HasErrorCode;
 
-const Uuid kCluster = Uuid::FromRandom(3, 3);
+const Uuid kEncodedCluster = Uuid::FromRandom(3, 3);
 
 Snapshot Sample() {
   Snapshot snapshot;
@@ -27,16 +27,16 @@ Snapshot Sample() {
 }
 
 TEST(SnapshotCodec, DecodesWhatItEncoded) {
-  ASSERT_OK_AND_ASSIGN(
-      const Snapshot again,
-      OpenSnapshot(SealSnapshot(Sample(), kCluster), kCluster, "file"));
+  ASSERT_OK_AND_ASSIGN(const Snapshot again,
+                       OpenSnapshot(SealSnapshot(Sample(), kEncodedCluster),
+                                    kEncodedCluster, "file"));
   EXPECT_EQ(again.id, Sample().id);
   EXPECT_EQ(again.voters, Sample().voters);
   EXPECT_EQ(again.payload, "state");
 }
 
 TEST(SnapshotCodec, HasTheDocumentedBytes) {
-  const std::string bytes = SealSnapshot(Sample(), kCluster);
+  const std::string bytes = SealSnapshot(Sample(), kEncodedCluster);
   EXPECT_EQ(bytes.substr(0, 8), "BNBSSNAP");
   EXPECT_EQ(absl::BytesToHexString(bytes.substr(8, 4)), "01000000");
   const size_t header = static_cast<uint8_t>(bytes[16]);
@@ -47,11 +47,11 @@ TEST(SnapshotCodec, HasTheDocumentedBytes) {
 }
 
 TEST(SnapshotCodec, RefusesEveryFlippedBit) {
-  const std::string bytes = SealSnapshot(Sample(), kCluster);
+  const std::string bytes = SealSnapshot(Sample(), kEncodedCluster);
   for (size_t bit = 0; bit < 8 * bytes.size(); ++bit) {
     std::string damaged = bytes;
     damaged[bit / 8] ^= static_cast<char>(1 << (bit % 8));
-    EXPECT_THAT(OpenSnapshot(damaged, kCluster, "file"),
+    EXPECT_THAT(OpenSnapshot(damaged, kEncodedCluster, "file"),
                 HasErrorCode(ErrorCode::kCorruptLog))
         << bit;
   }
@@ -59,28 +59,28 @@ TEST(SnapshotCodec, RefusesEveryFlippedBit) {
 
 // Later versions include the version in the checksum.
 TEST(SnapshotCodec, NamesTheVersionOfANewerProgram) {
-  std::string bytes = SealSnapshot(Sample(), kCluster);
+  std::string bytes = SealSnapshot(Sample(), kEncodedCluster);
   bytes[8] = 2;
   const uint32_t checksum =
       record::Crc32c(bytes.substr(8, 4) + bytes.substr(16));
   for (size_t i = 0; i < 4; ++i) {
     bytes[12 + i] = static_cast<char>(checksum >> (8 * i));
   }
-  EXPECT_THAT(OpenSnapshot(bytes, kCluster, "file"),
+  EXPECT_THAT(OpenSnapshot(bytes, kEncodedCluster, "file"),
               HasErrorCode(ErrorCode::kUnsupportedFormat));
 }
 
 TEST(SnapshotCodec, RefusesEveryShorterFile) {
-  const std::string bytes = SealSnapshot(Sample(), kCluster);
+  const std::string bytes = SealSnapshot(Sample(), kEncodedCluster);
   for (size_t size = 0; size < bytes.size(); ++size) {
-    EXPECT_THAT(OpenSnapshot(bytes.substr(0, size), kCluster, "file"),
+    EXPECT_THAT(OpenSnapshot(bytes.substr(0, size), kEncodedCluster, "file"),
                 HasErrorCode(ErrorCode::kCorruptLog))
         << size;
   }
 }
 
 TEST(SnapshotCodec, RefusesASnapshotOfAnotherCluster) {
-  EXPECT_THAT(OpenSnapshot(SealSnapshot(Sample(), kCluster),
+  EXPECT_THAT(OpenSnapshot(SealSnapshot(Sample(), kEncodedCluster),
                            Uuid::FromRandom(4, 4), "file"),
               HasErrorCode(ErrorCode::kWrongIdentity));
 }

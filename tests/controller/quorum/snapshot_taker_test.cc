@@ -15,13 +15,14 @@
 namespace barnabas::quorum {
 namespace {
 
-constexpr char kPlace[] = "/c";
+constexpr char kTakerPlace[] = "/c";
 
 class SnapshotTakerTest : public ::testing::Test {
  protected:
   void SetUp() override {
-    ASSERT_OK(files_.CreateDirectory(kPlace));
-    auto store = SnapshotStore::Open({&files_, kPlace, Uuid::FromRandom(1, 1)});
+    ASSERT_OK(files_.CreateDirectory(kTakerPlace));
+    auto store =
+        SnapshotStore::Open({&files_, kTakerPlace, Uuid::FromRandom(1, 1)});
     ASSERT_OK(store);
     store_ = *std::move(store);
     SnapshotTaker::Deps deps;

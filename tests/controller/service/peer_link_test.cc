@@ -25,10 +25,10 @@ using internal::v1::PeerRequest;
 using internal::v1::PeerResponse;
 using Stream = grpc::ServerReaderWriter<PeerResponse, PeerRequest>;
 
-const Uuid kCluster = Uuid::FromRandom(1, 1);
+const Uuid kLinkCluster = Uuid::FromRandom(1, 1);
 
-PeerIdentity Node(int32_t id) {
-  return {kCluster,
+PeerIdentity LinkNode(int32_t id) {
+  return {kLinkCluster,
           raft::ReplicaKey{NodeId(id),
                            Uuid::FromRandom(static_cast<uint64_t>(id), 7)}};
 }
@@ -53,7 +53,7 @@ class Scripted final : public internal::v1::Quorum::Service {
     return script_(stream, ++streams_);
   }
   raft::Voter voter() const {
-    return raft::Voter{Node(2).key, "127.0.0.1", port_};
+    return raft::Voter{LinkNode(2).key, "127.0.0.1", port_};
   }
   int streams() const { return streams_; }
 
@@ -61,7 +61,7 @@ class Scripted final : public internal::v1::Quorum::Service {
   static bool Greet(Stream* stream, const PeerIdentity& self) {
     PeerRequest request;
     if (!stream->Read(&request) || !request.frame().has_hello()) return false;
-    const auto from = CheckHello(Node(2), request.frame().hello());
+    const auto from = CheckHello(LinkNode(2), request.frame().hello());
     EXPECT_TRUE(from.ok()) << from.status();
     PeerResponse response;
     *response.mutable_frame() = HelloTo(self, *from);
@@ -85,7 +85,7 @@ class PeerLinkTest : public ::testing::Test, public PeerLinkEvents {
   void Dial(const raft::Voter& peer) {
     OnLoop([this, peer] {
       link_ = std::make_unique<PeerLink>(
-          PeerLink::Deps{loop_, &channels_, Node(1), this, 3}, peer);
+          PeerLink::Deps{loop_, &channels_, LinkNode(1), this, 3}, peer);
     });
   }
   void OnLoop(const std::function<void()>& work) {
@@ -114,7 +114,7 @@ class PeerLinkTest : public ::testing::Test, public PeerLinkEvents {
 
   void OnLinkMessage(const raft::ReplicaKey& peer,
                      const internal::v1::RaftMessage& message) override {
-    EXPECT_EQ(peer, Node(2).key);
+    EXPECT_EQ(peer, LinkNode(2).key);
     terms_.push_back(message.term());
   }
   void OnLinkBroken(const raft::Voter&) override { ++broken_; }
@@ -132,7 +132,7 @@ class PeerLinkTest : public ::testing::Test, public PeerLinkEvents {
 
 TEST_F(PeerLinkTest, ConnectsAfterTwoValidHellos) {
   Scripted peer([](Stream* stream, int) {
-    if (!Scripted::Greet(stream, Node(2))) return grpc::Status::CANCELLED;
+    if (!Scripted::Greet(stream, LinkNode(2))) return grpc::Status::CANCELLED;
     PeerResponse response;
     response.mutable_frame()->mutable_message()->set_term(4);
     stream->Write(response);
@@ -168,7 +168,7 @@ TEST_F(PeerLinkTest, MessagesBeforeTheHelloAreDropped) {
 
 TEST_F(PeerLinkTest, ReconnectsAfterABrokenConnectionAndReportsIt) {
   Scripted peer([](Stream* stream, int number) {
-    if (!Scripted::Greet(stream, Node(2))) return grpc::Status::CANCELLED;
+    if (!Scripted::Greet(stream, LinkNode(2))) return grpc::Status::CANCELLED;
     if (number == 1) return grpc::Status::OK;
     PeerRequest request;
     while (stream->Read(&request)) {
@@ -182,7 +182,7 @@ TEST_F(PeerLinkTest, ReconnectsAfterABrokenConnectionAndReportsIt) {
 
 TEST_F(PeerLinkTest, AnotherControllerAtTheAddressIsNotConnected) {
   Scripted peer([](Stream* stream, int) {
-    Scripted::Greet(stream, Node(3));
+    Scripted::Greet(stream, LinkNode(3));
     PeerRequest request;
     while (stream->Read(&request)) {
     }
@@ -197,7 +197,7 @@ TEST_F(PeerLinkTest, AnotherControllerAtTheAddressIsNotConnected) {
 TEST_F(PeerLinkTest, ReconnectsAtOnceToAPeerThatIsRunning) {
   std::atomic<bool> up = false;
   Scripted peer([&up](Stream* stream, int) {
-    if (!up || !Scripted::Greet(stream, Node(2))) {
+    if (!up || !Scripted::Greet(stream, LinkNode(2))) {
       return grpc::Status::CANCELLED;
     }
     PeerRequest request;

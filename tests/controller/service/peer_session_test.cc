@@ -27,10 +27,10 @@ using ::barnabas::support::HasErrorCode;
 using internal::v1::PeerRequest;
 using internal::v1::PeerResponse;
 
-const Uuid kCluster = Uuid::FromRandom(1, 1);
+const Uuid kSessionCluster = Uuid::FromRandom(1, 1);
 
 PeerIdentity Node(int32_t id) {
-  return {kCluster,
+  return {kSessionCluster,
           raft::ReplicaKey{NodeId(id),
                            Uuid::FromRandom(static_cast<uint64_t>(id), 7)}};
 }

@@ -10,7 +10,7 @@ namespace barnabas::controller {
 namespace {
 
 using ::barnabas::support::HasErrorCode;
-using Stub = v1::QuorumAdmin::Stub;
+using QuorumStub = v1::QuorumAdmin::Stub;
 
 class QuorumAdminServiceTest : public ControllerFixture {
  protected:
@@ -26,7 +26,7 @@ TEST_F(QuorumAdminServiceTest, DescribesItsOnlyVoter) {
     v1::DescribeQuorumRequest request;
     request.set_local(local);
     ASSERT_OK_AND_ASSIGN(const auto quorum,
-                         Call(&Stub::DescribeQuorum, request));
+                         Call(&QuorumStub::DescribeQuorum, request));
     EXPECT_EQ(quorum.cluster_id(), kCluster.ToString());
     EXPECT_EQ(quorum.node_id(), 1);
     EXPECT_EQ(quorum.leader_id(), 1);
@@ -42,23 +42,23 @@ TEST_F(QuorumAdminServiceTest, DescribesItsOnlyVoter) {
 TEST_F(QuorumAdminServiceTest, RefusesImpossibleChanges) {
   v1::RemoveVoterRequest last;
   last.set_id(1);
-  EXPECT_THAT(Call(&Stub::RemoveVoter, last),
+  EXPECT_THAT(Call(&QuorumStub::RemoveVoter, last),
               HasErrorCode(ErrorCode::kInvalidRequest));
   v1::TransferLeadershipRequest nobody;
   nobody.set_id(2);
-  EXPECT_THAT(Call(&Stub::TransferLeadership, nobody),
+  EXPECT_THAT(Call(&QuorumStub::TransferLeadership, nobody),
               HasErrorCode(ErrorCode::kInvalidRequest));
   v1::AddVoterRequest nowhere;
   nowhere.set_id(2);
   nowhere.set_directory_id("none");
-  EXPECT_THAT(Call(&Stub::AddVoter, nowhere),
+  EXPECT_THAT(Call(&QuorumStub::AddVoter, nowhere),
               HasErrorCode(ErrorCode::kInvalidRequest));
   v1::AddVoterRequest twin;
   twin.set_id(1);
   twin.set_directory_id(Uuid::FromRandom(9, 9).ToString());
   twin.set_host("localhost");
   twin.set_port(9293);
-  EXPECT_THAT(Call(&Stub::AddVoter, twin),
+  EXPECT_THAT(Call(&QuorumStub::AddVoter, twin),
               HasErrorCode(ErrorCode::kInvalidRequest));
   EXPECT_OK(SetCluster("num.partitions", "7"));
 }
@@ -69,16 +69,17 @@ TEST_F(QuorumAdminServiceTest, OneAdditionAtATimeWithoutBlockingTheCluster) {
   absent.set_directory_id(Uuid::FromRandom(9, 9).ToString());
   absent.set_host("127.0.0.1");
   absent.set_port(1);
-  Stub stub(channel_);
+  QuorumStub stub(channel_);
   grpc::ClientContext first;
   SetDeadline(&first, 300);
   v1::AddVoterResponse response;
   EXPECT_FALSE(stub.AddVoter(&first, absent, &response).ok());
-  EXPECT_THAT(Call(&Stub::AddVoter, absent),
+  EXPECT_THAT(Call(&QuorumStub::AddVoter, absent),
               HasErrorCode(ErrorCode::kInvalidRequest))
       << "the first one still waits";
   EXPECT_OK(SetCluster("num.partitions", "7"));
-  ASSERT_OK_AND_ASSIGN(const auto quorum, Call(&Stub::DescribeQuorum, {}));
+  ASSERT_OK_AND_ASSIGN(const auto quorum,
+                       Call(&QuorumStub::DescribeQuorum, {}));
   ASSERT_EQ(quorum.replicas_size(), 2);
   EXPECT_FALSE(quorum.replicas(1).voter());
 }

@@ -34,7 +34,7 @@ absl::StatusOr<v1::ControllerNodeConfig> Controller(
 }
 
 template <typename Config>
-std::string Message(const absl::StatusOr<Config>& result) {
+std::string NodeFileError(const absl::StatusOr<Config>& result) {
   return std::string(result.status().message());
 }
 
@@ -78,7 +78,7 @@ TEST(NodeFile, OverridesAloneMayBeEnough) {
 TEST(NodeFile, AnEmptyFileSaysAllThatIsMissing) {
   const auto result = ParseBrokerNode({"broker.yaml", "", {}});
   EXPECT_THAT(result, HasErrorCode(ErrorCode::kInvalidNodeFile));
-  EXPECT_THAT(Message(result),
+  EXPECT_THAT(NodeFileError(result),
               AllOf(HasSubstr("4 faults"), HasSubstr("\"node.id\" is missing"),
                     HasSubstr("\"node.data_dirs\" names 0 directories"),
                     HasSubstr("\"cluster.id\" is missing"),
@@ -88,56 +88,58 @@ TEST(NodeFile, AnEmptyFileSaysAllThatIsMissing) {
 
 TEST(NodeFile, OtherMachinesNeedInsecure) {
   const std::string open = "listeners: {client: {bind: \"10.0.0.1:9292\"}}\n";
-  EXPECT_THAT(Message(Broker(open)), AllOf(HasSubstr("listeners.client.bind"),
-                                           HasSubstr("insecure: true")));
+  EXPECT_THAT(
+      NodeFileError(Broker(open)),
+      AllOf(HasSubstr("listeners.client.bind"), HasSubstr("insecure: true")));
   EXPECT_OK(Broker(open + "insecure: true\n"));
 }
 
 TEST(NodeFile, AWildcardMustAdvertiseSomethingElse) {
   EXPECT_THAT(
-      Message(Broker("insecure: true\n"
-                     "listeners: {client: {bind: \"0.0.0.0:9292\"}}\n")),
+      NodeFileError(Broker("insecure: true\n"
+                           "listeners: {client: {bind: \"0.0.0.0:9292\"}}\n")),
       HasSubstr("\"listeners.client.advertised\" is missing"));
   EXPECT_OK(
       Broker("insecure: true\nlisteners: {client: {bind: "
              "\"0.0.0.0:9292\", advertised: \"b100:9292\"}}\n"));
-  EXPECT_THAT(Message(Broker("listeners: {client: {advertised: nowhere}}\n")),
-              HasSubstr("not an address to which clients can connect"));
+  EXPECT_THAT(
+      NodeFileError(Broker("listeners: {client: {advertised: nowhere}}\n")),
+      HasSubstr("not an address to which clients can connect"));
 }
 
 TEST(NodeFile, BadValuesAreNamedWithTheirBounds) {
-  EXPECT_THAT(Message(Broker("", {"node.id=1000001"})),
+  EXPECT_THAT(NodeFileError(Broker("", {"node.id=1000001"})),
               HasSubstr("\"node.id\" is 1000001, not in 1…1000000"));
-  EXPECT_THAT(Message(Broker("", {"node.id=-4"})), HasSubstr("is -4"));
-  EXPECT_THAT(Message(Broker("", {"cluster.id=abc"})),
+  EXPECT_THAT(NodeFileError(Broker("", {"node.id=-4"})), HasSubstr("is -4"));
+  EXPECT_THAT(NodeFileError(Broker("", {"cluster.id=abc"})),
               HasSubstr("\"cluster.id\" is \"abc\""));
-  EXPECT_THAT(Message(Broker("", {"node.data_dirs=/a,/b"})),
+  EXPECT_THAT(NodeFileError(Broker("", {"node.data_dirs=/a,/b"})),
               HasSubstr("names 2 directories; exactly one"));
-  EXPECT_THAT(Message(Broker("", {"cluster.controllers=c1:9293"})),
+  EXPECT_THAT(NodeFileError(Broker("", {"cluster.controllers=c1:9293"})),
               HasSubstr("not ID@HOST:PORT"));
-  EXPECT_THAT(Message(Broker("", {"cluster.controllers=1@a:1,1@b:1"})),
+  EXPECT_THAT(NodeFileError(Broker("", {"cluster.controllers=1@a:1,1@b:1"})),
               HasSubstr("names controller 1 twice"));
-  EXPECT_THAT(Message(Broker("", {"cluster.controllers=100@a:1"})),
+  EXPECT_THAT(NodeFileError(Broker("", {"cluster.controllers=100@a:1"})),
               HasSubstr("brokers and controllers need different ids"));
-  EXPECT_THAT(Message(Broker("log: {verbosity: 10}\n")),
+  EXPECT_THAT(NodeFileError(Broker("log: {verbosity: 10}\n")),
               HasSubstr("\"log.verbosity\" is 10, not in 0…9"));
-  EXPECT_THAT(Message(Broker("", {"listeners.http.bind=127.0.0.1:9292"})),
+  EXPECT_THAT(NodeFileError(Broker("", {"listeners.http.bind=127.0.0.1:9292"})),
               HasSubstr("two listeners bind to 127.0.0.1:9292"));
-  EXPECT_THAT(Message(Broker("", {"listeners.http.bind=nowhere"})),
+  EXPECT_THAT(NodeFileError(Broker("", {"listeners.http.bind=nowhere"})),
               HasSubstr("not host:port"));
 }
 
 TEST(NodeFile, AControllerHasNoClientListener) {
-  EXPECT_THAT(
-      Message(Controller("listeners: {client: {bind: \"127.0.0.1:1\"}}\n")),
-      HasSubstr("is only for brokers"));
-  EXPECT_THAT(Message(Controller("", {"node.data_dir="})),
+  EXPECT_THAT(NodeFileError(
+                  Controller("listeners: {client: {bind: \"127.0.0.1:1\"}}\n")),
+              HasSubstr("is only for brokers"));
+  EXPECT_THAT(NodeFileError(Controller("", {"node.data_dir="})),
               HasSubstr("\"node.data_dir\" is missing"));
 }
 
 TEST(NodeFile, FaultsOfFormAndMeaningComeTogether) {
   const auto result = Broker("colour: red\nlog: {verbosity: 10}\n");
-  EXPECT_THAT(Message(result),
+  EXPECT_THAT(NodeFileError(result),
               AllOf(HasSubstr("broker.yaml:3: unknown key \"colour\""),
                     HasSubstr("log.verbosity")));
 }

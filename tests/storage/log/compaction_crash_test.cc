@@ -24,7 +24,7 @@ namespace {
 
 using support::FaultFiles;
 
-constexpr int64_t kRetentionMs = 1000;
+constexpr int64_t kTombstoneMs = 1000;
 
 // A log with appends, compaction and retention, and a model of it.
 class Workload {
@@ -95,7 +95,7 @@ class Workload {
   absl::StatusOr<std::unique_ptr<PartitionLog>> OpenOn(FaultFiles* files) {
     PartitionLog::Options options = OptionsOn(files, &clock_);
     options.config.segment_bytes = 700;
-    options.config.compaction.delete_retention_ms = kRetentionMs;
+    options.config.compaction.delete_retention_ms = kTombstoneMs;
     options.config.file_delete_delay_ms = 100;
     return PartitionLog::Open(options);
   }
@@ -189,7 +189,7 @@ class Workload {
   std::mt19937_64 random_;
   std::unique_ptr<FaultFiles> files_;
   support::FakeClock clock_;
-  CompactionModel model_{kRetentionMs};
+  CompactionModel model_{kTombstoneMs};
   std::unique_ptr<PartitionLog> log_;
   std::map<ProducerId, int32_t> sequences_;
   std::map<ProducerId, int16_t> epochs_;

@@ -14,7 +14,7 @@ using support::FileAction;
 using support::HasErrorCode;
 using support::IsOkAndHolds;
 
-Identity Sample() {
+Identity SampleIdentity() {
   return Identity{kDirectoryFormatVersion, Uuid::FromRandom(1, 2), NodeId(101),
                   "broker", Uuid::FromRandom(3, 4)};
 }
@@ -31,14 +31,14 @@ TEST(IdentityTest, AWrittenIdentityIsReadBack) {
   FaultFiles files;
   EXPECT_THAT(ReadIdentity(&files, "d"),
               HasErrorCode(ErrorCode::kNotFormatted));
-  ASSERT_OK(WriteIdentity(&files, "d", Sample()));
-  EXPECT_THAT(ReadIdentity(&files, "d"), IsOkAndHolds(Sample()));
-  EXPECT_OK(WriteIdentity(&files, "d", Sample())) << "again is fine";
+  ASSERT_OK(WriteIdentity(&files, "d", SampleIdentity()));
+  EXPECT_THAT(ReadIdentity(&files, "d"), IsOkAndHolds(SampleIdentity()));
+  EXPECT_OK(WriteIdentity(&files, "d", SampleIdentity())) << "again is fine";
 }
 
 TEST(IdentityTest, ReadingIsRefusedWhenAnythingIsFlipped) {
   FaultFiles files;
-  ASSERT_OK(WriteIdentity(&files, "d", Sample()));
+  ASSERT_OK(WriteIdentity(&files, "d", SampleIdentity()));
   for (int64_t at = 0; at < 40; ++at) {
     files.FlipBits("d/identity", at, 2);
     EXPECT_FALSE(ReadIdentity(&files, "d").ok()) << at;
@@ -55,14 +55,14 @@ TEST(IdentityTest, OtherFormatsAndOwnersAreRefusedWithoutChanges) {
   const int64_t changes = Changes(&files);
   EXPECT_THAT(ReadIdentity(&files, "d"),
               HasErrorCode(ErrorCode::kUnsupportedFormat));
-  EXPECT_THAT(WriteIdentity(&files, "d", Sample()),
+  EXPECT_THAT(WriteIdentity(&files, "d", SampleIdentity()),
               HasErrorCode(ErrorCode::kUnsupportedFormat));
   EXPECT_EQ(Changes(&files), changes);
 
   FaultFiles taken;
-  ASSERT_OK(WriteIdentity(&taken, "d", Sample()));
+  ASSERT_OK(WriteIdentity(&taken, "d", SampleIdentity()));
   const int64_t before = Changes(&taken);
-  Identity other = Sample();
+  Identity other = SampleIdentity();
   other.node_id = NodeId(102);
   EXPECT_THAT(WriteIdentity(&taken, "d", other),
               HasErrorCode(ErrorCode::kWrongIdentity));
@@ -73,7 +73,7 @@ TEST(IdentityTest, DirectoriesWithOtherFilesAreNotFormatted) {
   FaultFiles files;
   ASSERT_OK(files.CreateDirectory("d"));
   ASSERT_OK(files.Open("d/letter", env::OpenMode::kCreate).status());
-  EXPECT_THAT(WriteIdentity(&files, "d", Sample()),
+  EXPECT_THAT(WriteIdentity(&files, "d", SampleIdentity()),
               HasErrorCode(ErrorCode::kDirectoryUnusable));
 }
 
@@ -84,17 +84,18 @@ TEST(IdentityTest, AnInterruptedFormatIsRepeated) {
       ASSERT_OK(files.CreateDirectory("d"));
       ASSERT_OK(files.SyncDirectory("."));
       files.plan()->DieAfter(at);
-      const bool done = WriteIdentity(&files, "d", Sample()).ok();
+      const bool done = WriteIdentity(&files, "d", SampleIdentity()).ok();
       const auto after = files.Crash(seed);
-      ASSERT_OK(WriteIdentity(after.get(), "d", Sample())) << at;
-      EXPECT_THAT(ReadIdentity(after.get(), "d"), IsOkAndHolds(Sample()));
+      ASSERT_OK(WriteIdentity(after.get(), "d", SampleIdentity())) << at;
+      EXPECT_THAT(ReadIdentity(after.get(), "d"),
+                  IsOkAndHolds(SampleIdentity()));
       EXPECT_TRUE(!done || files.Exists("d/identity"));
     }
   }
 }
 
 TEST(IdentityTest, RequireComparesNodeRoleAndCluster) {
-  const Identity found = Sample();
+  const Identity found = SampleIdentity();
   EXPECT_OK(RequireIdentity(found, NodeId(101), "broker", std::nullopt));
   EXPECT_OK(RequireIdentity(found, NodeId(101), "broker", found.cluster_id));
   const auto wrong = HasErrorCode(ErrorCode::kWrongIdentity);

@@ -2,7 +2,7 @@
 
 The rule copies the source, replaces one passage and links the copy before the
 library that it comes from, so the linker uses the copy. The storage code itself
-needs no switch for this.
+needs no switch for this. Optimised builds may inline the original instead.
 """
 
 load("@rules_cc//cc:defs.bzl", "cc_binary")
@@ -49,6 +49,8 @@ def storage_bug(name, source, find, put = ""):
         srcs = [name + ".cc"],
         # A cut passage may leave a name unused.
         copts = ["-w"],
+        # The library has the original in one object with other files.
+        linkopts = ["-Wl,--allow-multiple-definition"],
         linkstatic = True,
         deps = [
             ":campaign_runner",

@@ -19,10 +19,10 @@ using support::HeaderOf;
 using support::ReadRecords;
 using support::TestRecord;
 
-constexpr Codec kCodecs[] = {Codec::kNone, Codec::kGzip, Codec::kSnappy,
-                             Codec::kLz4, Codec::kZstd};
+constexpr Codec kFilteredCodecs[] = {Codec::kNone, Codec::kGzip, Codec::kSnappy,
+                                     Codec::kLz4, Codec::kZstd};
 
-BatchView ViewOf(const std::string& batch) {
+BatchView BatchViewOf(const std::string& batch) {
   return BatchView{HeaderOf(batch), batch};
 }
 
@@ -40,14 +40,14 @@ TEST(BatchFilterTest, AnUnchangedBatchKeepsItsBytes) {
   ASSERT_OK_AND_ASSIGN(
       const BatchFilter::Outcome outcome,
       filter.Apply(
-          ViewOf(batch), [](const RecordView&) { return true; }, 77));
+          BatchViewOf(batch), [](const RecordView&) { return true; }, 77));
   EXPECT_EQ(outcome.bytes.data(), batch.data());
   EXPECT_EQ(outcome.kept, 1);
   EXPECT_EQ(outcome.removed, 0);
 }
 
 TEST(BatchFilterTest, OffsetsSequenceAndEpochAreKeptWithEveryCodec) {
-  for (const Codec codec : kCodecs) {
+  for (const Codec codec : kFilteredCodecs) {
     SCOPED_TRACE(static_cast<int>(codec));
     BatchFilter filter;
     const BatchProducer producer{ProducerId(4), ProducerEpoch(2), 10};
@@ -55,7 +55,7 @@ TEST(BatchFilterTest, OffsetsSequenceAndEpochAreKeptWithEveryCodec) {
         BatchOf(SomeRecords(), codec, producer), Offset(100), LeaderEpoch(6));
     ASSERT_OK_AND_ASSIGN(const BatchFilter::Outcome outcome,
                          filter.Apply(
-                             ViewOf(batch),
+                             BatchViewOf(batch),
                              [](const RecordView& record) {
                                return *record.key == "b" || *record.key == "d";
                              },
@@ -78,7 +78,7 @@ TEST(BatchFilterTest, OffsetsSequenceAndEpochAreKeptWithEveryCodec) {
                                               SomeRecords()[3]};
     EXPECT_EQ(left, expected);
     RecordReader reader;
-    ASSERT_OK(reader.Open(ViewOf(bytes), true));
+    ASSERT_OK(reader.Open(BatchViewOf(bytes), true));
     RecordView view;
     ASSERT_TRUE(reader.Next(&view).value());
     EXPECT_EQ(view.offset, Offset(101));
@@ -88,14 +88,14 @@ TEST(BatchFilterTest, OffsetsSequenceAndEpochAreKeptWithEveryCodec) {
 }
 
 TEST(BatchFilterTest, ADeleteHorizonReplacesTheBaseTimeAndKeepsTheRecords) {
-  for (const Codec codec : kCodecs) {
+  for (const Codec codec : kFilteredCodecs) {
     BatchFilter filter;
     const std::string batch = BatchOf(SomeRecords(), codec);
     constexpr int64_t kHorizon = 1700000000000;
-    ASSERT_OK_AND_ASSIGN(
-        BatchFilter::Outcome outcome,
-        filter.Apply(
-            ViewOf(batch), [](const RecordView&) { return true; }, kHorizon));
+    ASSERT_OK_AND_ASSIGN(BatchFilter::Outcome outcome,
+                         filter.Apply(
+                             BatchViewOf(batch),
+                             [](const RecordView&) { return true; }, kHorizon));
     const std::string bytes(outcome.bytes);
     EXPECT_TRUE(outcome.header.HasDeleteHorizon());
     EXPECT_EQ(outcome.header.base_timestamp_ms, kHorizon);
@@ -105,14 +105,15 @@ TEST(BatchFilterTest, ADeleteHorizonReplacesTheBaseTimeAndKeepsTheRecords) {
     EXPECT_EQ(records, SomeRecords());
     // The horizon is set only once.
     ASSERT_OK_AND_ASSIGN(
-        outcome, filter.Apply(
-                     ViewOf(bytes), [](const RecordView&) { return true; }, 1));
+        outcome,
+        filter.Apply(
+            BatchViewOf(bytes), [](const RecordView&) { return true; }, 1));
     EXPECT_EQ(outcome.bytes.data(), bytes.data());
     // Removing a record does not change the horizon.
     ASSERT_OK_AND_ASSIGN(
         outcome,
         filter.Apply(
-            ViewOf(bytes),
+            BatchViewOf(bytes),
             [](const RecordView& record) { return *record.key != "a"; }, 1));
     EXPECT_EQ(outcome.header.base_timestamp_ms, kHorizon);
     ASSERT_OK_AND_ASSIGN(const auto left,
@@ -127,7 +128,7 @@ TEST(BatchFilterTest, WithoutATombstoneThereIsNoHorizon) {
   ASSERT_OK_AND_ASSIGN(
       const BatchFilter::Outcome outcome,
       filter.Apply(
-          ViewOf(batch),
+          BatchViewOf(batch),
           [](const RecordView& record) { return record.value.has_value(); },
           5));
   EXPECT_FALSE(outcome.header.HasDeleteHorizon());
@@ -135,7 +136,7 @@ TEST(BatchFilterTest, WithoutATombstoneThereIsNoHorizon) {
 }
 
 TEST(BatchFilterTest, AnEmptyBatchKeepsItsHeader) {
-  for (const Codec codec : kCodecs) {
+  for (const Codec codec : kFilteredCodecs) {
     BatchFilter filter;
     const BatchProducer producer{ProducerId(4), ProducerEpoch(2), 10};
     const std::string batch = support::Stored(
@@ -143,7 +144,7 @@ TEST(BatchFilterTest, AnEmptyBatchKeepsItsHeader) {
     ASSERT_OK_AND_ASSIGN(
         const BatchFilter::Outcome outcome,
         filter.Apply(
-            ViewOf(batch), [](const RecordView&) { return false; }, 5));
+            BatchViewOf(batch), [](const RecordView&) { return false; }, 5));
     EXPECT_EQ(outcome.kept, 0);
     EXPECT_EQ(outcome.removed, 4);
     const std::string_view slices[] = {outcome.bytes};
@@ -169,7 +170,7 @@ TEST(BatchFilterTest, TheAppendTimeOfTheBatchIsKept) {
   ASSERT_OK_AND_ASSIGN(
       const BatchFilter::Outcome outcome,
       filter.Apply(
-          ViewOf(batch),
+          BatchViewOf(batch),
           [](const RecordView& record) { return *record.key == "b"; }, 9000));
   EXPECT_EQ(outcome.header.max_timestamp_ms, 5000);
   EXPECT_TRUE(outcome.header.HasDeleteHorizon());
@@ -182,9 +183,10 @@ TEST(BatchFilterTest, ABatchWithInvalidRecordsIsDamage) {
   BatchFilter filter;
   std::string batch = BatchOf(SomeRecords());
   batch[kBatchHeaderBytes] = 126;
-  EXPECT_THAT(filter.Apply(
-                  ViewOf(batch), [](const RecordView&) { return true; }, 5),
-              HasErrorCode(ErrorCode::kCorruptRecord));
+  EXPECT_THAT(
+      filter.Apply(
+          BatchViewOf(batch), [](const RecordView&) { return true; }, 5),
+      HasErrorCode(ErrorCode::kCorruptRecord));
 }
 
 }  // namespace

@@ -15,7 +15,7 @@ namespace {
 using support::HasErrorCode;
 using support::IsOkAndHolds;
 
-constexpr int64_t kPlenty = int64_t{1} << 30;
+constexpr int64_t kLargeLimit = int64_t{1} << 30;
 
 class CompressionTest : public testing::TestWithParam<Codec> {
  protected:
@@ -25,7 +25,7 @@ class CompressionTest : public testing::TestWithParam<Codec> {
     return output;
   }
   static absl::StatusOr<std::string> Inflated(std::string_view input,
-                                              int64_t bytes_max = kPlenty) {
+                                              int64_t bytes_max = kLargeLimit) {
     std::string output = "replaced";
     const absl::Status status =
         Decompress(GetParam(), input, bytes_max, &output);

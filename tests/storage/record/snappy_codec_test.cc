@@ -13,7 +13,7 @@ namespace {
 using std::string_view_literals::operator""sv;
 using support::HasErrorCode;
 
-constexpr std::string_view kText = "Barnabas Barnabas Barnabas\n";
+constexpr std::string_view kSnappyText = "Barnabas Barnabas Barnabas\n";
 
 // A handmade block of 27 bytes: 9 literal bytes, copies of 17 and 1 bytes from
 // 9 back, and a literal at the end.
@@ -26,7 +26,7 @@ constexpr std::string_view kRawBlock =
 TEST(SnappyCodecTest, ReadsARawBlockOfOtherImplementations) {
   std::string output;
   ASSERT_OK(SnappyDecompress(kRawBlock, 1000, &output));
-  EXPECT_EQ(output, kText);
+  EXPECT_EQ(output, kSnappyText);
 }
 
 TEST(SnappyCodecTest, ReadsAXerialStreamOfSeveralBlocks) {
@@ -37,7 +37,7 @@ TEST(SnappyCodecTest, ReadsAXerialStreamOfSeveralBlocks) {
       std::string("\x82SNAPPY\0\0\0\0\1\0\0\0\1", 16) + block + block;
   std::string output;
   ASSERT_OK(SnappyDecompress(stream, 1000, &output));
-  EXPECT_EQ(output, std::string(kText) + std::string(kText));
+  EXPECT_EQ(output, std::string(kSnappyText) + std::string(kSnappyText));
 }
 
 TEST(SnappyCodecTest, WritesTheHeaderAndOneBlockForEach32KiB) {

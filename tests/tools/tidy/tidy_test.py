@@ -11,6 +11,7 @@ import unittest
 sys.path.insert(0, sys.argv.pop(1))
 # pylint: disable=wrong-import-position
 import layers
+import local_names
 import shape
 import tidy
 import tree
@@ -40,6 +41,21 @@ def function(lines):
 
 def klass(body):
     return 'namespace a {\nclass Foo : public Bar {\n public:\n%s\n};\n}\n' % body
+
+
+class LocalNamesTest(unittest.TestCase):
+
+    def test_local_names_differ_within_a_folder(self):
+        def found(path, line):
+            text = 'namespace {\n%s\n}  // namespace\n'
+            return rules(local_names.check([
+                Source('broker/a.cc', text % 'std::set<int> Read(int a) {}'),
+                Source(path, text % line)]))
+
+        self.assertEqual(['local-name'], found('broker/b.cc', 'int Read() {}'))
+        self.assertEqual(['local-name'], found('broker/b.cc', 'class Read {};'))
+        self.assertEqual([], found('broker/b.cc', 'int kFirst = Read();'))
+        self.assertEqual([], found('client/b.cc', 'int Read() {}'))
 
 
 class SourceTest(unittest.TestCase):

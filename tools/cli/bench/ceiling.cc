@@ -15,9 +15,9 @@
 namespace barnabas::cli {
 namespace {
 
-constexpr int64_t kRoundTrips = 5000;
+constexpr int64_t kCeilingRoundTrips = 5000;
 
-struct Flags {
+struct CeilingBenchFlags {
   CeilingRunOptions beside;
   RecordShape shape;
   ResultFiles files;
@@ -26,7 +26,7 @@ struct Flags {
   int64_t records = 5000000;
 };
 
-absl::Status Run(Session& session, const Flags& flags) {
+absl::Status RunCeilingBench(Session& session, const CeilingBenchFlags& flags) {
   RETURN_IF_ERROR(CheckFiles(flags.files));
   CeilingRunOptions options = flags.beside;
   options.sync = flags.flush == "disk";
@@ -39,7 +39,7 @@ absl::Status Run(Session& session, const Flags& flags) {
   }
   if (flags.work == "all") {
     ASSIGN_OR_RETURN(Figures there_and_back,
-                     beside->RoundTrip(kRoundTrips, flags.shape.bytes));
+                     beside->RoundTrip(kCeilingRoundTrips, flags.shape.bytes));
     result.ceilings.push_back(std::move(there_and_back));
   }
   return ShowResult(session, result, flags.files);
@@ -54,7 +54,7 @@ struct ServerFlags {
 }  // namespace
 
 Command BenchCeiling() {
-  auto flags = std::make_shared<Flags>();
+  auto flags = std::make_shared<CeilingBenchFlags>();
   Command command{
       .name = "ceiling",
       .summary = "Measure the limits of gRPC and the disk on this machine"};
@@ -102,7 +102,9 @@ Command BenchCeiling() {
        .set = SetText(&flags->beside.directory)},
   };
   AddResultFlags(&flags->files, &command.flags);
-  command.run = [flags](Session& session) { return Run(session, *flags); };
+  command.run = [flags](Session& session) {
+    return RunCeilingBench(session, *flags);
+  };
   return command;
 }
 

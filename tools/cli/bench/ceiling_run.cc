@@ -44,8 +44,8 @@ absl::StatusOr<std::string> UsualDirectory() {
 
 // Converts the result to the record size of the run, so that both can be
 // compared.
-Figures FiguresOf(std::string work, const CeilingFigure& moved,
-                  double batch_bytes, const RecordShape& shape) {
+Figures CeilingFiguresOf(std::string work, const CeilingFigure& moved,
+                         double batch_bytes, const RecordShape& shape) {
   Figures figures;
   figures.work = std::move(work);
   figures.records =
@@ -105,7 +105,7 @@ absl::StatusOr<Figures> CeilingRun::Produce(int64_t records,
       load.message_bytes,
       static_cast<int64_t>(static_cast<double>(records) * batch_bytes));
   ASSIGN_OR_RETURN(const CeilingFigure moved, MeasureProduceCeiling(load));
-  return FiguresOf("ceiling produce", moved, batch_bytes, shape);
+  return CeilingFiguresOf("ceiling produce", moved, batch_bytes, shape);
 }
 
 absl::StatusOr<Figures> CeilingRun::Fetch(int64_t records,
@@ -115,7 +115,8 @@ absl::StatusOr<Figures> CeilingRun::Fetch(int64_t records,
   load.message_bytes = options_.message_bytes;
   load.window_bytes = options_.window_bytes;
   ASSIGN_OR_RETURN(const CeilingFigure moved, MeasureFetchCeiling(load));
-  return FiguresOf("ceiling consume", moved, BatchBytesPerRecord(shape), shape);
+  return CeilingFiguresOf("ceiling consume", moved, BatchBytesPerRecord(shape),
+                          shape);
 }
 
 absl::StatusOr<Figures> CeilingRun::RoundTrip(int64_t count, int64_t bytes) {

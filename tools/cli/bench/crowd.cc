@@ -18,7 +18,7 @@ namespace {
 constexpr int64_t kReadersMax = 1000;
 constexpr int64_t kPollsMax = 100000;
 
-struct Flags {
+struct CrowdBenchFlags {
   TopicFlags topic;
   CrowdLoad load;
 };
@@ -53,7 +53,7 @@ Document DocumentOf(const CrowdLoad& load, const CrowdReport& report) {
   return document;
 }
 
-absl::Status Run(Session& session, const Flags& flags) {
+absl::Status RunCrowdBench(Session& session, const CrowdBenchFlags& flags) {
   if (flags.load.idle + flags.load.slow + flags.load.polls == 0) {
     return UsageError("no readers were requested",
                       "--idle N, --slow N or --polls N");
@@ -74,7 +74,7 @@ absl::Status Run(Session& session, const Flags& flags) {
 }  // namespace
 
 Command BenchCrowd() {
-  auto flags = std::make_shared<Flags>();
+  auto flags = std::make_shared<CrowdBenchFlags>();
   Command command{
       .name = "crowd",
       .summary = "Keep many readers open that wait, read slowly or poll"};
@@ -105,7 +105,9 @@ Command BenchCrowd() {
        .value = "TIME",
        .help = "Duration after all readers are connected; default 60s.",
        .set = SetDuration(&flags->load.duration)});
-  command.run = [flags](Session& session) { return Run(session, *flags); };
+  command.run = [flags](Session& session) {
+    return RunCrowdBench(session, *flags);
+  };
   return command;
 }
 

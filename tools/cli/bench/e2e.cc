@@ -22,7 +22,7 @@ constexpr double kSecondsUsual = 10;
 constexpr int64_t kOneByOneUsual = 2000;
 constexpr int64_t kRoundTrips = 5000;
 
-struct Flags {
+struct E2eBenchFlags {
   TopicFlags topic;
   E2eLoad load;
   ResultFiles files;
@@ -31,7 +31,7 @@ struct Flags {
   bool ceiling = false;
 };
 
-E2eLoad LoadOf(const Flags& flags, int32_t partitions) {
+E2eLoad E2eLoadOf(const E2eBenchFlags& flags, int32_t partitions) {
   E2eLoad load = flags.load;
   load.topic = flags.topic.topic;
   load.partitions = partitions;
@@ -54,11 +54,11 @@ E2eLoad LoadOf(const Flags& flags, int32_t partitions) {
   return load;
 }
 
-absl::Status Run(Session& session, const Flags& flags) {
+absl::Status RunE2eBench(Session& session, const E2eBenchFlags& flags) {
   RETURN_IF_ERROR(CheckFiles(flags.files));
   ASSIGN_OR_RETURN(const int32_t partitions,
                    PrepareTopic(session, flags.topic));
-  E2eLoad load = LoadOf(flags, partitions);
+  E2eLoad load = E2eLoadOf(flags, partitions);
   ASSIGN_OR_RETURN(load.producer.client, ClientOptionsFor(session));
   load.consumer.client = load.producer.client;
   ASSIGN_OR_RETURN(const E2eReport report, RunE2e(&session.clock(), load));
@@ -77,7 +77,7 @@ absl::Status Run(Session& session, const Flags& flags) {
   return ShowResult(session, result, flags.files);
 }
 
-void AddLoadFlags(Flags* flags, std::vector<Flag>* table) {
+void AddE2eLoadFlags(E2eBenchFlags* flags, std::vector<Flag>* table) {
   E2eLoad* load = &flags->load;
   table->push_back({.names = "--rate",
                     .value = "N",
@@ -107,7 +107,7 @@ void AddLoadFlags(Flags* flags, std::vector<Flag>* table) {
 }  // namespace
 
 Command BenchE2e() {
-  auto flags = std::make_shared<Flags>();
+  auto flags = std::make_shared<E2eBenchFlags>();
   flags->load.records = 0;
   flags->load.warm_up = -1;
   Command command{
@@ -117,14 +117,16 @@ Command BenchE2e() {
       "Example: barnabas bench e2e speed --rate 10000 --acks leader --ceiling";
   command.writes = true;
   AddTopicFlags(&flags->topic, &command);
-  AddLoadFlags(flags.get(), &command.flags);
+  AddE2eLoadFlags(flags.get(), &command.flags);
   AddSendFlags(&flags->load.producer, &command.flags);
   command.flags.push_back(
       {.names = "--ceiling",
        .help = "Also measure the round trip of a message on a raw stream.",
        .set = SetSwitch(&flags->ceiling)});
   AddResultFlags(&flags->files, &command.flags);
-  command.run = [flags](Session& session) { return Run(session, *flags); };
+  command.run = [flags](Session& session) {
+    return RunE2eBench(session, *flags);
+  };
   return command;
 }
 

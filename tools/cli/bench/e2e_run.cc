@@ -18,12 +18,13 @@
 namespace barnabas::cli {
 namespace {
 
-constexpr absl::Duration kPollStep = absl::Milliseconds(200);
+constexpr absl::Duration kE2ePollStep = absl::Milliseconds(200);
 
 // The consumer of the run. Run is the function of its thread.
-class Reader {
+class E2eReader {
  public:
-  Reader(const env::Clock* clock, const E2eLoad& load, client::Consumer* from)
+  E2eReader(const env::Clock* clock, const E2eLoad& load,
+            client::Consumer* from)
       : clock_(clock),
         load_(load),
         consumer_(from),
@@ -33,7 +34,7 @@ class Reader {
     const int64_t all = load_.warm_up + load_.records;
     absl::Duration last = clock_->Monotonic();
     while (!stopped_.load() && received() < all) {
-      auto outcome = consumer_->Poll(kPollStep);
+      auto outcome = consumer_->Poll(kE2ePollStep);
       if (!outcome.ok()) return Fail(outcome.status());
       if (!outcome->troubles.empty()) {
         return Fail(outcome->troubles.front().status);
@@ -106,7 +107,7 @@ class Reader {
 };
 
 absl::Status SendAll(const env::Clock* clock, const E2eLoad& load,
-                     client::Producer* producer, Reader* reader) {
+                     client::Producer* producer, E2eReader* reader) {
   PayloadMaker payload(load.run, load.record_bytes);
   Pacer pacer(clock, load.rate);
   for (int64_t i = 0; i < load.warm_up + load.records; ++i) {
@@ -148,7 +149,7 @@ absl::StatusOr<E2eReport> RunE2e(const env::Clock* clock, const E2eLoad& load) {
   ASSIGN_OR_RETURN(auto consumer, client::Consumer::Create(load.consumer));
   ASSIGN_OR_RETURN(auto producer, client::Producer::Create(load.producer));
   RETURN_IF_ERROR(AssignEnds(load, consumer.get()));
-  Reader reader(clock, load, consumer.get());
+  E2eReader reader(clock, load, consumer.get());
   std::thread reading([&reader] { reader.Run(); });
   const absl::Status sent = SendAll(clock, load, producer.get(), &reader);
   if (sent.ok()) {

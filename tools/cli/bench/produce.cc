@@ -28,7 +28,7 @@ constexpr int64_t kRecordsUsual = 1000000;
 constexpr int64_t kVerifiedMax = int64_t{1} << 30;
 constexpr size_t kKeyBytes = 8;
 
-struct Flags {
+struct ProduceBenchFlags {
   TopicFlags topic;
   ProduceLoad load;
   ResultFiles files;
@@ -44,7 +44,7 @@ struct Flags {
 
 using Places = std::vector<std::pair<int32_t, client::StartAt>>;
 
-absl::Status CheckFlags(const Flags& flags) {
+absl::Status CheckProduceFlags(const ProduceBenchFlags& flags) {
   if (flags.verify && !flags.payload_file.empty()) {
     return UsageError("--verify and --payload exclude each other",
                       "omit one of them");
@@ -77,7 +77,7 @@ absl::StatusOr<std::vector<std::string>> ReadValues(const std::string& path) {
 }
 
 // Returns the load according to the flags, with defaults for the others.
-ProduceLoad LoadOf(const Flags& flags, int32_t partitions) {
+ProduceLoad LoadOf(const ProduceBenchFlags& flags, int32_t partitions) {
   ProduceLoad load = flags.load;
   load.topic = flags.topic.topic;
   load.partitions = partitions;
@@ -124,15 +124,17 @@ absl::Status ReadBack(Session& session, const ProduceLoad& load,
   return RunConsume(&session.clock(), reading).status();
 }
 
-absl::StatusOr<ProduceReport> RunWatched(Session& session, ProduceLoad* load) {
+absl::StatusOr<ProduceReport> ProduceWatched(Session& session,
+                                             ProduceLoad* load) {
   const bool timed = load->duration > absl::ZeroDuration();
   Watch watch(&session, "producing", timed ? 0 : load->records);
   load->oversight = watch.oversight();
   return RunProduce(&session.clock(), *load);
 }
 
-absl::StatusOr<Figures> CeilingOf(const Flags& flags, const ProduceLoad& load,
-                                  const Figures& run) {
+absl::StatusOr<Figures> ProduceCeilingOf(const ProduceBenchFlags& flags,
+                                         const ProduceLoad& load,
+                                         const Figures& run) {
   RecordShape shape;
   shape.bytes =
       run.records > 0 ? run.bytes / run.records : flags.load.record_bytes;
@@ -165,17 +167,19 @@ struct Outcome {
   absl::Status failure;
 };
 
-absl::StatusOr<Outcome> RunRounds(Session& session, const Flags& flags,
+absl::StatusOr<Outcome> RunRounds(Session& session,
+                                  const ProduceBenchFlags& flags,
                                   ProduceLoad* load) {
   Outcome outcome;
   std::vector<Round> rounds;
   for (int64_t i = 0; i < flags.rounds; ++i) {
     if (flags.ceiling) CeilingRun::Settle();
-    ASSIGN_OR_RETURN(const ProduceReport report, RunWatched(session, load));
+    ASSIGN_OR_RETURN(const ProduceReport report, ProduceWatched(session, load));
     if (outcome.failure.ok()) outcome.failure = report.first_failure;
     Round round{.run = FiguresOf(report)};
     if (flags.ceiling) {
-      ASSIGN_OR_RETURN(round.ceiling, CeilingOf(flags, *load, round.run));
+      ASSIGN_OR_RETURN(round.ceiling,
+                       ProduceCeilingOf(flags, *load, round.run));
     }
     rounds.push_back(std::move(round));
   }
@@ -183,8 +187,8 @@ absl::StatusOr<Outcome> RunRounds(Session& session, const Flags& flags,
   return outcome;
 }
 
-absl::Status Run(Session& session, const Flags& flags) {
-  RETURN_IF_ERROR(CheckFlags(flags));
+absl::Status RunProduceBench(Session& session, const ProduceBenchFlags& flags) {
+  RETURN_IF_ERROR(CheckProduceFlags(flags));
   ASSIGN_OR_RETURN(const int32_t partitions,
                    PrepareTopic(session, flags.topic));
   ProduceLoad load = LoadOf(flags, partitions);
@@ -214,7 +218,7 @@ absl::Status Run(Session& session, const Flags& flags) {
   return flags.verify ? absl::OkStatus() : outcome.failure;
 }
 
-void AddLoadFlags(Flags* flags, std::vector<Flag>* table) {
+void AddProduceLoadFlags(ProduceBenchFlags* flags, std::vector<Flag>* table) {
   ProduceLoad* load = &flags->load;
   table->push_back(
       {.names = "--records",
@@ -256,7 +260,7 @@ void AddLoadFlags(Flags* flags, std::vector<Flag>* table) {
 }  // namespace
 
 Command BenchProduce() {
-  auto flags = std::make_shared<Flags>();
+  auto flags = std::make_shared<ProduceBenchFlags>();
   Command command{.name = "produce",
                   .summary = "Measure how fast records can be sent"};
   command.details =
@@ -264,7 +268,7 @@ Command BenchProduce() {
       "--flush os\n  --acks leader --records 10000000 --ceiling";
   command.writes = true;
   AddTopicFlags(&flags->topic, &command);
-  AddLoadFlags(flags.get(), &command.flags);
+  AddProduceLoadFlags(flags.get(), &command.flags);
   command.flags.push_back(
       {.names = "--clients",
        .value = "N",
@@ -290,7 +294,9 @@ Command BenchProduce() {
                            .help = "Directory for the files of --ceiling.",
                            .set = SetText(&flags->beside.directory)});
   AddResultFlags(&flags->files, &command.flags);
-  command.run = [flags](Session& session) { return Run(session, *flags); };
+  command.run = [flags](Session& session) {
+    return RunProduceBench(session, *flags);
+  };
   return command;
 }
 

@@ -175,7 +175,7 @@ class Client {
   int64_t sent_bytes_ = 0;
 };
 
-absl::Status RunAll(std::vector<std::unique_ptr<Client>>* clients) {
+absl::Status RunProducers(std::vector<std::unique_ptr<Client>>* clients) {
   std::vector<absl::Status> results(clients->size());
   std::vector<std::thread> threads;
   for (size_t i = 0; i < clients->size(); ++i) {
@@ -199,7 +199,7 @@ absl::StatusOr<ProduceReport> RunProduce(const env::Clock* clock,
     RETURN_IF_ERROR(clients.back()->Connect());
   }
   const absl::Duration begin = clock->Monotonic();
-  const absl::Status ran = RunAll(&clients);
+  const absl::Status ran = RunProducers(&clients);
   ProduceReport report;
   report.elapsed = clock->Monotonic() - begin;
   for (const std::unique_ptr<Client>& client : clients) {

@@ -8,7 +8,7 @@
 namespace barnabas::cli {
 namespace {
 
-constexpr absl::Duration kStep = absl::Milliseconds(50);
+constexpr absl::Duration kWatchStep = absl::Milliseconds(50);
 
 }  // namespace
 
@@ -30,7 +30,7 @@ void Watch::Follow(const std::string& what, int64_t total) {
   if (output.no_progress || output.quiet) terminal.progress = false;
   Progress bar(session_.world().err, terminal, what, total);
   while (!done_.load()) {
-    if (session_.interrupt().WaitFor(kStep)) cancelled_.store(true);
+    if (session_.interrupt().WaitFor(kWatchStep)) cancelled_.store(true);
     bar.Update(session_.clock().Monotonic(), progress_.load());
     if (cancelled_.load()) break;
   }

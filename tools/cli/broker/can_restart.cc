@@ -19,7 +19,7 @@ namespace {
 constexpr absl::Duration kWaitPatience = absl::Minutes(10);
 constexpr absl::Duration kLook = absl::Milliseconds(500);
 
-struct Flags {
+struct CanRestartFlags {
   std::optional<int32_t> broker;
   bool wait = false;
 };
@@ -40,7 +40,7 @@ absl::Status Show(Session& session, const v1::CheckRestartResponse& answer,
   return absl::OkStatus();
 }
 
-absl::Status Run(Session& session, const Flags& flags) {
+absl::Status RunCanRestart(Session& session, const CanRestartFlags& flags) {
   const absl::Duration until = session.clock().Monotonic() +
                                session.flags().timeout.value_or(kWaitPatience);
   ASSIGN_OR_RETURN(const std::shared_ptr<client::Admin> admin,
@@ -65,7 +65,7 @@ absl::Status Run(Session& session, const Flags& flags) {
 }  // namespace
 
 Command BrokerCanRestart() {
-  auto flags = std::make_shared<Flags>();
+  auto flags = std::make_shared<CanRestartFlags>();
   Command command{.name = "can-restart",
                   .summary = "Check whether a broker can be restarted now"};
   command.details =
@@ -82,7 +82,9 @@ Command BrokerCanRestart() {
                         .help = "The broker.",
                         .set = SetInteger(&flags->broker, 1, 1000000),
                         .completes = CompletionKind::kBroker}};
-  command.run = [flags](Session& session) { return Run(session, *flags); };
+  command.run = [flags](Session& session) {
+    return RunCanRestart(session, *flags);
+  };
   return command;
 }
 

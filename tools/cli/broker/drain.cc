@@ -22,8 +22,8 @@ namespace {
 // The most partitions that a message lists.
 constexpr int kNamedMax = 3;
 // Timeout of --wait without --timeout.
-constexpr absl::Duration kWaitPatience = absl::Seconds(10);
-constexpr absl::Duration kLook = absl::Milliseconds(200);
+constexpr absl::Duration kDrainPatience = absl::Seconds(10);
+constexpr absl::Duration kDrainPoll = absl::Milliseconds(200);
 
 using Ids = std::vector<int32_t>;
 
@@ -119,7 +119,7 @@ absl::StatusOr<int64_t> LeadersOf(client::Admin& admin, const Ids& ids) {
 // no other in-sync replica.
 absl::Status AwaitIdle(Session& session, client::Admin& admin, const Ids& ids) {
   const absl::Duration until = session.clock().Monotonic() +
-                               session.flags().timeout.value_or(kWaitPatience);
+                               session.flags().timeout.value_or(kDrainPatience);
   while (true) {
     ASSIGN_OR_RETURN(const int64_t leaders, LeadersOf(admin, ids));
     if (leaders == 0) return absl::OkStatus();
@@ -133,7 +133,7 @@ absl::Status AwaitIdle(Session& session, client::Admin& admin, const Ids& ids) {
                                  absl::StrJoin(ids, ","))),
           static_cast<int>(ExitCode::kConditionNotMet));
     }
-    if (session.interrupt().WaitFor(kLook)) {
+    if (session.interrupt().WaitFor(kDrainPoll)) {
       return SilentExit(static_cast<int>(ExitCode::kInterrupted));
     }
   }

@@ -11,7 +11,7 @@
 namespace barnabas::cli {
 namespace {
 
-struct Flags {
+struct LogDirsFlags {
   std::vector<int32_t> brokers;
   bool partitions = false;
   bool local = false;
@@ -64,7 +64,7 @@ Table PartitionsTable(const std::vector<BrokerLogDirs>& answers) {
   return table;
 }
 
-absl::Status Run(Session& session, const Flags& flags) {
+absl::Status RunLogDirs(Session& session, const LogDirsFlags& flags) {
   ASSIGN_OR_RETURN(const std::vector<BrokerTarget> targets,
                    BrokerTargets(session, flags.brokers, flags.local));
   absl::Status first;
@@ -90,7 +90,7 @@ absl::Status Run(Session& session, const Flags& flags) {
 }  // namespace
 
 Command BrokerLogDirsCommand() {
-  auto flags = std::make_shared<Flags>();
+  auto flags = std::make_shared<LogDirsFlags>();
   Command command{.name = "log-dirs",
                   .summary =
                       "Show the contents of data directories and the free "
@@ -112,7 +112,9 @@ Command BrokerLogDirsCommand() {
                         .max = -1,
                         .set = AddIntegers(&flags->brokers),
                         .completes = CompletionKind::kBroker}};
-  command.run = [flags](Session& session) { return Run(session, *flags); };
+  command.run = [flags](Session& session) {
+    return RunLogDirs(session, *flags);
+  };
   return command;
 }
 

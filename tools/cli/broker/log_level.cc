@@ -12,7 +12,7 @@
 namespace barnabas::cli {
 namespace {
 
-struct Flags {
+struct LogLevelFlags {
   std::vector<std::string> changes;
   std::vector<int32_t> brokers;
   std::string severity;
@@ -24,7 +24,7 @@ constexpr int64_t kVerbosityMax = 9;
 
 // Converts the arguments to requests. Without any, the levels are only shown.
 absl::StatusOr<std::vector<v1::SetLogLevelRequest>> RequestsOf(
-    const Flags& flags) {
+    const LogLevelFlags& flags) {
   std::vector<v1::SetLogLevelRequest> requests;
   const int64_t for_ms = absl::ToInt64Milliseconds(flags.keep);
   if (!flags.severity.empty()) {
@@ -65,7 +65,7 @@ std::string SeverityText(v1::Severity severity) {
   return v1::Severity_Name(severity).substr(kPrefix);
 }
 
-absl::Status Run(Session& session, const Flags& flags) {
+absl::Status RunLogLevel(Session& session, const LogLevelFlags& flags) {
   ASSIGN_OR_RETURN(const std::vector<v1::SetLogLevelRequest> requests,
                    RequestsOf(flags));
   ASSIGN_OR_RETURN(const std::vector<BrokerTarget> targets,
@@ -97,7 +97,7 @@ absl::Status Run(Session& session, const Flags& flags) {
 }  // namespace
 
 Command BrokerLogLevel() {
-  auto flags = std::make_shared<Flags>();
+  auto flags = std::make_shared<LogLevelFlags>();
   Command command{
       .name = "log-level",
       .summary = "Show or change the log levels of running brokers"};
@@ -127,7 +127,9 @@ Command BrokerLogLevel() {
                         .min = 0,
                         .max = -1,
                         .set = AddText(&flags->changes)}};
-  command.run = [flags](Session& session) { return Run(session, *flags); };
+  command.run = [flags](Session& session) {
+    return RunLogLevel(session, *flags);
+  };
   return command;
 }
 

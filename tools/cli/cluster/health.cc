@@ -18,7 +18,7 @@ namespace {
 constexpr absl::Duration kLook = absl::Milliseconds(500);
 // A failover of the controllers takes less. After this time, report that there
 // is no controller.
-constexpr absl::Duration kPatience = absl::Seconds(4);
+constexpr absl::Duration kHealthPatience = absl::Seconds(4);
 
 std::string WithoutPrefix(const std::string& name, const char* prefix) {
   return name.substr(std::string(prefix).size());
@@ -67,7 +67,7 @@ absl::Status Run(Session& session, bool until_healthy) {
       session.clock().Monotonic() +
       session.flags().timeout.value_or(absl::InfiniteDuration());
   ASSIGN_OR_RETURN(const std::shared_ptr<client::Admin> admin,
-                   ConnectWithRetries(session, kPatience));
+                   ConnectWithRetries(session, kHealthPatience));
   ASSIGN_OR_RETURN(v1::CheckHealthResponse health, Ask(*admin));
   while (until_healthy && !health.healthy() &&
          session.clock().Monotonic() < until) {

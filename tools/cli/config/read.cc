@@ -16,11 +16,11 @@
 namespace barnabas::cli {
 namespace {
 
-using Words = std::vector<std::string>;
+using ReadWords = std::vector<std::string>;
 
 absl::StatusOr<v1::DescribeConfigResponse> Ask(Session& session,
                                                const v1::ConfigScope& scope,
-                                               const Words& keys) {
+                                               const ReadWords& keys) {
   ASSIGN_OR_RETURN(const std::shared_ptr<client::Admin> admin,
                    Connect(session));
   v1::DescribeConfigRequest request;
@@ -78,7 +78,7 @@ Document DocumentOf(const v1::DescribeConfigResponse& reply, bool meanings) {
   return {TreeOf(reply), "settings", {{"", std::move(table)}}};
 }
 
-absl::Status RunGet(Session& session, Words words) {
+absl::Status RunGet(Session& session, ReadWords words) {
   ASSIGN_OR_RETURN(const v1::ConfigScope scope, TakeScope(&words));
   if (words.empty()) {
     return UsageError("KEY is missing", "barnabas config list");
@@ -95,23 +95,23 @@ absl::Status RunGet(Session& session, Words words) {
   return session.Print(document);
 }
 
-absl::Status RunList(Session& session, Words words) {
+absl::Status RunList(Session& session, ReadWords words) {
   ASSIGN_OR_RETURN(const v1::ConfigScope scope, TakeScope(&words));
   ASSIGN_OR_RETURN(const v1::DescribeConfigResponse reply,
                    Ask(session, scope, words));
   return session.Print(DocumentOf(reply, false));
 }
 
-absl::Status RunDescribe(Session& session, Words words) {
+absl::Status RunDescribe(Session& session, ReadWords words) {
   ASSIGN_OR_RETURN(const v1::ConfigScope scope, TakeScope(&words));
   ASSIGN_OR_RETURN(const v1::DescribeConfigResponse reply,
                    Ask(session, scope, words));
   return session.Print(DocumentOf(reply, true));
 }
 
-Command Make(const char* name, const char* summary, int min,
-             absl::Status (*run)(Session&, Words)) {
-  auto words = std::make_shared<Words>();
+Command MakeRead(const char* name, const char* summary, int min,
+                 absl::Status (*run)(Session&, ReadWords)) {
+  auto words = std::make_shared<ReadWords>();
   Command command{.name = name, .summary = summary};
   command.arguments = {{.name = "[SCOPE] KEY",
                         .help = "SCOPE is cluster, broker/ID or topic/NAME.",
@@ -126,20 +126,21 @@ Command Make(const char* name, const char* summary, int min,
 }  // namespace
 
 Command ConfigGet() {
-  return Make("get", "Print the value of a setting", 1, RunGet);
+  return MakeRead("get", "Print the value of a setting", 1, RunGet);
 }
 
 Command ConfigList() {
-  Command command = Make("list", "List settings with their values", 0, RunList);
+  Command command =
+      MakeRead("list", "List settings with their values", 0, RunList);
   command.aliases = {"ls"};
   return command;
 }
 
 Command ConfigDescribe() {
-  Command command =
-      Make("describe",
-           "Show settings with value, origin, default, limits and description",
-           0, RunDescribe);
+  Command command = MakeRead(
+      "describe",
+      "Show settings with value, origin, default, limits and description", 0,
+      RunDescribe);
   command.aliases = {"info"};
   return command;
 }

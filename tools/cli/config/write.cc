@@ -15,7 +15,7 @@
 namespace barnabas::cli {
 namespace {
 
-using Words = std::vector<std::string>;
+using WriteWords = std::vector<std::string>;
 
 absl::Status Send(Session& session, v1::AlterConfig change,
                   const std::string& message) {
@@ -53,7 +53,7 @@ absl::Status Send(Session& session, v1::AlterConfig change,
                        TreeOf(reply), "results");
 }
 
-absl::Status RunSet(Session& session, Words words) {
+absl::Status RunSet(Session& session, WriteWords words) {
   v1::AlterConfig change;
   ASSIGN_OR_RETURN(*change.mutable_scope(), TakeScope(&words));
   for (const std::string& word : words) {
@@ -65,7 +65,7 @@ absl::Status RunSet(Session& session, Words words) {
   return Send(session, std::move(change), "set");
 }
 
-absl::Status RunUnset(Session& session, Words words) {
+absl::Status RunUnset(Session& session, WriteWords words) {
   v1::AlterConfig change;
   ASSIGN_OR_RETURN(*change.mutable_scope(), TakeScope(&words));
   for (const std::string& word : words) {
@@ -74,9 +74,9 @@ absl::Status RunUnset(Session& session, Words words) {
   return Send(session, std::move(change), "reset to the default");
 }
 
-Command Make(const char* name, const char* summary, const char* argument,
-             absl::Status (*run)(Session&, Words)) {
-  auto words = std::make_shared<Words>();
+Command MakeWrite(const char* name, const char* summary, const char* argument,
+                  absl::Status (*run)(Session&, WriteWords)) {
+  auto words = std::make_shared<WriteWords>();
   Command command{.name = name, .summary = summary};
   command.writes = true;
   command.arguments = {{.name = argument,
@@ -94,12 +94,12 @@ Command Make(const char* name, const char* summary, const char* argument,
 }  // namespace
 
 Command ConfigSet() {
-  return Make("set", "Set settings", "[SCOPE] KEY=VALUE", RunSet);
+  return MakeWrite("set", "Set settings", "[SCOPE] KEY=VALUE", RunSet);
 }
 
 Command ConfigUnset() {
-  return Make("unset", "Reset settings to their defaults", "[SCOPE] KEY",
-              RunUnset);
+  return MakeWrite("unset", "Reset settings to their defaults", "[SCOPE] KEY",
+                   RunUnset);
 }
 
 }  // namespace barnabas::cli

@@ -37,7 +37,7 @@ struct Echo {
   bool tee = false;
 };
 
-struct Flags {
+struct ProduceFlags {
   std::string topic;
   std::vector<std::string> files;
   std::optional<std::string> key;
@@ -57,7 +57,7 @@ struct Flags {
 };
 
 absl::StatusOr<client::ProducerOptions> OptionsOf(const Session& session,
-                                                  const Flags& flags) {
+                                                  const ProduceFlags& flags) {
   client::ProducerOptions options;
   ASSIGN_OR_RETURN(options.client, ClientOptionsFor(session));
   options.acks = flags.acks == "none"     ? client::Acks::kNone
@@ -75,7 +75,7 @@ absl::StatusOr<client::ProducerOptions> OptionsOf(const Session& session,
   return options;
 }
 
-absl::StatusOr<InputShape> ShapeOf(const Flags& flags) {
+absl::StatusOr<InputShape> ShapeOf(const ProduceFlags& flags) {
   InputShape shape;
   if (flags.delimiter.has_value()) {
     ASSIGN_OR_RETURN(shape.delimiter, Unescape(*flags.delimiter));
@@ -110,10 +110,10 @@ bool ConcernsRecord(const absl::Status& status) {
 }
 
 // One run: reads the input, sends the records, and reports the results.
-class Run {
+class RunProduce {
  public:
-  Run(Session* session, const Flags* flags, client::Producer* producer,
-      std::optional<RecordPrinter> printed)
+  RunProduce(Session* session, const ProduceFlags* flags,
+             client::Producer* producer, std::optional<RecordPrinter> printed)
       : session_(*session),
         flags_(*flags),
         producer_(*producer),
@@ -247,7 +247,7 @@ class Run {
   }
 
   Session& session_;
-  const Flags& flags_;
+  const ProduceFlags& flags_;
   client::Producer& producer_;
   const std::optional<RecordPrinter> printed_;
   const absl::Duration begin_;
@@ -282,7 +282,8 @@ absl::Status CheckFiles(const std::vector<std::string>& files) {
   return absl::OkStatus();
 }
 
-absl::Status FeedAll(const Flags& flags, const InputShape& shape, Run* run) {
+absl::Status FeedAll(const ProduceFlags& flags, const InputShape& shape,
+                     RunProduce* run) {
   constexpr char kStdin[] = "the input";
   if (flags.files.empty()) return run->Feed(STDIN_FILENO, kStdin, shape);
   for (const std::string& path : flags.files) {
@@ -302,7 +303,7 @@ absl::Status FeedAll(const Flags& flags, const InputShape& shape, Run* run) {
   return absl::OkStatus();
 }
 
-absl::Status Produce(Session& session, const Flags& flags) {
+absl::Status Produce(Session& session, const ProduceFlags& flags) {
   ASSIGN_OR_RETURN(const InputShape shape, ShapeOf(flags));
   RETURN_IF_ERROR(CheckFiles(flags.files));
   std::optional<RecordPrinter> printed;
@@ -321,11 +322,11 @@ absl::Status Produce(Session& session, const Flags& flags) {
   ASSIGN_OR_RETURN(const std::unique_ptr<client::Producer> producer,
                    client::Producer::Create(options));
   session.interrupt().Arm();
-  Run run(&session, &flags, producer.get(), std::move(printed));
+  RunProduce run(&session, &flags, producer.get(), std::move(printed));
   return run.Finish(FeedAll(flags, shape, &run));
 }
 
-void AddRecordFlags(Flags* flags, std::vector<Flag>* table) {
+void AddRecordFlags(ProduceFlags* flags, std::vector<Flag>* table) {
   table->push_back({.names = "-k,--fixed-key",
                     .value = "KEY",
                     .help = "Key for records without one.",
@@ -361,7 +362,7 @@ void AddRecordFlags(Flags* flags, std::vector<Flag>* table) {
        .set = SetInteger(&flags->partition, 0, INT32_MAX)});
 }
 
-void AddSendFlags(Flags* flags, std::vector<Flag>* table) {
+void AddSendFlags(ProduceFlags* flags, std::vector<Flag>* table) {
   table->push_back({.names = "-z,--compression",
                     .value = "CODEC",
                     .help = "none, gzip, snappy, lz4, zstd.",
@@ -402,7 +403,7 @@ void AddSendFlags(Flags* flags, std::vector<Flag>* table) {
 }  // namespace
 
 Command ProduceCommand() {
-  auto flags = std::make_shared<Flags>();
+  auto flags = std::make_shared<ProduceFlags>();
   Command command{.name = "produce",
                   .aliases = {"pub"},
                   .summary = "Send records from stdin or files to a topic"};

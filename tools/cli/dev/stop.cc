@@ -23,9 +23,9 @@
 namespace barnabas::cli {
 namespace {
 
-constexpr char kContext[] = "dev";
+constexpr char kDevContext[] = "dev";
 constexpr absl::Duration kStopPatience = absl::Seconds(30);
-constexpr absl::Duration kReadyPatience = absl::Seconds(60);
+constexpr absl::Duration kResumePatience = absl::Seconds(60);
 
 absl::StatusOr<DevNode*> FindNode(DevCluster* cluster, int64_t id) {
   DevNode* node = cluster->Find(static_cast<int32_t>(id));
@@ -39,7 +39,7 @@ absl::StatusOr<DevNode*> FindNode(DevCluster* cluster, int64_t id) {
 absl::Status RestoreContext(Session& session) {
   const std::string path = ContextsPath(session.world().environment);
   ASSIGN_OR_RETURN(Contexts contexts, LoadContexts(path));
-  if (contexts.current != kContext) return absl::OkStatus();
+  if (contexts.current != kDevContext) return absl::OkStatus();
   contexts.current = std::exchange(contexts.previous, "");
   return SaveContexts(path, contexts);
 }
@@ -99,7 +99,7 @@ absl::Status RunResume(Session& session, int64_t id) {
   const absl::Status started = StartNode(session, cluster, node);
   RETURN_IF_ERROR(SaveCluster(cluster));
   RETURN_IF_ERROR(started);
-  RETURN_IF_ERROR(AwaitReady(session, cluster, *node, kReadyPatience));
+  RETURN_IF_ERROR(AwaitReady(session, cluster, *node, kResumePatience));
   session.PrintLine(absl::StrCat(node->Role(), " ", node->id, " ready"));
   return absl::OkStatus();
 }

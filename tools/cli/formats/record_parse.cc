@@ -25,7 +25,7 @@ using Element = RecordFormat::Element;
 using Field = RecordFormat::Field;
 using Modifier = RecordFormat::Modifier;
 
-bool IsBytes(const Element& element) {
+bool IsParsedAsBytes(const Element& element) {
   return element.field == Field::kKey || element.field == Field::kValue;
 }
 
@@ -42,7 +42,7 @@ struct Lengths {
   std::optional<int64_t> value;
 
   std::optional<int64_t> Of(const Element& element) const {
-    if (!IsBytes(element) || element.modifier != Modifier::kNone) {
+    if (!IsParsedAsBytes(element) || element.modifier != Modifier::kNone) {
       return std::nullopt;
     }
     return element.field == Field::kKey ? key : value;
@@ -152,7 +152,8 @@ absl::Status Store(std::string_view text, const Element& element,
 // Whether there is a length field for `element` before `index`.
 bool HasLength(const std::vector<Element>& elements, size_t index) {
   const Element& element = elements[index];
-  if (!IsBytes(element) || element.modifier != Modifier::kNone) return false;
+  if (!IsParsedAsBytes(element) || element.modifier != Modifier::kNone)
+    return false;
   const Field wanted =
       element.field == Field::kKey ? Field::kKeyLength : Field::kValueLength;
   for (size_t i = 0; i < index; ++i) {

@@ -39,7 +39,7 @@ absl::Status Unknown(const std::string& word, const Command& command,
       near.empty() ? "" : absl::StrCat("did you mean ", near, "?"));
 }
 
-absl::Status Run(Session& session, const std::vector<std::string>& words) {
+absl::Status RunHelp(Session& session, const std::vector<std::string>& words) {
   if (words.size() == 1) {
     const char* page = HelpPage(words[0]);
     if (page != nullptr) {
@@ -75,7 +75,7 @@ Command HelpCommand() {
                         .max = -1,
                         .set = AddText(words.get()),
                         .completes = CompletionKind::kCommand}};
-  command.run = [words](Session& session) { return Run(session, *words); };
+  command.run = [words](Session& session) { return RunHelp(session, *words); };
   return command;
 }
 

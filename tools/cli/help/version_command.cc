@@ -29,7 +29,7 @@ absl::StatusOr<v1::GetServerInfoResponse> AskServer(Session& session) {
   return admin->GetServerInfo();
 }
 
-absl::Status Run(Session& session, bool client_only) {
+absl::Status RunVersion(Session& session, bool client_only) {
   Table table{{{"PART"}, {"VERSION"}, {"REVISION"}, {"NODE", true}},
               {{"client", kVersion, kRevision, ""}}};
   Tree tree = Tree::Object();
@@ -58,7 +58,7 @@ Command VersionCommand() {
                     .help = "Do not call a server.",
                     .set = SetSwitch(client_only.get())}};
   command.run = [client_only](Session& session) {
-    return Run(session, *client_only);
+    return RunVersion(session, *client_only);
   };
   return command;
 }

@@ -24,23 +24,23 @@ namespace {
 // The directory of the log: Kafka's id of __cluster_metadata, partition 0.
 constexpr char kLogFolder[] = "AAAAAAAAAAAAAAAAAAAAAQ-0";
 
-struct Flags {
+struct MetaFlags {
   std::string directory;
   int64_t from = 0;
   int64_t count = 0;
   bool snapshot = false;
 };
 
-std::string TimeText(int64_t ms) {
+std::string EntryTimeText(int64_t ms) {
   if (ms <= 0) return "-";
   return absl::FormatTime("%Y-%m-%dT%H:%M:%E3SZ", absl::FromUnixMillis(ms),
                           absl::UTCTimeZone());
 }
 
 // Creates table rows and JSON objects, one for each metadata record.
-class Listing {
+class MetaListing {
  public:
-  Listing() {
+  MetaListing() {
     records_.columns = {
         {"OFFSET", true}, {"TERM", true}, {"TIME"}, {"RECORD"}, {"VALUE"}};
     snapshots_.columns = {
@@ -68,7 +68,7 @@ class Listing {
               ? ""
               : ToJson(TreeOf(reflection->GetMessage(record, field)), false);
       records_.rows.push_back({absl::StrCat(offset), absl::StrCat(term),
-                               TimeText(entry.time_ms()), name, value});
+                               EntryTimeText(entry.time_ms()), name, value});
     }
   }
 
@@ -129,7 +129,8 @@ absl::StatusOr<internal::v1::MetadataEntry> EntryOf(
 }
 
 absl::Status ListSegment(env::FileSystem* files, const std::string& path,
-                         const Flags& flags, int64_t* left, Listing* listing) {
+                         const MetaFlags& flags, int64_t* left,
+                         MetaListing* listing) {
   ASSIGN_OR_RETURN(const std::unique_ptr<log::SegmentInspection> segment,
                    log::SegmentInspection::Open(files, path));
   while (flags.count == 0 || *left > 0) {
@@ -160,7 +161,7 @@ absl::StatusOr<std::vector<std::string>> NamesIn(env::FileSystem* files,
   return found;
 }
 
-void ListImage(const quorum::Snapshot& snapshot, Listing* listing) {
+void ListImage(const quorum::Snapshot& snapshot, MetaListing* listing) {
   internal::v1::ImageSnapshot image;
   if (!image.ParseFromString(snapshot.payload)) return;
   for (const internal::v1::CommittedEntry& entry : image.entries()) {
@@ -168,8 +169,8 @@ void ListImage(const quorum::Snapshot& snapshot, Listing* listing) {
   }
 }
 
-absl::Status ListSnapshots(env::FileSystem* files, const Flags& flags,
-                           const Uuid& cluster, Listing* listing) {
+absl::Status ListSnapshots(env::FileSystem* files, const MetaFlags& flags,
+                           const Uuid& cluster, MetaListing* listing) {
   const std::string folder =
       absl::StrCat(flags.directory, "/", quorum::kSnapshotsName);
   ASSIGN_OR_RETURN(const std::vector<std::string> names,
@@ -193,11 +194,11 @@ absl::Status ListSnapshots(env::FileSystem* files, const Flags& flags,
   return absl::OkStatus();
 }
 
-absl::Status RunMeta(Session& session, const Flags& flags) {
+absl::Status RunMeta(Session& session, const MetaFlags& flags) {
   env::PosixFileSystem files;
   ASSIGN_OR_RETURN(const log::Identity identity,
                    log::ReadIdentity(&files, flags.directory));
-  Listing listing;
+  MetaListing listing;
   RETURN_IF_ERROR(ListSnapshots(&files, flags, identity.cluster_id, &listing));
   absl::Status listed;
   if (!flags.snapshot) {
@@ -217,7 +218,7 @@ absl::Status RunMeta(Session& session, const Flags& flags) {
 }  // namespace
 
 Command InspectMeta() {
-  auto flags = std::make_shared<Flags>();
+  auto flags = std::make_shared<MetaFlags>();
   Command command{.name = "meta",
                   .aliases = {"metadata"},
                   .summary = "Show a controller's metadata log and snapshots"};

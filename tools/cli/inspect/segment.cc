@@ -20,7 +20,7 @@
 namespace barnabas::cli {
 namespace {
 
-struct Flags {
+struct SegmentFlags {
   std::vector<std::string> files;
   bool records = false;
   int64_t count = 0;
@@ -158,7 +158,7 @@ absl::Status ListRecords(const log::SegmentInspection& segment,
   }
 }
 
-absl::Status ListFile(const std::string& file, const Flags& flags,
+absl::Status ListFile(const std::string& file, const SegmentFlags& flags,
                       Listing* listing, int64_t* wrong) {
   env::PosixFileSystem files;
   ASSIGN_OR_RETURN(const std::unique_ptr<log::SegmentInspection> segment,
@@ -176,7 +176,7 @@ absl::Status ListFile(const std::string& file, const Flags& flags,
   return absl::OkStatus();
 }
 
-absl::Status RunSegment(Session& session, const Flags& flags) {
+absl::Status RunSegment(Session& session, const SegmentFlags& flags) {
   Listing listing;
   int64_t wrong = 0;
   absl::Status first;
@@ -195,7 +195,7 @@ absl::Status RunSegment(Session& session, const Flags& flags) {
 }  // namespace
 
 Command InspectSegment() {
-  auto flags = std::make_shared<Flags>();
+  auto flags = std::make_shared<SegmentFlags>();
   Command command{.name = "segment",
                   .aliases = {"log"},
                   .summary = "Show the batches of a .log file"};

@@ -19,7 +19,7 @@
 namespace barnabas::cli {
 namespace {
 
-struct Flags {
+struct ElectFlags {
   std::vector<std::string> names;
   bool all = false;
   bool preferred = false;
@@ -32,7 +32,7 @@ struct TransferFlags {
 };
 
 absl::StatusOr<v1::ElectLeadersRequest> RequestOf(Session& session,
-                                                  const Flags& flags) {
+                                                  const ElectFlags& flags) {
   if (flags.all != flags.names.empty()) {
     return UsageError(flags.all ? "--all and partitions exclude each other"
                                 : "TOPIC:PARTITION is missing",
@@ -51,7 +51,7 @@ absl::StatusOr<v1::ElectLeadersRequest> RequestOf(Session& session,
   return request;
 }
 
-std::string MessageOf(const v1::ElectionResult& result) {
+std::string ElectionMessageOf(const v1::ElectionResult& result) {
   if (result.has_previous() && result.previous() == result.leader()) {
     return absl::StrCat("led by broker ", result.leader(), " already");
   }
@@ -62,7 +62,7 @@ std::string MessageOf(const v1::ElectionResult& result) {
                       result.unclean() ? "; records may be lost" : "");
 }
 
-absl::Status Run(Session& session, const Flags& flags) {
+absl::Status Run(Session& session, const ElectFlags& flags) {
   ASSIGN_OR_RETURN(const v1::ElectLeadersRequest request,
                    RequestOf(session, flags));
   if (flags.unclean) {
@@ -83,7 +83,7 @@ absl::Status Run(Session& session, const Flags& flags) {
       outcome.status = FromProto(result.error());
     } else {
       outcome.message =
-          absl::StrCat(MessageOf(result), dry ? " (dry run)" : "");
+          absl::StrCat(ElectionMessageOf(result), dry ? " (dry run)" : "");
     }
     outcomes.push_back(std::move(outcome));
   }
@@ -161,7 +161,7 @@ Command PartitionTransferLeader() {
 }
 
 Command PartitionElect() {
-  auto flags = std::make_shared<Flags>();
+  auto flags = std::make_shared<ElectFlags>();
   Command command{.name = "elect",
                   .summary = "Make the preferred replicas leaders"};
   command.details =

@@ -25,7 +25,7 @@
 namespace barnabas::cli {
 namespace {
 
-struct Flags {
+struct MoveFlags {
   std::string name;
   std::vector<int32_t> replicas;
   std::vector<int32_t> off;
@@ -33,7 +33,7 @@ struct Flags {
   std::vector<std::string> topics;
 };
 
-absl::StatusOr<v1::PartitionReassignment> PartitionOf(const Flags& flags) {
+absl::StatusOr<v1::PartitionReassignment> PartitionOf(const MoveFlags& flags) {
   ASSIGN_OR_RETURN(const NamedPartition named, ParsePartition(flags.name));
   if (named.partition < 0) {
     return UsageError(
@@ -142,7 +142,7 @@ absl::Status Send(Session& session, v1::ReassignPartitionsRequest request,
                        "results");
 }
 
-absl::Status RunMove(Session& session, const Flags& flags) {
+absl::Status RunMove(Session& session, const MoveFlags& flags) {
   if (flags.replicas.empty()) {
     return UsageError("--replicas is missing", "--replicas 101,102");
   }
@@ -154,7 +154,7 @@ absl::Status RunMove(Session& session, const Flags& flags) {
   return Send(session, std::move(request), "moved");
 }
 
-absl::Status RunReassign(Session& session, const Flags& flags) {
+absl::Status RunReassign(Session& session, const MoveFlags& flags) {
   if (flags.off.empty() == flags.over.empty()) {
     return UsageError("either --off or --over is needed",
                       "barnabas partition reassign --off 101");
@@ -168,14 +168,14 @@ absl::Status RunReassign(Session& session, const Flags& flags) {
   return Send(session, std::move(request), "moved");
 }
 
-absl::Status RunCancel(Session& session, const Flags& flags) {
+absl::Status RunCancel(Session& session, const MoveFlags& flags) {
   v1::ReassignPartitionsRequest request;
   ASSIGN_OR_RETURN(*request.add_partitions(), PartitionOf(flags));
   request.mutable_partitions(0)->set_cancel(true);
   return Send(session, std::move(request), "restored");
 }
 
-absl::Status RunStatus(Session& session, const Flags& flags) {
+absl::Status RunStatus(Session& session, const MoveFlags& flags) {
   ASSIGN_OR_RETURN(const std::shared_ptr<client::Admin> admin,
                    Connect(session));
   v1::ListReassignmentsRequest request;
@@ -211,7 +211,7 @@ absl::Status RunStatus(Session& session, const Flags& flags) {
   return absl::OkStatus();
 }
 
-Argument PartitionArgument(const std::shared_ptr<Flags>& flags) {
+Argument PartitionArgument(const std::shared_ptr<MoveFlags>& flags) {
   return {.name = "TOPIC:PARTITION",
           .help = "The partition.",
           .set = SetText(&flags->name),
@@ -221,7 +221,7 @@ Argument PartitionArgument(const std::shared_ptr<Flags>& flags) {
 }  // namespace
 
 Command PartitionMove() {
-  auto flags = std::make_shared<Flags>();
+  auto flags = std::make_shared<MoveFlags>();
   Command command{.name = "move", .summary = "Give a partition other replicas"};
   command.details =
       "New replicas are copied first, then the others are removed. The first\n"
@@ -239,7 +239,7 @@ Command PartitionMove() {
 }
 
 Command PartitionReassign() {
-  auto flags = std::make_shared<Flags>();
+  auto flags = std::make_shared<MoveFlags>();
   Command command{.name = "reassign",
                   .summary = "Move replicas off brokers, or balance them"};
   command.details =
@@ -272,7 +272,7 @@ Command PartitionReassign() {
 }
 
 Command PartitionCancel() {
-  auto flags = std::make_shared<Flags>();
+  auto flags = std::make_shared<MoveFlags>();
   Command command{.name = "cancel",
                   .summary = "End a move and keep the former replicas"};
   command.writes = true;
@@ -284,7 +284,7 @@ Command PartitionCancel() {
 }
 
 Command PartitionStatus() {
-  auto flags = std::make_shared<Flags>();
+  auto flags = std::make_shared<MoveFlags>();
   Command command{.name = "status",
                   .summary = "Show the partitions that are being moved"};
   command.arguments = {{.name = "TOPIC",

@@ -14,16 +14,16 @@
 namespace barnabas::cli {
 namespace {
 
-struct Flags {
+struct AlterFlags {
   std::vector<std::string> names;
   std::vector<std::string> settings;
   std::vector<std::string> unset;
   std::optional<int32_t> partitions;
 };
 
-absl::StatusOr<v1::AlterTopicsRequest> MakeRequest(
+absl::StatusOr<v1::AlterTopicsRequest> MakeAlterRequest(
     Session& session, const std::vector<std::string>& names,
-    const Flags& flags) {
+    const AlterFlags& flags) {
   v1::AlterTopicsRequest request;
   const SafeWrites& writes = session.flags().writes;
   request.set_validate_only(!writes.dry_run.empty());
@@ -102,7 +102,7 @@ absl::Status AddPartitions(Session& session, client::Admin& admin,
   return absl::OkStatus();
 }
 
-absl::Status Run(Session& session, const Flags& flags) {
+absl::Status RunAlter(Session& session, const AlterFlags& flags) {
   const bool has_settings = !flags.settings.empty() || !flags.unset.empty();
   if (!has_settings && !flags.partitions.has_value()) {
     return UsageError("nothing to change",
@@ -116,7 +116,7 @@ absl::Status Run(Session& session, const Flags& flags) {
   Tree tree = Tree::Object();
   if (has_settings) {
     ASSIGN_OR_RETURN(const v1::AlterTopicsRequest request,
-                     MakeRequest(session, names, flags));
+                     MakeAlterRequest(session, names, flags));
     ASSIGN_OR_RETURN(const v1::AlterTopicsResponse reply,
                      admin->AlterTopics(request));
     results.Add(reply.results(), "settings changed");
@@ -139,7 +139,7 @@ absl::Status Run(Session& session, const Flags& flags) {
 }  // namespace
 
 Command TopicAlter() {
-  auto flags = std::make_shared<Flags>();
+  auto flags = std::make_shared<AlterFlags>();
   Command command{.name = "alter",
                   .aliases = {"set"},
                   .summary = "Change settings and partition counts of topics"};
@@ -167,7 +167,7 @@ Command TopicAlter() {
                         .max = -1,
                         .set = AddText(&flags->names),
                         .completes = CompletionKind::kTopic}};
-  command.run = [flags](Session& session) { return Run(session, *flags); };
+  command.run = [flags](Session& session) { return RunAlter(session, *flags); };
   return command;
 }
 

@@ -17,13 +17,13 @@ namespace {
 // Timeout of --wait without --timeout.
 constexpr absl::Duration kPatience = absl::Hours(1);
 
-struct Flags {
+struct CompactFlags {
   std::string name;
   std::vector<int32_t> partitions;
   bool wait = false;
 };
 
-std::string Told(const v1::CompactedPartition& partition) {
+std::string CompactionReport(const v1::CompactedPartition& partition) {
   if (!partition.done()) return "queued; --wait shows the result";
   std::string text = absl::StrCat(partition.records_kept(), " records kept, ",
                                   partition.records_removed(), " removed");
@@ -40,7 +40,7 @@ std::string Told(const v1::CompactedPartition& partition) {
   return text;
 }
 
-absl::Status Run(Session& session, const Flags& flags) {
+absl::Status RunCompact(Session& session, const CompactFlags& flags) {
   v1::CompactTopicRequest request;
   request.mutable_topic()->set_name(flags.name);
   request.mutable_partitions()->Add(flags.partitions.begin(),
@@ -59,7 +59,7 @@ absl::Status Run(Session& session, const Flags& flags) {
     if (partition.has_error()) {
       outcome.status = FromProto(partition.error());
     } else {
-      outcome.message = Told(partition);
+      outcome.message = CompactionReport(partition);
     }
   }
   return PrintOutcomes(session, "partition",
@@ -70,7 +70,7 @@ absl::Status Run(Session& session, const Flags& flags) {
 }  // namespace
 
 Command TopicCompact() {
-  auto flags = std::make_shared<Flags>();
+  auto flags = std::make_shared<CompactFlags>();
   Command command{.name = "compact", .summary = "Compact a topic now"};
   command.details =
       "Keeps the last record of each key; offsets do not change. Brokers also "
@@ -92,7 +92,9 @@ Command TopicCompact() {
                         .help = "The topic.",
                         .set = SetText(&flags->name),
                         .completes = CompletionKind::kTopic}};
-  command.run = [flags](Session& session) { return Run(session, *flags); };
+  command.run = [flags](Session& session) {
+    return RunCompact(session, *flags);
+  };
   return command;
 }
 

@@ -18,7 +18,7 @@
 namespace barnabas::cli {
 namespace {
 
-struct Flags {
+struct CreateFlags {
   std::vector<std::string> names;
   std::optional<int32_t> partitions;
   std::optional<int32_t> replicas;
@@ -54,7 +54,7 @@ absl::Status ReadAssignment(const std::string& path, v1::CreateTopic* topic) {
 }
 
 absl::StatusOr<v1::CreateTopicsRequest> MakeRequest(Session& session,
-                                                    const Flags& flags) {
+                                                    const CreateFlags& flags) {
   v1::CreateTopicsRequest request;
   request.set_validate_only(!session.flags().writes.dry_run.empty());
   request.set_request_id(session.RequestId());
@@ -77,7 +77,7 @@ absl::StatusOr<v1::CreateTopicsRequest> MakeRequest(Session& session,
   return request;
 }
 
-absl::Status Run(Session& session, const Flags& flags) {
+absl::Status RunCreate(Session& session, const CreateFlags& flags) {
   ASSIGN_OR_RETURN(const v1::CreateTopicsRequest request,
                    MakeRequest(session, flags));
   const std::string& dry_run = session.flags().writes.dry_run;
@@ -109,7 +109,7 @@ absl::Status Run(Session& session, const Flags& flags) {
 }  // namespace
 
 Command TopicCreate() {
-  auto flags = std::make_shared<Flags>();
+  auto flags = std::make_shared<CreateFlags>();
   Command command{
       .name = "create",
       .summary = "Create topics",
@@ -143,7 +143,9 @@ Command TopicCreate() {
                         .min = 1,
                         .max = -1,
                         .set = AddText(&flags->names)}};
-  command.run = [flags](Session& session) { return Run(session, *flags); };
+  command.run = [flags](Session& session) {
+    return RunCreate(session, *flags);
+  };
   return command;
 }
 

@@ -25,7 +25,8 @@ std::string Question(const std::vector<std::string>& names) {
                       absl::StrJoin(shown, " "), ") with all records");
 }
 
-absl::Status Run(Session& session, const std::vector<std::string>& given) {
+absl::Status RunDelete(Session& session,
+                       const std::vector<std::string>& given) {
   ASSIGN_OR_RETURN(const std::shared_ptr<client::Admin> admin,
                    Connect(session));
   ASSIGN_OR_RETURN(const std::vector<std::string> names,
@@ -68,7 +69,9 @@ Command TopicDelete() {
                         .max = -1,
                         .set = AddText(names.get()),
                         .completes = CompletionKind::kTopic}};
-  command.run = [names](Session& session) { return Run(session, *names); };
+  command.run = [names](Session& session) {
+    return RunDelete(session, *names);
+  };
   return command;
 }
 

@@ -15,13 +15,13 @@
 namespace barnabas::cli {
 namespace {
 
-struct Flags {
+struct ListFlags {
   std::vector<std::string> names;
   bool internal = false;
   bool detailed = false;
 };
 
-Table SummaryTable(const v1::ListTopicsResponse& reply) {
+Table ListTable(const v1::ListTopicsResponse& reply) {
   Table table{{{"NAME"},
                {"PARTITIONS", true},
                {"REPLICAS", true},
@@ -50,7 +50,7 @@ Table SummaryTable(const v1::ListTopicsResponse& reply) {
 
 absl::StatusOr<v1::ListTopicsResponse> Wanted(const Session& session,
                                               client::Admin& admin,
-                                              const Flags& flags) {
+                                              const ListFlags& flags) {
   const bool regex = session.flags().regex;
   const std::string pattern =
       regex && !flags.names.empty() ? absl::StrJoin(flags.names, "|") : "";
@@ -87,14 +87,14 @@ absl::Status PrintDetailed(Session& session, client::Admin& admin,
   return session.Print(document);
 }
 
-absl::Status Run(Session& session, const Flags& flags) {
+absl::Status RunList(Session& session, const ListFlags& flags) {
   ASSIGN_OR_RETURN(const std::shared_ptr<client::Admin> admin,
                    Connect(session));
   ASSIGN_OR_RETURN(const v1::ListTopicsResponse reply,
                    Wanted(session, *admin, flags));
   if (flags.detailed) return PrintDetailed(session, *admin, reply);
   RETURN_IF_ERROR(
-      session.Print({TreeOf(reply), "topics", {{"", SummaryTable(reply)}}}));
+      session.Print({TreeOf(reply), "topics", {{"", ListTable(reply)}}}));
   for (const v1::TopicSummary& topic : reply.topics()) {
     if (topic.unavailable() == 0) continue;
     session.PrintLine(absl::StrCat(
@@ -108,7 +108,7 @@ absl::Status Run(Session& session, const Flags& flags) {
 }  // namespace
 
 Command TopicList() {
-  auto flags = std::make_shared<Flags>();
+  auto flags = std::make_shared<ListFlags>();
   Command command{.name = "list", .aliases = {"ls"}, .summary = "List topics"};
   command.flags = {
       {.names = "--internal",
@@ -124,7 +124,7 @@ Command TopicList() {
                         .max = -1,
                         .set = AddText(&flags->names),
                         .completes = CompletionKind::kTopic}};
-  command.run = [flags](Session& session) { return Run(session, *flags); };
+  command.run = [flags](Session& session) { return RunList(session, *flags); };
   return command;
 }
 

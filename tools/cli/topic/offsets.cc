@@ -16,7 +16,7 @@
 namespace barnabas::cli {
 namespace {
 
-struct Flags {
+struct OffsetsFlags {
   std::string name;
   std::string at;
   std::vector<int32_t> partitions;
@@ -64,7 +64,7 @@ absl::Status ShowAll(Session& session, const v1::ListOffsetsResponse& reply,
 }
 
 absl::Status ShowTimes(Session& session, client::Admin& admin,
-                       const Flags& flags, int64_t timestamp_ms) {
+                       const OffsetsFlags& flags, int64_t timestamp_ms) {
   v1::OffsetsForTimesRequest request;
   request.mutable_topic()->set_name(flags.name);
   request.mutable_partitions()->Add(flags.partitions.begin(),
@@ -89,7 +89,7 @@ absl::Status ShowTimes(Session& session, client::Admin& admin,
   return FirstError(first);
 }
 
-absl::Status Run(Session& session, Flags flags) {
+absl::Status RunOffsets(Session& session, OffsetsFlags flags) {
   TakeForm(session, &flags.at);
   OffsetPoint point;
   if (!flags.at.empty()) {
@@ -117,7 +117,7 @@ absl::Status Run(Session& session, Flags flags) {
 }  // namespace
 
 Command TopicOffsets() {
-  auto flags = std::make_shared<Flags>();
+  auto flags = std::make_shared<OffsetsFlags>();
   Command command{
       .name = "offsets",
       .summary =
@@ -136,7 +136,9 @@ Command TopicOffsets() {
                         .help = "The topic.",
                         .set = SetText(&flags->name),
                         .completes = CompletionKind::kTopic}};
-  command.run = [flags](Session& session) { return Run(session, *flags); };
+  command.run = [flags](Session& session) {
+    return RunOffsets(session, *flags);
+  };
   return command;
 }
 

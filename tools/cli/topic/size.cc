@@ -15,7 +15,7 @@
 namespace barnabas::cli {
 namespace {
 
-struct Flags {
+struct SizeFlags {
   std::vector<std::string> names;
   bool partitions = false;
 };
@@ -102,7 +102,7 @@ Table ReplicaTable(const Sizes& sizes) {
   return table;
 }
 
-Tree TreeOf(const Sizes& sizes) {
+Tree SizesTree(const Sizes& sizes) {
   Tree list = Tree::List();
   for (const auto& [name, topic] : sizes) {
     Tree replicas = Tree::List();
@@ -124,7 +124,7 @@ Tree TreeOf(const Sizes& sizes) {
   return tree;
 }
 
-absl::Status Run(Session& session, const Flags& flags) {
+absl::Status RunSize(Session& session, const SizeFlags& flags) {
   ASSIGN_OR_RETURN(const std::shared_ptr<client::Admin> admin,
                    Connect(session));
   ASSIGN_OR_RETURN(const std::vector<std::string> names,
@@ -143,7 +143,7 @@ absl::Status Run(Session& session, const Flags& flags) {
   }
   const Sizes sizes = Gather(answers);
   RETURN_IF_ERROR(session.Print(
-      {TreeOf(sizes),
+      {SizesTree(sizes),
        "topics",
        {{"", flags.partitions ? ReplicaTable(sizes) : TopicTable(sizes)}}}));
   return first;
@@ -152,7 +152,7 @@ absl::Status Run(Session& session, const Flags& flags) {
 }  // namespace
 
 Command TopicSize() {
-  auto flags = std::make_shared<Flags>();
+  auto flags = std::make_shared<SizeFlags>();
   Command command{.name = "size",
                   .summary = "Show how much disk space topics use"};
   command.details =
@@ -168,7 +168,7 @@ Command TopicSize() {
                         .max = -1,
                         .set = AddText(&flags->names),
                         .completes = CompletionKind::kTopic}};
-  command.run = [flags](Session& session) { return Run(session, *flags); };
+  command.run = [flags](Session& session) { return RunSize(session, *flags); };
   return command;
 }
 

@@ -17,7 +17,7 @@
 namespace barnabas::cli {
 namespace {
 
-struct Flags {
+struct TrimFlags {
   std::string name;
   std::string to;
   std::vector<int32_t> partitions;
@@ -44,7 +44,7 @@ absl::StatusOr<v1::Position> PositionOf(const Session& session,
   return position;
 }
 
-std::string Question(const Flags& flags) {
+std::string TrimQuestion(const TrimFlags& flags) {
   return absl::StrCat("delete all records of topic \"", flags.name,
                       "\" before ", flags.to,
                       flags.partitions.empty()
@@ -53,7 +53,7 @@ std::string Question(const Flags& flags) {
                                          absl::StrJoin(flags.partitions, ",")));
 }
 
-std::string Told(const v1::TrimmedPartition& trimmed, bool dry_run) {
+std::string TrimReport(const v1::TrimmedPartition& trimmed, bool dry_run) {
   if (trimmed.log_start() == trimmed.log_start_before()) {
     return absl::StrCat("already begins at ", trimmed.log_start(),
                         dry_run ? " (dry run)" : "");
@@ -69,11 +69,11 @@ std::string Told(const v1::TrimmedPartition& trimmed, bool dry_run) {
                           : " (only whole segments are deleted)");
 }
 
-absl::Status Run(Session& session, Flags flags) {
+absl::Status RunTrim(Session& session, TrimFlags flags) {
   TakeForm(session, &flags.to);
   v1::TrimTopicRequest request;
   ASSIGN_OR_RETURN(*request.mutable_to(), PositionOf(session, flags.to));
-  RETURN_IF_ERROR(session.Confirm(Question(flags)));
+  RETURN_IF_ERROR(session.Confirm(TrimQuestion(flags)));
   const bool dry_run = !session.flags().writes.dry_run.empty();
   request.mutable_topic()->set_name(flags.name);
   request.mutable_partitions()->Add(flags.partitions.begin(),
@@ -91,7 +91,7 @@ absl::Status Run(Session& session, Flags flags) {
     if (trimmed.has_error()) {
       outcome.status = FromProto(trimmed.error());
     } else {
-      outcome.message = Told(trimmed, dry_run);
+      outcome.message = TrimReport(trimmed, dry_run);
     }
   }
   return PrintOutcomes(session, "partition", "trimmed", outcomes, TreeOf(reply),
@@ -101,7 +101,7 @@ absl::Status Run(Session& session, Flags flags) {
 }  // namespace
 
 Command TopicTrim() {
-  auto flags = std::make_shared<Flags>();
+  auto flags = std::make_shared<TrimFlags>();
   Command command{.name = "trim",
                   .summary = "Delete the oldest records of a topic"};
   command.writes = true;
@@ -126,7 +126,7 @@ Command TopicTrim() {
                         .help = "The topic.",
                         .set = SetText(&flags->name),
                         .completes = CompletionKind::kTopic}};
-  command.run = [flags](Session& session) { return Run(session, *flags); };
+  command.run = [flags](Session& session) { return RunTrim(session, *flags); };
   return command;
 }
 

@@ -10,15 +10,15 @@
 namespace barnabas::cli {
 namespace {
 
-Table Example() {
+Table ExampleTable() {
   return {{{"NAME"}, {"SIZE", true}, {"STATE"}, {"ID", false, true}},
           {{"orders", "64MiB", "RUNNING", "b"},
            {"a", "512B", "FENCED", "a"},
            {"events", "1.5KiB", "RUNNING", "c"}}};
 }
 
-std::string Shown(const ShapeOptions& options) {
-  const Table table = Example();
+std::string ShownTable(const ShapeOptions& options) {
+  const Table table = ExampleTable();
   const auto kept = KeptRows(table, options);
   EXPECT_TRUE(kept.ok()) << kept.status();
   const auto shaped = Shape(table, *kept, options);
@@ -27,7 +27,7 @@ std::string Shown(const ShapeOptions& options) {
 }
 
 TEST(Table, AlignsColumnsWithoutTrailingBlanks) {
-  EXPECT_EQ(Shown({}),
+  EXPECT_EQ(ShownTable({}),
             "NAME      SIZE  STATE\n"
             "orders   64MiB  RUNNING\n"
             "a         512B  FENCED\n"
@@ -35,7 +35,7 @@ TEST(Table, AlignsColumnsWithoutTrailingBlanks) {
 }
 
 TEST(Table, WideAppendsColumns) {
-  EXPECT_EQ(Shown({.wide = true}),
+  EXPECT_EQ(ShownTable({.wide = true}),
             "NAME      SIZE  STATE    ID\n"
             "orders   64MiB  RUNNING  b\n"
             "a         512B  FENCED   a\n"
@@ -43,16 +43,18 @@ TEST(Table, WideAppendsColumns) {
 }
 
 TEST(Table, SortsByValueAndNotByText) {
-  EXPECT_EQ(Shown({.no_headers = true, .columns = {"name"}, .sort_by = "size"}),
-            "a\nevents\norders\n");
   EXPECT_EQ(
-      Shown({.no_headers = true, .columns = {"NAME"}, .sort_by = "-SIZE"}),
+      ShownTable({.no_headers = true, .columns = {"name"}, .sort_by = "size"}),
+      "a\nevents\norders\n");
+  EXPECT_EQ(
+      ShownTable({.no_headers = true, .columns = {"NAME"}, .sort_by = "-SIZE"}),
       "orders\nevents\na\n");
 }
 
 TEST(Table, FiltersRows) {
   const auto names = [](const std::string& filter) {
-    return Shown({.no_headers = true, .columns = {"NAME"}, .filter = filter});
+    return ShownTable(
+        {.no_headers = true, .columns = {"NAME"}, .filter = filter});
   };
   EXPECT_EQ(names("STATE=RUNNING"), "orders\nevents\n");
   EXPECT_EQ(names("state!=RUNNING"), "a\n");
@@ -62,7 +64,7 @@ TEST(Table, FiltersRows) {
 }
 
 TEST(Table, RefusesUnknownColumnsAndBadFilters) {
-  const Table table = Example();
+  const Table table = ExampleTable();
   for (const ShapeOptions& options :
        std::vector<ShapeOptions>{{.sort_by = "COLOUR"},
                                  {.filter = "COLOUR=red"},

@@ -5,11 +5,18 @@ this file with the usual label, so only this file changes when a newer pair is
 used. It also adds the precompiled header of the layer (pch/) to compiled
 targets, which halves the build time. Files still include everything they need.
 A target with the tag no-pch is built without it.
+
+The sources of a target are compiled in units of several files, because a single
+file spends most of its time on headers and templates that its neighbours need
+as well. Names in unnamed namespaces must therefore differ within a folder.
 """
 
 # Layers whose precompiled header contains no messages and no gRPC.
 _PLAIN = ("storage", "proto/types", "tests/storage", "tests/support", "tests/proto", "tests/golden")
 _MESSAGES = ("metadata", "proto", "controller/planner", "controller/active", "controller/quorum", "broker/group", "broker/replica", "tests/fuzz", "tests/metadata", "tests/sim")
+
+# With more files in a unit, a change of one file takes too long to compile.
+_FILES_PER_UNIT = 12
 
 def _is_below(package, folders):
     for folder in folders:
@@ -32,14 +39,38 @@ def _with_header(attributes, suffix = ""):
     attributes["deps"] = attributes.get("deps", []) + ["@rules_cc//cc/pch:" + name]
     return attributes
 
+def _in_units(attributes):
+    """Replaces the .cc files in the attributes by their concatenations."""
+    if type(attributes.get("srcs")) != "list":
+        return attributes
+    files = [each for each in attributes["srcs"] if each.endswith(".cc")]
+    if len(files) < 2:
+        return attributes
+    sources = [each for each in attributes["srcs"] if each not in files]
+    count = (len(files) - 1) // _FILES_PER_UNIT + 1
+    for i in range(count):
+        unit = "%s_unit%d" % (attributes["name"], i)
+        native.genrule(
+            name = unit,
+            srcs = files[i * len(files) // count:(i + 1) * len(files) // count],
+            outs = [unit + ".cc"],
+            # Errors, log lines and debuggers name the original files.
+            cmd = """awk 'FNR == 1 {printf "#line 1 %c%s%c", 34, FILENAME, 34; print ""} 1' $(SRCS) > $@""",
+            tags = ["manual"],
+            visibility = ["//visibility:private"],
+        )
+        sources.append(unit + ".cc")
+    attributes["srcs"] = sources
+    return attributes
+
 def cc_library(**kwargs):
-    native.cc_library(**_with_header(kwargs))
+    native.cc_library(**_with_header(_in_units(kwargs)))
 
 def cc_binary(**kwargs):
-    native.cc_binary(**_with_header(kwargs))
+    native.cc_binary(**_with_header(_in_units(kwargs)))
 
 def cc_test(**kwargs):
-    native.cc_test(**_with_header(kwargs, "_test"))
+    native.cc_test(**_with_header(_in_units(kwargs), "_test"))
 
 cc_import = native.cc_import
 cc_toolchain = native.cc_toolchain
