@@ -44,6 +44,7 @@ void UpdateLeaders(const v1::TopicInfo& topic, bool same, KnownTopic* known) {
     latest.leader = partition.has_leader() ? partition.leader() : -1;
     latest.epoch = partition.leader_epoch();
     latest.in_sync.assign(partition.isr().begin(), partition.isr().end());
+    latest.replicas = partition.replicas_size();
   }
 }
 

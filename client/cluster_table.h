@@ -27,6 +27,8 @@ struct KnownPartition {
   // The brokers with in-sync replicas. Empty until the next description if a
   // hint has named the leader.
   std::vector<int32_t> in_sync;
+  // 0 if not known.
+  int32_t replicas = 0;
 };
 
 struct KnownTopic {
@@ -49,8 +51,10 @@ class ClusterTable {
   bool ApplyHint(std::string_view topic, int32_t partition,
                  const LeaderHint& hint);
 
-  // Returns null if the topic was never described.
+  // Both return null for what was never described.
   const KnownTopic* Find(std::string_view topic) const;
+  const KnownPartition* FindPartition(std::string_view topic,
+                                      int32_t partition) const;
   // Returns null if there is no leader or its address is unknown.
   const std::string* EndpointOf(std::string_view topic,
                                 int32_t partition) const;
@@ -72,9 +76,6 @@ class ClusterTable {
   const std::string& cluster_id() const { return cluster_id_; }
 
  private:
-  const KnownPartition* FindPartition(std::string_view topic,
-                                      int32_t partition) const;
-
   std::string cluster_id_;
   absl::flat_hash_map<int32_t, std::string> endpoints_;
   absl::flat_hash_map<int32_t, std::string> racks_;

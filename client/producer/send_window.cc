@@ -146,7 +146,7 @@ bool SendWindow::IsOldest(const PendingBatch& batch) const {
 }
 
 Refusal SendWindow::OnRefused(uint64_t frame, ErrorCode code,
-                              PendingBatchPtr* over) {
+                              PendingBatchPtr* over, bool only_replica) {
   PendingBatchPtr batch = TakeInFlight(frame);
   if (batch == nullptr) return Refusal::kUnknown;
   batch->in_doubt = IsInDoubtAfter(*batch, code);
@@ -160,7 +160,8 @@ Refusal SendWindow::OnRefused(uint64_t frame, ErrorCode code,
     if (IsOldest(*batch) && !batch->shifted) {
       // With new numbers, the records could be stored a second time: an
       // earlier leader may have them, and lead again.
-      if (batch->in_doubt || batch->perhaps_stored_otherwise) {
+      if ((batch->in_doubt && !only_replica) ||
+          batch->perhaps_stored_otherwise) {
         refusal = Refusal::kUncertain;
       } else {
         needs_restart_ = true;

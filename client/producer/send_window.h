@@ -18,8 +18,9 @@
 //                        and nothing after the gap was stored either
 //
 // A batch without an answer (stream broken, expired in flight, or the broker's
-// REQUEST_TIMED_OUT) is in doubt, until a leader has checked its records. It
-// does not start again with a newer identity; its result is "perhaps stored".
+// REQUEST_TIMED_OUT) is in doubt, until a leader has checked its records. In a
+// partition with several replicas, it does not start again with a newer
+// identity; its result is "perhaps stored".
 //
 // From the oldest batch without a result to the newest there are at most
 // in_flight_max batches, because the broker remembers that many
@@ -94,8 +95,10 @@ class SendWindow {
   // offsets.
   std::vector<PendingBatchPtr> OnStored(uint64_t first, uint64_t last);
   // The batch in `frame` got an error. With kFailed and kDuplicate, `over` gets
-  // the batch unless its callbacks were called already.
-  Refusal OnRefused(uint64_t frame, ErrorCode code, PendingBatchPtr* over);
+  // the batch unless its callbacks were called already. `only_replica` says
+  // that no other broker can have the batch.
+  Refusal OnRefused(uint64_t frame, ErrorCode code, PendingBatchPtr* over,
+                    bool only_replica = false);
   // Returns the batch in `frame`, or null if there is none or it is completed.
   PendingBatch* FindInFlight(uint64_t frame);
   // Sends `parts` instead of the refused batch in `frame`. There is at least

@@ -406,8 +406,11 @@ void Sender::OnLinkRefused(ProduceLink* link,
   if (TryRecut(link, partition, failure)) return;
   const absl::Status status = FromProto(failure.error());
   PendingBatchPtr over;
-  const Refusal refusal =
-      partition->window.OnRefused(failure.sequence(), CodeOf(status), &over);
+  const KnownPartition* known =
+      view_.table().FindPartition(partition->topic, partition->index);
+  const Refusal refusal = partition->window.OnRefused(
+      failure.sequence(), CodeOf(status), &over,
+      /*only_replica=*/known != nullptr && known->replicas == 1);
   if (refusal != Refusal::kUnknown) link->Resolve(failure.sequence());
   if (refusal == Refusal::kRetry) {
     OnRetriable(partition, link->endpoint(), status);

@@ -316,6 +316,16 @@ TEST(SendWindowTest, BatchesInDoubtGetNoNewIdentity) {
   }
 }
 
+TEST(SendWindowTest, ABatchThatTheOnlyReplicaLacksStartsOver) {
+  SendWindow window(5);
+  SendTwice(&window);
+  PendingBatchPtr over;
+  EXPECT_EQ(window.OnRefused(1, ErrorCode::kOutOfOrderSequence, &over,
+                             /*only_replica=*/true),
+            Refusal::kRetry);
+  EXPECT_TRUE(window.NeedsRestart());
+}
+
 TEST(SendWindowTest, WhatIsInFlightWhenItEndsIsInDoubt) {
   SendWindow window(5);
   SendNew(&window, 1);
