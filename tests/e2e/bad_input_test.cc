@@ -184,11 +184,11 @@ TEST_F(BadInput, OffsetOutOfRangeReturnsTheRange) {
   const v1::Error error = Poll(request);
   EXPECT_EQ(error.code(), v1::ERROR_CODE_OFFSET_OUT_OF_RANGE);
   EXPECT_EQ(error.offset_range().log_end(), 0);
-  request.set_group("g");
+  request.set_group("line\nend");
   v1::PollResponse response;
   const grpc::Status refused =
       consumer_->Poll(Context().get(), request, &response);
-  EXPECT_EQ(refused.error_code(), grpc::StatusCode::UNIMPLEMENTED);
+  EXPECT_EQ(refused.error_code(), grpc::StatusCode::INVALID_ARGUMENT);
 }
 
 TEST_F(BadInput, MorePartitionsThanATopicHasAreNotAnswered) {
