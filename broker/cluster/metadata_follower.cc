@@ -76,6 +76,8 @@ class StreamFollower final : public MetadataFollower,
   std::vector<Subscriber> subscribers_;
   std::unique_ptr<rpc::ByteStream> stream_;
   std::string endpoint_;
+  // The changes of the leader before the stream was opened.
+  int64_t leaders_seen_ = 0;
   // The part of the snapshot received so far.
   std::string snapshot_;
   int attempt_ = 0;
@@ -113,6 +115,7 @@ void StreamFollower::WhenApplied(
 }
 
 void StreamFollower::Dial() {
+  leaders_seen_ = deps_.controllers->leaders_seen();
   endpoint_ = deps_.controllers->Current();
   snapshot_.clear();
   stream_ = rpc::ByteStream::Open(deps_.channels->Get(endpoint_), kFollowMethod,
@@ -144,6 +147,14 @@ void StreamFollower::OnMessage(grpc::ByteBuffer message) {
   if (status.ok()) status = Take(response);
   if (status.ok()) {
     attempt_ = 0;
+    // A former leader keeps the stream alive although it may lag, for example
+    // with a full disk or without a connection to the other controllers.
+    if (deps_.controllers->Replaced(endpoint_, leaders_seen_)) {
+      LOG(INFO)
+          << "Controller " << endpoint_
+          << " no longer leads; following the metadata of the new leader.";
+      stream_->Cancel();
+    }
     return;
   }
   const ErrorCode code = CodeOf(status);

@@ -171,6 +171,28 @@ TEST_F(MetadataFollowerTest, ContinuesAtTheNextOffsetAfterABrokenStream) {
   EXPECT_EQ(versions_, (std::vector<int64_t>{1, 2}));
 }
 
+TEST_F(MetadataFollowerTest, LeavesAFormerLeaderThatIsNotSilent) {
+  FakeController successor;
+  successor.on_follow = [](const auto&, FakeController::FeedWriter* writer,
+                           auto*) {
+    FollowMetadataResponse first;
+    AddBootstrap(kCluster, &first);
+    writer->Write(first);
+    return absl::OkStatus();
+  };
+  controller_.on_follow = [this, next = successor.endpoint()](
+                              const auto&, FakeController::FeedWriter* writer,
+                              auto*) {
+    choice_->Led(next);
+    // It ends with the stream, at the latest in TearDown.
+    while (writer->Write(FollowMetadataResponse())) continue;
+    return absl::OkStatus();
+  };
+  StartFollower();
+  EXPECT_TRUE(gate_.Wait([&] { return !versions_.empty(); }));
+  successor.Stop();
+}
+
 TEST_F(MetadataFollowerTest, RequestsEntriesAgainAfterAGap) {
   controller_.on_follow = [&](const FollowMetadataRequest&,
                               FakeController::FeedWriter* writer,
