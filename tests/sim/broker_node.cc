@@ -412,6 +412,18 @@ std::string BrokerNode::PathOf(const TopicPartition& key) {
   return absl::StrCat(kDirectory, "/", key.ToString());
 }
 
+bool BrokerNode::HasRecords(const TopicPartition& key) {
+  const auto names = files_->List(PathOf(key));
+  if (!names.ok()) return false;
+  return std::any_of(
+      names->begin(), names->end(), [&](const std::string& name) {
+        if (!name.ends_with(".log")) return false;
+        const auto file = files_->Open(absl::StrCat(PathOf(key), "/", name),
+                                       env::OpenMode::kReadWrite);
+        return !file.ok() || (*file)->Size().value_or(1) > 0;
+      });
+}
+
 void BrokerNode::RemoveLog(const TopicPartition& key) {
   CHECK(!up()) << "the disk is in use";
   const std::string folder = PathOf(key);

@@ -89,6 +89,8 @@ class BrokerNode {
   void ReplaceDisk();
   // Removes the folder of a partition from a node that is down.
   void RemoveLog(const TopicPartition& key);
+  // Whether a segment of the log on the disk has any bytes.
+  bool HasRecords(const TopicPartition& key);
 
   // The following methods need a running node.
   broker::PartitionTable& table();

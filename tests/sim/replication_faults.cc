@@ -129,6 +129,7 @@ void ReplicationFaults::OnStoppedBroker(BrokerNode& broker) {
     broker.ReplaceDisk();
   } else if (lost_log && !pending && broker.stopped_cleanly() &&
              MayLoseLog(broker, partition) &&
+             broker.HasRecords(partition.key) &&
              d.Take("remove log", id, static_cast<int64_t>(which))) {
     ++counts_.lost_logs;
     deps_.checker->OnLost(broker.id(), partition.key);
