@@ -104,7 +104,12 @@ system_library(
 
 system_library(
     name = "com_github_libevent_libevent",
-    targets = {":event": "libevent libevent_pthreads"},
+    targets = {":event": "libevent libevent_openssl libevent_pthreads"},
+)
+
+system_library(
+    name = "openssl",
+    targets = {":ssl": "libssl libcrypto"},
 )
 
 system_library(

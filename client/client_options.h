@@ -24,6 +24,23 @@ struct AdminCall {
   absl::Duration took;
 };
 
+// Encryption of the connections. TLS is used if any member is set. The files
+// have PEM format. When they change, new connections use the new content.
+struct TlsOptions {
+  bool enabled = false;
+  // The CAs that vouch for the nodes. Those of the system if empty.
+  std::string ca_file;
+  // The identity of this client, if the cluster requires one.
+  std::string certificate_file;
+  std::string key_file;
+  // The name that the certificates of the nodes must have, instead of the host
+  // to which the client connects.
+  std::string server_name;
+
+  bool operator==(const TlsOptions&) const = default;
+  bool used() const { return *this != TlsOptions{}; }
+};
+
 struct ClientOptions {
   // "host:port" of any brokers, or controllers for admin calls.
   // "localhost:9292" if empty.
@@ -40,6 +57,7 @@ struct ClientOptions {
   // Called by an Admin after each call, on the caller's thread, for tracing.
   // May be empty.
   std::function<void(const AdminCall&)> on_admin_call;
+  TlsOptions tls = {};
 };
 
 // Returns the endpoints in `options` without surrounding spaces and empty
