@@ -8,10 +8,12 @@
 
 #include "metadata/config/address.h"
 #include "metadata/image/broker_state.h"
+#include "metadata/image/data_origin.h"
 #include "metadata/image/features.h"
 #include "proto/types/error.h"
 #include "proto/types/ids.h"
 #include "proto/types/version.h"
+#include "storage/log/checkpoint_file.h"
 
 namespace barnabas::broker {
 namespace {
@@ -40,6 +42,13 @@ std::vector<std::string> ControllerEndpoints(
 Membership::Membership(const v1::BrokerNodeConfig& config,
                        const Uuid& incarnation, Deps deps)
     : config_(config), incarnation_(incarnation), deps_(std::move(deps)) {
+  const log::LogDirectory& directory = *deps_.directory;
+  first_start_stored_ = !directory.first_start_id().IsNil();
+  if (first_start_stored_) {
+    origin_.set_first_start_id(directory.first_start_id().ToString());
+  }
+  origin_.set_directory_id(directory.identity().directory_id.ToString());
+  origin_.set_has_partitions(!directory.Present().empty());
   const std::shared_ptr<env::EventLoop> loop = deps_.threads->membership();
   follower_ = MetadataFollower::Make(
       {.cluster_id = deps_.directory->identity().cluster_id,
@@ -48,7 +57,8 @@ Membership::Membership(const v1::BrokerNodeConfig& config,
        .on_refused = [this](const absl::Status& why) { OnRefused(why); }},
       {.loop = loop,
        .channels = deps_.channels,
-       .controllers = deps_.controllers});
+       .controllers = deps_.controllers,
+       .origin = &origin_});
   applied_ = std::make_unique<AppliedMetadata>(follower_.get(), deps_.table,
                                                loop.get());
   ids_ = ProducerIdBlock::Make({.broker = BrokerId(config_.node().id()),
@@ -79,7 +89,8 @@ void Membership::Start(std::vector<image::BrokerEndpoint> endpoints) {
       {.loop = deps_.threads->membership(),
        .channels = deps_.channels,
        .controllers = deps_.controllers,
-       .events = this});
+       .events = this,
+       .origin = &origin_});
   deps_.threads->RunOnMembership([this] {
     Follow();
     follower_->Start();
@@ -90,15 +101,42 @@ void Membership::Start(std::vector<image::BrokerEndpoint> endpoints) {
 void Membership::Follow() {
   follower_->Subscribe([this](const image::ImageChanges& changes,
                               const image::ClusterImage& image) {
+    // A controller of an earlier version does not check this.
+    const absl::Status same = image::CheckFirstStartId(image, origin_);
+    if (!same.ok()) return OnRefused(same);
+    if (!image.first_start_id().IsNil()) {
+      origin_.set_first_start_id(image.first_start_id().ToString());
+    }
     deps_.board->Followed(image, changes);
     catch_up_.OnImage(image);
     ApplyNewestImage();
   });
 }
 
+absl::Status Membership::StoreFirstStartId(const image::ClusterImage& image) {
+  if (first_start_stored_ || image.first_start_id().IsNil()) {
+    return absl::OkStatus();
+  }
+  const absl::Status stored =
+      deps_.directory->StoreFirstStartId(image.first_start_id());
+  first_start_stored_ = stored.ok();
+  if (stored.ok() || !log::IsTemporary(stored)) return stored;
+  // A broker with a full disk must start, so that records can be deleted.
+  LOG(WARNING) << "The first start id cannot be stored until the next change "
+                  "of the metadata: "
+               << stored;
+  return absl::OkStatus();
+}
+
 void Membership::ApplyNewestImage() {
   const std::optional<image::ClusterImage> image = catch_up_.Take();
-  if (!image.has_value()) return;
+  if (!image.has_value() || refused_) return;
+  const absl::Status stored = StoreFirstStartId(*image);
+  if (!stored.ok()) return OnRefused(stored);
+  if (!origin_.has_partitions()) {
+    origin_.set_has_partitions(
+        !image->PartitionsOn(BrokerId(config_.node().id())).empty());
+  }
   const LogIndex version = image->version();
   const image::BrokerState* const self =
       image->FindBroker(BrokerId(config_.node().id()));
@@ -170,6 +208,9 @@ internal::v1::BrokerFaults Membership::Faults() const {
     faults.set_clock_step_ms(absl::ToInt64Milliseconds(suspension->step));
     faults.set_suspended_ms(absl::ToInt64Milliseconds(suspension->left));
   }
+  if (deps_.certificate_fault != nullptr) {
+    faults.set_certificate(deps_.certificate_fault());
+  }
   return faults;
 }
 
@@ -231,7 +272,7 @@ void Membership::OnDisconnected(const absl::Status& status) {
 }
 
 void Membership::OnRefused(const absl::Status& status) {
-  deps_.on_refused(status);
+  if (!refused_.exchange(true)) deps_.on_refused(status);
 }
 
 std::optional<BrokerEpoch> Membership::epoch() const {
@@ -249,7 +290,7 @@ bool Membership::AwaitPermission(absl::Duration patience) {
 }
 
 void Membership::HandOver(absl::Duration patience) {
-  if (link_ == nullptr || !epoch().has_value() ||
+  if (link_ == nullptr || refused_ || !epoch().has_value() ||
       !image::Replicates(deps_.table->image())) {
     return;
   }
@@ -266,8 +307,8 @@ void Membership::HandOver(absl::Duration patience) {
 }
 
 void Membership::Stop(absl::Duration patience) {
-  if (link_ != nullptr && epoch().has_value() && patience > absl::Seconds(0) &&
-      !AwaitPermission(patience)) {
+  if (link_ != nullptr && !refused_ && epoch().has_value() &&
+      patience > absl::Seconds(0) && !AwaitPermission(patience)) {
     LOG(WARNING) << "The controller did not permit this broker to stop within "
                  << patience << "; stopping anyway";
   }

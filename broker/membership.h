@@ -7,10 +7,12 @@
 //
 // The broker asks to be unfenced only after its partitions have applied every
 // change up to its own registration. Errors that a retry cannot resolve are
-// reported to `on_refused` once.
+// reported to `on_refused` once. One of them is metadata of another first start
+// of the cluster (metadata/image/data_origin.h), which no partition receives.
 #ifndef BARNABAS_BROKER_MEMBERSHIP_H_
 #define BARNABAS_BROKER_MEMBERSHIP_H_
 
+#include <atomic>
 #include <functional>
 #include <memory>
 #include <optional>
@@ -65,6 +67,9 @@ class Membership final : public ControllerLinkEvents {
     // Leaders that this broker cannot reach.
     std::function<std::vector<BrokerId>()> unreachable;
     uint64_t seed = 0;
+    // Returns what is wrong with the certificates, or an empty text. May be
+    // null.
+    std::function<std::string()> certificate_fault = nullptr;
   };
 
   Membership(const v1::BrokerNodeConfig& config, const Uuid& incarnation,
@@ -106,6 +111,8 @@ class Membership final : public ControllerLinkEvents {
   void Follow();
   // Makes the partitions apply the latest released image.
   void ApplyNewestImage();
+  // Stores the first start id unless the data directory has it.
+  absl::Status StoreFirstStartId(const image::ClusterImage& image);
   // `admitted`: the broker is not fenced in this version of the image.
   void Applied(LogIndex version, bool admitted);
   void UpdateReadiness();
@@ -123,8 +130,12 @@ class Membership final : public ControllerLinkEvents {
   std::unique_ptr<ProducerIdBlock> ids_;
   std::unique_ptr<AdminForwarder> forwarder_;
   std::unique_ptr<ControllerLink> link_;
+  // The cluster has refused this broker, so a stop needs no permission.
+  std::atomic<bool> refused_ = false;
 
   // Accessed on the membership loop only.
+  internal::v1::DataOrigin origin_;
+  bool first_start_stored_ = false;
   StartupImageGate catch_up_;
   LogIndex applied_version_{-1};
   // Number of offline partitions after the last image was applied.

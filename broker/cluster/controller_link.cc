@@ -147,6 +147,7 @@ void SessionStream::Register() {
   frame->set_broker_id(options_.broker.value());
   frame->set_incarnation_id(options_.incarnation.ToString());
   frame->set_directory_id(options_.directory.ToString());
+  if (deps_.origin != nullptr) *frame->mutable_origin() = *deps_.origin;
   frame->set_rack(options_.rack);
   frame->set_version(options_.version);
   for (const image::BrokerEndpoint& endpoint : options_.endpoints) {

@@ -96,6 +96,8 @@ class ControllerLink {
     rpc::ChannelPool* channels = nullptr;
     ControllerChoice* controllers = nullptr;
     ControllerLinkEvents* events = nullptr;
+    // Sent with each registration. Read on the loop; may be null.
+    const internal::v1::DataOrigin* origin = nullptr;
   };
 
   static std::unique_ptr<ControllerLink> Make(const Options& options,

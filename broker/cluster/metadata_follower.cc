@@ -123,6 +123,7 @@ void StreamFollower::Dial() {
   internal::v1::FollowMetadataRequest request;
   request.set_cluster_id(options_.cluster_id.ToString());
   request.set_node_id(options_.node.value());
+  if (deps_.origin != nullptr) *request.mutable_origin() = *deps_.origin;
   request.set_begin(image().version().Next().value());
   stream_->Write(rpc::WriteMessage(request));
   stream_->CloseWrites();

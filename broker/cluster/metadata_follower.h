@@ -24,6 +24,7 @@
 #include "absl/functional/any_invocable.h"
 #include "absl/status/status.h"
 #include "absl/time/time.h"
+#include "barnabas/internal/v1/controller.pb.h"
 #include "broker/cluster/controller_choice.h"
 #include "client/rpc/channel_pool.h"
 #include "metadata/image/cluster_image.h"
@@ -49,6 +50,8 @@ class MetadataFollower {
     std::shared_ptr<env::EventLoop> loop;
     rpc::ChannelPool* channels = nullptr;
     ControllerChoice* controllers = nullptr;
+    // Sent with each request. Read on the loop; may be null.
+    const internal::v1::DataOrigin* origin = nullptr;
   };
   // The changes and the new image. Both are valid during the call. Copying an
   // image is cheap.

@@ -7,6 +7,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "metadata/image/broker_state.h"
+#include "metadata/image/data_origin.h"
 #include "metadata/image/features.h"
 #include "proto/types/error.h"
 #include "proto/types/host_port.h"
@@ -121,6 +122,8 @@ absl::Status CheckRegistration(const image::ClusterImage& image,
                                   "\", this is ", cluster),
                      "compare cluster.id: barnabas storage info DIR");
   }
+  RETURN_IF_ERROR(
+      image::CheckDataOrigin(image, BrokerId(from.broker_id()), from.origin()));
   RETURN_IF_ERROR(CheckIds(image, from));
   RETURN_IF_ERROR(CheckEndpoints(from));
   RETURN_IF_ERROR(CheckFeatures(image, from));

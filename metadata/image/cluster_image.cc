@@ -29,6 +29,10 @@ LogIndex ClusterImage::version() const { return parts_->version; }
 int64_t ClusterImage::time_ms() const { return parts_->time_ms; }
 const Uuid& ClusterImage::cluster_id() const { return parts_->cluster_id; }
 
+const Uuid& ClusterImage::first_start_id() const {
+  return parts_->first_start_id;
+}
+
 const std::vector<VoterState>& ClusterImage::voters() const {
   return parts_->voters;
 }

@@ -54,6 +54,8 @@ class ClusterImage {
   // Wall-clock time at which the last entry was planned.
   int64_t time_ms() const;
   const Uuid& cluster_id() const;
+  // The id that `quorum begin` gave to the first start, or nil (data_origin.h).
+  const Uuid& first_start_id() const;
   const std::vector<VoterState>& voters() const;
   // The controller that leads the quorum, and its term.
   NodeId active_controller() const;

@@ -58,6 +58,7 @@ struct ImageParts {
   LogIndex version{-1};
   int64_t time_ms = 0;
   Uuid cluster_id;
+  Uuid first_start_id;
   int32_t format_version = 0;
   std::vector<VoterState> voters;
   NodeId active_controller = kNoController;

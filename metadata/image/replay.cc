@@ -122,6 +122,10 @@ absl::Status Replay(const internal::v1::BootstrapRecord& record,
   ASSIGN_OR_RETURN(const Uuid cluster,
                    ReadUuid("cluster id", record.cluster_id()));
   ASSIGN_OR_RETURN(std::vector<VoterState> voters, ReadVoters(record.voters()));
+  if (!record.first_start_id().empty()) {
+    ASSIGN_OR_RETURN(state.next().first_start_id,
+                     ReadUuid("first start id", record.first_start_id()));
+  }
   state.next().cluster_id = cluster;
   state.next().format_version = record.format_version();
   state.next().voters = std::move(voters);

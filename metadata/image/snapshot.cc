@@ -48,6 +48,9 @@ void AddIdentity(const ImageParts& parts, Entries& entries) {
     internal::v1::BootstrapRecord* bootstrap =
         entries.Add(LogIndex(0))->mutable_bootstrap();
     bootstrap->set_cluster_id(parts.cluster_id.ToString());
+    if (!parts.first_start_id.IsNil()) {
+      bootstrap->set_first_start_id(parts.first_start_id.ToString());
+    }
     bootstrap->set_format_version(parts.format_version);
     for (const VoterState& voter : parts.voters) {
       internal::v1::Voter* added = bootstrap->add_voters();

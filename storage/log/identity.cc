@@ -22,6 +22,7 @@ constexpr char kClusterId[] = "cluster_id";
 constexpr char kNodeId[] = "node_id";
 constexpr char kRole[] = "role";
 constexpr char kDirectoryId[] = "directory_id";
+constexpr char kFirstStartId[] = "first_start_id";
 
 std::string PathIn(const std::string& directory) {
   return JoinPath(directory, kFileName);
@@ -134,6 +135,27 @@ absl::Status RequireIdentity(const Identity& found, NodeId node_id,
                    absl::StrCat("the data directory belongs to ",
                                 DescribeIdentity(found), ", not to ", wanted),
                    "use another directory for this node; nothing was changed");
+}
+
+absl::StatusOr<Uuid> ReadFirstStartId(env::FileSystem* files,
+                                      const std::string& directory) {
+  const std::string path = JoinPath(directory, kFirstStartFileName);
+  ASSIGN_OR_RETURN(const std::optional<std::string> text,
+                   ReadSmallFile(files, path));
+  if (!text.has_value()) return Uuid();
+  const absl::StatusOr<KeyValues> lines = OpenText(*text, path);
+  const std::optional<Uuid> id =
+      lines.ok() ? ParseUuid(ValueOf(*lines, kFirstStartId)) : std::nullopt;
+  if (id.has_value()) return *id;
+  return MakeError(ErrorCode::kCorruptLog, absl::StrCat(path, " is damaged"),
+                   "delete the file; the broker writes it again if the "
+                   "controllers know this directory");
+}
+
+absl::Status WriteFirstStartId(env::FileSystem* files,
+                               const std::string& directory, const Uuid& id) {
+  return ReplaceFile(files, directory, kFirstStartFileName,
+                     SealText({{kFirstStartId, id.ToString()}}));
 }
 
 }  // namespace barnabas::log

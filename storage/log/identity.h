@@ -4,6 +4,9 @@
 // directory id as "key=value" lines with a checksum. It is written once,
 // atomically (S9); servers only read it.
 //
+// The file "first-start" of a broker has the same form, with the one key
+// first_start_id. The broker writes it once, when it joins its cluster.
+//
 // Errors: NOT_FORMATTED if there is no file; UNSUPPORTED_FORMAT for another
 // version; WRONG_IDENTITY for another node or cluster; CORRUPT_LOG for a
 // damaged file. Nothing on disk changes after an error (S11).
@@ -12,6 +15,7 @@
 
 #include <optional>
 #include <string>
+#include <string_view>
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
@@ -22,6 +26,7 @@
 namespace barnabas::log {
 
 inline constexpr int kDirectoryFormatVersion = 1;
+inline constexpr std::string_view kFirstStartFileName = "first-start";
 
 struct Identity {
   int format_version = kDirectoryFormatVersion;
@@ -47,6 +52,12 @@ absl::Status WriteIdentity(env::FileSystem* files, const std::string& directory,
 absl::Status RequireIdentity(const Identity& found, NodeId node_id,
                              const std::string& role,
                              std::optional<Uuid> cluster_id);
+
+// Returns the nil id if the directory has none.
+absl::StatusOr<Uuid> ReadFirstStartId(env::FileSystem* files,
+                                      const std::string& directory);
+absl::Status WriteFirstStartId(env::FileSystem* files,
+                               const std::string& directory, const Uuid& id);
 
 }  // namespace barnabas::log
 

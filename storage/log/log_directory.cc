@@ -38,7 +38,8 @@ constexpr int kNamesTriedMax = 1000;
 bool IsOurs(std::string_view name) {
   return name == kIdentityName || name == kLockName || name == kCleanStopName ||
          name == kSetAsideName || name == kDeletedName ||
-         name == SpareSpace::kFileName || name.ends_with(kTemporarySuffix);
+         name == kFirstStartFileName || name == SpareSpace::kFileName ||
+         name.ends_with(kTemporarySuffix);
 }
 
 absl::Status RemoveTree(env::FileSystem* files, const std::string& path,
@@ -97,6 +98,10 @@ class DiskLogDirectory final : public LogDirectory {
   std::optional<BrokerEpoch> clean_stop_epoch() const override {
     return clean_stop_epoch_;
   }
+  const Uuid& first_start_id() const override { return first_start_id_; }
+  absl::Status StoreFirstStartId(const Uuid& id) override {
+    return WriteFirstStartId(options_.files, options_.path, id);
+  }
   std::vector<TopicPartition> Present() const override;
   std::vector<std::string> Unknown() const override;
   absl::StatusOr<std::unique_ptr<PartitionLog>> OpenLog(
@@ -128,6 +133,7 @@ class DiskLogDirectory final : public LogDirectory {
   const Identity identity_;
   const std::unique_ptr<env::FileLock> lock_;
   std::optional<BrokerEpoch> clean_stop_epoch_;
+  Uuid first_start_id_;
 
   SpareSpace spare_;
 
@@ -138,6 +144,7 @@ class DiskLogDirectory final : public LogDirectory {
 
 absl::Status DiskLogDirectory::Start() {
   env::FileSystem* const files = options_.files;
+  ASSIGN_OR_RETURN(first_start_id_, ReadFirstStartId(files, options_.path));
   ASSIGN_OR_RETURN(clean_stop_epoch_, ReadCleanStop(files, options_.path));
   if (files->Exists(PathOf(kCleanStopName))) {
     RETURN_IF_ERROR(files->RemoveFile(PathOf(kCleanStopName)));

@@ -3,7 +3,7 @@
 // It locks the directory, reads its identity, knows whether the last stop was
 // clean, and opens, creates, moves aside and deletes partition logs.
 //
-//   DIR/identity  DIR/lock  DIR/clean-stop
+//   DIR/identity  DIR/first-start  DIR/lock  DIR/clean-stop
 //   DIR/spare-space   released to delete records on a full disk
 //   DIR/<topic id>-<partition>/{partition.metadata, *.log, *.index, ...}
 //   DIR/set-aside/...  unknown partitions, never deleted at startup
@@ -62,6 +62,12 @@ class LogDirectory {
   // The broker epoch in the clean-stop marker (C3), or nullopt after an unclean
   // stop.
   virtual std::optional<BrokerEpoch> clean_stop_epoch() const = 0;
+
+  // The first start of the cluster to which the data belonged when the
+  // directory was opened, or the nil id.
+  virtual const Uuid& first_start_id() const = 0;
+  // Stores that id durably.
+  virtual absl::Status StoreFirstStartId(const Uuid& id) = 0;
 
   // Partitions that have a directory here.
   virtual std::vector<TopicPartition> Present() const = 0;

@@ -108,5 +108,19 @@ TEST(IdentityTest, RequireComparesNodeRoleAndCluster) {
       wrong);
 }
 
+TEST(IdentityTest, TheFirstStartIdIsReadBackUnlessItIsDamaged) {
+  FaultFiles files;
+  ASSERT_OK(WriteIdentity(&files, "d", SampleIdentity()));
+  EXPECT_THAT(ReadFirstStartId(&files, "d"), IsOkAndHolds(Uuid()));
+  const Uuid id = Uuid::FromRandom(5, 6);
+  ASSERT_OK(WriteFirstStartId(&files, "d", id));
+  EXPECT_THAT(ReadFirstStartId(&files, "d"), IsOkAndHolds(id));
+  ASSERT_OK_AND_ASSIGN(const auto text, ReadSmallFile(&files, "d/first-start"));
+  EXPECT_EQ(text, SealText({{"first_start_id", id.ToString()}}));
+  files.FlipBits("d/first-start", 20, 2);
+  EXPECT_THAT(ReadFirstStartId(&files, "d"),
+              HasErrorCode(ErrorCode::kCorruptLog));
+}
+
 }  // namespace
 }  // namespace barnabas::log
