@@ -3,6 +3,7 @@
 #include <set>
 
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
 #include "proto/types/error.h"
 #include "proto/types/status_macros.h"
 
@@ -46,14 +47,50 @@ absl::Status CheckVoters(const std::vector<Voter>& voters) {
   return absl::OkStatus();
 }
 
+absl::Status CheckMayBegin(const raft::ReplicaKey& self,
+                           const std::set<NodeId>& configured,
+                           const std::vector<Voter>& voters) {
+  RETURN_IF_ERROR(CheckVoters(voters));
+  const std::string who = absl::StrCat("controller ", self.id.value());
+  std::set<NodeId> ids;
+  for (const Voter& voter : voters) {
+    ids.insert(voter.id);
+    if (voter.id != self.id || voter.directory == self.directory) continue;
+    return MakeError(
+        ErrorCode::kWrongIdentity,
+        absl::StrCat(who, " has directory ", self.directory.ToString(),
+                     ", not ", voter.directory.ToString()),
+        "run barnabas quorum begin again");
+  }
+  if (!configured.empty() && ids != configured) {
+    return MakeError(
+        ErrorCode::kInvalidRequest,
+        absl::StrCat("the first voters would be ",
+                     absl::StrJoin(ids, ", ", absl::StreamFormatter()),
+                     ", but cluster.controllers of ", who, " names ",
+                     absl::StrJoin(configured, ", ", absl::StreamFormatter())),
+        "name all controllers: barnabas quorum begin --config FILE");
+  }
+  if (*ids.begin() != self.id) {
+    return MakeError(
+        ErrorCode::kInvalidRequest,
+        absl::StrCat(who, " is not the first voter with the lowest id"),
+        absl::StrCat("call controller ", ids.begin()->value()));
+  }
+  return absl::OkStatus();
+}
+
 std::string BootstrapEntry(const Uuid& cluster_id,
                            const std::vector<Voter>& voters,
-                           int32_t metadata_level) {
+                           int32_t metadata_level, const Uuid& first_start_id) {
   internal::v1::MetadataEntry entry;
   // The entry has no time, so that its bytes are equal on all initial voters.
   internal::v1::BootstrapRecord* record =
       entry.add_records()->mutable_bootstrap();
   record->set_cluster_id(cluster_id.ToString());
+  if (!first_start_id.IsNil()) {
+    record->set_first_start_id(first_start_id.ToString());
+  }
   record->set_format_version(kMetadataFormatVersion);
   for (const Voter& voter : voters) {
     internal::v1::Voter* each = record->add_voters();

@@ -45,8 +45,8 @@ struct FormatOptions {
 };
 
 // `voters` contains all initial voters including this node. A voter without a
-// directory id is this node. Empty for a controller that joins later; its log
-// begins with a snapshot.
+// directory id is this node. Empty for a controller that waits for `quorum
+// begin`, `quorum add` or `quorum replace`.
 absl::StatusOr<log::Identity> FormatController(const FormatOptions& options,
                                                std::vector<Voter> voters);
 

@@ -12,6 +12,7 @@
 #define BARNABAS_CONTROLLER_QUORUM_QUORUM_MEMBERS_H_
 
 #include <optional>
+#include <string>
 #include <vector>
 
 #include "absl/status/status.h"
@@ -37,6 +38,10 @@ class QuorumMembers {
 
   // Returns the members ordered by id.
   virtual std::vector<MemberFacts> Describe() const = 0;
+
+  // Makes `bootstrap` (bootstrap.h) the first entry of an empty log. This
+  // controller must be among its voters. NOTHING_TO_CHANGE for any other log.
+  virtual absl::Status Begin(std::string bootstrap) = 0;
 
   // Makes the leader send entries to a controller without a vote. There is at
   // most one.

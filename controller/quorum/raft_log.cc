@@ -28,8 +28,8 @@ absl::StatusOr<std::unique_ptr<RaftLog>> RaftLog::Open(
         absl::StrCat(
             "the metadata log begins at offset ", log->first().value(),
             ", and there is no valid snapshot of the entries before it"),
-        "keep the directory; format a new one and add it with "
-        "`barnabas quorum add`");
+        "keep the directory; format a new one and run `barnabas quorum "
+        "replace`");
   }
   if (log->last() < snapshot.index) {
     // The process ended after the snapshot was stored and before the log was

@@ -1,6 +1,9 @@
 #include "controller/quorum/raft_members.h"
 
+#include <glog/logging.h>
+
 #include <algorithm>
+#include <memory>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -84,6 +87,15 @@ absl::Status RaftMembers::RequireChangeable() const {
     return Refused(
         "the voters cannot be changed: the leadership is being transferred");
   }
+  return absl::OkStatus();
+}
+
+absl::Status RaftMembers::Begin(std::string bootstrap) {
+  ASSIGN_OR_RETURN(const std::shared_ptr<const raft::VoterSet> first,
+                   VotersIn(LogIndex(0), bootstrap));
+  CHECK(first != nullptr) << "a bootstrap entry names voters";
+  RETURN_IF_ERROR(core_->Begin(*first, std::move(bootstrap)));
+  settle_();
   return absl::OkStatus();
 }
 

@@ -24,6 +24,7 @@ class RaftMembers final : public QuorumMembers {
   RaftMembers(raft::Core* core, std::function<void()> settle);
 
   std::vector<MemberFacts> Describe() const override;
+  absl::Status Begin(std::string bootstrap) override;
   absl::Status Learn(const raft::Voter& learner) override;
   bool CaughtUp(const raft::ReplicaKey& learner) const override;
   absl::StatusOr<internal::v1::VotersRecord> With(

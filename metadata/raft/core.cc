@@ -54,7 +54,7 @@ Core::Core(const Options& options, const ReplicaKey& self,
   if (replica_.log.last().term > replica_.hard.term) {
     replica_.SetHardState(HardState{replica_.log.last().term, std::nullopt});
   }
-  // All first voters have the same bootstrap entry, so it is committed from the
+  // No first voter has another bootstrap entry, so it is committed from the
   // start.
   if (replica_.commit == kNoIndex &&
       replica_.log.TermAt(LogIndex(0)) == kNoTerm) {
@@ -150,6 +150,25 @@ void Core::Persisted(uint64_t persist_id) {
   }
   if (hard_moved) OnHardStateDurable(replica_);
   AdvanceCommit(replica_);
+}
+
+absl::Status Core::Begin(VoterSet voters, std::string payload) {
+  CHECK(voters.Contains(replica_.self)) << "only a first voter begins a log";
+  // A leader that has contacted this replica is about to send its own log.
+  if (replica_.log.last().index != kNoIndex || replica_.leader.has_value()) {
+    return MakeError(ErrorCode::kNothingToChange,
+                     absl::StrCat("controller ", replica_.self.id.value(),
+                                  " already belongs to a quorum"),
+                     "barnabas quorum status");
+  }
+  Entry entry;
+  entry.index = LogIndex(0);
+  entry.term = kNoTerm;
+  entry.kind = EntryKind::kBootstrap;
+  entry.voters = std::make_shared<const VoterSet>(std::move(voters));
+  entry.payload = std::make_shared<const std::string>(std::move(payload));
+  replica_.Append({std::move(entry)});
+  return absl::OkStatus();
 }
 
 absl::Status Core::RequireLeader() const {

@@ -11,6 +11,8 @@
 //
 // A new controller starts with an empty log and no voters. It waits until a
 // leader that knows it (AddLearner) sends a snapshot or entries.
+// In a new cluster, one such controller gets the first entry with Begin. It is
+// elected with the votes of the other empty ones and sends the entry to them.
 //
 // Errors: NOT_CONTROLLER if this node does not lead, with the leader in the
 // hint; OVERLOADED if too much is uncommitted; INVALID_REQUEST, with the
@@ -74,6 +76,10 @@ class Core {
   void Step(const Message& message);
   // All effects up to this persist_id are durable.
   void Persisted(uint64_t persist_id);
+
+  // Appends the bootstrap entry. The first leader commits it. Only one of
+  // `voters` may get this call. NOTHING_TO_CHANGE unless the log is empty.
+  absl::Status Begin(VoterSet voters, std::string payload);
 
   // Returns the index of the payload. It is committed when effects.commit
   // reaches the index in the same term.

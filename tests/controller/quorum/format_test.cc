@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "controller/quorum/quorum_members.h"
 #include "tests/controller/quorum/quorum_fixture.h"
 #include "tests/support/matchers.h"
 
@@ -146,6 +147,41 @@ TEST_F(FormatTest, FinishesWhatACrashInterrupted) {
     ASSERT_TRUE(node.RunUntilLeading());
   }
   EXPECT_TRUE(finished);
+}
+
+TEST(CheckMayBeginTest, OnlyTheLowestOfAllConfiguredControllersMayBegin) {
+  const Voter one{NodeId(1), Uuid::FromRandom(1, 1), "one", 9293};
+  const Voter two{NodeId(2), Uuid::FromRandom(2, 2), "two", 9293};
+  EXPECT_OK(
+      CheckMayBegin({one.id, one.directory}, {one.id, two.id}, {two, one}));
+  EXPECT_OK(CheckMayBegin({one.id, one.directory}, {}, {one, two}));
+  EXPECT_THAT(CheckMayBegin({two.id, two.directory}, {}, {two, one}),
+              HasErrorCode(ErrorCode::kInvalidRequest));
+  EXPECT_THAT(CheckMayBegin({one.id, one.directory}, {}, {two}),
+              HasErrorCode(ErrorCode::kInvalidRequest));
+  EXPECT_THAT(CheckMayBegin({one.id, one.directory}, {}, {}),
+              HasErrorCode(ErrorCode::kInvalidRequest));
+  EXPECT_THAT(CheckMayBegin({two.id, two.directory}, {one.id, two.id}, {two}),
+              HasErrorCode(ErrorCode::kInvalidRequest));
+  EXPECT_THAT(CheckMayBegin({one.id, two.directory}, {}, {one, two}),
+              HasErrorCode(ErrorCode::kWrongIdentity));
+}
+
+TEST_F(FormatTest, AControllerWithoutVotersBeginsOnceAndCommitsAsLeader) {
+  ASSERT_OK_AND_ASSIGN(const log::Identity identity,
+                       FormatController(Options(), {}));
+  QuorumNode node(&scheduler_, &files_);
+  ASSERT_OK(node.Open());
+  EXPECT_FALSE(node.RunUntilLeading());
+  const std::string entry = BootstrapEntry(
+      kCluster, {{NodeId(1), identity.directory_id, "one", 9293}});
+  ASSERT_OK(node.quorum()->members()->Begin(entry));
+  EXPECT_EQ(node.quorum()->committed_end(), LogIndex(0));
+  EXPECT_THAT(node.quorum()->members()->Begin(entry),
+              HasErrorCode(ErrorCode::kNothingToChange));
+  ASSERT_TRUE(node.RunUntilLeading());
+  EXPECT_EQ(node.committed().front().value, entry);
+  EXPECT_OK(node.Close());
 }
 
 }  // namespace
