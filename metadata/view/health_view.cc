@@ -229,6 +229,13 @@ void AddOffline(const image::ClusterImage& image, BrokerId broker,
       offline.hint(), findings);
 }
 
+void AddCertificate(const std::string& subject, const std::string& fault,
+                    Findings& findings) {
+  if (fault.empty()) return;
+  Add(v1::HEALTH_LEVEL_WARNING, v1::HEALTH_KIND_CERTIFICATE, subject, fault,
+      "put valid files into its TLS folder; it needs no restart", findings);
+}
+
 // Adds the problems that a broker reports.
 void AddFaults(const image::ClusterImage& image, const BrokerHealth& broker,
                Findings& findings) {
@@ -244,6 +251,7 @@ void AddFaults(const image::ClusterImage& image, const BrokerHealth& broker,
                      " more topics are offline"),
         "check the log of this broker", findings);
   }
+  AddCertificate(subject, faults.certificate(), findings);
   if (faults.disk_full()) {
     Add(v1::HEALTH_LEVEL_CRITICAL, v1::HEALTH_KIND_DISK_FULL, subject,
         "the disk is full: produce requests are refused",
@@ -281,7 +289,9 @@ void AddVoter(const VoterHealth& voter, Findings& findings) {
             : std::string("has not sent any message to the leader");
     Add(v1::HEALTH_LEVEL_WARNING, v1::HEALTH_KIND_CONTROLLER_SILENT, subject,
         since,
-        absl::StrCat("start it, or barnabas quorum remove ", voter.id.value()),
+        absl::StrCat("start it, or barnabas quorum remove ", voter.id.value(),
+                     "; with a new disk: barnabas quorum replace ",
+                     voter.id.value()),
         findings);
   } else if (voter.lag.value_or(0) > kVoterLag) {
     Add(v1::HEALTH_LEVEL_WARNING, v1::HEALTH_KIND_CONTROLLER_LAGGING, subject,
@@ -306,6 +316,9 @@ v1::CheckHealthResponse CheckHealth(const image::ClusterImage& image,
     AddFaults(image, broker, findings);
   }
   for (const VoterHealth& voter : inputs.voters) AddVoter(voter, findings);
+  for (const auto& [id, fault] : inputs.certificates) {
+    AddCertificate(absl::StrCat("controller ", id.value()), fault, findings);
+  }
   for (const LostRecords& loss : inputs.losses) AddLoss(image, loss, findings);
   AddLevels(image, inputs.features, findings);
   std::stable_sort(findings.begin(), findings.end(),

@@ -9,7 +9,9 @@
 #define BARNABAS_METADATA_VIEW_HEALTH_VIEW_H_
 
 #include <cstdint>
+#include <map>
 #include <optional>
+#include <string>
 #include <vector>
 
 #include "absl/status/statusor.h"
@@ -55,6 +57,9 @@ struct HealthInputs {
   std::vector<LostRecords> losses = {};
   // The feature levels that voters support. If empty, levels are not checked.
   std::vector<VoterFeatures> features = {};
+  // What is wrong with the certificates of controllers, including the leader.
+  // An empty text means nothing.
+  std::map<NodeId, std::string> certificates = {};
 };
 
 v1::CheckHealthResponse CheckHealth(const image::ClusterImage& image,

@@ -196,5 +196,21 @@ TEST(HealthView, ARestartNeedsOtherReplicasInSync) {
   EXPECT_FALSE(CheckRestart(builder.image(), request).ok());
 }
 
+TEST(HealthView, ReportsCertificateFaultsOfBrokersAndControllers) {
+  ImageBuilder builder;
+  builder.Broker(100);
+  internal::v1::BrokerFaults faults;
+  faults.set_certificate("tls.key is empty");
+  const auto health = CheckHealth(
+      builder.image(),
+      {.brokers = {{BrokerId(100), faults}},
+       .certificates = {{NodeId(1), ""}, {NodeId(2), "it expires"}}});
+  ASSERT_EQ(health.findings_size(), 2);
+  EXPECT_EQ(health.findings(0).kind(), v1::HEALTH_KIND_CERTIFICATE);
+  EXPECT_EQ(health.findings(0).subject(), "broker 100");
+  EXPECT_EQ(health.findings(1).subject(), "controller 2");
+  EXPECT_EQ(health.findings(1).message(), "it expires");
+}
+
 }  // namespace
 }  // namespace barnabas::view
