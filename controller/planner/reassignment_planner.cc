@@ -351,6 +351,20 @@ std::map<BrokerId, int64_t> QuotasOf(const std::map<BrokerId, int64_t>& loads,
   return quotas;
 }
 
+// Replaces those of `replicas` that are above their quota with brokers below
+// theirs, unless more replicas would then share a rack.
+void ReplaceOverloaded(const std::map<BrokerId, int64_t>& quotas,
+                       Spread& spread, MoveBrokers& replicas) {
+  for (BrokerId& id : replicas) {
+    if (spread.loads().at(id) <= quotas.at(id)) continue;
+    const BrokerId next = spread.Choose(Without(replicas, {id}), quotas);
+    if (spread.loads().at(next) >= quotas.at(next)) continue;
+    spread.Count(id, -1);
+    spread.Count(next, 1);
+    id = next;
+  }
+}
+
 // Distributes the partitions of `topics` over the brokers `over`.
 absl::Status MoveOver(const image::ClusterImage& image,
                       const std::set<BrokerId>& over, const Topics& topics,
@@ -369,7 +383,8 @@ absl::Status MoveOver(const image::ClusterImage& image,
   const std::map<BrokerId, int64_t> quotas = QuotasOf(present.loads(), total);
   Spread spread(image, over);
   const int64_t racks = spread.racks();
-  std::map<BrokerId, int64_t> preferred;
+  std::vector<std::tuple<const image::TopicState*, int32_t, MoveBrokers>>
+      placed;
   for (const image::TopicState* topic : topics) {
     for (size_t i = 0; i < topic->partitions.size(); ++i) {
       const auto index = static_cast<int32_t>(i);
@@ -394,18 +409,26 @@ absl::Status MoveOver(const image::ClusterImage& image,
         wanted.push_back(next);
         spread.Count(next, 1);
       }
-      if (wanted.size() < before.size()) {
-        moves.AddWithFewer(*topic, index, before, wanted);
-        continue;
-      }
-      // The first replica is the preferred leader.
-      const auto first = std::min_element(
-          wanted.begin(), wanted.end(),
-          [&](BrokerId a, BrokerId b) { return preferred[a] < preferred[b]; });
-      std::rotate(wanted.begin(), first, first + 1);
-      ++preferred[wanted[0]];
-      moves.Add(*topic, index, wanted, /*named=*/false);
+      placed.emplace_back(topic, index, std::move(wanted));
     }
+  }
+  std::map<BrokerId, int64_t> preferred;
+  for (auto& [topic, index, wanted] : placed) {
+    const MoveBrokers before = TargetOf(topic->partitions[index]);
+    if (wanted.size() < before.size()) {
+      moves.AddWithFewer(*topic, index, before, wanted);
+      continue;
+    }
+    // The last partitions may have exceeded quotas, because a new broker takes
+    // only one replica of each.
+    ReplaceOverloaded(quotas, spread, wanted);
+    // The first replica is the preferred leader.
+    const auto first = std::min_element(
+        wanted.begin(), wanted.end(),
+        [&](BrokerId a, BrokerId b) { return preferred[a] < preferred[b]; });
+    std::rotate(wanted.begin(), first, first + 1);
+    ++preferred[wanted[0]];
+    moves.Add(*topic, index, wanted, /*named=*/false);
   }
   return absl::OkStatus();
 }

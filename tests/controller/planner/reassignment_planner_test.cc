@@ -105,6 +105,23 @@ TEST(ReassignmentPlanner, InvalidReplicasAreRefused) {
               HasErrorCode(ErrorCode::kUnsupportedFeature));
 }
 
+TEST(ReassignmentPlanner, OneNewBrokerGetsAnEqualShare) {
+  ImageBuilder builder(3);
+  v1::ReassignPartitionsRequest request;
+  for (int32_t id : {1, 2, 3, 4}) {
+    builder.Broker(id);
+    request.add_over_brokers(id);
+  }
+  builder.Topic("t", std::vector<std::vector<int32_t>>(12, {1, 2, 3}));
+  const auto response = Plan(builder, request);
+  std::vector<int32_t> loads = {12, 12, 12, 0};
+  for (const v1::ReassignmentResult& result : response.results()) {
+    for (int32_t id : result.replicas_before()) --loads[id - 1];
+    for (int32_t id : result.replicas()) ++loads[id - 1];
+  }
+  EXPECT_THAT(loads, ElementsAre(9, 9, 9, 9));
+}
+
 // Three racks with two brokers each, and a topic on the brokers 1, 2 and 3.
 ImageBuilder Racks() {
   ImageBuilder builder(3);
