@@ -363,7 +363,9 @@ void LeaderRole::AddFollower(const replica::Member& follower,
                              std::shared_ptr<FollowerStream> stream,
                              uint32_t session) {
   if (!state_.has_value()) return;
-  // The high watermark may have risen since the logs were compared.
+  // The log may have grown, and the high watermark may have risen, since the
+  // logs were compared.
+  stream->OnAppended(session);
   stream->OnMarksAdvanced(session);
   if (state_->probe() > 0) stream->SendProbe(session, state_->probe());
   followers_[follower.broker] = Connection{std::move(stream), session};

@@ -74,6 +74,25 @@ TEST(FollowTest, ARepeatedBatchDoesNotHideTheHighWatermarkFromFollowers) {
   EXPECT_EQ(cluster.PartitionOn(3)->high_watermark(), Offset(5));
 }
 
+TEST(FollowTest, ABatchThatIsAppendedWhileAFollowerConnectsIsCopied) {
+  for (int seed = 0; seed < 300; ++seed) {
+    CopyingCluster cluster(seed);
+    cluster.Elect(2, {1, 2, 3});
+    // The only batch arrives at each point of the change of leaders.
+    int remaining = seed % 60;
+    ASSERT_TRUE(cluster.scheduler()->RunUntil(
+        [&] {
+          return cluster.PartitionOn(2)->Serve(std::nullopt).ok() &&
+                 remaining-- <= 0;
+        },
+        absl::Minutes(1)));
+    cluster.Produce(2, 1);
+    cluster.RunFor(absl::Seconds(1));
+    ASSERT_TRUE(cluster.IsAnswered(1)) << "seed " << seed;
+    ASSERT_OK(cluster.AnswerTo(1));
+  }
+}
+
 // The results of calls of ConfirmLeadership in the present epoch.
 class ConfirmationTest : public testing::Test {
  protected:
