@@ -21,7 +21,12 @@ def barnabas_proto(name, src, deps = [], has_service = False, visibility = None)
       visibility: of all targets made.
     """
     stem = src[:-len(".proto")]
-    folder = native.package_name()
+
+    # In a workspace that depends on this one, the files are below external/.
+    repository = native.repository_name()[1:]
+    prefix = "external/%s/" % repository if repository else ""
+    root = prefix + _ROOT
+    folder = prefix + native.package_name()
     dep_sources = [dep + "_all_src" for dep in deps]
     native.filegroup(
         name = name + "_src",
@@ -40,7 +45,7 @@ def barnabas_proto(name, src, deps = [], has_service = False, visibility = None)
         # Generated code is not held to our warnings, wherever it is included.
         cmd = ("protoc -I%s -I/usr/include --cpp_out=$(GENDIR)/%s %s/%s && " +
                "sed -i '1i #pragma GCC system_header' $(RULEDIR)/%s.pb.h") %
-              (_ROOT, _ROOT, folder, src, stem),
+              (root, root, folder, src, stem),
     )
     cc_library(
         name = name + "_proto",
@@ -61,7 +66,7 @@ def barnabas_proto(name, src, deps = [], has_service = False, visibility = None)
             cmd = ("protoc -I%s -I/usr/include --plugin=protoc-gen-grpc=/usr/bin/grpc_cpp_plugin " +
                    "--grpc_out=$(GENDIR)/%s %s/%s && " +
                    "sed -i '1i #pragma GCC system_header' $(RULEDIR)/%s.grpc.pb.h") %
-                  (_ROOT, _ROOT, folder, src, stem),
+                  (root, root, folder, src, stem),
         )
         cc_library(
             name = name + "_grpc",

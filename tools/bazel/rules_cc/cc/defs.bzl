@@ -11,6 +11,10 @@ file spends most of its time on headers and templates that its neighbours need
 as well. Names in unnamed namespaces must therefore differ within a folder.
 """
 
+# The repository of Barnabas. repositories.bzl replaces it in other workspaces,
+# whose own targets get neither precompiled headers nor units.
+_PROJECT = "@"
+
 # Layers whose precompiled header contains no messages and no gRPC.
 _PLAIN = ("storage", "proto/types", "tests/storage", "tests/support", "tests/proto", "tests/golden")
 _MESSAGES = ("metadata", "proto", "controller/planner", "controller/active", "controller/quorum", "broker/group", "broker/replica", "tests/fuzz", "tests/metadata", "tests/sim")
@@ -63,14 +67,19 @@ def _in_units(attributes):
     attributes["srcs"] = sources
     return attributes
 
+def _adapted(attributes, suffix = ""):
+    if native.repository_name() != _PROJECT:
+        return attributes
+    return _with_header(_in_units(attributes), suffix)
+
 def cc_library(**kwargs):
-    native.cc_library(**_with_header(_in_units(kwargs)))
+    native.cc_library(**_adapted(kwargs))
 
 def cc_binary(**kwargs):
-    native.cc_binary(**_with_header(_in_units(kwargs)))
+    native.cc_binary(**_adapted(kwargs))
 
 def cc_test(**kwargs):
-    native.cc_test(**_with_header(_in_units(kwargs), "_test"))
+    native.cc_test(**_adapted(kwargs, "_test"))
 
 cc_import = native.cc_import
 cc_toolchain = native.cc_toolchain
