@@ -2,6 +2,7 @@
 
 #include <memory>
 
+#include "metadata/config/effective.h"
 #include "proto/types/version.h"
 #include "storage/env/process_metrics.h"
 
@@ -49,7 +50,7 @@ ReplicaCounts CountReplicas(const PartitionTable& table, BrokerId self) {
     const std::shared_ptr<Partition> partition = table.Find(key);
     if (partition == nullptr) continue;
     if (static_cast<int64_t>(state.isr.size()) <
-        partition->settings().min_insync_replicas) {
+        config::MinInSync(partition->settings().min_insync_replicas, state)) {
       ++counts.under_min_isr;
     }
   }
