@@ -19,6 +19,11 @@ void RegisterQuorum(const MetricsSource& source, env::Registry* registry) {
   registry->AddGaugeFunction(
       "barnabas_raft_is_leader", "1 if this controller is the active one.", {},
       [driver = source.driver] { return driver->leading() ? 1.0 : 0.0; });
+  registry->AddGaugeFunction(
+      "barnabas_raft_voters", "Voters of the metadata quorum.", {},
+      [driver = source.driver] {
+        return static_cast<double>(driver->image().voters().size());
+      });
   registry->AddCounterFunction(
       "barnabas_raft_elections_total", "Elections that this controller won.",
       {}, [quorum] { return static_cast<double>(quorum->facts().elections); });
@@ -28,6 +33,16 @@ void RegisterQuorum(const MetricsSource& source, env::Registry* registry) {
       [quorum] {
         return static_cast<double>(quorum->facts().uncommitted_bytes);
       });
+}
+
+int CountLeaderlessPartitions(const image::ClusterImage& image) {
+  int leaderless = 0;
+  image.ForEachTopic([&leaderless](const image::TopicState& topic) {
+    for (const image::PartitionState& partition : topic.partitions) {
+      if (!partition.HasLeader()) ++leaderless;
+    }
+  });
+  return leaderless;
 }
 
 void RegisterCluster(const MetricsSource& source, env::Registry* registry) {
@@ -40,6 +55,10 @@ void RegisterCluster(const MetricsSource& source, env::Registry* registry) {
       "barnabas_partitions", "Partitions of the cluster.", {}, [driver] {
         return static_cast<double>(driver->image().totals().partitions);
       });
+  registry->AddGaugeFunction(
+      "barnabas_leaderless_partitions",
+      "Partitions of the cluster that have no leader.", {},
+      [driver] { return CountLeaderlessPartitions(driver->image()); });
   registry->AddGaugeFunction(
       "barnabas_registered_brokers", "Registered brokers.", {}, [driver] {
         return static_cast<double>(driver->image().totals().brokers);

@@ -74,6 +74,7 @@ void PartitionAcks::ReleaseQueue(Queue& queue, Offset position, Lookup stored) {
 void PartitionAcks::Refuse(const ProducedBatch& batch,
                            const absl::Status& why) {
   metrics_->refused()->Increment();
+  metrics_->CountProduceError(CodeOf(why));
   batch.sink->Answer(batch.ticket, why);
   batch.sink->OnResponsesEnd();
 }
@@ -96,7 +97,8 @@ void PartitionAcks::AbandonExpired() {
   const auto is_expired = [oldest](const Pending& ack) {
     return ack.stored <= oldest;
   };
-  const auto abandon = [&status](Pending ack) {
+  const auto abandon = [this, &status](Pending ack) {
+    metrics_->CountProduceError(CodeOf(status));
     ack.sink->Answer(ack.ticket, status);
     ack.sink->OnResponsesEnd();
   };

@@ -207,6 +207,7 @@ PartitionTable::PartitionTable(Deps deps)
       repair_({.self = deps_.self,
                .control = deps_.control,
                .reporter = deps_.reporter,
+               .metrics = deps_.metrics,
                .copy_again = [this](const TopicPartition& key) {
                  CopyAgain(key);
                }}) {}
@@ -427,6 +428,7 @@ Offset PartitionTable::FirstHighWatermark(const TopicPartition& key,
 void PartitionTable::CopyAgain(const TopicPartition& key) {
   const std::shared_ptr<Partition> partition = Find(key);
   if (partition == nullptr || !copying_again_.insert(key).second) return;
+  deps_.metrics->replaced_logs()->Increment();
   LogSyncer::Done emptied = [this, key](const absl::Status&) {
     const absl::StatusOr<std::string> path = deps_.directory->SetAside(key);
     LOG_IF(WARNING, path.ok())

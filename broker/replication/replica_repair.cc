@@ -25,10 +25,12 @@ void ReplicaRepair::Add(const UnusableLog& log) {
   if (deps_.reporter == nullptr) return;
   const auto [found, added] = replicas_.try_emplace(log.key);
   found->second.damaged |= log.damaged;
-  if (!added) return;
-  LOG(ERROR) << "The log of partition " << log.key
-             << " cannot be used: " << log.why;
-  if (Continue(log.key, found->second)) replicas_.erase(found);
+  if (added) {
+    LOG(ERROR) << "The log of partition " << log.key
+               << " cannot be used: " << log.why;
+    if (Continue(log.key, found->second)) replicas_.erase(found);
+  }
+  UpdateGauge();
 }
 
 void ReplicaRepair::OnImage(const image::ClusterImage& image) {
@@ -36,6 +38,15 @@ void ReplicaRepair::OnImage(const image::ClusterImage& image) {
   for (auto at = replicas_.begin(); at != replicas_.end();) {
     at = Continue(at->first, at->second) ? replicas_.erase(at) : std::next(at);
   }
+  UpdateGauge();
+}
+
+void ReplicaRepair::UpdateGauge() const {
+  int damaged = 0;
+  for (const auto& [key, replica] : replicas_) {
+    if (replica.damaged && image_.FindPartition(key) != nullptr) ++damaged;
+  }
+  deps_.metrics->damaged_logs()->Set(damaged);
 }
 
 bool ReplicaRepair::Continue(const TopicPartition& key, Replica& replica) {

@@ -26,6 +26,7 @@
 
 #include "broker/replication/partition.h"
 #include "broker/replication/replica_network.h"
+#include "broker/replication/replication_metrics.h"
 #include "metadata/image/cluster_image.h"
 #include "proto/types/ids.h"
 #include "proto/types/offsets.h"
@@ -41,6 +42,7 @@ class ReplicaRepair {
     env::EventLoop* control = nullptr;
     // Null if brokers do not copy records.
     PartitionReporter* reporter = nullptr;
+    ReplicationMetrics* metrics = nullptr;
     // Replaces the log by an empty one, which the leader fills.
     std::function<void(const TopicPartition&)> copy_again;
   };
@@ -61,6 +63,8 @@ class ReplicaRepair {
   // Takes the next step. Returns whether the replica is done.
   bool Continue(const TopicPartition& key, Replica& replica);
   void Tell(const TopicPartition& key, const image::PartitionState& state);
+  // Publishes the number of damaged logs that are not being copied again yet.
+  void UpdateGauge() const;
 
   const Deps deps_;
   image::ClusterImage image_;

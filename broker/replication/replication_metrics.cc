@@ -9,6 +9,22 @@ env::Histogram* Latency(env::Registry* registry, const std::string& acks) {
                                 env::Scale::Seconds(), {{"acks", acks}});
 }
 
+// All series exist from the start, because Prometheus does not see the first
+// increase of a new series.
+std::map<ErrorCode, env::Counter*> AddProduceErrors(env::Registry* registry) {
+  std::map<ErrorCode, env::Counter*> counters;
+  for (const ErrorCode code :
+       {ErrorCode::kCorruptLog, ErrorCode::kDiskFull, ErrorCode::kInternal,
+        ErrorCode::kNotEnoughReplicas, ErrorCode::kRequestTimedOut,
+        ErrorCode::kStorageError}) {
+    counters[code] = registry->AddCounter(
+        "barnabas_produce_errors_total",
+        "Batches that failed because of the cluster, not of their producer.",
+        {{"reason", std::string(NameOf(code))}});
+  }
+  return counters;
+}
+
 }  // namespace
 
 ReplicationMetrics::ReplicationMetrics(env::Registry* registry)
@@ -21,9 +37,16 @@ ReplicationMetrics::ReplicationMetrics(env::Registry* registry)
           "barnabas_produce_requests_total",
           "Batches that producers sent, by what became of them.",
           {{"result", "refused"}})),
+      produce_errors_(AddProduceErrors(registry)),
       corruptions_(
           registry->AddCounter("barnabas_storage_corruptions_total",
                                "Reads that met damaged bytes on disk.")),
+      damaged_logs_(registry->AddGauge(
+          "barnabas_storage_damaged_logs",
+          "Damaged or missing logs that cannot be copied again yet.")),
+      replaced_logs_(registry->AddCounter(
+          "barnabas_storage_replaced_logs_total",
+          "Damaged or missing logs that this broker began to copy again.")),
       isr_changes_(registry->AddCounter(
           "barnabas_replication_isr_proposals_total",
           "Changes of in-sync replicas that this broker proposed as leader.")),
@@ -40,6 +63,11 @@ ReplicationMetrics::ReplicationMetrics(env::Registry* registry)
       latency_none_(Latency(registry, "none")),
       latency_leader_(Latency(registry, "leader")),
       latency_all_(Latency(registry, "all")) {}
+
+void ReplicationMetrics::CountProduceError(ErrorCode code) const {
+  const auto found = produce_errors_.find(code);
+  if (found != produce_errors_.end()) found->second->Increment();
+}
 
 env::Histogram* ReplicationMetrics::ProduceLatency(v1::Acks acks) const {
   if (acks == v1::ACKS_NONE) return latency_none_;

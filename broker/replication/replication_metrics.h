@@ -6,9 +6,11 @@
 #ifndef BARNABAS_BROKER_REPLICATION_REPLICATION_METRICS_H_
 #define BARNABAS_BROKER_REPLICATION_REPLICATION_METRICS_H_
 
+#include <map>
 #include <string>
 
 #include "barnabas/v1/common.pb.h"
+#include "proto/types/error_code.h"
 #include "storage/env/histogram.h"
 #include "storage/env/metrics.h"
 
@@ -27,9 +29,15 @@ class ReplicationMetrics {
 
   TopicCounters ForTopic(const std::string& topic) const;
 
+  // Counts a batch that was answered with `code`, if the cluster is the cause.
+  // Invalid requests and changes of the leader do not count.
+  void CountProduceError(ErrorCode code) const;
+
   env::Counter* stored() const { return stored_; }
   env::Counter* refused() const { return refused_; }
   env::Counter* corruptions() const { return corruptions_; }
+  env::Gauge* damaged_logs() const { return damaged_logs_; }
+  env::Counter* replaced_logs() const { return replaced_logs_; }
   env::Counter* isr_changes() const { return isr_changes_; }
   env::Counter* copied_bytes() const { return copied_bytes_; }
   env::Counter* truncated_records() const { return truncated_records_; }
@@ -41,7 +49,10 @@ class ReplicationMetrics {
   env::Registry* const registry_;
   env::Counter* const stored_;
   env::Counter* const refused_;
+  const std::map<ErrorCode, env::Counter*> produce_errors_;
   env::Counter* const corruptions_;
+  env::Gauge* const damaged_logs_;
+  env::Counter* const replaced_logs_;
   env::Counter* const isr_changes_;
   env::Counter* const copied_bytes_;
   env::Counter* const truncated_records_;

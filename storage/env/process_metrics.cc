@@ -1,5 +1,6 @@
 #include "storage/env/process_metrics.h"
 
+#include <ctime>
 #include <string>
 #include <vector>
 
@@ -18,9 +19,16 @@ double OpenDescriptors() {
   return names.ok() ? static_cast<double>(names->size()) : 0;
 }
 
+double CpuSeconds() {
+  return static_cast<double>(std::clock()) / CLOCKS_PER_SEC;
+}
+
 }  // namespace
 
 void RegisterProcessMetrics(const Clock& clock, Registry* registry) {
+  registry->AddCounterFunction("process_cpu_seconds_total",
+                               "User and system CPU time of the process.", {},
+                               CpuSeconds);
   registry->AddGaugeFunction(
       "process_resident_memory_bytes", "Resident memory of the process.", {},
       [] { return static_cast<double>(ResidentBytes()); });

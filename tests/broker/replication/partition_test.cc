@@ -283,6 +283,25 @@ TEST_F(PartitionTest, MinInsyncReplicasAreAskedForByAllOnly) {
   EXPECT_OK(AnswerTo(2));
 }
 
+TEST_F(PartitionTest, TooFewReplicasCountAsAProduceError) {
+  const std::string series =
+      "barnabas_produce_errors_total{reason=\"NOT_ENOUGH_REPLICAS\"}";
+  needed_ = 2;
+  Open();
+  EXPECT_THAT(registry_.Render(), ::testing::HasSubstr(series + " 0\n"));
+  Produce(1, v1::ACKS_ALL);
+  EXPECT_THAT(registry_.Render(), ::testing::HasSubstr(series + " 1\n"));
+}
+
+TEST_F(PartitionTest, CallingAFollowerIsNoProduceError) {
+  Open(/*leading=*/false);
+  Produce(1);
+  ASSERT_EQ(metrics_.refused()->value(), 1);
+  EXPECT_THAT(
+      registry_.Render(),
+      ::testing::Not(::testing::ContainsRegex("produce_errors_total[^ ]* 1")));
+}
+
 TEST_F(PartitionTest, AnUnknownValueOfAcksCountsAsAll) {
   needed_ = 2;
   Open();

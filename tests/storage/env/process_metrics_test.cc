@@ -16,8 +16,8 @@ TEST(ProcessMetricsTest, ReportTheResourcesOfTheProcess) {
   RegisterProcessMetrics(clock, &registry);
   const std::string text = registry.Render();
   for (const std::string name :
-       {"process_resident_memory_bytes", "process_open_fds",
-        "process_start_time_seconds"}) {
+       {"process_cpu_seconds_total", "process_resident_memory_bytes",
+        "process_open_fds", "process_start_time_seconds"}) {
     const size_t at = text.find("\n" + name + " ");
     ASSERT_NE(at, std::string::npos) << text;
     EXPECT_GT(std::stod(text.substr(at + name.size() + 2)), 0) << name;
