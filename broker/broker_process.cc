@@ -3,6 +3,7 @@
 #include <glog/logging.h>
 
 #include <atomic>
+#include <list>
 #include <memory>
 #include <optional>
 #include <string>
@@ -24,6 +25,7 @@
 #include "broker/membership.h"
 #include "broker/node_metrics.h"
 #include "broker/relay/relay.h"
+#include "broker/replica/sync_probe.h"
 #include "broker/replication/high_watermark_file.h"
 #include "broker/service/metadata_notifier.h"
 #include "broker/service/replication_service.h"
@@ -32,13 +34,16 @@
 #include "client/rpc/unary_call.h"
 #include "client/serving/health.h"
 #include "client/serving/listener.h"
+#include "client/serving/node_security.h"
 #include "metadata/config/address.h"
 #include "proto/types/error.h"
 #include "proto/types/status_macros.h"
 #include "storage/env/http_server.h"
+#include "storage/env/loop_watch.h"
 #include "storage/env/metrics.h"
 #include "storage/env/posix_file.h"
 #include "storage/env/random.h"
+#include "storage/env/service_notifier.h"
 #include "storage/env/system_clock.h"
 #include "storage/log/log_directory.h"
 #include "storage/offsets/offset_store.h"
@@ -54,6 +59,9 @@ constexpr absl::Duration kCallsPatience = absl::Seconds(2);
 constexpr absl::Duration kLogsPatience = absl::Minutes(1);
 constexpr absl::Duration kControllerPatience = absl::Seconds(2);
 constexpr absl::Duration kProposalTimeout = absl::Seconds(5);
+// The part of the memory for connections that the peer listener gets. The
+// listeners for clients share the rest.
+constexpr double kPeerMemoryShare = 0.125;
 
 config::HostPort AddressOf(const std::string& text) {
   // The node file has been validated.
@@ -78,21 +86,25 @@ struct PublishedState {
   MetadataNotifier metadata;
 };
 
-// The listening servers.
-struct ListeningServers {
-  std::unique_ptr<rpc::Listener> clients;
-  std::unique_ptr<rpc::Listener> peers;
-  std::unique_ptr<env::HttpServer> http;
+// The client or the external listener. A gRPC service belongs to one server, so
+// each has its own services.
+struct ClientServer {
+  ServiceContext context;
+  std::unique_ptr<BrokerServices> services;
+  std::unique_ptr<rpc::Listener> listener;
 };
 
 // The connections to other nodes. The partitions refer to them.
 struct NodeConnections {
-  explicit NodeConnections(const v1::BrokerNodeConfig& config)
-      : controllers(ControllerEndpoints(config)) {}
+  NodeConnections(const v1::BrokerNodeConfig& config,
+                  const std::shared_ptr<rpc::ChannelTls>& tls)
+      : controller_channels("barnabas-broker", tls),
+        peer_channels("barnabas-broker", tls),
+        controllers(ControllerEndpoints(config)) {}
 
   // Records travel on other connections than metadata.
-  rpc::ChannelPool controller_channels{"barnabas-broker"};
-  rpc::ChannelPool peer_channels{"barnabas-broker"};
+  rpc::ChannelPool controller_channels;
+  rpc::ChannelPool peer_channels;
   ControllerChoice controllers;
   // The epoch of the last registration, or -1.
   std::atomic<int64_t> epoch{-1};
@@ -102,10 +114,12 @@ struct NodeConnections {
 
 class RunningBroker final : public BrokerProcess {
  public:
-  RunningBroker(const v1::BrokerNodeConfig& config, env::LogLevels* levels)
+  RunningBroker(const v1::BrokerNodeConfig& config, env::LogLevels* levels,
+                std::unique_ptr<rpc::NodeSecurity> security)
       : config_(config),
         levels_(levels),
-        connections_(config),
+        security_(std::move(security)),
+        connections_(config, security_->to_peers()),
         threads_(&clock_,
                  registry_.AddHistogram(
                      "barnabas_event_loop_lag_seconds",
@@ -136,7 +150,9 @@ class RunningBroker final : public BrokerProcess {
         .clock = data_->clock_watch(),
         .registry = &registry_,
         .controller_channels = &connections_.controller_channels,
-        .controllers = &connections_.controllers});
+        .controllers = &connections_.controllers,
+        .tls = security_->to_clients(),
+        .loop_watch = &loop_watch_});
     data_->SetGroups(groups_->router());
     RETURN_IF_ERROR(groups_->Start());
     membership_ = std::make_unique<Membership>(
@@ -160,52 +176,46 @@ class RunningBroker final : public BrokerProcess {
                 },
             .unreachable =
                 [this] { return connections_.leaders->Unreachable(); },
-            .seed = seed});
-    services_ = std::make_unique<BrokerServices>(BrokerServices::Deps{
-        .context = data_->context(),
-        .board = &published_state_.metadata,
-        .ids = membership_->producer_ids(),
-        .forwarder = membership_->forwarder(),
-        .relay = &relay_,
-        .levels = levels_,
-        .timers = threads_.control(),
-        .cluster_id = directory_->identity().cluster_id.ToString(),
-        .disk = [directory = directory_.get()]() -> view::DiskUse {
-          const auto space = directory->Space();
-          if (!space.ok()) return {};
-          return {space->total_bytes - space->free_bytes, space->free_bytes};
-        }});
+            .seed = seed,
+            .certificate_fault = [this] { return security_->Fault(); }});
     replication_ =
         std::make_unique<ReplicationService>(ReplicationService::Deps{
             .context = data_->context(),
             .cluster_id = directory_->identity().cluster_id.ToString(),
             .following = threads_.following()});
-    RETURN_IF_ERROR(Listen());
+    RETURN_IF_ERROR(
+        ListenForClients(kClientListener, config_.listeners().client()));
+    if (config_.listeners().has_external()) {
+      RETURN_IF_ERROR(
+          ListenForClients(kExternalListener, config_.listeners().external()));
+    }
+    RETURN_IF_ERROR(ListenForHttp());
     RETURN_IF_ERROR(ListenForPeers());
-    const image::BrokerEndpoint client =
-        Advertised("client", config_.listeners().client(), client_port());
+    const image::BrokerEndpoint& client = endpoints_.front();
     relay_.Start(config::HostPort{client.host, client.port}.ToString());
-    membership_->Start(
-        {client,
-         Advertised("peer", config_.listeners().peer(),
-                    listening_servers_.peers->port()),
-         Advertised("http", config_.listeners().http(), http_port())});
+    endpoints_.push_back(
+        Advertised("peer", config_.listeners().peer(), peers_->port()));
+    endpoints_.push_back(
+        Advertised("http", config_.listeners().http(), http_port()));
+    membership_->Start(endpoints_);
+    threads_.AddLoopsTo(&loop_watch_);
     LOG(INFO) << "Broker " << config_.node().id() << " of cluster "
               << directory_->identity().cluster_id << " listens on port "
-              << client_port() << " for clients and on port "
-              << listening_servers_.peers->port()
+              << client_port() << " for clients and on port " << peers_->port()
               << " for other brokers; data directory: " << directory_->path();
     return absl::OkStatus();
   }
 
   int32_t client_port() const override {
-    return listening_servers_.clients->port();
+    return clients_.front().listener->port();
   }
-  int32_t http_port() const override { return listening_servers_.http->port(); }
+  int32_t http_port() const override { return http_->port(); }
 
   void RequestStop() override { End(absl::OkStatus()); }
 
   absl::Status Wait() override {
+    const env::ServiceNotifier systemd(
+        [this] { return published_state_.health.LivenessError(); });
     absl::MutexLock lock(&mutex_);
     mutex_.Await(absl::Condition(
         +[](std::optional<absl::Status>* end) { return end->has_value(); },
@@ -216,19 +226,21 @@ class RunningBroker final : public BrokerProcess {
   void Stop() override {
     if (std::exchange(stopped_, true)) return;
     published_state_.health.Drain();
+    watch_timers_.Stop();
     relay_.Stop();
     // Clients are still served meanwhile.
     if (membership_ != nullptr) membership_->HandOver(kHandOverPatience);
     bool closed = false;
-    if (listening_servers_.clients != nullptr) {
-      listening_servers_.clients->StopAccepting();
+    if (!clients_.empty()) {
+      for (ClientServer& each : clients_) each.listener->StopAccepting();
       data_->DrainStreams(kStreamsPatience);
       groups_->EndCalls();
-      listening_servers_.clients->Shutdown(kCallsPatience);
+      for (ClientServer& each : clients_)
+        each.listener->Shutdown(kCallsPatience);
     }
     if (groups_ != nullptr) groups_->Stop();
-    if (listening_servers_.peers != nullptr) {
-      listening_servers_.peers->Shutdown(kCallsPatience);
+    if (peers_ != nullptr) {
+      peers_->Shutdown(kCallsPatience);
     }
     std::optional<BrokerEpoch> epoch;
     if (data_ != nullptr) closed = data_->CloseLogs(kLogsPatience);
@@ -240,11 +252,12 @@ class RunningBroker final : public BrokerProcess {
       threads_.RunOnMembership([this] { connections_.reporter->Stop(); });
       threads_.RunOnFollowing([this] { connections_.leaders->Stop(); });
     }
-    listening_servers_.peers.reset();
-    listening_servers_.clients.reset();
-    listening_servers_.http.reset();
+    // The metrics refer to the listeners.
+    http_.reset();
+    peers_.reset();
+    for (ClientServer& each : clients_) each.listener.reset();
     threads_.Stop();
-    services_.reset();
+    for (ClientServer& each : clients_) each.services.reset();
     replication_.reset();
     // Closes RocksDB.
     groups_.reset();
@@ -321,8 +334,12 @@ class RunningBroker final : public BrokerProcess {
     options.name = "peer";
     options.host = peer.host;
     options.port = peer.port;
-    options.services = {
-        {internal::v1::Replication::service_full_name(), replication_.get()}};
+    options.services = {{internal::v1::Replication::service_full_name(),
+                         replication_.get(), /*nodes_only=*/true}};
+    options.security = security_->ForListener(config_.listeners().peer());
+    // Only nodes connect here.
+    options.security.client_certificates = true;
+    options.connection_memory_share = kPeerMemoryShare;
     options.calls = data_->calls();
     options.held = data_->context()->held;
     absl::StatusOr<std::unique_ptr<rpc::Listener>> listener =
@@ -339,22 +356,53 @@ class RunningBroker final : public BrokerProcess {
           config::HostPort{peer.host, 0}.ToString());
     }
     if (!listener.ok()) return listener.status();
-    listening_servers_.peers = *std::move(listener);
+    peers_ = *std::move(listener);
+    peers_->RegisterMetrics(&registry_);
     return absl::OkStatus();
   }
 
-  absl::Status Listen() {
-    const config::HostPort client =
-        AddressOf(config_.listeners().client().bind());
+  absl::Status ListenForClients(const std::string& name,
+                                const v1::ListenerConfig& settings) {
+    ClientServer& server = clients_.emplace_back();
+    server.context = *data_->context();
+    server.context.listener = name;
+    server.services = std::make_unique<BrokerServices>(BrokerServices::Deps{
+        .context = &server.context,
+        .board = &published_state_.metadata,
+        .ids = membership_->producer_ids(),
+        .forwarder = membership_->forwarder(),
+        .relay = &relay_,
+        .levels = levels_,
+        .timers = threads_.control(),
+        .cluster_id = directory_->identity().cluster_id.ToString(),
+        .disk = [directory = directory_.get()]() -> view::DiskUse {
+          const auto space = directory->Space();
+          if (!space.ok()) return {};
+          return {space->total_bytes - space->free_bytes, space->free_bytes};
+        }});
+    const config::HostPort address = AddressOf(settings.bind());
     rpc::ListenerOptions options;
-    options.name = "client";
-    options.host = client.host;
-    options.port = client.port;
-    options.services = services_->All();
+    options.name = name;
+    options.host = address.host;
+    options.port = address.port;
+    options.services = server.services->All();
+    options.security = security_->ForListener(settings);
     options.health = &published_state_.health;
     options.calls = data_->calls();
     options.held = data_->context()->held;
-    ASSIGN_OR_RETURN(listening_servers_.clients, rpc::Listener::Start(options));
+    options.connection_memory_share =
+        (1 - kPeerMemoryShare) / (config_.listeners().has_external() ? 2 : 1);
+    auto listener = rpc::Listener::Start(options);
+    if (!listener.ok()) {
+      clients_.pop_back();
+      return listener.status();
+    }
+    server.listener = *std::move(listener);
+    endpoints_.push_back(Advertised(name, settings, server.listener->port()));
+    return absl::OkStatus();
+  }
+
+  absl::Status ListenForHttp() {
     RegisterNodeMetrics({.self = BrokerId(config_.node().id()),
                          .table = data_->table(),
                          .directory = directory_.get(),
@@ -362,30 +410,37 @@ class RunningBroker final : public BrokerProcess {
                          .health = &published_state_.health,
                          .buffers = data_->context()->buffers,
                          .clock = &clock_,
-                         .listener = listening_servers_.clients.get()},
+                         .listener = clients_.front().listener.get()},
                         &registry_);
+    if (clients_.size() > 1)
+      clients_.back().listener->RegisterMetrics(&registry_);
+    security_->RegisterMetrics(&registry_);
+    const rpc::HealthRegistry* health = &published_state_.health;
+    env::NodeProbes probes;
+    probes.live = [health] { return health->LivenessError(); };
+    probes.ready = [health] { return health->ReadinessError(); };
+    probes.started = [health] { return health->StartupError(); };
+    probes.synced = [this, health] {
+      const std::string unready = health->ReadinessError();
+      return unready.empty() ? sync_probe_.Check(data_->table()->image())
+                             : unready;
+    };
+    probes.metrics = [this] {
+      return registry_.Render() + groups_->lag().Render();
+    };
     const config::HostPort http = AddressOf(config_.listeners().http().bind());
-    ASSIGN_OR_RETURN(
-        listening_servers_.http,
-        env::HttpServer::Start(
-            {.host = http.host,
-             .port = http.port,
-             .routes = env::ProbeRoutes(
-                 {.live =
-                      [this] {
-                        return published_state_.health.LivenessError();
-                      },
-                  .ready =
-                      [this] {
-                        return published_state_.health.ReadinessError();
-                      },
-                  .started =
-                      [this] { return published_state_.health.StartupError(); },
-                  .metrics =
-                      [this] {
-                        return registry_.Render() + groups_->lag().Render();
-                      }})}));
+    env::HttpServer::Options options{.host = http.host,
+                                     .port = http.port,
+                                     .routes = env::ProbeRoutes(probes)};
+    security_->SecureHttp(&options);
+    ASSIGN_OR_RETURN(http_, env::HttpServer::Start(options));
     return absl::OkStatus();
+  }
+
+  void OnLoopFault(const std::string& fault) {
+    LOG_IF(ERROR, !fault.empty()) << "The liveness probe fails: " << fault;
+    LOG_IF(INFO, fault.empty()) << "All event loops respond again";
+    published_state_.health.SetLive(fault.empty(), fault);
   }
 
   void End(const absl::Status& status) {
@@ -401,16 +456,26 @@ class RunningBroker final : public BrokerProcess {
   env::PosixFileSystem files_;
   env::Registry registry_;
   PublishedState published_state_;
+  const std::unique_ptr<rpc::NodeSecurity> security_;
+  env::ThreadEventLoop watch_timers_{{.clock = &clock_, .name = "loop watch"}};
+  env::LoopWatch loop_watch_{
+      &watch_timers_, [this](const std::string& fault) { OnLoopFault(fault); }};
   std::unique_ptr<log::LogDirectory> directory_;
   NodeConnections connections_;
   std::unique_ptr<DataPlane> data_;
   BrokerThreads threads_;
   std::unique_ptr<GroupPlane> groups_;
   std::unique_ptr<Membership> membership_;
-  Relay relay_{BrokerId(config_.node().id()), &clock_};
-  std::unique_ptr<BrokerServices> services_;
+  Relay relay_{BrokerId(config_.node().id()), &clock_, security_->to_clients(),
+               &loop_watch_};
   std::unique_ptr<ReplicationService> replication_;
-  ListeningServers listening_servers_;
+  // The client listener is the first in both.
+  std::list<ClientServer> clients_;
+  std::vector<image::BrokerEndpoint> endpoints_;
+  std::unique_ptr<rpc::Listener> peers_;
+  // Accessed by the thread of the HTTP server only.
+  replica::SyncProbe sync_probe_{BrokerId(config_.node().id())};
+  std::unique_ptr<env::HttpServer> http_;
   bool stopped_ = false;
 
   absl::Mutex mutex_;
@@ -421,7 +486,12 @@ class RunningBroker final : public BrokerProcess {
 
 absl::StatusOr<std::unique_ptr<BrokerProcess>> BrokerProcess::Start(
     const v1::BrokerNodeConfig& config, env::LogLevels* levels) {
-  auto broker = std::make_unique<RunningBroker>(config, levels);
+  ASSIGN_OR_RETURN(
+      auto security,
+      rpc::NodeSecurity::Open(config.tls(), config.listeners(),
+                              config.cluster().id(), config.node().id()));
+  auto broker =
+      std::make_unique<RunningBroker>(config, levels, std::move(security));
   RETURN_IF_ERROR(broker->Open());
   return broker;
 }

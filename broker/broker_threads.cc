@@ -55,6 +55,16 @@ void BrokerThreads::RunOnFollowing(std::function<void()> work) {
   RunAndWait(*following_, work);
 }
 
+void BrokerThreads::AddLoopsTo(env::LoopWatch* watch) {
+  watch->Add("control", &control_);
+  watch->Add("membership", membership_.get());
+  watch->Add("following", following_.get());
+  for (size_t i = 0; i < partitions_.size(); ++i)
+    watch->Add("partition", partitions_.At(i));
+  for (size_t i = 0; i < reading_.size(); ++i)
+    watch->Add("reader", reading_.At(i));
+}
+
 void BrokerThreads::Stop() {
   membership_->Stop();
   following_->Stop();

@@ -13,6 +13,7 @@
 #include "broker/replication/data_loops.h"
 #include "storage/env/clock.h"
 #include "storage/env/histogram.h"
+#include "storage/env/loop_watch.h"
 #include "storage/env/thread_event_loop.h"
 #include "storage/env/thread_pool.h"
 
@@ -39,6 +40,7 @@ class BrokerThreads {
   void RunOnMembership(std::function<void()> work);
   void RunOnFollowing(std::function<void()> work);
 
+  void AddLoopsTo(env::LoopWatch* watch);
   void Stop();
 
  private:

@@ -29,10 +29,11 @@ GroupPlane::GroupPlane(const Deps& deps)
                         },
                     .create_topic =
                         [this](auto done) { CreateTopic(std::move(done)); }}),
-      router_(loop_, &coordinator_, deps.context->table),
+      router_(loop_, &coordinator_, deps.context->table, deps.tls),
       lag_(deps.context) {}
 
 absl::Status GroupPlane::Start() {
+  deps_.loop_watch->Add("groups", loop_.get());
   lag_.Start();
   return deps_.metadata->Watch(this).status();
 }

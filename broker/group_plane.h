@@ -17,6 +17,7 @@
 #include "broker/service/metadata_notifier.h"
 #include "broker/service/service_context.h"
 #include "client/rpc/channel_pool.h"
+#include "storage/env/loop_watch.h"
 #include "storage/env/thread_event_loop.h"
 #include "storage/env/thread_pool.h"
 
@@ -33,6 +34,9 @@ class GroupPlane final : private MetadataWatcher {
     env::Registry* registry = nullptr;
     rpc::ChannelPool* controller_channels = nullptr;
     ControllerChoice* controllers = nullptr;
+    // For the client listeners of other brokers; null for plaintext.
+    std::shared_ptr<rpc::ChannelTls> tls;
+    env::LoopWatch* loop_watch = nullptr;
   };
 
   explicit GroupPlane(const Deps& deps);

@@ -20,9 +20,10 @@ absl::Status Serve(int argc, char** argv) {
   ASSIGN_OR_RETURN(
       const env::ProgramArguments arguments,
       env::BeginProgram(argc, argv, "A broker of a Barnabas cluster."));
-  const config::NodeFile node = config::WithVariables(
-      {arguments.config, arguments.config_text, arguments.overrides},
-      arguments.variables);
+  const config::NodeFile node =
+      config::WithVariables({arguments.config, arguments.config_text,
+                             arguments.overrides, env::HostName()},
+                            arguments.variables);
   ASSIGN_OR_RETURN(const v1::BrokerNodeConfig config,
                    config::ParseBrokerNode(node));
   env::LogOptions log;

@@ -268,7 +268,8 @@ void Membership::UpdateReadiness() {
 
 void Membership::OnDisconnected(const absl::Status& status) {
   // The broker continues to serve its partitions with the last image.
-  LOG(WARNING) << "The session with the controller broke: " << status;
+  LOG(WARNING) << "The session with the controller broke: "
+               << status.message();
 }
 
 void Membership::OnRefused(const absl::Status& status) {

@@ -28,7 +28,8 @@ struct AdminCall {
 // have PEM format. When they change, new connections use the new content.
 struct TlsOptions {
   bool enabled = false;
-  // The CAs that vouch for the nodes. Those of the system if empty.
+  // The CAs that vouch for the nodes: a file, or a folder with files named
+  // ca*.crt. Those of the system if empty.
   std::string ca_file;
   // The identity of this client, if the cluster requires one.
   std::string certificate_file;

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <atomic>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 
@@ -18,6 +19,7 @@
 #include "client/serving/health.h"
 #include "client/serving/listener.h"
 #include "client/serving/node_admin.h"
+#include "client/serving/node_security.h"
 #include "controller/controller_metrics.h"
 #include "controller/duplicate_voter_check.h"
 #include "controller/quorum/hard_state_file.h"
@@ -35,6 +37,7 @@
 #include "storage/env/net/connect_probe.h"
 #include "storage/env/posix_file.h"
 #include "storage/env/random.h"
+#include "storage/env/service_notifier.h"
 #include "storage/env/system_clock.h"
 #include "storage/env/thread_event_loop.h"
 #include "storage/env/thread_pool.h"
@@ -56,6 +59,15 @@ constexpr int kWorkers = 4;
 config::HostPort AddressOf(const v1::ListenerConfig& listener) {
   // The node file has been validated.
   return config::ParseHostPort(listener.bind()).value_or(config::HostPort{});
+}
+
+std::set<NodeId> ControllerIds(const v1::NodeCluster& cluster) {
+  std::set<NodeId> ids;
+  for (const std::string& entry : cluster.controllers()) {
+    const auto address = config::ParseControllerAddress(entry);
+    if (address.has_value()) ids.insert(address->id);
+  }
+  return ids;
 }
 
 // Whether to end, and the reason. The first one counts.
@@ -83,9 +95,11 @@ class Ending {
 class RunningController final : public ControllerProcess {
  public:
   RunningController(const v1::ControllerNodeConfig& config,
-                    env::LogLevels* levels)
+                    env::LogLevels* levels,
+                    std::unique_ptr<rpc::NodeSecurity> security)
       : config_(config),
         levels_(levels),
+        security_(std::move(security)),
         loop_(std::make_shared<env::ThreadEventLoop>(
             env::ThreadEventLoop::Options{
                 &clock_, "control", kLoopTasksMax,
@@ -119,6 +133,8 @@ class RunningController final : public ControllerProcess {
   absl::Status Listen();
   absl::Status ListenHttp();
   void ReportAlive();
+  // Says what an operator must do if the log is empty; otherwise an empty text.
+  std::string EmptyLogAdvice() const;
   std::string LivenessError() const;
   void Stop(absl::Duration patience);
   void StopStreams(absl::Duration patience);
@@ -130,6 +146,7 @@ class RunningController final : public ControllerProcess {
   env::LogLevels* const levels_;
 
   // In order of their dependencies.
+  const std::unique_ptr<rpc::NodeSecurity> security_;
   env::SystemClock clock_;
   env::PosixFileSystem files_;
   env::Registry registry_;
@@ -141,7 +158,7 @@ class RunningController final : public ControllerProcess {
   const std::shared_ptr<env::ThreadEventLoop> loop_;
   env::ThreadPool workers_;
   std::unique_ptr<log::LogDirectory> directory_;
-  rpc::ChannelPool channels_{"barnabas-controller"};
+  rpc::ChannelPool channels_{"barnabas-controller", security_->to_peers()};
   std::unique_ptr<QuorumPeers> peers_;
   std::unique_ptr<quorum::MetadataQuorum> quorum_;
   std::unique_ptr<ActiveDriver> driver_;
@@ -150,6 +167,9 @@ class RunningController final : public ControllerProcess {
   std::unique_ptr<rpc::CallMetrics> calls_;
   std::unique_ptr<rpc::Listener> listener_;
   std::unique_ptr<env::HttpServer> http_;
+  std::optional<env::ServiceNotifier> notifier_;
+  // The last result of EmptyLogAdvice. Accessed on the loop only.
+  std::string advice_;
   // Whether it serves requests. False during a failed start.
   bool opened_ = false;
   bool stopped_ = false;
@@ -166,6 +186,7 @@ absl::Status RunningController::Open() {
   });
   RETURN_IF_ERROR(RefuseDuplicateVoter());
   opened_ = true;
+  notifier_.emplace([this] { return LivenessError(); });
   LOG(INFO) << "Controller " << config_.node().id() << " of cluster "
             << directory_->identity().cluster_id << " listens on port "
             << peer_port() << "; data directory: " << directory_->path() << ".";
@@ -222,7 +243,8 @@ absl::Status RunningController::OpenQuorum() {
   front_ = ControllerServices::Make(
       {loop_.get(), &workers_, driver_.get(), quorum_.get(), peers_.get(),
        raft::ReplicaKey{self, directory_->identity().directory_id},
-       directory_->identity().cluster_id, clock_.WallMs()});
+       directory_->identity().cluster_id, clock_.WallMs(),
+       ControllerIds(config_.cluster())});
   node_admin_ =
       std::make_unique<rpc::NodeAdminService>(levels_, loop_.get(), nullptr);
   return absl::OkStatus();
@@ -238,6 +260,7 @@ void RunningController::OpenPeers() {
   peers.self = {identity.cluster_id,
                 raft::ReplicaKey{identity.node_id, identity.directory_id}};
   peers.seed = env::RandomSeed();
+  peers.certificate_fault = [this] { return security_->Fault(); };
   peers_ = QuorumPeers::Make(peers);
 }
 
@@ -255,9 +278,11 @@ absl::Status RunningController::Listen() {
     names.push_back(served.name);
   }
   calls_ = std::make_unique<rpc::CallMetrics>(names, &registry_, &clock_);
+  options.security = security_->ForListener(config_.listeners().peer());
   options.health = &health_;
   options.calls = calls_.get();
   ASSIGN_OR_RETURN(listener_, rpc::Listener::Start(options));
+  security_->RegisterMetrics(&registry_);
   RegisterControllerMetrics({quorum_.get(), driver_.get(), front_.get(),
                              listener_.get(), directory_.get(), &clock_},
                             &registry_);
@@ -275,18 +300,42 @@ absl::Status RunningController::ListenHttp() {
   options.host = http.host;
   options.port = http.port;
   options.routes = env::ProbeRoutes(probes);
+  security_->SecureHttp(&options);
   ASSIGN_OR_RETURN(http_, env::HttpServer::Start(options));
   return absl::OkStatus();
+}
+
+std::string RunningController::EmptyLogAdvice() const {
+  const quorum::QuorumFacts facts = quorum_->facts();
+  if (facts.log_end > LogIndex(0) || facts.leader.has_value()) return "";
+  const int32_t id = config_.node().id();
+  if (const std::optional<Uuid> lost = peers_->OtherDirectoryExpected()) {
+    return absl::StrCat(
+        "the data directory is empty, and the vote of controller ", id,
+        " belongs to directory ", lost->ToString(),
+        "; if that directory is lost, run: barnabas quorum replace ", id);
+  }
+  return absl::StrCat(
+      "the data directory is empty; for a new cluster, run: barnabas quorum "
+      "begin --config FILE; after a lost disk: barnabas quorum replace ",
+      id, "; for an additional controller: barnabas quorum add ", id, "@",
+      config_.listeners().peer().advertised());
 }
 
 void RunningController::ReportAlive() {
   last_alive_ns_ = absl::ToInt64Nanoseconds(clock_.Monotonic());
   const bool ready = driver_->ready();
   if (ready) health_.SetStarted();
+  const std::string advice = EmptyLogAdvice();
+  if (std::exchange(advice_, advice) != advice && !advice.empty()) {
+    LOG(WARNING) << "This controller is not a voter: " << advice;
+  }
   health_.SetReady(
-      ready,
-      "no active controller is known: the metadata log is being replayed or "
-      "cannot be written, or too few controllers can be reached");
+      ready, !advice.empty()
+                 ? advice
+                 : "no active controller is known: the metadata log is being "
+                   "replayed or "
+                   "cannot be written, or too few controllers can be reached");
   loop_->After(kWatchdogPeriod, [this] { ReportAlive(); });
 }
 
@@ -325,16 +374,18 @@ void RunningController::StopStreams(absl::Duration patience) {
 
 void RunningController::Stop(absl::Duration patience) {
   if (std::exchange(stopped_, true)) return;
+  notifier_.reset();
   health_.Drain();
   if (listener_ != nullptr) {
     listener_->StopAccepting();
     StopStreams(patience);
     listener_->Shutdown(std::min(patience, kCallsPatience));
   }
+  // First, because metrics refer to the listener.
+  http_.reset();
   // Reactors end on gRPC's threads and post tasks, for which the loop must
   // still exist.
   listener_.reset();
-  http_.reset();
   loop_->Stop();
   workers_.Stop();
   CloseLog();
@@ -353,7 +404,12 @@ void RunningController::CloseLog() {
 
 absl::StatusOr<std::unique_ptr<ControllerProcess>> ControllerProcess::Start(
     const v1::ControllerNodeConfig& config, env::LogLevels* levels) {
-  auto process = std::make_unique<RunningController>(config, levels);
+  ASSIGN_OR_RETURN(
+      std::unique_ptr<rpc::NodeSecurity> security,
+      rpc::NodeSecurity::Open(config.tls(), config.listeners(),
+                              config.cluster().id(), config.node().id()));
+  auto process =
+      std::make_unique<RunningController>(config, levels, std::move(security));
   RETURN_IF_ERROR(process->Open());
   return process;
 }

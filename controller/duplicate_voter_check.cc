@@ -91,9 +91,7 @@ absl::Status CheckNoDuplicateVoter(const raft::ReplicaKey& self,
     LOG(WARNING) << "This controller waits until it is added to the quorum: "
                  << found
                  << ". No process uses the other directory. If it is lost: "
-                 << "barnabas quorum remove " << self.id.value()
-                 << ", then barnabas quorum add " << self.id.value()
-                 << "@HOST:PORT.";
+                 << "barnabas quorum replace " << self.id.value();
     lost.insert(other->directory_id());
   }
   return absl::OkStatus();

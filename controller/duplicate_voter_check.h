@@ -7,7 +7,7 @@
 //   one still answers, and the second one must not start.
 // * The directory was lost and formatted again. No process uses the old
 //   directory any more, so this controller starts, logs what to do, and waits
-//   until the old voter is removed and this one is added.
+//   for `quorum replace`.
 // The lists of voters may be outdated. The start is refused only if a running
 // process uses the other directory, so an outdated list does no harm.
 //

@@ -57,10 +57,11 @@ absl::StatusOr<std::shared_ptr<RelayedConsumer>> Relay::Add(
   if (loop == nullptr) {
     loop = std::make_shared<env::ThreadEventLoop>(env::ThreadEventLoop::Options{
         .clock = clock_, .name = absl::StrCat("relay-", key % kLoops)});
+    loop_watch_->Add("relay", loop.get());
   }
   auto& channels = channels_[key / kConsumersPerConnection];
   if (channels == nullptr) {
-    channels = std::make_shared<rpc::ChannelPool>("barnabas-relay");
+    channels = std::make_shared<rpc::ChannelPool>("barnabas-relay", tls_);
   }
   auto consumer = std::make_shared<RelayedConsumer>(RelayedConsumer::Deps{
       self_, endpoint_, loop, channels, std::move(client), [this, key] {

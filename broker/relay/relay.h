@@ -10,12 +10,14 @@
 #include <map>
 #include <memory>
 #include <string>
+#include <utility>
 
 #include "absl/base/thread_annotations.h"
 #include "absl/status/statusor.h"
 #include "absl/synchronization/mutex.h"
 #include "client/rpc/channel_pool.h"
 #include "proto/types/ids.h"
+#include "storage/env/loop_watch.h"
 #include "storage/env/thread_event_loop.h"
 
 namespace barnabas::broker {
@@ -25,7 +27,12 @@ class RelayedConsumer;
 
 class Relay {
  public:
-  Relay(BrokerId self, const env::Clock* clock) : self_(self), clock_(clock) {}
+  Relay(BrokerId self, const env::Clock* clock,
+        std::shared_ptr<rpc::ChannelTls> tls, env::LoopWatch* loop_watch)
+      : self_(self),
+        clock_(clock),
+        tls_(std::move(tls)),
+        loop_watch_(loop_watch) {}
   ~Relay() { Stop(); }
 
   // `endpoint` is the client address of this broker.
@@ -43,6 +50,9 @@ class Relay {
  private:
   const BrokerId self_;
   const env::Clock* const clock_;
+  // Null for plaintext.
+  const std::shared_ptr<rpc::ChannelTls> tls_;
+  env::LoopWatch* const loop_watch_;
 
   absl::Mutex mutex_;
   // Empty while no streams are accepted.

@@ -4,6 +4,7 @@
 
 #include "absl/status/statusor.h"
 #include "broker/access/topic_lookup.h"
+#include "broker/service/listener_addresses.h"
 #include "broker/service/watch_metadata.h"
 #include "client/rpc/status_bridge.h"
 #include "metadata/view/cluster_view.h"
@@ -68,11 +69,12 @@ grpc::ServerUnaryReactor* DiscoveryService::DescribeCluster(
   // Without its id, it would look like another cluster.
   const absl::Status started = CheckStarted(image);
   view::ClusterViewOptions options;
-  options.listener = "client";
+  options.listener = context_->listener;
   const DiskGuard::Facts disk = context_->disk->facts();
   options.disks[context_->self] = {disk.total_bytes - disk.free_bytes,
                                    disk.free_bytes};
   *response = view::DescribeCluster(image, options);
+  NameAsClientEndpoints(response->mutable_brokers());
   grpc::ServerUnaryReactor* reactor = context->DefaultReactor();
   reactor->Finish(rpc::ToGrpc(started));
   return reactor;
@@ -95,7 +97,7 @@ DiscoveryService::WatchMetadata(grpc::CallbackServerContext* context,
                                 const v1::WatchMetadataRequest* request) {
   return StartWatch(board_, context_->streams,
                     context_->reading->At(context_->streams->NewId()),
-                    *request);
+                    context_->listener, *request);
 }
 
 }  // namespace barnabas::broker

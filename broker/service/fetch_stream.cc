@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "broker/service/listener_addresses.h"
 #include "client/rpc/frame_codec.h"
 #include "proto/types/error.h"
 #include "proto/types/error_proto.h"
@@ -372,7 +373,8 @@ void FetchStream::FailSession(uint32_t id, const absl::Status& why) {
   }
   v1::FetchStreamResponse response;
   response.mutable_failure()->set_session(id);
-  *response.mutable_failure()->mutable_error() = ToProto(why);
+  *response.mutable_failure()->mutable_error() =
+      ToProto(ForCaller(*context_, why));
   Send(std::move(response));
 }
 

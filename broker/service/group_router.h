@@ -38,11 +38,14 @@ class GroupRouter {
  public:
   static constexpr absl::Duration kPatience = absl::Seconds(10);
 
+  // `tls` is for the client listeners of other brokers; null for plaintext.
   GroupRouter(std::shared_ptr<env::EventLoop> loop, Coordinator* coordinator,
-              const PartitionTable* partitions)
+              const PartitionTable* partitions,
+              std::shared_ptr<rpc::ChannelTls> tls)
       : loop_(std::move(loop)),
         coordinator_(coordinator),
-        partitions_(partitions) {}
+        partitions_(partitions),
+        channels_("barnabas-broker", std::move(tls)) {}
 
   // Thread-safe.
   const std::shared_ptr<env::EventLoop>& loop() const { return loop_; }
@@ -114,7 +117,7 @@ class GroupRouter {
   Coordinator* const coordinator_;
   const PartitionTable* const partitions_;
 
-  rpc::ChannelPool channels_{"barnabas-broker"};
+  rpc::ChannelPool channels_;
   bool stopped_ = false;
 };
 

@@ -10,6 +10,7 @@
 #include "broker/group/join_rules.h"
 #include "broker/service/group_router.h"
 #include "broker/service/join_session.h"
+#include "broker/service/listener_addresses.h"
 #include "broker/service/log_ranges.h"
 #include "broker/service/reset_offsets.h"
 #include "client/rpc/status_bridge.h"
@@ -29,7 +30,7 @@ void ListAllGroups(const ServiceContext* context,
     std::map<std::string, v1::GroupSummary> groups;
     v1::ListGroupsResponse response;
   };
-  const auto merge = [done, size = group::PageSizeOf(request),
+  const auto merge = [context, done, size = group::PageSizeOf(request),
                       listing = std::make_shared<Listing>()](
                          const absl::StatusOr<v1::ListGroupsResponse>& part) {
     auto& [missing, groups, response] = *listing;
@@ -38,7 +39,7 @@ void ListAllGroups(const ServiceContext* context,
       if (part->more() || std::ssize(groups) > size) response.set_more(true);
       while (std::ssize(groups) > size) groups.erase(std::prev(groups.end()));
     } else {
-      *response.add_errors() = ToProto(part.status());
+      *response.add_errors() = ToProto(ForCaller(*context, part.status()));
     }
     if (--missing > 0) return;
     if (response.errors_size() == kOffsetsPartitions)
@@ -139,10 +140,11 @@ class GroupsService final
   template <typename Response, typename Work>
   Reactor* Run(Call* call, Response* response, Work work) {
     Reactor* const reactor = call->DefaultReactor();
-    const ResultCallback<Response> done = [=](absl::StatusOr<Response> result) {
-      if (result.ok()) *response = std::move(*result);
-      reactor->Finish(rpc::ToGrpc(result.status()));
-    };
+    const ResultCallback<Response> done =
+        [=, this](absl::StatusOr<Response> result) {
+          if (result.ok()) *response = std::move(*result);
+          reactor->Finish(rpc::ToGrpc(ForCaller(*context_, result.status())));
+        };
     const absl::Duration deadline = context_->groups->DeadlineOf(*call);
     if (!context_->groups->loop()->Post([=] { work(deadline, done); })) {
       done(MakeError(ErrorCode::kOverloaded, "the coordinator is overloaded",

@@ -8,6 +8,7 @@
 
 #include "absl/strings/str_replace.h"
 #include "broker/service/group_router.h"
+#include "broker/service/listener_addresses.h"
 #include "broker/service/raw_stream.h"
 #include "client/rpc/frame_codec.h"
 #include "proto/types/error_proto.h"
@@ -28,6 +29,7 @@ class MemberStream final : public RawStream {
   MemberStream(const ServiceContext* context, rpc::CallSeries* calls,
                grpc::CallbackServerContext* call)
       : RawStream(context->streams, context->held, calls, call),
+        context_(context),
         router_(context->groups),
         id_(context->streams->NewId()),
         host_(HostOfPeer(call->peer())) {}
@@ -104,7 +106,10 @@ class MemberStream final : public RawStream {
     router_->coordinator().Join(
         id_, std::move(frame), host_,
         [weak = std::weak_ptr(Self())](const v1::JoinSessionResponse& reply) {
-          if (const auto self = weak.lock()) self->Send(reply);
+          const auto self = weak.lock();
+          if (self == nullptr) return;
+          if (reply.has_failed()) return self->Fail(FromProto(reply.failed()));
+          self->Send(reply);
         });
   }
 
@@ -131,7 +136,7 @@ class MemberStream final : public RawStream {
 
   void Fail(const absl::Status& why) {
     v1::JoinSessionResponse frame;
-    *frame.mutable_failed() = ToProto(why);
+    *frame.mutable_failed() = ToProto(ForCaller(*context_, why));
     Send(frame);
   }
 
@@ -166,6 +171,7 @@ class MemberStream final : public RawStream {
     return true;
   }
 
+  const ServiceContext* const context_;
   GroupRouter* const router_;
   const group::SessionId id_;
   const std::string host_;

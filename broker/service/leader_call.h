@@ -25,6 +25,7 @@
 #include "absl/status/statusor.h"
 #include "broker/access/topic_lookup.h"
 #include "broker/replication/partition.h"
+#include "broker/service/listener_addresses.h"
 #include "broker/service/service_context.h"
 #include "client/rpc/status_bridge.h"
 #include "proto/types/error.h"
@@ -49,7 +50,8 @@ class LeaderCall : public std::enable_shared_from_this<
     // Sets the result. Until then, the entry says that the broker has stopped.
     void Set(const absl::Status& status) const {
       entry->clear_error();
-      if (!status.ok()) *entry->mutable_error() = ToProto(status);
+      if (!status.ok())
+        *entry->mutable_error() = ToProto(ForCaller(*call->context_, status));
     }
   };
   using Act = std::function<void(Part)>;

@@ -6,6 +6,7 @@
 #include "broker/access/partition_reader.h"
 #include "broker/access/topic_lookup.h"
 #include "broker/service/leader_call.h"
+#include "broker/service/listener_addresses.h"
 #include "proto/types/error_proto.h"
 #include "proto/types/status_macros.h"
 
@@ -80,7 +81,8 @@ absl::Status ListOffsets(const ServiceContext& context,
         FindPartition(*context.table, image, *topic, partition);
     const absl::Status described =
         found.ok() ? Describe(**found, offsets) : found.status();
-    if (!described.ok()) *offsets->mutable_error() = ToProto(described);
+    if (!described.ok())
+      *offsets->mutable_error() = ToProto(ForCaller(context, described));
   }
   return absl::OkStatus();
 }

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "broker/access/topic_lookup.h"
+#include "broker/service/listener_addresses.h"
 #include "proto/types/error_proto.h"
 #include "proto/types/status_macros.h"
 
@@ -50,7 +51,8 @@ absl::Status OffsetsForTimes(const ServiceContext& context,
     found->set_partition(partition);
     const absl::Status status =
         Find(context, image, *topic, request.timestamp_ms(), found);
-    if (!status.ok()) *found->mutable_error() = ToProto(status);
+    if (!status.ok())
+      *found->mutable_error() = ToProto(ForCaller(context, status));
   }
   return absl::OkStatus();
 }

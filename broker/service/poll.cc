@@ -14,6 +14,7 @@
 #include "broker/access/read_wait.h"
 #include "broker/access/topic_lookup.h"
 #include "broker/service/group_router.h"
+#include "broker/service/listener_addresses.h"
 #include "client/rpc/status_bridge.h"
 #include "proto/types/error.h"
 #include "proto/types/error_proto.h"
@@ -187,7 +188,8 @@ class PollCall : public grpc::ServerUnaryReactor,
             &place, bytes_left_ / static_cast<int64_t>(places_.size() - i),
             part);
       }
-      if (!place.error.ok()) *part->mutable_error() = ToProto(place.error);
+      if (!place.error.ok())
+        *part->mutable_error() = ToProto(ForCaller(*context_, place.error));
       something |= !place.error.ok();
     }
     // Then the rest for partitions with more records.
@@ -234,7 +236,7 @@ class PollCall : public grpc::ServerUnaryReactor,
     loop_->Cancel(timer_);
     // Some readers may contain batches that did not fit in the response.
     places_.clear();
-    Finish(rpc::ToGrpc(status));
+    Finish(rpc::ToGrpc(ForCaller(*context_, status)));
   }
 
   const ServiceContext* const context_;

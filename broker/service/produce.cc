@@ -12,6 +12,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/synchronization/mutex.h"
 #include "broker/replication/produced_batch.h"
+#include "broker/service/listener_addresses.h"
 #include "client/rpc/status_bridge.h"
 #include "proto/types/error.h"
 #include "proto/types/error_proto.h"
@@ -80,7 +81,7 @@ class ProduceCall : public grpc::ServerUnaryReactor,
       // The whole response contains at most as many refused records as one
       // error may.
       v1::Error* error = result.mutable_error();
-      *error = ToProto(receipt.status());
+      *error = ToProto(ForCaller(*context_, receipt.status()));
       LimitRecordErrors(std::max(1, record_errors_left_), error);
       record_errors_left_ -= error->records_size();
       return;

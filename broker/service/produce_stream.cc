@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "broker/service/listener_addresses.h"
 #include "proto/types/error.h"
 #include "proto/types/error_proto.h"
 #include "proto/types/status_macros.h"
@@ -168,7 +169,7 @@ void ProduceStream::FailBatch(uint64_t ticket, const Destination& destination,
   failure.set_topic(destination.topic);
   failure.set_topic_id(destination.topic_id);
   failure.set_partition(destination.partition);
-  *failure.mutable_error() = ToProto(why);
+  *failure.mutable_error() = ToProto(ForCaller(*context_, why));
   absl::MutexLock lock(&mutex_);
   ledger_.Fail(SequenceOf(ticket), std::move(failure));
 }
@@ -185,7 +186,7 @@ void ProduceStream::Answer(uint64_t ticket,
   v1::ProduceFailure failure;
   failure.set_topic_id(key.topic.ToString());
   failure.set_partition(key.partition.value());
-  *failure.mutable_error() = ToProto(receipt.status());
+  *failure.mutable_error() = ToProto(ForCaller(*context_, receipt.status()));
   ledger_.Fail(SequenceOf(ticket), std::move(failure));
 }
 

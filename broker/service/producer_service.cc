@@ -5,6 +5,7 @@
 #include "broker/access/producer_lookup.h"
 #include "broker/access/topic_lookup.h"
 #include "broker/service/init_producer.h"
+#include "broker/service/listener_addresses.h"
 #include "broker/service/produce.h"
 #include "broker/service/produce_stream.h"
 #include "client/rpc/status_bridge.h"
@@ -16,7 +17,7 @@ namespace {
 
 // Finishes the call when its last owner is destroyed, also if a loop stops.
 struct DescribeCall {
-  ~DescribeCall() { reactor->Finish(rpc::ToGrpc(status)); }
+  ~DescribeCall() { reactor->Finish(rpc::ToGrpc(ForCaller(*context, status))); }
 
   void Answer(const FoundProducer& found) {
     status = found.status();
@@ -27,6 +28,7 @@ struct DescribeCall {
     response->set_last_offset((*found)->offset.value());
   }
 
+  const ServiceContext* context = nullptr;
   grpc::ServerUnaryReactor* reactor = nullptr;
   v1::DescribeProducerResponse* response = nullptr;
   absl::Status status =
@@ -86,6 +88,7 @@ grpc::ServerUnaryReactor* ProducerService::DescribeProducer(
     const v1::DescribeProducerRequest* request,
     v1::DescribeProducerResponse* response) {
   const auto call = std::make_shared<DescribeCall>();
+  call->context = context_;
   call->reactor = context->DefaultReactor();
   call->response = response;
   const absl::Status started =

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "client/serving/gate.h"
 #include "proto/types/error.h"
 
 namespace barnabas::broker {
@@ -16,6 +17,7 @@ class ReplicationService::Stream final : public RawStream {
       : RawStream(deps.context->streams, deps.context->held,
                   deps.context->metrics->follow_streams(), call),
         deps_(deps),
+        caller_(call),
         streams_(std::move(streams)) {}
 
   void Open() {
@@ -74,6 +76,9 @@ class ReplicationService::Stream final : public RawStream {
     if (finished_) return;
     const bool opened = feed_->follower().has_value();
     absl::Status status = feed_->OnMessage(message);
+    if (status.ok() && !opened) {
+      status = caller_.CheckIsNode(feed_->follower()->broker.value());
+    }
     if (status.ok() && !opened) status = ReplaceOlder();
     if (!status.ok()) return EndStream(status);
     ReadNext();
@@ -117,6 +122,7 @@ class ReplicationService::Stream final : public RawStream {
   }
 
   const Deps deps_;
+  const rpc::CallerIdentity caller_;
   const std::shared_ptr<Streams> streams_;
   std::shared_ptr<LeaderFeed> feed_;
   bool finished_ = false;

@@ -33,6 +33,9 @@ inline constexpr absl::Duration kHeartbeatMax = absl::Seconds(60);
 // Number of missed heartbeats after which a client counts as disconnected.
 inline constexpr int kHeartbeatsMissed = 3;
 
+inline constexpr char kClientListener[] = "client";
+inline constexpr char kExternalListener[] = "external";
+
 class GroupRouter;
 
 struct ServiceContext {
@@ -53,6 +56,8 @@ struct ServiceContext {
   // Identifies streams in logs and responses.
   std::string incarnation;
   GroupRouter* groups = nullptr;
+  // The listener on which the services answer.
+  std::string listener = kClientListener;
 };
 
 // Returns the heartbeat interval for a requested `wanted_ms` (0 for the

@@ -10,6 +10,7 @@
 #include "broker/access/partition_reader.h"
 #include "broker/access/read_wait.h"
 #include "broker/access/topic_lookup.h"
+#include "broker/service/listener_addresses.h"
 #include "client/rpc/status_bridge.h"
 #include "proto/types/error.h"
 #include "proto/types/error_proto.h"
@@ -124,7 +125,7 @@ class TailCall : public grpc::ServerWriteReactor<v1::TailResponse>,
     ending_.finished = true;
     if (waiting_ != nullptr) waiting_->Cancel();
     loop_->Cancel(timer_);
-    Finish(rpc::ToGrpc(ending_.status));
+    Finish(rpc::ToGrpc(ForCaller(*context_, ending_.status)));
   }
 
   // Creates the next message in response_, if there are records.
@@ -147,7 +148,8 @@ class TailCall : public grpc::ServerWriteReactor<v1::TailResponse>,
         response_.mutable_records()->set_topic(topic_);
         response_.mutable_records()->set_partition(
             reader.partition()->key().partition.value());
-        *response_.mutable_records()->mutable_error() = ToProto(read);
+        *response_.mutable_records()->mutable_error() =
+            ToProto(ForCaller(*context_, read));
         return;
       }
       // Continue with a reader that has batches in memory until none are left,

@@ -11,6 +11,7 @@
 #include "absl/base/thread_annotations.h"
 #include "absl/synchronization/mutex.h"
 #include "absl/time/time.h"
+#include "broker/service/listener_addresses.h"
 #include "client/rpc/status_bridge.h"
 #include "metadata/view/watch_view.h"
 #include "proto/types/error.h"
@@ -29,9 +30,9 @@ class WatchCall : public grpc::ServerWriteReactor<v1::WatchMetadataResponse>,
                   public std::enable_shared_from_this<WatchCall> {
  public:
   WatchCall(MetadataNotifier* board, OpenStreams* streams,
-            env::EventLoop* timers)
+            env::EventLoop* timers, const std::string& listener)
       : board_(board), streams_(streams), timers_(timers) {
-    options_.listener = "client";
+    options_.listener = listener;
   }
 
   void Begin(const v1::WatchMetadataRequest& request) {
@@ -178,6 +179,7 @@ class WatchCall : public grpc::ServerWriteReactor<v1::WatchMetadataResponse>,
     std::optional<v1::WatchMetadataResponse> frame = NextFrame();
     if (!frame.has_value()) return;
     outgoing_ = *std::move(frame);
+    NameAsClientEndpoints(outgoing_.mutable_brokers());
     Write();
   }
 
@@ -210,8 +212,8 @@ class WatchCall : public grpc::ServerWriteReactor<v1::WatchMetadataResponse>,
 
 grpc::ServerWriteReactor<v1::WatchMetadataResponse>* StartWatch(
     MetadataNotifier* board, OpenStreams* streams, env::EventLoop* timers,
-    const v1::WatchMetadataRequest& request) {
-  auto call = std::make_shared<WatchCall>(board, streams, timers);
+    const std::string& listener, const v1::WatchMetadataRequest& request) {
+  auto call = std::make_shared<WatchCall>(board, streams, timers, listener);
   call->Begin(request);
   return call.get();
 }

@@ -13,6 +13,8 @@
 
 #include <grpcpp/support/server_callback.h>
 
+#include <string>
+
 #include "barnabas/v1/discovery.pb.h"
 #include "broker/service/metadata_notifier.h"
 #include "broker/service/open_streams.h"
@@ -23,7 +25,7 @@ namespace barnabas::broker {
 // The reactor deletes itself. `timers` runs its heartbeats.
 grpc::ServerWriteReactor<v1::WatchMetadataResponse>* StartWatch(
     MetadataNotifier* board, OpenStreams* streams, env::EventLoop* timers,
-    const v1::WatchMetadataRequest& request);
+    const std::string& listener, const v1::WatchMetadataRequest& request);
 
 }  // namespace barnabas::broker
 

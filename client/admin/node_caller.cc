@@ -7,6 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
 #include "absl/synchronization/notification.h"
+#include "client/channels.h"
 #include "client/rpc/backoff.h"
 #include "client/rpc/status_bridge.h"
 #include "client/rpc/unary_call.h"
@@ -68,7 +69,7 @@ absl::Status Unreachable(const std::string& endpoint) {
 NodeCaller::NodeCaller(const ClientOptions& options,
                        std::vector<std::string> endpoints)
     : options_(options),
-      channels_(options.client_name),
+      channels_(OpenChannels(options)),
       seed_(env::RandomSeed()),
       endpoints_(std::move(endpoints)) {}
 
@@ -80,7 +81,8 @@ void NodeCaller::Pause(absl::Duration duration) {
 absl::Status NodeCaller::TryOnce(const std::string& endpoint, CallKind kind,
                                  absl::Duration timeout,
                                  const Attempt& attempt) {
-  const std::shared_ptr<grpc::Channel> channel = channels_.Get(endpoint);
+  if (!channels_.ok()) return channels_.status();
+  const std::shared_ptr<grpc::Channel> channel = (*channels_)->Get(endpoint);
   // Connect separately, so that a failed call was certainly sent.
   if (!channel->WaitForConnected(
           DeadlineAfter(std::min(kConnectFor, timeout)))) {
@@ -157,6 +159,7 @@ absl::Status NodeCaller::Call(CallKind kind, const Attempt& attempt) {
 
 absl::Status NodeCaller::Call(CallKind kind, const Attempt& attempt,
                               absl::Duration silence_max) {
+  if (!channels_.ok()) return channels_.status();
   const absl::Duration begin = clock_.Monotonic();
   const rpc::BackoffRange range{options_.backoff_first, options_.backoff_max};
   const int endpoints = [this] {
@@ -176,7 +179,7 @@ absl::Status NodeCaller::Call(CallKind kind, const Attempt& attempt,
     if (attempts > 0 && attempts % endpoints == 0) silence_max *= 2;
     const bool may_wait = endpoints == 1 || silence_max >= left;
     const absl::Status status =
-        others_remain && !ConnectOnce(channels_.Get(endpoint).get(),
+        others_remain && !ConnectOnce((*channels_)->Get(endpoint).get(),
                                       std::min(kConnectFor, left))
             ? Unreachable(endpoint)
             : TryOnce(endpoint, kind, may_wait ? left : silence_max, attempt);

@@ -25,6 +25,7 @@
 
 #include "absl/base/thread_annotations.h"
 #include "absl/status/status.h"
+#include "absl/status/statusor.h"
 #include "absl/synchronization/mutex.h"
 #include "absl/time/time.h"
 #include "client/client_options.h"
@@ -74,7 +75,8 @@ class NodeCaller {
   void SelectNextNode(const std::string& endpoint, const absl::Status& status);
 
   const ClientOptions options_;
-  rpc::ChannelPool channels_;
+  // With unusable TLS files, every call returns this error.
+  const absl::StatusOr<std::shared_ptr<rpc::ChannelPool>> channels_;
   const env::SystemClock clock_;
   const uint64_t seed_;
 

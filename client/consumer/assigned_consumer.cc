@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "client/channels.h"
 #include "client/first_contact_waiter.h"
 #include "proto/types/error.h"
 #include "proto/types/limits.h"
@@ -76,15 +77,14 @@ struct ConsumerThread {
 class StandaloneConsumer final : public ConsumerThread,
                                  public AssignedConsumer {
  public:
-  explicit StandaloneConsumer(const ConsumerOptions& options)
-      : AssignedConsumer(
-            options,
-            {std::make_shared<rpc::ChannelPool>(options.client.client_name),
-             loop,
-             [waiter = &contact](const absl::Status& status) {
-               waiter->Notify(status);
-             },
-             nullptr}) {}
+  StandaloneConsumer(const ConsumerOptions& options,
+                     std::shared_ptr<rpc::ChannelPool> channels)
+      : AssignedConsumer(options,
+                         {std::move(channels), loop,
+                          [waiter = &contact](const absl::Status& status) {
+                            waiter->Notify(status);
+                          },
+                          nullptr}) {}
 
   absl::Status Close() override {
     const absl::Status closed = AssignedConsumer::Close();
@@ -483,7 +483,9 @@ absl::Status CheckOptions(const ConsumerOptions& options) {
 absl::StatusOr<std::unique_ptr<Consumer>> Consumer::Create(
     const ConsumerOptions& options) {
   RETURN_IF_ERROR(CheckOptions(options));
-  auto consumer = std::make_unique<StandaloneConsumer>(options);
+  ASSIGN_OR_RETURN(auto channels, OpenChannels(options.client));
+  auto consumer =
+      std::make_unique<StandaloneConsumer>(options, std::move(channels));
   RETURN_IF_ERROR(
       consumer->contact.Wait(options.client.request_timeout, consumer->clock));
   return consumer;

@@ -10,6 +10,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "barnabas/v1/groups.grpc.pb.h"
+#include "client/channels.h"
 #include "client/first_contact_waiter.h"
 #include "client/group/group_reader.h"
 #include "client/rpc/unary_call.h"
@@ -41,7 +42,8 @@ absl::Status CalledByCallback() {
 
 class BlockingGroupConsumer final : public GroupConsumer {
  public:
-  explicit BlockingGroupConsumer(const GroupConsumerOptions& options);
+  BlockingGroupConsumer(const GroupConsumerOptions& options,
+                        std::shared_ptr<rpc::ChannelPool> channels);
   ~BlockingGroupConsumer() override;
 
   absl::Status WaitForContact() {
@@ -139,10 +141,10 @@ class BlockingGroupConsumer final : public GroupConsumer {
 };
 
 BlockingGroupConsumer::BlockingGroupConsumer(
-    const GroupConsumerOptions& options)
+    const GroupConsumerOptions& options,
+    std::shared_ptr<rpc::ChannelPool> channels)
     : options_(options),
-      channels_(std::make_shared<rpc::ChannelPool>(
-          options.consumer.client.client_name)),
+      channels_(std::move(channels)),
       loop_(std::make_shared<env::ThreadEventLoop>(
           env::ThreadEventLoop::Options{&clock_, "consumer"})),
       auto_commit_at_(clock_.Monotonic() + options.auto_commit_interval) {
@@ -399,7 +401,9 @@ void BlockingGroupConsumer::Stop() {
 absl::StatusOr<std::unique_ptr<GroupConsumer>> GroupConsumer::Create(
     const GroupConsumerOptions& options) {
   RETURN_IF_ERROR(CheckOptions(options));
-  auto consumer = std::make_unique<BlockingGroupConsumer>(options);
+  ASSIGN_OR_RETURN(auto channels, OpenChannels(options.consumer.client));
+  auto consumer =
+      std::make_unique<BlockingGroupConsumer>(options, std::move(channels));
   RETURN_IF_ERROR(consumer->WaitForContact());
   return consumer;
 }

@@ -7,6 +7,7 @@
 #include "absl/base/thread_annotations.h"
 #include "absl/strings/str_cat.h"
 #include "absl/synchronization/mutex.h"
+#include "client/channels.h"
 #include "client/first_contact_waiter.h"
 #include "client/producer/flush_tracker.h"
 #include "client/producer/memory_budget.h"
@@ -64,7 +65,7 @@ class StreamProducer final : public Producer {
 
   ~StreamProducer() override { Close(options_.delivery_timeout).IgnoreError(); }
 
-  absl::Status Start();
+  absl::Status Start(std::shared_ptr<rpc::ChannelPool> channels);
 
   absl::Status Send(const ProducerRecord& record,
                     DeliveryCallback callback) override {
@@ -138,11 +139,10 @@ TopicTable::Options StreamProducer::TopicOptions() {
   return options;
 }
 
-absl::Status StreamProducer::Start() {
+absl::Status StreamProducer::Start(std::shared_ptr<rpc::ChannelPool> channels) {
   Sender::Deps deps;
   deps.options = options_;
-  deps.channels =
-      std::make_shared<rpc::ChannelPool>(options_.client.client_name);
+  deps.channels = std::move(channels);
   deps.loop = loop_;
   deps.seed = env::RandomSeed();
   deps.topics = &topics_;
@@ -367,8 +367,9 @@ absl::Status Check(const ProducerOptions& options) {
 absl::StatusOr<std::unique_ptr<Producer>> Producer::Create(
     const ProducerOptions& options) {
   RETURN_IF_ERROR(Check(options));
+  ASSIGN_OR_RETURN(auto channels, OpenChannels(options.client));
   auto producer = std::make_unique<StreamProducer>(options);
-  const absl::Status status = producer->Start();
+  const absl::Status status = producer->Start(std::move(channels));
   if (!status.ok()) {
     producer->Close(absl::ZeroDuration()).IgnoreError();
     return status;

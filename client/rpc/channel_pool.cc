@@ -11,6 +11,7 @@
 
 #include <utility>
 
+#include "client/rpc/channel_tls.h"
 #include "proto/types/limits.h"
 
 namespace barnabas::rpc {
@@ -80,19 +81,36 @@ grpc::ChannelArguments ArgumentsFor(const std::string& agent) {
 
 }  // namespace
 
-ChannelPool::ChannelPool(std::string agent) : agent_(std::move(agent)) {
+ChannelPool::ChannelPool(std::string agent, std::shared_ptr<ChannelTls> tls)
+    : agent_(std::move(agent)), tls_(std::move(tls)) {
   KeepCallbackThreads();
 }
 
 std::shared_ptr<grpc::Channel> ChannelPool::Get(const std::string& endpoint) {
   absl::MutexLock lock(&mutex_);
-  std::shared_ptr<grpc::Channel>& channel = channels_[endpoint];
-  if (channel == nullptr || channel->GetState(/*try_to_connect=*/false) ==
-                                GRPC_CHANNEL_TRANSIENT_FAILURE) {
-    channel = grpc::CreateCustomChannel(
-        endpoint, grpc::InsecureChannelCredentials(), ArgumentsFor(agent_));
-  }
-  return channel;
+  Entry& entry = channels_[endpoint];
+  const grpc_connectivity_state state =
+      entry.channel == nullptr
+          ? GRPC_CHANNEL_IDLE
+          : entry.channel->GetState(/*try_to_connect=*/false);
+  const bool usable =
+      state == GRPC_CHANNEL_READY || state == GRPC_CHANNEL_CONNECTING;
+  const auto newest = tls_ == nullptr ? nullptr : tls_->Current(!usable);
+  // A changed certificate does not replace a connection, because the other side
+  // may not know its CA yet.
+  if (usable && (newest == nullptr ||
+                 newest->trust_epoch == entry.credentials->trust_epoch))
+    return entry.channel;
+  const grpc::ChannelArguments arguments = ArgumentsFor(agent_);
+  entry.credentials = newest;
+  entry.channel =
+      newest != nullptr
+          ? tls_->MakeChannel(endpoint, *newest, arguments)
+          : grpc::CreateCustomChannel(
+                endpoint, grpc::InsecureChannelCredentials(), arguments);
+  // From now on, an idle channel is one that has lost its connection.
+  entry.channel->GetState(/*try_to_connect=*/true);
+  return entry.channel;
 }
 
 void ChannelPool::Forget(const std::string& endpoint) {
@@ -100,7 +118,7 @@ void ChannelPool::Forget(const std::string& endpoint) {
   absl::MutexLock lock(&mutex_);
   const auto found = channels_.find(endpoint);
   if (found == channels_.end()) return;
-  dropped = std::move(found->second);
+  dropped = std::move(found->second.channel);
   channels_.erase(found);
 }
 

@@ -2,13 +2,15 @@
 //
 // All channels have the same settings: messages up to kMessageBytesMax, no gRPC
 // compression, keepalive, no proxies, fast reconnection. Different pools share
-// no connections, so bulk traffic of one does not delay another. Creating a
-// channel does not connect. Thread-safe.
+// no connections, so bulk traffic of one does not delay another. A new
+// channel begins to connect. Thread-safe.
 //
 // The same endpoint ("host:port") returns the same channel until Forget, or
-// until the channel fails to connect. A new channel resolves the name
-// immediately, whereas the old one would wait up to two minutes before it tries
-// an unknown name again.
+// until the channel fails to connect or loses its connection. A new channel
+// resolves the name immediately. The old one would first try the former address
+// of a node, and wait up to two minutes before it tries an unknown name again.
+// With TLS, changed certificates apply to the next connection; one that exists
+// stays in use unless a CA was removed.
 #ifndef BARNABAS_CLIENT_RPC_CHANNEL_POOL_H_
 #define BARNABAS_CLIENT_RPC_CHANNEL_POOL_H_
 
@@ -21,12 +23,20 @@
 #include "absl/container/flat_hash_map.h"
 #include "absl/synchronization/mutex.h"
 
+namespace barnabas::tls {
+struct Credentials;
+}  // namespace barnabas::tls
+
 namespace barnabas::rpc {
+
+class ChannelTls;
 
 class ChannelPool {
  public:
   // `agent` is the first part of the user agent, for example "barnabas-cpp".
-  explicit ChannelPool(std::string agent);
+  // Without `tls`, the channels use plaintext.
+  explicit ChannelPool(std::string agent,
+                       std::shared_ptr<ChannelTls> tls = nullptr);
 
   std::shared_ptr<grpc::Channel> Get(const std::string& endpoint);
 
@@ -35,11 +45,16 @@ class ChannelPool {
   void Forget(const std::string& endpoint);
 
  private:
+  struct Entry {
+    std::shared_ptr<grpc::Channel> channel;
+    std::shared_ptr<const tls::Credentials> credentials;
+  };
+
   const std::string agent_;
+  const std::shared_ptr<ChannelTls> tls_;
 
   absl::Mutex mutex_;
-  absl::flat_hash_map<std::string, std::shared_ptr<grpc::Channel>> channels_
-      ABSL_GUARDED_BY(mutex_);
+  absl::flat_hash_map<std::string, Entry> channels_ ABSL_GUARDED_BY(mutex_);
 };
 
 }  // namespace barnabas::rpc

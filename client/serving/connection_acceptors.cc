@@ -42,13 +42,18 @@ class PendingConnection {
 
 }  // namespace
 
-ConnectionAcceptors::ConnectionAcceptors(const std::string& name,
-                                         grpc::ServerBuilder* builder) {
+ConnectionAcceptors::ConnectionAcceptors(
+    const std::string& name, grpc::ServerBuilder* builder,
+    const std::function<std::shared_ptr<grpc::ServerCredentials>()>& tls) {
+  const auto add = [builder](auto credentials) {
+    return builder->experimental().AddExternalConnectionAcceptor(
+        grpc::ServerBuilder::experimental_type::ExternalConnectionType::FROM_FD,
+        std::move(credentials));
+  };
   int number = 0;
   for (AcceptorThread& entrance : entrances_) {
-    entrance.acceptor = builder->experimental().AddExternalConnectionAcceptor(
-        grpc::ServerBuilder::experimental_type::ExternalConnectionType::FROM_FD,
-        grpc::InsecureServerCredentials());
+    entrance.acceptor = add(grpc::InsecureServerCredentials());
+    if (tls) entrance.tls_acceptor = add(tls());
     entrance.loop =
         std::make_unique<env::ThreadEventLoop>(env::ThreadEventLoop::Options{
             .clock = &clock_,
@@ -57,18 +62,22 @@ ConnectionAcceptors::ConnectionAcceptors(const std::string& name,
   }
 }
 
-void ConnectionAcceptors::AddConnection(int descriptor) {
+void ConnectionAcceptors::AddConnection(
+    int descriptor, std::optional<tls::HandshakeWatch::Events> handshake) {
   AcceptorThread* entrance =
       &*std::min_element(entrances_.begin(), entrances_.end(),
                          [](const AcceptorThread& a, const AcceptorThread& b) {
                            return a.callers.load() < b.callers.load();
                          });
   [[maybe_unused]] const bool taken = entrance->loop->Post(
-      [entrance,
+      [entrance, handshake = std::move(handshake),
        caller = PendingConnection(descriptor, &entrance->callers)]() mutable {
         Acceptor::NewConnectionParameters parameters;
         parameters.fd = caller.Release();
-        entrance->acceptor->HandleNewConnection(&parameters);
+        if (!handshake.has_value())
+          return entrance->acceptor->HandleNewConnection(&parameters);
+        const tls::HandshakeWatch watch(*std::move(handshake));
+        entrance->tls_acceptor->HandleNewConnection(&parameters);
       });
 }
 

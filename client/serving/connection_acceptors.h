@@ -18,12 +18,15 @@
 #include <array>
 #include <atomic>
 #include <cstdint>
+#include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 
 #include "proto/types/limits.h"
 #include "storage/env/system_clock.h"
 #include "storage/env/thread_event_loop.h"
+#include "storage/env/tls/handshake_watch.h"
 
 namespace barnabas::rpc {
 
@@ -33,17 +36,23 @@ class ConnectionAcceptors {
   static constexpr int32_t kWaitingMax = kConnectionsMax;
 
   // Adds the acceptors to a server that is being built. `name` is the name of
-  // the threads.
-  ConnectionAcceptors(const std::string& name, grpc::ServerBuilder* builder);
+  // the threads. `tls` makes the credentials of one acceptor; it is empty
+  // without TLS.
+  ConnectionAcceptors(
+      const std::string& name, grpc::ServerBuilder* builder,
+      const std::function<std::shared_ptr<grpc::ServerCredentials>()>& tls);
 
-  // Takes ownership of a connected file descriptor.
-  void AddConnection(int descriptor);
+  // Takes ownership of a connected file descriptor. With `handshake`, the
+  // connection uses TLS.
+  void AddConnection(int descriptor,
+                     std::optional<tls::HandshakeWatch::Events> handshake);
 
  private:
   using Acceptor = grpc::experimental::ExternalConnectionAcceptor;
 
   struct AcceptorThread {
     std::unique_ptr<Acceptor> acceptor;
+    std::unique_ptr<Acceptor> tls_acceptor;
     // Connections that gRPC has not taken yet.
     std::atomic<int32_t> callers = 0;
     std::unique_ptr<env::ThreadEventLoop> loop;

@@ -3,17 +3,24 @@
 #include <fcntl.h>
 #include <glog/logging.h>
 #include <grpc/grpc.h>
+#include <grpc/support/log.h>
 #include <grpcpp/ext/proto_server_reflection_plugin.h>
 #include <grpcpp/health_check_service_interface.h>
 #include <grpcpp/server.h>
 #include <grpcpp/server_builder.h>
 #include <grpcpp/support/server_interceptor.h>
 
+#include <algorithm>
+#include <map>
 #include <mutex>
 #include <utility>
+#include <vector>
 
+#include "absl/synchronization/mutex.h"
 #include "client/serving/connection_acceptors.h"
 #include "client/serving/connection_watch.h"
+#include "client/serving/gate.h"
+#include "client/serving/server_credentials.h"
 #include "client/serving/socket_counts.h"
 #include "grpc/health/v1/health.pb.h"
 #include "proto/types/error.h"
@@ -37,6 +44,54 @@ constexpr char kHttp1Answer[] =
     "are on the http listener.\n";
 // Maximum size of a call's metadata, enough for tokens and traces.
 constexpr int kMetadataBytesMax = 16 * 1024;
+// The memory of an idle connection, as measured.
+constexpr int64_t kPlaintextConnectionBytes = 16 * kKiB;
+constexpr int64_t kTlsConnectionBytes = 100 * kKiB;
+// The connections of a removed CA are closed within this time.
+constexpr int kRevocationSeconds = 10;
+
+// gRPC logs an error for each bad client. Each of its statements therefore logs
+// at most one error a minute.
+void LogGrpcLine(gpr_log_func_args* line) {
+  struct Limit {
+    env::SystemClock clock;
+    absl::Mutex mutex;
+    std::map<std::pair<const char*, int>, absl::Duration> next;
+  };
+  static auto* const limit = new Limit;
+  if (line->severity != GPR_LOG_SEVERITY_ERROR) {
+    google::LogMessage(line->file, line->line).stream() << line->message;
+    return;
+  }
+  absl::MutexLock lock(&limit->mutex);
+  absl::Duration& next = limit->next[{line->file, line->line}];
+  if (limit->clock.Monotonic() < next) return;
+  next = limit->clock.Monotonic() + absl::Minutes(1);
+  google::LogMessage(line->file, line->line, google::GLOG_WARNING).stream()
+      << "gRPC: " << line->message;
+}
+
+int32_t ConnectionsMax(const ListenerOptions& options) {
+  const int64_t each = options.security.certificates == nullptr
+                           ? kPlaintextConnectionBytes
+                           : kTlsConnectionBytes;
+  const int64_t in_process = env::MemoryLimitBytes() / 4 / each;
+  return static_cast<int32_t>(std::min<double>(
+      options.connections_max,
+      static_cast<double>(in_process) * options.connection_memory_share));
+}
+
+// Returns null if anybody may call all services.
+std::shared_ptr<Gate> GateFor(const ListenerOptions& options,
+                              std::shared_ptr<env::RefusalLog> refusals) {
+  std::vector<std::string> names;
+  for (const ServedService& served : options.services) {
+    if (served.nodes_only) names.push_back(served.name);
+  }
+  if (names.empty()) return nullptr;
+  return std::make_shared<Gate>(options.security.cluster_id, names,
+                                std::move(refusals));
+}
 
 // Debian's gRPC registers its health service without a descriptor, so
 // reflection could not describe it. Referring to our descriptor links it.
@@ -50,6 +105,7 @@ void InitPlugins() {
     // Never shut down, because the last shutdown of gRPC may wait up to ten
     // seconds for a poller with a client that does not read.
     grpc_init();
+    gpr_set_log_function(LogGrpcLine);
     LinkHealthDescriptor();
     grpc::EnableDefaultHealthCheckService(true);
     grpc::reflection::InitProtoReflectionServerBuilderPlugin();
@@ -90,9 +146,13 @@ void SetKeepalive(const Keepalive& keepalive, grpc::ServerBuilder* builder) {
 class GrpcListener final : public Listener {
  public:
   GrpcListener(const ListenerOptions& options,
-               std::unique_ptr<env::TcpAcceptor> acceptor)
+               std::unique_ptr<env::TcpAcceptor> acceptor,
+               std::shared_ptr<env::RefusalLog> refusals)
       : name_(options.name),
         health_(options.health),
+        security_(options.security),
+        refusals_(std::move(refusals)),
+        gate_(GateFor(options, refusals_)),
         watch_(WatchDeps(options)),
         acceptor_(std::move(acceptor)) {}
 
@@ -101,7 +161,19 @@ class GrpcListener final : public Listener {
   absl::Status Build(const ListenerOptions& options) {
     InitPlugins();
     grpc::ServerBuilder builder;
-    entrances_ = std::make_unique<ConnectionAcceptors>(name_, &builder);
+    std::function<std::shared_ptr<grpc::ServerCredentials>()> credentials;
+    if (security_.certificates != nullptr) {
+      credentials = [this] {
+        return MakeServerCredentials(security_.certificates,
+                                     security_.client_certificates, gate_);
+      };
+      trust_epoch_ = security_.certificates->current()->trust_epoch;
+      trust_loop_ = std::make_unique<env::ThreadEventLoop>(
+          env::ThreadEventLoop::Options{&clock_, name_ + " trust"});
+      trust_loop_->PostAlways([this] { WatchTrust(); });
+    }
+    entrances_ =
+        std::make_unique<ConnectionAcceptors>(name_, &builder, credentials);
     SetBounds(options, &builder);
     SetKeepalive(options.keepalive, &builder);
     for (const ServedService& served : options.services) {
@@ -128,8 +200,8 @@ class GrpcListener final : public Listener {
       health_->Attach(server_->GetHealthCheckService());
     }
     acceptor_->Start(
-        [entrances = entrances_.get()](int descriptor) {
-          entrances->AddConnection(descriptor);
+        [this](int descriptor, const env::OpenConnection& connection) {
+          entrances_->AddConnection(descriptor, HandshakeOf(connection));
         },
         [this](const env::TrafficRound& round) {
           return watch_.OnRound(round);
@@ -147,6 +219,7 @@ class GrpcListener final : public Listener {
 
   void Shutdown(absl::Duration grace) override {
     acceptor_->StopAccepting();
+    if (trust_loop_ != nullptr) trust_loop_->Stop();
     if (server_ == nullptr || shut_) return;
     shut_ = true;
     if (health_ != nullptr && server_->GetHealthCheckService() != nullptr) {
@@ -160,9 +233,20 @@ class GrpcListener final : public Listener {
 
  private:
   ConnectionWatch::Deps WatchDeps(const ListenerOptions& options);
+  std::optional<tls::HandshakeWatch::Events> HandshakeOf(
+      const env::OpenConnection& connection) const;
+  void WatchTrust();
 
   const std::string name_;
   HealthRegistry* const health_;
+  const ListenerSecurity security_;
+  // Shared with handshakes, which may end later.
+  const std::shared_ptr<env::RefusalLog> refusals_;
+  const std::shared_ptr<Gate> gate_;
+  // With TLS, this loop closes the connections when a CA is removed.
+  const env::SystemClock clock_;
+  int64_t trust_epoch_ = 0;
+  std::unique_ptr<env::ThreadEventLoop> trust_loop_;
   // Accessed by the acceptor's thread only.
   SocketCounts counts_;
   ConnectionWatch watch_;
@@ -196,6 +280,36 @@ ConnectionWatch::Deps GrpcListener::WatchDeps(const ListenerOptions& options) {
   return deps;
 }
 
+std::optional<tls::HandshakeWatch::Events> GrpcListener::HandshakeOf(
+    const env::OpenConnection& connection) const {
+  if (!connection.tls) return std::nullopt;
+  tls::HandshakeWatch::Events events;
+  events.failed = [refusals = refusals_, peer = connection.peer](
+                      const std::string& cause) { refusals->Add(peer, cause); };
+  if (gate_ != nullptr) {
+    events.succeeded =
+        [gate = gate_, peer = connection.peer](const std::string& certificate) {
+          gate->OnHandshake(certificate, peer);
+        };
+  }
+  return events;
+}
+
+void GrpcListener::WatchTrust() {
+  trust_loop_->After(absl::Seconds(1), [this] { WatchTrust(); });
+  const int64_t epoch = security_.certificates->current()->trust_epoch;
+  if (std::exchange(trust_epoch_, epoch) == epoch) return;
+  std::vector<env::OpenConnection> open = acceptor_->Connections();
+  std::erase_if(open, [](const auto& each) { return !each.tls; });
+  LOG(INFO) << "A CA was removed, so listener " << name_ << " closes its "
+            << open.size() << " TLS connections within " << kRevocationSeconds
+            << " s.";
+  for (size_t i = 0; i < open.size(); ++i) {
+    trust_loop_->After(absl::Seconds(kRevocationSeconds) * i / open.size(),
+                       [this, id = open[i].id] { acceptor_->Shut(id); });
+  }
+}
+
 void GrpcListener::RegisterMetrics(env::Registry* registry) const {
   const env::Labels listener = {{"listener", name_}};
   registry->AddGaugeFunction(
@@ -213,6 +327,7 @@ void GrpcListener::RegisterMetrics(env::Registry* registry) const {
   refused("out_of_descriptors", [this] { return facts().out_of_descriptors; });
   refused("wrong_preface", [this] { return facts().wrong_preface; });
   refused("preface_timeout", [this] { return facts().preface_timeouts; });
+  refused("tls_handshake", [this] { return refusals_->count(); });
   refused("offender", [this] { return offenders(); });
 }
 
@@ -224,13 +339,17 @@ absl::StatusOr<std::unique_ptr<Listener>> Listener::Start(
   accept.name = options.name;
   accept.host = options.host;
   accept.port = options.port;
-  accept.connections_max = options.connections_max;
+  accept.connections_max = ConnectionsMax(options);
+  accept.plaintext = options.security.plaintext;
+  accept.tls = options.security.certificates != nullptr;
+  accept.refusals = std::make_shared<env::RefusalLog>(options.name);
   accept.preface = kPreface;
   accept.preface_timeout = options.handshake_timeout;
   accept.http1_answer = kHttp1Answer;
   ASSIGN_OR_RETURN(std::unique_ptr<env::TcpAcceptor> acceptor,
                    env::TcpAcceptor::Bind(accept));
-  auto listener = std::make_unique<GrpcListener>(options, std::move(acceptor));
+  auto listener = std::make_unique<GrpcListener>(options, std::move(acceptor),
+                                                 accept.refusals);
   RETURN_IF_ERROR(listener->Build(options));
   return listener;
 }

@@ -3,10 +3,13 @@
 // Debian's gRPC 1.51 stops accepting connections after one shortage of file
 // descriptors, decompresses messages without a limit, and keeps incomplete
 // connections. The listener therefore accepts connections itself
-// (env::TcpAcceptor), only keeps those that begin with the HTTP/2 preface,
-// disables gRPC compression, and limits messages, streams and handshakes. It
-// adds the health and reflection services. ConnectionWatch monitors what cannot
-// be limited in gRPC and closes harmful connections.
+// (env::TcpAcceptor), only keeps those that begin with the HTTP/2 preface or
+// TLS, disables gRPC compression, and limits messages, streams and handshakes.
+// It adds the health and reflection services. ConnectionWatch monitors what
+// cannot be limited in gRPC and closes harmful connections.
+//
+// When a CA is removed, all earlier TLS connections are closed, spread over ten
+// seconds. Those whose CA remains connect again.
 //
 // BrokerProcess and ControllerProcess create one per port. The owner calls
 // Start, Shutdown and the destructor; everything else is thread-safe. Services,
@@ -31,6 +34,7 @@
 #include "proto/types/limits.h"
 #include "storage/env/metrics.h"
 #include "storage/env/net/tcp_acceptor.h"
+#include "storage/env/tls/certificate_source.h"
 
 namespace grpc {
 class Server;
@@ -44,6 +48,17 @@ namespace barnabas::rpc {
 struct ServedService {
   std::string name;
   grpc::Service* service = nullptr;
+  // With TLS, only nodes of this cluster may call it (see Gate).
+  bool nodes_only = false;
+};
+
+struct ListenerSecurity {
+  // Null without TLS.
+  std::shared_ptr<const tls::CertificateSource> certificates;
+  bool plaintext = true;
+  // Whether TLS clients need a certificate.
+  bool client_certificates = false;
+  std::string cluster_id;
 };
 
 // A connection that is silent for `time` gets a ping and must answer within
@@ -54,11 +69,12 @@ struct Keepalive {
 };
 
 struct ListenerOptions {
-  // "client" or "peer", for logs.
+  // "client", "external" or "peer", for logs.
   std::string name;
   std::string host;
   int32_t port = 0;
   std::vector<ServedService> services;
+  ListenerSecurity security;
   // May be null.
   HealthRegistry* health = nullptr;
   // Memory that the services use for clients. May be null.
@@ -74,6 +90,9 @@ struct ListenerOptions {
   // Above this limit, the connections that use the most memory are closed. 0
   // means half of the memory of the machine or control group.
   int64_t memory_bytes_max = 0;
+  // Idle connections may use a quarter of the memory of the machine or control
+  // group. This listener gets this part of the quarter.
+  double connection_memory_share = 1;
   // For other settings, such as completion queues and generic services.
   std::function<void(grpc::ServerBuilder*)> extend;
 };

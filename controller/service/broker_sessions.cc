@@ -31,7 +31,8 @@ class BrokerSessions::Session final
       public SessionSink,
       public std::enable_shared_from_this<Session> {
  public:
-  explicit Session(BrokerSessions* owner) : owner_(owner), writer_(this) {
+  Session(BrokerSessions* owner, const rpc::CallerIdentity& caller)
+      : owner_(owner), caller_(caller), writer_(this) {
     ++owner_->open_;
   }
   ~Session() override { --owner_->open_; }
@@ -108,6 +109,11 @@ class BrokerSessions::Session final
         if (session_.has_value())
           return End(OutOfTurn("the broker has already registered"));
         registration_ = incoming_.register_();
+        if (const absl::Status allowed =
+                caller_.CheckIsNode(registration_.broker_id());
+            !allowed.ok()) {
+          return End(allowed);
+        }
         session_ =
             owner_->driver_->OpenSession(shared_from_this(), registration_);
         return;
@@ -142,6 +148,7 @@ class BrokerSessions::Session final
   }
 
   BrokerSessions* const owner_;
+  const rpc::CallerIdentity caller_;
   StreamWriter<Reactor, internal::v1::BrokerSessionResponse> writer_;
   // Keeps this object alive until gRPC has finished.
   std::shared_ptr<Session> self_;
@@ -162,7 +169,8 @@ BrokerSessions::BrokerSessions(env::EventLoop* loop, ActiveDriver* driver,
                                NodeDownProbe* probe)
     : loop_(loop), driver_(driver), probe_(probe) {}
 
-BrokerSessions::Reactor* BrokerSessions::Open() {
+BrokerSessions::Reactor* BrokerSessions::Open(
+    const rpc::CallerIdentity& caller) {
   if (open_ >= kSessionsMax) {
     class Refused final : public Reactor {
      public:
@@ -175,7 +183,7 @@ BrokerSessions::Reactor* BrokerSessions::Open() {
     };
     return new Refused;
   }
-  auto session = std::make_shared<Session>(this);
+  auto session = std::make_shared<Session>(this, caller);
   session->Begin();
   return session.get();
 }

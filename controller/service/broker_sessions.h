@@ -9,8 +9,9 @@
 // session of the ActiveController is closed exactly once.
 //
 // Errors: PROTOCOL_ERROR if the first frame is not `register`, or a later one
-// is; OVERLOADED beyond kSessionsMax; errors of the ActiveController. Each is
-// sent as a `failed` frame and as the status of the stream.
+// is; PERMISSION_DENIED with another node's certificate; OVERLOADED beyond
+// kSessionsMax; errors of the ActiveController. Each is sent as a `failed`
+// frame and as the status of the stream.
 #ifndef BARNABAS_CONTROLLER_SERVICE_BROKER_SESSIONS_H_
 #define BARNABAS_CONTROLLER_SERVICE_BROKER_SESSIONS_H_
 
@@ -20,6 +21,7 @@
 #include <cstdint>
 
 #include "barnabas/internal/v1/controller.pb.h"
+#include "client/serving/gate.h"
 #include "controller/service/active_driver.h"
 #include "controller/service/node_down_probe.h"
 #include "proto/types/limits.h"
@@ -37,7 +39,7 @@ class BrokerSessions {
   BrokerSessions(env::EventLoop* loop, ActiveDriver* driver,
                  NodeDownProbe* probe);
 
-  Reactor* Open();
+  Reactor* Open(const rpc::CallerIdentity& caller);
   int32_t open() const { return open_; }
 
  private:

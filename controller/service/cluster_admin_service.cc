@@ -1,6 +1,8 @@
 #include "controller/service/cluster_admin_service.h"
 
+#include <map>
 #include <optional>
+#include <string>
 #include <utility>
 
 #include "absl/status/status.h"
@@ -40,6 +42,16 @@ std::vector<view::VoterHealth> Others(quorum::MetadataQuorum* quorum) {
     voters.push_back(voter);
   }
   return voters;
+}
+
+std::map<NodeId, std::string> CertificateFaults(quorum::MetadataQuorum* quorum,
+                                                const QuorumPeers& peers) {
+  std::map<NodeId, std::string> faults;
+  for (const quorum::MemberFacts& member : quorum->members()->Describe()) {
+    faults[member.replica.key.id] =
+        peers.CertificateFaultOf(member.replica.key);
+  }
+  return faults;
 }
 
 // What brokers report in their heartbeats. Runs on the loop.
@@ -150,9 +162,10 @@ ClusterAdminService::Reactor* ClusterAdminService::CheckHealth(
     Context* context, const v1::CheckHealthRequest*,
     v1::CheckHealthResponse* response) {
   return WhereLeading(context, [this, response](Reactor* reactor) {
-    const view::HealthInputs inputs{Others(deps_.quorum),
-                                    Brokers(deps_.driver->core()),
-                                    deps_.losses->Describe(), VotersFeatures()};
+    const view::HealthInputs inputs{
+        Others(deps_.quorum), Brokers(deps_.driver->core()),
+        deps_.losses->Describe(), VotersFeatures(),
+        CertificateFaults(deps_.quorum, *deps_.peers)};
     // Not on the loop, so that elections do not wait for an iteration over all
     // partitions.
     const bool taken = deps_.workers->Run(

@@ -1,6 +1,7 @@
 #include "controller/service/controller_services.h"
 
 #include "barnabas/internal/v1/controller.grpc.pb.h"
+#include "client/serving/gate.h"
 #include "controller/service/admin_services.h"
 #include "controller/service/broker_sessions.h"
 #include "controller/service/change_log.h"
@@ -26,28 +27,28 @@ class ControllerService final
       : driver_(driver), sessions_(sessions), feeds_(feeds) {}
 
   BrokerSessions::Reactor* BrokerSession(
-      grpc::CallbackServerContext*) override {
-    return sessions_->Open();
+      grpc::CallbackServerContext* context) override {
+    return sessions_->Open(rpc::CallerIdentity(context));
   }
 
   MetadataFeeds::Reactor* FollowMetadata(
-      grpc::CallbackServerContext*,
+      grpc::CallbackServerContext* context,
       const internal::v1::FollowMetadataRequest* request) override {
-    return feeds_->Open(*request);
+    return feeds_->Open(*request, rpc::CallerIdentity(context));
   }
 
   grpc::ServerUnaryReactor* AllocateProducerIds(
       grpc::CallbackServerContext* context,
       const internal::v1::AllocateProducerIdsRequest* request,
       internal::v1::AllocateProducerIdsResponse* response) override {
-    return SubmitWrite(driver_, context, request, response);
+    return SubmitAsBroker(context, request, response);
   }
 
   grpc::ServerUnaryReactor* AlterPartitions(
       grpc::CallbackServerContext* context,
       const internal::v1::AlterPartitionsRequest* request,
       internal::v1::AlterPartitionsResponse* response) override {
-    return SubmitWrite(driver_, context, request, response);
+    return SubmitAsBroker(context, request, response);
   }
 
   grpc::ServerUnaryReactor* CreateOffsetsTopic(
@@ -58,6 +59,19 @@ class ControllerService final
   }
 
  private:
+  // Submits a request if the caller is the broker that it names.
+  template <typename Request, typename Response>
+  grpc::ServerUnaryReactor* SubmitAsBroker(grpc::CallbackServerContext* context,
+                                           const Request* request,
+                                           Response* response) {
+    const absl::Status allowed =
+        rpc::CheckCallerIsNode(context, request->broker_id());
+    if (allowed.ok()) return SubmitWrite(driver_, context, request, response);
+    grpc::ServerUnaryReactor* const reactor = context->DefaultReactor();
+    reactor->Finish(rpc::ToGrpc(allowed));
+    return reactor;
+  }
+
   ActiveDriver* const driver_;
   BrokerSessions* const sessions_;
   MetadataFeeds* const feeds_;
@@ -80,12 +94,14 @@ class RunningControllerServices final : public ControllerServices {
         cluster_({deps.loop, deps.workers, deps.driver, deps.quorum, deps.peers,
                   &losses_, deps.self}),
         quorum_({deps.loop, deps.driver, deps.quorum, deps.peers, deps.self,
-                 deps.cluster_id}) {}
+                 deps.cluster_id, deps.configured}) {}
 
   std::vector<rpc::ServedService> services() override {
     return {
-        {internal::v1::Controller::service_full_name(), &controller_},
-        {internal::v1::Quorum::service_full_name(), peers_},
+        {internal::v1::Controller::service_full_name(), &controller_,
+         /*nodes_only=*/true},
+        {internal::v1::Quorum::service_full_name(), peers_,
+         /*nodes_only=*/true},
         {v1::TopicAdmin::service_full_name(), &topics_},
         {v1::ConfigAdmin::service_full_name(), &config_},
         {v1::Discovery::service_full_name(), &discovery_},
@@ -99,6 +115,7 @@ class RunningControllerServices final : public ControllerServices {
     losses_.Start(driver_);
     feeds_.Start();
     watches_.Start();
+    quorum_.Start();
   }
 
   void Stop() override {

@@ -11,6 +11,7 @@
 
 #include <cstdint>
 #include <memory>
+#include <set>
 #include <vector>
 
 #include "client/serving/listener.h"
@@ -36,6 +37,8 @@ class ControllerServices {
     raft::ReplicaKey self;
     Uuid cluster_id;
     int64_t started_ms = 0;
+    // The ids in cluster.controllers.
+    std::set<NodeId> configured = {};
   };
 
   static std::unique_ptr<ControllerServices> Make(const Deps& deps);

@@ -7,6 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "client/rpc/status_bridge.h"
 #include "controller/service/stream_writer.h"
+#include "metadata/image/data_origin.h"
 #include "metadata/image/snapshot_bytes.h"
 #include "proto/types/error.h"
 #include "proto/types/status_macros.h"
@@ -65,9 +66,10 @@ class MetadataFeeds::Feed final : public Reactor,
         writer_(this),
         next_(request_.begin()) {}
 
-  void Begin() {
+  // Ends the stream if `allowed` is an error.
+  void Begin(const absl::Status& allowed) {
     self_ = shared_from_this();
-    Post([this] { Admit(); });
+    Post([this] { Admit(); }, allowed);
   }
 
   void OnWriteDone(bool ok) override {
@@ -206,9 +208,10 @@ void MetadataFeeds::EndAll(const absl::Status& status) {
 }
 
 MetadataFeeds::Reactor* MetadataFeeds::Open(
-    const internal::v1::FollowMetadataRequest& request) {
+    const internal::v1::FollowMetadataRequest& request,
+    const rpc::CallerIdentity& caller) {
   auto feed = std::make_shared<Feed>(this, request);
-  feed->Begin();
+  feed->Begin(caller.CheckIsNode(request.node_id()));
   return feed.get();
 }
 
@@ -233,6 +236,18 @@ absl::Status MetadataFeeds::Check(
                      ", not ", request.cluster_id()),
         "correct cluster.id or cluster.controllers in the node "
         "file");
+  }
+  RETURN_IF_ERROR(image::CheckFirstStartId(image, request.origin()));
+  // This image may be outdated, so only the registration refuses finally.
+  if (!image::CheckDataOrigin(image, BrokerId(request.node_id()),
+                              request.origin())
+           .ok()) {
+    return MakeError(
+        ErrorCode::kControllerNotAvailable,
+        absl::StrCat(
+            "this controller does not know the data directory of broker ",
+            request.node_id()),
+        "register first, or follow another controller");
   }
   const int64_t end = deps_.quorum->committed_end().value();
   if (request.begin() > end && !deps_.driver->leading()) {

@@ -9,10 +9,11 @@
 // Open is called on gRPC's threads, log reads run on workers, everything else
 // runs on the loop.
 //
-// Errors: INCONSISTENT_CLUSTER_ID; OFFSET_OUT_OF_RANGE (the follower is ahead
-// of the log, so it belongs to another cluster or the log was restored);
-// OVERLOADED; CONTROLLER_NOT_AVAILABLE (still replaying, or disconnected from
-// the quorum for some seconds); SHUTTING_DOWN.
+// Errors: PERMISSION_DENIED (another node's certificate);
+// INCONSISTENT_CLUSTER_ID (also for another first start); OFFSET_OUT_OF_RANGE
+// (the follower is ahead of the log, so it belongs to another cluster or the
+// log was restored); OVERLOADED; CONTROLLER_NOT_AVAILABLE (still replaying, or
+// disconnected from the quorum for some seconds); SHUTTING_DOWN.
 #ifndef BARNABAS_CONTROLLER_SERVICE_METADATA_FEEDS_H_
 #define BARNABAS_CONTROLLER_SERVICE_METADATA_FEEDS_H_
 
@@ -23,6 +24,7 @@
 #include <set>
 
 #include "barnabas/internal/v1/controller.pb.h"
+#include "client/serving/gate.h"
 #include "controller/service/active_driver.h"
 #include "proto/types/limits.h"
 #include "proto/types/units.h"
@@ -52,7 +54,8 @@ class MetadataFeeds {
   // Ends all streams with SHUTTING_DOWN.
   void Stop();
 
-  Reactor* Open(const internal::v1::FollowMetadataRequest& request);
+  Reactor* Open(const internal::v1::FollowMetadataRequest& request,
+                const rpc::CallerIdentity& caller);
 
   // Number of open streams. Call on the loop.
   size_t open() const { return feeds_.size(); }

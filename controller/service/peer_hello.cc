@@ -68,4 +68,14 @@ absl::StatusOr<raft::ReplicaKey> CheckHello(
   return *from;
 }
 
+std::optional<Uuid> OtherDirectoryIn(const PeerIdentity& self,
+                                     const internal::v1::PeerHello& hello) {
+  const std::optional<raft::ReplicaKey> to = quorum::FromProto(hello.to());
+  if (hello.cluster_id() != self.cluster_id.ToString() || !to.has_value() ||
+      to->id != self.key.id || *to == self.key) {
+    return std::nullopt;
+  }
+  return to->directory;
+}
+
 }  // namespace barnabas::controller

@@ -8,6 +8,8 @@
 #ifndef BARNABAS_CONTROLLER_SERVICE_PEER_HELLO_H_
 #define BARNABAS_CONTROLLER_SERVICE_PEER_HELLO_H_
 
+#include <optional>
+
 #include "absl/status/statusor.h"
 #include "barnabas/internal/v1/raft.pb.h"
 #include "metadata/raft/voter_set.h"
@@ -27,6 +29,11 @@ internal::v1::PeerFrame HelloTo(const PeerIdentity& self,
 // Returns the sender if the hello is valid for this node.
 absl::StatusOr<raft::ReplicaKey> CheckHello(
     const PeerIdentity& self, const internal::v1::PeerHello& hello);
+
+// Returns the directory that the sender expects, if the hello is for this
+// cluster and node id, but for another directory.
+std::optional<Uuid> OtherDirectoryIn(const PeerIdentity& self,
+                                     const internal::v1::PeerHello& hello);
 
 }  // namespace barnabas::controller
 

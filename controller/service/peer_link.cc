@@ -15,6 +15,9 @@ namespace barnabas::controller {
 namespace {
 
 constexpr char kMethod[] = "/barnabas.internal.v1.Quorum/Peer";
+// ReconnectNow leaves a younger attempt alone, so that two controllers do not
+// restart each other's attempts.
+constexpr absl::Duration kDialPatience = absl::Milliseconds(300);
 
 }  // namespace
 
@@ -45,7 +48,12 @@ void PeerLink::Dial() {
 }
 
 void PeerLink::ReconnectNow() {
-  if (retry_timer_ == 0) return;
+  if (connected_) return;
+  // An older attempt may wait for an address that the peer no longer has.
+  const bool dialling = retry_timer_ == 0;
+  if (dialling && deps_.loop->clock().Monotonic() - heard_ < kDialPatience) {
+    return;
+  }
   CancelTimers();
   attempt_ = 0;
   // The channel may be in its own backoff.
@@ -102,6 +110,8 @@ absl::Status PeerLink::Take(const internal::v1::PeerFrame& frame) {
       deps_.events->OnLinkMessage(peer_.key, frame.message());
       return absl::OkStatus();
     case internal::v1::PeerFrame::kPing:
+      certificate_fault_ = frame.ping().certificate_fault();
+      break;
     case internal::v1::PeerFrame::FRAME_NOT_SET:
       break;
   }
@@ -136,6 +146,7 @@ void PeerLink::LogFailure(const absl::Status& status) {
 
 void PeerLink::OnClosed(const absl::Status& closed) {
   CancelTimers();
+  certificate_fault_.clear();
   const bool was_connected = std::exchange(connected_, false);
   LogFailure(closed.ok() ? MakeError(ErrorCode::kControllerNotAvailable,
                                      "it ended the stream")

@@ -62,10 +62,13 @@ class PeerLink final : public rpc::ByteStreamEvents {
     if (!connected_) return std::nullopt;
     return features_;
   }
+  // What the peer reports about its certificates; empty while it is not
+  // connected.
+  const std::string& certificate_fault() const { return certificate_fault_; }
   // Returns false if the frame was dropped.
   bool Send(const internal::v1::PeerFrame& frame);
   // The peer is known to be running. Reconnects at once instead of waiting for
-  // the backoff.
+  // the backoff or for an attempt that hangs.
   void ReconnectNow();
 
   void OnMessage(grpc::ByteBuffer message) override;
@@ -88,6 +91,7 @@ class PeerLink final : public rpc::ByteStreamEvents {
   std::unique_ptr<rpc::ByteStream> stream_;
   bool connected_ = false;
   image::FeatureRanges features_;
+  std::string certificate_fault_;
   // Failed attempts since the last connection.
   int attempt_ = 0;
   // Monotonic time.

@@ -84,7 +84,12 @@ absl::Status PeerSession::OnHello() {
     return MakeError(ErrorCode::kProtocolError,
                      "a controller sent two hellos on a stream");
   }
-  ASSIGN_OR_RETURN(peer_, CheckHello(deps_.self, incoming_.frame().hello()));
+  const internal::v1::PeerHello& hello = incoming_.frame().hello();
+  RETURN_IF_ERROR(caller_.CheckIsNode(hello.from().node_id()));
+  if (const std::optional<Uuid> other = OtherDirectoryIn(deps_.self, hello)) {
+    deps_.events->OnOtherDirectoryExpected(*other);
+  }
+  ASSIGN_OR_RETURN(peer_, CheckHello(deps_.self, hello));
   RETURN_IF_ERROR(deps_.events->OnSessionOpened(shared_from_this()));
   Write(HelloTo(deps_.self, *peer_));
   return absl::OkStatus();
@@ -99,7 +104,8 @@ void PeerSession::WriteHeartbeat() {
                          "reconnect"));
   }
   internal::v1::PeerFrame frame;
-  frame.mutable_ping();
+  frame.mutable_ping()->set_certificate_fault(
+      deps_.certificate_fault == nullptr ? "" : deps_.certificate_fault());
   if (writer_.queued() == 0) Write(std::move(frame));
   // A weak pointer, because gRPC determines the lifetime of a session.
   deps_.loop->After(PeerLink::kPing, [weak = weak_from_this()] {

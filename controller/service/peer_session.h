@@ -1,24 +1,27 @@
 // PeerSession: a stream that another controller opened to this one.
 //
 // It checks the peer's hello, answers with its own, passes frames to its owner,
-// sends frames from the owner, and sends pings when idle. Begin and gRPC's
-// callbacks run on gRPC's threads; everything else, including calls to the
-// owner, runs on the loop. OnSessionClosed is called exactly once, also if
-// there was no hello. The next frame is read after the last one was processed.
-// At most kQueuedMax frames wait to be written. A peer that violates the
-// protocol gets the error as the status of the stream.
+// sends frames from the owner, and sends pings, which report certificate
+// faults. Begin and gRPC's callbacks run on gRPC's threads; everything else,
+// including calls to the owner, runs on the loop. OnSessionClosed is called
+// exactly once, also if there was no hello. The next frame is read after the
+// last one was processed. At most kQueuedMax frames wait to be written. A peer
+// that violates the protocol gets the error as the status of the stream.
 #ifndef BARNABAS_CONTROLLER_SERVICE_PEER_SESSION_H_
 #define BARNABAS_CONTROLLER_SERVICE_PEER_SESSION_H_
 
 #include <grpcpp/support/server_callback.h>
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
+#include <string>
 
 #include "absl/status/status.h"
 #include "absl/time/time.h"
 #include "barnabas/internal/v1/raft.pb.h"
+#include "client/serving/gate.h"
 #include "controller/service/peer_hello.h"
 #include "controller/service/stream_writer.h"
 #include "metadata/raft/voter_set.h"
@@ -35,6 +38,8 @@ class PeerSessionEvents {
   // The hello is valid and peer() is set. Returning an error ends the stream.
   virtual absl::Status OnSessionOpened(
       const std::shared_ptr<PeerSession>& session) = 0;
+  // A controller of this cluster expects this node id with another directory.
+  virtual void OnOtherDirectoryExpected(const Uuid& directory) {}
   virtual void OnSessionMessage(const raft::ReplicaKey& peer,
                                 const internal::v1::RaftMessage& message) = 0;
   virtual void OnSessionClosed(const std::shared_ptr<PeerSession>& session) = 0;
@@ -52,9 +57,13 @@ class PeerSession final : public PeerReactor,
     std::shared_ptr<env::EventLoop> loop;
     PeerIdentity self;
     PeerSessionEvents* events = nullptr;
+    // Returns what is wrong with the certificates, or an empty text. May be
+    // null.
+    std::function<std::string()> certificate_fault = nullptr;
   };
 
-  explicit PeerSession(const Deps& deps) : deps_(deps), writer_(this) {}
+  PeerSession(const Deps& deps, const rpc::CallerIdentity& caller)
+      : deps_(deps), caller_(caller), writer_(this) {}
 
   void Begin();
 
@@ -82,6 +91,7 @@ class PeerSession final : public PeerReactor,
   void Closed();
 
   const Deps deps_;
+  const rpc::CallerIdentity caller_;
   StreamWriter<PeerReactor, internal::v1::PeerResponse> writer_;
   // Keeps this object alive until gRPC has finished.
   std::shared_ptr<PeerSession> self_;

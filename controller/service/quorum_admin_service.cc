@@ -1,15 +1,20 @@
 #include "controller/service/quorum_admin_service.h"
 
+#include <glog/logging.h>
+
 #include <optional>
 #include <utility>
 #include <variant>
+#include <vector>
 
 #include "absl/strings/str_cat.h"
 #include "client/rpc/status_bridge.h"
+#include "controller/quorum/bootstrap.h"
 #include "controller/quorum/quorum_members.h"
 #include "metadata/image/features.h"
 #include "proto/types/error.h"
 #include "proto/types/status_macros.h"
+#include "storage/env/random.h"
 
 namespace barnabas::controller {
 namespace {
@@ -68,6 +73,11 @@ QuorumAdminService::Reactor* QuorumAdminService::OnLoop(Context* context,
   Reactor* const reactor = context->DefaultReactor();
   const bool taken = deps_.loop->Post([this, reactor, work] {
     if (stopped_) return reactor->Finish(rpc::ToGrpc(Stopping()));
+    if (!started_) {
+      return reactor->Finish(
+          rpc::ToGrpc(MakeError(ErrorCode::kControllerNotAvailable,
+                                "this controller is starting", "try again")));
+    }
     work(reactor);
   });
   if (!taken) {
@@ -112,6 +122,8 @@ v1::DescribeQuorumResponse QuorumAdminService::Describe() const {
   response.set_log_start(deps_.quorum->log_start().value());
   response.set_committed_end(facts.committed_end.value());
   response.set_log_end(facts.log_end.value());
+  const Uuid first_start = deps_.driver->image().first_start_id();
+  if (!first_start.IsNil()) response.set_first_start_id(first_start.ToString());
   for (const quorum::MemberFacts& member :
        deps_.quorum->members()->Describe()) {
     Fill(member, response.add_replicas());
@@ -137,6 +149,33 @@ QuorumAdminService::Reactor* QuorumAdminService::DescribeQuorum(
     reactor->Finish(rpc::ToGrpc(status));
   });
   return reactor;
+}
+
+QuorumAdminService::Reactor* QuorumAdminService::BeginQuorum(
+    Context* context, const v1::BeginQuorumRequest* request,
+    v1::BeginQuorumResponse* response) {
+  return OnLoop(context, [this, request, response](Reactor* reactor) {
+    const absl::StatusOr<Uuid> id = Begin(*request);
+    if (id.ok()) response->set_first_start_id(id->ToString());
+    reactor->Finish(rpc::ToGrpc(id.status()));
+  });
+}
+
+absl::StatusOr<Uuid> QuorumAdminService::Begin(
+    const v1::BeginQuorumRequest& request) {
+  std::vector<quorum::Voter> voters;
+  for (const v1::FirstVoter& voter : request.voters()) {
+    voters.push_back({NodeId(voter.id()),
+                      Uuid::Parse(voter.directory_id()).value_or(Uuid()),
+                      voter.host(), voter.port()});
+  }
+  RETURN_IF_ERROR(quorum::CheckMayBegin(deps_.self, deps_.configured, voters));
+  const Uuid id = Uuid::FromRandom(env::RandomSeed(), env::RandomSeed());
+  RETURN_IF_ERROR(deps_.quorum->members()->Begin(quorum::BootstrapEntry(
+      deps_.cluster_id, voters, image::kReleasedLevel, id)));
+  LOG(INFO) << "Cluster " << deps_.cluster_id << " begins with first start "
+            << id << "; number of voters: " << voters.size() << ".";
+  return id;
 }
 
 QuorumAdminService::Reactor* QuorumAdminService::AddVoter(
@@ -200,12 +239,33 @@ void QuorumAdminService::EndAddition(const absl::Status& status) {
   addition_.reset();
 }
 
+absl::Status QuorumAdminService::CheckDirectory(
+    const v1::RemoveVoterRequest& request) const {
+  if (request.directory_id().empty()) return absl::OkStatus();
+  for (const quorum::MemberFacts& member :
+       deps_.quorum->members()->Describe()) {
+    const raft::ReplicaKey& key = member.replica.key;
+    if (!member.votes || key.id.value() != request.id() ||
+        key.directory.ToString() == request.directory_id()) {
+      continue;
+    }
+    return MakeError(
+        ErrorCode::kWrongIdentity,
+        absl::StrCat("voter ", request.id(), " has directory ",
+                     key.directory.ToString(), ", not ", request.directory_id(),
+                     "; it was not removed"),
+        "barnabas quorum describe");
+  }
+  return absl::OkStatus();
+}
+
 QuorumAdminService::Reactor* QuorumAdminService::RemoveVoter(
     Context* context, const v1::RemoveVoterRequest* request,
     v1::RemoveVoterResponse* response) {
   return OnLoop(context, [this, request, response](Reactor* reactor) {
-    const absl::Status active = CheckActive();
-    if (!active.ok()) return reactor->Finish(rpc::ToGrpc(active));
+    absl::Status status = CheckActive();
+    if (status.ok()) status = CheckDirectory(*request);
+    if (!status.ok()) return reactor->Finish(rpc::ToGrpc(status));
     const absl::StatusOr<internal::v1::VotersRecord> voters =
         deps_.quorum->members()->Without(NodeId(request->id()));
     if (!voters.ok()) return reactor->Finish(rpc::ToGrpc(voters.status()));

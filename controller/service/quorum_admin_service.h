@@ -1,10 +1,10 @@
 // QuorumAdminService: barnabas.v1.QuorumAdmin on a controller.
 //
-// It describes the quorum, removes voters and transfers the leadership. Adding
-// a voter takes several steps: the new controller becomes a learner, catches
-// up, and becomes a voter. Only the active controller handles these calls,
-// except for a `local` description. Calls run on the loop, and at most one
-// addition is in progress.
+// It begins and describes the quorum, removes voters and transfers the
+// leadership. Adding a voter takes several steps: the new controller becomes a
+// learner, catches up, and becomes a voter. Only the active controller handles
+// these calls, except for BeginQuorum and a `local` description. Calls run on
+// the loop, and at most one addition is in progress.
 //
 // Errors: NOT_CONTROLLER with the leader; INVALID_REQUEST (quorum_members.h,
 // malformed ids, another addition in progress); REQUEST_TIMED_OUT if a new
@@ -14,6 +14,7 @@
 #define BARNABAS_CONTROLLER_SERVICE_QUORUM_ADMIN_SERVICE_H_
 
 #include <memory>
+#include <set>
 
 #include "absl/status/status.h"
 #include "absl/time/time.h"
@@ -40,10 +41,15 @@ class QuorumAdminService final : public v1::QuorumAdmin::CallbackService {
     QuorumPeers* peers = nullptr;
     raft::ReplicaKey self;
     Uuid cluster_id;
+    // The ids in cluster.controllers.
+    std::set<NodeId> configured = {};
   };
 
   explicit QuorumAdminService(const Deps& deps) : deps_(deps) {}
 
+  // Call on the loop, in the task that starts the quorum. Earlier calls get
+  // CONTROLLER_NOT_AVAILABLE, because a used log would look empty to them.
+  void Start() { started_ = true; }
   // Ends an addition in progress with SHUTTING_DOWN. Call on the loop.
   void Stop();
 
@@ -57,6 +63,8 @@ class QuorumAdminService final : public v1::QuorumAdmin::CallbackService {
   Reactor* TransferLeadership(
       Context* context, const v1::TransferLeadershipRequest* request,
       v1::TransferLeadershipResponse* response) override;
+  Reactor* BeginQuorum(Context* context, const v1::BeginQuorumRequest* request,
+                       v1::BeginQuorumResponse* response) override;
 
  private:
   // An addition in progress.
@@ -76,6 +84,11 @@ class QuorumAdminService final : public v1::QuorumAdmin::CallbackService {
   // cluster's feature levels.
   absl::Status CheckFeatures(const raft::ReplicaKey& voter) const;
   v1::DescribeQuorumResponse Describe() const;
+  // Returns the id of the first start.
+  absl::StatusOr<Uuid> Begin(const v1::BeginQuorumRequest& request);
+  // Returns WRONG_IDENTITY if the request names another directory than the
+  // voter has.
+  absl::Status CheckDirectory(const v1::RemoveVoterRequest& request) const;
   void BeginAddition(Reactor* reactor, const v1::AddVoterRequest& request,
                      v1::AddVoterResponse* response);
   void ContinueAddition();
@@ -85,6 +98,7 @@ class QuorumAdminService final : public v1::QuorumAdmin::CallbackService {
 
   // Accessed on the loop only.
   std::unique_ptr<Addition> addition_;
+  bool started_ = false;
   bool stopped_ = false;
 };
 

@@ -14,6 +14,9 @@
 namespace barnabas::controller {
 namespace {
 
+// Several times the longest interval in which a peer tries to connect.
+constexpr absl::Duration kExpectationAgeMax = absl::Seconds(10);
+
 absl::Status PeersStopping() {
   return MakeError(ErrorCode::kShuttingDown, "this controller is stopping",
                    "reconnect later");
@@ -44,9 +47,20 @@ class StreamPeers final : public QuorumPeers,
     if (link == links_.end()) return std::nullopt;
     return link->second->features();
   }
+  std::string CertificateFaultOf(const raft::ReplicaKey& node) const override {
+    if (node == deps_.self.key && deps_.certificate_fault != nullptr) {
+      return deps_.certificate_fault();
+    }
+    const auto link = links_.find(node);
+    return link == links_.end() ? "" : link->second->certificate_fault();
+  }
+  std::optional<Uuid> OtherDirectoryExpected() const override {
+    if (deps_.loop->clock().Monotonic() > expected_until_) return std::nullopt;
+    return expected_directory_;
+  }
   void Stop() override;
 
-  PeerReactor* Peer(grpc::CallbackServerContext*) override;
+  PeerReactor* Peer(grpc::CallbackServerContext* context) override;
 
   void OnLinkMessage(const raft::ReplicaKey& peer,
                      const internal::v1::RaftMessage& message) override {
@@ -56,6 +70,10 @@ class StreamPeers final : public QuorumPeers,
 
   absl::Status OnSessionOpened(
       const std::shared_ptr<PeerSession>& session) override;
+  void OnOtherDirectoryExpected(const Uuid& directory) override {
+    expected_directory_ = directory;
+    expected_until_ = deps_.loop->clock().Monotonic() + kExpectationAgeMax;
+  }
   void OnSessionMessage(const raft::ReplicaKey& peer,
                         const internal::v1::RaftMessage& message) override {
     Receive(peer, message);
@@ -77,6 +95,8 @@ class StreamPeers final : public QuorumPeers,
   quorum::PeerEvents* events_ = nullptr;
   std::map<raft::ReplicaKey, std::unique_ptr<PeerLink>> links_;
   std::map<raft::ReplicaKey, std::shared_ptr<PeerSession>> sessions_;
+  std::optional<Uuid> expected_directory_;
+  absl::Duration expected_until_;
   bool stopped_ = false;
 };
 
@@ -139,7 +159,7 @@ void StreamPeers::Look(const raft::Voter& peer) {
   });
 }
 
-PeerReactor* StreamPeers::Peer(grpc::CallbackServerContext*) {
+PeerReactor* StreamPeers::Peer(grpc::CallbackServerContext* context) {
   if (open_.fetch_add(1) >= kSessionsMax) {
     --open_;
     return new RefusedPeer(
@@ -148,7 +168,8 @@ PeerReactor* StreamPeers::Peer(grpc::CallbackServerContext*) {
                   "barnabas quorum describe"));
   }
   auto session = std::make_shared<PeerSession>(
-      PeerSession::Deps{deps_.loop, deps_.self, this});
+      PeerSession::Deps{deps_.loop, deps_.self, this, deps_.certificate_fault},
+      rpc::CallerIdentity(context));
   session->Begin();
   return session.get();
 }

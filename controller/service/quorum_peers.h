@@ -16,8 +16,10 @@
 #include <grpcpp/support/server_callback.h>
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
+#include <string>
 #include <vector>
 
 #include "barnabas/internal/v1/raft.grpc.pb.h"
@@ -43,6 +45,9 @@ class QuorumPeers : public quorum::PeerNetwork,
     NodeDownProbe::Connect connect;
     PeerIdentity self;
     uint64_t seed = 0;
+    // Returns what is wrong with the certificates, or an empty text. May be
+    // null.
+    std::function<std::string()> certificate_fault = nullptr;
   };
 
   static std::unique_ptr<QuorumPeers> Make(const Deps& deps);
@@ -50,6 +55,15 @@ class QuorumPeers : public quorum::PeerNetwork,
   // Feature levels that a peer supports; nullopt while it is not connected.
   virtual std::optional<image::FeatureRanges> FeaturesOf(
       const raft::ReplicaKey& peer) const = 0;
+
+  // What is wrong with the certificates of a connected peer or of this
+  // controller, or an empty text.
+  virtual std::string CertificateFaultOf(
+      const raft::ReplicaKey& node) const = 0;
+
+  // The directory that another controller has recently expected at this address
+  // with this node id, if it is not the own one.
+  virtual std::optional<Uuid> OtherDirectoryExpected() const = 0;
 
   // Closes all connections. Nothing is sent or reported after this.
   virtual void Stop() = 0;

@@ -1,10 +1,12 @@
 #include "metadata/config/node_file.h"
 
+#include <algorithm>
 #include <cstdint>
 #include <set>
 #include <utility>
 
 #include "absl/strings/ascii.h"
+#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_replace.h"
@@ -49,28 +51,83 @@ class Faults {
   std::vector<std::string> list_;
 };
 
-void CheckNodeId(int32_t id, Faults& faults) {
-  if (id == 0) {
-    faults.Add("\"node.id\" is missing");
-  } else if (id < 1 || id > kNodeIdMax) {
-    faults.Add(absl::StrCat("\"node.id\" is ", id, ", not in 1…", kNodeIdMax));
+// Sets the id from `id_base`, if there is one, and checks it.
+template <typename Node>
+void CheckNodeId(const std::string& host_name, Node& node, Faults& faults) {
+  int64_t id = node.id();
+  if (node.has_id_base()) {
+    if (id != 0)
+      return faults.Add("\"node.id\" and \"node.id_base\" are both set");
+    const std::string host = host_name.substr(0, host_name.find('.'));
+    int32_t ordinal = 0;
+    if (!absl::SimpleAtoi(host.substr(host.find_last_not_of("0123456789") + 1),
+                          &ordinal)) {
+      return faults.Add(
+          absl::StrCat("\"node.id_base\" needs a host name that ends in a "
+                       "number, like \"broker-0\", but it is \"",
+                       host, "\""));
+    }
+    id = int64_t{node.id_base()} + ordinal;
+  } else if (id == 0) {
+    return faults.Add("\"node.id\" is missing");
   }
+  if (id < 1 || id > kNodeIdMax) {
+    return faults.Add(absl::StrCat(
+        node.has_id_base() ? "\"node.id_base\" plus the number in the host name"
+                           : "\"node.id\"",
+        " is ", id, ", not in 1…", kNodeIdMax));
+  }
+  node.set_id(static_cast<int32_t>(id));
+}
+
+void CheckTlsChoice(const std::string& key, const std::string& value,
+                    const std::vector<std::string>& choices, Faults& faults) {
+  if (value.empty() || std::count(choices.begin(), choices.end(), value) > 0)
+    return;
+  faults.Add(absl::StrCat("\"", key, "\" is \"", value, "\", not one of ",
+                          absl::StrJoin(choices, ", ")));
+}
+
+// Applies the defaults of TLS. Returns whether listeners may leave loopback.
+template <typename Config>
+bool CheckTls(Config& config, Faults& faults) {
+  const v1::NodeListeners& listeners = config.listeners();
+  if (listeners.peer().has_tls() || listeners.http().has_tls()) {
+    faults.Add(
+        "only \"listeners.client\" and \"listeners.external\" can have their "
+        "own \"tls\"");
+  }
+  if (!config.has_tls() && !listeners.client().has_tls() &&
+      !listeners.external().has_tls())
+    return config.insecure();
+  v1::NodeTls& tls = *config.mutable_tls();
+  if (tls.folder().empty()) faults.Add("\"tls.folder\" is missing");
+  if (tls.mode().empty()) tls.set_mode("require");
+  if (tls.client_certificates().empty()) tls.set_client_certificates("require");
+  CheckTlsChoice("tls.mode", tls.mode(), {"allow", "prefer", "require"},
+                 faults);
+  CheckTlsChoice("tls.client_certificates", tls.client_certificates(),
+                 {"require", "optional"}, faults);
+  return config.insecure() || tls.mode() == "require";
 }
 
 // Applies the defaults of a listener and checks it.
 void CheckListener(const std::string& key, const std::string& address,
-                   bool insecure, v1::ListenerConfig& listener,
-                   Faults& faults) {
+                   bool remote, v1::ListenerConfig& listener, Faults& faults) {
+  CheckTlsChoice(key + ".tls.client_certificates",
+                 listener.tls().client_certificates(), {"require", "optional"},
+                 faults);
   if (listener.bind().empty()) listener.set_bind(address);
   const std::optional<HostPort> bind = ParseHostPort(listener.bind());
   if (!bind.has_value()) {
     return faults.Add(absl::StrCat("\"", key, ".bind\" is \"", listener.bind(),
                                    "\", not host:port"));
   }
-  if (!bind->IsLoopback() && !insecure) {
+  if (!bind->IsLoopback() && !remote) {
     faults.Add(absl::StrCat("\"", key, ".bind\" is ", listener.bind(),
                             ": connections are not encrypted, so an address "
-                            "other than loopback requires \"insecure: true\""));
+                            "other than loopback requires \"insecure: true\", "
+                            "or \"tls\" with the mode \"require\""));
   }
   if (listener.advertised().empty()) {
     if (bind->IsWildcard()) {
@@ -107,10 +164,24 @@ void FollowClientListener(v1::NodeListeners& listeners) {
   }
 }
 
+// The HTTP listener carries no records, so it may leave loopback without TLS.
+void CheckHttpListener(const v1::ListenerConfig& main, v1::ListenerConfig& http,
+                       Faults& faults) {
+  const std::optional<HostPort> bind = ParseHostPort(http.bind());
+  const std::optional<HostPort> node = ParseHostPort(main.advertised());
+  if (http.advertised().empty() && bind.has_value() && bind->IsWildcard() &&
+      node.has_value()) {
+    http.set_advertised(HostPort{node->host, bind->port}.ToString());
+  }
+  CheckListener("listeners.http", "127.0.0.1:9294", /*remote=*/true, http,
+                faults);
+}
+
 void CheckDistinctPorts(const v1::NodeListeners& listeners, Faults& faults) {
   std::set<std::string> seen;
   for (const v1::ListenerConfig* listener :
-       {&listeners.client(), &listeners.peer(), &listeners.http()}) {
+       {&listeners.client(), &listeners.peer(), &listeners.http(),
+        &listeners.external()}) {
     const std::optional<HostPort> bind = ParseHostPort(listener->bind());
     if (!bind.has_value() || bind->port == 0) continue;
     if (!seen.insert(listener->bind()).second) {
@@ -168,13 +239,36 @@ bool Merge(const NodeFile& file, google::protobuf::Message& message,
   return true;
 }
 
+template <typename Config>
+NodeClusterAccess AccessOf(const NodeFile& file, Faults& faults) {
+  Config config;
+  if (!Merge(file, config, faults)) return {};
+  CheckCluster(config.cluster(), faults);
+  CheckTls(config, faults);
+  return {config.cluster(), config.tls()};
+}
+
 }  // namespace
+
+absl::StatusOr<NodeClusterAccess> ParseNodeCluster(const NodeFile& file) {
+  Faults of_controller(file.name);
+  NodeClusterAccess access =
+      AccessOf<v1::ControllerNodeConfig>(file, of_controller);
+  if (of_controller.list().empty()) return access;
+  Faults of_broker(file.name);
+  access = AccessOf<v1::BrokerNodeConfig>(file, of_broker);
+  if (of_broker.list().empty()) return access;
+  return of_broker.list().size() < of_controller.list().size()
+             ? of_broker.Finish("barnabas-broker")
+             : of_controller.Finish("barnabas-controller");
+}
 
 absl::StatusOr<v1::BrokerNodeConfig> ParseBrokerNode(const NodeFile& file) {
   v1::BrokerNodeConfig config;
   Faults faults(file.name);
   if (!Merge(file, config, faults)) return faults.Finish("barnabas-broker");
-  CheckNodeId(config.node().id(), faults);
+  CheckNodeId(file.host_name, *config.mutable_node(), faults);
+  const bool remote = CheckTls(config, faults);
   if (config.node().data_dirs_size() != 1 ||
       config.node().data_dirs(0).empty()) {
     faults.Add(absl::StrCat("\"node.data_dirs\" names ",
@@ -191,13 +285,16 @@ absl::StatusOr<v1::BrokerNodeConfig> ParseBrokerNode(const NodeFile& file) {
                             "need different ids"));
   }
   v1::NodeListeners& listeners = *config.mutable_listeners();
-  CheckListener("listeners.client", "127.0.0.1:9292", config.insecure(),
+  CheckListener("listeners.client", "127.0.0.1:9292", remote,
                 *listeners.mutable_client(), faults);
   FollowClientListener(listeners);
-  CheckListener("listeners.peer", "127.0.0.1:0", config.insecure(),
+  CheckListener("listeners.peer", "127.0.0.1:0", remote,
                 *listeners.mutable_peer(), faults);
-  CheckListener("listeners.http", "127.0.0.1:9294", config.insecure(),
-                *listeners.mutable_http(), faults);
+  if (listeners.has_external()) {
+    CheckListener("listeners.external", "", remote,
+                  *listeners.mutable_external(), faults);
+  }
+  CheckHttpListener(listeners.client(), *listeners.mutable_http(), faults);
   CheckDistinctPorts(listeners, faults);
   CheckLog(config.log(), faults);
   const absl::Status status = faults.Finish("barnabas-broker");
@@ -210,7 +307,8 @@ absl::StatusOr<v1::ControllerNodeConfig> ParseControllerNode(
   v1::ControllerNodeConfig config;
   Faults faults(file.name);
   if (!Merge(file, config, faults)) return faults.Finish("barnabas-controller");
-  CheckNodeId(config.node().id(), faults);
+  CheckNodeId(file.host_name, *config.mutable_node(), faults);
+  const bool remote = CheckTls(config, faults);
   if (config.node().data_dir().empty()) {
     faults.Add("\"node.data_dir\" is missing");
   }
@@ -221,10 +319,11 @@ absl::StatusOr<v1::ControllerNodeConfig> ParseControllerNode(
         "\"listeners.peer\" for clients");
   }
   v1::NodeListeners& listeners = *config.mutable_listeners();
-  CheckListener("listeners.peer", "127.0.0.1:9293", config.insecure(),
+  CheckListener("listeners.peer", "127.0.0.1:9293", remote,
                 *listeners.mutable_peer(), faults);
-  CheckListener("listeners.http", "127.0.0.1:9294", config.insecure(),
-                *listeners.mutable_http(), faults);
+  if (listeners.has_external())
+    faults.Add("\"listeners.external\" is only for brokers");
+  CheckHttpListener(listeners.peer(), *listeners.mutable_http(), faults);
   CheckDistinctPorts(listeners, faults);
   CheckLog(config.log(), faults);
   CheckSnapshots(*config.mutable_snapshots(), faults);

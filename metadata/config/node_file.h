@@ -28,11 +28,21 @@ struct NodeFile {
   std::string text;
   // Assignments like "a.b=c", applied in order after the text.
   std::vector<std::string> overrides;
+  // For `node.id_base`.
+  std::string host_name = "";
 };
 
 absl::StatusOr<v1::BrokerNodeConfig> ParseBrokerNode(const NodeFile& file);
 absl::StatusOr<v1::ControllerNodeConfig> ParseControllerNode(
     const NodeFile& file);
+
+// What a tool needs to reach the controllers as a node does.
+struct NodeClusterAccess {
+  v1::NodeCluster cluster;
+  v1::NodeTls tls;
+};
+// Takes the file of a broker or a controller, and validates only these parts.
+absl::StatusOr<NodeClusterAccess> ParseNodeCluster(const NodeFile& file);
 
 // Converts an environment variable to an override:
 // BARNABAS_CFG_LISTENERS__CLIENT__BIND=x becomes "listeners.client.bind=x".

@@ -2,13 +2,14 @@
 //
 // It answers GET and HEAD requests for a fixed set of paths. The routes are
 // callbacks that run on the thread of the server and must not block. Each
-// connection serves one request.
+// connection serves one request. Its first byte selects plaintext or TLS;
+// libevent's own HTTP server is not used, because it needs that choice earlier.
 //
 // Start fails with ADDRESS_IN_USE, PERMISSION_DENIED or INVALID_NODE_FILE.
-// Clients get 404 (unknown path), 405 or 501 (method), 400 (headers) or 413
-// (body). At most `connections_max` connections are open, none for longer than
-// `connection_age_max`; others wait in the kernel's queue. Port 0 lets the
-// kernel choose a port.
+// Clients get 404 (unknown path), 405 (method), 400 (headers), 403
+// (certificate) or 413 (body). At most `connections_max` connections are open,
+// none for longer than `connection_age_max`; others wait in the kernel's queue.
+// Port 0 lets the kernel choose a port.
 #ifndef BARNABAS_STORAGE_ENV_HTTP_SERVER_H_
 #define BARNABAS_STORAGE_ENV_HTTP_SERVER_H_
 
@@ -16,11 +17,15 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <set>
 #include <string>
 
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
 #include "proto/types/units.h"
+
+struct bufferevent;
+struct event_base;
 
 namespace barnabas::env {
 
@@ -31,6 +36,20 @@ struct HttpReply {
 };
 
 using HttpRoute = std::function<HttpReply()>;
+
+// Implemented in storage/env/tls. Called on the thread of the server.
+class HttpTls {
+ public:
+  virtual ~HttpTls() = default;
+
+  // Returns a stream that owns the descriptor, or null.
+  virtual bufferevent* Accept(
+      event_base* base, int descriptor,
+      std::function<void(const std::string& cause)> failed) = 0;
+  // Whether the client may read the restricted paths.
+  virtual bool Permits(bufferevent* stream) const = 0;
+  virtual void EndOutput(bufferevent* stream) const = 0;
+};
 
 class HttpServer {
  public:
@@ -44,6 +63,11 @@ class HttpServer {
     int64_t body_bytes_max = 16 * kKiB;
     absl::Duration idle_timeout = absl::Seconds(5);
     absl::Duration connection_age_max = absl::Seconds(30);
+    // The accepted protocols. `tls` may be null.
+    bool plaintext = true;
+    std::shared_ptr<HttpTls> tls = nullptr;
+    // The paths for which HttpTls::Permits is asked.
+    std::set<std::string> restricted = {"/metrics"};
   };
 
   static absl::StatusOr<std::unique_ptr<HttpServer>> Start(
@@ -64,6 +88,8 @@ struct NodeProbes {
   std::function<std::string()> started;
   // Metrics in Prometheus' text format.
   std::function<std::string()> metrics;
+  // If set, it answers /syncz like the other probes.
+  std::function<std::string()> synced = nullptr;
 };
 std::map<std::string, HttpRoute> ProbeRoutes(const NodeProbes& probes);
 

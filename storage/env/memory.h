@@ -3,6 +3,7 @@
 #define BARNABAS_STORAGE_ENV_MEMORY_H_
 
 #include <cstdint>
+#include <string>
 
 namespace barnabas::env {
 
@@ -10,8 +11,9 @@ namespace barnabas::env {
 int64_t ResidentBytes();
 
 // The memory that this process may use: that of the machine, or less if its
-// control group has a limit.
-int64_t MemoryLimitBytes();
+// control group or a parent of it has a limit (cgroup v1 or v2). Tests pass
+// another `root` for /proc and /sys.
+int64_t MemoryLimitBytes(const std::string& root = "");
 
 }  // namespace barnabas::env
 

@@ -2,6 +2,7 @@
 
 #include <fcntl.h>
 #include <glog/logging.h>
+#include <sys/utsname.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -151,6 +152,20 @@ void OpenStandardStreams() {
   }
 }
 
+absl::StatusOr<ProgramArguments> ReadNodeSettings(const std::string& path) {
+  ProgramArguments result;
+  result.config = path;
+  ASSIGN_OR_RETURN(result.config_text, ReadNodeFile(path));
+  result.variables = Variables();
+  return result;
+}
+
+std::string HostName() {
+  utsname names{};
+  PCHECK(uname(&names) == 0);
+  return names.nodename;
+}
+
 absl::StatusOr<ProgramArguments> BeginProgram(int argc, char** argv,
                                               const std::string& about) {
   TuneAllocator();
@@ -168,11 +183,9 @@ absl::StatusOr<ProgramArguments> BeginProgram(int argc, char** argv,
                      absl::StrCat("\"", rest[1], "\" is not a flag"),
                      "see --help");
   }
-  ProgramArguments result;
-  result.config = absl::GetFlag(FLAGS_config);
-  ASSIGN_OR_RETURN(result.config_text, ReadNodeFile(result.config));
+  ASSIGN_OR_RETURN(ProgramArguments result,
+                   ReadNodeSettings(absl::GetFlag(FLAGS_config)));
   result.overrides = std::move(overrides);
-  result.variables = Variables();
   return result;
 }
 

@@ -40,6 +40,13 @@ struct ProgramArguments {
 // main.cc.
 void OpenStandardStreams();
 
+// The name of this machine or pod.
+std::string HostName();
+
+// Reads the node file at `path` and the environment variables, as BeginProgram
+// does.
+absl::StatusOr<ProgramArguments> ReadNodeSettings(const std::string& path);
+
 // `about` is the first text of --help.
 absl::StatusOr<ProgramArguments> BeginProgram(int argc, char** argv,
                                               const std::string& about);

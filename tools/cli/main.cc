@@ -1,8 +1,10 @@
 // The main function of `barnabas`: runs the command in the arguments.
 #include <glog/logging.h>
+#include <grpc/support/log.h>
 #include <unistd.h>
 
 #include <clocale>
+#include <cstdio>
 #include <cstdlib>
 #include <iostream>
 #include <memory>
@@ -53,6 +55,10 @@ int main(int argc, char** argv) {
   google::InitGoogleLogging(argv[0]);
   FLAGS_logtostderr = true;
   FLAGS_minloglevel = google::GLOG_FATAL;
+  // gRPC writes a line for each failed handshake.
+  if (!Environment("GRPC_VERBOSITY") && !Environment("GRPC_TRACE")) {
+    gpr_set_log_function([](gpr_log_func_args*) {});
+  }
   const auto out = barnabas::cli::SinkTo(STDOUT_FILENO);
   const auto err = barnabas::cli::SinkTo(STDERR_FILENO);
   const barnabas::env::SystemClock clock;
@@ -66,7 +72,13 @@ int main(int argc, char** argv) {
   world.environment = Environment;
   world.ask = Ask;
   world.dialing = barnabas::cli::RealDialing();
-  return barnabas::cli::RunApp(barnabas::cli::RootCommand,
-                               std::vector<std::string>(argv + 1, argv + argc),
-                               world);
+  const int code = barnabas::cli::RunApp(
+      barnabas::cli::RootCommand,
+      std::vector<std::string>(argv + 1, argv + argc), world);
+  // Threads of gRPC may still use OpenSSL, and would crash if its exit handler
+  // freed its state. RunApp has reported any error of the output.
+  out->Flush().IgnoreError();
+  err->Flush().IgnoreError();
+  std::fflush(nullptr);
+  std::_Exit(code);
 }

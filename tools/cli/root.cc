@@ -14,9 +14,11 @@
 #include "tools/cli/health/commands.h"
 #include "tools/cli/help/commands.h"
 #include "tools/cli/inspect/commands.h"
+#include "tools/cli/man/commands.h"
 #include "tools/cli/partition/commands.h"
 #include "tools/cli/quorum/commands.h"
 #include "tools/cli/rpc/commands.h"
+#include "tools/cli/security/commands.h"
 #include "tools/cli/storage/commands.h"
 #include "tools/cli/topic/commands.h"
 
@@ -26,13 +28,14 @@ Command RootCommand() {
   Command root{.name = "barnabas",
                .summary = "Event streaming over gRPC: the command line"};
   root.details = "Start with: barnabas dev start";
-  root.children = {DevCommands(),     ContextCommands(),   TopicCommands(),
-                   ProduceCommand(),  ConsumeCommand(),    GroupCommands(),
-                   ConfigCommands(),  BrokerCommands(),    PartitionCommands(),
-                   ClusterCommands(), QuorumCommands(),    InspectCommands(),
-                   StorageCommands(), BenchCommands(),     HealthCommand(),
-                   RpcCommand(),      CompletionCommand(), CompleteCommand(),
-                   HelpCommand(),     VersionCommand()};
+  root.children = {DevCommands(),     ContextCommands(),  TopicCommands(),
+                   ProduceCommand(),  ConsumeCommand(),   GroupCommands(),
+                   ConfigCommands(),  BrokerCommands(),   PartitionCommands(),
+                   ClusterCommands(), QuorumCommands(),   InspectCommands(),
+                   StorageCommands(), SecurityCommands(), BenchCommands(),
+                   HealthCommand(),   RpcCommand(),       CompletionCommand(),
+                   CompleteCommand(), ManCommand(),       HelpCommand(),
+                   VersionCommand()};
   for (Command& unsupported : UnsupportedCommands()) {
     root.children.push_back(std::move(unsupported));
   }

@@ -50,11 +50,6 @@ std::vector<UnsupportedCommand> UnsupportedDataCommands() {
 // Commands for operation.
 std::vector<UnsupportedCommand> UnsupportedOperationCommands() {
   return {
-      {"security",
-       "Users, tokens, ACLs, certificates",
-       "use listeners on loopback, or a trusted network",
-       {},
-       {"user", "token", "acl", "role", "certs"}},
       {"schema",
        "Schemas",
        "send records with any bytes; brokers do not check them",
@@ -62,7 +57,8 @@ std::vector<UnsupportedCommand> UnsupportedOperationCommands() {
        {"register", "get", "list", "check", "delete"}},
       {"check",
        "Monitoring checks",
-       "barnabas health, and http://NODE:9294/readyz",
+       "barnabas cluster health, barnabas security certs inspect, "
+       "tools/deploy/monitoring",
        {},
        {"cluster", "topic", "group", "cert"}},
       {"debug",
@@ -72,15 +68,16 @@ std::vector<UnsupportedCommand> UnsupportedOperationCommands() {
        {"bundle", "channels", "metrics", "stacks", "trace"}},
       {"generate",
        "Dashboards, rules, manifests",
-       "read ARCHITECTURE.md",
+       "use the files in tools/deploy (kubernetes, monitoring, systemd) and "
+       "client/examples",
        {},
        {"grafana", "prometheus", "alerts", "kubernetes", "systemd", "client"}},
       {"rollout",
        "Rolling restarts",
-       "stop and start one node at a time",
+       "restart one node at a time, after barnabas broker can-restart; see "
+       "tools/deploy",
        {},
        {"restart"}},
-      {"man", "Manual pages", "barnabas help COMMAND"},
   };
 }
 

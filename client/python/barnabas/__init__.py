@@ -21,11 +21,13 @@ from ._errors import (
     Error,
     NotFoundError,
     OutcomeUnknownError,
+    TlsError,
     UnavailableError,
 )
 from ._partitions import TopicPartition, partition_for_key
 from ._producer import AsyncProducer, Producer
 from ._send_queue import Delivery, Receipt
+from ._tls import Tls
 
 # Stubs that a program generates itself are named barnabas.v1. This keeps them
 # importable from other folders of sys.path.
@@ -36,6 +38,6 @@ __all__ = [
     'AsyncProducer', 'BufferFullError', 'CommitError', 'Consumer', 'Delivery',
     'Error', 'ErrorCode', 'Group', 'Member', 'NotFoundError', 'OffsetChange',
     'OffsetReset', 'OutcomeUnknownError', 'Partition', 'PartitionLag',
-    'Producer', 'Rebalance', 'Receipt', 'Record', 'Topic', 'TopicPartition',
-    'UnavailableError', 'partition_for_key',
+    'Producer', 'Rebalance', 'Receipt', 'Record', 'Tls', 'TlsError', 'Topic',
+    'TopicPartition', 'UnavailableError', 'partition_for_key',
 ]

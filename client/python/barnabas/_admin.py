@@ -11,6 +11,7 @@ from ._api import Message, Position, check_positive, encode_position, optional
 from ._cluster import Cluster
 from ._errors import Error
 from ._partitions import TopicPartition
+from ._tls import Tls
 
 _P = ParamSpec('_P')
 _T = TypeVar('_T')
@@ -99,10 +100,10 @@ class Admin:
     """
 
     def __init__(self, bootstrap: str | Sequence[str], *,
-                 timeout: float = 30) -> None:
+                 timeout: float = 30, tls: Tls | None = None) -> None:
         check_positive(timeout=timeout)
         self._timeout = timeout
-        self._cluster = Cluster(bootstrap)
+        self._cluster = Cluster(bootstrap, tls)
 
     def close(self) -> None:
         self._cluster.close()
@@ -281,8 +282,8 @@ class AsyncAdmin:
     """Admin for asyncio. A change may take effect although it is cancelled."""
 
     def __init__(self, bootstrap: str | Sequence[str], *,
-                 timeout: float = 30) -> None:
-        self._admin = Admin(bootstrap, timeout=timeout)
+                 timeout: float = 30, tls: Tls | None = None) -> None:
+        self._admin = Admin(bootstrap, timeout=timeout, tls=tls)
 
     async def __aenter__(self) -> 'AsyncAdmin':
         return self

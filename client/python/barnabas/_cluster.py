@@ -12,8 +12,11 @@ import grpc
 
 from . import _errors
 from ._api import Message, message_class
+from ._channels import Channels
+from ._diagnosis import diagnose
 from ._error_code import ErrorCode
-from ._errors import Error, UnavailableError
+from ._errors import Error, TlsError, UnavailableError
+from ._tls import Credentials, Tls
 
 LOG = logging.getLogger('barnabas')
 
@@ -22,19 +25,10 @@ LOG = logging.getLogger('barnabas')
 _FIRST_CONTACT_S = 5
 # The time for the first read on a node. It doubles, because all may be slow.
 _SILENCE_S = 2.0
+# The most addresses whose failures are examined and reported.
+_CAUSES_MAX = 3
 _ROLE_BROKER = 2
 _BROKER_RUNNING = 1
-_CHANNEL_OPTIONS = [
-    ('grpc.max_receive_message_length', 64 << 20),
-    ('grpc.keepalive_time_ms', 10_000),
-    ('grpc.http2.max_pings_without_data', 0),
-    ('grpc.initial_reconnect_backoff_ms', 100),
-    ('grpc.max_reconnect_backoff_ms', 1000),
-    ('grpc.dns_min_time_between_resolutions_ms', 1000),
-    ('grpc.enable_http_proxy', 0),
-    ('grpc.service_config_disable_resolution', 1),
-    ('grpc.use_local_subchannel_pool', 1),
-]
 
 
 def backoff(failures: int) -> float:
@@ -56,7 +50,8 @@ def _parse_addresses(bootstrap: str | Sequence[str]) -> list[str]:
 class Cluster:
     """Thread-safe. Calls block until their deadline, or until `close`."""
 
-    def __init__(self, bootstrap: str | Sequence[str]) -> None:
+    def __init__(self, bootstrap: str | Sequence[str],
+                 tls: Tls | None = None) -> None:
         self._bootstrap = _parse_addresses(bootstrap)
         self._closed = threading.Event()
         self._lock = threading.Lock()
@@ -64,14 +59,12 @@ class Cluster:
         self.brokers: dict[int, str] = {}
         # All addresses, in the order in which they are tried.
         self._candidates = list(self._bootstrap)
-        self._channels: dict[str, grpc.Channel] = {}
+        self._credentials = None if tls is None else Credentials(tls)
+        self._channels = Channels(self._credentials)
 
     def close(self) -> None:
-        with self._lock:
-            self._closed.set()
-            channels, self._channels = self._channels, {}
-        for channel in channels.values():
-            channel.close()
+        self._closed.set()
+        self._channels.close()
 
     def pause(self, seconds: float) -> None:
         if self._closed.wait(seconds):
@@ -90,17 +83,14 @@ class Cluster:
         request_class = message_class(name + 'Request')
         signature = ('/barnabas.v1.' + method, request_class.SerializeToString,
                      message_class(name + 'Response').FromString)
-        with self._lock:
-            if self._closed.is_set():
-                raise _errors.closed()
-            if address not in self._channels:
-                self._channels[address] = grpc.insecure_channel(
-                    'dns:///' + address, _CHANNEL_OPTIONS)
-            channel = self._channels[address]
+
+        def begin(channel: grpc.Channel) -> Any:
             if isinstance(request, dict):
                 return channel.unary_unary(*signature).future(
                     request_class(**request), timeout)
             return channel.stream_stream(*signature)(request)
+
+        return self._channels.start(address, begin)
 
     def call_at(self, address: str, method: str, timeout: float,
                 **fields: Any) -> Message:
@@ -145,8 +135,11 @@ class Cluster:
         rounds = 0
         while True:
             causes: dict[str, str] = {}
+            # The addresses that failed before their time was over.
+            refused: list[str] = []
             while address := self._first_except(causes):
                 left = max(deadline - time.monotonic(), _SILENCE_S)
+                silent_at = time.monotonic() + _SILENCE_S
                 try:
                     if self._probe(address, min(
                             left, _SILENCE_S * 2 ** min(rounds, 3))):
@@ -154,16 +147,32 @@ class Cluster:
                     causes[address] = f'{address} is not a running broker'
                 except UnavailableError as error:
                     causes[address] = error.message
+                    if time.monotonic() < silent_at:
+                        refused.append(address)
                 self.avoid(address)
             now = time.monotonic()
-            if now >= deadline or (not self.brokers and now >= first_contact):
+            late = now >= deadline or (
+                not self.brokers and now >= first_contact)
+            # Another node may still start, and a cluster that has answered
+            # before may be renewing its certificates.
+            if late or (not self.brokers and rounds == 0):
+                errors = self._diagnose(refused)
+                if errors and not self.brokers and (
+                        late or len(errors) == len(causes)):
+                    raise next(iter(errors.values()))
+                causes.update((at, errors[at].message) for at in errors)
+            if late:
                 raise UnavailableError(
                     ErrorCode.BROKER_NOT_AVAILABLE,
                     'no broker is available: ' +
-                    '; '.join(list(causes.values())[:3]),
+                    '; '.join(list(causes.values())[:_CAUSES_MAX]),
                     'check the address, or start a cluster: barnabas dev start')
             rounds += 1
             self.pause(backoff(rounds))
+
+    def _diagnose(self, addresses: list[str]) -> dict[str, TlsError]:
+        return {address: error for address in addresses[:_CAUSES_MAX]
+                if (error := diagnose(address, self._credentials))}
 
     def _first_except(self, tried: dict[str, str]) -> str | None:
         with self._lock:
@@ -186,10 +195,7 @@ class Cluster:
             self.brokers = brokers
             self._candidates = list(dict.fromkeys(
                 [old for old in self._candidates if old in known] + known))
-            gone = [self._channels.pop(old)
-                    for old in self._channels.keys() - known]
-        for channel in gone:
-            channel.close()
+        self._channels.keep_only(known)
         return node.role == _ROLE_BROKER and any(
             broker.id == node.node_id and broker.state == _BROKER_RUNNING
             for broker in cluster.brokers)

@@ -32,6 +32,7 @@ from ._error_code import ErrorCode
 from ._errors import CommitError, Error, UnavailableError
 from ._monitor import Monitor, blocking, run
 from ._partitions import TopicPartition
+from ._tls import Tls
 
 # How often a waiting consumer checks for `stop` and for a silent broker.
 _CHECK_S = 0.2
@@ -103,7 +104,8 @@ class _ConsumerCore:
                  on_reset: Callable[[OffsetReset], object] | None = None,
                  records_max: int = 500, session_timeout: float = 15,
                  handling_timeout: float = 300,
-                 reconnect_timeout: float = 300) -> None:
+                 reconnect_timeout: float = 300,
+                 tls: Tls | None = None) -> None:
         """Joins when the first loop begins. README.md describes the options."""
         check_positive(records_max=records_max, session_timeout=session_timeout,
                        handling_timeout=handling_timeout,
@@ -123,7 +125,7 @@ class _ConsumerCore:
         self._on_reset = on_reset
         self._reconnect_timeout = reconnect_timeout
 
-        self._cluster = Cluster(bootstrap)
+        self._cluster = Cluster(bootstrap, tls)
         self._monitor = Monitor(self._FOR_ASYNCIO)
 
         self._stream: ConsumeStream | None = None

@@ -44,6 +44,10 @@ class CommitError(Error):
     """A commit was not confirmed. The records may be delivered again."""
 
 
+class TlsError(Error):
+    """The TLS files are unusable, or the settings do not fit the cluster."""
+
+
 _CLASSES: dict[ErrorCode, type[Error]] = {
     **dict.fromkeys(RETRIABLE, UnavailableError),
     ErrorCode.UNKNOWN_TOPIC: NotFoundError,

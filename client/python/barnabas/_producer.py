@@ -23,6 +23,7 @@ from ._errors import BufferFullError, Error, NotFoundError, UnavailableError
 from ._monitor import Monitor, blocking, run
 from ._partitions import partition_for_key
 from ._send_queue import Batch, Delivery, Entry, Identity, Receipt, SendQueue
+from ._tls import Tls
 
 Value = bytes | str | None
 
@@ -76,7 +77,8 @@ class _ProducerCore:
                  linger: float = 0.005, batch_bytes: int = 1 << 20,
                  buffer_bytes: int = 32 << 20, send_timeout: float = 60,
                  request_timeout: float = 10, delivery_timeout: float = 120,
-                 producer_id: int | None = None) -> None:
+                 producer_id: int | None = None,
+                 tls: Tls | None = None) -> None:
         """Connects on first use. README.md describes the options."""
         check_positive(
             linger=linger or None, batch_bytes=batch_bytes,
@@ -92,7 +94,7 @@ class _ProducerCore:
         self._delivery_timeout = delivery_timeout
         self._producer_id = producer_id
 
-        self._cluster = Cluster(bootstrap)
+        self._cluster = Cluster(bootstrap, tls)
         self._monitor = Monitor(self._FOR_ASYNCIO)
 
         self._topics: dict[str, _Topic] = {}

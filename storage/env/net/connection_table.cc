@@ -28,13 +28,15 @@ int ConnectionTable::Waiting(uint64_t id) const {
   return found->second.descriptor;
 }
 
-void ConnectionTable::HandOver(uint64_t id, int duplicate, std::string peer) {
+void ConnectionTable::HandOver(uint64_t id, int duplicate, std::string peer,
+                               bool tls) {
   absl::MutexLock lock(&mutex_);
   const auto found = entries_.find(id);
   if (found == entries_.end() || !found->second.waiting) return;
   found->second.descriptor = duplicate;
   found->second.waiting = false;
   found->second.peer = std::move(peer);
+  found->second.tls = tls;
   --waiting_;
   found->second.active = true;
   active_.push_back(id);
@@ -126,7 +128,8 @@ std::vector<OpenConnection> ConnectionTable::PassedOn(
   absl::MutexLock lock(&mutex_);
   for (const auto& [id, entry] : entries_) {
     if (entry.waiting) continue;
-    connections.push_back(OpenConnection{id, entry.peer, now - entry.since});
+    connections.push_back(
+        OpenConnection{id, entry.peer, now - entry.since, entry.tls});
   }
   return connections;
 }

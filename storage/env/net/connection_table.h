@@ -36,7 +36,7 @@ class ConnectionTable {
   // Replaces the descriptor, which now belongs to the caller, with a duplicate.
   // The connection is active at first, because its new owner may read data
   // before the acceptor notices it.
-  void HandOver(uint64_t id, int duplicate, std::string peer);
+  void HandOver(uint64_t id, int duplicate, std::string peer, bool tls = false);
   // Closes the descriptor and removes the connection.
   void Remove(uint64_t id);
   void RemoveWaiting();
@@ -72,6 +72,7 @@ class ConnectionTable {
     int descriptor = -1;
     bool waiting = true;
     bool active = false;
+    bool tls = false;
     absl::Duration since;
     std::string peer;
     int64_t received = 0;

@@ -18,7 +18,7 @@
 #include <atomic>
 #include <cerrno>
 #include <cstring>
-#include <string_view>
+#include <set>
 #include <thread>
 #include <utility>
 
@@ -43,38 +43,12 @@ constexpr int kSweepMs = 250;
 constexpr int kAcceptsPerRound = 64;
 // Descriptors reserved for segments, RocksDB and outgoing connections.
 constexpr int64_t kDescriptorsKept = 512;
+// Turns for handshakes that were not used within this time are lost.
+constexpr absl::Duration kHandshakeBurst = absl::Milliseconds(20);
 
 int OpenSpare() { return ::open("/dev/null", O_RDONLY | O_CLOEXEC); }
 
 bool OutOfDescriptors(int fault) { return fault == EMFILE || fault == ENFILE; }
-
-// The result of checking the first bytes of a connection.
-enum class Opening { kRight, kTooFew, kHttp1, kOther, kGone };
-
-bool LooksLikeHttp1(std::string_view bytes) {
-  for (std::string_view method : {"GET ", "POST ", "HEAD ", "PUT ", "DELETE ",
-                                  "OPTIONS ", "PATCH ", "CONNECT ", "TRACE "}) {
-    if (bytes.substr(0, method.size()) == method) return true;
-  }
-  return false;
-}
-
-Opening PeekOpening(int descriptor, std::string_view preface) {
-  std::array<char, 64> buffer;
-  const size_t wanted = std::min(buffer.size(), preface.size());
-  const ssize_t got =
-      recv(descriptor, buffer.data(), wanted, MSG_PEEK | MSG_DONTWAIT);
-  if (got == 0) return Opening::kGone;
-  if (got < 0) {
-    return errno == EAGAIN || errno == EINTR ? Opening::kTooFew
-                                             : Opening::kGone;
-  }
-  const std::string_view bytes(buffer.data(), static_cast<size_t>(got));
-  if (bytes == preface.substr(0, bytes.size())) {
-    return bytes.size() == wanted ? Opening::kRight : Opening::kTooFew;
-  }
-  return LooksLikeHttp1(bytes) ? Opening::kHttp1 : Opening::kOther;
-}
 
 // Sends `text` and reads the received data, because closing a socket with
 // unread data resets the connection, and the peer may lose the response.
@@ -122,7 +96,9 @@ class EpollAcceptor final : public TcpAcceptor {
   void ShedOne();
   void Admit(int descriptor);
   void Look(uint64_t id, uint32_t events);
-  void Hand(uint64_t id, int descriptor);
+  void RefuseProtocol(int descriptor, const char* cause);
+  void BeginHandshakes(absl::Duration now);
+  void Hand(uint64_t id, int descriptor, bool tls);
   int WaitMs() const;
   void Round(absl::Duration now);
   void DropLateCallers();
@@ -143,6 +119,11 @@ class EpollAcceptor final : public TcpAcceptor {
   int listening_;
   int spare_;
   bool shedding_ = false;
+  // Connections that wait for their turn to begin a handshake, the time of the
+  // next turn, and whether accepting is paused because of them.
+  std::set<uint64_t> handshakes_;
+  absl::Duration next_handshake_;
+  bool paused_ = false;
   uint64_t next_id_ = kFirstConnection;
   std::atomic<bool> stop_accepting_ = false;
   std::atomic<bool> stop_ = false;
@@ -226,6 +207,7 @@ void EpollAcceptor::Run() {
     for (int i = 0; i < count; ++i) Serve(events[i]);
     if (stop_accepting_) CloseListening();
     const absl::Duration now = clock_.Monotonic();
+    BeginHandshakes(now);
     if (now - watched >= options_.watch_period) {
       watched = now;
       Round(now);
@@ -237,6 +219,7 @@ void EpollAcceptor::Run() {
 }
 
 int EpollAcceptor::WaitMs() const {
+  if (paused_) return kPauseMs;
   if (owner_.wants_round || connections_.HasChanges()) {
     return static_cast<int>(absl::ToInt64Milliseconds(options_.watch_period));
   }
@@ -346,7 +329,7 @@ void EpollAcceptor::Admit(int descriptor) {
   connections_.AddWaiting(id, descriptor, clock_.Monotonic());
   // No preface to check. Reading zero bytes would look like the end of the
   // stream.
-  if (options_.preface.empty()) return Hand(id, descriptor);
+  if (options_.preface.empty()) return Hand(id, descriptor, /*tls=*/false);
   epoll_event event{};
   // Edge-triggered, so that an incomplete preface does not wake this thread
   // until more data arrives.
@@ -370,8 +353,19 @@ void EpollAcceptor::Look(uint64_t id, uint32_t events) {
     return;
   }
   switch (PeekOpening(descriptor, options_.preface)) {
-    case Opening::kRight:
-      Hand(id, descriptor);
+    case Opening::kPreface:
+      if (options_.plaintext) return Hand(id, descriptor, /*tls=*/false);
+      RefuseProtocol(descriptor, kPlaintextRefused);
+      break;
+    case Opening::kTls:
+      if (!options_.tls) {
+        ++counters_.wrong_preface;
+        RefuseProtocol(descriptor, kTlsRefused);
+        break;
+      }
+      // A client that has given up needs no handshake.
+      if ((events & (EPOLLRDHUP | EPOLLHUP | EPOLLERR)) != 0) break;
+      handshakes_.insert(id);
       return;
     case Opening::kTooFew:
       return;
@@ -388,7 +382,29 @@ void EpollAcceptor::Look(uint64_t id, uint32_t events) {
   connections_.Remove(id);
 }
 
-void EpollAcceptor::Hand(uint64_t id, int descriptor) {
+void EpollAcceptor::RefuseProtocol(int descriptor, const char* cause) {
+  if (options_.refusals == nullptr) return;
+  options_.refusals->Add(PeerAddress(descriptor).ToString(), cause);
+}
+
+void EpollAcceptor::BeginHandshakes(absl::Duration now) {
+  next_handshake_ = std::max(next_handshake_, now - kHandshakeBurst);
+  while (!handshakes_.empty() && next_handshake_ <= now) {
+    const uint64_t id = handshakes_.extract(handshakes_.begin()).value();
+    const int descriptor = connections_.Waiting(id);
+    if (descriptor < 0) continue;
+    next_handshake_ += absl::Seconds(1) / options_.handshakes_per_second_max;
+    Hand(id, descriptor, /*tls=*/true);
+  }
+  const bool pause = !handshakes_.empty();
+  if (std::exchange(paused_, pause) == pause || listening_ < 0) return;
+  epoll_event listen{};
+  if (!pause) listen.events = EPOLLIN;
+  listen.data.u64 = kListen;
+  epoll_ctl(epoll_, EPOLL_CTL_MOD, listening_, &listen);
+}
+
+void EpollAcceptor::Hand(uint64_t id, int descriptor, bool tls) {
   const int duplicate = fcntl(descriptor, F_DUPFD_CLOEXEC, 0);
   if (duplicate < 0) {
     ++counters_.out_of_descriptors;
@@ -397,7 +413,7 @@ void EpollAcceptor::Hand(uint64_t id, int descriptor) {
   }
   const std::string peer = PeerAddress(descriptor).ToString();
   epoll_ctl(epoll_, EPOLL_CTL_DEL, descriptor, nullptr);
-  connections_.HandOver(id, duplicate, peer);
+  connections_.HandOver(id, duplicate, peer, tls);
   epoll_event event{};
   // epoll always reports the end of both directions. Received data is reported
   // once per round, so that busy connections do not wake this thread all the
@@ -405,7 +421,7 @@ void EpollAcceptor::Hand(uint64_t id, int descriptor) {
   event.events = EPOLLIN | EPOLLONESHOT;
   event.data.u64 = id;
   epoll_ctl(epoll_, EPOLL_CTL_ADD, duplicate, &event);
-  owner_.take(descriptor);
+  owner_.take(descriptor, {id, peer, absl::ZeroDuration(), tls});
 }
 
 void EpollAcceptor::DropLateCallers() {

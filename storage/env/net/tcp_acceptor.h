@@ -5,6 +5,10 @@
 // owner with `take`. It keeps a duplicate of each descriptor, to close the
 // connection if necessary and to notice when it ends.
 //
+// With `tls`, a connection may begin with a TLS handshake instead. At most
+// `handshakes_per_second_max` of these are passed on. While others wait for
+// their turn, further connections stay in the kernel's queue.
+//
 // `watch` reports each new connection once, and then, at most once per period,
 // which connections received data. A connection costs nothing while it is
 // silent and two system calls per period otherwise. Data that its owner reads
@@ -30,6 +34,8 @@
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
 #include "proto/types/limits.h"
+#include "storage/env/net/opening.h"
+#include "storage/env/net/refusal_log.h"
 
 namespace barnabas::env {
 
@@ -54,6 +60,7 @@ struct OpenConnection {
   // For example "127.0.0.1:54321".
   std::string peer;
   absl::Duration age;
+  bool tls = false;
 };
 
 // Bytes that a connection has received since it was opened.
@@ -95,9 +102,16 @@ class TcpAcceptor {
     // empty.
     std::string http1_answer;
     absl::Duration watch_period = absl::Milliseconds(50);
+    // The accepted protocols.
+    bool plaintext = true;
+    bool tls = false;
+    int32_t handshakes_per_second_max = kHandshakesPerSecondMax;
+    // Gets the clients that use the other protocol. May be null.
+    std::shared_ptr<RefusalLog> refusals;
   };
   // Takes ownership of a connected, non-blocking descriptor.
-  using Take = absl::AnyInvocable<void(int descriptor)>;
+  using Take = absl::AnyInvocable<void(int descriptor,
+                                       const OpenConnection& connection)>;
 
   // Binds and listens. Connections wait in the kernel until Start.
   static absl::StatusOr<std::unique_ptr<TcpAcceptor>> Bind(

@@ -76,13 +76,27 @@ TEST(ChannelPoolTest, AChannelThatFailedToConnectIsReplaced) {
   ChannelPool pool("test");
   const std::string endpoint = "127.0.0.1:1";
   const std::shared_ptr<grpc::Channel> failing = pool.Get(endpoint);
-  EXPECT_EQ(pool.Get(endpoint), failing);
   grpc_connectivity_state state = failing->GetState(/*try_to_connect=*/true);
   while (state != GRPC_CHANNEL_TRANSIENT_FAILURE) {
     ASSERT_TRUE(failing->WaitForStateChange(state, Seconds(20)));
     state = failing->GetState(/*try_to_connect=*/true);
   }
   EXPECT_NE(pool.Get(endpoint), failing);
+}
+
+// It would try the former address first, where packets may be dropped.
+TEST(ChannelPoolTest, AChannelIsKeptUntilItLosesItsConnection) {
+  int port = 0;
+  const std::unique_ptr<grpc::Server> server = Listen("127.0.0.1", &port);
+  ChannelPool pool("test");
+  const std::string endpoint = absl::StrCat("127.0.0.1:", port);
+  const std::shared_ptr<grpc::Channel> channel = pool.Get(endpoint);
+  EXPECT_EQ(pool.Get(endpoint), channel);
+  ASSERT_TRUE(channel->WaitForConnected(Seconds(20)));
+  EXPECT_EQ(pool.Get(endpoint), channel);
+  server->Shutdown();
+  ASSERT_TRUE(channel->WaitForStateChange(GRPC_CHANNEL_READY, Seconds(20)));
+  EXPECT_NE(pool.Get(endpoint), channel);
 }
 
 }  // namespace

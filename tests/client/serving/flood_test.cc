@@ -1,8 +1,11 @@
-// Tests the listener with floods that gRPC 1.51 cannot limit.
+// Tests the listener with floods that gRPC 1.51 cannot limit, each with
+// plaintext, with TLS, and with TLS and client certificates.
 #include <grpcpp/create_channel.h>
 #include <gtest/gtest.h>
 
 #include <atomic>
+#include <filesystem>
+#include <list>
 #include <memory>
 #include <string>
 #include <thread>
@@ -11,8 +14,10 @@
 #include "barnabas/v1/node_admin.grpc.pb.h"
 #include "client/serving/listener.h"
 #include "client/serving/node_admin.h"
+#include "storage/env/memory.h"
 #include "storage/env/system_clock.h"
 #include "storage/env/thread_event_loop.h"
+#include "storage/env/tls/certificate_maker.h"
 #include "tests/client/serving/http2_caller.h"
 #include "tests/support/matchers.h"
 
@@ -23,14 +28,44 @@ constexpr char kPath[] = "/barnabas.v1.NodeAdmin/GetLogLevels";
 // Every flood ends after this amount, whatever the server does.
 constexpr int64_t kFloodBytesMax = 512 * kMiB;
 
-class FloodTest : public ::testing::Test {
+class FloodTest : public ::testing::TestWithParam<std::string> {
  protected:
   FloodTest() : loop_({&clock_, "test"}), admin_(&levels_, &loop_, nullptr) {}
+
+  void SetUp() override {
+    if (GetParam() == "Plaintext") return;
+    const absl::Time begin = clock_.Wall() - absl::Hours(1);
+    const absl::Time end = clock_.Wall() + absl::Hours(1);
+    ASSERT_OK_AND_ASSIGN(const auto ca, tls::MakeCa(begin, end));
+    ASSERT_OK_AND_ASSIGN(
+        const auto own,
+        tls::MakeCertificate(ca,
+                             {"test", begin, end, true, true, {"127.0.0.1"}}));
+    std::filesystem::remove_all(folder_);
+    ASSERT_OK(tls::SaveCertificate(folder_, own, ca.certificate));
+    tls::CertificateSource::Options files;
+    files.certificate_file = folder_ + "/tls.crt";
+    files.key_file = folder_ + "/tls.key";
+    files.ca_paths = {folder_};
+    ASSERT_OK_AND_ASSIGN(security_.certificates,
+                         tls::CertificateSource::Open(files, clock_.Wall()));
+    security_.plaintext = false;
+    security_.client_certificates = GetParam() == "ClientCertificates";
+    credentials_ = grpc::SslCredentials(
+        {ca.certificate.text, own.key.text, own.certificate.text});
+  }
+
+  void Greet(Http2Caller* caller) const {
+    if (!security_.plaintext)
+      caller->StartTls(security_.client_certificates ? folder_ : "");
+    caller->Greet();
+  }
 
   void StartListener(ListenerOptions options = {}) {
     options.name = "test";
     options.host = "127.0.0.1";
     options.services = {{v1::NodeAdmin::service_full_name(), &admin_}};
+    options.security = security_;
     options.guard.unproductive_bytes_max = 2 * kMiB;
     auto started = Listener::Start(options);
     ASSERT_OK(started);
@@ -56,8 +91,8 @@ class FloodTest : public ::testing::Test {
     grpc::ChannelArguments arguments;
     arguments.SetInt(GRPC_ARG_USE_LOCAL_SUBCHANNEL_POOL, 1);
     return grpc::CreateCustomChannel(
-        "127.0.0.1:" + std::to_string(listener_->port()),
-        grpc::InsecureChannelCredentials(), arguments);
+        "127.0.0.1:" + std::to_string(listener_->port()), credentials_,
+        arguments);
   }
 
   // Sends the beginning of a literal with a declared length of about 268
@@ -72,7 +107,7 @@ class FloodTest : public ::testing::Test {
   void ExpectCut(const std::string& piece) {
     StartListener();
     Http2Caller caller(listener_->port());
-    caller.Greet();
+    Greet(&caller);
     caller.Send(http2::Frame(http2::kHeaders, http2::kEndHeaders, 1,
                              http2::CallHeaders(kPath)));
     EXPECT_TRUE(caller.FloodsUntilCut(piece, kFloodBytesMax))
@@ -80,6 +115,10 @@ class FloodTest : public ::testing::Test {
     EXPECT_TRUE(OthersAreServed());
   }
 
+  const std::string folder_ = ::testing::TempDir() + "flood_certificates";
+  ListenerSecurity security_;
+  std::shared_ptr<grpc::ChannelCredentials> credentials_ =
+      grpc::InsecureChannelCredentials();
   env::SystemClock clock_;
   env::ThreadEventLoop loop_;
   env::LogLevels levels_;
@@ -88,10 +127,10 @@ class FloodTest : public ::testing::Test {
   std::shared_ptr<grpc::Channel> channel_;
 };
 
-TEST_F(FloodTest, DetectsStreamsThatAreResetWhenOpened) {
+TEST_P(FloodTest, DetectsStreamsThatAreResetWhenOpened) {
   StartListener();
   Http2Caller caller(listener_->port());
-  caller.Greet();
+  Greet(&caller);
   uint32_t stream = 1;
   bool cut = false;
   while (!cut && stream < 400000) {
@@ -108,10 +147,10 @@ TEST_F(FloodTest, DetectsStreamsThatAreResetWhenOpened) {
   EXPECT_TRUE(OthersAreServed());
 }
 
-TEST_F(FloodTest, DetectsEndlessHeaders) {
+TEST_P(FloodTest, DetectsEndlessHeaders) {
   StartListener();
   Http2Caller caller(listener_->port());
-  caller.Greet();
+  Greet(&caller);
   SayLiteral(&caller);
   EXPECT_TRUE(caller.FloodsUntilCut(
       http2::Frame(http2::kContinuation, 0, 1, std::string(16 * kKiB, 'a')),
@@ -120,14 +159,14 @@ TEST_F(FloodTest, DetectsEndlessHeaders) {
 }
 
 // gRPC reads a flood on the thread that added the connection, without an end.
-TEST_F(FloodTest, AFloodDoesNotBlockOtherClients) {
+TEST_P(FloodTest, AFloodDoesNotBlockOtherClients) {
   ListenerOptions options;
   options.guard.unanswered_max = absl::InfiniteDuration();
   StartListener(options);
   std::atomic<bool> cut = false;
   std::thread flood([&] {
     Http2Caller caller(listener_->port());
-    caller.Greet();
+    Greet(&caller);
     SayLiteral(&caller);
     caller.FloodsUntilCut(
         http2::Frame(http2::kContinuation, 0, 1, std::string(9, 'a')),
@@ -142,10 +181,10 @@ TEST_F(FloodTest, AFloodDoesNotBlockOtherClients) {
   flood.join();
 }
 
-TEST_F(FloodTest, DetectsEndlessSmallHeaders) {
+TEST_P(FloodTest, DetectsEndlessSmallHeaders) {
   StartListener();
   Http2Caller caller(listener_->port());
-  caller.Greet();
+  Greet(&caller);
   caller.Send(http2::Frame(http2::kHeaders, 0, 1, http2::Header("a", "b")));
   std::string block;
   while (block.size() < 8 * kKiB) block += http2::Header("name", "value");
@@ -154,44 +193,44 @@ TEST_F(FloodTest, DetectsEndlessSmallHeaders) {
   EXPECT_TRUE(OthersAreServed());
 }
 
-TEST_F(FloodTest, DetectsEmptyContinuations) {
+TEST_P(FloodTest, DetectsEmptyContinuations) {
   StartListener();
   Http2Caller caller(listener_->port());
-  caller.Greet();
+  Greet(&caller);
   caller.Send(http2::Frame(http2::kHeaders, 0, 1, http2::Header("a", "b")));
   EXPECT_TRUE(caller.FloodsUntilCut(
       http2::Frame(http2::kContinuation, 0, 1, ""), kFloodBytesMax));
   EXPECT_TRUE(OthersAreServed());
 }
 
-TEST_F(FloodTest, DetectsSettings) {
+TEST_P(FloodTest, DetectsSettings) {
   ExpectCut(http2::Frame(http2::kSettings, 0, 0, ""));
 }
 
-TEST_F(FloodTest, DetectsPings) {
+TEST_P(FloodTest, DetectsPings) {
   ExpectCut(http2::Frame(http2::kPing, 0, 0, "12345678"));
 }
 
-TEST_F(FloodTest, DetectsWindowUpdates) {
+TEST_P(FloodTest, DetectsWindowUpdates) {
   ExpectCut(http2::Frame(http2::kWindowUpdate, 0, 0, http2::Number(1)));
 }
 
-TEST_F(FloodTest, DetectsPriorities) {
+TEST_P(FloodTest, DetectsPriorities) {
   ExpectCut(http2::Frame(http2::kPriority, 0, 1, std::string(5, '\0')));
 }
 
-TEST_F(FloodTest, DetectsEmptyData) {
+TEST_P(FloodTest, DetectsEmptyData) {
   ExpectCut(http2::Frame(http2::kData, 0, 1, ""));
 }
 
-TEST_F(FloodTest, DetectsUnknownFrames) {
+TEST_P(FloodTest, DetectsUnknownFrames) {
   ExpectCut(http2::Frame(static_cast<http2::FrameType>(77), 0, 0, "what?"));
 }
 
-TEST_F(FloodTest, ClosesAFloodBeforeTheFirstStreamEarly) {
+TEST_P(FloodTest, ClosesAFloodBeforeTheFirstStreamEarly) {
   StartListener();
   Http2Caller caller(listener_->port());
-  caller.Greet();
+  Greet(&caller);
   EXPECT_TRUE(caller.FloodsUntilCut(
       http2::Frame(http2::kWindowUpdate, 0, 0, http2::Number(1)),
       kFloodBytesMax));
@@ -199,10 +238,10 @@ TEST_F(FloodTest, ClosesAFloodBeforeTheFirstStreamEarly) {
 }
 
 // Responses that are not read must not accumulate either.
-TEST_F(FloodTest, ClosesAClientThatSendsSettingsAndReadsNothing) {
+TEST_P(FloodTest, ClosesAClientThatSendsSettingsAndReadsNothing) {
   StartListener();
   Http2Caller caller(listener_->port());
-  caller.Greet();
+  Greet(&caller);
   caller.ReadNothing();
   caller.FloodsUntilCut(http2::Frame(http2::kSettings, 0, 0, ""),
                         kFloodBytesMax);
@@ -210,13 +249,13 @@ TEST_F(FloodTest, ClosesAClientThatSendsSettingsAndReadsNothing) {
   EXPECT_TRUE(OthersAreServed());
 }
 
-TEST_F(FloodTest, ClosesOpenStreamsWhenMemoryIsLow) {
+TEST_P(FloodTest, ClosesOpenStreamsWhenMemoryIsLow) {
   ListenerOptions options;
   // Every process uses more.
   options.memory_bytes_max = 1;
   StartListener(options);
   Http2Caller caller(listener_->port());
-  caller.Greet();
+  Greet(&caller);
   for (uint32_t stream = 1; stream < 1600; stream += 2) {
     if (!caller.Send(http2::Frame(http2::kHeaders, http2::kEndHeaders, stream,
                                   http2::CallHeaders(kPath)))) {
@@ -228,14 +267,14 @@ TEST_F(FloodTest, ClosesOpenStreamsWhenMemoryIsLow) {
   EXPECT_TRUE(OthersAreServed());
 }
 
-TEST_F(FloodTest, ClosesClientsWithUnreadResponsesWhenMemoryIsLow) {
+TEST_P(FloodTest, ClosesClientsWithUnreadResponsesWhenMemoryIsLow) {
   PeerMemoryUsage held;
   ListenerOptions options;
   options.memory_bytes_max = 1;
   options.held = &held;
   StartListener(options);
   Http2Caller caller(listener_->port());
-  caller.Greet();
+  Greet(&caller);
   caller.Send(http2::Frame(http2::kHeaders,
                            http2::kEndHeaders | http2::kEndStream, 1,
                            http2::CallHeaders(kPath)));
@@ -249,7 +288,7 @@ TEST_F(FloodTest, ClosesClientsWithUnreadResponsesWhenMemoryIsLow) {
 }
 
 // Each kind of protocol violation once.
-TEST_F(FloodTest, InvalidFramesAffectOnlyTheirSender) {
+TEST_P(FloodTest, InvalidFramesAffectOnlyTheirSender) {
   StartListener();
   const std::string headers = http2::Frame(http2::kHeaders, http2::kEndHeaders,
                                            1, http2::CallHeaders(kPath));
@@ -281,17 +320,17 @@ TEST_F(FloodTest, InvalidFramesAffectOnlyTheirSender) {
   };
   for (const std::string& frames : broken) {
     Http2Caller caller(listener_->port());
-    caller.Greet();
+    Greet(&caller);
     caller.Send(frames);
     EXPECT_TRUE(OthersAreServed()) << absl::CEscape(frames.substr(0, 40));
   }
 }
 
-TEST_F(FloodTest, MessagesWithAWrongSizeAreHandledSafely) {
+TEST_P(FloodTest, MessagesWithAWrongSizeAreHandledSafely) {
   StartListener();
   for (const uint32_t size : {0xffffffffu, 0x7fffffffu, 100u << 20}) {
     Http2Caller caller(listener_->port());
-    caller.Greet();
+    Greet(&caller);
     caller.Send(
         http2::Frame(http2::kHeaders, http2::kEndHeaders, 1,
                      http2::CallHeaders(kPath)) +
@@ -305,6 +344,36 @@ TEST_F(FloodTest, MessagesWithAWrongSizeAreHandledSafely) {
     EXPECT_TRUE(OthersAreServed());
   }
 }
+
+TEST_P(FloodTest, AStrangerGetsAStreamOnlyIfNoCertificateIsRequired) {
+  StartListener();
+  Http2Caller caller(listener_->port());
+  if (!security_.plaintext) caller.StartTls("");
+  caller.Greet();
+  caller.Send(http2::Frame(http2::kHeaders,
+                           http2::kEndHeaders | http2::kEndStream, 1,
+                           http2::CallHeaders(kPath)));
+  ASSERT_TRUE(caller.IsAnswered(absl::Seconds(30)));
+  EXPECT_EQ(caller.got_answer(), !security_.client_certificates);
+}
+
+TEST_P(FloodTest, IdleConnectionsAreLimitedByMemory) {
+  ListenerOptions options;
+  options.connection_memory_share =
+      250.0 * kKiB * 4 / static_cast<double>(env::MemoryLimitBytes());
+  StartListener(options);
+  // They have 16 KiB without TLS, and 100 KiB with it. One is open already.
+  std::list<Http2Caller> callers;
+  for (int i = 0; i < (security_.plaintext ? 15 : 2); ++i)
+    callers.emplace_back(listener_->port());
+  EXPECT_TRUE(callers.back().WaitForCut(absl::Seconds(30)));
+  EXPECT_EQ(listener_->facts().over_limit, 1);
+}
+
+INSTANTIATE_TEST_SUITE_P(, FloodTest,
+                         ::testing::Values("Plaintext", "Tls",
+                                           "ClientCertificates"),
+                         [](const auto& each) { return each.param; });
 
 }  // namespace
 }  // namespace barnabas::rpc

@@ -1,8 +1,11 @@
 #include "tests/client/serving/http2_caller.h"
 
 #include <arpa/inet.h>
+#include <fcntl.h>
 #include <glog/logging.h>
 #include <netinet/in.h>
+#include <openssl/err.h>
+#include <openssl/ssl.h>
 #include <poll.h>
 #include <sys/socket.h>
 #include <unistd.h>
@@ -10,6 +13,7 @@
 #include <algorithm>
 #include <array>
 #include <cerrno>
+#include <csignal>
 
 #include "storage/env/system_clock.h"
 
@@ -67,6 +71,17 @@ constexpr size_t kFrameHeadBytes = 9;
 
 absl::Duration Now() { return env::SystemClock().Monotonic(); }
 
+// Converts the result of SSL_read or SSL_write to that of a system call.
+ssize_t AsSystemResult(SSL* tls, int result) {
+  if (result > 0) return result;
+  const int error = SSL_get_error(tls, result);
+  ERR_clear_error();
+  errno = error == SSL_ERROR_WANT_READ || error == SSL_ERROR_WANT_WRITE
+              ? EAGAIN
+              : ECONNRESET;
+  return -1;
+}
+
 }  // namespace
 
 Http2Caller::Http2Caller(int port)
@@ -80,7 +95,44 @@ Http2Caller::Http2Caller(int port)
                  sizeof(address)) == 0);
 }
 
-Http2Caller::~Http2Caller() { close(descriptor_); }
+Http2Caller::~Http2Caller() {
+  SSL_free(tls_);
+  close(descriptor_);
+}
+
+void Http2Caller::StartTls(const std::string& folder) {
+  // OpenSSL writes without MSG_NOSIGNAL.
+  std::signal(SIGPIPE, SIG_IGN);
+  SSL_CTX* const context = SSL_CTX_new(TLS_client_method());
+  tls_ = SSL_new(context);
+  SSL_CTX_free(context);
+  if (!folder.empty()) {
+    CHECK_EQ(
+        SSL_use_certificate_chain_file(tls_, (folder + "/tls.crt").c_str()), 1);
+    CHECK_EQ(SSL_use_PrivateKey_file(tls_, (folder + "/tls.key").c_str(),
+                                     SSL_FILETYPE_PEM),
+             1);
+  }
+  const unsigned char protocol[] = {2, 'h', '2'};
+  SSL_set_alpn_protos(tls_, protocol, sizeof(protocol));
+  SSL_set_fd(tls_, descriptor_);
+  CHECK_EQ(SSL_connect(tls_), 1);
+  fcntl(descriptor_, F_SETFL, O_NONBLOCK);
+}
+
+ssize_t Http2Caller::Write(std::string_view bytes) {
+  if (tls_ == nullptr) {
+    return send(descriptor_, bytes.data(), bytes.size(),
+                MSG_DONTWAIT | MSG_NOSIGNAL);
+  }
+  return AsSystemResult(
+      tls_, SSL_write(tls_, bytes.data(), static_cast<int>(bytes.size())));
+}
+
+ssize_t Http2Caller::Read(char* buffer, size_t size) {
+  if (tls_ == nullptr) return recv(descriptor_, buffer, size, MSG_DONTWAIT);
+  return AsSystemResult(tls_, SSL_read(tls_, buffer, static_cast<int>(size)));
+}
 
 void Http2Caller::Greet(std::string_view settings) {
   Send("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n" +
@@ -90,8 +142,7 @@ void Http2Caller::Greet(std::string_view settings) {
 bool Http2Caller::Send(std::string_view bytes) {
   absl::Duration moved = Now();
   while (!bytes.empty() && !cut_) {
-    const ssize_t sent = send(descriptor_, bytes.data(), bytes.size(),
-                              MSG_DONTWAIT | MSG_NOSIGNAL);
+    const ssize_t sent = Write(bytes);
     if (sent > 0) {
       bytes.remove_prefix(static_cast<size_t>(sent));
       sent_ += sent;
@@ -121,8 +172,7 @@ bool Http2Caller::FloodsUntilCut(std::string_view piece, int64_t bytes_max) {
 void Http2Caller::Drain() {
   std::array<char, 65536> buffer;
   while (!cut_) {
-    const ssize_t got =
-        recv(descriptor_, buffer.data(), buffer.size(), MSG_DONTWAIT);
+    const ssize_t got = Read(buffer.data(), buffer.size());
     if (got > 0) {
       NoteFrames({buffer.data(), static_cast<size_t>(got)});
     } else if (got == 0 || (errno != EAGAIN && errno != EINTR)) {

@@ -6,11 +6,15 @@
 #ifndef BARNABAS_TESTS_CLIENT_SERVING_HTTP2_CALLER_H_
 #define BARNABAS_TESTS_CLIENT_SERVING_HTTP2_CALLER_H_
 
+#include <sys/types.h>
+
 #include <cstdint>
 #include <string>
 #include <string_view>
 
 #include "absl/time/time.h"
+
+struct ssl_st;
 
 namespace barnabas::rpc {
 
@@ -51,6 +55,9 @@ class Http2Caller {
   Http2Caller(const Http2Caller&) = delete;
   Http2Caller& operator=(const Http2Caller&) = delete;
 
+  // Does a TLS handshake, with the certificate in `folder` unless that is
+  // empty.
+  void StartTls(const std::string& folder);
   // Sends the preface and a SETTINGS frame.
   void Greet(std::string_view settings = "");
   // Sends all bytes. Discards what the server sends, unless ReadNothing was
@@ -67,15 +74,20 @@ class Http2Caller {
   // or closes the connection, in time.
   bool IsAnswered(absl::Duration patience);
 
+  bool got_answer() const { return answered_; }
   bool is_cut() const { return cut_; }
   int64_t sent_bytes() const { return sent_; }
 
  private:
+  // Like send and recv without blocking, with or without TLS.
+  ssize_t Write(std::string_view bytes);
+  ssize_t Read(char* buffer, size_t size);
   // Discards received data and notes responses and the end of the connection.
   void Drain();
   void NoteFrames(std::string_view bytes);
 
   int descriptor_;
+  ssl_st* tls_ = nullptr;
   bool reads_ = true;
   bool cut_ = false;
   int64_t sent_ = 0;

@@ -215,5 +215,41 @@ TEST_F(PeerLinkTest, ReconnectsAtOnceToAPeerThatIsRunning) {
   }));
 }
 
+TEST_F(PeerLinkTest, ReplacesAHangingAttemptWhenThePeerIsRunning) {
+  Scripted peer([](Stream* stream, int) {
+    PeerRequest request;
+    while (stream->Read(&request)) {
+    }
+    return grpc::Status::OK;
+  });
+  // The loop is blocked, so no timeout of the link can start another attempt.
+  OnLoop([&] {
+    link_ = std::make_unique<PeerLink>(
+        PeerLink::Deps{loop_, &channels_, LinkNode(1), this, 3}, peer.voter());
+    EXPECT_TRUE(WaitFor([&] {
+      link_->ReconnectNow();
+      return peer.streams() >= 2;
+    }));
+  });
+}
+
+TEST_F(PeerLinkTest, KeepsTheCertificateFaultOfAPing) {
+  Scripted peer([](Stream* stream, int) {
+    if (!Scripted::Greet(stream, LinkNode(2))) return grpc::Status::CANCELLED;
+    PeerResponse response;
+    response.mutable_frame()->mutable_ping()->set_certificate_fault("expires");
+    PeerRequest request;
+    while (stream->Write(response) && stream->Read(&request)) {
+    }
+    return grpc::Status::OK;
+  });
+  Dial(peer.voter());
+  EXPECT_TRUE(WaitFor([this] {
+    std::string fault;
+    OnLoop([&] { fault = link_->certificate_fault(); });
+    return fault == "expires";
+  }));
+}
+
 }  // namespace
 }  // namespace barnabas::controller

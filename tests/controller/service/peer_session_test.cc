@@ -53,9 +53,9 @@ class Owner final : public PeerSessionEvents,
   explicit Owner(std::shared_ptr<env::EventLoop> loop)
       : loop_(std::move(loop)) {}
 
-  PeerReactor* Peer(grpc::CallbackServerContext*) override {
-    auto session =
-        std::make_shared<PeerSession>(PeerSession::Deps{loop_, Node(1), this});
+  PeerReactor* Peer(grpc::CallbackServerContext* context) override {
+    auto session = std::make_shared<PeerSession>(
+        PeerSession::Deps{loop_, Node(1), this}, rpc::CallerIdentity(context));
     session->Begin();
     return session.get();
   }

@@ -84,5 +84,13 @@ TEST_F(QuorumAdminServiceTest, OneAdditionAtATimeWithoutBlockingTheCluster) {
   EXPECT_FALSE(quorum.replicas(1).voter());
 }
 
+TEST_F(QuorumAdminServiceTest, DoesNotRemoveAVoterWithAnotherDirectory) {
+  v1::RemoveVoterRequest request;
+  request.set_id(1);
+  request.set_directory_id(Uuid::FromRandom(9, 9).ToString());
+  EXPECT_THAT(Call(&QuorumStub::RemoveVoter, request),
+              HasErrorCode(ErrorCode::kWrongIdentity));
+}
+
 }  // namespace
 }  // namespace barnabas::controller

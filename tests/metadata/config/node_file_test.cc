@@ -172,5 +172,50 @@ TEST(NodeFile, WhatIsTypedWinsOverTheEnvironment) {
   EXPECT_EQ(WithVariables({"b.yaml", "", {}}, {}).name, "b.yaml");
 }
 
+TEST(NodeFile, TheIdIsTheBasePlusTheNumberInTheHostName) {
+  const auto on_host = [](const std::string& host) {
+    return ParseBrokerNode(
+        {"broker.yaml", kBroker, {"node.id=0", "node.id_base=100"}, host});
+  };
+  EXPECT_EQ(on_host("k8s-broker-12")->node().id(), 112);
+  EXPECT_EQ(on_host("broker0.zone1")->node().id(), 100);
+  EXPECT_THAT(NodeFileError(on_host("broker")), HasSubstr("ends in a number"));
+  EXPECT_THAT(NodeFileError(on_host("b-2147483647")), HasSubstr("not in 1"));
+  EXPECT_THAT(NodeFileError(Broker("", {"node.id_base=0"})),
+              HasSubstr("both set"));
+}
+
+TEST(NodeFile, OnlyRequiredTlsReplacesInsecure) {
+  const std::string text =
+      "listeners: {client: {bind: 10.0.0.1:9292}}\ntls: {folder: /tls}\n";
+  ASSERT_OK_AND_ASSIGN(const v1::BrokerNodeConfig config, Broker(text));
+  EXPECT_EQ(config.tls().mode(), "require");
+  EXPECT_EQ(config.tls().client_certificates(), "require");
+  EXPECT_THAT(NodeFileError(Broker(text, {"tls.mode=prefer"})),
+              HasSubstr("insecure: true"));
+}
+
+TEST(NodeFile, TlsSettingsAreNeverIgnored) {
+  for (const char* setting :
+       {"tls.mode=require", "listeners.client.tls.folder=/tls"}) {
+    EXPECT_THAT(NodeFileError(Broker("", {setting})),
+                HasSubstr("\"tls.folder\" is missing"));
+  }
+  for (const char* setting : {"tls.mode=on", "tls.client_certificates=no",
+                              "listeners.client.tls.client_certificates=no"}) {
+    EXPECT_THAT(NodeFileError(Broker("tls: {folder: /tls}", {setting})),
+                HasSubstr("not one of"));
+  }
+  EXPECT_THAT(NodeFileError(Controller("tls: {folder: /tls}",
+                                       {"listeners.peer.tls.folder=/other"})),
+              HasSubstr("their own"));
+}
+
+TEST(NodeFile, ProbesMayLeaveLoopbackWithoutInsecure) {
+  ASSERT_OK_AND_ASSIGN(const v1::BrokerNodeConfig config,
+                       Broker("", {"listeners.http.bind=0.0.0.0:80"}));
+  EXPECT_EQ(config.listeners().http().advertised(), "127.0.0.1:80");
+}
+
 }  // namespace
 }  // namespace barnabas::config

@@ -117,8 +117,9 @@ absl::StatusOr<CrowdReport> RunCrowd(const env::Clock* clock,
   LongPolls polls(
       {.endpoint = bootstrap.empty() ? "localhost:9292" : bootstrap.front(),
        .topic = load.topic,
-       .count = load.polls});
-  polls.Start();
+       .count = load.polls,
+       .client = load.consumer.client});
+  RETURN_IF_ERROR(polls.Start());
   const auto failed = [&polls] { return !polls.status().ok(); };
   const bool gathered = WaitUntil(clock, load, kPatience,
                                   [&] { return failed() || polls.Gathered(); });

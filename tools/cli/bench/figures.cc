@@ -88,6 +88,26 @@ Tree TreeOf(const Verdict& verdict) {
   return tree;
 }
 
+void AddErrorsAndPauses(const BenchResult& result, Tree* verdict) {
+  const auto ms = [](absl::Duration length) {
+    return Tree::Number(absl::ToInt64Milliseconds(length));
+  };
+  Tree pauses = Tree::List();
+  for (const PartitionPause& pause : result.pauses->listed) {
+    Tree item = Tree::Object();
+    item.Add("partition", Tree::Number(pause.partition))
+        .Add("beginUnixMs", ms(pause.begin - absl::UnixEpoch()))
+        .Add("ms", ms(pause.length));
+    pauses.items.push_back(std::move(item));
+  }
+  const PartitionPause& longest = result.pauses->longest;
+  verdict->Add("errors", Tree::Text(absl::StrCat(result.run.failed)))
+      .Add("firstError", Tree::Text(std::string(result.first_error.message())))
+      .Add("longestPauseMs", ms(longest.length))
+      .Add("longestPausePartition", Tree::Number(longest.partition))
+      .Add("pauses", std::move(pauses));
+}
+
 Tree TreeOf(const GroupVerdict& verdict) {
   Tree tree = Tree::Object();
   tree.Add("holds", Tree::Bool(verdict.Holds()));
@@ -196,7 +216,9 @@ Document DocumentOf(const BenchResult& result) {
         .Add("ratioMax", Decimal(result.ratio_range->second));
   }
   if (result.verdict.has_value()) {
-    document.tree.Add("verdict", TreeOf(*result.verdict));
+    Tree verdict = TreeOf(*result.verdict);
+    if (result.pauses.has_value()) AddErrorsAndPauses(result, &verdict);
+    document.tree.Add("verdict", std::move(verdict));
   }
   if (result.group_verdict.has_value()) {
     document.tree.Add("verdict", TreeOf(*result.group_verdict));

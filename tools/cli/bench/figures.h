@@ -13,9 +13,11 @@
 #include <utility>
 #include <vector>
 
+#include "absl/status/status.h"
 #include "absl/time/time.h"
 #include "storage/env/histogram.h"
 #include "tools/cli/bench/group_verifier.h"
+#include "tools/cli/bench/pause_meter.h"
 #include "tools/cli/bench/record_verifier.h"
 #include "tools/cli/output/document.h"
 
@@ -50,6 +52,10 @@ struct BenchResult {
   int64_t rounds = 1;
   std::optional<Verdict> verdict = {};
   std::optional<GroupVerdict> group_verdict = {};
+  // For a verified run of producers: its pauses, and the first error of a
+  // record.
+  std::optional<PauseReport> pauses = {};
+  absl::Status first_error = {};
 };
 
 // For example "5000000 records sent, 812000.3 records/sec (81.20 MB/sec), ...".

@@ -6,9 +6,11 @@
 #include <utility>
 
 #include "barnabas/v1/consumer.grpc.pb.h"
+#include "client/channels.h"
 #include "client/rpc/channel_pool.h"
 #include "client/rpc/status_bridge.h"
 #include "proto/types/error_proto.h"
+#include "proto/types/status_macros.h"
 
 namespace barnabas::cli {
 namespace {
@@ -83,12 +85,12 @@ LongPolls::LongPolls(Options options) : options_(std::move(options)) {}
 
 LongPolls::~LongPolls() { Stop(); }
 
-void LongPolls::Start() {
-  std::unique_ptr<rpc::ChannelPool> pool;
+absl::Status LongPolls::Start() {
+  std::shared_ptr<rpc::ChannelPool> pool;
   for (int64_t i = 0; i < options_.count; ++i) {
     // Each pool has its own connections.
     if (i % kPollsPerConnection == 0) {
-      pool = std::make_unique<rpc::ChannelPool>("barnabas-cli");
+      ASSIGN_OR_RETURN(pool, client::OpenChannels(options_.client));
     }
     calls_.push_back(
         std::make_unique<Call>(this, pool->Get(options_.endpoint)));
@@ -98,6 +100,7 @@ void LongPolls::Start() {
     under_way_ = options_.count;
   }
   for (const std::unique_ptr<Call>& call : calls_) call->Begin();
+  return absl::OkStatus();
 }
 
 bool LongPolls::OnAnswer(bool first, const absl::Status& status) {

@@ -15,6 +15,7 @@
 #include "absl/base/thread_annotations.h"
 #include "absl/status/status.h"
 #include "absl/synchronization/mutex.h"
+#include "client/client_options.h"
 
 namespace barnabas::cli {
 
@@ -25,6 +26,7 @@ class LongPolls {
     std::string endpoint;
     std::string topic;
     int64_t count = 0;
+    client::ClientOptions client = {};
   };
 
   explicit LongPolls(Options options);
@@ -33,7 +35,7 @@ class LongPolls {
   // Stops the calls.
   ~LongPolls();
 
-  void Start();
+  absl::Status Start();
   // Whether every poll has reached the broker. The first call of each does not
   // wait for records.
   bool Gathered() const;

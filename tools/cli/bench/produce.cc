@@ -120,7 +120,8 @@ absl::Status ReadBack(Session& session, const ProduceLoad& load,
   reading.partitions = begin;
   reading.run = load.run;
   reading.ledger = ledger;
-  reading.oversight = watch.oversight();
+  // A signal must not end the reading: unread records would count as lost.
+  reading.oversight.progress = watch.oversight().progress;
   return RunConsume(&session.clock(), reading).status();
 }
 
@@ -165,6 +166,7 @@ struct Outcome {
   BenchResult result;
   // The first failed delivery.
   absl::Status failure;
+  absl::Status aborted;
 };
 
 absl::StatusOr<Outcome> RunRounds(Session& session,
@@ -176,6 +178,7 @@ absl::StatusOr<Outcome> RunRounds(Session& session,
     if (flags.ceiling) CeilingRun::Settle();
     ASSIGN_OR_RETURN(const ProduceReport report, ProduceWatched(session, load));
     if (outcome.failure.ok()) outcome.failure = report.first_failure;
+    outcome.aborted.Update(report.aborted);
     Round round{.run = FiguresOf(report)};
     if (flags.ceiling) {
       ASSIGN_OR_RETURN(round.ceiling,
@@ -200,22 +203,26 @@ absl::Status RunProduceBench(Session& session, const ProduceBenchFlags& flags) {
   }
   std::unique_ptr<RecordVerifier> ledger;
   Places begin;
+  PauseMeter pauses(session.clock().Wall() - session.clock().Monotonic());
   if (flags.verify) {
     client::ConsumerOptions reader;
     reader.client = load.producer.client;
     ASSIGN_OR_RETURN(begin, EndsOf(reader, load.topic, partitions));
     ledger = std::make_unique<RecordVerifier>(load.records, load.clients);
     load.ledger = ledger.get();
+    load.pauses = &pauses;
   }
   ASSIGN_OR_RETURN(Outcome outcome, RunRounds(session, flags, &load));
   if (flags.verify) {
     RETURN_IF_ERROR(ReadBack(session, load, begin, ledger.get(),
                              outcome.result.run.records));
     outcome.result.verdict = ledger->Judge();
+    outcome.result.pauses = pauses.Report();
+    outcome.result.first_error = outcome.failure;
   }
   RETURN_IF_ERROR(ShowResult(session, outcome.result, flags.files));
   // The verdict already includes failed records.
-  return flags.verify ? absl::OkStatus() : outcome.failure;
+  return flags.verify ? outcome.aborted : outcome.failure;
 }
 
 void AddProduceLoadFlags(ProduceBenchFlags* flags, std::vector<Flag>* table) {
@@ -264,6 +271,9 @@ Command BenchProduce() {
   Command command{.name = "produce",
                   .summary = "Measure how fast records can be sent"};
   command.details =
+      "SIGINT or SIGTERM ends the sending; --verify then still checks all\n"
+      "records. It also reports errors and the longest pause between the\n"
+      "acknowledgements of a partition. A second signal ends the command.\n\n"
       "Example: barnabas bench produce speed --create --partitions 6 "
       "--flush os\n  --acks leader --records 10000000 --ceiling";
   command.writes = true;

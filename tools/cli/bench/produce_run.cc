@@ -22,6 +22,12 @@ namespace {
 // for a full batch, but small enough that all partitions are used.
 constexpr int64_t kStretchBytes = 64 * 1024;
 
+int64_t StretchOf(const ProduceLoad& load) {
+  // A pause is noticed only while the partition has a record to acknowledge.
+  if (load.pauses != nullptr && load.rate > 0) return 1;
+  return std::max<int64_t>(1, kStretchBytes / load.record_bytes);
+}
+
 // The results, written by the callbacks of all clients.
 struct Tally {
   env::Histogram latency_ns;
@@ -44,7 +50,7 @@ class Client {
         number_(number),
         tally_(tally),
         payload_(load.run, load.record_bytes),
-        stretch_(std::max<int64_t>(1, kStretchBytes / load.record_bytes)),
+        stretch_(StretchOf(load)),
         place_(number % std::max(1, load.partitions)) {}
 
   absl::Status Connect() {
@@ -146,8 +152,12 @@ class Client {
   client::DeliveryCallback Callback(uint64_t sequence, int64_t due) {
     return [this, sequence, due](const absl::StatusOr<client::Delivery>& at) {
       if (!at.ok()) return tally_->Keep(at.status());
-      tally_->latency_ns.Record(absl::ToInt64Nanoseconds(clock_->Monotonic()) -
-                                due);
+      const absl::Duration now = clock_->Monotonic();
+      tally_->latency_ns.Record(absl::ToInt64Nanoseconds(now) - due);
+      if (load_.pauses != nullptr) {
+        load_.pauses->OnAcknowledged(at->partition, absl::Nanoseconds(due),
+                                     now);
+      }
       if (load_.ledger != nullptr) load_.ledger->Acknowledged(sequence);
       if (load_.oversight.progress != nullptr) {
         load_.oversight.progress->fetch_add(
@@ -218,7 +228,10 @@ absl::StatusOr<ProduceReport> RunProduce(const env::Clock* clock,
     // The flush has already reported any error.
     const absl::Status ignored = client->Close();
   }
-  RETURN_IF_ERROR(ran);
+  // What was acknowledged before an error must still be verified.
+  if (load.ledger == nullptr) RETURN_IF_ERROR(ran);
+  tally.Keep(ran);
+  report.aborted = ran;
   report.latency_ns = tally.latency_ns.Snapshot();
   absl::MutexLock lock(&tally.mutex);
   report.first_failure = tally.first_failure;

@@ -3,7 +3,8 @@
 //
 // There are one or more producers, each with its own thread. The call blocks.
 // Errors: those of Create, Send and Flush. Failed records are counted, and the
-// first error is kept.
+// first error is kept. A verified run stops at an error of Send or Flush, and
+// reports it in the same way.
 #ifndef BARNABAS_TOOLS_CLI_BENCH_PRODUCE_RUN_H_
 #define BARNABAS_TOOLS_CLI_BENCH_PRODUCE_RUN_H_
 
@@ -17,6 +18,7 @@
 #include "client/producer/producer.h"
 #include "storage/env/clock.h"
 #include "storage/env/histogram.h"
+#include "tools/cli/bench/pause_meter.h"
 #include "tools/cli/bench/record_verifier.h"
 #include "tools/cli/bench/run_control.h"
 
@@ -55,6 +57,8 @@ struct ProduceLoad {
   uint64_t run = 1;
   // Set if the run is verified. latency_every is then 1.
   RecordVerifier* ledger = nullptr;
+  // May be set together with `ledger`.
+  PauseMeter* pauses = nullptr;
   // Its progress counts acknowledged records.
   RunControl oversight;
 };
@@ -69,6 +73,8 @@ struct ProduceReport {
   env::HistogramSnapshot latency_ns;
   // The first error of a record, or OK.
   absl::Status first_failure;
+  // The error that ended a verified run early, or OK.
+  absl::Status aborted;
 };
 
 absl::StatusOr<ProduceReport> RunProduce(const env::Clock* clock,

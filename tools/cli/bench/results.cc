@@ -63,7 +63,15 @@ std::string Lines(const BenchResult& result) {
     absl::StrAppend(&text, "\n");
   }
   if (result.verdict.has_value()) {
-    absl::StrAppend(&text, result.verdict->ToString(), "\n");
+    absl::StrAppend(&text, result.verdict->ToString());
+    if (result.pauses.has_value()) {
+      const PartitionPause& longest = result.pauses->longest;
+      absl::StrAppendFormat(
+          &text, ", %d errors, longest pause %d ms (partition %d)",
+          result.run.failed, absl::ToInt64Milliseconds(longest.length),
+          longest.partition);
+    }
+    absl::StrAppend(&text, "\n");
   }
   if (result.group_verdict.has_value()) {
     absl::StrAppend(&text, result.group_verdict->ToString(), "\n");
@@ -102,6 +110,10 @@ absl::Status CheckFiles(const ResultFiles& files) {
 absl::Status ShowResult(Session& session, const BenchResult& result,
                         const ResultFiles& files) {
   RETURN_IF_ERROR(WriteFiles(result, files));
+  if (!result.first_error.ok()) {
+    session.PrintLine(
+        absl::StrCat("first error: ", result.first_error.message()));
+  }
   const bool lines = session.flags().form.form == Form::kTable;
   if (lines) session.out().Write(Lines(result));
   if (!lines || session.world().terminal.out_is_tty) {

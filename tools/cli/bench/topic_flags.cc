@@ -10,6 +10,7 @@
 #include "storage/record/compression.h"
 #include "tools/cli/data/topic_check.h"
 #include "tools/cli/frame/connect.h"
+#include "tools/cli/frame/diagnosis.h"
 #include "tools/cli/frame/exit_code.h"
 #include "tools/cli/frame/values.h"
 
@@ -63,6 +64,9 @@ absl::StatusOr<int32_t> PrepareTopic(Session& session,
     wanted.settings.push_back(std::move(setting));
   }
   RETURN_IF_ERROR(CheckTopic(session, wanted));
+  // A measured run cannot stop to look for a cause, so this is checked first.
+  ASSIGN_OR_RETURN(const auto options, ClientOptionsFor(session));
+  RETURN_IF_ERROR(CheckAdvertisedAddresses(options));
   ASSIGN_OR_RETURN(const std::shared_ptr<client::Admin> admin,
                    Connect(session));
   ASSIGN_OR_RETURN(const std::vector<int32_t> partitions,

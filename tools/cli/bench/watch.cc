@@ -14,7 +14,7 @@ constexpr absl::Duration kWatchStep = absl::Milliseconds(50);
 
 Watch::Watch(Session* session, std::string what, int64_t total)
     : session_(*session) {
-  session_.interrupt().Arm();
+  if (!session_.interrupt().Raised()) session_.interrupt().Arm();
   thread_ = std::thread(
       [this, what = std::move(what), total] { Follow(what, total); });
 }

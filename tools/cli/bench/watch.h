@@ -17,7 +17,8 @@ namespace barnabas::cli {
 
 class Watch {
  public:
-  // Handles Ctrl-C from now on. A total of 0 means unknown.
+  // Handles Ctrl-C from now on. A total of 0 means unknown. After a first
+  // signal, the next one ends the process.
   Watch(Session* session, std::string what, int64_t total);
   Watch(const Watch&) = delete;
   Watch& operator=(const Watch&) = delete;

@@ -1,16 +1,20 @@
 // `broker can-restart`.
+#include <algorithm>
 #include <cstdint>
 #include <memory>
 #include <optional>
+#include <string>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
+#include "proto/types/error.h"
 #include "proto/types/status_macros.h"
 #include "tools/cli/broker/commands.h"
 #include "tools/cli/frame/connect.h"
 #include "tools/cli/frame/exit_code.h"
 #include "tools/cli/frame/values.h"
+#include "tools/cli/node_file/node_settings.h"
 
 namespace barnabas::cli {
 namespace {
@@ -18,10 +22,13 @@ namespace {
 // Timeout of --wait without --timeout.
 constexpr absl::Duration kWaitPatience = absl::Minutes(10);
 constexpr absl::Duration kLook = absl::Milliseconds(500);
+constexpr absl::Duration kRetriedCallTimeout = absl::Seconds(5);
 
 struct CanRestartFlags {
   std::optional<int32_t> broker;
   bool wait = false;
+  bool local = false;
+  std::string config;
 };
 
 absl::Status Show(Session& session, const v1::CheckRestartResponse& answer,
@@ -40,24 +47,91 @@ absl::Status Show(Session& session, const v1::CheckRestartResponse& answer,
   return absl::OkStatus();
 }
 
+// The broker in question, and the nodes that are asked about it.
+struct RestartQuestion {
+  int32_t broker = 0;
+  client::ClientOptions options;
+};
+
+// The controllers are asked, because the node's certificate is certainly valid
+// for them, whereas the client listener may have another CA.
+absl::StatusOr<RestartQuestion> QuestionOfNodeFile(const Session& session,
+                                                   const std::string& path) {
+  ASSIGN_OR_RETURN(const config::NodeFile file, LoadNodeFile(path));
+  const auto broker = config::ParseBrokerNode(file);
+  if (!broker.ok()) return NodeFileError(broker.status());
+  ASSIGN_OR_RETURN(const ControllerAccess access,
+                   LoadControllerAccess(session, path));
+  return RestartQuestion{broker->node().id(), access.options};
+}
+
+absl::StatusOr<RestartQuestion> QuestionOf(Session& session,
+                                           const CanRestartFlags& flags) {
+  if (flags.local == flags.broker.has_value() ||
+      (!flags.local && !flags.config.empty())) {
+    return UsageError(
+        "name the broker either by its ID or with --local",
+        "barnabas broker can-restart 101, or --local [--config FILE]");
+  }
+  if (!flags.config.empty()) return QuestionOfNodeFile(session, flags.config);
+  ASSIGN_OR_RETURN(const client::ClientOptions options,
+                   ClientOptionsFor(session));
+  if (!flags.local) return RestartQuestion{*flags.broker, options};
+  constexpr char kHint[] =
+      "give the address of one broker with -b, or its node file with --config";
+  if (options.bootstrap.size() != 1) {
+    return UsageError("--local is ambiguous with several bootstrap addresses",
+                      kHint);
+  }
+  ASSIGN_OR_RETURN(const std::shared_ptr<client::Admin> admin,
+                   Connect(session));
+  ASSIGN_OR_RETURN(const v1::GetServerInfoResponse node,
+                   admin->GetServerInfo());
+  if (node.role() != v1::ROLE_BROKER) {
+    return UsageError(
+        absl::StrCat(options.bootstrap.front(), " is not a broker"), kHint);
+  }
+  return RestartQuestion{node.node_id(), options};
+}
+
+absl::StatusOr<v1::CheckRestartResponse> AskOnce(client::Admin& admin,
+                                                 int32_t broker, bool local) {
+  v1::CheckRestartRequest request;
+  request.set_broker_id(broker);
+  absl::StatusOr<v1::CheckRestartResponse> answer =
+      admin.cluster().CheckRestart(request);
+  // The id is not mistyped, so the broker has not joined and holds no replica.
+  if (local && CodeOf(answer.status()) == ErrorCode::kBrokerNotRegistered) {
+    answer.emplace().set_can_restart(true);
+  }
+  return answer;
+}
+
 absl::Status RunCanRestart(Session& session, const CanRestartFlags& flags) {
   const absl::Duration until = session.clock().Monotonic() +
                                session.flags().timeout.value_or(kWaitPatience);
+  ASSIGN_OR_RETURN(RestartQuestion question, QuestionOf(session, flags));
+  // A stop hook must outlast an election, and must end close to its timeout.
+  const bool retries = flags.wait && flags.local;
+  if (retries) {
+    question.options.request_timeout =
+        std::min(question.options.request_timeout, kRetriedCallTimeout);
+  }
   ASSIGN_OR_RETURN(const std::shared_ptr<client::Admin> admin,
-                   Connect(session));
-  v1::CheckRestartRequest request;
-  request.set_broker_id(*flags.broker);
-  ASSIGN_OR_RETURN(v1::CheckRestartResponse answer,
-                   admin->cluster().CheckRestart(request));
-  while (flags.wait && !answer.can_restart() &&
-         session.clock().Monotonic() < until) {
+                   Connect(session, question.options));
+  absl::StatusOr<v1::CheckRestartResponse> answer;
+  while (true) {
+    answer = AskOnce(*admin, question.broker, flags.local);
+    const bool again =
+        answer.ok() ? flags.wait && !answer->can_restart() : retries;
+    if (!again || session.clock().Monotonic() >= until) break;
     if (session.interrupt().WaitFor(kLook)) {
       return SilentExit(static_cast<int>(ExitCode::kInterrupted));
     }
-    ASSIGN_OR_RETURN(answer, admin->cluster().CheckRestart(request));
   }
-  RETURN_IF_ERROR(Show(session, answer, *flags.broker));
-  return answer.can_restart()
+  RETURN_IF_ERROR(answer.status());
+  RETURN_IF_ERROR(Show(session, *answer, question.broker));
+  return answer->can_restart()
              ? absl::OkStatus()
              : SilentExit(static_cast<int>(ExitCode::kConditionNotMet));
 }
@@ -75,11 +149,19 @@ Command BrokerCanRestart() {
       "restarted, 7 it should not.\n"
       "Example: barnabas broker can-restart 101 --wait";
   command.flags = {
+      {.names = "--local",
+       .help = "Instead of ID: the broker of --config, or the one at the "
+               "bootstrap address.",
+       .set = SetSwitch(&flags->local)},
+      ConfigFlag(&flags->config,
+                 "With --local: the node file with the id, the controllers and "
+                 "the TLS folder."),
       {.names = "--wait",
        .help = "Wait until it can be restarted; exit 7 after --timeout (10m).",
        .set = SetSwitch(&flags->wait)}};
   command.arguments = {{.name = "ID",
-                        .help = "The broker.",
+                        .help = "The broker, unless --local is given.",
+                        .min = 0,
                         .set = SetInteger(&flags->broker, 1, 1000000),
                         .completes = CompletionKind::kBroker}};
   command.run = [flags](Session& session) {

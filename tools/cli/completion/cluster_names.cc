@@ -134,6 +134,12 @@ class FromCluster final : public NameSource {
   Session QuietSession() {
     flags_.timeout = kBudget;
     flags_.talk = {};
+    // The shell has not expanded the words yet.
+    for (const TlsField& field : kTlsFields) {
+      std::string& path = flags_.tls.*field.member;
+      if (!path.starts_with("~/")) continue;
+      path.replace(0, 1, world_.environment("HOME").value_or("~"));
+    }
     return Session(&world_, &flags_, &root_);
   }
 

@@ -94,8 +94,10 @@ class Walk {
     const std::string name =
         is_long ? word.substr(0, equal) : word.substr(0, 2);
     const Flag* flag = FindFlag(name);
-    if (flag == nullptr || flag->value.empty()) return;
-    if (equal != std::string::npos) {
+    if (flag == nullptr) return;
+    if (flag->value.empty()) {
+      if (!word.ends_with("=false")) Set(*flag, "");
+    } else if (equal != std::string::npos) {
       Set(*flag, word.substr(equal + 1));
     } else if (!is_long && word.size() > 2) {
       Set(*flag, word.substr(2));

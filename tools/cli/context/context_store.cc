@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "absl/strings/ascii.h"
+#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "proto/types/error.h"
 #include "proto/types/status_macros.h"
@@ -33,6 +34,13 @@ absl::StatusOr<std::string> Scalar(const std::string& path,
   return node.Scalar();
 }
 
+const TlsField* FindTlsField(const std::string& key) {
+  for (const TlsField& field : kTlsFields) {
+    if (key == field.key) return &field;
+  }
+  return nullptr;
+}
+
 absl::StatusOr<NamedContext> ReadOne(const std::string& path,
                                      const YAML::Node& node) {
   NamedContext context;
@@ -41,6 +49,18 @@ absl::StatusOr<NamedContext> ReadOne(const std::string& path,
     ASSIGN_OR_RETURN(const std::string key, Scalar(path, field.first));
     if (key == "description") {
       ASSIGN_OR_RETURN(context.description, Scalar(path, field.second));
+    } else if (key == "tls") {
+      ASSIGN_OR_RETURN(const std::string text, Scalar(path, field.second));
+      if (!absl::SimpleAtob(text, &context.tls.enabled)) {
+        return Malformed(path, field.second.Mark(), "true or false expected");
+      }
+    } else if (const TlsField* tls = FindTlsField(key)) {
+      ASSIGN_OR_RETURN(std::string text, Scalar(path, field.second));
+      // A path that was edited must not depend on the working directory.
+      if (tls->is_path && !text.empty()) {
+        text = fs::absolute(path).parent_path() / text;
+      }
+      context.tls.*tls->member = std::move(text);
     } else if (key == "bootstrap" && field.second.IsSequence()) {
       for (const auto& item : field.second) {
         ASSIGN_OR_RETURN(std::string endpoint, Scalar(path, item));
@@ -151,6 +171,11 @@ absl::Status SaveContexts(const std::string& path, const Contexts& contexts) {
     one.Add("bootstrap", std::move(list));
     if (!context.description.empty()) {
       one.Add("description", Tree::Text(context.description));
+    }
+    if (context.tls.used()) one.Add("tls", Tree::Bool(true));
+    for (const TlsField& field : kTlsFields) {
+      const std::string& value = context.tls.*field.member;
+      if (!value.empty()) one.Add(field.key, Tree::Text(value));
     }
     named.Add(name, std::move(one));
   }

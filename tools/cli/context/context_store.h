@@ -1,9 +1,9 @@
 // ContextStore: the clusters that a user has given a name.
 //
 // They are in contexts.yaml in $XDG_CONFIG_HOME/barnabas or ~/.config/barnabas:
-// names, bootstrap lists, the current and the previous context. The file
-// contains no secrets. It is replaced atomically; if two processes write it,
-// the last one wins.
+// names, bootstrap lists, paths of TLS files, the current and the previous
+// context. The file contains no secrets. It is replaced atomically; if two
+// processes write it, the last one wins.
 //
 // Errors: INVALID_REQUEST (exit 2) with line and column for a malformed file;
 // NotFound (exit 4) for an unknown name; DIRECTORY_UNUSABLE if it cannot be
@@ -19,13 +19,29 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "client/client_options.h"
 
 namespace barnabas::cli {
 
 struct NamedContext {
   std::vector<std::string> bootstrap;
   std::string description;
+  client::TlsOptions tls;
 };
+
+// A text among the TLS options, with its names in the file and in JSON.
+struct TlsField {
+  const char* key;
+  const char* json_name;
+  std::string client::TlsOptions::*member;
+  bool is_path;
+};
+
+inline constexpr TlsField kTlsFields[] = {
+    {"cacert", "cacert", &client::TlsOptions::ca_file, true},
+    {"cert", "cert", &client::TlsOptions::certificate_file, true},
+    {"key", "key", &client::TlsOptions::key_file, true},
+    {"server_name", "serverName", &client::TlsOptions::server_name, false}};
 
 struct Contexts {
   std::string current;

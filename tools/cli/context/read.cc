@@ -25,7 +25,11 @@ Tree TreeOfContext(const std::string& name, const NamedContext& context,
   tree.Add("name", Tree::Text(name))
       .Add("current", Tree::Bool(current))
       .Add("bootstrap", std::move(list))
-      .Add("description", Tree::Text(context.description));
+      .Add("description", Tree::Text(context.description))
+      .Add("tls", Tree::Bool(context.tls.used()));
+  for (const TlsField& field : kTlsFields) {
+    tree.Add(field.json_name, Tree::Text(context.tls.*field.member));
+  }
   return tree;
 }
 
@@ -57,9 +61,19 @@ absl::Status RunShow(Session& session, std::string name) {
                         static_cast<int>(ExitCode::kNotFound));
   }
   ASSIGN_OR_RETURN(const NamedContext context, contexts.Get(name));
-  const Table table{
+  Table table{
       {{"NAME"}, {"BOOTSTRAP"}, {"DESCRIPTION"}},
       {{name, absl::StrJoin(context.bootstrap, ","), context.description}}};
+  if (context.tls.used()) {
+    table.columns.insert(
+        table.columns.end(),
+        {{"TLS"}, {"CACERT"}, {"CERT"}, {"KEY"}, {"SERVER-NAME"}});
+    table.rows[0].push_back("yes");
+    for (const TlsField& field : kTlsFields) {
+      const std::string& value = context.tls.*field.member;
+      table.rows[0].push_back(value.empty() ? "-" : value);
+    }
+  }
   return session.Print({TreeOfContext(name, context, name == contexts.current),
                         "",
                         {{"", table}}});

@@ -2,7 +2,9 @@
 #include <sys/wait.h>
 
 #include <cstdlib>
+#include <filesystem>
 #include <memory>
+#include <system_error>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -10,6 +12,7 @@
 #include "proto/types/status_macros.h"
 #include "tools/cli/context/commands.h"
 #include "tools/cli/context/context_store.h"
+#include "tools/cli/frame/connect.h"
 #include "tools/cli/frame/exit_code.h"
 #include "tools/cli/frame/session.h"
 #include "tools/cli/frame/values.h"
@@ -44,6 +47,23 @@ struct CreateFlags {
   bool use = false;
 };
 
+absl::StatusOr<client::TlsOptions> WithAbsolutePaths(client::TlsOptions tls) {
+  RETURN_IF_ERROR(CheckTlsPair(tls));
+  for (const TlsField& field : kTlsFields) {
+    std::string& path = tls.*field.member;
+    if (!field.is_path || path.empty()) continue;
+    std::error_code error;
+    // The message omits the value, which may be the content of a key.
+    if (!std::filesystem::is_regular_file(path, error)) {
+      return UsageError(absl::StrCat("--", field.key, " does not name a file"),
+                        "check the path; a context stores only paths");
+    }
+    // Links are kept, because a renewal may change their targets.
+    path = std::filesystem::absolute(path);
+  }
+  return tls;
+}
+
 absl::Status RunCreate(Session& session, const CreateFlags& flags) {
   RETURN_IF_ERROR(CheckContextName(flags.name));
   return Change(session, [&](Contexts* contexts) -> absl::Status {
@@ -59,6 +79,7 @@ absl::Status RunCreate(Session& session, const CreateFlags& flags) {
     context.bootstrap = session.flags().bootstrap;
     if (context.bootstrap.empty()) context.bootstrap = {kDefaultEndpoint};
     context.description = flags.description;
+    ASSIGN_OR_RETURN(context.tls, WithAbsolutePaths(session.flags().tls));
     if (flags.use || contexts->current.empty()) {
       RETURN_IF_ERROR(contexts->Use(flags.name));
     }
@@ -123,7 +144,9 @@ Command ContextCreate() {
                   .aliases = {"add"},
                   .summary = "Create a context for the cluster at -b"};
   command.details =
-      "Example: barnabas context create prod -b b1.example.org:9292";
+      "The context also keeps the TLS flags, with absolute paths.\n\n"
+      "Example: barnabas context create prod -b b1.example.org:9292 \\\n"
+      "           --cacert ca.crt --cert tls.crt --key tls.key";
   command.writes = true;
   command.flags = {
       {.names = "--description",

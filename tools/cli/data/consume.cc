@@ -14,6 +14,7 @@
 #include "tools/cli/data/group_member.h"
 #include "tools/cli/data/record_printer.h"
 #include "tools/cli/frame/connect.h"
+#include "tools/cli/frame/diagnosis.h"
 #include "tools/cli/frame/error_text.h"
 #include "tools/cli/frame/exit_code.h"
 #include "tools/cli/frame/values.h"
@@ -80,6 +81,7 @@ class Run {
       }
       RETURN_IF_ERROR(consumer_.Seek(one.partition, one.from));
     }
+    RETURN_IF_ERROR(TakeFirstAnswer());
     return DropFinished();
   }
 
@@ -102,6 +104,17 @@ class Run {
   using Partition = client::ConsumerPartition;
 
   bool Enough() const { return flags_.count > 0 && printed_ >= flags_.count; }
+
+  // Fails if there is none because no broker can be reached. The consumer
+  // itself would keep trying.
+  absl::Status TakeFirstAnswer() {
+    ASSIGN_OR_RETURN(const client::PollOutcome first,
+                     consumer_.Poll(kDiagnosisDelay, flags_.count));
+    if (!first.Empty() || !first.at_end.empty()) return Take(first);
+    ASSIGN_OR_RETURN(const auto options, ClientOptionsFor(session_));
+    RETURN_IF_ERROR(CheckAdvertisedAddresses(options));
+    return HandleDelays(first.delays);
+  }
 
   // Removes partitions that begin at or after their stop offset.
   absl::Status DropFinished() {

@@ -17,6 +17,7 @@
 #include "proto/types/status_macros.h"
 #include "tools/cli/data/topic_check.h"
 #include "tools/cli/frame/connect.h"
+#include "tools/cli/frame/diagnosis.h"
 #include "tools/cli/frame/error_text.h"
 #include "tools/cli/frame/exit_code.h"
 #include "tools/cli/frame/values.h"
@@ -301,12 +302,21 @@ class Member {
   absl::Status Loop() {
     absl::Duration joined_at = session_.clock().Monotonic();
     absl::Duration committed_at = joined_at;
+    // If no leader has answered by this time, the member looks for a cause.
+    absl::Duration check_at = joined_at + kDiagnosisDelay;
     while (left_ > 0 && !output_.ended() && !session_.interrupt().Raised()) {
       ASSIGN_OR_RETURN(
           const client::PollOutcome polled,
           consumer_->Poll(kMemberPollTime, std::min(left_, kPollRecordsMax)));
       RETURN_IF_ERROR(Take(polled));
       const absl::Duration now = session_.clock().Monotonic();
+      if (!polled.Empty() || !polled.at_end.empty()) {
+        check_at = absl::InfiniteDuration();
+      } else if (now >= check_at) {
+        check_at = absl::InfiniteDuration();
+        ASSIGN_OR_RETURN(const auto options, ClientOptionsFor(session_));
+        RETURN_IF_ERROR(CheckAdvertisedAddresses(options));
+      }
       if (now - committed_at >= kCommitInterval) {
         committed_at = now;
         CommitDelivered();
@@ -547,6 +557,10 @@ absl::Status ConsumeAsMember(Session& session, const MemberFlags& flags,
     for (const std::string& topic : wish.topics) {
       RETURN_IF_ERROR(PartitionsOf(*admin, topic).status());
     }
+  } else {
+    // The member would try to connect for the whole timeout.
+    ASSIGN_OR_RETURN(const auto admin, Connect(session));
+    RETURN_IF_ERROR(admin->GetServerInfo().status());
   }
   return Member(&session, &printer, count, std::move(end))
       .Run(std::move(options), wish.topics);

@@ -3,6 +3,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include <atomic>
 #include <cerrno>
 #include <cstring>
 #include <memory>
@@ -22,6 +23,7 @@
 #include "tools/cli/data/record_printer.h"
 #include "tools/cli/data/topic_check.h"
 #include "tools/cli/frame/connect.h"
+#include "tools/cli/frame/diagnosis.h"
 #include "tools/cli/frame/exit_code.h"
 #include "tools/cli/frame/values.h"
 
@@ -137,6 +139,12 @@ class RunProduce {
 
   // Waits for the results and reports them.
   absl::Status Finish(absl::Status so_far) {
+    if (!unreachable_.ok()) {
+      // The waiting records fail, and their errors would hide the cause.
+      abandoned_ = true;
+      producer_.Close(absl::ZeroDuration()).IgnoreError();
+      return unreachable_;
+    }
     const absl::Status closed = producer_.Close(
         session_.flags().timeout.value_or(absl::Minutes(2)) + kClosePatience);
     session_.PrintLine(report_.Line(session_.clock().Monotonic() - begin_,
@@ -182,12 +190,26 @@ class RunProduce {
         if (!status.ok() && !ConcernsRecord(status)) return status;
       }
       if (!status.ok()) report_.Take(status, place);
+      if (flags_.rate > 0) RETURN_IF_ERROR(CheckFirstRecords());
     }
     const std::string notice = input->TakeNotice();
     if (!notice.empty() && notices_.insert(notice).second) {
       session_.PrintLine(absl::StrCat("warning: ", notice));
     }
-    return absl::OkStatus();
+    return CheckFirstRecords();
+  }
+
+  // Fails if the first records wait because no broker can be reached. The
+  // producer itself would retry for minutes.
+  absl::Status CheckFirstRecords() {
+    if (sent_ == 0 || std::exchange(checked_, true)) return absl::OkStatus();
+    if (producer_.Flush(kDiagnosisDelay).ok() || report_.delivered() > 0) {
+      return absl::OkStatus();
+    }
+    ASSIGN_OR_RETURN(const auto options, ClientOptionsFor(session_));
+    const absl::Status cause = CheckAdvertisedAddresses(options);
+    if (report_.delivered() == 0) unreachable_ = cause;
+    return unreachable_;
   }
 
   absl::Status SendOne(FormatRecord* taken, int64_t place) {
@@ -220,14 +242,14 @@ class RunProduce {
     if (!printed_.has_value()) {
       return producer_.Send(
           out, [this, place](const absl::StatusOr<client::Delivery>& delivery) {
-            report_.Take(delivery, place);
+            if (!abandoned_) report_.Take(delivery, place);
           });
     }
     auto kept = std::make_shared<FormatRecord>(record);
     return producer_.Send(
         out,
         [this, kept, place](const absl::StatusOr<client::Delivery>& delivery) {
-          report_.Take(delivery, place);
+          if (!abandoned_) report_.Take(delivery, place);
           if (delivery.ok()) PrintDelivered(kept.get(), *delivery);
         });
   }
@@ -253,6 +275,11 @@ class RunProduce {
   const absl::Duration begin_;
   DeliveryReport report_;
   int64_t sent_ = 0;
+  // Whether CheckFirstRecords has run, and its result.
+  bool checked_ = false;
+  absl::Status unreachable_;
+  // Set if the results of records are no longer reported.
+  std::atomic<bool> abandoned_ = false;
   // Positions (delivery_report.h) in the present input: of its first record,
   // and after its last one so far.
   int64_t first_place_ = 1;

@@ -23,6 +23,7 @@
 #include "storage/env/random.h"
 #include "storage/env/system_clock.h"
 #include "storage/log/identity.h"
+#include "tools/cli/dev/dev_certificates.h"
 #include "tools/cli/dev/node_process.h"
 #include "tools/cli/frame/exit_code.h"
 
@@ -78,6 +79,10 @@ std::string NodeFileText(const DevCluster& cluster, const DevNode& node) {
   if (node.controller && cluster.snapshot_bytes > 0) {
     absl::StrAppend(&text, "snapshots: {bytes: ", cluster.snapshot_bytes,
                     "}\n");
+  }
+  if (cluster.tls) {
+    absl::StrAppend(&text, "tls: {folder: ",
+                    JsonQuoted(CertificateFolder(cluster, node)), "}\n");
   }
   absl::StrAppend(&text, "listeners:\n");
   if (!node.controller) {
@@ -211,6 +216,7 @@ bool TakesPart(const DevCluster& cluster, const DevNode& node) {
   options.bootstrap = cluster.Bootstrap();
   options.request_timeout = absl::Seconds(1);
   options.client_name = "barnabas-dev";
+  options.tls = ClientTlsOf(cluster);
   const auto admin = client::Admin::Create(options);
   if (!admin.ok()) return false;
   const auto told = (*admin)->DescribeCluster();
@@ -312,6 +318,7 @@ absl::Status AwaitReady(Session& session, const DevCluster& cluster,
   client::ClientOptions options;
   options.request_timeout = absl::Seconds(1);
   options.client_name = "barnabas-dev";
+  options.tls = ClientTlsOf(cluster);
   ASSIGN_OR_RETURN(const std::unique_ptr<client::NodeClient> health,
                    client::NodeClient::Create(options, endpoint));
   options.bootstrap = {endpoint};

@@ -143,6 +143,7 @@ absl::StatusOr<std::optional<DevCluster>> LoadCluster(const std::string& data) {
   cluster.racks = static_cast<int32_t>(NumberOf(*tree, "racks"));
   cluster.metadata_level =
       static_cast<int32_t>(NumberOf(*tree, "metadataLevel"));
+  cluster.tls = TextOf(*tree, "tls") == "true";
   const Tree* nodes = tree->Find("nodes");
   if (cluster.cluster_id.empty() || nodes == nullptr) {
     return NotOurs(path, "clusterId and nodes are missing");
@@ -178,6 +179,7 @@ absl::Status SaveCluster(const DevCluster& cluster) {
       .Add("snapshotBytes", Tree::Number(cluster.snapshot_bytes))
       .Add("racks", Tree::Number(cluster.racks))
       .Add("metadataLevel", Tree::Number(cluster.metadata_level))
+      .Add("tls", Tree::Bool(cluster.tls))
       .Add("nodes", std::move(nodes));
   return WriteText(cluster.data + kClusterFile, ToJson(tree, true) + "\n");
 }

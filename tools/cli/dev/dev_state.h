@@ -55,6 +55,8 @@ struct DevCluster {
   // Level of the feature "metadata" with which it is formatted; 0 for the
   // default.
   int32_t metadata_level = 0;
+  // Whether all listeners require TLS and client certificates.
+  bool tls = false;
   std::vector<DevNode> nodes;
 
   int32_t ClientPort(const DevNode& node) const {

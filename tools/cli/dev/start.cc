@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <memory>
 #include <optional>
+#include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
@@ -14,6 +15,7 @@
 #include "storage/env/random.h"
 #include "tools/cli/context/context_store.h"
 #include "tools/cli/dev/commands.h"
+#include "tools/cli/dev/dev_certificates.h"
 #include "tools/cli/dev/dev_nodes.h"
 #include "tools/cli/dev/dev_state.h"
 #include "tools/cli/dev/node_process.h"
@@ -39,6 +41,8 @@ struct StartFlags {
   int64_t snapshot_bytes = 0;
   std::optional<int64_t> racks;
   std::optional<int32_t> metadata_level;
+  bool tls = false;
+  bool no_tls = false;
 };
 
 int64_t Count(const DevCluster& cluster, bool controllers) {
@@ -146,11 +150,39 @@ absl::StatusOr<DevCluster> WantedCluster(Session& session,
   return *std::move(found);
 }
 
+// Applies --tls or --no-tls. Without them, a cluster keeps its protocol.
+absl::Status ChooseProtocol(const Session& session, const StartFlags& flags,
+                            DevCluster* cluster) {
+  client::TlsOptions global = session.flags().tls;
+  const bool tls = std::exchange(global.enabled, false) || flags.tls;
+  if (global.used()) {
+    return UsageError("a local cluster creates its own certificates",
+                      "barnabas dev start --tls");
+  }
+  if (tls && flags.no_tls) {
+    return UsageError("--tls and --no-tls exclude each other");
+  }
+  const bool changes = cluster->tls ? flags.no_tls : tls;
+  if (!changes) return absl::OkStatus();
+  for (const DevNode& node : cluster->nodes) {
+    if (StateOf(node) == ProcessState::kDead) continue;
+    return WithExitCode(
+        MakeError(ErrorCode::kInvalidRequest,
+                  absl::StrCat("the local cluster is running ",
+                               cluster->tls ? "with" : "without", " TLS"),
+                  "barnabas dev stop, and then repeat this command"),
+        static_cast<int>(ExitCode::kConflict));
+  }
+  cluster->tls = tls;
+  return absl::OkStatus();
+}
+
 absl::Status SelectContext(Session& session, const DevCluster& cluster) {
   const std::string path = ContextsPath(session.world().environment);
   ASSIGN_OR_RETURN(Contexts contexts, LoadContexts(path));
   NamedContext& context = contexts.named[kContext];
   context.bootstrap = cluster.Bootstrap();
+  context.tls = ClientTlsOf(cluster);
   context.description = "the local cluster of `barnabas dev`";
   if (contexts.current != kContext) {
     RETURN_IF_ERROR(contexts.Use(kContext));
@@ -177,10 +209,15 @@ void Announce(Session& session, const DevCluster& cluster,
       brokers.size() == 1 ? " broker " : " brokers ",
       absl::StrJoin(brokers, ","), " ready   ",
       absl::ToInt64Milliseconds(took) / 100 / 10.0, " s"));
-  session.PrintLine(
-      absl::StrCat("  bootstrap ", absl::StrJoin(cluster.Bootstrap(), ","),
-                   "   metrics http://localhost:", http_port,
-                   "/metrics   context \"", kContext, "\" selected"));
+  session.PrintLine(absl::StrCat(
+      "  bootstrap ", absl::StrJoin(cluster.Bootstrap(), ","), "   metrics ",
+      cluster.tls ? "https" : "http", "://localhost:", http_port,
+      "/metrics   context \"", kContext, "\" selected"));
+  if (cluster.tls) {
+    session.PrintLine(
+        absl::StrCat("  TLS: clients need ca.crt, tls.crt and tls.key from ",
+                     CertificateRoot(cluster), "/user"));
+  }
   session.PrintLine(
       absl::StrCat("  data ", cluster.data, "   stop with: barnabas dev stop"));
 }
@@ -193,6 +230,7 @@ absl::Status StartNodes(Session& session, DevCluster* cluster) {
   }
   RETURN_IF_ERROR(SaveCluster(*cluster));
   RETURN_IF_ERROR(SetRunning(session.world().environment, cluster->data));
+  RETURN_IF_ERROR(PrepareCertificates(session, *cluster));
   // Brokers need a controller to start.
   for (const bool controllers : {true, false}) {
     for (DevNode& node : cluster->nodes) {
@@ -214,6 +252,7 @@ absl::Status RaiseFeatures(Session& session, const DevCluster& cluster) {
   client::ClientOptions options;
   options.client_name = "barnabas-cli";
   options.bootstrap = cluster.Bootstrap();
+  options.tls = ClientTlsOf(cluster);
   ASSIGN_OR_RETURN(const std::shared_ptr<client::Admin> admin,
                    session.world().dialing.admin(options));
   ASSIGN_OR_RETURN(const v1::DescribeFeaturesResponse present,
@@ -242,6 +281,7 @@ absl::Status RaiseFeatures(Session& session, const DevCluster& cluster) {
 absl::Status RunStart(Session& session, const StartFlags& flags) {
   const absl::Duration begin = session.clock().Monotonic();
   ASSIGN_OR_RETURN(DevCluster cluster, WantedCluster(session, flags));
+  RETURN_IF_ERROR(ChooseProtocol(session, flags, &cluster));
   if (!session.flags().writes.dry_run.empty()) return absl::OkStatus();
   RETURN_IF_ERROR(StartNodes(session, &cluster));
   Announce(session, cluster, session.clock().Monotonic() - begin);
@@ -305,6 +345,13 @@ Command DevStart() {
        .value = "PORT",
        .help = "First port (default: 9292); each node uses ten ports.",
        .set = SetInteger(&flags->port_base, 1024, 65000)},
+      {.names = "--tls",
+       .help = "Create certificates, and require TLS and client certificates. "
+               "Later starts keep this.",
+       .set = SetSwitch(&flags->tls)},
+      {.names = "--no-tls",
+       .help = "Return to plaintext.",
+       .set = SetSwitch(&flags->no_tls)},
       {.names = "--snapshot-bytes",
        .value = "SIZE",
        .help = "Size of the metadata entries between two snapshots (default: "

@@ -9,6 +9,7 @@
 #include "proto/types/error.h"
 #include "proto/types/status_macros.h"
 #include "tools/cli/dev/commands.h"
+#include "tools/cli/dev/dev_certificates.h"
 #include "tools/cli/dev/dev_state.h"
 #include "tools/cli/dev/node_process.h"
 #include "tools/cli/frame/session.h"
@@ -70,7 +71,13 @@ absl::Status RunStatus(Session& session) {
   Tree tree = Tree::Object();
   tree.Add("clusterId", Tree::Text(cluster.cluster_id))
       .Add("data", Tree::Text(cluster.data))
+      .Add("tls", Tree::Bool(cluster.tls))
       .Add("nodes", std::move(nodes));
+  if (cluster.tls) {
+    tree.Add("certificates", Tree::Text(CertificateRoot(cluster)));
+    table.columns.push_back({"TLS"});
+    for (std::vector<std::string>& row : table.rows) row.push_back("required");
+  }
   return session.Print({tree, "nodes", {{"", table}}});
 }
 

@@ -13,6 +13,7 @@
 #include "proto/types/status_macros.h"
 #include "tools/cli/context/context_store.h"
 #include "tools/cli/dev/commands.h"
+#include "tools/cli/dev/dev_certificates.h"
 #include "tools/cli/dev/dev_nodes.h"
 #include "tools/cli/dev/dev_state.h"
 #include "tools/cli/dev/node_process.h"
@@ -96,6 +97,7 @@ absl::Status RunResume(Session& session, int64_t id) {
                    LoadRunning(session.world().environment));
   ASSIGN_OR_RETURN(DevNode* const node, FindNode(&cluster, id));
   RETURN_IF_ERROR(CheckNode(session, cluster, *node));
+  RETURN_IF_ERROR(PrepareCertificates(session, cluster));
   const absl::Status started = StartNode(session, cluster, node);
   RETURN_IF_ERROR(SaveCluster(cluster));
   RETURN_IF_ERROR(started);
@@ -145,6 +147,7 @@ absl::Status RunPurge(Session& session, const std::string& data_flag) {
   for (const DevNode& node : cluster->nodes) {
     RETURN_IF_ERROR(DeleteNode(*cluster, node));
   }
+  RETURN_IF_ERROR(DeleteCertificates(*cluster));
   // Last, so that a failed purge can be repeated.
   RETURN_IF_ERROR(DeleteCluster(*cluster));
   ASSIGN_OR_RETURN(const std::string last, LastStarted(environment));

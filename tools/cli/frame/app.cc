@@ -6,6 +6,7 @@
 #include "absl/status/status.h"
 #include "absl/strings/str_cat.h"
 #include "proto/types/status_macros.h"
+#include "tools/cli/frame/connect.h"
 #include "tools/cli/frame/error_text.h"
 #include "tools/cli/frame/exit_code.h"
 #include "tools/cli/frame/help.h"
@@ -35,7 +36,7 @@ absl::Status RunWatching(const Command& command, Session& session) {
   }
   session.interrupt().Arm();
   do {
-    RETURN_IF_ERROR(command.run(session));
+    RETURN_IF_ERROR(Explained(session, command.run(session)));
   } while (!session.interrupt().WaitFor(session.flags().watch));
   return absl::OkStatus();
 }
@@ -43,12 +44,12 @@ absl::Status RunWatching(const Command& command, Session& session) {
 absl::Status RunCommand(const Command& command, Session& session) {
   const GlobalFlags& flags = session.flags();
   if (flags.watch > absl::ZeroDuration()) return RunWatching(command, session);
-  absl::Status status = command.run(session);
+  absl::Status status = Explained(session, command.run(session));
   for (int64_t i = 0; i < flags.retry && !command.writes; ++i) {
     if (ExitCodeOf(status) != static_cast<int>(ExitCode::kUnreachable)) break;
     session.PrintVerbose(1, absl::StrCat("no response; attempt ", i + 2));
     if (session.interrupt().WaitFor(kRetryPause)) break;
-    status = command.run(session);
+    status = Explained(session, command.run(session));
   }
   return status;
 }

@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "absl/strings/str_join.h"
@@ -9,41 +10,95 @@
 #include "client/admin/raw_client.h"
 #include "proto/types/status_macros.h"
 #include "tools/cli/context/context_store.h"
+#include "tools/cli/frame/diagnosis.h"
 #include "tools/cli/frame/error_text.h"
+#include "tools/cli/frame/exit_code.h"
 
 namespace barnabas::cli {
 namespace {
 
 constexpr char kDefaultEndpoint[] = "localhost:9292";
 
-absl::StatusOr<std::vector<std::string>> BootstrapOf(const Session& session) {
-  const GlobalFlags& flags = session.flags();
-  if (!flags.bootstrap.empty()) return flags.bootstrap;
-  const Environment& environment = session.world().environment;
-  const std::optional<std::string> own = environment("BARNABAS_BOOTSTRAP");
-  if (flags.context.empty() && own.has_value() && !own->empty()) {
-    return ParseEndpoints(*own);
+// Returns the settings of the environment variables.
+absl::StatusOr<NamedContext> VariablesOf(const Environment& environment) {
+  NamedContext variables;
+  const std::string bootstrap = environment("BARNABAS_BOOTSTRAP").value_or("");
+  if (!bootstrap.empty()) variables.bootstrap = {bootstrap};
+  client::TlsOptions& tls = variables.tls;
+  const std::string enabled = environment("BARNABAS_TLS").value_or("");
+  if (!enabled.empty() && !absl::SimpleAtob(enabled, &tls.enabled)) {
+    return UsageError(absl::StrCat("BARNABAS_TLS is \"", enabled, "\""),
+                      "set it to true or false");
   }
+  tls.ca_file = environment("BARNABAS_CACERT").value_or("");
+  tls.certificate_file = environment("BARNABAS_CERT").value_or("");
+  tls.key_file = environment("BARNABAS_KEY").value_or("");
+  tls.server_name = environment("BARNABAS_SERVER_NAME").value_or("");
+  return variables;
+}
+
+absl::StatusOr<NamedContext> ContextOf(const Session& session) {
+  const Environment& environment = session.world().environment;
   ASSIGN_OR_RETURN(const Contexts contexts,
                    LoadContexts(ContextsPath(environment)));
-  const std::string name =
-      !flags.context.empty()
-          ? flags.context
-          : environment("BARNABAS_CONTEXT").value_or(contexts.current);
-  if (name.empty()) return std::vector<std::string>{kDefaultEndpoint};
-  ASSIGN_OR_RETURN(const NamedContext context, contexts.Get(name));
-  if (context.bootstrap.empty()) {
-    return std::vector<std::string>{kDefaultEndpoint};
+  std::string name = session.flags().context;
+  if (name.empty()) {
+    name = environment("BARNABAS_CONTEXT").value_or(contexts.current);
   }
-  return ParseEndpoints(absl::StrJoin(context.bootstrap, ","));
+  if (name.empty()) return NamedContext();
+  return contexts.Get(name);
+}
+
+void FillMissing(const NamedContext& from, client::ClientOptions* options) {
+  if (options->bootstrap.empty()) options->bootstrap = from.bootstrap;
+  options->tls.enabled |= from.tls.enabled;
+  for (const TlsField& field : kTlsFields) {
+    std::string& value = options->tls.*field.member;
+    if (value.empty()) value = from.tls.*field.member;
+  }
 }
 
 }  // namespace
 
+absl::Status CheckTlsPair(const client::TlsOptions& tls) {
+  if (tls.certificate_file.empty() == tls.key_file.empty()) {
+    return absl::OkStatus();
+  }
+  return tls.key_file.empty()
+             ? UsageError("the client certificate has no private key",
+                          "add --key FILE")
+             : UsageError(
+                   "the private key for TLS has no certificate",
+                   "add --cert FILE; for the key of records, use produce -k");
+}
+
+absl::Status Explained(const Session& session, absl::Status failure) {
+  const auto& explain = session.world().dialing.explain;
+  if (!absl::IsUnavailable(failure) || !explain) return failure;
+  if (const auto& own = session.client_options()) return explain(*own, failure);
+  const auto options = ClientOptionsFor(session);
+  return options.ok() ? explain(*options, failure) : failure;
+}
+
 absl::StatusOr<client::ClientOptions> ClientOptionsFor(const Session& session) {
+  const GlobalFlags& flags = session.flags();
   client::ClientOptions options;
   options.client_name = "barnabas-cli";
-  ASSIGN_OR_RETURN(options.bootstrap, BootstrapOf(session));
+  options.bootstrap = flags.bootstrap;
+  options.tls = flags.tls;
+  if (flags.context.empty()) {
+    ASSIGN_OR_RETURN(const NamedContext variables,
+                     VariablesOf(session.world().environment));
+    FillMissing(variables, &options);
+  }
+  if (!flags.context.empty() || options.bootstrap.empty()) {
+    ASSIGN_OR_RETURN(const NamedContext context, ContextOf(session));
+    FillMissing(context, &options);
+  }
+  if (options.bootstrap.empty()) options.bootstrap = {kDefaultEndpoint};
+  ASSIGN_OR_RETURN(options.bootstrap,
+                   ParseEndpoints(absl::StrJoin(options.bootstrap, ",")));
+  RETURN_IF_ERROR(CheckTlsPair(options.tls));
   if (session.flags().timeout.has_value()) {
     options.request_timeout = *session.flags().timeout;
   }
@@ -72,6 +127,12 @@ client::ClientOptions Traced(Session& session, client::ClientOptions options) {
 absl::StatusOr<std::shared_ptr<client::Admin>> Connect(Session& session) {
   ASSIGN_OR_RETURN(const client::ClientOptions options,
                    ClientOptionsFor(session));
+  return session.world().dialing.admin(Traced(session, options));
+}
+
+absl::StatusOr<std::shared_ptr<client::Admin>> Connect(
+    Session& session, const client::ClientOptions& options) {
+  session.UseClientOptions(options);
   return session.world().dialing.admin(Traced(session, options));
 }
 
@@ -118,6 +179,7 @@ Dialing RealDialing() {
                      client::RawClient::Create(options));
     return std::shared_ptr<client::RawClient>(std::move(raw));
   };
+  dialing.explain = ExplainConnectionFailure;
   return dialing;
 }
 

@@ -1,8 +1,11 @@
 // Creates a client from flags, environment and contexts.
 //
 // The address comes from the flag, BARNABAS_BOOTSTRAP, the context, or is
-// localhost:9292, in this order. --trace prints each call. Errors are usage
-// errors for invalid addresses and contexts; no connection is made yet.
+// localhost:9292, in this order. Each TLS setting comes from its flag, its
+// variable or the context. The selected context applies only if it provides the
+// address. --context always applies, and the variables then do not. --trace
+// prints each call. Errors are usage errors for invalid addresses and contexts;
+// no connection is made yet.
 #ifndef BARNABAS_TOOLS_CLI_FRAME_CONNECT_H_
 #define BARNABAS_TOOLS_CLI_FRAME_CONNECT_H_
 
@@ -23,6 +26,9 @@ namespace barnabas::cli {
 absl::StatusOr<client::ClientOptions> ClientOptionsFor(const Session& session);
 
 absl::StatusOr<std::shared_ptr<client::Admin>> Connect(Session& session);
+// The same with other options, for example those of a node file.
+absl::StatusOr<std::shared_ptr<client::Admin>> Connect(
+    Session& session, const client::ClientOptions& options);
 // The same for calls that take long. `patience` is the deadline unless
 // --timeout is given.
 absl::StatusOr<std::shared_ptr<client::Admin>> ConnectWithRetries(
@@ -33,6 +39,12 @@ absl::StatusOr<std::shared_ptr<client::NodeClient>> ConnectNode(
 
 absl::StatusOr<std::unique_ptr<client::GroupAdmin>> ConnectGroups(
     Session& session);
+
+// Returns the cause if `failure` is a failure to connect (diagnosis.h).
+absl::Status Explained(const Session& session, absl::Status failure);
+
+// Returns a usage error for a certificate without a key, or the reverse.
+absl::Status CheckTlsPair(const client::TlsOptions& tls);
 
 // The implementation for main.
 Dialing RealDialing();

@@ -15,8 +15,7 @@
 namespace barnabas::cli {
 namespace {
 
-constexpr char kNoTls[] =
-    "until then servers listen on loopback only and need no credentials";
+constexpr char kNoPasswords[] = "use a client certificate: barnabas help tls";
 constexpr int kRetriesMax = 1000;
 
 Flag Switch(const std::string& names, const std::string& help, bool* target) {
@@ -24,7 +23,7 @@ Flag Switch(const std::string& names, const std::string& help, bool* target) {
 }
 
 Flag Refused(const std::string& names, const std::string& value) {
-  return {.names = names, .value = value, .refused = kNoTls};
+  return {.names = names, .value = value, .refused = kNoPasswords};
 }
 
 void AddConnectionFlags(GlobalFlags* flags, std::vector<Flag>* table) {
@@ -63,6 +62,43 @@ void AddConnectionFlags(GlobalFlags* flags, std::vector<Flag>* table) {
                     .help = "Number of further attempts of a command that "
                             "reads, if no node responds.",
                     .set = SetInteger(&flags->retry, 0, kRetriesMax)});
+}
+
+// An empty value is refused, because it could turn TLS off unnoticed.
+Setter SetTlsValue(std::string* target) {
+  return [target](const std::string& text) {
+    if (text.empty()) return UsageError("the value is empty");
+    *target = text;
+    return absl::OkStatus();
+  };
+}
+
+void AddTlsFlags(client::TlsOptions* tls, std::vector<Flag>* table) {
+  table->push_back(Switch(
+      "--tls",
+      "Connect with TLS; the next four flags imply it. See barnabas help tls.",
+      &tls->enabled));
+  table->push_back(
+      {.names = "--cacert",
+       .value = "FILE",
+       .help = "The CAs of the nodes; default: those of this system.",
+       .set = SetTlsValue(&tls->ca_file),
+       .completes = CompletionKind::kFile});
+  table->push_back({.names = "--cert",
+                    .value = "FILE",
+                    .help = "The certificate of this client.",
+                    .set = SetTlsValue(&tls->certificate_file),
+                    .completes = CompletionKind::kFile});
+  table->push_back({.names = "--key",
+                    .value = "FILE",
+                    .help = "The private key of --cert.",
+                    .set = SetTlsValue(&tls->key_file),
+                    .completes = CompletionKind::kFile});
+  table->push_back({.names = "--server-name",
+                    .value = "NAME",
+                    .help = "The name that the certificates of all nodes must "
+                            "have; default: the host of each address.",
+                    .set = SetTlsValue(&tls->server_name)});
 }
 
 void AddShapeFlags(GlobalFlags* flags, std::vector<Flag>* table) {
@@ -173,14 +209,13 @@ absl::Status SetForm(const std::string& text, FormOptions* form) {
 std::vector<Flag> GlobalFlagTable(GlobalFlags* flags) {
   std::vector<Flag> table;
   AddConnectionFlags(flags, &table);
+  AddTlsFlags(&flags->tls, &table);
   AddShapeFlags(flags, &table);
   AddWriteFlags(flags, &table);
   AddMessageFlags(flags, &table);
   table.push_back(Switch("--version", "Same as: barnabas version --client.",
                          &flags->version));
-  table.push_back(Refused("--tls", ""));
-  for (const char* name : {"--cacert", "--cert", "--key", "--server-name",
-                           "--user", "--password-file", "--token-file"}) {
+  for (const char* name : {"--user", "--password-file", "--token-file"}) {
     table.push_back(Refused(name, "VALUE"));
   }
   return table;

@@ -1,6 +1,6 @@
 // GlobalFlags: the flags that all commands have.
 //
-// The parser sets them. Errors are usage errors; TLS and credentials are not
+// The parser sets them. Errors are usage errors; passwords and tokens are not
 // supported yet (UNSUPPORTED_FEATURE, exit 2).
 #ifndef BARNABAS_TOOLS_CLI_FRAME_GLOBAL_FLAGS_H_
 #define BARNABAS_TOOLS_CLI_FRAME_GLOBAL_FLAGS_H_
@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "absl/time/time.h"
+#include "client/client_options.h"
 #include "tools/cli/frame/command.h"
 #include "tools/cli/output/document.h"
 
@@ -38,6 +39,8 @@ struct GlobalFlags {
   // "host:port" addresses. If empty, those of environment, context or default.
   std::vector<std::string> bootstrap;
   std::string context;
+  // Only what the flags say; connect.h adds variables and the context.
+  client::TlsOptions tls;
   std::vector<std::pair<std::string, std::string>> overrides;
   bool list_overrides = false;
 

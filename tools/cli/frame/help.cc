@@ -44,28 +44,15 @@ std::string Aligned(const Rows& rows) {
   return out;
 }
 
-std::string FlagNames(const Flag& flag) {
-  std::string text = absl::StrJoin(absl::StrSplit(flag.names, ','), ", ");
-  if (!flag.names.starts_with("--")) {
-    // The names begin with a short one.
-  } else {
-    text = absl::StrCat("    ", text);
-  }
-  if (!flag.bare.empty()) {
-    absl::StrAppend(&text, "[=", flag.value, "]");
-  } else if (!flag.value.empty()) {
-    absl::StrAppend(&text, " ", flag.value);
-  }
-  return text;
-}
-
 std::string FlagSection(const std::string& title,
                         const std::vector<Flag>& flags) {
   Rows rows;
   for (const Flag& flag : flags) {
     // A flag that has only hidden names is hidden.
     if (!flag.refused.empty() || flag.names.empty()) continue;
-    rows.emplace_back(FlagNames(flag), flag.help);
+    // Long names stand below each other.
+    const char* indent = flag.names.starts_with("--") ? "    " : "";
+    rows.emplace_back(indent + FlagSynopsis(flag), flag.help);
   }
   return rows.empty() ? "" : absl::StrCat("\n", title, ":\n", Aligned(rows));
 }
@@ -80,12 +67,7 @@ std::string Children(const Command& command) {
     if (!child.aliases.empty()) {
       absl::StrAppend(&name, ", ", absl::StrJoin(child.aliases, ", "));
     }
-    const bool refused =
-        !child.refused.empty() ||
-        (!child.children.empty() &&
-         std::all_of(child.children.begin(), child.children.end(),
-                     [](const Command& c) { return !c.refused.empty(); }));
-    (refused ? later : rows).emplace_back(name, child.summary);
+    (IsUnsupported(child) ? later : rows).emplace_back(name, child.summary);
   }
   std::string out;
   if (!rows.empty()) absl::StrAppend(&out, "\nCommands:\n", Aligned(rows));
@@ -98,25 +80,42 @@ std::string Children(const Command& command) {
   return out;
 }
 
-std::string Usage(const Command& command, const Selection& selected) {
-  std::string line = absl::StrCat("Usage: ", PathText(selected));
+}  // namespace
+
+bool IsUnsupported(const Command& command) {
+  return !command.refused.empty() ||
+         (!command.children.empty() &&
+          std::all_of(command.children.begin(), command.children.end(),
+                      IsUnsupported));
+}
+
+std::string FlagSynopsis(const Flag& flag) {
+  std::string text = absl::StrJoin(absl::StrSplit(flag.names, ','), ", ");
+  if (!flag.bare.empty()) {
+    absl::StrAppend(&text, "[=", flag.value, "]");
+  } else if (!flag.value.empty()) {
+    absl::StrAppend(&text, " ", flag.value);
+  }
+  return text;
+}
+
+std::string CommandSynopsis(const Command& command, const Selection& selected) {
+  std::string line = PathText(selected);
   if (!command.children.empty()) absl::StrAppend(&line, " COMMAND");
   for (const Argument& argument : command.arguments) {
     absl::StrAppend(&line, " ", argument.min == 0 ? "[" : "", argument.name,
                     argument.max == 1 ? "" : "...",
                     argument.min == 0 ? "]" : "");
   }
-  absl::StrAppend(&line, " [flags]\n");
+  absl::StrAppend(&line, " [flags]");
   return line;
 }
-
-}  // namespace
 
 std::string HelpText(const Command& root, const std::vector<Flag>& globals,
                      const Selection& selected) {
   const Command& command = *selected.command(root);
-  std::string out =
-      absl::StrCat(command.summary, "\n\n", Usage(command, selected));
+  std::string out = absl::StrCat(
+      command.summary, "\n\nUsage: ", CommandSynopsis(command, selected), "\n");
   if (!command.refused.empty()) {
     absl::StrAppend(&out,
                     "\n"

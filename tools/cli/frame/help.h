@@ -11,6 +11,13 @@
 
 namespace barnabas::cli {
 
+// For example "-p, --partitions N".
+std::string FlagSynopsis(const Flag& flag);
+// For example "barnabas topic create NAME... [flags]".
+std::string CommandSynopsis(const Command& command, const Selection& selected);
+// Whether the command is refused, or all of its subcommands are.
+bool IsUnsupported(const Command& command);
+
 std::string HelpText(const Command& root, const std::vector<Flag>& globals,
                      const Selection& selected);
 

@@ -17,6 +17,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/synchronization/mutex.h"
+#include "client/client_options.h"
 #include "storage/env/clock.h"
 #include "tools/cli/frame/command.h"
 #include "tools/cli/frame/global_flags.h"
@@ -29,7 +30,6 @@ namespace barnabas::client {
 class Admin;
 class NodeClient;
 class RawClient;
-struct ClientOptions;
 }  // namespace barnabas::client
 
 namespace barnabas::cli {
@@ -45,6 +45,9 @@ struct Dialing {
   std::function<absl::StatusOr<std::shared_ptr<client::RawClient>>(
       const client::ClientOptions&)>
       raw;
+  // Returns the cause of a failure to connect (diagnosis.h). May be empty.
+  std::function<absl::Status(const client::ClientOptions&, absl::Status)>
+      explain;
 };
 
 struct CommandEnvironment {
@@ -85,6 +88,15 @@ class Session {
   // Returns an error (exit 2) unless --yes was given or the user agrees.
   absl::Status Confirm(const std::string& question);
 
+  // The options with which the command connects, if they are not those of the
+  // flags. Failures to connect are examined with them.
+  void UseClientOptions(client::ClientOptions options) {
+    client_options_ = std::move(options);
+  }
+  const std::optional<client::ClientOptions>& client_options() const {
+    return client_options_;
+  }
+
   // The request id for this command's changes, created on first use.
   const std::string& RequestId();
   // Empty unless RequestId was called.
@@ -96,6 +108,7 @@ class Session {
   const Command& root_;
   // Replaces the format of the flag.
   std::optional<FormOptions> form_;
+  std::optional<client::ClientOptions> client_options_;
   absl::Mutex say_;
   std::string request_id_;
   // With --watch, the last output.

@@ -65,16 +65,17 @@ absl::Status RunHelp(Session& session, const std::vector<std::string>& words) {
 
 Command HelpCommand() {
   auto words = std::make_shared<std::vector<std::string>>();
-  Command command{
-      .name = "help",
-      .summary =
-          "Show help for a command, or the page kafka, formats or exit-codes"};
-  command.arguments = {{.name = "TOPIC",
-                        .help = "A command, or kafka, formats, exit-codes.",
-                        .min = 0,
-                        .max = -1,
-                        .set = AddText(words.get()),
-                        .completes = CompletionKind::kCommand}};
+  Command command{.name = "help",
+                  .summary =
+                      "Show help for a command, or the page kafka, formats, "
+                      "tls or exit-codes"};
+  command.arguments = {
+      {.name = "TOPIC",
+       .help = "A command, or kafka, formats, tls, exit-codes.",
+       .min = 0,
+       .max = -1,
+       .set = AddText(words.get()),
+       .completes = CompletionKind::kCommand}};
   command.run = [words](Session& session) { return RunHelp(session, *words); };
   return command;
 }

@@ -96,6 +96,48 @@ numbers are strings, so use jq '.highWatermark|tonumber'. Options for tables:
 --columns A,B --sort-by -SIZE --filter 'STATE!=RUNNING' --no-headers.
 )";
 
+constexpr char kTls[] =
+    R"(To try TLS on this machine: barnabas dev start --tls
+
+For another cluster, create a CA and a certificate for each node and user:
+
+  barnabas security certs init ca
+  barnabas security certs issue node b1 --ca ca --cluster-id ID \
+    --node-id 100 --host b1.example.org
+  barnabas security certs issue user alice alice --ca ca
+
+Copy the folder b1 to the node, make it readable for the server, and name
+it as tls.folder in the node file. Then connect:
+
+  barnabas context create prod --use -b b1.example.org:9292 \
+    --cacert alice/ca.crt --cert alice/tls.crt --key alice/tls.key
+
+Each of these settings turns TLS on:
+
+  flag                variable              field of a context
+  --tls               BARNABAS_TLS=true     tls
+  --cacert FILE       BARNABAS_CACERT       cacert
+  --cert FILE         BARNABAS_CERT         cert
+  --key FILE          BARNABAS_KEY          key
+  --server-name NAME  BARNABAS_SERVER_NAME  server_name
+
+A flag overrides its variable, which overrides the selected context. With
+-b or BARNABAS_BOOTSTRAP, the selected context is not used. A context
+named by --context is always used, and the variables then are not.
+
+To renew a certificate, issue it again. Nothing needs a restart.
+
+To replace a CA, finish each step on all nodes and clients:
+  1. Append the new ca.crt to their ca.crt.
+  2. Issue their certificates with the new CA.
+  3. Replace their ca.crt with the new one.
+
+A command that cannot connect names the cause. For more details:
+
+  barnabas security certs inspect b1.example.org:9292
+  GRPC_VERBOSITY=debug barnabas context test
+)";
+
 constexpr char kExitCodes[] =
     R"(Exit codes:
 
@@ -106,7 +148,7 @@ constexpr char kExitCodes[] =
     3  the cluster could not be reached, or the deadline has passed
     4  not found, if a single item was requested
     5  conflict: the item exists already, or has another version or state
-    6  permission denied
+    6  permission denied, or TLS prevents the connection
     7  condition not met: cluster health, quorum transfer-leader,
        group lag --fail-above
     8  unknown result: the request was sent, but there was no response
@@ -122,12 +164,13 @@ service, 4 not serving (like grpc_health_probe).
 const char* HelpPage(const std::string& name) {
   if (name == "kafka") return kKafka;
   if (name == "formats") return kFormats;
+  if (name == "tls") return kTls;
   if (name == "exit-codes") return kExitCodes;
   return nullptr;
 }
 
 std::vector<std::string> HelpPageNames() {
-  return {"kafka", "formats", "exit-codes"};
+  return {"kafka", "formats", "tls", "exit-codes"};
 }
 
 }  // namespace barnabas::cli

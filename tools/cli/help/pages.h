@@ -1,5 +1,5 @@
-// The pages of `barnabas help`: kafka, formats, exit-codes. At most 80 columns
-// wide.
+// The pages of `barnabas help`: kafka, formats, tls, exit-codes. At most 80
+// columns wide.
 #ifndef BARNABAS_TOOLS_CLI_HELP_PAGES_H_
 #define BARNABAS_TOOLS_CLI_HELP_PAGES_H_
 

@@ -26,7 +26,10 @@ absl::StatusOr<v1::GetServerInfoResponse> AskServer(Session& session) {
   options.request_timeout = session.flags().timeout.value_or(kProbeTime);
   ASSIGN_OR_RETURN(const std::shared_ptr<client::Admin> admin,
                    session.world().dialing.admin(options));
-  return admin->GetServerInfo();
+  auto server = admin->GetServerInfo();
+  const auto& explain = session.world().dialing.explain;
+  if (server.ok() || !explain) return server;
+  return explain(options, server.status());
 }
 
 absl::Status RunVersion(Session& session, bool client_only) {
@@ -40,6 +43,8 @@ absl::Status RunVersion(Session& session, bool client_only) {
       table.rows.push_back({"server", server->version(), server->revision(),
                             absl::StrCat(server->node_id())});
       tree.Add("server", TreeOf(*server));
+    } else if (absl::IsUnauthenticated(server.status())) {
+      session.PrintLine(Visible(std::string(server.status().message())));
     } else {
       session.PrintLine("no server responds; --client does not call a server");
     }

@@ -10,7 +10,9 @@ namespace barnabas::cli {
 
 Command QuorumStatus();
 Command QuorumDescribe();
+Command QuorumBegin();
 Command QuorumAdd();
+Command QuorumReplace();
 Command QuorumRemove();
 Command QuorumTransferLeader();
 

@@ -51,6 +51,9 @@ Table FactsTable(const v1::DescribeQuorumResponse& quorum) {
       {"committed end", absl::StrCat(quorum.committed_end())},
       {"log end", absl::StrCat(quorum.log_end())},
   };
+  if (!quorum.first_start_id().empty()) {
+    table.rows.push_back({"first start", quorum.first_start_id()});
+  }
   return table;
 }
 

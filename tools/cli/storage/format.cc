@@ -8,7 +8,9 @@
 #include <utility>
 #include <vector>
 
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
 #include "metadata/config/address.h"
 #include "proto/types/error.h"
 #include "proto/types/status_macros.h"
@@ -18,6 +20,7 @@
 #include "tools/cli/frame/exit_code.h"
 #include "tools/cli/frame/session.h"
 #include "tools/cli/frame/values.h"
+#include "tools/cli/node_file/node_settings.h"
 #include "tools/cli/storage/commands.h"
 
 namespace barnabas::cli {
@@ -26,7 +29,8 @@ namespace {
 struct FormatFlags {
   std::string directory;
   std::string cluster_id;
-  std::string role = "broker";
+  std::string role;
+  std::string config;
   std::optional<int32_t> node_id;
   std::vector<std::string> voters;
   std::optional<int32_t> metadata_level;
@@ -133,7 +137,54 @@ absl::StatusOr<log::Identity> Format(const FormatFlags& flags,
   return quorum::FormatController(options, voters);
 }
 
-absl::Status RunFormat(Session& session, const FormatFlags& flags) {
+// Returns the role for which the file is valid. For an invalid file, returns
+// the more likely one, so that its faults are reported.
+std::string RoleOf(const config::NodeFile& file) {
+  if (config::ParseControllerNode(file).ok()) return "controller";
+  const std::string all = file.text + absl::StrJoin(file.overrides, " ");
+  const bool controller = absl::StrContains(all, "data_dir") &&
+                          !absl::StrContains(all, "data_dirs");
+  return controller ? "controller" : "broker";
+}
+
+// Returns the flags with the values of the node file.
+absl::StatusOr<FormatFlags> WithNodeFile(FormatFlags flags) {
+  if (!flags.directory.empty() || !flags.cluster_id.empty() ||
+      flags.node_id.has_value() || !flags.voters.empty() ||
+      flags.metadata_level.has_value()) {
+    return UsageError(
+        "--config can be combined only with --role and --ignore-formatted",
+        "set the values in the node file; barnabas quorum begin names the "
+        "voters");
+  }
+  ASSIGN_OR_RETURN(const config::NodeFile file, LoadNodeFile(flags.config));
+  if (flags.role.empty()) flags.role = RoleOf(file);
+  if (flags.role == "broker") {
+    const auto broker = config::ParseBrokerNode(file);
+    if (!broker.ok()) return NodeFileError(broker.status());
+    flags.directory = broker->node().data_dirs(0);
+    flags.cluster_id = broker->cluster().id();
+    flags.node_id = broker->node().id();
+    return flags;
+  }
+  const auto controller = config::ParseControllerNode(file);
+  if (!controller.ok()) return NodeFileError(controller.status());
+  flags.directory = controller->node().data_dir();
+  flags.cluster_id = controller->cluster().id();
+  flags.node_id = controller->node().id();
+  flags.join = true;
+  return flags;
+}
+
+absl::Status RunFormat(Session& session, FormatFlags flags) {
+  if (!flags.config.empty()) {
+    ASSIGN_OR_RETURN(flags, WithNodeFile(flags));
+  }
+  if (flags.role.empty()) flags.role = "broker";
+  if (flags.directory.empty()) {
+    return UsageError("DIR is missing",
+                      "barnabas storage format --config FILE");
+  }
   if (!flags.node_id.has_value()) {
     return UsageError("--node-id is missing", "--node-id 100");
   }
@@ -143,6 +194,11 @@ absl::Status RunFormat(Session& session, const FormatFlags& flags) {
     const absl::StatusOr<log::Identity> found =
         log::ReadIdentity(&files, flags.directory);
     if (found.ok()) {
+      if (!flags.config.empty()) {
+        RETURN_IF_ERROR(log::RequireIdentity(*found, NodeId(*flags.node_id),
+                                             flags.role,
+                                             Uuid::Parse(flags.cluster_id)));
+      }
       session.PrintLine(absl::StrCat(flags.directory, " is already formatted"));
       return absl::OkStatus();
     }
@@ -170,20 +226,29 @@ Command StorageFormat() {
   Command command{.name = "format",
                   .summary = "Format a data directory for a node"};
   command.details =
-      "If there are several initial voters, format all of their directories "
-      "with the same\n"
-      "--voter flags, each with a directory id (barnabas storage random-id).\n"
+      "With --config, directory and ids are those of the server. A controller "
+      "then\n"
+      "waits for barnabas quorum begin, add or replace.\n"
+      "Without it, format all initial voters with the same --voter flags, each "
+      "with a\n"
+      "directory id (barnabas storage random-id). Never repeat that after a "
+      "lost disk:\n"
+      "the controller would count as the same voter, but has forgotten its "
+      "votes.\n"
+      "Example: barnabas storage format --config /etc/barnabas/broker.yaml\n"
       "Example: barnabas storage format /var/lib/barnabas --cluster-id ID "
       "--role controller --node-id 1 --voter 1@localhost:9293";
   command.writes = true;
   command.flags = {
+      ConfigFlag(&flags->config,
+                 "The node file; BARNABAS_CFG_ variables apply too."),
       {.names = "--cluster-id",
        .value = "ID",
        .help = "Id of the cluster (barnabas storage random-id).",
        .set = SetText(&flags->cluster_id)},
       {.names = "--role",
        .value = "broker|controller",
-       .help = "Role of the node (default: broker).",
+       .help = "Role of the node (default: that of --config, or broker).",
        .set = SetChoice(&flags->role, {"broker", "controller"})},
       {.names = "--node-id",
        .value = "ID",
@@ -206,7 +271,8 @@ Command StorageFormat() {
        .set = SetSwitch(&flags->ignore_formatted)},
   };
   command.arguments = {{.name = "DIR",
-                        .help = "The data directory.",
+                        .help = "The data directory, unless --config is given.",
+                        .min = 0,
                         .set = SetText(&flags->directory),
                         .completes = CompletionKind::kFile}};
   command.run = [flags](Session& session) {

@@ -34,7 +34,7 @@ class TcpAcceptorTest : public ::testing::Test {
 
   void Start() {
     acceptor_->Start(
-        [this](int descriptor) {
+        [this](int descriptor, const OpenConnection&) {
           absl::MutexLock lock(&mutex_);
           taken_.push_back(descriptor);
           if (!reads_at_once_) return;
@@ -253,6 +253,20 @@ TEST(DescriptorLimitTest, IsRaisedToWhatIsAllowed) {
   EXPECT_EQ(RaiseDescriptorLimit(), static_cast<int64_t>(limit.rlim_max));
   ASSERT_EQ(getrlimit(RLIMIT_NOFILE, &limit), 0);
   EXPECT_EQ(limit.rlim_cur, limit.rlim_max);
+}
+
+TEST_F(TcpAcceptorTest, HandshakesWaitForTheirTurn) {
+  TcpAcceptor::Options options;
+  options.preface = "hello";
+  options.tls = true;
+  options.handshakes_per_second_max = 100;
+  StartAcceptor(options);
+  const SystemClock clock;
+  const absl::Duration begin = clock.Monotonic();
+  for (int i = 0; i < 54; ++i) Connect("\x16\x03\x01");
+  ASSERT_TRUE(AwaitTaken(54));
+  // Up to three begin at once. A slow machine only takes longer.
+  EXPECT_GE(clock.Monotonic() - begin, absl::Milliseconds(500));
 }
 
 }  // namespace

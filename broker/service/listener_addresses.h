@@ -1,0 +1,25 @@
+// Gives a client the addresses of the listener that it has called.
+//
+// Inside a broker, errors name the client listener of a leader. A client of the
+// external listener cannot reach that, so the services convert every error that
+// may name a leader. For a broker without an external listener, the client
+// listener remains. Thread-safe.
+#ifndef BARNABAS_BROKER_SERVICE_LISTENER_ADDRESSES_H_
+#define BARNABAS_BROKER_SERVICE_LISTENER_ADDRESSES_H_
+
+#include "absl/status/status.h"
+#include "barnabas/v1/discovery.pb.h"
+#include "broker/service/service_context.h"
+
+namespace barnabas::broker {
+
+absl::Status ForCaller(const ServiceContext& context, absl::Status error);
+
+// Clients look for the endpoint named "client", so the external one gets this
+// name.
+void NameAsClientEndpoints(
+    google::protobuf::RepeatedPtrField<v1::BrokerInfo>* brokers);
+
+}  // namespace barnabas::broker
+
+#endif  // BARNABAS_BROKER_SERVICE_LISTENER_ADDRESSES_H_

@@ -1,0 +1,81 @@
+"""Channels: one gRPC channel for each address, with the newest credentials."""
+
+import threading
+import weakref
+from collections.abc import Callable, Collection
+from typing import Any
+
+import grpc
+
+from . import _errors
+from ._tls import Credentials
+
+_CHANNEL_OPTIONS = [
+    ('grpc.max_receive_message_length', 64 << 20),
+    ('grpc.keepalive_time_ms', 10_000),
+    ('grpc.http2.max_pings_without_data', 0),
+    ('grpc.initial_reconnect_backoff_ms', 100),
+    ('grpc.max_reconnect_backoff_ms', 1000),
+    ('grpc.dns_min_time_between_resolutions_ms', 1000),
+    ('grpc.enable_http_proxy', 0),
+    ('grpc.service_config_disable_resolution', 1),
+    ('grpc.use_local_subchannel_pool', 1),
+]
+
+
+class Channels:
+    """Thread-safe. A channel with old credentials finishes its calls."""
+
+    def __init__(self, credentials: Credentials | None) -> None:
+        self._credentials = credentials
+        self._lock = threading.Lock()
+        self._closed = False
+        self._current: dict[str, grpc.Channel] = {}
+        # All open channels. Weak references do not keep old responses alive.
+        self._calls: dict[grpc.Channel, weakref.WeakSet[Any]] = {}
+
+    def start(self, address: str, begin: Callable[[grpc.Channel], Any]) -> Any:
+        """Returns the call that `begin` starts."""
+        with self._lock:
+            if self._closed:
+                raise _errors.closed()
+            if self._credentials and self._credentials.refresh():
+                self._current.clear()
+            if address not in self._current:
+                self._current[address] = self._open(address)
+            channel = self._current[address]
+            calls = self._calls.setdefault(channel, weakref.WeakSet())
+            call = begin(channel)
+            calls.add(call)
+            unused = [old for old in self._calls.keys() - self._current.values()
+                      if all(other.done() for other in self._calls[old])]
+            for old in unused:
+                del self._calls[old]
+        for old in unused:
+            old.close()
+        return call
+
+    def keep_only(self, addresses: Collection[str]) -> None:
+        with self._lock:
+            gone = [self._current.pop(old)
+                    for old in self._current.keys() - addresses]
+            for channel in gone:
+                del self._calls[channel]
+        for channel in gone:
+            channel.close()
+
+    def close(self) -> None:
+        with self._lock:
+            self._closed = True
+            channels, self._calls, self._current = self._calls, {}, {}
+        for channel in channels:
+            channel.close()
+
+    def _open(self, address: str) -> grpc.Channel:
+        target = 'dns:///' + address
+        if not self._credentials:
+            return grpc.insecure_channel(target, _CHANNEL_OPTIONS)
+        name = self._credentials.server_name
+        override = [('grpc.ssl_target_name_override', name)] if name else []
+        return grpc.secure_channel(target, self._credentials.for_grpc,
+                                   [*_CHANNEL_OPTIONS, *override])

@@ -1,0 +1,100 @@
+"""Connects again after a failure, because gRPC does not name TLS causes."""
+
+import socket
+import ssl
+
+from ._errors import TlsError
+from ._tls import Credentials, tls_error
+
+_TIMEOUT_S = 2.0
+# The preface of an HTTP/2 client with an empty SETTINGS frame (RFC 9113, 3.4).
+_PREFACE = b'PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n\0\0\0\4\0\0\0\0\0'
+# OpenSSL's X509_V_ERR codes.
+_UNKNOWN_CA = (2, 7, 18, 19, 20, 21)
+_WRONG_NAME = (62, 64)
+
+
+def _host(address: str) -> str:
+    return address.rpartition(':')[0].strip('[]')
+
+
+def _connect(address: str) -> socket.socket:
+    return socket.create_connection(
+        (_host(address), int(address.rpartition(':')[2])), _TIMEOUT_S)
+
+
+def _first_byte(connection: socket.socket) -> bytes:
+    """Returns a zero byte for HTTP/2, and nothing if the server closes."""
+    try:
+        connection.sendall(_PREFACE)
+        return connection.recv(1)
+    except (ConnectionError, ssl.SSLError):
+        return b''
+
+
+def _accepts_plaintext(address: str) -> bool:
+    with _connect(address) as connection:
+        return _first_byte(connection) == b'\0'
+
+
+def _diagnose_plaintext(address: str) -> TlsError | None:
+    if _accepts_plaintext(address):
+        return None
+    # It trusts no CA, so it fails as soon as a server shows a certificate.
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+    try:
+        with _connect(address) as plain:
+            context.wrap_socket(plain, server_hostname=_host(address)).close()
+    except ssl.SSLCertVerificationError:
+        return tls_error(
+            f'{address} requires TLS, but this client uses plaintext',
+            'pass tls=barnabas.Tls(...)')
+    return None
+
+
+def _refused_server(address: str, name: str,
+                    error: ssl.SSLCertVerificationError) -> TlsError:
+    subject = f'the certificate of {address}'
+    inspect = f'barnabas security certs inspect {address}'
+    if error.verify_code in _UNKNOWN_CA:
+        return tls_error(f'{subject} is from an unknown CA',
+                         'pass the ca.crt of the cluster as ca_file')
+    if error.verify_code in _WRONG_NAME:
+        return tls_error(f'{subject} is not valid for the name {name}',
+                         f'pass one of its names as server_name: {inspect}')
+    return tls_error(f'{subject} is invalid: {error.verify_message}', inspect)
+
+
+def _diagnose_tls(address: str, own: Credentials) -> TlsError | None:
+    name = own.server_name or _host(address)
+    try:
+        with (_connect(address) as plain,
+              own.for_ssl.wrap_socket(plain, server_hostname=name) as secure):
+            if _first_byte(secure):
+                return None
+    except ssl.SSLCertVerificationError as error:
+        return _refused_server(address, name, error)
+    except (ConnectionError, ssl.SSLError):
+        if not _accepts_plaintext(address):
+            return None
+        return tls_error(
+            f'{address} is a plaintext port, but this client uses TLS',
+            'leave out tls, or set tls.folder in the node file')
+    # With TLS 1.3, a server refuses a client after the client's handshake.
+    if not own.certificate_file:
+        return tls_error(f'{address} requires a client certificate',
+                         'pass certificate_file and key_file')
+    return tls_error(
+        f'{address} did not accept the client certificate '
+        f'{own.certificate_file}',
+        'use a current client certificate from a CA of the cluster')
+
+
+def diagnose(address: str, own: Credentials | None) -> TlsError | None:
+    """Returns why TLS prevents a connection, if it does."""
+    try:
+        return (_diagnose_tls(address, own) if own
+                else _diagnose_plaintext(address))
+    except (OSError, UnicodeError):
+        # The node is unknown, down or silent, which gRPC's error says.
+        return None

@@ -1,0 +1,180 @@
+#include "storage/env/tls/certificate.h"
+
+#include <fcntl.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <cerrno>
+#include <cstdlib>
+#include <system_error>
+
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "absl/strings/strip.h"
+#include "proto/types/error.h"
+#include "proto/types/status_macros.h"
+#include "proto/types/units.h"
+#include "storage/env/tls/openssl.h"
+
+namespace barnabas::tls {
+namespace {
+
+constexpr size_t kPemBytesMax = kMiB;
+constexpr char kIssueHint[] =
+    "replace it; `barnabas security certs issue` makes certificates";
+
+absl::Status Unfit(const PemFile& chain, const std::string& cause,
+                   const std::string& hint = kIssueHint) {
+  return MakeError(ErrorCode::kUnauthenticated,
+                   absl::StrCat("the certificate ", chain.path, " ", cause),
+                   hint);
+}
+
+std::string UtcText(absl::Time time) {
+  return absl::FormatTime("%Y-%m-%dT%H:%M:%SZ", time, absl::UTCTimeZone());
+}
+
+std::string Listed(const std::vector<std::string>& names) {
+  return names.empty() ? "none" : absl::StrJoin(names, ", ");
+}
+
+bool Covers(X509* certificate, const std::string& host) {
+  const int address = X509_check_ip_asc(certificate, host.c_str(), 0);
+  if (address >= 0) return address == 1;
+  const absl::string_view name = absl::StripSuffix(host, ".");
+  return X509_check_host(certificate, name.data(), name.size(),
+                         X509_CHECK_FLAG_NO_PARTIAL_WILDCARDS |
+                             X509_CHECK_FLAG_NEVER_CHECK_SUBJECT,
+                         nullptr) == 1;
+}
+
+// OpenSSL refuses short keys and weak signatures only when they are used.
+absl::Status CheckStrength(const PemFile& chain,
+                           const std::vector<OwnedCertificate>& certificates) {
+  const Owned<SSL_CTX, SSL_CTX_free> context(SSL_CTX_new(TLS_method()));
+  for (const OwnedCertificate& each : certificates) {
+    if (SSL_CTX_use_certificate(context.get(), each.get()) != 1) {
+      return Unfit(chain, "is refused by OpenSSL: " + TakeOpenSslError());
+    }
+  }
+  return absl::OkStatus();
+}
+
+void FreeStack(STACK_OF(X509) * stack) { sk_X509_free(stack); }
+
+}  // namespace
+
+absl::StatusOr<PemFile> ReadPemFile(const std::string& path) {
+  PemFile file{path, ""};
+  const int descriptor =
+      ::open(path.c_str(), O_RDONLY | O_CLOEXEC | O_NONBLOCK);
+  int fault = descriptor < 0 ? errno : 0;
+  while (fault == 0 && file.text.size() <= kPemBytesMax) {
+    char piece[4096];
+    const ssize_t size = ::read(descriptor, piece, sizeof(piece));
+    if (size < 0) fault = errno;
+    if (size <= 0) break;
+    file.text.append(piece, static_cast<size_t>(size));
+  }
+  if (descriptor >= 0) close(descriptor);
+  if (fault != 0) {
+    return MakeError(ErrorCode::kUnauthenticated,
+                     absl::StrCat(path, " cannot be read: ",
+                                  std::generic_category().message(fault)),
+                     absl::StrCat("check that it is a file that user ",
+                                  geteuid(), " may read"));
+  }
+  if (file.text.size() > kPemBytesMax) {
+    return MakeError(ErrorCode::kUnauthenticated,
+                     path + " is larger than 1 MiB",
+                     "name a certificate or a key in PEM format");
+  }
+  // Editors on Windows add a byte-order mark.
+  if (file.text.starts_with("\xEF\xBB\xBF")) file.text.erase(0, 3);
+  return file;
+}
+
+std::string SystemCaFile() {
+  const char* chosen = secure_getenv(X509_get_default_cert_file_env());
+  return chosen != nullptr ? chosen : "/etc/ssl/certs/ca-certificates.crt";
+}
+
+absl::StatusOr<std::vector<Certificate>> DescribeAll(const PemFile& file) {
+  ASSIGN_OR_RETURN(const auto parsed, ParseCertificates(file));
+  std::vector<Certificate> all;
+  all.reserve(parsed.size());
+  for (const OwnedCertificate& each : parsed)
+    all.push_back(Describe(each.get()));
+  return all;
+}
+
+std::string NodeUri(const std::string& cluster_id,
+                    std::optional<int32_t> node) {
+  return absl::StrCat("barnabas://", cluster_id, "/node",
+                      node.has_value() ? absl::StrCat("/", *node) : "");
+}
+
+absl::Status CheckIdentity(const PemFile& chain, const PemFile& key,
+                           const Purpose& purpose, absl::Time now) {
+  ASSIGN_OR_RETURN(const auto certificates, ParseCertificates(chain));
+  ASSIGN_OR_RETURN(const OwnedKey secret, ParseKey(key));
+  X509* const own = certificates.front().get();
+  if (X509_check_private_key(own, secret.get()) != 1) {
+    ERR_clear_error();
+    return Unfit(chain, "does not belong to the key " + key.path,
+                 "use the certificate and the key that were made together");
+  }
+  const Certificate facts = Describe(own);
+  if (now > facts.not_after)
+    return Unfit(chain, "expired at " + UtcText(facts.not_after));
+  if (now < facts.not_before) {
+    return Unfit(chain,
+                 "is not yet valid: it begins at " + UtcText(facts.not_before),
+                 "wait, or correct the clock of this machine");
+  }
+  if (purpose.server && !facts.for_servers)
+    return Unfit(chain, "has the wrong usage: it is not for servers");
+  if (purpose.client && !facts.for_clients)
+    return Unfit(chain, "has the wrong usage: it is not for clients");
+  for (const std::string& host : purpose.hosts) {
+    if (Covers(own, host)) continue;
+    return Unfit(chain, absl::StrCat("lacks the advertised name ", host,
+                                     "; it has ", Listed(facts.hosts)));
+  }
+  if (!purpose.uris.empty() &&
+      std::find_first_of(facts.uris.begin(), facts.uris.end(),
+                         purpose.uris.begin(),
+                         purpose.uris.end()) == facts.uris.end()) {
+    return Unfit(chain, absl::StrCat("lacks the URI ",
+                                     absl::StrJoin(purpose.uris, " or "),
+                                     "; it has ", Listed(facts.uris)));
+  }
+  return CheckStrength(chain, certificates);
+}
+
+absl::Status CheckIssuer(const PemFile& chain, const PemFile& cas,
+                         absl::Time now) {
+  ASSIGN_OR_RETURN(const auto certificates, ParseCertificates(chain));
+  ASSIGN_OR_RETURN(const auto roots, ParseCertificates(cas));
+  const Owned<X509_STORE, X509_STORE_free> store(X509_STORE_new());
+  for (const OwnedCertificate& each : roots)
+    X509_STORE_add_cert(store.get(), each.get());
+  const Owned<STACK_OF(X509), FreeStack> intermediates(sk_X509_new_null());
+  for (const OwnedCertificate& each : certificates)
+    sk_X509_push(intermediates.get(), each.get());
+  const Owned<X509_STORE_CTX, X509_STORE_CTX_free> check(X509_STORE_CTX_new());
+  X509_STORE_CTX_init(check.get(), store.get(), certificates.front().get(),
+                      intermediates.get());
+  X509_STORE_CTX_set_time(check.get(), 0, absl::ToTimeT(now));
+  if (X509_verify_cert(check.get()) == 1) return absl::OkStatus();
+  ERR_clear_error();
+  return Unfit(chain,
+               absl::StrCat("is not vouched for by a CA in ", cas.path, " (",
+                            X509_verify_cert_error_string(
+                                X509_STORE_CTX_get_error(check.get())),
+                            ")"),
+               absl::StrCat("add a valid certificate of its CA, \"",
+                            Describe(certificates.back().get()).issuer, "\""));
+}
+
+}  // namespace barnabas::tls

@@ -1,0 +1,36 @@
+// HandshakeWatch: reports the outcome of a TLS handshake on a server.
+//
+// gRPC tells neither which client failed nor why. It creates OpenSSL's object
+// for a connection on the thread that adds the connection. A watch attaches
+// itself to the first such object that its thread creates while the watch
+// exists (CRYPTO_get_ex_new_index). It only observes the handshake.
+//
+// One of the callbacks runs once, on any thread, possibly after the watch was
+// destroyed.
+#ifndef BARNABAS_STORAGE_ENV_TLS_HANDSHAKE_WATCH_H_
+#define BARNABAS_STORAGE_ENV_TLS_HANDSHAKE_WATCH_H_
+
+#include <functional>
+#include <string>
+
+namespace barnabas::tls {
+
+class HandshakeWatch {
+ public:
+  struct Events {
+    // Gets the client's certificate in PEM format, if there is one. May be
+    // empty.
+    std::function<void(const std::string& certificate)> succeeded;
+    std::function<void(const std::string& cause)> failed;
+  };
+
+  explicit HandshakeWatch(Events events);
+  ~HandshakeWatch();
+
+  HandshakeWatch(const HandshakeWatch&) = delete;
+  HandshakeWatch& operator=(const HandshakeWatch&) = delete;
+};
+
+}  // namespace barnabas::tls
+
+#endif  // BARNABAS_STORAGE_ENV_TLS_HANDSHAKE_WATCH_H_

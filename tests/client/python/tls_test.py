@@ -1,0 +1,166 @@
+"""Tests the package with TLS, on a real cluster and on small gRPC servers."""
+
+import asyncio
+import concurrent.futures
+import dataclasses
+import os
+import pathlib
+import subprocess
+import sys
+import threading
+import unittest
+
+import barnabas
+import dev_cluster
+import grpc
+from barnabas import Admin, Consumer, Producer, Tls, TlsError
+from barnabas._api import message_class
+from barnabas._cluster import Cluster
+from dev_cluster import ask, run
+from live_cluster import PATIENCE_S, code_blocks, wait_for
+
+GUIDE = pathlib.Path('client/python/README.md').absolute()
+CERTS = 'barnabas security certs'
+CA = 'data/dev-tls/ca'
+EXPIRED = '--not-before 2020-01-01 --valid-for 1d'
+
+
+def issue(name, folder=None, flags=''):
+    folder = folder or name
+    run(f'{CERTS} issue user {name} {folder} --ca {CA} {flags}')
+    return Tls(ca_file=f'{CA}/ca.crt', certificate_file=f'{folder}/tls.crt',
+               key_file=pathlib.Path(folder, 'tls.key'))
+
+
+class TlsTest(unittest.TestCase):
+
+    @classmethod
+    def setUpClass(cls):
+        os.chdir(dev_cluster.prepare([
+            'tools/cli/barnabas', 'broker/barnabas-broker',
+            'controller/barnabas-controller']))
+        cls.addClassCleanup(run, 'barnabas dev stop', check=False)
+        dev_cluster.start('--tls --data data')
+        cls.address = ask('dev status')['nodes'][0]['endpoint']
+        cls.tls = issue('alice')
+
+    def serve(self, folder=None, **methods):
+        server = grpc.server(concurrent.futures.ThreadPoolExecutor(2), [
+            grpc.method_handlers_generic_handler('barnabas.v1.Discovery', {
+                name: grpc.unary_unary_rpc_method_handler(method)
+                for name, method in methods.items()})])
+        if folder:
+            key, certificate, ca = (
+                pathlib.Path(folder, name).read_bytes()
+                for name in ('tls.key', 'tls.crt', 'ca.crt'))
+            port = server.add_secure_port(
+                '127.0.0.1:0',
+                grpc.ssl_server_credentials([(key, certificate)], ca, True))
+        else:
+            port = server.add_insecure_port('127.0.0.1:0')
+        server.start()
+        self.addCleanup(server.stop, None)
+        return f'127.0.0.1:{port}'
+
+    def test_blocking_clients_and_the_program_of_the_guide(self):
+        with Admin(self.address, tls=self.tls) as admin:
+            admin.create_topic('orders')
+        with Producer(self.address, tls=self.tls) as producer:
+            producer.send('orders', 'one')
+        with Consumer(self.address, 'orders', group='a',
+                      tls=self.tls) as consumer:
+            self.assertEqual(b'one', next(iter(consumer)).value)
+        [program] = code_blocks(GUIDE, 'py')
+        self.assertIn(b'orders', subprocess.check_output([
+            sys.executable, '-c',
+            program.replace('localhost:9292', self.address)]))
+
+    def test_asyncio_clients(self):
+        async def round_trip(address, tls):
+            async with barnabas.AsyncAdmin(address, tls=tls) as admin:
+                await admin.create_topic('b')
+            async with barnabas.AsyncProducer(address, tls=tls) as producer:
+                await producer.send('b', 'two')
+            async with barnabas.AsyncConsumer(address, 'b', group='b',
+                                              tls=tls) as consumer:
+                return [one.value async for one in consumer.records(limit=1)]
+
+        self.assertEqual([b'two'],
+                         asyncio.run(round_trip(self.address, self.tls)))
+
+    def test_each_client_names_the_cause_of_a_refusal(self):
+        run(f'{CERTS} init other && {CERTS} issue node old --ca {CA} {EXPIRED} '
+            f'--host 127.0.0.1 --cluster-id={ask("dev status")["clusterId"]}')
+        for address, tls, cause in [
+                (self.address, None, 'requires TLS'),
+                (self.address, Tls(), 'unknown CA'),
+                (self.address, Tls(ca_file=f'{CA}/ca.crt'),
+                 'requires a client certificate'),
+                (self.address, issue('foreign', flags='--ca other'),
+                 'did not accept the client certificate'),
+                (self.address, dataclasses.replace(self.tls, server_name='x.y'),
+                 'not valid for the name x.y'),
+                (self.serve('old'), self.tls, 'has expired'),
+                (self.serve(), self.tls, 'is a plaintext port')]:
+            with (self.assertRaisesRegex(TlsError, cause),
+                  Admin(address, tls=tls) as admin):
+                admin.list_topics()
+            with (self.assertRaisesRegex(TlsError, cause),
+                  Producer(address, tls=tls) as producer):
+                producer.send('t', 'x')
+            with (self.assertRaisesRegex(TlsError, cause),
+                  Consumer(address, 't', group='g', tls=tls) as consumer):
+                next(iter(consumer))
+
+    def test_unusable_files_are_refused_at_once(self):
+        for tls, cause in [
+                (Tls(ca_file='absent'), 'absent cannot be read'),
+                (Tls(ca_file='alice/tls.key'), 'no valid CAs'),
+                (dataclasses.replace(self.tls, key_file=f'{CA}/ca.key'),
+                 'not a certificate and its unencrypted key'),
+                (issue('late', flags=EXPIRED), 'expired at 2020-01-02'),
+                (issue('early', flags='--not-before $(date -I -d +9days)'),
+                 'not yet valid')]:
+            with self.assertRaisesRegex(TlsError, cause):
+                Admin(self.address, tls=tls)
+        with self.assertRaisesRegex(ValueError, 'key_file'):
+            Tls(certificate_file='alice/tls.crt')
+        with self.assertRaisesRegex(TypeError, 'barnabas.Tls'):
+            Admin(self.address, tls=True)
+
+    def test_new_calls_use_valid_changes_and_running_calls_finish(self):
+        released = threading.Event()
+        self.addCleanup(released.set)
+
+        def name_caller(_, context):
+            [name] = context.auth_context()['x509_common_name']
+            return message_class('GetServerInfoResponse')(
+                version=name.decode()).SerializeToString()
+
+        def hold(*_):
+            released.wait(PATIENCE_S)
+            return b''
+
+        def caller():
+            return cluster.call_at(address, 'Discovery/GetServerInfo',
+                                   PATIENCE_S).version
+
+        address = self.serve('data/dev-tls/node-100',
+                             GetServerInfo=name_caller, DescribeCluster=hold)
+        cluster = Cluster(address, issue('first', 'renewed'))
+        self.addCleanup(cluster.close)
+        running = cluster.start(address, 'Discovery/DescribeCluster', {})
+        with self.assertLogs('barnabas', 'WARNING') as logs:
+            run('cp alice/tls.key renewed')
+            wait_for('a warning', lambda: caller() and logs.output)
+        self.assertEqual('first', caller())
+        issue('second', 'renewed')
+        wait_for('the new certificate', lambda: caller() == 'second')
+        released.set()
+        self.assertIsNone(running.exception(PATIENCE_S))
+        caller()
+        self.assertEqual(1, len(cluster._channels._calls))
+
+
+if __name__ == '__main__':
+    unittest.main()

@@ -1,0 +1,131 @@
+#include "tools/cli/dev/dev_certificates.h"
+
+#include <filesystem>
+#include <map>
+#include <system_error>
+
+#include "absl/strings/str_cat.h"
+#include "proto/types/status_macros.h"
+#include "storage/env/posix_file.h"
+#include "storage/env/tls/certificate_maker.h"
+
+namespace barnabas::cli {
+namespace {
+
+constexpr absl::Duration kDevCaLife = absl::Hours(24 * 3650);
+constexpr absl::Duration kDevCertificateLife = absl::Hours(24 * 365);
+constexpr absl::Duration kRenewalMargin = absl::Hours(24 * 30);
+// The clock may be set back a little.
+constexpr absl::Duration kBackdating = absl::Minutes(5);
+
+// Returns the requests, without their periods, by folder.
+std::map<std::string, tls::CertificateRequest> WantedCertificates(
+    const DevCluster& cluster) {
+  std::map<std::string, tls::CertificateRequest> wanted;
+  wanted[CertificateRoot(cluster) + "/user"] = {.name = "dev",
+                                                .for_clients = true};
+  for (const DevNode& node : cluster.nodes) {
+    wanted[CertificateFolder(cluster, node)] = {
+        .name = absl::StrCat("node-", node.id),
+        .for_servers = true,
+        .for_clients = true,
+        .hosts = {"localhost", "127.0.0.1"},
+        .uris = {tls::NodeUri(cluster.cluster_id, node.id)}};
+  }
+  return wanted;
+}
+
+absl::Status CheckLasting(const tls::CertifiedKey& own,
+                          const tls::Purpose& purpose, absl::Time now) {
+  RETURN_IF_ERROR(tls::CheckIdentity(own.certificate, own.key, purpose, now));
+  return tls::CheckIdentity(own.certificate, own.key, purpose,
+                            now + kRenewalMargin);
+}
+
+absl::Status CheckIssued(const std::string& folder,
+                         const tls::CertificateRequest& request,
+                         const tls::PemFile& ca, absl::Time now) {
+  tls::CertifiedKey own;
+  ASSIGN_OR_RETURN(own.certificate, tls::ReadPemFile(folder + "/tls.crt"));
+  ASSIGN_OR_RETURN(own.key, tls::ReadPemFile(folder + "/tls.key"));
+  ASSIGN_OR_RETURN(const auto trusted, tls::ReadPemFile(folder + "/ca.crt"));
+  RETURN_IF_ERROR(tls::CheckIssuer(own.certificate, ca, now));
+  RETURN_IF_ERROR(tls::CheckIssuer(own.certificate, trusted, now));
+  return CheckLasting(
+      own,
+      {request.for_servers, request.for_clients, request.hosts, request.uris},
+      now);
+}
+
+absl::Status DeleteCertificateFolder(const std::string& folder) {
+  std::error_code error;
+  for (const char* name : {"/ca.crt", "/ca.key", "/tls.crt", "/tls.key"}) {
+    std::filesystem::remove(folder + name, error);
+    if (error) return env::PosixError(error.value(), "remove", folder + name);
+  }
+  // Fails if the directory is not empty, because other files are not ours.
+  std::filesystem::remove(folder, error);
+  return absl::OkStatus();
+}
+
+absl::StatusOr<tls::CertifiedKey> PrepareCa(const DevCluster& cluster,
+                                            absl::Time now) {
+  const std::string folder = CertificateRoot(cluster) + "/ca";
+  absl::StatusOr<tls::CertifiedKey> present = tls::LoadCa(folder);
+  if (present.ok() && CheckLasting(*present, {}, now).ok()) return present;
+  ASSIGN_OR_RETURN(tls::CertifiedKey ca,
+                   tls::MakeCa(now - kBackdating, now + kDevCaLife));
+  RETURN_IF_ERROR(DeleteCertificateFolder(folder));
+  RETURN_IF_ERROR(tls::SaveCa(folder, ca));
+  return ca;
+}
+
+}  // namespace
+
+std::string CertificateRoot(const DevCluster& cluster) {
+  return cluster.data + "/dev-tls";
+}
+
+std::string CertificateFolder(const DevCluster& cluster, const DevNode& node) {
+  return absl::StrCat(CertificateRoot(cluster), "/node-", node.id);
+}
+
+client::TlsOptions ClientTlsOf(const DevCluster& cluster) {
+  if (!cluster.tls) return {};
+  const std::string folder = CertificateRoot(cluster) + "/user";
+  client::TlsOptions options;
+  options.enabled = true;
+  options.ca_file = folder + "/ca.crt";
+  options.certificate_file = folder + "/tls.crt";
+  options.key_file = folder + "/tls.key";
+  return options;
+}
+
+absl::Status PrepareCertificates(Session& session, const DevCluster& cluster) {
+  if (!cluster.tls) return absl::OkStatus();
+  const absl::Time now = session.clock().Wall();
+  ASSIGN_OR_RETURN(const tls::CertifiedKey ca, PrepareCa(cluster, now));
+  for (auto& [folder, request] : WantedCertificates(cluster)) {
+    if (CheckIssued(folder, request, ca.certificate, now).ok()) continue;
+    const bool renewal = env::PosixFileSystem().Exists(folder);
+    request.not_before = now - kBackdating;
+    request.not_after = now + kDevCertificateLife;
+    ASSIGN_OR_RETURN(const auto issued, tls::MakeCertificate(ca, request));
+    RETURN_IF_ERROR(tls::SaveCertificate(folder, issued, ca.certificate));
+    if (renewal) session.PrintLine("renewed the certificate in " + folder);
+  }
+  return absl::OkStatus();
+}
+
+absl::Status DeleteCertificates(const DevCluster& cluster) {
+  for (const auto& [folder, request] : WantedCertificates(cluster)) {
+    RETURN_IF_ERROR(DeleteCertificateFolder(folder));
+  }
+  RETURN_IF_ERROR(DeleteCertificateFolder(CertificateRoot(cluster) + "/ca"));
+  // Fails if the directory is not empty.
+  std::error_code error;
+  std::filesystem::remove(CertificateRoot(cluster), error);
+  return absl::OkStatus();
+}
+
+}  // namespace barnabas::cli

@@ -1,0 +1,18 @@
+// The command "security" and its subcommands; see command.h.
+#ifndef BARNABAS_TOOLS_CLI_SECURITY_COMMANDS_H_
+#define BARNABAS_TOOLS_CLI_SECURITY_COMMANDS_H_
+
+#include "tools/cli/frame/command.h"
+
+namespace barnabas::cli {
+
+// All subcommands.
+Command SecurityCommands();
+
+Command CertsInit();
+Command CertsIssue();
+Command CertsInspect();
+
+}  // namespace barnabas::cli
+
+#endif  // BARNABAS_TOOLS_CLI_SECURITY_COMMANDS_H_
