@@ -1,0 +1,209 @@
+"""What happens to the cluster in each step of the scenario."""
+
+import contextlib
+import http.client
+import json
+import random
+import re
+import shutil
+import socket
+
+from metrics_recording import Recording, tls_context
+from namespace import run, wait_for
+from pages import run_section
+from pod_history import NODES
+
+
+def _free_port_prefix():
+    """Returns a number that gives a free port when 0, 1 or 2 is appended."""
+    prefix = random.randrange(2000, 3000)
+    try:
+        for index in range(3):
+            socket.create_server(('127.0.0.1', prefix * 10 + index)).close()
+    except OSError:
+        return None
+    return prefix
+
+
+def _is_ready(pod):
+    return 'deletionTimestamp' not in pod['metadata'] and any(
+        condition['type'] == 'Ready' and condition['status'] == 'True'
+        for condition in pod['status'].get('conditions', []))
+
+
+class _MetricsReader:
+    """Reads /metrics of a pod, and of its successors, by port-forward."""
+
+    def __init__(self, namespace, pod, tls):
+        self._namespace, self._pod, self._tls = namespace, pod, tls
+        self._forward = self._port = None
+
+    def __call__(self):
+        if not self._forward or self._forward.has_ended():
+            self._forward, self._port = self._namespace.forward(self._pod,
+                                                                ':9294')
+        try:
+            with contextlib.closing(http.client.HTTPSConnection(
+                    'localhost', self._port, timeout=10,
+                    context=self._tls)) as connection:
+                connection.request('GET', '/metrics')
+                response = connection.getresponse()
+                if response.status != 200:
+                    raise ConnectionError(response.reason)
+                return response.read().decode()
+        except (OSError, http.client.HTTPException) as error:
+            self._forward.close()
+            raise ConnectionError(f'no metrics from {self._pod}') from error
+
+
+class Installation:
+    """A copy of the manifests that is edited and applied as a user would."""
+
+    def __init__(self, namespace, manifests, folder, image, next_image):
+        self._namespace = namespace
+        self._folder = shutil.copytree(manifests, folder / namespace.name)
+        self._next_image = next_image
+        self._port_prefix = wait_for('free ports', _free_port_prefix)
+        self._edit('components/external/brokers.yaml', ':1929',
+                   f':{self._port_prefix}')
+        self._set_image(image)
+
+    def _edit(self, path, pattern, replacement):
+        file = self._folder / path
+        text, count = re.subn(pattern, replacement, file.read_text())
+        assert count == 1, f'{path} has {pattern} {count} times'
+        file.write_text(text)
+
+    def _set_image(self, image):
+        name, _, tag = image.rpartition(':')
+        self._edit('base/kustomization.yaml', r'newName: .*(\s+)newTag: .*',
+                   rf'newName: {name}\1newTag: "{tag}"')
+
+    def _follow(self, heading, page='README.md'):
+        run_section(self._folder / page, heading, self._namespace)
+
+    def _nodes(self):
+        return {pod['metadata']['name']: pod for pod in
+                self._namespace.get('pods', '-l', NODES)['items']}
+
+    def _partitions(self):
+        return self._namespace.barnabas('partition', 'list',
+                                        'load')['partitions']
+
+    def settle(self):
+        """Waits for health, and makes peers and clients use every broker."""
+        wait_for('six ready pods',
+                 lambda: sum(map(_is_ready, self._nodes().values())) == 6)
+        wait_for('the Job to finish',
+                 lambda: not self._namespace.get('jobs')['items'])
+        self._namespace.barnabas('cluster', 'health', '--exit-when-healthy',
+                                 '--timeout=4m')
+
+        def elect():
+            # On a loaded machine, a replica can fall out of sync at any time.
+            self._namespace.kubectl('exec', 'svc/barnabas', '--', 'barnabas',
+                                    'partition', 'elect', '--all', check=False)
+            return all(partition.get('leader') == partition['replicas'][0]
+                       for partition in self._partitions())
+        wait_for('the preferred replicas to lead', elect)
+
+    def _use_from_outside(self, brokers, *flags):
+        forwards = [
+            self._namespace.forward(f'barnabas-broker-{index}',
+                                    f'{self._port_prefix}{index}:9295')[0]
+            for index in range(brokers)]
+        flags = ['-b', f'localhost:{self._port_prefix}0', '--timeout=2m',
+                 *flags]
+        records = [f'{key}:value\n' for key in range(100)]
+        run('barnabas', 'topic', 'create', 'outside', '-p', '6', *flags)
+        run('barnabas', 'produce', 'outside', '-K', ':', *flags,
+            stdin=''.join(records))
+        read = run('barnabas', 'consume', 'outside', '--from-beginning', '-n',
+                   '100', '-f', r'%k:%v\n', *flags).stdout
+        assert sorted(read.splitlines(keepends=True)) == sorted(records), read
+        run('barnabas', 'topic', 'delete', 'outside', '--yes', *flags)
+        # This machine may also reach the pods directly.
+        for forward in forwards:
+            forward.close()
+            assert 'Handling connection' in forward.text(), (
+                f'the client did not use this address: {forward.text()}')
+        print(f'100 records written and read through {brokers} port-forwards')
+
+    def dev(self):
+        self._follow('Try it')
+        self._use_from_outside(1)
+
+    def first_start(self):
+        self._follow('Install with TLS')
+
+    def update(self):
+        before = self._nodes()
+        self._set_image(self._next_image)
+        # These changes restart all pods even if the image stays the same.
+        self._edit('base/config/controller.yaml', r'\Z', '# Updated.\n')
+        self._edit('overlays/tls/kustomization.yaml', r'\Z',
+                   'components: [../../components/external]\n')
+        tls = tls_context(self._folder / 'shop')
+        recording = Recording({pod: _MetricsReader(self._namespace, pod, tls)
+                               for pod in before}, interval_s=2)
+        with recording.in_background():
+            self._follow('Update')
+        for name, pod in self._nodes().items():
+            assert pod['metadata']['uid'] != before[name]['metadata']['uid']
+            assert pod['spec']['containers'][0]['image'] == self._next_image
+            print(f'{name} moved from {before[name]["status"]["podIP"]} to '
+                  f'{pod["status"]["podIP"]}')
+        paged = recording.alerts('page')
+        assert not paged, f'alerts paged during the update: {paged}'
+        print('No alert paged. Pending:', recording.alerts('page', 'pending'))
+
+    def external(self):
+        user = self._folder / 'shop'
+        self._use_from_outside(3, f'--cacert={user}/ca.crt',
+                               f'--cert={user}/tls.crt',
+                               f'--key={user}/tls.key')
+
+    def _try_eviction(self, pod):
+        done = self._namespace.kubectl(
+            'create', '--raw',
+            f'/api/v1/namespaces/{self._namespace.name}/pods/{pod}/eviction',
+            '-f', '-', check=False, stdin=json.dumps({
+                'apiVersion': 'policy/v1', 'kind': 'Eviction',
+                'metadata': {'name': pod}}))
+        assert not done.returncode or 'disruption budget' in done.stderr, done
+        return done.returncode == 0
+
+    def _evict_both(self, first, second):
+        wait_for(f'the eviction of {first}', lambda: self._try_eviction(first))
+        print(f'{first} is evicted')
+        wait_for(f'the eviction of {second}',
+                 lambda: self._try_eviction(second))
+        assert _is_ready(self._namespace.get('pod', first)), (
+            f'{second} was evicted before {first} was ready again')
+        print(f'{second} is evicted, after {first} has become ready')
+
+    def eviction(self):
+        self._evict_both('barnabas-broker-0', 'barnabas-broker-1')
+        self.settle()
+        leader = self._namespace.barnabas('quorum', 'status')['leaderId']
+        self._evict_both(f'barnabas-controller-{leader - 1}',
+                         f'barnabas-controller-{leader % 3}')
+
+    def scaling(self):
+        self._follow('Add a broker')
+        moved = sum(103 in each['replicas'] for each in self._partitions())
+        assert moved == 9, f'the new broker has {moved} of 36 replicas'
+        self._follow('Remove a broker')
+        for partition in self._partitions():
+            assert sorted(partition['replicas']) == [100, 101, 102], partition
+
+    def _lose_disk(self, heading, claim):
+        before = self._namespace.get('pvc', claim)['spec']['volumeName']
+        self._follow(heading, 'LOST_DISK.md')
+        assert self._namespace.get('pvc', claim)['spec']['volumeName'] != before
+
+    def broker_disk(self):
+        self._lose_disk('A broker', 'data-barnabas-broker-1')
+
+    def controller_disk(self):
+        self._lose_disk('A controller', 'data-barnabas-controller-1')

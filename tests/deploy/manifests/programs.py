@@ -1,0 +1,178 @@
+"""Gives the commands, settings and probes of an overlay to the real programs.
+
+The servers run one at a time and never form a cluster. The caller provides a
+network namespace and a host name of their own. Absolute paths are moved below
+a temporary folder.
+"""
+
+import contextlib
+import http.client
+import pathlib
+import re
+import socket
+import ssl
+import subprocess
+import tempfile
+import time
+
+from rendering import (
+    CLUSTER_ID,
+    NAMESPACE,
+    Mistake,
+    command_of,
+    containers_of,
+    pod_of,
+    ports_of,
+    pre_stop_of,
+    probes_of,
+    title,
+)
+
+_TIMEOUT_S = 120
+# The exit codes of a correct command without a cluster: it is unreachable, or
+# the condition is not met.
+_WITHOUT_CLUSTER = (3, 7)
+
+
+def _certificate_flags(overlay):
+    cluster_id = CLUSTER_ID
+    hosts = [f'*.barnabas-{role}.{NAMESPACE}.svc.cluster.local'
+             for role in ('controller', 'broker')] + ['localhost']
+    for certificate in overlay.all('Certificate'):
+        spec = certificate['spec']
+        if spec['secretName'] == 'barnabas-tls':
+            uri = re.fullmatch('barnabas://(.+)/node', spec['uris'][0])
+            if not uri or {'server auth', 'client auth'} - set(spec['usages']):
+                raise Mistake(f'{title(certificate)} needs the URI of a node '
+                              'and the usages server auth and client auth.')
+            cluster_id, hosts = uri[1], spec['dnsNames']
+    return [f'--cluster-id={cluster_id}', *(f'--host={host}' for host in hosts)]
+
+
+def _listens(port):
+    with socket.socket() as connection:
+        return connection.connect_ex(('127.0.0.1', port)) == 0
+
+
+def _status_of(probe, port):
+    if probe.get('scheme') == 'HTTPS':
+        # A kubelet neither verifies nor presents a certificate.
+        context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+        context.check_hostname = False
+        context.verify_mode = ssl.CERT_NONE
+        connection = http.client.HTTPSConnection(
+            '127.0.0.1', port, timeout=_TIMEOUT_S, context=context)
+    else:
+        connection = http.client.HTTPConnection('127.0.0.1', port, _TIMEOUT_S)
+    with contextlib.closing(connection):
+        try:
+            connection.request('GET', probe['path'])
+            return connection.getresponse().status
+        except (OSError, http.client.HTTPException) as error:
+            return f'no answer ({error})'
+
+
+class _Pod:
+    """The files and processes of the first pod of a workload."""
+
+    def __init__(self, overlay, workload, programs, root):
+        self.overlay = overlay
+        self.workload = workload
+        self.programs = programs
+        self.root = root
+        self.main = pod_of(workload)['containers'][0]
+        socket.sethostname(workload['metadata']['name'] + '-0')
+
+    def _relocate(self, text):
+        return re.sub(r'(^|[\s\[=])/', rf'\1{self.root}/', text)
+
+    def _mistake(self, text):
+        text = ' '.join(text.replace(self.root, '').split())
+        return Mistake(f'{title(self.workload)}: {text}')
+
+    def mount(self, container):
+        mounts = self.overlay.mounts(self.workload, container)
+        for path, (kind, files) in mounts.items():
+            folder = pathlib.Path(self._relocate(path))
+            folder.mkdir(parents=True, exist_ok=True)
+            if kind == 'Secret':
+                certs = ['barnabas', 'security', 'certs']
+                self.run(container, [*certs, 'init', '/ca'])
+                self.run(container, [*certs, 'issue', 'node', path, '--ca=/ca',
+                                     *_certificate_flags(self.overlay)])
+            else:
+                for name, text in files.items():
+                    (folder / name).write_text(self._relocate(text))
+
+    @contextlib.contextmanager
+    def _process(self, container, command):
+        """Yields the process and the path of its output."""
+        if command[0] not in self.programs:
+            raise self._mistake(f'the image has no program {command[0]}.')
+        variables = self.overlay.variables(self.workload, container)
+        with tempfile.NamedTemporaryFile() as log, subprocess.Popen(
+                [self.programs[command[0]], *map(self._relocate, command[1:])],
+                env={name: self._relocate(value)
+                     for name, value in (variables | {'HOME': '/'}).items()},
+                cwd=self.root, stdout=log, stderr=log) as process:
+            try:
+                yield process, pathlib.Path(log.name)
+            finally:
+                process.kill()
+
+    def run(self, container, command, codes=(0,)):
+        with self._process(container, command) as (process, log):
+            if process.wait(_TIMEOUT_S) not in codes:
+                raise self._mistake(
+                    f'`{" ".join(command[:3])}` ends with exit code '
+                    f'{process.returncode}: {log.read_text()}')
+
+    def run_without_cluster(self, command):
+        command = list(command)
+        command[command.index('--timeout') + 1] = '100ms'
+        self.run(self.main, command, _WITHOUT_CLUSTER)
+
+    def serve(self):
+        ports = ports_of(self.workload)
+        with self._process(self.main, command_of(self.main)) as (process, log):
+            deadline = time.monotonic() + _TIMEOUT_S
+            while 'listens on port' not in log.read_text():
+                if process.poll() is not None or time.monotonic() > deadline:
+                    raise self._mistake(
+                        f'the server does not start: {log.read_text()}')
+                time.sleep(0.02)
+            for name, port in ports.items():
+                if not _listens(port):
+                    raise self._mistake('the server does not listen on the '
+                                        f'port {name}, {port}.')
+            for name, probe in probes_of(self.main).items():
+                expected = 503 if name == 'readinessProbe' else 200
+                status = _status_of(probe, ports[probe['port']])
+                if status != expected:
+                    raise self._mistake(
+                        f'the {name} {probe["path"]} gets {status} instead of '
+                        f'{expected} from a node that waits for the others.')
+
+
+def check(overlay, programs):
+    """`programs` maps the names of the three programs to their paths."""
+    version = re.search(r'\d+\.\d+\.\d+', subprocess.check_output(
+        [programs['barnabas'], '--version'], text=True))[0]
+    for workload in overlay.workloads:
+        with tempfile.TemporaryDirectory() as root:
+            pod = _Pod(overlay, workload, programs, root)
+            for container in containers_of(workload):
+                if container['image'] != f'barnabas:{version}':
+                    raise Mistake(f'{title(workload)} runs {container["image"]}'
+                                  f', but the image is barnabas:{version}.')
+                pod.mount(container)
+                if container is not pod.main:
+                    # The second run is that of a restarted pod.
+                    pod.run(container, command_of(container))
+                    pod.run(container, command_of(container))
+            if workload['kind'] == 'Job':
+                pod.run_without_cluster(command_of(pod.main))
+            else:
+                pod.serve()
+            if hook := pre_stop_of(pod.main):
+                pod.run_without_cluster(hook)

@@ -1,0 +1,53 @@
+"""Uses the C++ client from another Bazel workspace, as its manual describes.
+
+It analyses the whole client and generates its messages, but compiles only the
+example and one library, because the rest would take minutes.
+"""
+
+import shutil
+import unittest
+
+from packaged import (
+    CPP_MANUAL,
+    SOURCE,
+    code_blocks,
+    cpp_example,
+    run,
+    temporary_folder,
+)
+
+
+def create_workspace(folder):
+    """Commits a copy of the source tree; returns a workspace that uses it."""
+    clone, workspace = folder / 'clone', folder / 'workspace'
+    shutil.copytree(SOURCE, clone, symlinks=True, ignore=shutil.ignore_patterns(
+        '.*', 'out', 'tests', 'node_modules'))
+    commit = run('sh', '-ec', 'git init -q; git add .; git -c user.name=test '
+                 '-c user.email=test commit -qm test; git rev-parse HEAD',
+                 cwd=clone, env={'PATH': '/usr/bin'}).strip()
+    workspace.mkdir()
+    (workspace / 'hello.cc').write_text(cpp_example())
+    for block in code_blocks(CPP_MANUAL, 'With Bazel'):
+        # The first line is a comment with the name of the file.
+        (workspace / block.split()[1]).write_text(
+            block.replace('COMMIT', commit).replace('CHECKOUT', str(clone)))
+    return workspace
+
+
+class BazelDependencyTest(unittest.TestCase):
+
+    def test_example_compiles(self):
+        folder = temporary_folder()
+        workspace = create_workspace(folder)
+        run('bazel', '--batch', '--nohome_rc',
+            '--host_jvm_args=-XX:TieredStopAtLevel=1',
+            f'--output_user_root={folder}/bazel', 'build', '--jobs=1',
+            '--output_groups=compilation_outputs', '//:hello',
+            '@barnabas//proto/barnabas/v1:error_proto', cwd=workspace)
+        self.assertCountEqual(
+            ['hello.pic.o', 'error.pb.pic.o'],
+            [path.name for path in (workspace / 'bazel-bin').rglob('*.o')])
+
+
+if __name__ == '__main__':
+    unittest.main()

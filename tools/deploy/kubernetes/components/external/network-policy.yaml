@@ -1,0 +1,5 @@
+- op: add
+  path: /spec/ingress/-
+  value:
+    ports:
+      - port: external

@@ -1,0 +1,7 @@
+# The overlay tls with a listener for clients outside the Kubernetes cluster.
+apiVersion: kustomize.config.k8s.io/v1beta1
+kind: Kustomization
+resources:
+  - ../tls
+components:
+  - ../../components/external
