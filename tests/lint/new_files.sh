@@ -30,7 +30,8 @@ new_files() {
   cd "$TREE" || exit 1
   untracked=$(git ls-files --others --exclude-standard -- "$@")
   added=$(git diff -l9999 --name-only --diff-filter=A "$BASE" -- "$@")
-  by_date=$(git log --format= --name-only --diff-filter=A "$BASE..HEAD" -- "$@")
+  by_date=$(git log --format= --name-only --no-renames --diff-filter=A \
+    "$BASE..HEAD" -- "$@")
   mapfile -t FILES < <({
     printf '%s\n' "$untracked"
     # Files that are in the index only are in no log.

@@ -1,7 +1,8 @@
 """A test whose program is always built with -c opt.
 
 Simulations need much processor time: without optimisation, a seed takes several
-times as long.
+times as long. tools/test runs the tests tagged "optimised" with --config=opt, so
+that they share their libraries with the packaged programs.
 """
 
 def _optimise_impl(_settings, _attr):
