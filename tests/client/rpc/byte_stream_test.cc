@@ -245,12 +245,12 @@ TEST_F(ByteStreamTest, UnaryCallsEndAtTheirDeadline) {
 }
 
 TEST_F(ByteStreamTest, AnEndpointKeepsItsChannelUntilForgotten) {
-  const auto first = pool_.Get("a:1");
-  EXPECT_EQ(first, pool_.Get("a:1"));
-  EXPECT_NE(first, pool_.Get("b:1"));
-  pool_.Forget("a:1");
+  const auto first = pool_.Get(Endpoint());
+  EXPECT_EQ(first, pool_.Get(Endpoint()));
+  EXPECT_NE(first, pool_.Get("127.0.0.1:1"));
+  pool_.Forget(Endpoint());
   pool_.Forget("never:1");
-  EXPECT_NE(first, pool_.Get("a:1"));
+  EXPECT_NE(first, pool_.Get(Endpoint()));
 }
 
 }  // namespace

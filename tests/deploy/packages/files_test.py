@@ -31,9 +31,19 @@ class FilesTest(unittest.TestCase):
             run('dpkg-deb', '--extract', deb, cls.root)
 
     def test_lintian_finds_no_error(self):
+        # Lintian needs minutes for the many sections of a static C++ library,
+        # so it gets that package without this file.
+        *programs, library = DEBS
+        folder = temporary_folder()
+        run('sh', '-ec', 'dpkg-deb --raw-extract "$0" tree; '
+            'rm tree/usr/lib/*/libbarnabas.a; '
+            'sed -i "/libbarnabas[.]a$/d" tree/DEBIAN/md5sums; '
+            'dpkg-deb --root-owner-group -Zgzip -z1 --build tree .',
+            library, cwd=folder)
         # mandoc checks the pages in a fraction of the time.
         print(run('lintian', '--no-cfg', '--fail-on', 'error',
-                  '--dont-check-part', 'documentation/manual', *DEBS))
+                  '--dont-check-part', 'documentation/manual', *programs,
+                  folder / library.name))
 
     def test_exposure_of_the_units_is_at_most_2(self):
         for role in ROLES:
@@ -44,8 +54,11 @@ class FilesTest(unittest.TestCase):
             ).splitlines()[-1])
 
     def test_mandoc_accepts_all_pages(self):
-        pages = list(self.root.glob('usr/share/man/*/*'))
-        self.assertIn('barnabas-topic-create.1.gz', [p.name for p in pages])
+        folder = temporary_folder()
+        for page in self.root.glob('usr/share/man/*/*'):
+            (folder / page.stem).write_bytes(gzip.decompress(page.read_bytes()))
+        pages = list(folder.iterdir())
+        self.assertIn(folder / 'barnabas-topic-create.1', pages)
         self.assertEqual('', run('mandoc', '-T', 'lint', *pages))
 
     def test_pages_of_the_servers_name_all_flags(self):

@@ -60,7 +60,7 @@ class ChangesTest(unittest.TestCase):
             self.roll('require')
         # Brokers call each other's client listeners for groups.
         cluster.run('consume', 'plaintext', '-g', 'g', '--from-beginning', '-e',
-                    *cluster.access())
+                    '-f', '%o', *cluster.access())
         cluster.ask('group', 'lag', 'g', '--fail-above', '0')
         cluster.flags = []
         self.assertIn('requires TLS', cluster.run(

@@ -11,7 +11,14 @@ import sys
 import unittest
 
 import grpc
-from tls_cluster import CLUSTER_ID, GREETING, HOST, PATIENCE_S, Cluster, wait_for
+from tls_cluster import (
+    CLUSTER_ID,
+    GREETING,
+    HOST,
+    PATIENCE_S,
+    Cluster,
+    wait_for,
+)
 
 CONTROLLER, BROKER = 1, 100
 LISTENERS = [(CONTROLLER, 'peer'), (CONTROLLER, 'http'), (BROKER, 'client'),
