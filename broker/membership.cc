@@ -268,8 +268,7 @@ void Membership::UpdateReadiness() {
 
 void Membership::OnDisconnected(const absl::Status& status) {
   // The broker continues to serve its partitions with the last image.
-  LOG(WARNING) << "The session with the controller broke: "
-               << status.message();
+  LOG(WARNING) << "The session with the controller broke: " << status.message();
 }
 
 void Membership::OnRefused(const absl::Status& status) {
