@@ -67,6 +67,8 @@ wanted() {
     }
   done
 }
+# A consumer does not wait for the end of its stream, so the broker may see the
+# process exit first.
 wanted "$broker" barnabas_build_info barnabas_broker_ready barnabas_partitions \
   'barnabas_produce_records_total.* 1000$' barnabas_fetch_bytes_total \
   barnabas_storage_fsync_seconds_count barnabas_storage_free_bytes \
@@ -74,7 +76,7 @@ wanted "$broker" barnabas_build_info barnabas_broker_ready barnabas_partitions \
   'barnabas_connections[{]listener="client"[}]' barnabas_grpc_streams \
   'barnabas_connections_refused_total.*reason="offender"[}] 0$' \
   'barnabas_grpc_server_handled_total.*method="ProduceStream",code="OK"' \
-  'barnabas_grpc_server_handled_total.*method="FetchStream",code="OK"' \
+  'barnabas_grpc_server_handled_total.*method="FetchStream",code="(OK|CANCELLED)"' \
   'barnabas_grpc_server_handled_total.*method="DescribeTopic",code="NOT_FOUND"' \
   barnabas_grpc_server_handling_seconds_count
 wanted "$controller" barnabas_raft_is_leader barnabas_raft_commit_index \
