@@ -15,6 +15,7 @@
 #include "proto/types/error.h"
 #include "proto/types/status_macros.h"
 #include "storage/env/system_clock.h"
+#include "storage/env/tls/certificate_source.h"
 #include "storage/env/tls/openssl.h"
 
 namespace barnabas::tls {
@@ -155,13 +156,16 @@ class ProbeHandshake {
   }
 
   absl::Status LoadFiles(const ProbeRequest& request) {
-    const bool system = request.ca_file.empty();
-    const absl::StatusOr<PemFile> file =
-        ReadPemFile(system ? SystemCaFile() : request.ca_file);
+    CertificateSource::Options files;
+    files.system_cas = request.ca_file.empty();
+    if (!files.system_cas) files.ca_paths = {request.ca_file};
+    const auto source =
+        CertificateSource::Open(files, env::SystemClock().Wall());
     // A system may have no CAs. Every issuer is then unknown.
-    if (!system) RETURN_IF_ERROR(file.status());
-    if (file.ok()) {
-      ASSIGN_OR_RETURN(const auto cas, ParseCertificates(*file));
+    if (!files.system_cas) RETURN_IF_ERROR(source.status());
+    if (source.ok()) {
+      ASSIGN_OR_RETURN(const auto cas,
+                       ParseCertificates((*source)->current()->cas));
       for (const OwnedCertificate& ca : cas) {
         X509_STORE_add_cert(SSL_CTX_get_cert_store(context_.get()), ca.get());
       }

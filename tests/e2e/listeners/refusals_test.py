@@ -181,6 +181,11 @@ class TlsTest(Listeners):
             [*self.cluster.flags, '--server-name', 'other.test'],
             f'its names are: {HOST}')
 
+    def test_the_cause_is_named_with_the_folder_of_a_node_file(self):
+        done = self.cluster.run('quorum', 'begin', '--config=1.yaml',
+                                '--server-name=other.test', check=False)
+        self.assertIn(f'its names are: {HOST}', done.stderr)
+
     def test_plaintext(self):
         self.expect_refused(None, 'it uses plaintext')
         self.expect_explained([], 'requires TLS')
