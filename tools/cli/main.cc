@@ -4,7 +4,6 @@
 #include <unistd.h>
 
 #include <clocale>
-#include <cstdio>
 #include <cstdlib>
 #include <iostream>
 #include <memory>
@@ -72,13 +71,7 @@ int main(int argc, char** argv) {
   world.environment = Environment;
   world.ask = Ask;
   world.dialing = barnabas::cli::RealDialing();
-  const int code = barnabas::cli::RunApp(
-      barnabas::cli::RootCommand,
-      std::vector<std::string>(argv + 1, argv + argc), world);
-  // Threads of gRPC may still use OpenSSL, and would crash if its exit handler
-  // freed its state. RunApp has reported any error of the output.
-  out->Flush().IgnoreError();
-  err->Flush().IgnoreError();
-  std::fflush(nullptr);
-  std::_Exit(code);
+  return barnabas::cli::RunApp(barnabas::cli::RootCommand,
+                               std::vector<std::string>(argv + 1, argv + argc),
+                               world);
 }

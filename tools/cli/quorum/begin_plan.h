@@ -1,10 +1,12 @@
 // PlanBegin: decides the next step of `quorum begin` from the answers of all
 // controllers. The first row that applies counts:
 //
-//   a node has another id or cluster      WRONG_IDENTITY,
-//   INCONSISTENT_CLUSTER_ID a controller has a committed entry    kExists a
-//   controller does not answer          kUnreachable a controller has an entry
-//   kElecting all logs are empty                    kBegin
+//   a node has another id                 WRONG_IDENTITY
+//   a node belongs to another cluster     INCONSISTENT_CLUSTER_ID
+//   a controller has a committed entry    kExists
+//   a controller does not answer          kUnreachable
+//   a controller has an entry             kElecting
+//   all logs are empty                    kBegin
 #ifndef BARNABAS_TOOLS_CLI_QUORUM_BEGIN_PLAN_H_
 #define BARNABAS_TOOLS_CLI_QUORUM_BEGIN_PLAN_H_
 
