@@ -4,6 +4,7 @@
 #include <unistd.h>
 
 #include <clocale>
+#include <cstdio>
 #include <cstdlib>
 #include <iostream>
 #include <memory>
@@ -71,7 +72,13 @@ int main(int argc, char** argv) {
   world.environment = Environment;
   world.ask = Ask;
   world.dialing = barnabas::cli::RealDialing();
-  return barnabas::cli::RunApp(barnabas::cli::RootCommand,
-                               std::vector<std::string>(argv + 1, argv + argc),
-                               world);
+  const int code = barnabas::cli::RunApp(
+      barnabas::cli::RootCommand,
+      std::vector<std::string>(argv + 1, argv + argc), world);
+  // Threads of gRPC may still run, so no library may free its state in an exit
+  // handler. RunApp has reported any error of the output.
+  out->Flush().IgnoreError();
+  err->Flush().IgnoreError();
+  std::fflush(nullptr);
+  std::_Exit(code);
 }
