@@ -25,7 +25,9 @@ public final class Example {
         return attempt.call();
       } catch (StatusException e) {
         var temporary = Set.of(Status.Code.UNAVAILABLE, Status.Code.DEADLINE_EXCEEDED);
-        if (++failures > 150 || !temporary.contains(e.getStatus().getCode())) throw e;
+        // grpc-java reports a connection that closes during a write as UNKNOWN.
+        var closed = e.getCause() instanceof java.nio.channels.ClosedChannelException;
+        if (++failures > 150 || !(closed || temporary.contains(e.getStatus().getCode()))) throw e;
         System.err.println("trying the next broker: " + e.getMessage());
         Collections.rotate(brokers, -1);
       }
