@@ -73,8 +73,11 @@ absl::Status FrameCursor::ReadBatch(int64_t records_max, int64_t* position,
   // Limit the reservation, because the count may be wrong.
   const int32_t expected =
       std::clamp(batch_->header.record_count, 0, kReservedMax);
+  // The following batches are likely to have records of the same size.
+  const size_t later = std::min<size_t>(
+      kReservedMax, cursor_.left() * expected / batch_->header.SizeBytes());
   const size_t wanted =
-      std::min(bound, records.size() + static_cast<size_t>(expected));
+      std::min(bound, records.size() + static_cast<size_t>(expected) + later);
   // Double the capacity, because reserving the exact size would copy the
   // records for each batch.
   if (wanted > records.capacity()) {

@@ -19,11 +19,6 @@ constexpr int16_t kTransactionalBit = 1 << 4;
 constexpr int16_t kControlBit = 1 << 5;
 constexpr size_t kCrcPosition = 17;
 
-// The largest size of attributes, length, both deltas, two lengths and the
-// header count.
-constexpr size_t kRecordOverheadMax =
-    1 + kVarint64BytesMax + 5 * kVarint32BytesMax;
-
 // The step by which the buffer grows. std::string fills the new bytes with
 // zeros. With small steps they are still in the L1 cache when the record
 // overwrites them, so this costs almost nothing.
@@ -45,12 +40,28 @@ char* WriteField(const std::optional<std::string_view>& field, char* to) {
   return to + field->size();
 }
 
-size_t HeadersBytes(absl::Span<const HeaderView> headers) {
-  size_t bytes = VarintBytes32(static_cast<int32_t>(headers.size()));
-  for (const HeaderView& header : headers) {
-    bytes += FieldBytes(header.name) + FieldBytes(header.value);
+// Numbers from 0 to this one take at most two bytes.
+constexpr size_t kShortMax = 8191;
+// The largest overhead of a record with such numbers and without headers.
+constexpr size_t kShortOverheadMax = 12;
+
+size_t ShortBytes(size_t number) { return number < 64 ? 1 : 2; }
+
+char* WriteShort(size_t number, char* to) {
+  if (number < 64) {
+    *to = static_cast<char>(number << 1);
+    return to + 1;
   }
-  return bytes;
+  to[0] = static_cast<char>(number << 1 | 0x80);
+  to[1] = static_cast<char>(number >> 6);
+  return to + 2;
+}
+
+inline char* WriteShortField(const std::optional<std::string_view>& field,
+                             char* to) {
+  if (!field.has_value()) return WriteVarint32(-1, to);
+  const std::string_view bytes = *field;
+  return std::copy(bytes.begin(), bytes.end(), WriteShort(bytes.size(), to));
 }
 
 // The difference wraps around like the sums of the reader, so that it works for
@@ -84,10 +95,39 @@ void BatchBuilder::Reserve(size_t bytes) {
   buffer_.resize(std::min(need + kExtendBytes, buffer_.capacity()));
 }
 
+// Encodes the usual form of a record: short numbers and no headers.
 void BatchBuilder::Append(int64_t timestamp_ms,
                           const std::optional<std::string_view>& key,
                           const std::optional<std::string_view>& value,
                           absl::Span<const HeaderView> headers) {
+  const size_t key_bytes = key.has_value() ? key->size() : 0;
+  const size_t value_bytes = value.has_value() ? value->size() : 0;
+  const size_t bytes_max = key_bytes + value_bytes + kShortOverheadMax;
+  const auto delta = static_cast<uint64_t>(
+      WrappingDifference(timestamp_ms, base_timestamp_ms_));
+  const auto index = static_cast<size_t>(record_count_);
+  if (!headers.empty() || index == 0 ||
+      (index | delta | bytes_max) > kShortMax ||
+      used_ + bytes_max > buffer_.size()) {
+    return AppendAny(timestamp_ms, key, value, headers);
+  }
+  const size_t body_bytes = 2 + ShortBytes(delta) + ShortBytes(index) +
+                            ShortBytes(key_bytes) + key_bytes +
+                            ShortBytes(value_bytes) + value_bytes;
+  char* to = buffer_.data() + used_;
+  used_ += ShortBytes(body_bytes) + body_bytes;
+  max_timestamp_ms_ = std::max(max_timestamp_ms_, timestamp_ms);
+  ++record_count_;
+  to = WriteShort(body_bytes, to);
+  *to++ = 0;
+  to = WriteShort(index, WriteShort(delta, to));
+  *WriteShortField(value, WriteShortField(key, to)) = 0;
+}
+
+void BatchBuilder::AppendAny(int64_t timestamp_ms,
+                             const std::optional<std::string_view>& key,
+                             const std::optional<std::string_view>& value,
+                             absl::Span<const HeaderView> headers) {
   if (record_count_ == 0) {
     base_timestamp_ms_ = timestamp_ms;
     max_timestamp_ms_ = timestamp_ms;
@@ -117,14 +157,12 @@ void BatchBuilder::Append(int64_t timestamp_ms,
   ++record_count_;
 }
 
-size_t BatchBuilder::RecordBytesMax(
-    const std::optional<std::string_view>& key,
-    const std::optional<std::string_view>& value,
-    absl::Span<const HeaderView> headers) {
-  size_t bytes = kRecordOverheadMax;
-  if (key.has_value()) bytes += key->size();
-  if (value.has_value()) bytes += value->size();
-  return bytes + (headers.empty() ? 1 : HeadersBytes(headers));
+size_t BatchBuilder::HeadersBytes(absl::Span<const HeaderView> headers) {
+  size_t bytes = VarintBytes32(static_cast<int32_t>(headers.size()));
+  for (const HeaderView& header : headers) {
+    bytes += FieldBytes(header.name) + FieldBytes(header.value);
+  }
+  return bytes;
 }
 
 std::string BatchBuilder::Finish(const Producer& producer) {
@@ -134,9 +172,7 @@ std::string BatchBuilder::Finish(const Producer& producer) {
     // Copy a small batch, so that it does not keep the large buffer.
     batch.assign(buffer_, 0, used_);
   } else if (codec_ == Codec::kNone) {
-    // Includes the estimate for the last record, which is slightly too high. If
-    // a few bytes were missing, the whole batch would be moved.
-    expected_bytes_ = used_ + kRecordOverheadMax;
+    expected_bytes_ = buffer_.capacity();
     buffer_.resize(used_);
     batch = std::exchange(buffer_, std::string());
   } else {

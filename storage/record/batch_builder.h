@@ -20,6 +20,7 @@
 #include "absl/types/span.h"
 #include "storage/record/batch_header.h"
 #include "storage/record/record.h"
+#include "storage/record/varint.h"
 
 namespace barnabas::record {
 
@@ -54,7 +55,13 @@ class BatchBuilder {
   // The most bytes that such a record adds.
   static size_t RecordBytesMax(const std::optional<std::string_view>& key,
                                const std::optional<std::string_view>& value,
-                               absl::Span<const HeaderView> headers);
+                               absl::Span<const HeaderView> headers) {
+    return kRecordOverheadMax + (key.has_value() ? key->size() : 0) +
+           (value.has_value() ? value->size() : 0) +
+           (headers.empty() ? 1 : HeadersBytes(headers));
+  }
+  // Makes the next buffer so large, so that it is not moved while it grows.
+  void ExpectBytes(size_t bytes) { expected_bytes_ = bytes; }
 
   // Returns the batch, with base offset 0 and leader epoch -1, and empties the
   // builder. Restamp can change the producer later.
@@ -64,6 +71,17 @@ class BatchBuilder {
   void Reset();
 
  private:
+  // The largest size of attributes, length, both deltas, two lengths and the
+  // header count.
+  static constexpr size_t kRecordOverheadMax =
+      1 + kVarint64BytesMax + 5 * kVarint32BytesMax;
+
+  static size_t HeadersBytes(absl::Span<const HeaderView> headers);
+  // Appends a record of any form, and grows the buffer.
+  void AppendAny(int64_t timestamp_ms,
+                 const std::optional<std::string_view>& key,
+                 const std::optional<std::string_view>& value,
+                 absl::Span<const HeaderView> headers);
   // Ensures that `bytes` bytes can be written at used_.
   void Reserve(size_t bytes);
 
@@ -74,8 +92,7 @@ class BatchBuilder {
   // to size(), is free.
   std::string buffer_;
   size_t used_ = kBatchHeaderBytes;
-  // The size of the last batch that took the buffer with it, used as initial
-  // size of the next buffer.
+  // The initial size of the next buffer.
   size_t expected_bytes_ = 0;
   int32_t record_count_ = 0;
   int64_t base_timestamp_ms_ = 0;

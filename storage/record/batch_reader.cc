@@ -116,6 +116,31 @@ inline const char* DecodePlain(const char* at, const char* all_end,
   return end;
 }
 
+// Moves up to `count` records of the usual form from `bytes` to `records`,
+// while their offsets rise from `from` on. Returns their number. It works on
+// local copies, which the compiler keeps in registers.
+[[gnu::flatten]] size_t ReadPlain(const BatchHeader header, Offset from,
+                                  size_t count, std::string_view* bytes,
+                                  std::vector<RecordView>* records) {
+  const char* at = bytes->data();
+  const char* const end = at + bytes->size();
+  size_t read = 0;
+  for (; read < count; ++read) {
+    RecordView& record = records->emplace_back();
+    const char* const next = DecodePlain(at, end, header, &record);
+    if (next == nullptr || record.offset < from) {
+      records->pop_back();
+      break;
+    }
+    // The next records are likely to have the size of this one.
+    __builtin_prefetch(next + std::min(4 * (next - at), end - next));
+    from = record.offset.Next();
+    at = next;
+  }
+  bytes->remove_prefix(static_cast<size_t>(at - bytes->data()));
+  return read;
+}
+
 // Reads `count` headers. Returns nullptr if the data is damaged.
 const char* ReadHeaders(const char* at, const char* end, int32_t count,
                         std::vector<HeaderView>* headers) {
@@ -293,18 +318,15 @@ absl::StatusOr<bool> RecordReader::Read(Offset from, size_t records_max,
   const bool stamped = header_.timestamp_type() == TimestampType::kCreateTime;
   while (left_ > 0) {
     if (records->size() >= records_max) return true;
+    const size_t wanted =
+        std::min(static_cast<size_t>(left_), records_max - records->size());
+    const size_t plain =
+        stamped ? ReadPlain(header_, from, wanted, &rest_, records) : 0;
+    left_ -= static_cast<int32_t>(plain);
+    if (plain > 0) from = records->back().offset.Next();
+    if (plain == wanted) continue;
     RecordView& record = records->emplace_back();
-    const char* const next =
-        stamped ? DecodePlain(rest_.data(), rest_.data() + rest_.size(),
-                              header_, &record)
-                : nullptr;
-    Fault fault = Fault::kNone;
-    if (next != nullptr) {
-      rest_.remove_prefix(static_cast<size_t>(next - rest_.data()));
-      --left_;
-    } else {
-      fault = Take(&record);
-    }
+    const Fault fault = Take(&record);
     if (fault != Fault::kNone) {
       records->pop_back();
       return StatusOf(fault);

@@ -201,5 +201,37 @@ TEST(ControlBatchTest, IsRefusedFromClients) {
   EXPECT_THAT(std::string(status.message()), HasSubstr("control bit"));
 }
 
+// Numbers take another byte from 64 and from 8192 on.
+TEST(BatchBuilderTest, RecordsAroundTheLimitsOfShortNumbersAreReadBack) {
+  const std::string text(8200, 'x');
+  const auto value = [&](int i) {
+    return std::string_view(text).substr(0, i < 120 ? 8170 + i / 4 : i % 70);
+  };
+  const auto key = [&](int i) {
+    return i % 3 == 0 ? std::optional(std::string_view(text).substr(0, i % 67))
+                      : std::nullopt;
+  };
+  constexpr int64_t kTimes[] = {1000, 999, 1063, 1064, 9191, 9192, 1000};
+  constexpr int kCount = 8300;
+  // With a codec, the builder keeps its buffer for the second round.
+  BatchBuilder builder(Codec::kLz4);
+  for (int round = 0; round < 2; ++round) {
+    for (int i = 0; i < kCount; ++i)
+      builder.Append(kTimes[i % 7], key(i), value(i));
+    const std::string batch = builder.Finish();
+    RecordReader reader;
+    ASSERT_OK(reader.Open({HeaderOf(batch), batch}, /*check_crc=*/true));
+    std::vector<RecordView> records;
+    ASSERT_OK(reader.Read(Offset(0), kCount + 1, &records).status());
+    ASSERT_EQ(records.size(), kCount);
+    for (int i = 0; i < kCount; ++i) {
+      ASSERT_EQ(records[i].offset, Offset(i));
+      ASSERT_EQ(records[i].timestamp_ms, kTimes[i % 7]) << i;
+      ASSERT_TRUE(records[i].key == key(i) && records[i].value == value(i))
+          << i;
+    }
+  }
+}
+
 }  // namespace
 }  // namespace barnabas::record
