@@ -47,6 +47,12 @@ class File {
   // Makes the written data and the file size durable (fdatasync).
   virtual absl::Status Sync() = 0;
 
+  // Passes appended data to the disk in pieces, one at a time for the whole
+  // file system. Sync would queue all of it at once, and other requests to the
+  // disk would wait behind it. This makes nothing durable. An error counts as
+  // that of a Sync, because the next Sync may not report it again.
+  virtual absl::Status WriteBack() = 0;
+
   // Shortens the file to `size`, or extends it with zeros.
   virtual absl::Status Truncate(int64_t size) = 0;
 

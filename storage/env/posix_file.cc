@@ -12,6 +12,7 @@
 
 #include <algorithm>
 #include <array>
+#include <atomic>
 #include <cerrno>
 #include <climits>
 #include <cstdio>
@@ -22,11 +23,16 @@
 #include "proto/types/error.h"
 #include "proto/types/status_macros.h"
 #include "proto/types/text.h"
+#include "proto/types/units.h"
 
 namespace barnabas::env {
 namespace {
 
 constexpr size_t kPartsPerCall = IOV_MAX < 1024 ? IOV_MAX : 1024;
+constexpr int64_t kWriteBackPiece = 4 * kMiB;
+// WriteBack also writes what is appended meanwhile, up to this amount, so that
+// it ends if the disk is slower than the writer.
+constexpr int64_t kWriteBackExtraMax = 64 * kMiB;
 constexpr mode_t kFileMode = 0640;
 constexpr mode_t kDirectoryMode = 0750;
 // CheckSpareDescriptors requires that one in so many descriptors is free, but
@@ -70,8 +76,11 @@ absl::StatusOr<Descriptor> OpenDescriptor(const std::string& path, int flags) {
 
 class PosixFile final : public File {
  public:
-  PosixFile(Descriptor fd, std::string path)
-      : fd_(std::move(fd)), path_(std::move(path)) {}
+  PosixFile(Descriptor fd, std::string path,
+            std::shared_ptr<absl::Mutex> write_back)
+      : fd_(std::move(fd)),
+        path_(std::move(path)),
+        write_back_(std::move(write_back)) {}
 
   absl::StatusOr<size_t> ReadAt(int64_t position, size_t size,
                                 char* buffer) const override {
@@ -129,7 +138,27 @@ class PosixFile final : public File {
     return absl::OkStatus();
   }
 
+  absl::Status WriteBack() override {
+    ASSIGN_OR_RETURN(int64_t size, Size());
+    const int64_t end = size + kWriteBackExtraMax;
+    while (written_back_ + kWriteBackPiece <= std::min(size, end)) {
+      absl::MutexLock lock(write_back_.get());
+      const int result = Uninterrupted([&] {
+        return sync_file_range(fd_.get(), written_back_, kWriteBackPiece,
+                               SYNC_FILE_RANGE_WAIT_BEFORE |
+                                   SYNC_FILE_RANGE_WRITE |
+                                   SYNC_FILE_RANGE_WAIT_AFTER);
+      });
+      if (result != 0 && errno == ENOSYS) break;
+      if (result != 0) return PosixError(errno, "sync", path_);
+      written_back_ += kWriteBackPiece;
+      ASSIGN_OR_RETURN(size, Size());
+    }
+    return absl::OkStatus();
+  }
+
   absl::Status Truncate(int64_t size) override {
+    if (size < written_back_) written_back_ = 0;
     if (Uninterrupted([&] { return ftruncate(fd_.get(), size); }) != 0) {
       return PosixError(errno, "truncate", path_);
     }
@@ -177,6 +206,9 @@ class PosixFile final : public File {
  private:
   const Descriptor fd_;
   const std::string path_;
+  const std::shared_ptr<absl::Mutex> write_back_;
+  // Where WriteBack continues. Sync does not depend on it.
+  std::atomic<int64_t> written_back_ = 0;
 };
 
 class PosixFileLock final : public FileLock {
@@ -264,7 +296,7 @@ absl::Status CheckSpareDescriptors() {
 absl::StatusOr<std::unique_ptr<File>> PosixFileSystem::Open(
     const std::string& path, OpenMode mode) {
   ASSIGN_OR_RETURN(Descriptor fd, OpenDescriptor(path, FlagsOf(mode)));
-  return std::make_unique<PosixFile>(std::move(fd), path);
+  return std::make_unique<PosixFile>(std::move(fd), path, write_back_);
 }
 
 absl::Status PosixFileSystem::CreateDirectory(const std::string& path) {

@@ -17,6 +17,7 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "absl/synchronization/mutex.h"
 #include "storage/env/file.h"
 
 namespace barnabas::env {
@@ -37,6 +38,11 @@ class PosixFileSystem final : public FileSystem {
   absl::StatusOr<std::unique_ptr<FileLock>> Lock(
       const std::string& path) override;
   absl::StatusOr<Space> SpaceOf(const std::string& path) override;
+
+ private:
+  // Held while a file writes back one piece.
+  const std::shared_ptr<absl::Mutex> write_back_ =
+      std::make_shared<absl::Mutex>();
 };
 
 // Returns the status described in file.h for the errno `error` of `operation`.

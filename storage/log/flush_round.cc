@@ -1,8 +1,16 @@
 #include "storage/log/flush_round.h"
 
 #include "proto/types/status_macros.h"
+#include "proto/types/units.h"
 
 namespace barnabas::log {
+namespace {
+
+// Syncing so much at once delays appends: the file system must read its block
+// bitmaps for them, and these reads wait behind the writes of the sync.
+constexpr int64_t kLargeRoundBytes = 4 * kMiB;
+
+}  // namespace
 
 absl::Status FlushRound::Run() {
   if (work_.before.has_value() || work_.epochs.has_value()) {
@@ -11,6 +19,9 @@ absl::Status FlushRound::Run() {
         work_.marks->Record(work_.era, work_.before, work_.epochs));
   }
   for (const std::shared_ptr<env::File>& file : work_.dirty) {
+    if (work_.background && work_.bytes >= kLargeRoundBytes) {
+      RETURN_IF_ERROR(file->WriteBack());
+    }
     RETURN_IF_ERROR(file->Sync());
   }
   if (!work_.names_changed) return absl::OkStatus();

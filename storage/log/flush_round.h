@@ -30,6 +30,8 @@ class FlushRound : public FlushJob {
     // Appended bytes that the round makes durable.
     int64_t bytes = 0;
     std::vector<std::shared_ptr<env::File>> dirty;
+    // Whether no acknowledgement waits for the round.
+    bool background = false;
     // Whether files in `directory` were created or removed.
     bool names_changed = false;
     std::string directory;

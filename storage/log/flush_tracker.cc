@@ -31,8 +31,9 @@ void FlushTracker::Forget(const SegmentList& removed) {
 
 std::unique_ptr<FlushRound> FlushTracker::Start(
     const DurablePoint& end, std::shared_ptr<env::File> active,
-    const EpochHistory& epochs) {
+    const EpochHistory& epochs, bool background) {
   FlushRound::Work work;
+  work.background = background;
   work.point = end;
   work.bytes = unsynced_bytes_;
   for (DirtyFile& dirty : std::exchange(dirty_, {})) {

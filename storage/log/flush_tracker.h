@@ -51,7 +51,8 @@ class FlushTracker {
   // Starts the round that makes everything up to `end` durable.
   std::unique_ptr<FlushRound> Start(const DurablePoint& end,
                                     std::shared_ptr<env::File> active,
-                                    const EpochHistory& epochs);
+                                    const EpochHistory& epochs,
+                                    bool background);
   // Completes a successful round. A round from before a truncation changes
   // nothing.
   void Finish(const FlushRound& round);

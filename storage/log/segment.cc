@@ -39,11 +39,11 @@ int64_t Segment::NewestMs() const {
              : newest;
 }
 
-void Segment::Reserve(int64_t bytes, int64_t segment_bytes) {
+void Segment::Reserve(int64_t bytes, int64_t reserve_bytes_max) {
   const int64_t end = size() + bytes;
-  if (end <= reserved_bytes_) return;
+  if (end <= reserved_bytes_ || reserve_bytes_max == 0) return;
   const int64_t step = std::clamp(size(), kAllocateStepMin, kAllocateStepMax);
-  const int64_t wanted = std::max(end, std::min(end + step, segment_bytes));
+  const int64_t wanted = std::max(end, std::min(end + step, reserve_bytes_max));
   // Without reserved blocks, a write may still succeed. Otherwise it returns
   // the error.
   file_->Allocate(wanted).IgnoreError();
@@ -53,8 +53,8 @@ void Segment::Reserve(int64_t bytes, int64_t segment_bytes) {
 absl::Status Segment::Append(const record::BatchHeader& header,
                              absl::Span<const std::string_view> parts,
                              int64_t index_interval_bytes,
-                             int64_t segment_bytes) {
-  Reserve(header.SizeBytes(), segment_bytes);
+                             int64_t reserve_bytes_max) {
+  Reserve(header.SizeBytes(), reserve_bytes_max);
   RETURN_IF_ERROR(file_->WriteAt(size(), parts));
   Adopt(header, index_interval_bytes);
   return absl::OkStatus();

@@ -53,10 +53,11 @@ class Segment {
           int64_t now_ms, std::shared_ptr<env::File> file,
           std::string_view state = "");
 
-  // Writes a batch, given as consecutive parts, after the last one.
+  // Writes a batch, given as consecutive parts, after the last one. Reserves
+  // blocks in advance up to the size `reserve_bytes_max`; none if it is 0.
   absl::Status Append(const record::BatchHeader& header,
                       absl::Span<const std::string_view> parts,
-                      int64_t index_interval_bytes, int64_t segment_bytes);
+                      int64_t index_interval_bytes, int64_t reserve_bytes_max);
   // Removes what a failed Append has written.
   absl::Status RollBack();
   // Adds the batch that the file contains at size().
@@ -102,7 +103,7 @@ class Segment {
   int64_t NewestMs() const;
 
  private:
-  void Reserve(int64_t bytes, int64_t segment_bytes);
+  void Reserve(int64_t bytes, int64_t reserve_bytes_max);
 
   // Constant after construction.
   const Offset base_;

@@ -103,9 +103,14 @@ absl::Status SegmentedLog::Write(const record::BatchHeader& header,
   char bytes[record::kBatchHeaderBytes];
   header.Write(bytes);
   parts_[0] = std::string_view(bytes, sizeof(bytes));
-  const absl::Status status =
-      active_->Append(header, parts_, config_.index_interval_bytes,
-                      std::min(config_.segment_bytes, kSegmentBytesMax));
+  // Reserved blocks make syncs faster, but reserving them may wait for the
+  // disk. That is a gain only where acknowledgements wait for syncs.
+  const int64_t reserve_bytes_max =
+      config_.flush == FlushMode::kDisk
+          ? std::min(config_.segment_bytes, kSegmentBytesMax)
+          : 0;
+  const absl::Status status = active_->Append(
+      header, parts_, config_.index_interval_bytes, reserve_bytes_max);
   if (!status.ok()) return OnWriteFailed(status);
   producers_.Note(header, now_ms);
   ledger_.NoteAppended(header.SizeBytes());
@@ -210,7 +215,7 @@ std::unique_ptr<FlushJob> SegmentedLog::StartFlush() {
     }
   }
   return ledger_.Start(CurrentDurablePoint(), active_->file(),
-                       published_.epochs());
+                       published_.epochs(), config_.flush == FlushMode::kOs);
 }
 
 void SegmentedLog::FinishFlush(const FlushJob& job,

@@ -107,6 +107,15 @@ class FaultFile final : public env::File {
     return checked;
   }
 
+  // Fails like Sync, but makes nothing durable.
+  absl::Status WriteBack() override {
+    std::lock_guard lock(state_->mutex);
+    const bool was_dead = state_->plan.dead();
+    const absl::Status checked = Check(FileAction::kSync, 0, 0);
+    if (!checked.ok() && !was_dead) MemoryDisk::LoseUnsynced(node_.get());
+    return checked;
+  }
+
   absl::Status Truncate(int64_t size) override {
     std::lock_guard lock(state_->mutex);
     if (!writable_) return ErrorOf(EBADF, FileAction::kTruncate, path_);

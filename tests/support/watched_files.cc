@@ -24,6 +24,7 @@ class WatchedFile final : public env::File {
   absl::Status Sync() override {
     return Notify(beneath_->Sync(), FileAction::kSync);
   }
+  absl::Status WriteBack() override { return beneath_->WriteBack(); }
   absl::Status Truncate(int64_t size) override {
     return Notify(beneath_->Truncate(size), FileAction::kTruncate);
   }

@@ -294,5 +294,17 @@ TEST_F(PosixFileTest, FreeSpaceIsPositiveAndAtMostTheTotal) {
   EXPECT_LE(space.free_bytes, space.total_bytes);
 }
 
+TEST_F(PosixFileTest, WritesBackAFileThatGrowsAndShrinks) {
+  const auto file = MustOpen("f", OpenMode::kCreate);
+  const std::string bytes(9 << 20, 'x');
+  for (int round = 0; round < 2; ++round) {
+    ASSERT_OK(file->WriteBack());
+    ASSERT_OK(file->WriteAt(0, {bytes}));
+    ASSERT_OK(file->WriteBack());
+    EXPECT_TRUE(Contents(*file) == bytes);
+    ASSERT_OK(file->Truncate(10));
+  }
+}
+
 }  // namespace
 }  // namespace barnabas::env

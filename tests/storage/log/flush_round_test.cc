@@ -77,5 +77,31 @@ TEST_F(FlushRoundTest, ARefusedFlushReturnsTheCause) {
   EXPECT_EQ(refused.end(), Offset(3));
 }
 
+// The kernel reports the error once, so the sync after it would succeed (S6).
+TEST_F(FlushRoundTest, AFailedWriteBackFailsTheRound) {
+  work_.before.reset();
+  work_.epochs.reset();
+  work_.background = true;
+  work_.bytes = 64 << 20;
+  files_.plan()->Fail({FileAction::kSync});
+  EXPECT_THAT(FlushRound(work_).Run(), HasErrorCode(ErrorCode::kStorageError));
+}
+
+TEST_F(FlushRoundTest, OnlyLargeBackgroundRoundsWriteBackBeforeTheySync) {
+  work_.before.reset();
+  work_.epochs.reset();
+  const auto calls = [this](bool background, int64_t bytes) {
+    work_.background = background;
+    work_.bytes = bytes;
+    const int64_t before = files_.plan()->CountOf(FileAction::kSync);
+    EXPECT_OK(FlushRound(work_).Run());
+    return (files_.plan()->CountOf(FileAction::kSync) - before) /
+           std::ssize(work_.dirty);
+  };
+  EXPECT_EQ(calls(true, 64 << 20), 2);
+  EXPECT_EQ(calls(true, 1000), 1);
+  EXPECT_EQ(calls(false, 64 << 20), 1);
+}
+
 }  // namespace
 }  // namespace barnabas::log

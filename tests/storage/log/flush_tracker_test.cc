@@ -26,7 +26,8 @@ class FlushTrackerTest : public testing::Test {
     return point;
   }
   std::unique_ptr<FlushRound> Start(int64_t end) {
-    return ledger_->Start(At(end), active_, EpochHistory());
+    return ledger_->Start(At(end), active_, EpochHistory(),
+                          /*background=*/false);
   }
 
   support::FaultFiles files_;

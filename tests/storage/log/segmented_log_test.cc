@@ -457,5 +457,15 @@ TEST_F(SegmentedLogTest, EachBatchIsOneWrite) {
   EXPECT_EQ(files_.plan()->CountOf(FileAction::kWrite), writes + 30);
 }
 
+TEST_F(SegmentedLogTest, OnlyLogsWithFlushDiskReserveBlocks) {
+  for (const FlushMode flush : {FlushMode::kOs, FlushMode::kDisk}) {
+    options_.config.flush = flush;
+    Reopen();
+    AppendMany(3);
+    EXPECT_EQ(files_.plan()->CountOf(FileAction::kAllocate) > 0,
+              flush == FlushMode::kDisk);
+  }
+}
+
 }  // namespace
 }  // namespace barnabas::log
