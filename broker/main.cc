@@ -6,6 +6,7 @@
 
 #include "absl/status/status.h"
 #include "broker/broker_process.h"
+#include "client/rpc/callback_threads.h"
 #include "metadata/config/node_file.h"
 #include "proto/types/status_macros.h"
 #include "storage/env/log_flags.h"
@@ -32,6 +33,7 @@ absl::Status Serve(int argc, char** argv) {
   log.directory = config.log().directory();
   env::LogLevels levels;
   RETURN_IF_ERROR(env::StartLoggingByFlags(log, &levels));
+  rpc::ReserveCallbackThread();
   ASSIGN_OR_RETURN(const std::unique_ptr<BrokerProcess> broker,
                    BrokerProcess::Start(config, &levels));
   const std::unique_ptr<env::StopSignal> signal =

@@ -1,16 +1,12 @@
 #include "client/rpc/channel_pool.h"
 
-#include <glog/logging.h>
-#include <grpcpp/client_context.h>
 #include <grpcpp/create_channel.h>
-#include <grpcpp/generic/generic_stub.h>
 #include <grpcpp/security/credentials.h>
-#include <grpcpp/support/byte_buffer.h>
 #include <grpcpp/support/channel_arguments.h>
-#include <grpcpp/support/sync_stream.h>
 
 #include <utility>
 
+#include "client/rpc/callback_threads.h"
 #include "client/rpc/channel_tls.h"
 #include "proto/types/limits.h"
 
@@ -29,31 +25,6 @@ constexpr int kConnectMs = 3'000;
 // a connection is lost. With its default of 30 s, a node that restarts under
 // its old name with a new address would stay unreachable for that long.
 constexpr int kResolveGapMs = 500;
-
-// gRPC 1.51 stops its callback threads with the last channel. If this channel
-// is destroyed on one of these threads, within a callback, the thread waits for
-// itself and then continues with freed memory. Therefore one channel without a
-// server is kept until the process ends. Its only call makes gRPC start the
-// threads.
-void KeepCallbackThreads() {
-  using Stub = grpc::TemplatedGenericStub<grpc::ByteBuffer, grpc::ByteBuffer>;
-  struct Call {
-    grpc::ClientContext context;
-    grpc::ByteBuffer request;
-    grpc::ByteBuffer response;
-  };
-  static const Stub* const kept = [] {
-    auto* stub = new Stub(grpc::CreateChannel("nowhere", nullptr));
-    auto* call = new Call;
-    const grpc::Slice nothing;
-    call->request = grpc::ByteBuffer(&nothing, 1);
-    stub->UnaryCall(&call->context, "/nothing/Nothing", grpc::StubOptions(),
-                    &call->request, &call->response,
-                    [call](const grpc::Status&) { delete call; });
-    return stub;
-  }();
-  CHECK(kept != nullptr);
-}
 
 grpc::ChannelArguments ArgumentsFor(const std::string& agent) {
   grpc::ChannelArguments arguments;
@@ -83,7 +54,7 @@ grpc::ChannelArguments ArgumentsFor(const std::string& agent) {
 
 ChannelPool::ChannelPool(std::string agent, std::shared_ptr<ChannelTls> tls)
     : agent_(std::move(agent)), tls_(std::move(tls)) {
-  KeepCallbackThreads();
+  StartCallbackThreads();
 }
 
 std::shared_ptr<grpc::Channel> ChannelPool::Get(const std::string& endpoint) {

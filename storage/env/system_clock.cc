@@ -4,6 +4,8 @@
 #include <x86intrin.h>
 #endif
 
+#include <ctime>
+
 #include "absl/time/clock.h"
 
 namespace barnabas::env {
@@ -43,6 +45,12 @@ int64_t SystemClock::WallMs() const {
 #else
   return AskForMs();
 #endif
+}
+
+absl::Duration ThreadTime() {
+  timespec used{};
+  clock_gettime(CLOCK_THREAD_CPUTIME_ID, &used);
+  return absl::DurationFromTimespec(used);
 }
 
 }  // namespace barnabas::env

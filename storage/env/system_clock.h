@@ -25,6 +25,9 @@ class SystemClock final : public Clock {
   const std::chrono::steady_clock::time_point begin_;
 };
 
+// Returns the processor time that the calling thread has used.
+absl::Duration ThreadTime();
+
 }  // namespace barnabas::env
 
 #endif  // BARNABAS_STORAGE_ENV_SYSTEM_CLOCK_H_

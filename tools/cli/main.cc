@@ -12,6 +12,7 @@
 #include <string>
 #include <vector>
 
+#include "client/rpc/callback_threads.h"
 #include "storage/env/allocator.h"
 #include "storage/env/lock_checks.h"
 #include "storage/env/program.h"
@@ -48,6 +49,7 @@ std::string Ask(const std::string& question) {
 
 int main(int argc, char** argv) {
   barnabas::env::TuneAllocator();
+  barnabas::rpc::ReserveCallbackThread();
   barnabas::env::StopLockChecks();
   std::setlocale(LC_ALL, "");
   // The client library logs for servers. A command prints itself what a person
