@@ -259,6 +259,7 @@ void LeaderLinks::Link::MaybeDial() {
   ready_ = false;
   last_received_ = now;
   stream_ = shared_->deps.dial(endpoint_, shared_->deps.loop, this, routes_);
+  stream_->AllowDirectEvents(true);
   FollowRequest request;
   internal::v1::FollowOpen* open = request.mutable_open();
   open->set_cluster_id(shared_->deps.cluster_id);

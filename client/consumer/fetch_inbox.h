@@ -104,8 +104,9 @@ class FetchInbox {
     {
       absl::MutexLock lock(&mutex_);
       events_.push_back(std::move(event));
-      arrived_.Signal();
     }
+    // Without the lock, for which the woken thread would have to wait again.
+    arrived_.Signal();
     if (on_put_ != nullptr) on_put_();
   }
 

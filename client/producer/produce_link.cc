@@ -65,6 +65,7 @@ void ProduceLink::Start() {
   open->set_client_name(deps_->options.client_name);
   open->set_acks(deps_->acks);
   Send(rpc::WriteMessage(request), 0);
+  stream_->AllowDirectEvents(deps_->direct_events);
   ArmWatch();
 }
 

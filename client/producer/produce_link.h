@@ -64,6 +64,8 @@ struct ProduceLinkDeps {
   std::shared_ptr<env::EventLoop> loop;
   uint64_t seed = 0;
   ProduceLinkEvents* events = nullptr;
+  // See ByteStream::AllowDirectEvents.
+  bool direct_events = false;
 };
 
 class ProduceLink final : public rpc::ByteStreamEvents {

@@ -93,7 +93,9 @@ Sender::Sender(Deps deps)
             return links_.IsSilent(endpoint);
           })),
       links_({deps_.options.client, AcksOf(deps_.options.acks), deps_.channels,
-              deps_.loop, deps_.seed, this},
+              deps_.loop, deps_.seed, this,
+              // Compressing a frame would occupy gRPC's thread for too long.
+              deps_.options.compression == record::Codec::kNone},
              &view_.table()),
       identities_({deps_.options.client, deps_.channels, deps_.loop, deps_.seed,
                    [this](int failures) { return view_.AnyEndpoint(failures); },
@@ -538,13 +540,26 @@ void Sender::OnLinkClosed(ProduceLink* link, const absl::Status& status) {
 void Sender::Complete(PendingBatchPtr batch,
                       const absl::StatusOr<Delivery>& outcome) {
   deps_.memory->GiveBack(batch->reserved_bytes);
-  for (RecordCallback& entry : batch->callbacks) {
-    absl::StatusOr<Delivery> result = outcome;
-    if (result.ok() && result->offset >= 0) result->offset += entry.index;
-    entry.callback(result);
+  if (batch->callbacks.empty() && completed_.empty()) {
+    return deps_.ledger->Close(batch->generation, batch->records,
+                               outcome.status());
   }
-  // After the callbacks, so that Flush returns when all of them have run.
-  deps_.ledger->Close(batch->generation, batch->records, outcome.status());
+  // This may be gRPC's thread, on which no code of the application must run.
+  if (completed_.empty()) deps_.loop->PostAlways([this] { RunCallbacks(); });
+  batch->bytes = nullptr;
+  completed_.emplace_back(std::move(batch), outcome);
+}
+
+void Sender::RunCallbacks() {
+  for (auto& [batch, result] : std::exchange(completed_, {})) {
+    const int64_t base = result.ok() ? result->offset : -1;
+    for (RecordCallback& entry : batch->callbacks) {
+      if (base >= 0) result->offset = base + entry.index;
+      entry.callback(result);
+    }
+    // After the callbacks, so that Flush returns when all of them have run.
+    deps_.ledger->Close(batch->generation, batch->records, result.status());
+  }
 }
 
 void Sender::Fail(PendingBatchPtr batch, const absl::Status& why) {
@@ -598,6 +613,7 @@ void Sender::Sweep() {
 void Sender::Stop(const absl::Status& why) {
   stopped_ = true;
   for (ProducerPartition* partition : partitions_) FailAll(partition, why);
+  RunCallbacks();
   links_.Close();
 }
 

@@ -115,6 +115,7 @@ class Sender final : public ProduceLinkEvents {
   void OnRetriable(ProducerPartition* partition, const std::string& endpoint,
                    const absl::Status& status);
   void Complete(PendingBatchPtr batch, const absl::StatusOr<Delivery>& outcome);
+  void RunCallbacks();
   // Completes a batch that was not acknowledged because of `why`.
   void Fail(PendingBatchPtr batch, const absl::Status& why);
   // Takes all batches of `partition`, sent or not.
@@ -141,6 +142,8 @@ class Sender final : public ProduceLinkEvents {
       ProduceLink*,
       std::deque<std::pair<uint64_t, std::vector<ProducerPartition*>>>>
       unacknowledged_;
+  // Results whose callbacks have not run yet.
+  std::vector<std::pair<PendingBatchPtr, absl::StatusOr<Delivery>>> completed_;
   bool urgent_ = false;
   bool stopped_ = false;
 };

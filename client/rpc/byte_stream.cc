@@ -5,6 +5,7 @@
 #include <grpcpp/support/client_callback.h>
 #include <grpcpp/support/sync_stream.h>
 
+#include <atomic>
 #include <deque>
 #include <utility>
 
@@ -58,7 +59,7 @@ class Reactor final
 
   void Write(grpc::ByteBuffer message) {
     absl::MutexLock lock(&mutex_);
-    if (ended_ || closing_) return PostWritten();
+    if (ended_ || closing_) return loop_->PostAlways(Written());
     queue_.push_back(std::move(message));
     if (queue_.size() == 1) StartWrite(&queue_.front());
   }
@@ -72,6 +73,8 @@ class Reactor final
 
   void Cancel() { context_.TryCancel(); }
 
+  void AllowDirectEvents(bool allowed) { direct_ = allowed; }
+
   void OnReadDone(bool ok) override {
     if (!ok) {
       absl::MutexLock lock(&mutex_);
@@ -81,32 +84,18 @@ class Reactor final
     grpc::ByteBuffer message;
     message.Swap(&incoming_);
     if (tap_ == nullptr || !tap_->Take(&message)) {
-      loop_->PostAlways(
-          [side = loop_side_, message = std::move(message)]() mutable {
-            if (side->events != nullptr) {
-              side->events->OnMessage(std::move(message));
-            }
-          });
+      Deliver([side = loop_side_, message = std::move(message)]() mutable {
+        if (side->events != nullptr) {
+          side->events->OnMessage(std::move(message));
+        }
+      });
     }
     StartRead(&incoming_);
   }
 
   void OnWriteDone(bool ok) override {
-    grpc::ByteBuffer written;
-    absl::MutexLock lock(&mutex_);
-    written.Swap(&queue_.front());
-    queue_.pop_front();
-    PostWritten();
-    if (ended_ || !ok) {
-      for (; !queue_.empty(); queue_.pop_front()) PostWritten();
-      ended_ = true;
-      return;
-    }
-    if (!queue_.empty()) {
-      StartWrite(&queue_.front());
-    } else if (closing_) {
-      StartWritesDone();
-    }
+    WriteNext(ok);
+    Deliver(Written());
   }
 
   void OnDone(const grpc::Status& status) override {
@@ -119,11 +108,33 @@ class Reactor final
   }
 
  private:
-  void PostWritten() {
-    loop_->PostAlways([side = loop_side_] {
+  void WriteNext(bool ok) {
+    grpc::ByteBuffer written;
+    absl::MutexLock lock(&mutex_);
+    written.Swap(&queue_.front());
+    queue_.pop_front();
+    if (ended_ || !ok) {
+      for (; !queue_.empty(); queue_.pop_front()) loop_->PostAlways(Written());
+      ended_ = true;
+      return;
+    }
+    if (!queue_.empty()) {
+      StartWrite(&queue_.front());
+    } else if (closing_) {
+      StartWritesDone();
+    }
+  }
+
+  // The caller holds no lock.
+  void Deliver(env::Task event) {
+    if (!direct_ || !loop_->RunNow(event)) loop_->PostAlways(std::move(event));
+  }
+
+  env::Task Written() const {
+    return [side = loop_side_] {
       --side->pending_writes;
       if (side->events != nullptr) side->events->OnWritten();
-    });
+    };
   }
 
   grpc::TemplatedGenericStub<grpc::ByteBuffer, grpc::ByteBuffer> stub_;
@@ -133,6 +144,7 @@ class Reactor final
   grpc::ClientContext context_;
   std::shared_ptr<Reactor> self_;
   grpc::ByteBuffer incoming_;
+  std::atomic<bool> direct_ = false;
 
   absl::Mutex mutex_;
   // The first one is being written.
@@ -160,6 +172,9 @@ class ReactorStream final : public ByteStream {
   }
   void CloseWrites() override { reactor_->CloseWrites(); }
   void Cancel() override { reactor_->Cancel(); }
+  void AllowDirectEvents(bool allowed) override {
+    reactor_->AllowDirectEvents(allowed);
+  }
   size_t pending_writes() const override { return loop_side_->pending_writes; }
 
  private:

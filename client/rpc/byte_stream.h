@@ -61,6 +61,10 @@ class ByteStream {
   // Ends the stream. OnClosed follows.
   virtual void Cancel() = 0;
 
+  // While true, OnMessage and OnWritten may run on gRPC's thread if the loop
+  // sleeps (EventLoop::RunNow). They must then be short.
+  virtual void AllowDirectEvents(bool /*allowed*/) {}
+
   // Number of writes that OnWritten has not reported yet.
   virtual size_t pending_writes() const = 0;
 };
