@@ -40,11 +40,39 @@ void Accumulator::Open(absl::Duration now, uint64_t generation) {
   if (spare_.has_value()) {
     opened.builder = *std::exchange(spare_, std::nullopt);
   }
+  // The batch before this one is full, so this one is likely to become full.
+  if (batches_.size() > 1)
+    opened.builder.ExpectBytes(static_cast<size_t>(batch_bytes_));
   opened.builder.SetCodec(options_.codec, options_.level);
   opened.batch = std::make_unique<PendingBatch>();
   opened.batch->opened = now;
   opened.batch->generation = generation;
   sealed_last_ = false;
+}
+
+void Accumulator::AddCallback(DeliveryCallback&& callback,
+                              GatheredBatch* open) const {
+  std::vector<RecordCallback>& callbacks = open->batch->callbacks;
+  if (callbacks.empty()) callbacks.reserve(callbacks_expected_);
+  callbacks.push_back({open->builder.record_count(), std::move(callback)});
+}
+
+bool Accumulator::TryAppend(const RecordRun& run) {
+  if (!Fits(run.bytes + 1)) return false;
+  GatheredBatch& open = batches_.back();
+  if (std::ssize(run.records) >
+      kRecordsPerBatchMax - open.builder.record_count())
+    return false;
+  for (size_t i = 0; i < run.records.size(); ++i) {
+    if (run.callbacks != nullptr && run.callbacks[i] != nullptr) {
+      AddCallback(std::move(run.callbacks[i]), &open);
+    }
+    const ProducerRecord& record = run.records[i];
+    open.builder.Append(record.timestamp_ms.value_or(run.now_ms), record.key,
+                        record.value, record.headers);
+  }
+  open.batch->reserved_bytes += run.bytes;
+  return true;
 }
 
 Accumulator::Outcome Accumulator::Append(const GatheredRecord& record,
@@ -57,13 +85,7 @@ Accumulator::Outcome Accumulator::Append(const GatheredRecord& record,
     outcome.opened = true;
   }
   GatheredBatch& open = batches_.back();
-  if (callback != nullptr) {
-    if (open.batch->callbacks.empty()) {
-      open.batch->callbacks.reserve(callbacks_expected_);
-    }
-    open.batch->callbacks.push_back(
-        {open.builder.record_count(), std::move(callback)});
-  }
+  if (callback != nullptr) AddCallback(std::move(callback), &open);
   open.builder.Append(record.timestamp_ms, record.key, record.value,
                       record.headers);
   open.batch->reserved_bytes += record.bytes;

@@ -18,6 +18,7 @@
 #include "absl/time/time.h"
 #include "absl/types/span.h"
 #include "client/producer/pending_batch.h"
+#include "client/producer/producer_record.h"
 #include "storage/record/batch_builder.h"
 #include "storage/record/record.h"
 
@@ -37,6 +38,22 @@ struct GatheredRecord {
   absl::Span<const record::HeaderView> headers;
   int64_t timestamp_ms = 0;
   // Memory that the record needs; see BatchBuilder::RecordBytesMax.
+  int64_t bytes = 0;
+};
+
+inline int64_t MemoryFor(const ProducerRecord& record) {
+  return static_cast<int64_t>(record::BatchBuilder::RecordBytesMax(
+      record.key, record.value, record.headers));
+}
+
+// Consecutive records for one partition.
+struct RecordRun {
+  absl::Span<const ProducerRecord> records;
+  // Null, or one for each record.
+  DeliveryCallback* callbacks = nullptr;
+  // The timestamp of records that have none.
+  int64_t now_ms = 0;
+  // The sum of MemoryFor.
   int64_t bytes = 0;
 };
 
@@ -70,6 +87,9 @@ class Accumulator {
   Outcome Append(const GatheredRecord& record, absl::Duration now,
                  uint64_t generation, DeliveryCallback&& callback);
 
+  // Appends the whole run if the open batch has space left after it.
+  bool TryAppend(const RecordRun& run);
+
   // Limits the size of batches to what the topic accepts. 0 removes this limit.
   void LimitBatchBytes(int64_t bytes);
 
@@ -95,6 +115,7 @@ class Accumulator {
 
  private:
   void Open(absl::Duration now, uint64_t generation);
+  void AddCallback(DeliveryCallback&& callback, GatheredBatch* open) const;
 
   const AccumulatorOptions options_;
   int64_t batch_bytes_;

@@ -1,34 +1,66 @@
 #include "client/producer/partition_queue.h"
 
+#include <algorithm>
 #include <utility>
 
+#include "proto/types/units.h"
+
 namespace barnabas::client {
+namespace {
+
+// So much unsent data keeps the sender busy until a waiting Send continues.
+constexpr int64_t kBacklogBytes = 768 * kKiB;
+
+}  // namespace
 
 PartitionQueue::PartitionQueue(const Options& options)
     : options_(options), accumulator_(options.accumulator) {}
 
-PartitionQueue::Appended PartitionQueue::Append(const GatheredRecord& record,
-                                                int64_t grant,
-                                                DeliveryCallback&& callback) {
+PartitionQueue::Appended PartitionQueue::Append(const RecordRun& run,
+                                                int64_t grant) {
   const std::lock_guard lock(mutex_);
   if (shut_) return Appended::kShut;
   granted_ += grant;
-  if (granted_ < record.bytes) return Appended::kNoMemory;
-  granted_ -= record.bytes;
-  ++accepted_;
-  absl::Duration now;
-  uint64_t generation = 0;
-  if (!accumulator_.Fits(record.bytes)) {
-    now = options_.clock->Monotonic();
-    generation = options_.ledger->Open();
+  if (granted_ < run.bytes) return Appended::kNoMemory;
+  granted_ -= run.bytes;
+  queued_bytes_ += run.bytes;
+  accepted_ += std::ssize(run.records);
+  if (accumulator_.TryAppend(run)) return Appended::kTaken;
+  bool changed = false;
+  for (size_t i = 0; i < run.records.size(); ++i) {
+    const ProducerRecord& record = run.records[i];
+    const int64_t bytes = MemoryFor(record);
+    absl::Duration now;
+    uint64_t generation = 0;
+    if (!accumulator_.Fits(bytes)) {
+      now = options_.clock->Monotonic();
+      generation = options_.ledger->Open();
+    }
+    const Accumulator::Outcome outcome = accumulator_.Append(
+        {record.key, record.value, record.headers,
+         record.timestamp_ms.value_or(run.now_ms), bytes},
+        now, generation,
+        run.callbacks == nullptr ? nullptr : std::move(run.callbacks[i]));
+    changed |= outcome.opened || outcome.has_sealed;
   }
-  const Accumulator::Outcome outcome =
-      accumulator_.Append(record, now, generation, std::move(callback));
-  if (announced_ || !(outcome.opened || outcome.has_sealed)) {
-    return Appended::kTaken;
+  if (changed && !std::exchange(announced_, true))
+    return Appended::kTakenNotify;
+  return IsBehind() ? Appended::kTakenBehind : Appended::kTaken;
+}
+
+bool PartitionQueue::IsBehind() const {
+  return taken_ != stalled_at_ && accumulator_.HasSealed() &&
+         queued_bytes_ >
+             std::max(kBacklogBytes, 2 * options_.accumulator.batch_bytes);
+}
+
+void PartitionQueue::AwaitSender(absl::Duration timeout) {
+  std::unique_lock lock(mutex_);
+  const int64_t before = taken_;
+  if (!caught_up_.wait_for(lock, absl::ToChronoNanoseconds(timeout),
+                           [this] { return !IsBehind(); })) {
+    stalled_at_ = std::max(stalled_at_, before);
   }
-  announced_ = true;
-  return Appended::kTakenNotify;
 }
 
 PartitionQueue::Appended PartitionQueue::AppendEncodedBatch(
@@ -36,6 +68,7 @@ PartitionQueue::Appended PartitionQueue::AppendEncodedBatch(
   const std::lock_guard lock(mutex_);
   if (shut_) return Appended::kShut;
   accepted_ += batch->records;
+  queued_bytes_ += batch->reserved_bytes;
   batch->opened = options_.clock->Monotonic();
   batch->generation = options_.ledger->Open();
   accumulator_.AppendEncodedBatch(std::move(batch));
@@ -77,6 +110,9 @@ PartitionQueue::Taken PartitionQueue::TakeFirst(absl::Duration linger,
 
 GatheredBatch PartitionQueue::TakeBatch(bool open_too) {
   GatheredBatch taken = *accumulator_.TakeFirst(open_too);
+  ++taken_;
+  queued_bytes_ -= taken.batch->reserved_bytes;
+  if (!IsBehind()) caught_up_.notify_all();
   if (accumulator_.Empty()) {
     taken.batch->reserved_bytes += std::exchange(granted_, 0);
   }

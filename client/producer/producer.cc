@@ -33,6 +33,19 @@ constexpr size_t kInFlightUnnumbered = 64;
 constexpr int64_t kGrantBytes = 4 * kKiB;
 constexpr int64_t kGrantsOfBuffer = 16 * 1024;
 
+// SendMany encodes at most so much while it holds the lock of a partition.
+constexpr int64_t kRunBytesMax = 32 * kKiB;
+// The longest wait of Send for a sender that is behind.
+constexpr absl::Duration kCatchUpMax = absl::Milliseconds(20);
+
+absl::Status CheckCallbacks(size_t records, size_t callbacks) {
+  if (callbacks == 0 || callbacks == records) return absl::OkStatus();
+  return MakeError(ErrorCode::kInvalidRequest,
+                   absl::StrCat("SendMany got ", records, " records and ",
+                                callbacks, " callbacks"),
+                   "pass one callback for each record, or none");
+}
+
 absl::Status Closed() {
   return MakeError(ErrorCode::kInvalidRequest, "the producer is closed",
                    "make another one");
@@ -76,6 +89,8 @@ class StreamProducer final : public Producer {
   absl::Status Send(const ProducerRecord& record) override {
     return Send(record, nullptr);
   }
+  SendOutcome SendMany(absl::Span<const ProducerRecord> records,
+                       absl::Span<DeliveryCallback> callbacks) override;
   absl::Status SendBatch(std::string_view topic, int32_t partition,
                          std::string batch, DeliveryCallback callback) override;
   absl::Status Flush(absl::Duration timeout) override;
@@ -85,7 +100,14 @@ class StreamProducer final : public Producer {
  private:
   TopicTable::Options TopicOptions();
   absl::Status Accept(const ProducerRecord& record,
-                      DeliveryCallback&& callback);
+                      DeliveryCallback&& callback) {
+    return Accept(
+        {{&record, 1}, &callback, clock_.WallMs(), MemoryFor(record)});
+  }
+  // Accepts all records, for the partition of the first one, or none.
+  absl::Status Accept(const RecordRun& run);
+  // Returns the first record with those after it that go to its partition.
+  RecordRun FirstRun(absl::Span<const ProducerRecord> records) const;
   // Accepts the record that the interceptors make of `record`.
   absl::Status Intercept(ProducerRecord record, DeliveryCallback callback);
   void NotifyInterceptors(std::string_view topic,
@@ -190,6 +212,9 @@ absl::Status StreamProducer::Settle(ProducerPartition* partition, int64_t bytes,
       // sent without waking another thread.
       loop_->RunOrPost([this, partition] { sender_->OnQueued(partition); });
       return absl::OkStatus();
+    case PartitionQueue::Appended::kTakenBehind:
+      partition->queue.AwaitSender(std::min(kCatchUpMax, BlockAtMost()));
+      return absl::OkStatus();
     case PartitionQueue::Appended::kShut:
     case PartitionQueue::Appended::kNoMemory:
       break;
@@ -229,11 +254,46 @@ void StreamProducer::NotifyInterceptors(
   }
 }
 
-absl::Status StreamProducer::Accept(const ProducerRecord& record,
-                                    DeliveryCallback&& callback) {
+RecordRun StreamProducer::FirstRun(
+    absl::Span<const ProducerRecord> records) const {
+  const ProducerRecord& first = records.front();
+  const auto joins = [&](const ProducerRecord& record) {
+    return record.partition == first.partition &&
+           (first.partition.has_value() ||
+            (!record.key.has_value() && !first.key.has_value() &&
+             options_.partitioner == nullptr)) &&
+           record.topic == first.topic;
+  };
+  const int64_t bytes_max =
+      std::min({kRunBytesMax, options_.batch_size, options_.max_request_bytes});
+  int64_t bytes = MemoryFor(first);
+  size_t count = 1;
+  for (; count < records.size() && joins(records[count]); ++count) {
+    const int64_t more = MemoryFor(records[count]);
+    if (bytes + more > bytes_max) break;
+    bytes += more;
+  }
+  return {records.first(count), nullptr, clock_.WallMs(), bytes};
+}
+
+SendOutcome StreamProducer::SendMany(absl::Span<const ProducerRecord> records,
+                                     absl::Span<DeliveryCallback> callbacks) {
+  if (!options_.interceptors.empty())
+    return Producer::SendMany(records, callbacks);
+  SendOutcome outcome{0, CheckCallbacks(records.size(), callbacks.size())};
+  while (outcome.status.ok() && outcome.accepted < records.size()) {
+    RecordRun run = FirstRun(records.subspan(outcome.accepted));
+    if (!callbacks.empty()) run.callbacks = &callbacks[outcome.accepted];
+    outcome.status = Accept(run);
+    if (outcome.status.ok()) outcome.accepted += run.records.size();
+  }
+  return outcome;
+}
+
+absl::Status StreamProducer::Accept(const RecordRun& run) {
   if (closed_.load(std::memory_order_relaxed)) return Closed();
-  const auto bytes = static_cast<int64_t>(record::BatchBuilder::RecordBytesMax(
-      record.key, record.value, record.headers));
+  const ProducerRecord& record = run.records.front();
+  const int64_t bytes = run.bytes;
   if (bytes > options_.max_request_bytes) {
     return TooLarge(bytes, options_.max_request_bytes);
   }
@@ -245,19 +305,11 @@ absl::Status StreamProducer::Accept(const ProducerRecord& record,
   }
   ASSIGN_OR_RETURN(ProducerPartition * chosen,
                    topics_.Choose(topic, partition, record.key, bytes));
-  const GatheredRecord gathered{.key = record.key,
-                                .value = record.value,
-                                .headers = record.headers,
-                                .timestamp_ms = record.timestamp_ms.has_value()
-                                                    ? *record.timestamp_ms
-                                                    : clock_.WallMs(),
-                                .bytes = bytes};
   int64_t grant = 0;
-  PartitionQueue::Appended appended =
-      chosen->queue.Append(gathered, grant, std::move(callback));
+  PartitionQueue::Appended appended = chosen->queue.Append(run, grant);
   if (appended == PartitionQueue::Appended::kNoMemory) {
     ASSIGN_OR_RETURN(grant, TakeGrant(bytes));
-    appended = chosen->queue.Append(gathered, grant, std::move(callback));
+    appended = chosen->queue.Append(run, grant);
   }
   return Settle(chosen, grant, appended);
 }
@@ -375,6 +427,26 @@ absl::StatusOr<std::unique_ptr<Producer>> Producer::Create(
     return status;
   }
   return producer;
+}
+
+SendOutcome Producer::SendMany(absl::Span<const ProducerRecord> records,
+                               absl::Span<DeliveryCallback> callbacks) {
+  SendOutcome outcome{0, CheckCallbacks(records.size(), callbacks.size())};
+  for (size_t i = 0; i < records.size() && outcome.status.ok(); ++i) {
+    if (callbacks.empty() || callbacks[i] == nullptr) {
+      outcome.status = Send(records[i]);
+    } else {
+      // Send destroys the callback of a record that it refuses.
+      const auto kept =
+          std::make_shared<DeliveryCallback>(std::move(callbacks[i]));
+      outcome.status = Send(
+          records[i],
+          [kept](const absl::StatusOr<Delivery>& result) { (*kept)(result); });
+      if (!outcome.status.ok()) callbacks[i] = std::move(*kept);
+    }
+    if (outcome.status.ok()) ++outcome.accepted;
+  }
+  return outcome;
 }
 
 std::future<absl::StatusOr<Delivery>> Producer::SendFuture(

@@ -35,23 +35,20 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
+#include "absl/types/span.h"
 #include "client/producer/delivery.h"
 #include "client/producer/producer_options.h"
+#include "client/producer/producer_record.h"
 #include "storage/record/record.h"
 
 namespace barnabas::client {
 
-// A record to send. Send copies the data.
-struct ProducerRecord {
-  std::string_view topic;
-  std::optional<std::string_view> key;
-  std::optional<std::string_view> value;
-  // By default, the partition depends on the key (murmur2, as in Kafka).
-  // Records without a key fill one partition after the other.
-  std::optional<int32_t> partition;
-  // The present time if absent.
-  std::optional<int64_t> timestamp_ms;
-  std::vector<record::HeaderView> headers;
+// The result of Producer::SendMany.
+struct [[nodiscard]] SendOutcome {
+  // So many records from the beginning were accepted.
+  size_t accepted = 0;
+  // OK if all were accepted, otherwise why the next one was not.
+  absl::Status status;
 };
 
 class Producer {
@@ -72,6 +69,14 @@ class Producer {
   // The same with a future.
   std::future<absl::StatusOr<Delivery>> SendFuture(
       const ProducerRecord& record);
+
+  // Sends the records in order, like Send, and stops at the first error. It is
+  // faster where consecutive records have the same topic and name the same
+  // partition, or have neither partition nor key. `callbacks` is empty, or has
+  // an entry for each record, which may be null. Those of accepted records are
+  // moved out. Records that were not accepted can be sent again with theirs.
+  virtual SendOutcome SendMany(absl::Span<const ProducerRecord> records,
+                               absl::Span<DeliveryCallback> callbacks = {});
 
   // Sends an encoded batch, for mirroring, connectors and benchmarks. With
   // idempotence, producer and sequence are set here.

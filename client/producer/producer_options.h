@@ -50,7 +50,9 @@ struct ProducerOptions {
   // or after this time. Zero means at once if nothing is in flight, otherwise
   // when the response arrives, but after five milliseconds at the latest.
   absl::Duration linger = absl::ZeroDuration();
-  // Memory for records that wait or are in flight.
+  // Memory for records that wait or are in flight. It fills when brokers do not
+  // answer. While they do, Send waits up to 20 ms when a partition has several
+  // unsent batches, unless max_block is zero.
   int64_t buffer_memory = 64 * 1024 * 1024;
   // How long Send waits for memory or metadata.
   absl::Duration max_block = absl::Seconds(60);

@@ -3,7 +3,8 @@
 #include <gtest/gtest.h>
 
 #include <optional>
-#include <string_view>
+#include <string>
+#include <thread>
 #include <vector>
 
 #include "storage/env/system_clock.h"
@@ -18,14 +19,9 @@ constexpr int64_t kNoLimit = 1 << 20;
 class PartitionQueueTest : public ::testing::Test {
  protected:
   Appended Add(int64_t bytes, int64_t grant) {
-    const std::optional<std::string_view> no_key;
-    const std::optional<std::string_view> value = "value";
-    return queue_.Append({.key = no_key,
-                          .value = value,
-                          .headers = {},
-                          .timestamp_ms = 1,
-                          .bytes = bytes},
-                         grant, nullptr);
+    const std::string value(bytes - MemoryFor({}), 'v');
+    const ProducerRecord record{.value = value};
+    return queue_.Append({.records = {&record, 1}, .bytes = bytes}, grant);
   }
 
   // Takes all batches, including the open one.
@@ -44,26 +40,26 @@ TEST_F(PartitionQueueTest, AnEmptyOneGivesNothing) {
 }
 
 TEST_F(PartitionQueueTest, TheSenderIsToldOnceUntilItFindsNothing) {
-  EXPECT_EQ(Add(10, 10), Appended::kTakenNotify);
-  EXPECT_EQ(Add(10, 10), Appended::kTaken);
+  EXPECT_EQ(Add(100, 100), Appended::kTakenNotify);
+  EXPECT_EQ(Add(100, 100), Appended::kTaken);
   EXPECT_TRUE(TakeAll().has_value());
-  EXPECT_EQ(Add(10, 10), Appended::kTaken);
+  EXPECT_EQ(Add(100, 100), Appended::kTaken);
   EXPECT_TRUE(TakeAll().has_value());
   EXPECT_FALSE(TakeAll().has_value());
-  EXPECT_EQ(Add(10, 10), Appended::kTakenNotify);
+  EXPECT_EQ(Add(100, 100), Appended::kTakenNotify);
 }
 
 TEST_F(PartitionQueueTest, WithoutMemoryNothingIsTaken) {
-  EXPECT_EQ(Add(10, 0), Appended::kNoMemory);
+  EXPECT_EQ(Add(100, 0), Appended::kNoMemory);
   EXPECT_EQ(queue_.accepted(), 0);
   EXPECT_FALSE(TakeAll().has_value());
 }
 
 TEST_F(PartitionQueueTest, AGrantServesSeveralRecords) {
-  EXPECT_EQ(Add(10, 25), Appended::kTakenNotify);
-  EXPECT_EQ(Add(10, 0), Appended::kTaken);
-  EXPECT_EQ(Add(10, 0), Appended::kNoMemory);
-  EXPECT_EQ(Add(10, 10), Appended::kTaken);
+  EXPECT_EQ(Add(100, 250), Appended::kTakenNotify);
+  EXPECT_EQ(Add(100, 0), Appended::kTaken);
+  EXPECT_EQ(Add(100, 0), Appended::kNoMemory);
+  EXPECT_EQ(Add(100, 100), Appended::kTaken);
   EXPECT_EQ(queue_.accepted(), 3);
 }
 
@@ -78,11 +74,11 @@ TEST_F(PartitionQueueTest, WhatIsLeftOfAGrantLeavesWithTheLastBatch) {
   const std::optional<GatheredBatch> last = TakeAll();
   ASSERT_TRUE(last.has_value());
   EXPECT_EQ(last->batch->reserved_bytes, 2000);
-  EXPECT_EQ(Add(10, 0), Appended::kNoMemory);
+  EXPECT_EQ(Add(100, 0), Appended::kNoMemory);
 }
 
 TEST_F(PartitionQueueTest, WhatExpiresTakesItsMemoryAlong) {
-  EXPECT_EQ(Add(10, 500), Appended::kTakenNotify);
+  EXPECT_EQ(Add(100, 500), Appended::kTakenNotify);
   const std::vector<GatheredBatch> expired =
       queue_.Expire(absl::InfiniteDuration());
   ASSERT_EQ(expired.size(), 1u);
@@ -91,18 +87,36 @@ TEST_F(PartitionQueueTest, WhatExpiresTakesItsMemoryAlong) {
 
 TEST_F(PartitionQueueTest, OnceShutNeitherRecordNorGrantIsTaken) {
   queue_.Shut();
-  EXPECT_EQ(Add(10, 10), Appended::kShut);
+  EXPECT_EQ(Add(100, 100), Appended::kShut);
   EXPECT_FALSE(TakeAll().has_value());
   EXPECT_EQ(queue_.accepted(), 0);
 }
 
 TEST_F(PartitionQueueTest, WhatIsTooLargeForTheFrameStays) {
-  EXPECT_EQ(Add(10, 10), Appended::kTakenNotify);
+  EXPECT_EQ(Add(100, 100), Appended::kTakenNotify);
   const PartitionQueue::Taken taken =
       queue_.TakeFirst(absl::ZeroDuration(), /*bytes_max=*/10);
   EXPECT_TRUE(taken.no_room);
   EXPECT_FALSE(taken.batch.has_value());
   EXPECT_TRUE(TakeAll().has_value());
+}
+
+TEST_F(PartitionQueueTest, SendWaitsUntilTheSenderHasCaughtUp) {
+  EXPECT_EQ(Add(500'000, 500'000), Appended::kTakenNotify);
+  EXPECT_EQ(Add(500'000, 500'000), Appended::kTakenBehind);
+  std::thread sender([this] { TakeAll(); });
+  queue_.AwaitSender(absl::Hours(1));
+  EXPECT_EQ(Add(100, 100), Appended::kTaken);
+  sender.join();
+}
+
+TEST_F(PartitionQueueTest, SendWaitsOnlyOnceForASenderThatTakesNothing) {
+  EXPECT_EQ(Add(500'000, 500'000), Appended::kTakenNotify);
+  EXPECT_EQ(Add(500'000, 500'000), Appended::kTakenBehind);
+  queue_.AwaitSender(absl::ZeroDuration());
+  EXPECT_EQ(Add(500'000, 500'000), Appended::kTaken);
+  EXPECT_TRUE(TakeAll().has_value());
+  EXPECT_EQ(Add(500'000, 500'000), Appended::kTakenBehind);
 }
 
 }  // namespace

@@ -1,6 +1,7 @@
 #include "client/producer/producer.h"
 
 #include <gtest/gtest.h>
+#include <pthread.h>
 
 #include <atomic>
 #include <functional>
@@ -354,6 +355,100 @@ TEST(ProducerTest, ManyThreadsMaySend) {
   EXPECT_EQ(told, 8000);
   for (int t = 0; t < 4; ++t) {
     EXPECT_EQ(cluster.Values("orders", t), Numbers(2000));
+  }
+}
+
+TEST(ProducerTest, SendManyRoutesEachRecordLikeSend) {
+  ScriptedCluster cluster;
+  cluster.AddTopic("orders", 3);
+  cluster.AddTopic("others", 3);
+  ProducerOptions options = OptionsFor(cluster);
+  // The records fill many batches, and the memory several times.
+  options.batch_size = 500;
+  options.buffer_memory = options.max_request_bytes = 20'000;
+  const auto producer = Make(options);
+  const std::vector<std::string> values = Numbers(3000);
+  Outcomes outcomes;
+  std::vector<ProducerRecord> records;
+  std::vector<DeliveryCallback> callbacks;
+  for (int i = 0; i < 3000; ++i) {
+    ProducerRecord& record =
+        records.emplace_back(Record(values[i], i / 50 % 3));
+    if (i % 170 < 9) record.topic = "others";
+    if (i % 70 < 30) record.partition.reset();
+    if (i % 11 < 4) record.key = values[i];
+    callbacks.push_back(outcomes.For(i));
+  }
+  const SendOutcome sent =
+      producer->SendMany(records, absl::MakeSpan(callbacks));
+  ASSERT_TRUE(sent.status.ok()) << sent.status;
+  EXPECT_EQ(sent.accepted, 3000);
+  ASSERT_TRUE(producer->Flush(kPatience).ok());
+  std::map<std::pair<std::string, int32_t>, std::vector<std::string>> expected;
+  for (const auto& [i, at] : outcomes.Take(3000)) {
+    const ProducerRecord& record = records[i];
+    if (record.partition.has_value() || record.key.has_value()) {
+      ASSERT_EQ(at.value().partition,
+                record.partition.value_or(rpc::PartitionOfKey(values[i], 3)));
+    }
+    auto& log = expected[{std::string(record.topic), at.value().partition}];
+    ASSERT_EQ(at->offset, log.size());
+    log.push_back(values[i]);
+  }
+  for (const auto& [place, log] : expected) {
+    EXPECT_EQ(cluster.Values(place.first, place.second), log);
+  }
+  EXPECT_EQ(producer->facts().records_accepted, 3000);
+  EXPECT_EQ(producer->facts().buffered_bytes, 0);
+}
+
+TEST(ProducerTest, SendManyCanContinueAtTheRecordThatItRefused) {
+  for (const int interceptors : {0, 1}) {
+    ScriptedCluster cluster;
+    cluster.AddTopic("orders", 1);
+    ProducerOptions options = OptionsFor(cluster);
+    options.max_request_bytes = 1000;
+    int seen = 0;
+    options.interceptors.resize(interceptors, {.on_send = [&](auto...) {
+                                  ++seen;
+                                  return absl::OkStatus();
+                                }});
+    const auto producer = Make(options);
+    const std::string large(1000, 'x');
+    Outcomes outcomes;
+    ProducerRecord records[] = {Record("0"), Record(large), Record("2")};
+    DeliveryCallback callbacks[] = {outcomes.For(0), outcomes.For(1), nullptr};
+    EXPECT_EQ(CodeOf(producer->SendMany(records, {callbacks, 2}).status),
+              ErrorCode::kInvalidRequest);
+    const SendOutcome sent = producer->SendMany(records, callbacks);
+    EXPECT_EQ(sent.accepted, 1);
+    EXPECT_EQ(CodeOf(sent.status), ErrorCode::kBatchTooLarge);
+    records[1].value = "1";
+    EXPECT_EQ(producer->SendMany({records + 1, 2}, {callbacks + 1, 2}).accepted,
+              2);
+    ASSERT_TRUE(producer->Close(kPatience).ok());
+    EXPECT_EQ(seen, 4 * interceptors);
+    EXPECT_EQ(cluster.Values("orders", 0), Numbers(3));
+    EXPECT_EQ(outcomes.Take(2).at(1).value().offset, 1);
+    EXPECT_EQ(producer->SendMany(records).accepted, 0);
+  }
+}
+
+TEST(ProducerTest, CallbacksRunOnTheThreadOfTheProducer) {
+  ScriptedCluster cluster;
+  cluster.AddTopic("orders", 1);
+  const auto producer = Make(OptionsFor(cluster));
+  for (int i = 0; i < 50; ++i) {
+    char name[16] = {};
+    ASSERT_TRUE(producer
+                    ->Send(Record("x"),
+                           [&](const auto&) {
+                             pthread_getname_np(pthread_self(), name,
+                                                sizeof(name));
+                           })
+                    .ok());
+    ASSERT_TRUE(producer->Flush(kPatience).ok());
+    ASSERT_STREQ(name, "producer");
   }
 }
 

@@ -101,19 +101,14 @@ class SenderTest : public ::testing::Test {
 
   void Send(const std::string& value, Outcome* outcome) {
     ProducerPartition* const partition = *topics_.Choose(topic_, 0, {}, 100);
-    const std::optional<std::string_view> key;
-    const std::optional<std::string_view> bytes = value;
-    const GatheredRecord record{.key = key,
-                                .value = bytes,
-                                .headers = {},
-                                .timestamp_ms = 1,
-                                .bytes = 100};
-    ASSERT_TRUE(memory_.Take(record.bytes, absl::ZeroDuration()));
-    ASSERT_NE(partition->queue.Append(
-                  record, record.bytes,
-                  [outcome](const absl::StatusOr<Delivery>& delivery) {
-                    outcome->Set(delivery);
-                  }),
+    const ProducerRecord record{.value = value};
+    DeliveryCallback callback =
+        [outcome](const absl::StatusOr<Delivery>& delivery) {
+          outcome->Set(delivery);
+        };
+    const RecordRun run{{&record, 1}, &callback, 1, MemoryFor(record)};
+    ASSERT_TRUE(memory_.Take(run.bytes, absl::ZeroDuration()));
+    ASSERT_NE(partition->queue.Append(run, run.bytes),
               PartitionQueue::Appended::kShut);
     loop_.Run([this, partition] { sender_->OnQueued(partition); });
   }

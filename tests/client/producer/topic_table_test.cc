@@ -112,14 +112,10 @@ TEST_F(TopicTableTest, OnceShutNoQueueTakesAnything) {
   table_.Shut();
   // Partitions that are found later are closed from the start.
   Learn(2);
-  const std::optional<std::string_view> nothing;
+  const ProducerRecord record;
+  const RecordRun run{.records = {&record, 1}, .bytes = MemoryFor(record)};
   for (int32_t i = 0; i < 2; ++i) {
-    const GatheredRecord record{.key = nothing,
-                                .value = nothing,
-                                .headers = {},
-                                .timestamp_ms = 1,
-                                .bytes = 100};
-    EXPECT_EQ(PartitionOf(i)->queue.Append(record, 100, nullptr),
+    EXPECT_EQ(PartitionOf(i)->queue.Append(run, run.bytes),
               PartitionQueue::Appended::kShut);
   }
   EXPECT_EQ(table_.accepted(), 0);
