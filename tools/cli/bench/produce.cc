@@ -35,6 +35,7 @@ struct ProduceBenchFlags {
   CeilingRunOptions beside;
   std::string payload_file;
   std::optional<int64_t> keys;
+  std::optional<int64_t> per_call;
   bool sticky = false;
   bool callbacks = false;
   bool verify = false;
@@ -103,6 +104,7 @@ ProduceLoad LoadOf(const ProduceBenchFlags& flags, int32_t partitions) {
   // With a given rate, measure every record. Otherwise measure few, so that
   // this does not reduce the throughput.
   load.latency_every = flags.callbacks || load.rate > 0 ? 1 : 100;
+  load.per_call = flags.per_call.value_or(load.latency_every == 1 ? 1 : 16);
   if (load.producer.acks == client::Acks::kNone) {
     load.producer.idempotence = false;
   }
@@ -262,6 +264,11 @@ void AddProduceLoadFlags(ProduceBenchFlags* flags, std::vector<Flag>* table) {
                     .help = "Use a callback and measure the latency for each "
                             "record; default: every 100th.",
                     .set = SetSwitch(&flags->callbacks)});
+  table->push_back({.names = "--per-call",
+                    .value = "N",
+                    .help = "Records in one call of the client library; "
+                            "default 16, or 1 with --rate or --callbacks.",
+                    .set = SetInteger(&flags->per_call, 1, 256)});
 }
 
 }  // namespace

@@ -1,6 +1,8 @@
 #include "tools/cli/bench/produce_run.h"
 
 #include <algorithm>
+#include <array>
+#include <charconv>
 #include <limits>
 #include <memory>
 #include <string_view>
@@ -8,7 +10,6 @@
 #include <vector>
 
 #include "absl/base/thread_annotations.h"
-#include "absl/strings/str_cat.h"
 #include "absl/synchronization/mutex.h"
 #include "proto/types/error.h"
 #include "proto/types/status_macros.h"
@@ -26,6 +27,13 @@ int64_t StretchOf(const ProduceLoad& load) {
   // A pause is noticed only while the partition has a record to acknowledge.
   if (load.pauses != nullptr && load.rate > 0) return 1;
   return std::max<int64_t>(1, kStretchBytes / load.record_bytes);
+}
+
+// Large records gain nothing from sharing a call, and each needs its own
+// memory.
+size_t CallRecordsOf(const ProduceLoad& load) {
+  return std::clamp<int64_t>(kStretchBytes / load.record_bytes, 1,
+                             load.per_call);
 }
 
 // The results, written by the callbacks of all clients.
@@ -49,7 +57,10 @@ class Client {
         load_(load),
         number_(number),
         tally_(tally),
-        payload_(load.run, load.record_bytes),
+        contents_(CallRecordsOf(load),
+                  {PayloadMaker(load.run, load.record_bytes)}),
+        records_(contents_.size(), {.topic = load.topic}),
+        callbacks_(contents_.size()),
         stretch_(StretchOf(load)),
         place_(number % std::max(1, load.partitions)) {}
 
@@ -69,8 +80,10 @@ class Client {
                                 ? ShareOf(load_.records)
                                 : std::numeric_limits<int64_t>::max();
     for (int64_t i = 0; i < records && !Stops(i, end); ++i) {
-      RETURN_IF_ERROR(SendOne(i, &pacer));
+      Prepare(i, &pacer);
+      if (prepared_ == records_.size()) RETURN_IF_ERROR(SendPrepared());
     }
+    RETURN_IF_ERROR(SendPrepared());
     const absl::Status flushed =
         producer_->Flush(load_.producer.delivery_timeout);
     if (CodeOf(flushed) == ErrorCode::kRequestTimedOut) return flushed;
@@ -101,21 +114,19 @@ class Client {
     return clock_->Monotonic() >= end;
   }
 
-  absl::Status SendOne(int64_t index, Pacer* pacer) {
+  void Prepare(int64_t index, Pacer* pacer) {
     const uint64_t sequence = index * load_.clients + number_;
     const bool timed = IsTimed(index);
     const bool paced = load_.rate > 0;
     const int64_t due = timed || paced ? pacer->WaitFor(index) : 0;
-    client::ProducerRecord record;
-    record.topic = load_.topic;
+    client::ProducerRecord& record = records_[prepared_];
     record.value = ValueOf(sequence, due);
     switch (load_.spread) {
       case Spread::kEven:
         record.partition = NextPlace();
         break;
       case Spread::kKeys:
-        key_ = absl::StrCat("key-", sequence % load_.keys);
-        record.key = key_;
+        record.key = KeyOf(sequence);
         break;
       case Spread::kSticky:
         break;
@@ -123,8 +134,24 @@ class Client {
     if (load_.ledger != nullptr) load_.ledger->Accepted(sequence);
     ++sent_;
     sent_bytes_ += static_cast<int64_t>(record.value->size());
-    if (!timed) return producer_->Send(record);
-    return producer_->Send(record, Callback(sequence, due));
+    if (timed) callbacks_[prepared_] = Callback(sequence, due);
+    ++prepared_;
+  }
+
+  // Callbacks that the producer has moved out are null.
+  absl::Status SendPrepared() {
+    const size_t count = std::exchange(prepared_, 0);
+    if (count == 1)
+      return producer_->Send(records_[0], std::move(callbacks_[0]));
+    return producer_
+        ->SendMany({records_.data(), count}, {callbacks_.data(), count})
+        .status;
+  }
+
+  std::string_view KeyOf(uint64_t sequence) {
+    auto& key = contents_[prepared_].key;
+    return {key.data(),
+            std::to_chars(&key[4], key.end(), sequence % load_.keys).ptr};
   }
 
   // Without divisions, because they would be noticeable in a fast run.
@@ -145,35 +172,54 @@ class Client {
   }
 
   std::string_view ValueOf(uint64_t sequence, int64_t due) {
-    if (load_.values == nullptr) return payload_.Next(sequence, due);
+    if (load_.values == nullptr)
+      return contents_[prepared_].payload.Next(sequence, due);
     return (*load_.values)[sequence % load_.values->size()];
   }
 
   client::DeliveryCallback Callback(uint64_t sequence, int64_t due) {
+    // A callback of up to 16 bytes needs no allocation.
+    if (load_.ledger == nullptr) {
+      return [this, due](const absl::StatusOr<client::Delivery>& at) {
+        OnResult(at, due);
+      };
+    }
     return [this, sequence, due](const absl::StatusOr<client::Delivery>& at) {
-      if (!at.ok()) return tally_->Keep(at.status());
-      const absl::Duration now = clock_->Monotonic();
-      tally_->latency_ns.Record(absl::ToInt64Nanoseconds(now) - due);
-      if (load_.pauses != nullptr) {
-        load_.pauses->OnAcknowledged(at->partition, absl::Nanoseconds(due),
-                                     now);
-      }
-      if (load_.ledger != nullptr) load_.ledger->Acknowledged(sequence);
-      if (load_.oversight.progress != nullptr) {
-        load_.oversight.progress->fetch_add(
-            load_.ledger != nullptr ? 1 : load_.latency_every,
-            std::memory_order_relaxed);
-      }
+      if (at.ok()) load_.ledger->Acknowledged(sequence);
+      OnResult(at, due);
     };
   }
+
+  void OnResult(const absl::StatusOr<client::Delivery>& at, int64_t due) {
+    if (!at.ok()) return tally_->Keep(at.status());
+    const absl::Duration now = clock_->Monotonic();
+    tally_->latency_ns.Record(absl::ToInt64Nanoseconds(now) - due);
+    if (load_.pauses != nullptr) {
+      load_.pauses->OnAcknowledged(at->partition, absl::Nanoseconds(due), now);
+    }
+    if (load_.oversight.progress != nullptr) {
+      load_.oversight.progress->fetch_add(
+          load_.ledger != nullptr ? 1 : load_.latency_every,
+          std::memory_order_relaxed);
+    }
+  }
+
+  // The memory that a prepared record refers to.
+  struct Contents {
+    PayloadMaker payload;
+    std::array<char, 24> key = {"key-"};
+  };
 
   const env::Clock* const clock_;
   const ProduceLoad& load_;
   const int32_t number_;
   Tally* const tally_;
-  PayloadMaker payload_;
-  // The key of the record that is being sent.
-  std::string key_;
+  // The records of the next call. Aligned, because callbacks read the members
+  // above on another core.
+  alignas(64) std::vector<Contents> contents_;
+  std::vector<client::ProducerRecord> records_;
+  std::vector<client::DeliveryCallback> callbacks_;
+  size_t prepared_ = 0;
   const int64_t stretch_;
   // The present partition with Spread::kEven, and the number of records sent to
   // it.

@@ -54,6 +54,8 @@ struct ProduceLoad {
   // Latency is measured for every n-th record. 1 uses a callback for each
   // record.
   int64_t latency_every = 100;
+  // Records in one call of the producer. Above 1, it uses SendMany.
+  int64_t per_call = 1;
   uint64_t run = 1;
   // Set if the run is verified. latency_every is then 1.
   RecordVerifier* ledger = nullptr;
