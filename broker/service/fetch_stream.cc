@@ -19,6 +19,10 @@ constexpr int64_t kFrameBytesCeiling = 8 * kMiB;
 constexpr int64_t kLingerMaxMs = kMinuteMs;
 // Most bytes in frames that are held back. Above this, they are sent.
 constexpr int64_t kHeldBytesMax = 2 * kFrameBytesCeiling;
+// While the queued frames are smaller than this together, more of them may
+// wait, so that new records of many partitions leave in one packet.
+constexpr size_t kSmallFramesBytes = 16 * kKiB;
+constexpr int kSmallFramesAhead = 16;
 
 absl::Status FetchProtocolError(std::string_view what, std::string_view hint) {
   return MakeError(ErrorCode::kProtocolError, what, hint);
@@ -396,7 +400,18 @@ void FetchStream::Fail(const absl::Status& why) {
 
 bool FetchStream::HasRoom() const {
   absl::MutexLock lock(&mutex_);
-  return outgoing_.size() < kFramesAhead;
+  return !IsFull();
+}
+
+bool FetchStream::IsFull() const {
+  return outgoing_.size() >= (outgoing_bytes_ < kSmallFramesBytes
+                                  ? kSmallFramesAhead
+                                  : kFramesAhead);
+}
+
+bool FetchStream::HasNextMessage() const {
+  absl::MutexLock lock(&mutex_);
+  return !outgoing_.empty();
 }
 
 void FetchStream::ReadOn() {
@@ -415,8 +430,9 @@ void FetchStream::SendFrame(grpc::ByteBuffer message) {
   Hold(static_cast<int64_t>(message.Length()));
   {
     absl::MutexLock lock(&mutex_);
+    outgoing_bytes_ += message.Length();
     outgoing_.push_back(std::move(message));
-    full_ = outgoing_.size() >= kFramesAhead;
+    full_ = full_ || IsFull();
   }
   WriteNext();
 }
@@ -428,6 +444,7 @@ bool FetchStream::NextMessage(grpc::ByteBuffer* message) {
     if (outgoing_.empty()) return false;
     message->Swap(&outgoing_.front());
     outgoing_.pop_front();
+    outgoing_bytes_ -= message->Length();
     wrote_ = true;
     // Resume reading when half of the frames are written, so that reading and
     // writing overlap.

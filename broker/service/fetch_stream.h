@@ -10,9 +10,9 @@
 // reported with SessionFailure.
 //
 // The credit is exceeded by at most one frame or batch. The frames of a session
-// are in offset order. At most kFramesAhead frames are prepared, and at most
-// kSessionsPerStreamMax sessions are open. If a client does not read responses,
-// its messages are not read either.
+// are in offset order. At most kFramesAhead frames are prepared, or more if
+// they are small, and at most kSessionsPerStreamMax sessions are open. If a
+// client does not read responses, its messages are not read either.
 #ifndef BARNABAS_BROKER_SERVICE_FETCH_STREAM_H_
 #define BARNABAS_BROKER_SERVICE_FETCH_STREAM_H_
 
@@ -52,6 +52,7 @@ class FetchStream final : public RawStream {
   void OnHalfClose() override;
   void OnStreamClosed() override;
   bool NextMessage(grpc::ByteBuffer* message) override;
+  bool HasNextMessage() const override;
 
   // Everything below runs on the loop.
   absl::Status Take(const v1::FetchStreamRequest& message);
@@ -82,6 +83,7 @@ class FetchStream final : public RawStream {
   void Send(v1::FetchStreamResponse response);
   void SendFrame(grpc::ByteBuffer message);
   bool HasRoom() const;
+  bool IsFull() const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   // Reads the next message, unless too many responses wait.
   void ReadOn();
   void ArmHeartbeat(absl::Duration interval);
@@ -119,6 +121,7 @@ class FetchStream final : public RawStream {
 
   mutable absl::Mutex mutex_;
   std::deque<grpc::ByteBuffer> outgoing_ ABSL_GUARDED_BY(mutex_);
+  size_t outgoing_bytes_ ABSL_GUARDED_BY(mutex_) = 0;
   bool full_ ABSL_GUARDED_BY(mutex_) = false;
   bool wrote_ ABSL_GUARDED_BY(mutex_) = false;
   bool gone_ ABSL_GUARDED_BY(mutex_) = false;

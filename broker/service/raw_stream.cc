@@ -57,7 +57,9 @@ void RawStream::WriteOn() {
     outgoing_.Clear();
     if (!broken && NextMessage(&outgoing_)) {
       Hold(static_cast<int64_t>(outgoing_.Length()));
-      StartWrite(&outgoing_);
+      grpc::WriteOptions options;
+      if (HasNextMessage()) options.set_buffer_hint();
+      StartWrite(&outgoing_, options);
       return;
     }
     absl::Status status;

@@ -62,6 +62,9 @@ class RawStream
   virtual void OnStreamClosed() = 0;
   // Returns the next message to write, or false if there is none.
   virtual bool NextMessage(grpc::ByteBuffer* message) = 0;
+  // Whether the next call of NextMessage is certain to return a message. gRPC
+  // then sends small messages together.
+  virtual bool HasNextMessage() const { return false; }
 
   // Adds to the memory that this stream uses; may be negative.
   void Hold(int64_t bytes) { held_->Add(bytes); }
