@@ -6,6 +6,7 @@ import subprocess
 
 import machine
 import throughput
+from rounds import Bench
 
 RATE = 10000
 SECONDS = 8
@@ -16,6 +17,7 @@ KAFKA_LINGERS_MS = ('0.2', '1')
 # next to them.
 GATHER_SECONDS = 60
 CROWD_SECONDS = 120
+STALL_SECONDS = 60
 
 
 def _end_to_end(cluster, topic, linger, *more):
@@ -66,6 +68,27 @@ def end_to_end(bench):
 def _best(samples, prefix, lingers):
     return min(lingers,
                key=lambda linger: statistics.median(samples[prefix + linger]))
+
+
+def stalls(bench: Bench, size: int, records: int) -> dict[str, list[float]]:
+    """The time to the acknowledgement at half of the highest rate."""
+    cluster = bench.cluster()
+
+    def at_half_rate() -> dict[str, float]:
+        rate = throughput.produced(
+            bench, size, bench.count(records), throughput.PARTITIONS, 'os',
+            '--acks', 'leader') / 2
+        topic = bench.topic()
+        cluster.create(topic, throughput.PARTITIONS)
+        machine.settle()
+        result = throughput.send(
+            cluster, topic, bench.count(rate * STALL_SECONDS), size, '--acks',
+            'leader', '--rate', str(int(rate)))
+        cluster.delete(topic)
+        return {'longest': result['latency']['maxMs'],
+                'p99': result['latency']['p99Ms'], 'rate': rate}
+
+    return bench.take_turns([('barnabas', at_half_rate)])
 
 
 class _Crowd:

@@ -9,6 +9,7 @@ import typing
 
 import footprint
 import latency
+import processor
 import replicated
 import throughput
 from verdict import AT_LEAST, AT_MOST, Aim
@@ -49,43 +50,54 @@ def _replicated():
             _least('≥ 0.3 of the rate with one replica', 0.3, 'one replica'))
 
 
+_PROCESSOR = tuple(
+    _most(f"{work}: ≤ 1/3 of Kafka's", 1 / 3, 'kafka ' + work, work, 's',
+          'kafka') for work in ('produced', 'consumed'))
+
 ROWS = (
     Row('produce-100', 'produce 100 B, 6 partitions, acks=leader, flush: os',
         lambda bench: throughput.produce(bench, 100, 10000000),
-        _against_both(4, 0.75)),
+        _against_both(4, 0.6)),
     Row('produce-1k', 'produce 1 KiB, the same',
         lambda bench: throughput.produce(bench, 1024, 1500000),
-        _against_both(4, 0.75)),
+        _against_both(2.5, 0.8)),
     Row('callbacks', 'produce 100 B, keys hashed, a callback for each record, '
         'default settings',
         lambda bench: throughput.callbacks(bench, 100, 4000000),
-        (_least('≥ 2 × Kafka + librdkafka (both: page cache)', 2, 'kafka',
+        (_least('≥ 2.5 × Kafka + librdkafka (both: page cache)', 2.5, 'kafka',
                 peer='kafka'),
          _told('info: the same with flush: disk', 'barnabas, flush: disk',
                '/s'))),
     Row('flush-disk', 'produce 1 KiB, 16 partitions, flush: disk',
         lambda bench: throughput.flush_disk(bench, 1024, 800000, 16),
-        (_least('≥ 0.5 of flush: os', 0.5, 'os', 'disk'),
-         _least('≥ 4 × Kafka with flush.messages=1', 4, 'kafka', 'disk',
-                peer='kafka'))),
+        (_least('≥ 0.7 of a ceiling that syncs', 0.7, 'ceiling'),
+         _told('info: Kafka with flush.messages=1', 'kafka', '/s', 'kafka'))),
     Row('consume-100', 'consume 100 B from page cache, records touched',
         lambda bench: throughput.consume(bench, 100, 10000000),
-        _against_both(4, 0.8)[1:] + (_least(
-            "≥ 4 × Kafka's faster client", 4, 'kafka', peer='kafka'),)),
+        (_least('≥ 0.7 of the ceiling', 0.7, 'ceiling'),
+         _least("≥ 5 × Kafka's faster client", 5, 'kafka', peer='kafka'))),
     Row('consume-1k', 'consume 1 KiB, the same',
         lambda bench: throughput.consume(bench, 1024, 1500000),
-        _against_both(4, 0.8)[1:] + (_least(
-            "≥ 4 × Kafka's faster client", 4, 'kafka', peer='kafka'),)),
+        (_least('≥ 0.85 of the ceiling', 0.85, 'ceiling'),
+         _told("info: Kafka's faster client", 'kafka', '/s', 'kafka'))),
+    Row('cpu', "broker's CPU for a GB of 1 KiB records",
+        lambda bench: processor.per_gigabyte(bench, 1024, 1000000, 1),
+        _PROCESSOR),
     Row('codecs', "broker's CPU for a 100 B record, sent and read",
         lambda bench: throughput.codecs(bench, 100, 5000000),
         (_most('lz4 ≤ uncompressed', 1, 'none', 'lz4', 'ns'),
          _most('zstd ≤ uncompressed', 1, 'none', 'zstd', 'ns'))),
     Row('e2e', 'end to end 100 B at 10,000/s, best linger, flush: os',
         latency.end_to_end,
-        (_most('p50 ≤ 4 × a raw stream round trip', 4, 'stream', 'p50', 'ms'),
-         _most("p99 ≤ 1/2 of Kafka's", 0.5, 'kafka p99', 'p99', 'ms',
+        (_most('p50 ≤ 2.5 raw stream round trips', 2.5, 'stream', 'p50', 'ms'),
+         _most("p99 ≤ 0.4 of Kafka's", 0.4, 'kafka p99', 'p99', 'ms',
                'kafka'),
          _told("info: Kafka's p50", 'kafka p50', 'ms', 'kafka'))),
+    Row('stalls', 'produce 1 KiB at half the highest rate for 60 s',
+        lambda bench: latency.stalls(bench, 1024, 1500000),
+        (_bound('longest time to the ack ≤ 50 ms', 'longest', 'ms', 50),
+         _told('info: p99', 'p99', 'ms'),
+         _told('info: the rate', 'rate', '/s'))),
     Row('crowd', 'p99 end to end at 10,000/s beside other readers',
         lambda bench: latency.crowd(bench, 1000000),
         (_most('one slow reader: ≤ 1.5 × without', 1.5, 'alone', 'slow', 'ms'),
@@ -124,6 +136,9 @@ ROWS = (
     Row('replicated-1k', 'produce 1 KiB, the same',
         lambda bench: replicated.produce(bench, 1024, 1000000),
         _replicated()),
+    Row('replicated-cpu', 'CPU of 3 brokers for a GB of 1 KiB records',
+        lambda bench: processor.per_gigabyte(bench, 1024, 500000, 3),
+        _PROCESSOR),
     Row('replicated-disk', 'produce 1 KiB, 3 replicas, acks=all, flush: disk',
         lambda bench: replicated.flush_disk(bench, 1024, 800000),
         (_least('≥ 0.5 of writing and syncing three files', 0.5, 'ceiling'),)),

@@ -37,10 +37,11 @@ def produced_by_kafka(bench, size, records, partitions, acks, keys=0,
     return rate
 
 
-def ceiling(bench, size, records, files, work='produce'):
+def ceiling(bench, size, records, files, work='produce', *more):
     return bench.cluster().json(
         'bench', 'ceiling', '--work', work, '--records', str(records),
-        '--size', str(size), '--files', str(files), '--dir', bench.folder)
+        '--size', str(size), '--files', str(files), '--dir', bench.folder,
+        *more)
 
 
 def produce(bench, size, records):
@@ -75,9 +76,12 @@ def callbacks(bench, size, records):
 def flush_disk(bench, size, records, partitions):
     records = bench.count(records)
     contestants = [
-        (flush, lambda flush=flush: produced(
-            bench, size, records, partitions, flush, '--acks', 'leader'))
-        for flush in ('os', 'disk')]
+        # The window is the credit that a broker gives to a producer.
+        ('ceiling', lambda: _rate(ceiling(
+            bench, size, records, partitions, 'produce', '--flush', 'disk',
+            '--window', '16MiB'))),
+        ('barnabas', lambda: produced(bench, size, records, partitions, 'disk',
+                                      '--acks', 'leader'))]
     if bench.kafka:
         contestants.append(('kafka', lambda: produced_by_kafka(
             bench, size, records, partitions, '1',
