@@ -1,5 +1,7 @@
 #include "client/producer/memory_budget.h"
 
+#include <algorithm>
+
 namespace barnabas::client {
 
 bool MemoryBudget::TryTake(int64_t bytes) {
@@ -11,15 +13,13 @@ bool MemoryBudget::TryTake(int64_t bytes) {
 bool MemoryBudget::Take(int64_t bytes, absl::Duration timeout) {
   if (TryTake(bytes)) return true;
   if (timeout <= absl::ZeroDuration() || bytes > limit_bytes_) return false;
-  absl::MutexLock lock(&mutex_);
+  std::unique_lock lock(mutex_);
   waiting_.fetch_add(1);
   bool taken = false;
-  bool in_time = true;
-  // Try once more after the timeout, because memory may have been released at
-  // the same time.
-  while (!shut_ && !(taken = TryTake(bytes)) && in_time) {
-    in_time = !freed_.WaitWithTimeout(&mutex_, timeout);
-  }
+  // An infinite timeout would overflow the deadline.
+  constexpr absl::Duration kCentury = absl::Hours(100 * 365 * 24);
+  freed_.wait_for(lock, absl::ToChronoNanoseconds(std::min(timeout, kCentury)),
+                  [&] { return shut_ || (taken = TryTake(bytes)); });
   waiting_.fetch_sub(1);
   return taken;
 }
@@ -27,14 +27,14 @@ bool MemoryBudget::Take(int64_t bytes, absl::Duration timeout) {
 void MemoryBudget::GiveBack(int64_t bytes) {
   taken_bytes_.fetch_sub(bytes);
   if (waiting_.load() == 0) return;
-  absl::MutexLock lock(&mutex_);
-  freed_.SignalAll();
+  const std::lock_guard lock(mutex_);
+  freed_.notify_all();
 }
 
 void MemoryBudget::Shut() {
-  absl::MutexLock lock(&mutex_);
+  const std::lock_guard lock(mutex_);
   shut_ = true;
-  freed_.SignalAll();
+  freed_.notify_all();
 }
 
 }  // namespace barnabas::client

@@ -8,10 +8,11 @@
 #define BARNABAS_CLIENT_PRODUCER_MEMORY_BUDGET_H_
 
 #include <atomic>
+#include <condition_variable>
 #include <cstdint>
+#include <mutex>
 
 #include "absl/base/thread_annotations.h"
-#include "absl/synchronization/mutex.h"
 #include "absl/time/time.h"
 
 namespace barnabas::client {
@@ -39,8 +40,9 @@ class MemoryBudget {
   // Number of waiting calls, which GiveBack checks.
   std::atomic<int> waiting_ = 0;
 
-  absl::Mutex mutex_;
-  absl::CondVar freed_;
+  // Unlike absl::CondVar, this keeps one deadline over several wake-ups.
+  std::mutex mutex_;
+  std::condition_variable freed_;
   bool shut_ ABSL_GUARDED_BY(mutex_) = false;
 };
 

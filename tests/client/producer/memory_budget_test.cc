@@ -28,7 +28,7 @@ TEST(MemoryBudgetTest, AWaitingTakeGetsWhatComesBack) {
   MemoryBudget budget(100);
   ASSERT_TRUE(budget.Take(100, absl::ZeroDuration()));
   std::thread giver([&] { budget.GiveBack(100); });
-  EXPECT_TRUE(budget.Take(70, absl::Hours(1)));
+  EXPECT_TRUE(budget.Take(70, absl::InfiniteDuration()));
   giver.join();
   EXPECT_FALSE(budget.Take(70, absl::Milliseconds(5)));
   EXPECT_EQ(budget.taken_bytes(), 70);
@@ -58,6 +58,20 @@ TEST(MemoryBudgetTest, ManyThreadsShareIt) {
   }
   for (std::thread& thread : threads) thread.join();
   EXPECT_EQ(budget.taken_bytes(), 0);
+}
+
+TEST(MemoryBudgetTest, AWaitEndsAlthoughSmallAmountsKeepComingBack) {
+  MemoryBudget budget(100);
+  ASSERT_TRUE(budget.Take(50, absl::ZeroDuration()));
+  std::atomic<bool> ended = false;
+  std::thread other([&] {
+    while (!ended) {
+      if (budget.Take(1, absl::ZeroDuration())) budget.GiveBack(1);
+    }
+  });
+  EXPECT_FALSE(budget.Take(60, absl::Milliseconds(500)));
+  ended = true;
+  other.join();
 }
 
 }  // namespace
