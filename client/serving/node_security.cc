@@ -8,6 +8,7 @@
 #include "absl/strings/str_join.h"
 #include "proto/types/error.h"
 #include "proto/types/status_macros.h"
+#include "storage/env/tls/certificate.h"
 #include "storage/env/tls/http_tls.h"
 
 namespace barnabas::rpc {
@@ -18,11 +19,6 @@ constexpr absl::Duration kExpiryWarning = absl::Hours(48);
 std::string HostOfAddress(const std::string& address) {
   const std::string host = address.substr(0, address.rfind(':'));
   return host.starts_with("[") ? host.substr(1, host.size() - 2) : host;
-}
-
-std::string ExpiryText(const tls::Credentials& credentials) {
-  return absl::FormatTime("%Y-%m-%dT%H:%M:%SZ", credentials.not_after,
-                          absl::UTCTimeZone());
 }
 
 }  // namespace
@@ -123,7 +119,7 @@ std::string NodeSecurity::Fault() const {
       faults.push_back(
           absl::StrCat("the certificate from ", folder, " or its CA ",
                        left < absl::ZeroDuration() ? "expired" : "expires",
-                       " at ", ExpiryText(*used)));
+                       " at ", tls::ValidityText(used->not_after)));
     }
   }
   return absl::StrJoin(faults, "; ");
@@ -155,7 +151,7 @@ void NodeSecurity::Reload() {
     LOG_IF(INFO, used != before)
         << "New connections use the changed files in " << folder
         << "; trusted CAs: " << used->ca_fingerprints.size() << ", valid until "
-        << ExpiryText(*used) << ".";
+        << tls::ValidityText(used->not_after) << ".";
   }
   if (client_trust_ != nullptr) {
     client_trust_->Reload(clock_.Wall());

@@ -30,10 +30,6 @@ absl::Status Unfit(const PemFile& chain, const std::string& cause,
                    hint);
 }
 
-std::string UtcText(absl::Time time) {
-  return absl::FormatTime("%Y-%m-%dT%H:%M:%SZ", time, absl::UTCTimeZone());
-}
-
 std::string Listed(const std::vector<std::string>& names) {
   return names.empty() ? "none" : absl::StrJoin(names, ", ");
 }
@@ -94,6 +90,10 @@ absl::StatusOr<PemFile> ReadPemFile(const std::string& path) {
   return file;
 }
 
+std::string ValidityText(absl::Time time) {
+  return absl::FormatTime("%Y-%m-%dT%H:%M:%SZ", time, absl::UTCTimeZone());
+}
+
 std::string SystemCaFile() {
   const char* chosen = secure_getenv(X509_get_default_cert_file_env());
   return chosen != nullptr ? chosen : "/etc/ssl/certs/ca-certificates.crt";
@@ -126,11 +126,12 @@ absl::Status CheckIdentity(const PemFile& chain, const PemFile& key,
   }
   const Certificate facts = Describe(own);
   if (now > facts.not_after)
-    return Unfit(chain, "expired at " + UtcText(facts.not_after));
+    return Unfit(chain, "expired at " + ValidityText(facts.not_after));
   if (now < facts.not_before) {
-    return Unfit(chain,
-                 "is not yet valid: it begins at " + UtcText(facts.not_before),
-                 "wait, or correct the clock of this machine");
+    return Unfit(
+        chain,
+        "is not yet valid: it begins at " + ValidityText(facts.not_before),
+        "wait, or correct the clock of this machine");
   }
   if (purpose.server && !facts.for_servers)
     return Unfit(chain, "has the wrong usage: it is not for servers");

@@ -45,6 +45,9 @@ struct Certificate {
   bool for_clients = false;
 };
 
+// Formats the begin or end of a certificate: "2030-05-01T12:00:00Z".
+std::string ValidityText(absl::Time time);
+
 // Returns all certificates of a file; at least one.
 absl::StatusOr<std::vector<Certificate>> DescribeAll(const PemFile& file);
 

@@ -82,10 +82,6 @@ absl::Status FindCause(const client::ClientOptions& options,
   return absl::OkStatus();
 }
 
-std::string SecondText(absl::Time time) {
-  return absl::FormatTime("%Y-%m-%dT%H:%M:%SZ", time, absl::UTCTimeZone());
-}
-
 absl::Status TlsError(const std::string& message, const std::string& hint) {
   return MakeError(ErrorCode::kUnauthenticated, message, hint);
 }
@@ -158,10 +154,11 @@ absl::Status ErrorOfProbe(const tls::ProbeRequest& request,
               : "connect to one of these names, or pass it with --server-name");
     case ProbeFinding::kExpired:
       return TlsError(
-          certificate + " expired at " + SecondText(refused.not_after), renew);
+          certificate + " expired at " + tls::ValidityText(refused.not_after),
+          renew);
     case ProbeFinding::kNotYetValid:
       return TlsError(certificate + " is not yet valid; it begins at " +
-                          SecondText(refused.not_before),
+                          tls::ValidityText(refused.not_before),
                       "check the clock of this machine, or " + renew);
     case ProbeFinding::kWrongUsage:
       return TlsError(

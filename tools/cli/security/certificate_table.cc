@@ -28,10 +28,6 @@ std::vector<std::string> UsagesOf(const tls::Certificate& certificate) {
 
 }  // namespace
 
-std::string ValidityText(absl::Time time) {
-  return absl::FormatTime("%Y-%m-%dT%H:%M:%SZ", time, absl::UTCTimeZone());
-}
-
 Document CertificateTable(const std::vector<tls::Certificate>& certificates,
                           absl::Time now) {
   Table table{{{"SUBJECT"},
@@ -49,16 +45,17 @@ Document CertificateTable(const std::vector<tls::Certificate>& certificates,
     const std::string state = now < one.not_before  ? "NOT_YET_VALID"
                               : now > one.not_after ? "EXPIRED"
                                                     : "CURRENT";
-    table.rows.push_back(
-        {Visible(one.subject), state, ValidityText(one.not_after),
-         CellOf(UsagesOf(one)), CellOf(one.hosts), CellOf(one.uris),
-         Visible(one.issuer), ValidityText(one.not_before), one.fingerprint});
+    table.rows.push_back({Visible(one.subject), state,
+                          tls::ValidityText(one.not_after),
+                          CellOf(UsagesOf(one)), CellOf(one.hosts),
+                          CellOf(one.uris), Visible(one.issuer),
+                          tls::ValidityText(one.not_before), one.fingerprint});
     Tree item = Tree::Object();
     item.Add("subject", Tree::Text(one.subject))
         .Add("issuer", Tree::Text(one.issuer))
         .Add("state", Tree::Text(state))
-        .Add("notBefore", Tree::Text(ValidityText(one.not_before)))
-        .Add("notAfter", Tree::Text(ValidityText(one.not_after)))
+        .Add("notBefore", Tree::Text(tls::ValidityText(one.not_before)))
+        .Add("notAfter", Tree::Text(tls::ValidityText(one.not_after)))
         .Add("usages", ListOf(UsagesOf(one)))
         .Add("hosts", ListOf(one.hosts))
         .Add("uris", ListOf(one.uris))

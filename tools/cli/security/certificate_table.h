@@ -2,7 +2,6 @@
 #ifndef BARNABAS_TOOLS_CLI_SECURITY_CERTIFICATE_TABLE_H_
 #define BARNABAS_TOOLS_CLI_SECURITY_CERTIFICATE_TABLE_H_
 
-#include <string>
 #include <vector>
 
 #include "absl/time/time.h"
@@ -14,9 +13,6 @@ namespace barnabas::cli {
 // The state of a certificate says only whether `now` is in its period.
 Document CertificateTable(const std::vector<tls::Certificate>& certificates,
                           absl::Time now);
-
-// For example "2030-05-01T12:00:00Z".
-std::string ValidityText(absl::Time time);
 
 }  // namespace barnabas::cli
 

@@ -100,7 +100,7 @@ absl::Status EndWithCa(Session& session, const tls::PemFile& ca,
   const absl::Time end = chain.front().not_after;
   if (end <= session.clock().Wall() || end <= request->not_before) {
     return UsageError(absl::StrCat("the CA ", ca.path, " is valid only until ",
-                                   ValidityText(end)),
+                                   tls::ValidityText(end)),
                       "create a new CA: barnabas security certs init DIR");
   }
   if (end < request->not_after) {
