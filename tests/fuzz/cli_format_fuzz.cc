@@ -13,10 +13,10 @@
 
 #include "absl/time/time.h"
 #include "tests/fuzz/fuzz_input.h"
-#include "tools/cli/data/record_input.h"
 #include "tools/cli/formats/field_text.h"
 #include "tools/cli/formats/offset_spec.h"
 #include "tools/cli/formats/record_format.h"
+#include "tools/cli/formats/record_input.h"
 #include "tools/cli/formats/record_json.h"
 #include "tools/cli/output/tree.h"
 

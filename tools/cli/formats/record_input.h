@@ -14,8 +14,8 @@
 // after it with the next call. If the start of the next record cannot be found,
 // the message says that the rest is not read, and Next returns nothing more.
 // Use it on one thread at a time.
-#ifndef BARNABAS_TOOLS_CLI_DATA_RECORD_INPUT_H_
-#define BARNABAS_TOOLS_CLI_DATA_RECORD_INPUT_H_
+#ifndef BARNABAS_TOOLS_CLI_FORMATS_RECORD_INPUT_H_
+#define BARNABAS_TOOLS_CLI_FORMATS_RECORD_INPUT_H_
 
 #include <cstddef>
 #include <cstdint>
@@ -107,4 +107,4 @@ class RecordInput {
 
 }  // namespace barnabas::cli
 
-#endif  // BARNABAS_TOOLS_CLI_DATA_RECORD_INPUT_H_
+#endif  // BARNABAS_TOOLS_CLI_FORMATS_RECORD_INPUT_H_

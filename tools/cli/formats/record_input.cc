@@ -1,4 +1,4 @@
-#include "tools/cli/data/record_input.h"
+#include "tools/cli/formats/record_input.h"
 
 #include <algorithm>
 #include <utility>
