@@ -86,9 +86,8 @@ void OnCreated(void* parent, void*, CRYPTO_EX_DATA* slots, int index, long,
   if (handshake == nullptr) return;
   CHECK(CRYPTO_set_ex_data(slots, index, handshake) == 1)
       << "OpenSSL could not allocate memory";
-  // gRPC gives no other access to the connection. Without this mode, it keeps
-  // two record buffers while it is idle.
-  SSL_set_mode(static_cast<SSL*>(parent), SSL_MODE_RELEASE_BUFFERS);
+  // gRPC gives no other access to the connection.
+  TuneServerConnection(static_cast<SSL*>(parent));
   SSL_set_msg_callback(static_cast<SSL*>(parent), OnProtocolMessage);
   SSL_set_msg_callback_arg(static_cast<SSL*>(parent), handshake);
 }

@@ -3,7 +3,7 @@
 // gRPC tells neither which client failed nor why. It creates OpenSSL's object
 // for a connection on the thread that adds the connection. A watch attaches
 // itself to the first such object that its thread creates while the watch
-// exists (CRYPTO_get_ex_new_index). It only observes the handshake.
+// exists (CRYPTO_get_ex_new_index). It also applies TuneServerConnection.
 //
 // One of the callbacks runs once, on any thread, possibly after the watch was
 // destroyed.

@@ -1,12 +1,14 @@
 #include "storage/env/tls/openssl.h"
 
 #include <arpa/inet.h>
+#include <glog/logging.h>
 
 #include <ctime>
 
 #include "absl/strings/escaping.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
 #include "proto/types/error.h"
 
 namespace barnabas::tls {
@@ -134,6 +136,26 @@ Certificate Describe(X509* certificate) {
   result.for_clients =
       X509_check_purpose(certificate, X509_PURPOSE_SSL_CLIENT, 0) == 1;
   return result;
+}
+
+void TuneServerConnection(SSL* connection) {
+  // Otherwise an idle connection keeps two record buffers.
+  SSL_set_mode(connection, SSL_MODE_RELEASE_BUFFERS);
+  // For TLS 1.3, OpenSSL prefers AES-256, although AES-128 is a quarter faster.
+  std::vector<std::string> names;
+  const STACK_OF(SSL_CIPHER)* suites = SSL_get_ciphers(connection);
+  for (int i = 0; i < sk_SSL_CIPHER_num(suites); ++i) {
+    const SSL_CIPHER* suite = sk_SSL_CIPHER_value(suites, i);
+    if (SSL_CIPHER_get_kx_nid(suite) != NID_kx_any) continue;
+    const bool fast = SSL_CIPHER_get_cipher_nid(suite) == NID_aes_128_gcm;
+    names.insert(fast ? names.begin() : names.end(),
+                 SSL_CIPHER_get_name(suite));
+  }
+  CHECK(SSL_set_ciphersuites(connection, absl::StrJoin(names, ":").c_str()))
+      << "OpenSSL refused its own cipher suites: " << TakeOpenSslError();
+  // A client that prefers ChaCha20 probably has no instructions for AES.
+  SSL_set_options(connection,
+                  SSL_OP_CIPHER_SERVER_PREFERENCE | SSL_OP_PRIORITIZE_CHACHA);
 }
 
 std::string TakeOpenSslError() {

@@ -1,5 +1,6 @@
-// Owners of OpenSSL's objects, and their conversion from PEM text. Only the
-// sources of this folder include this header. Thread-safe.
+// Owners of OpenSSL's objects, their conversion from PEM text, and settings for
+// connections. Only the sources of this folder include this header.
+// Thread-safe.
 #ifndef BARNABAS_STORAGE_ENV_TLS_OPENSSL_H_
 #define BARNABAS_STORAGE_ENV_TLS_OPENSSL_H_
 
@@ -37,6 +38,10 @@ absl::StatusOr<std::vector<OwnedCertificate>> ParseCertificates(
 absl::StatusOr<OwnedKey> ParseKey(const PemFile& file);
 
 Certificate Describe(X509* certificate);
+
+// Makes a server's connection faster and smaller. It enables no cipher suite
+// that the system has disabled. Call it before the handshake.
+void TuneServerConnection(SSL* connection);
 
 // Returns the reason of this thread's first error, and clears all errors.
 std::string TakeOpenSslError();
