@@ -1,5 +1,8 @@
 #include "storage/env/system_clock.h"
 
+#include <glog/logging.h>
+#include <sys/prctl.h>
+
 #if defined(__x86_64__)
 #include <x86intrin.h>
 #endif
@@ -51,6 +54,12 @@ absl::Duration ThreadTime() {
   timespec used{};
   clock_gettime(CLOCK_THREAD_CPUTIME_ID, &used);
   return absl::DurationFromTimespec(used);
+}
+
+void DisableTimerSlack() {
+  // In nanoseconds. Zero would select the default.
+  PLOG_IF(WARNING, prctl(PR_SET_TIMERSLACK, 1) != 0)
+      << "Timed waits may end late";
 }
 
 }  // namespace barnabas::env

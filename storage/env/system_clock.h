@@ -28,6 +28,10 @@ class SystemClock final : public Clock {
 // Returns the processor time that the calling thread has used.
 absl::Duration ThreadTime();
 
+// Makes the timed waits of the calling thread end on time. By default, Linux
+// extends each by up to 50 microseconds.
+void DisableTimerSlack();
+
 }  // namespace barnabas::env
 
 #endif  // BARNABAS_STORAGE_ENV_SYSTEM_CLOCK_H_

@@ -22,6 +22,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/prctl.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -228,6 +229,8 @@ static rd_kafka_topic_t* e2e_topic;
 
 static void* e2e_send(void* unused) {
   (void)unused;
+  // Like `barnabas bench e2e`, wake up when a record is due, not 50 us later.
+  if (prctl(PR_SET_TIMERSLACK, 1) != 0) perror("timer slack");
   char* payload = calloc(1, e2e_size);
   long total = (long)(e2e_rate * e2e_seconds);
   for (long i = 0; i < total; i++) {

@@ -11,6 +11,7 @@
 #include "absl/synchronization/mutex.h"
 #include "proto/types/error.h"
 #include "proto/types/status_macros.h"
+#include "storage/env/system_clock.h"
 #include "tools/cli/bench/arrivals.h"
 #include "tools/cli/bench/pacer.h"
 #include "tools/cli/bench/payload.h"
@@ -109,6 +110,8 @@ class E2eReader {
 absl::Status SendAll(const env::Clock* clock, const E2eLoad& load,
                      client::Producer* producer, E2eReader* reader) {
   PayloadMaker payload(load.run, load.record_bytes);
+  // Latency counts from when a record is due, so it includes a late wake-up.
+  env::DisableTimerSlack();
   Pacer pacer(clock, load.rate);
   for (int64_t i = 0; i < load.warm_up + load.records; ++i) {
     if (load.rate <= 0 && i > 0 && !reader->WaitFor(i)) break;
