@@ -69,12 +69,14 @@ class Kafka:
                  str(size), acks]
         if keys:
             words.append(str(keys))
+        machine.touch_free_memory()
         return self.client(*words)['records/s']
 
     def consume(self, topic, count):
         """Records/s of the faster one of two clients."""
-        native = self.client('consume', self.bootstrap(), topic,
-                             str(count))
+        # The first read brings back pages that the kernel has evicted.
+        for _ in range(2):
+            native = self.client('consume', self.bootstrap(), topic, str(count))
         java = machine.json_of(self.call('read', topic, str(count)),
                                'kafka read')
         return max(native['records/s'], java['records/s'])

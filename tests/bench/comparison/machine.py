@@ -12,8 +12,9 @@ import time
 COMMAND_SECONDS = 600
 _TICKS = os.sysconf('SC_CLK_TCK')
 _PAGE = os.sysconf('SC_PAGE_SIZE')
-# About the amount that the throughput rows write in one turn.
-_TOUCHED_BYTES = 2 * 2**30
+# What a throughput row writes in one turn, and what the kernel may return to
+# the host meanwhile.
+_TOUCHED_BYTES = 5 * 2**30
 
 
 class Trouble(Exception):
@@ -179,20 +180,24 @@ def settle():
     """Brings the machine into the same state before each measurement.
 
     It writes dirty pages, so that they are not written during the measurement.
-    It touches free memory, because a virtual machine that returned free memory
-    to its host pays for each page when it uses the page again.
     """
     os.sync()
     touch_free_memory()
 
 
 def touch_free_memory(most=_TOUCHED_BYTES):
-    """Writes to half of the free pages. Returns the number of bytes."""
+    """Uses up to half of the free pages once. Returns the number of bytes.
+
+    A virtual machine may return free pages to its host after two seconds, and
+    pays for each when it uses it again. Call this right before a fast writer.
+    """
     with open('/proc/meminfo', encoding='ascii') as file:
         sizes = dict(line.split(':') for line in file)
     free = int(sizes['MemFree'].split()[0]) * 1024
     size = min(free // 2, most) // _PAGE * _PAGE
     if size:
-        with mmap.mmap(-1, size) as memory:
+        with mmap.mmap(-1, size, mmap.MAP_PRIVATE) as memory:
+            # The page cache takes large blocks of memory, as huge pages do.
+            memory.madvise(mmap.MADV_HUGEPAGE)
             memory[::_PAGE] = b'\1' * (size // _PAGE)
     return size

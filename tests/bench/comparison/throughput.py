@@ -12,6 +12,7 @@ def _rate(result):
 
 
 def send(cluster, topic, records, size, *more):
+    machine.touch_free_memory()
     result = cluster.json('bench', 'produce', topic, '--records', str(records),
                           '--size', str(size), *more)
     if result['failed'] != '0':
@@ -103,11 +104,16 @@ def consume(bench, size, records):
                                   (result['records'], records))
         return _rate(result)
 
+    def cached():
+        # The first read brings back pages that the kernel has evicted.
+        read()
+        return read()
+
     def raw():
         result = ceiling(bench, size, records, PARTITIONS, 'fetch')
         return result['ceilings'][0]['recordsPerSecond']
 
-    contestants = [('ceiling', raw), ('barnabas', read)]
+    contestants = [('ceiling', raw), ('barnabas', cached)]
     if bench.kafka:
         bench.kafka.create(topic, PARTITIONS)
         bench.kafka.produce(topic, records, size, '1')
