@@ -37,6 +37,9 @@ JSON_COMMANDS = (
     'config list topic/orders',
     'context list',
     'dev status',
+    'group describe readers',
+    'group lag readers',
+    'group list',
     'health',
     'inspect segment {log}',
     'partition describe orders:0',
@@ -142,6 +145,8 @@ def names(data):
         run('barnabas', 'topic', 'create', TOPIC)
         run('barnabas', 'produce', TOPIC, feed='a\nb\n')
         run('barnabas', 'consume', TOPIC, '--from-beginning', '-n', '2')
+        run('barnabas', 'consume', TOPIC, '-g', 'readers', '--from-beginning',
+            '-n', '2')
         return sorted({
             *flags_and_commands(), *server_flags(), *json_fields(data),
             *settings(), *metrics('broker', base + 2),
