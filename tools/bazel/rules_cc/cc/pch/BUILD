@@ -10,7 +10,7 @@ genrule(
     srcs = ["@dpkg//:status"],
     outs = ["installed_headers.txt"],
     cmd = """awk '/^Package:/ {name = $$2}
-        /^Version:/ && name ~ /-dev$$|-dev-|^clang|^gcc|^g[+][+]/ {print name, $$2}
+        /^Version:/ && name ~ /-dev$$|-dev-|^clang-[0-9]|^gcc|^g[+][+]/ {print name, $$2}
         ' $< | sort > $@""",
 )
 
