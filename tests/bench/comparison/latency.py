@@ -80,7 +80,7 @@ def stalls(bench: Bench, size: int, records: int) -> dict[str, list[float]]:
             '--acks', 'leader') / 2
         topic = bench.topic()
         cluster.create(topic, throughput.PARTITIONS)
-        machine.settle()
+        os.sync()
         result = throughput.send(
             cluster, topic, bench.count(rate * STALL_SECONDS), size, '--acks',
             'leader', '--rate', str(int(rate)))

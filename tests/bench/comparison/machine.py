@@ -177,10 +177,7 @@ def kill(pid):
 
 
 def settle():
-    """Brings the machine into the same state before each measurement.
-
-    It writes dirty pages, so that they are not written during the measurement.
-    """
+    """Prepares the machine for a fast writer: no dirty pages, warm memory."""
     os.sync()
     touch_free_memory()
 
@@ -189,7 +186,8 @@ def touch_free_memory(most=_TOUCHED_BYTES):
     """Uses up to half of the free pages once. Returns the number of bytes.
 
     A virtual machine may return free pages to its host after two seconds, and
-    pays for each when it uses it again. Call this right before a fast writer.
+    pays for each when it uses it again. Call this right before a fast writer,
+    but not before measuring latency, because returning pages causes pauses.
     """
     with open('/proc/meminfo', encoding='ascii') as file:
         sizes = dict(line.split(':') for line in file)

@@ -76,6 +76,7 @@ def _write_and_sync(folder: str, files: int, size: int) -> float:
 
     paths = [os.path.join(folder, f'plain-{number}') for number in range(files)]
     threads = [threading.Thread(target=write, args=[path]) for path in paths]
+    machine.touch_free_memory()
     begin = time.monotonic()
     for thread in threads:
         thread.start()

@@ -74,7 +74,7 @@ class Bench:
         for number in range(self.round_count):
             first = number % len(contestants)
             for name, measure in contestants[first:] + contestants[:first]:
-                machine.settle()
+                os.sync()
                 figures = measure()
                 if not isinstance(figures, dict):
                     figures = {name: figures}

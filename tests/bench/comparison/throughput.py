@@ -12,7 +12,8 @@ def _rate(result):
 
 
 def send(cluster, topic, records, size, *more):
-    machine.touch_free_memory()
+    if '--rate' not in more:
+        machine.touch_free_memory()
     result = cluster.json('bench', 'produce', topic, '--records', str(records),
                           '--size', str(size), *more)
     if result['failed'] != '0':
@@ -39,6 +40,7 @@ def produced_by_kafka(bench, size, records, partitions, acks, keys=0,
 
 
 def ceiling(bench, size, records, files, work='produce', *more):
+    machine.touch_free_memory()
     return bench.cluster().json(
         'bench', 'ceiling', '--work', work, '--records', str(records),
         '--size', str(size), '--files', str(files), '--dir', bench.folder,
