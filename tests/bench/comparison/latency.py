@@ -18,6 +18,8 @@ KAFKA_LINGERS_MS = ('0.2', '1')
 GATHER_SECONDS = 60
 CROWD_SECONDS = 120
 STALL_SECONDS = 60
+# Short runs are faster than the disk and new memory allow for a minute.
+HIGHEST_RATE_SECONDS = 30
 
 
 def _end_to_end(cluster, topic, linger, *more):
@@ -28,7 +30,7 @@ def _end_to_end(cluster, topic, linger, *more):
 
 
 def end_to_end(bench):
-    """Measures each system with its best linger time (lowest median p99)."""
+    """Takes each figure of each system with the linger time that is best."""
     cluster, topic = bench.cluster(), bench.topic()
     cluster.create(topic, 1)
 
@@ -52,32 +54,31 @@ def end_to_end(bench):
                         for linger in KAFKA_LINGERS_MS]
     samples = bench.take_turns(contestants)
     cluster.delete(topic)
-    best = _best(samples, 'p99 ', BARNABAS_LINGERS)
-    for name in ('p50 ', 'p99 ', 'stream '):
-        samples[name.strip()] = samples[name + best]
-    bench.say('Barnabas is best at linger ' + best)
+
+    def take_best(name, lingers):
+        best = min(lingers, key=lambda linger: statistics.median(
+            samples[f'{name} {linger}']))
+        samples[name] = samples[f'{name} {best}']
+        bench.say(f'{name} is best at linger {best}')
+        return best
+
+    samples['stream'] = samples['stream ' + take_best('p50', BARNABAS_LINGERS)]
+    take_best('p99', BARNABAS_LINGERS)
     if bench.kafka:
         bench.kafka.delete(topic)
-        best = _best(samples, 'kafka p99 ', KAFKA_LINGERS_MS)
-        samples['kafka p99'] = samples['kafka p99 ' + best]
-        samples['kafka p50'] = samples['kafka p50 ' + best]
-        bench.say('Kafka is best at linger %s ms' % best)
+        take_best('kafka p50', KAFKA_LINGERS_MS)
+        take_best('kafka p99', KAFKA_LINGERS_MS)
     return samples
 
 
-def _best(samples, prefix, lingers):
-    return min(lingers,
-               key=lambda linger: statistics.median(samples[prefix + linger]))
-
-
 def stalls(bench: Bench, size: int, records: int) -> dict[str, list[float]]:
-    """The time to the acknowledgement at half of the highest rate."""
+    """The time to the acknowledgement at half of the sustained rate."""
     cluster = bench.cluster()
 
     def at_half_rate() -> dict[str, float]:
         rate = throughput.produced(
             bench, size, bench.count(records), throughput.PARTITIONS, 'os',
-            '--acks', 'leader') / 2
+            '--acks', 'leader', '--duration', f'{HIGHEST_RATE_SECONDS}s') / 2
         topic = bench.topic()
         cluster.create(topic, throughput.PARTITIONS)
         os.sync()

@@ -94,7 +94,7 @@ ROWS = (
                'kafka'),
          _told("info: Kafka's p50", 'kafka p50', 'ms', 'kafka'))),
     Row('stalls', 'produce 1 KiB at half the highest rate for 60 s',
-        lambda bench: latency.stalls(bench, 1024, 1500000),
+        lambda bench: latency.stalls(bench, 1024, 15000000),
         (_bound('longest time to the ack ≤ 50 ms', 'longest', 'ms', 50),
          _told('info: p99', 'p99', 'ms'),
          _told('info: the rate', 'rate', '/s'))),
