@@ -45,7 +45,7 @@ struct Certificate {
   bool for_clients = false;
 };
 
-// Formats the begin or end of a certificate: "2030-05-01T12:00:00Z".
+// Formats not_before or not_after, for example "2030-05-01T12:00:00Z".
 std::string ValidityText(absl::Time time);
 
 // Returns all certificates of a file; at least one.
