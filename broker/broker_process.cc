@@ -38,6 +38,7 @@
 #include "metadata/config/address.h"
 #include "proto/types/error.h"
 #include "proto/types/status_macros.h"
+#include "storage/env/corrected_clock.h"
 #include "storage/env/http_server.h"
 #include "storage/env/loop_watch.h"
 #include "storage/env/metrics.h"
@@ -165,8 +166,7 @@ class RunningBroker final : public BrokerProcess {
             .board = &published_state_.metadata,
             .directory = directory_.get(),
             .health = &published_state_.health,
-            .disk = data_->disk(),
-            .clock = data_->clock_watch(),
+            .exchange = data_->heartbeats(),
             .services = BrokerServices::Names(),
             .on_refused = [this](const absl::Status& why) { End(why); },
             .on_registered =
@@ -452,7 +452,8 @@ class RunningBroker final : public BrokerProcess {
   env::LogLevels* const levels_;
 
   // In order of their dependencies.
-  env::SystemClock clock_;
+  env::SystemClock machine_clock_;
+  env::CorrectedClock clock_{&machine_clock_};
   env::PosixFileSystem files_;
   env::Registry registry_;
   PublishedState published_state_;

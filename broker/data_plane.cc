@@ -40,7 +40,14 @@ DataPlane::DataPlane(const Deps& deps)
               .clock = &clock_watch_,
               .network = deps.network,
               .reporter = deps.reporter,
-              .files = deps.files}),
+              .files = deps.files,
+              .boot_id = env::ReadBootId()}),
+      heartbeats_(
+          {.self = deps.self,
+           .table = &table_,
+           .clock = &clock_watch_,
+           .disk = &disk_,
+           .disk_wait = [files = deps.files] { return files->LongestWait(); }}),
       watch_({.self = deps.self,
               .control = deps.threads->control(),
               .workers = deps.threads->workers(),
@@ -57,7 +64,7 @@ DataPlane::DataPlane(const Deps& deps)
                         CompactorSettings settings =
                             CompactorSettingsOf(table_.image(), deps_.self);
                         settings.keep_tombstones =
-                            clock_watch_.Check().has_value();
+                            !clock_watch_.MayDeleteByAge();
                         return settings;
                       },
                   .secret = {env::RandomSeed(), env::RandomSeed()}}),

@@ -13,11 +13,12 @@
 #include "broker/access/produce_intake.h"
 #include "broker/broker_threads.h"
 #include "broker/disk_watch.h"
+#include "broker/replication/clock_watch.h"
 #include "broker/replication/compactor.h"
 #include "broker/replication/disk_guard.h"
+#include "broker/replication/heartbeat_exchange.h"
 #include "broker/replication/partition_table.h"
 #include "broker/replication/replication_metrics.h"
-#include "broker/replication/retention.h"
 #include "broker/service/open_streams.h"
 #include "broker/service/service_context.h"
 #include "broker/service/service_metrics.h"
@@ -26,9 +27,11 @@
 #include "client/serving/peer_memory_usage.h"
 #include "proto/types/ids.h"
 #include "storage/env/clock.h"
+#include "storage/env/corrected_clock.h"
 #include "storage/env/file.h"
 #include "storage/env/idle_memory_trimmer.h"
 #include "storage/env/metrics.h"
+#include "storage/env/posix_file.h"
 #include "storage/log/log_directory.h"
 
 namespace barnabas::broker {
@@ -38,7 +41,7 @@ class DataPlane {
   struct Deps {
     BrokerId self;
     std::string incarnation;
-    const env::Clock* clock = nullptr;
+    env::CorrectedClock* clock = nullptr;
     BrokerThreads* threads = nullptr;
     log::LogDirectory* directory = nullptr;
     rpc::HealthRegistry* health = nullptr;
@@ -48,7 +51,7 @@ class DataPlane {
     // For clusters whose brokers copy records to each other.
     ReplicaNetwork* network = nullptr;
     PartitionReporter* reporter = nullptr;
-    env::FileSystem* files = nullptr;
+    env::PosixFileSystem* files = nullptr;
   };
 
   explicit DataPlane(const Deps& deps);
@@ -59,6 +62,7 @@ class DataPlane {
   void SetGroups(GroupRouter* groups) { context_.groups = groups; }
   rpc::CallMetrics* calls() { return service_metrics_.calls(); }
   DiskGuard* disk() { return &disk_; }
+  HeartbeatExchange* heartbeats() { return &heartbeats_; }
   ClockWatch* clock_watch() { return &clock_watch_; }
 
   // Sends GoAway on all streams and waits up to `patience` until they have
@@ -82,6 +86,7 @@ class DataPlane {
   DiskGuard disk_;
   ClockWatch clock_watch_;
   PartitionTable table_;
+  HeartbeatExchange heartbeats_;
   DiskWatch watch_;
   Compactor compactor_;
   ProduceIntake intake_;

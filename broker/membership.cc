@@ -18,8 +18,6 @@
 namespace barnabas::broker {
 namespace {
 
-// Limits the size of heartbeats, because they are frequent.
-constexpr int32_t kOfflineTopicsMax = 100;
 // Less than the 5 s that producers wait, so that they learn the cause.
 constexpr absl::Duration kProducerIdTimeout = absl::Seconds(4);
 // Interval of heartbeats while the broker waits for the permission to stop.
@@ -95,6 +93,7 @@ void Membership::Start(std::vector<image::BrokerEndpoint> endpoints) {
     Follow();
     follower_->Start();
     link_->Start();
+    WatchExchange();
   });
 }
 
@@ -151,73 +150,53 @@ void Membership::ApplyNewestImage() {
 void Membership::Applied(LogIndex version, bool admitted) {
   if (version >= applied_version_) admission_.by_image = admitted;
   UpdateReadiness();
-  const HeartbeatContent before = NextHeartbeat();
+  const bool wanted_fence = WantsFence();
   applied_version_ = std::max(applied_version_, version);
-  // A caller that has created a topic may check the health of the cluster next.
-  // The result must then include partitions that could not be opened.
-  const size_t offline = deps_.table->Offline().size();
-  if (before.want_fence != NextHeartbeat().want_fence ||
-      offline != std::exchange(offline_partitions_, offline)) {
+  if (link_ == nullptr) return;
+  if (wanted_fence != WantsFence() || deps_.exchange->HasNews()) {
     link_->HeartbeatNow();
   }
+}
+
+bool Membership::WantsFence() const {
+  const std::optional<BrokerEpoch> registered = epoch();
+  // The registration is an entry of the metadata log, so a broker that has
+  // applied it has applied everything before it.
+  return !registered.has_value() ||
+         applied_version_.value() < registered->value();
+}
+
+void Membership::WatchExchange() {
+  if (link_ == nullptr) return;
+  UpdateReadiness();
+  if (deps_.exchange->HasNews()) link_->HeartbeatNow();
+  deps_.threads->membership()->After(HeartbeatExchange::kInterval,
+                                     [this] { WatchExchange(); });
 }
 
 HeartbeatContent Membership::NextHeartbeat() {
   HeartbeatContent content;
   content.applied = applied_version_;
-  const std::optional<BrokerEpoch> registered = epoch();
-  // The registration is an entry of the metadata log, so a broker that has
-  // applied it has applied everything before it.
-  content.want_fence =
-      !registered.has_value() || applied_version_.value() < registered->value();
+  content.want_fence = WantsFence();
   content.want_stop = departure_.wanted;
   const absl::StatusOr<env::FileSystem::Space> space = deps_.directory->Space();
   if (space.ok()) {
     content.disk_free_bytes = space->free_bytes;
     content.disk_used_bytes = space->total_bytes - space->free_bytes;
   }
-  content.faults = Faults();
+  deps_.exchange->Fill(content.frame);
+  if (deps_.certificate_fault != nullptr) {
+    content.frame.mutable_faults()->set_certificate(deps_.certificate_fault());
+  }
   content.unreachable = deps_.unreachable();
   return content;
-}
-
-internal::v1::BrokerFaults Membership::Faults() const {
-  internal::v1::BrokerFaults faults;
-  std::map<Uuid, std::vector<OfflinePartition>> by_topic;
-  for (OfflinePartition& partition : deps_.table->Offline()) {
-    by_topic[partition.key.topic].push_back(std::move(partition));
-  }
-  for (const auto& [topic, partitions] : by_topic) {
-    if (faults.offline_size() == kOfflineTopicsMax) {
-      faults.set_unlisted_topics(static_cast<int32_t>(by_topic.size()) -
-                                 kOfflineTopicsMax);
-      break;
-    }
-    internal::v1::OfflinePartitions* entry = faults.add_offline();
-    entry->set_topic_id(topic.ToString());
-    entry->set_cause(std::string(partitions.front().why.message()));
-    entry->set_hint(HintOf(partitions.front().why));
-    for (const OfflinePartition& partition : partitions) {
-      entry->add_partitions(partition.key.partition.value());
-    }
-    std::sort(entry->mutable_partitions()->begin(),
-              entry->mutable_partitions()->end());
-  }
-  faults.set_disk_full(deps_.disk->facts().full);
-  if (const auto suspension = deps_.clock->Check()) {
-    faults.set_clock_step_ms(absl::ToInt64Milliseconds(suspension->step));
-    faults.set_suspended_ms(absl::ToInt64Milliseconds(suspension->left));
-  }
-  if (deps_.certificate_fault != nullptr) {
-    faults.set_certificate(deps_.certificate_fault());
-  }
-  return faults;
 }
 
 void Membership::OnRegistered(BrokerEpoch epoch) {
   LOG(INFO) << "Registered with epoch " << epoch << "; metadata is applied up "
             << "to version " << applied_version_;
   deps_.on_registered(epoch);
+  deps_.exchange->OnRegistered();
   catch_up_.OnRegistered(epoch);
   ApplyNewestImage();
 }
@@ -226,18 +205,7 @@ void Membership::OnReply(const HeartbeatReply& reply) {
   if (reply.may_stop && departure_.allowed) {
     std::exchange(departure_.allowed, nullptr)();
   }
-  for (const internal::v1::YieldLeadership& yield : reply.yields) {
-    const std::optional<Uuid> topic = Uuid::Parse(yield.topic_id());
-    const std::shared_ptr<Partition> partition =
-        topic.has_value()
-            ? deps_.table->Find({*topic, PartitionIndex(yield.partition())})
-            : nullptr;
-    if (partition == nullptr) continue;
-    partition->loop()->PostAlways([partition, yield] {
-      partition->Yield(LeaderEpoch(yield.leader_epoch()),
-                       BrokerId(yield.successor()));
-    });
-  }
+  deps_.exchange->OnReply(reply.frame);
   admission_.by_reply = !reply.fenced;
   UpdateReadiness();
   // The next reply may contain further partitions to hand over, or the
@@ -254,15 +222,20 @@ void Membership::OnReply(const HeartbeatReply& reply) {
 // The broker must lead the partitions that it gets with this entry before it
 // reports that it is ready.
 void Membership::UpdateReadiness() {
-  const bool serving = admission_.by_reply && admission_.by_image;
-  if (serving == admission_.serving) return;
-  admission_.serving = serving;
-  LOG(INFO) << (serving ? "The controller has unfenced this broker"
-                        : "The controller has fenced this broker");
+  const bool admitted = admission_.by_reply && admission_.by_image;
+  const std::string error =
+      admitted ? deps_.exchange->ReadinessError() : kFencedError;
+  if (error == admission_.error) return;
+  admission_.error = error;
+  const bool serving = error.empty();
+  LOG_IF(INFO, serving) << "The controller has unfenced this broker";
+  LOG_IF(INFO, !admitted) << "The controller has fenced this broker";
+  LOG_IF(WARNING, admitted && !serving)
+      << "This broker is not ready: " << error;
   for (const std::string& service : deps_.services) {
     deps_.health->SetService(service, serving);
   }
-  deps_.health->SetReady(serving, "fenced by the controller");
+  deps_.health->SetReady(serving, error);
   if (serving) deps_.health->SetStarted();
 }
 

@@ -31,9 +31,8 @@
 #include "broker/cluster/metadata_follower.h"
 #include "broker/cluster/producer_id_block.h"
 #include "broker/cluster/startup_image_gate.h"
-#include "broker/replication/disk_guard.h"
+#include "broker/replication/heartbeat_exchange.h"
 #include "broker/replication/partition_table.h"
-#include "broker/replication/retention.h"
 #include "broker/service/applied_metadata.h"
 #include "broker/service/metadata_notifier.h"
 #include "client/rpc/channel_pool.h"
@@ -57,8 +56,7 @@ class Membership final : public ControllerLinkEvents {
     MetadataNotifier* board = nullptr;
     log::LogDirectory* directory = nullptr;
     rpc::HealthRegistry* health = nullptr;
-    const DiskGuard* disk = nullptr;
-    ClockWatch* clock = nullptr;
+    HeartbeatExchange* exchange = nullptr;
     // Services that are available when the broker serves requests.
     std::vector<std::string> services;
     std::function<void(const absl::Status&)> on_refused;
@@ -100,6 +98,8 @@ class Membership final : public ControllerLinkEvents {
   void OnRefused(const absl::Status& status) override;
 
  private:
+  static constexpr char kFencedError[] = "fenced by the controller";
+
   // State of a controlled stop.
   struct StopRequest {
     bool wanted = false;
@@ -118,8 +118,9 @@ class Membership final : public ControllerLinkEvents {
   void UpdateReadiness();
   // Requests the stop and waits for the permission.
   bool AwaitPermission(absl::Duration patience);
-  // The problems of this broker that `cluster health` reports.
-  internal::v1::BrokerFaults Faults() const;
+  bool WantsFence() const;
+  // Runs periodically, also while no controller answers.
+  void WatchExchange();
 
   const v1::BrokerNodeConfig config_;
   const Uuid incarnation_;
@@ -138,8 +139,6 @@ class Membership final : public ControllerLinkEvents {
   bool first_start_stored_ = false;
   StartupImageGate catch_up_;
   LogIndex applied_version_{-1};
-  // Number of offline partitions after the last image was applied.
-  size_t offline_partitions_ = 0;
   StopRequest departure_;
   std::optional<BrokerEpoch> last_epoch_;
   // Whether the broker serves requests. Both the controller and the applied
@@ -147,7 +146,8 @@ class Membership final : public ControllerLinkEvents {
   struct ReadinessInputs {
     bool by_reply = false;
     bool by_image = false;
-    bool serving = false;
+    // Why the broker does not serve; empty if it does.
+    std::string error = kFencedError;
   };
   ReadinessInputs admission_;
 };

@@ -179,6 +179,7 @@ void SessionStream::WriteHeartbeat() {
   HeartbeatContent content = deps_.events->NextHeartbeat();
   internal::v1::BrokerSessionRequest request;
   internal::v1::BrokerHeartbeat* frame = request.mutable_heartbeat();
+  *frame = std::move(content.frame);
   frame->set_broker_epoch(epoch_);
   frame->set_applied_offset(content.applied.value());
   frame->set_want_fence(content.want_fence);
@@ -189,9 +190,7 @@ void SessionStream::WriteHeartbeat() {
   for (const BrokerId broker : content.unreachable) {
     frame->add_unreachable_brokers(broker.value());
   }
-  if (content.faults.ByteSizeLong() > 0) {
-    *frame->mutable_faults() = std::move(content.faults);
-  }
+  if (frame->faults().ByteSizeLong() == 0) frame->clear_faults();
   stream_->Write(rpc::WriteMessage(request));
 }
 
@@ -217,8 +216,7 @@ void SessionStream::OnMessage(grpc::ByteBuffer message) {
       reply.fenced = response.reply().fenced();
       reply.caught_up = response.reply().caught_up();
       reply.may_stop = response.reply().may_stop();
-      reply.yields.assign(response.reply().yields().begin(),
-                          response.reply().yields().end());
+      reply.frame = response.reply();
       reply.remaining = response.reply().remaining();
       return deps_.events->OnReply(reply);
     }

@@ -41,7 +41,8 @@ struct HeartbeatContent {
   bool want_stop = false;
   int64_t disk_used_bytes = 0;
   int64_t disk_free_bytes = 0;
-  internal::v1::BrokerFaults faults;
+  // The fields of the heartbeat that have no member here.
+  internal::v1::BrokerHeartbeat frame;
   // Leaders from which this broker should copy, but that it cannot reach.
   std::vector<BrokerId> unreachable;
 };
@@ -52,10 +53,10 @@ struct HeartbeatReply {
   bool caught_up = false;
   // The broker leads no partition and may stop.
   bool may_stop = false;
-  // Partitions whose leadership the broker shall hand over.
-  std::vector<internal::v1::YieldLeadership> yields;
   // Number of partitions that it leads and that other replicas may lead soon.
   int32_t remaining = 0;
+  // The complete response.
+  internal::v1::BrokerHeartbeatReply frame;
 };
 
 // The owner of a link. Called on its loop.

@@ -211,7 +211,7 @@ void Shard::BeginRound() {
   const group::Instant now = Now();
   group::GroupCore::Metadata metadata = *deps_.metadata;
   // After the wall clock was set, all offsets may look old.
-  if (deps_.clock != nullptr && deps_.clock->Check().has_value())
+  if (deps_.clock != nullptr && !deps_.clock->MayDeleteByAge())
     metadata.retention_ms.reset();
   auto plan = core_->Plan(metadata, now);
   if (!plan.ok()) return OnReadFailed(plan.status());

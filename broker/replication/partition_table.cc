@@ -636,7 +636,7 @@ void PartitionTable::Retain(Partition* partition,
 void PartitionTable::StartRetention() {
   deps_.control->After(kRetentionInterval, [this] {
     std::optional<int64_t> now_ms = deps_.control->clock().WallMs();
-    if (deps_.clock != nullptr && deps_.clock->Check().has_value()) {
+    if (deps_.clock != nullptr && !deps_.clock->MayDeleteByAge()) {
       now_ms.reset();
     }
     for (const std::shared_ptr<Partition>& partition : All()) {

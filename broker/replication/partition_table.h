@@ -37,13 +37,13 @@
 #include "absl/status/status.h"
 #include "absl/synchronization/mutex.h"
 #include "absl/time/time.h"
+#include "broker/replication/clock_watch.h"
 #include "broker/replication/disk_guard.h"
 #include "broker/replication/high_watermark_file.h"
 #include "broker/replication/partition.h"
 #include "broker/replication/partition_settings.h"
 #include "broker/replication/replica_repair.h"
 #include "broker/replication/replication_metrics.h"
-#include "broker/replication/retention.h"
 #include "metadata/image/cluster_image.h"
 #include "proto/types/topic_partition.h"
 #include "storage/env/event_loop.h"
@@ -103,6 +103,8 @@ class PartitionTable {
     PartitionReporter* reporter = nullptr;
     // For the high watermarks. May be null.
     env::FileSystem* files = nullptr;
+    // Changes whenever the machine starts. May be empty.
+    std::string boot_id = "";
   };
 
   explicit PartitionTable(Deps deps);

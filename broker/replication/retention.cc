@@ -4,6 +4,7 @@
 
 #include "absl/status/status.h"
 #include "absl/strings/str_cat.h"
+#include "absl/time/time.h"
 #include "proto/types/error.h"
 
 namespace barnabas::broker {
@@ -45,34 +46,6 @@ std::string Explain(const log::RetentionOutcome& outcome,
                     settings.retention_bytes, ")");
   }
   return text;
-}
-
-ClockWatch::ClockWatch(const env::Clock* clock)
-    : clock_(clock), difference_(Difference()) {}
-
-absl::Duration ClockWatch::Difference() const {
-  // Retention compares timestamps with this wall-clock time, so a step shows
-  // here first.
-  return absl::Milliseconds(clock_->WallMs()) - clock_->Monotonic();
-}
-
-std::optional<ClockWatch::Suspension> ClockWatch::Check() {
-  const absl::Duration difference = Difference();
-  const absl::Duration now = clock_->Monotonic();
-  absl::MutexLock lock(&mutex_);
-  const absl::Duration step = difference - difference_;
-  if (absl::AbsDuration(step) >= kStepMin) {
-    difference_ = difference;
-    step_ = step;
-    until_ = now + kSuspension;
-    LOG(WARNING) << "The clock of this machine was set "
-                 << (step > absl::ZeroDuration() ? "ahead" : "back") << " by "
-                 << absl::AbsDuration(step) << ". No records are deleted by "
-                 << "age for " << kSuspension;
-  }
-  if (until_.has_value() && now >= *until_) until_.reset();
-  if (!until_.has_value()) return std::nullopt;
-  return Suspension{step_, *until_ - now};
 }
 
 }  // namespace barnabas::broker

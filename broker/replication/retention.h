@@ -15,13 +15,9 @@
 #include <optional>
 #include <string>
 
-#include "absl/base/thread_annotations.h"
 #include "absl/status/statusor.h"
-#include "absl/synchronization/mutex.h"
-#include "absl/time/time.h"
 #include "broker/replication/partition_settings.h"
 #include "proto/types/offsets.h"
-#include "storage/env/clock.h"
 #include "storage/log/partition_log.h"
 
 namespace barnabas::broker {
@@ -35,43 +31,6 @@ absl::StatusOr<log::RetentionOutcome> ApplyRetention(
 // segments of 9 bytes: 2 segments by age (...)".
 std::string Explain(const log::RetentionOutcome& outcome,
                     const PartitionSettings& settings);
-
-// ClockWatch: suspends deletion by age after the wall clock was set.
-//
-// If the clock is set ahead, all records suddenly look old. Only a step changes
-// the difference between wall-clock and monotonic time; time synchronization
-// that adjusts the clock gradually changes both. After a step of at least
-// kStepMin, deletion by age is suspended for kSuspension, so that an operator
-// can correct the clock. Thread-safe.
-class ClockWatch {
- public:
-  static constexpr absl::Duration kStepMin = absl::Minutes(1);
-  static constexpr absl::Duration kSuspension = absl::Hours(24);
-
-  struct Suspension {
-    // Positive if the clock was set ahead.
-    absl::Duration step;
-    absl::Duration left;
-
-    bool operator==(const Suspension&) const = default;
-  };
-
-  explicit ClockWatch(const env::Clock* clock);
-
-  // Compares the clocks. Returns nullopt if records may be deleted by age.
-  std::optional<Suspension> Check() ABSL_LOCKS_EXCLUDED(mutex_);
-
- private:
-  absl::Duration Difference() const;
-
-  const env::Clock* const clock_;
-
-  absl::Mutex mutex_;
-  absl::Duration difference_ ABSL_GUARDED_BY(mutex_);
-  // The last step, and the monotonic time until which it suspends deletion.
-  absl::Duration step_ ABSL_GUARDED_BY(mutex_);
-  std::optional<absl::Duration> until_ ABSL_GUARDED_BY(mutex_);
-};
 
 }  // namespace barnabas::broker
 

@@ -262,6 +262,9 @@ void ActiveController::On(const SessionClosed& event, const Instant& now,
   }
 }
 
+void ActiveController::On(const VoterClock& event, const Instant& now,
+                          Effects& effects) {}
+
 void ActiveController::On(const Tick& event, const Instant& now,
                           Effects& effects) {}
 

@@ -108,6 +108,7 @@ class ActiveController {
   void On(const SessionRegister& event, const Instant& now, Effects& effects);
   void On(const SessionHeartbeat& event, const Instant& now, Effects& effects);
   void On(const SessionClosed& event, const Instant& now, Effects& effects);
+  void On(const VoterClock& event, const Instant& now, Effects& effects);
   void On(const Tick& event, const Instant& now, Effects& effects);
 
   // Returns NOT_CONTROLLER with the address of the leader.

@@ -88,11 +88,17 @@ struct SessionClosed {
   Evidence evidence = Evidence::kStreamEnded;
 };
 
+// Another controller has sent the time of its wall clock just now.
+struct VoterClock {
+  NodeId voter;
+  int64_t wall_ms = 0;
+};
+
 struct Tick {};
 
 using Event = std::variant<GainedLeadership, LostLeadership, SnapshotLoaded,
                            Committed, Request, SessionRegister,
-                           SessionHeartbeat, SessionClosed, Tick>;
+                           SessionHeartbeat, SessionClosed, VoterClock, Tick>;
 
 }  // namespace barnabas::active
 

@@ -44,6 +44,10 @@ bool Replicates(const ClusterImage& image) {
   return LevelOf(image, kMetadataFeature) >= kReplicationLevel;
 }
 
+bool ComparesLogs(const ClusterImage& image) {
+  return LevelOf(image, kMetadataFeature) >= kLogComparisonLevel;
+}
+
 FeatureRanges RangesFrom(const FeatureRangeList& list) {
   FeatureRanges ranges;
   for (const internal::v1::FeatureRange& range : list) {

@@ -13,6 +13,8 @@
 //                 this level
 //              5: no further records. Every broker can coordinate consumer
 //                 groups
+//              6: leaders are elected by comparing logs, and the metadata
+//                 records trims and losses of records
 //
 // A feature has level 1 until it is raised, and a node that lists no features
 // supports level 1.
@@ -39,8 +41,10 @@ inline constexpr int32_t kDrainingLevel = 2;
 inline constexpr int32_t kReplicationLevel = 3;
 // The level that consumer groups require.
 inline constexpr int32_t kGroupsLevel = 5;
+// The level that elections by comparing logs require.
+inline constexpr int32_t kLogComparisonLevel = 6;
 // The level of new clusters, and the highest one.
-inline constexpr int32_t kReleasedLevel = 5;
+inline constexpr int32_t kReleasedLevel = 6;
 
 using FeatureRanges = std::vector<FeatureRange>;
 using FeatureRangeList =
@@ -56,6 +60,8 @@ absl::Status CheckUnderstood(std::string_view name, int32_t level);
 int32_t LevelOf(const ClusterImage& image, std::string_view name);
 // Whether brokers copy records to each other.
 bool Replicates(const ClusterImage& image);
+// Whether partitions without a leader get one by a comparison of their logs.
+bool ComparesLogs(const ClusterImage& image);
 
 FeatureRanges RangesFrom(const FeatureRangeList& list);
 void WriteRanges(const FeatureRanges& ranges, FeatureRangeList& list);

@@ -279,6 +279,10 @@ absl::Status Replay(const internal::v1::PartitionRecord& record,
   partition.adding = ReadBrokers(record.adding());
   partition.removing = ReadBrokers(record.removing());
   partition.synced = record.synced();
+  partition.unproven = record.unproven();
+  partition.log_start = Offset(record.log_start());
+  partition.compared_epoch = LeaderEpoch(record.compared_epoch());
+  partition.loss = RecordLoss::From(record.loss());
   RETURN_IF_ERROR(CheckShape(partition, where));
   TopicState& topic = state.ChangeTopic(id);
   topic.version = offset;
@@ -310,6 +314,12 @@ absl::Status Replay(const internal::v1::PartitionChangeRecord& record,
     partition.removing = ReadBrokers(record.removing());
   }
   if (record.has_synced()) partition.synced = record.synced();
+  if (record.has_unproven()) partition.unproven = record.unproven();
+  if (record.has_log_start()) partition.log_start = Offset(record.log_start());
+  if (record.has_compared_epoch()) {
+    partition.compared_epoch = LeaderEpoch(record.compared_epoch());
+  }
+  if (record.has_loss()) partition.loss = RecordLoss::From(record.loss());
   if (record.has_leader()) {
     partition.leader = BrokerId(record.leader());
     partition.leader_epoch = partition.leader_epoch.Next();

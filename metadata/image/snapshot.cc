@@ -126,6 +126,11 @@ void AddTopic(const TopicState& topic, Entries& entries) {
       partition->add_removing(broker.value());
     }
     partition->set_synced(state.synced);
+    partition->set_unproven(state.unproven);
+    partition->set_log_start(state.log_start.value());
+    partition->set_compared_epoch(state.compared_epoch.value());
+    if (state.loss != RecordLoss())
+      state.loss.WriteTo(partition->mutable_loss());
     partition->set_leader(state.leader.value());
     partition->set_leader_epoch(state.leader_epoch.value());
     partition->set_partition_epoch(state.partition_epoch.value());

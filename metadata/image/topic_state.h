@@ -6,14 +6,38 @@
 #ifndef BARNABAS_METADATA_IMAGE_TOPIC_STATE_H_
 #define BARNABAS_METADATA_IMAGE_TOPIC_STATE_H_
 
+#include <cstdint>
 #include <string>
 #include <vector>
 
+#include "barnabas/internal/v1/cluster_record.pb.h"
 #include "proto/types/ids.h"
 #include "proto/types/offsets.h"
 #include "proto/types/uuid.h"
 
 namespace barnabas::image {
+
+// An election whose leader may lack committed records; see RecordLoss in
+// cluster_record.proto. The epoch is 0 if there was none.
+struct RecordLoss {
+  using Cause = internal::v1::RecordLoss::Cause;
+
+  LeaderEpoch epoch{0};
+  Cause cause = internal::v1::RecordLoss::CAUSE_UNSPECIFIED;
+  int64_t time_ms = 0;
+
+  bool operator==(const RecordLoss&) const = default;
+
+  static RecordLoss From(const internal::v1::RecordLoss& record) {
+    return {LeaderEpoch(record.leader_epoch()), record.cause(),
+            record.time_ms()};
+  }
+  void WriteTo(internal::v1::RecordLoss* record) const {
+    record->set_leader_epoch(epoch.value());
+    record->set_cause(cause);
+    record->set_time_ms(time_ms);
+  }
+};
 
 struct PartitionState {
   // The first replica is the preferred leader.
@@ -31,6 +55,14 @@ struct PartitionState {
   std::vector<BrokerId> removing;
   // Every committed record is on the disks of all in-sync replicas.
   bool synced = false;
+  // The in-sync and eligible replicas may lack committed records, so the next
+  // election treats all replicas alike.
+  bool unproven = false;
+  // The last leader epoch that began with a comparison of logs, or 0.
+  LeaderEpoch compared_epoch{0};
+  // A user has trimmed the records below this offset.
+  Offset log_start{0};
+  RecordLoss loss;
 
   bool operator==(const PartitionState&) const = default;
   bool HasLeader() const { return leader != kNoBroker; }

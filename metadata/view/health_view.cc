@@ -252,6 +252,12 @@ void AddFaults(const image::ClusterImage& image, const BrokerHealth& broker,
         "check the log of this broker", findings);
   }
   AddCertificate(subject, faults.certificate(), findings);
+  for (const internal::v1::BrokerFinding& finding : faults.findings()) {
+    Add(static_cast<v1::HealthLevel>(finding.level()),
+        static_cast<v1::HealthKind>(finding.kind()),
+        finding.subject().empty() ? subject : finding.subject(),
+        finding.message(), finding.hint(), findings);
+  }
   if (faults.disk_full()) {
     Add(v1::HEALTH_LEVEL_CRITICAL, v1::HEALTH_KIND_DISK_FULL, subject,
         "the disk is full: produce requests are refused",

@@ -77,10 +77,12 @@ absl::StatusOr<Descriptor> OpenDescriptor(const std::string& path, int flags) {
 class PosixFile final : public File {
  public:
   PosixFile(Descriptor fd, std::string path,
-            std::shared_ptr<absl::Mutex> write_back)
+            std::shared_ptr<absl::Mutex> write_back,
+            std::shared_ptr<PendingWrites> pending)
       : fd_(std::move(fd)),
         path_(std::move(path)),
-        write_back_(std::move(write_back)) {}
+        write_back_(std::move(write_back)),
+        pending_(std::move(pending)) {}
 
   absl::StatusOr<size_t> ReadAt(int64_t position, size_t size,
                                 char* buffer) const override {
@@ -99,6 +101,7 @@ class PosixFile final : public File {
 
   absl::Status WriteAt(int64_t position,
                        absl::Span<const std::string_view> parts) override {
+    const PendingWrites::Guard pending(pending_.get());
     size_t next = 0;
     // Number of bytes of parts[next] that are already written.
     size_t skip = 0;
@@ -132,6 +135,7 @@ class PosixFile final : public File {
   }
 
   absl::Status Sync() override {
+    const PendingWrites::Guard pending(pending_.get());
     if (Uninterrupted([&] { return fdatasync(fd_.get()); }) != 0) {
       return PosixError(errno, "sync", path_);
     }
@@ -143,6 +147,7 @@ class PosixFile final : public File {
     const int64_t end = size + kWriteBackExtraMax;
     while (written_back_ + kWriteBackPiece <= std::min(size, end)) {
       absl::MutexLock lock(write_back_.get());
+      const PendingWrites::Guard pending(pending_.get());
       const int result = Uninterrupted([&] {
         return sync_file_range(fd_.get(), written_back_, kWriteBackPiece,
                                SYNC_FILE_RANGE_WAIT_BEFORE |
@@ -158,6 +163,7 @@ class PosixFile final : public File {
   }
 
   absl::Status Truncate(int64_t size) override {
+    const PendingWrites::Guard pending(pending_.get());
     if (size < written_back_) written_back_ = 0;
     if (Uninterrupted([&] { return ftruncate(fd_.get(), size); }) != 0) {
       return PosixError(errno, "truncate", path_);
@@ -167,6 +173,7 @@ class PosixFile final : public File {
 
   absl::Status Allocate(int64_t size) override {
     if (size <= 0) return absl::OkStatus();
+    const PendingWrites::Guard pending(pending_.get());
     const int result = Uninterrupted(
         [&] { return fallocate(fd_.get(), FALLOC_FL_KEEP_SIZE, 0, size); });
     if (result == 0 || errno == EOPNOTSUPP || errno == ENOSYS) {
@@ -207,6 +214,7 @@ class PosixFile final : public File {
   const Descriptor fd_;
   const std::string path_;
   const std::shared_ptr<absl::Mutex> write_back_;
+  const std::shared_ptr<PendingWrites> pending_;
   // Where WriteBack continues. Sync does not depend on it.
   std::atomic<int64_t> written_back_ = 0;
 };
@@ -275,6 +283,16 @@ absl::Status PosixError(int error, std::string_view operation,
   }
 }
 
+std::string ReadBootId() {
+  const absl::StatusOr<Descriptor> file =
+      OpenDescriptor("/proc/sys/kernel/random/boot_id", O_RDONLY);
+  if (!file.ok()) return "";
+  // The text of a UUID, without the line break.
+  char text[36];
+  const ssize_t got = read(file->get(), text, sizeof(text));
+  return got == sizeof(text) ? std::string(text, sizeof(text)) : "";
+}
+
 absl::Status CheckSpareDescriptors() {
   rlimit limit{};
   if (getrlimit(RLIMIT_NOFILE, &limit) != 0) return absl::OkStatus();
@@ -296,7 +314,8 @@ absl::Status CheckSpareDescriptors() {
 absl::StatusOr<std::unique_ptr<File>> PosixFileSystem::Open(
     const std::string& path, OpenMode mode) {
   ASSIGN_OR_RETURN(Descriptor fd, OpenDescriptor(path, FlagsOf(mode)));
-  return std::make_unique<PosixFile>(std::move(fd), path, write_back_);
+  return std::make_unique<PosixFile>(std::move(fd), path, write_back_,
+                                     pending_);
 }
 
 absl::Status PosixFileSystem::CreateDirectory(const std::string& path) {
@@ -321,6 +340,7 @@ absl::Status PosixFileSystem::RemoveDirectory(const std::string& path) {
 
 absl::Status PosixFileSystem::Rename(const std::string& from,
                                      const std::string& to) {
+  const PendingWrites::Guard pending(pending_.get());
   if (rename(from.c_str(), to.c_str()) != 0) {
     return PosixError(errno, "rename to " + to, from);
   }
@@ -328,6 +348,7 @@ absl::Status PosixFileSystem::Rename(const std::string& from,
 }
 
 absl::Status PosixFileSystem::SyncDirectory(const std::string& path) {
+  const PendingWrites::Guard pending(pending_.get());
   ASSIGN_OR_RETURN(const Descriptor fd,
                    OpenDescriptor(path, O_RDONLY | O_DIRECTORY));
   if (Uninterrupted([&] { return fsync(fd.get()); }) != 0) {

@@ -185,6 +185,33 @@ absl::StatusOr<RetentionOutcome> SegmentedLog::AdvanceStart(
   return outcome;
 }
 
+absl::StatusOr<Offset> SegmentedLog::ExpiredEnd(const KeptRange& kept,
+                                                Offset wanted) const {
+  const SegmentList segments = Segments();
+  const RetentionOutcome whole = PlanRetention(segments, kept);
+  const Offset end = std::max(whole.end, facts().log_start);
+  if (end >= wanted) return wanted;
+  // Replicas begin their segments at different offsets.
+  const Segment& segment = *segments[FindSegment(segments, end)];
+  const Offset inside = std::min(wanted, segment.next());
+  if (inside <= end) return end;
+  if (kept.bytes_max.has_value()) {
+    ASSIGN_OR_RETURN(const int64_t position, segment.Locate(inside));
+    const int64_t left = SizeOf(segments) - whole.bytes - position;
+    if (left >= *kept.bytes_max) return inside;
+  }
+  if (!kept.oldest_ms.has_value()) return end;
+  if (segment.NewestMs() < *kept.oldest_ms) return inside;
+  if (segment.NewestMs() != segment.index().max().timestamp_ms ||
+      segment.age().untimed) {
+    return end;
+  }
+  ASSIGN_OR_RETURN(const std::optional<TimeMatch> first_kept,
+                   FindTime(*kept.oldest_ms));
+  return first_kept.has_value() ? std::clamp(first_kept->offset, end, inside)
+                                : inside;
+}
+
 // After any error except a full disk, the new file may or may not exist, so the
 // log fails.
 absl::Status SegmentedLog::RecordStart(Offset offset) {

@@ -196,6 +196,11 @@ class PartitionLog {
   virtual absl::StatusOr<RetentionOutcome> AdvanceStart(const KeptRange& kept,
                                                         Offset limit) = 0;
 
+  // Returns the highest offset up to `wanted` below which `kept` keeps no
+  // record, also inside a segment. Only the writer may call it.
+  virtual absl::StatusOr<Offset> ExpiredEnd(const KeptRange& kept,
+                                            Offset wanted) const = 0;
+
   // Removes everything. The log begins again, empty, at `offset`, which may be
   // below its present start. Durable on return.
   virtual absl::Status Restart(Offset offset, Offset tombstone_floor) = 0;

@@ -54,6 +54,8 @@ class SegmentedLog : public PartitionLog, private LogMaintenance {
   absl::Status AdvanceStart(Offset offset) override;
   absl::StatusOr<RetentionOutcome> AdvanceStart(const KeptRange& kept,
                                                 Offset limit) override;
+  absl::StatusOr<Offset> ExpiredEnd(const KeptRange& kept,
+                                    Offset wanted) const override;
   absl::Status Restart(Offset offset, Offset tombstone_floor) override;
   std::optional<std::pair<LeaderEpoch, Offset>> EndOfEpoch(
       LeaderEpoch epoch) const override {

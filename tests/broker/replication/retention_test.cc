@@ -155,26 +155,6 @@ TEST_F(RetentionTest, ALateRecordWithoutATimestampKeepsItsSegment) {
   EXPECT_EQ(StartAfter(kBegin + 9001), Offset(2));
 }
 
-TEST(ClockWatchTest, AStepOfTheClockSuspendsDeletionByAgeForADay) {
-  support::FakeClock clock;
-  ClockWatch watch(&clock);
-  EXPECT_EQ(watch.Check(), std::nullopt);
-  clock.Advance(absl::Hours(100));
-  EXPECT_EQ(watch.Check(), std::nullopt) << "time passes";
-  clock.JumpWall(absl::Seconds(59));
-  EXPECT_EQ(watch.Check(), std::nullopt);
-  clock.JumpWall(absl::Hours(1000));
-  ASSERT_NE(watch.Check(), std::nullopt);
-  EXPECT_EQ(watch.Check()->step, absl::Hours(1000) + absl::Seconds(59));
-  EXPECT_EQ(watch.Check()->left, absl::Hours(24));
-  clock.Advance(absl::Hours(23));
-  EXPECT_EQ(watch.Check()->left, absl::Hours(1));
-  clock.JumpWall(-absl::Hours(1000));
-  EXPECT_EQ(watch.Check()->left, absl::Hours(24)) << "another step";
-  clock.Advance(absl::Hours(24));
-  EXPECT_EQ(watch.Check(), std::nullopt);
-}
-
 TEST_F(RetentionTest, NothingBeyondTheHighWatermarkGoes) {
   settings_.retention_bytes = 0;
   EXPECT_EQ(StartAfter(kBegin, Offset(3)), Offset(3));
