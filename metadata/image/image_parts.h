@@ -12,6 +12,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -50,6 +51,23 @@ struct SettingsState {
   std::shared_ptr<const SettingMap> values;
 };
 
+// The entries of one active controller in one term (history.h).
+struct Span {
+  LogIndex begin;
+  // The last entry that changed something.
+  LogIndex last;
+  uint64_t id = 0;
+};
+
+struct History {
+  // The spans before the current one, oldest first. May be null.
+  std::shared_ptr<const std::vector<Span>> earlier;
+  // Absent after a snapshot of a program that keeps no history.
+  std::optional<Span> current;
+  // The offset at which the last `quorum recover` began the log, or 0.
+  LogIndex recovered_at{0};
+};
+
 using TopicLink = std::shared_ptr<const TopicState>;
 using BrokerLink = std::shared_ptr<const BrokerState>;
 using HostedLink = std::shared_ptr<const std::vector<PartitionIndex>>;
@@ -59,6 +77,7 @@ struct ImageParts {
   int64_t time_ms = 0;
   Uuid cluster_id;
   Uuid first_start_id;
+  History history;
   int32_t format_version = 0;
   std::vector<VoterState> voters;
   NodeId active_controller = kNoController;
