@@ -39,6 +39,13 @@ class File {
   virtual absl::StatusOr<size_t> ReadAt(int64_t position, size_t size,
                                         char* buffer) const = 0;
 
+  // Like ReadAt, but reads from the disk and neither adds pages to the page
+  // cache nor removes any. It equals ReadAt on file systems that cannot do so.
+  virtual absl::StatusOr<size_t> ReadUncachedAt(int64_t position, size_t size,
+                                                char* buffer) const {
+    return ReadAt(position, size, buffer);
+  }
+
   // Writes all `parts` in order, starting at `position`. After an error, any
   // prefix may have been written.
   virtual absl::Status WriteAt(int64_t position,

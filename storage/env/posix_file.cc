@@ -16,7 +16,9 @@
 #include <cerrno>
 #include <climits>
 #include <cstdio>
+#include <cstdlib>
 #include <cstring>
+#include <memory>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -33,6 +35,9 @@ constexpr int64_t kWriteBackPiece = 4 * kMiB;
 // WriteBack also writes what is appended meanwhile, up to this amount, so that
 // it ends if the disk is slower than the writer.
 constexpr int64_t kWriteBackExtraMax = 64 * kMiB;
+// Direct reads need positions, sizes and memory that are multiples of the block
+// size of the disk.
+constexpr size_t kDirectAlignment = 4 * kKiB;
 constexpr mode_t kFileMode = 0640;
 constexpr mode_t kDirectoryMode = 0750;
 // CheckSpareDescriptors requires that one in so many descriptors is free, but
@@ -97,6 +102,37 @@ class PosixFile final : public File {
       done += static_cast<size_t>(got);
     }
     return done;
+  }
+
+  absl::StatusOr<size_t> ReadUncachedAt(int64_t position, size_t size,
+                                        char* buffer) const override {
+    // The file may have another name by now, or none.
+    const absl::StatusOr<Descriptor> direct = OpenDescriptor(
+        absl::StrCat("/proc/self/fd/", fd_.get()), O_RDONLY | O_DIRECT);
+    if (!direct.ok() || size == 0) return ReadAt(position, size, buffer);
+    const size_t skip = static_cast<size_t>(position) % kDirectAlignment;
+    const size_t wanted = (skip + size + kDirectAlignment - 1) /
+                          kDirectAlignment * kDirectAlignment;
+    const std::unique_ptr<char, decltype(&std::free)> blocks(
+        static_cast<char*>(std::aligned_alloc(kDirectAlignment, wanted)),
+        &std::free);
+    if (blocks == nullptr) return PosixError(ENOMEM, "read", path_);
+    const int64_t begin = position - static_cast<int64_t>(skip);
+    size_t done = 0;
+    // An incomplete block is the end of the file.
+    while (done < wanted && done % kDirectAlignment == 0) {
+      const ssize_t got = Uninterrupted([&] {
+        return pread(direct->get(), blocks.get() + done, wanted - done,
+                     begin + static_cast<int64_t>(done));
+      });
+      if (got < 0 && errno == EINVAL) return ReadAt(position, size, buffer);
+      if (got < 0) return PosixError(errno, "read", path_);
+      if (got == 0) break;
+      done += static_cast<size_t>(got);
+    }
+    const size_t result = std::min(size, done - std::min(done, skip));
+    std::memcpy(buffer, blocks.get() + skip, result);
+    return result;
   }
 
   absl::Status WriteAt(int64_t position,

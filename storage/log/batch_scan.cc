@@ -7,20 +7,18 @@
 #include "proto/types/error.h"
 #include "proto/types/status_macros.h"
 #include "proto/types/text.h"
-#include "proto/types/units.h"
 #include "storage/log/batch_walk.h"
 #include "storage/record/crc32c.h"
 
 namespace barnabas::log {
-namespace {
-
-constexpr size_t kChunk = 512 * kKiB;
-
-}  // namespace
 
 BatchScan::BatchScan(std::shared_ptr<const env::File> file, int64_t position,
-                     int64_t end)
-    : file_(std::move(file)), end_(end), position_(position) {}
+                     int64_t end, size_t chunk, bool uncached)
+    : file_(std::move(file)),
+      end_(end),
+      chunk_(chunk),
+      uncached_(uncached),
+      position_(position) {}
 
 absl::Status BatchScan::Bad(std::string_view why) const {
   return MakeError(ErrorCode::kCorruptRecord,
@@ -35,11 +33,13 @@ absl::StatusOr<std::string_view> BatchScan::View(size_t size) {
   if (position_ < buffer_position_ ||
       position_ + static_cast<int64_t>(size) > buffer_end) {
     const size_t wanted = static_cast<size_t>(
-        std::min<int64_t>(std::max<int64_t>(kChunk, size), end_ - position_));
+        std::min<int64_t>(std::max<int64_t>(chunk_, size), end_ - position_));
     if (buffer_.size() < wanted) buffer_.resize(wanted);
     buffer_size_ = 0;
-    ASSIGN_OR_RETURN(buffer_size_,
-                     file_->ReadAt(position_, wanted, buffer_.data()));
+    ASSIGN_OR_RETURN(
+        buffer_size_,
+        uncached_ ? file_->ReadUncachedAt(position_, wanted, buffer_.data())
+                  : file_->ReadAt(position_, wanted, buffer_.data()));
     buffer_position_ = position_;
   }
   const size_t skip = static_cast<size_t>(position_ - buffer_position_);

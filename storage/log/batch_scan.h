@@ -3,7 +3,7 @@
 // It uses few, large reads and checks the checksum of each batch. Use BatchWalk
 // if only the headers are needed. The range [position, end) consists of
 // positions in the .log file. One thread at a time; others may read the file.
-// Uses memory for kChunk, or for one batch if that is larger.
+// Uses memory for one chunk, or for one batch if that is larger.
 //
 // Errors: CORRUPT_RECORD with file and position; those of the file.
 #ifndef BARNABAS_STORAGE_LOG_BATCH_SCAN_H_
@@ -18,6 +18,7 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "proto/types/units.h"
 #include "storage/env/file.h"
 #include "storage/record/batch_reader.h"
 
@@ -25,8 +26,11 @@ namespace barnabas::log {
 
 class BatchScan {
  public:
+  static constexpr size_t kChunk = 512 * kKiB;
+
+  // `chunk` is the size of one read. `uncached` selects File::ReadUncachedAt.
   BatchScan(std::shared_ptr<const env::File> file, int64_t position,
-            int64_t end);
+            int64_t end, size_t chunk = kChunk, bool uncached = false);
 
   // Returns the next batch, valid until the next call, or nullopt at the end.
   absl::StatusOr<std::optional<record::BatchView>> Next();
@@ -42,6 +46,8 @@ class BatchScan {
   // Constant after construction.
   const std::shared_ptr<const env::File> file_;
   const int64_t end_;
+  const size_t chunk_;
+  const bool uncached_;
 
   // State.
   int64_t position_;

@@ -98,6 +98,7 @@ absl::Status CompactionPass::ScanSegment(std::optional<Offset> from) {
     ASSIGN_OR_RETURN(position, segment.Locate(*from));
   }
   scan_.emplace(segment.file(), position, segment.size());
+  scan_begin_ = from.value_or(segment.base());
   before_ = record::BatchHeader();
   before_.base_offset = segment.base();
   before_.last_offset_delta = -1;
@@ -107,7 +108,16 @@ absl::Status CompactionPass::ScanSegment(std::optional<Offset> from) {
 
 absl::StatusOr<std::optional<record::BatchView>> CompactionPass::NextBatch() {
   const Segment& segment = *segments()[at_];
-  ASSIGN_OR_RETURN(const std::optional<record::BatchView> batch, scan_->Next());
+  // The previous batch may be the damaged one.
+  const OffsetRange suspect{std::max(before_.base_offset, scan_begin_),
+                            segment.next()};
+  const absl::StatusOr<std::optional<record::BatchView>> scanned =
+      scan_->Next();
+  if (CodeOf(scanned.status()) == ErrorCode::kCorruptRecord) {
+    return WithOffsetRange(scanned.status(), suspect);
+  }
+  RETURN_IF_ERROR(scanned.status());
+  const std::optional<record::BatchView>& batch = *scanned;
   // The position of the batch, or the end of the segment.
   const int64_t position =
       scan_->position() - (batch ? batch->header.SizeBytes() : 0);
@@ -117,13 +127,15 @@ absl::StatusOr<std::optional<record::BatchView>> CompactionPass::NextBatch() {
                               batch->header.leader_epoch >= before_.leader_epoch
                         : before_.NextOffset() == segment.next();
   if (!fits) {
-    return MakeError(
-        ErrorCode::kCorruptRecord,
-        absl::StrCat(segment.file()->path(), " at position ", position,
-                     ": the batch here does not follow offset ",
-                     before_.NextOffset().value(), " and epoch ",
-                     before_.leader_epoch.value()),
-        "barnabas storage verify DIR");
+    return WithOffsetRange(
+        MakeError(
+            ErrorCode::kCorruptRecord,
+            absl::StrCat(segment.file()->path(), " at position ", position,
+                         ": the batch here does not follow offset ",
+                         before_.NextOffset().value(), " and epoch ",
+                         before_.leader_epoch.value()),
+            "barnabas storage verify DIR"),
+        suspect);
   }
   if (batch) before_ = batch->header;
   return batch;

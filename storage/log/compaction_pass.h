@@ -117,6 +117,7 @@ class CompactionPass : public CompactionJob {
   // The present segment and the position in it.
   size_t at_ = 0;
   std::optional<BatchScan> scan_;
+  Offset scan_begin_;
   record::BatchHeader before_;
   std::shared_ptr<Segment> output_;
   bool changed_ = false;

@@ -8,6 +8,7 @@
 #include "proto/types/status_macros.h"
 #include "proto/types/text.h"
 #include "proto/types/units.h"
+#include "storage/log/batch_scan.h"
 #include "storage/log/batch_walk.h"
 #include "storage/record/batch_reader.h"
 #include "storage/record/record.h"
@@ -30,6 +31,27 @@ absl::Status Damaged(const Segment& segment, int64_t position,
                    absl::StrCat(segment.file()->path(), " at position ",
                                 position, ": ", AsAbsl(why)),
                    "barnabas storage verify DIR");
+}
+
+// Adds to an error of a walk the offset at which a check finds the damage.
+absl::Status NearOffset(const absl::Status& status, Offset offset) {
+  if (CodeOf(status) != ErrorCode::kCorruptRecord) return status;
+  return WithOffsetRange(status, {offset, offset.Next()});
+}
+
+// Describes the damage `why` that was found at `offset`.
+absl::Status Unreadable(const Segment& segment, Offset offset,
+                        std::optional<int64_t> position,
+                        const absl::Status& why) {
+  if (CodeOf(why) != ErrorCode::kCorruptRecord) {
+    return WithContext(
+        why, absl::StrCat("offset ", offset.value(), " cannot be read"));
+  }
+  const Offset end = segment.ResumeAfter(offset, position);
+  return WithOffsetRange(
+      WithContext(why, absl::StrCat("offsets ", offset.value(), " to ",
+                                    end.value() - 1, " are damaged")),
+      {offset, end});
 }
 
 }  // namespace
@@ -72,7 +94,8 @@ absl::StatusOr<ReadOutcome> LogReader::ReadBatches(
   }
   ASSIGN_OR_RETURN(const Filled filled,
                    Fill(*place, from, end, bytes_max, allocate));
-  if (cursor != nullptr) {
+  // Without a result, `from` may be inside of the batch.
+  if (cursor != nullptr && !filled.bytes.empty()) {
     *cursor =
         ReadCursor{filled.next, place->segment->base(),
                    place->position + static_cast<int64_t>(filled.bytes.size()),
@@ -101,9 +124,115 @@ std::optional<LogReader::Place> LogReader::PlaceAt(
     return std::nullopt;
   }
   if (cursor.position == segments[i]->size() && i + 1 < segments.size()) {
-    return Place{segments[i + 1].get(), 0};
+    return Place{segments[i + 1].get(), 0, true};
   }
-  return Place{segments[i].get(), cursor.position};
+  return Place{segments[i].get(), cursor.position, true};
+}
+
+std::string_view LogReader::FaultOfOffsets(const Place& place,
+                                           const record::BatchHeader& header,
+                                           Offset next,
+                                           std::string_view after) const {
+  const Segment& segment = *place.segment;
+  if (header.base_offset >= segment.next() ||
+      header.NextOffset() > segment.next()) {
+    return "its offsets are beyond the end of the segment";
+  }
+  if ((place.follows ? header.base_offset : header.LastOffset()) < next) {
+    return "its offsets do not follow those of the previous batch";
+  }
+  const int64_t end = place.position + header.SizeBytes();
+  if (header.base_offset <= next || end >= segment.size()) return "";
+  // A gap comes from compaction, unless the next batch has the same offsets.
+  std::optional<record::BatchHeader> following =
+      record::BatchHeader::Parse(after);
+  if (!following.has_value()) {
+    const absl::StatusOr<record::BatchHeader> read = segment.HeaderAt(end);
+    if (read.ok()) following = *read;
+  }
+  const bool overlaps = following.has_value() && FaultOf(*following).empty() &&
+                        following->base_offset < header.NextOffset();
+  return overlaps ? "its offsets overlap those of the next batch" : "";
+}
+
+std::string_view LogReader::FaultOfEpoch(
+    const record::BatchHeader& header) const {
+  const std::optional<LeaderEpoch> epoch =
+      snapshot_.epochs->EpochAt(header.LastOffset());
+  // The history does not cover batches that were appended after the snapshot.
+  if (header.base_offset >= snapshot_.end ||
+      epoch.value_or(header.leader_epoch) == header.leader_epoch) {
+    return "";
+  }
+  return "its leader epoch is not the one in which it was written";
+}
+
+absl::StatusOr<CheckOutcome> LogReader::CheckBatches(
+    const CheckRequest& request, ReadCursor* cursor) const {
+  const SegmentList& segments = *snapshot_.segments;
+  CheckOutcome outcome;
+  Offset& next = outcome.next_offset;
+  next = std::max(request.from, snapshot_.start);
+  int64_t batches = 0;
+  while (next < snapshot_.end && batches < request.batches_max &&
+         (batches == 0 || outcome.bytes < request.bytes_max)) {
+    const Segment& segment = *segments[FindSegment(segments, next)];
+    std::optional<Place> place;
+    if (next == segment.base()) {
+      place = Place{&segment, 0, true};
+    } else if (cursor != nullptr && cursor->next == next) {
+      place = PlaceAt(*cursor);
+    }
+    if (!place.has_value() || place->segment != &segment) {
+      const absl::StatusOr<int64_t> position = segment.Locate(next);
+      if (!position.ok()) {
+        outcome.damage =
+            Unreadable(segment, next, std::nullopt, position.status());
+        break;
+      }
+      place = Place{&segment, *position};
+    }
+    const absl::Status checked =
+        CheckSegment(request, &*place, &batches, &outcome);
+    if (!checked.ok()) {
+      outcome.damage = Unreadable(segment, next, place->position, checked);
+      break;
+    }
+    if (cursor != nullptr) {
+      *cursor =
+          ReadCursor{next, segment.base(), place->position, snapshot_.era};
+    }
+  }
+  return outcome;
+}
+
+absl::Status LogReader::CheckSegment(const CheckRequest& request, Place* place,
+                                     int64_t* batches,
+                                     CheckOutcome* outcome) const {
+  const Segment& segment = *place->segment;
+  const Offset end = std::min(segment.next(), snapshot_.end);
+  const int64_t chunk = std::clamp<int64_t>(request.bytes_max - outcome->bytes,
+                                            4 * kKiB, BatchScan::kChunk);
+  BatchScan scan(segment.file(), place->position, segment.size(),
+                 static_cast<size_t>(chunk), request.uncached);
+  do {
+    ASSIGN_OR_RETURN(const std::optional<record::BatchView> batch, scan.Next());
+    if (!batch.has_value()) {
+      return Damaged(segment, place->position, "the segment ends too early");
+    }
+    const record::BatchHeader& header = batch->header;
+    std::string_view fault =
+        FaultOfOffsets(*place, header, outcome->next_offset, {});
+    if (fault.empty()) fault = FaultOfEpoch(header);
+    if (!fault.empty()) return Damaged(segment, place->position, fault);
+    *place = Place{&segment, scan.position(), true};
+    outcome->next_offset = header.NextOffset();
+    outcome->bytes += header.SizeBytes();
+    ++*batches;
+    if (request.headers != nullptr) request.headers->push_back(header);
+  } while (outcome->next_offset < end && outcome->bytes < request.bytes_max &&
+           *batches < request.batches_max);
+  return absl::OkStatus();
 }
 
 absl::StatusOr<int64_t> LogReader::WholeBatches(const Segment& segment,
@@ -154,23 +283,32 @@ absl::StatusOr<LogReader::Filled> LogReader::Fill(
   const std::string_view bytes(buffer, got);
   size_t used = 0;
   Offset next = from;
-  while (true) {
-    const std::optional<record::BatchHeader> header =
-        record::BatchHeader::Parse(bytes.substr(used));
-    const bool fits = header.has_value() && FaultOf(*header).empty() &&
-                      header->LastOffset() >= next &&
-                      (used == 0 || header->base_offset >= next) &&
-                      header->NextOffset() <= segment.next() &&
-                      header->SizeBytes() <= static_cast<int64_t>(got - used);
-    if (!fits) break;
+  std::optional<LeaderEpoch> epoch;
+  std::string_view fault = "the batch is incomplete";
+  while (const std::optional<record::BatchHeader> header =
+             record::BatchHeader::Parse(bytes.substr(used))) {
+    fault = FaultOf(*header);
+    const size_t after = used + static_cast<size_t>(header->SizeBytes());
+    if (fault.empty()) {
+      fault = FaultOfOffsets(
+          Place{&segment, place.position + static_cast<int64_t>(used),
+                place.follows || used > 0},
+          *header, next, bytes.substr(std::min(after, got)));
+    }
+    if (fault.empty() && after > got) fault = "the batch is incomplete";
+    if (fault.empty() && epoch != header->leader_epoch) {
+      fault = FaultOfEpoch(*header);
+    }
+    if (!fault.empty()) break;
     if (header->NextOffset() > end) return Filled{bytes.substr(0, used), next};
-    used += static_cast<size_t>(header->SizeBytes());
+    used = after;
     next = header->NextOffset();
+    epoch = header->leader_epoch;
   }
   if (used == 0) {
     return Damaged(segment, place.position,
                    absl::StrCat("there is no complete batch with offset ",
-                                from.value(), " here"));
+                                from.value(), " here: ", AsAbsl(fault)));
   }
   return Filled{bytes.substr(0, used), next};
 }
@@ -207,11 +345,15 @@ absl::StatusOr<std::optional<TimeMatch>> LogReader::FindTimeIn(
   }
   BatchWalk walk(segment.file().get(), position, segment.size(),
                  WalkDepth::kHeaders, kReadWindow);
+  Offset next = segment.base();
   while (true) {
-    ASSIGN_OR_RETURN(const std::optional<BatchWalk::Step> step, walk.Next());
+    const absl::StatusOr<std::optional<BatchWalk::Step>> walked = walk.Next();
+    RETURN_IF_ERROR(NearOffset(walked.status(), next));
+    const std::optional<BatchWalk::Step>& step = *walked;
     if (!step.has_value() || step->header.base_offset >= snapshot_.end) {
       return std::nullopt;
     }
+    next = step->header.NextOffset();
     if (step->header.max_timestamp_ms < timestamp_ms ||
         step->header.LastOffset() < snapshot_.start) {
       continue;
@@ -263,9 +405,13 @@ absl::StatusOr<std::optional<TimeMatch>> LogReader::FindMaxIn(
   BatchWalk walk(segment.file().get(), from, segment.size(),
                  WalkDepth::kHeaders, kReadWindow);
   std::optional<TimeMatch> best;
+  Offset next = segment.base();
   while (true) {
-    ASSIGN_OR_RETURN(const std::optional<BatchWalk::Step> step, walk.Next());
+    const absl::StatusOr<std::optional<BatchWalk::Step>> walked = walk.Next();
+    RETURN_IF_ERROR(NearOffset(walked.status(), next));
+    const std::optional<BatchWalk::Step>& step = *walked;
     if (!step.has_value()) return best;
+    next = step->header.NextOffset();
     if (best.has_value() &&
         step->header.max_timestamp_ms <= best->timestamp_ms) {
       continue;
@@ -287,7 +433,8 @@ absl::StatusOr<std::optional<TimeMatch>> LogReader::PickRecord(
   ASSIGN_OR_RETURN(const size_t got, segment.file()->ReadAt(
                                          position, bytes.size(), bytes.data()));
   if (got != bytes.size()) {
-    return Damaged(segment, position, "the batch is incomplete");
+    return NearOffset(Damaged(segment, position, "the batch is incomplete"),
+                      header.base_offset);
   }
   record::RecordReader reader;
   RETURN_IF_ERROR(reader.Open(record::BatchView{header, bytes}, true));

@@ -3,7 +3,9 @@
 // It finds them by offset (ReadBatches) and timestamp (FindTime). Bytes go
 // directly from the file to the caller's memory; only headers are examined, and
 // the receiver checks checksums and records. The result contains complete
-// batches below `end`, in order.
+// batches below `end`, in order. Their offsets and epochs, which no checksum
+// covers, agree with the neighbouring batches and the epoch history.
+// CheckBatches checks the checksums as well.
 //
 // There can be any number of readers, also during appends. The owner's lock
 // prevents truncation during a read.
@@ -24,6 +26,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "proto/types/offsets.h"
+#include "storage/log/epoch_history.h"
 #include "storage/log/partition_log.h"
 #include "storage/log/segment_list.h"
 
@@ -41,6 +44,8 @@ class LogReader {
     Offset start;
     Offset end;
     int64_t era = 0;
+    std::shared_ptr<const EpochHistory> epochs =
+        std::make_shared<const EpochHistory>();
   };
 
   // Returns the end of the readable part. `from` must be in it.
@@ -55,6 +60,10 @@ class LogReader {
       Offset from, Offset end, int64_t bytes_max, ReadCursor* cursor,
       absl::FunctionRef<char*(size_t)> allocate) const;
 
+  // Like PartitionLog::Check.
+  absl::StatusOr<CheckOutcome> CheckBatches(const CheckRequest& request,
+                                            ReadCursor* cursor) const;
+
   absl::StatusOr<std::optional<PartitionLog::TimeMatch>> FindTime(
       int64_t timestamp_ms) const;
   absl::StatusOr<std::optional<PartitionLog::TimeMatch>> FindTime(
@@ -65,6 +74,9 @@ class LogReader {
   struct Place {
     const Segment* segment = nullptr;
     int64_t position = 0;
+    // The previous batch ends at the wanted offset, so this one must not begin
+    // below it.
+    bool follows = false;
   };
   // Complete batches, and the position after them.
   struct Filled {
@@ -74,6 +86,18 @@ class LogReader {
 
   absl::StatusOr<Place> PlaceOf(Offset from) const;
   std::optional<Place> PlaceAt(const ReadCursor& cursor) const;
+  // Returns what is wrong with the offsets of the batch at `place`, which
+  // should contain or follow offset `next`, or an empty text. `after` contains
+  // the bytes after the batch, as far as they were read.
+  std::string_view FaultOfOffsets(const Place& place,
+                                  const record::BatchHeader& header,
+                                  Offset next, std::string_view after) const;
+  // The same for its leader epoch.
+  std::string_view FaultOfEpoch(const record::BatchHeader& header) const;
+  // Checks batches from `place` on, up to the end of its segment or the limits
+  // of `request`, and moves `place`. `batches` counts them.
+  absl::Status CheckSegment(const CheckRequest& request, Place* place,
+                            int64_t* batches, CheckOutcome* outcome) const;
   // Returns the size of the complete batches below `end` within `wanted` bytes,
   // or that of the first one if it is larger. Returns `wanted` if the batches
   // are many and small.

@@ -17,7 +17,7 @@
 //
 // Threads: one writer at a time calls Append*, StartFlush, FinishFlush,
 // Truncate*, AdvanceStart, SetConfig and Close; the caller ensures this. Read*,
-// FindTime and const getters are thread-safe.
+// Check*, FindTime and const getters are thread-safe.
 //
 // Errors: CORRUPT_RECORD with file and position. After a failed write or sync
 // the log has failed(): appends and flushes return STORAGE_ERROR, and data
@@ -32,10 +32,12 @@
 #define BARNABAS_STORAGE_LOG_PARTITION_LOG_H_
 
 #include <cstdint>
+#include <limits>
 #include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
@@ -83,6 +85,28 @@ struct ReadOutcome {
   std::string_view bytes;
   // The offset at which to continue.
   Offset next_offset;
+};
+
+struct CheckRequest {
+  // The check begins with the batch that contains this offset, or at the log
+  // start if that is higher.
+  Offset from;
+  // It ends with the batch that reaches one of these limits, or at the log end.
+  int64_t bytes_max = 1;
+  int64_t batches_max = std::numeric_limits<int64_t>::max();
+  // Whether to read from the disk and leave the page cache unchanged.
+  bool uncached = false;
+  // Gets the header of each intact batch. May be null.
+  std::vector<record::BatchHeader>* headers = nullptr;
+};
+
+struct CheckOutcome {
+  // The offset after the last intact batch, and the size of the intact batches.
+  Offset next_offset;
+  int64_t bytes = 0;
+  // What is wrong at next_offset: CORRUPT_RECORD with file, position, cause and
+  // the offsets that cannot be read, or the error of the disk.
+  absl::Status damage;
 };
 
 // One flush round. Created on the writer, run on any thread.
@@ -161,6 +185,15 @@ class PartitionLog {
   virtual absl::StatusOr<ReadOutcome> Read(
       Offset from, Offset end, int64_t bytes_max, ReadCursor* cursor,
       absl::FunctionRef<char*(size_t)> allocate) const = 0;
+
+  // Reads batches and checks their checksums, and their offsets, lengths and
+  // epochs, which the checksums do not cover. It does not decode records. An
+  // error says that nothing could be checked. `cursor` may be null.
+  virtual absl::StatusOr<CheckOutcome> Check(const CheckRequest& request,
+                                             ReadCursor* cursor) const = 0;
+  // Returns CORRUPT_LOG if the file of a segment is no longer in the directory.
+  // The log can read such a segment only until it is closed.
+  virtual absl::Status CheckFiles() const = 0;
 
   struct TimeMatch {
     Offset offset;

@@ -10,10 +10,10 @@ PublishedLog::PublishedLog(std::string directory, const RecoveredLog& recovered)
     : directory_(std::move(directory)) {
   absl::MutexLock lock(&mutex_);
   segments_ = std::make_shared<const SegmentList>(recovered.segments);
-  epochs_ = recovered.epochs;
+  epochs_ = std::make_shared<const EpochHistory>(recovered.epochs);
   facts_.log_start = recovered.log_start;
   facts_.log_end = facts_.durable_end = segments_->back()->next();
-  facts_.last_epoch = epochs_.last();
+  facts_.last_epoch = epochs_->last();
   facts_.size_bytes = SizeOf(*segments_);
   facts_.segments = static_cast<int32_t>(segments_->size());
   facts_.producers = recovered.producers.size();
@@ -32,13 +32,13 @@ SegmentList PublishedLog::segments() const {
 
 EpochHistory PublishedLog::epochs() const {
   absl::MutexLock lock(&mutex_);
-  return epochs_;
+  return *epochs_;
 }
 
 std::optional<std::pair<LeaderEpoch, Offset>> PublishedLog::EndOfEpoch(
     LeaderEpoch epoch) const {
   absl::MutexLock lock(&mutex_);
-  return epochs_.EndOf(epoch, facts_.log_end);
+  return epochs_->EndOf(epoch, facts_.log_end);
 }
 
 absl::StatusOr<LogReader::Snapshot> PublishedLog::SnapshotFor(
@@ -46,7 +46,13 @@ absl::StatusOr<LogReader::Snapshot> PublishedLog::SnapshotFor(
   absl::MutexLock lock(&mutex_);
   ASSIGN_OR_RETURN(const Offset end,
                    LogReader::ReadableEnd(facts_, from, directory_));
-  return LogReader::Snapshot{segments_, facts_.log_start, end, era_};
+  return LogReader::Snapshot{segments_, facts_.log_start, end, era_, epochs_};
+}
+
+LogReader::Snapshot PublishedLog::WholeSnapshot() const {
+  absl::MutexLock lock(&mutex_);
+  const Offset end = facts_.failed ? facts_.durable_end : facts_.log_end;
+  return LogReader::Snapshot{segments_, facts_.log_start, end, era_, epochs_};
 }
 
 bool PublishedLog::Append(const record::BatchHeader& header,
@@ -54,7 +60,9 @@ bool PublishedLog::Append(const record::BatchHeader& header,
   absl::MutexLock lock(&mutex_);
   const bool news = header.leader_epoch > facts_.last_epoch;
   if (news) {
-    epochs_.Assign(header.leader_epoch, header.base_offset);
+    auto epochs = std::make_shared<EpochHistory>(*epochs_);
+    epochs->Assign(header.leader_epoch, header.base_offset);
+    epochs_ = std::move(epochs);
     facts_.last_epoch = header.leader_epoch;
   }
   facts_.log_end = header.NextOffset();
@@ -73,7 +81,7 @@ void PublishedLog::Publish(SegmentList segments, Offset start, Offset end,
   facts_.size_bytes = SizeOf(segments);
   facts_.segments = static_cast<int32_t>(segments.size());
   facts_.producers = counts.producers;
-  facts_.last_epoch = epochs_.last();
+  facts_.last_epoch = epochs_->last();
   facts_.unsynced_bytes = counts.unsynced_bytes;
   segments_ = std::make_shared<const SegmentList>(std::move(segments));
 }
@@ -96,14 +104,16 @@ void PublishedLog::SetTombstoneFloor(Offset floor) {
 
 bool PublishedLog::CutEpochs(Offset start, Offset end) {
   absl::MutexLock lock(&mutex_);
-  const bool front = epochs_.TruncateStart(start);
-  const bool back = epochs_.TruncateEnd(end);
+  auto epochs = std::make_shared<EpochHistory>(*epochs_);
+  const bool front = epochs->TruncateStart(start);
+  const bool back = epochs->TruncateEnd(end);
+  epochs_ = std::move(epochs);
   return front || back;
 }
 
 void PublishedLog::SetEpochs(EpochHistory epochs) {
   absl::MutexLock lock(&mutex_);
-  epochs_ = std::move(epochs);
+  epochs_ = std::make_shared<const EpochHistory>(std::move(epochs));
 }
 
 void PublishedLog::EndEra() {

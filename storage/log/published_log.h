@@ -41,6 +41,8 @@ class PublishedLog {
   // Returns what a reader that starts at `from` may see.
   absl::StatusOr<LogReader::Snapshot> SnapshotFor(Offset from) const
       ABSL_LOCKS_EXCLUDED(mutex_);
+  // Returns all that can be read.
+  LogReader::Snapshot WholeSnapshot() const ABSL_LOCKS_EXCLUDED(mutex_);
 
   // Counters that change together with the segments.
   struct Counts {
@@ -68,7 +70,7 @@ class PublishedLog {
 
   mutable absl::Mutex mutex_;
   std::shared_ptr<const SegmentList> segments_ ABSL_GUARDED_BY(mutex_);
-  EpochHistory epochs_ ABSL_GUARDED_BY(mutex_);
+  std::shared_ptr<const EpochHistory> epochs_ ABSL_GUARDED_BY(mutex_);
   Facts facts_ ABSL_GUARDED_BY(mutex_);
   int64_t era_ ABSL_GUARDED_BY(mutex_) = 0;
 };

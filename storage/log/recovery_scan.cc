@@ -15,6 +15,7 @@
 #include "storage/log/checkpoint_file.h"
 #include "storage/log/file_names.h"
 #include "storage/log/format.h"
+#include "storage/log/missing_segment.h"
 #include "storage/log/offset_file.h"
 
 namespace barnabas::log {
@@ -97,27 +98,19 @@ absl::Status RecoveryScan::ChooseSegments() {
   ASSIGN_OR_RETURN(const std::optional<Offset> start,
                    ReadOffsetFile(files_, directory_, kLogStartFileName));
   const std::vector<Offset>& bases = plan_.listing.segments;
+  plan_.log_start = start.value_or(Offset(0));
+  if (const std::optional<MissingSegment> missing =
+          FindMissingSegment(files_, directory_, plan_.listing, plan_.log_start,
+                             plan_.found_point)) {
+    return Refuse(missing->path, 0, missing->why);
+  }
   if (bases.empty()) {
-    plan_.log_start = start.value_or(Offset(0));
-    if (plan_.found_point && plan_.found_point->end > plan_.log_start) {
-      return Refuse(
-          JoinPath(directory_,
-                   FileName(plan_.found_point->segment_base, kLogSuffix)),
-          0, "the file is missing");
-    }
     point_.end = point_.segment_base = plan_.log_start;
     return absl::OkStatus();
   }
-  plan_.log_start = start.value_or(bases.front());
   size_t first = 0;
   while (first + 1 < bases.size() && bases[first + 1] <= plan_.log_start) {
     plan_.obsolete.push_back(bases[first++]);
-  }
-  if (bases[first] > plan_.log_start) {
-    return Refuse(
-        JoinPath(directory_, FileName(plan_.log_start, kLogSuffix)), 0,
-        absl::StrCat("the segment that contains the log start, offset ",
-                     plan_.log_start.value(), ", is missing"));
   }
   point_ = plan_.found_point.value_or(DurablePoint{});
   const bool found =

@@ -126,30 +126,122 @@ absl::StatusOr<std::vector<std::shared_ptr<env::File>>> Segment::Seal() {
 absl::StatusOr<int64_t> Segment::Locate(Offset offset) const {
   const absl::StatusOr<std::optional<OffsetEntry>> hint =
       index_.FindOffset(offset);
-  const int64_t end = size();
-  if (hint.ok() && hint->has_value() && (*hint)->position < end) {
-    const OffsetEntry& entry = **hint;
-    BatchWalk walk(file_.get(), entry.position, end, WalkDepth::kHeaders,
-                   kLookUpWindow);
-    absl::StatusOr<std::optional<BatchWalk::Step>> step = walk.Next();
-    // The index has no checksum, so use its entry only if there is a batch that
-    // ends accordingly (S5). Otherwise start at the beginning.
-    if (step.ok() && step->has_value() &&
-        (*step)->header.LastOffset() == entry.offset) {
-      while (step.ok() && step->has_value() &&
-             (*step)->header.LastOffset() < offset) {
-        step = walk.Next();
-      }
-      RETURN_IF_ERROR(step.status());
-      return step->has_value() ? (*step)->position : end;
+  std::optional<record::BatchHeader> hinted;
+  if (hint.ok() && hint->has_value()) hinted = HeaderOf(**hint);
+  const absl::StatusOr<int64_t> found =
+      hinted.has_value() ? WalkTo(offset, (*hint)->position,
+                                  hinted->base_offset, kLookUpWindow)
+                         : WalkTo(offset, 0, base_, kAdoptWindow);
+  if (CodeOf(found.status()) != ErrorCode::kCorruptRecord) return found;
+  // The index may lead past the damage.
+  if (const std::optional<OffsetEntry> entry = EntryFrom(offset)) {
+    const std::optional<record::BatchHeader> header = HeaderOf(*entry);
+    if (header.has_value() && header->base_offset <= offset) {
+      return entry->position;
     }
   }
-  BatchWalk walk(file_.get(), 0, end, WalkDepth::kHeaders, kAdoptWindow);
+  return WithOffsetRange(
+      MakeError(ErrorCode::kCorruptRecord,
+                absl::StrCat(found.status().message(), ", so offset ",
+                             offset.value(), " cannot be found"),
+                "barnabas storage verify DIR"),
+      {offset, offset.Next()});
+}
+
+absl::StatusOr<int64_t> Segment::WalkTo(Offset offset, int64_t position,
+                                        Offset before, size_t window) const {
+  const int64_t end = size();
+  const auto overlap = [this](const BatchWalk::Step& step, Offset expected) {
+    return MakeError(ErrorCode::kCorruptRecord,
+                     absl::StrCat(file_->path(), " at position ", step.position,
+                                  ": offset ", step.header.base_offset.value(),
+                                  " instead of ", expected.value()));
+  };
+  BatchWalk walk(file_.get(), position, end, WalkDepth::kHeaders, window);
+  std::optional<BatchWalk::Step> previous;
+  std::optional<BatchWalk::Step> step;
   while (true) {
-    ASSIGN_OR_RETURN(const std::optional<BatchWalk::Step> step, walk.Next());
-    if (!step.has_value()) return end;
-    if (step->header.LastOffset() >= offset) return step->position;
+    ASSIGN_OR_RETURN(step, walk.Next());
+    if (!step.has_value()) break;
+    if (step->header.base_offset < before) return overlap(*step, before);
+    if (step->header.LastOffset() >= offset) break;
+    before = step->header.NextOffset();
+    previous = step;
   }
+  const Offset begin = step.has_value() ? step->header.base_offset : next();
+  if (begin <= before) return step.has_value() ? step->position : end;
+  // Compaction leaves gaps. But the previous batch may also claim too few
+  // records, or this one too high an offset.
+  if (previous.has_value() && offset < begin) {
+    BatchWalk check(file_.get(), previous->position, previous->End(),
+                    WalkDepth::kChecksums, kAdoptWindow);
+    RETURN_IF_ERROR(check.Next().status());
+  }
+  if (!step.has_value()) return end;
+  const absl::StatusOr<std::optional<BatchWalk::Step>> after = walk.Next();
+  if (after.ok() && after->has_value() &&
+      (*after)->header.base_offset < step->header.NextOffset()) {
+    return overlap(*step, before);
+  }
+  return step->position;
+}
+
+std::optional<record::BatchHeader> Segment::HeaderOf(
+    const OffsetEntry& entry) const {
+  // The index has no checksum, so use its entry only if there is a batch that
+  // ends accordingly (S5).
+  BatchWalk walk(file_.get(), entry.position, size(), WalkDepth::kHeaders,
+                 record::kBatchHeaderBytes);
+  const absl::StatusOr<std::optional<BatchWalk::Step>> step = walk.Next();
+  if (!step.ok() || !step->has_value() ||
+      (*step)->header.LastOffset() != entry.offset) {
+    return std::nullopt;
+  }
+  return (*step)->header;
+}
+
+std::optional<OffsetEntry> Segment::EntryFrom(Offset offset) const {
+  // The index finds only the last entry up to an offset.
+  std::optional<OffsetEntry> first;
+  for (Offset low = offset, high = next(); low < high;) {
+    const Offset middle = low.Plus(Distance(low, high) / 2);
+    const absl::StatusOr<std::optional<OffsetEntry>> entry =
+        index_.FindOffset(middle);
+    if (entry.ok() && entry->has_value() && (*entry)->offset >= offset) {
+      first = **entry;
+      high = middle;
+    } else {
+      low = middle.Next();
+    }
+  }
+  return first;
+}
+
+Offset Segment::ResumeAfter(Offset damaged,
+                            std::optional<int64_t> position) const {
+  const auto leads_to = [&](Offset offset, int64_t at) {
+    return offset > damaged && offset < next() &&
+           Locate(offset).value_or(-1) == at;
+  };
+  if (position.has_value()) {
+    const absl::StatusOr<record::BatchHeader> header = HeaderAt(*position);
+    const int64_t at = header.ok() ? *position + header->SizeBytes() : size();
+    const absl::StatusOr<record::BatchHeader> after = HeaderAt(at);
+    if (after.ok() && leads_to(after->base_offset, at)) {
+      return after->base_offset;
+    }
+  }
+  for (std::optional<OffsetEntry> entry = EntryFrom(damaged.Next());
+       entry.has_value(); entry = EntryFrom(entry->offset.Next())) {
+    const std::optional<record::BatchHeader> header = HeaderOf(*entry);
+    if (!header.has_value() || entry->position <= position.value_or(-1)) {
+      continue;
+    }
+    for (const Offset offset : {header->base_offset, entry->offset}) {
+      if (leads_to(offset, entry->position)) return offset;
+    }
+  }
+  return std::max(next(), damaged.Next());
 }
 
 absl::StatusOr<record::BatchHeader> Segment::HeaderAt(int64_t position) const {

@@ -72,8 +72,12 @@ class Segment {
   absl::StatusOr<std::vector<std::shared_ptr<env::File>>> Seal();
 
   // Returns the position of the first batch that ends at or after `offset`, or
-  // size().
+  // size(). Damaged offsets in the headers on the way are an error, so that
+  // they cannot hide a batch.
   absl::StatusOr<int64_t> Locate(Offset offset) const;
+  // Returns the lowest offset above `damaged` at which a reader can continue,
+  // at most next(). `position` is that of the damaged batch, if it is known.
+  Offset ResumeAfter(Offset damaged, std::optional<int64_t> position) const;
   // Returns the header of the batch at `position`.
   absl::StatusOr<record::BatchHeader> HeaderAt(int64_t position) const;
 
@@ -104,6 +108,14 @@ class Segment {
 
  private:
   void Reserve(int64_t bytes, int64_t reserve_bytes_max);
+  // Like Locate, but begins with the batch at `position`. `before` is the
+  // offset after the previous batch.
+  absl::StatusOr<int64_t> WalkTo(Offset offset, int64_t position, Offset before,
+                                 size_t window) const;
+  // Returns the first index entry at or above `offset`.
+  std::optional<OffsetEntry> EntryFrom(Offset offset) const;
+  // Returns the header of the batch of `entry`, if the two agree.
+  std::optional<record::BatchHeader> HeaderOf(const OffsetEntry& entry) const;
 
   // Constant after construction.
   const Offset base_;

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <limits>
+#include <string>
 
 #include "absl/strings/str_cat.h"
 #include "glog/logging.h"
@@ -10,6 +11,7 @@
 #include "storage/log/append_rules.h"
 #include "storage/log/checkpoint_file.h"
 #include "storage/log/compaction_pass.h"
+#include "storage/log/file_names.h"
 #include "storage/log/format.h"
 #include "storage/log/log_files.h"
 #include "storage/log/roll_rule.h"
@@ -177,6 +179,44 @@ absl::StatusOr<ReadOutcome> SegmentedLog::Read(
       .ReadBatches(from, end, bytes_max, cursor, allocate);
 }
 
+absl::StatusOr<CheckOutcome> SegmentedLog::Check(const CheckRequest& request,
+                                                 ReadCursor* cursor) const {
+  absl::ReaderMutexLock cut_lock(&cut_mutex_);
+  return LogReader(published_.WholeSnapshot()).CheckBatches(request, cursor);
+}
+
+absl::Status SegmentedLog::CheckFiles() const {
+  const SegmentList segments = Segments();
+  const absl::StatusOr<LogFiles> listing =
+      ListLogFiles(options_.files, options_.directory);
+  if (!listing.ok() && !absl::IsNotFound(listing.status())) {
+    return listing.status();
+  }
+  for (const std::shared_ptr<Segment>& segment : segments) {
+    if (listing.ok() &&
+        std::binary_search(listing->segments.begin(), listing->segments.end(),
+                           segment->base())) {
+      continue;
+    }
+    // The writer may have deleted or replaced the segment meanwhile. It
+    // publishes that before it touches the files, or it holds one of the locks.
+    absl::ReaderMutexLock cut_lock(&cut_mutex_);
+    absl::MutexLock swap_lock(&swap_mutex_);
+    const std::string path =
+        JoinPath(options_.directory, FileName(segment->base(), kLogSuffix));
+    if (options_.files->Exists(path) || facts().failed) continue;
+    const SegmentList now = Segments();
+    if (std::find(now.begin(), now.end(), segment) == now.end()) continue;
+    return MakeError(
+        ErrorCode::kCorruptLog,
+        absl::StrCat(path, " with the offsets [", segment->base().value(), ", ",
+                     segment->next().value(),
+                     ") was removed while the log was open"),
+        "find out which program deletes files in the data directory");
+  }
+  return absl::OkStatus();
+}
+
 absl::StatusOr<std::optional<PartitionLog::TimeMatch>> SegmentedLog::FindTime(
     int64_t timestamp_ms) const {
   absl::ReaderMutexLock cut_lock(&cut_mutex_);
@@ -333,6 +373,7 @@ absl::StatusOr<bool> SegmentedLog::AdvanceCompaction(CompactionJob* job,
   }
   if (pass->over()) clean_end_ = pass->report().clean_end;
   if (!pass->awaits_swap()) return pass->over();
+  absl::MutexLock swap_lock(&swap_mutex_);
   absl::StatusOr<SegmentList> after = pass->Swap(segments);
   if (!after.ok()) return Fail(after.status());
   published_.EndEra();

@@ -44,6 +44,9 @@ class SegmentedLog : public PartitionLog, private LogMaintenance {
   absl::StatusOr<ReadOutcome> Read(
       Offset from, Offset end, int64_t bytes_max, ReadCursor* cursor,
       absl::FunctionRef<char*(size_t)> allocate) const override;
+  absl::StatusOr<CheckOutcome> Check(const CheckRequest& request,
+                                     ReadCursor* cursor) const override;
+  absl::Status CheckFiles() const override;
   absl::StatusOr<std::optional<TimeMatch>> FindTime(
       int64_t timestamp_ms) const override;
   absl::StatusOr<std::optional<TimeMatch>> FindTime(
@@ -120,6 +123,9 @@ class SegmentedLog : public PartitionLog, private LogMaintenance {
   // What readers see.
   PublishedLog published_;
   mutable absl::Mutex cut_mutex_;
+  // Held while compaction has renamed files of segments that are still
+  // published. Taken after `cut_mutex_` and before the mutex of PublishedLog.
+  mutable absl::Mutex swap_mutex_;
 
   // State of the writer.
   LogConfig config_;

@@ -18,6 +18,7 @@
 #include "storage/log/format.h"
 #include "storage/log/inspect.h"
 #include "storage/log/log_files.h"
+#include "storage/log/missing_segment.h"
 #include "storage/log/offset_file.h"
 #include "storage/log/producer_snapshot_codec.h"
 
@@ -123,6 +124,10 @@ absl::StatusOr<Verification> LogVerifier::Run() {
            "a compaction was interrupted; the next start completes it");
   }
   const std::vector<Offset>& bases = listing_.segments;
+  if (const std::optional<MissingSegment> missing = FindMissingSegment(
+          files_, directory_, listing_, result_.log_start, point_)) {
+    Report(FindingKind::kDamage, missing->path, 0, missing->why);
+  }
   if (!bases.empty()) {
     result_.log_end = bases.front();
     result_.log_start = std::max(result_.log_start, bases.front());
