@@ -14,6 +14,7 @@ namespace {
 constexpr size_t kLoopsMax = 8;
 // Several logs can be synced concurrently.
 constexpr int kWorkersMin = 4;
+constexpr size_t kChecksWaitingMax = 64;
 
 size_t LoopCount() {
   return std::clamp<size_t>(std::thread::hardware_concurrency(), 1, kLoopsMax);
@@ -45,7 +46,8 @@ BrokerThreads::BrokerThreads(const env::Clock* clock, env::Histogram* lag)
       partitions_(clock, "partition", LoopCount(), lag),
       reading_(clock, "reader", LoopCount(), lag),
       workers_({.name = "worker", .threads = WorkerCount()}),
-      cleaner_({.name = "cleaner"}) {}
+      cleaner_({.name = "cleaner"}),
+      checker_({.name = "checker", .tasks_max = kChecksWaitingMax}) {}
 
 void BrokerThreads::RunOnMembership(std::function<void()> work) {
   RunAndWait(*membership_, work);
@@ -71,6 +73,7 @@ void BrokerThreads::Stop() {
   control_.Stop();
   reading_.Stop();
   partitions_.Stop();
+  checker_.Stop();
   cleaner_.Stop();
   workers_.Stop();
 }

@@ -35,6 +35,8 @@ class BrokerThreads {
   env::WorkerPool* workers() { return &workers_; }
   // For compaction, which must not delay syncs.
   env::WorkerPool* cleaner() { return &cleaner_; }
+  // One thread that reads logs to check them.
+  env::WorkerPool* checker() { return &checker_; }
 
   // Run `work` on a loop and wait until it has finished.
   void RunOnMembership(std::function<void()> work);
@@ -51,6 +53,7 @@ class BrokerThreads {
   DataLoops reading_;
   env::ThreadPool workers_;
   env::ThreadPool cleaner_;
+  env::ThreadPool checker_;
 };
 
 }  // namespace barnabas::broker

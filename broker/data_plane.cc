@@ -3,9 +3,11 @@
 #include <glog/logging.h>
 
 #include <memory>
+#include <utility>
 
 #include "absl/synchronization/notification.h"
 #include "broker/replication/settings_source.h"
+#include "metadata/config/effective.h"
 #include "proto/types/units.h"
 #include "storage/env/allocator.h"
 #include "storage/env/random.h"
@@ -68,6 +70,27 @@ DataPlane::DataPlane(const Deps& deps)
                         return settings;
                       },
                   .secret = {env::RandomSeed(), env::RandomSeed()}}),
+      background_check_(
+          {.partitions = [table = &table_] { return table->All(); },
+           .settings =
+               [this] {
+                 const v1::BrokerDynamicConfig config =
+                     config::BrokerConfigOf(table_.image(), deps_.self);
+                 return BackgroundCheck::Settings{
+                     config.log_verify_interval_ms(),
+                     config.log_verify_max_bytes_per_second()};
+               },
+           .control = deps.threads->control(),
+           .worker = deps.threads->checker(),
+           .files = deps.files,
+           .data_directory = deps.directory->path(),
+           .registry = deps.registry}),
+      fallback_({.self = deps.self,
+                 .image = [table = &table_] { return table->image(); },
+                 .on_damage =
+                     [this](std::shared_ptr<Partition> partition, Offset at) {
+                       background_check_.NoteDamage(std::move(partition), at);
+                     }}),
       intake_(&table_, deps.clock),
       buffers_(kPooledBytesMax),
       streams_(service_metrics_.streams()),
@@ -81,6 +104,9 @@ DataPlane::DataPlane(const Deps& deps)
                 .metrics = &service_metrics_,
                 .held = &held_,
                 .compactor = &compactor_,
+                .background_check = &background_check_,
+                .checker = deps.threads->checker(),
+                .fallback = &fallback_,
                 .disk = &disk_,
                 .data_dir = deps.directory->path(),
                 .incarnation = deps.incarnation}),
@@ -90,6 +116,7 @@ DataPlane::DataPlane(const Deps& deps)
   watch_.Start();
   table_.StartRetention();
   compactor_.Start();
+  background_check_.Start();
   idle_trim_.Start();
 }
 

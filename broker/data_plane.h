@@ -11,8 +11,10 @@
 #include "absl/time/time.h"
 #include "broker/access/buffer_pool.h"
 #include "broker/access/produce_intake.h"
+#include "broker/access/replica_fallback.h"
 #include "broker/broker_threads.h"
 #include "broker/disk_watch.h"
+#include "broker/replication/background_check.h"
 #include "broker/replication/clock_watch.h"
 #include "broker/replication/compactor.h"
 #include "broker/replication/disk_guard.h"
@@ -89,6 +91,8 @@ class DataPlane {
   HeartbeatExchange heartbeats_;
   DiskWatch watch_;
   Compactor compactor_;
+  BackgroundCheck background_check_;
+  ReplicaFallback fallback_;
   ProduceIntake intake_;
   BufferPool buffers_;
   OpenStreams streams_;

@@ -9,6 +9,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/types/span.h"
+#include "broker/replication/batch_verification.h"
 #include "proto/types/error.h"
 #include "proto/types/text.h"
 
@@ -17,10 +18,8 @@ namespace {
 
 absl::StatusOr<Offset> AtTime(const Partition& partition, int64_t timestamp_ms,
                               Offset high_watermark) {
-  ASSIGN_OR_RETURN(const std::shared_ptr<const log::PartitionLog> log,
-                   partition.Log());
   ASSIGN_OR_RETURN(const std::optional<log::PartitionLog::TimeMatch> match,
-                   log->FindTime(timestamp_ms));
+                   FindTime(partition, timestamp_ms));
   if (!match.has_value()) return high_watermark;
   return std::min(match->offset, high_watermark);
 }
@@ -33,7 +32,36 @@ int64_t BytesOfLast(const v1::RecordBatch& records) {
       1 + google::protobuf::io::CodedOutputStream::VarintSize64(size) + size);
 }
 
+bool HasValidChecksum(const record::BatchView& batch) {
+  return record::BatchCrc({&batch.bytes, 1}) == batch.header.crc;
+}
+
+// Returns the batches of `read` before the first one with a wrong checksum.
+// `from` is the offset at which it began.
+log::ReadOutcome IntactPart(const log::ReadOutcome& read, Offset from) {
+  log::ReadOutcome intact{{}, from};
+  record::BatchReader batches(read.bytes);
+  while (true) {
+    const std::optional<record::BatchView> batch =
+        batches.Next().value_or(std::nullopt);
+    if (!batch.has_value() || !HasValidChecksum(*batch)) return intact;
+    intact = {read.bytes.substr(0, intact.bytes.size() + batch->bytes.size()),
+              batch->header.NextOffset()};
+  }
+}
+
 }  // namespace
+
+absl::StatusOr<std::optional<log::PartitionLog::TimeMatch>> FindTime(
+    const Partition& partition, int64_t timestamp_ms) {
+  ASSIGN_OR_RETURN(const std::shared_ptr<const log::PartitionLog> log,
+                   partition.Log());
+  const absl::StatusOr<std::optional<log::PartitionLog::TimeMatch>> match =
+      log->FindTime(timestamp_ms);
+  const std::optional<OffsetRange> range = OffsetRangeOf(match.status());
+  if (!range.has_value()) return match;
+  return ConfirmDamage(partition, match.status(), range->begin);
+}
 
 void FillRecord(const record::RecordView& view, v1::Record* record) {
   record->set_offset(view.offset.value());
@@ -173,8 +201,19 @@ absl::StatusOr<ReadResult> PartitionReader::ReadEncoded(const AnswerRoom& room,
                                                         BufferPool* buffers) {
   ReadResult read;
   if (AtEnd() || room.IsFull()) return read;
-  ASSIGN_OR_RETURN(const log::ReadOutcome outcome,
-                   ReadLog(room.bytes, buffers, &read.buffer));
+  const absl::StatusOr<log::ReadOutcome> stored =
+      ReadLog(room.bytes, buffers, &read.buffer);
+  if (!stored.ok()) return ConfirmDamage(*partition_, stored.status(), next_);
+  const log::ReadOutcome outcome =
+      check_encoded_ ? IntactPart(*stored, next_) : *stored;
+  if (outcome.bytes.empty() && !stored->bytes.empty()) {
+    RETURN_IF_ERROR(VerifyBatchesAt(*partition_, next_, /*bytes_max=*/1));
+    return MakeError(
+        ErrorCode::kStorageError,
+        absl::StrCat("the batch at offset ", next_.value(),
+                     " had a wrong checksum in one of two reads"),
+        "read it again; check the memory and the disk of the broker");
+  }
   const auto bytes = static_cast<int64_t>(outcome.bytes.size());
   if (bytes == 0 || (bytes > room.bytes && !room.oversize)) return ReadResult();
   read.records = Distance(next_, outcome.next_offset);
@@ -192,7 +231,9 @@ absl::StatusOr<ReadResult> PartitionReader::ReadStructured(
   // error again.
   const auto result =
       [&](const absl::Status& status) -> absl::StatusOr<ReadResult> {
-    if (next_ == begin && !status.ok()) return status;
+    if (next_ == begin && !status.ok()) {
+      return ConfirmDamage(*partition_, status, next_);
+    }
     return std::move(read);
   };
   bool log_read = false;
@@ -231,6 +272,12 @@ absl::StatusOr<bool> PartitionReader::GiveOut(const AnswerRoom& room,
         RETURN_IF_ERROR(run.decoder.OpenGradually(
             run.batch->header, absl::MakeConstSpan(&run.batch->bytes, 1),
             /*check_crc=*/true));
+      } else if (!HasValidChecksum(*run.batch)) {
+        // Otherwise a damaged control bit would hide the records.
+        return MakeError(ErrorCode::kCorruptRecord,
+                         absl::StrCat("the batch at offset ", next_.value(),
+                                      " has a wrong checksum"),
+                         "read it again");
       }
     }
     while (!run.batch->header.IsControl()) {

@@ -13,7 +13,9 @@
 //
 // Errors: OFFSET_OUT_OF_RANGE with the valid range, NOT_LEADER with a hint,
 // errors of the log, and, for structured reads, CORRUPT_RECORD with the offsets
-// of a batch with malformed records. Errors do not change the position, and
+// of a batch with malformed records. After a wrong checksum or header, the
+// stored batch is checked, and damage is reported and returned as confirmed
+// (batch_verification.h). Errors do not change the position, and
 // records before the damage are returned first. A structured read returns no
 // record twice and none outside of [from, until).
 #ifndef BARNABAS_BROKER_ACCESS_PARTITION_READER_H_
@@ -45,6 +47,10 @@ void FillRecord(const record::RecordView& view, v1::Record* record);
 // earlier leaders have committed. The end would otherwise appear to go back.
 absl::Status CheckEndKnown(const Partition& partition,
                            const Partition::Positions& now);
+
+// Like PartitionLog::FindTime, but confirms and reports damage that it meets.
+absl::StatusOr<std::optional<log::PartitionLog::TimeMatch>> FindTime(
+    const Partition& partition, int64_t timestamp_ms);
 
 // Returns the present offset for `position`. If it is empty, `otherwise` is
 // used, and if that is empty too, the start of the log. A replica that does not
@@ -110,6 +116,8 @@ class PartitionReader {
   void Release();
 
   void Seek(Offset offset);
+  // Encoded reads leave the checksums to the client from now on.
+  void SkipChecksums() { check_encoded_ = false; }
 
   // Reads complete batches.
   absl::StatusOr<ReadResult> ReadEncoded(const AnswerRoom& room,
@@ -135,6 +143,7 @@ class PartitionReader {
   Offset next_;
   std::optional<Offset> until_;
   ReadFrom source_;
+  bool check_encoded_ = true;
   log::ReadCursor cursor_;
   std::unique_ptr<Run> run_;
 };

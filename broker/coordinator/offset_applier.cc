@@ -8,6 +8,7 @@
 #include <string_view>
 #include <utility>
 
+#include "broker/replication/batch_verification.h"
 #include "broker/replication/partition.h"
 #include "proto/types/error.h"
 #include "proto/types/offsets_topic.h"
@@ -147,6 +148,9 @@ absl::StatusOr<Slice> OffsetApplier::Step::Read(const log::PartitionLog& log,
   rest = {position.has_value() ? position->end : log.facts().log_start,
           partition->high_watermark()};
   absl::StatusOr<Slice> slice = ReadSlice(log, rest, bytes_max, &cursor);
+  if (!slice.ok()) {
+    slice = ConfirmDamage(*partition, slice.status(), rest.begin, bytes_max);
+  }
   if (!position.has_value()) return slice;
   // After the read, because the log may be truncated or compacted at any time.
   mismatch = FindMismatch(*position, partition->key().topic, log);

@@ -1,12 +1,15 @@
 #include "broker/replication/compaction_run.h"
 
 #include <algorithm>
+#include <optional>
 #include <utility>
 
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
+#include "broker/replication/batch_verification.h"
 #include "broker/replication/partition_settings.h"
 #include "proto/types/error.h"
+#include "proto/types/limits.h"
 #include "proto/types/status_macros.h"
 #include "proto/types/units.h"
 #include "storage/log/partition_log.h"
@@ -122,7 +125,12 @@ void CompactionRun::BeginPass() {
 void CompactionRun::RunJob() {
   const absl::Duration began = Now();
   const bool taken = worker_->Run([self = shared_from_this(), began] {
-    const absl::Status ran = self->job_->Run();
+    absl::Status ran = self->job_->Run();
+    if (const std::optional<OffsetRange> range = OffsetRangeOf(ran)) {
+      // The range may begin one batch before the damage.
+      ran = ConfirmDamage(*self->partition_, ran, range->begin,
+                          kBatchBytesMax + 1);
+    }
     self->partition_->loop()->PostAlways(
         [self, ran, began] { self->Advance(ran, began); });
   });

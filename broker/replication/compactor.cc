@@ -79,6 +79,11 @@ void Compactor::RunNext() {
 }
 
 void Compactor::ScanPartitions() {
+  absl::erase_if(passed_over_, [](const auto& entry) {
+    const std::shared_ptr<const Partition> partition = entry.second.lock();
+    return partition == nullptr || !partition->Log().ok();
+  });
+  passed_over_count_->Set(static_cast<double>(passed_over_.size()));
   std::vector<std::shared_ptr<Partition>> all = deps_.partitions();
   std::erase_if(all, [this](const std::shared_ptr<Partition>& partition) {
     return !partition->settings().log.compaction.enabled ||
@@ -182,11 +187,12 @@ void Compactor::Ended(const Partition& partition,
   }
   failed_->Increment();
   const bool stays = Stays(result.status);
-  if (stays) passed_over_.insert(partition.key());
+  if (stays) passed_over_[partition.key()] = partition.weak_from_this();
   passed_over_count_->Set(static_cast<double>(passed_over_.size()));
   LOG(WARNING) << "Partition " << partition.key() << " (" << partition.topic()
                << ") could not be compacted and is as it was"
-               << (stays ? "; it is passed over until the broker starts again"
+               << (stays ? "; it is passed over until its log is replaced or "
+                           "the broker starts again"
                          : "")
                << ": " << result.status;
   if (!waiting_.empty()) return RunNext();

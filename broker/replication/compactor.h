@@ -19,7 +19,7 @@
 #include <memory>
 #include <vector>
 
-#include "absl/container/flat_hash_set.h"
+#include "absl/container/flat_hash_map.h"
 #include "absl/time/time.h"
 #include "broker/replication/compaction_run.h"
 #include "broker/replication/partition.h"
@@ -97,8 +97,10 @@ class Compactor {
 
   // Accessed on the control loop only.
   std::deque<Wanted> waiting_;
-  // Skipped until the broker restarts or their compaction is requested.
-  absl::flat_hash_set<TopicPartition> passed_over_;
+  // Skipped until the broker restarts, their compaction is requested, or their
+  // log is replaced.
+  absl::flat_hash_map<TopicPartition, std::weak_ptr<const Partition>>
+      passed_over_;
   // Whether a run or scan is in progress.
   bool busy_ = false;
   env::TimerId rest_ = 0;

@@ -50,18 +50,24 @@ absl::StatusOr<std::unique_ptr<FetchSession>> FetchSession::Open(
   if (add.has_leader_epoch()) epoch = LeaderEpoch(add.leader_epoch());
   const ReadFrom source =
       add.any_replica() ? ReadFrom::kAnyReplica : ReadFrom::kLeader;
-  RETURN_IF_ERROR(partition->Serve(epoch, source).status());
+  const auto for_reader = [&](const absl::Status& status) {
+    return context.fallback->ForReader(partition, status);
+  };
+  RETURN_IF_ERROR(for_reader(partition->Serve(epoch, source).status()));
   if (add.has_last_epoch() && add.begin().has_offset()) {
     RETURN_IF_ERROR(CheckNotTruncated(*partition, LeaderEpoch(add.last_epoch()),
                                       Offset(add.begin().offset())));
   }
-  ASSIGN_OR_RETURN(const Offset from, ResolvePosition(*partition, add.begin(),
-                                                      v1::Position(), source));
-  ASSIGN_OR_RETURN(const std::optional<Offset> until,
-                   ResolveStop(*partition, add.until()));
-  return std::make_unique<FetchSession>(
-      add.session(),
-      PartitionReader(std::move(partition), from, until, source));
+  const absl::StatusOr<Offset> from =
+      ResolvePosition(*partition, add.begin(), v1::Position(), source);
+  RETURN_IF_ERROR(for_reader(from.status()));
+  const absl::StatusOr<std::optional<Offset>> until =
+      ResolveStop(*partition, add.until());
+  RETURN_IF_ERROR(for_reader(until.status()));
+  RETURN_IF_ERROR(context.fallback->CheckStart(partition, *from));
+  PartitionReader reader(std::move(partition), *from, *until, source);
+  if (add.client_checks()) reader.SkipChecksums();
+  return std::make_unique<FetchSession>(add.session(), std::move(reader));
 }
 
 v1::SessionAdded FetchSession::Describe() const {

@@ -369,8 +369,11 @@ void FetchStream::Await(FetchSession* session) {
 }
 
 void FetchStream::FailSession(uint32_t id, const absl::Status& why) {
+  absl::Status error = why;
   const auto found = sessions_.find(id);
   if (found != sessions_.end()) {
+    error =
+        context_->fallback->ForReader(found->second->reader.partition(), why);
     RemoveFromQueue(found->second.get());
     found->second->paused = true;
     found->second->reader.Release();
@@ -378,7 +381,7 @@ void FetchStream::FailSession(uint32_t id, const absl::Status& why) {
   v1::FetchStreamResponse response;
   response.mutable_failure()->set_session(id);
   *response.mutable_failure()->mutable_error() =
-      ToProto(ForCaller(*context_, why));
+      ToProto(ForCaller(*context_, error));
   Send(std::move(response));
 }
 

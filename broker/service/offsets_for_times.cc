@@ -4,6 +4,7 @@
 #include <optional>
 #include <vector>
 
+#include "broker/access/partition_reader.h"
 #include "broker/access/topic_lookup.h"
 #include "broker/service/listener_addresses.h"
 #include "proto/types/error_proto.h"
@@ -19,14 +20,15 @@ absl::Status Find(const ServiceContext& context,
   ASSIGN_OR_RETURN(
       const std::shared_ptr<Partition> partition,
       FindPartition(*context.table, image, topic, found->partition()));
-  ASSIGN_OR_RETURN(const Partition::Positions now,
-                   partition->Serve(std::nullopt));
-  ASSIGN_OR_RETURN(const std::shared_ptr<const log::PartitionLog> log,
-                   partition->Log());
-  ASSIGN_OR_RETURN(const std::optional<log::PartitionLog::TimeMatch> match,
-                   log->FindTime(timestamp_ms));
+  const absl::StatusOr<Partition::Positions> now =
+      partition->Serve(std::nullopt);
+  RETURN_IF_ERROR(context.fallback->ForReader(partition, now.status()));
+  const absl::StatusOr<std::optional<log::PartitionLog::TimeMatch>> looked_up =
+      FindTime(*partition, timestamp_ms);
+  RETURN_IF_ERROR(context.fallback->ForReader(partition, looked_up.status()));
+  const std::optional<log::PartitionLog::TimeMatch>& match = *looked_up;
   // Do not return records above the high watermark.
-  if (!match.has_value() || match->offset >= now.high_watermark) {
+  if (!match.has_value() || match->offset >= now->high_watermark) {
     return absl::OkStatus();
   }
   found->set_offset(match->offset.value());

@@ -156,7 +156,7 @@ class PollCall : public grpc::ServerUnaryReactor,
         **found, from,
         committed == committed_.end() ? request_.begin() : committed->second);
     if (!offset.ok()) {
-      place.error = offset.status();
+      place.error = context_->fallback->ForReader(*found, offset.status());
       return;
     }
     place.reader.emplace(*found, *offset, std::nullopt);
@@ -184,9 +184,10 @@ class PollCall : public grpc::ServerUnaryReactor,
       // First an equal share for each partition, so that one partition cannot
       // exclude the others.
       if (place.error.ok()) {
-        place.error = ReadOne(
-            &place, bytes_left_ / static_cast<int64_t>(places_.size() - i),
-            part);
+        const int64_t share =
+            bytes_left_ / static_cast<int64_t>(places_.size() - i);
+        place.error = context_->fallback->ForReader(
+            place.reader->partition(), ReadOne(&place, share, part));
       }
       if (!place.error.ok())
         *part->mutable_error() = ToProto(ForCaller(*context_, place.error));

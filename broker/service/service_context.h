@@ -13,6 +13,8 @@
 #include "absl/time/time.h"
 #include "broker/access/buffer_pool.h"
 #include "broker/access/produce_intake.h"
+#include "broker/access/replica_fallback.h"
+#include "broker/replication/background_check.h"
 #include "broker/replication/compactor.h"
 #include "broker/replication/data_loops.h"
 #include "broker/replication/disk_guard.h"
@@ -51,6 +53,10 @@ struct ServiceContext {
   // Memory that calls use for their clients.
   rpc::PeerMemoryUsage* held = nullptr;
   Compactor* compactor = nullptr;
+  BackgroundCheck* background_check = nullptr;
+  // The thread that reads logs to check them.
+  env::WorkerPool* checker = nullptr;
+  ReplicaFallback* fallback = nullptr;
   const DiskGuard* disk = nullptr;
   std::string data_dir;
   // Identifies streams in logs and responses.

@@ -101,11 +101,13 @@ class TailCall : public grpc::ServerWriteReactor<v1::TailResponse>,
       ASSIGN_OR_RETURN(
           std::shared_ptr<Partition> found,
           FindPartition(*context_->table, image, *topic, partition));
-      ASSIGN_OR_RETURN(const Offset from,
-                       ResolvePosition(*found, request_.begin(), end));
-      ASSIGN_OR_RETURN(const std::optional<Offset> until,
-                       ResolveStop(*found, request_.until()));
-      readers_.emplace_back(std::move(found), from, until);
+      const absl::StatusOr<Offset> from =
+          ResolvePosition(*found, request_.begin(), end);
+      RETURN_IF_ERROR(context_->fallback->ForReader(found, from.status()));
+      const absl::StatusOr<std::optional<Offset>> until =
+          ResolveStop(*found, request_.until());
+      RETURN_IF_ERROR(context_->fallback->ForReader(found, until.status()));
+      readers_.emplace_back(std::move(found), *from, *until);
     }
     return absl::OkStatus();
   }
@@ -143,7 +145,8 @@ class TailCall : public grpc::ServerWriteReactor<v1::TailResponse>,
         end->set_next_offset(reader.next().value());
         return;
       }
-      const absl::Status read = ReadOne(&reader);
+      const absl::Status read =
+          context_->fallback->ForReader(reader.partition(), ReadOne(&reader));
       if (!read.ok()) {
         response_.mutable_records()->set_topic(topic_);
         response_.mutable_records()->set_partition(

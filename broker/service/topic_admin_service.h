@@ -4,12 +4,14 @@
 // (AdminForwarder). ListTopics and DescribeTopic are answered from this
 // broker's image, with the offsets and sizes of the partitions that it leads.
 // TrimTopic and CompactTopic are carried out for those partitions (LeaderCall).
+// CheckReplica is carried out for any partition that this broker has.
 #ifndef BARNABAS_BROKER_SERVICE_TOPIC_ADMIN_SERVICE_H_
 #define BARNABAS_BROKER_SERVICE_TOPIC_ADMIN_SERVICE_H_
 
 #include "absl/status/statusor.h"
 #include "barnabas/v1/topic_admin.grpc.pb.h"
 #include "broker/cluster/admin_forwarder.h"
+#include "broker/service/check_replica.h"
 #include "broker/service/compact_topic.h"
 #include "broker/service/service_context.h"
 #include "broker/service/trim_topic.h"
@@ -55,6 +57,12 @@ class TopicAdminService final : public v1::TopicAdmin::CallbackService {
       const v1::CompactTopicRequest* request,
       v1::CompactTopicResponse* response) override {
     return broker::CompactTopic(context_, context, request, response);
+  }
+  grpc::ServerUnaryReactor* CheckReplica(
+      grpc::CallbackServerContext* context,
+      const v1::CheckReplicaRequest* request,
+      v1::CheckReplicaResponse* response) override {
+    return broker::CheckReplica(context_, context, request, response);
   }
   grpc::ServerUnaryReactor* ListTopics(
       grpc::CallbackServerContext* context,

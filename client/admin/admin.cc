@@ -192,6 +192,12 @@ class OneNode final : public NodeClient {
         &caller_, endpoint_, CallKind::kRead, request,
         &v1::NodeAdmin::Stub::DescribeLogDirs);
   }
+  absl::StatusOr<v1::CheckReplicaResponse> CheckReplica(
+      const v1::CheckReplicaRequest& request) override {
+    return AskAt<v1::TopicAdmin, v1::CheckReplicaResponse>(
+        &caller_, endpoint_, CallKind::kRead, request,
+        &v1::TopicAdmin::Stub::CheckReplica);
+  }
   absl::StatusOr<v1::DescribeQuorumResponse> DescribeQuorum() override {
     v1::DescribeQuorumRequest request;
     request.set_local(true);

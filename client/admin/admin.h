@@ -86,6 +86,11 @@ class NodeClient {
   // Calls grpc.health.v1.Health/Check: 1 serving, 2 not serving, 3 unknown
   // service.
   virtual absl::StatusOr<int> CheckHealth(const std::string& service) = 0;
+  // Checks a part of this broker's replica of a partition.
+  virtual absl::StatusOr<v1::CheckReplicaResponse> CheckReplica(
+      const v1::CheckReplicaRequest& /*request*/) {
+    return absl::UnimplementedError("this client cannot check replicas");
+  }
 };
 
 }  // namespace barnabas::client

@@ -8,6 +8,7 @@
 #include <map>
 #include <utility>
 
+#include "absl/strings/cord.h"
 #include "absl/strings/str_cat.h"
 #include "client/channels.h"
 #include "client/first_contact_waiter.h"
@@ -30,6 +31,15 @@ absl::Status NotAssigned(const ConsumerPartition& partition) {
                    absl::StrCat("partition ", partition.partition, " of ",
                                 partition.topic, " is not assigned"),
                    "assign it first");
+}
+
+constexpr char kDamagedBatchPayload[] = "barnabas/damaged-batch";
+
+absl::Status MarkAsDamage(absl::Status status) {
+  if (CodeOf(status) == ErrorCode::kCorruptRecord) {
+    status.SetPayload(kDamagedBatchPayload, absl::Cord());
+  }
+  return status;
 }
 
 // Records and the memory that their views refer to.
@@ -128,18 +138,19 @@ void AssignedConsumer::DropFrames(Place* place) {
 }
 
 void AssignedConsumer::Begin(const ConsumerPartition& partition, StartAt from,
-                             Place* place, int32_t last_epoch) {
+                             Place* place, int32_t last_epoch, bool suspect) {
   DropFrames(place);
   *place = Place{.topic_id = std::move(place->topic_id), .held = place->held};
   place->token = ++last_token_;
   place->start = from;
   place->last_epoch = last_epoch;
   if (from.kind == StartAt::Kind::kOffset) place->position = from.value;
+  if (suspect) place->suspect_at = place->position;
   loop_->PostAlways([weak = std::weak_ptr(fetcher_), partition, from,
-                     last_epoch, token = place->token,
+                     last_epoch, suspect, token = place->token,
                      topic_id = place->topic_id] {
     if (const auto fetcher = weak.lock()) {
-      fetcher->Begin(partition, token, from, last_epoch, topic_id);
+      fetcher->Begin(partition, token, from, last_epoch, topic_id, suspect);
     }
   });
 }
@@ -315,7 +326,9 @@ void AssignedConsumer::TakeEvent(FetchEvent event) {
     if (may_come) {
       troubles_.push_back({event.partition, event.trouble});
     } else {
-      Stall(event.partition, event.trouble, &place);
+      // Brokers do not decode the batches that they send, so they find only
+      // damage.
+      Stall(event.partition, MarkAsDamage(event.trouble), &place);
     }
   }
   if (event.frame != nullptr) place.frames.push_back(std::move(event));
@@ -351,7 +364,9 @@ size_t AssignedConsumer::ReadPlace(const ConsumerPartition& partition,
                                                     options_.check_crc);
     }
     status = place->cursor->Read(records_max, &*place->position, &chunk);
-    place->last_epoch = place->cursor->last_epoch();
+    if (place->cursor->last_epoch() >= 0) {
+      place->last_epoch = place->cursor->last_epoch();
+    }
     if (status.ok() && place->cursor->AtEnd()) {
       FinishFrame(place);
       if (place->frames.empty() && !place->stalled.ok()) {
@@ -364,9 +379,18 @@ size_t AssignedConsumer::ReadPlace(const ConsumerPartition& partition,
     outcome->batches.push_back(std::make_unique<FrameRecords>(
         partition, std::move(frame), std::move(chunk)));
   }
-  if (!status.ok()) {
+  if (status.ok()) return inflated_bytes;
+  const bool damaged = place->cursor->found_damage();
+  if (damaged && place->suspect_at != place->position) {
+    LOG(WARNING) << "Partition " << partition.partition << " of "
+                 << partition.topic << " is read again from offset "
+                 << *place->position
+                 << ", and the broker checks it: " << status.message();
+    Begin(partition, StartAt::Offset(*place->position), place,
+          place->last_epoch, /*suspect=*/true);
+  } else {
     End(partition, place);
-    Stall(partition, status, place);
+    Stall(partition, damaged ? MarkAsDamage(status) : status, place);
   }
   return inflated_bytes;
 }
@@ -453,6 +477,10 @@ absl::Status AssignedConsumer::Close() {
   });
   places_.clear();
   return absl::OkStatus();
+}
+
+bool IsDamagedBatch(const absl::Status& status) {
+  return status.GetPayload(kDamagedBatchPayload).has_value();
 }
 
 void Intercept(const ConsumerOptions& options, PollOutcome* outcome) {

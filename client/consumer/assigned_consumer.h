@@ -96,6 +96,9 @@ class AssignedConsumer : public Consumer {
     std::deque<FetchEvent> frames;
     // Reads the first of `frames`.
     std::unique_ptr<FrameCursor> cursor;
+    // The position at which damage was found, and from which the broker was
+    // asked to check the batches.
+    std::optional<int64_t> suspect_at;
     bool paused = false;
     // An error was reported. Nothing more is returned until Seek.
     absl::Status stalled;
@@ -104,7 +107,7 @@ class AssignedConsumer : public Consumer {
   absl::StatusOr<Place*> Find(const ConsumerPartition& partition);
   // `last_epoch` is the leader epoch of the record before `from`, or -1.
   void Begin(const ConsumerPartition& partition, StartAt from, Place* place,
-             int32_t last_epoch = -1);
+             int32_t last_epoch = -1, bool suspect = false);
   void End(const ConsumerPartition& partition, Place* place);
   // Distributes events to the partitions. Waits at most `timeout` for the first
   // one.

@@ -11,7 +11,8 @@
 // ConsumerOptions::report_truncation also LOG_TRUNCATED: DivergenceOf(status)
 // is the offset from which the log differs from the records that were returned;
 // seek there to continue. Lost connections and leader changes are handled
-// internally. Control batches are not returned.
+// internally, and so is damage on a broker's disk while another replica may
+// have the records. Control batches are not returned.
 //
 // Each record is returned once per seek. Position is the offset of the next
 // record to return. Prefetched data is at most prefetch_bytes plus one frame.
@@ -48,6 +49,11 @@ struct PartitionTrouble {
   ConsumerPartition partition;
   absl::Status status;
 };
+
+// Whether the CORRUPT_RECORD of a PartitionTrouble concerns a batch that was
+// damaged after it was stored, and of which the broker knows no intact copy.
+// Otherwise the producer of the batch has encoded its records wrongly.
+bool IsDamagedBatch(const absl::Status& status);
 
 // A partition that cannot be read at the moment. The consumer keeps trying.
 struct PartitionDelay {

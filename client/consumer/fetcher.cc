@@ -139,7 +139,7 @@ void Fetcher::ReportUnassigned() {
 
 void Fetcher::Begin(const ConsumerPartition& partition, uint64_t token,
                     StartAt from, int32_t last_epoch,
-                    const std::string& topic_id) {
+                    const std::string& topic_id, bool suspect) {
   Track& track = tracks_[partition];
   DropSession(&track);
   track = Track();
@@ -147,6 +147,7 @@ void Fetcher::Begin(const ConsumerPartition& partition, uint64_t token,
   track.token = token;
   track.topic_id = topic_id;
   track.id_given = !topic_id.empty();
+  track.suspect = suspect;
   track.start = PositionOf(from);
   track.progress = std::make_shared<FetchProgress>();
   track.progress->last_epoch = last_epoch;
@@ -263,6 +264,7 @@ void Fetcher::Consider(Track* track) {
       track->partition.topic, track->partition.partition);
   track->at_replica = leader == nullptr || *leader != *endpoint;
   add.set_any_replica(track->at_replica);
+  add.set_client_checks(!track->suspect);
   const int32_t last_epoch = track->progress->last_epoch.load();
   if (last_epoch >= 0) add.set_last_epoch(last_epoch);
   const int64_t next = track->progress->next_offset.load();

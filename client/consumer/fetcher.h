@@ -66,9 +66,11 @@ class Fetcher final : public FetchLinkEvents {
   void Start() { view_.Refresh(); }
   // Starts reading `partition` at `from` and ends its previous session.
   // `last_epoch` is the leader epoch of the record before `from`, or -1. With a
-  // `topic_id`, it waits while brokers know the topic under another id.
+  // `topic_id`, it waits while brokers know the topic under another id. With
+  // `suspect`, brokers check the checksums of what they send.
   void Begin(const ConsumerPartition& partition, uint64_t token, StartAt from,
-             int32_t last_epoch = -1, const std::string& topic_id = "");
+             int32_t last_epoch = -1, const std::string& topic_id = "",
+             bool suspect = false);
   void End(const ConsumerPartition& partition);
   void Stop();
   ClusterView* view() { return &view_; }
@@ -84,6 +86,7 @@ class Fetcher final : public FetchLinkEvents {
     std::string topic_id;
     // Whether the caller has given the id.
     bool id_given = false;
+    bool suspect = false;
     // The present session; null and 0 if there is none.
     FetchLink* link = nullptr;
     uint32_t session = 0;

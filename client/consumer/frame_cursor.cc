@@ -45,21 +45,26 @@ absl::Status FrameCursor::OpenNext(int64_t* position) {
     if (!header.has_value() ||
         header->SizeBytes() < static_cast<int64_t>(record::kBatchHeaderBytes) ||
         header->SizeBytes() > static_cast<int64_t>(cursor_.left())) {
+      found_damage_ = true;
       return CutShort(*position, cursor_.left());
     }
     rpc::Pieces bytes;
     cursor_.Take(static_cast<size_t>(header->SizeBytes()), &bytes);
     const int64_t next = header->NextOffset().value();
-    last_epoch_ = header->leader_epoch.value();
-    if (next <= *position) continue;
-    if (header->IsControl()) {
-      *position = next;
+    // A damaged header must not hide the records, so a batch with a wrong
+    // checksum is opened, which fails.
+    if ((next <= *position || header->IsControl()) &&
+        (!check_crc_ || record::BatchCrc(bytes) == header->crc)) {
+      last_epoch_ = header->leader_epoch.value();
+      *position = std::max(*position, next);
       continue;
     }
-    auto batch = std::make_shared<OpenBatch>();
-    batch->header = *header;
-    RETURN_IF_ERROR(batch->reader.OpenPieces(*header, bytes, check_crc_));
-    batch_ = std::move(batch);
+    batch_ = std::make_shared<OpenBatch>();
+    batch_->header = *header;
+    batch_->bytes = std::move(bytes);
+    RETURN_IF_ERROR(
+        batch_->reader.OpenPieces(*header, batch_->bytes, check_crc_));
+    last_epoch_ = header->leader_epoch.value();
     return absl::OkStatus();
   }
   return absl::OkStatus();
@@ -114,6 +119,9 @@ absl::Status FrameCursor::Read(int64_t records_max, int64_t* position,
     if (batch_ == nullptr) failure_ = OpenNext(position);
     if (!failure_.ok() || batch_ == nullptr) break;
     failure_ = ReadBatch(records_max, position, chunk);
+  }
+  if (!failure_.ok() && batch_ != nullptr) {
+    found_damage_ = record::BatchCrc(batch_->bytes) != batch_->header.crc;
   }
   return failure_;
 }

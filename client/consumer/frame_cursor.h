@@ -44,6 +44,10 @@ class FrameCursor {
   // The leader epoch of the batch that was read last; -1 at the beginning.
   int32_t last_epoch() const { return last_epoch_; }
 
+  // Whether the error of Read comes from bytes that are not those of the
+  // producer: a wrong checksum, or an incomplete batch.
+  bool found_damage() const { return found_damage_; }
+
   // Appends records from `position` on until `chunk` contains `records_max` (0
   // for all) or kInflatedBytesAtOnce. Moves `position` after the last one, or
   // after the frame.
@@ -53,6 +57,7 @@ class FrameCursor {
   // The batch that is being read.
   struct OpenBatch {
     record::BatchHeader header;
+    rpc::Pieces bytes;
     record::RecordReader reader;
   };
 
@@ -66,6 +71,7 @@ class FrameCursor {
   rpc::SliceCursor cursor_;
   std::shared_ptr<OpenBatch> batch_;
   absl::Status failure_;
+  bool found_damage_ = false;
   int32_t last_epoch_ = -1;
 };
 

@@ -11,6 +11,7 @@
 #include "proto/types/status_macros.h"
 #include "tools/cli/data/commands.h"
 #include "tools/cli/data/consume_plan.h"
+#include "tools/cli/data/corrupt_batch.h"
 #include "tools/cli/data/group_member.h"
 #include "tools/cli/data/record_printer.h"
 #include "tools/cli/frame/connect.h"
@@ -194,7 +195,7 @@ class Run {
     return absl::OkStatus();
   }
 
-  // Reports and skips damaged records, and records that were deleted before
+  // Reports and skips malformed records, and records that were deleted before
   // they were read. Goes back if records were replaced after they were read.
   // Any other error ends the run.
   absl::Status HandleTrouble(const client::PartitionTrouble& trouble) {
@@ -215,8 +216,8 @@ class Run {
                                                    divergence->offset.value()));
     }
     if (CodeOf(status) != ErrorCode::kCorruptRecord) return status;
-    session_.PrintLine(absl::StrCat(ErrorText(status, "", false),
-                                    "skipped: reading continues after it"));
+    RETURN_IF_ERROR(
+        AnnounceSkip(session_, trouble, status, flags_.wish.skip_damaged));
     corrupt_ = SilentExit(static_cast<int>(ExitCode::kRefused));
     return consumer_.SkipCorrupt(trouble.partition);
   }
@@ -337,6 +338,10 @@ void AddFlags(Flags* flags, std::vector<Flag>* table) {
                     .help = "Read from in-sync replicas in this rack, if there "
                             "are any.",
                     .set = SetText(&flags->rack)});
+  table->push_back({.names = "--skip-damaged",
+                    .help = "Continue after damaged records that no replica "
+                            "has; default: stop.",
+                    .set = SetSwitch(&flags->wish.skip_damaged)});
   AddMemberFlags(&flags->member, table);
   AddLaterFlags(table);
 }

@@ -15,6 +15,7 @@
 #include "client/group/group_consumer.h"
 #include "proto/types/error.h"
 #include "proto/types/status_macros.h"
+#include "tools/cli/data/corrupt_batch.h"
 #include "tools/cli/data/topic_check.h"
 #include "tools/cli/frame/connect.h"
 #include "tools/cli/frame/diagnosis.h"
@@ -206,9 +207,10 @@ class GroupEnd {
 class Member {
  public:
   Member(Session* session, const RecordPrinter* printer, int64_t count,
-         std::optional<GroupEnd> end)
+         std::optional<GroupEnd> end, bool skip_damaged)
       : session_(*session),
         printer_(*printer),
+        skip_damaged_(skip_damaged),
         output_(session),
         end_(std::move(end)),
         left_(count > 0 ? count : INT64_MAX) {}
@@ -449,14 +451,14 @@ class Member {
                       "barnabas group seek GROUP, or --out-of-range nearest");
     }
     if (code != ErrorCode::kCorruptRecord) return status;
-    session_.PrintLine(absl::StrCat(ErrorText(status, "", false),
-                                    "skipped: reading continues after it"));
+    RETURN_IF_ERROR(AnnounceSkip(session_, trouble, status, skip_damaged_));
     corrupt_ = SilentExit(static_cast<int>(ExitCode::kRefused));
     return consumer_->SkipCorrupt(trouble.partition);
   }
 
   Session& session_;
   const RecordPrinter& printer_;
+  const bool skip_damaged_;
 
   std::string group_;
   TrackedOutput output_;
@@ -562,7 +564,7 @@ absl::Status ConsumeAsMember(Session& session, const MemberFlags& flags,
     ASSIGN_OR_RETURN(const auto admin, Connect(session));
     RETURN_IF_ERROR(admin->GetServerInfo().status());
   }
-  return Member(&session, &printer, count, std::move(end))
+  return Member(&session, &printer, count, std::move(end), wish.skip_damaged)
       .Run(std::move(options), wish.topics);
 }
 

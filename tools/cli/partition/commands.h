@@ -16,6 +16,7 @@ Command PartitionMove();
 Command PartitionReassign();
 Command PartitionCancel();
 Command PartitionStatus();
+Command PartitionVerify();
 
 // All subcommands.
 Command PartitionCommands();
