@@ -18,6 +18,8 @@
 #include "broker/broker_services.h"
 #include "broker/broker_threads.h"
 #include "broker/cluster/controller_choice.h"
+#include "broker/cluster/saved_metadata.h"
+#include "broker/cluster/saved_metadata_service.h"
 #include "broker/data_plane.h"
 #include "broker/follow/isr_reporter.h"
 #include "broker/follow/leader_links.h"
@@ -92,6 +94,7 @@ struct PublishedState {
 struct ClientServer {
   ServiceContext context;
   std::unique_ptr<BrokerServices> services;
+  std::unique_ptr<SavedMetadataService> recovery;
   std::unique_ptr<rpc::Listener> listener;
 };
 
@@ -130,6 +133,9 @@ class RunningBroker final : public BrokerProcess {
 
   absl::Status Open() {
     ASSIGN_OR_RETURN(directory_, OpenDirectory());
+    saved_ = std::make_unique<SavedMetadata>(
+        SavedMetadata::Deps{&files_, &clock_, directory_->path(),
+                            directory_->identity().cluster_id});
     const uint64_t seed = env::RandomSeed();
     const Uuid incarnation = Uuid::FromRandom(seed, env::RandomSeed());
     ConnectToNodes(seed);
@@ -165,6 +171,7 @@ class RunningBroker final : public BrokerProcess {
             .table = data_->table(),
             .board = &published_state_.metadata,
             .directory = directory_.get(),
+            .saved = saved_.get(),
             .health = &published_state_.health,
             .exchange = data_->heartbeats(),
             .services = BrokerServices::Names(),
@@ -261,6 +268,7 @@ class RunningBroker final : public BrokerProcess {
     replication_.reset();
     // Closes RocksDB.
     groups_.reset();
+    if (saved_ != nullptr) saved_->Stop();
     if (!closed || !epoch.has_value()) return;
     const absl::Status marked = directory_->MarkCleanStop(*epoch);
     LOG_IF(ERROR, !marked.ok())
@@ -279,7 +287,8 @@ class RunningBroker final : public BrokerProcess {
          .role = "broker",
          .cluster_id = cluster,
          .seed = env::RandomSeed(),
-         .owner_files = {kHighWatermarksFileName, offsets::kDirectoryName}});
+         .owner_files = {kHighWatermarksFileName, kSavedMetadataName,
+                         offsets::kDirectoryName}});
   }
 
   void ConnectToNodes(uint64_t seed) {
@@ -386,6 +395,11 @@ class RunningBroker final : public BrokerProcess {
     options.host = address.host;
     options.port = address.port;
     options.services = server.services->All();
+    server.recovery = std::make_unique<SavedMetadataService>(
+        SavedMetadataService::Deps{threads_.workers(), directory_.get(),
+                                   saved_.get(), membership_->outdated()});
+    options.services.push_back(
+        {internal::v1::Recovery::service_full_name(), server.recovery.get()});
     options.security = security_->ForListener(settings);
     options.health = &published_state_.health;
     options.calls = data_->calls();
@@ -462,6 +476,7 @@ class RunningBroker final : public BrokerProcess {
   env::LoopWatch loop_watch_{
       &watch_timers_, [this](const std::string& fault) { OnLoopFault(fault); }};
   std::unique_ptr<log::LogDirectory> directory_;
+  std::unique_ptr<SavedMetadata> saved_;
   NodeConnections connections_;
   std::unique_ptr<DataPlane> data_;
   BrokerThreads threads_;

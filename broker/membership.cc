@@ -6,11 +6,14 @@
 #include <map>
 #include <utility>
 
+#include "absl/strings/str_cat.h"
 #include "metadata/config/address.h"
 #include "metadata/image/broker_state.h"
 #include "metadata/image/data_origin.h"
 #include "metadata/image/features.h"
+#include "metadata/image/history.h"
 #include "proto/types/error.h"
+#include "proto/types/host_port.h"
 #include "proto/types/ids.h"
 #include "proto/types/version.h"
 #include "storage/log/checkpoint_file.h"
@@ -47,6 +50,7 @@ Membership::Membership(const v1::BrokerNodeConfig& config,
   }
   origin_.set_directory_id(directory.identity().directory_id.ToString());
   origin_.set_has_partitions(!directory.Present().empty());
+  Remember(deps_.saved->image());
   const std::shared_ptr<env::EventLoop> loop = deps_.threads->membership();
   follower_ = MetadataFollower::Make(
       {.cluster_id = deps_.directory->identity().cluster_id,
@@ -65,12 +69,14 @@ Membership::Membership(const v1::BrokerNodeConfig& config,
                                 .epoch = [this] { return epoch(); }},
                                {.loop = loop,
                                 .channels = deps_.channels,
-                                .controllers = deps_.controllers});
+                                .controllers = deps_.controllers,
+                                .origin = &origin_});
   forwarder_ = std::make_unique<AdminForwarder>(
       AdminForwarder::Deps{.loop = loop,
                            .channels = deps_.channels,
                            .controllers = deps_.controllers,
-                           .follower = applied_.get()});
+                           .follower = applied_.get(),
+                           .outdated = &outdated_});
 }
 
 void Membership::Start(std::vector<image::BrokerEndpoint> endpoints) {
@@ -106,10 +112,66 @@ void Membership::Follow() {
     if (!image.first_start_id().IsNil()) {
       origin_.set_first_start_id(image.first_start_id().ToString());
     }
+    Remember(image);
     deps_.board->Followed(image, changes);
     catch_up_.OnImage(image);
     ApplyNewestImage();
   });
+}
+
+void Membership::Remember(const image::ClusterImage& image) {
+  const int64_t known =
+      origin_.has_position() ? origin_.position().version() : 0;
+  if (image.version().value() < known) return;
+  *origin_.mutable_position() = image::PositionOf(image);
+  std::vector<std::string> voters;
+  for (const image::VoterState& voter : image.voters()) {
+    voters.push_back(JoinHostPort(voter.host, voter.port));
+  }
+  voters_ = voters.size();
+  deps_.controllers->SetVoters(voters);
+}
+
+absl::Status Membership::CheckContinues(
+    const image::ClusterImage& image) const {
+  const image::ClusterImage saved = deps_.saved->image();
+  const bool recovered = image::RecoveredAt(image) > image::RecoveredAt(saved);
+  if (saved.version() < LogIndex(0) || (applying_ && !recovered)) {
+    return absl::OkStatus();
+  }
+  const internal::v1::MetadataHistory history = image::HistoryOf(image);
+  if (image::Includes(history, image::PositionOf(saved))) {
+    return absl::OkStatus();
+  }
+  if (!recovered) {
+    // Controllers of this version refuse the broker before it gets here.
+    return MakeError(
+        ErrorCode::kVersionMismatch,
+        "the controllers lack metadata that this broker has saved; no "
+        "partition was changed",
+        "start the controllers with this version, then this broker, and run "
+        "barnabas quorum recover");
+  }
+  // A starting broker moves unknown logs aside (C6), but a running one would
+  // delete them.
+  if (!applying_) return absl::OkStatus();
+  const BrokerId self(config_.node().id());
+  for (const TopicPartition& key : saved.PartitionsOn(self)) {
+    const image::PartitionState* const state = image.FindPartition(key);
+    if (state != nullptr &&
+        std::count(state->replicas.begin(), state->replicas.end(), self) > 0) {
+      continue;
+    }
+    return MakeError(
+        ErrorCode::kVersionMismatch,
+        absl::StrCat("the quorum was recovered from metadata in which this "
+                     "broker lacks partition ",
+                     key.partition.value(), " of ",
+                     saved.FindTopic(key.topic)->name,
+                     "; no partition was changed"),
+        "start this broker again; it moves such logs to set-aside");
+  }
+  return absl::OkStatus();
 }
 
 absl::Status Membership::StoreFirstStartId(const image::ClusterImage& image) {
@@ -130,8 +192,11 @@ absl::Status Membership::StoreFirstStartId(const image::ClusterImage& image) {
 void Membership::ApplyNewestImage() {
   const std::optional<image::ClusterImage> image = catch_up_.Take();
   if (!image.has_value() || refused_) return;
-  const absl::Status stored = StoreFirstStartId(*image);
-  if (!stored.ok()) return OnRefused(stored);
+  absl::Status usable = CheckContinues(*image);
+  if (usable.ok()) usable = StoreFirstStartId(*image);
+  if (!usable.ok()) return OnRefused(usable);
+  applying_ = true;
+  deps_.saved->Save(*image);
   if (!origin_.has_partitions()) {
     origin_.set_has_partitions(
         !image->PartitionsOn(BrokerId(config_.node().id())).empty());
@@ -195,6 +260,9 @@ HeartbeatContent Membership::NextHeartbeat() {
 void Membership::OnRegistered(BrokerEpoch epoch) {
   LOG(INFO) << "Registered with epoch " << epoch << "; metadata is applied up "
             << "to version " << applied_version_;
+  LOG_IF(INFO, !outdated_.status().ok())
+      << "The controllers have current metadata again";
+  outdated_.OnRegistered();
   deps_.on_registered(epoch);
   deps_.exchange->OnRegistered();
   catch_up_.OnRegistered(epoch);
@@ -223,13 +291,21 @@ void Membership::OnReply(const HeartbeatReply& reply) {
 // reports that it is ready.
 void Membership::UpdateReadiness() {
   const bool admitted = admission_.by_reply && admission_.by_image;
-  const std::string error =
+  std::string error =
       admitted ? deps_.exchange->ReadinessError() : kFencedError;
+  // Empty controllers elect nobody, so a broker that was ready continues as it
+  // does while the controllers are down.
+  const absl::Status outdated = outdated_.status();
+  if (!outdated.ok() &&
+      (!error.empty() || CodeOf(outdated) != ErrorCode::kNotFormatted)) {
+    error = absl::StrCat(outdated.message(), "; ", HintOf(outdated));
+  }
   if (error == admission_.error) return;
   admission_.error = error;
   const bool serving = error.empty();
   LOG_IF(INFO, serving) << "The controller has unfenced this broker";
-  LOG_IF(INFO, !admitted) << "The controller has fenced this broker";
+  LOG_IF(INFO, error == kFencedError)
+      << "The controller has fenced this broker";
   LOG_IF(WARNING, admitted && !serving)
       << "This broker is not ready: " << error;
   for (const std::string& service : deps_.services) {
@@ -242,6 +318,14 @@ void Membership::UpdateReadiness() {
 void Membership::OnDisconnected(const absl::Status& status) {
   // The broker continues to serve its partitions with the last image.
   LOG(WARNING) << "The session with the controller broke: " << status.message();
+}
+
+void Membership::OnSessionFailed(const absl::Status& status) {
+  if (!outdated_.OnSessionFailed(status, voters_)) return;
+  const absl::Status why = outdated_.status();
+  LOG(ERROR) << "This broker keeps its metadata and its partitions unchanged: "
+             << why.message() << "; " << HintOf(why);
+  UpdateReadiness();
 }
 
 void Membership::OnRefused(const absl::Status& status) {

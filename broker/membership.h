@@ -9,6 +9,10 @@
 // change up to its own registration. Errors that a retry cannot resolve are
 // reported to `on_refused` once. One of them is metadata of another first start
 // of the cluster (metadata/image/data_origin.h), which no partition receives.
+//
+// It saves each image that the partitions receive, and sends the position of
+// the newest one to the controllers. If these lack it, the broker keeps its
+// state, reports that, and tries again until `quorum recover` has run.
 #ifndef BARNABAS_BROKER_MEMBERSHIP_H_
 #define BARNABAS_BROKER_MEMBERSHIP_H_
 
@@ -29,7 +33,9 @@
 #include "broker/cluster/controller_choice.h"
 #include "broker/cluster/controller_link.h"
 #include "broker/cluster/metadata_follower.h"
+#include "broker/cluster/outdated_controllers.h"
 #include "broker/cluster/producer_id_block.h"
+#include "broker/cluster/saved_metadata.h"
 #include "broker/cluster/startup_image_gate.h"
 #include "broker/replication/heartbeat_exchange.h"
 #include "broker/replication/partition_table.h"
@@ -55,6 +61,7 @@ class Membership final : public ControllerLinkEvents {
     PartitionTable* table = nullptr;
     MetadataNotifier* board = nullptr;
     log::LogDirectory* directory = nullptr;
+    SavedMetadata* saved = nullptr;
     rpc::HealthRegistry* health = nullptr;
     HeartbeatExchange* exchange = nullptr;
     // Services that are available when the broker serves requests.
@@ -75,6 +82,7 @@ class Membership final : public ControllerLinkEvents {
 
   ProducerIdBlock* producer_ids() { return ids_.get(); }
   AdminForwarder* forwarder() { return forwarder_.get(); }
+  const OutdatedControllers* outdated() const { return &outdated_; }
 
   // `endpoints` are published in the metadata.
   void Start(std::vector<image::BrokerEndpoint> endpoints);
@@ -95,6 +103,7 @@ class Membership final : public ControllerLinkEvents {
   void OnRegistered(BrokerEpoch epoch) override;
   void OnReply(const HeartbeatReply& reply) override;
   void OnDisconnected(const absl::Status& status) override;
+  void OnSessionFailed(const absl::Status& status) override;
   void OnRefused(const absl::Status& status) override;
 
  private:
@@ -111,6 +120,10 @@ class Membership final : public ControllerLinkEvents {
   void Follow();
   // Makes the partitions apply the latest released image.
   void ApplyNewestImage();
+  // Makes `image` the newest one that this broker knows, unless it is older.
+  void Remember(const image::ClusterImage& image);
+  // Fails if the partitions must not apply `image` after the saved one.
+  absl::Status CheckContinues(const image::ClusterImage& image) const;
   // Stores the first start id unless the data directory has it.
   absl::Status StoreFirstStartId(const image::ClusterImage& image);
   // `admitted`: the broker is not fenced in this version of the image.
@@ -126,6 +139,7 @@ class Membership final : public ControllerLinkEvents {
   const Uuid incarnation_;
   const Deps deps_;
 
+  OutdatedControllers outdated_;
   std::unique_ptr<MetadataFollower> follower_;
   std::unique_ptr<AppliedMetadata> applied_;
   std::unique_ptr<ProducerIdBlock> ids_;
@@ -137,6 +151,9 @@ class Membership final : public ControllerLinkEvents {
   // Accessed on the membership loop only.
   internal::v1::DataOrigin origin_;
   bool first_start_stored_ = false;
+  // The partitions have received an image in this run.
+  bool applying_ = false;
+  size_t voters_ = 0;
   StartupImageGate catch_up_;
   LogIndex applied_version_{-1};
   StopRequest departure_;

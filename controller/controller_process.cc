@@ -22,9 +22,11 @@
 #include "client/serving/node_security.h"
 #include "controller/controller_metrics.h"
 #include "controller/duplicate_voter_check.h"
+#include "controller/quorum/commit_file.h"
 #include "controller/quorum/hard_state_file.h"
 #include "controller/quorum/quorum_members.h"
 #include "controller/quorum/raft_quorum.h"
+#include "controller/quorum/recovered_snapshot.h"
 #include "controller/quorum/snapshot_codec.h"
 #include "controller/service/active_driver.h"
 #include "controller/service/controller_services.h"
@@ -49,6 +51,7 @@ namespace {
 // Timeouts of the steps of a stop. After a timeout, the next step begins
 // anyway.
 constexpr absl::Duration kDrainPatience = absl::Seconds(3);
+constexpr absl::Duration kNoPatience = absl::ZeroDuration();
 constexpr absl::Duration kCallsPatience = absl::Seconds(2);
 // Interval for checking readiness, and the longest time without a response of
 // the loop.
@@ -77,28 +80,37 @@ class Ending {
     absl::MutexLock lock(&mutex_);
     if (!reason_.has_value()) reason_ = status;
   }
-  absl::Status Wait() {
+  void AskForRestart() {
     absl::MutexLock lock(&mutex_);
-    mutex_.Await(absl::Condition(
-        +[](std::optional<absl::Status>* reason) {
-          return reason->has_value();
-        },
-        &reason_));
-    return *reason_;
+    restart_ = true;
+  }
+  // Returns nullopt for a restart.
+  std::optional<absl::Status> Wait() {
+    absl::MutexLock lock(&mutex_);
+    mutex_.Await(absl::Condition(this, &Ending::Asked));
+    restart_ = false;
+    return reason_;
   }
 
  private:
+  bool Asked() const ABSL_SHARED_LOCKS_REQUIRED(mutex_) {
+    return restart_ || reason_.has_value();
+  }
+
   absl::Mutex mutex_;
+  bool restart_ ABSL_GUARDED_BY(mutex_) = false;
   std::optional<absl::Status> reason_ ABSL_GUARDED_BY(mutex_);
 };
 
-class RunningController final : public ControllerProcess {
+// All components. They are created again after `quorum recover`.
+class RunningController {
  public:
   RunningController(const v1::ControllerNodeConfig& config,
-                    env::LogLevels* levels,
+                    env::LogLevels* levels, Ending* ending,
                     std::unique_ptr<rpc::NodeSecurity> security)
       : config_(config),
         levels_(levels),
+        ending_(ending),
         security_(std::move(security)),
         loop_(std::make_shared<env::ThreadEventLoop>(
             env::ThreadEventLoop::Options{
@@ -108,23 +120,16 @@ class RunningController final : public ControllerProcess {
                     "Time that tasks waited in the queue of an event loop.",
                     env::Scale::Seconds())})),
         workers_({"worker", kWorkers}) {}
-  ~RunningController() override { Stop(kNoPatience); }
+  ~RunningController() { Stop(kNoPatience); }
 
   absl::Status Open();
+  void Stop(absl::Duration patience);
 
-  void RequestStop() override { ending_.Ask(absl::OkStatus()); }
-  absl::Status Wait() override {
-    const absl::Status reason = ending_.Wait();
-    // A controller that cannot write its log has nothing to wait for.
-    Stop(reason.ok() ? kDrainPatience : kNoPatience);
-    return reason;
-  }
-  int32_t peer_port() const override { return listener_->port(); }
-  int32_t http_port() const override { return http_->port(); }
+  int32_t peer_port() const { return listener_->port(); }
+  int32_t http_port() const { return http_->port(); }
+  std::string LivenessError() const;
 
  private:
-  static constexpr absl::Duration kNoPatience = absl::ZeroDuration();
-
   // Fails if this controller is not a voter, and another running process is one
   // with the same id.
   absl::Status RefuseDuplicateVoter();
@@ -135,8 +140,9 @@ class RunningController final : public ControllerProcess {
   void ReportAlive();
   // Says what an operator must do if the log is empty; otherwise an empty text.
   std::string EmptyLogAdvice() const;
-  std::string LivenessError() const;
-  void Stop(absl::Duration patience);
+  // Writes the file "quorum-commit" if the commit has changed. Blocks.
+  void SaveCommit();
+  absl::Status StageRecovery(const quorum::Snapshot& snapshot);
   void StopStreams(absl::Duration patience);
   void CloseLog();
   // Runs `work` on the loop and waits until it has finished.
@@ -144,6 +150,7 @@ class RunningController final : public ControllerProcess {
 
   const v1::ControllerNodeConfig config_;
   env::LogLevels* const levels_;
+  Ending* const ending_;
 
   // In order of their dependencies.
   const std::unique_ptr<rpc::NodeSecurity> security_;
@@ -151,7 +158,6 @@ class RunningController final : public ControllerProcess {
   env::PosixFileSystem files_;
   env::Registry registry_;
   rpc::HealthRegistry health_;
-  Ending ending_;
   // Monotonic time in ns at which the loop last responded.
   std::atomic<int64_t> last_alive_ns_ = 0;
   // Shared with streams to other controllers, which may end later.
@@ -167,7 +173,10 @@ class RunningController final : public ControllerProcess {
   std::unique_ptr<rpc::CallMetrics> calls_;
   std::unique_ptr<rpc::Listener> listener_;
   std::unique_ptr<env::HttpServer> http_;
-  std::optional<env::ServiceNotifier> notifier_;
+  // Whether a worker runs SaveCommit, which alone uses the two members below.
+  std::atomic<bool> saving_commit_ = false;
+  raft::EntryId saved_commit_;
+  bool commit_save_failed_ = false;
   // The last result of EmptyLogAdvice. Accessed on the loop only.
   std::string advice_;
   // Whether it serves requests. False during a failed start.
@@ -186,7 +195,6 @@ absl::Status RunningController::Open() {
   });
   RETURN_IF_ERROR(RefuseDuplicateVoter());
   opened_ = true;
-  notifier_.emplace([this] { return LivenessError(); });
   LOG(INFO) << "Controller " << config_.node().id() << " of cluster "
             << directory_->identity().cluster_id << " listens on port "
             << peer_port() << "; data directory: " << directory_->path() << ".";
@@ -220,7 +228,9 @@ absl::Status RunningController::OpenQuorum() {
   options.node_id = self;
   options.role = "controller";
   options.cluster_id = Uuid::Parse(config_.cluster().id());
-  options.owner_files = {quorum::kHardStateName, quorum::kSnapshotsName};
+  options.owner_files = {quorum::kHardStateName, quorum::kSnapshotsName,
+                         quorum::kCommitFileName,
+                         quorum::kRecoveredSnapshotName};
   ASSIGN_OR_RETURN(directory_, log::LogDirectory::Open(options));
   OpenPeers();
   quorum::RaftDeps quorum;
@@ -236,15 +246,23 @@ absl::Status RunningController::OpenQuorum() {
   quorum.sync_time = registry_.AddHistogram("barnabas_storage_fsync_seconds",
                                             "Duration of syncs of the log.",
                                             env::Scale::Seconds());
+  quorum.on_contradicted = [this](const absl::Status& why) {
+    LOG(ERROR) << "The quorum has lost metadata: " << why.message()
+               << "; to repair it, " << HintOf(why);
+    driver_->Suspend(why);
+  };
   ASSIGN_OR_RETURN(quorum_, quorum::OpenRaftQuorum(quorum));
   driver_ = std::make_unique<ActiveDriver>(ActiveDriver::Deps{
       loop_.get(), quorum_.get(), self, env::RandomSeed(),
-      [this](const absl::Status& status) { ending_.Ask(status); }});
+      [this](const absl::Status& status) { ending_->Ask(status); }});
   front_ = ControllerServices::Make(
       {loop_.get(), &workers_, driver_.get(), quorum_.get(), peers_.get(),
        raft::ReplicaKey{self, directory_->identity().directory_id},
        directory_->identity().cluster_id, clock_.WallMs(),
-       ControllerIds(config_.cluster())});
+       ControllerIds(config_.cluster()),
+       [this](const quorum::Snapshot& snapshot) {
+         return StageRecovery(snapshot);
+       }});
   node_admin_ =
       std::make_unique<rpc::NodeAdminService>(levels_, loop_.get(), nullptr);
   return absl::OkStatus();
@@ -261,7 +279,39 @@ void RunningController::OpenPeers() {
                 raft::ReplicaKey{identity.node_id, identity.directory_id}};
   peers.seed = env::RandomSeed();
   peers.certificate_fault = [this] { return security_->Fault(); };
+  peers.image = [this] { return driver_->image(); };
+  peers.on_ping = [this](const raft::ReplicaKey& peer,
+                         const internal::v1::PeerPing& ping) {
+    front_->OnPing(peer, ping);
+  };
+  peers.admits = [this](NodeId peer, const internal::v1::RaftMessage& message) {
+    return front_->Admits(peer, message);
+  };
   peers_ = QuorumPeers::Make(peers);
+}
+
+absl::Status RunningController::StageRecovery(
+    const quorum::Snapshot& snapshot) {
+  RETURN_IF_ERROR(quorum::StageRecoveredSnapshot(
+      {&files_, directory_->path(), directory_->identity().cluster_id},
+      snapshot));
+  LOG(WARNING) << "`barnabas quorum recover` has sent metadata at offset "
+               << snapshot.id.index << "; this controller starts again.";
+  ending_->AskForRestart();
+  return absl::OkStatus();
+}
+
+void RunningController::SaveCommit() {
+  const quorum::QuorumFacts facts = quorum_->facts();
+  const raft::EntryId commit{facts.committed_term,
+                             facts.committed_end.Plus(-1)};
+  if (commit.index <= saved_commit_.index) return;
+  const absl::Status saved = quorum::WriteKnownCommit(
+      &files_, directory_->path(), {commit, facts.term});
+  if (saved.ok()) saved_commit_ = commit;
+  const bool logged = std::exchange(commit_save_failed_, !saved.ok());
+  LOG_IF(WARNING, !saved.ok() && !logged)
+      << "The committed offset cannot be saved: " << saved.message();
 }
 
 absl::Status RunningController::Listen() {
@@ -313,13 +363,15 @@ std::string RunningController::EmptyLogAdvice() const {
     return absl::StrCat(
         "the data directory is empty, and the vote of controller ", id,
         " belongs to directory ", lost->ToString(),
-        "; if that directory is lost, run: barnabas quorum replace ", id);
+        "; if that directory is lost, run: barnabas quorum replace ", id,
+        "; if most controllers have lost theirs: barnabas quorum recover");
   }
   return absl::StrCat(
       "the data directory is empty; for a new cluster, run: barnabas quorum "
       "begin --config FILE; after a lost disk: barnabas quorum replace ",
       id, "; for an additional controller: barnabas quorum add ", id, "@",
-      config_.listeners().peer().advertised());
+      config_.listeners().peer().advertised(),
+      "; if most controllers have lost their disks: barnabas quorum recover");
 }
 
 void RunningController::ReportAlive() {
@@ -330,12 +382,26 @@ void RunningController::ReportAlive() {
   if (std::exchange(advice_, advice) != advice && !advice.empty()) {
     LOG(WARNING) << "This controller is not a voter: " << advice;
   }
-  health_.SetReady(
-      ready, !advice.empty()
-                 ? advice
-                 : "no active controller is known: the metadata log is being "
-                   "replayed or "
-                   "cannot be written, or too few controllers can be reached");
+  const absl::Status& suspension = driver_->suspension();
+  if (!suspension.ok()) {
+    health_.SetReady(
+        false, absl::StrCat(suspension.message(), "; ", HintOf(suspension)));
+  } else {
+    health_.SetReady(
+        ready,
+        !advice.empty()
+            ? advice
+            : "no active controller is known: the metadata log is being "
+              "replayed or "
+              "cannot be written, or too few controllers can be reached");
+  }
+  if (!saving_commit_.exchange(true)) {
+    const bool taken = workers_.Run([this] {
+      SaveCommit();
+      saving_commit_ = false;
+    });
+    if (!taken) saving_commit_ = false;
+  }
   loop_->After(kWatchdogPeriod, [this] { ReportAlive(); });
 }
 
@@ -374,7 +440,6 @@ void RunningController::StopStreams(absl::Duration patience) {
 
 void RunningController::Stop(absl::Duration patience) {
   if (std::exchange(stopped_, true)) return;
-  notifier_.reset();
   health_.Drain();
   if (listener_ != nullptr) {
     listener_->StopAccepting();
@@ -394,22 +459,82 @@ void RunningController::Stop(absl::Duration patience) {
 void RunningController::CloseLog() {
   if (quorum_ == nullptr) return;
   absl::Status closed = quorum_->Close();
+  if (closed.ok() && opened_) SaveCommit();
   if (closed.ok()) closed = directory_->MarkCleanStop(BrokerEpoch(0));
   LOG_IF(ERROR, !closed.ok())
       << "The clean-stop marker could not be written: " << closed.message();
   LOG_IF(INFO, closed.ok() && opened_) << "Stopped cleanly.";
 }
 
+class RestartingController final : public ControllerProcess {
+ public:
+  RestartingController(const v1::ControllerNodeConfig& config,
+                       env::LogLevels* levels)
+      : config_(config), levels_(levels) {}
+
+  absl::Status Open() {
+    ASSIGN_OR_RETURN(
+        std::unique_ptr<rpc::NodeSecurity> security,
+        rpc::NodeSecurity::Open(config_.tls(), config_.listeners(),
+                                config_.cluster().id(), config_.node().id()));
+    auto running = std::make_unique<RunningController>(
+        config_, levels_, &ending_, std::move(security));
+    RETURN_IF_ERROR(running->Open());
+    Replace(std::move(running));
+    if (notifier_.has_value()) return absl::OkStatus();
+    notifier_.emplace([this] {
+      absl::MutexLock lock(&mutex_);
+      return running_ == nullptr ? "" : running_->LivenessError();
+    });
+    return absl::OkStatus();
+  }
+
+  void RequestStop() override { ending_.Ask(absl::OkStatus()); }
+  absl::Status Wait() override {
+    std::optional<absl::Status> reason;
+    while (!(reason = ending_.Wait()).has_value()) {
+      Replace(nullptr)->Stop(kDrainPatience);
+      RETURN_IF_ERROR(Open());
+    }
+    notifier_.reset();
+    // A controller that cannot write its log has nothing to wait for.
+    absl::MutexLock lock(&mutex_);
+    running_->Stop(reason->ok() ? kDrainPatience : kNoPatience);
+    return *reason;
+  }
+  int32_t peer_port() const override {
+    absl::MutexLock lock(&mutex_);
+    return running_->peer_port();
+  }
+  int32_t http_port() const override {
+    absl::MutexLock lock(&mutex_);
+    return running_->http_port();
+  }
+
+ private:
+  // Returns the previous components.
+  std::unique_ptr<RunningController> Replace(
+      std::unique_ptr<RunningController> next) {
+    absl::MutexLock lock(&mutex_);
+    return std::exchange(running_, std::move(next));
+  }
+
+  const v1::ControllerNodeConfig config_;
+  env::LogLevels* const levels_;
+
+  Ending ending_;
+  // The thread of the notifier uses `running_` too.
+  mutable absl::Mutex mutex_;
+  // Null during a restart.
+  std::unique_ptr<RunningController> running_ ABSL_GUARDED_BY(mutex_);
+  std::optional<env::ServiceNotifier> notifier_;
+};
+
 }  // namespace
 
 absl::StatusOr<std::unique_ptr<ControllerProcess>> ControllerProcess::Start(
     const v1::ControllerNodeConfig& config, env::LogLevels* levels) {
-  ASSIGN_OR_RETURN(
-      std::unique_ptr<rpc::NodeSecurity> security,
-      rpc::NodeSecurity::Open(config.tls(), config.listeners(),
-                              config.cluster().id(), config.node().id()));
-  auto process =
-      std::make_unique<RunningController>(config, levels, std::move(security));
+  auto process = std::make_unique<RestartingController>(config, levels);
   RETURN_IF_ERROR(process->Open());
   return process;
 }

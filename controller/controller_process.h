@@ -3,7 +3,9 @@
 // It opens the data directory, creates quorum, driver, services, listeners and
 // probes from a validated node file, and stops them in reverse order. main.cc
 // creates one; tests create several in one process. RequestStop is thread-safe
-// and may be called for signals; the owner calls everything else.
+// and may be called for signals; the owner calls everything else. After
+// `quorum recover` has sent metadata, Wait stops and creates all components
+// again, and the process continues.
 //
 // Errors of Start have one sentence for the user: DIRECTORY_LOCKED,
 // NOT_FORMATTED, WRONG_IDENTITY, CORRUPT_LOG, ADDRESS_IN_USE and others. Wait

@@ -6,6 +6,7 @@
 
 #include <algorithm>
 
+#include "barnabas/v1/cluster_admin.pb.h"
 #include "broker/cluster/forward_verdict.h"
 #include "client/rpc/frame_codec.h"
 #include "client/rpc/status_bridge.h"
@@ -37,6 +38,22 @@ LogIndex VersionOf(const google::protobuf::Message& response) {
   return LogIndex(version == nullptr
                       ? -1
                       : response.GetReflection()->GetInt64(response, version));
+}
+
+grpc::Status AnswerAsOutdated(const absl::Status& why,
+                              google::protobuf::Message* response) {
+  auto* const health = dynamic_cast<v1::CheckHealthResponse*>(response);
+  if (health == nullptr) {
+    return rpc::ToGrpc(MakeError(ErrorCode::kVersionMismatch,
+                                 std::string(why.message()), HintOf(why)));
+  }
+  v1::HealthFinding* const finding = health->add_findings();
+  finding->set_level(v1::HEALTH_LEVEL_CRITICAL);
+  finding->set_kind(v1::HEALTH_KIND_METADATA_OUTDATED);
+  finding->set_subject("controllers");
+  finding->set_message(std::string(why.message()));
+  finding->set_hint(HintOf(why));
+  return grpc::Status::OK;
 }
 
 }  // namespace
@@ -75,6 +92,12 @@ AdminForwarder::Reactor* AdminForwarder::Forward(Context* context,
                               "another broker has already forwarded this call",
                               "set cluster.controllers to the peer listeners "
                               "of controllers, not to brokers")));
+    return reactor;
+  }
+  const absl::Status outdated =
+      deps_.outdated == nullptr ? absl::OkStatus() : deps_.outdated->status();
+  if (!outdated.ok()) {
+    reactor->Finish(AnswerAsOutdated(outdated, response));
     return reactor;
   }
   const auto call = std::make_shared<Call>();

@@ -15,6 +15,9 @@
 // the call. A write whose response was lost is sent again only if it certainly
 // had no effect (forward_verdict.h); otherwise it fails with REQUEST_TIMED_OUT.
 //
+// While the controllers are outdated, nothing is forwarded. The broker answers
+// CheckHealth with METADATA_OUTDATED, and other calls with that error.
+//
 // Other errors: those of the controller, unchanged; CONTROLLER_NOT_AVAILABLE if
 // no controller can be reached; INVALID_REQUEST if another broker forwarded the
 // call to this one. A forwarded call is never forwarded again.
@@ -33,6 +36,7 @@
 #include "absl/time/time.h"
 #include "broker/cluster/controller_choice.h"
 #include "broker/cluster/metadata_follower.h"
+#include "broker/cluster/outdated_controllers.h"
 #include "client/rpc/channel_pool.h"
 #include "storage/env/event_loop.h"
 
@@ -50,6 +54,8 @@ class AdminForwarder final {
     rpc::ChannelPool* channels = nullptr;
     ControllerChoice* controllers = nullptr;
     MetadataFollower* follower = nullptr;
+    // May be null.
+    const OutdatedControllers* outdated = nullptr;
   };
 
   explicit AdminForwarder(const Deps& deps) : deps_(deps) {}

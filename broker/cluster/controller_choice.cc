@@ -2,6 +2,7 @@
 
 #include <glog/logging.h>
 
+#include <algorithm>
 #include <optional>
 #include <utility>
 
@@ -10,9 +11,25 @@
 namespace barnabas::broker {
 
 ControllerChoice::ControllerChoice(std::vector<std::string> endpoints)
-    : endpoints_(std::move(endpoints)) {
+    : configured_(std::move(endpoints)), endpoints_(configured_) {
   CHECK(!endpoints_.empty()) << "there must be at least one controller";
   current_ = endpoints_.front();
+}
+
+void ControllerChoice::SetVoters(const std::vector<std::string>& voters) {
+  absl::MutexLock lock(&mutex_);
+  endpoints_ = configured_;
+  for (const std::string& voter : voters) {
+    if (std::count(endpoints_.begin(), endpoints_.end(), voter) == 0) {
+      endpoints_.push_back(voter);
+    }
+  }
+}
+
+bool ControllerChoice::IsOnlyVoter(const std::string& endpoint) const {
+  absl::MutexLock lock(&mutex_);
+  return std::count(endpoints_.begin() + std::ssize(configured_),
+                    endpoints_.end(), endpoint) > 0;
 }
 
 std::string ControllerChoice::Current() const {

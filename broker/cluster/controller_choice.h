@@ -1,9 +1,9 @@
 // ControllerChoice: selects the controller to call.
 //
-// It starts with the list in the node file. After an error it selects the next
-// one, or the leader named in the error. It also remembers the last known
-// leader, so that callers can detect that a controller was replaced.
-// Thread-safe.
+// It knows the controllers in the node file and the voters in the metadata.
+// After an error it selects the next one, or the leader named in the error. It
+// also remembers the last known leader, so that callers can detect that a
+// controller was replaced. Thread-safe.
 #ifndef BARNABAS_BROKER_CLUSTER_CONTROLLER_CHOICE_H_
 #define BARNABAS_BROKER_CLUSTER_CONTROLLER_CHOICE_H_
 
@@ -22,6 +22,11 @@ class ControllerChoice {
  public:
   explicit ControllerChoice(std::vector<std::string> endpoints);
 
+  // Replaces the voters that were set before.
+  void SetVoters(const std::vector<std::string>& voters);
+  // Whether `endpoint` is that of a voter and not in the node file.
+  bool IsOnlyVoter(const std::string& endpoint) const;
+
   // The controller to call now.
   std::string Current() const;
   // A call to `endpoint` failed with `status`. Selects the leader in its hint,
@@ -36,9 +41,11 @@ class ControllerChoice {
   bool Replaced(const std::string& endpoint, int64_t seen) const;
 
  private:
-  const std::vector<std::string> endpoints_;
+  const std::vector<std::string> configured_;
 
   mutable absl::Mutex mutex_;
+  // The configured controllers, then the other voters.
+  std::vector<std::string> endpoints_ ABSL_GUARDED_BY(mutex_);
   std::string current_ ABSL_GUARDED_BY(mutex_);
   size_t next_ ABSL_GUARDED_BY(mutex_) = 0;
   // Empty until a leader was seen.

@@ -264,10 +264,12 @@ void SessionStream::OnClosed(const absl::Status& closed) {
   registered_ = false;
   deps_.controllers->Failed(endpoint_, status);
   if (Refuse(status)) return;
+  deps_.events->OnSessionFailed(status);
   // Log each reason once per outage, not once per attempt. Controllers that do
   // not lead are not a new reason.
   const std::string reason(status.message());
   if (CodeOf(status) != ErrorCode::kNotController &&
+      CodeOf(status) != ErrorCode::kNotFormatted &&
       reason != outage_.last_reason) {
     outage_.last_reason = reason;
     LOG(WARNING) << "Session with controller " << endpoint_
@@ -281,7 +283,9 @@ void SessionStream::OnClosed(const absl::Status& closed) {
 
 bool SessionStream::Refuse(const absl::Status& status) {
   const ErrorCode code = CodeOf(status);
-  bool refused = IsFinal(code);
+  // Another cluster may use the address that a voter had earlier.
+  bool refused = IsFinal(code) && !(code == ErrorCode::kInconsistentClusterId &&
+                                    deps_.controllers->IsOnlyVoter(endpoint_));
   if (code == ErrorCode::kDuplicateBrokerRegistration) {
     // The other process may be an earlier incarnation of this broker whose end
     // the controller has not noticed yet. Responses of controllers that only

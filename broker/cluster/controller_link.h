@@ -71,6 +71,8 @@ class ControllerLinkEvents {
   // The stream broke or could not be opened. The link reconnects by itself and
   // reports this once per outage.
   virtual void OnDisconnected(const absl::Status& status) = 0;
+  // Called for each stream that ends with an error that is retried.
+  virtual void OnSessionFailed(const absl::Status& status) {}
   // The broker cannot join. Stop the process with this error.
   virtual void OnRefused(const absl::Status& status) = 0;
 };

@@ -236,7 +236,9 @@ void StreamFollower::OnClosed(const absl::Status& closed) {
                               "controller " + endpoint_ + " ended the stream")
                   : closed;
   deps_.controllers->Failed(endpoint_, status);
-  if (CodeOf(status) == ErrorCode::kInconsistentClusterId) {
+  // Another cluster may use the address that a voter had earlier.
+  if (CodeOf(status) == ErrorCode::kInconsistentClusterId &&
+      !deps_.controllers->IsOnlyVoter(endpoint_)) {
     return Refuse(status);
   }
   if (attempt_ == 0) {

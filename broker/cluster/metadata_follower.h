@@ -3,8 +3,8 @@
 // It receives committed metadata entries from the active controller, replays
 // them, and publishes the changes with the new image. After a broken stream it
 // continues at the next offset; if the controller's log begins later, it gets a
-// snapshot first. It stores nothing on disk, so a starting broker needs a
-// controller, and a running one continues with its last image.
+// snapshot first. It always begins with an empty image, so a starting broker
+// needs a controller, and a running one continues with its last image.
 //
 // Threads: Start, Stop and Subscribe on the loop; subscribers run on the loop;
 // image(), committed_end() and WhenApplied are thread-safe. The versions of the

@@ -142,6 +142,7 @@ void PrefetchedBlock::MaybeFetch() {
   internal::v1::AllocateProducerIdsRequest request;
   request.set_broker_id(options_.broker.value());
   request.set_broker_epoch(epoch->value());
+  if (deps_.origin != nullptr) *request.mutable_origin() = *deps_.origin;
   rpc::UnaryOptions call;
   call.timeout = kCallTimeout;
   rpc::CallUnary<AllocateResponse>(

@@ -17,6 +17,7 @@
 #include "absl/functional/any_invocable.h"
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
+#include "barnabas/internal/v1/controller.pb.h"
 #include "broker/cluster/controller_choice.h"
 #include "client/rpc/channel_pool.h"
 #include "proto/types/ids.h"
@@ -41,6 +42,8 @@ class ProducerIdBlock {
     std::shared_ptr<env::EventLoop> loop;
     rpc::ChannelPool* channels = nullptr;
     ControllerChoice* controllers = nullptr;
+    // Sent with each request. Read on the loop; may be null.
+    const internal::v1::DataOrigin* origin = nullptr;
   };
   using Done = absl::AnyInvocable<void(absl::StatusOr<ProducerId>)>;
 

@@ -73,6 +73,8 @@ struct QuorumFacts {
   Term term;
   std::optional<NodeId> leader;
   LogIndex committed_end;
+  // The term of the last committed entry.
+  Term committed_term;
   LogIndex log_end;
   int64_t uncommitted_bytes = 0;
   // Elections started by this node since its start.
@@ -95,6 +97,17 @@ class MetadataQuorum {
   // and below log_start(), where only a snapshot exists.
   virtual absl::StatusOr<std::vector<QuorumEntry>> Read(
       LogIndex from, int64_t bytes_max) const = 0;
+  // Returns some entries of [from, end), also if they are not committed.
+  // Thread-safe.
+  virtual absl::StatusOr<std::vector<QuorumEntry>> ReadWritten(
+      LogIndex from, LogIndex end) const = 0;
+  // Another voter has committed the entry at `index`. While it repeats this and
+  // the own log is shorter, this node starts no election: it could win only
+  // with the vote of a controller that has lost entries. Call on the loop.
+  virtual void OnCommittedElsewhere(LogIndex index) = 0;
+  // `leader` has another entry at the committed `index`. Unless this node
+  // leads, it keeps its log and ignores all further messages. Call on the loop.
+  virtual void Withdraw(NodeId leader, LogIndex index) = 0;
   // The first entry that is still in the log. Increases after snapshots.
   virtual LogIndex log_start() const = 0;
   // One above the last committed entry.

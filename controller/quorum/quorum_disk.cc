@@ -4,8 +4,10 @@
 #include <utility>
 
 #include "controller/quorum/bootstrap.h"
+#include "controller/quorum/commit_file.h"
 #include "controller/quorum/durable_log.h"
 #include "controller/quorum/hard_state_file.h"
+#include "controller/quorum/recovered_snapshot.h"
 #include "proto/types/status_macros.h"
 
 namespace barnabas::quorum {
@@ -13,6 +15,8 @@ namespace barnabas::quorum {
 absl::StatusOr<QuorumDisk> OpenQuorumDisk(env::FileSystem* files,
                                           log::LogDirectory* directory) {
   const std::string& path = directory->path();
+  RETURN_IF_ERROR(InstallRecoveredSnapshot(
+      {files, path, directory->identity().cluster_id}));
   QuorumDisk disk;
   ASSIGN_OR_RETURN(std::unique_ptr<DurableLog> log,
                    DurableLog::Open(directory));
@@ -31,6 +35,12 @@ absl::StatusOr<QuorumDisk> OpenQuorumDisk(env::FileSystem* files,
   }
   ASSIGN_OR_RETURN(disk.log, RaftLog::Open(std::move(log), newest));
   ASSIGN_OR_RETURN(disk.found.hard, ReadHardState(files, path));
+  // With an older term, this controller would accept a leader that was elected
+  // before the commit.
+  const std::optional<KnownCommit> commit = ReadKnownCommit(files, path);
+  if (commit.has_value() && commit->term <= disk.found.hard.term) {
+    disk.found.committed = commit->entry;
+  }
   disk.found.log = disk.log.get();
   for (const raft::Entry& entry : disk.log->voter_entries()) {
     if (entry.index > newest.index) disk.found.voter_entries.push_back(entry);

@@ -3,7 +3,8 @@
 // Log, snapshots, term and vote are checked against each other and against the
 // identity of the directory. The result contains the initial state of the Raft
 // core. Open blocks, so call it before the loop runs. The log always reaches
-// back to the latest snapshot (R13).
+// back to the latest snapshot (R13). A staged snapshot of `quorum recover` is
+// installed first.
 //
 // Errors: WRONG_IDENTITY, CORRUPT_LOG, UNSUPPORTED_FORMAT, those of the disk.
 #ifndef BARNABAS_CONTROLLER_QUORUM_QUORUM_DISK_H_

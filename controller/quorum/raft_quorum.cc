@@ -21,6 +21,7 @@
 #include "controller/quorum/raft_log.h"
 #include "controller/quorum/raft_members.h"
 #include "controller/quorum/snapshot_exchange.h"
+#include "metadata/raft/contradiction.h"
 #include "metadata/raft/core.h"
 #include "proto/types/error.h"
 #include "proto/types/seeded_bug.h"
@@ -33,6 +34,8 @@ constexpr absl::Duration kTick = absl::Milliseconds(10);
 // Time between a refused proposal and the notification that this node leads
 // again.
 constexpr absl::Duration kLeadAgain = absl::Milliseconds(200);
+// How long OnCommittedElsewhere delays elections: two intervals of pings.
+constexpr absl::Duration kElectionDelay = absl::Seconds(1);
 
 raft::Options CoreOptions(uint64_t seed) {
   raft::Options options;
@@ -61,6 +64,17 @@ class RaftQuorum final : public MetadataQuorum,
   absl::Status Propose(LogIndex offset, Term term, std::string value) override;
   absl::StatusOr<std::vector<QuorumEntry>> Read(
       LogIndex from, int64_t bytes_max) const override;
+  absl::StatusOr<std::vector<QuorumEntry>> ReadWritten(
+      LogIndex from, LogIndex end) const override {
+    const DurableLog* const log = disk_.log->disk();
+    return log->Read(from, std::min(end, log->end()), kMiB);
+  }
+  void OnCommittedElsewhere(LogIndex index) override {
+    if (index < NextIndex()) return;
+    lacked_commit_ = index;
+    lacked_until_ = deps_.loop->clock().Monotonic() + kElectionDelay;
+  }
+  void Withdraw(NodeId leader, LogIndex contradicted) override;
   LogIndex log_start() const override { return disk_.log->first(); }
   QuorumFacts facts() const override {
     absl::MutexLock lock(&mutex_);
@@ -119,6 +133,10 @@ class RaftQuorum final : public MetadataQuorum,
   std::optional<SnapshotExchange> exchange_;
   bool settling_ = false;
   bool failed_ = false;
+  bool withdrawn_ = false;
+  // An entry that another voter has committed, and until when that counts.
+  LogIndex lacked_commit_ = raft::kNoIndex;
+  absl::Duration lacked_until_;
 
   mutable absl::Mutex mutex_;
   QuorumFacts facts_ ABSL_GUARDED_BY(mutex_);
@@ -173,8 +191,11 @@ void RaftQuorum::StartTaker(QuorumEvents* events) {
 }
 
 void RaftQuorum::Tick() {
-  if (failed_) return;
-  core_.Tick();
+  if (failed_ || withdrawn_) return;
+  const bool lags = !replica().leader.has_value() &&
+                    lacked_commit_ >= NextIndex() &&
+                    deps_.loop->clock().Monotonic() < lacked_until_;
+  if (!lags) core_.Tick();
   Settle();
   deps_.loop->After(kTick, [this] { Tick(); });
 }
@@ -266,7 +287,9 @@ void RaftQuorum::MeetPeers() {
 void RaftQuorum::PublishFacts() {
   QuorumFacts facts;
   facts.term = replica().hard.term;
-  if (replica().leader.has_value()) facts.leader = replica().leader->id;
+  if (replica().leader.has_value() && !withdrawn_) {
+    facts.leader = replica().leader->id;
+  }
   // Other replicas may have committed entries that are not in this log yet, or
   // replace some of it. Readers use the log on disk, so only written entries
   // count.
@@ -274,6 +297,9 @@ void RaftQuorum::PublishFacts() {
       SEEDED_BUG(kReadsWhatWasReplaced)
           ? std::min(replica().commit, disk_.log->last()).Next()
           : std::min(replica().commit, persist_.written()).Next();
+  facts.committed_term = replica()
+                             .log.TermAt(facts.committed_end.Plus(-1))
+                             .value_or(raft::kNoTerm);
   facts.log_end = NextIndex();
   facts.uncommitted_bytes = core_.uncommitted_bytes();
   absl::MutexLock lock(&mutex_);
@@ -388,13 +414,37 @@ void RaftQuorum::OnPersisted(uint64_t persist_id) {
 }
 
 void RaftQuorum::OnPeerMessage(const raft::Message& message) {
-  if (failed_) return;
+  if (failed_ || withdrawn_) return;
+  if (deps_.on_contradicted != nullptr &&
+      replica().role != raft::Role::kLeader) {
+    const auto index = raft::FindContradiction(replica(), message);
+    if (index.has_value()) return Withdraw(message.from.id, *index);
+  }
   core_.Step(message);
   Settle();
 }
 
+void RaftQuorum::Withdraw(NodeId leader, LogIndex contradicted) {
+  if (withdrawn_ || replica().role == raft::Role::kLeader) return;
+  CHECK(deps_.on_contradicted != nullptr)
+      << "R12: a committed entry is never replaced";
+  withdrawn_ = true;
+  notifier_->Following(replica().hard.term, std::nullopt);
+  PublishFacts();
+  deps_.on_contradicted(MakeError(
+      ErrorCode::kVersionMismatch,
+      absl::StrCat("controller ", leader.value(),
+                   " leads with another entry at the committed offset ",
+                   contradicted.value(),
+                   ": other controllers were restored from older copies, and "
+                   "controller ",
+                   self_.id.value(), " keeps its log and does not follow them"),
+      "keep this data directory, start all controllers and brokers, then: "
+      "barnabas quorum recover"));
+}
+
 void RaftQuorum::OnPeerLost(const raft::ReplicaKey& peer, bool gone) {
-  if (failed_) return;
+  if (failed_ || withdrawn_) return;
   core_.PeerLost(peer, gone);
   Settle();
 }

@@ -24,6 +24,7 @@
 #define BARNABAS_CONTROLLER_QUORUM_RAFT_QUORUM_H_
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 
 #include "absl/status/statusor.h"
@@ -52,6 +53,9 @@ struct RaftDeps {
   SnapshotPolicy snapshots = {};
   // Called with violated invariants in simulations; see invariant_watch.h.
   InvariantWatch::Broken on_broken = nullptr;
+  // Called once, on the loop, if a leader lacks a committed entry. This node
+  // then keeps its log and ignores all messages. If null, that fails a CHECK.
+  std::function<void(const absl::Status&)> on_contradicted = nullptr;
 };
 
 // Recovers the log. Blocks.

@@ -53,6 +53,10 @@ class SnapshotStore {
   void Adopt(const raft::SnapshotId& id) { kept_.insert(id); }
   void Prune(const std::set<raft::SnapshotId>& in_use);
 
+  // Renames a complete and synced file to that of the snapshot `id`, durably.
+  absl::Status Publish(const std::string& temporary,
+                       const raft::SnapshotId& id) const;
+
   absl::StatusOr<Snapshot> Read(const raft::SnapshotId& id) const;
 
   // Returns the piece of the file at `position`.
@@ -74,8 +78,6 @@ class SnapshotStore {
   void SetAside(const std::string& name);
   std::string Folder() const { return deps_.directory + "/" + kSnapshotsName; }
   std::string PathOf(const raft::SnapshotId& id) const;
-  absl::Status Publish(const std::string& temporary,
-                       const raft::SnapshotId& id) const;
   absl::StatusOr<Snapshot> ReadFile(const std::string& path) const;
 
   const Deps deps_;

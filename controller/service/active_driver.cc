@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "metadata/command/seeded_random.h"
 #include "metadata/image/cluster_delta.h"
 #include "metadata/image/image_diff.h"
 #include "metadata/image/snapshot_bytes.h"
@@ -77,6 +78,8 @@ void ActiveDriver::Submit(active::AdminRequest request, Done done) {
       deps_.loop->Post([this, shared, request = std::move(request)]() mutable {
         if (stopped_ || drained_.has_value())
           return (*shared)(DriverStopping());
+        const absl::Status usable = CheckNotSuspended();
+        if (!usable.ok()) return (*shared)(usable);
         const active::CorrelationId id(next_id_++);
         waiting_.emplace(id, std::move(*shared));
         Step(active::Request{id, std::move(request)});
@@ -138,7 +141,13 @@ active::SessionId ActiveDriver::OpenSession(
 void ActiveDriver::Heartbeat(active::SessionId session,
                              const internal::v1::BrokerHeartbeat& frame) {
   if (stopped_ || sessions_.count(session) == 0) return;
+  const absl::Status usable = CheckNotSuspended();
+  if (!usable.ok()) return sessions_[session]->End(usable);
   Step(active::SessionHeartbeat{session, frame});
+}
+
+void ActiveDriver::OnVoterClock(NodeId voter, int64_t wall_ms) {
+  Step(active::VoterClock{voter, wall_ms});
 }
 
 void ActiveDriver::CloseSession(active::SessionId session,
@@ -215,7 +224,15 @@ void ActiveDriver::Step(const active::Event& event) {
 
 void ActiveDriver::CarryOut(active::Effects effects) {
   if (!effects.failed.ok()) return Fail(effects.failed);
-  for (const active::Append& append : effects.appends) {
+  for (active::Append& append : effects.appends) {
+    for (internal::v1::ClusterRecord& record :
+         *append.entry.mutable_records()) {
+      if (!record.has_leader()) break;
+      // The core replays this entry when it is committed, like any other
+      // controller, so its image gets the id too (metadata/image/history.h).
+      record.mutable_leader()->set_span_id(
+          command::SeededRandom(deps_.seed + append.term.value()).Next());
+    }
     const absl::Status appended = deps_.quorum->Propose(
         append.expected_offset, append.term, append.entry.SerializeAsString());
     // OnFollowing is called next. The core then drops pending changes.

@@ -99,6 +99,18 @@ class ActiveDriver final : private quorum::QuorumEvents {
                  const internal::v1::BrokerHeartbeat& frame);
   void CloseSession(active::SessionId session, active::Evidence evidence);
 
+  // Another controller has sent its wall time. Call on the loop.
+  void OnVoterClock(NodeId voter, int64_t wall_ms);
+
+  // While `why` is not OK, the active controller answers all writes,
+  // registrations and heartbeats with it (history_guard.h). Call on the loop.
+  void Suspend(const absl::Status& why) { suspension_ = why; }
+  const absl::Status& suspension() const { return suspension_; }
+  // Returns the suspension if this controller leads.
+  absl::Status CheckNotSuspended() const {
+    return leading() ? suspension_ : absl::OkStatus();
+  }
+
   // Calls `on_committed` on the loop after each committed entry or snapshot, in
   // order.
   void Subscribe(std::function<void(const CommittedStep&)> on_committed);
@@ -145,6 +157,7 @@ class ActiveDriver final : private quorum::QuorumEvents {
   int64_t next_id_ = 1;
   env::TimerId tick_ = 0;
   bool failed_ = false;
+  absl::Status suspension_;
   // Set while draining; contains null after it was called.
   std::optional<absl::AnyInvocable<void()>> drained_;
   std::atomic<bool> stopped_ = false;

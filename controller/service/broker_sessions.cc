@@ -114,6 +114,11 @@ class BrokerSessions::Session final
             !allowed.ok()) {
           return End(allowed);
         }
+        if (const absl::Status current =
+                owner_->guard_->CheckRegistration(registration_);
+            !current.ok()) {
+          return End(current);
+        }
         session_ =
             owner_->driver_->OpenSession(shared_from_this(), registration_);
         return;
@@ -166,8 +171,8 @@ class BrokerSessions::Session final
 };
 
 BrokerSessions::BrokerSessions(env::EventLoop* loop, ActiveDriver* driver,
-                               NodeDownProbe* probe)
-    : loop_(loop), driver_(driver), probe_(probe) {}
+                               NodeDownProbe* probe, HistoryGuard* guard)
+    : loop_(loop), driver_(driver), probe_(probe), guard_(guard) {}
 
 BrokerSessions::Reactor* BrokerSessions::Open(
     const rpc::CallerIdentity& caller) {

@@ -23,6 +23,7 @@
 #include "barnabas/internal/v1/controller.pb.h"
 #include "client/serving/gate.h"
 #include "controller/service/active_driver.h"
+#include "controller/service/history_guard.h"
 #include "controller/service/node_down_probe.h"
 #include "proto/types/limits.h"
 #include "storage/env/event_loop.h"
@@ -37,7 +38,7 @@ class BrokerSessions {
 
   // All must outlive the sessions, which end with the listener.
   BrokerSessions(env::EventLoop* loop, ActiveDriver* driver,
-                 NodeDownProbe* probe);
+                 NodeDownProbe* probe, HistoryGuard* guard);
 
   Reactor* Open(const rpc::CallerIdentity& caller);
   int32_t open() const { return open_; }
@@ -48,6 +49,7 @@ class BrokerSessions {
   env::EventLoop* const loop_;
   ActiveDriver* const driver_;
   NodeDownProbe* const probe_;
+  HistoryGuard* const guard_;
   std::atomic<int32_t> open_ = 0;
 };
 

@@ -7,11 +7,13 @@
 #include "controller/service/change_log.h"
 #include "controller/service/cluster_admin_service.h"
 #include "controller/service/discovery_service.h"
+#include "controller/service/history_guard.h"
 #include "controller/service/lost_records.h"
 #include "controller/service/metadata_feeds.h"
 #include "controller/service/metadata_watches.h"
 #include "controller/service/node_down_probe.h"
 #include "controller/service/quorum_admin_service.h"
+#include "controller/service/recovery_service.h"
 #include "controller/service/unary_answers.h"
 #include "storage/env/net/connect_probe.h"
 
@@ -22,9 +24,14 @@ namespace {
 class ControllerService final
     : public internal::v1::Controller::CallbackService {
  public:
-  ControllerService(ActiveDriver* driver, BrokerSessions* sessions,
+  ControllerService(env::EventLoop* loop, ActiveDriver* driver,
+                    HistoryGuard* guard, BrokerSessions* sessions,
                     MetadataFeeds* feeds)
-      : driver_(driver), sessions_(sessions), feeds_(feeds) {}
+      : loop_(loop),
+        driver_(driver),
+        guard_(guard),
+        sessions_(sessions),
+        feeds_(feeds) {}
 
   BrokerSessions::Reactor* BrokerSession(
       grpc::CallbackServerContext* context) override {
@@ -41,7 +48,25 @@ class ControllerService final
       grpc::CallbackServerContext* context,
       const internal::v1::AllocateProducerIdsRequest* request,
       internal::v1::AllocateProducerIdsResponse* response) override {
-    return SubmitAsBroker(context, request, response);
+    grpc::ServerUnaryReactor* const reactor = context->DefaultReactor();
+    const absl::Status allowed =
+        rpc::CheckCallerIsNode(context, request->broker_id());
+    if (!allowed.ok()) {
+      reactor->Finish(rpc::ToGrpc(allowed));
+      return reactor;
+    }
+    // A broker that has run since before a restore still has a valid epoch, and
+    // would get ids for the second time (I7).
+    loop_->PostAlways([this, reactor, request, response] {
+      const absl::Status current =
+          driver_->leading()
+              ? guard_->CheckBroker(BrokerId(request->broker_id()),
+                                    request->origin())
+              : driver_->core().CheckReady();
+      if (!current.ok()) return reactor->Finish(rpc::ToGrpc(current));
+      driver_->Submit(*request, FinishWith(reactor, response));
+    });
+    return reactor;
   }
 
   grpc::ServerUnaryReactor* AlterPartitions(
@@ -72,7 +97,9 @@ class ControllerService final
     return reactor;
   }
 
+  env::EventLoop* const loop_;
   ActiveDriver* const driver_;
+  HistoryGuard* const guard_;
   BrokerSessions* const sessions_;
   MetadataFeeds* const feeds_;
 };
@@ -83,10 +110,12 @@ class RunningControllerServices final : public ControllerServices {
       : driver_(deps.driver),
         peers_(deps.peers),
         probe_(deps.loop, deps.workers, env::ProbeConnect),
-        sessions_(deps.loop, deps.driver, &probe_),
-        feeds_({deps.loop, deps.workers, deps.driver, deps.quorum}),
+        guard_({deps.loop, deps.driver, deps.quorum, deps.self.id,
+                deps.cluster_id}),
+        sessions_(deps.loop, deps.driver, &probe_, &guard_),
+        feeds_({deps.loop, deps.workers, deps.driver, deps.quorum, &guard_}),
         watches_(deps.loop, deps.driver),
-        controller_(deps.driver, &sessions_, &feeds_),
+        controller_(deps.loop, deps.driver, &guard_, &sessions_, &feeds_),
         topics_(deps.driver),
         config_(deps.driver),
         discovery_({deps.loop, deps.driver, &watches_, deps.self.id,
@@ -94,7 +123,9 @@ class RunningControllerServices final : public ControllerServices {
         cluster_({deps.loop, deps.workers, deps.driver, deps.quorum, deps.peers,
                   &losses_, deps.self}),
         quorum_({deps.loop, deps.driver, deps.quorum, deps.peers, deps.self,
-                 deps.cluster_id, deps.configured}) {}
+                 deps.cluster_id, deps.configured}),
+        recovery_({deps.loop, deps.workers, deps.driver, deps.quorum, &guard_,
+                   deps.self, deps.cluster_id, deps.install}) {}
 
   std::vector<rpc::ServedService> services() override {
     return {
@@ -107,15 +138,18 @@ class RunningControllerServices final : public ControllerServices {
         {v1::Discovery::service_full_name(), &discovery_},
         {v1::ClusterAdmin::service_full_name(), &cluster_},
         {v1::QuorumAdmin::service_full_name(), &quorum_},
+        {internal::v1::Recovery::service_full_name(), &recovery_},
     };
   }
 
   void Start() override {
     LogChanges(driver_);
     losses_.Start(driver_);
+    guard_.Start();
     feeds_.Start();
     watches_.Start();
     quorum_.Start();
+    recovery_.Start();
   }
 
   void Stop() override {
@@ -127,12 +161,24 @@ class RunningControllerServices final : public ControllerServices {
     peers_->Stop();
   }
 
+  void OnPing(const raft::ReplicaKey& peer,
+              const internal::v1::PeerPing& ping) override {
+    // Earlier versions send neither field.
+    if (ping.wall_ms() != 0) driver_->OnVoterClock(peer.id, ping.wall_ms());
+    if (ping.has_position()) guard_.OnPeerPosition(peer, ping.position());
+  }
+
+  bool Admits(NodeId peer, const internal::v1::RaftMessage& message) override {
+    return guard_.Admits(peer, message);
+  }
+
   int32_t sessions() const override { return sessions_.open(); }
 
  private:
   ActiveDriver* const driver_;
   QuorumPeers* const peers_;
   NodeDownProbe probe_;
+  HistoryGuard guard_;
   BrokerSessions sessions_;
   MetadataFeeds feeds_;
   MetadataWatches watches_;
@@ -143,6 +189,7 @@ class RunningControllerServices final : public ControllerServices {
   DiscoveryService discovery_;
   ClusterAdminService cluster_;
   QuorumAdminService quorum_;
+  RecoveryService recovery_;
 };
 
 }  // namespace

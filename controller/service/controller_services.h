@@ -10,12 +10,14 @@
 #define BARNABAS_CONTROLLER_SERVICE_CONTROLLER_SERVICES_H_
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <set>
 #include <vector>
 
 #include "client/serving/listener.h"
 #include "controller/quorum/metadata_quorum.h"
+#include "controller/quorum/snapshot_codec.h"
 #include "controller/service/active_driver.h"
 #include "controller/service/quorum_peers.h"
 #include "proto/types/ids.h"
@@ -39,6 +41,9 @@ class ControllerServices {
     int64_t started_ms = 0;
     // The ids in cluster.controllers.
     std::set<NodeId> configured = {};
+    // Stores recovered metadata and restarts the controller; see
+    // RecoveryService.
+    std::function<absl::Status(const quorum::Snapshot&)> install = nullptr;
   };
 
   static std::unique_ptr<ControllerServices> Make(const Deps& deps);
@@ -48,6 +53,13 @@ class ControllerServices {
   virtual void Start() = 0;
   // Ends all streams with SHUTTING_DOWN.
   virtual void Stop() = 0;
+
+  // Another controller has sent a ping. Call on the loop.
+  virtual void OnPing(const raft::ReplicaKey& peer,
+                      const internal::v1::PeerPing& ping) = 0;
+  // Whether Raft may receive the message (history_guard.h). Call on the loop.
+  virtual bool Admits(NodeId peer,
+                      const internal::v1::RaftMessage& message) = 0;
 
   // Number of open broker sessions. Thread-safe.
   virtual int32_t sessions() const = 0;

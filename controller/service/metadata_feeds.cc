@@ -249,6 +249,8 @@ absl::Status MetadataFeeds::Check(
             request.node_id()),
         "register first, or follow another controller");
   }
+  RETURN_IF_ERROR(
+      deps_.guard->CheckBroker(BrokerId(request.node_id()), request.origin()));
   const int64_t end = deps_.quorum->committed_end().value();
   if (request.begin() > end && !deps_.driver->leading()) {
     return MakeError(ErrorCode::kControllerNotAvailable,
@@ -259,11 +261,13 @@ absl::Status MetadataFeeds::Check(
   }
   if (request.begin() < 0 || request.begin() > end) {
     return WithOffsetRange(
-        MakeError(ErrorCode::kOffsetOutOfRange,
-                  absl::StrCat("the metadata log ends at offset ", end,
-                               ", but node ", request.node_id(),
-                               " requests offset ", request.begin()),
-                  "the log was truncated or restored; restart that node"),
+        MakeError(
+            ErrorCode::kOffsetOutOfRange,
+            absl::StrCat("the metadata log ends at offset ", end, ", but node ",
+                         request.node_id(), " requests offset ",
+                         request.begin()),
+            "the controllers were restored; do not restart that node, and "
+            "run barnabas quorum recover"),
         {Offset(0), Offset(end)});
   }
   return absl::OkStatus();

@@ -13,7 +13,8 @@
 // INCONSISTENT_CLUSTER_ID (also for another first start); OFFSET_OUT_OF_RANGE
 // (the follower is ahead of the log, so it belongs to another cluster or the
 // log was restored); OVERLOADED; CONTROLLER_NOT_AVAILABLE (still replaying, or
-// disconnected from the quorum for some seconds); SHUTTING_DOWN.
+// disconnected from the quorum for some seconds); SHUTTING_DOWN; those of
+// HistoryGuard.
 #ifndef BARNABAS_CONTROLLER_SERVICE_METADATA_FEEDS_H_
 #define BARNABAS_CONTROLLER_SERVICE_METADATA_FEEDS_H_
 
@@ -26,6 +27,7 @@
 #include "barnabas/internal/v1/controller.pb.h"
 #include "client/serving/gate.h"
 #include "controller/service/active_driver.h"
+#include "controller/service/history_guard.h"
 #include "proto/types/limits.h"
 #include "proto/types/units.h"
 #include "storage/env/event_loop.h"
@@ -45,6 +47,7 @@ class MetadataFeeds {
     env::WorkerPool* workers = nullptr;
     ActiveDriver* driver = nullptr;
     quorum::MetadataQuorum* quorum = nullptr;
+    HistoryGuard* guard = nullptr;
   };
 
   explicit MetadataFeeds(const Deps& deps);

@@ -111,6 +111,7 @@ absl::Status PeerLink::Take(const internal::v1::PeerFrame& frame) {
       return absl::OkStatus();
     case internal::v1::PeerFrame::kPing:
       certificate_fault_ = frame.ping().certificate_fault();
+      if (connected_) deps_.events->OnLinkPing(peer_.key, frame.ping());
       break;
     case internal::v1::PeerFrame::FRAME_NOT_SET:
       break;

@@ -33,6 +33,8 @@ class PeerLinkEvents {
 
   virtual void OnLinkMessage(const raft::ReplicaKey& peer,
                              const internal::v1::RaftMessage& message) = 0;
+  virtual void OnLinkPing(const raft::ReplicaKey& peer,
+                          const internal::v1::PeerPing& ping) {}
   virtual void OnLinkBroken(const raft::Voter& peer) = 0;
 };
 

@@ -92,7 +92,17 @@ absl::Status PeerSession::OnHello() {
   ASSIGN_OR_RETURN(peer_, CheckHello(deps_.self, hello));
   RETURN_IF_ERROR(deps_.events->OnSessionOpened(shared_from_this()));
   Write(HelloTo(deps_.self, *peer_));
+  // The peer must know this position before it starts an election.
+  WritePing();
   return absl::OkStatus();
+}
+
+void PeerSession::WritePing() {
+  internal::v1::PeerFrame frame;
+  frame.mutable_ping()->set_certificate_fault(
+      deps_.certificate_fault == nullptr ? "" : deps_.certificate_fault());
+  if (peer_.has_value()) deps_.events->FillPing(*frame.mutable_ping());
+  Write(std::move(frame));
 }
 
 void PeerSession::WriteHeartbeat() {
@@ -103,10 +113,7 @@ void PeerSession::WriteHeartbeat() {
                          "the controller at the other end does not respond",
                          "reconnect"));
   }
-  internal::v1::PeerFrame frame;
-  frame.mutable_ping()->set_certificate_fault(
-      deps_.certificate_fault == nullptr ? "" : deps_.certificate_fault());
-  if (writer_.queued() == 0) Write(std::move(frame));
+  if (writer_.queued() < kQueuedMax) WritePing();
   // A weak pointer, because gRPC determines the lifetime of a session.
   deps_.loop->After(PeerLink::kPing, [weak = weak_from_this()] {
     if (const auto self = weak.lock()) self->WriteHeartbeat();

@@ -2,11 +2,12 @@
 //
 // It checks the peer's hello, answers with its own, passes frames to its owner,
 // sends frames from the owner, and sends pings, which report certificate
-// faults. Begin and gRPC's callbacks run on gRPC's threads; everything else,
-// including calls to the owner, runs on the loop. OnSessionClosed is called
-// exactly once, also if there was no hello. The next frame is read after the
-// last one was processed. At most kQueuedMax frames wait to be written. A peer
-// that violates the protocol gets the error as the status of the stream.
+// faults, the wall time and the position of the metadata. Begin and gRPC's
+// callbacks run on gRPC's threads; everything else, including calls to the
+// owner, runs on the loop. OnSessionClosed is called exactly once, also if
+// there was no hello. The next frame is read after the last one was processed.
+// At most kQueuedMax frames wait to be written. A peer that violates the
+// protocol gets the error as the status of the stream.
 #ifndef BARNABAS_CONTROLLER_SERVICE_PEER_SESSION_H_
 #define BARNABAS_CONTROLLER_SERVICE_PEER_SESSION_H_
 
@@ -40,6 +41,8 @@ class PeerSessionEvents {
       const std::shared_ptr<PeerSession>& session) = 0;
   // A controller of this cluster expects this node id with another directory.
   virtual void OnOtherDirectoryExpected(const Uuid& directory) {}
+  // Adds the state of this controller to a ping.
+  virtual void FillPing(internal::v1::PeerPing& ping) {}
   virtual void OnSessionMessage(const raft::ReplicaKey& peer,
                                 const internal::v1::RaftMessage& message) = 0;
   virtual void OnSessionClosed(const std::shared_ptr<PeerSession>& session) = 0;
@@ -87,6 +90,7 @@ class PeerSession final : public PeerReactor,
   void Take();
   absl::Status Dispatch();
   absl::Status OnHello();
+  void WritePing();
   void WriteHeartbeat();
   void Closed();
 

@@ -9,6 +9,7 @@
 #include "controller/quorum/message_codec.h"
 #include "controller/service/peer_link.h"
 #include "controller/service/peer_session.h"
+#include "metadata/image/history.h"
 #include "proto/types/error.h"
 
 namespace barnabas::controller {
@@ -66,6 +67,10 @@ class StreamPeers final : public QuorumPeers,
                      const internal::v1::RaftMessage& message) override {
     Receive(peer, message);
   }
+  void OnLinkPing(const raft::ReplicaKey& peer,
+                  const internal::v1::PeerPing& ping) override {
+    if (!stopped_ && deps_.on_ping != nullptr) deps_.on_ping(peer, ping);
+  }
   void OnLinkBroken(const raft::Voter& peer) override;
 
   absl::Status OnSessionOpened(
@@ -73,6 +78,12 @@ class StreamPeers final : public QuorumPeers,
   void OnOtherDirectoryExpected(const Uuid& directory) override {
     expected_directory_ = directory;
     expected_until_ = deps_.loop->clock().Monotonic() + kExpectationAgeMax;
+  }
+  void FillPing(internal::v1::PeerPing& ping) override {
+    ping.set_wall_ms(deps_.loop->clock().WallMs());
+    const image::ClusterImage image = Committed();
+    if (image.version() < LogIndex(0)) return;
+    *ping.mutable_position() = image::PositionOf(image);
   }
   void OnSessionMessage(const raft::ReplicaKey& peer,
                         const internal::v1::RaftMessage& message) override {
@@ -83,6 +94,9 @@ class StreamPeers final : public QuorumPeers,
  private:
   void Receive(const raft::ReplicaKey& peer,
                const internal::v1::RaftMessage& message);
+  image::ClusterImage Committed() const {
+    return deps_.image == nullptr ? image::ClusterImage() : deps_.image();
+  }
   // Checks whether the process of a peer has ended.
   void Look(const raft::Voter& peer);
 
@@ -128,6 +142,7 @@ void StreamPeers::Send(raft::Message message) {
   if (stopped_) return;
   internal::v1::PeerFrame frame;
   *frame.mutable_message() = quorum::ToProto(message);
+  *frame.mutable_message()->mutable_position() = image::PositionOf(Committed());
   const auto link = links_.find(message.to);
   if (link != links_.end() && link->second->Send(frame)) return;
   const auto session = sessions_.find(message.to);
@@ -138,6 +153,7 @@ void StreamPeers::Send(raft::Message message) {
 void StreamPeers::Receive(const raft::ReplicaKey& peer,
                           const internal::v1::RaftMessage& message) {
   if (stopped_ || events_ == nullptr) return;
+  if (deps_.admits != nullptr && !deps_.admits(peer.id, message)) return;
   const absl::StatusOr<raft::Message> read =
       quorum::FromProto(message, peer, deps_.self.key);
   if (read.ok()) events_->OnPeerMessage(*read);

@@ -6,6 +6,8 @@
 // When a link breaks, NodeDownProbe checks whether the peer is still running,
 // so a leader that ended is replaced at once.
 //
+// Messages and pings carry the position of the sender's metadata.
+//
 // Open is called on gRPC's threads; everything else runs on the loop. Only the
 // latest stream of each peer is used. Messages that cannot be sent are dropped.
 // A stream with an invalid hello ends with the error of CheckHello, and one
@@ -48,6 +50,14 @@ class QuorumPeers : public quorum::PeerNetwork,
     // Returns what is wrong with the certificates, or an empty text. May be
     // null.
     std::function<std::string()> certificate_fault = nullptr;
+    // Returns the committed metadata. May be null.
+    std::function<image::ClusterImage()> image = nullptr;
+    // Called twice a second for each connected peer. May be null.
+    std::function<void(const raft::ReplicaKey&, const internal::v1::PeerPing&)>
+        on_ping = nullptr;
+    // Returns whether a message is passed to Raft. May be null.
+    std::function<bool(NodeId, const internal::v1::RaftMessage&)> admits =
+        nullptr;
   };
 
   static std::unique_ptr<QuorumPeers> Make(const Deps& deps);

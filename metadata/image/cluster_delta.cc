@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "metadata/image/history.h"
 #include "metadata/image/replay.h"
 #include "proto/types/error.h"
 #include "proto/types/status_macros.h"
@@ -32,6 +33,8 @@ absl::Status ClusterDelta::Replay(const internal::v1::MetadataEntry& entry,
   }
   version_ = offset;
   state_.next().version = offset;
+  state_.next().history =
+      WithEntry(std::move(state_.next().history), entry, offset);
   // Entries that the quorum writes itself have no time.
   if (entry.time_ms() != 0) state_.next().time_ms = entry.time_ms();
   return absl::OkStatus();

@@ -28,7 +28,8 @@ absl::Status AnotherFirstStart(const ClusterImage& image,
                    FirstStartText(FirstStartOf(image)),
                    " and do not know its topics; no partition was changed"),
       "start the controllers with their earlier data directories, or give this "
-      "broker an empty one");
+      "broker an empty one; if these directories are lost, start the "
+      "controllers with empty ones and run barnabas quorum recover");
 }
 
 }  // namespace

@@ -11,6 +11,7 @@
 #include "absl/strings/str_cat.h"
 #include "metadata/image/broker_state.h"
 #include "metadata/image/features.h"
+#include "metadata/image/history.h"
 #include "metadata/image/scope_name.h"
 #include "metadata/image/topic_state.h"
 #include "proto/types/error.h"
@@ -127,6 +128,7 @@ absl::Status Replay(const internal::v1::BootstrapRecord& record,
                      ReadUuid("first start id", record.first_start_id()));
   }
   state.next().cluster_id = cluster;
+  state.next().history = ReadHistory(record.history());
   state.next().format_version = record.format_version();
   state.next().voters = std::move(voters);
   state.changes().identity = true;

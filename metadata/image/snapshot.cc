@@ -8,6 +8,7 @@
 #include "absl/strings/str_cat.h"
 #include "metadata/image/delta_state.h"
 #include "metadata/image/features.h"
+#include "metadata/image/history.h"
 #include "metadata/image/image_parts.h"
 #include "metadata/image/replay.h"
 #include "metadata/image/scope_name.h"
@@ -43,13 +44,17 @@ class Entries {
   std::map<LogIndex, CommittedEntry> entries_;
 };
 
-void AddIdentity(const ImageParts& parts, Entries& entries) {
+void AddIdentity(const ClusterImage& image, Entries& entries) {
+  const ImageParts& parts = *image.parts();
   if (!parts.cluster_id.IsNil()) {
     internal::v1::BootstrapRecord* bootstrap =
         entries.Add(LogIndex(0))->mutable_bootstrap();
     bootstrap->set_cluster_id(parts.cluster_id.ToString());
     if (!parts.first_start_id.IsNil()) {
       bootstrap->set_first_start_id(parts.first_start_id.ToString());
+    }
+    if (parts.history.current.has_value()) {
+      *bootstrap->mutable_history() = HistoryOf(image);
     }
     bootstrap->set_format_version(parts.format_version);
     for (const VoterState& voter : parts.voters) {
@@ -160,7 +165,7 @@ std::vector<CommittedEntry> SnapshotOf(const ClusterImage& image) {
   if (image.version() < LogIndex(0)) return {};
   const ImageParts& parts = *image.parts();
   Entries entries;
-  AddIdentity(parts, entries);
+  AddIdentity(image, entries);
   image.ForEachBroker(
       [&](const BrokerState& broker) { AddBroker(broker, entries); });
   image.ForEachTopic(

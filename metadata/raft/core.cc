@@ -61,6 +61,9 @@ Core::Core(const Options& options, const ReplicaKey& self,
     replica_.commit = LogIndex(0);
     replica_.effects.commit = LogIndex(0);
   }
+  if (replica_.log.Holds(found.committed)) {
+    RaiseCommit(replica_, found.committed.index);
+  }
 }
 
 void Core::Tick() {

@@ -53,6 +53,8 @@ struct RaftStartState {
   // change voters, oldest first.
   VoterSet snapshot_voters;
   std::vector<Entry> voter_entries;
+  // An entry that was known to be committed. Ignored if the log lacks it.
+  EntryId committed = {};
 };
 
 // The result of storing a piece of a snapshot.

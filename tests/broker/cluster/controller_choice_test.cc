@@ -70,6 +70,19 @@ TEST(ControllerChoiceTest, DoesNotReturnAtOnceToAFailedController) {
   EXPECT_EQ(choice.Current(), "c:3") << "its turn in the list would be next";
 }
 
+TEST(ControllerChoiceTest, TriesVotersThatTheNodeFileLacks) {
+  ControllerChoice choice({"a:1"});
+  choice.SetVoters({"a:1", "b:2"});
+  choice.Failed("a:1", Gone());
+  EXPECT_EQ(choice.Current(), "b:2");
+  EXPECT_TRUE(choice.IsOnlyVoter("b:2"));
+  EXPECT_FALSE(choice.IsOnlyVoter("a:1"));
+  choice.SetVoters({"a:1"});
+  choice.Failed("b:2", Gone());
+  choice.Failed("a:1", Gone());
+  EXPECT_EQ(choice.Current(), "a:1") << "a removed voter is forgotten";
+}
+
 TEST(ControllerChoiceTest, KeepsTheOnlyController) {
   ControllerChoice choice({"a:1"});
   choice.Failed("a:1", Gone());

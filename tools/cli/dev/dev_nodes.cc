@@ -13,7 +13,10 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "barnabas/internal/v1/recovery.grpc.pb.h"
 #include "client/admin/admin.h"
+#include "client/channels.h"
+#include "client/rpc/unary_call.h"
 #include "controller/quorum/format.h"
 #include "proto/types/error.h"
 #include "proto/types/status_macros.h"
@@ -33,6 +36,8 @@ namespace {
 namespace fs = std::filesystem;
 
 constexpr absl::Duration kStep = absl::Milliseconds(20);
+// Interval in which a node that is not ready is asked for the reason.
+constexpr absl::Duration kDiagnosisPeriod = absl::Milliseconds(500);
 constexpr int kTailLines = 5;
 // The ports of a killed process may remain in use slightly longer than the
 // process exists.
@@ -228,6 +233,22 @@ bool TakesPart(const DevCluster& cluster, const DevNode& node) {
                      });
 }
 
+// Returns an error if the node reports that the controllers have lost metadata.
+absl::Status CheckNotOutdated(const client::ClientOptions& options,
+                              const std::string& endpoint) {
+  ASSIGN_OR_RETURN(const std::shared_ptr<rpc::ChannelPool> channels,
+                   client::OpenChannels(options));
+  internal::v1::Recovery::Stub stub(channels->Get(endpoint));
+  const auto answer = rpc::CallAndWait<internal::v1::DescribeMetadataResponse>(
+      {.timeout = options.request_timeout},
+      internal::v1::DescribeMetadataRequest(),
+      [&](auto... arguments) { return stub.DescribeMetadata(arguments...); });
+  if (!answer.ok() || answer->outdated().empty()) return absl::OkStatus();
+  return MakeError(ErrorCode::kVersionMismatch,
+                   "the nodes are running, but " + answer->outdated(),
+                   "barnabas quorum recover");
+}
+
 absl::Status EndedEarly(const DevCluster& cluster, const DevNode& node) {
   return MakeError(ErrorCode::kBrokerNotAvailable,
                    absl::StrCat(node.Role(), " ", node.id,
@@ -326,6 +347,7 @@ absl::Status AwaitReady(Session& session, const DevCluster& cluster,
                    client::Admin::Create(options));
   constexpr int kServing = 1;
   const absl::Duration until = session.clock().Monotonic() + patience;
+  absl::Duration diagnosis_due = session.clock().Monotonic() + kDiagnosisPeriod;
   while (session.clock().Monotonic() < until) {
     if (StateOf(node) == ProcessState::kDead) return EndedEarly(cluster, node);
     const absl::StatusOr<int> answer = health->CheckHealth("readiness");
@@ -337,6 +359,12 @@ absl::Status AwaitReady(Session& session, const DevCluster& cluster,
     }
     if (answer.ok() && node.controller && IsNoVoter(health.get(), node)) {
       return absl::OkStatus();
+    }
+    if (answer.ok() && session.clock().Monotonic() > diagnosis_due) {
+      diagnosis_due = session.clock().Monotonic() + kDiagnosisPeriod;
+      const absl::Status current = CheckNotOutdated(options, endpoint);
+      // The repair needs the brokers, so they are started too.
+      if (!current.ok()) return node.controller ? absl::OkStatus() : current;
     }
     if (session.interrupt().WaitFor(kStep)) {
       return SilentExit(static_cast<int>(ExitCode::kInterrupted));

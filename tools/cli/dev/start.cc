@@ -241,7 +241,13 @@ absl::Status StartNodes(Session& session, DevCluster* cluster) {
     }
     for (const DevNode& node : cluster->nodes) {
       if (node.controller != controllers) continue;
-      RETURN_IF_ERROR(AwaitReady(session, *cluster, node, kReadyPatience));
+      const absl::Status ready =
+          AwaitReady(session, *cluster, node, kReadyPatience);
+      // `quorum recover` needs the context.
+      if (CodeOf(ready) == ErrorCode::kVersionMismatch) {
+        RETURN_IF_ERROR(SelectContext(session, *cluster));
+      }
+      RETURN_IF_ERROR(ready);
     }
   }
   return SelectContext(session, *cluster);

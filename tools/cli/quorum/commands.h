@@ -13,6 +13,7 @@ Command QuorumDescribe();
 Command QuorumBegin();
 Command QuorumAdd();
 Command QuorumReplace();
+Command QuorumRecover();
 Command QuorumRemove();
 Command QuorumTransferLeader();
 

@@ -1,0 +1,77 @@
+// SavedMetadata: the newest metadata of this broker, in memory and on disk.
+//
+// A broker never serves from the saved image. It uses the image to find the
+// controllers and to detect that they have lost metadata, and `quorum recover`
+// starts a new quorum from it. The file "cluster-metadata" is replaced
+// atomically. Numbers are little-endian.
+//
+//    0  8  "BNBSMETA"     8  4  version 1     12  4  CRC-32C of the rest
+//   16     the image (metadata/image/snapshot_bytes.h)
+//
+// A thread of this object writes the file after a change. It then pauses for
+// ten times as long as the write took, from 0.1 to 30 s. A failed write is
+// logged and repeated. A file that cannot be used is logged and ignored.
+// Thread-safe.
+#ifndef BARNABAS_BROKER_CLUSTER_SAVED_METADATA_H_
+#define BARNABAS_BROKER_CLUSTER_SAVED_METADATA_H_
+
+#include <string>
+
+#include "absl/base/thread_annotations.h"
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/synchronization/mutex.h"
+#include "metadata/image/cluster_image.h"
+#include "proto/types/uuid.h"
+#include "storage/env/clock.h"
+#include "storage/env/file.h"
+#include "storage/env/thread_event_loop.h"
+
+namespace barnabas::broker {
+
+// Name of the file in the data directory.
+inline constexpr char kSavedMetadataName[] = "cluster-metadata";
+
+class SavedMetadata {
+ public:
+  // All must outlive this object.
+  struct Deps {
+    env::FileSystem* files = nullptr;
+    const env::Clock* clock = nullptr;
+    std::string directory;
+    Uuid cluster_id;
+  };
+
+  // Reads the file. Blocks.
+  explicit SavedMetadata(const Deps& deps);
+
+  // The newest image, also if it is not written yet. Version -1 without one.
+  image::ClusterImage image() const;
+  void Save(const image::ClusterImage& image);
+  // Ends the thread and writes the newest image. Blocks.
+  void Stop();
+
+ private:
+  absl::StatusOr<image::ClusterImage> Read() const;
+  // Writes the image unless the file has it. Returns false if it failed.
+  bool WriteIfChanged();
+  void WriteAndPause();
+
+  const Deps deps_;
+  const std::string path_;
+
+  mutable absl::Mutex mutex_;
+  image::ClusterImage image_ ABSL_GUARDED_BY(mutex_);
+  // Whether the file is older than the image.
+  bool changed_ ABSL_GUARDED_BY(mutex_) = false;
+  // Whether the thread writes or pauses.
+  bool busy_ ABSL_GUARDED_BY(mutex_) = false;
+
+  // Accessed by the writing thread only.
+  bool failing_ = false;
+  env::ThreadEventLoop writer_;
+};
+
+}  // namespace barnabas::broker
+
+#endif  // BARNABAS_BROKER_CLUSTER_SAVED_METADATA_H_

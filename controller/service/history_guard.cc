@@ -1,0 +1,166 @@
+#include "controller/service/history_guard.h"
+
+#include <glog/logging.h>
+
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "metadata/image/data_origin.h"
+#include "metadata/image/history.h"
+#include "proto/types/error.h"
+#include "proto/types/host_port.h"
+#include "proto/types/limits.h"
+#include "proto/types/status_macros.h"
+
+namespace barnabas::controller {
+namespace {
+
+absl::Status MetadataOutdated(const std::string& node) {
+  return MakeError(
+      ErrorCode::kVersionMismatch,
+      absl::StrCat("the controllers lack metadata that ", node,
+                   " has: they were restored from older copies or lost their "
+                   "disks, and they accept no brokers and no changes"),
+      "start all controllers and brokers, then: barnabas quorum recover");
+}
+
+}  // namespace
+
+void HistoryGuard::Start() {
+  deps_.driver->Subscribe([this](const CommittedStep& step) {
+    if (image::RecoveredAt(step.after) > image::RecoveredAt(step.before)) {
+      deps_.driver->Suspend(absl::OkStatus());
+    }
+  });
+}
+
+absl::Status HistoryGuard::Require(const std::string& node,
+                                   Condition condition) {
+  ActiveDriver* const driver = deps_.driver;
+  if (condition(driver->image())) return absl::OkStatus();
+  RETURN_IF_ERROR(driver->CheckNotSuspended());
+  if (driver->leading() && !std::exchange(confirming_, true)) {
+    driver->ReadCurrent([this, driver, node, condition = std::move(condition)](
+                            const absl::Status& current) {
+      confirming_ = false;
+      if (!current.ok() || condition(driver->image())) return;
+      const absl::Status outdated = MetadataOutdated(node);
+      LOG(ERROR) << "The metadata is outdated: " << outdated.message()
+                 << "; to repair it, " << HintOf(outdated);
+      driver->Suspend(outdated);
+    });
+  }
+  return MakeError(
+      ErrorCode::kControllerNotAvailable,
+      absl::StrCat("this controller does not have all metadata of ", node,
+                   " yet"),
+      "call another controller, or try again");
+}
+
+absl::Status HistoryGuard::CheckBroker(BrokerId id,
+                                       const internal::v1::DataOrigin& origin) {
+  if (origin.has_position()) {
+    RETURN_IF_ERROR(Require(
+        absl::StrCat("broker ", id.value()),
+        [position = origin.position()](const image::ClusterImage& image) {
+          return image::Continues(image::HistoryOf(image), position);
+        }));
+  }
+  return absl::OkStatus();
+}
+
+absl::Status HistoryGuard::CheckRegistration(
+    const internal::v1::RegisterBroker& broker) {
+  if (broker.cluster_id() != deps_.cluster_id.ToString()) {
+    return absl::OkStatus();
+  }
+  const BrokerId id(broker.broker_id());
+  for (const internal::v1::BrokerEndpoint& endpoint : broker.endpoints()) {
+    if (endpoint.listener() != "client") continue;
+    if (callers_.size() < kBrokersMax || callers_.contains(id)) {
+      callers_[id] = JoinHostPort(endpoint.host(), endpoint.port());
+    }
+  }
+  const quorum::QuorumFacts facts = deps_.quorum->facts();
+  if (broker.origin().has_position() && facts.log_end == LogIndex(0) &&
+      !facts.leader.has_value()) {
+    return MakeError(ErrorCode::kNotFormatted,
+                     absl::StrCat("the metadata log of controller ",
+                                  deps_.self.value(), " is empty"),
+                     "call another controller");
+  }
+  const image::ClusterImage image = deps_.driver->image();
+  if (!deps_.driver->leading() ||
+      !image::CheckDataOrigin(image, id, broker.origin()).ok()) {
+    return absl::OkStatus();
+  }
+  RETURN_IF_ERROR(CheckBroker(id, broker.origin()));
+  // The clean-stop marker names an entry too, and does not depend on the
+  // broker's copy of the metadata.
+  RETURN_IF_ERROR(Require(
+      absl::StrCat("broker ", id.value()),
+      [id, epoch = broker.previous_epoch()](const image::ClusterImage& now) {
+        const image::BrokerState* const known = now.FindBroker(id);
+        return known == nullptr || known->epoch.value() >= epoch;
+      }));
+  RETURN_IF_ERROR(deps_.driver->CheckNotSuspended());
+  if (agreeing_.size() < 2) agreeing_.insert(id);
+  const image::BrokerState* const known = image.FindBroker(id);
+  // A broker that continues to run has its position in memory.
+  const bool starts = known == nullptr ||
+                      known->incarnation.ToString() != broker.incarnation_id();
+  if (!starts || !broker.origin().has_partitions()) return absl::OkStatus();
+  return AwaitSecondBroker(id);
+}
+
+absl::Status HistoryGuard::AwaitSecondBroker(BrokerId id) {
+  if (agreeing_.size() > 1 || deps_.driver->image().totals().brokers < 2) {
+    return absl::OkStatus();
+  }
+  const absl::Duration now = deps_.loop->clock().Monotonic();
+  if (!waiting_since_.has_value()) waiting_since_ = now;
+  if (now - *waiting_since_ >= kSecondBrokerWait) return absl::OkStatus();
+  return MakeError(
+      ErrorCode::kControllerNotAvailable,
+      absl::StrCat("broker ", id.value(), " waits up to ",
+                   absl::FormatDuration(kSecondBrokerWait),
+                   " until a second broker confirms the controllers' metadata"),
+      "try again");
+}
+
+bool HistoryGuard::Admits(NodeId peer,
+                          const internal::v1::RaftMessage& message) {
+  if (message.has_append_reply() || message.has_snapshot_reply()) return true;
+  const image::ClusterImage image = deps_.driver->image();
+  replayed_ =
+      replayed_ || image.version().Next() >= deps_.quorum->committed_end();
+  // Raft repeats its messages.
+  if (!replayed_) return false;
+  const internal::v1::MetadataHistory& position = message.position();
+  if (position.recovered_at() < image::RecoveredAt(image).value()) return false;
+  const bool leads =
+      message.has_append_request() || message.has_snapshot_chunk();
+  if (!leads || !image::Contradicts(image, position)) return true;
+  deps_.quorum->Withdraw(peer, LogIndex(position.spans().rbegin()->begin()));
+  return false;
+}
+
+void HistoryGuard::OnPeerPosition(
+    const raft::ReplicaKey& peer,
+    const internal::v1::MetadataHistory& position) {
+  if (!deps_.driver->leading()) {
+    return deps_.quorum->OnCommittedElsewhere(LogIndex(position.version()));
+  }
+  const image::ClusterImage image = deps_.driver->image();
+  for (const image::VoterState& voter : image.voters()) {
+    if (voter.id != peer.id || voter.directory != peer.directory) continue;
+    // The result matters only to a caller that waits for an answer.
+    Require(absl::StrCat("controller ", peer.id.value()),
+            [position](const image::ClusterImage& now) {
+              return image::Continues(image::HistoryOf(now), position);
+            })
+        .IgnoreError();
+  }
+}
+
+}  // namespace barnabas::controller

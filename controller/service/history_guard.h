@@ -1,0 +1,93 @@
+// HistoryGuard: detects that the quorum has lost committed metadata.
+//
+// Brokers and other controllers send the position of their metadata
+// (metadata/image/history.h). The active controller must have every such
+// position. If it seems to lack one, it confirms its leadership and compares
+// again, because it may have been replaced without knowing it. If it still
+// lacks the position, the controllers were restored from copies or replaced by
+// a recovery. The guard then suspends the driver. The suspension lasts until
+// the process ends or receives recovered metadata, also if that node stops.
+//
+// The position of one broker may be missing or too old. Therefore a broker with
+// partitions registers only after a second broker has called this controller,
+// or after kSecondBrokerWait.
+//
+// Everything runs on the loop.
+//
+// Errors: VERSION_MISMATCH (the metadata is outdated); NOT_FORMATTED (the log
+// is empty, and the broker has metadata); CONTROLLER_NOT_AVAILABLE (not known
+// yet).
+#ifndef BARNABAS_CONTROLLER_SERVICE_HISTORY_GUARD_H_
+#define BARNABAS_CONTROLLER_SERVICE_HISTORY_GUARD_H_
+
+#include <functional>
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+
+#include "absl/status/status.h"
+#include "absl/time/time.h"
+#include "barnabas/internal/v1/controller.pb.h"
+#include "barnabas/internal/v1/raft.pb.h"
+#include "controller/quorum/metadata_quorum.h"
+#include "controller/service/active_driver.h"
+#include "metadata/image/cluster_image.h"
+#include "metadata/raft/voter_set.h"
+#include "storage/env/event_loop.h"
+
+namespace barnabas::controller {
+
+class HistoryGuard {
+ public:
+  static constexpr absl::Duration kSecondBrokerWait = absl::Seconds(2);
+
+  // All must outlive the guard.
+  struct Deps {
+    env::EventLoop* loop = nullptr;
+    ActiveDriver* driver = nullptr;
+    quorum::MetadataQuorum* quorum = nullptr;
+    NodeId self;
+    Uuid cluster_id;
+  };
+
+  explicit HistoryGuard(const Deps& deps) : deps_(deps) {}
+
+  void Start();
+
+  // Returns OK also if the driver will refuse the registration.
+  absl::Status CheckRegistration(const internal::v1::RegisterBroker& broker);
+  // Returns OK if the broker may get metadata or producer ids.
+  absl::Status CheckBroker(BrokerId id, const internal::v1::DataOrigin& origin);
+  void OnPeerPosition(const raft::ReplicaKey& peer,
+                      const internal::v1::MetadataHistory& position);
+  // Whether Raft may receive the message. This controller withdraws from a
+  // leader with another history. After a recovery it ignores the requests of
+  // the replaced controllers; their replies pass, so they can be added again.
+  bool Admits(NodeId peer, const internal::v1::RaftMessage& message);
+
+  // The client endpoints of the brokers that have tried to register.
+  const std::map<BrokerId, std::string>& callers() const { return callers_; }
+
+ private:
+  using Condition = std::function<bool(const image::ClusterImage&)>;
+
+  // Returns OK if the image meets the condition. Otherwise the active
+  // controller finds out whether `node` has shown that it is outdated.
+  absl::Status Require(const std::string& node, Condition condition);
+  absl::Status AwaitSecondBroker(BrokerId id);
+
+  const Deps deps_;
+
+  std::map<BrokerId, std::string> callers_;
+  // Up to two brokers whose positions this controller has.
+  std::set<BrokerId> agreeing_;
+  std::optional<absl::Duration> waiting_since_;
+  bool confirming_ = false;
+  // The image has reached the entry that was known as committed at the start.
+  bool replayed_ = false;
+};
+
+}  // namespace barnabas::controller
+
+#endif  // BARNABAS_CONTROLLER_SERVICE_HISTORY_GUARD_H_

@@ -1,0 +1,83 @@
+// Tests of a controller that meets brokers with metadata that it lacks.
+#include "controller/service/history_guard.h"
+
+#include <gtest/gtest.h>
+
+#include "tests/controller/controller_fixture.h"
+#include "tests/support/matchers.h"
+
+namespace barnabas::controller {
+namespace {
+
+using ::barnabas::support::HasErrorCode;
+
+class HistoryGuardTest : public ControllerFixture {
+ protected:
+  void SetUp() override {
+    ControllerFixture::SetUp();
+    Format();
+    StartController();
+  }
+
+  absl::Status Register(const internal::v1::RegisterBroker& registration) {
+    PlayedBroker broker(NewChannel());
+    const auto response = broker.Register(registration);
+    return response->has_failed() ? FromProto(response->failed())
+                                  : absl::OkStatus();
+  }
+
+  // Repeats the attempt while the controller confirms its leadership.
+  template <typename Attempt>
+  absl::Status Finally(Attempt attempt) {
+    absl::Status status = attempt();
+    for (int i = 0;
+         i < 1000 && CodeOf(status) == ErrorCode::kControllerNotAvailable;
+         ++i) {
+      status = attempt();
+    }
+    return status;
+  }
+};
+
+TEST_F(HistoryGuardTest, GivesNoProducerIdsAfterABrokerHasShownLostEntries) {
+  PlayedBroker broker(NewChannel());
+  broker.Join(100);
+  internal::v1::AllocateProducerIdsRequest request;
+  request.set_broker_id(100);
+  request.set_broker_epoch(broker.epoch());
+  const auto allocate = [&] {
+    return Call(&internal::v1::Controller::Stub::AllocateProducerIds, request)
+        .status();
+  };
+  EXPECT_OK(allocate());
+  request.mutable_origin()->mutable_position()->set_version(500);
+  EXPECT_THAT(Finally(allocate), HasErrorCode(ErrorCode::kVersionMismatch));
+  request.clear_origin();
+  EXPECT_THAT(allocate(), HasErrorCode(ErrorCode::kVersionMismatch));
+  EXPECT_THAT(Register(PlayedBroker::Registration(101, 1)),
+              HasErrorCode(ErrorCode::kVersionMismatch));
+}
+
+TEST_F(HistoryGuardTest, ACleanStopMarkerShowsALostRegistration) {
+  ASSERT_OK(Register(PlayedBroker::Registration(100, 1)));
+  auto again = PlayedBroker::Registration(100, 2);
+  again.set_previous_epoch(500);
+  EXPECT_THAT(Finally([&] { return Register(again); }),
+              HasErrorCode(ErrorCode::kVersionMismatch));
+}
+
+TEST_F(HistoryGuardTest, AfterARestartOneBrokerWaitsForASecondOne) {
+  ASSERT_OK(Register(PlayedBroker::Registration(100, 1)));
+  ASSERT_OK(Register(PlayedBroker::Registration(101, 1)));
+  StopController();
+  StartController();
+  auto first = PlayedBroker::Registration(100, 2);
+  first.mutable_origin()->set_has_partitions(true);
+  EXPECT_THAT(Register(first),
+              HasErrorCode(ErrorCode::kControllerNotAvailable));
+  ASSERT_OK(Register(PlayedBroker::Registration(101, 2)));
+  EXPECT_OK(Register(first));
+}
+
+}  // namespace
+}  // namespace barnabas::controller

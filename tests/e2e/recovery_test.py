@@ -1,0 +1,338 @@
+"""Tests controllers that are restored or lost, and `quorum recover`.
+
+    recovery_test.py BARNABAS BROKER CONTROLLER [TEST...]
+
+Each test has three controllers and three brokers on its own loopback address.
+"""
+
+import http.client
+import json
+import os
+import pathlib
+import secrets
+import shutil
+import signal
+import subprocess
+import sys
+import tempfile
+import unittest
+
+import dev_cluster
+from dev_cluster import ask, run
+
+CLUSTER = 'q1Sh-9_ISia_zwGINzRvyQ'
+PATIENCE_S = 60
+# Below the ports of outgoing connections.
+PORT_BASE = 17400
+HTTP_PORT_BASE = 17600
+ADVICE = 'barnabas quorum recover'
+
+
+def wait_for(what, condition):
+    return dev_cluster.wait_for(what, condition, PATIENCE_S)[0]
+
+
+class Node:
+    """A server with its node file, data directory, copy and log."""
+
+    def __init__(self, folder, host, number):
+        self.id = number
+        self.host = host
+        self.role = 'broker' if number >= 100 else 'controller'
+        self.address = f'{host}:{PORT_BASE + number}'
+        self.data = folder / f'{number}'
+        self.copy = folder / f'{number}.copy'
+        self.file = folder / f'{number}.yaml'
+        self.log = folder / f'{number}.log'
+        self.process = None
+        self.configure([1, 2, 3])
+
+    def configure(self, controllers):
+        broker = self.role == 'broker'
+        self.file.write_text(json.dumps({
+            'node': {'id': self.id, **({'data_dirs': [str(self.data)]} if broker
+                                       else {'data_dir': str(self.data)})},
+            'cluster': {'id': CLUSTER, 'controllers': [
+                f'{each}@{self.host}:{PORT_BASE + each}'
+                for each in controllers]},
+            'listeners': {
+                'client' if broker else 'peer': {'bind': self.address},
+                'http': {'bind': f'{self.host}:{HTTP_PORT_BASE + self.id}'}},
+        }))
+
+    def launch(self):
+        if not self.data.exists():
+            run(f'barnabas storage format --config {self.file}')
+        with self.log.open('w') as log:
+            self.process = subprocess.Popen(
+                ['barnabas-' + self.role, '--config', self.file], stderr=log)
+
+    def restore(self):
+        shutil.rmtree(self.data)
+        shutil.copytree(self.copy, self.data)
+
+    def readiness(self):
+        connection = http.client.HTTPConnection(
+            self.host, HTTP_PORT_BASE + self.id, timeout=PATIENCE_S)
+        try:
+            connection.request('GET', '/readyz')
+            response = connection.getresponse()
+            return 'ready' if response.status == 200 else (
+                response.read().decode())
+        except ConnectionError:
+            return 'not listening'
+        finally:
+            connection.close()
+
+    def wait_until(self, words):
+        wait_for(f'{self.id} says {words}', lambda: (
+            self.readiness() == words if words == 'ready'
+            else words in self.readiness()))
+
+
+def start(nodes):
+    for node in nodes:
+        node.launch()
+    for node in nodes:
+        wait_for(f'{node.id} listens',
+                 lambda node=node: 'listens on port' in node.log.read_text())
+
+
+def stop(nodes, how=signal.SIGKILL):
+    running = [node.process for node in nodes if node.process is not None]
+    for process in running:
+        process.send_signal(how)
+    for process in running:
+        process.wait(PATIENCE_S)
+
+
+class RecoveryTest(unittest.TestCase):
+
+    def setUp(self):
+        folder = pathlib.Path(tempfile.mkdtemp(dir=os.environ['TEST_TMPDIR']))
+        host = '127.' + '.'.join(
+            str(1 + secrets.randbelow(254)) for _ in range(3))
+        self.controllers = [Node(folder, host, each) for each in (1, 2, 3)]
+        self.brokers = [Node(folder, host, each) for each in (100, 101, 102)]
+        self.addCleanup(stop, self.controllers + self.brokers)
+        self.config = f'--config {self.controllers[0].file}'
+        self.direct = '-b ' + ','.join(
+            node.address for node in self.controllers)
+        os.environ['BARNABAS_BOOTSTRAP'] = ','.join(
+            node.address for node in self.brokers)
+        self.records = {}
+
+    def begin(self):
+        start(self.controllers)
+        run(f'barnabas quorum begin {self.config}')
+        start(self.brokers)
+        for node in self.brokers:
+            node.wait_until('ready')
+        self.create('early')
+
+    def create(self, topic):
+        run(f'barnabas topic create {topic} -p 1 -r 3')
+        self.records[topic] = []
+        self.produce(topic)
+
+    def produce(self, topic, brokers=None):
+        """Stores a record with a producer id from each broker."""
+        for node in brokers or self.brokers:
+            record = f'record-{len(self.records[topic])}'
+            run(f'echo {record} | barnabas produce {topic} -b {node.address}')
+            self.records[topic].append(record)
+
+    def check_records(self):
+        for topic, records in self.records.items():
+            read = run(f'barnabas consume {topic} -o start -e').stdout
+            self.assertEqual(read.split(), records)
+        for node in self.brokers:
+            self.assertEqual(list(node.data.glob('set-aside/*')), [])
+
+    def check_cluster(self):
+        run('barnabas cluster health --exit-when-healthy --timeout 60s')
+        for topic in self.records:
+            self.produce(topic)
+        self.check_records()
+
+    def copy_and_continue(self):
+        """Copies the controllers, then makes changes that the copies lack."""
+        stop(self.controllers)
+        for node in self.controllers:
+            shutil.copytree(node.data, node.copy)
+        start(self.controllers)
+        run('barnabas cluster health --exit-when-healthy --timeout 60s')
+        self.create('late')
+
+    def check_outdated(self, brokers):
+        for node in brokers:
+            node.wait_until(ADVICE)
+            self.assertIn(ADVICE, node.log.read_text())
+            self.assertEqual(list(node.data.glob('set-aside/*')), [])
+        self.check_finding(f'-b {brokers[0].address}')
+
+    def check_finding(self, bootstrap):
+        health = run(f'barnabas cluster health {bootstrap}', check=False)
+        self.assertEqual(health.returncode, 7)
+        self.assertRegex(health.stdout, f'METADATA_OUTDATED.*{ADVICE}')
+        self.assertNotIn('quorum replace', health.stdout)
+
+    def check_refusal(self):
+        done = run('barnabas quorum recover --yes', check=False)
+        self.assertNotEqual(done.returncode, 0)
+        self.assertIn('a majority of the controllers', done.stderr)
+
+    def test_all_disks_are_lost(self):
+        self.begin()
+        run('barnabas config set topic/early retention.ms=987654321')
+        run('barnabas consume early -g readers -o start -e')
+        self.check_refusal()
+        old = subprocess.Popen(['barnabas', 'produce', 'early', '-q'],
+                               stdin=subprocess.PIPE, text=True)
+        self.addCleanup(old.kill)
+        print('before', file=old.stdin, flush=True)
+        wait_for('the first record of the old producer', lambda: 'before' in
+                 run('barnabas consume early -o start -e').stdout)
+        stop(self.controllers)
+        for node in self.controllers:
+            shutil.rmtree(node.data)
+        start(self.controllers)
+        # One broker runs on, one starts without controllers, and one is absent.
+        running, restarted, absent = self.brokers
+        stop([restarted, absent])
+        start([restarted])
+        self.check_outdated([restarted])
+
+        plan = ask(f'quorum recover {self.config} --dry-run')
+        self.assertIn(plan['source'], (running.id, restarted.id))
+        self.assertIn('absent node 102', plan['losses'][0])
+        self.assertEqual([node['metadata'] for node in plan['nodes'][:3]],
+                         ['EMPTY'] * 3)
+        self.assertEqual(run(f'barnabas quorum recover {self.config}',
+                             check=False).returncode, 2)
+        for node in self.controllers:
+            self.assertIn('is empty', node.readiness())
+
+        run(f'barnabas quorum recover {self.config} --yes')
+        start([absent])
+        old.communicate('after\n', timeout=PATIENCE_S)
+        self.assertEqual(old.returncode, 0)
+        self.records['early'] += ['before', 'after']
+        self.check_cluster()
+        self.assertIn('987654321', json.dumps(ask('topic describe early')))
+        self.assertEqual(
+            run('barnabas consume early -g readers -o start -e').stdout.split(),
+            self.records['early'][3:])
+        self.check_refusal()
+
+    def test_copies_are_restored_while_the_brokers_are_stopped(self):
+        self.begin()
+        first = self.brokers[0]
+        saved = first.data / 'cluster-metadata'
+        older = saved.read_bytes()
+        self.copy_and_continue()
+        stop(self.controllers + self.brokers)
+        for node in self.controllers:
+            node.restore()
+        start(self.controllers)
+        # The restored controllers write more entries than were lost.
+        for value in range(1, 25):
+            run(f'barnabas config set cluster num.partitions={value} '
+                f'{self.direct}')
+        saved.write_bytes(older)
+        start(self.brokers)
+        self.check_outdated(self.brokers)
+        self.check_finding(self.direct)
+        self.assertIn(ADVICE, run(f'barnabas topic create no {self.direct}',
+                                  check=False).stderr)
+        plan = ask('quorum recover --yes')
+        self.assertEqual(plan['nodes'][0]['metadata'], 'DIFFERENT')
+        self.assertGreater(plan['nodes'][0]['offset'],
+                           plan['nodes'][4]['offset'])
+        self.check_cluster()
+
+    def test_copies_are_restored_under_running_brokers(self):
+        self.begin()
+        self.copy_and_continue()
+        stop(self.controllers)
+        for node in self.controllers:
+            node.restore()
+        start(self.controllers)
+        self.check_outdated(self.brokers)
+        self.produce('late')
+        self.check_records()
+        run('barnabas quorum recover --yes')
+        self.check_cluster()
+
+    def test_one_old_copy_is_harmless(self):
+        self.begin()
+        self.copy_and_continue()
+        stop(self.controllers + self.brokers)
+        self.controllers[0].restore()
+        (self.brokers[0].data / 'cluster-metadata').write_text('damaged')
+        start(self.controllers + self.brokers)
+        self.check_cluster()
+        self.check_refusal()
+
+    def test_two_old_copies_do_not_overwrite_an_intact_controller(self):
+        self.begin()
+        self.copy_and_continue()
+        stop(self.brokers)
+        stop(self.controllers, signal.SIGTERM)
+        *stale, intact = self.controllers
+        for node in stale:
+            node.restore()
+        start(stale)
+        run(f'barnabas config set cluster num.partitions=2 {self.direct}')
+        start([intact])
+        intact.wait_until('keep this data directory')
+        self.assertNotIn('quorum replace', intact.log.read_text())
+        wait_for('the leader notices it', lambda: any(
+            ADVICE in node.readiness() for node in stale))
+        self.check_finding(self.direct)
+        plan = ask(f'quorum recover {self.config} --yes')
+        self.assertEqual(plan['source'], intact.id)
+        start(self.brokers)
+        self.check_cluster()
+
+    def test_replaced_controllers_are_rejected_and_can_be_added_again(self):
+        self.begin()
+        *absent, survivor = self.controllers
+        stop(absent)
+        done = run('barnabas quorum recover --yes')
+        self.assertIn('a new quorum of controller 3 has begun', done.stderr)
+        self.check_cluster()
+        self.create('late')
+        # The earlier majority elects a leader of its own.
+        stop([survivor])
+        start(absent)
+        self.check_outdated(self.brokers)
+        start([survivor])
+        for node in absent:
+            run(f'barnabas quorum add {node.id}@{node.address} '
+                f'-b {survivor.address}')
+        for node in self.controllers:
+            node.wait_until('ready')
+        self.check_cluster()
+
+    def test_brokers_find_controllers_that_were_added_later(self):
+        first, *added = self.controllers
+        for node in [first, *self.brokers]:
+            node.configure([1])
+        self.begin()
+        for node in added:
+            run(f'barnabas quorum add {node.id}@{node.address}')
+        self.create('late')
+        stop([first])
+        stop(self.brokers[:1], signal.SIGTERM)
+        start(self.brokers[:1])
+        for node in self.brokers:
+            node.wait_until('ready')
+            run(f'barnabas topic create by-{node.id} -r 1 -b {node.address}')
+        self.produce('late')
+        self.check_records()
+
+
+if __name__ == '__main__':
+    dev_cluster.prepare(sys.argv[1:4])
+    unittest.main(argv=sys.argv[:1] + sys.argv[4:], verbosity=2)

@@ -1,0 +1,165 @@
+#include "tools/cli/quorum/metadata_survey.h"
+
+#include <algorithm>
+#include <future>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "barnabas/internal/v1/recovery.grpc.pb.h"
+#include "client/rpc/unary_call.h"
+#include "metadata/image/snapshot_bytes.h"
+#include "proto/types/error.h"
+#include "proto/types/host_port.h"
+#include "proto/types/status_macros.h"
+#include "tools/cli/frame/exit_code.h"
+
+namespace barnabas::cli {
+namespace {
+
+using Described = absl::StatusOr<internal::v1::DescribeMetadataResponse>;
+
+constexpr absl::Duration kSurveyTimeoutMax = absl::Seconds(5);
+// Each round asks the nodes that the previous one has named.
+constexpr int kSurveyRoundsMax = 8;
+
+std::future<Described> StartDescribing(rpc::ChannelPool* channels,
+                                       const std::string& endpoint,
+                                       absl::Duration timeout,
+                                       bool with_snapshot) {
+  internal::v1::DescribeMetadataRequest request;
+  request.set_with_snapshot(with_snapshot);
+  std::promise<Described> promise;
+  std::future<Described> future = promise.get_future();
+  rpc::CallUnary<internal::v1::DescribeMetadataResponse>(
+      {.timeout = timeout}, request,
+      [channel = channels->Get(endpoint)](auto... arguments) {
+        internal::v1::Recovery::NewStub(channel)->async()->DescribeMetadata(
+            arguments...);
+      },
+      [promise = std::move(promise)](Described answer) mutable {
+        promise.set_value(std::move(answer));
+      });
+  return future;
+}
+
+}  // namespace
+
+MetadataSurvey::MetadataSurvey(rpc::ChannelPool* channels,
+                               absl::Duration timeout, std::string cluster_id)
+    : channels_(channels),
+      timeout_(timeout),
+      cluster_id_(std::move(cluster_id)) {}
+
+absl::Status MetadataSurvey::Add(
+    const std::string& endpoint,
+    const internal::v1::DescribeMetadataResponse& answer) {
+  if (cluster_id_.empty()) cluster_id_ = answer.cluster_id();
+  if (answer.cluster_id() != cluster_id_) {
+    return MakeError(
+        ErrorCode::kInconsistentClusterId,
+        absl::StrCat("the node at ", endpoint, " belongs to cluster ",
+                     answer.cluster_id(), ", not ", cluster_id_),
+        "correct its address");
+  }
+  nodes_.try_emplace(answer.node_id(), NodeMetadata{endpoint, answer})
+      .first->second.answer = answer;
+  return absl::OkStatus();
+}
+
+std::vector<std::string> MetadataSurvey::Ask(
+    const std::vector<std::string>& endpoints) {
+  std::vector<std::future<Described>> calls;
+  for (const std::string& endpoint : endpoints) {
+    calls.push_back(StartDescribing(channels_, endpoint,
+                                    std::min(timeout_, kSurveyTimeoutMax),
+                                    /*with_snapshot=*/false));
+  }
+  std::vector<std::string> named;
+  for (size_t i = 0; i < calls.size(); ++i) {
+    const Described answer = calls[i].get();
+    absl::Status result =
+        answer.ok() ? Add(endpoints[i], *answer) : answer.status();
+    if (absl::IsUnimplemented(result)) {
+      result = MakeError(ErrorCode::kUnsupportedFeature,
+                         absl::StrCat("the node at ", endpoints[i],
+                                      " runs a version without quorum recover"),
+                         "start it with this version");
+    }
+    if (!result.ok()) {
+      asked_[endpoints[i]] = result;
+      continue;
+    }
+    asked_[endpoints[i]] = answer->node_id();
+    for (const internal::v1::Voter& voter : answer->voters()) {
+      named.push_back(JoinHostPort(voter.host(), voter.port()));
+    }
+    for (const internal::v1::BrokerAddress& broker : answer->brokers()) {
+      named.push_back(broker.endpoint());
+    }
+  }
+  return named;
+}
+
+absl::Status MetadataSurvey::Run(const std::vector<std::string>& given) {
+  std::vector<std::string> named = given;
+  for (int round = 0; round < kSurveyRoundsMax && !named.empty(); ++round) {
+    std::erase_if(named, [this](const std::string& endpoint) {
+      return !asked_.try_emplace(endpoint).second;
+    });
+    named = Ask(named);
+  }
+  for (const std::string& endpoint : given) {
+    const absl::Status failure = FailureOf(endpoint);
+    if (nodes_.empty() ||
+        CodeOf(failure) == ErrorCode::kInconsistentClusterId) {
+      return failure;
+    }
+  }
+  // Controllers are asked last. In a working cluster they then have everything
+  // that the brokers have reported.
+  std::vector<std::string> controllers;
+  for (const auto& [id, node] : nodes_) {
+    if (node.answer.controller()) controllers.push_back(node.endpoint);
+  }
+  Ask(controllers);
+  for (const std::string& endpoint : controllers) {
+    RETURN_IF_ERROR(FailureOf(endpoint));
+  }
+  return absl::OkStatus();
+}
+
+absl::Status MetadataSurvey::FailureOf(const std::string& endpoint) const {
+  const auto found = asked_.find(endpoint);
+  return found == asked_.end() ? absl::OkStatus() : found->second.status();
+}
+
+std::optional<int32_t> MetadataSurvey::NodeAt(
+    const std::string& endpoint) const {
+  const auto found = asked_.find(endpoint);
+  if (found == asked_.end() || !found->second.ok()) return std::nullopt;
+  return *found->second;
+}
+
+bool MetadataSurvey::HasReached(const NodeMetadata& node, LogIndex version) {
+  const Described answer =
+      StartDescribing(channels_, node.endpoint,
+                      std::min(timeout_, kSurveyTimeoutMax),
+                      /*with_snapshot=*/false)
+          .get();
+  return answer.ok() && answer->history().version() >= version.value();
+}
+
+absl::StatusOr<image::ClusterImage> MetadataSurvey::FetchImage(
+    const NodeMetadata& node) {
+  const Described answer = StartDescribing(channels_, node.endpoint, timeout_,
+                                           /*with_snapshot=*/true)
+                               .get();
+  if (!answer.ok()) {
+    return WithPrefix(answer.status(),
+                      absl::StrCat("nothing was changed: the metadata of node ",
+                                   node.answer.node_id(), " cannot be read"));
+  }
+  return image::ReadSnapshot(answer->snapshot());
+}
+
+}  // namespace barnabas::cli
