@@ -1,14 +1,18 @@
 #include "storage/offsets/rocks_offset_store.h"
 
+#include <glog/logging.h>
 #include <rocksdb/cache.h>
 #include <rocksdb/db.h>
+#include <rocksdb/env.h>
 #include <rocksdb/filter_policy.h>
 #include <rocksdb/table.h>
 #include <rocksdb/write_batch.h>
 
 #include <algorithm>
 #include <array>
+#include <cstdarg>
 #include <cstdint>
+#include <cstdio>
 #include <cstring>
 #include <utility>
 
@@ -74,6 +78,30 @@ absl::Status ToStatus(const rocksdb::Status& status,
       "check the free space and the permissions");
 }
 
+// Passes the warnings and errors of RocksDB to the log of the process.
+//
+// The default logger writes the file LOG, and continues after a failed write.
+// That fails an assertion in Debian's build of RocksDB 7.8, so a full disk
+// would end the process. RocksDB stops writing its other files at the first
+// error.
+class WarningLogger final : public rocksdb::Logger {
+ public:
+  WarningLogger() : rocksdb::Logger(rocksdb::WARN_LEVEL) {}
+
+  // RocksDB calls this overload only for messages below the level of warnings.
+  void Logv(const char*, va_list) override {}
+
+  void Logv(rocksdb::InfoLogLevel level, const char* format,
+            va_list arguments) override {
+    if (level < rocksdb::WARN_LEVEL || level == rocksdb::HEADER_LEVEL) return;
+    std::array<char, 512> text;
+    std::vsnprintf(text.data(), text.size(), format, arguments);
+    // The broker opens the store again and again while the disk is full. It
+    // logs the errors that RocksDB returns itself.
+    LOG_EVERY_T(WARNING, 10) << "RocksDB reports: " << text.data();
+  }
+};
+
 rocksdb::Options MakeOptions() {
   rocksdb::Options options;
   options.create_if_missing = true;
@@ -99,9 +127,7 @@ rocksdb::Options MakeOptions() {
   options.max_bytes_for_level_base = 32 * kMiB;
   options.allow_fallocate = false;
   options.max_manifest_file_size = kMiB;
-  options.info_log_level = rocksdb::WARN_LEVEL;
-  options.max_log_file_size = 256 * kKiB;
-  options.keep_log_file_num = 2;
+  options.info_log = std::make_shared<WarningLogger>();
   options.stats_dump_period_sec = 0;
   options.stats_persist_period_sec = 0;
   return options;
@@ -206,6 +232,9 @@ absl::StatusOr<std::shared_ptr<OffsetStore>> OpenRocksOffsetStore(
     const std::string& directory, bool discard) {
   const rocksdb::Options options = MakeOptions();
   if (discard) {
+    // DestroyDB needs the folder. A full disk may have prevented its creation.
+    RETURN_IF_ERROR(
+        ToStatus(options.env->CreateDirIfMissing(directory), directory));
     // It removes the files that have RocksDB's names, without reading them.
     RETURN_IF_ERROR(
         ToStatus(rocksdb::DestroyDB(directory, options), directory));

@@ -2,6 +2,7 @@
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
+#include <sys/resource.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -207,6 +208,35 @@ TEST_F(RocksOffsetStoreTest, ADamagedFolderFailsUntilItIsDiscarded) {
       EXPECT_TRUE(RowsOf(*store, kFirst).empty());
     };
     EXPECT_EQ(RunInChild(check), 0) << part;
+  }
+}
+
+// A limit of the file size makes writes fail as a full disk does. The limits
+// stop RocksDB in each file that it writes: IDENTITY, MANIFEST, CURRENT,
+// OPTIONS and tables.
+TEST_F(RocksOffsetStoreTest, FailedWritesDoNotEndTheProcess) {
+  const auto use = [this](bool discard) {
+    const auto store = OpenRocksOffsetStore(folder_, discard);
+    if (!store.ok()) return store.status();
+    return (*store)->Apply(kFirst, {{"key", "value"}}, {});
+  };
+  for (const rlim_t bytes : {0, 10, 40, 100, 300, 900, 4096}) {
+    const auto check = [&] {
+      ASSERT_OK(use(/*discard=*/true));
+      std::signal(SIGXFSZ, SIG_IGN);
+      rlimit limit{bytes, RLIM_INFINITY};
+      ASSERT_EQ(setrlimit(RLIMIT_FSIZE, &limit), 0);
+      const absl::Status opened = use(/*discard=*/false);
+      const absl::Status created = use(/*discard=*/true);
+      limit.rlim_cur = RLIM_INFINITY;
+      ASSERT_EQ(setrlimit(RLIMIT_FSIZE, &limit), 0);
+      if (bytes == 0) {
+        EXPECT_THAT(opened, HasErrorCode(ErrorCode::kStorageError));
+        EXPECT_THAT(created, HasErrorCode(ErrorCode::kStorageError));
+      }
+      EXPECT_OK(use(/*discard=*/true));
+    };
+    EXPECT_EQ(RunInChild(check), 0) << "with files of " << bytes << " bytes";
   }
 }
 

@@ -1,0 +1,59 @@
+"""Tests a broker with a group that starts on a disk without any free space.
+
+    filled_disk_test.py BARNABAS BROKER CONTROLLER
+
+Its data directory is copied to a small disk, which another file then fills. The
+broker must start, return records and trim a topic. When there is space again,
+the group must continue at its committed offset, without another restart.
+"""
+
+import os
+import sys
+
+HERE = os.path.dirname(os.path.realpath(__file__))
+sys.path[:0] = [HERE, os.path.join(HERE, '..', 'e2e')]
+sys.dont_write_bytecode = True
+import dev_cluster
+import replicated_cluster
+from dev_cluster import run
+
+
+def read(flags):
+    return run('barnabas consume t -q -n 2 ' + flags).stdout.split()
+
+
+def check_on_full_disk(data, filler):
+    failure = run('cat /dev/zero > ' + filler, check=False).stderr
+    assert 'No space left' in failure, failure
+    dev_cluster.start('--data ' + data)
+    assert read('--from-beginning') == ['1', '2']
+    run('barnabas topic trim t -o 2 -y')
+    assert read('--from-beginning') == ['3', '4']
+    os.remove(filler)
+    assert read('-g billing') == ['5', '6']
+    assert read('-g billing') == ['7', '8']
+    run('barnabas cluster health --exit-when-healthy')
+
+
+def main():
+    if replicated_cluster.prepare() is None:
+        return
+    home = dev_cluster.prepare(sys.argv[1:])
+    data = os.path.join(home, 'cluster')
+    directory = os.path.join(data, 'broker-100', 'data')
+    try:
+        dev_cluster.start('--data ' + data)
+        run('seq 1000 | barnabas produce t -q')
+        assert read('-g billing') + read('-g billing') == ['1', '2', '3', '4']
+        run('barnabas dev stop')
+        # The mount ends with this process, which has mounts of its own.
+        run('mv {0} {0}.old && mkdir {0} && '
+            'mount -t tmpfs -o size=64m tmpfs {0} && '
+            'cp -a {0}.old/. {0}'.format(directory))
+        check_on_full_disk(data, os.path.join(directory, 'filler'))
+    finally:
+        run('barnabas dev stop', check=False)
+
+
+if __name__ == '__main__':
+    main()
