@@ -4,51 +4,57 @@
 
 #include "glog/logging.h"
 #include "proto/types/error.h"
+#include "proto/types/status_macros.h"
 #include "storage/log/file_names.h"
 #include "storage/log/log_files.h"
 
 namespace barnabas::log {
 
 SpareSpace::SpareSpace(env::FileSystem* files, const std::string& directory)
-    : files_(files),
-      path_(JoinPath(directory, kFileName)),
-      kept_(files->Exists(path_)) {}
+    : files_(files), path_(JoinPath(directory, kFileName)) {}
 
 absl::Status SpareSpace::Run(absl::FunctionRef<absl::Status()> frees_space) {
   const absl::Status status = frees_space();
   if (CodeOf(status) != ErrorCode::kDiskFull) return status;
   full_ = true;
-  if (kept_.exchange(false)) {
-    LOG(WARNING) << "The disk is full; " << path_
-                 << " is deleted, so that there is space for deleting records";
-  }
+  LOG_IF(WARNING, files_->Exists(path_))
+      << "The disk is full; " << path_
+      << " is deleted, so that there is space for deleting records";
   // Try again even if another thread has just removed the file.
   const absl::Status removed = RemoveIfPresent(files_, path_);
   return removed.ok() ? frees_space() : status;
 }
 
+absl::Status SpareSpace::Fill(env::OpenMode mode) {
+  ASSIGN_OR_RETURN(const std::unique_ptr<env::File> file,
+                   files_->Open(path_, mode));
+  ASSIGN_OR_RETURN(const int64_t size, file->Size());
+  // A copy may have the size without the blocks.
+  if (size >= kBytes && started_) return absl::OkStatus();
+  RETURN_IF_ERROR(file->Allocate(kBytes));
+  if (size >= kBytes) return absl::OkStatus();
+  // Programs that copy files leave out blocks of zeros.
+  const std::string contents(kBytes - size, 's');
+  const std::string_view parts[] = {contents};
+  return file->WriteAt(size, parts);
+}
+
 void SpareSpace::Keep(int64_t free_bytes) {
-  if (free_bytes < kFreeBytesMin) {
-    full_ = true;
-    return;
+  const bool has_room = free_bytes >= kFreeBytesMin;
+  absl::Status status;
+  if (has_room) {
+    status = Fill(env::OpenMode::kCreate);
+  } else if (!started_ && files_->Exists(path_)) {
+    status = Fill(env::OpenMode::kReadWrite);
   }
-  if (kept_) {
-    full_ = false;
-    return;
-  }
-  const absl::StatusOr<std::unique_ptr<env::File>> file =
-      files_->Open(path_, env::OpenMode::kCreate);
-  absl::Status status = file.status();
-  if (status.ok()) status = (*file)->Allocate(kBytes);
-  if (status.ok()) {
-    kept_ = true;
-    full_ = false;
-    return;
-  }
-  LOG(WARNING) << "Cannot reserve the space that deleting records requires on "
-                  "a full disk: "
-               << status.message();
-  RemoveIfPresent(files_, path_).IgnoreError();
+  started_ = true;
+  if (!has_room || status.ok()) full_ = !has_room;
+  // The part that was written stays, because Run can release it too.
+  LOG_IF(WARNING, !status.ok() && !failing_)
+      << "Cannot reserve the space that deleting records requires on a full "
+         "disk: "
+      << status.message();
+  failing_ = !status.ok();
 }
 
 }  // namespace barnabas::log

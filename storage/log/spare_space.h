@@ -8,8 +8,11 @@
 // operation that frees space; if the disk is full, it deletes the file and
 // tries again. Keep creates the file again when there is space.
 //
-// Thread-safe. On file systems that cannot allocate blocks there is no such
-// file, and Run returns DISK_FULL if the operation does.
+// The file has contents, so a copy of the directory has its blocks too. Keep
+// completes a file that is too short, such as the empty one of earlier versions
+// or of an interrupted copy.
+//
+// Run and full are thread-safe. One thread at a time calls Keep.
 #ifndef BARNABAS_STORAGE_LOG_SPARE_SPACE_H_
 #define BARNABAS_STORAGE_LOG_SPARE_SPACE_H_
 
@@ -37,18 +40,23 @@ class SpareSpace {
   SpareSpace(env::FileSystem* files, const std::string& directory);
 
   absl::Status Run(absl::FunctionRef<absl::Status()> frees_space);
-  // Creates the file if it does not exist and `free_bytes` suffice. Pass 0
-  // while producers are refused for lack of space.
+  // Creates the file if it is missing or short and `free_bytes` suffice. Pass 0
+  // while producers are refused for lack of space. The first call completes an
+  // existing file in any case.
   void Keep(int64_t free_bytes);
   // True while little space is free, and from the first time that an operation
   // found the disk full until the file could be created again.
   bool full() const { return full_.load(std::memory_order_acquire); }
 
  private:
+  // Gives the file its size and blocks. Writes nothing if it has its size.
+  absl::Status Fill(env::OpenMode mode);
+
   env::FileSystem* const files_;
   const std::string path_;
-  // Whether the file exists.
-  std::atomic<bool> kept_;
+  // Whether Keep was called, and whether it has logged its present failure.
+  bool started_ = false;
+  bool failing_ = false;
   std::atomic<bool> full_ = false;
 };
 
