@@ -1,5 +1,6 @@
 #include "controller/planner/config_planner.h"
 
+#include <algorithm>
 #include <cstdint>
 #include <iterator>
 #include <optional>
@@ -34,6 +35,8 @@ struct Changes {
   // Changes of partitions. They come before `records` and do not count for
   // kRecordsPerPlanMax, because one setting can concern all partitions.
   Records effects;
+  // Whether `records` change settings of the cluster.
+  bool of_cluster = false;
 
   Records TakeRecords() {
     Records all = std::move(effects);
@@ -55,8 +58,11 @@ absl::Status CheckMinInSync(const view::SettingScope& scope,
   if (scope.topic == nullptr || scope.topic->partitions.empty()) {
     return absl::OkStatus();
   }
-  const int64_t factor =
-      static_cast<int64_t>(scope.topic->partitions[0].replicas.size());
+  // Partitions with fewer replicas than the value need all of them.
+  int64_t factor = 0;
+  for (const image::PartitionState& partition : scope.topic->partitions) {
+    factor = std::max<int64_t>(factor, std::ssize(partition.replicas));
+  }
   for (const auto& [key, value] : changes) {
     if (key != "min.insync.replicas" || !value.has_value()) continue;
     if (config::ParseInteger(*value).value_or(0) <= factor) continue;
@@ -116,7 +122,8 @@ absl::StatusOr<LogIndex> PlanItem(const PlanContext& context, const Item& item,
                      "split the call");
   }
   if (records.empty()) return scope.version;
-  if (scope.target.scope != image::ConfigScope::kBroker) {
+  changes.of_cluster |= scope.target.scope == image::ConfigScope::kCluster;
+  if (scope.target.scope == image::ConfigScope::kTopic) {
     ASSIGN_OR_RETURN(const Records effects,
                      PlanSettingEffects(context, records, scope.topic));
     changes.effects.insert(changes.effects.end(), effects.begin(),
@@ -196,6 +203,11 @@ absl::StatusOr<command::Planned<v1::AlterConfigResponse>> PlanAlterConfig(
     } else if (!request.validate_only()) {
       result.set_version(version->value());
     }
+  }
+  if (changes.of_cluster) {
+    // A topic may lose its own value in the call that changes the cluster's.
+    ASSIGN_OR_RETURN(changes.effects,
+                     PlanSettingEffects(context, changes.records, nullptr));
   }
   return FinishPlan(context, request.validate_only(), changes.TakeRecords(),
                     std::move(response));

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <optional>
 #include <string_view>
 #include <utility>
 
@@ -10,6 +11,7 @@
 #include "controller/planner/reassignment_planner.h"
 #include "controller/planner/setting_effects.h"
 #include "controller/planner/topic_creation.h"
+#include "metadata/config/effective.h"
 #include "metadata/image/features.h"
 #include "proto/types/error.h"
 #include "proto/types/offsets_topic.h"
@@ -36,11 +38,15 @@ constexpr std::pair<const char*, const char*> kFixedSettings[] = {
     {"message.timestamp.after.max.ms", "9223372036854775807"},
 };
 
-const char* MinInSyncFor(int64_t replicas) {
+// Returns the value that the topic must record, if any.
+std::optional<std::string> MinInSyncFor(const image::ClusterImage& image,
+                                        int64_t replicas) {
+  if (config::MinInSyncFollowsReplicas(image)) return std::nullopt;
   return replicas >= kReplicas ? "2" : "1";
 }
 
-v1::CreateTopic DescribeTopic(int32_t partitions, int32_t replicas) {
+v1::CreateTopic DescribeTopic(const image::ClusterImage& image,
+                              int32_t partitions, int32_t replicas) {
   v1::CreateTopic topic;
   topic.set_name(kOffsetsTopic);
   topic.set_partitions(partitions);
@@ -51,7 +57,8 @@ v1::CreateTopic DescribeTopic(int32_t partitions, int32_t replicas) {
     setting->set_value(value);
   };
   for (const auto& [key, value] : kFixedSettings) add(key, value);
-  add(kOffsetsMinInSync, MinInSyncFor(replicas));
+  const std::optional<std::string> minimum = MinInSyncFor(image, replicas);
+  if (minimum.has_value()) add(kOffsetsMinInSync, minimum->c_str());
   return topic;
 }
 
@@ -72,7 +79,7 @@ PlanOffsetsTopic(const PlanContext& context) {
   if (context.image.FindTopic(std::string_view(kOffsetsTopic)) == nullptr) {
     v1::TopicResult result;
     RETURN_IF_ERROR(creation.AddWithAnyName(
-        DescribeTopic(context.offsets_partitions,
+        DescribeTopic(context.image, context.offsets_partitions,
                       std::clamp(LiveBrokerCount(context.image), 1, kReplicas)),
         result));
   }
@@ -92,9 +99,11 @@ absl::StatusOr<Records> PlanOffsetsReplicas(const PlanContext& context) {
   const image::SettingMap& settings =
       context.image.Settings(image::ConfigScope::kTopic, topic->id.ToString());
   const auto minimum = settings.find(kOffsetsMinInSync);
-  if (minimum == settings.end() || minimum->second != MinInSyncFor(fewest)) {
-    const internal::v1::ClusterRecord setting = TopicSettingRecord(
-        topic->id, {kOffsetsMinInSync, MinInSyncFor(fewest)});
+  const std::optional<std::string> wanted = MinInSyncFor(context.image, fewest);
+  if (minimum == settings.end() ? wanted.has_value()
+                                : minimum->second != wanted) {
+    const internal::v1::ClusterRecord setting =
+        TopicSettingRecord(topic->id, {kOffsetsMinInSync, wanted});
     ASSIGN_OR_RETURN(Records records,
                      PlanSettingEffects(context, {setting}, topic));
     records.push_back(setting);

@@ -1,9 +1,10 @@
 // Plans the topic __consumer_offsets: its creation, replicas and settings.
 //
 // Each partition has 3 replicas, or one on every live broker that is not
-// draining if there are fewer. min.insync.replicas is 2 while all partitions
-// have 3 replicas and otherwise 1, so groups survive the loss of one broker in
-// every cluster of two or more.
+// draining if there are fewer. min.insync.replicas is 2 with 3 replicas and
+// otherwise 1, so groups survive the loss of one broker in every cluster of two
+// or more. Until the default of that setting follows the replicas of each
+// partition, the topic records the value for its partition with the fewest.
 #ifndef BARNABAS_CONTROLLER_PLANNER_OFFSETS_TOPIC_PLANNER_H_
 #define BARNABAS_CONTROLLER_PLANNER_OFFSETS_TOPIC_PLANNER_H_
 

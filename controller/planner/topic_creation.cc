@@ -164,9 +164,10 @@ absl::StatusOr<std::vector<config::SettingChange>> TopicCreation::CheckSettings(
   const image::SettingMap& common =
       context_.image.Settings(image::ConfigScope::kCluster, "");
   // Without replication between brokers (in_sync_max = 1), there are never two
-  // in-sync replicas.
+  // in-sync replicas. Earlier brokers know only recorded values.
   if (!given && factor > 2 && context_.in_sync_max > 1 &&
-      common.count(kMinInSync) == 0) {
+      common.count(kMinInSync) == 0 &&
+      !config::MinInSyncFollowsReplicas(context_.image)) {
     changes.emplace_back(kMinInSync, "2");
   }
   return changes;

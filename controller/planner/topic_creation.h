@@ -3,8 +3,9 @@
 // Topics are checked one after the other, each against the image and the topics
 // planned before it. Defaults: num.partitions partitions;
 // default.replication.factor replicas, but at most the number of live brokers
-// and of replicas that can be in sync; min.insync.replicas 2 if there are more
-// than two in-sync replicas, unless the cluster has another setting. A
+// and of replicas that can be in sync. Until the default of
+// min.insync.replicas follows the number of replicas, a topic with more than
+// two in-sync replicas records the value 2, unless the cluster has a value. A
 // replication factor above the number of replicas that can be in sync is
 // accepted with a warning. A topic that fails leaves no records.
 //

@@ -4,9 +4,12 @@
 #include <optional>
 
 #include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
 #include "google/protobuf/message.h"
 #include "metadata/config/quantity.h"
 #include "metadata/config/validate.h"
+#include "metadata/image/features.h"
+#include "proto/types/offsets_topic.h"
 #include "proto/types/text.h"
 
 namespace barnabas::config {
@@ -41,11 +44,32 @@ std::optional<std::string> Override(const image::ClusterImage& image,
   return *canonical;
 }
 
+// Returns the value that is set for the object or the cluster, or else the
+// default of the table of settings.
+EffectiveValue Recorded(const image::ClusterImage& image,
+                        const Setting& setting, std::string_view object) {
+  if (setting.home != ConfigScope::kCluster && !object.empty()) {
+    const std::optional<std::string> own =
+        Override(image, setting.home, object, setting.key, setting);
+    if (own.has_value()) return {*own, OriginOf(setting.home)};
+  }
+  const std::optional<std::string> common =
+      Override(image, ConfigScope::kCluster, "", setting.cluster_key, setting);
+  if (common.has_value()) return {*common, v1::ORIGIN_CLUSTER};
+  return {setting.default_value, v1::ORIGIN_DEFAULT};
+}
+
+bool FollowsReplicas(const image::ClusterImage& image,
+                     const image::TopicState* topic) {
+  return topic != nullptr && MinInSyncFollowsReplicas(image) &&
+         !IsMinInSyncSet(image, *topic);
+}
+
 void Fill(const image::ClusterImage& image, ConfigScope home,
           std::string_view object, Message& message) {
   for (const Setting* setting : SettingsOf(home)) {
     if (setting->home != home) continue;
-    const EffectiveValue effective = Effective(image, *setting, object);
+    const EffectiveValue effective = Recorded(image, *setting, object);
     const FieldDescriptor* field = setting->field;
     const google::protobuf::Reflection* reflection = message.GetReflection();
     if (setting->kind == ValueKind::kText) {
@@ -86,15 +110,16 @@ EffectiveCleanup CleanupOf(const v1::TopicConfig& topic) {
 
 EffectiveValue Effective(const image::ClusterImage& image,
                          const Setting& setting, std::string_view object) {
-  if (setting.home != ConfigScope::kCluster && !object.empty()) {
-    const std::optional<std::string> own =
-        Override(image, setting.home, object, setting.key, setting);
-    if (own.has_value()) return {*own, OriginOf(setting.home)};
+  if (setting.key != kMinInSyncKey) return Recorded(image, setting, object);
+  const auto id = TopicId::Parse(object);
+  const image::TopicState* topic =
+      id.has_value() ? image.FindTopic(*id) : nullptr;
+  if (!FollowsReplicas(image, topic)) return Recorded(image, setting, object);
+  int32_t highest = 1;
+  for (const image::PartitionState& partition : topic->partitions) {
+    highest = std::max(highest, MinInSync(kMinInSyncByReplicas, partition));
   }
-  const std::optional<std::string> common =
-      Override(image, ConfigScope::kCluster, "", setting.cluster_key, setting);
-  if (common.has_value()) return {*common, v1::ORIGIN_CLUSTER};
-  return {setting.default_value, v1::ORIGIN_DEFAULT};
+  return {absl::StrCat(highest), v1::ORIGIN_DEFAULT};
 }
 
 v1::TopicConfig TopicConfigOf(const image::ClusterImage& image,
@@ -102,6 +127,9 @@ v1::TopicConfig TopicConfigOf(const image::ClusterImage& image,
   v1::TopicConfig config;
   Fill(image, ConfigScope::kTopic, topic.IsNil() ? "" : topic.ToString(),
        config);
+  if (FollowsReplicas(image, image.FindTopic(topic))) {
+    config.set_min_insync_replicas(kMinInSyncByReplicas);
+  }
   return config;
 }
 
@@ -122,7 +150,24 @@ int32_t MinInSync(int32_t min_insync_replicas,
                   const image::PartitionState& partition) {
   const auto present = static_cast<int32_t>(partition.replicas.size()) -
                        static_cast<int32_t>(partition.adding.size());
+  if (min_insync_replicas == kMinInSyncByReplicas) return present > 2 ? 2 : 1;
   return std::max(1, std::min(min_insync_replicas, present));
+}
+
+bool MinInSyncFollowsReplicas(const image::ClusterImage& image) {
+  return image::ComparesLogs(image) &&
+         !image.Settings(ConfigScope::kCluster, "")
+              .contains(kDelayedMinInSyncKey);
+}
+
+bool IsMinInSyncSet(const image::ClusterImage& image,
+                    const image::TopicState& topic) {
+  const v1::Origin origin =
+      Recorded(image, *FindSetting(ConfigScope::kTopic, kMinInSyncKey),
+               topic.id.ToString())
+          .origin;
+  return origin == v1::ORIGIN_TOPIC ||
+         (origin == v1::ORIGIN_CLUSTER && topic.name != kOffsetsTopic);
 }
 
 EffectiveTopicConfig EffectiveTopicConfigOf(const image::ClusterImage& image,
@@ -141,12 +186,6 @@ EffectiveTopicConfig EffectiveTopicConfigOf(const image::ClusterImage& image,
   config.timestamp_after_max_ms = from.message_timestamp_after_max_ms();
   config.min_insync_replicas = from.min_insync_replicas();
   config.cleanup = CleanupOf(from);
-  const image::TopicState* state = image.FindTopic(topic);
-  if (state != nullptr && !state->partitions.empty()) {
-    config.min_insync_replicas =
-        std::min(config.min_insync_replicas,
-                 static_cast<int32_t>(state->partitions[0].replicas.size()));
-  }
   if (from.message_timestamp_type() == "LogAppendTime") {
     config.timestamp = TimestampMode::kLogAppendTime;
   }

@@ -4,6 +4,12 @@
 // from the built-in default. The settings of a topic are the same on all
 // brokers, because replicas must agree. A recorded value that this version
 // cannot read counts as absent.
+//
+// From level 6 of the feature "metadata" on, min.insync.replicas has no fixed
+// default. If neither the topic nor the cluster sets it, it is 2 for partitions
+// with three or more replicas, and otherwise 1. __consumer_offsets ignores the
+// value of the cluster. The minimum changes only when a move ends. All replicas
+// are in sync then, so no replica stays eligible under a lower minimum.
 #ifndef BARNABAS_METADATA_CONFIG_EFFECTIVE_H_
 #define BARNABAS_METADATA_CONFIG_EFFECTIVE_H_
 
@@ -21,16 +27,27 @@
 
 namespace barnabas::config {
 
+inline constexpr char kMinInSyncKey[] = "min.insync.replicas";
+// The typed value of min.insync.replicas while it follows the number of
+// replicas. MinInSync gives the number for a partition.
+inline constexpr int32_t kMinInSyncByReplicas = 0;
+// While the settings of the cluster have this key, the default is still that of
+// level 5. The controller manages the key, and users do not see it.
+inline constexpr char kDelayedMinInSyncKey[] = "min.insync.replicas.delayed";
+
 struct EffectiveValue {
   std::string value;
   v1::Origin origin = v1::ORIGIN_DEFAULT;
 };
 
 // `object` is the text of a topic id or broker id, or empty for the cluster.
+// If min.insync.replicas follows the number of replicas, the value is the
+// highest one of the topic's partitions.
 EffectiveValue Effective(const image::ClusterImage& image,
                          const Setting& setting, std::string_view object);
 
-// All fields of the results are set.
+// All fields of the results are set. min_insync_replicas may be
+// kMinInSyncByReplicas.
 v1::TopicConfig TopicConfigOf(const image::ClusterImage& image,
                               const TopicId& topic);
 v1::BrokerDynamicConfig BrokerConfigOf(const image::ClusterImage& image,
@@ -54,7 +71,7 @@ struct EffectiveCleanup {
 };
 
 // The settings of a topic as plain values, for brokers. min_insync_replicas is
-// at most the replication factor.
+// the first argument of MinInSync.
 struct EffectiveTopicConfig {
   int64_t retention_ms = 0;
   int64_t retention_bytes = 0;
@@ -80,6 +97,13 @@ struct EffectiveTopicConfig {
 // it refuse requests. Controller and broker use the same function.
 int32_t MinInSync(int32_t min_insync_replicas,
                   const image::PartitionState& partition);
+
+// Whether the default of min.insync.replicas follows the number of replicas.
+bool MinInSyncFollowsReplicas(const image::ClusterImage& image);
+// Whether `topic` has a value of min.insync.replicas that replaces this
+// default.
+bool IsMinInSyncSet(const image::ClusterImage& image,
+                    const image::TopicState& topic);
 
 EffectiveTopicConfig EffectiveTopicConfigOf(const image::ClusterImage& image,
                                             const TopicId& topic);

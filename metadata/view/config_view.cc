@@ -34,6 +34,15 @@ v1::DescribedSetting DescribeSetting(const image::ClusterImage& image,
   }
   message.set_change(setting.change);
   message.set_doc(setting.doc);
+  if (setting.key == config::kMinInSyncKey &&
+      config::MinInSyncFollowsReplicas(image)) {
+    absl::StrAppend(message.mutable_doc(),
+                    " Unless it is set, it is 2 for partitions with three or "
+                    "more replicas, and otherwise 1.");
+    if (effective.origin == v1::ORIGIN_DEFAULT) {
+      message.set_default_value(effective.value);
+    }
+  }
   return message;
 }
 

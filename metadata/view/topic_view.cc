@@ -153,7 +153,15 @@ v1::TopicSummary Summarize(const image::ClusterImage& image,
   summary.set_replication_factor(FactorOf(topic));
   const v1::TopicConfig config = config::TopicConfigOf(image, topic.id);
   summary.set_retention_ms(config.retention_ms());
-  summary.set_min_insync_replicas(config.min_insync_replicas());
+  int32_t min_in_sync = config.min_insync_replicas();
+  if (min_in_sync == config::kMinInSyncByReplicas) {
+    for (const image::PartitionState& partition : topic.partitions) {
+      min_in_sync =
+          std::max(min_in_sync,
+                   config::MinInSync(config::kMinInSyncByReplicas, partition));
+    }
+  }
+  summary.set_min_insync_replicas(min_in_sync);
   summary.set_cleanup_policy(config.cleanup_policy());
   int32_t under_replicated = 0;
   int32_t unavailable = 0;

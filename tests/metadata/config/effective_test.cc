@@ -77,8 +77,10 @@ TEST(Effective, TypedValuesFollowOverrides) {
 TEST(Effective, TheMinimumIsrNeverExceedsTheReplicationFactor) {
   ImageBuilder builder = OneTopic();
   builder.Set(ConfigScope::kCluster, "", "min.insync.replicas", "2");
+  const image::ClusterImage& image = builder.image();
   EXPECT_EQ(
-      EffectiveTopicConfigOf(builder.image(), TestId(1)).min_insync_replicas,
+      MinInSync(EffectiveTopicConfigOf(image, TestId(1)).min_insync_replicas,
+                image.FindTopic(TestId(1))->partitions[0]),
       1);
 }
 

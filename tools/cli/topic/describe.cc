@@ -1,3 +1,4 @@
+#include <algorithm>
 #include <map>
 #include <memory>
 #include <utility>
@@ -104,17 +105,24 @@ Table ConfigTable(const v1::DescribeTopicResponse& topic) {
   return table;
 }
 
+// `min_isr` is the value of the topic. Its default is lower for partitions with
+// fewer than three replicas.
 bool IsWanted(const v1::PartitionInfo& partition, int32_t min_isr,
-              const Flags& flags) {
+              bool is_default, const Flags& flags) {
   if (flags.unavailable && !partition.has_leader()) return true;
   if (flags.under_replicated && !OutOfSync(partition).empty()) return true;
-  return flags.under_min_isr && partition.isr_size() < min_isr;
+  const int32_t present =
+      partition.replicas_size() - partition.adding_replicas_size();
+  const int32_t needed =
+      is_default && present < 3 ? 1 : std::min(min_isr, present);
+  return flags.under_min_isr && partition.isr_size() < needed;
 }
 
 // Removes partitions that do not match the filters.
 absl::Status Narrow(client::Admin& admin, const Flags& flags,
                     v1::DescribeTopicResponse* topic) {
   int32_t min_isr = topic->replication_factor() > 2 ? 2 : 1;
+  bool is_default = false;
   if (flags.under_min_isr) {
     v1::DescribeConfigRequest request;
     request.mutable_scope()->set_kind(v1::SCOPE_KIND_TOPIC);
@@ -126,12 +134,13 @@ absl::Status Narrow(client::Admin& admin, const Flags& flags,
       ASSIGN_OR_RETURN(const int64_t value,
                        ParseInteger(setting.value(), 0, INT32_MAX));
       min_isr = static_cast<int32_t>(value);
+      is_default = setting.origin() == v1::ORIGIN_DEFAULT;
     }
   }
   v1::DescribeTopicResponse kept = *topic;
   kept.clear_partitions();
   for (v1::PartitionDetail& detail : *topic->mutable_partitions()) {
-    if (IsWanted(detail.partition(), min_isr, flags)) {
+    if (IsWanted(detail.partition(), min_isr, is_default, flags)) {
       *kept.add_partitions() = std::move(detail);
     }
   }
