@@ -4,7 +4,7 @@
     stored_data.py check FOLDER BARNABAS BROKER CONTROLLER
 
 `write` makes FOLDER with these programs; `check` reads it with them, and its
-exit code is 1 if the contents differ.
+exit code is 1 if the contents differ or a log counts as damaged.
 
 FOLDER has data.tar.gz, the data directories of a controller and a broker after
 a clean stop, and contents.txt, what the programs that wrote them showed of it.
@@ -89,6 +89,13 @@ def check(folder, home, stopped_cleanly):
         wanted = file.read().splitlines()
     with dev_cluster.cluster(data):
         found = list(contents())
+        dev_cluster.raise_level()
+        dev_cluster.check_undamaged(data)
+    # Now the logs are opened at the new level.
+    with dev_cluster.cluster(data):
+        dev_cluster.check_undamaged(data)
+        if found == wanted:
+            found = list(contents())
     for line in difflib.unified_diff(wanted, found, 'written', 'read',
                                      lineterm=''):
         print(line)

@@ -6,10 +6,12 @@ ARCHIVE was written by tests/golden/make_cluster.sh: the data of a controller
 and three brokers that did not copy records to each other. Today's programs
 start on it and must return every record. Then the feature level is raised. If
 the new level replicates records, every broker must get a copy of them: all
-records can be read while any one broker is down, and the logs are equal.
+records can be read while any one broker is down, and the logs are equal. None
+of the data may count as damaged.
 """
 
 import collections
+import glob
 import json
 import os
 import sys
@@ -133,6 +135,13 @@ def main():
         replicated = sorted(topic['name'] for topic in listed
                             if topic['replicationFactor'] == 3)
         read_without_each_broker(expected, replicated)
+        run('barnabas cluster health --exit-when-healthy')
+        aside = glob.glob(glob.escape(data) + '/*/data/set-aside/*')
+        assert not aside, aside
+        # The default follows the replicas as soon as these are in sync.
+        minimum = run('barnabas config get topic/%s min.insync.replicas' %
+                      replicated[0]).stdout
+        assert minimum.strip() == '2', minimum
         # Brokers compact their copies independently.
         names = ['%s-%d' % (topic['id'], partition) for topic in listed
                  if topic['name'] in set(replicated) - compacted()
