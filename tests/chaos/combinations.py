@@ -51,6 +51,6 @@ def main(description: str, known: Combinations,
         say('%s/%s: %s' % (fault, role, result))
     print('\nseed %d' % chosen.seed)
     for fault, role, seconds, result in table:
-        print('%-13s %-11s %5.1f s  %s' % (
+        print('%-16s %-11s %5.1f s  %s' % (
             fault, role, seconds, result.split('\n')[0]))
     sys.exit(any(each[3].startswith('FAILED') for each in table))

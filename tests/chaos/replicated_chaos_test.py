@@ -1,7 +1,7 @@
 """Tests that a replicated topic keeps every record through all kinds of faults.
 
-    replicated_chaos_test.py BARNABAS BROKER CONTROLLER [--seed N] \
-        [--all | --only FAULT/ROLE...]
+    replicated_chaos_test.py BARNABAS BROKER CONTROLLER [CLOCK_LIBRARY] \
+        [--seed N] [--all | --only FAULT/ROLE...]
 
 For each combination of a fault and a role, it starts three controllers and
 three brokers, produces records with acks=all, and injects the fault into the
@@ -9,12 +9,13 @@ nodes with this role. Every acknowledged record must be read once and in order.
 Then all replicas must be in sync and equal. A combination counts only if the
 fault had an effect and at least 20,000 records were acknowledged.
 
-Without options, it runs 8 combinations, which change every day.
+Without options, it runs 10 combinations, which change every day.
 """
 
 import os
 import random
 import re
+import signal
 import subprocess
 import sys
 import time
@@ -24,6 +25,7 @@ sys.path[:0] = [HERE, os.path.join(HERE, '..', 'e2e')]
 sys.dont_write_bytecode = True
 import combinations
 import machines
+import replicated_state_faults as state_faults
 from machines import BROKERS, say, wait_for
 from namespaces import Trouble
 from replicated_cluster import TOPIC, running_cluster
@@ -37,27 +39,40 @@ BEFORE = 3000
 LOAD_S = 14
 LONGER_LOAD_S = {('restart', 'all'): 24}
 PATIENCE_S = 120
+# Faults of the state end the load themselves. This is its limit.
+STATE_LOAD_S = 150
+# After a fault of the network, partitions should be writable within this time.
+WRITABLE_AIM_S = 5
 DAILY = 8
+DAILY_STATE = 2
 # Has no common divisor with the number of combinations, so that the days select
 # different faults and roles.
 STRIDE = 11
 VERDICT = re.compile(r'verified: (\d+) acknowledged, (\d+) read, (\d+) lost, '
                      r'(\d+) doubled, (\d+) out of order')
+PAUSE = re.compile(r'(\d+) errors, longest pause (\d+) ms')
 
 
 class Load:
     """Produces records for a given time, then reads and checks them."""
 
-    def __init__(self, cluster, seconds):
+    def __init__(self, cluster, seconds, *flags):
         brokers = ','.join(cluster.client(broker) for broker in BROKERS)
         self.process = subprocess.Popen(
             cluster.network.inside(
                 'callers', cluster.barnabas, '--bootstrap', brokers, 'bench',
                 'produce', TOPIC, '--verify', '--acks', 'all', '--rate',
-                str(RATE), '--duration', '%ds' % seconds),
+                str(RATE), '--duration', '%ds' % seconds, *flags),
             stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
             preexec_fn=machines.end_with_parent)
         self.end = time.monotonic() + seconds
+        # The longest time without an acknowledgement in one partition.
+        self.pause_s = None
+        # Records that the producer reported as failed.
+        self.errors = None
+
+    def stop_sending(self):
+        self.process.send_signal(signal.SIGINT)
 
     def check_running(self):
         if time.monotonic() > self.end or self.process.poll() is not None:
@@ -75,6 +90,8 @@ class Load:
             raise AssertionError(found.group(0))
         if acknowledged < ACKNOWLEDGED_MIN:
             raise Trouble('only %d records were acknowledged' % acknowledged)
+        self.errors, pause_ms = map(int, PAUSE.search(text).groups())
+        self.pause_s = pause_ms / 1000
         return acknowledged
 
     def __enter__(self):
@@ -94,9 +111,54 @@ def settings_of(fault, role, choice):
             'min_insync_replicas': choice.choice([1, 2])}
 
 
+def await_health(cluster):
+    try:
+        wait_for('a healthy cluster',
+                 lambda: (cluster.health() or {}).get('healthy'))
+    except Trouble as trouble:
+        raise Trouble('%s: %s' % (trouble, cluster.health())) from None
+
+
+def run_state_fault(cluster, fault, role, choice):
+    # With a minimum of 1, the last in-sync replica has the only copy of some
+    # records.
+    cluster.set_up_topic(
+        flush='disk' if fault in state_faults.HANGING else choice.choice(
+            ['disk', 'os']),
+        min_insync_replicas=2, segment_bytes=state_faults.SEGMENT_BYTES
+        if fault in state_faults.STORED else 1 << 30)
+    size = state_faults.LARGE_BYTES if fault == 'large_packets' else 100
+    with Load(cluster, STATE_LOAD_S, '--size', str(size), '--batch',
+              '32KiB') as load:
+        wait_for('records', lambda: cluster.committed() > BEFORE)
+        faults = state_faults.StateFaults(cluster, role,
+                                          nodes_of(cluster, role), choice)
+        say('%s of %s %d' % (fault, role, faults.node))
+        getattr(faults, fault)()
+        load.check_running()
+        say('the fault is repaired')
+        wait_for('all replicas in sync', cluster.in_sync)
+        wait_for('a settled quorum', cluster.settled)
+        wait_for('enough records',
+                 lambda: cluster.committed() > ACKNOWLEDGED_MIN)
+        load.stop_sending()
+        acknowledged = load.finish()
+    assert not load.errors, '%d records failed' % load.errors
+    await_health(cluster)
+    cluster.check_logs()
+    pause = 'longest pause %.1f s' % load.pause_s
+    if fault in state_faults.NETWORK:
+        pause = 'writable after %.1f s (aim: %d s)' % (load.pause_s,
+                                                       WRITABLE_AIM_S)
+    return ', '.join(['%d acknowledged' % acknowledged, pause, *faults.notes])
+
+
 def run_combination(fault, role, seed, folder, programs):
     choice = random.Random('%s %s %d' % (fault, role, seed))
-    with running_cluster(folder, programs) as cluster:
+    with running_cluster(folder, programs[:3]) as cluster:
+        if (fault, role) in state_faults.COMBINATIONS:
+            cluster.clock_library = programs[3] if programs[3:] else None
+            return run_state_fault(cluster, fault, role, choice)
         cluster.set_up_topic(**settings_of(fault, role, choice))
         with Load(cluster, LONGER_LOAD_S.get((fault, role), LOAD_S)) as load:
             wait_for('records', lambda: cluster.committed() > BEFORE)
@@ -114,11 +176,12 @@ def run_combination(fault, role, seed, folder, programs):
 
 
 def combinations_of_day(day):
-    count = len(COMBINATIONS)
-    return [COMBINATIONS[(day * DAILY + i) * STRIDE % count]
-            for i in range(DAILY)]
+    return [known[(day * daily + i) * STRIDE % len(known)]
+            for known, daily in ((COMBINATIONS, DAILY),
+                                 (state_faults.COMBINATIONS, DAILY_STATE))
+            for i in range(daily)]
 
 
 if __name__ == '__main__':
-    combinations.main(__doc__, COMBINATIONS, combinations_of_day,
-                      run_combination)
+    combinations.main(__doc__, COMBINATIONS + state_faults.COMBINATIONS,
+                      combinations_of_day, run_combination)

@@ -23,11 +23,10 @@ TOPIC = 'records'
 # With two partitions, one of the three brokers leads none.
 PARTITIONS = 2
 DISK_BYTES = 256 << 20
-# The cluster feature level from which on brokers replicate records.
-METADATA_LEVEL = 3
 # EXT4_IOC_SHUTDOWN, and its flag that drops the journal.
 EXT4_SHUTDOWN = 0x8004587d
 NO_LOG_FLUSH = 2
+EXIT_NOT_HEALTHY = 7
 
 
 class Disk:
@@ -93,13 +92,31 @@ class ReplicatedCluster(machines.Cluster):
         self.disks = {}
         # Nodes that a fault affects. They are not asked about the cluster.
         self.away = set()
+        # The library of tests/e2e/clock_offset.cc, if a test sets clocks.
+        self.clock_library = None
+        self._clock_files = {}
+
+    def set_clock(self, node, error_s):
+        """From its next start on, the node's wall clock is that far ahead."""
+        if self.clock_library is None:
+            raise Trouble('wrong clocks need the argument CLOCK_LIBRARY')
+        self._clock_files[node] = self.place(node) + '.clock'
+        with open(self._clock_files[node], 'wb') as file:
+            file.write(struct.pack('q', error_s))
+
+    def environment(self, node):
+        variables = super().environment(node)
+        if node in self._clock_files:
+            variables.update(LD_PRELOAD=self.clock_library,
+                             CLOCK_OFFSET_FILE=self._clock_files[node])
+        return variables
 
     def prepare(self, node):
         self.disks[node] = Disk(self.place(node) + '.image', self.place(node))
         self.disks[node].make()
 
     def set_up_topic(self, **settings):
-        self.set_up('--metadata-level', str(METADATA_LEVEL))
+        self.set_up()
         self.create_topic(PARTITIONS, **settings)
 
     def create_topic(self, partitions, **settings):
@@ -121,6 +138,28 @@ class ReplicatedCluster(machines.Cluster):
             if done.returncode == 0:
                 return json.loads(done.stdout)
         return None
+
+    def health(self):
+        """Returns the response of any broker, or None."""
+        for broker in BROKERS:
+            if broker in self.away:
+                continue
+            done = self.call(broker, '--timeout', '3s', 'cluster', 'health',
+                             '-o', 'json', check=False)
+            if done.returncode in (0, EXIT_NOT_HEALTHY):
+                return json.loads(done.stdout)
+        return None
+
+    def probe(self, node, name):
+        """Returns the HTTP status of a probe; '000' without an answer."""
+        return run(*self.network.inside(
+            self.name(node), 'curl', '-s', '--noproxy', '*', '-m', '2', '-o',
+            os.devnull, '-w', '%{http_code}', 'http://%s:9294/%s' % (
+                self.network.addresses[self.name(node)], name)),
+            check=False).stdout
+
+    def topic_id(self):
+        return (self.ask('topic', 'describe', TOPIC) or {}).get('id')
 
     def partitions(self, topic=TOPIC):
         described = self.ask('topic', 'describe', topic, '-p')

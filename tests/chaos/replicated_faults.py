@@ -283,15 +283,15 @@ class Faults:
 
 
 class Strace:
-    """Makes every sync of a process fail."""
+    """Makes system calls of a process fail or hang; by default every sync."""
 
-    def __init__(self, cluster, node):
+    def __init__(self, cluster, node, calls='fdatasync,fsync',
+                 effect='error=EIO'):
         self.path = cluster.log(node) + '.strace'
         with open(self.path, 'wb') as output:
             self.process = subprocess.Popen(
                 ['strace', '-f', '-p', str(cluster.pid(node)), '-e',
-                 'trace=fdatasync,fsync', '-e',
-                 'inject=fdatasync,fsync:error=EIO'],
+                 'trace=' + calls, '-e', 'inject=%s:%s' % (calls, effect)],
                 stdout=output, stderr=output,
                 preexec_fn=machines.end_with_parent)
 
@@ -302,8 +302,8 @@ class Strace:
     def wait_for_text(self, text):
         wait_for('strace says "%s"' % text, lambda: self.says(text))
 
-    def end(self):
-        self.process.terminate()
+    def end(self, number=signal.SIGTERM):
+        self.process.send_signal(number)
         self.process.wait(PATIENCE)
 
 
@@ -322,6 +322,6 @@ def nodes_of(cluster, role):
     if role == 'controller':
         return [wait_for('an active controller', cluster.active_controller)]
     leaders = wait_for('leaders', cluster.leaders)
-    if role == 'leader':
+    if role in ('leader', 'last'):
         return [leaders[0]]
     return [broker for broker in BROKERS if broker not in leaders]
