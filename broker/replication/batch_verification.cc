@@ -32,14 +32,14 @@ absl::StatusOr<log::CheckOutcome> VerifyBatches(
                    partition.Log());
   ASSIGN_OR_RETURN(log::CheckOutcome outcome, log->Check(request, cursor));
   if (outcome.damage.ok()) return outcome;
+  outcome.damage =
+      WithHint(outcome.damage,
+               absl::StrCat("barnabas partition verify ", partition.topic(),
+                            ":", partition.key().partition.value()));
+  RETURN_IF_ERROR(ReportDamageOf(partition, *log, outcome.damage));
   if (CodeOf(outcome.damage) == ErrorCode::kCorruptRecord) {
-    outcome.damage =
-        WithHint(outcome.damage,
-                 absl::StrCat("barnabas partition verify ", partition.topic(),
-                              ":", partition.key().partition.value()));
     outcome.damage.SetPayload(kConfirmedDamagePayload, absl::Cord());
   }
-  RETURN_IF_ERROR(ReportDamageOf(partition, *log, outcome.damage));
   return outcome;
 }
 

@@ -11,6 +11,7 @@
 
 #include "proto/types/error.h"
 #include "storage/record/batch_builder.h"
+#include "storage/record/batch_reader.h"
 #include "tests/client/scripted/scripted_cluster.h"
 
 namespace barnabas::client {
@@ -433,9 +434,59 @@ TEST(ConsumerTest, ADamagedBatchIsToldOnceAndCanBeSkipped) {
   }
   EXPECT_EQ(all, Range(0, 20));
   EXPECT_EQ(CodeOf(trouble), ErrorCode::kCorruptRecord);
+  EXPECT_TRUE(IsDamagedBatch(trouble));
   EXPECT_TRUE(consumer->Poll(absl::Milliseconds(20))->Empty());
   ASSERT_TRUE(consumer->SkipCorrupt(kOrders).ok());
   EXPECT_EQ(ReadAll(consumer.get(), 20).at(0), Range(30, 50));
+}
+
+TEST(ConsumerTest, AfterAWrongChecksumTheBrokerChecksAndReadingContinues) {
+  ScriptedCluster cluster;
+  cluster.AddTopic("orders", 1);
+  Fill(&cluster, 0, 50);
+  const auto flip = [](ScriptedState* state) {
+    state->mutex.AssertHeld();
+    auto* batches = state->topics["orders"].partitions[0].mutable_batches();
+    (*batches)[2].bytes.back() ^= 1;
+  };
+  cluster.Change(flip);
+  const auto consumer = Make(OptionsFor(cluster));
+  ASSERT_TRUE(consumer->Assign({kOrders}, StartAt::Start()).ok());
+  // The frame with the damaged batch has arrived when its first record has.
+  EXPECT_EQ(ReadAll(consumer.get(), 1, 1).at(0), Range(0, 1));
+  cluster.Change(flip);
+  EXPECT_EQ(ReadAll(consumer.get(), 49).at(0), Range(1, 50));
+  cluster.Change([](ScriptedState* state) {
+    state->mutex.AssertHeld();
+    ASSERT_EQ(state->sessions.size(), 2u);
+    EXPECT_TRUE(state->sessions[0].second.client_checks());
+    EXPECT_FALSE(state->sessions[1].second.client_checks());
+    EXPECT_EQ(state->sessions[1].second.begin().offset(), 20);
+  });
+}
+
+TEST(ConsumerTest, MalformedRecordsAreNoDamageAndAreNotReadAgain) {
+  ScriptedCluster cluster;
+  cluster.AddTopic("orders", 1);
+  Fill(&cluster, 0, 10);
+  cluster.Change([](ScriptedState* state) {
+    state->mutex.AssertHeld();
+    std::string& bytes =
+        (*state->topics["orders"].partitions[0].mutable_batches())[0].bytes;
+    bytes[record::kBatchHeaderBytes] = 127;
+    record::BatchHeader header = *record::BatchHeader::Parse(bytes);
+    header.crc = record::BatchCrc({bytes});
+    header.Write(bytes.data());
+  });
+  const auto consumer = Make(OptionsFor(cluster));
+  ASSERT_TRUE(consumer->Assign({kOrders}, StartAt::Start()).ok());
+  const absl::Status trouble = AwaitTrouble(consumer.get());
+  EXPECT_EQ(CodeOf(trouble), ErrorCode::kCorruptRecord);
+  EXPECT_FALSE(IsDamagedBatch(trouble));
+  cluster.Change([](ScriptedState* state) {
+    state->mutex.AssertHeld();
+    EXPECT_EQ(state->sessions.size(), 1u);
+  });
 }
 
 TEST(ConsumerTest, AnUnknownTopicIsToldAndFoundWhenItComes) {

@@ -167,6 +167,18 @@ TEST(FrameCursorTest, DamageIsToldWithItsOffsetsAfterWhatIsWhole) {
   }
 }
 
+TEST(FrameCursorTest, ADamagedControlBitHidesNoRecords) {
+  std::string bytes = Batch(0, 5);
+  bytes[22] ^= 1 << 5;
+  FrameCursor cursor(Cut(bytes, 64), true);
+  RecordChunk chunk;
+  int64_t position = 0;
+  EXPECT_EQ(CodeOf(cursor.Read(0, &position, &chunk)),
+            ErrorCode::kCorruptRecord);
+  EXPECT_TRUE(cursor.found_damage());
+  EXPECT_EQ(position, 0);
+}
+
 TEST(FrameCursorTest, ATornBatchIsDamage) {
   const std::string bytes = Batch(0, 5) + Batch(5, 5).substr(0, 70);
   FrameCursor cursor(Cut(bytes, 64), true);

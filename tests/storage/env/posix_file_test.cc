@@ -1,7 +1,9 @@
 #include "storage/env/posix_file.h"
 
+#include <fcntl.h>
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
+#include <sys/mman.h>
 #include <sys/resource.h>
 #include <sys/time.h>
 #include <sys/wait.h>
@@ -49,6 +51,46 @@ class PosixFileTest : public testing::Test {
   PosixFileSystem files_;
   std::string directory_;
 };
+
+TEST_F(PosixFileTest, AnUncachedReadReturnsAnyRangeOfARemovedFile) {
+  std::string bytes;
+  for (int i = 0; bytes.size() < 20'000; ++i) bytes += std::to_string(i);
+  const auto file = MustOpen("f", OpenMode::kCreate);
+  ASSERT_OK(file->WriteAt(0, {bytes}));
+  ASSERT_OK(files_.RemoveFile(At("f")));
+  for (const size_t position : {0, 1, 4096, 5000, 19'999, 20'400, 30'000}) {
+    for (const size_t size : {0, 1, 4096, 9000, 40'000}) {
+      std::string read(size, '?');
+      read.resize(file->ReadUncachedAt(position, size, read.data()).value());
+      EXPECT_EQ(read, bytes.substr(std::min(position, bytes.size()), size));
+    }
+  }
+}
+
+TEST_F(PosixFileTest, AnUncachedReadLeavesThePageCacheAsItIs) {
+  const size_t page = static_cast<size_t>(getpagesize());
+  std::string bytes(1024 * page, 'x');
+  const auto file = MustOpen("f", OpenMode::kCreate);
+  // The halves are written separately, so that no large page spans both.
+  const std::string_view half(bytes.data(), bytes.size() / 2);
+  ASSERT_OK(file->WriteAt(0, {half}));
+  ASSERT_OK(file->Sync());
+  const int fd = open(At("f").c_str(), O_RDONLY);
+  ASSERT_EQ(posix_fadvise(fd, 0, 0, POSIX_FADV_DONTNEED), 0);
+  ASSERT_OK(file->WriteAt(std::ssize(half), {half}));
+  void* const map = mmap(nullptr, bytes.size(), PROT_READ, MAP_SHARED, fd, 0);
+  const auto cached = [&] {
+    std::vector<unsigned char> pages(bytes.size() / page);
+    EXPECT_EQ(mincore(map, bytes.size(), pages.data()), 0);
+    return pages;
+  };
+  const std::vector<unsigned char> before = cached();
+  EXPECT_EQ(file->ReadUncachedAt(0, bytes.size(), bytes.data()).value(),
+            bytes.size());
+  EXPECT_EQ(cached(), before);
+  munmap(map, bytes.size());
+  close(fd);
+}
 
 TEST_F(PosixFileTest, WritesPartsOneAfterTheOther) {
   const auto file = MustOpen("f", OpenMode::kCreate);

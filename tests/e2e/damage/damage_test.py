@@ -1,0 +1,263 @@
+"""Tests damaged logs with a controller and three brokers."""
+
+import base64
+import json
+import pathlib
+import signal
+import struct
+import subprocess
+import sys
+import unittest
+
+import dev_cluster
+from dev_cluster import ask, run, wait_for
+
+PATIENCE_S = 60
+RECORDS = 500
+BATCH = 100
+VALUES = [f'{number:0200}' for number in range(RECORDS)]
+# Positions in a batch.
+MAGIC, CHECKSUM, CHECKED, VALUE = 16, 17, 21, 100
+PYTHON_CONSUMER = '''
+import sys
+from barnabas import Consumer
+with Consumer(sys.argv[1], sys.argv[2], group='python') as consumer:
+    for record in consumer.records(limit=int(sys.argv[3]), timeout=60):
+        print(record.value.decode())
+'''
+
+
+def setUpModule():
+    dev_cluster.prepare(PROGRAMS)
+    dev_cluster.start('--brokers 3 --racks 3 --data $HOME/cluster')
+    unittest.addModuleCleanup(run, 'barnabas dev stop')
+
+
+def crc32c(data):
+    crc = 0xffffffff
+    for byte in data:
+        crc ^= byte
+        for _ in range(8):
+            crc = crc >> 1 ^ 0x82f63b78 * (crc & 1)
+    return crc ^ 0xffffffff
+
+
+def broker(number):
+    return next(one for one in ask('broker list')['brokers']
+                if one['id'] == number)
+
+
+def address_of(number):
+    return next(f'{one["host"]}:{one["port"]}'
+                for one in broker(number)['endpoints']
+                if one['listener'] == 'client')
+
+
+def call(address, method, request):
+    return run(f"barnabas rpc {method} -b {address} -d '{json.dumps(request)}'",
+               check=False).stdout
+
+
+class DamageTest(unittest.TestCase):
+
+    def create(self, replicas=(100, 101, 102), settings=''):
+        self.topic = self.id().rsplit('.', 1)[1]
+        created = ask(f'topic create {self.topic} --replica-assignment '
+                      f'<(echo {json.dumps([list(replicas)])}) '
+                      f'-c segment.bytes=65536 {settings}')
+        self.folder = created['results'][0]['id'] + '-0'
+        self.addCleanup(run, f'barnabas topic delete {self.topic} --yes')
+        wait_for('all replicas are open', lambda: self.verify()[0] == 0,
+                 PATIENCE_S)
+
+    def fill(self, replicas=(100, 101, 102)):
+        self.create(replicas)
+        # Each call stores exactly one batch.
+        leader = address_of(replicas[0])
+        for first in range(0, RECORDS, BATCH):
+            records = [{'value': base64.b64encode(value.encode()).decode()}
+                       for value in VALUES[first:first + BATCH]]
+            batch = {'topic': {'name': self.topic}, 'partition': 0,
+                     'structured': {'records': records}}
+            call(leader, 'Produce', {'batches': [batch]})
+        self.assertEqual(RECORDS, self.stored())
+
+    def data_of(self, number):
+        return pathlib.Path.home() / f'cluster/broker-{number}/data'
+
+    def segment_of(self, number):
+        return self.data_of(number) / self.folder / f'{0:020}.log'
+
+    def flip(self, number, byte=VALUE, reseal=False):
+        """Changes one bit in the second batch of a replica."""
+        with self.segment_of(number).open('r+b') as file:
+            stored = bytearray(file.read())
+            begin = 12 + struct.unpack_from('>i', stored, 8)[0]
+            end = begin + 12 + struct.unpack_from('>i', stored, begin + 8)[0]
+            stored[begin + byte] ^= 1
+            if reseal:
+                struct.pack_into('>I', stored, begin + CHECKSUM,
+                                 crc32c(stored[begin + CHECKED:end]))
+            file.seek(begin)
+            file.write(stored[begin:end])
+
+    def consume(self, flags):
+        return run(f'barnabas consume {self.topic} -e {flags}', check=False)
+
+    def assert_reads_all(self, flags):
+        done = self.consume(flags)
+        self.assertEqual(0, done.returncode, done.stderr)
+        self.assertEqual(VALUES, done.stdout.split())
+
+    def verify(self):
+        """Returns the exit code, and the result of each broker."""
+        done = run(f'barnabas partition verify {self.topic} -o json',
+                   check=False)
+        return done.returncode, {one['brokerId']: one for one in
+                                 json.loads(done.stdout)['replicas']}
+
+    def in_sync(self):
+        return ask(f'partition list {self.topic}')['partitions'][0]['isr']
+
+    def assert_repaired(self, number):
+        wait_for('the log is set aside', lambda: list(
+            self.data_of(number).glob(f'set-aside/{self.folder}*')), PATIENCE_S)
+        wait_for('the replica is in sync', lambda: number in self.in_sync(),
+                 PATIENCE_S)
+        code, replicas = self.verify()
+        self.assertEqual(0, code, replicas)
+
+    def start(self, command):
+        process = self.enterContext(subprocess.Popen(
+            command.split(), stdout=subprocess.PIPE, stderr=subprocess.PIPE,
+            text=True))
+        self.addCleanup(process.kill)
+        return process
+
+    def stored(self):
+        done = run(f'barnabas topic offsets {self.topic} --output json')
+        return int(json.loads(done.stdout)['partitions'][0]['highWatermark'])
+
+    def test_a_group_gets_every_record_under_load(self):
+        self.create()
+        bench = self.start(f'barnabas bench produce {self.topic} --verify '
+                           '--rate 500 --size 200 --duration 5m')
+        wait_for('a closed segment', lambda: self.stored() > 500, PATIENCE_S)
+        self.flip(100)
+        first = self.consume('-g billing -f "%o\\n"')
+        self.assertEqual(0, first.returncode, first.stderr)
+        self.assert_repaired(100)
+        bench.send_signal(signal.SIGINT)
+        output = bench.communicate(timeout=PATIENCE_S)
+        self.assertEqual(0, bench.returncode, output)
+        offsets = first.stdout + self.consume('-g billing -f "%o\\n"').stdout
+        self.assertEqual(list(range(self.stored())),
+                         [int(one) for one in offsets.split()])
+
+    def test_a_damaged_header_ends_no_consumer(self):
+        self.fill()
+        self.flip(100, MAGIC)
+        self.assert_reads_all('-o start')
+        self.assert_repaired(100)
+
+    def test_the_python_consumer_gets_every_record(self):
+        self.fill()
+        self.flip(100)
+        output = subprocess.run(
+            ['/usr/bin/python3', '-sBc', PYTHON_CONSUMER, address_of(102),
+             self.topic, str(RECORDS)], stdout=subprocess.PIPE, text=True,
+            timeout=2 * PATIENCE_S, check=True).stdout
+        self.assertEqual(VALUES, output.split())
+        self.assert_repaired(100)
+
+    def test_a_reader_at_a_follower_continues_at_the_leader(self):
+        self.fill()
+        self.flip(101)
+        self.assert_reads_all(f'-o start --rack {broker(101)["rack"]}')
+        self.assert_repaired(101)
+
+    def test_poll_is_told_to_try_again(self):
+        self.fill()
+        self.flip(100)
+        request = {'topic': {'name': self.topic}, 'begin': {'offset': BATCH}}
+        self.assertIn('LEADER_NOT_AVAILABLE',
+                      call(address_of(100), 'Poll', request))
+        self.assert_repaired(100)
+
+    def test_a_consumer_waits_for_the_replica_that_is_down(self):
+        self.fill((100, 101))
+        run('barnabas dev kill 101')
+        try:
+            wait_for('one replica', lambda: self.in_sync() == [100], PATIENCE_S)
+            self.flip(100)
+            consumer = self.start(f'barnabas consume {self.topic} -o start '
+                                  f'-n {RECORDS} --skip-damaged --timeout 60s')
+            self.assertTrue(any('waits for the replica on broker 101' in line
+                                for line in consumer.stderr))
+        finally:
+            run('barnabas dev resume 101')
+        output = consumer.communicate(timeout=PATIENCE_S)[0]
+        self.assertEqual((0, VALUES), (consumer.returncode, output.split()))
+        self.assert_repaired(100)
+
+    def test_the_only_copy_is_skipped_only_on_request(self):
+        self.fill((102,))
+        self.flip(102)
+        stopped = self.consume('-g only')
+        self.assertEqual((1, VALUES[:BATCH]),
+                         (stopped.returncode, stopped.stdout.split()))
+        self.assertIn('--skip-damaged', stopped.stderr)
+        self.assertEqual('', self.consume('-g only').stdout)
+        skipped = self.consume('-g only --skip-damaged')
+        self.assertEqual((1, VALUES[2 * BATCH:]),
+                         (skipped.returncode, skipped.stdout.split()))
+        self.assertIn('offsets 100 to 199 are damaged', skipped.stderr)
+
+    def test_the_background_check_finds_what_nobody_reads(self):
+        self.fill()
+        self.flip(101)
+        for number in (101, 102):
+            run(f'barnabas config set broker/{number} '
+                'log.verify.interval.ms=1000')
+            self.addCleanup(run, f'barnabas config unset broker/{number} '
+                            'log.verify.interval.ms')
+        self.assert_repaired(101)
+        self.segment_of(102).unlink()
+        self.assert_repaired(102)
+
+    def test_verify_finds_damage_and_has_it_repaired(self):
+        self.fill()
+        self.flip(102)
+        code, replicas = self.verify()
+        self.assertEqual(
+            (1, {100: 'OK', 101: 'OK', 102: 'DAMAGED'}),
+            (code, {number: one['status'] for number, one in replicas.items()}))
+        self.assertIn(str(self.segment_of(102)), replicas[102]['message'])
+        self.assert_repaired(102)
+
+    def test_verify_finds_a_replica_with_other_records(self):
+        self.fill()
+        self.flip(100, reseal=True)
+        code, replicas = self.verify()
+        self.assertEqual(
+            (1, {100: 'DIFFERS', 101: 'OK', 102: 'OK'}),
+            (code, {number: one['status'] for number, one in replicas.items()}))
+
+    def test_verify_accepts_logs_that_are_compacted_and_trimmed(self):
+        self.create(settings='-c cleanup.policy=compact,delete')
+        self.start(f'barnabas bench produce {self.topic} --keys 300 '
+                   '--rate 1000 --size 200 --duration 5m')
+        for step in range(1, 5):
+            wait_for('records', lambda step=step: self.stored() > 500 * step,
+                     PATIENCE_S)
+            # Only the leader compacts on request.
+            run(f'barnabas topic compact {self.topic}')
+            run(f'barnabas topic trim {self.topic} --to {33 * step} --yes')
+            code, replicas = self.verify()
+            self.assertEqual(0, code, replicas)
+            self.assertGreater(int(replicas[100]['comparedBatches']), 0)
+
+
+if __name__ == '__main__':
+    PROGRAMS = sys.argv[1:4]
+    unittest.main(argv=sys.argv[:1] + sys.argv[4:], verbosity=2)
