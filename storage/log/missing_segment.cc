@@ -7,6 +7,8 @@
 
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
+#include "proto/types/error.h"
+#include "proto/types/status_macros.h"
 #include "storage/log/checkpoint_file.h"
 #include "storage/log/epoch_history.h"
 #include "storage/log/file_names.h"
@@ -54,6 +56,14 @@ std::string FindTraceOfRecords(env::FileSystem* files,
   return "";
 }
 
+// `listing` must have a segment.
+Offset FirstSegmentOf(const LogFiles& listing) {
+  // An interrupted compaction may have removed the segments that it replaces.
+  return listing.swaps.empty()
+             ? listing.segments.front()
+             : std::min(listing.segments.front(), listing.swaps.front());
+}
+
 }  // namespace
 
 std::optional<MissingSegment> FindMissingSegment(
@@ -73,15 +83,38 @@ std::optional<MissingSegment> FindMissingSegment(
                      trace, " shows records from offset ", log_start.value(),
                      " on")};
   }
-  // An interrupted compaction may have removed the segments that it replaces.
-  Offset first = listing.segments.front();
-  if (!listing.swaps.empty()) first = std::min(first, listing.swaps.front());
+  const Offset first = FirstSegmentOf(listing);
   if (first <= log_start) return std::nullopt;
-  return MissingSegment{
+  MissingSegment missing{
       path(log_start),
       absl::StrCat("the segment that contains the log start, offset ",
                    log_start.value(), ", is missing, and the next one begins ",
                    "at offset ", first.value())};
+  // The metadata log has no such file, and cannot do without its entries.
+  if (files->Exists(JoinPath(directory, kPartitionMetadataFileName))) {
+    missing.hint = absl::StrCat(
+        "if no other replica has the records, stop the broker and run "
+        "barnabas partition accept-loss ",
+        directory);
+  }
+  return missing;
+}
+
+absl::StatusOr<OffsetRange> FindLostStart(env::FileSystem* files,
+                                          const std::string& directory) {
+  ASSIGN_OR_RETURN(const LogFiles listing, ListLogFiles(files, directory));
+  ASSIGN_OR_RETURN(const std::optional<Offset> start,
+                   ReadOffsetFile(files, directory, kLogStartFileName));
+  if (listing.segments.empty()) {
+    return MakeError(ErrorCode::kInvalidRequest,
+                     absl::StrCat(directory, " has no segment left"),
+                     "barnabas cluster health names the repair");
+  }
+  const OffsetRange lost{start.value_or(Offset(0)), FirstSegmentOf(listing)};
+  if (!lost.Empty()) return lost;
+  return MakeError(ErrorCode::kInvalidRequest,
+                   absl::StrCat(directory, " has its first segment"),
+                   absl::StrCat("barnabas storage verify ", directory));
 }
 
 }  // namespace barnabas::log

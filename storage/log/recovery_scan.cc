@@ -102,7 +102,7 @@ absl::Status RecoveryScan::ChooseSegments() {
   if (const std::optional<MissingSegment> missing =
           FindMissingSegment(files_, directory_, plan_.listing, plan_.log_start,
                              plan_.found_point)) {
-    return Refuse(missing->path, 0, missing->why);
+    return WithHint(Refuse(missing->path, 0, missing->why), missing->hint);
   }
   if (bases.empty()) {
     point_.end = point_.segment_base = plan_.log_start;

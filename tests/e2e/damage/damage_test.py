@@ -213,6 +213,22 @@ class DamageTest(unittest.TestCase):
                          (skipped.returncode, skipped.stdout.split()))
         self.assertIn('offsets 100 to 199 are damaged', skipped.stderr)
 
+    def test_the_only_copy_opens_after_its_loss_is_accepted(self):
+        self.fill((102,))
+        segment = self.segment_of(102)
+        accept = f'barnabas partition accept-loss {segment.parent} --yes'
+        self.assertIn('DIRECTORY_LOCKED', run(accept, check=False).stderr)
+        run('barnabas dev kill 102')
+        try:
+            self.assertIn('has its first', run(accept, check=False).stderr)
+            segment.unlink()
+            run(accept + ' --dry-run')
+            self.assertIn('offsets 0 to 299 are given up', run(accept).stdout)
+        finally:
+            run('barnabas dev resume 102')
+        run('barnabas cluster health --exit-when-healthy')
+        self.assertEqual(VALUES[300:], self.consume('-o start').stdout.split())
+
     def test_the_background_check_finds_what_nobody_reads(self):
         self.fill()
         self.flip(101)

@@ -7,10 +7,11 @@ Command PartitionCommands() {
                     .aliases = {"partitions"},
                     .summary = "Show and move partitions, elect their leaders"};
   partition.details = "Example: barnabas partition list --unavailable";
-  partition.children = {
-      PartitionList(),           PartitionDescribe(), PartitionElect(),
-      PartitionTransferLeader(), PartitionMove(),     PartitionReassign(),
-      PartitionStatus(),         PartitionCancel(),   PartitionVerify()};
+  partition.children = {PartitionList(),   PartitionDescribe(),
+                        PartitionElect(),  PartitionTransferLeader(),
+                        PartitionMove(),   PartitionReassign(),
+                        PartitionStatus(), PartitionCancel(),
+                        PartitionVerify(), PartitionAcceptLoss()};
   return partition;
 }
 

@@ -17,6 +17,7 @@ Command PartitionReassign();
 Command PartitionCancel();
 Command PartitionStatus();
 Command PartitionVerify();
+Command PartitionAcceptLoss();
 
 // All subcommands.
 Command PartitionCommands();

@@ -231,6 +231,11 @@ absl::Status RunPartitionVerify(Session& session, const VerifyFlags& flags) {
     return UsageError("name topics or partitions, or use --all, but not both",
                       "barnabas partition verify orders");
   }
+  if (!session.flags().writes.dry_run.empty()) {
+    return UsageError(
+        "brokers repair the damage that they find, so there is no dry run",
+        "barnabas storage verify DIR checks files without changing them");
+  }
   std::vector<NamedPartition> wanted;
   for (const std::string& name : flags.names) {
     ASSIGN_OR_RETURN(wanted.emplace_back(), ParsePartition(name));

@@ -1,0 +1,80 @@
+// `partition accept-loss`.
+#include <memory>
+#include <string>
+
+#include "absl/strings/str_cat.h"
+#include "proto/types/error.h"
+#include "proto/types/status_macros.h"
+#include "storage/env/posix_file.h"
+#include "storage/log/format.h"
+#include "storage/log/missing_segment.h"
+#include "storage/log/offset_file.h"
+#include "tools/cli/frame/outcomes.h"
+#include "tools/cli/frame/values.h"
+#include "tools/cli/partition/commands.h"
+
+namespace barnabas::cli {
+namespace {
+
+absl::Status RunAcceptLoss(Session& session, const std::string& folder) {
+  env::PosixFileSystem files;
+  if (!files.Exists(folder + "/" +
+                    std::string(log::kPartitionMetadataFileName))) {
+    return MakeError(ErrorCode::kInvalidRequest,
+                     absl::StrCat(folder, " is not the folder of a partition"),
+                     "barnabas cluster health names the folder");
+  }
+  const absl::StatusOr<std::unique_ptr<env::FileLock>> lock =
+      files.Lock(folder + "/../lock");
+  if (CodeOf(lock.status()) == ErrorCode::kDirectoryLocked) {
+    return WithHint(lock.status(), "stop the broker first");
+  }
+  RETURN_IF_ERROR(lock.status());
+  ASSIGN_OR_RETURN(const OffsetRange lost, log::FindLostStart(&files, folder));
+  const std::string offsets = absl::StrCat("offsets ", lost.begin.value(),
+                                           " to ", lost.end.value() - 1);
+  RETURN_IF_ERROR(session.Confirm(absl::StrCat(
+      "give up the ", offsets, ", which must be on no other replica")));
+  const bool dry = !session.flags().writes.dry_run.empty();
+  if (!dry) {
+    RETURN_IF_ERROR(
+        log::WriteOffsetFile(&files, folder, log::kLogStartFileName, lost.end));
+  }
+  Tree item = Tree::Object();
+  item.Add("folder", Tree::Text(folder))
+      .Add("logStartBefore", Tree::Text(lost.begin.ToString()))
+      .Add("logStart", Tree::Text(lost.end.ToString()));
+  Tree list = Tree::List();
+  list.items.push_back(std::move(item));
+  Tree tree = Tree::Object();
+  tree.Add("logs", std::move(list));
+  return PrintOutcomes(
+      session, "log", "changed",
+      {{.name = folder,
+        .message = absl::StrCat(offsets, " are given up",
+                                dry ? " (dry run)" : "; start the broker")}},
+      std::move(tree), "logs");
+}
+
+}  // namespace
+
+Command PartitionAcceptLoss() {
+  auto folder = std::make_shared<std::string>();
+  Command command{.name = "accept-loss",
+                  .summary = "Let a log that lost its oldest files open again"};
+  command.details =
+      "A log without its first segment is damaged, and is copied again from\n"
+      "another replica. If there is none, stop the broker and run this "
+      "command\n"
+      "on its machine. The log then starts at its first remaining segment.";
+  command.arguments = {{.name = "FOLDER",
+                        .help = "The partition's folder in the data directory.",
+                        .set = SetText(folder.get()),
+                        .completes = CompletionKind::kFile}};
+  command.run = [folder](Session& session) {
+    return RunAcceptLoss(session, *folder);
+  };
+  return command;
+}
+
+}  // namespace barnabas::cli
