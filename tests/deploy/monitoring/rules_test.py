@@ -12,6 +12,7 @@ DAY = 86400
 LEADER = {'c1 barnabas_raft_is_leader': 1, 'c2 barnabas_raft_is_leader': 0}
 EXPIRY = 'b1 barnabas_tls_certificate_expiry_timestamp_seconds'
 REPLACED = 'b1 barnabas_storage_replaced_logs_total'
+CHANGED = 'b1 barnabas_storage_verify_failures_total'
 STARTED = 'b1 process_start_time_seconds'
 REFUSED = 'b1 barnabas_connections_refused_total{reason="%s"}'
 
@@ -113,6 +114,11 @@ CASES = {
         ('before the first scrape', 1, {REPLACED: 1, STARTED: 0}),
         ('while running', 3, {REPLACED: '0 0 1x120', STARTED: -DAY}),
         ('long ago', None, {REPLACED: 1, STARTED: -DAY})],
+    'StoredBytesChanged': [
+        ('before the first scrape', 1, {CHANGED: 1, STARTED: 0}),
+        ('while running', 3, {CHANGED: '0 0 1x120', STARTED: -DAY}),
+        ('long ago', None, {CHANGED: 1, STARTED: -DAY})],
+    'LogCheckOverdue': nonzero('barnabas_storage_verify_overdue_logs', 60),
     'ReplicasOffline': nonzero('barnabas_offline_partitions', 15),
     'CompactionStopped':
         nonzero('barnabas_storage_uncompactable_partitions', 15),

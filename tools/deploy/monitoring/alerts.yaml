@@ -100,11 +100,13 @@ groups:
           severity: page
         annotations:
           summary: "A log is damaged or missing, and the broker cannot copy it again: no other replica is in sync, or no controller is active."
-          description: "Damaged logs: {{ $value | humanize }} (cluster {{ $labels.cluster }}, instance {{ $labels.instance }}). What users notice: The partition is unavailable, or consumers fail at the damaged batch. Acknowledged records may be lost."
+          description: "Damaged logs: {{ $value | humanize }} (cluster {{ $labels.cluster }}, instance {{ $labels.instance }}). What users notice: The partition is unavailable, or consumers wait or fail at the damaged batch. Acknowledged records are lost if no other replica has them."
           runbook: |-
-            1. Run `barnabas cluster health`, and start any node that is down. The broker's log names the partition and the file in a line with "cannot be used".
-            2. Stop the broker and copy the folder of the partition. `barnabas storage verify DIR` lists the damage in the data directory.
-            3. Restore the folder from a backup, and start the broker. If the records of the whole topic are not needed, run `barnabas topic delete TOPIC` instead.
+            1. `barnabas cluster health` names the broker, the file and the offsets. Start every node that is down, with its data directory. As soon as another replica is in sync, it leads, and the damaged log is copied again.
+            2. `barnabas partition verify TOPIC:PARTITION` shows which replicas are intact. While one is, restore no backup and delete no folder: a backup lacks the newer records.
+            3. If no replica has the records, copy the folder of the partition. `barnabas consume TOPIC --skip-damaged` reads the other records. To give up everything up to the end of the damage, run `barnabas topic trim TOPIC`, and restart the broker.
+            4. If only the oldest segments are missing and no other replica exists, stop the broker, run `barnabas partition accept-loss FOLDER`, and start the broker. The other records remain.
+            5. If the log cannot be opened and no other replica exists, stop the broker, restore the folder from a backup, and start the broker. The records after the backup are lost. Without a backup, `barnabas partition elect TOPIC:PARTITION --unclean` gives up the records of the partition.
       - alert: BarnabasCertificateExpiring
         expr: |-
           (barnabas_tls_certificate_expiry_timestamp_seconds{job="barnabas"} - time()) < 172800
@@ -196,7 +198,35 @@ groups:
           description: "Logs replaced in the last hour: {{ $value | humanize }} (cluster {{ $labels.cluster }}, instance {{ $labels.instance }}). What users notice: Nothing. The disk may be failing."
           runbook: |-
             1. `barnabas partition list --under-replicated` shows whether the copy is complete.
-            2. Look for disk errors in the kernel's log. The old log stays in the folder `set-aside` of the data directory until you delete it.
+            2. Look for disk errors in the kernel's log. The old log stays in the folder `set-aside` of the data directory, within the limit set.aside.max.bytes.
+            3. `barnabas partition verify --all` checks the other logs now.
+      - alert: BarnabasStoredBytesChanged
+        expr: |-
+          ((barnabas_storage_verify_failures_total{job="barnabas"}
+              and time() - process_start_time_seconds{job="barnabas"} < 3600)
+            or round(increase(barnabas_storage_verify_failures_total{job="barnabas"}[1h]))) > 0
+        for: 1m
+        labels:
+          severity: ticket
+        annotations:
+          summary: "The background check found a batch that has changed on disk, or a segment file that was removed."
+          description: "Damage found by the background check: {{ $value | humanize }} (cluster {{ $labels.cluster }}, instance {{ $labels.instance }}). What users notice: Nothing, if another replica is in sync: the log is copied again. Otherwise BarnabasLogDamaged fires too."
+          runbook: |-
+            1. The broker's log names the file, the offsets and the cause in a line with "cannot be used".
+            2. `barnabas partition verify --all` checks all logs now, and compares the replicas. If one DIFFERS from the others, stop its broker, move the folder of the partition out of the data directory, and start the broker.
+            3. Look for disk errors in the kernel's log, and for programs that change the data directory. If the disk is failing, `barnabas partition reassign --off ID` moves the replicas away.
+      - alert: BarnabasLogCheckOverdue
+        expr: |-
+          (barnabas_storage_verify_overdue_logs{job="barnabas"}) > 0
+        for: 1h
+        labels:
+          severity: ticket
+        annotations:
+          summary: "The background check cannot read all logs of a broker within its interval."
+          description: "Logs with an overdue check: {{ $value | humanize }} (cluster {{ $labels.cluster }}, instance {{ $labels.instance }}). What users notice: Damage in records that nobody reads is found late, perhaps after the other replicas are damaged too."
+          runbook: |-
+            1. Divide the size of the logs, from `barnabas broker log-dirs`, by log.verify.interval.ms. The check needs at least this rate.
+            2. Raise the rate with `barnabas config set broker/ID log.verify.max.bytes.per.second=N`, or choose a longer interval.
       - alert: BarnabasReplicasOffline
         expr: |-
           (barnabas_offline_partitions{job="barnabas"}) > 0
@@ -220,7 +250,7 @@ groups:
           description: "Partitions that cannot be compacted: {{ $value | humanize }} (cluster {{ $labels.cluster }}, instance {{ $labels.instance }}). What users notice: The partition grows, and old values of its keys remain readable."
           runbook: |-
             1. The broker's log names the partition and the cause. `barnabas inspect segment FILE` shows the batches of a segment.
-            2. If the other replicas are in sync, stop the broker, move the folder of the partition out of the data directory, and start the broker. It copies the log again.
+            2. If the batch is damaged, see BarnabasLogDamaged. If `barnabas partition verify TOPIC:PARTITION` finds no damage, its producer has encoded it wrongly, and all replicas have it. Compaction continues after `barnabas topic trim TOPIC` has removed it and the broker was restarted.
       - alert: BarnabasControllerMissing
         expr: |-
           (max by (cluster) (barnabas_raft_voters{job="barnabas"}
