@@ -12,6 +12,7 @@
 #include "client/rpc/status_bridge.h"
 #include "client/rpc/unary_call.h"
 #include "metadata/image/cluster_image.h"
+#include "metadata/image/history.h"
 #include "proto/types/error.h"
 #include "proto/types/offsets.h"
 
@@ -125,6 +126,10 @@ void AdminForwarder::Send(const CallPtr& call) {
   options.timeout = Left(*call);
   rpc::SetUp(options, &attempt->context);
   attempt->context.AddMetadata(kForwardedKey, "1");
+  if (call->write) {
+    attempt->context.AddMetadata(image::kPositionKey,
+                                 image::PositionOf(image).SerializeAsString());
+  }
   deps_.loop->PostAlways(
       [this, attempt, endpoint, seen = deps_.controllers->leaders_seen()] {
         WatchForNewLeader(attempt, endpoint, seen);

@@ -24,6 +24,7 @@
 #include "client/rpc/status_bridge.h"
 #include "controller/service/active_driver.h"
 #include "metadata/image/cluster_image.h"
+#include "metadata/image/history.h"
 #include "proto/types/error.h"
 
 namespace barnabas::controller {
@@ -38,13 +39,35 @@ ActiveDriver::Done FinishWith(grpc::ServerUnaryReactor* reactor,
   };
 }
 
+// A write may reach a restored controller before the registration of the broker
+// that forwards it (history_guard.h). The broker repeats the write.
+inline absl::Status CheckForwardedPosition(
+    const ActiveDriver& driver, const grpc::CallbackServerContext& context) {
+  const auto found = context.client_metadata().find(image::kPositionKey);
+  internal::v1::MetadataHistory position;
+  if (found == context.client_metadata().end() || !driver.leading() ||
+      (position.ParseFromArray(found->second.data(),
+                               static_cast<int>(found->second.size())) &&
+       image::Continues(image::HistoryOf(driver.image()), position))) {
+    return absl::OkStatus();
+  }
+  return MakeError(ErrorCode::kControllerNotAvailable,
+                   "the active controller lacks metadata that the broker has",
+                   "barnabas cluster health");
+}
+
 template <typename Request, typename Response>
 grpc::ServerUnaryReactor* SubmitWrite(ActiveDriver* driver,
                                       grpc::CallbackServerContext* context,
                                       const Request* request,
                                       Response* response) {
   grpc::ServerUnaryReactor* reactor = context->DefaultReactor();
-  driver->Submit(*request, FinishWith(reactor, response));
+  const absl::Status current = CheckForwardedPosition(*driver, *context);
+  if (current.ok()) {
+    driver->Submit(*request, FinishWith(reactor, response));
+  } else {
+    reactor->Finish(rpc::ToGrpc(current));
+  }
   return reactor;
 }
 

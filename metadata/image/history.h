@@ -23,6 +23,9 @@
 namespace barnabas::image {
 
 inline constexpr size_t kSpansMax = 1024;
+// The key of gRPC metadata in which a forwarded write has the serialized
+// position of its broker.
+inline constexpr char kPositionKey[] = "barnabas-position-bin";
 
 internal::v1::MetadataHistory HistoryOf(const ClusterImage& image);
 internal::v1::MetadataHistory PositionOf(const ClusterImage& image);

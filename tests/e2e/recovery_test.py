@@ -274,6 +274,18 @@ class RecoveryTest(unittest.TestCase):
         self.check_cluster()
         self.check_refusal()
 
+    def test_two_old_copies_elect_an_intact_controller_that_runs(self):
+        self.begin()
+        self.copy_and_continue()
+        stop(self.controllers, signal.SIGTERM)
+        *stale, intact = self.controllers
+        for node in stale:
+            node.restore()
+        start([intact])
+        start(stale)
+        self.check_cluster()
+        self.check_refusal()
+
     def test_two_old_copies_do_not_overwrite_an_intact_controller(self):
         self.begin()
         self.copy_and_continue()
@@ -294,6 +306,27 @@ class RecoveryTest(unittest.TestCase):
         self.assertEqual(plan['source'], intact.id)
         start(self.brokers)
         self.check_cluster()
+
+    def test_a_running_broker_keeps_a_topic_that_the_recovery_lacks(self):
+        self.begin()
+        *others, informed = self.brokers
+        stop(others)
+        run('barnabas topic create late '
+            f"--replica-assignment <(echo '[[{informed.id}]]')")
+        run('echo kept | barnabas produce late')
+        informed.process.send_signal(signal.SIGSTOP)
+        stop(self.controllers)
+        for node in self.controllers:
+            shutil.rmtree(node.data)
+        start(self.controllers + others)
+        run('barnabas quorum recover --yes')
+        informed.process.send_signal(signal.SIGCONT)
+        self.assertEqual(informed.process.wait(PATIENCE_S), 1)
+        self.assertIn('lacks partition 0 of late', informed.log.read_text())
+        start([informed])
+        informed.wait_until('ready')
+        self.assertTrue(any(b'kept' in path.read_bytes() for path in
+                            informed.data.glob('set-aside/*/*.log')))
 
     def test_replaced_controllers_are_rejected_and_can_be_added_again(self):
         self.begin()

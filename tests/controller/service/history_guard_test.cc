@@ -3,6 +3,7 @@
 
 #include <gtest/gtest.h>
 
+#include "metadata/image/history.h"
 #include "tests/controller/controller_fixture.h"
 #include "tests/support/matchers.h"
 
@@ -56,6 +57,23 @@ TEST_F(HistoryGuardTest, GivesNoProducerIdsAfterABrokerHasShownLostEntries) {
   EXPECT_THAT(allocate(), HasErrorCode(ErrorCode::kVersionMismatch));
   EXPECT_THAT(Register(PlayedBroker::Registration(101, 1)),
               HasErrorCode(ErrorCode::kVersionMismatch));
+}
+
+TEST_F(HistoryGuardTest, RefusesAWriteOfABrokerWithNewerMetadata) {
+  const auto write_at = [this](int64_t version) {
+    internal::v1::MetadataHistory position;
+    position.set_version(version);
+    grpc::ClientContext context;
+    SetDeadline(&context);
+    context.AddMetadata(image::kPositionKey, position.SerializeAsString());
+    v1::CreateTopicsRequest request;
+    request.add_topics()->set_name("t");
+    v1::CreateTopicsResponse response;
+    return rpc::FromGrpc(v1::TopicAdmin::NewStub(NewChannel())
+                             ->CreateTopics(&context, request, &response));
+  };
+  EXPECT_OK(write_at(1));
+  EXPECT_THAT(write_at(500), HasErrorCode(ErrorCode::kControllerNotAvailable));
 }
 
 TEST_F(HistoryGuardTest, ACleanStopMarkerShowsALostRegistration) {

@@ -42,6 +42,10 @@ class Peer final : public quorum::PeerEvents {
     deps.channels = &channels_;
     deps.connect = env::ProbeConnect;
     deps.self = {cluster, key};
+    deps.on_ping = [this](const auto&, const internal::v1::PeerPing& ping) {
+      absl::MutexLock lock(&mutex_);
+      if (ping.wall_ms() != 0) wall_times_.push_back(ping.wall_ms());
+    };
     peers_ = QuorumPeers::Make(deps);
     rpc::ListenerOptions options;
     options.name = "peer";
@@ -92,6 +96,14 @@ class Peer final : public quorum::PeerEvents {
     const auto holds = [&] { return done(messages_, lost_, gone_); };
     return mutex_.AwaitWithTimeout(absl::Condition(&holds), kPatience);
   }
+  // Returns the wall times of the first `count` pings, or fewer after a
+  // timeout.
+  std::vector<int64_t> WaitForWallTimes(size_t count) {
+    absl::MutexLock lock(&mutex_);
+    const auto enough = [&] { return wall_times_.size() >= count; };
+    mutex_.AwaitWithTimeout(absl::Condition(&enough), kPatience);
+    return wall_times_;
+  }
   size_t messages() {
     absl::MutexLock lock(&mutex_);
     return messages_.size();
@@ -117,6 +129,7 @@ class Peer final : public quorum::PeerEvents {
 
   absl::Mutex mutex_;
   std::vector<raft::Message> messages_;
+  std::vector<int64_t> wall_times_;
   int lost_ = 0;
   int gone_ = 0;
 };
@@ -135,6 +148,17 @@ bool Reaches(Peer* from, Peer* to, const raft::ReplicaKey& key,
     if (to->messages() > before) return true;
   }
   return false;
+}
+
+TEST(QuorumPeersTest, PeersRepeatTheirWallTime) {
+  const int64_t begin_ms = env::SystemClock().WallMs();
+  Peer first(KeyOf(1));
+  Peer second(KeyOf(2));
+  first.Meet({second.voter()});
+  const std::vector<int64_t> times = first.WaitForWallTimes(3);
+  ASSERT_GE(times.size(), 3U);
+  EXPECT_GE(times.front(), begin_ms);
+  EXPECT_GT(times.back(), times.front());
 }
 
 TEST(QuorumPeers, SendMessagesInOrderInBothDirections) {
