@@ -2,9 +2,9 @@
 //
 // Proposals of all partitions that arrive while a call is in progress are sent
 // together in the next one. A call without an answer is repeated, with another
-// controller if necessary. A proposal of a successor ends with
-// REQUEST_TIMED_OUT instead when its leader accepts batches again, because the
-// successor would lack them. Thread-safe; the work runs on the given loop.
+// controller if necessary. A handover is not repeated after its
+// deadline; it ends with REQUEST_TIMED_OUT. Thread-safe; the work runs on the
+// given loop.
 #ifndef BARNABAS_BROKER_FOLLOW_ISR_REPORTER_H_
 #define BARNABAS_BROKER_FOLLOW_ISR_REPORTER_H_
 

@@ -7,6 +7,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "broker/replica/log_comparison.h"
+#include "broker/replication/batch_verification.h"
 #include "client/rpc/frame_codec.h"
 #include "proto/types/error.h"
 #include "proto/types/error_proto.h"
@@ -113,6 +114,9 @@ absl::Status LeaderFeed::OnOpen(const internal::v1::FollowOpen& open) {
 absl::Status LeaderFeed::OnTick() {
   const absl::Duration now = deps_.loop->clock().Monotonic();
   if (last_received_ == absl::ZeroDuration()) last_received_ = now;
+  if (!sessions_.empty()) {
+    deps_.table->contacts().OnFollower(follower_->broker, last_received_);
+  }
   if (now - last_received_ > kSilenceMax) {
     return MakeError(ErrorCode::kSessionExpired,
                      "the follower was silent for too long",
@@ -177,6 +181,10 @@ absl::Status LeaderFeed::Compare(const internal::v1::ReplicaStart& start,
     case replica::LogComparison::Result::kRestart:
       answer->mutable_restart()->set_begin(begin.value());
       answer->mutable_restart()->set_tombstone_floor(tombstone_floor.value());
+      if (comparison.diverged_at.has_value()) {
+        answer->mutable_restart()->set_diverged_at(
+            comparison.diverged_at->value());
+      }
       return absl::OkStatus();
     case replica::LogComparison::Result::kAgreed:
       break;
@@ -218,19 +226,29 @@ absl::Status LeaderFeed::Compare(const internal::v1::ReplicaStart& start,
 void LeaderFeed::OnPosition(const internal::v1::ReplicaPosition& position) {
   const auto found = sessions_.find(position.session());
   if (found == sessions_.end()) return;
-  if (position.has_error()) {
-    return EndSession(position.session(), FromProto(position.error()));
-  }
-  const replica::ReplicaEnds ends{.written = Offset(position.written_end()),
-                                  .durable = Offset(position.durable_end()),
-                                  .log_start = Offset(position.log_start()),
-                                  .probe = position.probe()};
-  const std::shared_ptr<Partition>& partition = found->second.partition;
+  const absl::Status error =
+      position.has_error() ? FromProto(position.error()) : absl::OkStatus();
+  const bool damaged = CodeOf(error) == ErrorCode::kCorruptRecord ||
+                       CodeOf(error) == ErrorCode::kInvalidRecord;
+  // Readers must learn whether the follower has the damaged batch.
+  if (!error.ok() && !damaged) return EndSession(position.session(), error);
+  const replica::ReplicaEnds ends{
+      .written = Offset(position.written_end()),
+      .durable = Offset(position.durable_end()),
+      .log_start = Offset(position.log_start()),
+      .probe = position.probe(),
+      .checked_start = Offset(position.checked_start())};
+  const std::shared_ptr<Partition> partition = found->second.partition;
   partition->loop()->RunOrPost([partition, broker = follower_->broker,
                                 self = shared_from_this(),
                                 id = position.session(), ends] {
     partition->leader()->OnFollowerEnds(broker, self.get(), id, ends);
   });
+  if (!damaged) return;
+  // The damage is in the frame after the end of the follower's log.
+  const absl::Status verified =
+      VerifyBatchesAt(*partition, ends.written, 2 * kTurnBytesMax);
+  EndSession(position.session(), verified.ok() ? error : verified);
 }
 
 void LeaderFeed::EndSession(uint32_t id, const absl::Status& error) {
@@ -471,15 +489,19 @@ void LeaderFeed::SendMarks() {
     Session& session = found->second;
     const absl::StatusOr<Partition::Positions> now =
         session.partition->Serve(session.epoch);
+    const Offset confirmed = session.partition->confirmed_start();
     if (!now.ok() ||
         (now->high_watermark == session.high_watermark &&
+         confirmed == session.confirmed_start &&
          now->log_start == session.log_start && session.probe == 0)) {
       continue;
     }
     session.high_watermark = now->high_watermark;
     session.log_start = now->log_start;
     internal::v1::ReplicaMark* mark = response.mutable_marks()->add_marks();
+    session.confirmed_start = confirmed;
     mark->set_session(id);
+    mark->set_confirmed_start(confirmed.value());
     mark->set_probe(std::exchange(session.probe, 0));
     mark->set_high_watermark(session.high_watermark.value());
     mark->set_log_start(session.log_start.value());

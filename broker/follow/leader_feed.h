@@ -119,6 +119,7 @@ class LeaderFeed final : public FollowerStream,
     // What was sent last.
     Offset high_watermark;
     Offset log_start;
+    Offset confirmed_start{0};
     // The probe to send with the next marks, or 0.
     uint64_t probe = 0;
   };

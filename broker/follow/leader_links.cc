@@ -19,6 +19,7 @@
 #include "client/rpc/frame_codec.h"
 #include "proto/types/error.h"
 #include "proto/types/error_proto.h"
+#include "proto/types/text.h"
 
 namespace barnabas::broker {
 namespace {
@@ -133,11 +134,12 @@ bool Routes::Take(grpc::ByteBuffer* message) {
     });
     return true;
   }
-  LOG(ERROR) << "A batch from a leader is damaged: " << batches.status();
-  receiver->Post(
-      [why = batches.status()](CopyEvents& events, uint64_t session) {
-        events.OnDisconnected(session, why);
-      });
+  receiver->Post([why = MakeError(ErrorCode::kCorruptRecord,
+                                  AsStd(batches.status().message()),
+                                  "the leader checks its log")](
+                     CopyEvents& events, uint64_t session) {
+    events.OnDisconnected(session, why);
+  });
   return true;
 }
 
@@ -200,6 +202,10 @@ class LeaderLinks::Link final : public rpc::ByteStreamEvents {
   // Sessions that a broken stream ended are not in it.
   std::set<uint32_t> sessions_;
   bool ready_ = false;
+  // A stream was silent, and none has worked for as long since. If only large
+  // packets are lost, each new stream becomes ready and then stalls.
+  bool fell_silent_ = false;
+  absl::Duration ready_since_;
   int failures_ = 0;
   absl::Duration last_received_;
   absl::Duration idle_since_;
@@ -276,12 +282,18 @@ void LeaderLinks::Link::Tick() {
   if (stream_ == nullptr) return;
   const absl::Duration now = loop().clock().Monotonic();
   if (routes_->TakeReceived()) last_received_ = now;
-  if (now - last_received_ > kSilenceMax) {
+  if (now - last_received_ >= kSilenceMax) {
+    fell_silent_ = true;
+    SetUnreachable(true);
     return Break(MakeError(ErrorCode::kSessionExpired,
                            absl::StrCat("broker ", leader_.value(), " at ",
                                         endpoint_, " has been silent for ",
                                         absl::FormatDuration(kSilenceMax)),
                            "see that it runs and can be reached"));
+  }
+  if (fell_silent_ && ready_ && last_received_ - ready_since_ > kSilenceMax) {
+    fell_silent_ = false;
+    SetUnreachable(false);
   }
   if (sessions_.empty() && now - idle_since_ > kIdleMax) {
     stream_ = nullptr;
@@ -325,6 +337,7 @@ void LeaderLinks::Link::Report(uint32_t id, const replica::ReplicaEnds& ends,
   position.set_durable_end(ends.durable.value());
   position.set_log_start(ends.log_start.value());
   position.set_probe(ends.probe);
+  position.set_checked_start(ends.checked_start.value());
   if (!error.ok()) *position.mutable_error() = ToProto(error);
   Flush();
 }
@@ -360,8 +373,9 @@ void LeaderLinks::Link::Flush() {
 
 void LeaderLinks::Link::OnReady() {
   ready_ = true;
+  ready_since_ = loop().clock().Monotonic();
   failures_ = 0;
-  SetUnreachable(false);
+  if (!fell_silent_) SetUnreachable(false);
   Flush();
 }
 

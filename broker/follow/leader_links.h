@@ -60,7 +60,8 @@ class LeaderLinks final : public ReplicaNetwork {
   // The epoch of this broker's registration. Before it is set, no stream is
   // opened. Thread-safe.
   void SetEpoch(BrokerEpoch epoch);
-  // Brokers to which no stream could be opened. Thread-safe.
+  // Brokers to which no stream could be opened, or whose streams fall silent.
+  // Thread-safe.
   std::vector<BrokerId> Unreachable() const;
   // Closes all streams. Call it on the loop before destroying this object.
   void Stop();

@@ -51,7 +51,7 @@ void LeaderState::OnOwnEnds(const ReplicaEnds& ends, absl::Duration now) {
         continue;
       }
       // It had everything until now.
-      follower.caught_up = now;
+      follower.caught_up = follower.progressed = now;
       follower.goal = ends.written;
       follower.goal_time = now;
     }
@@ -64,7 +64,10 @@ void LeaderState::OnFollowerConnected(const Member& follower,
                                       absl::Duration now) {
   const auto [found, added] = followers_.try_emplace(follower.broker);
   Follower& state = found->second;
-  if (added) state.caught_up = IsInSync(follower.broker) ? begun_ : now;
+  if (added) {
+    state.caught_up = IsInSync(follower.broker) ? begun_ : now;
+    state.progressed = now;
+  }
   state.epoch = follower.epoch;
   state.connected = true;
   state.failed = false;
@@ -79,7 +82,13 @@ void LeaderState::OnFollowerEnds(BrokerId broker, const ReplicaEnds& ends,
   const auto found = followers_.find(broker);
   if (found == followers_.end() || !found->second.connected) return;
   Follower& follower = found->second;
+  if (ends.written >= own_.written || !follower.last_report.has_value() ||
+      ends.written > follower.last_report->written) {
+    follower.progressed = now;
+    follower.interrupted = false;
+  }
   follower.ends = follower.last_report = ends;
+  confirmed_start_ = std::max(confirmed_start_, ends.checked_start);
   if (ends.written >= own_.written) {
     follower.caught_up = now;
   } else if (ends.written >= follower.goal) {
@@ -96,6 +105,10 @@ void LeaderState::OnFollowerGone(BrokerId broker, bool failed,
   if (found == followers_.end()) return;
   Follower& follower = found->second;
   if (follower.connected) follower.disconnected = now;
+  if (follower.ends.has_value() && follower.ends->written >= own_.written) {
+    follower.progressed = now;
+  }
+  follower.interrupted = true;
   follower.connected = false;
   follower.failed = failed;
   follower.joining_since.reset();
@@ -191,6 +204,12 @@ bool LeaderState::MustLeave(BrokerId broker, absl::Duration now) const {
   const Follower& follower = found->second;
   if (follower.failed) return true;
   if (!IsBehind(&follower)) return false;
+  if (follower.interrupted &&
+      now - follower.progressed > options_.disconnected_max &&
+      (!follower.last_report.has_value() ||
+       follower.last_report->written < own_.written)) {
+    return true;
+  }
   return follower.connected
              ? now - follower.caught_up > options_.lag_max
              : now - follower.disconnected > options_.disconnected_max;
@@ -217,7 +236,7 @@ bool LeaderState::MayJoin(BrokerId broker, Follower& follower,
   const Offset counted = Counted(*follower.ends);
   // With an older log start, it would bring trimmed records back as a leader.
   if (counted >= high_watermark_ &&
-      follower.ends->log_start >= own_.log_start &&
+      follower.ends->log_start >= members_.trimmed.value_or(own_.log_start) &&
       (counted >= epoch_start_ || SEEDED_BUG(kJoinsWithoutEpochStart))) {
     return true;
   }

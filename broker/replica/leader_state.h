@@ -19,12 +19,14 @@
 // becomes a joining one. The high watermark then waits for it, for at most 1 s,
 // because otherwise a slightly slower follower would never be at the high
 // watermark when it is compared. When its counted position has reached the high
-// watermark and the start of the epoch, and its log start that of the leader,
-// it is proposed.
+// watermark and the start of the epoch, and it has applied all trims, it is
+// proposed.
 //
 // Leaving: an in-sync follower is proposed to leave when it has been behind the
 // end of the log for `lag_max`, when it is behind and was disconnected for
-// `disconnected_max`, or at once when it cannot continue.
+// `disconnected_max`, or at once when it cannot continue. The time of a
+// connection that has stalled and broken counts as disconnected, and so does
+// that of further connections that bring no records.
 //
 // Probes: a follower returns the number of a probe only while it follows this
 // epoch. The next leader is a replica that is in sync or proposed to be, or an
@@ -59,6 +61,8 @@ struct ReplicaEnds {
   Offset log_start;
   // The highest probe that a follower has received in its session.
   uint64_t probe = 0;
+  // A follower has checked that the records below may be deleted.
+  Offset checked_start{0};
 
   bool operator==(const ReplicaEnds&) const = default;
 };
@@ -86,6 +90,8 @@ struct Members {
   PartitionEpoch partition_epoch{0};
   // The high watermark stands still while fewer are in sync.
   int32_t needed = 1;
+  // The recorded trims. Absent below level 6 of the feature "metadata".
+  std::optional<Offset> trimmed = std::nullopt;
 
   bool operator==(const Members&) const = default;
 };
@@ -189,6 +195,10 @@ class LeaderState {
   std::optional<Offset> LowestFollowerEnd() const;
   // The lowest log start of the replicas that may lead next.
   Offset LogStartOnAll() const;
+  // The highest log start that a follower has checked for itself.
+  Offset confirmed_start() const { return confirmed_start_; }
+  // Whether a proposal may still be committed.
+  bool HasOpenProposal() const { return open_.has_value(); }
   const Members& members() const { return members_; }
 
  private:
@@ -205,6 +215,10 @@ class LeaderState {
     Offset goal;
     absl::Duration goal_time;
     absl::Duration disconnected;
+    // When it last got further, or had everything.
+    absl::Duration progressed;
+    // A connection has ended since then.
+    bool interrupted = false;
     std::optional<absl::Duration> joining_since;
     // Not considered for joining before.
     absl::Duration pause_until;
@@ -239,6 +253,7 @@ class LeaderState {
   ReplicaEnds own_;
   Members members_;
   Offset high_watermark_;
+  Offset confirmed_start_{0};
   std::map<BrokerId, Follower> followers_;
   std::optional<OpenProposal> open_;
   absl::Duration propose_after_;

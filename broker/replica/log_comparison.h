@@ -42,6 +42,9 @@ struct LogComparison {
   Result result = Result::kAgreed;
   LeaderEpoch epoch = kNoLeaderEpoch;
   Offset epoch_end;
+  // With kRestart: the leader lacks the follower's records from this offset on,
+  // although it has not deleted them.
+  std::optional<Offset> diverged_at = std::nullopt;
 
   bool operator==(const LogComparison&) const = default;
 };

@@ -66,6 +66,12 @@ void ClockWatch::OnCompared(const ClockComparison& comparison) {
   }
 }
 
+bool ClockWatch::Differs() const {
+  absl::MutexLock lock(&mutex_);
+  return result_ == ClockComparison::RESULT_DIFFERS ||
+         result_ == ClockComparison::RESULT_DISPUTED;
+}
+
 bool ClockWatch::Agrees() const {
   absl::MutexLock lock(&mutex_);
   return result_ == ClockComparison::RESULT_AGREES ||

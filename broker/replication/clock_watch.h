@@ -44,6 +44,7 @@ class ClockWatch {
 
   // The uncorrected time, for the controller.
   int64_t MachineMs() const { return clock_->machine().WallMs(); }
+  absl::Duration Monotonic() const { return clock_->Monotonic(); }
   void OnCompared(const internal::v1::ClockComparison& comparison)
       ABSL_LOCKS_EXCLUDED(mutex_);
 
@@ -51,6 +52,8 @@ class ClockWatch {
   std::optional<Suspension> Check() ABSL_LOCKS_EXCLUDED(mutex_);
   // Whether the clock is known to agree with those of the other nodes.
   bool Agrees() const ABSL_LOCKS_EXCLUDED(mutex_);
+  // Whether it is known to differ from another one.
+  bool Differs() const ABSL_LOCKS_EXCLUDED(mutex_);
   bool MayDeleteByAge() { return !Check().has_value() && Agrees(); }
 
  private:

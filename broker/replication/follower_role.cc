@@ -6,9 +6,11 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "broker/replication/log_report.h"
 #include "proto/types/error.h"
 #include "proto/types/error_proto.h"
 #include "proto/types/seeded_bug.h"
+#include "proto/types/status_macros.h"
 
 namespace barnabas::broker {
 
@@ -91,6 +93,8 @@ void FollowerRole::OnAgreed(const internal::v1::ReplicaMark& mark) {
   state_ = State::kCopying;
   probe_ = 0;
   leader_high_watermark_ = leader_log_start_ = Offset(0);
+  leader_confirmed_start_ = Offset(0);
+  refused_.clear();
   retry_delay_ = kRetryMin;
   VLOG(1) << "Partition " << source_->key << ": copies from broker "
           << source_->leader << " in epoch " << source_->epoch
@@ -114,27 +118,76 @@ void FollowerRole::Truncate(const internal::v1::LogDivergence& divergence) {
                                facts.last_epoch.value(),
                                ", but accepts it up to ", divergence.end())));
   }
-  const int64_t removed =
-      Distance(std::max(end, facts.log_start), facts.log_end);
+  // Compaction may have removed a whole epoch before the leader got its log.
+  // That is a gap, and no sign of lost records.
+  const Offset lacking = owner_->IsCompacted() && own.has_value() &&
+                                 own->first < facts.last_epoch &&
+                                 Offset(divergence.end()) >= high_watermark_
+                             ? std::max(end, high_watermark_)
+                             : end;
+  const replica::Removal removal = DecideFrom(lacking);
+  if (removal == replica::Removal::kRefuse) return Refuse(end);
+  const Offset from = std::max(end, facts.log_start);
+  const int64_t removed = Distance(from, facts.log_end);
   deps_.metrics->truncated_records()->Add(removed);
-  if (end < high_watermark_) {
-    // Only an unclean election, which loses records, leads to this.
-    LOG(ERROR) << "Partition " << source_->key << ": " << removed
-               << " offsets from " << end
-               << " on are removed, although records up to " << high_watermark_
-               << " were committed: broker " << source_->leader
-               << " was elected without them";
-    LowerHighWatermark(end);
+  std::string cause;
+  if (removal == replica::Removal::kSetAside) {
+    cause = absl::StrCat("broker ", source_->leader.value(), " leads epoch ",
+                         source_->epoch.value(), " without the offsets [",
+                         from.value(), ", ", facts.log_end.value(),
+                         "); the high watermark was ", high_watermark_.value());
   } else {
     LOG(INFO) << "Partition " << source_->key << ": " << removed
               << " uncommitted offsets from " << end << " on are removed, "
               << "because the leader does not have them";
   }
-  ChangeLog([end](log::PartitionLog* log) {
+  LowerHighWatermark(end);
+  ChangeLog([owner = owner_, end, from, cause](log::PartitionLog* log) {
+    if (!cause.empty()) RETURN_IF_ERROR(owner->KeepBatches(*log, from, cause));
     // The log may begin above `end` after an unclean election.
     return end < log->facts().log_start ? log->Restart(end, Offset(0))
                                         : log->TruncateSuffix(end);
   });
+}
+
+replica::Removal FollowerRole::DecideFrom(Offset begin) const {
+  const log::PartitionLog::Facts facts = log_->facts();
+  return replica::DecideRemoval(
+      {.begin = begin,
+       .log_end = facts.log_end,
+       .last_epoch = facts.last_epoch,
+       .committed = MarkIn(*log_, high_watermark_),
+       .refusals =
+           static_cast<int>(refused_.size() - refused_.count(source_->epoch))},
+      owner_->causes());
+}
+
+void FollowerRole::Refuse(Offset begin) {
+  const absl::Status why =
+      MakeError(ErrorCode::kCorruptLog,
+                absl::StrCat("broker ", source_->leader.value(),
+                             " leads without the offsets [", begin.value(),
+                             ", ", log_->facts().log_end.value(),
+                             ") of this replica, whose high watermark is ",
+                             high_watermark_.value()));
+  // The proposal is repeated until a controller answers.
+  if (refused_.insert(source_->epoch).second) {
+    LOG(ERROR) << "Partition " << source_->key << " keeps its records and asks "
+               << "for a comparison of the logs: " << why.message();
+    internal::v1::PartitionProposal proposal;
+    proposal.set_topic_id(source_->key.topic.ToString());
+    proposal.set_partition(source_->key.partition.value());
+    proposal.set_leader_epoch(source_->epoch.value());
+    proposal.set_refuses_leader(true);
+    deps_.reporter->Propose(
+        std::move(proposal),
+        [key = source_->key](const absl::Status& result, bool) {
+          // The leader has changed meanwhile.
+          VLOG_IF(1, !result.ok()) << "Partition " << key << ": " << result;
+        });
+  }
+  retry_delay_ = kRetryMax;
+  Retry(why);
 }
 
 void FollowerRole::Restart(const internal::v1::RestartLog& restart) {
@@ -148,10 +201,35 @@ void FollowerRole::Restart(const internal::v1::RestartLog& restart) {
                   absl::StrCat("the leader refused an empty log at offset ",
                                begin.value(), ", at which it asked to begin")));
   }
+  Offset deleted_end = facts.log_end;
+  replica::Removal removal = replica::Removal::kDelete;
+  if (restart.has_diverged_at()) {
+    deleted_end = std::min(deleted_end, Offset(restart.diverged_at()));
+    removal = DecideFrom(deleted_end);
+    if (removal == replica::Removal::kRefuse) return Refuse(deleted_end);
+  }
+  const bool checked =
+      std::max(owner_->causes().trimmed, owner_->ExpiredEnd(deleted_end)) >=
+          deleted_end ||
+      SEEDED_BUG(kAdoptsUncheckedStart);
+  if (facts.log_end > facts.log_start &&
+      (!checked || removal == replica::Removal::kSetAside)) {
+    const absl::Status why = MakeError(
+        ErrorCode::kOffsetOutOfRange,
+        absl::StrCat(
+            "the log has the offsets [", facts.log_start.value(), ", ",
+            facts.log_end.value(), ") and cannot be continued from broker ",
+            source_->leader.value(), ", whose log begins at ", begin.value(),
+            " and has all tombstones from ", floor.value(), " on"));
+    owner_->ReplaceLog(why);
+    retry_delay_ = kRetryMax;
+    return Retry(why);
+  }
   LOG_IF(INFO, facts.log_end > facts.log_start)
       << "Partition " << source_->key << ": the log begins again at offset "
-      << begin << ", because the leader has deleted records after "
-      << facts.log_end << " that this broker has not copied";
+      << begin << ", because its records up to " << facts.log_end
+      << " are trimmed, expired or uncommitted";
+  checked_start_ = std::min(checked_start_, begin);
   LowerHighWatermark(begin);
   ChangeLog([begin, floor](log::PartitionLog* log) {
     return log->Restart(begin, floor);
@@ -216,6 +294,8 @@ void FollowerRole::AppendHeld() {
 void FollowerRole::OnMarks(uint64_t session,
                            const internal::v1::ReplicaMark& mark) {
   if (session != session_ || state_ != State::kCopying) return;
+  leader_confirmed_start_ =
+      std::max(leader_confirmed_start_, Offset(mark.confirmed_start()));
   SetMarks(Offset(mark.high_watermark()), Offset(mark.log_start()));
   if (mark.probe() <= probe_) return;
   probe_ = mark.probe();
@@ -230,7 +310,14 @@ void FollowerRole::SetMarks(Offset high_watermark, Offset log_start) {
   high_watermark_ = std::max(high_watermark_,
                              std::min(leader_high_watermark_, facts.log_end));
   owner_->PublishFollowed(high_watermark_);
-  if (leader_log_start_ <= facts.log_start || log_start_armed_) return;
+  if (leader_log_start_ > facts.log_start) FollowLogStart();
+}
+
+void FollowerRole::FollowLogStart() {
+  if (state_ != State::kCopying || log_start_armed_ ||
+      leader_log_start_ <= log_->facts().log_start) {
+    return;
+  }
   log_start_armed_ = true;
   deps_.loop->After(kLogStartDelay,
                     [this, weak = std::weak_ptr<void>(owner_->Share())] {
@@ -251,8 +338,17 @@ void FollowerRole::AdoptLogStart() {
   log_start_armed_ = false;
   if (state_ != State::kCopying || deps_.syncer->lent()) return;
   const log::PartitionLog::Facts facts = log_->facts();
-  const Offset start = std::min(leader_log_start_, facts.log_end);
+  Offset start = std::min(leader_log_start_, facts.log_end);
   if (start <= facts.log_start) return;
+  const replica::RecordedCauses& causes = owner_->causes();
+  // Below level 6, a trim cannot be checked.
+  if (causes.available && !SEEDED_BUG(kAdoptsUncheckedStart)) {
+    Offset checked = std::min(start, causes.trimmed);
+    if (checked < start) checked = std::max(checked, owner_->ExpiredEnd(start));
+    if (checked > facts.log_start) checked_start_ = checked;
+    start = std::min(start, std::max(checked, leader_confirmed_start_));
+    if (start <= facts.log_start) return;
+  }
   deps_.syncer->RunAlone(
       [start](log::PartitionLog* log) { return log->AdvanceStart(start); },
       [this, owner = owner_->Share(),
@@ -280,7 +376,8 @@ void FollowerRole::Report() {
        .durable =
            SEEDED_BUG(kReportsBeforeSync) ? facts.log_end : facts.durable_end,
        .log_start = facts.log_start,
-       .probe = probe_},
+       .probe = probe_,
+       .checked_start = checked_start_},
       absl::OkStatus());
 }
 
@@ -291,12 +388,20 @@ void FollowerRole::OnDisconnected(uint64_t session, const absl::Status& why) {
     Connect();
     return;
   }
+  // The leader checks whether its disk or the network has damaged the batch.
+  if (CodeOf(why) == ErrorCode::kCorruptRecord &&
+      !SEEDED_BUG(kIgnoresDamagedBatch)) {
+    return Fail(WithContext(why, absl::StrCat("a batch after offset ",
+                                              log_->facts().log_end.value())));
+  }
   Retry(why);
 }
 
 void FollowerRole::Fail(const absl::Status& why) {
-  LOG(ERROR) << "Partition " << source_->key << " cannot be copied from broker "
-             << source_->leader << ": " << why;
+  LOG_IF(ERROR, std::exchange(logged_, why) != why)
+      << "Partition " << source_->key << " cannot be copied from broker "
+      << source_->leader << ": " << why;
+  if (log_->facts().failed) owner_->OnLogFailed(why);
   if (stream_ != nullptr) {
     const log::PartitionLog::Facts facts = log_->facts();
     stream_->Report({.written = facts.log_end,

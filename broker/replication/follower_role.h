@@ -1,13 +1,18 @@
 // FollowerRole: what a broker does for a partition that another broker leads.
 //
 // It finds the point up to which its log equals the leader's, truncates the
-// rest, and then appends what the leader sends.
+// rest, and then appends what the leader sends. It deletes committed records
+// only for a cause that it can check (W1): broker/replica/removal_rules.h
+// decides about the end of the log. At the start, it deletes what the leader
+// has deleted if its own retention, a recorded trim or another follower
+// confirms that.
 //
 //   state       event                  next
 //   idle        Follow                 comparing
 //   comparing   agreed                 copying
 //               diverged, restart      truncating
-//               ended, disconnected    waiting
+//               ended, disconnected,   waiting
+//               it refuses the leader
 //   truncating  done                   comparing
 //               failed                 waiting
 //   copying     disconnected, ended,   waiting
@@ -27,10 +32,13 @@
 #include <deque>
 #include <memory>
 #include <optional>
+#include <set>
+#include <string>
 
 #include "absl/status/status.h"
 #include "absl/time/time.h"
 #include "barnabas/internal/v1/replication.pb.h"
+#include "broker/replica/removal_rules.h"
 #include "broker/replication/disk_guard.h"
 #include "broker/replication/log_syncer.h"
 #include "broker/replication/replica_network.h"
@@ -56,6 +64,18 @@ class FollowerRole final : private CopyEvents {
     // Keeps the owner and the role alive while a task refers to them.
     virtual std::shared_ptr<void> Share() = 0;
     virtual void PublishFollowed(Offset high_watermark) = 0;
+    virtual const replica::RecordedCauses& causes() const = 0;
+    // Returns the highest offset up to `wanted` below which the retention of
+    // this replica keeps no record.
+    virtual Offset ExpiredEnd(Offset wanted) const = 0;
+    // Copies the batches from `from` on to set-aside. Called on a worker.
+    virtual absl::Status KeepBatches(const log::PartitionLog& log, Offset from,
+                                     const std::string& cause) const = 0;
+    // Has the whole log set aside and replaced by an empty one.
+    virtual void ReplaceLog(const absl::Status& why) = 0;
+    // The log accepts no more batches.
+    virtual void OnLogFailed(const absl::Status& why) = 0;
+    virtual bool IsCompacted() const = 0;
   };
   struct Deps {
     env::EventLoop* loop = nullptr;
@@ -64,6 +84,7 @@ class FollowerRole final : private CopyEvents {
     // May be null, for no limit.
     DiskGuard* disk = nullptr;
     ReplicaNetwork* network = nullptr;
+    PartitionReporter* reporter = nullptr;
   };
 
   // `owner` must outlive the role.
@@ -75,6 +96,9 @@ class FollowerRole final : private CopyEvents {
               Offset high_watermark);
   void Stop();
   void OnSynced(const absl::Status& result);
+  // Deletes, soon, what the leader has deleted and this replica can check. Call
+  // it when time has passed or the metadata has changed.
+  void FollowLogStart();
 
   bool following() const { return source_.has_value(); }
 
@@ -94,6 +118,10 @@ class FollowerRole final : private CopyEvents {
   void OnAgreed(const internal::v1::ReplicaMark& mark);
   void Truncate(const internal::v1::LogDivergence& divergence);
   void Restart(const internal::v1::RestartLog& restart);
+  // Decides about the records from `begin` on, which the leader lacks.
+  replica::Removal DecideFrom(Offset begin) const;
+  // Keeps the log and asks the controller to compare the logs.
+  void Refuse(Offset begin);
   // Runs `work` on a worker, then compares again.
   void ChangeLog(LogSyncer::Work work);
   void Append(const CopiedBatches& batches);
@@ -125,7 +153,14 @@ class FollowerRole final : private CopyEvents {
   uint64_t probe_ = 0;
   Offset leader_high_watermark_;
   Offset leader_log_start_;
+  Offset leader_confirmed_start_;
   Offset high_watermark_;
+  // The records below were expired or trimmed when this replica checked them.
+  Offset checked_start_{0};
+  // The leader epochs that were refused since the logs last agreed.
+  std::set<LeaderEpoch> refused_;
+  // The last error that was logged.
+  absl::Status logged_;
   // Batches that arrived before the answer of the leader, or while the log was
   // lent.
   std::deque<CopiedBatches> held_;

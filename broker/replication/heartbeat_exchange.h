@@ -11,10 +11,11 @@
 #define BARNABAS_BROKER_REPLICATION_HEARTBEAT_EXCHANGE_H_
 
 #include <functional>
-#include <map>
 #include <string>
+#include <utility>
 #include <vector>
 
+#include "absl/container/flat_hash_set.h"
 #include "absl/time/time.h"
 #include "barnabas/internal/v1/controller.pb.h"
 #include "broker/replication/clock_watch.h"
@@ -27,6 +28,9 @@ class HeartbeatExchange {
  public:
   // The owner calls HasNews and ReadinessError at least this often.
   static constexpr absl::Duration kInterval = absl::Milliseconds(500);
+
+  // Further reports follow in the next heartbeat.
+  static constexpr int kReportsMax = 5000;
 
   // All must outlive this object.
   struct Deps {
@@ -60,11 +64,22 @@ class HeartbeatExchange {
   std::string ReadinessError() const;
 
  private:
+  // How long the disk has been stalled, or zero.
+  absl::Duration DiskStall() const;
+  void AddOffline(internal::v1::BrokerFaults& faults);
+  void AddTroubles(internal::v1::BrokerFaults& faults);
+  // Adds the reports that this session has not sent yet.
+  void AddLogs(internal::v1::BrokerHeartbeat& heartbeat);
+
   const Deps deps_;
   std::vector<FindingSource> sources_;
 
-  // The number of offline partitions in the last heartbeat.
+  // What the last heartbeat has reported.
   size_t offline_ = 0;
+  size_t troubles_ = 0;
+  bool stalled_ = false;
+  // The serialized reports that this session has sent and that still apply.
+  absl::flat_hash_set<std::string> sent_;
 };
 
 }  // namespace barnabas::broker

@@ -86,7 +86,10 @@ void LeaderRole::Lead(std::shared_ptr<log::PartitionLog> log, const Term& term,
               absl::Milliseconds(settings.broker_session_timeout_ms)},
       Now());
   published_high_watermark_ = state_->high_watermark();
-  owner_->Publish(published_high_watermark_);
+  published_end_known_ = state_->IsEndKnown();
+  published_confirmed_start_ = state_->confirmed_start();
+  owner_->PublishConfirmedStart(published_confirmed_start_);
+  owner_->Publish(published_high_watermark_, published_end_known_);
   Advance();
 }
 
@@ -194,8 +197,7 @@ void LeaderRole::AppendOne(ProducedBatch batch) {
       {.header = batch.header, .slices = batch.slices}, state_->epoch());
   if (!outcome.ok()) {
     acks_.Refuse(batch, outcome.status());
-    if (log_->facts().failed) owner_->OnLogFailed(outcome.status());
-    return;
+    return OnAppendFailed(outcome.status());
   }
   counters_.produced_records->Add(batch.header.record_count);
   counters_.produced_bytes->Add(batch.header.SizeBytes());
@@ -216,8 +218,7 @@ void LeaderRole::AppendGathered(const GatheredBatch& gathered) {
     for (const GatheredBatch::Part& part : gathered.parts) {
       acks_.Refuse(part.from, outcome.status());
     }
-    if (log_->facts().failed) owner_->OnLogFailed(outcome.status());
-    return;
+    return OnAppendFailed(outcome.status());
   }
   counters_.produced_records->Add(header->record_count);
   counters_.produced_bytes->Add(header->SizeBytes());
@@ -227,6 +228,14 @@ void LeaderRole::AppendGathered(const GatheredBatch& gathered) {
               *outcome);
   }
   AfterAppend(*outcome, header->SizeBytes());
+}
+
+void LeaderRole::OnAppendFailed(const absl::Status& why) {
+  if (log_->facts().failed) return owner_->OnLogFailed(why);
+  if (CodeOf(why) != ErrorCode::kDiskFull) return;
+  // Even the reserve is used up. Not at once, because the caller may be in the
+  // middle of several batches.
+  deps_.loop->PostAlways([this, owner = owner_->Share()] { YieldToAny(); });
 }
 
 void LeaderRole::AfterAppend(const log::AppendOutcome& outcome, int64_t bytes) {
@@ -273,16 +282,31 @@ PartitionAcks::Stored LeaderRole::StoredAt(v1::Acks acks, Offset end) const {
   return stored;
 }
 
-void LeaderRole::Advance() {
+void LeaderRole::PublishMarks() {
   const Offset high_watermark = state_->high_watermark();
-  if (high_watermark > published_high_watermark_) {
+  const bool end_known = state_->IsEndKnown();
+  const Offset confirmed = state_->confirmed_start();
+  const bool rose = high_watermark > published_high_watermark_;
+  if (rose || end_known != published_end_known_) {
     published_high_watermark_ = high_watermark;
-    // Readers start before the acknowledgements are written.
-    owner_->Publish(high_watermark);
-    for (const auto& [broker, connection] : followers_) {
-      connection.stream->OnMarksAdvanced(connection.session);
-    }
+    published_end_known_ = end_known;
+    owner_->Publish(high_watermark, end_known);
   }
+  if (confirmed > published_confirmed_start_) {
+    published_confirmed_start_ = confirmed;
+    owner_->PublishConfirmedStart(confirmed);
+  } else if (!rose) {
+    return;
+  }
+  for (const auto& [broker, connection] : followers_) {
+    connection.stream->OnMarksAdvanced(connection.session);
+  }
+}
+
+void LeaderRole::Advance() {
+  // Readers start before the acknowledgements are written.
+  PublishMarks();
+  const Offset high_watermark = state_->high_watermark();
   acks_.Release(
       state_->own_position(), high_watermark,
       [this](v1::Acks acks, Offset end) { return StoredAt(acks, end); });
@@ -334,7 +358,6 @@ void LeaderRole::Send(const replica::IsrProposal& proposal) {
           VLOG(1) << "Partition " << deps_.key
                   << ": the controller refused a proposal: " << result;
           state_->OnProposalRefused(proposed, in_doubt, Now());
-          if (handover_.has_value() && handover_->proposed) EndHandover();
           Advance();
         });
       });
@@ -422,13 +445,28 @@ bool LeaderRole::YieldToAny() {
 
 void LeaderRole::ContinueHandover() {
   const absl::Duration now = Now();
+  if (handover_->proposed.has_value()) {
+    // The controller accepts the proposal only for its partition epoch.
+    const bool open = state_->HasOpenProposal() &&
+                      state_->members().partition_epoch == *handover_->proposed;
+    const bool late = now >= handover_->until;
+    if (!open || (late && SEEDED_BUG(kResumesOpenHandover)))
+      return EndHandover();
+    if (!late) return;
+    return RefuseHeld(MakeError(
+        ErrorCode::kLeaderNotAvailable,
+        absl::StrCat("this broker hands the partition over to broker ",
+                     handover_->successor.value(),
+                     ", and no controller has decided yet"),
+        "try again; if it lasts, see barnabas cluster health"));
+  }
   // Batches that wait for this broker's sync would end as "perhaps stored".
   const bool syncing = state_->own_position() < log_->facts().log_end;
-  if (!handover_->proposed && (!syncing || now >= handover_->until)) {
+  if (!syncing || now >= handover_->until) {
     const std::optional<replica::IsrProposal> proposal =
         state_->ProposeSuccessor(handover_->successor);
     if (proposal.has_value()) {
-      handover_->proposed = true;
+      handover_->proposed = proposal->partition_epoch;
       handover_->until = now + kYieldDecisionMax;
       Send(*proposal);
       return;
@@ -457,10 +495,29 @@ void LeaderRole::AwaitLogStart(Offset log_start, LogSyncer::Done done) {
                           "this broker no longer leads the partition",
                           "refresh metadata and try again"));
   }
+  if (replicas_ > 1 &&
+      state_->members().trimmed.value_or(log_start) < log_start) {
+    RecordTrim(log_start);
+  }
   start_waiters_.push_back(
       {log_start, Now() + PartitionAcks::kWaitMax, std::move(done)});
   ReleaseStartWaiters();
   ArmTick();
+}
+
+// The leader has trimmed its log before, because the controllers may need the
+// space that this frees.
+void LeaderRole::RecordTrim(Offset log_start) {
+  internal::v1::PartitionProposal proposal;
+  proposal.set_topic_id(deps_.key.topic.ToString());
+  proposal.set_partition(deps_.key.partition.value());
+  proposal.set_leader_epoch(state_->epoch().value());
+  proposal.set_log_start(log_start.value());
+  deps_.reporter->Propose(
+      std::move(proposal), [key = deps_.key](const absl::Status& result, bool) {
+        LOG_IF(WARNING, !result.ok()) << "The trim of partition " << key
+                                      << " was not recorded: " << result;
+      });
 }
 
 void LeaderRole::Confirm(LogSyncer::Done done) {
@@ -528,9 +585,13 @@ void LeaderRole::OnLogStartAdvanced() {
 }
 
 void LeaderRole::ReleaseStartWaiters() {
-  const Offset adopted = SEEDED_BUG(kAnswersTrimEarly)
-                             ? log_->facts().log_start
-                             : state_->LogStartOnAll();
+  Offset adopted = state_->LogStartOnAll();
+  const std::optional<Offset> recorded = state_->members().trimmed;
+  if (recorded.has_value() && replicas_ > 1) {
+    // Every later leader applies the recorded trim.
+    adopted = state_->HasEnough() ? std::min(adopted, *recorded) : *recorded;
+  }
+  if (SEEDED_BUG(kAnswersTrimEarly)) adopted = log_->facts().log_start;
   const absl::Duration now = Now();
   std::vector<StartWaiter> waiting = std::exchange(start_waiters_, {});
   for (StartWaiter& waiter : waiting) {

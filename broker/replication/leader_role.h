@@ -13,7 +13,9 @@
 //
 // Handing over (Yield): the role holds new batches back until the successor has
 // the whole log, and then proposes it. If that takes longer than kYieldMax, the
-// role goes on, and the held batches are appended. No record is lost, also with
+// role goes on, and the held batches are appended. After the proposal, the role
+// appends nothing until that can no longer be committed; if this takes longer
+// than kYieldDecisionMax, it refuses batches. No record is lost, also with
 // acks=leader.
 #ifndef BARNABAS_BROKER_REPLICATION_LEADER_ROLE_H_
 #define BARNABAS_BROKER_REPLICATION_LEADER_ROLE_H_
@@ -62,7 +64,10 @@ class LeaderRole {
     // Keeps the owner and the role alive while a task refers to them.
     virtual std::shared_ptr<void> Share() = 0;
     // Makes everything below `high_watermark` visible to readers.
-    virtual void Publish(Offset high_watermark) = 0;
+    // `end_known` is that of LeaderState::IsEndKnown.
+    virtual void Publish(Offset high_watermark, bool end_known) = 0;
+    // A follower has checked that the records below `start` may be deleted.
+    virtual void PublishConfirmedStart(Offset start) = 0;
     // The log accepts no more batches.
     virtual void OnLogFailed(const absl::Status& why) = 0;
   };
@@ -125,7 +130,8 @@ class LeaderRole {
   bool YieldToAny();
 
   // Calls `done` when all in-sync replicas have removed the records below
-  // `log_start`, or with REQUEST_TIMED_OUT after PartitionAcks::kWaitMax.
+  // `log_start` and the metadata records that, or with REQUEST_TIMED_OUT after
+  // PartitionAcks::kWaitMax.
   void AwaitLogStart(Offset log_start, LogSyncer::Done done);
   void OnLogStartAdvanced();
 
@@ -150,7 +156,8 @@ class LeaderRole {
   struct Handover {
     BrokerId successor;
     absl::Duration until;
-    bool proposed = false;
+    // The partition epoch for which the successor was proposed.
+    std::optional<PartitionEpoch> proposed = std::nullopt;
   };
   struct StartWaiter {
     Offset log_start;
@@ -167,6 +174,7 @@ class LeaderRole {
   void Gather(ProducedBatch batch);
   void AppendOne(ProducedBatch batch);
   void AppendGathered(const GatheredBatch& gathered);
+  void OnAppendFailed(const absl::Status& why);
   void AfterAppend(const log::AppendOutcome& outcome, int64_t bytes);
   void RefuseHeld(const absl::Status& why);
   replica::ReplicaEnds OwnEnds() const;
@@ -179,6 +187,9 @@ class LeaderRole {
   void ContinueHandover();
   void EndHandover();
   void ReleaseStartWaiters();
+  // Publishes what has changed for readers and followers.
+  void PublishMarks();
+  void RecordTrim(Offset log_start);
   // Answers the callers whose result is known, and begins the next probe.
   void ContinueConfirmations();
   void FailConfirmations(const absl::Status& why);
@@ -198,6 +209,8 @@ class LeaderRole {
   std::shared_ptr<log::PartitionLog> log_;
   PartitionSettings settings_;
   Offset published_high_watermark_;
+  bool published_end_known_ = false;
+  Offset published_confirmed_start_;
   std::map<BrokerId, Connection> followers_;
   PartitionAcks acks_;
   BatchCoalescer gathering_;

@@ -10,7 +10,10 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "broker/replica/leader_state.h"
+#include "broker/replication/log_report.h"
+#include "broker/replication/retention.h"
 #include "proto/types/offsets_topic.h"
+#include "proto/types/seeded_bug.h"
 #include "proto/types/status_macros.h"
 #include "proto/types/text.h"
 
@@ -20,6 +23,12 @@ namespace {
 // Most waiting readers of a partition: far more than realistic numbers of
 // consumers, but harmless.
 constexpr size_t kReadersMax = 100 * 1000;
+
+// A broker that starts leaves the in-sync replicas, or the partition has no
+// leader. So this is true only after the log was compared with another one.
+bool IsProvenBy(const Leadership& leadership) {
+  return leadership.in_sync_here && leadership.leader.broker != kNoBroker;
+}
 
 }  // namespace
 
@@ -31,6 +40,15 @@ absl::Status NotLedHere(const Leadership& leadership, PartitionIndex partition,
                   absl::StrCat("this broker does not lead partition ",
                                partition.value(), " of ", AsAbsl(topic)),
                   "go to the broker that the detail names"),
+        leadership.leader);
+  }
+  if (leadership.awaited.empty()) {
+    return WithLeader(
+        MakeError(ErrorCode::kLeaderNotAvailable,
+                  absl::StrCat(
+                      "partition ", partition.value(), " of ", AsAbsl(topic),
+                      " has no leader until its replicas' logs are compared"),
+                  "barnabas cluster health"),
         leadership.leader);
   }
   const bool one = leadership.awaited.size() == 1;
@@ -73,7 +91,8 @@ Partition::Partition(const Deps& deps, const TopicPartition& key,
                  .syncer = &syncer_,
                  .metrics = deps.metrics,
                  .disk = deps.disk,
-                 .network = deps.network},
+                 .network = deps.network,
+                 .reporter = deps.reporter},
                 this) {
   Published first;
   first.settings = settings;
@@ -120,15 +139,16 @@ absl::StatusOr<Partition::Positions> Partition::Serve(
     std::optional<LeaderEpoch> epoch, ReadFrom from) const {
   const std::shared_ptr<const Published> now = Snapshot();
   RETURN_IF_ERROR(CheckServed(*now, epoch, from));
+  const int64_t visible = visible_.load(std::memory_order_acquire);
   const log::PartitionLog::Facts facts = now->log->facts();
   return Positions{
       .log_start = facts.log_start,
-      .high_watermark = Offset(high_watermark_.load(std::memory_order_acquire)),
+      .high_watermark = Offset(visible >> 1),
       .log_end = facts.log_end,
       .durable_end = facts.durable_end,
       .epoch = now->leadership.epoch,
       .size_bytes = facts.size_bytes,
-      .end_known = end_known_.load(std::memory_order_acquire),
+      .end_known = (visible & 1) != 0,
   };
 }
 
@@ -138,7 +158,59 @@ bool Partition::IsInSync(BrokerId broker) const {
   return std::find(isr.begin(), isr.end(), broker) != isr.end();
 }
 
+replica::CommitMark Partition::CommittedMark() const {
+  const std::shared_ptr<const Published> now = Snapshot();
+  const replica::CommitMark& earlier = deps_.earlier_mark;
+  if (now->log == nullptr) return earlier;
+  const replica::CommitMark mark = MarkIn(*now->log, high_watermark());
+  const bool superseded = std::max(earlier.epoch, LeaderEpoch(0)) <
+                          now->leadership.causes.loss_epoch;
+  if (superseded || mark.end > earlier.end) return mark;
+  // A log may have other records up to the same offset.
+  return mark.end == earlier.end && earlier.epoch == kNoLeaderEpoch ? mark
+                                                                    : earlier;
+}
+
+std::optional<internal::v1::LogReport> Partition::Report(
+    internal::v1::LogReport::History at_start) const {
+  using internal::v1::LogReport;
+  const std::shared_ptr<const Published> now = Snapshot();
+  const bool lost = CodeOf(now->closed) == ErrorCode::kCorruptLog;
+  if (!now->opened || now->ended) return std::nullopt;
+  if (now->leadership.leader.broker != kNoBroker && !lost) return std::nullopt;
+  LogReport report;
+  report.set_topic_id(key_.topic.ToString());
+  report.set_partition(key_.partition.value());
+  report.set_leader_epoch(now->leadership.epoch.value());
+  report.set_history(now->proven ? LogReport::HISTORY_OPEN : at_start);
+  const replica::CommitMark mark = CommittedMark();
+  report.mutable_committed()->set_end(mark.end.value());
+  report.mutable_committed()->set_epoch(mark.epoch.value());
+  // The checksum of a batch does not cover its epoch.
+  if (now->log == nullptr || now->log->facts().failed ||
+      now->log->facts().last_epoch > now->leadership.epoch) {
+    report.set_condition(lost ? LogReport::CONDITION_MISSING
+                              : LogReport::CONDITION_UNUSABLE);
+    return report;
+  }
+  report.set_condition(damaged_ ? LogReport::CONDITION_DAMAGED
+                                : LogReport::CONDITION_INTACT);
+  DescribeLog(*now->log, &report);
+  return report;
+}
+
+bool Partition::IsCutOff(const Published& now) const {
+  const Leadership& leadership = now.leadership;
+  return deps_.contacts != nullptr && leadership.members.isr.size() > 1 &&
+         !SEEDED_BUG(kAcknowledgesWhenCutOff) &&
+         !deps_.contacts->HeardAnySince(
+             leadership.members.isr,
+             deps_.loop->clock().Monotonic() -
+                 absl::Milliseconds(now.settings.broker_session_timeout_ms));
+}
+
 void Partition::ReportUnusable(const absl::Status& why, bool damaged) const {
+  if (damaged) damaged_ = true;
   if (deps_.on_unusable != nullptr) deps_.on_unusable({key_, why, damaged});
 }
 
@@ -147,7 +219,7 @@ absl::StatusOr<log::ReadOutcome> Partition::Read(
     absl::FunctionRef<char*(size_t)> allocate, ReadFrom source) const {
   const std::shared_ptr<const Published> now = Snapshot();
   RETURN_IF_ERROR(CheckServed(*now, std::nullopt, source));
-  const Offset end(high_watermark_.load(std::memory_order_acquire));
+  const Offset end = high_watermark();
   // A reader may be above the high watermark if it was sent the log end, but
   // not above the log end. The log checks both limits.
   if (from >= end) {
@@ -212,13 +284,16 @@ void Partition::Open(absl::StatusOr<std::unique_ptr<log::PartitionLog>> log,
     return;
   }
   next.closed = log.status();
-  if (log.ok()) next.log = *std::move(log);
+  next.opened = true;
+  if (log.ok()) {
+    next.log = *std::move(log);
+    next.proven = IsProvenBy(next.leadership);
+    SetVisible(
+        CommittedIn(*next.log, {high_watermark, deps_.earlier_mark.epoch}),
+        /*end_known=*/!next.leadership.leading);
+  }
   Replace(std::move(next));
   if (!now_->closed.ok()) return;
-  const log::PartitionLog::Facts facts = now_->log->facts();
-  high_watermark_.store(
-      std::clamp(high_watermark, facts.log_start, facts.log_end).value(),
-      std::memory_order_release);
   syncer_.Attach(now_->log, now_->settings);
   ApplyLeadership();
 }
@@ -231,7 +306,12 @@ bool Partition::BeginReopening() {
 
 void Partition::Lead(const Leadership& leadership) {
   Published next = *now_;
+  // Before readers see that this broker leads.
+  if (leadership.leading && leadership.epoch != next.leadership.epoch) {
+    SetVisible(high_watermark(), /*end_known=*/false);
+  }
   next.leadership = leadership;
+  next.proven |= next.log != nullptr && IsProvenBy(leadership);
   Replace(std::move(next));
   if (now_->closed.ok()) ApplyLeadership();
 }
@@ -242,6 +322,21 @@ void Partition::ApplyLeadership() {
     follower_.Stop();
     // A truncation that began as a follower ends first.
     if (syncer_.lent()) return;
+    if (!leader_.leading()) {
+      // After a loss, the log may end below the trim, and must begin again.
+      const Offset trimmed = leadership.causes.trimmed;
+      if (syncer_.IsBusy() && trimmed > now_->log->facts().log_end) return;
+      ApplyTrim(trimmed);
+      const LeaderEpoch last = now_->log->facts().last_epoch;
+      if (last > leadership.epoch) {
+        ReportUnusable(
+            MakeError(ErrorCode::kCorruptLog,
+                      absl::StrCat("its last batch has the leader epoch ",
+                                   last.value(), ", and the metadata only ",
+                                   leadership.epoch.value())),
+            /*damaged=*/true);
+      }
+    }
     LeaderRole::Term term{.epoch = leadership.epoch,
                           .members = leadership.members,
                           .replicas = leadership.replicas};
@@ -249,7 +344,7 @@ void Partition::ApplyLeadership() {
       term.members = {.isr = {deps_.self}, .needed = 0};
     }
     leader_.Lead(now_->log, term, high_watermark(), now_->settings);
-    return;
+    return FollowLogStart();
   }
   const bool begins = leader_.leading() || !follower_.following();
   if (begins) {
@@ -264,9 +359,42 @@ void Partition::ApplyLeadership() {
                       .endpoint = leadership.copy_from},
                      high_watermark());
     if (begins) readers_.Advance(high_watermark());
+    follower_.FollowLogStart();
   } else {
     follower_.Stop();
   }
+}
+
+bool Partition::ApplyTrim(Offset limit) {
+  const Offset start = std::min(now_->leadership.causes.trimmed, limit);
+  if (start <= now_->log->facts().log_start) return false;
+  const absl::Status trimmed = now_->log->AdvanceStart(start);
+  LOG_IF(WARNING, !trimmed.ok()) << "Partition " << key_ << " (" << topic_
+                                 << ") could not be trimmed to offset " << start
+                                 << ", it will be tried again: " << trimmed;
+  return trimmed.ok();
+}
+
+void Partition::FollowLogStart() {
+  if (!now_->closed.ok()) return;
+  if (!leader_.leading()) return follower_.FollowLogStart();
+  if (ApplyTrim(high_watermark())) leader_.OnLogStartAdvanced();
+}
+
+Offset Partition::ExpiredEnd(Offset wanted) const {
+  std::optional<int64_t> now_ms;
+  if (deps_.clock == nullptr || deps_.clock->MayDeleteByAge()) {
+    now_ms = deps_.loop->clock().WallMs();
+  }
+  const absl::StatusOr<Offset> end =
+      now_->log->ExpiredEnd(KeptBy(now_->settings, now_ms), wanted);
+  if (end.ok()) return *end;
+  LOG(WARNING) << "The age of the records of partition " << key_
+               << " cannot be checked: " << end.status();
+  if (CodeOf(end.status()) == ErrorCode::kCorruptRecord) {
+    ReportUnusable(end.status(), /*damaged=*/true);
+  }
+  return now_->log->facts().log_start;
 }
 
 void Partition::Configure(const PartitionSettings& settings) {
@@ -313,6 +441,15 @@ absl::Status Partition::CheckProduce(const ProducedBatch& batch) const {
             ", min.insync.replicas is ", needed),
         "wait for replicas to catch up, or lower min.insync.replicas");
   }
+  if (!all && IsCutOff(*now_)) {
+    return MakeError(
+        ErrorCode::kLeaderNotAvailable,
+        absl::StrCat("this broker reaches neither a controller nor an in-sync "
+                     "replica of partition ",
+                     key_.partition.value(), " of ", topic_,
+                     ", so another broker may lead it by now"),
+        "ask another broker for the leader");
+  }
   return absl::OkStatus();
 }
 
@@ -321,9 +458,7 @@ void Partition::Produce(ProducedBatch batch) {
   // If the disk is full, a replica with free space takes over.
   if (checked.ok() && deps_.disk != nullptr) {
     const absl::Status space = deps_.disk->Check();
-    // If there is none, groups use the reserve, so that consumers go on.
-    if (!space.ok() && !leader_.YieldToAny() && topic_ != kOffsetsTopic)
-      checked = space;
+    if (!space.ok() && !leader_.YieldToAny()) checked = space;
   }
   if (checked.ok()) {
     leader_.Produce(std::move(batch));
@@ -332,16 +467,15 @@ void Partition::Produce(ProducedBatch batch) {
   }
 }
 
-void Partition::Publish(Offset high_watermark) {
-  high_watermark_.store(high_watermark.value(), std::memory_order_release);
-  end_known_.store(leader_.state().IsEndKnown(), std::memory_order_release);
+void Partition::Publish(Offset high_watermark, bool end_known) {
+  SetVisible(high_watermark, end_known);
   // Before acknowledgements are written, so that readers start at the same
   // time.
   readers_.Advance(high_watermark);
 }
 
 void Partition::PublishFollowed(Offset high_watermark) {
-  high_watermark_.store(high_watermark.value(), std::memory_order_release);
+  SetVisible(high_watermark, /*end_known=*/true);
   // Readers of any replica.
   readers_.Advance(high_watermark);
 }
@@ -363,7 +497,7 @@ void Partition::OnSynced(const absl::Status& result) {
 
 absl::Status Partition::RunOnLog(LogWork work) {
   RETURN_IF_ERROR(CheckServed(*now_, std::nullopt));
-  return work(now_->settings, Offset(high_watermark_.load()), now_->log.get());
+  return work(now_->settings, high_watermark(), now_->log.get());
 }
 
 absl::Status Partition::RunOnReplica(LogWork work) {

@@ -33,11 +33,14 @@
 #include "absl/status/statusor.h"
 #include "absl/synchronization/mutex.h"
 #include "broker/replica/leader_state.h"
+#include "broker/replica/removal_rules.h"
+#include "broker/replication/clock_watch.h"
 #include "broker/replication/disk_guard.h"
 #include "broker/replication/follower_role.h"
 #include "broker/replication/high_watermark_waiters.h"
 #include "broker/replication/leader_role.h"
 #include "broker/replication/log_syncer.h"
+#include "broker/replication/node_contacts.h"
 #include "broker/replication/partition_settings.h"
 #include "broker/replication/produced_batch.h"
 #include "broker/replication/replica_network.h"
@@ -62,7 +65,7 @@ struct Leadership {
   int32_t needed = 1;
   // For clients that call the wrong broker.
   LeaderHint leader;
-  // If there is no leader: the last in-sync replicas, which must return.
+  // If there is no leader: the last in-sync replicas that are down.
   std::vector<BrokerId> awaited;
 
   // The fields below are set if brokers copy records to each other.
@@ -71,6 +74,9 @@ struct Leadership {
   replica::Members members;
   // "host:port" of the leader's peer listener. Empty if there is no leader.
   std::string copy_from;
+  // This broker is among the in-sync replicas.
+  bool in_sync_here = false;
+  replica::RecordedCauses causes;
 };
 
 // Returns NOT_LEADER with the leader or, if there is none, LEADER_NOT_AVAILABLE
@@ -88,6 +94,10 @@ struct UnusableLog {
   // Records are damaged or missing, so the log must be copied again. Otherwise
   // the disk refuses writes.
   bool damaged = false;
+  // The log is intact, but the leader's log does not continue it.
+  bool outdated = false;
+  // The log is damaged and cannot be opened, or is missing.
+  bool lost = false;
 };
 
 // Work that runs as the log's writer and may move the log start. It gets the
@@ -113,6 +123,16 @@ class Partition : public std::enable_shared_from_this<Partition>,
     PartitionReporter* reporter = nullptr;
     // Called on any thread, perhaps repeatedly. May be null.
     std::function<void(const UnusableLog&)> on_unusable;
+    // Copies batches to set-aside, on a worker. Needed if `network` is set.
+    std::function<absl::Status(const log::PartitionLog&, Offset from,
+                               const std::string& cause)>
+        keep_batches = nullptr;
+    // May be null. Records may then always be deleted by age.
+    ClockWatch* clock = nullptr;
+    // May be null. The broker then never counts as cut off.
+    const NodeContacts* contacts = nullptr;
+    // What an earlier log of this replica knew to be committed.
+    replica::CommitMark earlier_mark = {};
   };
   struct Positions {
     Offset log_start;
@@ -152,8 +172,20 @@ class Partition : public std::enable_shared_from_this<Partition>,
   bool IsInSync(BrokerId broker) const;
   // The high watermark, whoever leads.
   Offset high_watermark() const {
-    return Offset(high_watermark_.load(std::memory_order_acquire));
+    return Offset(visible_.load(std::memory_order_acquire) >> 1);
   }
+  // The highest high watermark that this replica has known, also in earlier
+  // runs. The log may lack these records.
+  replica::CommitMark CommittedMark() const;
+  // See LeaderState::confirmed_start.
+  Offset confirmed_start() const { return Offset(confirmed_start_.load()); }
+  // Describes the log for an election, or returns nullopt while it is being
+  // opened or closed. `at_start` is how the broker has stopped before.
+  std::optional<internal::v1::LogReport> Report(
+      internal::v1::LogReport::History at_start) const;
+  // Whether this broker leads with in-sync followers, and has heard neither
+  // from them nor from a controller for a session timeout.
+  bool IsCutOff() const { return IsCutOff(*Snapshot()); }
   // Returns the open log, on leaders and followers, or the reason why it is not
   // open.
   absl::StatusOr<std::shared_ptr<const log::PartitionLog>> Log() const;
@@ -175,6 +207,9 @@ class Partition : public std::enable_shared_from_this<Partition>,
   void Lead(const Leadership& leadership);
   void Configure(const PartitionSettings& settings);
   void Produce(ProducedBatch batch);
+  // Deletes the records below the recorded trim, and those that the leader has
+  // deleted and that have expired here too. Call it periodically.
+  void FollowLogStart();
   // Calls `done` once on the loop, perhaps before it returns. OK means that no
   // other broker had begun to lead when this function was called, unless by an
   // unclean election: all replicas that may lead next have answered since.
@@ -208,6 +243,10 @@ class Partition : public std::enable_shared_from_this<Partition>,
     absl::Status closed;
     // Close was called, so `closed` remains.
     bool ended = false;
+    // Open has been called.
+    bool opened = false;
+    // The replica has been in sync with this log.
+    bool proven = false;
     Leadership leadership;
     PartitionSettings settings;
   };
@@ -224,9 +263,35 @@ class Partition : public std::enable_shared_from_this<Partition>,
                            std::optional<LeaderEpoch> epoch,
                            ReadFrom from = ReadFrom::kLeader) const;
 
+  bool IsCutOff(const Published& now) const;
+  // Applies the recorded trim to the log of the leader, up to `limit`. Returns
+  // whether the log start has moved.
+  bool ApplyTrim(Offset limit);
+  void SetVisible(Offset high_watermark, bool end_known) {
+    visible_.store(high_watermark.value() << 1 | (end_known ? 1 : 0),
+                   std::memory_order_release);
+  }
+
   // The owner of both roles and of the syncer.
   std::shared_ptr<void> Share() override { return shared_from_this(); }
-  void Publish(Offset high_watermark) override;
+  void Publish(Offset high_watermark, bool end_known) override;
+  void PublishConfirmedStart(Offset start) override {
+    confirmed_start_ = start.value();
+  }
+  const replica::RecordedCauses& causes() const override {
+    return now_->leadership.causes;
+  }
+  Offset ExpiredEnd(Offset wanted) const override;
+  absl::Status KeepBatches(const log::PartitionLog& log, Offset from,
+                           const std::string& cause) const override {
+    return deps_.keep_batches(log, from, cause);
+  }
+  void ReplaceLog(const absl::Status& why) override {
+    deps_.on_unusable({.key = key_, .why = why, .outdated = true});
+  }
+  bool IsCompacted() const override {
+    return now_->settings.log.compaction.enabled;
+  }
   void OnLogFailed(const absl::Status& why) override {
     ReportUnusable(why, /*damaged=*/false);
   }
@@ -242,8 +307,12 @@ class Partition : public std::enable_shared_from_this<Partition>,
 
   mutable absl::Mutex mutex_;
   std::shared_ptr<const Published> published_ ABSL_GUARDED_BY(mutex_);
-  std::atomic<int64_t> high_watermark_{0};
-  std::atomic<bool> end_known_{true};
+  // Twice the high watermark, plus 1 if the end is known. Readers need both as
+  // one value.
+  std::atomic<int64_t> visible_{1};
+  std::atomic<int64_t> confirmed_start_{0};
+  // A reader has found damaged batches.
+  mutable std::atomic<bool> damaged_{false};
   HighWatermarkWaiters readers_;
 
   // Accessed on the loop only. `now_` is the same object as `published_`, which

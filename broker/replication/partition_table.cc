@@ -14,12 +14,16 @@
 #include "metadata/image/image_diff.h"
 #include "proto/types/error.h"
 #include "proto/types/host_port.h"
+#include "proto/types/limits.h"
 #include "proto/types/seeded_bug.h"
+#include "proto/types/status_macros.h"
+#include "proto/types/text.h"
 
 namespace barnabas::broker {
 namespace {
 
 constexpr absl::Duration kRetentionInterval = absl::Seconds(5);
+constexpr absl::Duration kSaveDelay = absl::Milliseconds(500);
 
 bool HasReplica(const image::PartitionState& state, BrokerId broker) {
   return std::find(state.replicas.begin(), state.replicas.end(), broker) !=
@@ -158,7 +162,20 @@ absl::Status LogMissing(const Partition& partition,
                    " of ", partition.topic(), " is missing: ", directory.path(),
                    "/", partition.key().ToString(),
                    " existed when the broker ran before"),
-      "restore this folder, or delete the topic if its records are not needed");
+      absl::StrCat("restore this folder, or give up its records: barnabas "
+                   "partition elect ",
+                   partition.topic(), ":", partition.key().partition.value(),
+                   " --unclean"));
+}
+
+internal::v1::LogReport::History HistoryOf(const PartitionTable::Deps& deps,
+                                           const HighWatermarkFile* file) {
+  using internal::v1::LogReport;
+  if (deps.directory->clean_stop_epoch().has_value())
+    return LogReport::HISTORY_CLEAN_STOP;
+  const bool same_boot = file != nullptr && !deps.boot_id.empty() &&
+                         file->boot_id() == deps.boot_id;
+  return same_boot ? LogReport::HISTORY_CRASH : LogReport::HISTORY_POWER_CUT;
 }
 
 absl::Status TopicDeleted(const Partition& partition) {
@@ -204,13 +221,16 @@ PartitionTable::PartitionTable(Deps deps)
                            ? nullptr
                            : std::make_unique<HighWatermarkFile>(
                                  deps_.files, deps_.directory->path())),
+      history_(HistoryOf(deps_, high_watermarks_.get())),
       repair_({.self = deps_.self,
                .control = deps_.control,
                .reporter = deps_.reporter,
                .metrics = deps_.metrics,
-               .copy_again = [this](const TopicPartition& key) {
-                 CopyAgain(key);
-               }}) {}
+               .copy_again = [this](const UnusableLog& log) {
+                 return CopyAgain(log);
+               }}) {
+  if (high_watermarks_ != nullptr) earlier_marks_ = high_watermarks_->marks();
+}
 
 image::ClusterImage PartitionTable::image() const {
   absl::ReaderMutexLock lock(&mutex_);
@@ -223,6 +243,45 @@ std::vector<OfflinePartition> PartitionTable::Offline() const {
   offline.reserve(offline_.size());
   for (const auto& [key, why] : offline_) offline.push_back({key, why});
   return offline;
+}
+
+std::vector<internal::v1::LogReport> PartitionTable::LogReports() const {
+  std::set<TopicPartition> keys;
+  {
+    absl::ReaderMutexLock lock(&mutex_);
+    if (!image::ComparesLogs(image_)) return {};
+    keys = leaderless_;
+    for (const auto& [key, why] : offline_) keys.insert(key);
+  }
+  std::vector<internal::v1::LogReport> reports;
+  for (const TopicPartition& key : keys) {
+    const std::shared_ptr<Partition> partition = Find(key);
+    if (partition == nullptr) continue;
+    std::optional<internal::v1::LogReport> report = partition->Report(history_);
+    if (report.has_value()) reports.push_back(*std::move(report));
+  }
+  return reports;
+}
+
+PartitionSettings PartitionTable::SettingsFor(
+    const image::ClusterImage& image, const image::TopicState& topic) const {
+  PartitionSettings settings = deps_.settings(image, topic);
+  if (deps_.clock == nullptr || !deps_.clock->Differs()) return settings;
+  constexpr int64_t kNever = std::numeric_limits<int64_t>::max();
+  settings.log.timestamp_before_max_ms = kNever;
+  settings.log.timestamp_after_max_ms = kNever;
+  settings.log.producer_expiration_ms = kNever;
+  return settings;
+}
+
+void PartitionTable::OnClockChanged() {
+  deps_.control->PostAlways([this] {
+    clock_changed_ = true;
+    // Otherwise no image has arrived yet, or the end of the round continues.
+    if (applying_ || !unknown_logs_moved_) return;
+    next_ = image();
+    StartRound();
+  });
 }
 
 void PartitionTable::SetOffline(const TopicPartition& key,
@@ -278,17 +337,28 @@ void PartitionTable::StartRound() {
   next_.reset();
   const auto added = std::make_shared<bool>(false);
   auto round = std::make_shared<Round>(deps_.control, [this, target, added] {
-    // The loss of a log is noticed only if the file names it.
-    if (*added && image::Replicates(target) && !saving_.exchange(true)) {
-      SaveHighWatermarks([this] { saving_ = false; });
-    }
     RoundEnded(target);
+    // The loss of a log is noticed only if the file names it.
+    if (*added) SaveUnlessSaving();
   });
   if (!unknown_logs_moved_) MoveUnknownLogsAside(target);
   unknown_logs_moved_ = true;
   TopicSettings known;
-  for (const TopicPartition& key :
-       AffectedPartitions(image(), target, deps_.self)) {
+  std::set<TopicPartition> affected =
+      AffectedPartitions(image(), target, deps_.self);
+  if (std::exchange(clock_changed_, false)) {
+    for (const TopicPartition& key : target.PartitionsOn(deps_.self))
+      affected.insert(key);
+  }
+  // The first records of a new epoch show later that a copy of a log from
+  // before is outdated. They are usually committed within this time.
+  if (!affected.empty() && !std::exchange(save_armed_, true)) {
+    deps_.control->After(kSaveDelay, [this] {
+      save_armed_ = false;
+      SaveUnlessSaving();
+    });
+  }
+  for (const TopicPartition& key : affected) {
     // It is updated when its old log is gone.
     if (copying_again_.contains(key)) continue;
     const bool had = Find(key) != nullptr;
@@ -303,6 +373,15 @@ void PartitionTable::Update(const image::ClusterImage& image,
                             TopicSettings* known) {
   const image::PartitionState* state = image.FindPartition(key);
   const std::shared_ptr<Partition> partition = Find(key);
+  {
+    absl::MutexLock lock(&mutex_);
+    if (state != nullptr && !state->HasLeader() &&
+        HasReplica(*state, deps_.self)) {
+      leaderless_.insert(key);
+    } else {
+      leaderless_.erase(key);
+    }
+  }
   switch (DecideOn(state, partition != nullptr, deps_.self,
                    image::Replicates(image))) {
     case PartitionDecision::kIgnore:
@@ -310,7 +389,7 @@ void PartitionTable::Update(const image::ClusterImage& image,
     case PartitionDecision::kAdopt: {
       const image::TopicState& topic = *image.FindTopic(key.topic);
       if (known->topic != key.topic) {
-        *known = {key.topic, deps_.settings(image, topic)};
+        *known = {key.topic, SettingsFor(image, topic)};
       }
       Adopt(key, topic.name,
             LeadershipOf(image, *state, known->settings.min_insync_replicas),
@@ -324,7 +403,7 @@ void PartitionTable::Update(const image::ClusterImage& image,
       missing_.erase(key);
       Remove(NotLedHere(LeadershipOf(image, *state), key.partition,
                         partition->topic()),
-             partition, round);
+             partition, round, state->loss.epoch);
       break;
   }
 }
@@ -346,13 +425,18 @@ void PartitionTable::RoundEnded(const image::ClusterImage& image) {
   }
   repair_.OnImage(image);
   for (env::Task& done : ready) done();
+  if (clock_changed_ && !next_.has_value()) next_ = image;
   if (next_.has_value() && !applying_) StartRound();
 }
 
 void PartitionTable::Remove(const absl::Status& reason,
                             std::shared_ptr<Partition> partition,
-                            std::shared_ptr<Round> round) {
+                            std::shared_ptr<Round> round,
+                            LeaderEpoch loss_epoch) {
   const TopicPartition key = partition->key();
+  const auto log = partition->Log();
+  const bool keep = log.ok() && (*log)->facts().last_epoch != kNoLeaderEpoch &&
+                    (*log)->facts().last_epoch < loss_epoch;
   {
     absl::MutexLock lock(&mutex_);
     partitions_.erase(key);
@@ -360,8 +444,15 @@ void PartitionTable::Remove(const absl::Status& reason,
   }
   LOG(INFO) << "Partition " << key << " (" << partition->topic()
             << ") is removed from this broker: " << reason.message();
-  env::Task remove = [this, key, round] {
-    const absl::Status deleted = deps_.directory->Delete(key);
+  env::Task remove = [this, key, round, keep] {
+    const absl::Status deleted =
+        keep ? deps_.directory
+                   ->Retire(key,
+                            "the replica was moved away after an "
+                            "election that may have lost records")
+                   .status()
+             : deps_.directory->Delete(key);
+    if (keep) set_aside_limit_ = -1;
     LOG_IF(ERROR, !deleted.ok()) << "The directory of removed partition " << key
                                  << " could not be removed: " << deleted;
   };
@@ -378,20 +469,38 @@ void PartitionTable::Adopt(const TopicPartition& key, const std::string& topic,
                            std::shared_ptr<Round> round) {
   std::shared_ptr<Partition> partition = Find(key);
   const bool fresh = partition == nullptr;
+  replica::CommitMark mark;
   if (fresh) {
+    if (const auto earlier = earlier_marks_.extract(key))
+      mark = earlier.mapped();
     auto on_unusable = [this](const UnusableLog& log) {
       deps_.control->PostAlways([this, log] { repair_.Add(log); });
     };
-    partition =
-        std::make_shared<Partition>(Partition::Deps{.self = deps_.self,
-                                                    .loop = deps_.loop_of(key),
-                                                    .workers = deps_.workers,
-                                                    .metrics = deps_.metrics,
-                                                    .disk = deps_.disk,
-                                                    .network = deps_.network,
-                                                    .reporter = deps_.reporter,
-                                                    .on_unusable = on_unusable},
-                                    key, topic, settings);
+    auto keep_batches = [this, key](const log::PartitionLog& log, Offset from,
+                                    const std::string& cause) -> absl::Status {
+      ASSIGN_OR_RETURN(const std::string path,
+                       deps_.directory->KeepBatches(key, log, from, cause));
+      set_aside_limit_ = -1;
+      LOG(ERROR) << "Partition " << key
+                 << ": records that may have been committed "
+                 << "are moved to " << path << ": " << cause;
+      return absl::OkStatus();
+    };
+    partition = std::make_shared<Partition>(
+        Partition::Deps{.self = deps_.self,
+                        .loop = deps_.loop_of(key),
+                        .workers = deps_.workers,
+                        .metrics = deps_.metrics,
+                        // Groups may use the reserve, so that consumers go on.
+                        .disk = topic == kOffsetsTopic ? nullptr : deps_.disk,
+                        .network = deps_.network,
+                        .reporter = deps_.reporter,
+                        .on_unusable = on_unusable,
+                        .keep_batches = keep_batches,
+                        .clock = deps_.clock,
+                        .contacts = &contacts_,
+                        .earlier_mark = mark},
+        key, topic, settings);
     absl::MutexLock lock(&mutex_);
     partitions_.emplace(key, partition);
   }
@@ -402,7 +511,7 @@ void PartitionTable::Adopt(const TopicPartition& key, const std::string& topic,
         partition->Lead(leadership);
       });
   if (!fresh) return;
-  const Offset high_watermark = FirstHighWatermark(key, leadership);
+  const Offset high_watermark = FirstHighWatermark(mark, leadership);
   if (leadership.replicated && missing_.contains(key) &&
       !SEEDED_BUG(kOpensMissingLogEmpty)) {
     const absl::Status why = LogMissing(*partition, *deps_.directory);
@@ -414,26 +523,35 @@ void PartitionTable::Adopt(const TopicPartition& key, const std::string& topic,
   OpenLog(partition, high_watermark, round, /*failures=*/0);
 }
 
-Offset PartitionTable::FirstHighWatermark(const TopicPartition& key,
+Offset PartitionTable::FirstHighWatermark(const replica::CommitMark& mark,
                                           const Leadership& leadership) const {
   if (high_watermarks_ == nullptr) return Offset(0);
-  if (high_watermarks_->exists()) {
-    return high_watermarks_->Find(key).value_or(Offset(0));
-  }
+  if (high_watermarks_->exists() || mark.end > Offset(0)) return mark.end;
   // Where brokers did not copy records, everything was committed.
   const bool alone = leadership.leading && leadership.in_sync == 1;
   return Offset(alone ? std::numeric_limits<int64_t>::max() : 0);
 }
 
-void PartitionTable::CopyAgain(const TopicPartition& key) {
+bool PartitionTable::CopyAgain(const UnusableLog& log) {
+  const TopicPartition key = log.key;
   const std::shared_ptr<Partition> partition = Find(key);
-  if (partition == nullptr || !copying_again_.insert(key).second) return;
-  deps_.metrics->replaced_logs()->Increment();
-  LogSyncer::Done emptied = [this, key](const absl::Status&) {
-    const absl::StatusOr<std::string> path = deps_.directory->SetAside(key);
+  if (partition == nullptr || copying_again_.contains(key)) return true;
+  {
+    // The present round may have removed the leader, and the controller may
+    // elect this log.
+    absl::ReaderMutexLock lock(&mutex_);
+    if (leaderless_.contains(key)) return false;
+  }
+  copying_again_.insert(key);
+  earlier_marks_[key] = partition->CommittedMark();
+  if (!log.outdated) deps_.metrics->replaced_logs()->Increment();
+  LogSyncer::Done emptied = [this, key, why = log.why](const absl::Status&) {
+    const absl::StatusOr<std::string> path =
+        deps_.directory->Retire(key, AsStd(why.message()));
+    set_aside_limit_ = -1;
     LOG_IF(WARNING, path.ok())
         << "Partition " << key << " is copied again from its leader; the old "
-        << "log was set aside as " << *path;
+        << "log was set aside as " << *path << ": " << why.message();
     if (!path.ok() && CodeOf(path.status()) != ErrorCode::kUnknownPartition) {
       // The partition stays offline until the broker starts again.
       SetOffline(key, path.status());
@@ -457,6 +575,7 @@ void PartitionTable::CopyAgain(const TopicPartition& key) {
                   "refresh metadata and go to the leader"),
         std::move(emptied));
   });
+  return true;
 }
 
 void PartitionTable::OpenEmptied(const TopicPartition& key) {
@@ -520,8 +639,10 @@ void PartitionTable::OpenFailed(const std::shared_ptr<Partition>& partition,
       << why;
   if (CodeOf(why) == ErrorCode::kCorruptLog) {
     deps_.control->PostAlways(
-        [this, log = UnusableLog{partition->key(), why,
-                                 /*damaged=*/true}] { repair_.Add(log); });
+        [this, log = UnusableLog{.key = partition->key(),
+                                 .why = why,
+                                 .damaged = true,
+                                 .lost = true}] { repair_.Add(log); });
   }
   if (!again) return;
   absl::Duration delay = kReopenDelayMin;
@@ -570,7 +691,12 @@ Leadership PartitionTable::LeadershipOf(const image::ClusterImage& image,
   leadership.epoch = state.leader_epoch;
   leadership.in_sync = static_cast<int32_t>(state.isr.size());
   leadership.replicas = static_cast<int32_t>(state.replicas.size());
-  if (!state.HasLeader()) leadership.awaited = state.isr;
+  for (const BrokerId id : state.isr) {
+    const image::BrokerState* broker = image.FindBroker(id);
+    if (!state.HasLeader() && (broker == nullptr || !broker->IsEligible())) {
+      leadership.awaited.push_back(id);
+    }
+  }
   leadership.leader.broker = state.leader;
   leadership.leader.epoch = state.leader_epoch;
   leadership.leader.metadata_version = image.version();
@@ -580,7 +706,15 @@ Leadership PartitionTable::LeadershipOf(const image::ClusterImage& image,
   }
   if (!image::Replicates(image)) return leadership;
   leadership.replicated = true;
+  leadership.in_sync_here = HoldsRecords(state, deps_.self);
+  leadership.causes = {.available = image::ComparesLogs(image),
+                       .trimmed = state.log_start,
+                       .loss_epoch = state.loss.epoch,
+                       .compared_epoch = state.compared_epoch,
+                       .below_minimum = leadership.in_sync < leadership.needed};
   if (leadership.leading) {
+    if (leadership.causes.available)
+      leadership.members.trimmed = state.log_start;
     leadership.members.isr = state.isr;
     leadership.members.partition_epoch = state.partition_epoch;
     leadership.members.needed = leadership.needed;
@@ -600,6 +734,7 @@ void PartitionTable::Retain(Partition* partition,
                             std::optional<int64_t> now_ms) {
   const bool leads = partition->Serve(std::nullopt).ok();
   if (!leads && !partition->follows()) return;
+  partition->FollowLogStart();
   env::Task remove;
   const absl::Status result = partition->RunOnReplica(
       [&](const PartitionSettings& settings, Offset high_watermark,
@@ -643,22 +778,60 @@ void PartitionTable::StartRetention() {
       partition->loop()->PostAlways(
           [this, partition, now_ms] { Retain(partition.get(), now_ms); });
     }
-    if (image::Replicates(image()) && !saving_.exchange(true)) {
-      SaveHighWatermarks([this] { saving_ = false; });
-    }
+    SaveUnlessSaving();
+    LimitSetAside();
     StartRetention();
   });
 }
 
+void PartitionTable::LimitSetAside() {
+  // The setting is not known before the first image.
+  const image::ClusterImage now = image();
+  if (now.version() < LogIndex(0)) return;
+  const int64_t setting =
+      config::BrokerConfigOf(now, deps_.self).set_aside_max_bytes();
+  if (set_aside_limit_.exchange(setting) == setting) return;
+  const bool taken = deps_.workers->Run([this, setting] {
+    const absl::StatusOr<env::FileSystem::Space> space =
+        deps_.directory->Space();
+    // A small disk needs its space for the logs that replace these.
+    const absl::Status limited = space.ok()
+                                     ? deps_.directory->LimitSetAside(std::min(
+                                           setting, space->total_bytes / 10))
+                                     : space.status();
+    LOG_IF(WARNING, !limited.ok())
+        << "The folder set-aside could not be limited: " << limited;
+  });
+  if (!taken) set_aside_limit_ = -1;
+}
+
+void PartitionTable::SaveUnlessSaving() {
+  if (closing_ || !image::Replicates(image()) || saving_.exchange(true)) return;
+  SaveHighWatermarks([this] { saving_ = false; });
+}
+
 void PartitionTable::SaveHighWatermarks(env::Task done) {
   if (high_watermarks_ == nullptr) return done();
+  // Earlier programs cannot read epochs and the boot id.
+  const bool extended = image::ComparesLogs(image());
   HighWatermarkFile::Marks marks;
   for (const std::shared_ptr<Partition>& partition : All()) {
-    marks.emplace(partition->key(), partition->high_watermark());
+    marks.emplace(partition->key(),
+                  extended ? partition->CommittedMark()
+                           : replica::CommitMark{partition->high_watermark()});
+  }
+  std::string boot_id;
+  if (extended) {
+    absl::ReaderMutexLock lock(&mutex_);
+    // A power cut counts until the elections after it have taken place.
+    const bool pending =
+        history_ == internal::v1::LogReport::HISTORY_POWER_CUT &&
+        !leaderless_.empty();
+    if (!pending) boot_id = deps_.boot_id;
   }
   auto shared = std::make_shared<env::Task>(std::move(done));
-  const bool taken = deps_.workers->Run([this, shared, marks] {
-    const absl::Status saved = high_watermarks_->Save(marks);
+  const bool taken = deps_.workers->Run([this, shared, marks, boot_id] {
+    const absl::Status saved = high_watermarks_->Save(marks, boot_id);
     LOG_IF(WARNING, !saved.ok())
         << "The high watermarks could not be saved: " << saved;
     (*shared)();
@@ -667,6 +840,8 @@ void PartitionTable::SaveHighWatermarks(env::Task done) {
 }
 
 void PartitionTable::Close(absl::AnyInvocable<void(bool complete)> done) {
+  // The last save must not be overtaken by one with older values.
+  closing_ = true;
   const std::vector<std::shared_ptr<Partition>> partitions = All();
   const auto open = std::make_shared<std::atomic<size_t>>(partitions.size());
   env::Task ended = [open, done = std::move(done)]() mutable {

@@ -124,6 +124,15 @@ class PartitionTable {
   std::vector<std::shared_ptr<Partition>> All() const;
   // In any order.
   std::vector<OfflinePartition> Offline() const;
+  std::vector<ReplicaRepair::Trouble> Troubles() const {
+    return repair_.Troubles();
+  }
+  // The logs that the controller needs for elections: those of partitions
+  // without a leader, and lost ones.
+  std::vector<internal::v1::LogReport> LogReports() const;
+  NodeContacts& contacts() { return contacts_; }
+  // ClockWatch::Differs has changed.
+  void OnClockChanged();
 
   // Returns the leadership of a partition in `state` from the view of this
   // broker. `min_insync_replicas` is the setting of the topic.
@@ -150,9 +159,11 @@ class PartitionTable {
 
   void StartRound();
   void RoundEnded(const image::ClusterImage& image);
-  // Closes the partition with `reason` and deletes its directory.
+  // Closes the partition with `reason` and deletes its directory. A log from
+  // before `loss_epoch` is set aside, because it may have the lost records.
   void Remove(const absl::Status& reason, std::shared_ptr<Partition> partition,
-              std::shared_ptr<Round> round);
+              std::shared_ptr<Round> round,
+              LeaderEpoch loss_epoch = LeaderEpoch(0));
   void Adopt(const TopicPartition& key, const std::string& topic,
              const Leadership& leadership, const PartitionSettings& settings,
              std::shared_ptr<Round> round);
@@ -166,22 +177,31 @@ class PartitionTable {
   void OpenFailed(const std::shared_ptr<Partition>& partition,
                   Offset high_watermark, const absl::Status& why, int failures);
   // The high watermark to begin with.
-  Offset FirstHighWatermark(const TopicPartition& key,
+  Offset FirstHighWatermark(const replica::CommitMark& mark,
                             const Leadership& leadership) const;
+  // The settings of a topic, without limits that depend on a wrong clock.
+  PartitionSettings SettingsFor(const image::ClusterImage& image,
+                                const image::TopicState& topic) const;
+  // Deletes old entries of set-aside on a worker, if there may be too many.
+  void LimitSetAside();
   // Replaces the log by an empty one, which the leader fills.
-  void CopyAgain(const TopicPartition& key);
+  bool CopyAgain(const UnusableLog& log);
   void OpenEmptied(const TopicPartition& key);
   void SetOffline(const TopicPartition& key, const absl::Status& why);
   // Applies retention to the partition. Runs on its loop. `now_ms` is that of
   // ApplyRetention.
   void Retain(Partition* partition, std::optional<int64_t> now_ms);
   void MoveUnknownLogsAside(const image::ClusterImage& image);
+  void SaveUnlessSaving();
   // Saves the high watermarks on a worker, then calls `done` on any thread.
   void SaveHighWatermarks(env::Task done);
 
   const Deps deps_;
   // Null if there are no files.
   const std::unique_ptr<HighWatermarkFile> high_watermarks_;
+  // How the broker has stopped before this run.
+  const internal::v1::LogReport::History history_;
+  NodeContacts contacts_;
 
   mutable absl::Mutex mutex_;
   absl::flat_hash_map<TopicPartition, std::shared_ptr<Partition>> partitions_
@@ -189,10 +209,13 @@ class PartitionTable {
   absl::flat_hash_map<TopicPartition, absl::Status> offline_
       ABSL_GUARDED_BY(mutex_);
   image::ClusterImage image_ ABSL_GUARDED_BY(mutex_);
+  std::set<TopicPartition> leaderless_ ABSL_GUARDED_BY(mutex_);
 
   // Accessed on the control loop only.
   bool applying_ = false;
   bool unknown_logs_moved_ = false;
+  // The next round updates the settings of all partitions.
+  bool clock_changed_ = false;
   std::optional<image::ClusterImage> next_;
   ReplicaRepair repair_;
   // Partitions whose logs existed at the last stop and are missing now.
@@ -202,6 +225,13 @@ class PartitionTable {
   std::set<TopicPartition> copying_again_;
   std::vector<TopicPartition> emptied_;
   std::atomic<bool> saving_{false};
+  std::atomic<bool> closing_{false};
+  bool save_armed_ = false;
+  // What was committed before a log is opened: in the last run, or in a log
+  // that is being replaced.
+  HighWatermarkFile::Marks earlier_marks_;
+  // The limit with which set-aside was last checked; -1 if it has grown since.
+  std::atomic<int64_t> set_aside_limit_{-1};
   std::vector<std::pair<LogIndex, env::Task>> waiting_;
 };
 

@@ -24,13 +24,14 @@ bool Contains(const std::vector<BrokerId>& list, BrokerId broker) {
 void ReplicaRepair::Add(const UnusableLog& log) {
   if (deps_.reporter == nullptr) return;
   const auto [found, added] = replicas_.try_emplace(log.key);
-  found->second.damaged |= log.damaged;
-  if (added) {
-    LOG(ERROR) << "The log of partition " << log.key
-               << " cannot be used: " << log.why;
-    if (Continue(log.key, found->second)) replicas_.erase(found);
-  }
-  UpdateGauge();
+  Replica& replica = found->second;
+  const bool worse = log.damaged && !replica.log.damaged;
+  if (!added && !replica.replaced && !worse) return;
+  replica = Replica{{.log = log}, std::nullopt};
+  LOG_IF(ERROR, !log.outdated)
+      << "The log of partition " << log.key << " cannot be used: " << log.why;
+  if (Continue(log.key, replica)) replicas_.erase(found);
+  Publish();
 }
 
 void ReplicaRepair::OnImage(const image::ClusterImage& image) {
@@ -38,15 +39,25 @@ void ReplicaRepair::OnImage(const image::ClusterImage& image) {
   for (auto at = replicas_.begin(); at != replicas_.end();) {
     at = Continue(at->first, at->second) ? replicas_.erase(at) : std::next(at);
   }
-  UpdateGauge();
+  Publish();
 }
 
-void ReplicaRepair::UpdateGauge() const {
+void ReplicaRepair::Publish() {
+  std::vector<Trouble> troubles;
   int damaged = 0;
   for (const auto& [key, replica] : replicas_) {
-    if (replica.damaged && image_.FindPartition(key) != nullptr) ++damaged;
+    if (replica.log.outdated || image_.FindPartition(key) == nullptr) continue;
+    troubles.push_back({replica.log, replica.replaced});
+    if (replica.log.damaged && !replica.replaced) ++damaged;
   }
   deps_.metrics->damaged_logs()->Set(damaged);
+  absl::MutexLock lock(&mutex_);
+  troubles_.swap(troubles);
+}
+
+std::vector<ReplicaRepair::Trouble> ReplicaRepair::Troubles() const {
+  absl::MutexLock lock(&mutex_);
+  return troubles_;
 }
 
 bool ReplicaRepair::Continue(const TopicPartition& key, Replica& replica) {
@@ -54,12 +65,25 @@ bool ReplicaRepair::Continue(const TopicPartition& key, Replica& replica) {
   if (!image::Replicates(image_)) return false;
   const image::PartitionState* const state = image_.FindPartition(key);
   if (state == nullptr || !Contains(state->replicas, deps_.self)) return true;
-  const bool counts = Contains(state->isr, deps_.self) ||
-                      Contains(state->elr, deps_.self) ||
-                      state->leader == deps_.self;
-  if (!counts) {
-    if (replica.damaged) deps_.copy_again(key);
-    return true;
+  const bool in_sync = Contains(state->isr, deps_.self);
+  if (replica.replaced) return in_sync;
+  const UnusableLog& log = replica.log;
+  const bool leads = state->leader == deps_.self;
+  // A follower reports an outdated log again if the next leader agrees.
+  if (log.outdated && (leads || !state->HasLeader())) return true;
+  const bool compares = image::ComparesLogs(image_);
+  if (compares && !state->HasLeader()) return false;
+  const bool accepted =
+      leads && log.lost && state->loss.epoch == state->leader_epoch &&
+      state->loss.cause == internal::v1::RecordLoss::CAUSE_UNCLEAN_ELECTION;
+  if (accepted || (!in_sync && !Contains(state->elr, deps_.self))) {
+    if ((!log.damaged && !log.outdated) || !state->HasLeader()) return false;
+    replica.replaced = deps_.copy_again(log);
+    return replica.replaced && (log.outdated || accepted);
+  }
+  // Its intact records remain readable. Eligible replicas catch up with it.
+  if (compares && leads && state->isr.size() == 1 && log.damaged && !log.lost) {
+    return false;
   }
   if (replica.told != state->partition_epoch) {
     replica.told = state->partition_epoch;

@@ -11,11 +11,14 @@
 //              ^                 |
 //              +--metadata changed, or the controller refused
 //
-// The last in-sync replica keeps its roles. Its partition waits until the log
-// is restored. A log that only refuses writes is not copied again: after the
-// election, it stays as it is until the broker starts with a working disk.
+// A log is replaced only while another broker leads, or after an unclean
+// election has chosen it. The last in-sync replica keeps leading with a log
+// that can be opened, until another one has caught up. A log that only refuses
+// writes is not copied again: after the election, it stays as it is until the
+// broker starts with a working disk.
 //
-// All methods are called on the control loop.
+// Troubles is thread-safe.
+// All other methods are called on the control loop.
 #ifndef BARNABAS_BROKER_REPLICATION_REPLICA_REPAIR_H_
 #define BARNABAS_BROKER_REPLICATION_REPLICA_REPAIR_H_
 
@@ -23,7 +26,10 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <vector>
 
+#include "absl/base/thread_annotations.h"
+#include "absl/synchronization/mutex.h"
 #include "broker/replication/partition.h"
 #include "broker/replication/replica_network.h"
 #include "broker/replication/replication_metrics.h"
@@ -43,8 +49,15 @@ class ReplicaRepair {
     // Null if brokers do not copy records.
     PartitionReporter* reporter = nullptr;
     ReplicationMetrics* metrics = nullptr;
-    // Replaces the log by an empty one, which the leader fills.
-    std::function<void(const TopicPartition&)> copy_again;
+    // Replaces the log by an empty one, which the leader fills. Returns false
+    // if it must be asked again with the next image.
+    std::function<bool(const UnusableLog&)> copy_again;
+  };
+
+  // A log that is unusable, or that was replaced and is not in sync again yet.
+  struct Trouble {
+    UnusableLog log;
+    bool replaced = false;
   };
 
   explicit ReplicaRepair(Deps deps) : deps_(std::move(deps)) {}
@@ -53,9 +66,10 @@ class ReplicaRepair {
   // A newer image was applied.
   void OnImage(const image::ClusterImage& image);
 
+  std::vector<Trouble> Troubles() const;
+
  private:
-  struct Replica {
-    bool damaged = false;
+  struct Replica : Trouble {
     // The epochs with which the controller was told.
     std::optional<PartitionEpoch> told;
   };
@@ -63,12 +77,15 @@ class ReplicaRepair {
   // Takes the next step. Returns whether the replica is done.
   bool Continue(const TopicPartition& key, Replica& replica);
   void Tell(const TopicPartition& key, const image::PartitionState& state);
-  // Publishes the number of damaged logs that are not being copied again yet.
-  void UpdateGauge() const;
+  // Publishes the troubles, and the number of damaged logs that are not being
+  // copied again yet.
+  void Publish();
 
   const Deps deps_;
   image::ClusterImage image_;
   std::map<TopicPartition, Replica> replicas_;
+  mutable absl::Mutex mutex_;
+  std::vector<Trouble> troubles_ ABSL_GUARDED_BY(mutex_);
   // Shared with answers that arrive later.
   const std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
 };

@@ -9,6 +9,17 @@
 
 namespace barnabas::broker {
 
+log::KeptRange KeptBy(const PartitionSettings& settings,
+                      std::optional<int64_t> now_ms) {
+  log::KeptRange kept;
+  if (now_ms.has_value() && settings.retention_ms >= 0 &&
+      *now_ms > settings.retention_ms) {
+    kept.oldest_ms = *now_ms - settings.retention_ms;
+  }
+  if (settings.retention_bytes >= 0) kept.bytes_max = settings.retention_bytes;
+  return kept;
+}
+
 absl::StatusOr<log::RetentionOutcome> ApplyRetention(
     const PartitionSettings& settings, std::optional<int64_t> now_ms,
     Offset high_watermark, log::PartitionLog* log) {
@@ -17,13 +28,7 @@ absl::StatusOr<log::RetentionOutcome> ApplyRetention(
   const absl::Status rolled =
       log->cleaning().RollActive(log::RollWhen::kIfAged).status();
   if (!rolled.ok() && CodeOf(rolled) != ErrorCode::kDiskFull) return rolled;
-  log::KeptRange kept;
-  if (now_ms.has_value() && settings.retention_ms >= 0 &&
-      *now_ms > settings.retention_ms) {
-    kept.oldest_ms = *now_ms - settings.retention_ms;
-  }
-  if (settings.retention_bytes >= 0) kept.bytes_max = settings.retention_bytes;
-  return log->AdvanceStart(kept, high_watermark);
+  return log->AdvanceStart(KeptBy(settings, now_ms), high_watermark);
 }
 
 std::string Explain(const log::RetentionOutcome& outcome,

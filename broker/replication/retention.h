@@ -23,6 +23,9 @@
 namespace barnabas::broker {
 
 // `now_ms` is the wall-clock time. Without it, nothing is deleted by age.
+log::KeptRange KeptBy(const PartitionSettings& settings,
+                      std::optional<int64_t> now_ms);
+
 absl::StatusOr<log::RetentionOutcome> ApplyRetention(
     const PartitionSettings& settings, std::optional<int64_t> now_ms,
     Offset high_watermark, log::PartitionLog* log);

@@ -46,6 +46,7 @@ ActiveController::ActiveController(const Options& options)
 Effects ActiveController::Step(const Event& event, const Instant& now) {
   Effects effects;
   CompensateStall(now);
+  wall_ms_ = now.wall_ms;
   std::visit([&](const auto& happened) { On(happened, now, effects); }, event);
   reported_deadline_ = std::nullopt;
   if (role_ == Role::kLeading) {
@@ -146,7 +147,11 @@ void ActiveController::On(const Request& event, const Instant& now,
     return;
   }
   yields_.Add(latest_, plan->yields);
-  NoteDeposed(before, event.request, now.monotonic);
+  if (const auto* proposals =
+          std::get_if<internal::v1::AlterPartitionsRequest>(&event.request)) {
+    NoteDeposed(before, *proposals, now.monotonic);
+    elections_.NoteRefusals(latest_, *proposals);
+  }
   if (anew) {
     // A plan with several entries takes effect with the last one.
     std::visit(
@@ -219,6 +224,12 @@ void ActiveController::On(const SessionHeartbeat& event, const Instant& now,
   }
   const BrokerId broker = life->broker;
   liveness_.RecordHeartbeat(event.session, event.heartbeat, now.monotonic);
+  elections_.Add(latest_, broker, event.heartbeat);
+  clocks_.Record(options_.id, now.wall_ms, now.monotonic);
+  if (event.heartbeat.has_wall_ms()) {
+    clocks_.Record(NodeId(broker.value()), event.heartbeat.wall_ms(),
+                   now.monotonic);
+  }
   // If too much is uncommitted, the heartbeat only shows that the broker is
   // running. The next one repeats the request.
   if (!CheckReady().ok()) return;
@@ -244,9 +255,17 @@ void ActiveController::On(const SessionHeartbeat& event, const Instant& now,
   if (event.heartbeat.can_yield()) {
     yields_.Send(latest_, broker, planned->response);
   }
+  if (anew) elections_.PassSoon();
+  const absl::StatusOr<LogIndex> elected = AppendRecords(
+      elections_.Plan(MakeContext(now), now.monotonic), now, effects);
+  if (!elected.ok())
+    return EndSession(event.session, elected.status(), effects);
+  *planned->response.mutable_clock() = clocks_.Compare(
+      NodeId(broker.value()),
+      latest_.totals().brokers + static_cast<int32_t>(latest_.voters().size()));
   SessionSend send{event.session, {}};
   *send.message.mutable_reply() = std::move(planned->response);
-  AnswerAt(*offset, std::move(send), effects);
+  AnswerAt(*elected, std::move(send), effects);
   MaintainOffsetsTopic(now, effects);
 }
 
@@ -263,7 +282,11 @@ void ActiveController::On(const SessionClosed& event, const Instant& now,
 }
 
 void ActiveController::On(const VoterClock& event, const Instant& now,
-                          Effects& effects) {}
+                          Effects& effects) {
+  if (role_ == Role::kStandby) return;
+  clocks_.Record(options_.id, now.wall_ms, now.monotonic);
+  clocks_.Record(event.voter, event.wall_ms, now.monotonic);
+}
 
 void ActiveController::On(const Tick& event, const Instant& now,
                           Effects& effects) {}
@@ -292,6 +315,17 @@ absl::Status ActiveController::CheckReady() const {
                        ") wait to be committed"),
           "try again in a moment"),
       kRetryMs);
+}
+
+view::HealthInputs ActiveController::DescribeHealth() const {
+  view::HealthInputs inputs;
+  for (const auto& [id, life] : liveness_.lives()) {
+    inputs.brokers.push_back({id, life.faults, life.unreachable});
+  }
+  inputs.elections = elections_.Obstacles();
+  inputs.clocks = clocks_.Wrong();
+  inputs.now_ms = wall_ms_;
+  return inputs;
 }
 
 absl::Status ActiveController::NotActive() const {
@@ -332,7 +366,15 @@ planner::PlanContext ActiveController::MakeContext(const Instant& now) {
                                   BrokerId leader) {
         return MayDepose(key, follower, leader, now);
       },
-      options_.offsets_partitions};
+      options_.offsets_partitions,
+      [this](BrokerId broker) {
+        const BrokerLiveness* life = liveness_.Find(broker);
+        return life != nullptr && life->faults.disk_stalled_ms() > 0 &&
+               !SEEDED_BUG(kIgnoresStalledDisk);
+      },
+      [this](const TopicPartition& key) {
+        return elections_.LogsOf(latest_, key);
+      }};
 }
 
 absl::StatusOr<LogIndex> ActiveController::AppendRecords(Records records,
@@ -455,16 +497,13 @@ bool ActiveController::MayDepose(const TopicPartition& key, BrokerId follower,
          planner::Contains(life->unreachable, leader);
 }
 
-void ActiveController::NoteDeposed(const image::ClusterImage& before,
-                                   const AdminRequest& request,
-                                   absl::Duration now) {
-  const auto* asked =
-      std::get_if<internal::v1::AlterPartitionsRequest>(&request);
-  if (asked == nullptr) return;
+void ActiveController::NoteDeposed(
+    const image::ClusterImage& before,
+    const internal::v1::AlterPartitionsRequest& request, absl::Duration now) {
   for (auto at = deposed_.begin(); at != deposed_.end();) {
     at = now - at->second < kDeposePeriod ? std::next(at) : deposed_.erase(at);
   }
-  for (const internal::v1::PartitionProposal& proposal : asked->proposals()) {
+  for (const internal::v1::PartitionProposal& proposal : request.proposals()) {
     const std::optional<TopicId> topic = TopicId::Parse(proposal.topic_id());
     if (proposal.isr().empty() || proposal.has_successor() ||
         !topic.has_value()) {
@@ -520,6 +559,8 @@ void ActiveController::StepDown(Effects& effects) {
   }
   liveness_.Clear();
   yields_.Clear();
+  elections_.Clear();
+  clocks_.Clear();
   deposed_.clear();
 }
 

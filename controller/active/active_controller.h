@@ -24,6 +24,8 @@
 //
 // While brokers replicate records, live leaders are not replaced but asked to
 // hand over (pending_yields.h), also to the preferred replicas once a minute.
+// Heartbeats also carry the logs for elections (pending_elections.h) and the
+// wall clocks (node_clocks.h).
 #ifndef BARNABAS_CONTROLLER_ACTIVE_ACTIVE_CONTROLLER_H_
 #define BARNABAS_CONTROLLER_ACTIVE_ACTIVE_CONTROLLER_H_
 
@@ -40,10 +42,13 @@
 #include "controller/active/effects.h"
 #include "controller/active/event.h"
 #include "controller/active/liveness.h"
+#include "controller/active/node_clocks.h"
+#include "controller/active/pending_elections.h"
 #include "controller/active/pending_replies.h"
 #include "controller/active/pending_yields.h"
 #include "controller/planner/plan_context.h"
 #include "metadata/image/cluster_image.h"
+#include "metadata/view/health_view.h"
 #include "proto/types/ids.h"
 #include "proto/types/limits.h"
 #include "proto/types/offsets.h"
@@ -92,6 +97,8 @@ class ActiveController {
   const image::ClusterImage& latest() const { return latest_; }
   // State of brokers from their heartbeats, for DescribeCluster.
   const Liveness& liveness() const { return liveness_; }
+  // What it knows for `cluster health`, apart from the other voters.
+  view::HealthInputs DescribeHealth() const;
 
  private:
   struct PendingEntry {
@@ -133,7 +140,8 @@ class ActiveController {
                  absl::Duration now) const;
   // Notes the partitions whose leader was replaced by its own proposal.
   void NoteDeposed(const image::ClusterImage& before,
-                   const AdminRequest& request, absl::Duration now);
+                   const internal::v1::AlterPartitionsRequest& request,
+                   absl::Duration now);
   // Asks leaders to hand over to the preferred replicas, once a minute.
   void BalanceLeaders(const Instant& now);
   // Adapts the replicas of __consumer_offsets to the live brokers.
@@ -155,6 +163,10 @@ class ActiveController {
   PendingReplies replies_;
   Liveness liveness_;
   PendingYields yields_;
+  PendingElections elections_;
+  NodeClocks clocks_;
+  // The wall-clock time of the last event.
+  int64_t wall_ms_ = 0;
   // When leaders are balanced next.
   absl::Duration balance_due_;
   // When followers replaced a leader that they could not reach.

@@ -104,7 +104,11 @@ absl::Status CheckSuccession(const image::ClusterImage& image,
                    ", the only one in sync for ", last,
                    " partitions; with another directory their records would "
                    "be lost"),
-      "start it with its old data directory, or delete those topics first");
+      absl::StrCat("start it with its old data directory; if that is lost, run "
+                   "barnabas partition reassign --off ",
+                   before.id.value(),
+                   " and barnabas partition elect --unclean, or delete those "
+                   "topics first"));
 }
 
 internal::v1::ClusterRecord RegisterRecord(
@@ -236,6 +240,9 @@ absl::StatusOr<command::Planned<BrokerHeartbeatReply>> PlanHeartbeat(
              (broker->fenced || broker->stopping)) {
     planned.records = UnfenceRecords(context.image, *broker);
     reply.set_fenced(false);
+  } else if (context.is_stalled != nullptr && context.is_stalled(id) &&
+             image::Replicates(context.image)) {
+    PlanStalled(context, id, planned.records);
   } else if (yields && broker->draining && !broker->fenced) {
     for (internal::v1::YieldLeadership& yield :
          PlanDrainingYields(context.image, id)) {

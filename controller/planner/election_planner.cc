@@ -7,6 +7,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "controller/planner/item_error.h"
+#include "controller/planner/log_election.h"
 #include "controller/planner/replica_rules.h"
 #include "controller/planner/yield_planner.h"
 #include "metadata/image/broker_state.h"
@@ -38,6 +39,9 @@ absl::Status CheckCandidate(const image::ClusterImage& image,
   } else if (!Contains(partition.isr, id)) {
     why = "is not in sync";
     hint = "wait until it is: barnabas topic describe --under-replicated";
+  } else if (!partition.HasLeader() && image::ComparesLogs(image)) {
+    why = "waits for the comparison of the logs";
+    hint = "barnabas cluster health";
   } else if (broker->draining) {
     why = "drains";
     hint = absl::StrCat("barnabas broker undrain ", id.value());
@@ -68,14 +72,14 @@ class Election {
     result.mutable_partition()->set_partition(index);
     result.set_leader(partition.replicas[0].value());
     if (partition.HasLeader()) result.set_previous(partition.leader.value());
-    if (unclean_ ? partition.HasLeader()
+    const TopicPartition key{topic.id, PartitionIndex(index)};
+    if (unclean_ ? HasLeaderWithLog(key, partition)
                  : partition.leader == partition.replicas[0]) {
       if (unclean_) result.set_leader(partition.leader.value());
       response_.set_unchanged(response_.unchanged() + 1);
       if (named) Keep(std::move(result));
       return;
     }
-    const TopicPartition key{topic.id, PartitionIndex(index)};
     const absl::Status status = unclean_ ? ElectAny(key, partition, result)
                                          : ElectPreferred(key, partition);
     if (!status.ok()) {
@@ -104,21 +108,63 @@ class Election {
     return absl::OkStatus();
   }
 
+  std::vector<ReplicaLog> LogsOf(const TopicPartition& key) const {
+    if (context_.logs_of == nullptr) return {};
+    return context_.logs_of(key);
+  }
+
+  bool HasLeaderWithLog(const TopicPartition& key,
+                        const image::PartitionState& partition) const {
+    for (const ReplicaLog& log : LogsOf(key)) {
+      if (log.live && log.broker == partition.leader &&
+          log.report->condition() ==
+              internal::v1::LogReport::CONDITION_MISSING) {
+        return false;
+      }
+    }
+    return partition.HasLeader();
+  }
+
   absl::Status ElectAny(const TopicPartition& key,
                         const image::PartitionState& before,
                         v1::ElectionResult& result) {
     const auto may_lead = [&](BrokerId id) {
       return IsLive(context_.image, id);
     };
+    const auto live =
+        std::find_if(before.replicas.begin(), before.replicas.end(), may_lead);
+    if (live == before.replicas.end()) {
+      return MakeError(
+          ErrorCode::kPreferredLeaderNotAvailable,
+          "none of its replicas is running",
+          absl::StrCat("start one of them; if all are lost, run barnabas "
+                       "partition reassign --off ",
+                       before.replicas[0].value(), " and repeat this command"));
+    }
     image::PartitionState after = before;
-    ElectLeader(context_.image, may_lead,
-                settings_.MinInSync(key.topic, before), after);
-    result.set_unclean(!after.HasLeader());
-    ElectUnclean(context_.image, may_lead, after);
-    if (!after.HasLeader()) {
-      result.clear_unclean();
-      return MakeError(ErrorCode::kPreferredLeaderNotAvailable,
-                       "none of its replicas is running", "start one of them");
+    if (image::ComparesLogs(context_.image)) {
+      const absl::Status elected = ElectByLogs(
+          context_.image, key,
+          {.logs = LogsOf(key), .forced = true, .now_ms = context_.now_ms},
+          settings_, after);
+      if (!elected.ok()) {
+        return MakeError(ErrorCode::kPreferredLeaderNotAvailable,
+                         "no running replica can write its log",
+                         "barnabas cluster health");
+      }
+      result.set_unclean(after.loss != before.loss);
+    } else {
+      ElectLeader(context_.image, may_lead,
+                  settings_.MinInSync(key.topic, before), after);
+      result.set_unclean(!after.HasLeader());
+      // A replica that is being added leads only if no other one runs.
+      const std::vector<BrokerId> old = Without(after.replicas, after.adding);
+      if (std::none_of(old.begin(), old.end(), may_lead)) {
+        after.adding.clear();
+      }
+      ElectUnclean(context_.image, may_lead, after);
+      after.adding = before.adding;
+      TryFinishMove(after);
     }
     result.set_leader(after.leader.value());
     AddDifference(key, before, after, records_);

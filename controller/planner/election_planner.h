@@ -12,8 +12,9 @@
 // most kItemsPerCallMax results, first failures and changes; the counts include
 // all.
 //
-// With `unclean`, ElectLeaders changes only partitions without a leader. Any
-// live replica may lead them, and records that it lacks are lost. The request
+// With `unclean`, ElectLeaders changes only partitions without a leader, or
+// whose leader has lost its log. Any live replica may lead them, also an empty
+// one that a move has added, and records that it lacks are lost. The request
 // must name the partitions, and the cluster must be at level 3 of the feature
 // "metadata".
 //

@@ -1,5 +1,6 @@
 #include "controller/planner/isr_planner.h"
 
+#include <algorithm>
 #include <map>
 #include <optional>
 #include <set>
@@ -91,6 +92,9 @@ class Proposals {
       return ProposalRefused(ErrorCode::kUnknownPartition,
                              "the topic has no such partition");
     }
+    if (proposal.refuses_leader() || proposal.log_start() > 0) {
+      return AddWithoutPartitionEpoch(key, proposal, *present);
+    }
     if (WasCarriedOut(proposal, *present)) return absl::OkStatus();
     RETURN_IF_ERROR(CheckEpochs(proposal, *present));
     PartitionState after = *present;
@@ -138,6 +142,36 @@ class Proposals {
     }
     PlanMoveYield(image_, key, after, yields_);
     changed_.insert_or_assign(key, std::move(after));
+  }
+
+  // A trim or a refusal holds whatever the in-sync replicas are by now.
+  absl::Status AddWithoutPartitionEpoch(const TopicPartition& key,
+                                        const PartitionProposal& proposal,
+                                        const PartitionState& present) {
+    if (!image::ComparesLogs(image_)) {
+      return MakeError(
+          ErrorCode::kUnsupportedFeature,
+          absl::StrCat("the proposal needs level ", image::kLogComparisonLevel),
+          "barnabas cluster features");
+    }
+    const LeaderEpoch epoch(proposal.leader_epoch());
+    // After a loss, the offsets of an earlier trim may name other records.
+    const bool current =
+        proposal.refuses_leader()
+            ? epoch == present.leader_epoch &&
+                  Contains(present.replicas, caller_)
+            : epoch >= present.loss.epoch && epoch <= present.leader_epoch;
+    if (!current) {
+      return ProposalRefused(
+          ErrorCode::kFencedLeaderEpoch,
+          absl::StrCat("the leader epoch is ", present.leader_epoch.value(),
+                       ", not ", epoch.value()));
+    }
+    PartitionState after = present;
+    after.log_start = std::max(after.log_start, Offset(proposal.log_start()));
+    if (proposal.refuses_leader()) after.leader = kNoBroker;
+    if (after != present) Commit(key, present, std::move(after));
+    return absl::OkStatus();
   }
 
   // Whether the present state is the result of this proposal.
@@ -199,6 +233,13 @@ class Proposals {
       return id != caller_ && IsLive(image_, id);
     };
     const int32_t min_in_sync = settings_.MinInSync(key.topic, after);
+    if (image::ComparesLogs(image_) && after.isr == std::vector{caller_}) {
+      // The comparison of the logs decides whether an eligible replica leads.
+      if (std::any_of(after.elr.begin(), after.elr.end(), may_lead)) {
+        after.leader = kNoBroker;
+      }
+      return;
+    }
     DiscardLog(caller_, min_in_sync, after);
     // If its log was the last one, the partition waits until it is restored.
     if (Contains(after.isr, caller_)) return;
@@ -235,6 +276,9 @@ class Proposals {
     } else if (broker->stopping && !Contains(present.isr, id)) {
       // One that is in sync already remains so until it has stopped.
       why = "is stopping";
+    } else if (!Contains(present.isr, id) && context_.is_stalled != nullptr &&
+               context_.is_stalled(id)) {
+      why = "has a disk that hangs";
     } else {
       return absl::OkStatus();
     }

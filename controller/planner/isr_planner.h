@@ -12,6 +12,9 @@
 //   | successor | it leads, with the next leader epoch                      |
 //   | log_lost  | the caller leaves the in-sync and the eligible replicas,  |
 //   |           | and another one leads; nothing changes if it is the last  |
+//   | refuses_  | the partition has no leader until its logs are compared   |
+//   | leader    |                                                           |
+//   | log_start | the metadata records the trim                             |
 //
 // If a leader proposes to remove live followers, so that fewer than
 // min.insync.replicas remain, the leader itself may be disconnected. If such a

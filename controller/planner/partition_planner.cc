@@ -180,12 +180,34 @@ void PlanLeaving(const image::ClusterImage& image, BrokerId broker,
     // The last in-sync replica stays, because only its log has all acknowledged
     // records.
     LeaveInSync(broker, min_in_sync, after);
-    if (after.leader == broker) {
+    if (before.isr.size() == 1 && image::ComparesLogs(image)) {
+      // An eligible replica leads only after a comparison of the logs.
+      if (after.leader == broker) after.leader = kNoBroker;
+    } else if (after.leader == broker) {
       ElectLeader(image, may_lead, min_in_sync, after);
       if (settings.AllowsUnclean(key.topic)) {
         ElectUnclean(image, may_lead, after);
       }
     }
+    AddDifference(key, before, after, records);
+  }
+}
+
+void PlanStalled(const PlanContext& context, BrokerId broker,
+                 Records& records) {
+  const image::ClusterImage& image = context.image;
+  const auto may_lead = [&](BrokerId id) {
+    return id != broker && IsLive(image, id) && !context.is_stalled(id);
+  };
+  ElectionSettings settings(image);
+  for (const TopicPartition& key : image.PartitionsOn(broker)) {
+    const image::PartitionState& before = *image.FindPartition(key);
+    if (!before.HasLeader() || !Contains(before.isr, broker)) continue;
+    const BrokerId next_leader = ChooseNextLeader(image, before, may_lead);
+    if (next_leader == kNoBroker) continue;
+    image::PartitionState after = before;
+    LeaveInSync(broker, settings.MinInSync(key.topic, before), after);
+    if (after.leader == broker) after.leader = next_leader;
     AddDifference(key, before, after, records);
   }
 }

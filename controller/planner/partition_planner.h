@@ -18,6 +18,7 @@
 #include "absl/status/statusor.h"
 #include "barnabas/internal/v1/cluster_record.pb.h"
 #include "barnabas/v1/topic_admin.pb.h"
+#include "controller/planner/plan_context.h"
 #include "controller/planner/replica_rules.h"
 #include "google/protobuf/repeated_field.h"
 #include "metadata/image/cluster_image.h"
@@ -67,8 +68,12 @@ enum class LogState {
 void PlanLeaving(const image::ClusterImage& image, BrokerId broker,
                  LogState logs, Records& records);
 
+// Removes a broker whose disk hangs as leader and from the in-sync sets, where
+// a live replica with a working disk remains.
+void PlanStalled(const PlanContext& context, BrokerId broker, Records& records);
+
 // Elects leaders for partitions without one that `broker` may lead, as if it
-// was live.
+// was live. From level 6 on, these elections compare logs instead.
 void PlanReturning(const image::ClusterImage& image, BrokerId broker,
                    Records& records);
 

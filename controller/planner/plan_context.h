@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "barnabas/internal/v1/cluster_record.pb.h"
+#include "barnabas/internal/v1/controller.pb.h"
 #include "metadata/command/planned.h"
 #include "metadata/image/cluster_image.h"
 #include "proto/types/ids.h"
@@ -20,6 +21,14 @@
 #include "proto/types/topic_partition.h"
 
 namespace barnabas::planner {
+
+// What a broker has reported about its log of a partition.
+struct ReplicaLog {
+  BrokerId broker;
+  // The run of the broker that has sent the report may lead now.
+  bool live = false;
+  const internal::v1::LogReport* report = nullptr;
+};
 
 struct PlanContext {
   const image::ClusterImage& image;
@@ -40,6 +49,12 @@ struct PlanContext {
       may_depose = nullptr;
   // Partitions of __consumer_offsets. Only simulations change it.
   int32_t offsets_partitions = kOffsetsPartitions;
+  // Whether the disk of a broker hangs. If absent, none does.
+  std::function<bool(BrokerId)> is_stalled = nullptr;
+  // Returns the reports for the present leader epoch of a partition. If absent,
+  // there are none.
+  std::function<std::vector<ReplicaLog>(const TopicPartition&)> logs_of =
+      nullptr;
 };
 
 // Combines the records of a plan with the response that is valid once they are

@@ -4,6 +4,7 @@
 #include <string>
 #include <utility>
 
+#include "absl/strings/match.h"
 #include "metadata/config/effective.h"
 #include "metadata/image/broker_state.h"
 #include "metadata/image/features.h"
@@ -61,7 +62,26 @@ void ElectionSettings::Load(const TopicId& topic) {
   min_in_sync_ = config.min_insync_replicas();
   unclean_ = config.unclean_leader_election_enable() == "true";
   syncs_ = config.flush() != "os";
+  compacts_ = absl::StrContains(config.cleanup_policy(), "compact");
   topic_ = topic;
+}
+
+const v1::ClusterConfig& ElectionSettings::Cluster() {
+  if (!cluster_.has_value()) cluster_ = config::ClusterConfigOf(image_);
+  return *cluster_;
+}
+
+bool ElectionSettings::Compacts(const TopicId& topic) {
+  Load(topic);
+  return compacts_;
+}
+
+absl::Duration ElectionSettings::ElectionWait() {
+  return absl::Milliseconds(Cluster().leader_election_wait_ms());
+}
+
+absl::Duration ElectionSettings::SessionTimeout() {
+  return absl::Milliseconds(Cluster().broker_session_timeout_ms());
 }
 
 int32_t ElectionSettings::MinInSync(const TopicId& topic,
@@ -121,8 +141,10 @@ BrokerId ChooseNextLeader(const image::ClusterImage& image,
 
 void ElectLeader(const image::ClusterImage& image, MayLead may_lead,
                  int32_t min_in_sync, image::PartitionState& partition) {
+  const bool compares = image::ComparesLogs(image);
+  if (compares && !partition.HasLeader()) return;
   partition.leader = ChooseNextLeader(image, partition, may_lead);
-  if (partition.HasLeader()) return;
+  if (partition.HasLeader() || compares) return;
   const BrokerId eligible =
       ChooseAmong(image, partition.replicas, partition.elr, may_lead);
   if (eligible == kNoBroker) return;
@@ -132,7 +154,7 @@ void ElectLeader(const image::ClusterImage& image, MayLead may_lead,
 
 void ElectUnclean(const image::ClusterImage& image, MayLead may_lead,
                   image::PartitionState& partition) {
-  if (partition.HasLeader()) return;
+  if (partition.HasLeader() || image::ComparesLogs(image)) return;
   const BrokerId any =
       ChooseAmong(image, partition.replicas,
                   Without(partition.replicas, partition.adding), may_lead);
@@ -172,7 +194,10 @@ void AddDifference(const TopicPartition& key,
   if (before == after) return;
   internal::v1::PartitionChangeRecord* change =
       AddPartitionChange(key, records);
-  if (after.leader != before.leader) change->set_leader(after.leader.value());
+  if (after.leader != before.leader ||
+      after.leader_epoch != before.leader_epoch) {
+    change->set_leader(after.leader.value());
+  }
   if (after.isr != before.isr) {
     change->set_has_isr(true);
     Write(after.isr, change->mutable_isr());
@@ -191,6 +216,14 @@ void AddDifference(const TopicPartition& key,
     Write(after.removing, change->mutable_removing());
   }
   if (after.synced != before.synced) change->set_synced(after.synced);
+  if (after.unproven != before.unproven) change->set_unproven(after.unproven);
+  if (after.log_start != before.log_start) {
+    change->set_log_start(after.log_start.value());
+  }
+  if (after.compared_epoch != before.compared_epoch) {
+    change->set_compared_epoch(after.compared_epoch.value());
+  }
+  if (after.loss != before.loss) after.loss.WriteTo(change->mutable_loss());
 }
 
 }  // namespace barnabas::planner

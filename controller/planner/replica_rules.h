@@ -16,7 +16,9 @@
 #include <vector>
 
 #include "absl/functional/function_ref.h"
+#include "absl/time/time.h"
 #include "barnabas/internal/v1/cluster_record.pb.h"
+#include "barnabas/v1/config.pb.h"
 #include "metadata/image/cluster_image.h"
 #include "metadata/image/topic_state.h"
 #include "proto/types/ids.h"
@@ -51,9 +53,14 @@ class ElectionSettings {
   bool AllowsUnclean(const TopicId& topic);
   // Whether batches are acknowledged only after a sync (flush=disk).
   bool SyncsBatches(const TopicId& topic);
+  bool Compacts(const TopicId& topic);
+  // leader.election.wait.ms and broker.session.timeout.ms.
+  absl::Duration ElectionWait();
+  absl::Duration SessionTimeout();
 
  private:
   void Load(const TopicId& topic);
+  const v1::ClusterConfig& Cluster();
 
   const image::ClusterImage& image_;
   const bool replicates_;
@@ -62,6 +69,8 @@ class ElectionSettings {
   int32_t min_in_sync_ = 1;
   bool unclean_ = false;
   bool syncs_ = true;
+  bool compacts_ = false;
+  std::optional<v1::ClusterConfig> cluster_;
 };
 
 // Replaces the ISR. Former members stay eligible if the new ISR has fewer than
@@ -86,12 +95,15 @@ BrokerId ChooseNextLeader(const image::ClusterImage& image,
                           MayLead may_lead);
 
 // Elects the next leader: an in-sync replica, or else an eligible one, which
-// becomes the ISR. If there is none, the partition has no leader.
+// becomes the ISR. If there is none, the partition has no leader. From level 6
+// on, only an in-sync replica that takes over from a leader is elected here;
+// all other elections compare logs (log_election.h).
 void ElectLeader(const image::ClusterImage& image, MayLead may_lead,
                  int32_t min_in_sync, image::PartitionState& partition);
 
 // If the partition has no leader, elects any replica that may lead, except one
 // that is being added. It becomes the ISR, and records that it lacks are lost.
+// Does nothing from level 6 on.
 void ElectUnclean(const image::ClusterImage& image, MayLead may_lead,
                   image::PartitionState& partition);
 
@@ -103,8 +115,9 @@ void TryFinishMove(image::PartitionState& partition);
 internal::v1::PartitionChangeRecord* AddPartitionChange(
     const TopicPartition& key, Records& records);
 
-// Adds the record that changes `before` to `after`, if they differ. Epochs are
-// ignored, because the replay of the record determines them.
+// Adds the record that changes `before` to `after`, if they differ. The replay
+// of the record determines the epochs. Another leader epoch in `after` asks for
+// the next one, also with the same leader.
 void AddDifference(const TopicPartition& key,
                    const image::PartitionState& before,
                    const image::PartitionState& after, Records& records);

@@ -54,15 +54,6 @@ std::map<NodeId, std::string> CertificateFaults(quorum::MetadataQuorum* quorum,
   return faults;
 }
 
-// What brokers report in their heartbeats. Runs on the loop.
-std::vector<view::BrokerHealth> Brokers(const active::ActiveController& core) {
-  std::vector<view::BrokerHealth> brokers;
-  for (const auto& [id, life] : core.liveness().lives()) {
-    brokers.push_back({id, life.faults});
-  }
-  return brokers;
-}
-
 }  // namespace
 
 template <typename Work>
@@ -162,10 +153,11 @@ ClusterAdminService::Reactor* ClusterAdminService::CheckHealth(
     Context* context, const v1::CheckHealthRequest*,
     v1::CheckHealthResponse* response) {
   return WhereLeading(context, [this, response](Reactor* reactor) {
-    const view::HealthInputs inputs{
-        Others(deps_.quorum), Brokers(deps_.driver->core()),
-        deps_.losses->Describe(), VotersFeatures(),
-        CertificateFaults(deps_.quorum, *deps_.peers)};
+    view::HealthInputs inputs = deps_.driver->core().DescribeHealth();
+    inputs.voters = Others(deps_.quorum);
+    inputs.losses = deps_.losses->Describe();
+    inputs.features = VotersFeatures();
+    inputs.certificates = CertificateFaults(deps_.quorum, *deps_.peers);
     // Not on the loop, so that elections do not wait for an iteration over all
     // partitions.
     const bool taken = deps_.workers->Run(

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <iterator>
 
+#include "metadata/image/features.h"
 #include "metadata/image/topic_state.h"
 
 namespace barnabas::controller {
@@ -30,7 +31,7 @@ void LostRecords::OnCommitted(const CommittedStep& step) {
     const image::PartitionState* before = step.before.FindPartition(key);
     const image::PartitionState* after = step.after.FindPartition(key);
     if (before == nullptr || after == nullptr) continue;
-    if (WasUnclean(*before, *after)) {
+    if (!image::ComparesLogs(step.after) && WasUnclean(*before, *after)) {
       leaders_.insert_or_assign(key, after->leader);
     } else if (after->HasLeader() && after->leader != before->leader) {
       leaders_.erase(key);

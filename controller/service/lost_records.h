@@ -4,8 +4,9 @@
 // It compares the metadata before and after each committed entry: a leader that
 // was neither in sync nor eligible before may lack records. The partition stays
 // listed until its next clean change of leader. The list is not persistent, so
-// a controller knows only the elections since its start. All methods are called
-// on the loop of the driver.
+// a controller knows only the elections since its start. From level 6 of the
+// feature "metadata" on, the metadata records losses instead. All methods are
+// called on the loop of the driver.
 #ifndef BARNABAS_CONTROLLER_SERVICE_LOST_RECORDS_H_
 #define BARNABAS_CONTROLLER_SERVICE_LOST_RECORDS_H_
 

@@ -1,6 +1,7 @@
 #include "metadata/view/health_view.h"
 
 #include <algorithm>
+#include <cstdlib>
 #include <map>
 #include <optional>
 #include <set>
@@ -79,18 +80,32 @@ struct TopicProblems {
   std::set<int32_t> awaited;
   // Brokers that are down and hold a replica that is not in sync.
   std::set<int32_t> down;
+  // Why the first partition with a running replica has no leader.
+  absl::Status obstacle;
+  // Partitions with a recent loss of records, by its cause.
+  std::map<image::RecordLoss::Cause, std::vector<int32_t>> losses;
 };
 
 TopicProblems Examine(const image::ClusterImage& image,
-                      const image::TopicState& topic) {
+                      const image::TopicState& topic,
+                      const HealthInputs& inputs) {
   TopicProblems problems;
   const int32_t min_isr =
       config::TopicConfigOf(image, topic.id).min_insync_replicas();
   for (size_t i = 0; i < topic.partitions.size(); ++i) {
     const image::PartitionState& partition = topic.partitions[i];
     const int32_t index = static_cast<int32_t>(i);
+    const image::RecordLoss& loss = partition.loss;
+    if (loss != image::RecordLoss() && loss.epoch == partition.leader_epoch &&
+        inputs.now_ms - loss.time_ms < kLossReportedMs) {
+      problems.losses[loss.cause].push_back(index);
+    }
     if (!partition.HasLeader()) {
       problems.unavailable.push_back(index);
+      const auto election =
+          inputs.elections.find({topic.id, PartitionIndex(index)});
+      if (election != inputs.elections.end())
+        problems.obstacle.Update(election->second);
       for (BrokerId id : partition.isr) problems.awaited.insert(id.value());
       for (BrokerId id : partition.elr) problems.awaited.insert(id.value());
     } else if (partition.isr.size() < MinInSyncOf(image, min_isr, partition)) {
@@ -108,14 +123,42 @@ TopicProblems Examine(const image::ClusterImage& image,
   return problems;
 }
 
+std::string CauseText(image::RecordLoss::Cause cause) {
+  if (cause == internal::v1::RecordLoss::CAUSE_POWER_CUT) {
+    return "their replicas lost power with records that were not synced "
+           "(flush=os)";
+  }
+  if (cause == internal::v1::RecordLoss::CAUSE_UNCLEAN_ELECTION) {
+    return "the leader was not in sync when it was elected";
+  }
+  return "the last in-sync replica came back with an older log, or without one";
+}
+
 void AddTopic(const image::ClusterImage& image, const image::TopicState& topic,
-              std::set<int32_t>& awaited, Findings& findings) {
-  const TopicProblems problems = Examine(image, topic);
+              const HealthInputs& inputs, std::set<int32_t>& awaited,
+              Findings& findings) {
+  const TopicProblems problems = Examine(image, topic, inputs);
   const std::string subject = absl::StrCat("topic ", topic.name);
   const std::string look =
       absl::StrCat("barnabas topic describe ", topic.name, " -p");
   const size_t all = topic.partitions.size();
-  if (!problems.unavailable.empty()) {
+  for (const auto& [cause, partitions] : problems.losses) {
+    Add(v1::HEALTH_LEVEL_CRITICAL, v1::HEALTH_KIND_RECORDS_LOST, subject,
+        absl::StrCat(Of(partitions, all),
+                     " may have lost acknowledged records (",
+                     Listed(partitions), "): ", CauseText(cause)),
+        "produce the missing records again; their source or the folder "
+        "set-aside of a replica may still have them",
+        findings);
+  }
+  if (!problems.obstacle.ok()) {
+    Add(v1::HEALTH_LEVEL_CRITICAL, v1::HEALTH_KIND_PARTITION_UNAVAILABLE,
+        subject,
+        absl::StrCat(Of(problems.unavailable, all), " without a leader (",
+                     Listed(problems.unavailable),
+                     "): ", problems.obstacle.message()),
+        HintOf(problems.obstacle), findings);
+  } else if (!problems.unavailable.empty()) {
     const bool one = problems.awaited.size() == 1;
     const std::string brokers = BrokersText(problems.awaited);
     Add(v1::HEALTH_LEVEL_CRITICAL, v1::HEALTH_KIND_PARTITION_UNAVAILABLE,
@@ -236,6 +279,54 @@ void AddCertificate(const std::string& subject, const std::string& fault,
       "put valid files into its TLS folder; it needs no restart", findings);
 }
 
+// Returns for example "1h2m3s".
+std::string SecondsText(int64_t milliseconds) {
+  return absl::FormatDuration(absl::Trunc(
+      absl::AbsDuration(absl::Milliseconds(milliseconds)), absl::Seconds(1)));
+}
+
+void AddClock(const image::ClusterImage& image, NodeId node,
+              const internal::v1::ClockComparison& clock, Findings& findings) {
+  const bool broker = image.FindBroker(BrokerId(node.value())) != nullptr;
+  const bool majority =
+      clock.result() == internal::v1::ClockComparison::RESULT_DIFFERS;
+  // The comparison includes the delay of a message.
+  const int64_t rounded_ms = std::abs(clock.ahead_ms()) + 500;
+  Add(v1::HEALTH_LEVEL_WARNING, v1::HEALTH_KIND_CLOCK_DIFFERS,
+      absl::StrCat(broker ? "broker " : "controller ", node.value()),
+      absl::StrCat(
+          "its clock is ", SecondsText(rounded_ms),
+          clock.ahead_ms() > 0 ? " ahead of " : " behind ",
+          majority ? "most nodes" : "another node, and no majority agrees",
+          broker ? ": it deletes and expires nothing by age" : ""),
+      "correct the time synchronisation of the machine; it needs no restart",
+      findings);
+}
+
+// Adds the live leaders that keep replicas of `broker` out of sync, because it
+// cannot connect to them.
+void AddUnreachable(const image::ClusterImage& image,
+                    const BrokerHealth& broker, Findings& findings) {
+  if (broker.unreachable.empty()) return;
+  std::set<int32_t> leaders;
+  for (const TopicPartition& key : image.PartitionsOn(broker.id)) {
+    const image::PartitionState& state = *image.FindPartition(key);
+    if (std::count(broker.unreachable.begin(), broker.unreachable.end(),
+                   state.leader) > 0 &&
+        std::count(state.isr.begin(), state.isr.end(), broker.id) == 0) {
+      leaders.insert(state.leader.value());
+    }
+  }
+  if (leaders.empty()) return;
+  Add(v1::HEALTH_LEVEL_WARNING, v1::HEALTH_KIND_BROKER_ISOLATED,
+      absl::StrCat("broker ", broker.id.value()),
+      absl::StrCat("cannot replicate from ", BrokersText(leaders),
+                   ": the connection fails or is silent"),
+      "check the network between their peer listeners, in both directions and "
+      "with large packets",
+      findings);
+}
+
 // Adds the problems that a broker reports.
 void AddFaults(const image::ClusterImage& image, const BrokerHealth& broker,
                Findings& findings) {
@@ -258,6 +349,16 @@ void AddFaults(const image::ClusterImage& image, const BrokerHealth& broker,
         finding.subject().empty() ? subject : finding.subject(),
         finding.message(), finding.hint(), findings);
   }
+  AddUnreachable(image, broker, findings);
+  if (faults.disk_stalled_ms() > 0) {
+    Add(v1::HEALTH_LEVEL_CRITICAL, v1::HEALTH_KIND_DISK_STALLED, subject,
+        absl::StrCat("a write or sync has not ended for ",
+                     SecondsText(faults.disk_stalled_ms()),
+                     ": other in-sync replicas lead its partitions"),
+        "check the disk and the kernel log; the broker rejoins when the disk "
+        "answers",
+        findings);
+  }
   if (faults.disk_full()) {
     Add(v1::HEALTH_LEVEL_CRITICAL, v1::HEALTH_KIND_DISK_FULL, subject,
         "the disk is full: produce requests are refused",
@@ -266,13 +367,10 @@ void AddFaults(const image::ClusterImage& image, const BrokerHealth& broker,
         findings);
   }
   if (faults.suspended_ms() > 0) {
-    const absl::Duration step = absl::Milliseconds(faults.clock_step_ms());
     Add(v1::HEALTH_LEVEL_WARNING, v1::HEALTH_KIND_CLOCK_CHANGED, subject,
         absl::StrCat(
-            "the clock was set ",
-            step > absl::ZeroDuration() ? "ahead" : "back", " by ",
-            absl::FormatDuration(
-                absl::Trunc(absl::AbsDuration(step), absl::Seconds(1))),
+            "the clock was set ", faults.clock_step_ms() > 0 ? "ahead" : "back",
+            " by ", SecondsText(faults.clock_step_ms()),
             ": no records are deleted by age for another ",
             absl::FormatDuration(absl::Ceil(
                 absl::Milliseconds(faults.suspended_ms()), absl::Minutes(1)))),
@@ -313,7 +411,7 @@ v1::CheckHealthResponse CheckHealth(const image::ClusterImage& image,
   Findings findings;
   std::set<int32_t> awaited;
   image.ForEachTopic([&](const image::TopicState& topic) {
-    AddTopic(image, topic, awaited, findings);
+    AddTopic(image, topic, inputs, awaited, findings);
   });
   image.ForEachBroker([&](const image::BrokerState& broker) {
     AddBroker(broker, awaited.count(broker.id.value()) > 0, findings);
@@ -325,6 +423,8 @@ v1::CheckHealthResponse CheckHealth(const image::ClusterImage& image,
   for (const auto& [id, fault] : inputs.certificates) {
     AddCertificate(absl::StrCat("controller ", id.value()), fault, findings);
   }
+  for (const auto& [id, clock] : inputs.clocks)
+    AddClock(image, id, clock, findings);
   for (const LostRecords& loss : inputs.losses) AddLoss(image, loss, findings);
   AddLevels(image, inputs.features, findings);
   std::stable_sort(findings.begin(), findings.end(),

@@ -37,11 +37,17 @@ struct VoterHealth {
 struct BrokerHealth {
   BrokerId id;
   internal::v1::BrokerFaults faults;
+  // Leaders to which it cannot connect.
+  std::vector<BrokerId> unreachable = {};
 };
 
 // Limits above which a voter is reported.
 inline constexpr int64_t kVoterSilentMs = 2000;
 inline constexpr int64_t kVoterLag = 1000;
+
+// A recorded loss of records is reported until the partition has another
+// leader, and at most for this time.
+inline constexpr int64_t kLossReportedMs = 60 * 60 * 1000;
 
 // A partition whose leader was elected although it may lack acknowledged
 // records.
@@ -60,6 +66,11 @@ struct HealthInputs {
   // What is wrong with the certificates of controllers, including the leader.
   // An empty text means nothing.
   std::map<NodeId, std::string> certificates = {};
+  // Why partitions with a running replica have no leader, and the repair.
+  std::map<TopicPartition, absl::Status> elections = {};
+  // The nodes whose clocks differ from others.
+  std::map<NodeId, internal::v1::ClockComparison> clocks = {};
+  int64_t now_ms = 0;
 };
 
 v1::CheckHealthResponse CheckHealth(const image::ClusterImage& image,

@@ -19,6 +19,7 @@
 #include "storage/log/file_names.h"
 #include "storage/log/format.h"
 #include "storage/log/log_files.h"
+#include "storage/log/set_aside.h"
 #include "storage/log/spare_space.h"
 
 namespace barnabas::log {
@@ -33,7 +34,7 @@ constexpr char kBrokerEpochKey[] = "broker_epoch";
 // Levels of directories in a deleted partition. There are none, but limit the
 // recursion.
 constexpr int kDepthMax = 8;
-constexpr int kNamesTriedMax = 1000;
+constexpr size_t kNamesTriedMax = 2 * kSetAsideEntriesMax;
 
 bool IsOurs(std::string_view name) {
   return name == kIdentityName || name == kLockName || name == kCleanStopName ||
@@ -109,6 +110,15 @@ class DiskLogDirectory final : public LogDirectory {
       const LogConfig& config) override;
   absl::StatusOr<std::string> SetAside(
       const TopicPartition& partition) override;
+  absl::StatusOr<std::string> Retire(const TopicPartition& partition,
+                                     std::string_view cause) override;
+  absl::StatusOr<std::string> KeepBatches(const TopicPartition& partition,
+                                          const PartitionLog& log, Offset from,
+                                          std::string_view cause) override;
+  absl::Status LimitSetAside(int64_t bytes_max) override {
+    absl::MutexLock lock(&set_aside_mutex_);
+    return log::LimitSetAside(options_.files, PathOf(kSetAsideName), bytes_max);
+  }
   absl::Status Delete(const TopicPartition& partition) override;
   absl::StatusOr<env::FileSystem::Space> Space() const override {
     return options_.files->SpaceOf(options_.path);
@@ -120,6 +130,10 @@ class DiskLogDirectory final : public LogDirectory {
   std::string PathOf(std::string_view name) const {
     return JoinPath(options_.path, name);
   }
+  // Creates `folder` if necessary, and returns an unused path in it.
+  absl::StatusOr<std::string> UnusedPath(std::string_view folder,
+                                         const TopicPartition& partition)
+      ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   // Moves the partition's directory to `folder`, durably. Returns the new path.
   absl::StatusOr<std::string> MoveInto(std::string_view folder,
                                        const TopicPartition& partition);
@@ -140,6 +154,9 @@ class DiskLogDirectory final : public LogDirectory {
   // Held while directories are renamed, but not while logs are created or
   // recovered.
   absl::Mutex mutex_;
+  // Shared while entries are added to set-aside, and exclusive while some are
+  // deleted. It is taken before `mutex_`.
+  absl::Mutex set_aside_mutex_;
 };
 
 absl::Status DiskLogDirectory::Start() {
@@ -252,6 +269,27 @@ absl::Status DiskLogDirectory::CheckMetadata(const TopicPartition& partition,
       "move the directory away; nothing was changed");
 }
 
+absl::StatusOr<std::string> DiskLogDirectory::UnusedPath(
+    std::string_view folder, const TopicPartition& partition) {
+  env::FileSystem* const files = options_.files;
+  const std::string name = partition.ToString();
+  const std::string parent = PathOf(folder);
+  if (!files->IsDirectory(parent)) {
+    // Durably, so that the directory of the moved files cannot be lost.
+    RETURN_IF_ERROR(files->CreateDirectory(parent));
+    RETURN_IF_ERROR(files->SyncDirectory(options_.path));
+  }
+  for (size_t i = 0; i < kNamesTriedMax; ++i) {
+    std::string path =
+        JoinPath(parent, i == 0 ? name : absl::StrCat(name, ".", i));
+    if (!files->Exists(path)) return path;
+  }
+  return MakeError(
+      ErrorCode::kStorageError,
+      absl::StrCat(parent, " contains too many directories of ", name),
+      "remove the directories that are not needed");
+}
+
 absl::StatusOr<std::string> DiskLogDirectory::MoveInto(
     std::string_view folder, const TopicPartition& partition) {
   env::FileSystem* const files = options_.files;
@@ -262,25 +300,49 @@ absl::StatusOr<std::string> DiskLogDirectory::MoveInto(
         ErrorCode::kUnknownPartition,
         absl::StrCat(options_.path, " has no directory for ", name));
   }
-  const std::string parent = PathOf(folder);
-  if (!files->IsDirectory(parent)) {
-    // Durably, so that the directory of the moved files cannot be lost.
-    RETURN_IF_ERROR(files->CreateDirectory(parent));
-    RETURN_IF_ERROR(files->SyncDirectory(options_.path));
+  ASSIGN_OR_RETURN(std::string target, UnusedPath(folder, partition));
+  RETURN_IF_ERROR(files->Rename(PathOf(name), target));
+  RETURN_IF_ERROR(files->SyncDirectory(PathOf(folder)));
+  RETURN_IF_ERROR(files->SyncDirectory(options_.path));
+  return target;
+}
+
+absl::StatusOr<std::string> DiskLogDirectory::Retire(
+    const TopicPartition& partition, std::string_view cause) {
+  absl::ReaderMutexLock lock(&set_aside_mutex_);
+  std::string path;
+  RETURN_IF_ERROR(spare_.Run([&] {
+    ASSIGN_OR_RETURN(path, MoveInto(kSetAsideName, partition));
+    return absl::OkStatus();
+  }));
+  const absl::Status noted = spare_.Run([&] {
+    return ReplaceFile(options_.files, path, kCauseFileName,
+                       absl::StrCat(AsAbsl(cause), "\n"));
+  });
+  LOG_IF(WARNING, !noted.ok())
+      << path << " stays until it is deleted by hand: " << noted;
+  return path;
+}
+
+absl::StatusOr<std::string> DiskLogDirectory::KeepBatches(
+    const TopicPartition& partition, const PartitionLog& log, Offset from,
+    std::string_view cause) {
+  env::FileSystem* const files = options_.files;
+  absl::ReaderMutexLock adding(&set_aside_mutex_);
+  std::string path;
+  {
+    absl::MutexLock lock(&mutex_);
+    ASSIGN_OR_RETURN(path, UnusedPath(kSetAsideName, partition));
+    RETURN_IF_ERROR(files->CreateDirectory(path));
   }
-  for (int i = 0; i < kNamesTriedMax; ++i) {
-    const std::string target =
-        JoinPath(parent, i == 0 ? name : absl::StrCat(name, ".", i));
-    if (files->Exists(target)) continue;
-    RETURN_IF_ERROR(files->Rename(PathOf(name), target));
-    RETURN_IF_ERROR(files->SyncDirectory(parent));
-    RETURN_IF_ERROR(files->SyncDirectory(options_.path));
-    return target;
-  }
-  return MakeError(
-      ErrorCode::kStorageError,
-      absl::StrCat(parent, " contains too many directories of ", name),
-      "remove the directories that are not needed");
+  absl::Status status = ReplaceFile(files, path, kCauseFileName,
+                                    absl::StrCat(AsAbsl(cause), "\n"));
+  if (status.ok()) status = CopyBatches(log, from, files, path);
+  if (status.ok()) status = files->SyncDirectory(PathOf(kSetAsideName));
+  if (status.ok()) return path;
+  // The caller keeps the batches and gets the first error.
+  RemoveTree(files, path, kDepthMax).IgnoreError();
+  return status;
 }
 
 absl::StatusOr<std::string> DiskLogDirectory::SetAside(

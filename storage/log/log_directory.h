@@ -6,7 +6,7 @@
 //   DIR/identity  DIR/first-start  DIR/lock  DIR/clean-stop
 //   DIR/spare-space   released to delete records on a full disk
 //   DIR/<topic id>-<partition>/{partition.metadata, *.log, *.index, ...}
-//   DIR/set-aside/...  unknown partitions, never deleted at startup
+//   DIR/set-aside/...  unknown partitions and removed records
 //   DIR/deleted/...    being deleted; the next Open completes it
 //
 // It is thread-safe. Several logs can be opened at once on worker threads, each
@@ -84,6 +84,14 @@ class LogDirectory {
   // Moves the directory of a partition aside (C6). Returns the new path.
   virtual absl::StatusOr<std::string> SetAside(
       const TopicPartition& partition) = 0;
+  // Moves it aside as an entry that LimitSetAside may delete (set_aside.h).
+  virtual absl::StatusOr<std::string> Retire(const TopicPartition& partition,
+                                             std::string_view cause) = 0;
+  // Makes such an entry from the batches of `log` from `from` on.
+  virtual absl::StatusOr<std::string> KeepBatches(
+      const TopicPartition& partition, const PartitionLog& log, Offset from,
+      std::string_view cause) = 0;
+  virtual absl::Status LimitSetAside(int64_t bytes_max) = 0;
 
   // Removes a partition after a committed record has deleted it. Its log must
   // be closed. The directory is renamed first, so a crash leaves all or

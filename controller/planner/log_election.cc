@@ -1,0 +1,339 @@
+#include "controller/planner/log_election.h"
+
+#include <algorithm>
+#include <optional>
+#include <string>
+#include <tuple>
+
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "proto/types/error.h"
+#include "proto/types/limits.h"
+#include "proto/types/seeded_bug.h"
+#include "proto/types/status_macros.h"
+
+namespace barnabas::planner {
+namespace {
+
+using internal::v1::EpochEnd;
+using internal::v1::LogReport;
+using internal::v1::RecordLoss;
+using Logs = std::vector<const ReplicaLog*>;
+
+// See LogReport.epochs.
+constexpr int kReportedEpochsMax = 16;
+
+int32_t LastEpochOf(const LogReport& log) {
+  return log.epochs().empty() ? -1 : log.epochs(0).epoch();
+}
+
+// Whether `log` has the records below `mark`, or has deleted them.
+bool HasMark(const LogReport& log, const EpochEnd& mark, bool compacted) {
+  if (log.log_end() < mark.end()) return false;
+  if (log.log_start() >= mark.end() || mark.epoch() < 0) return true;
+  int index = 0;
+  while (index + 1 < log.epochs_size() &&
+         log.epochs(index + 1).end() >= mark.end()) {
+    ++index;
+  }
+  if (index >= log.epochs_size()) return false;
+  const int32_t epoch = log.epochs(index).epoch();
+  // The report does not list older epochs.
+  if (epoch > mark.epoch()) return index + 1 == kReportedEpochsMax;
+  // A replica of a compacted log may never have received a whole epoch.
+  return epoch == mark.epoch() ||
+         (compacted && LastEpochOf(log) > mark.epoch());
+}
+
+std::string BrokersText(const std::vector<BrokerId>& ids) {
+  return absl::StrCat(
+      ids.size() == 1 ? "broker " : "brokers ",
+      absl::StrJoin(ids, ", ", [](std::string* text, BrokerId id) {
+        absl::StrAppend(text, id.value());
+      }));
+}
+
+// The comparison of the logs of one partition.
+class Comparison {
+ public:
+  Comparison(const image::ClusterImage& image, const TopicPartition& key,
+             const LogElection& election, ElectionSettings& settings,
+             const image::PartitionState& state)
+      : image_(image),
+        key_(key),
+        election_(election),
+        settings_(settings),
+        state_(state) {
+    for (const ReplicaLog& log : election.logs) {
+      const EpochEnd& mark = log.report->committed();
+      // A recorded loss may have replaced the records of earlier epochs.
+      const bool current =
+          std::max(mark.epoch(), 0) >= state.loss.epoch.value();
+      if (current && mark.end() > state.log_start.value() &&
+          !SEEDED_BUG(kIgnoresCommittedMarks)) {
+        marked_.push_back(&log);
+      }
+    }
+    // In the order of the assignment, which decides between equal logs.
+    for (const BrokerId id : state.replicas) {
+      const ReplicaLog* const log = Find(id);
+      const bool adding = Contains(state.adding, id) && !IsMember(id);
+      if (log == nullptr && !adding) absent_.push_back(id);
+      if (log == nullptr || !IsUsable(*log->report)) continue;
+      if (adding && !election.forced) continue;
+      usable_.push_back(log);
+      if (!IsComplete(*log)) continue;
+      complete_.push_back(log);
+      if (IsTrusted(*log)) trusted_.push_back(log);
+    }
+  }
+
+  absl::Status Elect(image::PartitionState& after) const {
+    if (usable_.empty()) return ElectWithoutLog(after);
+    RETURN_IF_ERROR(CheckWaited());
+    ASSIGN_OR_RETURN(const std::optional<RecordLoss::Cause> loss, FindLoss());
+    Install(Winner().broker, loss, after);
+    return absl::OkStatus();
+  }
+
+ private:
+  // Returns the report of a live replica, or nullptr.
+  const ReplicaLog* Find(BrokerId id) const {
+    for (const ReplicaLog& log : election_.logs) {
+      if (log.broker == id && log.live) return &log;
+    }
+    return nullptr;
+  }
+
+  bool IsMember(BrokerId id) const {
+    return Contains(state_.isr, id) || Contains(state_.elr, id);
+  }
+
+  bool Has(const ReplicaLog& log, const ReplicaLog& marked) const {
+    return HasMark(*log.report, marked.report->committed(),
+                   settings_.Compacts(key_.topic));
+  }
+
+  bool IsComplete(const ReplicaLog& log) const {
+    return std::all_of(marked_.begin(), marked_.end(),
+                       [&](const ReplicaLog* each) { return Has(log, *each); });
+  }
+
+  bool MayLackUnsynced(const ReplicaLog& log) const {
+    return !state_.synced &&
+           log.report->history() == LogReport::HISTORY_POWER_CUT;
+  }
+
+  bool IsTrusted(const ReplicaLog& log) const {
+    return !state_.unproven && IsMember(log.broker) && !MayLackUnsynced(log);
+  }
+
+  bool AllowsUnclean() const {
+    return election_.forced || settings_.AllowsUnclean(key_.topic);
+  }
+
+  const ReplicaLog& Longest(const Logs& logs) const {
+    const auto rank = [&](const ReplicaLog* log) {
+      const LogReport& report = *log->report;
+      return std::tuple(LastEpochOf(report), report.log_end(),
+                        report.condition() == LogReport::CONDITION_INTACT,
+                        IsMember(log->broker),
+                        !image_.FindBroker(log->broker)->draining);
+    };
+    return **std::max_element(
+        logs.begin(), logs.end(),
+        [&](const auto* a, const auto* b) { return rank(a) < rank(b); });
+  }
+
+  const ReplicaLog& Winner() const {
+    if (trusted_.empty()) {
+      return Longest(complete_.empty() ? usable_ : complete_);
+    }
+    const int32_t epoch = LastEpochOf(*Longest(trusted_).report);
+    Logs same_epoch;
+    for (const ReplicaLog* log : complete_) {
+      if (LastEpochOf(*log->report) == epoch) same_epoch.push_back(log);
+    }
+    return Longest(same_epoch);
+  }
+
+  absl::Status Unavailable(const std::string& cause,
+                           const std::string& repair) const {
+    return MakeError(ErrorCode::kLeaderNotAvailable, cause,
+                     absl::StrCat(repair,
+                                  "; or accept a loss of records: barnabas "
+                                  "partition elect ",
+                                  image_.FindTopic(key_.topic)->name, ":",
+                                  key_.partition.value(), " --unclean"));
+  }
+
+  absl::Status CheckWaited() const {
+    absl::Duration wait = settings_.ElectionWait();
+    int synced = 0;
+    for (const ReplicaLog* log : trusted_) {
+      if (election_.awaits_refuser) break;
+      const LogReport::History history = log->report->history();
+      if (history == LogReport::HISTORY_OPEN) return absl::OkStatus();
+      if (state_.synced || history == LogReport::HISTORY_CLEAN_STOP) ++synced;
+    }
+    if (synced == 1 && absent_.size() == 1) {
+      wait = std::min(wait, settings_.SessionTimeout());
+    }
+    if (absent_.empty() || synced > 1 || election_.waited >= wait ||
+        election_.forced || SEEDED_BUG(kElectsFirstReport)) {
+      return absl::OkStatus();
+    }
+    return Unavailable(
+        absl::StrCat("the election waits up to ", absl::FormatDuration(wait),
+                     " to compare the log", absent_.size() == 1 ? "" : "s",
+                     " of ", BrokersText(absent_)),
+        absl::StrCat("start ", BrokersText(absent_), ", or wait"));
+  }
+
+  // Returns why the winner may lack committed records, nullopt if it has all,
+  // or an error if the loss needs permission.
+  absl::StatusOr<std::optional<RecordLoss::Cause>> FindLoss() const {
+    if (!trusted_.empty()) return std::nullopt;
+    const absl::Status permitted = CheckLossIsUnavoidable();
+    if (!permitted.ok() && !AllowsUnclean()) return permitted;
+    if (!permitted.ok()) return RecordLoss::CAUSE_UNCLEAN_ELECTION;
+    const bool syncs = settings_.SyncsBatches(key_.topic);
+    bool power_cut = false;
+    // Whether the marks show all that the members have committed.
+    bool exact = !complete_.empty();
+    for (const ReplicaLog& log : election_.logs) {
+      if (!IsMember(log.broker) && !state_.unproven) continue;
+      const LogReport& report = *log.report;
+      power_cut |= MayLackUnsynced(log) && !syncs;
+      if (report.condition() == LogReport::CONDITION_MISSING) {
+        exact &= report.history() == LogReport::HISTORY_CLEAN_STOP &&
+                 report.committed().end() > 0;
+      } else {
+        exact &= IsComplete(log);
+      }
+    }
+    if (power_cut) return RecordLoss::CAUSE_POWER_CUT;
+    if (exact || (state_.unproven && !complete_.empty())) return std::nullopt;
+    return RecordLoss::CAUSE_INCOMPLETE_LOGS;
+  }
+
+  absl::Status CheckLossIsUnavoidable() const {
+    std::vector<BrokerId> awaited;
+    for (const BrokerId id : state_.replicas) {
+      if (!IsMember(id) || state_.unproven) continue;
+      const ReplicaLog* const log = Find(id);
+      if (log == nullptr ||
+          log->report->condition() == LogReport::CONDITION_UNUSABLE) {
+        awaited.push_back(id);
+      }
+    }
+    if (!awaited.empty()) {
+      return Unavailable(
+          absl::StrCat("only ", BrokersText(awaited),
+                       awaited.size() == 1 ? " is" : " are",
+                       " known to have every committed record"),
+          absl::StrCat("start ", BrokersText(awaited), " with ",
+                       awaited.size() == 1 ? "its" : "their", " data"));
+    }
+    for (const ReplicaLog* marked : marked_) {
+      const bool unsynced =
+          IsUsable(*marked->report) &&
+          (MayLackUnsynced(*marked) ||
+           (!settings_.SyncsBatches(key_.topic) &&
+            marked->report->history() == LogReport::HISTORY_CRASH));
+      if (unsynced || std::any_of(usable_.begin(), usable_.end(),
+                                  [&](const ReplicaLog* log) {
+                                    return Has(*log, *marked);
+                                  })) {
+        continue;
+      }
+      return Unavailable(
+          absl::StrCat("broker ", marked->broker.value(),
+                       " knows that the records below offset ",
+                       marked->report->committed().end(),
+                       " were committed, and no running replica has them all"),
+          absent_.empty()
+              ? absl::StrCat("restore the newest copy of the log on broker ",
+                             marked->broker.value())
+              : absl::StrCat("start ", BrokersText(absent_)));
+    }
+    return absl::OkStatus();
+  }
+
+  absl::Status ElectWithoutLog(image::PartitionState& after) const {
+    for (const BrokerId id : state_.replicas) {
+      if (!IsLive(image_, id)) continue;
+      const ReplicaLog* const log = Find(id);
+      // The broker begins an empty log, unless its disk fails.
+      if (election_.forced &&
+          (log == nullptr ||
+           log->report->condition() == LogReport::CONDITION_MISSING)) {
+        Install(id, RecordLoss::CAUSE_UNCLEAN_ELECTION, after);
+        return absl::OkStatus();
+      }
+      // As its leader, the only replica tells clients what is wrong.
+      if (!election_.forced && log != nullptr && state_.replicas.size() == 1) {
+        Install(id, std::nullopt, after);
+        return absl::OkStatus();
+      }
+    }
+    if (absent_.empty()) {
+      return Unavailable("no replica can open its log",
+                         "repair the disks or restore a log");
+    }
+    return Unavailable(
+        "no running replica has the records",
+        absl::StrCat("start ", BrokersText(absent_), " with ",
+                     absent_.size() == 1 ? "its" : "their", " data"));
+  }
+
+  void Install(BrokerId leader, std::optional<RecordLoss::Cause> loss,
+               image::PartitionState& after) const {
+    const bool was_member = IsMember(leader);
+    SetInSync({leader}, settings_.MinInSync(key_.topic, state_), after);
+    std::erase_if(after.elr, [&](BrokerId id) {
+      const ReplicaLog* const log = Find(id);
+      return loss.has_value() || state_.unproven ||
+             (log != nullptr && (!IsComplete(*log) || MayLackUnsynced(*log)));
+    });
+    after.leader = leader;
+    after.leader_epoch = after.compared_epoch = state_.leader_epoch.Next();
+    after.synced = state_.synced && was_member && !state_.unproven;
+    after.unproven = false;
+    if (loss.has_value()) {
+      after.loss = {after.leader_epoch, *loss, election_.now_ms};
+    }
+    TryFinishMove(after);
+  }
+
+  const image::ClusterImage& image_;
+  const TopicPartition key_;
+  const LogElection& election_;
+  ElectionSettings& settings_;
+  const image::PartitionState state_;
+
+  // The reports whose marks count, also those of brokers that are down again.
+  Logs marked_;
+  // Replicas that are not live, or have not reported.
+  std::vector<BrokerId> absent_;
+  // Each of these lists is a part of the one before.
+  Logs usable_;
+  Logs complete_;
+  Logs trusted_;
+};
+
+}  // namespace
+
+bool IsUsable(const LogReport& log) {
+  return log.condition() == LogReport::CONDITION_INTACT ||
+         log.condition() == LogReport::CONDITION_DAMAGED;
+}
+
+absl::Status ElectByLogs(const image::ClusterImage& image,
+                         const TopicPartition& key, const LogElection& election,
+                         ElectionSettings& settings,
+                         image::PartitionState& partition) {
+  return Comparison(image, key, election, settings, partition).Elect(partition);
+}
+
+}  // namespace barnabas::planner

@@ -1,0 +1,69 @@
+// Elects the leader of a partition that has none, by comparing the logs of its
+// replicas (KIP-966).
+//
+// The metadata says which replicas had every committed record when they left.
+// One of them may have been restored from an older copy since, or may have lost
+// files. So each replica reports its log, and the highest high watermark that
+// it has known (a mark).
+//
+// * A log is *complete* if it contains the marks of all replicas.
+// * A log is *trusted* if its replica is in sync or eligible, and has not lost
+//   power with unsynced records.
+//
+// The longest trusted log among the complete ones wins. A log that is not
+// trusted wins if it continues that log in the same epoch. A newer epoch alone
+// does not suffice: its records may never have been committed, while older ones
+// were committed later.
+//
+//   | the election takes place                                  | after      |
+//   |-----------------------------------------------------------|------------|
+//   | all replicas have reported                                | no wait    |
+//   | a trusted log has been open since it was in sync          | no wait    |
+//   | two trusted logs have reported, and were synced           | no wait    |
+//   | one such log has reported, and only one replica is absent | a session  |
+//   | otherwise                                                 | a setting  |
+//
+// If no log is both complete and trusted, records may be lost. The metadata
+// records that. Such an election needs permission (an unclean election) while
+// an in-sync or eligible replica is absent, or if synced records are known to
+// be missing.
+#ifndef BARNABAS_CONTROLLER_PLANNER_LOG_ELECTION_H_
+#define BARNABAS_CONTROLLER_PLANNER_LOG_ELECTION_H_
+
+#include <cstdint>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/time/time.h"
+#include "barnabas/internal/v1/controller.pb.h"
+#include "controller/planner/plan_context.h"
+#include "controller/planner/replica_rules.h"
+#include "metadata/image/cluster_image.h"
+
+namespace barnabas::planner {
+
+struct LogElection {
+  // The reports for the present leader epoch.
+  std::vector<ReplicaLog> logs;
+  // Time since the first of them arrived.
+  absl::Duration waited;
+  // A follower has refused the last leader, and its report has not arrived.
+  bool awaits_refuser = false;
+  // A user asks for an unclean election. It does not wait.
+  bool forced = false;
+  int64_t now_ms = 0;
+};
+
+// Gives `partition` a leader and the next leader epoch. Otherwise it changes
+// nothing and returns LEADER_NOT_AVAILABLE with the cause and a repair.
+absl::Status ElectByLogs(const image::ClusterImage& image,
+                         const TopicPartition& key, const LogElection& election,
+                         ElectionSettings& settings,
+                         image::PartitionState& partition);
+
+// Whether the log can be read and written.
+bool IsUsable(const internal::v1::LogReport& log);
+
+}  // namespace barnabas::planner
+
+#endif  // BARNABAS_CONTROLLER_PLANNER_LOG_ELECTION_H_

@@ -1,0 +1,40 @@
+// The folder "set-aside" of a data directory: records that a broker has taken
+// out of its logs without a cause that it could check.
+//
+//   set-aside/<topic id>-<partition>[.N]/
+//     *.log, ...   a whole log, or one file with the removed batches
+//     cause        why they are here
+//
+// Entries with the file "cause" count towards a limit. The others, such as
+// partitions that the metadata does not know, are never deleted (C6). All
+// functions block, and return the errors of env::FileSystem.
+#ifndef BARNABAS_STORAGE_LOG_SET_ASIDE_H_
+#define BARNABAS_STORAGE_LOG_SET_ASIDE_H_
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+
+#include "absl/status/status.h"
+#include "proto/types/offsets.h"
+#include "storage/env/file.h"
+#include "storage/log/partition_log.h"
+
+namespace barnabas::log {
+
+inline constexpr std::string_view kCauseFileName = "cause";
+inline constexpr size_t kSetAsideEntriesMax = 10 * 1000;
+
+// Writes the batches of `log` from the one that contains `from` on to a
+// segment file in the existing folder `entry`, durably.
+absl::Status CopyBatches(const PartitionLog& log, Offset from,
+                         env::FileSystem* files, const std::string& entry);
+
+// Deletes the oldest entries of `folder` that have a cause, until those that
+// remain have at most `bytes_max` and are at most kSetAsideEntriesMax.
+absl::Status LimitSetAside(env::FileSystem* files, const std::string& folder,
+                           int64_t bytes_max);
+
+}  // namespace barnabas::log
+
+#endif  // BARNABAS_STORAGE_LOG_SET_ASIDE_H_
