@@ -16,12 +16,15 @@
 #include "broker/follow/catch_up_limit.h"
 #include "broker/follow/isr_reporter.h"
 #include "broker/follow/leader_links.h"
+#include "broker/replication/clock_watch.h"
 #include "broker/replication/compaction_run.h"
+#include "broker/replication/heartbeat_exchange.h"
 #include "broker/replication/high_watermark_file.h"
 #include "broker/replication/replication_metrics.h"
 #include "broker/replication/settings_source.h"
 #include "proto/types/error.h"
 #include "storage/env/metrics.h"
+#include "storage/log/checkpoint_file.h"
 #include "storage/log/identity.h"
 #include "storage/log/log_directory.h"
 #include "tests/support/sim_event_loop.h"
@@ -59,7 +62,8 @@ absl::Status ConnectionBroke() {
 // One run of the process. It does what Membership, BrokerProcess and DataPlane
 // do. Members are destroyed in reverse order.
 struct BrokerNode::Life final : SimMembership::Owner {
-  Life(BrokerNode* its_node, std::unique_ptr<log::LogDirectory> its_directory);
+  Life(BrokerNode* its_node, std::unique_ptr<env::CorrectedClock> its_clock,
+       std::unique_ptr<log::LogDirectory> its_directory);
   ~Life() override;
 
   void FillHeartbeat(internal::v1::BrokerHeartbeat& frame) override;
@@ -77,6 +81,9 @@ struct BrokerNode::Life final : SimMembership::Owner {
 
   BrokerNode* const node;
   const BrokerWorld& world;
+  const std::unique_ptr<env::CorrectedClock> clock;
+  broker::ClockWatch clock_watch{clock.get()};
+  std::optional<absl::Duration> stalled_since;
   const std::shared_ptr<support::SimEventLoop> loop;
   support::SimEventLoop partitions;
   support::SimWorkerPool workers;
@@ -91,6 +98,7 @@ struct BrokerNode::Life final : SimMembership::Owner {
   IsrReporter reporter;
   broker::LeaderLinks links;
   broker::PartitionTable table;
+  broker::HeartbeatExchange exchange;
   broker::Coordinator coordinator;
   broker::StartupImageGate gate;
   std::shared_ptr<SimMembership> membership;
@@ -104,9 +112,11 @@ struct BrokerNode::Life final : SimMembership::Owner {
 };
 
 BrokerNode::Life::Life(BrokerNode* its_node,
+                       std::unique_ptr<env::CorrectedClock> its_clock,
                        std::unique_ptr<log::LogDirectory> its_directory)
     : node(its_node),
       world(its_node->world_),
+      clock(std::move(its_clock)),
       loop(std::make_shared<support::SimEventLoop>(world.scheduler)),
       partitions(world.scheduler),
       workers(world.scheduler,
@@ -152,9 +162,19 @@ BrokerNode::Life::Life(BrokerNode* its_node,
                                     const image::TopicState& topic) {
                    return broker::SettingsOf(image, topic, self);
                  },
+             .clock = &clock_watch,
              .network = &links,
              .reporter = &reporter,
-             .files = node->files_.get()}),
+             .files = node->files_.get(),
+             .boot_id = absl::StrCat(node->boots_)}),
+      exchange({.self = node->id_,
+                .table = &table,
+                .clock = &clock_watch,
+                .disk_wait =
+                    [this] {
+                      const absl::Duration now = clock->Monotonic();
+                      return now - stalled_since.value_or(now);
+                    }}),
       coordinator(
           {.self = node->id_,
            .loop = &groups,
@@ -168,6 +188,8 @@ BrokerNode::Life::Life(BrokerNode* its_node,
            },
            // The cluster creates the topic before the first member starts.
            .create_topic = [](const auto& done) { done(absl::OkStatus()); }}) {
+  loop->SetClock(clock.get());
+  partitions.SetClock(clock.get());
   SimMembership::Deps deps = world.membership;
   deps.loop = loop.get();
   membership = std::make_shared<SimMembership>(
@@ -202,6 +224,7 @@ void BrokerNode::Life::OnImage() {
 
 void BrokerNode::Life::OnRegistered(BrokerEpoch epoch) {
   links.SetEpoch(epoch);
+  exchange.OnRegistered();
   gate.OnRegistered(epoch);
   ApplyNewestImage();
 }
@@ -213,7 +236,8 @@ void BrokerNode::Life::ApplyNewestImage() {
     groups.PostAlways([this] { coordinator.OnMetadataChanged(); });
     const bool before = WantsFence();
     applied = std::max(applied, version);
-    if (before != WantsFence()) membership->HeartbeatNow();
+    if (before != WantsFence() || exchange.HasNews())
+      membership->HeartbeatNow();
   });
 }
 
@@ -223,6 +247,11 @@ bool BrokerNode::Life::WantsFence() const {
 }
 
 void BrokerNode::Life::FillHeartbeat(internal::v1::BrokerHeartbeat& frame) {
+  exchange.Fill(frame);
+  for (const internal::v1::LogReport& log : frame.logs()) {
+    world.note(absl::StrCat("broker ", node->id_.value(), " reports ",
+                            log.ShortDebugString()));
+  }
   frame.set_applied_offset(applied.value());
   frame.set_want_fence(WantsFence());
   frame.set_want_stop(stopping);
@@ -234,16 +263,7 @@ void BrokerNode::Life::FillHeartbeat(internal::v1::BrokerHeartbeat& frame) {
 
 void BrokerNode::Life::OnReply(const SimMembership::Reply& reply) {
   if (stopping && reply.may_stop()) return CloseLogs();
-  for (const internal::v1::YieldLeadership& yield : reply.yields()) {
-    const TopicPartition key{*TopicId::Parse(yield.topic_id()),
-                             PartitionIndex(yield.partition())};
-    const std::shared_ptr<broker::Partition> partition = table.Find(key);
-    if (partition == nullptr) continue;
-    partition->loop()->PostAlways([partition, yield] {
-      partition->Yield(LeaderEpoch(yield.leader_epoch()),
-                       BrokerId(yield.successor()));
-    });
-  }
+  exchange.OnReply(reply);
 }
 
 void BrokerNode::Life::CloseLogs() {
@@ -321,6 +341,7 @@ void BrokerNode::ReplaceDisk() {
   CHECK(!up()) << "the disk is in use";
   files_ = std::make_unique<support::FaultFiles>();
   store_ = std::make_shared<offsets::MemoryOffsetStore>();
+  copy_ = nullptr;
   ++disks_;
   const absl::Status written = log::WriteIdentity(
       files_.get(), kDirectory,
@@ -337,9 +358,10 @@ void BrokerNode::Start() {
   ++lives_;
   stopped_cleanly_ = false;
   world_.note(absl::StrCat("broker ", id_.value(), " starts"));
+  auto clock = std::make_unique<env::CorrectedClock>(&machine_clock_);
   auto directory = log::LogDirectory::Open(
       {.files = files_.get(),
-       .clock = world_.scheduler->clock(),
+       .clock = clock.get(),
        .path = kDirectory,
        .node_id = NodeId(id_.value()),
        .role = "broker",
@@ -351,7 +373,7 @@ void BrokerNode::Start() {
         "S1: broker ", id_.value(),
         " does not start: ", std::string(directory.status().message())));
   }
-  life_ = std::make_unique<Life>(this, *std::move(directory));
+  life_ = std::make_unique<Life>(this, std::move(clock), *std::move(directory));
 }
 
 int64_t BrokerNode::truncated_records() const {
@@ -387,6 +409,7 @@ void BrokerNode::CutPower() {
       files_->Crash(world_.scheduler->Draw());
   if (up()) End(/*silently=*/true);
   files_ = std::move(after);
+  ++boots_;
 }
 
 void BrokerNode::BeginStop() {
@@ -434,6 +457,55 @@ void BrokerNode::RemoveLog(const TopicPartition& key) {
   }
   files_->RemoveDirectory(folder).IgnoreError();
   files_->SyncDirectory(kDirectory).IgnoreError();
+}
+
+void BrokerNode::TakeCopy() { copy_ = files_->Crash(world_.scheduler->Draw()); }
+
+void BrokerNode::RestoreDisk() {
+  CHECK(!up()) << "the disk is in use";
+  files_ = copy_->Crash(0);
+}
+
+void BrokerNode::RestoreLog(const TopicPartition& key) {
+  RemoveLog(key);
+  const std::string folder = PathOf(key);
+  const auto names = copy_->List(folder);
+  if (!names.ok()) return;
+  files_->plan()->SetCapacity(std::nullopt);
+  CHECK(files_->CreateDirectory(folder).ok());
+  for (const std::string& name : *names) {
+    const std::string& bytes =
+        copy_->disk().Find(absl::StrCat(folder, "/", name))->bytes;
+    CHECK(log::ReplaceFile(files_.get(), folder, name, bytes).ok());
+  }
+  CHECK(files_->SyncDirectory(kDirectory).ok());
+}
+
+std::vector<std::string> BrokerNode::FilesOf(const TopicPartition& key,
+                                             std::string_view suffix) {
+  std::vector<std::string> paths;
+  const auto names = files_->List(PathOf(key));
+  if (!names.ok()) return paths;
+  for (const std::string& name : *names) {
+    if (name.ends_with(suffix))
+      paths.push_back(absl::StrCat(PathOf(key), "/", name));
+  }
+  return paths;
+}
+
+void BrokerNode::SetClockAhead(absl::Duration ahead) {
+  machine_clock_.SetAheadMs(-absl::ToInt64Milliseconds(ahead));
+}
+
+void BrokerNode::SetStalled(bool stalled) {
+  if (!up() || stalled == life_->stalled_since.has_value()) return;
+  life_->workers.SetStalled(stalled);
+  life_->stalled_since.reset();
+  if (stalled) life_->stalled_since = machine_clock_.Monotonic();
+}
+
+bool BrokerNode::stalled() const {
+  return up() && life_->stalled_since.has_value();
 }
 
 broker::PartitionTable& BrokerNode::table() { return life_->table; }

@@ -12,6 +12,7 @@
 #include <functional>
 #include <memory>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "absl/time/time.h"
@@ -21,6 +22,7 @@
 #include "proto/types/ids.h"
 #include "proto/types/topic_partition.h"
 #include "proto/types/uuid.h"
+#include "storage/env/corrected_clock.h"
 #include "tests/sim/controller_node.h"
 #include "tests/sim/sim_follow_streams.h"
 #include "tests/sim/sim_links.h"
@@ -92,6 +94,21 @@ class BrokerNode {
   // Whether a segment of the log on the disk has any bytes.
   bool HasRecords(const TopicPartition& key);
 
+  // Keeps a copy of the disk, like a snapshot of a volume.
+  void TakeCopy();
+  bool has_copy() const { return copy_ != nullptr; }
+  // Replace the disk, or one log, of a node that is down by the copy.
+  void RestoreDisk();
+  void RestoreLog(const TopicPartition& key);
+  // Returns the paths of the files of a log that end with `suffix`.
+  std::vector<std::string> FilesOf(const TopicPartition& key,
+                                   std::string_view suffix = "");
+  // Sets the wall clock of the machine, relative to the true time.
+  void SetClockAhead(absl::Duration ahead);
+  // Whether the disk of a running node hangs. It answers again after a restart.
+  void SetStalled(bool stalled);
+  bool stalled() const;
+
   // The following methods need a running node.
   broker::PartitionTable& table();
   broker::Coordinator& coordinator();
@@ -124,6 +141,9 @@ class BrokerNode {
 
   std::unique_ptr<support::FaultFiles> files_;
   std::shared_ptr<offsets::MemoryOffsetStore> store_;
+  std::unique_ptr<support::FaultFiles> copy_;
+  env::CorrectedClock machine_clock_{world_.scheduler->clock()};
+  int64_t boots_ = 0;
   std::unique_ptr<Life> life_;
   int64_t lives_ = 0;
   int64_t disks_ = 0;

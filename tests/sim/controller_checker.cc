@@ -179,7 +179,9 @@ void ControllerChecker::CheckLeader(
   if (std::find(elr.begin(), elr.end(), after->leader) != elr.end()) {
     ++eligible_leaders_;
   }
-  if (std::find(isr.begin(), isr.end(), after->leader) == isr.end() &&
+  // The ReplicationChecker looks at the log that wins a comparison.
+  if (after->compared_epoch != after->leader_epoch &&
+      std::find(isr.begin(), isr.end(), after->leader) == isr.end() &&
       std::find(elr.begin(), elr.end(), after->leader) == elr.end()) {
     Break(absl::StrCat("C7: broker ", after->leader.value(), " leads ",
                        key.ToString(),

@@ -39,6 +39,8 @@ struct SentRecord {
   Outcome outcome = Outcome::kOpen;
   // -1 if the answer did not contain it.
   int64_t offset = -1;
+  // It was acknowledged as stored by an earlier attempt.
+  bool duplicate = false;
 };
 
 class ProduceHistory {
@@ -54,6 +56,7 @@ class ProduceHistory {
     if (answer.ok()) {
       record.outcome = SentRecord::Outcome::kStored;
       record.offset = answer->offset;
+      record.duplicate = answer->duplicate;
       ++stored_;
     } else {
       record.outcome = CodeOf(answer.status()) == ErrorCode::kRequestTimedOut

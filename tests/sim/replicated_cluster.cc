@@ -53,6 +53,8 @@ std::string TextOf(const image::PartitionState& state) {
   for (const BrokerId id : state.elr) {
     absl::StrAppend(&text, " eligible ", id.value());
   }
+  absl::StrAppend(&text, state.synced ? " synced" : "", " trimmed ",
+                  state.log_start.value(), " loss ", state.loss.epoch.value());
   return text;
 }
 
@@ -100,6 +102,13 @@ void ReplicationOutcome::Add(const ReplicationOutcome& other) {
   faults.full_disks += other.faults.full_disks;
   faults.trims += other.faults.trims;
   faults.moves += other.faults.moves;
+  wrong_state.old_copies += other.wrong_state.old_copies;
+  wrong_state.lost_files += other.wrong_state.lost_files;
+  wrong_state.flipped_bits += other.wrong_state.flipped_bits;
+  wrong_state.wrong_clocks += other.wrong_state.wrong_clocks;
+  wrong_state.stalled_disks += other.wrong_state.stalled_disks;
+  refused_leaders += other.refused_leaders;
+  waited_in_vain += other.waited_in_vain;
   if (!other.groups.has_value()) return;
   if (!groups.has_value()) groups.emplace();
   groups->Add(*other.groups);
@@ -120,11 +129,20 @@ std::string ReplicationOutcome::Text() const {
       " crashes, ", faults.cut_links, " cut links, ", faults.clean_stops,
       " clean stops, ", faults.lost_disks, " lost disks, ", faults.lost_logs,
       " lost logs, ", faults.full_disks, " full disks, ", faults.trims,
-      " trims, ", faults.moves, " moves");
+      " trims, ", faults.moves, " moves, ", wrong_state.old_copies,
+      " old copies, ", wrong_state.lost_files, " losses of files, ",
+      wrong_state.flipped_bits, " flipped bits, ", wrong_state.wrong_clocks,
+      " wrong clocks, ", wrong_state.stalled_disks, " stalled disks, ",
+      refused_leaders, " refused leaders, ", waited_in_vain,
+      " elections that waited in vain");
 }
 
 bool ReplicationOutcome::IsBusy() const {
-  return (groups.has_value() ? groups->HasAll() : stored > 0) &&
+  const bool wrong = wrong_state.old_copies > 0 && wrong_state.lost_files > 0 &&
+                     wrong_state.flipped_bits > 0 &&
+                     wrong_state.wrong_clocks > 0 &&
+                     wrong_state.stalled_disks > 0 && refused_leaders > 0;
+  return (groups.has_value() ? groups->HasAll() : stored > 0 && wrong) &&
          elections > 0 && isr_changes > 0 && truncated_records > 0 &&
          full_copies > 0 && faults.crashes > 0 && faults.cut_links > 0;
 }
@@ -137,9 +155,14 @@ ReplicatedCluster::ReplicatedCluster(const SimOptions& options, Clients clients)
       quorum_(&scheduler_),
       links_(&scheduler_),
       streams_(&links_, &controller_checker_),
-      checker_(&controller_checker_, &brokers_, &history_) {
+      checker_(&controller_checker_, &brokers_, &history_, scheduler_.clock()) {
   quorum_.SetDelayMax(absl::Milliseconds(1 + Draw(5)));
   links_.SetDelayMax(absl::Milliseconds(1 + Draw(Draw(4) == 0 ? 50 : 3)));
+  // Clusters keep an older level until it is raised.
+  metadata_level_ = Draw(8) > 0 ? image::kReleasedLevel : image::kGroupsLevel;
+  has_wrong_state_ = clients_ == Clients::kProducers &&
+                     metadata_level_ >= image::kLogComparisonLevel &&
+                     Draw(3) > 0;
   MakeControllers();
   MakeBrokers();
 }
@@ -159,9 +182,7 @@ void ReplicatedCluster::MakeControllers() {
   world.checker = &controller_checker_;
   world.cluster = Uuid::FromRandom(1, 1);
   world.disk_time_max = absl::Milliseconds(Draw(5));
-  world.metadata_level = clients_ == Clients::kGroups
-                             ? image::kGroupsLevel
-                             : image::kReplicationLevel;
+  world.metadata_level = metadata_level_;
   world.note = [this](const std::string& event) { Note(event); };
   world.on_committed = [this](const image::ClusterImage& image) {
     NoteChanges(image);
@@ -250,6 +271,16 @@ bool ReplicatedCluster::SetUp() {
   change->mutable_scope()->set_kind(v1::SCOPE_KIND_CLUSTER);
   AddSetting("replica.lag.time.max.ms", "2000", change->mutable_settings());
   AddSetting("broker.session.timeout.ms", "1500", change->mutable_settings());
+  // After a short wait, followers must refuse a leader with a wrong log.
+  const int64_t wait_ms = has_wrong_state_ && Draw(2) == 0 ? Draw(500) : 30000;
+  AddSetting("leader.election.wait.ms", absl::StrCat(wait_ms),
+             change->mutable_settings());
+  checker_.SetElectionWait(
+      absl::Milliseconds(std::min<int64_t>(wait_ms, 1500)));
+  AddSetting(
+      "disk.stall.timeout.ms",
+      absl::StrCat(absl::ToInt64Milliseconds(WrongStateFaults::kStallTimeout)),
+      change->mutable_settings());
   if (clients_ == Clients::kProducers) return Submit(config) && CreateTopics();
   retention_ms_ = 1000 + Draw(5000);
   AddSetting("offsets.retention.ms", absl::StrCat(retention_ms_),
@@ -307,8 +338,16 @@ bool ReplicatedCluster::CreateTopics() {
   const auto flush_of = [syncs_all](const Topic& topic) {
     return syncs_all ? FlushMode::kDisk : topic.flush;
   };
+  std::vector<Topic> topics(std::begin(kTopics), std::end(kTopics));
+  // An older copy of a whole disk needs a second replica of every partition.
+  if (has_wrong_state_ && Draw(3) > 0) {
+    for (Topic& topic : topics) {
+      topic.min_in_sync = 2;
+      topic.min_varies = false;
+    }
+  }
   v1::CreateTopicsRequest request;
-  for (const Topic& topic : kTopics) {
+  for (const Topic& topic : topics) {
     v1::CreateTopic* const create = request.add_topics();
     create->set_name(topic.name);
     create->set_partitions(1);
@@ -324,7 +363,7 @@ bool ReplicatedCluster::CreateTopics() {
     AddSetting("delete.retention.ms", "100", settings);
   }
   if (!Submit(request)) return false;
-  for (const Topic& topic : kTopics) {
+  for (const Topic& topic : topics) {
     const image::TopicState* state = checker_.image().FindTopic(topic.name);
     if (state == nullptr) return false;
     partitions_.push_back(
@@ -429,8 +468,12 @@ bool ReplicatedCluster::IsInSync(const SimPartition& partition) {
   return std::all_of(state->isr.begin(), state->isr.end(), [&](BrokerId id) {
     const auto facts = facts_of(id);
     // A log may begin later than that of the leader if a trim was interrupted.
+    // From level 6 on, it may also begin earlier.
+    const Offset start = image::ComparesLogs(checker_.image())
+                             ? state->log_start
+                             : leader->log_start;
     return facts.has_value() && facts->log_end == leader->log_end &&
-           facts->log_start >= leader->log_start;
+           facts->log_start >= start;
   });
 }
 
@@ -493,12 +536,27 @@ void ReplicatedCluster::CheckLiveness() {
       if (!broker->up()) broker->Start();
       DeleteTopicsLostBy(*broker, LeaderAmong(controllers_));
     }
+    if (wrong_state_ != nullptr) wrong_state_->CheckHealth();
     return HasRecovered();
   };
   if (!RunUntil(recovered, kRecoveryMax) &&
       controller_checker_.broken().empty()) {
     controller_checker_.Break(
         absl::StrCat("P16: the cluster does not recover", Describe()));
+  }
+}
+
+void ReplicatedCluster::CheckRepaired() {
+  for (int round = 0;
+       checker_.HasWrongLog() && controller_checker_.broken().empty();
+       ++round) {
+    if (round == 10) {
+      return controller_checker_.Break(
+          absl::StrCat("W2: a log is not repaired", Describe()));
+    }
+    wrong_state_->Verify();
+    RunUntil([] { return false; }, absl::Milliseconds(200));
+    CheckLiveness();
   }
 }
 
@@ -539,13 +597,22 @@ ReplicationOutcome ReplicatedCluster::Run(int64_t events) {
   } else {
     MakeProducers();
   }
-  ReplicationFaults faults(cluster, [this](int64_t end) { return Draw(end); });
+  cluster.before_start = [this](BrokerNode& broker) {
+    if (wrong_state_ != nullptr) wrong_state_->BeforeStart(broker);
+  };
+  const auto draw = [this](int64_t end) { return Draw(end); };
+  ReplicationFaults faults(cluster, draw);
+  if (has_wrong_state_ && !faults.planned_only()) {
+    wrong_state_ = std::make_unique<WrongStateFaults>(
+        cluster, scheduler_.clock(), &controller_checker_, draw);
+  }
   outcome_.events = 0;
   while (outcome_.events < events && controller_checker_.broken().empty()) {
     decisions_.BeginStep(scheduler_.clock()->Monotonic());
     RunUntil([] { return false; },
              absl::Milliseconds(decisions_.Draw(1, step_ms_max)));
     faults.Step();
+    if (wrong_state_ != nullptr) wrong_state_->Step();
     if (groups_ == nullptr) continue;
     groups_->Step();
     for (const auto& broker : brokers_) {
@@ -555,9 +622,11 @@ ReplicationOutcome ReplicatedCluster::Run(int64_t events) {
   if (controller_checker_.broken().empty()) {
     Note("all faults end");
     faults.Heal();
+    if (wrong_state_ != nullptr) wrong_state_->Heal();
     for (const auto& producer : producers_) producer->Finish();
     if (groups_ != nullptr) groups_->Heal();
     CheckLiveness();
+    CheckRepaired();
     if (groups_ != nullptr) CheckGroupsSettle();
   }
   if (controller_checker_.broken().empty()) {
@@ -565,6 +634,12 @@ ReplicationOutcome ReplicatedCluster::Run(int64_t events) {
                           .full_disks = faults.counts().full_disks > 0});
   }
   outcome_.broken = controller_checker_.broken();
+  if (outcome_.broken == ReplicationChecker::kWaitedInVain) {
+    outcome_.broken.clear();
+    outcome_.waited_in_vain = 1;
+  }
+  if (wrong_state_ != nullptr) outcome_.wrong_state = wrong_state_->counts();
+  outcome_.refused_leaders = checker_.refused_leaders();
   outcome_.decisions = decisions_.taken();
   outcome_.fingerprint =
       controller_checker_.fingerprint() ^ checker_.fingerprint();

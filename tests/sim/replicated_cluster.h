@@ -29,6 +29,7 @@
 #include "tests/sim/sim_links.h"
 #include "tests/sim/sim_network.h"
 #include "tests/sim/sim_producer.h"
+#include "tests/sim/wrong_state_faults.h"
 #include "tests/support/sim_event_loop.h"
 #include "tests/support/sim_scheduler.h"
 
@@ -48,6 +49,10 @@ struct ReplicationOutcome : SimReport {
   // Logs that were copied again from the beginning.
   int64_t full_copies = 0;
   ReplicationFaults::Counts faults;
+  WrongStateFaults::Counts wrong_state;
+  int64_t refused_leaders = 0;
+  // Runs that ended with ReplicationChecker::kWaitedInVain.
+  int64_t waited_in_vain = 0;
   // Only in runs with groups.
   std::optional<GroupCounts> groups;
 
@@ -88,6 +93,8 @@ class ReplicatedCluster {
   bool RunUntil(const std::function<bool()>& done, absl::Duration limit);
   // P16: all replicas are in sync again, and all records have an answer.
   void CheckLiveness();
+  // W2: every wrong log is repaired.
+  void CheckRepaired();
   // G12: all groups become stable.
   void CheckGroupsSettle();
   bool HasRecovered();
@@ -115,6 +122,10 @@ class ReplicatedCluster {
   ReplicationChecker checker_;
   std::vector<SimPartition> partitions_;
   std::vector<std::unique_ptr<SimProducer>> producers_;
+  int32_t metadata_level_ = 0;
+  // Null in runs without wrong state.
+  std::unique_ptr<WrongStateFaults> wrong_state_;
+  bool has_wrong_state_ = false;
   int64_t retention_ms_ = 0;
   std::unique_ptr<GroupWorkload> groups_;
   ReplicationOutcome outcome_;

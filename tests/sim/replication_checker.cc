@@ -6,6 +6,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
+#include "broker/replication/log_report.h"
 #include "proto/types/limits.h"
 #include "proto/types/status_macros.h"
 #include "storage/log/verify.h"
@@ -17,6 +18,15 @@ namespace {
 constexpr int64_t kReadBytes = 1 << 20;
 constexpr int64_t kTasksPerLook = 16;
 
+int64_t CountSetAside(BrokerNode& broker, const TopicPartition& key) {
+  const auto names = broker.files().List("/broker/set-aside");
+  if (!names.ok()) return 0;
+  return std::count_if(names->begin(), names->end(),
+                       [&](const std::string& name) {
+                         return name.starts_with(key.ToString());
+                       });
+}
+
 }  // namespace
 
 void ReplicationChecker::Add(const SimPartition& partition) {
@@ -26,6 +36,9 @@ void ReplicationChecker::Add(const SimPartition& partition) {
 void ReplicationChecker::Break(const std::string& invariant,
                                const Tracked& tracked,
                                const std::string& what) {
+  if (tracked.misled && invariant != "W1" && invariant != "P16") {
+    return checker_->Break(kWaitedInVain);
+  }
   checker_->Break(
       absl::StrCat(invariant, ": partition ", tracked.about.name, ": ", what));
 }
@@ -45,6 +58,21 @@ void ReplicationChecker::OnCommitted(const image::ClusterImage& image) {
       return std::count(now->isr.begin(), now->isr.end(), id) == 0 &&
              std::count(now->elr.begin(), now->elr.end(), id) == 0;
     });
+    for (const BrokerId id : now->isr) {
+      if (id != tracked.wrong && !tracked.misled && now->HasLeader() &&
+          now->leader_epoch == old->leader_epoch &&
+          !tracked.lost.contains(id)) {
+        tracked.holders.insert(id);
+      }
+    }
+    std::erase_if(tracked.holders, [now = now](BrokerId id) {
+      return std::count(now->replicas.begin(), now->replicas.end(), id) == 0;
+    });
+    // A follower that lacks committed records too has joined the leader.
+    if (tracked.misled && now->leader_epoch == old->leader_epoch &&
+        now->isr.size() > old->isr.size()) {
+      Break("W2", tracked, "its committed records are replaced");
+    }
     CheckMembers(tracked);
     CheckJoined(*old, *now, tracked);
   }
@@ -72,6 +100,7 @@ std::shared_ptr<const log::PartitionLog> ReplicationChecker::LogOf(
 
 void ReplicationChecker::OnLost(BrokerId broker, const TopicPartition& key) {
   const image::PartitionState* state = image_.FindPartition(key);
+  partitions_.at(key).holders.erase(broker);
   if (std::count(state->isr.begin(), state->isr.end(), broker) > 0 ||
       std::count(state->elr.begin(), state->elr.end(), broker) > 0) {
     partitions_.at(key).lost.insert(broker);
@@ -84,9 +113,49 @@ bool ReplicationChecker::IsLossPending() const {
       [](const auto& each) { return !each.second.lost.empty(); });
 }
 
+void ReplicationChecker::OnWrongLog(BrokerId broker, const TopicPartition& key,
+                                    bool flipped) {
+  Tracked& tracked = partitions_.at(key);
+  tracked.flipped = flipped;
+  tracked.wrong = broker;
+  tracked.wrong_since = clock_->Monotonic();
+  tracked.holders.erase(broker);
+}
+
+void ReplicationChecker::OnVerified(BrokerId broker,
+                                    const TopicPartition& key) {
+  Tracked& tracked = partitions_.at(key);
+  const image::PartitionState& state = *image_.FindPartition(key);
+  const auto log = LogOf(broker, tracked);
+  const bool replica =
+      std::count(state.replicas.begin(), state.replicas.end(), broker) > 0;
+  if (replica && (log == nullptr || tracked.misled || !state.HasLeader() ||
+                  std::count(state.isr.begin(), state.isr.end(), broker) == 0 ||
+                  !HasCommitted(*log, tracked))) {
+    return;
+  }
+  tracked.wrong = kNoBroker;
+}
+
+bool ReplicationChecker::HasWrongLog() const {
+  return std::any_of(
+      partitions_.begin(), partitions_.end(),
+      [](const auto& each) { return each.second.wrong != kNoBroker; });
+}
+
+bool ReplicationChecker::HasCommitted(const log::PartitionLog& log,
+                                      const Tracked& tracked) const {
+  const replica::CommitMark mark = broker::MarkIn(log, tracked.committed_end);
+  if (mark.end < tracked.committed_end) return false;
+  const auto last = tracked.committed.find(mark.end.Plus(-1));
+  return mark.epoch == kNoLeaderEpoch || last == tracked.committed.end() ||
+         last->second.epoch == mark.epoch;
+}
+
 bool ReplicationChecker::IsComplete(const BrokerNode& broker,
                                     const TopicPartition& key) const {
-  if (!broker.up() || broker.stopping()) return false;
+  if (!broker.up() || broker.stopping() || IsWrong(broker.id(), key))
+    return false;
   const image::PartitionState* state = image_.FindPartition(key);
   if (state == nullptr ||
       std::count(state->isr.begin(), state->isr.end(), broker.id()) == 0) {
@@ -106,7 +175,11 @@ void ReplicationChecker::CheckMembers(const Tracked& tracked) {
   for (const std::vector<BrokerId>* members : {&state->isr, &state->elr}) {
     for (const BrokerId id : *members) {
       const auto log = LogOf(id, tracked);
-      if (log == nullptr) continue;
+      if (log == nullptr || id == tracked.wrong) continue;
+      // An election may have chosen it because of a wrong log.
+      if (id == state->leader && !tracked.leaders.contains(state->leader_epoch))
+        continue;
+      if (tracked.misled) continue;
       const Offset end = log->facts().log_end;
       if (end >= tracked.committed_end) continue;
       return Break(
@@ -162,6 +235,11 @@ void ReplicationChecker::OnProposed(
     }
     if (proposal.has_successor()) {
       CheckSuccessor(BrokerId(proposal.successor()), *now, tracked);
+      if (const auto log = LogOf(now->leader, tracked)) {
+        tracked.handover = Handover{now->leader, BrokerId(proposal.successor()),
+                                    now->leader_epoch, now->partition_epoch,
+                                    log->facts().log_end};
+      }
     }
     if (std::exchange(tracked.proposed, now->partition_epoch) !=
         now->partition_epoch) {
@@ -223,13 +301,17 @@ void ReplicationChecker::LookAt(BrokerNode& broker, Tracked& tracked) {
   if (partition == nullptr) return;
   Seen& seen = tracked.seen[broker.id()];
   if (seen.life != broker.lives() || seen.object.lock() != partition) {
-    seen = {.life = broker.lives(), .object = partition};
+    seen = Seen();
+    seen.life = broker.lives();
+    seen.object = partition;
   }
   if (!seen.open) {
     const auto opened = partition->Log();
     if (!opened.ok()) return;
     seen.open = true;
     const bool empty = (*opened)->facts().log_end == Offset(0);
+    seen.log_start = (*opened)->facts().log_start;
+    seen.set_aside = CountSetAside(broker, tracked.about.key);
     if (empty && tracked.committed_end > Offset(0)) ++full_copies_;
     if (empty && tracked.lost.contains(broker.id())) {
       return Break("P5", tracked,
@@ -248,8 +330,10 @@ void ReplicationChecker::LookAt(BrokerNode& broker, Tracked& tracked) {
   const auto log = partition->Log();
   if (!log.ok()) return;
   const log::PartitionLog::Facts facts = (*log)->facts();
+  CheckRemovals(broker, facts, seen, tracked);
+  CheckHandedOver(broker.id(), leader, facts.log_end, tracked);
   if (epoch != seen.leads && epoch != kNoLeaderEpoch) {
-    OnLeads(broker, facts.log_end, epoch, tracked);
+    OnLeads(broker, **log, epoch, tracked);
   } else if (epoch != kNoLeaderEpoch && now < seen.high_watermark) {
     Break("P2", tracked,
           absl::StrCat("the high watermark falls from ",
@@ -272,12 +356,62 @@ void ReplicationChecker::LookAt(BrokerNode& broker, Tracked& tracked) {
   const Offset from = std::max(seen.high_watermark, facts.log_start);
   seen.leads = epoch;
   seen.high_watermark = now;
+  seen.published = std::max(seen.published, now);
   if (now <= from) return;
   if (epoch != kNoLeaderEpoch) {
     CheckEarned(epoch, now, tracked);
     CheckReaders(*partition, from, tracked);
   }
   CheckVisible(broker, **log, from, now, tracked);
+}
+
+void ReplicationChecker::CheckRemovals(BrokerNode& broker,
+                                       const log::PartitionLog::Facts& facts,
+                                       Seen& seen, Tracked& tracked) {
+  const Offset start = std::exchange(seen.log_start, facts.log_start);
+  if (facts.log_start <= start && facts.log_end >= seen.published) return;
+  const Offset end = std::exchange(seen.published, Offset(0));
+  if (!image::ComparesLogs(image_)) return;
+  const image::PartitionState& state = *image_.FindPartition(tracked.about.key);
+  const Offset begin =
+      std::max({start, state.log_start, tracked.trimmed_by[broker.id()]});
+  // The simulation is too short for retention.
+  if (std::min(facts.log_start, end) > begin) {
+    return Break(
+        "W1", tracked,
+        absl::StrCat("broker ", broker.id().value(),
+                     " deletes the records from ", begin.value(), " to ",
+                     facts.log_start.value(), " without a cause"));
+  }
+  if (end <= std::max(begin, facts.log_end)) return;
+  const int64_t set_aside =
+      std::exchange(seen.set_aside, CountSetAside(broker, tracked.about.key));
+  if (state.loss != image::RecordLoss() && seen.set_aside > set_aside) return;
+  Break("W1", tracked,
+        absl::StrCat("broker ", broker.id().value(),
+                     " removes the committed records from ",
+                     facts.log_end.value(), " to ", end.value()));
+}
+
+void ReplicationChecker::CheckHandedOver(BrokerId broker,
+                                         const broker::LeaderRole& leader,
+                                         Offset log_end,
+                                         const Tracked& tracked) {
+  if (!tracked.handover.has_value() || !leader.leading()) return;
+  const Handover& handover = *tracked.handover;
+  const image::PartitionState& now = *image_.FindPartition(tracked.about.key);
+  if (broker == handover.leader && leader.state().epoch() == handover.epoch &&
+      leader.state().HasOpenProposal() && now.leader == handover.successor &&
+      now.partition_epoch == handover.partition_epoch.Next() &&
+      std::count(now.isr.begin(), now.isr.end(), broker) > 0 &&
+      log_end > handover.end &&
+      leader.state().members().partition_epoch == handover.partition_epoch &&
+      tracked.proposed_members.empty()) {
+    Break("P15", tracked,
+          absl::StrCat("broker ", broker.value(),
+                       " appends after it has handed over at offset ",
+                       handover.end.value()));
+  }
 }
 
 void ReplicationChecker::CheckReaders(const broker::Partition& partition,
@@ -296,8 +430,10 @@ void ReplicationChecker::CheckReaders(const broker::Partition& partition,
                      partition.high_watermark().value()));
 }
 
-void ReplicationChecker::OnLeads(const BrokerNode& broker, Offset log_end,
+void ReplicationChecker::OnLeads(const BrokerNode& broker,
+                                 const log::PartitionLog& log,
                                  LeaderEpoch epoch, Tracked& tracked) {
+  const Offset log_end = log.facts().log_end;
   const auto [found, added] =
       tracked.leaders.emplace(epoch, Led{broker.id(), log_end});
   if (added) ++elections_;
@@ -306,13 +442,22 @@ void ReplicationChecker::OnLeads(const BrokerNode& broker, Offset log_end,
           absl::StrCat("brokers ", found->second.broker.value(), " and ",
                        broker.id().value(), " lead epoch ", epoch.value()));
   }
-  if (log_end < tracked.committed_end) {
-    Break(
-        "P12", tracked,
+  // A broker may apply an epoch after a newer one has begun elsewhere.
+  const bool newest = std::next(found) == tracked.leaders.end();
+  if (HasCommitted(log, tracked)) {
+    if (newest && std::exchange(tracked.misled, false)) ++refused_leaders_;
+    return;
+  }
+  if (tracked.wrong != kNoBroker && !newest) return;
+  if (tracked.wrong != kNoBroker &&
+      clock_->Monotonic() - tracked.wrong_since >= election_wait_) {
+    tracked.misled = true;
+    return;
+  }
+  Break(tracked.wrong == kNoBroker ? "P12" : "W2", tracked,
         absl::StrCat("broker ", broker.id().value(), " leads epoch ",
                      epoch.value(), " and ends at ", log_end.value(), ", but ",
                      tracked.committed_end.value(), " is committed"));
-  }
 }
 
 void ReplicationChecker::CheckEarned(LeaderEpoch epoch, Offset high_watermark,
@@ -348,6 +493,11 @@ std::optional<ReplicationChecker::Records> ReplicationChecker::ReadLog(
           buffer.resize(size);
           return buffer.data();
         });
+    // The way to a batch may lead over a damaged header.
+    if (!read.ok() && tracked.flipped &&
+        &log == LogOf(tracked.wrong, tracked).get()) {
+      return std::nullopt;
+    }
     if (!read.ok()) {
       Break("P4", tracked,
             absl::StrCat("offset ", from.value(), " cannot be read: ",
@@ -389,6 +539,10 @@ std::optional<ReplicationChecker::Records> ReplicationChecker::ReadLog(
 void ReplicationChecker::CheckVisible(const BrokerNode& broker,
                                       const log::PartitionLog& log, Offset from,
                                       Offset end, Tracked& tracked) {
+  // A log with flipped bits shows nothing, unless its records are new.
+  if (broker.id() == tracked.wrong && tracked.flipped) {
+    from = std::max(from, tracked.committed_end);
+  }
   const std::optional<Records> records = ReadLog(log, from, end, tracked);
   if (!records.has_value()) return;
   const auto mix = [this](int64_t value) {
@@ -432,6 +586,11 @@ void ReplicationChecker::CheckVisible(const BrokerNode& broker,
   }
   if (end <= tracked.committed_end) return;
   tracked.committed_end = end;
+  tracked.holders.clear();
+  for (const BrokerId id : image_.FindPartition(tracked.about.key)->isr) {
+    if (id != tracked.wrong && !tracked.lost.contains(id))
+      tracked.holders.insert(id);
+  }
   CheckMembers(tracked);
 }
 
@@ -456,7 +615,9 @@ void ReplicationChecker::OnReceipt(const TopicPartition& key, v1::Acks acks,
 }
 
 void ReplicationChecker::OnTrimRequested(const TopicPartition& key,
-                                         Offset offset) {
+                                         BrokerId leader, Offset offset) {
+  Offset& own = partitions_.at(key).trimmed_by[leader];
+  own = std::max(own, offset);
   Offset& requested = partitions_.at(key).trim_requested;
   requested = std::max(requested, offset);
 }
@@ -646,7 +807,8 @@ void ReplicationChecker::CheckOutcomes(const Tracked& tracked,
     if (compacted_away) continue;
     const auto at = records.find(offset);
     if (at == records.end() || at->second.number != number) {
-      Break(sent[i].acks == v1::ACKS_ALL ? "P1" : "P15", tracked,
+      const char* const lost = sent[i].acks == v1::ACKS_ALL ? "P1" : "P15";
+      Break(sent[i].duplicate ? "W3" : lost, tracked,
             absl::StrCat("record ", number, " was acknowledged at offset ",
                          offset.value(), " and ",
                          found == offsets.end()

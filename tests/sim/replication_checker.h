@@ -58,8 +58,11 @@ class ReplicationChecker {
 
   // All must outlive the checker.
   ReplicationChecker(ControllerChecker* checker, const Brokers* brokers,
-                     const ProduceHistory* history)
-      : checker_(checker), brokers_(brokers), history_(history) {}
+                     const ProduceHistory* history, const env::Clock* clock)
+      : checker_(checker),
+        brokers_(brokers),
+        history_(history),
+        clock_(clock) {}
 
   void Add(const SimPartition& partition);
   const SimPartition& Find(const TopicPartition& key) const {
@@ -72,8 +75,9 @@ class ReplicationChecker {
   // P9, P10.
   void OnReceipt(const TopicPartition& key, v1::Acks acks, int32_t records,
                  const broker::ProduceReceipt& receipt);
-  // The records below `offset` may be removed from now on.
-  void OnTrimRequested(const TopicPartition& key, Offset offset);
+  // `leader` may remove the records below `offset` from now on.
+  void OnTrimRequested(const TopicPartition& key, BrokerId leader,
+                       Offset offset);
   // They are removed on all in-sync replicas.
   void OnTrimmed(const TopicPartition& key, Offset offset);
 
@@ -84,6 +88,26 @@ class ReplicationChecker {
   // its replica as in sync or eligible, the other replicas must remain.
   void OnLost(BrokerId broker, const TopicPartition& key);
   bool IsLossPending() const;
+
+  // The log of a broker is an older copy, lacks files or has flipped bits. It
+  // counts as wrong until it has all committed records, undamaged.
+  void OnWrongLog(BrokerId broker, const TopicPartition& key,
+                  bool flipped = false);
+  // The log of a broker with a wrong one was read without an error.
+  void OnVerified(BrokerId broker, const TopicPartition& key);
+  bool HasWrongLog() const;
+  bool IsWrong(BrokerId broker, const TopicPartition& key) const {
+    return partitions_.at(key).wrong == broker;
+  }
+  // Whether the log of `broker` has every committed record, also if it is down.
+  bool Holds(BrokerId broker, const TopicPartition& key) const {
+    return partitions_.at(key).holders.contains(broker);
+  }
+  // The shortest time for which an election waits for absent replicas.
+  void SetElectionWait(absl::Duration wait) { election_wait_ = wait; }
+  // What the run ends with when records are lost because the replicas that have
+  // them were absent for longer than an election waits. That is no violation.
+  static constexpr char kWaitedInVain[] = "an election has waited in vain";
 
   // The latest committed metadata.
   const image::ClusterImage& image() const { return image_; }
@@ -107,6 +131,8 @@ class ReplicationChecker {
   void CheckHealed(const Past& past);
 
   int64_t elections() const { return elections_; }
+  // Leaders without all committed records that a follower has had replaced.
+  int64_t refused_leaders() const { return refused_leaders_; }
   int64_t isr_changes() const { return isr_changes_; }
   // Empty logs that were opened although the partition has records.
   int64_t full_copies() const { return full_copies_; }
@@ -138,6 +164,18 @@ class ReplicationChecker {
     Offset high_watermark;
     LeaderEpoch leads = kNoLeaderEpoch;
     Offset log_start;
+    // Its highest high watermark since it last removed records.
+    Offset published;
+    // The entries of set-aside for the partition.
+    int64_t set_aside = 0;
+  };
+  // A successor that a leader has proposed, and the end of its log then.
+  struct Handover {
+    BrokerId leader;
+    BrokerId successor;
+    LeaderEpoch epoch;
+    PartitionEpoch partition_epoch;
+    Offset end;
   };
   struct Tracked {
     SimPartition about;
@@ -155,13 +193,32 @@ class ReplicationChecker {
     std::set<BrokerId> lost;
     // At some time, no replica could lead.
     bool interrupted = false;
+    // The highest trim that each broker has carried out as leader.
+    std::map<BrokerId, Offset> trimmed_by;
+    std::set<BrokerId> holders;
+    // The broker with a wrong log, and since when.
+    BrokerId wrong = kNoBroker;
+    absl::Duration wrong_since;
+    bool flipped = false;
+    // The present leader lacks committed records because of that log.
+    bool misled = false;
+    std::optional<Handover> handover;
   };
 
   void Break(const std::string& invariant, const Tracked& tracked,
              const std::string& what);
   void LookAt(BrokerNode& broker, Tracked& tracked);
-  void OnLeads(const BrokerNode& broker, Offset log_end, LeaderEpoch epoch,
-               Tracked& tracked);
+  void OnLeads(const BrokerNode& broker, const log::PartitionLog& log,
+               LeaderEpoch epoch, Tracked& tracked);
+  // W1: a replica removes committed records only for a cause that it can check,
+  // or after it has set them aside.
+  void CheckRemovals(BrokerNode& broker, const log::PartitionLog::Facts& facts,
+                     Seen& seen, Tracked& tracked);
+  // P15: a leader appends nothing after its successor was elected.
+  void CheckHandedOver(BrokerId broker, const broker::LeaderRole& leader,
+                       Offset log_end, const Tracked& tracked);
+  // Whether `log` has the last committed record, or has deleted it.
+  bool HasCommitted(const log::PartitionLog& log, const Tracked& tracked) const;
   // Compares the records that became visible on a replica.
   void CheckVisible(const BrokerNode& broker, const log::PartitionLog& log,
                     Offset from, Offset end, Tracked& tracked);
@@ -213,12 +270,15 @@ class ReplicationChecker {
   ControllerChecker* const checker_;
   const Brokers* const brokers_;
   const ProduceHistory* const history_;
+  const env::Clock* const clock_;
+  absl::Duration election_wait_;
 
   std::map<TopicPartition, Tracked> partitions_;
   image::ClusterImage image_;
   int64_t tasks_ = 0;
   int64_t elections_ = 0;
   int64_t isr_changes_ = 0;
+  int64_t refused_leaders_ = 0;
   int64_t full_copies_ = 0;
   uint64_t fingerprint_ = 0;
 };

@@ -29,15 +29,16 @@ ReplicationFaults::ReplicationFaults(
   rates_.compact = some(0.2);
   rates_.move = some(0.06);
   rates_.minimum = some(0.05);
+  rates_.all_down = some(0.02 * deps.outages);
   planned_only_ = draw(8) == 0;
   if (!planned_only_) return;
   rates_.kill = rates_.power = rates_.controller = rates_.cut = 0;
-  rates_.lost_disk = rates_.lost_log = rates_.full_disk = 0;
+  rates_.lost_disk = rates_.lost_log = rates_.full_disk = rates_.all_down = 0;
 }
 
 bool ReplicationFaults::IsCoveredWithout(const BrokerNode& broker,
                                          const SimPartition& partition) const {
-  return !deps_.links->HasCuts() &&
+  return !deps_.links->HasCuts() && !deps_.checker->HasWrongLog() &&
          std::any_of(deps_.brokers->begin(), deps_.brokers->end(),
                      [&](const std::unique_ptr<BrokerNode>& other) {
                        return other->id() != broker.id() &&
@@ -70,11 +71,34 @@ bool ReplicationFaults::MayLoseLog(const BrokerNode& broker,
 }
 
 void ReplicationFaults::Step() {
+  if (deps_.decisions->Chance(rates_.all_down) &&
+      deps_.decisions->Take("end all brokers")) {
+    EndAllBrokers();
+  }
   for (const auto& broker : *deps_.brokers) OnBroker(*broker);
   for (const auto& controller : *deps_.controllers) OnController(*controller);
   OnLinks();
   for (const SimPartition& partition : *deps_.partitions) {
     OnPartition(partition);
+  }
+}
+
+void ReplicationFaults::EndAllBrokers() {
+  if (deps_.checker->IsLossPending()) return;
+  const bool syncs = std::all_of(
+      deps_.partitions->begin(), deps_.partitions->end(),
+      [](const SimPartition& each) { return each.flush == FlushMode::kDisk; });
+  const bool power = deps_.decisions->Chance(0.5);
+  for (const auto& broker : *deps_.brokers) {
+    if (!broker->up()) continue;
+    ++(syncs ? counts_.crashes : counts_.clean_stops);
+    if (!syncs) {
+      broker->BeginStop();
+    } else if (power) {
+      broker->CutPower();
+    } else {
+      broker->Kill();
+    }
   }
 }
 
@@ -120,7 +144,9 @@ void ReplicationFaults::OnStoppedBroker(BrokerNode& broker) {
                     return MayLoseLog(broker, partition);
                   });
   const SimPartition& partition = (*deps_.partitions)[which];
-  const bool pending = deps_.checker->IsLossPending();
+  if (deps_.before_start != nullptr) deps_.before_start(broker);
+  const bool pending =
+      deps_.checker->IsLossPending() || deps_.checker->HasWrongLog();
   if (lost_disk && !pending && may_lose_all && d.Take("replace disk", id)) {
     ++counts_.lost_disks;
     for (const SimPartition& each : *deps_.partitions) {
@@ -214,6 +240,9 @@ void ReplicationFaults::OnPartition(const SimPartition& partition) {
     Trim(partition, part);
   }
   const bool minimum = d.Chance(rates_.minimum);
+  // Either could let a wrong log commit records without the replica that would
+  // refuse it.
+  if (deps_.checker->HasWrongLog()) return;
   if (minimum && partition.min_varies &&
       d.Take("set minimum", number, 1 + part % 2)) {
     SetMinimum(partition, 1 + part % 2);
@@ -232,7 +261,7 @@ void ReplicationFaults::Trim(const SimPartition& partition, int64_t part) {
   for (const auto& broker : *deps_.brokers) {
     if (broker->id() != state->leader || !broker->up()) continue;
     ++counts_.trims;
-    deps_.checker->OnTrimRequested(partition.key, target);
+    deps_.checker->OnTrimRequested(partition.key, broker->id(), target);
     broker->Trim(partition.key, target,
                  [checker = deps_.checker, key = partition.key,
                   target](const absl::Status& result) {

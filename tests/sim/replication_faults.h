@@ -51,6 +51,8 @@ class ReplicationFaults {
     ReplicationChecker* checker = nullptr;
     // A factor for the frequency of stops, crashes and cut links.
     double outages = 1;
+    // Called when a broker is about to start. May be null.
+    std::function<void(BrokerNode&)> before_start = nullptr;
   };
 
   // `draw` returns a random number in [0, end).
@@ -82,8 +84,10 @@ class ReplicationFaults {
     double compact = 0;
     double move = 0;
     double minimum = 0;
+    double all_down = 0;
   };
 
+  void EndAllBrokers();
   void OnBroker(BrokerNode& broker);
   void OnStoppedBroker(BrokerNode& broker);
   void OnController(ControllerNode& controller);

@@ -1,6 +1,6 @@
 // Tests the simulator: the invariants must detect each of a list of known bugs.
 //
-//   seeded_bugs [SEEDS [NAME|quorum|replication|groups [FIRST]]]
+//   seeded_bugs [SEEDS [NAME|quorum|replication|wrong-state|groups [FIRST]]]
 //
 // It enables one bug at a time and runs seeds until an invariant is violated,
 // at most SEEDS: of Raft alone and of complete controllers, or, for bugs of the
@@ -37,6 +37,8 @@ struct Known {
   { SeededBug::name, #name, "quorum" }
 #define REPLICATION(name) \
   { SeededBug::name, #name, "replication" }
+#define WRONG_STATE(name) \
+  { SeededBug::name, #name, "wrong-state" }
 #define GROUPS(name) \
   { SeededBug::name, #name, "groups" }
 constexpr Known kKnown[] = {
@@ -77,6 +79,18 @@ constexpr Known kKnown[] = {
     REPLICATION(kKeepsEligibleAboveMinimum),
     REPLICATION(kTrustsUnprovenLogs),
     REPLICATION(kTrustsReplacedDisks),
+    WRONG_STATE(kElectsFirstReport),
+    WRONG_STATE(kIgnoresCommittedMarks),
+    WRONG_STATE(kTruncatesCommitted),
+    WRONG_STATE(kDropsRemovedRecords),
+    WRONG_STATE(kAdoptsUncheckedStart),
+    WRONG_STATE(kTrustsShortLog),
+    WRONG_STATE(kTrustsOwnClock),
+    WRONG_STATE(kIgnoresDamagedBatch),
+    WRONG_STATE(kIgnoresStalledDisk),
+    WRONG_STATE(kResumesOpenHandover),
+    WRONG_STATE(kAcknowledgesWhenCutOff),
+    WRONG_STATE(kHidesDamage),
     GROUPS(kAssignsBeforeRelease),
     GROUPS(kChecksCommitOnArrivalOnly),
     GROUPS(kRepliesBeforeHighWatermark),
@@ -92,6 +106,7 @@ constexpr Known kKnown[] = {
 #undef GROUPS
 #undef KNOWN
 #undef REPLICATION
+#undef WRONG_STATE
 
 constexpr int64_t kRaftEvents = 4000;
 constexpr int64_t kControllerEvents = 20000;
@@ -114,7 +129,7 @@ bool Hunt(const Known& known, uint64_t first, uint64_t seeds) {
       broken = GroupCluster(seed).Run(kClusterEvents).broken;
       continue;
     }
-    if (known.area == "replication") {
+    if (known.area != "quorum") {
       where = "clusters";
       broken = ReplicatedCluster(seed).Run(kClusterEvents).broken;
       continue;

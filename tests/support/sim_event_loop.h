@@ -32,7 +32,10 @@ class SimEventLoop final : public env::EventLoop, public SimActor {
   env::TimerId After(absl::Duration delay, env::Task task) override;
   void Cancel(env::TimerId timer) override;
   bool IsOnLoop() const override { return scheduler_->current() == this; }
-  const env::Clock& clock() const override { return *scheduler_->clock(); }
+  const env::Clock& clock() const override { return *clock_; }
+  // Gives the loop another wall time. The monotonic time of `clock` must be
+  // that of the scheduler.
+  void SetClock(const env::Clock* clock) { clock_ = clock; }
 
   // A paused loop accepts tasks but runs none, like a process after SIGSTOP.
   void SetPaused(bool paused) { paused_ = paused; }
@@ -47,6 +50,7 @@ class SimEventLoop final : public env::EventLoop, public SimActor {
   SimScheduler* const scheduler_;
   const int32_t tasks_max_;
 
+  const env::Clock* clock_ = scheduler_->clock();
   std::deque<env::Task> queue_;
   env::TimerQueue timers_;
   bool paused_ = false;

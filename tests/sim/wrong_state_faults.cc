@@ -1,0 +1,287 @@
+#include "tests/sim/wrong_state_faults.h"
+
+#include <algorithm>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "barnabas/v1/cluster_admin.pb.h"
+#include "broker/replication/batch_verification.h"
+#include "metadata/view/health_view.h"
+#include "proto/types/units.h"
+#include "storage/record/batch_header.h"
+
+namespace barnabas::sim {
+namespace {
+
+// The time for a heartbeat, an election and the metadata that follows.
+constexpr absl::Duration kReportedWithin = absl::Seconds(2);
+// Stands for a leader that keeps its partition although its disk hangs.
+constexpr int kStalledLeader = -1;
+
+bool IsAmong(const std::vector<BrokerId>& brokers, BrokerId id) {
+  return std::count(brokers.begin(), brokers.end(), id) > 0;
+}
+
+}  // namespace
+
+WrongStateFaults::WrongStateFaults(const ReplicationFaults::Deps& deps,
+                                   const env::Clock* clock,
+                                   ControllerChecker* violations,
+                                   absl::FunctionRef<int64_t(int64_t end)> draw)
+    : deps_(deps), clock_(clock), violations_(violations) {
+  const auto some = [&draw](double rate) {
+    const auto part = static_cast<double>(1 + draw(10));
+    return draw(2) == 0 ? 0.0 : rate * part / 10;
+  };
+  rates_.old_disk = some(0.8);
+  rates_.old_log = some(0.8);
+  rates_.lost_files = some(0.6);
+  rates_.flip = some(0.02);
+  rates_.clock = some(0.2);
+  rates_.stall = some(0.01);
+  rates_.verify = some(0.1);
+}
+
+bool WrongStateFaults::IsQuiet() const {
+  return wrong_clock_ == nullptr && !deps_.checker->HasWrongLog() &&
+         !deps_.checker->IsLossPending() &&
+         std::none_of(deps_.brokers->begin(), deps_.brokers->end(),
+                      [](const auto& broker) { return broker->stalled(); });
+}
+
+bool WrongStateFaults::MayBeWrong(const BrokerNode& broker,
+                                  const SimPartition& partition,
+                                  bool convicts_itself) const {
+  const image::ClusterImage& image = deps_.checker->image();
+  const image::PartitionState& state = *image.FindPartition(partition.key);
+  if (!state.adding.empty() || !state.removing.empty()) return false;
+  const auto is_member = [&](BrokerId id) {
+    return IsAmong(state.isr, id) || IsAmong(state.elr, id);
+  };
+  if (!is_member(broker.id()) && image.FindBroker(broker.id())->fenced)
+    return true;
+  // Otherwise the other member may leave without becoming eligible.
+  const bool members_stay = !partition.min_varies &&
+                            partition.min_in_sync > 1 &&
+                            (state.synced || partition.flush == FlushMode::kOs);
+  return std::any_of(
+      state.replicas.begin(), state.replicas.end(), [&](BrokerId id) {
+        return id != broker.id() && deps_.checker->Holds(id, partition.key) &&
+               (convicts_itself || (members_stay && is_member(id)));
+      });
+}
+
+void WrongStateFaults::Step() {
+  Decisions& d = *deps_.decisions;
+  BrokerNode& broker = *(*deps_.brokers)[static_cast<size_t>(
+      d.Draw(0, static_cast<int64_t>(deps_.brokers->size())))];
+  const int64_t id = broker.id().value();
+  const int64_t which =
+      d.Draw(0, static_cast<int64_t>(deps_.partitions->size()));
+  const SimPartition& partition =
+      (*deps_.partitions)[static_cast<size_t>(which)];
+  const int64_t choice = d.Draw(0, 1 << 30);
+  const bool flip = d.Chance(rates_.flip);
+  const bool stall = d.Chance(rates_.stall);
+  if (d.Chance(0.04) && (!broker.has_copy() || d.Chance(0.2)))
+    broker.TakeCopy();
+  if (d.Chance(0.03)) broker.SetStalled(false);
+  if (d.Chance(rates_.verify)) Verify();
+  if (d.Chance(0.002) && wrong_clock_ != nullptr) {
+    std::exchange(wrong_clock_, nullptr)->SetClockAhead(absl::ZeroDuration());
+  }
+  CheckHealth();
+  if (!IsQuiet()) return;
+  if (flip && MayBeWrong(broker, partition, /*convicts_itself=*/false) &&
+      d.Take("flip a bit", id, which)) {
+    FlipBit(broker, partition.key, choice);
+  } else if (stall && broker.up() && d.Take("stall the disk", id)) {
+    ++counts_.stalled_disks;
+    broker.SetStalled(true);
+  }
+}
+
+void WrongStateFaults::BeforeStart(BrokerNode& broker) {
+  Decisions& d = *deps_.decisions;
+  const int64_t id = broker.id().value();
+  const int64_t which =
+      d.Draw(0, static_cast<int64_t>(deps_.partitions->size()));
+  const SimPartition& partition =
+      (*deps_.partitions)[static_cast<size_t>(which)];
+  const int64_t choice = d.Draw(0, 1 << 30);
+  const bool old_disk = d.Chance(rates_.old_disk) && broker.has_copy();
+  const bool old_log = d.Chance(rates_.old_log) && broker.has_copy();
+  const bool lost_files = d.Chance(rates_.lost_files);
+  const bool clock = d.Chance(rates_.clock);
+  if (!IsQuiet()) return;
+  const bool one = MayBeWrong(broker, partition, broker.stopped_cleanly());
+  if (old_disk &&
+      std::all_of(deps_.partitions->begin(), deps_.partitions->end(),
+                  [&](const SimPartition& each) {
+                    return MayBeWrong(broker, each, false);
+                  }) &&
+      d.Take("restore an old disk", id)) {
+    ++counts_.old_copies;
+    for (const SimPartition& each : *deps_.partitions) {
+      deps_.checker->OnWrongLog(broker.id(), each.key);
+    }
+    broker.RestoreDisk();
+  } else if (old_log && one && d.Take("restore an old log", id, which)) {
+    ++counts_.old_copies;
+    deps_.checker->OnWrongLog(broker.id(), partition.key);
+    broker.RestoreLog(partition.key);
+  } else if (lost_files && one && d.Take("remove files", id, which)) {
+    RemoveFiles(broker, partition.key, choice);
+  } else if (clock && d.Take("set the clock", id, choice % 2)) {
+    ++counts_.wrong_clocks;
+    wrong_clock_ = &broker;
+    broker.SetClockAhead(absl::Hours(choice % 2 == 0 ? 8 * 24 : -8 * 24));
+  }
+}
+
+void WrongStateFaults::RemoveFiles(BrokerNode& broker,
+                                   const TopicPartition& key, int64_t choice) {
+  // All files, all segments, or one segment.
+  std::vector<std::string> paths =
+      broker.FilesOf(key, choice % 4 == 0 ? "" : ".log");
+  if (paths.empty()) return;
+  if (choice % 4 > 1)
+    paths = {paths[static_cast<size_t>(choice / 4) % paths.size()]};
+  ++counts_.lost_files;
+  deps_.checker->OnWrongLog(broker.id(), key);
+  for (const std::string& path : paths)
+    CHECK(broker.files().RemoveFile(path).ok());
+  CHECK(broker.files().SyncDirectory(BrokerNode::PathOf(key)).ok());
+}
+
+void WrongStateFaults::FlipBit(BrokerNode& broker, const TopicPartition& key,
+                               int64_t choice) {
+  const std::vector<std::string> paths = broker.FilesOf(key, ".log");
+  if (paths.empty()) return;
+  const std::string& path = paths[static_cast<size_t>(choice) % paths.size()];
+  // The last batches may not be committed, and then no other replica has them.
+  const auto size =
+      static_cast<int64_t>(broker.files().disk().Find(path)->durable.size());
+  const auto visible =
+      static_cast<int64_t>(broker.files().disk().Find(path)->bytes.size());
+  const std::string_view bytes = broker.files().disk().Find(path)->bytes;
+  int64_t committed = 0;
+  while (const auto header = record::BatchHeader::Parse(
+             bytes.substr(static_cast<size_t>(committed)))) {
+    if (header->LastOffset() >= deps_.checker->CommittedEnd(key) ||
+        header->SizeBytes() <= 0 ||
+        committed + header->SizeBytes() > std::min(size, visible)) {
+      break;
+    }
+    committed += header->SizeBytes();
+  }
+  if (committed == 0) return;
+  ++counts_.flipped_bits;
+  deps_.checker->OnWrongLog(broker.id(), key, /*flipped=*/true);
+  broker.files().FlipBits(path, choice / 8 % committed,
+                          static_cast<uint8_t>(1 << choice % 8));
+}
+
+void WrongStateFaults::Verify() {
+  for (const auto& broker : *deps_.brokers) {
+    for (const SimPartition& each : *deps_.partitions) {
+      if (!broker->up() || !deps_.checker->IsWrong(broker->id(), each.key))
+        continue;
+      const std::shared_ptr<broker::Partition> partition =
+          broker->Find(each.key);
+      if (partition != nullptr) {
+        const auto log = partition->Log();
+        if (!log.ok() || !broker::VerifyBatchesAt(
+                              *partition, (*log)->facts().log_start, kGiB)
+                              .ok()) {
+          continue;
+        }
+      }
+      deps_.checker->OnVerified(broker->id(), each.key);
+    }
+  }
+}
+
+void WrongStateFaults::Heal() {
+  for (const auto& broker : *deps_.brokers) broker->SetStalled(false);
+}
+
+std::set<std::pair<int, std::string>> WrongStateFaults::Problems(
+    const image::ClusterImage& image) {
+  std::set<std::pair<int, std::string>> problems;
+  for (const SimPartition& partition : *deps_.partitions) {
+    if (!image.FindPartition(partition.key)->HasLeader()) {
+      problems.emplace(v1::HEALTH_KIND_PARTITION_UNAVAILABLE,
+                       "topic " + partition.name);
+    }
+  }
+  for (const auto& broker : *deps_.brokers) {
+    const image::BrokerState& state = *image.FindBroker(broker->id());
+    if (!broker->up() || !state.IsEligible() || broker->epoch() != state.epoch)
+      continue;
+    const std::string name = "broker " + broker->id().ToString();
+    if (broker.get() == wrong_clock_)
+      problems.emplace(v1::HEALTH_KIND_CLOCK_DIFFERS, name);
+    for (const broker::ReplicaRepair::Trouble& trouble :
+         broker->table().Troubles()) {
+      if (trouble.log.damaged && !trouble.log.lost) {
+        problems.emplace(v1::HEALTH_KIND_LOG_DAMAGED, name);
+      }
+    }
+    if (!broker->stalled()) continue;
+    problems.emplace(v1::HEALTH_KIND_DISK_STALLED, name);
+    for (const SimPartition& partition : *deps_.partitions) {
+      const image::PartitionState& now = *image.FindPartition(partition.key);
+      if (now.leader == broker->id() &&
+          std::any_of(now.isr.begin(), now.isr.end(), [&](BrokerId id) {
+            return id != now.leader && image.FindBroker(id)->IsEligible();
+          })) {
+        problems.emplace(kStalledLeader, name);
+      }
+    }
+  }
+  return problems;
+}
+
+void WrongStateFaults::CheckHealth() {
+  ControllerNode* const leader = LeaderAmong(*deps_.controllers);
+  const bool same = leader != nullptr && leader == controller_ &&
+                    leader->lives() == controller_life_;
+  controller_ = leader;
+  controller_life_ = leader == nullptr ? 0 : leader->lives();
+  if (!same || deps_.links->HasCuts() ||
+      !leader->driver().core().CheckReady().ok()) {
+    return problems_.clear();
+  }
+  const active::ActiveController& core = leader->driver().core();
+  const std::set<std::pair<int, std::string>> problems =
+      Problems(core.latest());
+  std::erase_if(problems_, [&](const auto& each) {
+    return !problems.contains(each.first);
+  });
+  const absl::Duration now = clock_->Monotonic();
+  for (const std::pair<int, std::string>& problem : problems) {
+    absl::Duration& since = problems_.try_emplace(problem, now).first->second;
+    if (now - since < kReportedWithin + kStallTimeout) continue;
+    since = now;
+    if (problem.first == kStalledLeader) {
+      return violations_->Break(absl::StrCat(
+          "P16: ", problem.second, " still leads although its disk hangs"));
+    }
+    const v1::CheckHealthResponse health =
+        view::CheckHealth(core.latest(), core.DescribeHealth());
+    if (std::none_of(health.findings().begin(), health.findings().end(),
+                     [&](const v1::HealthFinding& finding) {
+                       return finding.kind() == problem.first &&
+                              finding.subject() == problem.second &&
+                              !finding.hint().empty();
+                     })) {
+      return violations_->Break(absl::StrCat(
+          "W4: cluster health does not report ",
+          v1::HealthKind_Name(static_cast<v1::HealthKind>(problem.first)),
+          " for ", problem.second));
+    }
+  }
+}
+
+}  // namespace barnabas::sim

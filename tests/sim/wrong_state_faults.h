@@ -1,0 +1,94 @@
+// WrongStateFaults: gives one broker at a time wrong state, and checks what
+// `cluster health` says about it (W4).
+//
+// The faults are an older copy of the disk or of one log, lost files, flipped
+// bits, a wrong clock and a disk that hangs. A log becomes wrong only while
+// another replica has all committed records and the cluster can know that. The
+// faults of ReplicationFaults continue meanwhile.
+#ifndef BARNABAS_TESTS_SIM_WRONG_STATE_FAULTS_H_
+#define BARNABAS_TESTS_SIM_WRONG_STATE_FAULTS_H_
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+#include <utility>
+
+#include "absl/functional/function_ref.h"
+#include "absl/time/time.h"
+#include "storage/env/clock.h"
+#include "tests/sim/controller_checker.h"
+#include "tests/sim/replication_faults.h"
+
+namespace barnabas::sim {
+
+class WrongStateFaults {
+ public:
+  struct Counts {
+    int64_t old_copies = 0;
+    int64_t lost_files = 0;
+    int64_t flipped_bits = 0;
+    int64_t wrong_clocks = 0;
+    int64_t stalled_disks = 0;
+  };
+
+  // The value of disk.stall.timeout.ms in the simulation.
+  static constexpr absl::Duration kStallTimeout = absl::Milliseconds(500);
+
+  // All arguments except `draw` must outlive this object.
+  WrongStateFaults(const ReplicationFaults::Deps& deps, const env::Clock* clock,
+                   ControllerChecker* violations,
+                   absl::FunctionRef<int64_t(int64_t end)> draw);
+
+  // Causes the faults of one step.
+  void Step();
+  // May change the disk of a broker that is about to start.
+  void BeforeStart(BrokerNode& broker);
+  // Lets disks answer again. A wrong clock stays.
+  void Heal();
+  // Reads the wrong logs, as the background check does.
+  void Verify();
+  void CheckHealth();
+
+  const Counts& counts() const { return counts_; }
+
+ private:
+  struct Rates {
+    double old_disk = 0;
+    double old_log = 0;
+    double lost_files = 0;
+    double flip = 0;
+    double clock = 0;
+    double stall = 0;
+    double verify = 0;
+  };
+
+  // Whether no node has wrong state now.
+  bool IsQuiet() const;
+  // `convicts_itself`: the broker still has its exact high watermark.
+  bool MayBeWrong(const BrokerNode& broker, const SimPartition& partition,
+                  bool convicts_itself) const;
+  void RemoveFiles(BrokerNode& broker, const TopicPartition& key,
+                   int64_t choice);
+  void FlipBit(BrokerNode& broker, const TopicPartition& key, int64_t choice);
+  // Returns what `cluster health` must name now, by kind and subject.
+  std::set<std::pair<int, std::string>> Problems(
+      const image::ClusterImage& image);
+
+  const ReplicationFaults::Deps deps_;
+  const env::Clock* const clock_;
+  ControllerChecker* const violations_;
+
+  Rates rates_;
+  Counts counts_;
+  BrokerNode* wrong_clock_ = nullptr;
+  // Since when each problem has lasted with all connections to one controller.
+  std::map<std::pair<int, std::string>, absl::Duration> problems_;
+  const ControllerNode* controller_ = nullptr;
+  int64_t controller_life_ = 0;
+};
+
+}  // namespace barnabas::sim
+
+#endif  // BARNABAS_TESTS_SIM_WRONG_STATE_FAULTS_H_
