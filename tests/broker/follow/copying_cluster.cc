@@ -350,8 +350,6 @@ void CopyingCluster::Reassign(const std::vector<int32_t>& replicas) {
 
 void CopyingCluster::LoseLog(BrokerId broker, const image::PartitionState& now,
                              internal::v1::PartitionChangeRecord* change) {
-  // The last in-sync replica keeps its role.
-  if (now.isr.size() == 1) return;
   change->set_has_isr(true);
   for (const BrokerId id : now.isr) {
     if (id != broker) change->add_isr(id.value());
@@ -369,6 +367,10 @@ void CopyingCluster::Propose(int32_t broker,
         if (now.leader_epoch.value() != proposal.leader_epoch() ||
             now.partition_epoch.value() != proposal.partition_epoch()) {
           return done(MakeError(ErrorCode::kVersionMismatch, "older"), false);
+        }
+        // The last in-sync replica keeps its role, and its partition epoch.
+        if (proposal.log_lost() && now.isr.size() == 1) {
+          return done(absl::OkStatus(), false);
         }
         builder_.Add([&](internal::v1::ClusterRecord& record) {
           auto* change = record.mutable_partition_change();
