@@ -153,6 +153,16 @@ ClusterAdminService::Reactor* ClusterAdminService::CheckHealth(
     Context* context, const v1::CheckHealthRequest*,
     v1::CheckHealthResponse* response) {
   return WhereLeading(context, [this, response](Reactor* reactor) {
+    // All other findings would come from the outdated metadata.
+    if (const absl::Status& why = deps_.driver->suspension(); !why.ok()) {
+      v1::HealthFinding* const finding = response->add_findings();
+      finding->set_level(v1::HEALTH_LEVEL_CRITICAL);
+      finding->set_kind(v1::HEALTH_KIND_METADATA_OUTDATED);
+      finding->set_subject("controllers");
+      finding->set_message(std::string(why.message()));
+      finding->set_hint(HintOf(why));
+      return reactor->Finish(grpc::Status::OK);
+    }
     view::HealthInputs inputs = deps_.driver->core().DescribeHealth();
     inputs.voters = Others(deps_.quorum);
     inputs.losses = deps_.losses->Describe();

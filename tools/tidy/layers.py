@@ -60,6 +60,10 @@ LAYERS = [
           ('tools/', 'client/', 'metadata/config/', 'storage/',
            'controller/quorum/format', 'controller/quorum/snapshot_codec') +
           _TYPES + _MESSAGES, grpc=True),
+    # `quorum recover` computes an image, because no controller is active then.
+    Layer('tools/cli/quorum/',
+          ('tools/', 'client/', 'metadata/config/', 'metadata/image/',
+           'storage/') + _TYPES + _MESSAGES, grpc=True),
 ]
 
 PURE_FOLDERS = ('metadata/', 'broker/replica/', 'broker/group/',
