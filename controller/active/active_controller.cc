@@ -8,6 +8,7 @@
 #include "absl/strings/str_cat.h"
 #include "controller/active/request_plans.h"
 #include "controller/planner/broker_planner.h"
+#include "controller/planner/min_in_sync_planner.h"
 #include "controller/planner/offsets_topic_planner.h"
 #include "controller/planner/replica_rules.h"
 #include "controller/planner/yield_planner.h"
@@ -266,6 +267,9 @@ void ActiveController::On(const SessionHeartbeat& event, const Instant& now,
   SessionSend send{event.session, {}};
   *send.message.mutable_reply() = std::move(planned->response);
   AnswerAt(*elected, std::move(send), effects);
+  const absl::StatusOr<LogIndex> ended =
+      AppendRecords(planner::PlanEndOfMinInSyncDelay(latest_), now, effects);
+  if (!ended.ok()) effects.failed = ended.status();
   MaintainOffsetsTopic(now, effects);
 }
 

@@ -7,6 +7,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "controller/planner/item_error.h"
+#include "controller/planner/min_in_sync_planner.h"
 #include "controller/planner/partition_planner.h"
 #include "metadata/image/features.h"
 #include "proto/types/error.h"
@@ -108,6 +109,8 @@ absl::StatusOr<command::Planned<v1::UpdateFeaturesResponse>> PlanUpdateFeatures(
       *result.mutable_error() = ToProto(status);
       continue;
     }
+    const Records delay = PlanMinInSyncDelay(context.image, update.level());
+    records.insert(records.end(), delay.begin(), delay.end());
     internal::v1::FeatureLevelRecord* record =
         records.emplace_back().mutable_feature_level();
     record->set_name(update.name());

@@ -109,6 +109,38 @@ std::string MessageOf(const v1::ReassignmentResult& result) {
                       absl::StrJoin(result.replicas_before(), ","));
 }
 
+// A value of min.insync.replicas that is set does not follow the number of
+// replicas. Earlier versions set it for each new topic with three replicas.
+absl::Status WarnAboutMinInSync(Session& session, client::Admin& admin,
+                                const v1::ReassignPartitionsResponse& reply) {
+  std::set<std::string> seen;
+  for (const v1::ReassignmentResult& result : reply.results()) {
+    const std::string& topic = result.partition().topic();
+    const int replicas = result.replicas_size();
+    if (result.has_error() || replicas == result.replicas_before_size() ||
+        topic.starts_with("__") || !seen.insert(topic).second) {
+      continue;
+    }
+    v1::DescribeConfigRequest request;
+    request.mutable_scope()->set_kind(v1::SCOPE_KIND_TOPIC);
+    request.mutable_scope()->set_name(topic);
+    request.add_keys("min.insync.replicas");
+    ASSIGN_OR_RETURN(const v1::DescribeConfigResponse described,
+                     admin.DescribeConfig(request));
+    const std::string usual = replicas > 2 ? "2" : "1";
+    for (const v1::DescribedSetting& setting : described.settings()) {
+      if (setting.origin() != v1::ORIGIN_TOPIC || setting.value() == usual) {
+        continue;
+      }
+      session.PrintLine(absl::StrCat(
+          "topic ", topic, " keeps min.insync.replicas=", setting.value(),
+          "; for the default, run: barnabas config unset topic/", topic,
+          " min.insync.replicas"));
+    }
+  }
+  return absl::OkStatus();
+}
+
 absl::Status Send(Session& session, v1::ReassignPartitionsRequest request,
                   const char* verb) {
   const bool dry = !session.flags().writes.dry_run.empty();
@@ -133,6 +165,12 @@ absl::Status Send(Session& session, v1::ReassignPartitionsRequest request,
     outcomes.push_back(std::move(outcome));
   }
   if (outcomes.empty()) session.PrintLine("no partition has to move");
+  // The moves have begun, so a failure here is not one of the command.
+  const absl::Status warned = WarnAboutMinInSync(session, *admin, reply);
+  if (!warned.ok()) {
+    session.PrintLine(absl::StrCat("min.insync.replicas was not checked: ",
+                                   warned.message()));
+  }
   if (dry) {
     RETURN_IF_ERROR(PrintCost(session, *admin, reply));
   } else if (moves) {
