@@ -262,7 +262,8 @@ absl::Status RunningController::OpenQuorum() {
        ControllerIds(config_.cluster()),
        [this](const quorum::Snapshot& snapshot) {
          return StageRecovery(snapshot);
-       }});
+       },
+       &registry_});
   node_admin_ =
       std::make_unique<rpc::NodeAdminService>(levels_, loop_.get(), nullptr);
   return absl::OkStatus();

@@ -163,20 +163,28 @@ ClusterAdminService::Reactor* ClusterAdminService::CheckHealth(
       finding->set_hint(HintOf(why));
       return reactor->Finish(grpc::Status::OK);
     }
-    view::HealthInputs inputs = deps_.driver->core().DescribeHealth();
-    inputs.voters = Others(deps_.quorum);
-    inputs.losses = deps_.losses->Describe();
-    inputs.features = VotersFeatures();
-    inputs.certificates = CertificateFaults(deps_.quorum, *deps_.peers);
-    // Not on the loop, so that elections do not wait for an iteration over all
-    // partitions.
-    const bool taken = deps_.workers->Run(
-        [reactor, response, image = deps_.driver->image(), inputs] {
-          *response = view::CheckHealth(image, inputs);
+    const absl::Status begun =
+        FindProblems([reactor, response](v1::CheckHealthResponse health) {
+          *response = std::move(health);
           reactor->Finish(grpc::Status::OK);
         });
-    if (!taken) reactor->Finish(rpc::ToGrpc(Overloaded()));
+    if (!begun.ok()) reactor->Finish(rpc::ToGrpc(begun));
   });
+}
+
+absl::Status ClusterAdminService::FindProblems(
+    std::function<void(v1::CheckHealthResponse)> done) {
+  view::HealthInputs inputs = deps_.driver->core().DescribeHealth();
+  inputs.voters = Others(deps_.quorum);
+  inputs.losses = deps_.losses->Describe();
+  inputs.features = VotersFeatures();
+  inputs.certificates = CertificateFaults(deps_.quorum, *deps_.peers);
+  // Not on the loop, so that elections do not wait for an iteration over all
+  // partitions.
+  const bool taken =
+      deps_.workers->Run([done = std::move(done), image = deps_.driver->image(),
+                          inputs] { done(view::CheckHealth(image, inputs)); });
+  return taken ? absl::OkStatus() : Overloaded();
 }
 
 ClusterAdminService::Reactor* ClusterAdminService::DescribeFeatures(

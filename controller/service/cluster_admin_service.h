@@ -9,6 +9,7 @@
 #ifndef BARNABAS_CONTROLLER_SERVICE_CLUSTER_ADMIN_SERVICE_H_
 #define BARNABAS_CONTROLLER_SERVICE_CLUSTER_ADMIN_SERVICE_H_
 
+#include <functional>
 #include <vector>
 
 #include "barnabas/v1/cluster_admin.grpc.pb.h"
@@ -72,6 +73,10 @@ class ClusterAdminService final : public v1::ClusterAdmin::CallbackService {
   Reactor* UpdateFeatures(Context* context,
                           const v1::UpdateFeaturesRequest* request,
                           v1::UpdateFeaturesResponse* response) override;
+
+  // Calls `done` on a worker with the findings of CheckHealth, unless it
+  // returns OVERLOADED. Call on the loop, while this controller leads.
+  absl::Status FindProblems(std::function<void(v1::CheckHealthResponse)> done);
 
  private:
   // Runs `work` on the loop if this controller leads, otherwise returns an

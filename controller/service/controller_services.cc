@@ -7,6 +7,7 @@
 #include "controller/service/change_log.h"
 #include "controller/service/cluster_admin_service.h"
 #include "controller/service/discovery_service.h"
+#include "controller/service/health_gauges.h"
 #include "controller/service/history_guard.h"
 #include "controller/service/lost_records.h"
 #include "controller/service/metadata_feeds.h"
@@ -122,6 +123,7 @@ class RunningControllerServices final : public ControllerServices {
                     deps.cluster_id, deps.started_ms}),
         cluster_({deps.loop, deps.workers, deps.driver, deps.quorum, deps.peers,
                   &losses_, deps.self}),
+        gauges_({deps.loop, deps.driver, &cluster_, deps.registry}),
         quorum_({deps.loop, deps.driver, deps.quorum, deps.peers, deps.self,
                  deps.cluster_id, deps.configured}),
         recovery_({deps.loop, deps.workers, deps.driver, deps.quorum, &guard_,
@@ -148,12 +150,14 @@ class RunningControllerServices final : public ControllerServices {
     guard_.Start();
     feeds_.Start();
     watches_.Start();
+    gauges_.Start();
     quorum_.Start();
     recovery_.Start();
   }
 
   void Stop() override {
     probe_.Stop();
+    gauges_.Stop();
     watches_.Stop();
     feeds_.Stop();
     quorum_.Stop();
@@ -188,6 +192,7 @@ class RunningControllerServices final : public ControllerServices {
   ConfigAdminService config_;
   DiscoveryService discovery_;
   ClusterAdminService cluster_;
+  HealthGauges gauges_;
   QuorumAdminService quorum_;
   RecoveryService recovery_;
 };

@@ -23,6 +23,7 @@
 #include "proto/types/ids.h"
 #include "proto/types/uuid.h"
 #include "storage/env/event_loop.h"
+#include "storage/env/metrics.h"
 
 namespace barnabas::controller {
 
@@ -44,6 +45,8 @@ class ControllerServices {
     // Stores recovered metadata and restarts the controller; see
     // RecoveryService.
     std::function<absl::Status(const quorum::Snapshot&)> install = nullptr;
+    // May be null.
+    env::Registry* registry = nullptr;
   };
 
   static std::unique_ptr<ControllerServices> Make(const Deps& deps);

@@ -13,6 +13,7 @@ LEADER = {'c1 barnabas_raft_is_leader': 1, 'c2 barnabas_raft_is_leader': 0}
 EXPIRY = 'b1 barnabas_tls_certificate_expiry_timestamp_seconds'
 REPLACED = 'b1 barnabas_storage_replaced_logs_total'
 CHANGED = 'b1 barnabas_storage_verify_failures_total'
+FINDINGS = 'c1 barnabas_health_findings{kind="%s"}'
 STARTED = 'b1 process_start_time_seconds'
 REFUSED = 'b1 barnabas_connections_refused_total{reason="%s"}'
 
@@ -119,6 +120,12 @@ CASES = {
         ('while running', 3, {CHANGED: '0 0 1x120', STARTED: -DAY}),
         ('long ago', None, {CHANGED: 1, STARTED: -DAY})],
     'LogCheckOverdue': nonzero('barnabas_storage_verify_overdue_logs', 60),
+    'NodeFaulty': [
+        *[(kind, 2, {FINDINGS % kind: 1}) for kind in (
+            'CLOCK_DIFFERS', 'DISK_STALLED', 'DISK_FAILED', 'BROKER_ISOLATED',
+            'METADATA_OUTDATED', 'RECORDS_LOST')],
+        ('a short stall', None, {FINDINGS % 'DISK_STALLED': '1 1 0x120'}),
+        ('a kind with its own alert', None, {FINDINGS % 'BROKER_FENCED': 1})],
     'ReplicasOffline': nonzero('barnabas_offline_partitions', 15),
     'CompactionStopped':
         nonzero('barnabas_storage_uncompactable_partitions', 15),

@@ -166,6 +166,22 @@ spec:
             runbook: |-
               1. `barnabas cluster health` says whether the node is down. If it is, read its log and start it.
               2. Otherwise see the error on the Targets page of Prometheus. `barnabas security certs inspect HOST:PORT` shows the certificate of the node.
+        - alert: BarnabasNodeFaulty
+          expr: |-
+            (max by (cluster, kind) (barnabas_health_findings{job="barnabas", kind=~"CLOCK_DIFFERS|DISK_STALLED|DISK_FAILED|BROKER_ISOLATED|METADATA_OUTDATED|RECORDS_LOST"})) > 0
+          for: 2m
+          labels:
+            severity: ticket
+          annotations:
+            summary: "A node runs, but its clock, its disk, its connections or its stored state are wrong."
+            description: "Faults of nodes: {{ $value | humanize }} (cluster {{ $labels.cluster }}, kind {{ $labels.kind }}). What users notice: Usually nothing yet, because other nodes take over. The cluster tolerates one failure less."
+            runbook: |-
+              1. `barnabas cluster health` names the node, the cause and the repair.
+              2. CLOCK_DIFFERS: correct the time of the node. It deletes nothing by age until then, so its disk may fill.
+              3. DISK_STALLED or DISK_FAILED: check the disk and the kernel's log, and restart the broker when the disk works.
+              4. BROKER_ISOLATED: repair the connections between the brokers.
+              5. METADATA_OUTDATED: the controllers have older metadata than the brokers, for example after a restore. Follow the section on backup and restore in FAILURES.md.
+              6. RECORDS_LOST: tell the owners of the topic. Brokers keep removed records in the folder `set-aside`.
         - alert: BarnabasProduceSlow
           expr: |-
             (histogram_quantile(0.99, sum by (cluster, instance, le)
