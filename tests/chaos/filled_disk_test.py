@@ -47,9 +47,10 @@ def main():
         assert read('-g billing') + read('-g billing') == ['1', '2', '3', '4']
         run('barnabas dev stop')
         # The mount ends with this process, which has mounts of its own.
-        run('mv {0} {0}.old && mkdir {0} && '
-            'mount -t tmpfs -o size=64m tmpfs {0} && '
-            'cp -a {0}.old/. {0}'.format(directory))
+        os.rename(directory, directory + '.old')
+        os.mkdir(directory)
+        run('mount -t tmpfs -o size=64m tmpfs ' + directory)
+        run('cp -a %s.old/. %s' % (directory, directory))
         check_on_full_disk(data, os.path.join(directory, 'filler'))
     finally:
         run('barnabas dev stop', check=False)

@@ -76,6 +76,8 @@ def raise_level():
 def check_undamaged(data):
     """All logs must be intact, nothing set aside, and the cluster healthy."""
     await_health()
+    barnabas('partition verify --all')
+    barnabas('cluster health')
     aside = glob.glob(os.path.join(glob.escape(data), '*/data/set-aside/*'))
     if aside:
         raise SystemExit('these logs were set aside: %s' % aside)

@@ -8,9 +8,9 @@ directories after a clean stop, and crashed.tar.xz after SIGKILL of all nodes.
 stopped.txt and crashed.txt have the records and the offsets of groups, as these
 programs showed them.
 
-`check` starts each archive, raises the feature level and reads from every
-replica. The contents must be the same, nothing may be set aside, and the
-cluster must be healthy.
+`check` starts each archive, raises the feature level and reads everything;
+after the crash, from every replica. The contents must be the same, nothing may
+be set aside, and the cluster must be healthy.
 """
 
 import difflib
@@ -213,7 +213,9 @@ def check(folder, home, state):
     # Now the logs are opened at the new level.
     with dev_cluster.cluster(data):
         await_health()
-        for broker in BROKERS:
+        compare(wanted, state + ', after a restart')
+        # Both archives have the same logs, except for their last records.
+        for broker in BROKERS if state == 'crashed' else ():
             lead_all(broker)
             compare(wanted, '%s, from broker %d' % (state, broker))
         dev_cluster.check_undamaged(data)
