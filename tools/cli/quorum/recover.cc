@@ -159,6 +159,10 @@ absl::Status QuorumRecovery::ChooseVoters() {
   const bool named = !flags_.controllers.empty();
   std::vector<config::ControllerAddress> candidates = access_.controllers;
   for (const image::VoterState& voter : inputs_.source.voters()) {
+    // It cannot tell its state, so the earlier quorum may still work.
+    const absl::Status failure =
+        survey_.FailureOf(JoinHostPort(voter.host, voter.port));
+    if (CodeOf(failure) == ErrorCode::kUnsupportedFeature) return failure;
     if (!named) candidates.push_back({voter.id, {voter.host, voter.port}});
   }
   for (const auto& [id, address] : candidates) {
