@@ -236,10 +236,21 @@ absl::Status RecoveryScan::OpenAtPoint(Segment* segment) {
 absl::Status RecoveryScan::CheckTail(const Segment& segment) const {
   const absl::StatusOr<std::optional<OffsetEntry>> last =
       segment.index().FindOffset();
-  const int64_t from = last.ok() && last->has_value() ? (*last)->position : 0;
+  int64_t from = last.ok() && last->has_value() ? (*last)->position : 0;
+  Offset end = segment.base();
+  // Trimming is the way to give up damaged records, so those below the log
+  // start need no valid checksum.
+  BatchWalk trimmed(segment.file().get(), from, point_.position,
+                    WalkDepth::kHeaders, kTailWindow);
+  while (segment.base() < plan_.log_start) {
+    const std::optional<BatchWalk::Step> step =
+        trimmed.Next().value_or(std::nullopt);
+    if (!step.has_value() || step->header.NextOffset() > plan_.log_start) break;
+    from = step->End();
+    end = step->header.NextOffset();
+  }
   BatchWalk walk(segment.file().get(), from, point_.position,
                  WalkDepth::kChecksums, kTailWindow);
-  Offset end = segment.base();
   while (true) {
     const absl::StatusOr<std::optional<BatchWalk::Step>> step = walk.Next();
     RETURN_IF_ERROR(AsCorruptLog(step.status()));

@@ -213,6 +213,27 @@ class DamageTest(unittest.TestCase):
                          (skipped.returncode, skipped.stdout.split()))
         self.assertIn('offsets 100 to 199 are damaged', skipped.stderr)
 
+    def test_health_names_damage_until_it_is_trimmed(self):
+        def is_named():
+            health = run('barnabas cluster health', check=False).stdout
+            return 'LOG_DAMAGED' in health and self.topic in health
+
+        def restart():
+            run('barnabas dev kill 102; barnabas dev resume 102')
+
+        self.fill((102,))
+        self.flip(102)
+        self.assertEqual(1, self.verify()[0])
+        wait_for('the finding', is_named, PATIENCE_S)
+        marker = self.segment_of(102).with_name('verified')
+        wait_for('the damage is remembered', marker.exists, PATIENCE_S)
+        restart()
+        wait_for('the finding after a restart', is_named, PATIENCE_S)
+        run(f'barnabas topic trim {self.topic} --to {2 * BATCH} --yes')
+        restart()
+        run('barnabas cluster health --exit-when-healthy')
+        self.assertEqual(0, self.verify()[0])
+
     def test_the_only_copy_opens_after_its_loss_is_accepted(self):
         self.fill((102,))
         segment = self.segment_of(102)

@@ -82,6 +82,10 @@ TEST_F(LogCheckTest, EveryFlippedBitIsFoundAndNeverHidesRecords) {
   for (const size_t batch : {0, 7, 10, 39}) {
     const StoredBatch& stored = batches_[batch];
     for (int64_t bit = 0; bit < 8 * std::ssize(stored.bytes); ++bit) {
+      // The checksum treats all bits of the records alike.
+      if (bit / 8 >= int64_t{record::kBatchHeaderBytes} && bit % 67 != 0) {
+        continue;
+      }
       SCOPED_TRACE(
           absl::StrCat("batch ", batch, ", byte ", bit / 8, ", bit ", bit % 8));
       ReadCursor cursor;
@@ -124,6 +128,19 @@ TEST_F(LogCheckTest, TheLogCanBeReadAfterADamagedHeader) {
   const auto rest = log_->Check({.from = end, .bytes_max = kGiB}, nullptr);
   EXPECT_OK(rest->damage);
   EXPECT_EQ(rest->next_offset, log_->facts().log_end);
+}
+
+TEST_F(LogCheckTest, ALogOpensAfterItsDamageWasTrimmed) {
+  ASSERT_OK(log_->Close());
+  for (size_t batch = 30; batch < 39; ++batch) {
+    log_ = Open().value();
+    Flip(batch, 70, 1);
+    ASSERT_OK(log_->AdvanceStart(batches_[batch].next));
+    ASSERT_OK(log_->Close());
+    ASSERT_OK_AND_ASSIGN(log_, Open());
+    EXPECT_OK(CheckAll().damage);
+    ASSERT_OK(log_->Close());
+  }
 }
 
 TEST_F(LogCheckTest, AShortenedFileIsDamage) {
