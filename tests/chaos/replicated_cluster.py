@@ -207,23 +207,33 @@ class ReplicatedCluster(machines.Cluster):
                     files['%s/%s' % (folder, name)] = os.path.join(path, name)
         return files
 
+    def logs(self, node):
+        """Returns the batches of each partition, by the name of its folder.
+
+        Each broker begins new segments by its own clock.
+        """
+        logs = {}
+        for name, path in sorted(self.log_files(node).items()):
+            with open(path, 'rb') as file:
+                logs.setdefault(os.path.dirname(name), bytearray()).extend(
+                    file.read())
+        return logs
+
     def differences(self):
         """Returns what is not equal on all brokers, or ''."""
-        first = self.log_files(BROKERS[0])
+        first = self.logs(BROKERS[0])
         if len(first) < PARTITIONS:
             return 'broker %d has only %s' % (BROKERS[0], sorted(first))
         for broker in BROKERS[1:]:
-            other = self.log_files(broker)
+            other = self.logs(broker)
             if other.keys() != first.keys():
                 return 'brokers %d and %d have %s and %s' % (
                     BROKERS[0], broker, sorted(first), sorted(other))
-            for name, path in first.items():
-                with open(path, 'rb') as one, open(other[name], 'rb') as two:
-                    ours, theirs = one.read(), two.read()
-                if ours != theirs:
+            for name, ours in first.items():
+                if ours != other[name]:
                     return '%s has %d bytes on broker %d, %d on broker %d, ' \
                         'which differ' % (name, len(ours), BROKERS[0],
-                                          len(theirs), broker)
+                                          len(other[name]), broker)
         return ''
 
     def check_logs(self):
