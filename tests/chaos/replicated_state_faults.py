@@ -66,7 +66,8 @@ class StateFaults(Faults):
         self._damage_while_down(lambda: self._remove('0' * 20 + '.*'))
 
     def lost_files(self):
-        self._damage_while_down(lambda: self._remove('*'))
+        # A broker that is not in sync opens the folder as an empty log.
+        self._damage_while_down(lambda: self._remove('*'), is_evident=False)
 
     def lost_log(self):
         self._damage_while_down(lambda: shutil.rmtree(self._log))
@@ -99,10 +100,13 @@ class StateFaults(Faults):
     # Disks.
 
     def hanging_sync(self):
-        self._hang('fdatasync,fsync')
+        self._hang('fdatasync,fsync', 'DISK_STALLED')
 
     def hanging_write(self):
-        self._hang('pwrite64,pwritev,pwritev2,fdatasync,fsync')
+        # Small appends run on the threads of gRPC. When these hang, the broker
+        # sends no heartbeats and cannot report the cause.
+        self._hang('pwrite64,pwritev,pwritev2,fdatasync,fsync', 'DISK_STALLED',
+                   'BROKER_FENCED')
 
     # Networks. The controllers and the clients reach all brokers.
 
@@ -337,7 +341,7 @@ class StateFaults(Faults):
         self._return()
         wait_for('a settled quorum', self.cluster.settled)
 
-    def _hang(self, calls):
+    def _hang(self, calls, *kinds):
         strace = Strace(self.cluster, self.node, calls, 'delay_enter=600s')
         try:
             strace.wait_for_text('attached')
@@ -345,7 +349,7 @@ class StateFaults(Faults):
             if self.brokers:
                 self._await_reaction()
                 self._await_finding(
-                    lambda kind: kind == 'HEALTH_KIND_DISK_STALLED')
+                    lambda kind: kind.removeprefix('HEALTH_KIND_') in kinds)
             else:
                 # The other controllers are a majority.
                 self._await_progress()
