@@ -48,6 +48,10 @@ void DescribeTrouble(const ReplicaRepair::Trouble& trouble,
                      state.leader.value(), ", and check the disk"));
     return;
   }
+  if (state.isr.size() > 1) {
+    finding->set_hint("wait until another replica leads, and check the disk");
+    return;
+  }
   finding->set_hint(absl::StrCat(
       state.replicas.size() > 1
           ? "start the other replicas; if none has these records, "
@@ -199,6 +203,11 @@ std::string HeartbeatExchange::ReadinessError() const {
   if (deps_.table->contacts().HeardControllerSince(deps_.clock->Monotonic() -
                                                    2 * kInterval)) {
     return "";
+  }
+  // Writes that hang may block the threads that send heartbeats.
+  if (DiskStall() > absl::ZeroDuration()) {
+    return "its disk hangs: a write or sync has not ended within "
+           "disk.stall.timeout.ms";
   }
   for (const std::shared_ptr<Partition>& partition : deps_.table->All()) {
     if (!partition->IsCutOff()) continue;

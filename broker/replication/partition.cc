@@ -13,7 +13,6 @@
 #include "broker/replication/log_report.h"
 #include "broker/replication/retention.h"
 #include "proto/types/offsets_topic.h"
-#include "proto/types/seeded_bug.h"
 #include "proto/types/status_macros.h"
 #include "proto/types/text.h"
 
@@ -125,8 +124,11 @@ absl::Status Partition::CheckServed(const Published& now,
   const Leadership& leadership = now.leadership;
   const bool elsewhere =
       !leadership.leading && leadership.leader.broker != kNoBroker;
-  // Clients need not wait for the log of this broker if another one leads.
-  if (now.ended || !elsewhere) RETURN_IF_ERROR(now.closed);
+  // Clients need not know about the log of this broker if another one leads, or
+  // may be elected.
+  const bool others =
+      leadership.replicated && leadership.replicas > 1 && !leadership.leading;
+  if (now.ended || !(elsewhere || others)) RETURN_IF_ERROR(now.closed);
   const bool replica = from == ReadFrom::kAnyReplica && now.closed.ok() &&
                        leadership.replicated && elsewhere;
   if (!leadership.leading && !replica) {
@@ -165,7 +167,7 @@ replica::CommitMark Partition::CommittedMark() const {
   const replica::CommitMark mark = MarkIn(*now->log, high_watermark());
   const bool superseded = std::max(earlier.epoch, LeaderEpoch(0)) <
                           now->leadership.causes.loss_epoch;
-  if (superseded || mark.end > earlier.end) return mark;
+  if (superseded || now->proven || mark.end > earlier.end) return mark;
   // A log may have other records up to the same offset.
   return mark.end == earlier.end && earlier.epoch == kNoLeaderEpoch ? mark
                                                                     : earlier;
@@ -202,7 +204,6 @@ std::optional<internal::v1::LogReport> Partition::Report(
 bool Partition::IsCutOff(const Published& now) const {
   const Leadership& leadership = now.leadership;
   return deps_.contacts != nullptr && leadership.members.isr.size() > 1 &&
-         !SEEDED_BUG(kAcknowledgesWhenCutOff) &&
          !deps_.contacts->HeardAnySince(
              leadership.members.isr,
              deps_.loop->clock().Monotonic() -
@@ -294,6 +295,11 @@ void Partition::Open(absl::StatusOr<std::unique_ptr<log::PartitionLog>> log,
   }
   Replace(std::move(next));
   if (!now_->closed.ok()) return;
+  LOG_IF(WARNING, now_->log->facts().log_end < deps_.earlier_mark.end)
+      << "The log of partition " << key_ << " (" << topic_
+      << ") ends at offset " << now_->log->facts().log_end
+      << ", but the records below " << deps_.earlier_mark.end
+      << " were committed";
   syncer_.Attach(now_->log, now_->settings);
   ApplyLeadership();
 }

@@ -311,6 +311,8 @@ class Proposals {
       const BrokerId next_leader = FindDeposer(key, isr, after);
       if (next_leader != kNoBroker) {
         after.leader = next_leader;
+        // The next leader would wait for it as long again.
+        LeaveInSync(caller_, min_in_sync, after);
         return absl::OkStatus();
       }
     }

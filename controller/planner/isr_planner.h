@@ -18,7 +18,8 @@
 //
 // If a leader proposes to remove live followers, so that fewer than
 // min.insync.replicas remain, the leader itself may be disconnected. If such a
-// follower reports that it cannot connect to the leader, it is elected instead.
+// follower reports that it cannot connect to the leader, it is elected instead,
+// and the leader leaves the in-sync replicas.
 //
 // A proposal that was carried out before succeeds again without a change, so a
 // leader may repeat a call whose response was lost. The move of a partition

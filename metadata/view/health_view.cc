@@ -240,9 +240,9 @@ void AddBroker(const image::BrokerState& broker, bool awaited,
             "is fenced: it is not running, is starting, or cannot reach the "
             "controllers",
             awaited ? "; partitions are unavailable until it returns" : ""),
-        awaited
-            ? std::string("start it with its data directory")
-            : absl::StrCat("start it, or barnabas broker decommission ", id),
+        awaited ? std::string("start it with its data directory")
+                : absl::StrCat("start it, or barnabas broker decommission ", id,
+                               "; if it runs, check its log and its disk"),
         findings);
   } else if (broker.stopping) {
     Add(v1::HEALTH_LEVEL_WARNING, v1::HEALTH_KIND_BROKER_STOPPING, subject,

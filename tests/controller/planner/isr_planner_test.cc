@@ -233,7 +233,8 @@ TEST(IsrPlanner, FollowersThatCannotReachTheirLeaderReplaceIt) {
     EXPECT_EQ(planned.response.results(0).error().code(),
               reachable ? kDone : v1::ERROR_CODE_FENCED_LEADER_EPOCH);
     EXPECT_EQ(TextOf(FirstPartition(after)),
-              reachable ? "isr 1, eligible 2, led by 1" : "isr 1 2, led by 2");
+              reachable ? "isr 1, eligible 2, led by 1"
+                        : "isr 2, eligible 1, led by 2");
   }
 }
 
