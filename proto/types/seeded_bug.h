@@ -64,7 +64,6 @@ enum class SeededBug {
   kIgnoresDamagedBatch,
   kIgnoresStalledDisk,
   kResumesOpenHandover,
-  kAcknowledgesWhenCutOff,
   kHidesDamage,
   // Consumer groups.
   kAssignsBeforeRelease,

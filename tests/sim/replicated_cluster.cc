@@ -228,6 +228,7 @@ void ReplicatedCluster::MakeBrokers() {
   world.on_proposed =
       [this](const internal::v1::AlterPartitionsRequest& request) {
         checker_.OnProposed(request);
+        if (wrong_state_ != nullptr) wrong_state_->OnProposed(request);
       };
   world.note = [this](const std::string& event) { Note(event); };
   for (const int32_t id : kBrokerIds) {
@@ -399,7 +400,9 @@ void ReplicatedCluster::MakeProducers() {
     options.partition = partition.key;
     options.acks = acks;
     options.keys = partition.compacted ? 5 : 0;
-    options.pause_max = absl::Milliseconds(10 + Draw(100));
+    // With fewer records, the same number of events covers a longer time.
+    options.pause_max =
+        absl::Milliseconds(10 + Draw(100)) * (has_wrong_state_ ? 6 : 1);
     options.delivery_timeout = absl::Seconds(1 + Draw(12));
     producers_.push_back(std::make_unique<SimProducer>(options, deps));
     producers_.back()->Start();
@@ -597,9 +600,13 @@ ReplicationOutcome ReplicatedCluster::Run(int64_t events) {
   } else {
     MakeProducers();
   }
-  cluster.before_start = [this](BrokerNode& broker) {
-    if (wrong_state_ != nullptr) wrong_state_->BeforeStart(broker);
-  };
+  if (has_wrong_state_) {
+    // The replicas need time to catch up between the faults.
+    cluster.outages = 0.2;
+    cluster.before_start = [this](BrokerNode& broker) {
+      if (wrong_state_ != nullptr) wrong_state_->BeforeStart(broker);
+    };
+  }
   const auto draw = [this](int64_t end) { return Draw(end); };
   ReplicationFaults faults(cluster, draw);
   if (has_wrong_state_ && !faults.planned_only()) {
@@ -627,6 +634,11 @@ ReplicationOutcome ReplicatedCluster::Run(int64_t events) {
     if (groups_ != nullptr) groups_->Heal();
     CheckLiveness();
     CheckRepaired();
+    if (wrong_state_ != nullptr && wrong_state_->has_wrong_clock()) {
+      // Retention runs every five seconds.
+      RunUntil([] { return false; }, absl::Seconds(6));
+      CheckLiveness();
+    }
     if (groups_ != nullptr) CheckGroupsSettle();
   }
   if (controller_checker_.broken().empty()) {

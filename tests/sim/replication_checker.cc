@@ -117,6 +117,7 @@ void ReplicationChecker::OnWrongLog(BrokerId broker, const TopicPartition& key,
                                     bool flipped) {
   Tracked& tracked = partitions_.at(key);
   tracked.flipped = flipped;
+  if (flipped) tracked.ever_flipped.insert(broker);
   tracked.wrong = broker;
   tracked.wrong_since = clock_->Monotonic();
   tracked.holders.erase(broker);
@@ -311,6 +312,7 @@ void ReplicationChecker::LookAt(BrokerNode& broker, Tracked& tracked) {
     seen.open = true;
     const bool empty = (*opened)->facts().log_end == Offset(0);
     seen.log_start = (*opened)->facts().log_start;
+    seen.log_end = (*opened)->facts().log_end;
     seen.set_aside = CountSetAside(broker, tracked.about.key);
     if (empty && tracked.committed_end > Offset(0)) ++full_copies_;
     if (empty && tracked.lost.contains(broker.id())) {
@@ -369,6 +371,17 @@ void ReplicationChecker::CheckRemovals(BrokerNode& broker,
                                        const log::PartitionLog::Facts& facts,
                                        Seen& seen, Tracked& tracked) {
   const Offset start = std::exchange(seen.log_start, facts.log_start);
+  // It may have committed records without knowing that.
+  const Offset held = std::min(std::exchange(seen.log_end, facts.log_end),
+                               tracked.committed_end);
+  if (facts.log_end < held && facts.log_end >= start &&
+      tracked.holders.erase(broker.id()) > 0 &&
+      CountSetAside(broker, tracked.about.key) == seen.set_aside) {
+    return Break("W1", tracked,
+                 absl::StrCat("broker ", broker.id().value(),
+                              " deletes the committed records from ",
+                              facts.log_end.value(), " to ", held.value()));
+  }
   if (facts.log_start <= start && facts.log_end >= seen.published) return;
   const Offset end = std::exchange(seen.published, Offset(0));
   if (!image::ComparesLogs(image_)) return;
@@ -698,6 +711,7 @@ void ReplicationChecker::CheckDerived(BrokerId id, const log::PartitionLog& log,
     return differs(absl::StrCat("epoch ", epoch.value(), " does not end after ",
                                 "offset ", offset.value()));
   }
+  if (tracked.ever_flipped.contains(id)) return;
   const auto verified =
       log::VerifyLog(&Node(id)->files(), Node(id)->PathOf(tracked.about.key));
   if (!verified.ok()) return differs(std::string(verified.status().message()));

@@ -166,6 +166,7 @@ class ReplicationChecker {
     Offset log_start;
     // Its highest high watermark since it last removed records.
     Offset published;
+    Offset log_end;
     // The entries of set-aside for the partition.
     int64_t set_aside = 0;
   };
@@ -200,6 +201,8 @@ class ReplicationChecker {
     BrokerId wrong = kNoBroker;
     absl::Duration wrong_since;
     bool flipped = false;
+    // Brokers whose files may have flipped bits below the log start.
+    std::set<BrokerId> ever_flipped;
     // The present leader lacks committed records because of that log.
     bool misled = false;
     std::optional<Handover> handover;

@@ -30,6 +30,7 @@ ReplicationFaults::ReplicationFaults(
   rates_.move = some(0.06);
   rates_.minimum = some(0.05);
   rates_.all_down = some(0.02 * deps.outages);
+  if (deps.before_start != nullptr) rates_.all_down += 0.008;
   planned_only_ = draw(8) == 0;
   if (!planned_only_) return;
   rates_.kill = rates_.power = rates_.controller = rates_.cut = 0;

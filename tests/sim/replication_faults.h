@@ -51,7 +51,8 @@ class ReplicationFaults {
     ReplicationChecker* checker = nullptr;
     // A factor for the frequency of stops, crashes and cut links.
     double outages = 1;
-    // Called when a broker is about to start. May be null.
+    // Called when a broker is about to start. May be null. If it is set, all
+    // brokers are down more often.
     std::function<void(BrokerNode&)> before_start = nullptr;
   };
 

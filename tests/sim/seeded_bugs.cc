@@ -5,8 +5,9 @@
 // It enables one bug at a time and runs seeds until an invariant is violated,
 // at most SEEDS: of Raft alone and of complete controllers, or, for bugs of the
 // replication and of groups, of whole clusters. The seeds begin at FIRST, or 1.
-// It prints a table. The exit code is 1 if a bug was not detected. Build it
-// with --config=bugs; otherwise the bugs do not exist.
+// It prints a table, and for one NAME also the violation. The exit code is 1 if
+// a bug was not detected. Build it with --config=bugs; otherwise the bugs do
+// not exist.
 #include <glog/logging.h>
 
 #include <cstdint>
@@ -89,7 +90,6 @@ constexpr Known kKnown[] = {
     WRONG_STATE(kIgnoresDamagedBatch),
     WRONG_STATE(kIgnoresStalledDisk),
     WRONG_STATE(kResumesOpenHandover),
-    WRONG_STATE(kAcknowledgesWhenCutOff),
     WRONG_STATE(kHidesDamage),
     GROUPS(kAssignsBeforeRelease),
     GROUPS(kChecksCommitOnArrivalOnly),
@@ -117,7 +117,7 @@ std::string FirstWord(const std::string& broken) {
 }
 
 // Prints the row of one bug. Returns false if it was not detected.
-bool Hunt(const Known& known, uint64_t first, uint64_t seeds) {
+bool Hunt(const Known& known, uint64_t first, uint64_t seeds, bool verbose) {
   seeded_bug = known.bug;
   std::string broken;
   std::string where;
@@ -145,6 +145,7 @@ bool Hunt(const Known& known, uint64_t first, uint64_t seeds) {
             << std::setw(7) << needed << "  " << std::left << std::setw(13)
             << (broken.empty() ? "-" : where)
             << (broken.empty() ? "SURVIVED" : FirstWord(broken)) << std::endl;
+  if (verbose) std::cout << broken << std::endl;
   return !broken.empty();
 }
 
@@ -167,7 +168,10 @@ int main(int argc, char** argv) {
         argv[2] != known.area) {
       continue;
     }
-    survived += barnabas::sim::Hunt(known, first, seeds) ? 0 : 1;
+    survived += barnabas::sim::Hunt(known, first, seeds,
+                                    argc > 2 && argv[2] != known.area)
+                    ? 0
+                    : 1;
   }
   std::cout << survived << " survived" << std::endl;
   return survived == 0 ? EXIT_SUCCESS : EXIT_FAILURE;

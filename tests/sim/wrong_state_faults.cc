@@ -33,13 +33,14 @@ WrongStateFaults::WrongStateFaults(const ReplicationFaults::Deps& deps,
     const auto part = static_cast<double>(1 + draw(10));
     return draw(2) == 0 ? 0.0 : rate * part / 10;
   };
-  rates_.old_disk = some(0.8);
-  rates_.old_log = some(0.8);
+  rates_.old_disk = some(1);
+  rates_.old_log = some(1);
   rates_.lost_files = some(0.6);
-  rates_.flip = some(0.02);
+  rates_.flip = some(0.06);
   rates_.clock = some(0.2);
-  rates_.stall = some(0.01);
-  rates_.verify = some(0.1);
+  rates_.stall = some(0.02);
+  rates_.verify = some(0.05);
+  rates_.slow_handover = some(1);
 }
 
 bool WrongStateFaults::IsQuiet() const {
@@ -85,8 +86,8 @@ void WrongStateFaults::Step() {
   const bool stall = d.Chance(rates_.stall);
   if (d.Chance(0.04) && (!broker.has_copy() || d.Chance(0.2)))
     broker.TakeCopy();
-  if (d.Chance(0.03)) broker.SetStalled(false);
-  if (d.Chance(rates_.verify)) Verify();
+  if (d.Chance(0.02)) broker.SetStalled(false);
+  if (d.Chance(flipped_ ? rates_.verify : 0.2)) Verify();
   if (d.Chance(0.002) && wrong_clock_ != nullptr) {
     std::exchange(wrong_clock_, nullptr)->SetClockAhead(absl::ZeroDuration());
   }
@@ -113,7 +114,18 @@ void WrongStateFaults::BeforeStart(BrokerNode& broker) {
   const bool old_log = d.Chance(rates_.old_log) && broker.has_copy();
   const bool lost_files = d.Chance(rates_.lost_files);
   const bool clock = d.Chance(rates_.clock);
+  const bool any_replica = d.Chance(0.2);
+  const bool copy = d.Chance(0.2);
   if (!IsQuiet()) return;
+  flipped_ = false;
+  // After a crash, a log may end with records that are never committed.
+  if (copy) return broker.TakeCopy();
+  // The logs of other replicas are rarely elected.
+  const image::PartitionState& state =
+      *deps_.checker->image().FindPartition(partition.key);
+  if (!any_replica && !IsAmong(state.isr, broker.id()) &&
+      !IsAmong(state.elr, broker.id()))
+    return;
   const bool one = MayBeWrong(broker, partition, broker.stopped_cleanly());
   if (old_disk &&
       std::all_of(deps_.partitions->begin(), deps_.partitions->end(),
@@ -166,6 +178,7 @@ void WrongStateFaults::FlipBit(BrokerNode& broker, const TopicPartition& key,
       static_cast<int64_t>(broker.files().disk().Find(path)->bytes.size());
   const std::string_view bytes = broker.files().disk().Find(path)->bytes;
   int64_t committed = 0;
+  int64_t last = 0;
   while (const auto header = record::BatchHeader::Parse(
              bytes.substr(static_cast<size_t>(committed)))) {
     if (header->LastOffset() >= deps_.checker->CommittedEnd(key) ||
@@ -173,12 +186,16 @@ void WrongStateFaults::FlipBit(BrokerNode& broker, const TopicPartition& key,
         committed + header->SizeBytes() > std::min(size, visible)) {
       break;
     }
+    last = committed;
     committed += header->SizeBytes();
   }
   if (committed == 0) return;
   ++counts_.flipped_bits;
+  flipped_ = true;
+  // Followers that catch up read the newest batches.
+  const int64_t first = choice % 3 == 0 ? 0 : last;
   deps_.checker->OnWrongLog(broker.id(), key, /*flipped=*/true);
-  broker.files().FlipBits(path, choice / 8 % committed,
+  broker.files().FlipBits(path, first + choice / 8 % (committed - first),
                           static_cast<uint8_t>(1 << choice % 8));
 }
 
@@ -202,7 +219,23 @@ void WrongStateFaults::Verify() {
   }
 }
 
+void WrongStateFaults::OnProposed(
+    const internal::v1::AlterPartitionsRequest& request) {
+  const bool handover =
+      std::any_of(request.proposals().begin(), request.proposals().end(),
+                  [](const auto& each) { return each.has_successor(); });
+  if (!handover || healed_ || deps_.checker->IsLossPending() ||
+      !deps_.decisions->Chance(rates_.slow_handover) ||
+      !deps_.decisions->Take("delay the handover", request.broker_id())) {
+    return;
+  }
+  for (const auto& controller : *deps_.controllers) {
+    deps_.links->Cut(controller->self().id.value(), request.broker_id());
+  }
+}
+
 void WrongStateFaults::Heal() {
+  healed_ = true;
   for (const auto& broker : *deps_.brokers) broker->SetStalled(false);
 }
 

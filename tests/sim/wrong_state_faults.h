@@ -45,6 +45,9 @@ class WrongStateFaults {
   void Step();
   // May change the disk of a broker that is about to start.
   void BeforeStart(BrokerNode& broker);
+  // May keep the result of a handover from the leader that proposes it.
+  void OnProposed(const internal::v1::AlterPartitionsRequest& request);
+  bool has_wrong_clock() const { return wrong_clock_ != nullptr; }
   // Lets disks answer again. A wrong clock stays.
   void Heal();
   // Reads the wrong logs, as the background check does.
@@ -62,6 +65,7 @@ class WrongStateFaults {
     double clock = 0;
     double stall = 0;
     double verify = 0;
+    double slow_handover = 0;
   };
 
   // Whether no node has wrong state now.
@@ -83,6 +87,9 @@ class WrongStateFaults {
   Rates rates_;
   Counts counts_;
   BrokerNode* wrong_clock_ = nullptr;
+  // The last wrong log has flipped bits, which only a reader finds.
+  bool flipped_ = false;
+  bool healed_ = false;
   // Since when each problem has lasted with all connections to one controller.
   std::map<std::pair<int, std::string>, absl::Duration> problems_;
   const ControllerNode* controller_ = nullptr;
