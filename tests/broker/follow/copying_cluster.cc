@@ -260,8 +260,9 @@ std::unique_ptr<rpc::ByteStream> CopyingCluster::Node::Connect(
 
 CopyingCluster::CopyingCluster(
     uint64_t seed, int32_t brokers,
-    const std::vector<std::pair<std::string, std::string>>& settings)
-    : scheduler_(seed), builder_(image::kReplicationLevel) {
+    const std::vector<std::pair<std::string, std::string>>& settings,
+    int32_t level)
+    : scheduler_(seed), builder_(level) {
   std::vector<int32_t> replicas;
   for (int32_t id = 1; id <= brokers; ++id) {
     builder_.Broker(id);
@@ -338,6 +339,25 @@ void CopyingCluster::Elect(int32_t leader, const std::vector<int32_t>& isr) {
   ApplyMetadata();
 }
 
+void CopyingCluster::Change(
+    const std::function<void(internal::v1::PartitionChangeRecord&)>& fill) {
+  builder_.Add([&](internal::v1::ClusterRecord& record) {
+    record.mutable_partition_change()->set_topic_id(key_.topic.ToString());
+    fill(*record.mutable_partition_change());
+  });
+  ApplyMetadata();
+}
+
+void CopyingCluster::SetTopic(const std::string& name,
+                              const std::string& value) {
+  builder_.Set(image::ConfigScope::kTopic, key_.topic.ToString(), name, value);
+  ApplyMetadata();
+}
+
+PartitionTable& CopyingCluster::TableOf(int32_t broker) {
+  return *nodes_.at(broker)->table_;
+}
+
 void CopyingCluster::Reassign(const std::vector<int32_t>& replicas) {
   builder_.Add([&](internal::v1::ClusterRecord& record) {
     auto* change = record.mutable_partition_change();
@@ -360,8 +380,12 @@ void CopyingCluster::LoseLog(BrokerId broker, const image::PartitionState& now,
 void CopyingCluster::Propose(int32_t broker,
                              const internal::v1::PartitionProposal& proposal,
                              PartitionReporter::Done done) {
+  if (proposal.refuses_leader()) {
+    refusers_.insert(broker);
+    return done(absl::OkStatus(), false);
+  }
   nodes_.at(broker)->loop_->After(
-      absl::Milliseconds(2),
+      controller_delay_,
       [this, broker, proposal, done = std::move(done)]() mutable {
         const image::PartitionState& now = state();
         if (now.leader_epoch.value() != proposal.leader_epoch() ||

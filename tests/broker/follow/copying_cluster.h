@@ -8,6 +8,7 @@
 #define BARNABAS_TESTS_BROKER_FOLLOW_COPYING_CLUSTER_H_
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <memory>
 #include <optional>
@@ -21,6 +22,7 @@
 #include "broker/follow/leader_links.h"
 #include "broker/replication/partition_table.h"
 #include "broker/replication/replication_metrics.h"
+#include "metadata/image/features.h"
 #include "storage/env/metrics.h"
 #include "storage/log/log_directory.h"
 #include "tests/metadata/image/image_builder.h"
@@ -46,7 +48,8 @@ class CopyingCluster {
   // led by broker 1. `settings` are those of the topic.
   explicit CopyingCluster(
       uint64_t seed, int32_t brokers = 3,
-      const std::vector<std::pair<std::string, std::string>>& settings = {});
+      const std::vector<std::pair<std::string, std::string>>& settings = {},
+      int32_t level = image::kReplicationLevel);
   ~CopyingCluster();
 
   support::SimScheduler* scheduler() { return &scheduler_; }
@@ -79,6 +82,15 @@ class CopyingCluster {
   // Changes leader and in-sync replicas, as controllers do.
   void Elect(int32_t leader, const std::vector<int32_t>& isr);
   void Reassign(const std::vector<int32_t>& replicas);
+  // Changes the partition by a record that `fill` completes.
+  void Change(
+      const std::function<void(internal::v1::PartitionChangeRecord&)>& fill);
+  void SetTopic(const std::string& name, const std::string& value);
+  // Delays the decisions on proposals by this time.
+  void SetControllerDelay(absl::Duration delay) { controller_delay_ = delay; }
+  // The brokers that have refused a leader.
+  const std::set<int32_t>& refusers() const { return refusers_; }
+  PartitionTable& TableOf(int32_t broker);
   // Applies the metadata on all brokers, and runs what follows from it.
   void ApplyMetadata();
 
@@ -124,6 +136,8 @@ class CopyingCluster {
   std::map<int32_t, std::unique_ptr<support::FaultFiles>> disks_;
   std::map<int32_t, std::unique_ptr<Node>> nodes_;
   std::set<int32_t> isolated_;
+  std::set<int32_t> refusers_;
+  absl::Duration controller_delay_ = absl::Milliseconds(2);
   // Ended processes. Their loops are stopped, but tasks may refer to them.
   std::vector<std::unique_ptr<Node>> ended_;
 };

@@ -411,5 +411,20 @@ TEST(CheckLeaderEpochTest, FencesBothWays) {
             ErrorCode::kUnknownLeaderEpoch);
 }
 
+TEST_F(LeaderStateTest, ConnectionsThatBringNoRecordsDoNotKeepAFollowerInSync) {
+  Lead({kLeader, kSecond});
+  Connect(kSecond);
+  Report(kSecond, 100, 100);
+  Own(200, 200);
+  // The stream stalls at a large packet, and the next one does so again.
+  now_ += absl::Seconds(2);
+  state_->OnFollowerGone(kSecond, /*failed=*/false, now_);
+  Connect(kSecond);
+  Report(kSecond, 100, 100);
+  EXPECT_EQ(Proposed(), Brokers{});
+  now_ += absl::Milliseconds(1100);
+  EXPECT_EQ(Proposed(), Brokers{kLeader});
+}
+
 }  // namespace
 }  // namespace barnabas::replica

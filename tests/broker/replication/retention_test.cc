@@ -160,5 +160,20 @@ TEST_F(RetentionTest, NothingBeyondTheHighWatermarkGoes) {
   EXPECT_EQ(StartAfter(kBegin, Offset(3)), Offset(3));
 }
 
+TEST_F(RetentionTest, AFollowerChecksTheLeadersLogStartInsideASegment) {
+  settings_.log.segment_bytes = 1 << 20;
+  Open("/one-segment");
+  for (int i = 0; i < 10; ++i)
+    Append(support::SimpleBatch(1, kBegin + i * 1000));
+  const auto expired = [&](const log::KeptRange& kept, int64_t wanted) {
+    return log_->ExpiredEnd(kept, Offset(wanted)).value().value();
+  };
+  EXPECT_EQ(expired({}, 6), 0);
+  EXPECT_EQ(expired({.oldest_ms = kBegin + 4000}, 6), 4);
+  EXPECT_EQ(expired({.oldest_ms = kBegin + 9000}, 6), 6);
+  EXPECT_EQ(expired({.bytes_max = 4 * batch_bytes_}, 6), 6);
+  EXPECT_EQ(expired({.bytes_max = 5 * batch_bytes_}, 6), 0);
+}
+
 }  // namespace
 }  // namespace barnabas::broker

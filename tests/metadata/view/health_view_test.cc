@@ -212,5 +212,25 @@ TEST(HealthView, ReportsCertificateFaultsOfBrokersAndControllers) {
   EXPECT_EQ(health.findings(1).message(), "it expires");
 }
 
+TEST(HealthView, ARecordedLossIsReportedForAnHour) {
+  ImageBuilder builder(image::kLogComparisonLevel);
+  builder.Broker(100).Topic("orders", {{100}});
+  builder.Add([](internal::v1::ClusterRecord& record) {
+    internal::v1::PartitionChangeRecord* const change =
+        record.mutable_partition_change();
+    change->set_topic_id(image::TestId(1).ToString());
+    change->set_leader(100);
+    image::RecordLoss{LeaderEpoch(1), internal::v1::RecordLoss::CAUSE_POWER_CUT,
+                      5}
+        .WriteTo(change->mutable_loss());
+  });
+  const auto health = CheckHealth(builder.image(), {.now_ms = kLossReportedMs});
+  ASSERT_EQ(health.findings_size(), 1);
+  EXPECT_EQ(health.findings(0).kind(), v1::HEALTH_KIND_RECORDS_LOST);
+  EXPECT_NE(health.findings(0).message().find("lost power"), std::string::npos);
+  EXPECT_TRUE(
+      CheckHealth(builder.image(), {.now_ms = kLossReportedMs + 5}).healthy());
+}
+
 }  // namespace
 }  // namespace barnabas::view

@@ -333,5 +333,38 @@ TEST_F(FullDiskTest, ALogIsOpenedAndRead) {
   EXPECT_EQ(log_->facts().log_end, Offset(102));
 }
 
+TEST_F(LogDirectoryTest, OnlyEntriesWithACauseAreDeletedFromSetAside) {
+  ASSERT_OK_AND_ASSIGN(const auto directory, Open());
+  const std::string batch = support::SimpleBatch(100, clock_.WallMs());
+  const std::string_view bytes = batch;
+  std::vector<std::string> paths;
+  for (int32_t i = 0; i < 3; ++i) {
+    ASSERT_OK_AND_ASSIGN(const auto log,
+                         directory->OpenLog(Partition(1, i), "t", {}));
+    for (int n = 0; n < 2; ++n) {
+      ASSERT_OK(log->AppendAsLeader({support::HeaderOf(batch), {&bytes, 1}},
+                                    LeaderEpoch(0)));
+    }
+    if (i == 2) {
+      paths.push_back(
+          directory->KeepBatches(Partition(1, i), *log, Offset(100), "why")
+              .value());
+    }
+    ASSERT_OK(log->Close());
+    if (i == 0) paths.push_back(directory->SetAside(Partition(1, i)).value());
+    if (i == 1)
+      paths.push_back(directory->Retire(Partition(1, i), "why").value());
+  }
+  const std::string kept = paths[2] + "/00000000000000000100.log";
+  EXPECT_EQ(files_.disk().Find(kept)->durable.substr(16), batch.substr(16));
+
+  ASSERT_OK(directory->LimitSetAside(std::ssize(batch) + 100));
+  EXPECT_FALSE(files_.Exists(paths[1]));
+  EXPECT_TRUE(files_.Exists(kept));
+  ASSERT_OK(directory->LimitSetAside(0));
+  EXPECT_FALSE(files_.Exists(paths[2]));
+  EXPECT_TRUE(files_.Exists(paths[0])) << "C6";
+}
+
 }  // namespace
 }  // namespace barnabas::log

@@ -1,0 +1,176 @@
+// Tests that replicas do not follow a leader with wrong state, and that leaders
+// stop when they may have been replaced.
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include <memory>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "proto/types/error.h"
+#include "tests/broker/follow/copying_cluster.h"
+#include "tests/support/matchers.h"
+
+namespace barnabas::broker {
+namespace {
+
+// Three brokers at level 6 with 20 committed records. Broker 1 leads.
+class WrongLeaderTest : public testing::Test {
+ protected:
+  WrongLeaderTest() {
+    for (uint64_t ticket = 0; ticket < 4; ++ticket) cluster_.Produce(1, ticket);
+    cluster_.RunFor(absl::Seconds(1));
+    committed_ = cluster_.BytesOf(2);
+  }
+
+  // Broker 1 leads again, without its log and without knowing that.
+  void LeadWithAnEmptyLog() {
+    cluster_.Kill(1);
+    cluster_.RemoveLogOf(1);
+    EXPECT_OK(cluster_.FilesOf(1)->RemoveFile("d/high-watermarks"));
+    cluster_.Elect(1, {1});
+    cluster_.Start(1);
+    cluster_.RunFor(absl::Seconds(5));
+  }
+
+  bool HasSetAside(int32_t broker) {
+    return cluster_.FilesOf(broker)->Exists(
+        "d/set-aside/" + cluster_.key().ToString() + "/cause");
+  }
+
+  CopyingCluster cluster_{
+      1, 3, {{"min.insync.replicas", "2"}}, image::kLogComparisonLevel};
+  std::string committed_;
+};
+
+TEST_F(WrongLeaderTest, FollowersKeepTheirRecordsAndRefuse) {
+  LeadWithAnEmptyLog();
+  EXPECT_THAT(cluster_.refusers(), testing::ElementsAre(2, 3));
+  EXPECT_EQ(cluster_.BytesOf(2), committed_);
+  EXPECT_EQ(cluster_.state().isr.size(), 1u);
+}
+
+TEST_F(WrongLeaderTest, AReplicaWithoutItsLogLetsClientsWaitForTheElection) {
+  cluster_.Kill(1);
+  cluster_.RemoveLogOf(1);
+  cluster_.Elect(-1, {1});
+  cluster_.Start(1);
+  cluster_.RunFor(absl::Seconds(1));
+  cluster_.Produce(1, 9);
+  cluster_.RunFor(absl::Milliseconds(100));
+  EXPECT_THAT(cluster_.AnswerTo(9),
+              support::HasErrorCode(ErrorCode::kLeaderNotAvailable));
+  const auto reports = cluster_.TableOf(1).LogReports();
+  ASSERT_EQ(reports.size(), 1u);
+  EXPECT_EQ(reports[0].condition(), internal::v1::LogReport::CONDITION_MISSING);
+  EXPECT_EQ(reports[0].committed().end(), 20);
+}
+
+TEST_F(WrongLeaderTest, WhatAnUncleanElectionRemovesIsSetAside) {
+  cluster_.Change([](internal::v1::PartitionChangeRecord& change) {
+    change.mutable_loss()->set_leader_epoch(1);
+  });
+  LeadWithAnEmptyLog();
+  EXPECT_THAT(cluster_.refusers(), testing::IsEmpty());
+  EXPECT_EQ(cluster_.state().isr.size(), 3u);
+  EXPECT_EQ(cluster_.FactsOf(2).log_end, Offset(0));
+  EXPECT_EQ(cluster_.FilesOf(2)
+                ->disk()
+                .Find("d/set-aside/" + cluster_.key().ToString() +
+                      "/00000000000000000000.log")
+                ->durable,
+            committed_);
+}
+
+TEST_F(WrongLeaderTest, FollowersTakeOverALogStartOnlyWhenTheTrimIsRecorded) {
+  cluster_.Trim(1, Offset(10));
+  cluster_.RunFor(absl::Seconds(12));
+  EXPECT_EQ(cluster_.FactsOf(2).log_start, Offset(0));
+  cluster_.Change([](internal::v1::PartitionChangeRecord& change) {
+    change.set_log_start(10);
+  });
+  cluster_.RunFor(absl::Seconds(1));
+  EXPECT_EQ(cluster_.FactsOf(2).log_start, Offset(10));
+}
+
+TEST_F(WrongLeaderTest, ASecondFollowerConfirmsWhatRetentionHasDeleted) {
+  cluster_.Kill(3);
+  cluster_.SetTopic("retention.ms", "1000");
+  cluster_.RunFor(absl::Seconds(12));
+  ASSERT_EQ(cluster_.FactsOf(2).log_start, Offset(20));
+  cluster_.SetTopic("retention.ms", "-1");
+  cluster_.Start(3);
+  cluster_.RunFor(absl::Seconds(2));
+  EXPECT_EQ(cluster_.FactsOf(3).log_start, Offset(20));
+}
+
+TEST_F(WrongLeaderTest, AFollowerBehindTheLogStartSetsAsideWhatItCannotCheck) {
+  for (const int32_t broker : {2, 3}) cluster_.Kill(broker);
+  cluster_.SetTopic("min.insync.replicas", "1");
+  cluster_.Elect(1, {1});
+  cluster_.RunFor(absl::Seconds(1));
+  for (uint64_t ticket = 4; ticket < 8; ++ticket) cluster_.Produce(1, ticket);
+  cluster_.RunFor(absl::Seconds(1));
+  cluster_.Trim(1, Offset(30));
+  cluster_.Start(2);
+  cluster_.RunFor(absl::Seconds(3));
+  EXPECT_TRUE(HasSetAside(2));
+  cluster_.Change([](internal::v1::PartitionChangeRecord& change) {
+    change.set_log_start(30);
+  });
+  cluster_.Start(3);
+  cluster_.RunFor(absl::Seconds(3));
+  EXPECT_FALSE(HasSetAside(3)) << "the trim is recorded";
+  EXPECT_EQ(cluster_.state().isr.size(), 3u);
+}
+
+TEST_F(WrongLeaderTest, ALeaderAppendsNothingWhileItsHandoverMayBeCommitted) {
+  cluster_.SetControllerDelay(absl::Seconds(4));
+  const std::shared_ptr<Partition> leader = cluster_.PartitionOn(1);
+  leader->loop()->PostAlways(
+      [leader] { leader->Yield(LeaderEpoch(0), BrokerId(2)); });
+  cluster_.RunFor(absl::Seconds(3));
+  cluster_.Produce(1, 9, v1::ACKS_LEADER);
+  cluster_.RunFor(absl::Milliseconds(500));
+  EXPECT_THAT(cluster_.AnswerTo(9),
+              support::HasErrorCode(ErrorCode::kLeaderNotAvailable));
+  EXPECT_EQ(cluster_.FactsOf(1).log_end, Offset(20));
+}
+
+TEST_F(WrongLeaderTest, ALeaderThatReachesNobodyStopsAcknowledging) {
+  cluster_.SetControllerDelay(absl::Hours(1));
+  cluster_.TableOf(1).contacts().OnController(
+      cluster_.scheduler()->clock()->Monotonic());
+  cluster_.RunFor(absl::Seconds(10));
+  EXPECT_FALSE(cluster_.PartitionOn(1)->IsCutOff()) << "its followers answer";
+  cluster_.Isolate(1, true);
+  cluster_.RunFor(absl::Milliseconds(3100));
+  cluster_.Produce(1, 9, v1::ACKS_LEADER);
+  cluster_.RunFor(absl::Milliseconds(100));
+  EXPECT_THAT(cluster_.AnswerTo(9),
+              support::HasErrorCode(ErrorCode::kLeaderNotAvailable));
+
+  cluster_.Elect(1, {1});
+  cluster_.RunFor(absl::Milliseconds(100));
+  cluster_.Produce(1, 10, v1::ACKS_LEADER);
+  cluster_.RunFor(absl::Milliseconds(100));
+  EXPECT_OK(cluster_.AnswerTo(10)) << "no other replica can lead";
+}
+
+TEST_F(WrongLeaderTest, TheEndBecomesKnownWhenTheLeaderFallsBelowTheMinimum) {
+  cluster_.Kill(3);
+  cluster_.Produce(1, 9, v1::ACKS_LEADER);
+  cluster_.RunFor(absl::Milliseconds(100));
+  cluster_.Kill(1);
+  cluster_.Elect(2, {2, 3});
+  cluster_.RunFor(absl::Milliseconds(100));
+  ASSERT_FALSE(cluster_.PartitionOn(2)->Serve(std::nullopt)->end_known);
+  cluster_.RunFor(absl::Seconds(5));
+  ASSERT_EQ(cluster_.state().isr.size(), 1u);
+  EXPECT_TRUE(cluster_.PartitionOn(2)->Serve(std::nullopt)->end_known);
+}
+
+}  // namespace
+
+}  // namespace barnabas::broker

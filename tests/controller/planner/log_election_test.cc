@@ -1,0 +1,298 @@
+#include "controller/planner/log_election.h"
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include <map>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "controller/planner/election_planner.h"
+#include "controller/planner/isr_planner.h"
+#include "controller/planner/partition_planner.h"
+#include "metadata/image/features.h"
+#include "proto/types/error.h"
+#include "tests/controller/planner/partition_text.h"
+#include "tests/controller/planner/replan.h"
+#include "tests/support/matchers.h"
+
+namespace barnabas::planner {
+namespace {
+
+using internal::v1::LogReport;
+using internal::v1::RecordLoss;
+using ::testing::HasSubstr;
+
+// The partition t:0 on the live brokers 1 to 3, at level 6. Broker 1 was the
+// last in-sync replica, and broker 2 is eligible.
+class LogElectionTest : public testing::Test {
+ protected:
+  using Epochs = std::vector<std::pair<int32_t, int64_t>>;
+
+  LogElectionTest() {
+    builder_.Broker(1).Broker(2).Broker(3).Topic("t", {{1, 2, 3}});
+    Set("min.insync.replicas", "2");
+    SetRoles({.isr = {1}, .elr = {2}, .synced = true}, builder_);
+    state_ = FirstPartition(builder_);
+    state_.leader_epoch = LeaderEpoch(9);
+  }
+
+  void Set(const std::string& key, const std::string& value) {
+    builder_.Set(image::ConfigScope::kTopic, key_.topic.ToString(), key, value);
+  }
+
+  // `epochs` are pairs of an epoch and its end, newest first, like `mark`.
+  LogReport& Report(int32_t broker, const Epochs& epochs,
+                    std::pair<int32_t, int64_t> mark = {-1, 0}) {
+    LogReport& log = reports_[broker] = LogReport();
+    log.set_condition(LogReport::CONDITION_INTACT);
+    log.set_history(LogReport::HISTORY_CRASH);
+    log.set_log_end(epochs.empty() ? 0 : epochs[0].second);
+    for (const auto& [epoch, end] : epochs) {
+      internal::v1::EpochEnd* const added = log.add_epochs();
+      added->set_epoch(epoch);
+      added->set_end(end);
+    }
+    log.mutable_committed()->set_epoch(mark.first);
+    log.mutable_committed()->set_end(mark.second);
+    return log;
+  }
+
+  std::vector<ReplicaLog> Logs() const {
+    std::vector<ReplicaLog> logs;
+    for (const auto& [broker, report] : reports_) {
+      logs.push_back({BrokerId(broker), /*live=*/true, &report});
+    }
+    return logs;
+  }
+
+  // Returns the roles after the election, or why it does not take place.
+  std::string Elect(int64_t waited_s = 0) {
+    election_.logs = Logs();
+    election_.waited = absl::Seconds(waited_s);
+    ElectionSettings settings(builder_.image());
+    after_ = state_;
+    const absl::Status status =
+        ElectByLogs(builder_.image(), key_, election_, settings, after_);
+    if (status.ok()) return TextOf(after_);
+    EXPECT_EQ(after_, state_);
+    EXPECT_THAT(HintOf(status), HasSubstr("partition elect t:0 --unclean"));
+    return std::string(status.message());
+  }
+
+  const TopicPartition key_{image::TestId(1), PartitionIndex(0)};
+  image::ImageBuilder builder_{image::kLogComparisonLevel};
+  image::PartitionState state_;
+  image::PartitionState after_;
+  LogElection election_;
+  std::map<int32_t, LogReport> reports_;
+};
+
+TEST_F(LogElectionTest, AnOlderCopyOfTheLastInSyncReplicaLoses) {
+  Report(1, {{0, 100}}, {0, 100});
+  Report(2, {{3, 1000}, {0, 100}}, {3, 900});
+  EXPECT_EQ(Elect(), "isr 2, led by 2");
+  EXPECT_EQ(after_.compared_epoch, LeaderEpoch(10));
+  EXPECT_EQ(after_.loss, image::RecordLoss());
+}
+
+TEST_F(LogElectionTest, OneLogWaitsForTheOthers) {
+  Report(1, {{0, 100}});
+  EXPECT_EQ(Elect(29),
+            "the election waits up to 30s to compare the logs of brokers 2, 3");
+  EXPECT_EQ(Elect(30), "isr 1, eligible 2, led by 1");
+}
+
+TEST_F(LogElectionTest, OneDeadMachineDelaysASyncedPartitionByASession) {
+  Report(2, {{0, 100}});
+  Report(3, {{0, 50}});
+  EXPECT_THAT(Elect(2), HasSubstr("waits up to 3s"));
+  EXPECT_EQ(Elect(3), "isr 2, eligible 1, led by 2");
+}
+
+TEST_F(LogElectionTest, ALogThatStayedOpenWaitsOnlyForAFollowerThatRefused) {
+  Report(1, {{0, 100}}).set_history(LogReport::HISTORY_OPEN);
+  EXPECT_EQ(Elect(), "isr 1, eligible 2, led by 1");
+  election_.awaits_refuser = true;
+  EXPECT_THAT(Elect(), HasSubstr("waits"));
+}
+
+TEST_F(LogElectionTest, ANewerEpochOfAnUntrustedLogDoesNotWin) {
+  // Broker 3 led epoch 5 without committing anything. The record of epoch 4 at
+  // the same offset was committed in a later epoch.
+  Report(1, {{4, 11}});
+  Report(2, {{4, 11}});
+  Report(3, {{5, 11}, {4, 10}}, {4, 10});
+  EXPECT_EQ(Elect(), "isr 1, eligible 2, led by 1");
+}
+
+TEST_F(LogElectionTest, AnUntrustedLogWinsIfItKnowsCommittedRecords) {
+  state_.elr.clear();
+  Report(1, {{4, 10}});
+  Report(2, {{4, 10}});
+  Report(3, {{5, 20}, {4, 10}}, {5, 15});
+  EXPECT_EQ(Elect(), "isr 3, led by 3");
+  EXPECT_EQ(after_.loss.cause, RecordLoss::CAUSE_INCOMPLETE_LOGS)
+      << "broker 1 may have committed more";
+}
+
+TEST_F(LogElectionTest, OtherRecordsBelowAMarkMakeALogIncomplete) {
+  Report(1, {{6, 30}, {2, 10}});
+  Report(2, {{4, 20}, {2, 10}}, {4, 20});
+  EXPECT_EQ(Elect(3), "isr 2, led by 2");
+}
+
+TEST_F(LogElectionTest, AMarkFromBeforeARecordedLossDoesNotCount) {
+  state_.loss = {LeaderEpoch(6), RecordLoss::CAUSE_UNCLEAN_ELECTION, 0};
+  Report(1, {{6, 30}, {2, 10}});
+  Report(2, {{6, 30}, {2, 10}});
+  Report(3, {{4, 90}, {2, 10}}, {4, 90});
+  EXPECT_EQ(Elect(), "isr 1, eligible 2, led by 1");
+}
+
+TEST_F(LogElectionTest, AStaleReplicaNeedsPermissionWhileAMemberIsAbsent) {
+  Report(3, {{0, 50}});
+  EXPECT_EQ(Elect(3600),
+            "only brokers 1, 2 are known to have every committed record");
+  Set("unclean.leader.election.enable", "true");
+  EXPECT_THAT(Elect(), HasSubstr("waits"));
+  EXPECT_EQ(Elect(30), "isr 3, led by 3");
+  EXPECT_EQ(after_.loss.cause, RecordLoss::CAUSE_UNCLEAN_ELECTION);
+  EXPECT_EQ(after_.loss.epoch, LeaderEpoch(10));
+}
+
+TEST_F(LogElectionTest, MissingSyncedRecordsNeedPermission) {
+  state_.replicas = state_.isr;
+  state_.elr.clear();
+  Report(1, {{0, 100}}, {0, 1000});
+  EXPECT_THAT(Elect(3600),
+              HasSubstr("the records below offset 1000 were committed"));
+  election_.forced = true;
+  EXPECT_EQ(Elect(), "isr 1, led by 1");
+  EXPECT_EQ(after_.loss.cause, RecordLoss::CAUSE_UNCLEAN_ELECTION);
+}
+
+TEST_F(LogElectionTest, AfterAPowerCutTheLongestLogLeadsAndTheLossIsRecorded) {
+  Set("flush", "os");
+  state_.synced = false;
+  state_.elr.clear();
+  Report(1, {{0, 70}}, {0, 95}).set_history(LogReport::HISTORY_POWER_CUT);
+  Report(2, {{1, 90}, {0, 80}}).set_history(LogReport::HISTORY_POWER_CUT);
+  EXPECT_THAT(Elect(29), HasSubstr("waits"));
+  Report(3, {{0, 80}}).set_history(LogReport::HISTORY_POWER_CUT);
+  EXPECT_EQ(Elect(), "isr 2, led by 2");
+  EXPECT_EQ(after_.loss.cause, RecordLoss::CAUSE_POWER_CUT);
+}
+
+TEST_F(LogElectionTest, ASingleReplicaReportsAPowerCutButNoCrash) {
+  Set("flush", "os");
+  state_.synced = false;
+  state_.replicas = state_.isr;
+  state_.elr.clear();
+  LogReport& log = Report(1, {{0, 70}});
+  EXPECT_EQ(Elect(), "isr 1, led by 1");
+  EXPECT_EQ(after_.loss, image::RecordLoss());
+  log.set_history(LogReport::HISTORY_POWER_CUT);
+  EXPECT_EQ(Elect(), "isr 1, led by 1");
+  EXPECT_EQ(after_.loss.cause, RecordLoss::CAUSE_POWER_CUT);
+}
+
+TEST_F(LogElectionTest, AnIntactLogWinsOverADamagedOne) {
+  Report(1, {{0, 100}}).set_condition(LogReport::CONDITION_DAMAGED);
+  Report(2, {{0, 100}});
+  EXPECT_EQ(Elect(), "isr 2, eligible 1, led by 2");
+}
+
+TEST_F(LogElectionTest, AfterARecoveryAllReplicasAreAlike) {
+  state_.unproven = true;
+  Report(1, {{0, 100}}).set_history(LogReport::HISTORY_OPEN);
+  Report(2, {{0, 100}}).set_history(LogReport::HISTORY_OPEN);
+  EXPECT_THAT(Elect(), HasSubstr("waits"));
+  Report(3, {{7, 200}, {0, 100}});
+  EXPECT_EQ(Elect(), "isr 3, led by 3");
+  EXPECT_FALSE(after_.unproven);
+  EXPECT_EQ(after_.loss, image::RecordLoss());
+}
+
+TEST_F(LogElectionTest, NoEligibleReplicaLeadsWithoutAComparison) {
+  SetRoles({.isr = {1}, .elr = {2}, .leader = 1}, builder_);
+  Records records;
+  PlanLeaving(builder_.image(), BrokerId(1), LogState::kUnproven, records);
+  Apply(records, builder_);
+  records.clear();
+  PlanReturning(builder_.image(), BrokerId(2), records);
+  EXPECT_TRUE(records.empty());
+  EXPECT_FALSE(FirstPartition(builder_).HasLeader());
+}
+
+TEST_F(LogElectionTest, ARefusalRemovesTheLeaderAndATrimIsRecorded) {
+  SetRoles({.isr = {1, 2}, .leader = 1}, builder_);
+  internal::v1::AlterPartitionsRequest request;
+  request.set_broker_id(3);
+  request.set_broker_epoch(
+      builder_.image().FindBroker(BrokerId(3))->epoch.value());
+  for (int i = 0; i < 2; ++i) {
+    internal::v1::PartitionProposal* const proposal = request.add_proposals();
+    proposal->set_topic_id(key_.topic.ToString());
+    proposal->set_leader_epoch(FirstPartition(builder_).leader_epoch.value());
+  }
+  request.mutable_proposals(0)->set_refuses_leader(true);
+  request.mutable_proposals(1)->set_log_start(40);
+  ASSERT_OK_AND_ASSIGN(const auto planned,
+                       PlanAlterPartitions(ContextOf(builder_), request));
+  Apply(planned.records, builder_);
+  EXPECT_EQ(TextOf(FirstPartition(builder_)), "isr 1 2");
+  EXPECT_EQ(FirstPartition(builder_).log_start, Offset(40));
+}
+
+TEST_F(LogElectionTest, AStalledLeaderStaysOnlyWithoutAWorkingFollower) {
+  SetRoles({.isr = {1, 2, 3}, .leader = 1}, builder_);
+  for (const int32_t broker : {1, 3}) {
+    PlanContext context = ContextOf(builder_);
+    context.is_stalled = [&](BrokerId id) {
+      return id.value() <= std::max(broker, 2);
+    };
+    Records records;
+    PlanStalled(context, BrokerId(broker), records);
+    Apply(records, builder_);
+    EXPECT_EQ(TextOf(FirstPartition(builder_)), "isr 2 3, led by 3");
+  }
+}
+
+TEST(LostPartitionTest, AnUncleanElectionStartsItOnTheReplicaThatAMoveAdds) {
+  for (const int32_t level :
+       {image::kGroupsLevel, image::kLogComparisonLevel}) {
+    image::ImageBuilder builder(level);
+    builder.Broker(2).FencedBroker(1);
+    builder.Add([](internal::v1::ClusterRecord& record) {
+      record.mutable_topic()->set_name("t");
+      record.mutable_topic()->set_topic_id(image::TestId(1).ToString());
+    });
+    builder.Add([](internal::v1::ClusterRecord& record) {
+      internal::v1::PartitionRecord* const partition =
+          record.mutable_partition();
+      partition->set_topic_id(image::TestId(1).ToString());
+      partition->set_leader(-1);
+      partition->add_replicas(2);
+      partition->add_replicas(1);
+      partition->add_isr(1);
+      partition->add_adding(2);
+      partition->add_removing(1);
+    });
+    v1::ElectLeadersRequest request;
+    request.set_unclean(true);
+    request.add_topics()->mutable_topic()->set_name("t");
+    request.mutable_topics(0)->add_partitions(0);
+    ASSERT_OK_AND_ASSIGN(const auto planned,
+                         PlanElection(ContextOf(builder), request));
+    Apply(planned.records, builder);
+    EXPECT_TRUE(planned.response.results(0).unclean());
+    EXPECT_EQ(TextOf(FirstPartition(builder)), "isr 2, led by 2");
+    EXPECT_TRUE(builder.image().PartitionsOn(BrokerId(1)).empty()) << level;
+  }
+}
+
+}  // namespace
+
+}  // namespace barnabas::planner
