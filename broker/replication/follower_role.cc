@@ -94,6 +94,9 @@ void FollowerRole::OnAgreed(const internal::v1::ReplicaMark& mark) {
   probe_ = 0;
   leader_high_watermark_ = leader_log_start_ = Offset(0);
   leader_confirmed_start_ = Offset(0);
+  if (log_->facts().log_start == log_->facts().log_end) {
+    first_start_ = Offset(mark.log_start());
+  }
   refused_.clear();
   retry_delay_ = kRetryMin;
   VLOG(1) << "Partition " << source_->key << ": copies from broker "
@@ -346,7 +349,8 @@ void FollowerRole::AdoptLogStart() {
     Offset checked = std::min(start, causes.trimmed);
     if (checked < start) checked = std::max(checked, owner_->ExpiredEnd(start));
     if (checked > facts.log_start) checked_start_ = checked;
-    start = std::min(start, std::max(checked, leader_confirmed_start_));
+    start = std::min(
+        start, std::max({checked, leader_confirmed_start_, first_start_}));
     if (start <= facts.log_start) return;
   }
   deps_.syncer->RunAlone(

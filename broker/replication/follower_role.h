@@ -157,6 +157,9 @@ class FollowerRole final : private CopyEvents {
   Offset high_watermark_;
   // The records below were expired or trimmed when this replica checked them.
   Offset checked_start_{0};
+  // The log start of the leader from which the empty log began to copy. This
+  // replica never had earlier records, so it needs no cause to leave them out.
+  Offset first_start_{0};
   // The leader epochs that were refused since the logs last agreed.
   std::set<LeaderEpoch> refused_;
   // The last error that was logged.

@@ -94,6 +94,15 @@ TEST_F(WrongLeaderTest, FollowersTakeOverALogStartOnlyWhenTheTrimIsRecorded) {
   EXPECT_EQ(cluster_.FactsOf(2).log_start, Offset(10));
 }
 
+TEST_F(WrongLeaderTest, AnEmptyReplicaTakesOverALogStartInsideABatch) {
+  cluster_.Kill(3);
+  cluster_.RemoveLogOf(3);
+  cluster_.Trim(1, Offset(12));
+  cluster_.Start(3);
+  cluster_.RunFor(absl::Seconds(3));
+  EXPECT_EQ(cluster_.FactsOf(3).log_start, Offset(12));
+}
+
 TEST_F(WrongLeaderTest, ASecondFollowerConfirmsWhatRetentionHasDeleted) {
   cluster_.Kill(3);
   cluster_.SetTopic("retention.ms", "1000");
