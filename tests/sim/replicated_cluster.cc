@@ -604,7 +604,7 @@ ReplicationOutcome ReplicatedCluster::Run(int64_t events) {
     // The replicas need time to catch up between the faults.
     cluster.outages = 0.2;
     cluster.before_start = [this](BrokerNode& broker) {
-      if (wrong_state_ != nullptr) wrong_state_->BeforeStart(broker);
+      return wrong_state_ == nullptr || wrong_state_->BeforeStart(broker);
     };
   }
   const auto draw = [this](int64_t end) { return Draw(end); };

@@ -371,6 +371,8 @@ void ReplicationChecker::CheckRemovals(BrokerNode& broker,
                                        const log::PartitionLog::Facts& facts,
                                        Seen& seen, Tracked& tracked) {
   const Offset start = std::exchange(seen.log_start, facts.log_start);
+  seen.refilled |=
+      facts.log_end == facts.log_start && facts.log_end < tracked.committed_end;
   // It may have committed records without knowing that.
   const Offset held = std::min(std::exchange(seen.log_end, facts.log_end),
                                tracked.committed_end);
@@ -387,7 +389,9 @@ void ReplicationChecker::CheckRemovals(BrokerNode& broker,
   if (!image::ComparesLogs(image_)) return;
   const image::PartitionState& state = *image_.FindPartition(tracked.about.key);
   const Offset begin =
-      std::max({start, state.log_start, tracked.trimmed_by[broker.id()]});
+      std::max({start, state.log_start, tracked.trimmed_by[broker.id()],
+                // It takes over the log start with the first records.
+                seen.refilled ? tracked.trim_requested : Offset(0)});
   // The simulation is too short for retention.
   if (std::min(facts.log_start, end) > begin) {
     return Break(

@@ -167,6 +167,8 @@ class ReplicationChecker {
     // Its highest high watermark since it last removed records.
     Offset published;
     Offset log_end;
+    // It was empty while the partition had records.
+    bool refilled = false;
     // The entries of set-aside for the partition.
     int64_t set_aside = 0;
   };

@@ -145,7 +145,7 @@ void ReplicationFaults::OnStoppedBroker(BrokerNode& broker) {
                     return MayLoseLog(broker, partition);
                   });
   const SimPartition& partition = (*deps_.partitions)[which];
-  if (deps_.before_start != nullptr) deps_.before_start(broker);
+  if (deps_.before_start != nullptr && !deps_.before_start(broker)) return;
   const bool pending =
       deps_.checker->IsLossPending() || deps_.checker->HasWrongLog();
   if (lost_disk && !pending && may_lose_all && d.Take("replace disk", id)) {

@@ -51,9 +51,9 @@ class ReplicationFaults {
     ReplicationChecker* checker = nullptr;
     // A factor for the frequency of stops, crashes and cut links.
     double outages = 1;
-    // Called when a broker is about to start. May be null. If it is set, all
-    // brokers are down more often.
-    std::function<void(BrokerNode&)> before_start = nullptr;
+    // Called when a broker is about to start; false keeps it down. May be null.
+    // If it is set, all brokers are down more often.
+    std::function<bool(BrokerNode&)> before_start = nullptr;
   };
 
   // `draw` returns a random number in [0, end).

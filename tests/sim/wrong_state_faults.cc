@@ -33,8 +33,8 @@ WrongStateFaults::WrongStateFaults(const ReplicationFaults::Deps& deps,
     const auto part = static_cast<double>(1 + draw(10));
     return draw(2) == 0 ? 0.0 : rate * part / 10;
   };
-  rates_.old_disk = some(1);
-  rates_.old_log = some(1);
+  rates_.old_disk = 0.3 + some(0.7);
+  rates_.old_log = 0.3 + some(0.7);
   rates_.lost_files = some(0.6);
   rates_.flip = some(0.06);
   rates_.clock = some(0.2);
@@ -84,8 +84,10 @@ void WrongStateFaults::Step() {
   const int64_t choice = d.Draw(0, 1 << 30);
   const bool flip = d.Chance(rates_.flip);
   const bool stall = d.Chance(rates_.stall);
-  if (d.Chance(0.04) && (!broker.has_copy() || d.Chance(0.2)))
+  if (d.Chance(broker.has_copy() ? 0.02 : 0.3) &&
+      !deps_.checker->HasWrongLog()) {
     broker.TakeCopy();
+  }
   if (d.Chance(0.02)) broker.SetStalled(false);
   if (d.Chance(flipped_ ? rates_.verify : 0.2)) Verify();
   if (d.Chance(0.002) && wrong_clock_ != nullptr) {
@@ -102,7 +104,19 @@ void WrongStateFaults::Step() {
   }
 }
 
-void WrongStateFaults::BeforeStart(BrokerNode& broker) {
+bool WrongStateFaults::BeforeStart(BrokerNode& broker) {
+  if (clock_->Monotonic() < others_wait_until_) return false;
+  const bool was_wrong = deps_.checker->HasWrongLog();
+  const bool alone = deps_.decisions->Chance(0.6);
+  ChangeMachine(broker);
+  // The other machines may take longer to start than an election waits.
+  if (alone && !was_wrong && deps_.checker->HasWrongLog()) {
+    others_wait_until_ = clock_->Monotonic() + absl::Seconds(1);
+  }
+  return true;
+}
+
+void WrongStateFaults::ChangeMachine(BrokerNode& broker) {
   Decisions& d = *deps_.decisions;
   const int64_t id = broker.id().value();
   const int64_t which =
@@ -115,7 +129,7 @@ void WrongStateFaults::BeforeStart(BrokerNode& broker) {
   const bool lost_files = d.Chance(rates_.lost_files);
   const bool clock = d.Chance(rates_.clock);
   const bool any_replica = d.Chance(0.2);
-  const bool copy = d.Chance(0.2);
+  const bool copy = d.Chance(0.1);
   if (!IsQuiet()) return;
   flipped_ = false;
   // After a crash, a log may end with records that are never committed.

@@ -43,8 +43,9 @@ class WrongStateFaults {
 
   // Causes the faults of one step.
   void Step();
-  // May change the disk of a broker that is about to start.
-  void BeforeStart(BrokerNode& broker);
+  // May change the disk of a broker that is about to start. Returns false if
+  // the broker must stay down.
+  bool BeforeStart(BrokerNode& broker);
   // May keep the result of a handover from the leader that proposes it.
   void OnProposed(const internal::v1::AlterPartitionsRequest& request);
   bool has_wrong_clock() const { return wrong_clock_ != nullptr; }
@@ -68,6 +69,7 @@ class WrongStateFaults {
     double slow_handover = 0;
   };
 
+  void ChangeMachine(BrokerNode& broker);
   // Whether no node has wrong state now.
   bool IsQuiet() const;
   // `convicts_itself`: the broker still has its exact high watermark.
@@ -90,6 +92,7 @@ class WrongStateFaults {
   // The last wrong log has flipped bits, which only a reader finds.
   bool flipped_ = false;
   bool healed_ = false;
+  absl::Duration others_wait_until_;
   // Since when each problem has lasted with all connections to one controller.
   std::map<std::pair<int, std::string>, absl::Duration> problems_;
   const ControllerNode* controller_ = nullptr;
