@@ -167,12 +167,21 @@ absl::Status LeaderFeed::Compare(const internal::v1::ReplicaStart& start,
   const Offset tombstone_floor = log->facts().tombstone_floor;
   ASSIGN_OR_RETURN(const Offset begin,
                    BatchAt(*partition, epoch, now->log_start));
-  const replica::LogComparison comparison =
+  replica::LogComparison comparison =
       replica::CompareLogs(follower,
                            {.begin = begin,
                             .log_end = now->log_end,
                             .tombstone_floor = tombstone_floor},
                            log->EndOfEpoch(follower.last_epoch));
+  // An empty log may begin at a trim inside a batch, and cannot append that.
+  if (comparison.result == replica::LogComparison::Result::kAgreed &&
+      follower.last_epoch == kNoLeaderEpoch && follower.log_end > begin) {
+    ASSIGN_OR_RETURN(
+        const Offset base,
+        BatchAt(*partition, epoch, std::max(follower.log_end, now->log_start)));
+    if (base < follower.log_end)
+      comparison.result = replica::LogComparison::Result::kRestart;
+  }
   switch (comparison.result) {
     case replica::LogComparison::Result::kDiverged:
       answer->mutable_diverged()->set_epoch(comparison.epoch.value());

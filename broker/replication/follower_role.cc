@@ -44,6 +44,9 @@ void FollowerRole::Connect() {
   // leave them again with each batch.
   absl::Status usable = deps_.syncer->CheckUsable();
   if (usable.ok() && deps_.disk != nullptr) usable = deps_.disk->Check();
+  // It must not be in sync when its log is replaced by an empty one.
+  if (owner_->IsDamaged())
+    usable = MakeError(ErrorCode::kCorruptLog, "the log is damaged");
   if (!usable.ok()) return Retry(usable);
   const std::shared_ptr<void> owner = owner_->Share();
   stream_ = deps_.network->Follow(

@@ -76,6 +76,8 @@ class FollowerRole final : private CopyEvents {
     // The log accepts no more batches.
     virtual void OnLogFailed(const absl::Status& why) = 0;
     virtual bool IsCompacted() const = 0;
+    // Whether damage was found in the log, so that it will be replaced.
+    virtual bool IsDamaged() const = 0;
   };
   struct Deps {
     env::EventLoop* loop = nullptr;

@@ -289,6 +289,7 @@ class Partition : public std::enable_shared_from_this<Partition>,
   void ReplaceLog(const absl::Status& why) override {
     deps_.on_unusable({.key = key_, .why = why, .outdated = true});
   }
+  bool IsDamaged() const override { return damaged_; }
   bool IsCompacted() const override {
     return now_->settings.log.compaction.enabled;
   }

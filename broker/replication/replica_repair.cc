@@ -73,13 +73,19 @@ bool ReplicaRepair::Continue(const TopicPartition& key, Replica& replica) {
   if (log.outdated && (leads || !state->HasLeader())) return true;
   const bool compares = image::ComparesLogs(image_);
   if (compares && !state->HasLeader()) return false;
-  const bool accepted =
+  const bool given_up =
       leads && log.lost && state->loss.epoch == state->leader_epoch &&
       state->loss.cause == internal::v1::RecordLoss::CAUSE_UNCLEAN_ELECTION;
-  if (accepted || (!in_sync && !Contains(state->elr, deps_.self))) {
+  // The leader may have proposed that a replica with an open log joins. The
+  // change that follows the report makes that proposal fail.
+  const bool may_join = compares && log.damaged && !log.lost &&
+                        replica.accepted.value_or(state->partition_epoch) >=
+                            state->partition_epoch;
+  if (given_up ||
+      (!in_sync && !Contains(state->elr, deps_.self) && !may_join)) {
     if ((!log.damaged && !log.outdated) || !state->HasLeader()) return false;
     replica.replaced = deps_.copy_again(log);
-    return replica.replaced && (log.outdated || accepted);
+    return replica.replaced && (log.outdated || given_up);
   }
   // Its intact records remain readable. Eligible replicas catch up with it.
   if (compares && leads && state->isr.size() == 1 && log.damaged && !log.lost) {
@@ -102,17 +108,24 @@ void ReplicaRepair::Tell(const TopicPartition& key,
   proposal.set_log_lost(true);
   deps_.reporter->Propose(
       std::move(proposal),
-      [this, key, alive = std::weak_ptr<bool>(alive_), control = deps_.control](
-          const absl::Status& result, bool) {
-        // If the proposal was accepted, the metadata says what comes next.
-        if (result.ok()) return;
-        control->After(kRefusedPause, [this, key, alive] {
-          if (alive.expired()) return;
-          const auto found = replicas_.find(key);
-          if (found == replicas_.end()) return;
-          found->second.told.reset();
-          if (Continue(key, found->second)) replicas_.erase(found);
-        });
+      [this, key, alive = std::weak_ptr<bool>(alive_), control = deps_.control,
+       epoch = state.partition_epoch](const absl::Status& result, bool) {
+        const bool accepted = result.ok();
+        control->After(accepted ? absl::ZeroDuration() : kRefusedPause,
+                       [this, key, alive, epoch, accepted] {
+                         if (alive.expired()) return;
+                         const auto found = replicas_.find(key);
+                         if (found == replicas_.end()) return;
+                         if (accepted) {
+                           found->second.accepted =
+                               found->second.accepted.value_or(epoch);
+                         } else {
+                           found->second.told.reset();
+                         }
+                         if (Continue(key, found->second))
+                           replicas_.erase(found);
+                         Publish();
+                       });
       });
 }
 

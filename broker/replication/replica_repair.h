@@ -72,6 +72,8 @@ class ReplicaRepair {
   struct Replica : Trouble {
     // The epochs with which the controller was told.
     std::optional<PartitionEpoch> told;
+    // The epoch for which it has accepted that.
+    std::optional<PartitionEpoch> accepted = std::nullopt;
   };
 
   // Takes the next step. Returns whether the replica is done.

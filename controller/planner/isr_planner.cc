@@ -107,7 +107,9 @@ class Proposals {
     }
     TryFinishMove(after);
     // The last replica keeps its roles until its log is restored.
-    if (proposal.log_lost() && after == *present) return absl::OkStatus();
+    if (proposal.log_lost() && after == *present && IsMember(after)) {
+      return absl::OkStatus();
+    }
     const bool deposed = !proposal.log_lost() && !proposal.has_successor() &&
                          after.leader != caller_;
     Commit(key, *present, std::move(after));
@@ -174,11 +176,19 @@ class Proposals {
     return absl::OkStatus();
   }
 
+  bool IsMember(const PartitionState& state) const {
+    return Contains(state.isr, caller_) || Contains(state.elr, caller_);
+  }
+
   // Whether the present state is the result of this proposal.
   bool WasCarriedOut(const PartitionProposal& proposal,
                      const PartitionState& present) const {
     if (proposal.log_lost()) {
-      return !Contains(present.isr, caller_) && !Contains(present.elr, caller_);
+      // From level 6 on, the report also ends a proposal that the caller joins.
+      return !IsMember(present) &&
+             (!image::ComparesLogs(image_) ||
+              present.partition_epoch.value() ==
+                  int64_t{proposal.partition_epoch()} + 1);
     }
     if (present.partition_epoch.value() !=
         int64_t{proposal.partition_epoch()} + 1) {

@@ -155,7 +155,8 @@ bool ReplicationChecker::HasCommitted(const log::PartitionLog& log,
 
 bool ReplicationChecker::IsComplete(const BrokerNode& broker,
                                     const TopicPartition& key) const {
-  if (!broker.up() || broker.stopping() || IsWrong(broker.id(), key))
+  if (!broker.up() || broker.stopping() || broker.stalled() ||
+      IsWrong(broker.id(), key))
     return false;
   const image::PartitionState* state = image_.FindPartition(key);
   if (state == nullptr ||

@@ -103,6 +103,38 @@ TEST_F(WrongLeaderTest, AnEmptyReplicaTakesOverALogStartInsideABatch) {
   EXPECT_EQ(cluster_.FactsOf(3).log_start, Offset(12));
 }
 
+TEST_F(WrongLeaderTest, ALogThatWasEmptiedByATrimInsideABatchRejoins) {
+  cluster_.Isolate(2, true);
+  cluster_.Isolate(3, true);
+  cluster_.Change([](internal::v1::PartitionChangeRecord& change) {
+    change.set_log_start(12);
+  });
+  LeadWithAnEmptyLog();
+  ASSERT_EQ(cluster_.FactsOf(1).log_end, Offset(12));
+  cluster_.Isolate(2, false);
+  cluster_.Elect(2, {2});
+  cluster_.RunFor(absl::Seconds(5));
+  EXPECT_EQ(cluster_.FactsOf(1).log_end, Offset(20));
+}
+
+TEST_F(WrongLeaderTest, ADamagedReplicaJoinsOnlyWithANewLog) {
+  cluster_.SetControllerDelay(absl::Seconds(2));
+  cluster_.PartitionOn(3)->ReportUnusable(
+      MakeError(ErrorCode::kCorruptRecord, "damaged"),
+      /*damaged=*/true);
+  cluster_.Elect(1, {1, 2});
+  cluster_.RunFor(absl::Seconds(1));
+  EXPECT_FALSE(cluster_.PartitionOn(1)
+                   ->leader()
+                   ->state()
+                   .PositionOf(BrokerId(3))
+                   .connected);
+  EXPECT_FALSE(HasSetAside(3)) << "a proposal that it joins may be open";
+  cluster_.RunFor(absl::Seconds(10));
+  EXPECT_TRUE(HasSetAside(3));
+  EXPECT_EQ(cluster_.state().isr.size(), 3u);
+}
+
 TEST_F(WrongLeaderTest, ASecondFollowerConfirmsWhatRetentionHasDeleted) {
   cluster_.Kill(3);
   cluster_.SetTopic("retention.ms", "1000");
