@@ -1,8 +1,9 @@
 """Checks that each #include follows the layers in ARCHITECTURE.md."""
 
 import re
+from collections.abc import Iterator, Set
 
-from source import Finding
+from source import Finding, Source
 
 _TYPES = ('proto/types/',)
 _MESSAGES = ('barnabas/', 'google/', 'grpc/health/')
@@ -16,7 +17,8 @@ _ALL = ('tests/', 'tools/', 'broker/', 'controller/', 'client/', 'metadata/',
 class Layer:
     """What one folder may include of the project."""
 
-    def __init__(self, folder, project, grpc=False, refused=()):
+    def __init__(self, folder: str, project: tuple[str, ...],
+                 grpc: bool = False, refused: tuple[str, ...] = ()) -> None:
         self.folder = folder
         self.project = project
         self.grpc = grpc
@@ -81,7 +83,7 @@ _PROJECT = re.compile(
     r'|barnabas|google/rpc)/')
 
 
-def layer_of(path):
+def layer_of(path: str) -> Layer | None:
     found = None
     for layer in LAYERS:
         if path.startswith(layer.folder):
@@ -90,12 +92,13 @@ def layer_of(path):
     return found
 
 
-def is_pure(path, pure_files):
+def is_pure(path: str, pure_files: Set[str]) -> bool:
     """Whether `path` is in a pure folder or listed by a pure_cc_library."""
     return path.startswith(PURE_FOLDERS) or path in pure_files
 
 
-def check(source, pure_files=frozenset()):
+def check(source: Source,
+          pure_files: Set[str] = frozenset()) -> Iterator[Finding]:
     """Checks every #include of `source` against its layer."""
     layer = layer_of(source.path)
     if layer is None:
@@ -109,7 +112,7 @@ def check(source, pure_files=frozenset()):
             yield Finding(source.path, line, 'layer', advice)
 
 
-def _project_advice(layer, target):
+def _project_advice(layer: Layer, target: str) -> str | None:
     if not _PROJECT.match(target):
         return None
     if target.startswith('proto/') and not target.startswith(_TYPES):
@@ -122,7 +125,7 @@ def _project_advice(layer, target):
     return None
 
 
-def _library_advice(path, layer, target):
+def _library_advice(path: str, layer: Layer, target: str) -> str | None:
     if target.startswith(('grpcpp/', 'grpc/')) or '.grpc.pb.h' in target:
         if not layer.grpc:
             return ('%s must not use gRPC; convert in client/rpc or in a '
@@ -137,7 +140,7 @@ def _library_advice(path, layer, target):
     return None
 
 
-def _pure_advice(path, target):
+def _pure_advice(path: str, target: str) -> str | None:
     # Parsing text is pure. Only this folder parses node files.
     if target == 'yaml-cpp/yaml.h' and path.startswith('metadata/config/'):
         return None
