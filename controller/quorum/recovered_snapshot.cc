@@ -54,8 +54,8 @@ absl::Status InstallRecoveredSnapshot(const SnapshotStore::Deps& place) {
                                           MetadataPartition().ToString(),
                                           kSnapshotsName, kHardStateName};
   for (const std::string& name : names) {
-    const std::string from = place.directory + "/" + name;
-    const std::string to = kept + "/" + name;
+    const std::string from = absl::StrCat(place.directory, "/", name);
+    const std::string to = absl::StrCat(kept, "/", name);
     // An interrupted call may have created the empty folder for snapshots.
     if (!files->Exists(from) || files->Exists(to)) continue;
     RETURN_IF_ERROR(files->Rename(from, to));

@@ -461,9 +461,10 @@ TEST(FollowTest, TheHighWatermarkOfAReplicaIsNeverAboveItsLogEnd) {
     cluster.RunFor(absl::Milliseconds(100));
   }
   ASSERT_GE(cluster.FactsOf(1).tombstone_floor, Offset(3));
-  // Its log begins again.
+  // Its log is replaced, and meanwhile it has none.
   cluster.Isolate(3, false);
   const auto is_copied = [&cluster] {
+    if (!cluster.PartitionOn(3)->Log().ok()) return false;
     const Offset end = cluster.FactsOf(3).log_end;
     EXPECT_LE(cluster.PartitionOn(3)->high_watermark(), end);
     return end == cluster.FactsOf(1).log_end;

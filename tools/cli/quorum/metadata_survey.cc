@@ -69,6 +69,7 @@ absl::Status MetadataSurvey::Add(
 std::vector<std::string> MetadataSurvey::Ask(
     const std::vector<std::string>& endpoints) {
   std::vector<std::future<Described>> calls;
+  calls.reserve(endpoints.size());
   for (const std::string& endpoint : endpoints) {
     calls.push_back(StartDescribing(channels_, endpoint,
                                     std::min(timeout_, kSurveyTimeoutMax),
