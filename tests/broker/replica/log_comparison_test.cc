@@ -66,7 +66,7 @@ TEST(LogComparison, FollowsTheTable) {
       {"an empty log beyond the leader's end",
        Log(-1, 200),
        0,
-       {.result = Result::kRestart}},
+       {.result = Result::kRestart, .diverged_at = Offset(100)}},
   };
   for (const auto& each : cases) {
     EXPECT_EQ(Compare(each.follower, each.log_start, epochs), each.expected)

@@ -92,7 +92,8 @@ class LogElectionTest : public testing::Test {
 TEST_F(LogElectionTest, AnOlderCopyOfTheLastInSyncReplicaLoses) {
   Report(1, {{0, 100}}, {0, 100});
   Report(2, {{3, 1000}, {0, 100}}, {3, 900});
-  EXPECT_EQ(Elect(), "isr 2, led by 2");
+  EXPECT_THAT(Elect(), HasSubstr("to compare the log of broker 3"));
+  EXPECT_EQ(Elect(3), "isr 2, led by 2");
   EXPECT_EQ(after_.compared_epoch, LeaderEpoch(10));
   EXPECT_EQ(after_.loss, image::RecordLoss());
 }
