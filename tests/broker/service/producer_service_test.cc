@@ -15,9 +15,27 @@
 #include "storage/env/metrics.h"
 #include "storage/env/system_clock.h"
 #include "storage/env/thread_event_loop.h"
+#include "storage/log/identity.h"
+#include "storage/log/log_directory.h"
+#include "tests/support/fault_files.h"
 
 namespace barnabas::broker {
 namespace {
+
+std::unique_ptr<log::LogDirectory> EmptyDirectory(env::FileSystem* files,
+                                                  env::Clock* clock) {
+  EXPECT_TRUE(
+      log::WriteIdentity(files, "d",
+                         {log::kDirectoryFormatVersion, Uuid::FromRandom(1, 1),
+                          NodeId(100), "broker", Uuid::FromRandom(2, 2)})
+          .ok());
+  return *log::LogDirectory::Open({.files = files,
+                                   .clock = clock,
+                                   .path = "d",
+                                   .node_id = NodeId(100),
+                                   .role = "broker",
+                                   .cluster_id = std::nullopt});
+}
 
 // The services of a broker without metadata, in this process.
 class ServiceCallsTest : public testing::Test {
@@ -26,7 +44,8 @@ class ServiceCallsTest : public testing::Test {
       : metrics_({"barnabas.v1.Producer", "barnabas.v1.Consumer"}, &registry_,
                  &clock_),
         loops_(&clock_, "reading", 1, nullptr),
-        table_(PartitionTable::Deps{}),
+        directory_(EmptyDirectory(&files_, &clock_)),
+        table_(PartitionTable::Deps{.directory = directory_.get()}),
         intake_(&table_, &clock_),
         streams_(nullptr),
         producer_service_(&context_, nullptr),
@@ -78,6 +97,8 @@ class ServiceCallsTest : public testing::Test {
   env::Registry registry_;
   ServiceMetrics metrics_;
   DataLoops loops_;
+  support::FaultFiles files_;
+  std::unique_ptr<log::LogDirectory> directory_;
   PartitionTable table_;
   ProduceIntake intake_;
   BufferPool buffers_{0};
