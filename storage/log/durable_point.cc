@@ -90,7 +90,8 @@ absl::StatusOr<std::optional<DurablePoint>> DurablePointFile::Read(
     return MakeError(
         ErrorCode::kCorruptLog,
         absl::StrCat(path, " at position 0: neither slot is valid"),
-        "barnabas storage verify DIR");
+        "delete this file and restart the node, which then checks the whole "
+        "log");
   }
   return best;
 }

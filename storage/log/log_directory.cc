@@ -9,6 +9,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
+#include "absl/strings/strip.h"
 #include "absl/synchronization/mutex.h"
 #include "glog/logging.h"
 #include "proto/types/error.h"
@@ -30,6 +31,7 @@ constexpr std::string_view kLockName = "lock";
 constexpr std::string_view kCleanStopName = "clean-stop";
 constexpr std::string_view kSetAsideName = "set-aside";
 constexpr std::string_view kDeletedName = "deleted";
+constexpr char kPartitionKey[] = "partition: ";
 constexpr char kBrokerEpochKey[] = "broker_epoch";
 // Levels of directories in a deleted partition. There are none, but limit the
 // recursion.
@@ -115,9 +117,13 @@ class DiskLogDirectory final : public LogDirectory {
   absl::StatusOr<std::string> KeepBatches(const TopicPartition& partition,
                                           const PartitionLog& log, Offset from,
                                           std::string_view cause) override;
-  absl::Status LimitSetAside(int64_t bytes_max) override {
+  absl::StatusOr<int64_t> ContinueFromSetAside(const TopicPartition& partition,
+                                               PartitionLog* log) override;
+  absl::StatusOr<bool> LimitSetAside(
+      int64_t bytes_max, const std::set<TopicPartition>& needed) override {
     absl::MutexLock lock(&set_aside_mutex_);
-    return log::LimitSetAside(options_.files, PathOf(kSetAsideName), bytes_max);
+    return log::LimitSetAside(options_.files, PathOf(kSetAsideName), bytes_max,
+                              needed);
   }
   absl::Status Delete(const TopicPartition& partition) override;
   absl::StatusOr<env::FileSystem::Space> Space() const override {
@@ -251,22 +257,31 @@ absl::Status DiskLogDirectory::PrepareDirectory(const TopicPartition& partition,
   return ReplaceFile(
       options_.files, directory, kPartitionMetadataFileName,
       absl::StrCat("version: 0\ntopic_id: ", partition.topic.ToString(),
-                   "\ntopic_name: ", topic_name, "\n"));
+                   "\ntopic_name: ", topic_name, "\n", kPartitionKey,
+                   partition.partition.value(), "\n"));
 }
 
 absl::Status DiskLogDirectory::CheckMetadata(const TopicPartition& partition,
                                              std::string_view metadata) const {
   const std::string wanted =
       absl::StrCat("topic_id: ", partition.topic.ToString());
-  for (const absl::string_view line : absl::StrSplit(AsAbsl(metadata), '\n')) {
-    if (line == wanted) return absl::OkStatus();
+  bool same_topic = false;
+  // Earlier programs did not write the number.
+  bool same_number = true;
+  for (absl::string_view line : absl::StrSplit(AsAbsl(metadata), '\n')) {
+    same_topic |= line == wanted;
+    if (absl::ConsumePrefix(&line, kPartitionKey))
+      same_number = line == partition.partition.ToString();
   }
+  if (same_topic && same_number) return absl::OkStatus();
   return MakeError(
-      ErrorCode::kWrongIdentity,
-      absl::StrCat(PathOf(partition.ToString()), "/",
-                   AsAbsl(kPartitionMetadataFileName), " does not name topic ",
-                   partition.topic.ToString()),
-      "move the directory away; nothing was changed");
+      ErrorCode::kCorruptLog,
+      absl::StrCat(
+          PathOf(partition.ToString()), "/", AsAbsl(kPartitionMetadataFileName),
+          " does not name partition ", partition.partition.value(),
+          " of topic ", partition.topic.ToString(), "; nothing was changed"),
+      "if the folder has the records of this partition, delete this file, "
+      "otherwise restore the right folder; then restart the node");
 }
 
 absl::StatusOr<std::string> DiskLogDirectory::UnusedPath(
@@ -343,6 +358,30 @@ absl::StatusOr<std::string> DiskLogDirectory::KeepBatches(
   // The caller keeps the batches and gets the first error.
   RemoveTree(files, path, kDepthMax).IgnoreError();
   return status;
+}
+
+absl::StatusOr<int64_t> DiskLogDirectory::ContinueFromSetAside(
+    const TopicPartition& partition, PartitionLog* log) {
+  absl::ReaderMutexLock lock(&set_aside_mutex_);
+  const std::string folder = PathOf(kSetAsideName);
+  if (!options_.files->IsDirectory(folder)) return 0;
+  ASSIGN_OR_RETURN(const std::vector<std::string> names,
+                   options_.files->List(folder));
+  for (const std::string& name : names) {
+    if (PartitionOfEntry(name) != partition) continue;
+    const std::string entry = JoinPath(folder, name);
+    // The folder may have been set aside because it has another partition.
+    ASSIGN_OR_RETURN(
+        const std::optional<std::string> metadata,
+        ReadSmallFile(options_.files,
+                      JoinPath(entry, kPartitionMetadataFileName)));
+    if (!metadata.has_value() || !CheckMetadata(partition, *metadata).ok())
+      continue;
+    ASSIGN_OR_RETURN(const int64_t bytes,
+                     ContinueFrom(options_.files, entry, log));
+    if (bytes > 0) return bytes;
+  }
+  return 0;
 }
 
 absl::StatusOr<std::string> DiskLogDirectory::SetAside(

@@ -23,6 +23,7 @@
 
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -91,7 +92,12 @@ class LogDirectory {
   virtual absl::StatusOr<std::string> KeepBatches(
       const TopicPartition& partition, const PartitionLog& log, Offset from,
       std::string_view cause) = 0;
-  virtual absl::Status LimitSetAside(int64_t bytes_max) = 0;
+  // Continues `log` from the first entry of the partition that can do so
+  // (ContinueFrom). Returns the appended bytes.
+  virtual absl::StatusOr<int64_t> ContinueFromSetAside(
+      const TopicPartition& partition, PartitionLog* log) = 0;
+  virtual absl::StatusOr<bool> LimitSetAside(
+      int64_t bytes_max, const std::set<TopicPartition>& needed) = 0;
 
   // Removes a partition after a committed record has deleted it. Its log must
   // be closed. The directory is renamed first, so a crash leaves all or

@@ -101,7 +101,8 @@ absl::Status SegmentedLog::CutTo(const Segment::Extent& extent) {
   ledger_.NoteNamesChanged();
   if (status.ok()) status = ledger_.SyncAll(end, last->file().get());
   if (!status.ok()) return Fail(status);
-  absl::StatusOr<ProducerWindow> window = snapshots_.Restore(segments, now_ms);
+  absl::StatusOr<ProducerWindow> window =
+      snapshots_.Restore(segments, ProducerTimeMs(*options_.clock));
   if (!window.ok()) return Fail(window.status());
   producers_ = *std::move(window);
   Publish(std::move(segments), facts().log_start, end.end);

@@ -112,9 +112,10 @@ absl::StatusOr<OffsetRange> FindLostStart(env::FileSystem* files,
   }
   const OffsetRange lost{start.value_or(Offset(0)), FirstSegmentOf(listing)};
   if (!lost.Empty()) return lost;
-  return MakeError(ErrorCode::kInvalidRequest,
-                   absl::StrCat(directory, " has its first segment"),
-                   absl::StrCat("barnabas storage verify ", directory));
+  return MakeError(
+      ErrorCode::kInvalidRequest,
+      absl::StrCat(directory, " has its first segment"),
+      "to give up a damaged first segment, move its files away first");
 }
 
 }  // namespace barnabas::log

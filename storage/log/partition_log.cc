@@ -28,7 +28,8 @@ absl::StatusOr<std::unique_ptr<PartitionLog>> PartitionLog::Open(
       RecoveredLog recovered,
       Recover(RecoveryOptions{options.files, options.clock, options.directory,
                               options.config.index_interval_bytes,
-                              options.clean, options.config.offset_gaps}));
+                              options.clean, options.config.offset_gaps,
+                              options.config.compaction.enabled}));
   return std::make_unique<SegmentedLog>(options, std::move(recovered));
 }
 

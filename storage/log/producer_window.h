@@ -32,6 +32,7 @@
 #include "proto/types/ids.h"
 #include "proto/types/limits.h"
 #include "proto/types/offsets.h"
+#include "storage/env/clock.h"
 #include "storage/record/batch_header.h"
 
 namespace barnabas::log {
@@ -66,6 +67,12 @@ struct ProducerEntry {
   void Push(const ProducerBatch& batch);
   bool operator==(const ProducerEntry&) const = default;
 };
+
+// The time by which producers expire. It is monotonic, so that no step of the
+// wall clock expires one.
+inline int64_t ProducerTimeMs(const env::Clock& clock) {
+  return absl::ToInt64Milliseconds(clock.Monotonic());
+}
 
 class ProducerWindow {
  public:

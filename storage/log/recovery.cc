@@ -123,7 +123,7 @@ absl::Status Recovery::RestoreWindow() {
   const ProducerSource source{files_, options_.directory,
                               plan_.listing.snapshots, plan_.trusted_end};
   absl::StatusOr<RestoredProducers> restored =
-      RestoreProducers(source, plan_.segments, NowMs());
+      RestoreProducers(source, plan_.segments, ProducerTimeMs(*options_.clock));
   if (CodeOf(restored.status()) == ErrorCode::kCorruptRecord) {
     return MakeError(ErrorCode::kCorruptLog, AsStd(restored.status().message()),
                      "barnabas storage verify DIR");
@@ -212,10 +212,7 @@ absl::Status Recovery::SealAllButLast() {
     if (i + 1 == plan_.segments.size()) {
       // The next flush writes the missing parts. A full disk must not prevent
       // the log from being opened.
-      if (!options_.clean || plan_.scanned.bytes > 0 ||
-          plan_.indexes_rebuilt > 0) {
-        segment.index().WritePending().IgnoreError();
-      }
+      segment.index().WritePending().IgnoreError();
       break;
     }
     if (i < plan_.scanned.first && !plan_.rebuilt.contains(i)) continue;
@@ -302,7 +299,7 @@ absl::StatusOr<RecoveredLog> Recover(const RecoveryOptions& options) {
   RETURN_IF_ERROR(FinishSwaps(options.files, options.directory));
   RecoveryScan scan(options.files, options.directory,
                     options.index_interval_bytes, options.clock->WallMs(),
-                    options.offset_gaps);
+                    options.offset_gaps, options.compacts);
   ASSIGN_OR_RETURN(RecoveryPlan plan, scan.Run());
   Recovery recovery(options, std::move(plan));
   ASSIGN_OR_RETURN(RecoveredLog recovered, recovery.Run());

@@ -65,6 +65,7 @@ struct RecoveryOptions {
   bool clean = false;
   // See LogConfig.
   bool offset_gaps = false;
+  bool compacts = false;
 };
 
 absl::StatusOr<RecoveredLog> Recover(const RecoveryOptions& options);

@@ -1,6 +1,7 @@
 #include "storage/log/recovery_scan.h"
 
 #include <algorithm>
+#include <bit>
 #include <memory>
 #include <string_view>
 #include <utility>
@@ -43,16 +44,34 @@ absl::Status AsCorruptLog(const absl::Status& status) {
                    "barnabas storage verify DIR");
 }
 
+// Whether `step`, the next batch of `segment`, seems to have too high an offset
+// or epoch. The batch after it tells this. Without one, a gap counts as wrong
+// unless `may_end_with_gap`.
+bool SeemsChanged(const Segment& segment, const BatchWalk::Step& step,
+                  int64_t size, bool may_end_with_gap) {
+  const bool gap = step.header.base_offset > segment.next();
+  BatchWalk walk(segment.file().get(), step.End(), size, WalkDepth::kChecksums,
+                 kTailWindow);
+  const std::optional<BatchWalk::Step> after =
+      walk.Next().value_or(std::nullopt);
+  if (!after.has_value()) return gap && !may_end_with_gap;
+  const record::BatchHeader& next = after->header;
+  if (gap && next.base_offset < step.header.NextOffset()) return true;
+  return next.base_offset == step.header.NextOffset() &&
+         next.leader_epoch < step.header.leader_epoch;
+}
+
 }  // namespace
 
 RecoveryScan::RecoveryScan(env::FileSystem* files, std::string directory,
                            int64_t index_interval_bytes, int64_t now_ms,
-                           bool offset_gaps)
+                           bool offset_gaps, bool compacts)
     : files_(files),
       directory_(std::move(directory)),
       index_interval_bytes_(index_interval_bytes),
       now_ms_(now_ms),
-      offset_gaps_(offset_gaps) {}
+      offset_gaps_(offset_gaps),
+      expects_gaps_(compacts) {}
 
 absl::StatusOr<RecoveryPlan> RecoveryScan::Run() {
   ASSIGN_OR_RETURN(plan_.listing, ListLogFiles(files_, directory_));
@@ -195,7 +214,10 @@ absl::StatusOr<TimeEntry> RecoveryScan::CheckSealed(const Segment& segment,
   if (end != next) return mismatch;
   ASSIGN_OR_RETURN(const int64_t at, segment.Locate(max->offset));
   ASSIGN_OR_RETURN(const record::BatchHeader header, segment.HeaderAt(at));
-  if (header.max_timestamp_ms != max->timestamp_ms) return mismatch;
+  if (header.max_timestamp_ms != max->timestamp_ms ||
+      header.LastOffset() != max->offset) {
+    return mismatch;
+  }
   return *max;
 }
 
@@ -314,6 +336,21 @@ absl::StatusOr<bool> RecoveryScan::ScanSegment(Segment* segment) {
           segment->next().value(), " and epoch ", plan_.epochs.last().value());
       break;
     }
+    // No checksum covers epoch and offset. With too high a value, this log
+    // would win an election against longer logs.
+    const bool gap = header.base_offset > segment->next();
+    const bool may_end_with_gap =
+        expects_gaps_ || plan_.compacted ||
+        header.NextOffset() <= plan_.listing.segments.back();
+    if ((gap || header.leader_epoch > plan_.epochs.last()) &&
+        SeemsChanged(*segment, **step, size, may_end_with_gap)) {
+      plan_.cut_reason = absl::StrCat(
+          segment->file()->path(), " at position ", (*step)->position,
+          ": a batch of offset ", header.base_offset.value(), " and epoch ",
+          header.leader_epoch.value(), " does not fit between its neighbours");
+      break;
+    }
+    expects_gaps_ |= gap;
     segment->Adopt(header, index_interval_bytes_);
     plan_.epochs.Assign(header.leader_epoch, header.base_offset);
   }
@@ -361,21 +398,32 @@ absl::Status RecoveryScan::RestoreEpochs() {
                          point_.end > plan_.segments.front()->base() &&
                          point_.end > plan_.log_start;
   if (!any_below) return absl::OkStatus();
+  EpochHistory stored = stored_epochs_.value_or(EpochHistory());
+  stored.TruncateEnd(point_.end);
+  stored.TruncateStart(plan_.log_start);
   if (stored_epochs_.has_value()) {
-    EpochHistory history = *stored_epochs_;
-    history.TruncateEnd(point_.end);
-    history.TruncateStart(plan_.log_start);
-    const absl::StatusOr<bool> match = EpochsMatch(history);
+    const absl::StatusOr<bool> match = EpochsMatch(stored);
     RETURN_IF_ERROR(AsCorruptLog(match.status()));
     if (*match) {
-      plan_.epochs = std::move(history);
+      plan_.epochs = std::move(stored);
       return absl::OkStatus();
     }
   }
+  int64_t differing_bits = 0;
+  bool may_be_outdated = false;
   RETURN_IF_ERROR(AsCorruptLog(WalkHeaders(
       plan_.segments, plan_.log_start, [&](const record::BatchHeader& header) {
         plan_.epochs.Assign(header.leader_epoch, header.base_offset);
+        const LeaderEpoch epoch =
+            stored.EpochAt(header.LastOffset()).value_or(kNoLeaderEpoch);
+        differing_bits += std::popcount(
+            static_cast<uint32_t>(epoch.value() ^ header.leader_epoch.value()));
+        may_be_outdated = header.leader_epoch > stored.last();
       })));
+  // No checksum covers the epoch of a batch. If a single bit differs from the
+  // history, that batch is damaged, and reads can tell this only with the
+  // history.
+  if (differing_bits == 1 && !may_be_outdated) plan_.epochs = std::move(stored);
   plan_.epochs.TruncateStart(plan_.log_start);
   return absl::OkStatus();
 }

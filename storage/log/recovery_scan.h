@@ -72,9 +72,11 @@ struct RecoveryPlan {
 
 class RecoveryScan {
  public:
-  // `offset_gaps` is that of LogConfig.
+  // `offset_gaps` is that of LogConfig. `compacts` says that the topic is
+  // compacted.
   RecoveryScan(env::FileSystem* files, std::string directory,
-               int64_t index_interval_bytes, int64_t now_ms, bool offset_gaps);
+               int64_t index_interval_bytes, int64_t now_ms, bool offset_gaps,
+               bool compacts = false);
 
   absl::StatusOr<RecoveryPlan> Run();
 
@@ -104,6 +106,8 @@ class RecoveryScan {
   const int64_t index_interval_bytes_;
   const int64_t now_ms_;
   const bool offset_gaps_;
+  // The topic is compacted, or the scan has met a gap.
+  bool expects_gaps_;
 
   // State.
   RecoveryPlan plan_;

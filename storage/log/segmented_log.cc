@@ -43,9 +43,8 @@ absl::StatusOr<AppendOutcome> SegmentedLog::AppendAsLeader(
   const bool stamp =
       config_.timestamp_type == record::TimestampType::kLogAppendTime &&
       !header.IsControl();
-  if (now_ms > config_.producer_expiration_ms) {
-    producers_.Expire(now_ms - config_.producer_expiration_ms);
-  }
+  producers_.Expire(ProducerTimeMs(*options_.clock) -
+                    config_.producer_expiration_ms);
   ASSIGN_OR_RETURN(const std::optional<ProducerBatch> repeated,
                    producers_.Check(header, options_.strict_sequences));
   if (repeated.has_value()) {
@@ -114,7 +113,7 @@ absl::Status SegmentedLog::Write(const record::BatchHeader& header,
   const absl::Status status = active_->Append(
       header, parts_, config_.index_interval_bytes, reserve_bytes_max);
   if (!status.ok()) return OnWriteFailed(status);
-  producers_.Note(header, now_ms);
+  producers_.Note(header, ProducerTimeMs(*options_.clock));
   ledger_.NoteAppended(header.SizeBytes());
   snapshots_.NoteAppended(header.SizeBytes());
   if (published_.Append(header, Counts())) ledger_.NoteEpochsChanged();
@@ -393,7 +392,7 @@ std::optional<PartitionLog::LastProduced> SegmentedLog::FindProducer(
     ProducerId id) const {
   // The next append removes expired producers.
   const ProducerEntry* const producer = producers_.Find(
-      id, options_.clock->WallMs() - config_.producer_expiration_ms);
+      id, ProducerTimeMs(*options_.clock) - config_.producer_expiration_ms);
   if (producer == nullptr || producer->Last() == nullptr) return std::nullopt;
   return LastProduced{producer->epoch, producer->Last()->last_sequence,
                       producer->Last()->last_offset};

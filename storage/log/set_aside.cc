@@ -2,14 +2,20 @@
 
 #include <algorithm>
 #include <memory>
+#include <optional>
 #include <tuple>
 #include <vector>
 
 #include "glog/logging.h"
+#include "proto/types/error.h"
 #include "proto/types/status_macros.h"
 #include "proto/types/units.h"
+#include "storage/log/batch_scan.h"
 #include "storage/log/file_names.h"
 #include "storage/log/format.h"
+#include "storage/log/log_files.h"
+#include "storage/log/offset_file.h"
+#include "storage/log/segment.h"
 
 namespace barnabas::log {
 namespace {
@@ -19,6 +25,7 @@ struct SetAsideEntry {
   std::string path;
   std::vector<std::string> files;
   int64_t bytes = 0;
+  bool needed = false;
 };
 
 absl::StatusOr<SetAsideEntry> ExamineEntry(env::FileSystem* files,
@@ -43,7 +50,83 @@ absl::StatusOr<SetAsideEntry> ExamineEntry(env::FileSystem* files,
   return entry;
 }
 
+// A segment of an entry, and the position of the first batch that ends at or
+// after an offset.
+struct EntryPlace {
+  std::shared_ptr<Segment> segment;
+  int64_t position = 0;
+};
+
+absl::StatusOr<EntryPlace> FindInEntry(env::FileSystem* files,
+                                       const std::string& entry,
+                                       const std::vector<Offset>& bases,
+                                       Offset offset) {
+  const auto after = std::upper_bound(bases.begin(), bases.end(), offset);
+  if (after == bases.begin())
+    return MakeError(ErrorCode::kOffsetOutOfRange, "the entry begins later");
+  const Offset base = *std::prev(after);
+  ASSIGN_OR_RETURN(std::shared_ptr<Segment> segment,
+                   OpenSegment(files, entry, base, /*now_ms=*/0));
+  ASSIGN_OR_RETURN(const int64_t size, segment->file()->Size());
+  segment->index().OpenSealed(TimeEntry{});
+  segment->SetExtent(size,
+                     after == bases.end() ? base.Plus(INT32_MAX) : *after);
+  ASSIGN_OR_RETURN(const int64_t position, segment->Locate(offset));
+  return EntryPlace{std::move(segment), position};
+}
+
+// Whether the entry has the last record of a log with `facts`. Its earlier
+// records are then equal too.
+bool HasLastRecord(env::FileSystem* files, const std::string& entry,
+                   const std::vector<Offset>& bases,
+                   const PartitionLog::Facts& facts) {
+  if (facts.last_epoch == kNoLeaderEpoch) return true;
+  const absl::StatusOr<EntryPlace> last =
+      FindInEntry(files, entry, bases, facts.log_end.Plus(-1));
+  if (!last.ok()) return false;
+  const absl::StatusOr<record::BatchHeader> header =
+      last->segment->HeaderAt(last->position);
+  return header.ok() && header->leader_epoch == facts.last_epoch;
+}
+
 }  // namespace
+
+absl::StatusOr<int64_t> ContinueFrom(env::FileSystem* files,
+                                     const std::string& entry,
+                                     PartitionLog* log) {
+  const PartitionLog::Facts facts = log->facts();
+  ASSIGN_OR_RETURN(const LogFiles listing, ListLogFiles(files, entry));
+  // Without a tombstone, the log would keep the records that it deletes.
+  const absl::StatusOr<std::optional<Offset>> floor =
+      ReadOffsetFile(files, entry, kTombstoneFloorFileName);
+  if (!floor.ok() || floor->value_or(Offset(0)) > facts.log_end ||
+      !HasLastRecord(files, entry, listing.segments, facts)) {
+    return 0;
+  }
+  const absl::StatusOr<EntryPlace> next =
+      FindInEntry(files, entry, listing.segments, facts.log_end);
+  if (!next.ok()) return 0;
+  const bool gaps = files->Exists(JoinPath(entry, kCleanEndFileName));
+  BatchScan scan(next->segment->file(), next->position, next->segment->size());
+  int64_t bytes = 0;
+  while (bytes < kMiB) {
+    // The entry is usually damaged somewhere.
+    const std::optional<record::BatchView> batch =
+        scan.Next().value_or(std::nullopt);
+    if (!batch.has_value()) break;
+    const PartitionLog::Facts now = log->facts();
+    const record::BatchHeader& header = batch->header;
+    if (header.base_offset < now.log_end ||
+        (header.base_offset > now.log_end && !gaps) ||
+        header.leader_epoch < now.last_epoch) {
+      break;
+    }
+    RETURN_IF_ERROR(log->AppendAsFollower(
+        {.header = header, .slices = {&batch->bytes, 1}}));
+    bytes += header.SizeBytes();
+  }
+  return bytes;
+}
 
 absl::Status CopyBatches(const PartitionLog& log, Offset from,
                          env::FileSystem* files, const std::string& entry) {
@@ -68,9 +151,14 @@ absl::Status CopyBatches(const PartitionLog& log, Offset from,
   return files->SyncDirectory(entry);
 }
 
-absl::Status LimitSetAside(env::FileSystem* files, const std::string& folder,
-                           int64_t bytes_max) {
-  if (!files->IsDirectory(folder)) return absl::OkStatus();
+std::optional<TopicPartition> PartitionOfEntry(std::string_view name) {
+  return TopicPartition::Parse(name.substr(0, name.find('.')));
+}
+
+absl::StatusOr<bool> LimitSetAside(env::FileSystem* files,
+                                   const std::string& folder, int64_t bytes_max,
+                                   const std::set<TopicPartition>& needed) {
+  if (!files->IsDirectory(folder)) return false;
   ASSIGN_OR_RETURN(const std::vector<std::string> names, files->List(folder));
   std::vector<SetAsideEntry> entries;
   int64_t bytes = 0;
@@ -78,10 +166,15 @@ absl::Status LimitSetAside(env::FileSystem* files, const std::string& folder,
     const std::string path = JoinPath(folder, name);
     if (!files->Exists(JoinPath(path, kCauseFileName))) continue;
     ASSIGN_OR_RETURN(entries.emplace_back(), ExamineEntry(files, path));
+    const std::optional<TopicPartition> partition = PartitionOfEntry(name);
+    entries.back().needed =
+        partition.has_value() && needed.contains(*partition);
+    if (entries.back().needed) entries.back().bytes = 0;
     bytes += entries.back().bytes;
   }
   std::sort(entries.begin(), entries.end(), [](const auto& a, const auto& b) {
-    return std::tie(a.created_ms, a.path) < std::tie(b.created_ms, b.path);
+    return std::tie(a.needed, a.created_ms, a.path) <
+           std::tie(b.needed, b.created_ms, b.path);
   });
   size_t count = entries.size();
   for (const SetAsideEntry& entry : entries) {
@@ -96,7 +189,7 @@ absl::Status LimitSetAside(env::FileSystem* files, const std::string& folder,
     bytes -= entry.bytes;
     --count;
   }
-  return absl::OkStatus();
+  return !entries.empty() && entries.back().needed;
 }
 
 }  // namespace barnabas::log

@@ -12,11 +12,15 @@
 #define BARNABAS_STORAGE_LOG_SET_ASIDE_H_
 
 #include <cstdint>
+#include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 
 #include "absl/status/status.h"
+#include "absl/status/statusor.h"
 #include "proto/types/offsets.h"
+#include "proto/types/topic_partition.h"
 #include "storage/env/file.h"
 #include "storage/log/partition_log.h"
 
@@ -30,10 +34,23 @@ inline constexpr size_t kSetAsideEntriesMax = 10 * 1000;
 absl::Status CopyBatches(const PartitionLog& log, Offset from,
                          env::FileSystem* files, const std::string& entry);
 
+// Appends the next intact batches that `entry` has after the end of `log`, if
+// both have the same leader epoch there. Returns their bytes, about 1 MiB at
+// most. The caller must compare the log with the leader's afterwards.
+absl::StatusOr<int64_t> ContinueFrom(env::FileSystem* files,
+                                     const std::string& entry,
+                                     PartitionLog* log);
+
 // Deletes the oldest entries of `folder` that have a cause, until those that
-// remain have at most `bytes_max` and are at most kSetAsideEntriesMax.
-absl::Status LimitSetAside(env::FileSystem* files, const std::string& folder,
-                           int64_t bytes_max);
+// remain have at most `bytes_max` and are at most kSetAsideEntriesMax. The
+// bytes of the `needed` partitions do not count. Returns whether one of them
+// has an entry.
+absl::StatusOr<bool> LimitSetAside(env::FileSystem* files,
+                                   const std::string& folder, int64_t bytes_max,
+                                   const std::set<TopicPartition>& needed);
+
+// Returns the partition of the entry with this name.
+std::optional<TopicPartition> PartitionOfEntry(std::string_view name);
 
 }  // namespace barnabas::log
 

@@ -110,6 +110,39 @@ TEST_F(LogCheckTest, EveryFlippedBitIsFoundAndNeverHidesRecords) {
   EXPECT_OK(CheckAll().damage);
 }
 
+TEST_F(LogCheckTest, AChangedEpochIsStillFoundAfterARestart) {
+  ASSERT_OK(log_->Close());
+  // The lowest bit of the epoch, in the batches before and at the start of
+  // epoch 1.
+  for (const size_t batch : {9, 10}) {
+    Flip(batch, 15, 1);
+    log_ = Open(/*clean=*/true).value();
+    EXPECT_EQ(CheckAll().next_offset, batches_[batch].base);
+    ASSERT_OK(log_->Close());
+    Flip(batch, 15, 1);
+  }
+}
+
+TEST_F(LogCheckTest, RecoveryDoesNotEndALogWithAChangedEpoch) {
+  ASSERT_OK(log_->Close());
+  ASSERT_OK(files_.RemoveFile("log/durable-point"));
+  ASSERT_EQ(places_[31].path, places_[32].path);
+  Flip(31, 15, 4);
+  log_ = Open().value();
+  EXPECT_EQ(log_->facts().log_end, batches_[31].base);
+  EXPECT_EQ(log_->facts().last_epoch, LeaderEpoch(3));
+}
+
+TEST_F(LogCheckTest, RecoveryDoesNotEndALogWithAChangedOffset) {
+  ASSERT_OK(log_->Close());
+  ASSERT_OK(files_.RemoveFile("log/durable-point"));
+  Flip(39, 6, 1);
+  PartitionLog::Options options = OptionsOn(&files_, &clock_);
+  options.config.offset_gaps = true;
+  log_ = PartitionLog::Open(options).value();
+  EXPECT_EQ(log_->facts().log_end, batches_[39].base);
+}
+
 TEST_F(LogCheckTest, DamageNamesFileOffsetsAndCause) {
   Flip(7, 70, 1);
   const absl::Status damage = CheckAll().damage;

@@ -132,7 +132,7 @@ TEST_F(LogDirectoryTest, LogsAreReopenedByPartition) {
                     "d/" + Partition(1, 3).ToString() + "/partition.metadata"));
   EXPECT_EQ(metadata,
             "version: 0\ntopic_id: " + Partition(1, 3).topic.ToString() +
-                "\ntopic_name: orders\n");
+                "\ntopic_name: orders\npartition: 3\n");
 }
 
 // S10: the marker is removed durably before anything is written.
@@ -227,7 +227,7 @@ TEST_F(LogDirectoryTest, DeletionIsAllOrNothing) {
   }
 }
 
-TEST_F(LogDirectoryTest, AnotherTopicsMetadataIsRefused) {
+TEST_F(LogDirectoryTest, AnotherPartitionsMetadataIsRefused) {
   const std::string path = "d/" + Partition(1, 0).ToString();
   ASSERT_OK(files_.CreateDirectory(path));
   ASSERT_OK(ReplaceFile(
@@ -235,7 +235,12 @@ TEST_F(LogDirectoryTest, AnotherTopicsMetadataIsRefused) {
       "version: 0\ntopic_id: " + Partition(2, 0).topic.ToString() + "\n"));
   ASSERT_OK_AND_ASSIGN(const auto directory, Open());
   EXPECT_THAT(directory->OpenLog(Partition(1, 0), "t", SmallConfig()),
-              HasErrorCode(ErrorCode::kWrongIdentity));
+              HasErrorCode(ErrorCode::kCorruptLog));
+  ASSERT_OK(directory->OpenLog(Partition(2, 1), "t", SmallConfig()));
+  ASSERT_OK(files_.Rename("d/" + Partition(2, 1).ToString(),
+                          "d/" + Partition(2, 0).ToString()));
+  EXPECT_THAT(directory->OpenLog(Partition(2, 0), "t", SmallConfig()),
+              HasErrorCode(ErrorCode::kCorruptLog));
   EXPECT_THAT(directory->OpenLog(Partition(3, 0), "a\nb", SmallConfig()),
               HasErrorCode(ErrorCode::kInvalidTopicName));
 }
@@ -358,10 +363,14 @@ TEST_F(LogDirectoryTest, OnlyEntriesWithACauseAreDeletedFromSetAside) {
   const std::string kept = paths[2] + "/00000000000000000100.log";
   EXPECT_EQ(files_.disk().Find(kept)->durable.substr(16), batch.substr(16));
 
-  ASSERT_OK(directory->LimitSetAside(std::ssize(batch) + 100));
+  EXPECT_THAT(
+      directory->LimitSetAside(std::ssize(batch) + 100, {Partition(1, 1)}),
+      support::IsOkAndHolds(true));
+  EXPECT_TRUE(files_.Exists(paths[1])) << "its successor is not complete";
+  ASSERT_OK(directory->LimitSetAside(std::ssize(batch) + 100, {}));
   EXPECT_FALSE(files_.Exists(paths[1]));
   EXPECT_TRUE(files_.Exists(kept));
-  ASSERT_OK(directory->LimitSetAside(0));
+  ASSERT_OK(directory->LimitSetAside(0, {}));
   EXPECT_FALSE(files_.Exists(paths[2]));
   EXPECT_TRUE(files_.Exists(paths[0])) << "C6";
 }

@@ -28,7 +28,10 @@ class RecoveryScanTest : public RecoveryFixture {
     EXPECT_THAT(status, HasErrorCode(ErrorCode::kCorruptLog));
     EXPECT_THAT(std::string(status.message()), testing::HasSubstr(named));
     EXPECT_THAT(std::string(status.message()), testing::HasSubstr("position"));
-    EXPECT_EQ(HintOf(status), "barnabas storage verify DIR");
+    EXPECT_THAT(HintOf(status),
+                testing::StartsWith(named == "durable-point"
+                                        ? "delete this file"
+                                        : "barnabas storage verify DIR"));
     EXPECT_EQ(Everything(), before);
   }
 

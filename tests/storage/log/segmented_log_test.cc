@@ -176,6 +176,14 @@ TEST_F(SegmentedLogTest, ProducersExpireByTheClock) {
               HasErrorCode(ErrorCode::kUnknownProducerId));
 }
 
+TEST_F(SegmentedLogTest, AStepOfTheWallClockExpiresNoProducer) {
+  ASSERT_OK(AppendTo(log_.get(), Produced(1, 0)).status());
+  clock_.JumpWall(
+      absl::Milliseconds(2 * options_.config.producer_expiration_ms));
+  EXPECT_TRUE(log_->FindProducer(ProducerId(1)).has_value());
+  EXPECT_OK(AppendTo(log_.get(), Produced(1, 1)).status());
+}
+
 TEST_F(SegmentedLogTest, TheAppendTimeIsWrittenAndReturned) {
   options_.config.timestamp_type = record::TimestampType::kLogAppendTime;
   log_->SetConfig(options_.config);
