@@ -49,6 +49,7 @@
 #include "storage/env/service_notifier.h"
 #include "storage/env/system_clock.h"
 #include "storage/log/log_directory.h"
+#include "storage/log/metadata_file.h"
 #include "storage/offsets/offset_store.h"
 
 namespace barnabas::broker {
@@ -287,7 +288,7 @@ class RunningBroker final : public BrokerProcess {
          .role = "broker",
          .cluster_id = cluster,
          .seed = env::RandomSeed(),
-         .owner_files = {kHighWatermarksFileName, kSavedMetadataName,
+         .owner_files = {kHighWatermarksFileName, log::kMetadataFileName,
                          offsets::kDirectoryName}});
   }
 

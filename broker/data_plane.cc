@@ -116,7 +116,8 @@ DataPlane::DataPlane(const Deps& deps)
   watch_.Start();
   table_.StartRetention();
   compactor_.Start();
-  background_check_.Start();
+  // It reports known damage again as soon as the logs are open.
+  table_.WhenApplied(LogIndex(0), [this] { background_check_.Start(); });
   idle_trim_.Start();
 }
 

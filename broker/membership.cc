@@ -17,6 +17,7 @@
 #include "proto/types/ids.h"
 #include "proto/types/version.h"
 #include "storage/log/checkpoint_file.h"
+#include "storage/log/metadata_file.h"
 
 namespace barnabas::broker {
 namespace {
@@ -151,6 +152,20 @@ absl::Status Membership::CheckContinues(
         "partition was changed",
         "start the controllers with this version, then this broker, and run "
         "barnabas quorum recover");
+  }
+  // Both histories have used the same leader epochs, so replicas cannot find
+  // out where their logs differ.
+  if (image::ForkedBeforeRecovery(image::HistoryOf(saved), history)) {
+    return MakeError(
+        ErrorCode::kVersionMismatch,
+        "the quorum was recovered from another history of the metadata than "
+        "this broker has followed, so its logs may have other records than "
+        "their replicas; no partition was changed",
+        absl::StrCat(
+            "move its data directory away, and start it with an empty one; if "
+            "it has the only copy of records, delete the file ",
+            log::kMetadataFileName,
+            " instead, and check with barnabas partition verify --all"));
   }
   // A starting broker moves unknown logs aside (C6), but a running one would
   // delete them.

@@ -15,6 +15,8 @@ namespace {
 
 // Another replica usually leads after a few tens of milliseconds.
 constexpr int64_t kFallbackRetryMs = 100;
+// A follower needs some attempts to take a damaged batch from its set-aside.
+constexpr absl::Duration kFollowerPatience = absl::Seconds(3);
 
 absl::Status AwaitReplica(const Partition& partition, BrokerId self,
                           BrokerId other, const absl::Status& damage) {
@@ -26,7 +28,10 @@ absl::Status AwaitReplica(const Partition& partition, BrokerId self,
                        self.value(), " and waits for the replica on broker ",
                        other.value(), ": ", damage.message()),
           absl::StrCat("try again; if this lasts, start broker ", other.value(),
-                       ", or move the partition off it if it is lost")),
+                       ", or move the partition off it if it is lost; if it "
+                       "runs, see barnabas partition verify ",
+                       partition.topic(), ":",
+                       partition.key().partition.value())),
       kFallbackRetryMs);
 }
 
@@ -81,7 +86,9 @@ std::map<BrokerId, Offset> ReplicaFallback::Remember(
     first = log.partition.lock() != partition;
     if (first || log.epoch != epoch) log = {partition, range, epoch, {}};
     log.range = range;
-    ends = log.follower_ends;
+    for (const auto& [broker, follower] : log.follower_ends) {
+      if (follower.last) ends[broker] = follower.end;
+    }
   }
   if (first && deps_.on_damage != nullptr) {
     deps_.on_damage(partition, range.begin);
@@ -100,7 +107,12 @@ void ReplicaFallback::CollectFollowerEnds(
     const replica::FollowerPosition position =
         partition->leader()->state().PositionOf(broker);
     if (!position.ends.has_value()) continue;
-    found->second.follower_ends[broker] = position.ends->written;
+    const FollowerEnd now{position.ends->written,
+                          partition->loop()->clock().Monotonic()};
+    FollowerEnd& known =
+        found->second.follower_ends.try_emplace(broker, now).first->second;
+    if (known.end != now.end) known = now;
+    known.last = now.since - known.since >= kFollowerPatience;
   }
 }
 

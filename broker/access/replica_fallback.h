@@ -9,7 +9,8 @@
 //   is in sync or eligible                               yes
 //   has reported a log end above them to this leader     yes
 //   has not reported to this leader                      yes
-//   has reported a log end at or below them              no
+//   is below them, and its log still grows               yes
+//   has stayed at or below them for 3 s                  no
 //
 // All methods are thread-safe. CheckStart may read from the disk.
 #ifndef BARNABAS_BROKER_ACCESS_REPLICA_FALLBACK_H_
@@ -55,18 +56,25 @@ class ReplicaFallback {
                           Offset from);
 
  private:
+  struct FollowerEnd {
+    Offset end;
+    // When it was first seen.
+    absl::Duration since;
+    // It has not changed for so long that the follower cannot get further.
+    bool last = false;
+  };
   // A log in which a reader has met damage.
   struct DamagedLog {
     std::weak_ptr<Partition> partition;
     // The damage that was met last.
     OffsetRange range;
-    // The log ends that followers have reported in `epoch`. A follower cannot
-    // copy damaged records, so an old report is as good as a new one.
+    // The log ends that followers have reported in `epoch`.
     LeaderEpoch epoch = kNoLeaderEpoch;
-    std::map<BrokerId, Offset> follower_ends;
+    std::map<BrokerId, FollowerEnd> follower_ends;
   };
 
-  // Remembers the damage, and returns the follower ends known for `epoch`.
+  // Remembers the damage, and returns the ends at which followers have stayed
+  // in `epoch`.
   std::map<BrokerId, Offset> Remember(
       const std::shared_ptr<Partition>& partition, OffsetRange range,
       LeaderEpoch epoch);

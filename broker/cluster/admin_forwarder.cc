@@ -15,6 +15,7 @@
 #include "metadata/image/history.h"
 #include "proto/types/error.h"
 #include "proto/types/offsets.h"
+#include "storage/env/system_clock.h"
 
 namespace barnabas::broker {
 namespace {
@@ -107,10 +108,11 @@ AdminForwarder::Reactor* AdminForwarder::Forward(Context* context,
   call->request = rpc::WriteMessage(*request);
   call->response = response;
   call->write = write;
-  const env::Clock& clock = deps_.loop->clock();
-  call->deadline = clock.Monotonic() +
-                   std::min(kTimeoutMax, absl::FromChrono(context->deadline()) -
-                                             clock.Wall());
+  // gRPC uses the clock of the machine, also if the broker corrects it.
+  const absl::Duration left =
+      absl::FromChrono(context->deadline()) - env::SystemClock().Wall();
+  call->deadline =
+      deps_.loop->clock().Monotonic() + std::min(kTimeoutMax, left);
   Send(call);
   return reactor;
 }

@@ -2,11 +2,7 @@
 //
 // A broker never serves from the saved image. It uses the image to find the
 // controllers and to detect that they have lost metadata, and `quorum recover`
-// starts a new quorum from it. The file "cluster-metadata" is replaced
-// atomically. Numbers are little-endian.
-//
-//    0  8  "BNBSMETA"     8  4  version 1     12  4  CRC-32C of the rest
-//   16     the image (metadata/image/snapshot_bytes.h)
+// starts a new quorum from it. storage/log/metadata_file.h has the format.
 //
 // A thread of this object writes the file after a change. It then pauses for
 // ten times as long as the write took, from 0.1 to 30 s. A failed write is
@@ -28,9 +24,6 @@
 #include "storage/env/thread_event_loop.h"
 
 namespace barnabas::broker {
-
-// Name of the file in the data directory.
-inline constexpr char kSavedMetadataName[] = "cluster-metadata";
 
 class SavedMetadata {
  public:

@@ -29,18 +29,20 @@ void ReleaseBuffer(void* buffer) {
 }
 
 // Returns the base of the batch that contains `offset`, or `offset` in an empty
-// log.
+// log or a damaged batch.
 absl::StatusOr<Offset> BatchAt(const Partition& partition, LeaderEpoch epoch,
                                Offset offset) {
   std::string bytes;
-  ASSIGN_OR_RETURN(const log::ReadOutcome read,
-                   partition.ReadToEnd(epoch, offset, /*bytes_max=*/1, nullptr,
-                                       [&bytes](size_t size) {
-                                         bytes.resize(size);
-                                         return bytes.data();
-                                       }));
+  const absl::StatusOr<log::ReadOutcome> read = partition.ReadToEnd(
+      epoch, offset, /*bytes_max=*/1, nullptr, [&bytes](size_t size) {
+        bytes.resize(size);
+        return bytes.data();
+      });
+  // The read has reported it. A follower that has this batch can go on.
+  if (CodeOf(read.status()) == ErrorCode::kCorruptRecord) return offset;
+  RETURN_IF_ERROR(read.status());
   const std::optional<record::BatchHeader> header =
-      record::BatchHeader::Parse(read.bytes);
+      record::BatchHeader::Parse(read->bytes);
   return header.has_value() ? header->base_offset : offset;
 }
 
@@ -220,8 +222,9 @@ absl::Status LeaderFeed::Compare(const internal::v1::ReplicaStart& start,
   partition->loop()->PostAlways([partition, epoch, follower_id = *follower_,
                                  self = shared_from_this(),
                                  id = start.session()] {
-    // The leadership may have changed since the comparison.
-    if (!partition->Serve(epoch).ok()) {
+    // The leadership may have changed since the comparison, or the new leader
+    // may still change its log as a follower.
+    if (!partition->Serve(epoch).ok() || !partition->leader()->leading()) {
       self->OnLeadershipEnded(id, NotLeading());
       return;
     }
@@ -257,6 +260,9 @@ void LeaderFeed::OnPosition(const internal::v1::ReplicaPosition& position) {
   // The damage is in the frame after the end of the follower's log.
   const absl::Status verified =
       VerifyBatchesAt(*partition, ends.written, 2 * kTurnBytesMax);
+  if (IsConfirmedDamage(verified)) {
+    partition->ReportBlockedFollower(verified, ends.written);
+  }
   EndSession(position.session(), verified.ok() ? error : verified);
 }
 

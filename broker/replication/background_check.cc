@@ -141,6 +141,9 @@ BackgroundCheck::CheckedLog& BackgroundCheck::EntryOf(
   if (log.damaged != kNoOffset &&
       VerifyBatchesAt(*partition, log.damaged, /*bytes_max=*/1).ok()) {
     log.damaged = kNoOffset;
+    // The log was repaired by hand, perhaps only in part.
+    log.checked_ms =
+        std::min(log.checked_ms, clock().WallMs() - settings.interval_ms);
   }
   return log;
 }

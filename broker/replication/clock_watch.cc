@@ -1,5 +1,6 @@
 #include "broker/replication/clock_watch.h"
 
+#include <algorithm>
 #include <cstdlib>
 #include <utility>
 
@@ -9,6 +10,9 @@
 namespace barnabas::broker {
 
 using internal::v1::ClockComparison;
+
+// The longest time from a heartbeat to its reply.
+constexpr absl::Duration kAnswerTimeMax = absl::Seconds(3);
 
 ClockWatch::ClockWatch(env::CorrectedClock* clock)
     : clock_(clock), difference_(Difference()) {}
@@ -28,8 +32,7 @@ std::optional<ClockWatch::Suspension> ClockWatch::Check() {
     difference_ = difference;
     step_ = step;
     until_ = now + kSuspension;
-    // The correction belongs to the clock before the step.
-    clock_->SetAheadMs(0);
+    stepped_ = now;
     LOG(WARNING) << "The clock of this machine was set "
                  << (step > absl::ZeroDuration() ? "ahead" : "back") << " by "
                  << absl::AbsDuration(step) << ". No records are deleted by "
@@ -44,9 +47,17 @@ void ClockWatch::OnCompared(const ClockComparison& comparison) {
   const Result result = comparison.result();
   if (result == ClockComparison::RESULT_UNSPECIFIED) return;
   if (SEEDED_BUG(kTrustsOwnClock)) return;
+  Check();
   absl::MutexLock lock(&mutex_);
-  const int64_t ahead_ms =
-      result == ClockComparison::RESULT_DIFFERS ? comparison.ahead_ms() : 0;
+  // The comparison may refer to the clock before the step.
+  if (stepped_.has_value() && Monotonic() - *stepped_ < kAnswerTimeMax &&
+      result_ == result)
+    return;
+  int64_t ahead_ms =
+      result == ClockComparison::RESULT_AGREES ? 0 : comparison.ahead_ms();
+  // Records with too early a time would be deleted too early.
+  if (result == ClockComparison::RESULT_DISPUTED)
+    ahead_ms = std::min<int64_t>(ahead_ms, 0);
   // The comparison varies with the delay of heartbeats, and timestamps should
   // not.
   if (ahead_ms == 0 || std::abs(ahead_ms - clock_->ahead_ms()) > 5000) {

@@ -11,7 +11,7 @@
 //   result holds while no controller answers.
 //
 // While the clock differs from a majority, the broker uses the time of that
-// majority. Thread-safe.
+// majority. Without a majority, it uses the later time. Thread-safe.
 #ifndef BARNABAS_BROKER_REPLICATION_CLOCK_WATCH_H_
 #define BARNABAS_BROKER_REPLICATION_CLOCK_WATCH_H_
 
@@ -65,8 +65,10 @@ class ClockWatch {
 
   mutable absl::Mutex mutex_;
   absl::Duration difference_ ABSL_GUARDED_BY(mutex_);
-  // The last step, and the monotonic time until which it suspends deletion.
+  // The last step, its monotonic time, and that until which it suspends
+  // deletion.
   absl::Duration step_ ABSL_GUARDED_BY(mutex_);
+  std::optional<absl::Duration> stepped_ ABSL_GUARDED_BY(mutex_);
   std::optional<absl::Duration> until_ ABSL_GUARDED_BY(mutex_);
   Result result_ ABSL_GUARDED_BY(mutex_) =
       internal::v1::ClockComparison::RESULT_UNSPECIFIED;

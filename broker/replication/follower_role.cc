@@ -24,6 +24,7 @@ void FollowerRole::Follow(std::shared_ptr<log::PartitionLog> log,
   source_ = source;
   high_watermark_ = high_watermark;
   retry_delay_ = kRetryMin;
+  blocked_at_ = searched_at_ = std::nullopt;
   Connect();
 }
 
@@ -64,6 +65,12 @@ void FollowerRole::Compare() {
     return;
   }
   const log::PartitionLog::Facts facts = log_->facts();
+  if (blocked_at_ == facts.log_end &&
+      std::exchange(searched_at_, blocked_at_) != blocked_at_) {
+    return ChangeLog([owner = owner_](log::PartitionLog* log) {
+      return owner->ContinueFromSetAside(log);
+    });
+  }
   stream_->Compare({.begin = facts.log_start,
                     .log_end = facts.log_end,
                     .last_epoch = facts.last_epoch,
@@ -178,8 +185,9 @@ void FollowerRole::Refuse(Offset begin) {
                              high_watermark_.value()));
   // The proposal is repeated until a controller answers.
   if (refused_.insert(source_->epoch).second) {
-    LOG(ERROR) << "Partition " << source_->key << " keeps its records and asks "
-               << "for a comparison of the logs: " << why.message();
+    LOG_IF(ERROR, std::exchange(logged_, why) != why)
+        << "Partition " << source_->key << " keeps its records and asks "
+        << "for a comparison of the logs: " << why.message();
     internal::v1::PartitionProposal proposal;
     proposal.set_topic_id(source_->key.topic.ToString());
     proposal.set_partition(source_->key.partition.value());
@@ -187,9 +195,12 @@ void FollowerRole::Refuse(Offset begin) {
     proposal.set_refuses_leader(true);
     deps_.reporter->Propose(
         std::move(proposal),
-        [key = source_->key](const absl::Status& result, bool) {
-          // The leader has changed meanwhile.
-          VLOG_IF(1, !result.ok()) << "Partition " << key << ": " << result;
+        [this, owner = owner_->Share(), loop = deps_.loop,
+         epoch = source_->epoch](const absl::Status& result, bool) {
+          if (result.ok()) return;
+          // No logs were compared. The next attempt refuses again, if the
+          // leader is the same.
+          loop->PostAlways([this, owner, epoch] { refused_.erase(epoch); });
         });
   }
   retry_delay_ = kRetryMax;
@@ -291,9 +302,10 @@ void FollowerRole::Append(const CopiedBatches& batches) {
 
 void FollowerRole::AppendHeld() {
   while (!held_.empty() && state_ == State::kCopying && !deps_.syncer->lent()) {
-    const CopiedBatches batches = std::move(held_.front());
+    const absl::StatusOr<CopiedBatches> batches = std::move(held_.front());
     held_.pop_front();
-    Append(batches);
+    if (!batches.ok()) return OnDamagedFrame(batches.status());
+    Append(*batches);
   }
 }
 
@@ -398,10 +410,17 @@ void FollowerRole::OnDisconnected(uint64_t session, const absl::Status& why) {
   // The leader checks whether its disk or the network has damaged the batch.
   if (CodeOf(why) == ErrorCode::kCorruptRecord &&
       !SEEDED_BUG(kIgnoresDamagedBatch)) {
-    return Fail(WithContext(why, absl::StrCat("a batch after offset ",
-                                              log_->facts().log_end.value())));
+    if (held_.empty()) return OnDamagedFrame(why);
+    // The frames before it are intact.
+    held_.emplace_back(why);
+    return;
   }
   Retry(why);
+}
+
+void FollowerRole::OnDamagedFrame(const absl::Status& why) {
+  Fail(WithContext(why, absl::StrCat("a batch after offset ",
+                                     log_->facts().log_end.value())));
 }
 
 void FollowerRole::Fail(const absl::Status& why) {
@@ -424,6 +443,8 @@ void FollowerRole::Fail(const absl::Status& why) {
 void FollowerRole::Retry(const absl::Status& why) {
   VLOG(1) << "Partition " << source_->key << ": copying from broker "
           << source_->leader << " is interrupted: " << why;
+  if (CodeOf(why) == ErrorCode::kCorruptRecord)
+    blocked_at_ = log_->facts().log_end;
   stream_ = nullptr;
   ++session_;
   held_.clear();

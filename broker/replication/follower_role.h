@@ -7,6 +7,9 @@
 // has deleted if its own retention, a recorded trim or another follower
 // confirms that.
 //
+// If the leader's next batch is damaged, the follower looks for that batch in
+// its own earlier logs in set-aside.
+//
 //   state       event                  next
 //   idle        Follow                 comparing
 //   comparing   agreed                 copying
@@ -36,6 +39,7 @@
 #include <string>
 
 #include "absl/status/status.h"
+#include "absl/status/statusor.h"
 #include "absl/time/time.h"
 #include "barnabas/internal/v1/replication.pb.h"
 #include "broker/replica/removal_rules.h"
@@ -71,6 +75,9 @@ class FollowerRole final : private CopyEvents {
     // Copies the batches from `from` on to set-aside. Called on a worker.
     virtual absl::Status KeepBatches(const log::PartitionLog& log, Offset from,
                                      const std::string& cause) const = 0;
+    // Appends the next batches from an earlier log, if one has them. Called on
+    // a worker.
+    virtual absl::Status ContinueFromSetAside(log::PartitionLog* log) const = 0;
     // Has the whole log set aside and replaced by an empty one.
     virtual void ReplaceLog(const absl::Status& why) = 0;
     // The log accepts no more batches.
@@ -128,6 +135,7 @@ class FollowerRole final : private CopyEvents {
   void ChangeLog(LogSyncer::Work work);
   void Append(const CopiedBatches& batches);
   void AppendHeld();
+  void OnDamagedFrame(const absl::Status& why);
   // Connects again after a delay.
   void Retry(const absl::Status& why);
   // Reports to the leader that this replica cannot continue, and retries.
@@ -164,11 +172,15 @@ class FollowerRole final : private CopyEvents {
   Offset first_start_{0};
   // The leader epochs that were refused since the logs last agreed.
   std::set<LeaderEpoch> refused_;
+  // The leader's log is damaged after this offset, and the last one for which
+  // set-aside was searched.
+  std::optional<Offset> blocked_at_;
+  std::optional<Offset> searched_at_;
   // The last error that was logged.
   absl::Status logged_;
   // Batches that arrived before the answer of the leader, or while the log was
-  // lent.
-  std::deque<CopiedBatches> held_;
+  // lent. An error stands for a damaged frame.
+  std::deque<absl::StatusOr<CopiedBatches>> held_;
 };
 
 }  // namespace barnabas::broker

@@ -316,6 +316,9 @@ void LeaderRole::Advance() {
   if (!confirmations_.empty()) ContinueConfirmations();
   const std::optional<replica::IsrProposal> proposal = state_->Propose(Now());
   if (proposal.has_value()) Send(*proposal);
+  // The high watermark no longer waits for a follower that took too long to
+  // join.
+  if (state_->high_watermark() > published_high_watermark_) return Advance();
   ArmTick();
 }
 

@@ -13,6 +13,7 @@
 #include "broker/replication/log_report.h"
 #include "broker/replication/retention.h"
 #include "proto/types/offsets_topic.h"
+#include "proto/types/seeded_bug.h"
 #include "proto/types/status_macros.h"
 #include "proto/types/text.h"
 
@@ -215,6 +216,18 @@ void Partition::ReportUnusable(const absl::Status& why, bool damaged) const {
   if (deps_.on_unusable != nullptr) deps_.on_unusable({key_, why, damaged});
 }
 
+void Partition::ReportBlockedFollower(const absl::Status& why,
+                                      Offset from) const {
+  damaged_ = true;
+  if (const auto range = OffsetRangeOf(why))
+    damage_begin_ = range->begin.value();
+  if (deps_.on_unusable == nullptr) return;
+  deps_.on_unusable({.key = key_,
+                     .why = why,
+                     .damaged = true,
+                     .blocks_follower = from >= high_watermark()});
+}
+
 absl::StatusOr<log::ReadOutcome> Partition::Read(
     Offset from, int64_t bytes_max, log::ReadCursor* cursor,
     absl::FunctionRef<char*(size_t)> allocate, ReadFrom source) const {
@@ -255,11 +268,15 @@ absl::StatusOr<log::ReadOutcome> Partition::ReadToEnd(
     absl::FunctionRef<char*(size_t)> allocate) const {
   const std::shared_ptr<const Published> now = Snapshot();
   RETURN_IF_ERROR(CheckServed(*now, epoch));
-  absl::StatusOr<log::ReadOutcome> outcome = now->log->Read(
-      from, now->log->facts().log_end, bytes_max, cursor, allocate);
+  Offset end = now->log->facts().log_end;
+  // A follower drops a frame with a damaged batch, also the batches before it.
+  const Offset damage(damage_begin_.load(std::memory_order_relaxed));
+  if (from < damage) end = std::min(end, damage);
+  absl::StatusOr<log::ReadOutcome> outcome =
+      now->log->Read(from, end, bytes_max, cursor, allocate);
   if (CodeOf(outcome.status()) == ErrorCode::kCorruptRecord) {
     deps_.metrics->corruptions()->Increment();
-    ReportUnusable(outcome.status(), /*damaged=*/true);
+    ReportBlockedFollower(outcome.status(), from);
   }
   return outcome;
 }
@@ -447,7 +464,7 @@ absl::Status Partition::CheckProduce(const ProducedBatch& batch) const {
             ", min.insync.replicas is ", needed),
         "wait for replicas to catch up, or lower min.insync.replicas");
   }
-  if (!all && IsCutOff(*now_)) {
+  if (!all && IsCutOff(*now_) && !SEEDED_BUG(kAcknowledgesWhileCutOff)) {
     return MakeError(
         ErrorCode::kLeaderNotAvailable,
         absl::StrCat("this broker reaches neither a controller nor an in-sync "

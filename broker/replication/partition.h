@@ -98,6 +98,8 @@ struct UnusableLog {
   bool outdated = false;
   // The log is damaged and cannot be opened, or is missing.
   bool lost = false;
+  // A follower that has all committed records cannot get past the damage.
+  bool blocks_follower = false;
 };
 
 // Work that runs as the log's writer and may move the log start. It gets the
@@ -127,6 +129,8 @@ class Partition : public std::enable_shared_from_this<Partition>,
     std::function<absl::Status(const log::PartitionLog&, Offset from,
                                const std::string& cause)>
         keep_batches = nullptr;
+    // Appends batches from set-aside, on a worker. Needed if `network` is set.
+    std::function<absl::Status(log::PartitionLog*)> continue_log = nullptr;
     // May be null. Records may then always be deleted by age.
     ClockWatch* clock = nullptr;
     // May be null. The broker then never counts as cut off.
@@ -191,6 +195,8 @@ class Partition : public std::enable_shared_from_this<Partition>,
   absl::StatusOr<std::shared_ptr<const log::PartitionLog>> Log() const;
   // For readers of Log() that find it unusable; see UnusableLog.
   void ReportUnusable(const absl::Status& why, bool damaged) const;
+  // Damage keeps a follower from copying the records from `from` on.
+  void ReportBlockedFollower(const absl::Status& why, Offset from) const;
 
   // Readers that wait for more records, on leaders and followers. They may be
   // woken at once while the log is not open or the partition has no leader.
@@ -286,6 +292,9 @@ class Partition : public std::enable_shared_from_this<Partition>,
                            const std::string& cause) const override {
     return deps_.keep_batches(log, from, cause);
   }
+  absl::Status ContinueFromSetAside(log::PartitionLog* log) const override {
+    return deps_.continue_log(log);
+  }
   void ReplaceLog(const absl::Status& why) override {
     deps_.on_unusable({.key = key_, .why = why, .outdated = true});
   }
@@ -314,6 +323,8 @@ class Partition : public std::enable_shared_from_this<Partition>,
   std::atomic<int64_t> confirmed_start_{0};
   // A reader has found damaged batches.
   mutable std::atomic<bool> damaged_{false};
+  // Where the damage begins that a follower has met last.
+  mutable std::atomic<int64_t> damage_begin_{0};
   HighWatermarkWaiters readers_;
 
   // Accessed on the loop only. `now_` is the same object as `published_`, which

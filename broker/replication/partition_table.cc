@@ -7,13 +7,11 @@
 #include <string>
 
 #include "absl/strings/str_cat.h"
+#include "broker/replication/affected_partitions.h"
 #include "broker/replication/retention.h"
 #include "metadata/config/effective.h"
 #include "metadata/image/features.h"
-#include "metadata/image/image_changes.h"
-#include "metadata/image/image_diff.h"
 #include "proto/types/error.h"
-#include "proto/types/host_port.h"
 #include "proto/types/limits.h"
 #include "proto/types/seeded_bug.h"
 #include "proto/types/status_macros.h"
@@ -35,97 +33,6 @@ bool HasReplica(const image::PartitionState& state, BrokerId broker) {
 bool HoldsRecords(const image::PartitionState& state, BrokerId broker) {
   return std::find(state.isr.begin(), state.isr.end(), broker) !=
          state.isr.end();
-}
-
-// Whether settings changed that apply to all partitions on `broker`.
-bool SharedSettingsChanged(const image::ImageChanges& changes,
-                           BrokerId broker) {
-  return changes.settings.contains({image::ConfigScope::kCluster, ""}) ||
-         changes.settings.contains(
-             {image::ConfigScope::kBroker, broker.ToString()});
-}
-
-// Adds all partitions of a topic to `keys`.
-void AddPartitionsOf(const image::TopicState* topic,
-                     std::set<TopicPartition>* keys) {
-  if (topic == nullptr) return;
-  for (size_t i = 0; i < topic->partitions.size(); ++i) {
-    keys->insert({topic->id, PartitionIndex(static_cast<int32_t>(i))});
-  }
-}
-
-std::string EndpointOf(const image::BrokerState* broker, const char* listener) {
-  const image::BrokerEndpoint* endpoint =
-      broker == nullptr ? nullptr : broker->FindEndpoint(listener);
-  return endpoint == nullptr ? ""
-                             : JoinHostPort(endpoint->host, endpoint->port);
-}
-
-// Whether partitions must learn a change of `broker`: its addresses, or, where
-// records are copied, its epoch and state, because only live brokers may join
-// the in-sync replicas.
-bool IsSameForPartitions(const image::BrokerState* before,
-                         const image::BrokerState* after, bool replicated) {
-  if (EndpointOf(before, "client") != EndpointOf(after, "client")) return false;
-  if (!replicated) return true;
-  if (before == nullptr || after == nullptr) return before == after;
-  return before->epoch == after->epoch &&
-         before->IsEligible() == after->IsEligible() &&
-         EndpointOf(before, "peer") == EndpointOf(after, "peer");
-}
-
-std::set<BrokerId> ChangedBrokers(const image::ClusterImage& before,
-                                  const image::ClusterImage& target,
-                                  const image::ImageChanges& changes,
-                                  BrokerId self) {
-  const bool replicated = image::Replicates(target);
-  std::set<BrokerId> changed;
-  for (const BrokerId id : changes.brokers) {
-    if (id == self && !replicated) continue;
-    if (!IsSameForPartitions(before.FindBroker(id), target.FindBroker(id),
-                             replicated)) {
-      changed.insert(id);
-    }
-  }
-  return changed;
-}
-
-// Whether a change of one of `brokers` matters to the partition.
-bool Concerns(const std::set<BrokerId>& brokers,
-              const image::PartitionState& state, bool replicated) {
-  if (brokers.contains(state.leader)) return true;
-  return replicated &&
-         std::any_of(state.replicas.begin(), state.replicas.end(),
-                     [&](BrokerId id) { return brokers.contains(id); });
-}
-
-// The partitions whose replicas, leadership, settings or leader's address on
-// `self` may differ between the two images.
-std::set<TopicPartition> AffectedPartitions(const image::ClusterImage& before,
-                                            const image::ClusterImage& target,
-                                            BrokerId self) {
-  const image::ImageChanges changes = image::ChangesBetween(before, target);
-  std::set<TopicPartition> affected = changes.partitions;
-  for (const auto& [topic, name] : changes.deleted_topics) {
-    AddPartitionsOf(before.FindTopic(topic), &affected);
-  }
-  for (const TopicId& topic : changes.changed_topics) {
-    if (changes.settings.contains(
-            {image::ConfigScope::kTopic, topic.ToString()})) {
-      AddPartitionsOf(target.FindTopic(topic), &affected);
-    }
-  }
-  const bool all = SharedSettingsChanged(changes, self) || changes.features;
-  const std::set<BrokerId> changed =
-      ChangedBrokers(before, target, changes, self);
-  if (!all && changed.empty()) return affected;
-  const bool replicated = image::Replicates(target);
-  for (const TopicPartition& key : target.PartitionsOn(self)) {
-    if (all || Concerns(changed, *target.FindPartition(key), replicated)) {
-      affected.insert(key);
-    }
-  }
-  return affected;
 }
 
 // Whether opening the log again may succeed. Damage must be repaired by a
@@ -164,6 +71,21 @@ absl::Status LogMissing(const Partition& partition,
                    " existed when the broker ran before"),
       absl::StrCat("restore this folder, or give up its records: barnabas "
                    "partition elect ",
+                   partition.topic(), ":", partition.key().partition.value(),
+                   " --unclean"));
+}
+
+// Replaces the general hint of a damaged log with the commands for this one.
+absl::Status WithRepair(const absl::Status& why, const Partition& partition,
+                        const log::LogDirectory& directory) {
+  if (!HintOf(why).starts_with("barnabas storage verify")) return why;
+  return WithHint(
+      why,
+      absl::StrCat("barnabas storage verify ", directory.path(),
+                   " shows the damage; if no other replica has the records, "
+                   "restore the folder ",
+                   partition.key().ToString(),
+                   ", or give up all its records: barnabas partition elect ",
                    partition.topic(), ":", partition.key().partition.value(),
                    " --unclean"));
 }
@@ -452,7 +374,7 @@ void PartitionTable::Remove(const absl::Status& reason,
                             "election that may have lost records")
                    .status()
              : deps_.directory->Delete(key);
-    if (keep) set_aside_limit_ = -1;
+    if (keep) set_aside_limit_.NoteGrowth();
     LOG_IF(ERROR, !deleted.ok()) << "The directory of removed partition " << key
                                  << " could not be removed: " << deleted;
   };
@@ -480,10 +402,20 @@ void PartitionTable::Adopt(const TopicPartition& key, const std::string& topic,
                                     const std::string& cause) -> absl::Status {
       ASSIGN_OR_RETURN(const std::string path,
                        deps_.directory->KeepBatches(key, log, from, cause));
-      set_aside_limit_ = -1;
+      set_aside_limit_.NoteGrowth();
       LOG(ERROR) << "Partition " << key
                  << ": records that may have been committed "
                  << "are moved to " << path << ": " << cause;
+      return absl::OkStatus();
+    };
+    auto continue_log = [this, key](log::PartitionLog* log) -> absl::Status {
+      const Offset from = log->facts().log_end;
+      ASSIGN_OR_RETURN(const int64_t bytes,
+                       deps_.directory->ContinueFromSetAside(key, log));
+      LOG_IF(WARNING, bytes > 0)
+          << "Partition " << key << " takes the offsets [" << from << ", "
+          << log->facts().log_end
+          << ") from set-aside, because the leader's log is damaged";
       return absl::OkStatus();
     };
     partition = std::make_shared<Partition>(
@@ -497,6 +429,7 @@ void PartitionTable::Adopt(const TopicPartition& key, const std::string& topic,
                         .reporter = deps_.reporter,
                         .on_unusable = on_unusable,
                         .keep_batches = keep_batches,
+                        .continue_log = continue_log,
                         .clock = deps_.clock,
                         .contacts = &contacts_,
                         .earlier_mark = mark},
@@ -548,7 +481,7 @@ bool PartitionTable::CopyAgain(const UnusableLog& log) {
   LogSyncer::Done emptied = [this, key, why = log.why](const absl::Status&) {
     const absl::StatusOr<std::string> path =
         deps_.directory->Retire(key, AsStd(why.message()));
-    set_aside_limit_ = -1;
+    set_aside_limit_.NoteGrowth();
     LOG_IF(WARNING, path.ok())
         << "Partition " << key << " is copied again from its leader; the old "
         << "log was set aside as " << *path << ": " << why.message();
@@ -598,6 +531,7 @@ void PartitionTable::OpenLog(std::shared_ptr<Partition> partition,
         auto log = deps_.directory->OpenLog(
             partition->key(), partition->topic(), partition->settings().log);
         if (!log.ok()) {
+          log = WithRepair(log.status(), *partition, *deps_.directory);
           OpenFailed(partition, high_watermark, log.status(), failures);
           if (MayPass(log.status()))
             log = OfflineError(*partition, log.status());
@@ -779,30 +713,9 @@ void PartitionTable::StartRetention() {
           [this, partition, now_ms] { Retain(partition.get(), now_ms); });
     }
     SaveUnlessSaving();
-    LimitSetAside();
+    set_aside_limit_.Apply(image(), deps_.self);
     StartRetention();
   });
-}
-
-void PartitionTable::LimitSetAside() {
-  // The setting is not known before the first image.
-  const image::ClusterImage now = image();
-  if (now.version() < LogIndex(0)) return;
-  const int64_t setting =
-      config::BrokerConfigOf(now, deps_.self).set_aside_max_bytes();
-  if (set_aside_limit_.exchange(setting) == setting) return;
-  const bool taken = deps_.workers->Run([this, setting] {
-    const absl::StatusOr<env::FileSystem::Space> space =
-        deps_.directory->Space();
-    // A small disk needs its space for the logs that replace these.
-    const absl::Status limited = space.ok()
-                                     ? deps_.directory->LimitSetAside(std::min(
-                                           setting, space->total_bytes / 10))
-                                     : space.status();
-    LOG_IF(WARNING, !limited.ok())
-        << "The folder set-aside could not be limited: " << limited;
-  });
-  if (!taken) set_aside_limit_ = -1;
 }
 
 void PartitionTable::SaveUnlessSaving() {

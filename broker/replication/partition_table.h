@@ -44,6 +44,7 @@
 #include "broker/replication/partition_settings.h"
 #include "broker/replication/replica_repair.h"
 #include "broker/replication/replication_metrics.h"
+#include "broker/replication/set_aside_limit.h"
 #include "metadata/image/cluster_image.h"
 #include "proto/types/topic_partition.h"
 #include "storage/env/event_loop.h"
@@ -182,8 +183,6 @@ class PartitionTable {
   // The settings of a topic, without limits that depend on a wrong clock.
   PartitionSettings SettingsFor(const image::ClusterImage& image,
                                 const image::TopicState& topic) const;
-  // Deletes old entries of set-aside on a worker, if there may be too many.
-  void LimitSetAside();
   // Replaces the log by an empty one, which the leader fills.
   bool CopyAgain(const UnusableLog& log);
   void OpenEmptied(const TopicPartition& key);
@@ -202,6 +201,7 @@ class PartitionTable {
   // How the broker has stopped before this run.
   const internal::v1::LogReport::History history_;
   NodeContacts contacts_;
+  SetAsideLimit set_aside_limit_{deps_.directory, deps_.workers};
 
   mutable absl::Mutex mutex_;
   absl::flat_hash_map<TopicPartition, std::shared_ptr<Partition>> partitions_
@@ -230,8 +230,6 @@ class PartitionTable {
   // What was committed before a log is opened: in the last run, or in a log
   // that is being replaced.
   HighWatermarkFile::Marks earlier_marks_;
-  // The limit with which set-aside was last checked; -1 if it has grown since.
-  std::atomic<int64_t> set_aside_limit_{-1};
   std::vector<std::pair<LogIndex, env::Task>> waiting_;
 };
 

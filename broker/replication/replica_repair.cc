@@ -26,10 +26,15 @@ void ReplicaRepair::Add(const UnusableLog& log) {
   const auto [found, added] = replicas_.try_emplace(log.key);
   Replica& replica = found->second;
   const bool worse = log.damaged && !replica.log.damaged;
-  if (!added && !replica.replaced && !worse) return;
-  replica = Replica{{.log = log}, std::nullopt};
-  LOG_IF(ERROR, !log.outdated)
-      << "The log of partition " << log.key << " cannot be used: " << log.why;
+  if (added || replica.replaced || worse) {
+    replica = Replica{{.log = log}, std::nullopt};
+    LOG_IF(ERROR, !log.outdated)
+        << "The log of partition " << log.key << " cannot be used: " << log.why;
+  } else if (log.blocks_follower && !replica.log.blocks_follower) {
+    replica.log.blocks_follower = true;
+  } else {
+    return;
+  }
   if (Continue(log.key, replica)) replicas_.erase(found);
   Publish();
 }
@@ -87,8 +92,16 @@ bool ReplicaRepair::Continue(const TopicPartition& key, Replica& replica) {
     replica.replaced = deps_.copy_again(log);
     return replica.replaced && (log.outdated || given_up);
   }
-  // Its intact records remain readable. Eligible replicas catch up with it.
-  if (compares && leads && state->isr.size() == 1 && log.damaged && !log.lost) {
+  // Its intact records remain readable. Eligible replicas catch up with it, or
+  // one of them must lead.
+  const bool replaceable =
+      log.blocks_follower &&
+      std::any_of(state->elr.begin(), state->elr.end(), [this](BrokerId id) {
+        const image::BrokerState* const broker = image_.FindBroker(id);
+        return broker != nullptr && broker->IsEligible();
+      });
+  if (compares && leads && state->isr.size() == 1 && log.damaged && !log.lost &&
+      !replaceable) {
     return false;
   }
   if (replica.told != state->partition_epoch) {

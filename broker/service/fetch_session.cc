@@ -1,5 +1,8 @@
 #include "broker/service/fetch_session.h"
 
+#include <algorithm>
+#include <vector>
+
 #include "absl/strings/str_cat.h"
 #include "broker/access/topic_lookup.h"
 #include "client/rpc/frame_codec.h"
@@ -24,8 +27,20 @@ absl::Status CheckNotTruncated(const Partition& partition,
                                LeaderEpoch last_epoch, Offset from) {
   ASSIGN_OR_RETURN(const std::shared_ptr<const log::PartitionLog> log,
                    partition.Log());
-  const auto known = log->EndOfEpoch(last_epoch);
-  // If all epochs in the log are newer, the records were deleted.
+  auto known = log->EndOfEpoch(last_epoch);
+  if (!known.has_value() && from > log->facts().log_start) {
+    // All epochs in the log are newer. The records that were read are deleted,
+    // or the partition has begun again and has others at their offsets.
+    std::vector<record::BatchHeader> first;
+    RETURN_IF_ERROR(
+        log->Check({.from = Offset(0), .bytes_max = 1, .headers = &first},
+                   nullptr)
+            .status());
+    if (!first.empty()) {
+      known = {kNoLeaderEpoch,
+               std::max(first.front().base_offset, log->facts().log_start)};
+    }
+  }
   if (!known.has_value() || from <= known->second) return absl::OkStatus();
   return WithDivergence(
       MakeError(ErrorCode::kLogTruncated,

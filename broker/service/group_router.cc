@@ -11,6 +11,7 @@
 #include "client/rpc/status_bridge.h"
 #include "client/rpc/unary_call.h"
 #include "proto/types/error.h"
+#include "storage/env/system_clock.h"
 
 namespace barnabas::broker {
 namespace {
@@ -38,9 +39,10 @@ absl::Status CheckGroupOf(const group::Request& request) {
 
 absl::Duration GroupRouter::DeadlineOf(
     const grpc::CallbackServerContext& call) const {
-  const env::Clock& clock = loop_->clock();
-  const absl::Duration left = absl::FromChrono(call.deadline()) - clock.Wall();
-  return clock.Monotonic() + std::min(kPatience, left * 0.9);
+  // gRPC uses the clock of the machine, also if the broker corrects it.
+  const absl::Duration left =
+      absl::FromChrono(call.deadline()) - env::SystemClock().Wall();
+  return loop_->clock().Monotonic() + std::min(kPatience, left * 0.9);
 }
 
 void GroupRouter::Begin(Routed routed) {

@@ -332,6 +332,11 @@ class StateFaults(Faults):
             self._lead()
         PULSE.wait(RETENTION_S)
         self._await_finding(lambda kind: kind == 'HEALTH_KIND_CLOCK_DIFFERS')
+        if self.node in BROKERS:
+            # These calls have deadlines, and the broker passes them on.
+            self.cluster.call(self.node, 'config', 'set', 'cluster',
+                              'num.partitions=2')
+            self.cluster.call(self.node, 'group', 'list')
         self._restart_with_clock(0)
 
     def _restart_with_clock(self, error_s):

@@ -112,6 +112,21 @@ TEST_P(ReplicaFallbackTest, WithoutAnIntactCopyTheReaderMaySkip) {
   EXPECT_OK(ReadFromOffset(10));
 }
 
+TEST_P(ReplicaFallbackTest, TheReaderWaitsForACopyFromSetAside) {
+  Flip(1, 70);
+  for (const int32_t broker : {3, 2}) {
+    Flip(broker, 70 + std::ssize(intact_) / 4);
+    EXPECT_FALSE(
+        VerifyBatchesAt(*cluster_.PartitionOn(broker), Offset(10), 1).ok());
+  }
+  cluster_.RunFor(absl::Milliseconds(200));
+  while (cluster_.state().leader == BrokerId(1)) {
+    ASSERT_THAT(ReadFromOffset(5),
+                support::HasErrorCode(ErrorCode::kLeaderNotAvailable));
+    cluster_.RunFor(absl::Milliseconds(100));
+  }
+}
+
 TEST_P(ReplicaFallbackTest, ALookupByTimeFindsDamage) {
   cluster_.FilesOf(1)->FlipBits(absl::StrCat("d/", cluster_.key().ToString(),
                                              "/00000000000000000000.log"),

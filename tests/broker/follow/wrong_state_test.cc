@@ -8,7 +8,9 @@
 #include <utility>
 #include <vector>
 
+#include "broker/replication/batch_verification.h"
 #include "proto/types/error.h"
+#include "proto/types/units.h"
 #include "tests/broker/follow/copying_cluster.h"
 #include "tests/support/matchers.h"
 
@@ -133,6 +135,47 @@ TEST_F(WrongLeaderTest, ADamagedReplicaJoinsOnlyWithANewLog) {
   cluster_.RunFor(absl::Seconds(10));
   EXPECT_TRUE(HasSetAside(3));
   EXPECT_EQ(cluster_.state().isr.size(), 3u);
+}
+
+TEST_F(WrongLeaderTest, ReplicasWithDamageInDifferentBatchesAreAllRepaired) {
+  const int64_t batch_bytes = std::ssize(committed_) / 4;
+  for (const auto& [broker, batch] : {std::pair(1, 2), {2, 1}, {3, 1}}) {
+    cluster_.FilesOf(broker)->FlipBits(
+        "d/" + cluster_.key().ToString() + "/00000000000000000000.log",
+        (batch + 1) * batch_bytes - 2, 1);
+  }
+  for (const int32_t broker : {2, 3}) {
+    ASSERT_FALSE(
+        VerifyBatchesAt(*cluster_.PartitionOn(broker), Offset(0), kMiB).ok());
+  }
+  cluster_.RunFor(absl::Seconds(20));
+  EXPECT_EQ(cluster_.state().isr.size(), 3u);
+  for (const int32_t broker : {1, 2, 3})
+    EXPECT_EQ(cluster_.BytesOf(broker), committed_) << broker;
+}
+
+TEST_F(WrongLeaderTest, FollowersJoinALeaderWhoseFirstHeaderIsDamaged) {
+  cluster_.FilesOf(1)->FlipBits(
+      "d/" + cluster_.key().ToString() + "/00000000000000000000.log", 15, 1);
+  cluster_.Elect(1, {1});
+  cluster_.RunFor(absl::Seconds(20));
+  EXPECT_EQ(cluster_.state().isr.size(), 3u);
+  EXPECT_EQ(cluster_.BytesOf(1), committed_);
+}
+
+TEST_F(WrongLeaderTest, FollowersJoinALeaderThatWasStillTrimmingItsLog) {
+  cluster_.StallDisk(2, true);
+  cluster_.Change([](internal::v1::PartitionChangeRecord& change) {
+    change.set_log_start(10);
+  });
+  cluster_.RunFor(absl::Seconds(2));
+  cluster_.Elect(2, {1, 2, 3});
+  cluster_.RunFor(absl::Milliseconds(500));
+  cluster_.StallDisk(2, false);
+  cluster_.RunFor(absl::Seconds(2));
+  cluster_.Produce(2, 9);
+  cluster_.RunFor(absl::Seconds(1));
+  EXPECT_EQ(cluster_.FactsOf(3).log_end, Offset(25));
 }
 
 TEST_F(WrongLeaderTest, ASecondFollowerConfirmsWhatRetentionHasDeleted) {

@@ -50,6 +50,8 @@ TEST(ClockWatchTest, NothingIsDeletedByAgeUnlessTheClockIsKnownToAgree) {
   watch.OnCompared(Compared(ClockComparison::RESULT_DISPUTED, 90'000));
   EXPECT_FALSE(watch.MayDeleteByAge());
   EXPECT_EQ(corrected.WallMs(), clock.WallMs()) << "no majority has the time";
+  watch.OnCompared(Compared(ClockComparison::RESULT_DISPUTED, -90'000));
+  EXPECT_EQ(corrected.WallMs(), clock.WallMs() + 90'000) << "the later time";
 }
 
 TEST(ClockWatchTest, AWrongClockUsesTheTimeOfTheMajorityUntilItIsCorrected) {
@@ -64,8 +66,10 @@ TEST(ClockWatchTest, AWrongClockUsesTheTimeOfTheMajorityUntilItIsCorrected) {
   EXPECT_EQ(watch.MachineMs(), right_ms - 3'600'000);
 
   clock.JumpWall(absl::Hours(1));
-  EXPECT_NE(watch.Check(), std::nullopt);
   EXPECT_EQ(corrected.WallMs(), right_ms);
+  watch.OnCompared(Compared(ClockComparison::RESULT_DIFFERS, -3'600'000));
+  EXPECT_EQ(corrected.WallMs(), right_ms) << "a reply to an earlier heartbeat";
+  EXPECT_NE(watch.Check(), std::nullopt);
   watch.OnCompared(Compared(ClockComparison::RESULT_AGREES));
   EXPECT_TRUE(watch.MayDeleteByAge()) << "the correction suspends nothing";
 }

@@ -95,8 +95,14 @@ TEST(CheckNotTruncatedTest, ComparesTheLastEpochThatWasRead) {
   stored.Store(support::SimpleBatch(10));
   const Partition& partition = *stored.partition();
   EXPECT_OK(CheckNotTruncated(partition, LeaderEpoch(3), Offset(10)));
-  EXPECT_OK(CheckNotTruncated(partition, LeaderEpoch(2), Offset(50)))
+  EXPECT_OK(CheckNotTruncated(partition, LeaderEpoch(2), Offset(0)))
       << "records of older epochs were deleted";
+  for (const int64_t from : {5, 50}) {
+    EXPECT_EQ(DivergenceOf(
+                  CheckNotTruncated(partition, LeaderEpoch(2), Offset(from))),
+              (DivergenceDetail{Offset(0), kNoLeaderEpoch}))
+        << "the partition has begun again";
+  }
   for (const int32_t epoch : {3, 4}) {
     const absl::Status truncated =
         CheckNotTruncated(partition, LeaderEpoch(epoch), Offset(15));
