@@ -251,7 +251,18 @@ absl::Status RunningController::OpenQuorum() {
                << "; to repair it, " << HintOf(why);
     driver_->Suspend(why);
   };
-  ASSIGN_OR_RETURN(quorum_, quorum::OpenRaftQuorum(quorum));
+  auto opened = quorum::OpenRaftQuorum(quorum);
+  if (const ErrorCode code = CodeOf(opened.status());
+      code == ErrorCode::kCorruptLog || code == ErrorCode::kCorruptRecord) {
+    return WithHint(
+        opened.status(),
+        absl::StrCat("move ", directory_->path(),
+                     " away, and start this controller with a newly formatted "
+                     "directory; then: barnabas quorum replace ",
+                     self.value(),
+                     ", or barnabas quorum recover if no majority is left"));
+  }
+  ASSIGN_OR_RETURN(quorum_, std::move(opened));
   driver_ = std::make_unique<ActiveDriver>(ActiveDriver::Deps{
       loop_.get(), quorum_.get(), self, env::RandomSeed(),
       [this](const absl::Status& status) { ending_->Ask(status); }});

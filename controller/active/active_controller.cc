@@ -50,7 +50,7 @@ Effects ActiveController::Step(const Event& event, const Instant& now) {
   wall_ms_ = now.wall_ms;
   std::visit([&](const auto& happened) { On(happened, now, effects); }, event);
   reported_deadline_ = std::nullopt;
-  if (role_ == Role::kLeading) {
+  if (role_ == Role::kLeading && !suspended_) {
     ExpireSessions(now, effects);
     reported_deadline_ = liveness_.NextDeadline(SessionTimeout());
     if (image::Replicates(latest_)) {
@@ -378,7 +378,8 @@ planner::PlanContext ActiveController::MakeContext(const Instant& now) {
       },
       [this](const TopicPartition& key) {
         return elections_.LogsOf(latest_, key);
-      }};
+      },
+      latest_.totals().next_producer_id == first_producer_id_};
 }
 
 absl::StatusOr<LogIndex> ActiveController::AppendRecords(Records records,
@@ -479,6 +480,7 @@ bool ActiveController::OthersAppliedStop(BrokerId broker) {
 
 void ActiveController::BeginLeading(const Instant& now) {
   role_ = Role::kLeading;
+  first_producer_id_ = latest_.totals().next_producer_id;
   latest_.ForEachBroker([&](const image::BrokerState& broker) {
     if (broker.fenced) return;
     liveness_.Expect(broker.id, broker.epoch, now.monotonic);

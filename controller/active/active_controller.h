@@ -90,6 +90,9 @@ class ActiveController {
   // Returns OK if writes are accepted, otherwise the reason.
   absl::Status CheckReady() const;
   Role role() const { return role_; }
+  // While it is suspended, no session expires and no leader is elected or
+  // moved.
+  void SetSuspended(bool suspended) { suspended_ = suspended; }
   // Whether this controller leads or knows the leader.
   bool ready() const { return role_ == Role::kLeading || leader_.has_value(); }
   const image::ClusterImage& committed() const { return committed_; }
@@ -152,6 +155,7 @@ class ActiveController {
   const Options options_;
 
   Role role_ = Role::kStandby;
+  bool suspended_ = false;
   Term term_{0};
   // The leader, if known to a standby.
   std::optional<NodeId> leader_;
@@ -172,6 +176,8 @@ class ActiveController {
   // When followers replaced a leader that they could not reach.
   std::map<TopicPartition, absl::Duration> deposed_;
   uint64_t plans_ = 0;
+  // The next producer id when this term began.
+  ProducerId first_producer_id_{0};
   // The latest time at which the driver was asked to call again.
   std::optional<absl::Duration> reported_deadline_;
 };

@@ -25,6 +25,9 @@ void PendingElections::Add(const image::ClusterImage& image, BrokerId broker,
     Election* const election =
         Find(image, key, LeaderEpoch(log.leader_epoch()));
     if (election == nullptr) continue;
+    // Machines that return together start within a short time of each other,
+    // however long the first of them has been waiting.
+    if (!election->reports.contains(broker)) election->since.reset();
     election->reports[broker] = {BrokerEpoch(heartbeat.broker_epoch()), log};
     changed_.push_back(key);
   }

@@ -56,7 +56,7 @@ class PendingElections {
   struct Election {
     LeaderEpoch epoch;
     std::map<BrokerId, Report> reports;
-    // Since when a live replica has been waiting.
+    // Since when all replicas that have reported have been waiting.
     std::optional<absl::Duration> since;
     std::optional<BrokerId> refuser;
     absl::Status obstacle;

@@ -169,6 +169,12 @@ class Proposals {
           absl::StrCat("the leader epoch is ", present.leader_epoch.value(),
                        ", not ", epoch.value()));
     }
+    // The comparison would take place without its log.
+    if (proposal.refuses_leader() && !IsLive(image_, caller_)) {
+      return ProposalRefused(
+          ErrorCode::kBrokerNotAvailable,
+          absl::StrCat("broker ", caller_.value(), " is fenced or stopping"));
+    }
     PartitionState after = present;
     after.log_start = std::max(after.log_start, Offset(proposal.log_start()));
     if (proposal.refuses_leader()) after.leader = kNoBroker;

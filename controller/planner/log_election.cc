@@ -1,6 +1,7 @@
 #include "controller/planner/log_election.h"
 
 #include <algorithm>
+#include <functional>
 #include <optional>
 #include <string>
 #include <tuple>
@@ -25,6 +26,10 @@ constexpr int kReportedEpochsMax = 16;
 
 int32_t LastEpochOf(const LogReport& log) {
   return log.epochs().empty() ? -1 : log.epochs(0).epoch();
+}
+
+bool IsIntact(const ReplicaLog* log) {
+  return log->report->condition() == LogReport::CONDITION_INTACT;
 }
 
 // Whether `log` has the records below `mark`, or has deleted them.
@@ -135,8 +140,7 @@ class Comparison {
   const ReplicaLog& Longest(const Logs& logs) const {
     const auto rank = [&](const ReplicaLog* log) {
       const LogReport& report = *log->report;
-      return std::tuple(LastEpochOf(report), report.log_end(),
-                        report.condition() == LogReport::CONDITION_INTACT,
+      return std::tuple(LastEpochOf(report), report.log_end(), IsIntact(log),
                         IsMember(log->broker),
                         !image_.FindBroker(log->broker)->draining);
     };
@@ -149,11 +153,16 @@ class Comparison {
     if (trusted_.empty()) {
       return Longest(complete_.empty() ? usable_ : complete_);
     }
-    const int32_t epoch = LastEpochOf(*Longest(trusted_).report);
-    Logs same_epoch;
-    for (const ReplicaLog* log : complete_) {
-      if (LastEpochOf(*log->report) == epoch) same_epoch.push_back(log);
+    Logs trusted = trusted_;
+    Logs same_epoch = complete_;
+    if (std::any_of(trusted.begin(), trusted.end(), IsIntact)) {
+      std::erase_if(trusted, std::not_fn(IsIntact));
+      std::erase_if(same_epoch, std::not_fn(IsIntact));
     }
+    const int32_t epoch = LastEpochOf(*Longest(trusted).report);
+    std::erase_if(same_epoch, [epoch](const ReplicaLog* log) {
+      return LastEpochOf(*log->report) != epoch;
+    });
     return Longest(same_epoch);
   }
 
@@ -173,10 +182,22 @@ class Comparison {
     for (const ReplicaLog* log : trusted_) {
       if (election_.awaits_refuser) break;
       const LogReport::History history = log->report->history();
-      if (history == LogReport::HISTORY_OPEN) return absl::OkStatus();
-      if (state_.synced || history == LogReport::HISTORY_CLEAN_STOP) ++synced;
+      const bool open = history == LogReport::HISTORY_OPEN;
+      if (open && IsIntact(log)) return absl::OkStatus();
+      if (open || state_.synced || history == LogReport::HISTORY_CLEAN_STOP)
+        ++synced;
     }
-    if (synced == 1 && absent_.size() == 1) {
+    // After a recovery, each committed record is on min.insync.replicas of the
+    // replicas.
+    const bool covered =
+        state_.unproven && settings_.MinInSync(key_.topic, state_) > 1 &&
+        usable_.size() + 1 == state_.replicas.size() &&
+        std::all_of(usable_.begin(), usable_.end(),
+                    [this](const ReplicaLog* log) {
+                      return settings_.SyncsBatches(key_.topic) ||
+                             !MayLackUnsynced(*log);
+                    });
+    if ((synced == 1 || covered) && absent_.size() == 1) {
       wait = std::min(wait, settings_.SessionTimeout());
     }
     if (absent_.empty() || synced > 1 || election_.waited >= wait ||

@@ -13,14 +13,16 @@
 // The longest trusted log among the complete ones wins. A log that is not
 // trusted wins if it continues that log in the same epoch. A newer epoch alone
 // does not suffice: its records may never have been committed, while older ones
-// were committed later.
+// were committed later. A damaged log wins only if no trusted log is intact,
+// because its followers may be unable to get past the damage.
 //
 //   | the election takes place                                  | after      |
 //   |-----------------------------------------------------------|------------|
 //   | all replicas have reported                                | no wait    |
-//   | a trusted log has been open since it was in sync          | no wait    |
+//   | a trusted, intact log has been open since it was in sync  | no wait    |
 //   | two trusted logs have reported, and were synced           | no wait    |
 //   | one such log has reported, and only one replica is absent | a session  |
+//   | after a recovery, only one of three or more is absent     | a session  |
 //   | otherwise                                                 | a setting  |
 //
 // If no log is both complete and trusted, records may be lost. The metadata
@@ -45,7 +47,7 @@ namespace barnabas::planner {
 struct LogElection {
   // The reports for the present leader epoch.
   std::vector<ReplicaLog> logs;
-  // Time since the first of them arrived.
+  // Time since the last of these replicas first reported.
   absl::Duration waited;
   // A follower has refused the last leader, and its report has not arrived.
   bool awaits_refuser = false;

@@ -55,6 +55,8 @@ struct PlanContext {
   // there are none.
   std::function<std::vector<ReplicaLog>(const TopicPartition&)> logs_of =
       nullptr;
+  // The active controller has given out no producer ids in its term.
+  bool first_producer_ids = false;
 };
 
 // Combines the records of a plan with the response that is valid once they are

@@ -11,6 +11,13 @@
 #include "proto/types/limits.h"
 
 namespace barnabas::planner {
+namespace {
+
+constexpr uint64_t kGapBlocksMax = 1 << 20;
+// It leaves half of the ids below 2^46 to `quorum recover`.
+constexpr int64_t kGapsEnd = int64_t{1} << 45;
+
+}  // namespace
 
 absl::StatusOr<command::Planned<internal::v1::AllocateProducerIdsResponse>>
 PlanProducerIds(const PlanContext& context,
@@ -32,7 +39,11 @@ PlanProducerIds(const PlanContext& context,
                      request.broker_epoch()),
         "register again");
   }
-  const int64_t first = context.image.totals().next_producer_id.value();
+  int64_t first = context.image.totals().next_producer_id.value();
+  if (context.first_producer_ids && first < kGapsEnd) {
+    first +=
+        static_cast<int64_t>(context.seed % kGapBlocksMax) * kProducerIdBlock;
+  }
   if (first > std::numeric_limits<int64_t>::max() - kProducerIdBlock) {
     return MakeError(ErrorCode::kLimitExceeded,
                      "producer ids not given: all 2^63 are used up",

@@ -1,7 +1,9 @@
 // Plans blocks of producer ids, which are never given out twice.
 //
 // Each call reserves the next block for a registered broker. Unused ids of a
-// block are lost. Ids begin at 0.
+// block are lost. The first block of a term follows a gap of random size. After
+// all nodes were restored from copies, no node knows the ids that running
+// producers still use, and the gap avoids them.
 //
 // Errors: BROKER_NOT_REGISTERED, STALE_BROKER_EPOCH; LIMIT_EXCEEDED when 63
 // bits of ids are used up.

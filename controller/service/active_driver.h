@@ -104,7 +104,10 @@ class ActiveDriver final : private quorum::QuorumEvents {
 
   // While `why` is not OK, the active controller answers all writes,
   // registrations and heartbeats with it (history_guard.h). Call on the loop.
-  void Suspend(const absl::Status& why) { suspension_ = why; }
+  void Suspend(const absl::Status& why) {
+    suspension_ = why;
+    core_.SetSuspended(!why.ok());
+  }
   const absl::Status& suspension() const { return suspension_; }
   // Returns the suspension if this controller leads.
   absl::Status CheckNotSuspended() const {

@@ -2,6 +2,7 @@
 
 #include <glog/logging.h>
 
+#include <algorithm>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -24,6 +25,25 @@ absl::Status MetadataOutdated(const std::string& node) {
       "start all controllers and brokers, then: barnabas quorum recover");
 }
 
+std::string NameOf(NodeId node, bool broker) {
+  return absl::StrCat(broker ? "broker " : "controller ", node.value());
+}
+
+absl::Status OtherHistory(NodeId node, bool broker) {
+  const std::string name = NameOf(node, broker);
+  return MakeError(
+      ErrorCode::kVersionMismatch,
+      absl::StrCat(
+          name,
+          " is refused: it has metadata that the active controller and most "
+          "brokers lack, so its data directory does not belong to theirs"),
+      absl::StrCat("start ", name, " with an empty directory",
+                   broker ? "; to continue with its data instead: barnabas "
+                            "quorum recover --from "
+                          : ", then: barnabas quorum replace ",
+                   node.value()));
+}
+
 }  // namespace
 
 void HistoryGuard::Start() {
@@ -34,26 +54,61 @@ void HistoryGuard::Start() {
   });
 }
 
-absl::Status HistoryGuard::Require(const std::string& node,
+void HistoryGuard::SettleDoubts() {
+  if (doubted_.empty()) return;
+  const absl::Duration now = deps_.loop->clock().Monotonic();
+  const int64_t brokers = deps_.driver->image().totals().brokers;
+  const int64_t running = std::count_if(
+      running_from_.begin(), running_from_.end(), [this](const auto& each) {
+        return each.second <= doubted_since_ &&
+               !doubted_.contains(NodeId(each.first.value()));
+      });
+  const int64_t differing =
+      std::count_if(doubted_.begin(), doubted_.end(),
+                    [](const auto& each) { return each.second; });
+  if (2 * running > brokers) {
+    for (const auto& [node, broker] : doubted_) {
+      const absl::Status why = OtherHistory(node, broker);
+      LOG(ERROR) << why.message() << "; " << HintOf(why);
+    }
+    refused_.merge(doubted_);
+  } else if (2 * differing >= brokers ||
+             now - doubted_since_ >= kSecondBrokerWait) {
+    const absl::Status outdated = MetadataOutdated(
+        NameOf(doubted_.begin()->first, doubted_.begin()->second));
+    LOG(ERROR) << "The metadata is outdated: " << outdated.message()
+               << "; to repair it, " << HintOf(outdated);
+    deps_.driver->Suspend(outdated);
+  } else {
+    return;
+  }
+  doubted_.clear();
+}
+
+absl::Status HistoryGuard::Require(NodeId node, bool broker,
                                    Condition condition) {
   ActiveDriver* const driver = deps_.driver;
+  SettleDoubts();
   if (condition(driver->image())) return absl::OkStatus();
   RETURN_IF_ERROR(driver->CheckNotSuspended());
-  if (driver->leading() && !std::exchange(confirming_, true)) {
-    driver->ReadCurrent([this, driver, node, condition = std::move(condition)](
-                            const absl::Status& current) {
-      confirming_ = false;
-      if (!current.ok() || condition(driver->image())) return;
-      const absl::Status outdated = MetadataOutdated(node);
-      LOG(ERROR) << "The metadata is outdated: " << outdated.message()
-                 << "; to repair it, " << HintOf(outdated);
-      driver->Suspend(outdated);
-    });
+  if (refused_.contains(node)) return OtherHistory(node, broker);
+  if (driver->leading() && !doubted_.contains(node) &&
+      !std::exchange(confirming_, true)) {
+    driver->ReadCurrent(
+        [this, driver, node, broker,
+         condition = std::move(condition)](const absl::Status& current) {
+          confirming_ = false;
+          if (!current.ok() || condition(driver->image())) return;
+          if (doubted_.empty())
+            doubted_since_ = deps_.loop->clock().Monotonic();
+          doubted_.emplace(node, broker);
+          SettleDoubts();
+        });
   }
   return MakeError(
       ErrorCode::kControllerNotAvailable,
-      absl::StrCat("this controller does not have all metadata of ", node,
-                   " yet"),
+      absl::StrCat("this controller does not have all metadata of ",
+                   NameOf(node, broker), " yet"),
       "call another controller, or try again");
 }
 
@@ -61,7 +116,7 @@ absl::Status HistoryGuard::CheckBroker(BrokerId id,
                                        const internal::v1::DataOrigin& origin) {
   if (origin.has_position()) {
     RETURN_IF_ERROR(Require(
-        absl::StrCat("broker ", id.value()),
+        NodeId(id.value()), /*broker=*/true,
         [position = origin.position()](const image::ClusterImage& image) {
           return image::Continues(image::HistoryOf(image), position);
         }));
@@ -98,7 +153,7 @@ absl::Status HistoryGuard::CheckRegistration(
   // The clean-stop marker names an entry too, and does not depend on the
   // broker's copy of the metadata.
   RETURN_IF_ERROR(Require(
-      absl::StrCat("broker ", id.value()),
+      NodeId(id.value()), /*broker=*/true,
       [id, epoch = broker.previous_epoch()](const image::ClusterImage& now) {
         const image::BrokerState* const known = now.FindBroker(id);
         return known == nullptr || known->epoch.value() >= epoch;
@@ -109,8 +164,22 @@ absl::Status HistoryGuard::CheckRegistration(
   // A broker that continues to run has its position in memory.
   const bool starts = known == nullptr ||
                       known->incarnation.ToString() != broker.incarnation_id();
-  if (!starts || !broker.origin().has_partitions()) return absl::OkStatus();
-  return AwaitSecondBroker(id);
+  if (starts && !doubted_.empty()) {
+    return MakeError(
+        ErrorCode::kControllerNotAvailable,
+        absl::StrCat("this controller may lack metadata of ",
+                     NameOf(doubted_.begin()->first, doubted_.begin()->second)),
+        "try again");
+  }
+  if (starts && broker.origin().has_partitions())
+    RETURN_IF_ERROR(AwaitSecondBroker(id));
+  refused_.erase(NodeId(id.value()));
+  if (running_from_.size() < kBrokersMax) {
+    running_from_.try_emplace(
+        id, starts ? deps_.loop->clock().Monotonic() + kSecondBrokerWait
+                   : -absl::InfiniteDuration());
+  }
+  return absl::OkStatus();
 }
 
 absl::Status HistoryGuard::AwaitSecondBroker(BrokerId id) {
@@ -141,7 +210,9 @@ bool HistoryGuard::Admits(NodeId peer,
   const bool leads =
       message.has_append_request() || message.has_snapshot_chunk();
   if (!leads || !image::Contradicts(image, position)) return true;
-  deps_.quorum->Withdraw(peer, LogIndex(position.spans().rbegin()->begin()));
+  deps_.quorum->Withdraw(
+      peer,
+      std::min(image.version(), LogIndex(position.spans().rbegin()->begin())));
   return false;
 }
 
@@ -149,13 +220,22 @@ void HistoryGuard::OnPeerPosition(
     const raft::ReplicaKey& peer,
     const internal::v1::MetadataHistory& position) {
   if (!deps_.driver->leading()) {
+    const int64_t recovered = position.recovered_at();
+    if (recovered > image::RecoveredAt(deps_.driver->image()).value() &&
+        std::exchange(logged_recovery_, recovered) != recovered) {
+      LOG(WARNING) << "Controller " << peer.id
+                   << " has metadata from a later `quorum recover` than this "
+                      "controller. If a controller leads, it repairs this, "
+                      "after `barnabas quorum add` if this one is no voter. "
+                      "Otherwise: barnabas quorum recover";
+    }
     return deps_.quorum->OnCommittedElsewhere(LogIndex(position.version()));
   }
   const image::ClusterImage image = deps_.driver->image();
   for (const image::VoterState& voter : image.voters()) {
     if (voter.id != peer.id || voter.directory != peer.directory) continue;
     // The result matters only to a caller that waits for an answer.
-    Require(absl::StrCat("controller ", peer.id.value()),
+    Require(peer.id, /*broker=*/false,
             [position](const image::ClusterImage& now) {
               return image::Continues(image::HistoryOf(now), position);
             })

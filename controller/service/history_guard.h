@@ -8,6 +8,10 @@
 // a recovery. The guard then suspends the driver. The suspension lasts until
 // the process ends or receives recovered metadata, also if that node stops.
 //
+// If most brokers already run with this metadata, the fault is that of the
+// node that has other metadata, and only that node is refused. Running
+// brokers get kSecondBrokerWait to show this to a new active controller.
+//
 // The position of one broker may be missing or too old. Therefore a broker with
 // partitions registers only after a second broker has called this controller,
 // or after kSecondBrokerWait.
@@ -74,7 +78,10 @@ class HistoryGuard {
 
   // Returns OK if the image meets the condition. Otherwise the active
   // controller finds out whether `node` has shown that it is outdated.
-  absl::Status Require(const std::string& node, Condition condition);
+  absl::Status Require(NodeId node, bool broker, Condition condition);
+  // Decides whether the doubted nodes or the controllers are wrong, if that
+  // is known by now.
+  void SettleDoubts();
   absl::Status AwaitSecondBroker(BrokerId id);
 
   const Deps deps_;
@@ -83,7 +90,15 @@ class HistoryGuard {
   // Up to two brokers whose positions this controller has.
   std::set<BrokerId> agreeing_;
   std::optional<absl::Duration> waiting_since_;
+  // From when on each admitted broker counts as running with this metadata.
+  std::map<BrokerId, absl::Duration> running_from_;
+  // Nodes with metadata that this controller lacks, before and after it is
+  // known that they are the wrong ones. The value is true for brokers.
+  std::map<NodeId, bool> doubted_;
+  std::map<NodeId, bool> refused_;
+  absl::Duration doubted_since_;
   bool confirming_ = false;
+  int64_t logged_recovery_ = 0;
   // The image has reached the entry that was known as committed at the start.
   bool replayed_ = false;
 };

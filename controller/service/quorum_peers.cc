@@ -142,7 +142,16 @@ void StreamPeers::Send(raft::Message message) {
   if (stopped_) return;
   internal::v1::PeerFrame frame;
   *frame.mutable_message() = quorum::ToProto(message);
-  *frame.mutable_message()->mutable_position() = image::PositionOf(Committed());
+  const image::ClusterImage committed = Committed();
+  internal::v1::MetadataHistory& position =
+      *frame.mutable_message()->mutable_position() =
+          image::PositionOf(committed);
+  // A follower that is still in an earlier span must be able to check that one.
+  if (frame.message().has_append_request() && !position.spans().empty() &&
+      frame.message().append_request().previous().index() <
+          position.spans(0).begin()) {
+    position = image::HistoryOf(committed);
+  }
   const auto link = links_.find(message.to);
   if (link != links_.end() && link->second->Send(frame)) return;
   const auto session = sessions_.find(message.to);

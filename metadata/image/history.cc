@@ -76,18 +76,35 @@ bool Continues(const MetadataHistory& history,
 }
 
 bool Contradicts(const ClusterImage& image, const MetadataHistory& position) {
-  if (position.spans().empty()) return false;
-  const HistorySpan& span = *position.spans().rbegin();
+  const auto reached =
+      std::find_if(position.spans().rbegin(), position.spans().rend(),
+                   [&](const HistorySpan& each) {
+                     return each.begin() <= image.version().value();
+                   });
   const std::optional<Span>& own = image.parts()->history.current;
-  if (span.begin() > image.version().value() || !own.has_value() ||
-      (own->begin.value() == span.begin() && own->id == span.id())) {
-    return false;
-  }
+  if (reached == position.spans().rend() || !own.has_value()) return false;
+  const HistorySpan& span = *reached;
+  if (own->begin.value() == span.begin() && own->id == span.id()) return false;
   MetadataHistory first_entry;
   first_entry.set_version(span.begin());
   *first_entry.add_spans() = span;
   first_entry.mutable_spans(0)->set_last(span.begin());
   return !Includes(HistoryOf(image), first_entry);
+}
+
+bool ForkedBeforeRecovery(const MetadataHistory& history,
+                          const MetadataHistory& recovered) {
+  MetadataHistory source;
+  for (const HistorySpan& span : recovered.spans()) {
+    if (span.begin() >= recovered.recovered_at()) break;
+    *source.add_spans() = span;
+    source.set_version(span.last());
+  }
+  MetadataHistory own = history;
+  own.clear_recovered_at();
+  // Entries without a change do not count.
+  if (!own.spans().empty()) own.set_version(own.spans().rbegin()->last());
+  return !Includes(source, own) && !Includes(own, source);
 }
 
 History ReadHistory(const MetadataHistory& history) {

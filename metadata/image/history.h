@@ -41,10 +41,15 @@ bool Includes(const internal::v1::MetadataHistory& history,
 bool Continues(const internal::v1::MetadataHistory& history,
                const internal::v1::MetadataHistory& position);
 
-// Whether the last span of `position` begins at an offset at which `image` has
-// another entry. The two then belong to different histories.
+// Whether `image` has another entry at the start of the last span of `position`
+// that it has reached. The two then belong to different histories.
 bool Contradicts(const ClusterImage& image,
                  const internal::v1::MetadataHistory& position);
+
+// Whether `history` and the metadata from which `recovered` was recovered each
+// have entries that the other lacks.
+bool ForkedBeforeRecovery(const internal::v1::MetadataHistory& history,
+                          const internal::v1::MetadataHistory& recovered);
 
 // For replay, snapshots and recovery.
 History ReadHistory(const internal::v1::MetadataHistory& history);

@@ -254,14 +254,58 @@ class RecoveryTest(unittest.TestCase):
     def test_copies_are_restored_under_running_brokers(self):
         self.begin()
         self.copy_and_continue()
+        run('barnabas config set topic/early retention.ms=-1')
+        run('barnabas topic alter early -p 2')
         stop(self.controllers)
         for node in self.controllers:
             node.restore()
         start(self.controllers)
         self.check_outdated(self.brokers)
+        self.assertIn('named twice', run(
+            'barnabas quorum recover 1@a:1 1@a:1', check=False).stderr)
+        losses = ask('quorum recover --from 1 --dry-run')['losses']
+        self.assertRegex(' '.join(losses), 'topic late.*moved partitions of '
+                         'topic early.*settings for scope topic/early')
         self.produce('late')
         self.check_records()
         run('barnabas quorum recover --yes')
+        self.check_cluster()
+
+    def test_one_broker_that_was_not_restored_with_the_others_is_refused(self):
+        self.begin()
+        nodes = self.controllers + self.brokers
+        *others, stray = self.brokers
+
+        def restart(change):
+            stop(nodes)
+            for node in nodes:
+                change(node)
+            start(nodes)
+            run('barnabas cluster health --exit-when-healthy --timeout 60s')
+
+        restart(lambda node: shutil.copytree(node.data, node.copy))
+        run('seq 100 | barnabas produce early')
+        stop([stray], signal.SIGTERM)
+        unrestored = stray.data.with_suffix('.unrestored')
+        shutil.copytree(stray.data, unrestored)
+        restart(Node.restore)
+        self.produce('early')
+        # The brokers show the next active controller that they run.
+        stop([stray] + self.controllers)
+        stray.copy = unrestored
+        stray.restore()
+        start([stray] + self.controllers)
+        stray.wait_until(f'broker {stray.id} is refused')
+        os.environ['BARNABAS_BOOTSTRAP'] = others[0].address
+        run('barnabas config set cluster num.partitions=2')
+        self.produce('early', others)
+
+        self.assertIn(f'only on broker {stray.id}',
+                      ' '.join(ask('quorum recover --yes')['losses']))
+        self.assertEqual(stray.process.wait(PATIENCE_S), 1)
+        self.assertIn('another history', stray.log.read_text())
+        shutil.rmtree(stray.data)
+        start([stray])
         self.check_cluster()
 
     def test_one_old_copy_is_harmless(self):
@@ -273,6 +317,36 @@ class RecoveryTest(unittest.TestCase):
         start(self.controllers + self.brokers)
         self.check_cluster()
         self.check_refusal()
+
+    def test_a_copy_that_was_the_only_voter_stops_nothing(self):
+        first, *added = self.controllers
+        for node in [first] + self.brokers:
+            node.configure([first.id])
+        start([first])
+        run(f'barnabas quorum begin {self.config}')
+        start(self.brokers)
+        stop([first])
+        shutil.copytree(first.data, first.copy)
+        start(self.controllers)
+        run('barnabas cluster health --exit-when-healthy --timeout 60s')
+        for node in added:
+            run(f'barnabas quorum add {node.id}@{node.address}')
+        self.create('late')
+        stop(self.controllers)
+        first.restore()
+        start([first])
+        wait_for('it elects itself', lambda: 'leader' in first.log.read_text())
+        start(added)
+        wait_for('the leader refuses it', lambda: any(
+            'controller 1 is refused' in node.log.read_text()
+            for node in added))
+        self.assertIn('quorum replace 1', run(
+            'barnabas quorum recover --yes', check=False).stderr)
+        stop([first])
+        shutil.rmtree(first.data)
+        start([first])
+        run('barnabas quorum replace 1 --yes')
+        self.check_cluster()
 
     def test_two_old_copies_elect_an_intact_controller_that_runs(self):
         self.begin()

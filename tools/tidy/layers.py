@@ -66,6 +66,10 @@ LAYERS = [
     Layer('tools/cli/quorum/',
           ('tools/', 'client/', 'metadata/config/', 'metadata/image/',
            'storage/') + _TYPES + _MESSAGES, grpc=True),
+    # `partition accept-loss` reads the metadata of a stopped broker.
+    Layer('tools/cli/partition/',
+          ('tools/', 'client/', 'metadata/config/', 'metadata/image/',
+           'storage/') + _TYPES + _MESSAGES, grpc=True),
 ]
 
 PURE_FOLDERS = ('metadata/', 'broker/replica/', 'broker/group/',

@@ -207,12 +207,14 @@ TEST_F(ActiveControllerTest, EveryKindOfRequestIsPlanned) {
   internal::v1::AllocateProducerIdsRequest ids;
   ids.set_broker_id(100);
   ids.set_broker_epoch(Broker(100).epoch.value());
-  for (int64_t block = 0; block < 2; ++block) {
-    ASSERT_OK_AND_ASSIGN(
-        const auto response,
-        rig_.Call<internal::v1::AllocateProducerIdsResponse>(ids));
-    EXPECT_EQ(response.first(), block * kProducerIdBlock);
-  }
+  const auto allocate = [&] {
+    return rig_.Call<internal::v1::AllocateProducerIdsResponse>(ids)
+        .value()
+        .first();
+  };
+  const int64_t first = allocate();
+  EXPECT_GT(first, 0) << "a restored controller must not repeat its ids";
+  EXPECT_EQ(allocate(), first + kProducerIdBlock);
   v1::DeleteTopicsRequest drop;
   drop.add_topics()->mutable_topic()->set_name("a");
   ASSERT_OK(rig_.Call<v1::DeleteTopicsResponse>(drop));

@@ -8,6 +8,8 @@
 #include <utility>
 #include <vector>
 
+#include "controller/active/pending_elections.h"
+#include "controller/planner/broker_planner.h"
 #include "controller/planner/election_planner.h"
 #include "controller/planner/isr_planner.h"
 #include "controller/planner/partition_planner.h"
@@ -200,7 +202,10 @@ TEST_F(LogElectionTest, ASingleReplicaReportsAPowerCutButNoCrash) {
 }
 
 TEST_F(LogElectionTest, AnIntactLogWinsOverADamagedOne) {
-  Report(1, {{0, 100}}).set_condition(LogReport::CONDITION_DAMAGED);
+  LogReport& damaged = Report(1, {{4, 120}, {0, 100}}, {0, 100});
+  damaged.set_condition(LogReport::CONDITION_DAMAGED);
+  damaged.set_history(LogReport::HISTORY_OPEN);
+  EXPECT_THAT(Elect(), HasSubstr("waits"));
   Report(2, {{0, 100}});
   EXPECT_EQ(Elect(), "isr 2, eligible 1, led by 2");
 }
@@ -209,7 +214,7 @@ TEST_F(LogElectionTest, AfterARecoveryAllReplicasAreAlike) {
   state_.unproven = true;
   Report(1, {{0, 100}}).set_history(LogReport::HISTORY_OPEN);
   Report(2, {{0, 100}}).set_history(LogReport::HISTORY_OPEN);
-  EXPECT_THAT(Elect(), HasSubstr("waits"));
+  EXPECT_THAT(Elect(), HasSubstr("waits up to 3s"));
   Report(3, {{7, 200}, {0, 100}});
   EXPECT_EQ(Elect(), "isr 3, led by 3");
   EXPECT_FALSE(after_.unproven);
@@ -245,6 +250,45 @@ TEST_F(LogElectionTest, ARefusalRemovesTheLeaderAndATrimIsRecorded) {
   Apply(planned.records, builder_);
   EXPECT_EQ(TextOf(FirstPartition(builder_)), "isr 1 2");
   EXPECT_EQ(FirstPartition(builder_).log_start, Offset(40));
+}
+
+TEST_F(LogElectionTest, AFencedFollowerCannotRemoveTheLeader) {
+  SetRoles({.isr = {1, 2}, .leader = 1}, builder_);
+  Apply(PlanFence(builder_.image(), BrokerId(3)), builder_);
+  internal::v1::AlterPartitionsRequest request;
+  request.set_broker_id(3);
+  request.set_broker_epoch(
+      builder_.image().FindBroker(BrokerId(3))->epoch.value());
+  internal::v1::PartitionProposal* const proposal = request.add_proposals();
+  proposal->set_topic_id(key_.topic.ToString());
+  proposal->set_leader_epoch(FirstPartition(builder_).leader_epoch.value());
+  proposal->set_refuses_leader(true);
+  ASSERT_OK_AND_ASSIGN(const auto planned,
+                       PlanAlterPartitions(ContextOf(builder_), request));
+  EXPECT_THAT(planned.records, testing::IsEmpty());
+}
+
+TEST_F(LogElectionTest, TheWaitBeginsAgainWithEachReplicaThatReturns) {
+  SetRoles({.isr = {1}, .elr = {2}, .synced = true}, builder_);
+  active::PendingElections elections;
+  const auto plan_at = [&](int64_t second) {
+    return elections.Plan(ContextOf(builder_), absl::Seconds(second));
+  };
+  const auto report = [&](int32_t broker) {
+    internal::v1::BrokerHeartbeat heartbeat;
+    heartbeat.set_broker_epoch(
+        builder_.image().FindBroker(BrokerId(broker))->epoch.value());
+    LogReport& log = *heartbeat.add_logs() = Report(broker, {{0, 100}});
+    log.set_topic_id(key_.topic.ToString());
+    log.set_leader_epoch(FirstPartition(builder_).leader_epoch.value());
+    elections.Add(builder_.image(), BrokerId(broker), heartbeat);
+  };
+  report(3);
+  EXPECT_THAT(plan_at(0), testing::IsEmpty());
+  report(1);
+  EXPECT_THAT(plan_at(20), testing::IsEmpty());
+  report(1);
+  EXPECT_THAT(plan_at(23), testing::SizeIs(1));
 }
 
 TEST_F(LogElectionTest, AStalledLeaderStaysOnlyWithoutAWorkingFollower) {

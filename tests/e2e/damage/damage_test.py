@@ -250,6 +250,32 @@ class DamageTest(unittest.TestCase):
         run('barnabas cluster health --exit-when-healthy')
         self.assertEqual(VALUES[300:], self.consume('-o start').stdout.split())
 
+    def test_health_names_the_ways_out_for_a_log_that_cannot_be_opened(self):
+        self.fill((102,))
+        folder = self.segment_of(102).parent
+        run('barnabas dev kill 102')
+        sorted(folder.glob('*.log'))[1].unlink()
+        run('barnabas dev resume 102')
+        elect = f'barnabas partition elect {self.topic}:0 --unclean'
+        health = run('barnabas cluster health', check=False).stdout
+        self.assertIn(f'storage verify {folder.parent}', health)
+        self.assertIn(elect, health)
+        self.assertIn('all records are given up', run(elect + ' --yes').stdout)
+        run(f'echo again | barnabas produce {self.topic}')
+
+    def test_no_loss_is_accepted_while_other_replicas_have_the_records(self):
+        self.fill()
+        segment = self.segment_of(102)
+        run('barnabas dev kill 102')
+        try:
+            segment.unlink()
+            accept = f'barnabas partition accept-loss {segment.parent}/ --yes'
+            self.assertIn('has 3 replicas', run(accept, check=False).stderr)
+            run(accept + ' --force --dry-run')
+        finally:
+            run('barnabas dev resume 102')
+        self.assert_repaired(102)
+
     def test_the_background_check_finds_what_nobody_reads(self):
         self.fill()
         self.flip(101)

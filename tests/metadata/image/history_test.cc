@@ -45,6 +45,7 @@ TEST(HistoryTest, IncludesEveryEarlierImage) {
     for (size_t j = 0; j < images.size(); ++j) {
       EXPECT_EQ(Has(images[i], images[j]), i >= j) << i << " " << j;
       EXPECT_FALSE(Contradicts(images[i], PositionOf(images[j])));
+      EXPECT_FALSE(Contradicts(images[i], HistoryOf(images[j])));
     }
   }
 }
@@ -65,6 +66,8 @@ TEST(HistoryTest, TheSameTermAtTheSameOffsetDiffersByItsId) {
   Elect(original, 2).Broker(101);
   Elect(restored, 3).Broker(101).Broker(102);
   EXPECT_TRUE(Contradicts(original.image(), PositionOf(restored.image())));
+  Elect(restored, 4);
+  EXPECT_TRUE(Contradicts(original.image(), HistoryOf(restored.image())));
   EXPECT_FALSE(Has(restored.image(), original.image()));
 }
 

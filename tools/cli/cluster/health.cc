@@ -41,7 +41,9 @@ absl::StatusOr<v1::CheckHealthResponse> Ask(client::Admin& admin) {
   finding->set_subject("controllers");
   finding->set_message(
       absl::StrCat("no controller leads: ", reply.status().message()));
-  finding->set_hint("start a majority of them: barnabas quorum status");
+  finding->set_hint(
+      "start a majority of them: barnabas quorum status; if they run and were "
+      "restored: barnabas quorum recover");
   return alone;
 }
 

@@ -1,12 +1,17 @@
 // `partition accept-loss`.
+#include <filesystem>
 #include <memory>
+#include <optional>
 #include <string>
+#include <system_error>
 
 #include "absl/strings/str_cat.h"
+#include "metadata/image/snapshot_bytes.h"
 #include "proto/types/error.h"
 #include "proto/types/status_macros.h"
 #include "storage/env/posix_file.h"
 #include "storage/log/format.h"
+#include "storage/log/metadata_file.h"
 #include "storage/log/missing_segment.h"
 #include "storage/log/offset_file.h"
 #include "tools/cli/frame/outcomes.h"
@@ -16,7 +21,32 @@
 namespace barnabas::cli {
 namespace {
 
-absl::Status RunAcceptLoss(Session& session, const std::string& folder) {
+// With a later start than its replicas, the log would hide their records when
+// it leads.
+absl::Status CheckIsOnlyReplica(env::FileSystem* files,
+                                const std::string& folder) {
+  const absl::StatusOr<std::string> saved =
+      log::ReadMetadataFile(files, folder + "/..");
+  const absl::StatusOr<image::ClusterImage> image =
+      saved.ok() ? image::ReadSnapshot(*saved) : saved.status();
+  std::error_code error;
+  const std::optional<TopicPartition> key = TopicPartition::Parse(
+      std::filesystem::canonical(folder, error).filename().string());
+  // Without the file, the user's confirmation must do.
+  if (!image.ok() || !key.has_value()) return absl::OkStatus();
+  const image::PartitionState* const state = image->FindPartition(*key);
+  if (state == nullptr || state->replicas.size() == 1) return absl::OkStatus();
+  return MakeError(
+      ErrorCode::kInvalidRequest,
+      absl::StrCat("nothing was changed: the partition has ",
+                   state->replicas.size(),
+                   " replicas, and another one may have these records"),
+      "start the broker, which replicates the log again; if no replica has the "
+      "records, add --force");
+}
+
+absl::Status RunAcceptLoss(Session& session, const std::string& folder,
+                           bool force) {
   env::PosixFileSystem files;
   if (!files.Exists(folder + "/" +
                     std::string(log::kPartitionMetadataFileName))) {
@@ -31,6 +61,7 @@ absl::Status RunAcceptLoss(Session& session, const std::string& folder) {
   }
   RETURN_IF_ERROR(lock.status());
   ASSIGN_OR_RETURN(const OffsetRange lost, log::FindLostStart(&files, folder));
+  if (!force) RETURN_IF_ERROR(CheckIsOnlyReplica(&files, folder));
   const std::string offsets = absl::StrCat("offsets ", lost.begin.value(),
                                            " to ", lost.end.value() - 1);
   RETURN_IF_ERROR(session.Confirm(absl::StrCat(
@@ -71,8 +102,12 @@ Command PartitionAcceptLoss() {
                         .help = "The partition's folder in the data directory.",
                         .set = SetText(folder.get()),
                         .completes = CompletionKind::kFile}};
-  command.run = [folder](Session& session) {
-    return RunAcceptLoss(session, *folder);
+  auto force = std::make_shared<bool>(false);
+  command.flags = {{.names = "--force",
+                    .help = "Also if the partition has other replicas.",
+                    .set = SetSwitch(force.get())}};
+  command.run = [folder, force](Session& session) {
+    return RunAcceptLoss(session, *folder, *force);
   };
   return command;
 }

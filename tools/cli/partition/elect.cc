@@ -53,6 +53,11 @@ absl::StatusOr<v1::ElectLeadersRequest> RequestOf(Session& session,
 
 std::string ElectionMessageOf(const v1::ElectionResult& result) {
   if (result.has_previous() && result.previous() == result.leader()) {
+    if (result.unclean()) {
+      return absl::StrCat(
+          "begins again empty on broker ", result.leader(),
+          ", which cannot open its log; all records are given up");
+    }
     return absl::StrCat("led by broker ", result.leader(), " already");
   }
   return absl::StrCat("led by broker ", result.leader(), " now, previously by ",

@@ -88,12 +88,16 @@ bool ReplicaComparison::CompareFirst() {
   const size_t right = *std::max_element(
       having.begin(), having.end(),
       [&votes](size_t a, size_t b) { return votes(a) < votes(b); });
+  const auto rival = std::find_if(having.begin(), having.end(), [&](size_t i) {
+    return votes(i) == votes(right) && !difference(i, right).empty();
+  });
   for (const size_t i : having) {
     Replica& replica = replicas_[i];
     if (having.size() > 1) ++replica.compared;
     if (!replica.difference.empty()) continue;
-    replica.difference = difference(i, right);
-    replica.differs_from = right;
+    const bool tied = rival != having.end() && difference(i, right).empty();
+    replica.differs_from = tied ? *rival : right;
+    replica.difference = difference(i, replica.differs_from);
   }
   for (const size_t i : having) replicas_[i].waiting.pop_front();
   return true;

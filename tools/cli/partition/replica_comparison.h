@@ -9,8 +9,8 @@
 // compact at different times, and each broker has checked that its log has no
 // other gaps. Segments play no part.
 //
-// A replica differs if its batch is not that of most replicas. In a tie, the
-// replica with the lowest index counts as right.
+// A replica differs if its batch is not that of most replicas. In a tie, both
+// sides differ.
 #ifndef BARNABAS_TOOLS_CLI_PARTITION_REPLICA_COMPARISON_H_
 #define BARNABAS_TOOLS_CLI_PARTITION_REPLICA_COMPARISON_H_
 

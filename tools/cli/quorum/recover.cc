@@ -16,6 +16,8 @@
 #include "client/rpc/unary_call.h"
 #include "metadata/image/features.h"
 #include "metadata/image/history.h"
+#include "metadata/image/image_changes.h"
+#include "metadata/image/image_diff.h"
 #include "metadata/image/recovery.h"
 #include "metadata/image/snapshot_bytes.h"
 #include "proto/types/error.h"
@@ -87,6 +89,9 @@ class QuorumRecovery {
   // The nodes that are known and have not answered: role and address.
   std::map<int32_t, std::pair<std::string, std::string>> AbsentNodes() const;
   std::set<std::string> UnknownTopics() const;
+  // Adds what the brokers have applied of partitions and settings, and the
+  // source lacks.
+  void AddUndoneChanges(std::vector<std::string>& warnings) const;
   // What may be lost, and what remains to do.
   std::vector<std::string> Warnings() const;
   absl::Status Print();
@@ -131,7 +136,8 @@ absl::Status QuorumRecovery::FetchImages() {
     const image::BrokerState* const broker =
         inputs_.source.FindBroker(BrokerId(id));
     if (broker != nullptr &&
-        broker->directory.ToString() == answer.directory_id()) {
+        broker->directory.ToString() == answer.directory_id() &&
+        !HasForked(node, *source_)) {
       inputs_.present.insert(broker->id);
     }
     if (!answer.has_history() ||
@@ -236,6 +242,54 @@ std::set<std::string> QuorumRecovery::UnknownTopics() const {
   return unknown;
 }
 
+void QuorumRecovery::AddUndoneChanges(
+    std::vector<std::string>& warnings) const {
+  std::set<std::string> moved;
+  std::set<std::string> configured;
+  for (const image::ClusterImage& other : inputs_.others) {
+    const internal::v1::MetadataHistory history = image::HistoryOf(other);
+    if (std::none_of(
+            survey_.nodes().begin(), survey_.nodes().end(),
+            [&](const auto& each) {
+              return !each.second.answer.controller() &&
+                     RelationToSource(each.second, *source_) == "DIFFERENT" &&
+                     image::Includes(history, each.second.answer.history());
+            })) {
+      continue;
+    }
+    const image::ImageChanges changes =
+        image::ChangesBetween(inputs_.source, other);
+    for (const TopicPartition& key : changes.partitions) {
+      const image::TopicState* const topic =
+          inputs_.source.FindTopic(key.topic);
+      const image::PartitionState* const kept =
+          inputs_.source.FindPartition(key);
+      if (topic != nullptr &&
+          (kept == nullptr ||
+           kept->replicas != other.FindPartition(key)->replicas))
+        moved.insert(topic->name);
+    }
+    for (const auto& [scope, name] : changes.settings) {
+      const std::optional<TopicId> id = TopicId::Parse(name);
+      const image::TopicState* const topic =
+          id.has_value() ? inputs_.source.FindTopic(*id) : nullptr;
+      if (topic != nullptr) configured.insert("topic/" + topic->name);
+      if (scope == image::ConfigScope::kCluster) configured.insert("cluster");
+    }
+  }
+  if (!moved.empty()) {
+    warnings.push_back(absl::StrCat(
+        "may be lost: records of added or moved partitions of ",
+        Listed("topic", moved), "; brokers keep such logs in set-aside"));
+  }
+  if (!configured.empty()) {
+    warnings.push_back(
+        absl::StrCat("may be lost: records that the source's retention "
+                     "deletes, because it has other settings for ",
+                     Listed("scope", configured)));
+  }
+}
+
 std::vector<std::string> QuorumRecovery::Warnings() const {
   std::vector<std::string> warnings;
   std::set<std::string> absent;
@@ -256,10 +310,22 @@ std::vector<std::string> QuorumRecovery::Warnings() const {
         "will be lost: changes of the metadata that are known only to ",
         Listed("node", different), "; --from selects another source"));
   }
+  std::set<std::string> forked;
+  for (const auto& [id, node] : survey_.nodes()) {
+    if (!node.answer.controller() && HasForked(node, *source_))
+      forked.insert(absl::StrCat(id));
+  }
+  if (!forked.empty()) {
+    warnings.push_back(absl::StrCat("will be lost: records that are only on ",
+                                    Listed("broker", forked),
+                                    "; a broker with another history ends, and "
+                                    "needs an empty data directory"));
+  }
   if (const std::set<std::string> topics = UnknownTopics(); !topics.empty()) {
     warnings.push_back(absl::StrCat("will be lost: ", Listed("topic", topics),
                                     "; brokers keep such logs in set-aside"));
   }
+  AddUndoneChanges(warnings);
   std::set<std::string> at_risk;
   inputs_.source.ForEachTopic([&](const image::TopicState& topic) {
     for (const image::PartitionState& partition : topic.partitions) {
@@ -410,7 +476,7 @@ void QuorumRecovery::AwaitBrokers(LogIndex version) {
   const absl::Duration until = session_.clock().Monotonic() + kBrokersPatience;
   std::set<std::string> missing;
   for (const auto& [id, node] : survey_.nodes()) {
-    if (node.answer.controller()) continue;
+    if (node.answer.controller() || HasForked(node, *source_)) continue;
     while (!survey_.HasReached(node, version)) {
       if (session_.clock().Monotonic() > until ||
           session_.interrupt().WaitFor(kRecoverInterval)) {
@@ -437,6 +503,8 @@ absl::Status QuorumRecovery::Run() {
   ASSIGN_OR_RETURN(const image::ClusterImage recovered,
                    image::PlanRecoveredImage(inputs_));
   RETURN_IF_ERROR(Print());
+  if (!flags_.from.has_value())
+    RETURN_IF_ERROR(CheckSourceIsClear(survey_.nodes(), source));
   std::set<std::string> ids;
   for (const image::VoterState& voter : inputs_.voters) {
     ids.insert(voter.id.ToString());
@@ -478,6 +546,12 @@ absl::Status RunRecover(Session& session, const RecoverFlags& flags) {
       return UsageError(
           absl::StrCat("\"", text, "\" is not of the form ID@HOST:PORT"),
           "barnabas quorum recover 1@host1:9293 2@host2:9293 3@host3:9293");
+    }
+    for (const config::ControllerAddress& earlier : access.controllers) {
+      if (earlier.id == controller->id) {
+        return UsageError(
+            absl::StrCat("controller ", earlier.id.value(), " is named twice"));
+      }
     }
     access.controllers.push_back(*controller);
   }

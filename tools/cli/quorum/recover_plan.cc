@@ -81,13 +81,44 @@ absl::Status CheckQuorumIsLost(const NodeMetadataMap& nodes) {
       2 * static_cast<int>(usable.size()) <= newest.answer.voters_size()) {
     return absl::OkStatus();
   }
+  std::string hint =
+      "after a restore, start the brokers first; for a single lost disk: "
+      "barnabas quorum replace ID";
+  for (const auto& [other, node] : nodes) {
+    if (!HasForked(node, newest)) continue;
+    hint = absl::StrCat("controller ", other,
+                        " has another history: start it with an empty "
+                        "directory, then: barnabas quorum replace ",
+                        other);
+  }
   return MakeError(
       ErrorCode::kNothingToChange,
       absl::StrCat("nothing was changed: a majority of the controllers (",
                    absl::StrJoin(usable, ", "),
                    ") answers, and no broker that answers has newer metadata"),
-      "after a restore, start the brokers first; for a single lost disk: "
-      "barnabas quorum replace ID");
+      hint);
+}
+
+absl::Status CheckSourceIsClear(const NodeMetadataMap& nodes, int32_t source) {
+  const int64_t against = BrokersNotCovered(nodes.at(source), nodes);
+  for (const auto& [id, node] : nodes) {
+    if (against == 0 || !HasForked(node, nodes.at(source)) ||
+        BrokersNotCovered(node, nodes) > against)
+      continue;
+    return MakeError(
+        ErrorCode::kInvalidRequest,
+        absl::StrCat("nothing was changed: nodes ", source, " and ", id,
+                     " have different histories, and as many brokers have "
+                     "followed each"),
+        absl::StrCat("compare what is lost, and choose one: barnabas quorum "
+                     "recover --dry-run --from ",
+                     source, ", or --from ", id));
+  }
+  return absl::OkStatus();
+}
+
+bool HasForked(const NodeMetadata& node, const NodeMetadata& source) {
+  return !Covers(source, node) && !Covers(node, source);
 }
 
 std::string RelationToSource(const NodeMetadata& node,

@@ -4,8 +4,9 @@
 // The source is a node whose metadata no other node continues. There are
 // several such nodes if restored controllers have made changes of their own.
 // The history that more brokers have applied then wins, because the records
-// follow it. If the numbers are equal, the history that ended first wins: it is
-// the one from before the restore.
+// follow it. If no broker has applied either, the history that ended first
+// wins: it is the one from before the restore. Otherwise, with equal numbers,
+// the user decides.
 #ifndef BARNABAS_TOOLS_CLI_QUORUM_RECOVER_PLAN_H_
 #define BARNABAS_TOOLS_CLI_QUORUM_RECOVER_PLAN_H_
 
@@ -38,6 +39,13 @@ absl::StatusOr<int32_t> PlanRecoverySource(const NodeMetadataMap& nodes,
 // has answered and can continue it. One of them must have the metadata of every
 // broker. The others may lag, because Raft repairs that.
 absl::Status CheckQuorumIsLost(const NodeMetadataMap& nodes);
+
+// Returns INVALID_REQUEST if as many brokers have another history than `source`
+// as have applied its own changes.
+absl::Status CheckSourceIsClear(const NodeMetadataMap& nodes, int32_t source);
+
+// Whether each of the two nodes has metadata that the other lacks.
+bool HasForked(const NodeMetadata& node, const NodeMetadata& source);
 
 // Returns SOURCE, SAME, OLDER, DIFFERENT or EMPTY.
 std::string RelationToSource(const NodeMetadata& node,

@@ -164,7 +164,8 @@ absl::Status RunVerify(Session& session, const std::string& directory) {
       MakeError(ErrorCode::kCorruptLog,
                 absl::StrCat(verifying.unsound(), " logs of ", directory,
                              " are damaged"),
-                "restore them from a copy, or delete the topic"),
+                "a broker replaces them from other replicas; otherwise restore "
+                "them from a copy, or see barnabas cluster health"),
       static_cast<int>(ExitCode::kRefused));
 }
 

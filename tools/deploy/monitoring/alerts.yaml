@@ -229,7 +229,7 @@ groups:
           description: "Damage found by the background check: {{ $value | humanize }} (cluster {{ $labels.cluster }}, instance {{ $labels.instance }}). What users notice: Nothing, if another replica is in sync: the log is copied again. Otherwise BarnabasLogDamaged fires too."
           runbook: |-
             1. The broker's log names the file, the offsets and the cause in a line with "cannot be used".
-            2. `barnabas partition verify --all` checks all logs now, and compares the replicas. If one DIFFERS from the others, stop its broker, move the folder of the partition out of the data directory, and start the broker.
+            2. `barnabas partition verify --all` checks all logs now, and compares the replicas. If one DIFFERS from the others, stop its broker, move the folder of the partition out of the data directory, and start the broker. If two differ from each other, `barnabas inspect segment` shows their records.
             3. Look for disk errors in the kernel's log, and for programs that change the data directory. If the disk is failing, `barnabas partition reassign --off ID` moves the replicas away.
       - alert: BarnabasLogCheckOverdue
         expr: |-

@@ -68,11 +68,12 @@ TEST(ReplicaComparisonTest, TheMinorityDiffers) {
               ElementsAre(HasSubstr("170 to 179 has other records"), "", ""));
 }
 
-TEST(ReplicaComparisonTest, InATieTheFirstReplicaIsRight) {
+TEST(ReplicaComparisonTest, InATieNoReplicaCountsAsRight) {
   SummarizedLog other = LogOf(0, 50);
   other[0].set_leader_epoch(4);
-  EXPECT_THAT(DifferencesOf({LogOf(0, 50), other}),
-              ElementsAre("", HasSubstr("leader epoch 4")));
+  EXPECT_THAT(
+      DifferencesOf({LogOf(0, 50), other}),
+      ElementsAre(HasSubstr("leader epoch 0"), HasSubstr("leader epoch 4")));
 }
 
 TEST(ReplicaComparisonTest, ABatchThatHasMovedWithinAGapDiffers) {
@@ -86,8 +87,9 @@ TEST(ReplicaComparisonTest, ACompactedBatchHidesNoDifferenceOfOthers) {
   compacted[0].clear_checksum();
   SummarizedLog other = LogOf(0, 10);
   other[0].set_checksum(1);
-  EXPECT_THAT(DifferencesOf({compacted, LogOf(0, 10), other}),
-              ElementsAre("", "", HasSubstr("other records")));
+  EXPECT_THAT(
+      DifferencesOf({compacted, LogOf(0, 10), other}),
+      ElementsAre("", HasSubstr("other records"), HasSubstr("other records")));
 }
 
 }  // namespace

@@ -67,6 +67,10 @@ TEST_F(RecoverPlanTest, ALongerHistoryOfRestoredControllersLoses) {
   EXPECT_OK(CheckQuorumIsLost(nodes_));
   EXPECT_EQ(RelationToSource(nodes_[1], nodes_[101]), "DIFFERENT");
   EXPECT_THAT(PlanRecoverySource(nodes_, 2), IsOkAndHolds(2));
+  EXPECT_THAT(CheckSourceIsClear(nodes_, 101),
+              HasErrorCode(ErrorCode::kInvalidRequest));
+  Add(100, 5);
+  EXPECT_OK(CheckSourceIsClear(nodes_, 101)) << "no broker has followed them";
 }
 
 TEST_F(RecoverPlanTest, TheHistoryOfMostBrokersWins) {
