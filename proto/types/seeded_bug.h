@@ -65,6 +65,7 @@ enum class SeededBug {
   kIgnoresStalledDisk,
   kResumesOpenHandover,
   kHidesDamage,
+  kAcknowledgesWhileCutOff,
   // Consumer groups.
   kAssignsBeforeRelease,
   kChecksCommitOnArrivalOnly,

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <optional>
+#include <set>
 #include <utility>
 #include <variant>
 
@@ -84,6 +85,7 @@ struct BrokerNode::Life final : SimMembership::Owner {
   const std::unique_ptr<env::CorrectedClock> clock;
   broker::ClockWatch clock_watch{clock.get()};
   std::optional<absl::Duration> stalled_since;
+  std::set<TopicPartition> compacting;
   const std::shared_ptr<support::SimEventLoop> loop;
   support::SimEventLoop partitions;
   support::SimWorkerPool workers;
@@ -543,15 +545,19 @@ void BrokerNode::Produce(const TopicPartition& key,
 
 void BrokerNode::Compact(const TopicPartition& key) {
   const std::shared_ptr<broker::Partition> partition = Find(key);
-  if (partition == nullptr) return;
+  // The Compactor, too, never has two runs for one log.
+  if (partition == nullptr || !life_->compacting.insert(key).second) return;
   broker::CompactionRun::Options options;
   // Followers compact only their closed segments.
   options.everything = partition->Serve(std::nullopt).ok();
   options.memory_bytes_max = 1 << 20;
   options.bytes_per_second = 1 << 30;
   options.secret = {1, 2};
-  broker::CompactionRun::Start(partition, &life_->workers, options,
-                               [](const broker::CompactionResult&) {});
+  broker::CompactionRun::Start(
+      partition, &life_->workers, options,
+      [life = life_.get(), key](const broker::CompactionResult&) {
+        life->compacting.erase(key);
+      });
 }
 
 // As TrimTopic does.

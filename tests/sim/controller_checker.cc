@@ -77,6 +77,12 @@ void ControllerChecker::NoteVote(Term term, const raft::ReplicaKey& voter,
                      " in term ", term.value()));
 }
 
+void ControllerChecker::OnRestored(const raft::ReplicaKey& node) {
+  spoken_.erase(node);
+  std::erase_if(
+      votes_, [&node](const auto& vote) { return vote.first.second == node; });
+}
+
 void ControllerChecker::OnFound(const raft::ReplicaKey& node,
                                 const raft::HardState& hard) {
   const Term spoken = spoken_[node];

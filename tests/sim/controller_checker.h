@@ -35,6 +35,8 @@ class ControllerChecker {
   // R2, R3: after a restart, the disk contains the term and vote that the node
   // had sent.
   void OnFound(const raft::ReplicaKey& node, const raft::HardState& hard);
+  // The node gets another disk, and may have forgotten its terms and votes.
+  void OnRestored(const raft::ReplicaKey& node);
   // R10, R12, R13 and the invariants of images (C1 to C5, C7).
   void OnCommitted(NodeId node, const controller::CommittedStep& step);
   // R10: a node that stops because of an error other than one of its disk.

@@ -62,10 +62,6 @@ ControllerNode::ControllerNode(const ControllerWorld& world,
 ControllerNode::~ControllerNode() = default;
 
 void ControllerNode::Start() {
-  CHECK(!up()) << "one life at a time";
-  ++lives_;
-  world_.note(absl::StrCat("node ", self_.id.value(), " starts"));
-  life_ = std::make_unique<Life>(world_.scheduler, world_.disk_time_max);
   const absl::Status opened = Open();
   if (opened.ok()) return;
   world_.checker->Break(
@@ -74,10 +70,50 @@ void ControllerNode::Start() {
   life_.reset();
 }
 
+bool ControllerNode::StartWith(std::unique_ptr<support::FaultFiles> disk) {
+  world_.checker->OnRestored(key());
+  files_.swap(disk);
+  const absl::Status opened = Open();
+  if (opened.ok()) return true;
+  world_.note(absl::StrCat("node ", self_.id.value(), " refuses to start: ",
+                           std::string(opened.message())));
+  life_.reset();
+  files_.swap(disk);
+  return false;
+}
+
+std::unique_ptr<support::FaultFiles> ControllerNode::CopyDisk() {
+  return files_->Crash(world_.scheduler->Draw());
+}
+
+std::vector<std::string> ControllerNode::Paths() {
+  std::vector<std::string> paths;
+  std::vector<std::string> folders = {kControllerDirectory};
+  while (!folders.empty()) {
+    const std::string folder = folders.back();
+    folders.pop_back();
+    const std::vector<std::string> names = files_->List(folder).value();
+    for (const std::string& name : names) {
+      const std::string path = absl::StrCat(folder, "/", name);
+      (files_->IsDirectory(path) ? folders : paths).push_back(path);
+    }
+  }
+  return paths;
+}
+
+void ControllerNode::SetClockAhead(absl::Duration ahead) {
+  clock_.SetAheadMs(-absl::ToInt64Milliseconds(ahead));
+}
+
 absl::Status ControllerNode::Open() {
+  CHECK(!up()) << "one life at a time";
+  ++lives_;
+  world_.note(absl::StrCat("node ", self_.id.value(), " starts"));
+  life_ = std::make_unique<Life>(world_.scheduler, world_.disk_time_max);
+  life_->loop.SetClock(&clock_);
   log::LogDirectory::Options options;
   options.files = files_.get();
-  options.clock = world_.scheduler->clock();
+  options.clock = &clock_;
   options.path = kControllerDirectory;
   options.node_id = self_.id;
   options.role = "controller";

@@ -16,6 +16,7 @@
 #include "controller/quorum/metadata_quorum.h"
 #include "controller/quorum/snapshot_taker.h"
 #include "controller/service/active_driver.h"
+#include "storage/env/corrected_clock.h"
 #include "storage/log/log_directory.h"
 #include "tests/sim/controller_checker.h"
 #include "tests/sim/sim_network.h"
@@ -64,6 +65,14 @@ class ControllerNode {
   // Flips a bit in the latest snapshot of a stopped node. Returns false if the
   // node could not recover with an older one and its log.
   bool DamageSnapshot(uint64_t where);
+  // Starts the node with `disk` instead of its own. If it refuses to start with
+  // that, it stays down and keeps its own.
+  bool StartWith(std::unique_ptr<support::FaultFiles> disk);
+  // Returns the disk as it would be after a power cut.
+  std::unique_ptr<support::FaultFiles> CopyDisk();
+  // The files of the data directory and of the folders in it.
+  std::vector<std::string> Paths();
+  void SetClockAhead(absl::Duration ahead);
   bool up() const { return life_ != nullptr; }
   // Number of starts.
   int64_t lives() const { return lives_; }
@@ -85,6 +94,7 @@ class ControllerNode {
   const ControllerWorld world_;
   const quorum::Voter self_;
 
+  env::CorrectedClock clock_{world_.scheduler->clock()};
   std::unique_ptr<support::FaultFiles> files_;
   std::unique_ptr<Life> life_;
   int64_t lives_ = 0;

@@ -107,6 +107,8 @@ void ReplicationOutcome::Add(const ReplicationOutcome& other) {
   wrong_state.flipped_bits += other.wrong_state.flipped_bits;
   wrong_state.wrong_clocks += other.wrong_state.wrong_clocks;
   wrong_state.stalled_disks += other.wrong_state.stalled_disks;
+  wrong_state.wrong_controllers += other.wrong_state.wrong_controllers;
+  wrong_state.isolated_brokers += other.wrong_state.isolated_brokers;
   refused_leaders += other.refused_leaders;
   waited_in_vain += other.waited_in_vain;
   if (!other.groups.has_value()) return;
@@ -133,15 +135,17 @@ std::string ReplicationOutcome::Text() const {
       " old copies, ", wrong_state.lost_files, " losses of files, ",
       wrong_state.flipped_bits, " flipped bits, ", wrong_state.wrong_clocks,
       " wrong clocks, ", wrong_state.stalled_disks, " stalled disks, ",
-      refused_leaders, " refused leaders, ", waited_in_vain,
-      " elections that waited in vain");
+      wrong_state.wrong_controllers, " wrong controllers, ",
+      wrong_state.isolated_brokers, " isolated brokers, ", refused_leaders,
+      " refused leaders, ", waited_in_vain, " elections that waited in vain");
 }
 
 bool ReplicationOutcome::IsBusy() const {
-  const bool wrong = wrong_state.old_copies > 0 && wrong_state.lost_files > 0 &&
-                     wrong_state.flipped_bits > 0 &&
-                     wrong_state.wrong_clocks > 0 &&
-                     wrong_state.stalled_disks > 0 && refused_leaders > 0;
+  const bool wrong =
+      wrong_state.old_copies > 0 && wrong_state.lost_files > 0 &&
+      wrong_state.flipped_bits > 0 && wrong_state.wrong_clocks > 0 &&
+      wrong_state.stalled_disks > 0 && wrong_state.wrong_controllers > 0 &&
+      wrong_state.isolated_brokers > 0 && refused_leaders > 0;
   return (groups.has_value() ? groups->HasAll() : stored > 0 && wrong) &&
          elections > 0 && isr_changes > 0 && truncated_records > 0 &&
          full_copies > 0 && faults.crashes > 0 && faults.cut_links > 0;
@@ -271,13 +275,16 @@ bool ReplicatedCluster::SetUp() {
   v1::AlterConfig* const change = config.add_changes();
   change->mutable_scope()->set_kind(v1::SCOPE_KIND_CLUSTER);
   AddSetting("replica.lag.time.max.ms", "2000", change->mutable_settings());
-  AddSetting("broker.session.timeout.ms", "1500", change->mutable_settings());
+  AddSetting("broker.session.timeout.ms",
+             absl::StrCat(
+                 absl::ToInt64Milliseconds(WrongStateFaults::kSessionTimeout)),
+             change->mutable_settings());
   // After a short wait, followers must refuse a leader with a wrong log.
   const int64_t wait_ms = has_wrong_state_ && Draw(2) == 0 ? Draw(500) : 30000;
   AddSetting("leader.election.wait.ms", absl::StrCat(wait_ms),
              change->mutable_settings());
   checker_.SetElectionWait(
-      absl::Milliseconds(std::min<int64_t>(wait_ms, 1500)));
+      std::min(absl::Milliseconds(wait_ms), WrongStateFaults::kSessionTimeout));
   AddSetting(
       "disk.stall.timeout.ms",
       absl::StrCat(absl::ToInt64Milliseconds(WrongStateFaults::kStallTimeout)),
@@ -391,6 +398,8 @@ void ReplicatedCluster::MakeProducers() {
           [this](const TopicPartition& key, v1::Acks acks, int32_t records,
                  const broker::ProduceReceipt& receipt) {
             checker_.OnReceipt(key, acks, records, receipt);
+            if (wrong_state_ != nullptr)
+              wrong_state_->OnReceipt(key, acks, receipt);
           },
       .history = &history_};
   int32_t id = kFirstProducer;
@@ -553,7 +562,8 @@ void ReplicatedCluster::CheckRepaired() {
   for (int round = 0;
        checker_.HasWrongLog() && controller_checker_.broken().empty();
        ++round) {
-    if (round == 10) {
+    // A report that was sent during a fault may take 5 s to time out.
+    if (round == 50) {
       return controller_checker_.Break(
           absl::StrCat("W2: a log is not repaired", Describe()));
     }

@@ -103,6 +103,10 @@ class ReplicationChecker {
   bool Holds(BrokerId broker, const TopicPartition& key) const {
     return partitions_.at(key).holders.contains(broker);
   }
+  // Whether the last synced record of `log` is not the committed one at its
+  // offset.
+  bool Contradicts(const log::PartitionLog& log,
+                   const TopicPartition& key) const;
   // The shortest time for which an election waits for absent replicas.
   void SetElectionWait(absl::Duration wait) { election_wait_ = wait; }
   // What the run ends with when records are lost because the replicas that have
@@ -179,6 +183,7 @@ class ReplicationChecker {
     LeaderEpoch epoch;
     PartitionEpoch partition_epoch;
     Offset end;
+    bool committed = false;
   };
   struct Tracked {
     SimPartition about;
@@ -207,6 +212,8 @@ class ReplicationChecker {
     std::set<BrokerId> ever_flipped;
     // The present leader lacks committed records because of that log.
     bool misled = false;
+    // A replica with all committed records was live at the last election.
+    bool witnessed = false;
     std::optional<Handover> handover;
   };
 
@@ -249,6 +256,9 @@ class ReplicationChecker {
   // Returns the log of a replica if its broker runs and is registered.
   std::shared_ptr<const log::PartitionLog> LogOf(BrokerId id,
                                                  const Tracked& tracked) const;
+  // Whether `log` has flipped bits. A damaged header may hide later batches
+  // too.
+  bool IsFlipped(const log::PartitionLog& log, const Tracked& tracked) const;
   // Returns the records in [from, end), or nullopt after a violation.
   std::optional<Records> ReadLog(const log::PartitionLog& log, Offset from,
                                  Offset end, const Tracked& tracked,

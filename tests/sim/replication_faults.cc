@@ -248,7 +248,9 @@ void ReplicationFaults::OnPartition(const SimPartition& partition) {
       d.Take("set minimum", number, 1 + part % 2)) {
     SetMinimum(partition, 1 + part % 2);
   }
-  if (move && partition.replicas < deps_.brokers->size() &&
+  // A move could remove the last replica that has the records.
+  if (move && !deps_.checker->IsLossPending() &&
+      partition.replicas < deps_.brokers->size() &&
       d.Take("move", number, which)) {
     Move(partition, which);
   }

@@ -91,6 +91,7 @@ constexpr Known kKnown[] = {
     WRONG_STATE(kIgnoresStalledDisk),
     WRONG_STATE(kResumesOpenHandover),
     WRONG_STATE(kHidesDamage),
+    WRONG_STATE(kAcknowledgesWhileCutOff),
     GROUPS(kAssignsBeforeRelease),
     GROUPS(kChecksCommitOnArrivalOnly),
     GROUPS(kRepliesBeforeHighWatermark),

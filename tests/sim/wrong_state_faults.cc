@@ -15,6 +15,8 @@ namespace {
 
 // The time for a heartbeat, an election and the metadata that follows.
 constexpr absl::Duration kReportedWithin = absl::Seconds(2);
+// The time for a sync and its acknowledgement.
+constexpr absl::Duration kAnsweredWithin = absl::Milliseconds(700);
 // Stands for a leader that keeps its partition although its disk hangs.
 constexpr int kStalledLeader = -1;
 
@@ -28,7 +30,10 @@ WrongStateFaults::WrongStateFaults(const ReplicationFaults::Deps& deps,
                                    const env::Clock* clock,
                                    ControllerChecker* violations,
                                    absl::FunctionRef<int64_t(int64_t end)> draw)
-    : deps_(deps), clock_(clock), violations_(violations) {
+    : deps_(deps),
+      clock_(clock),
+      violations_(violations),
+      controllers_(deps, draw) {
   const auto some = [&draw](double rate) {
     const auto part = static_cast<double>(1 + draw(10));
     return draw(2) == 0 ? 0.0 : rate * part / 10;
@@ -41,10 +46,12 @@ WrongStateFaults::WrongStateFaults(const ReplicationFaults::Deps& deps,
   rates_.stall = some(0.02);
   rates_.verify = some(0.05);
   rates_.slow_handover = some(1);
+  rates_.isolate = some(0.004);
 }
 
 bool WrongStateFaults::IsQuiet() const {
-  return wrong_clock_ == nullptr && !deps_.checker->HasWrongLog() &&
+  return controllers_.IsQuiet() && isolated_ == nullptr &&
+         wrong_clock_ == nullptr && !deps_.checker->HasWrongLog() &&
          !deps_.checker->IsLossPending() &&
          std::none_of(deps_.brokers->begin(), deps_.brokers->end(),
                       [](const auto& broker) { return broker->stalled(); });
@@ -84,10 +91,15 @@ void WrongStateFaults::Step() {
   const int64_t choice = d.Draw(0, 1 << 30);
   const bool flip = d.Chance(rates_.flip);
   const bool stall = d.Chance(rates_.stall);
-  if (d.Chance(broker.has_copy() ? 0.02 : 0.3) &&
-      !deps_.checker->HasWrongLog()) {
-    broker.TakeCopy();
+  const bool isolate = d.Chance(rates_.isolate);
+  const bool copy = d.Chance(broker.has_copy() ? 0.02 : 0.3);
+  if (!deps_.checker->HasWrongLog() && !leftovers_.contains(broker.id())) {
+    if (HasLeftover(broker, partition.key)) leftovers_[broker.id()] = which;
+    if (copy || leftovers_.contains(broker.id())) broker.TakeCopy();
   }
+  Isolate();
+  controllers_.Step(IsQuiet());
+  counts_.wrong_controllers = controllers_.count();
   if (d.Chance(0.02)) broker.SetStalled(false);
   if (d.Chance(flipped_ ? rates_.verify : 0.2)) Verify();
   if (d.Chance(0.002) && wrong_clock_ != nullptr) {
@@ -98,9 +110,56 @@ void WrongStateFaults::Step() {
   if (flip && MayBeWrong(broker, partition, /*convicts_itself=*/false) &&
       d.Take("flip a bit", id, which)) {
     FlipBit(broker, partition.key, choice);
-  } else if (stall && broker.up() && d.Take("stall the disk", id)) {
+  } else if (stall && broker.up() &&
+             // It must know the value of disk.stall.timeout.ms.
+             broker.table().image().FindPartition(partition.key) != nullptr &&
+             d.Take("stall the disk", id)) {
     ++counts_.stalled_disks;
     broker.SetStalled(true);
+  } else if (isolate && broker.up() && d.Take("isolate", id)) {
+    ++counts_.isolated_brokers;
+    isolated_ = &broker;
+    isolated_since_ = clock_->Monotonic();
+    Isolate();
+  }
+}
+
+bool WrongStateFaults::HasLeftover(BrokerNode& broker,
+                                   const TopicPartition& key) const {
+  const auto partition = broker.up() ? broker.Find(key) : nullptr;
+  if (partition == nullptr) return false;
+  const auto log = partition->Log();
+  return log.ok() && deps_.checker->Contradicts(**log, key);
+}
+
+void WrongStateFaults::Isolate() {
+  if (isolated_ == nullptr) return;
+  if (healed_ || clock_->Monotonic() > isolated_since_ + 2 * kSessionTimeout) {
+    isolated_ = nullptr;
+    return;
+  }
+  const auto cut = [this](int32_t other) {
+    deps_.links->Cut(other, isolated_->id().value());
+    deps_.links->Cut(isolated_->id().value(), other);
+  };
+  for (const auto& each : *deps_.controllers) cut(each->self().id.value());
+  for (const auto& each : *deps_.brokers) cut(each->id().value());
+}
+
+void WrongStateFaults::OnReceipt(const TopicPartition& key, v1::Acks acks,
+                                 const broker::ProduceReceipt& receipt) {
+  if (isolated_ == nullptr || !isolated_->up() || acks != v1::ACKS_LEADER ||
+      clock_->Monotonic() <
+          isolated_since_ + kSessionTimeout + kAnsweredWithin) {
+    return;
+  }
+  const image::ClusterImage image = isolated_->table().image();
+  const image::PartitionState* const state = image.FindPartition(key);
+  if (state != nullptr && state->leader == isolated_->id() &&
+      state->leader_epoch == receipt.leader_epoch && state->isr.size() > 1) {
+    violations_->Break(absl::StrCat(
+        "P17: broker ", state->leader.value(),
+        " acknowledges records although it reaches no other node"));
   }
 }
 
@@ -119,8 +178,8 @@ bool WrongStateFaults::BeforeStart(BrokerNode& broker) {
 void WrongStateFaults::ChangeMachine(BrokerNode& broker) {
   Decisions& d = *deps_.decisions;
   const int64_t id = broker.id().value();
-  const int64_t which =
-      d.Draw(0, static_cast<int64_t>(deps_.partitions->size()));
+  int64_t which = d.Draw(0, static_cast<int64_t>(deps_.partitions->size()));
+  if (leftovers_.contains(broker.id())) which = leftovers_[broker.id()];
   const SimPartition& partition =
       (*deps_.partitions)[static_cast<size_t>(which)];
   const int64_t choice = d.Draw(0, 1 << 30);
@@ -129,11 +188,8 @@ void WrongStateFaults::ChangeMachine(BrokerNode& broker) {
   const bool lost_files = d.Chance(rates_.lost_files);
   const bool clock = d.Chance(rates_.clock);
   const bool any_replica = d.Chance(0.2);
-  const bool copy = d.Chance(0.1);
   if (!IsQuiet()) return;
   flipped_ = false;
-  // After a crash, a log may end with records that are never committed.
-  if (copy) return broker.TakeCopy();
   // The logs of other replicas are rarely elected.
   const image::PartitionState& state =
       *deps_.checker->image().FindPartition(partition.key);
@@ -152,10 +208,12 @@ void WrongStateFaults::ChangeMachine(BrokerNode& broker) {
       deps_.checker->OnWrongLog(broker.id(), each.key);
     }
     broker.RestoreDisk();
+    leftovers_.erase(broker.id());
   } else if (old_log && one && d.Take("restore an old log", id, which)) {
     ++counts_.old_copies;
     deps_.checker->OnWrongLog(broker.id(), partition.key);
     broker.RestoreLog(partition.key);
+    leftovers_.erase(broker.id());
   } else if (lost_files && one && d.Take("remove files", id, which)) {
     RemoveFiles(broker, partition.key, choice);
   } else if (clock && d.Take("set the clock", id, choice % 2)) {
@@ -208,8 +266,15 @@ void WrongStateFaults::FlipBit(BrokerNode& broker, const TopicPartition& key,
   flipped_ = true;
   // Followers that catch up read the newest batches.
   const int64_t first = choice % 3 == 0 ? 0 : last;
+  int64_t position = first + choice / 8 % (committed - first);
+  // In the last batch of a compacted log, a higher offset cannot be told from a
+  // gap.
+  constexpr int64_t kOffsetBytes = 8;
+  if (deps_.checker->Find(key).compacted && position >= last &&
+      position < last + kOffsetBytes)
+    position += kOffsetBytes;
   deps_.checker->OnWrongLog(broker.id(), key, /*flipped=*/true);
-  broker.files().FlipBits(path, first + choice / 8 % (committed - first),
+  broker.files().FlipBits(path, position,
                           static_cast<uint8_t>(1 << choice % 8));
 }
 
@@ -250,6 +315,8 @@ void WrongStateFaults::OnProposed(
 
 void WrongStateFaults::Heal() {
   healed_ = true;
+  isolated_ = nullptr;
+  controllers_.Heal();
   for (const auto& broker : *deps_.brokers) broker->SetStalled(false);
 }
 
@@ -261,6 +328,13 @@ std::set<std::pair<int, std::string>> WrongStateFaults::Problems(
       problems.emplace(v1::HEALTH_KIND_PARTITION_UNAVAILABLE,
                        "topic " + partition.name);
     }
+  }
+  // The other controllers send their time on streams that are not simulated.
+  if (controllers_.wrong_clock() == controller_ &&
+      std::count_if(deps_.brokers->begin(), deps_.brokers->end(),
+                    [](const auto& each) { return each->up(); }) > 0) {
+    problems.emplace(v1::HEALTH_KIND_CLOCK_DIFFERS,
+                     "controller " + controller_->self().id.ToString());
   }
   for (const auto& broker : *deps_.brokers) {
     const image::BrokerState& state = *image.FindBroker(broker->id());
@@ -296,7 +370,7 @@ void WrongStateFaults::CheckHealth() {
                     leader->lives() == controller_life_;
   controller_ = leader;
   controller_life_ = leader == nullptr ? 0 : leader->lives();
-  if (!same || deps_.links->HasCuts() ||
+  if (!same || deps_.links->HasCuts() || controllers_.has_stalled_disk() ||
       !leader->driver().core().CheckReady().ok()) {
     return problems_.clear();
   }
