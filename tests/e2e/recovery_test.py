@@ -139,7 +139,8 @@ class RecoveryTest(unittest.TestCase):
         """Stores a record with a producer id from each broker."""
         for node in brokers or self.brokers:
             record = f'record-{len(self.records[topic])}'
-            run(f'echo {record} | barnabas produce {topic} -b {node.address}')
+            run(f'echo {record} | barnabas produce {topic} -p 0 '
+                f'-b {node.address}')
             self.records[topic].append(record)
 
     def check_records(self):
