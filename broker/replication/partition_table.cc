@@ -3,12 +3,13 @@
 #include <glog/logging.h>
 
 #include <algorithm>
+#include <atomic>
+#include <functional>
 #include <limits>
 #include <string>
 
 #include "absl/strings/str_cat.h"
 #include "broker/replication/affected_partitions.h"
-#include "broker/replication/retention.h"
 #include "metadata/config/effective.h"
 #include "metadata/image/features.h"
 #include "proto/types/error.h"
@@ -19,9 +20,6 @@
 
 namespace barnabas::broker {
 namespace {
-
-constexpr absl::Duration kRetentionInterval = absl::Seconds(5);
-constexpr absl::Duration kSaveDelay = absl::Milliseconds(500);
 
 bool HasReplica(const image::PartitionState& state, BrokerId broker) {
   return std::find(state.replicas.begin(), state.replicas.end(), broker) !=
@@ -144,6 +142,23 @@ PartitionTable::PartitionTable(Deps deps)
                            : std::make_unique<HighWatermarkFile>(
                                  deps_.files, deps_.directory->path())),
       history_(HistoryOf(deps_, high_watermarks_.get())),
+      saver_({.file = high_watermarks_.get(),
+              .control = deps_.control,
+              .workers = deps_.workers,
+              .image = [this] { return image(); },
+              .partitions = [this] { return All(); },
+              .boot_id = [this] { return BootIdToSave(); }}),
+      retention_(
+          {.control = deps_.control,
+           .workers = deps_.workers,
+           .clock = deps_.clock,
+           .partitions = [this] { return All(); },
+           .on_failed = std::bind_front(&PartitionTable::SetOffline, this),
+           .on_pass =
+               [this] {
+                 saver_.SaveUnlessSaving();
+                 set_aside_limit_.Apply(image(), deps_.self);
+               }}),
       repair_({.self = deps_.self,
                .control = deps_.control,
                .reporter = deps_.reporter,
@@ -261,7 +276,7 @@ void PartitionTable::StartRound() {
   auto round = std::make_shared<Round>(deps_.control, [this, target, added] {
     RoundEnded(target);
     // The loss of a log is noticed only if the file names it.
-    if (*added) SaveUnlessSaving();
+    if (*added) saver_.SaveUnlessSaving();
   });
   if (!unknown_logs_moved_) MoveUnknownLogsAside(target);
   unknown_logs_moved_ = true;
@@ -272,14 +287,7 @@ void PartitionTable::StartRound() {
     for (const TopicPartition& key : target.PartitionsOn(deps_.self))
       affected.insert(key);
   }
-  // The first records of a new epoch show later that a copy of a log from
-  // before is outdated. They are usually committed within this time.
-  if (!affected.empty() && !std::exchange(save_armed_, true)) {
-    deps_.control->After(kSaveDelay, [this] {
-      save_armed_ = false;
-      SaveUnlessSaving();
-    });
-  }
+  if (!affected.empty()) saver_.SaveSoon();
   for (const TopicPartition& key : affected) {
     // It is updated when its old log is gone.
     if (copying_again_.contains(key)) continue;
@@ -664,97 +672,16 @@ Leadership PartitionTable::LeadershipOf(const image::ClusterImage& image,
   return leadership;
 }
 
-void PartitionTable::Retain(Partition* partition,
-                            std::optional<int64_t> now_ms) {
-  const bool leads = partition->Serve(std::nullopt).ok();
-  if (!leads && !partition->follows()) return;
-  partition->FollowLogStart();
-  env::Task remove;
-  const absl::Status result = partition->RunOnReplica(
-      [&](const PartitionSettings& settings, Offset high_watermark,
-          log::PartitionLog* log) -> absl::Status {
-        remove = log->cleaning().TakeDeleted();
-        if (!leads) {
-          // Followers delete what the leader has deleted. Only closed segments
-          // can be deleted or compacted.
-          return log->cleaning().RollActive(log::RollWhen::kIfAged).status();
-        }
-        const absl::StatusOr<log::RetentionOutcome> outcome =
-            ApplyRetention(settings, now_ms, high_watermark, log);
-        if (outcome.ok() && outcome->end > outcome->begin) {
-          partition->leader()->OnLogStartAdvanced();
-        }
-        if (!outcome.ok() && log->facts().failed) {
-          SetOffline(partition->key(), outcome.status());
-        }
-        LOG_IF(INFO, outcome.ok() && outcome->end > outcome->begin)
-            << "Retention deleted from partition " << partition->key() << " ("
-            << partition->topic() << ") " << Explain(*outcome, settings);
-        return outcome.status();
-      });
-  // If no worker accepts the task, the files are removed at the next start.
-  if (remove != nullptr && !deps_.workers->Run(std::move(remove))) {
-    LOG(WARNING) << "Deleted segments of partition " << partition->key()
-                 << " stay until the next start: the workers are busy";
-  }
-  LOG_IF(WARNING, !result.ok())
-      << "Retention of partition " << partition->key() << " ("
-      << partition->topic() << ") failed, it will be tried again: " << result;
-}
-
-void PartitionTable::StartRetention() {
-  deps_.control->After(kRetentionInterval, [this] {
-    std::optional<int64_t> now_ms = deps_.control->clock().WallMs();
-    if (deps_.clock != nullptr && !deps_.clock->MayDeleteByAge()) {
-      now_ms.reset();
-    }
-    for (const std::shared_ptr<Partition>& partition : All()) {
-      partition->loop()->PostAlways(
-          [this, partition, now_ms] { Retain(partition.get(), now_ms); });
-    }
-    SaveUnlessSaving();
-    set_aside_limit_.Apply(image(), deps_.self);
-    StartRetention();
-  });
-}
-
-void PartitionTable::SaveUnlessSaving() {
-  if (closing_ || !image::Replicates(image()) || saving_.exchange(true)) return;
-  SaveHighWatermarks([this] { saving_ = false; });
-}
-
-void PartitionTable::SaveHighWatermarks(env::Task done) {
-  if (high_watermarks_ == nullptr) return done();
-  // Earlier programs cannot read epochs and the boot id.
-  const bool extended = image::ComparesLogs(image());
-  HighWatermarkFile::Marks marks;
-  for (const std::shared_ptr<Partition>& partition : All()) {
-    marks.emplace(partition->key(),
-                  extended ? partition->CommittedMark()
-                           : replica::CommitMark{partition->high_watermark()});
-  }
-  std::string boot_id;
-  if (extended) {
-    absl::ReaderMutexLock lock(&mutex_);
-    // A power cut counts until the elections after it have taken place.
-    const bool pending =
-        history_ == internal::v1::LogReport::HISTORY_POWER_CUT &&
-        !leaderless_.empty();
-    if (!pending) boot_id = deps_.boot_id;
-  }
-  auto shared = std::make_shared<env::Task>(std::move(done));
-  const bool taken = deps_.workers->Run([this, shared, marks, boot_id] {
-    const absl::Status saved = high_watermarks_->Save(marks, boot_id);
-    LOG_IF(WARNING, !saved.ok())
-        << "The high watermarks could not be saved: " << saved;
-    (*shared)();
-  });
-  if (!taken) (*shared)();
+std::string PartitionTable::BootIdToSave() const {
+  absl::ReaderMutexLock lock(&mutex_);
+  // A power cut counts until the elections after it have taken place.
+  const bool pending = history_ == internal::v1::LogReport::HISTORY_POWER_CUT &&
+                       !leaderless_.empty();
+  return pending ? "" : deps_.boot_id;
 }
 
 void PartitionTable::Close(absl::AnyInvocable<void(bool complete)> done) {
-  // The last save must not be overtaken by one with older values.
-  closing_ = true;
+  saver_.BeginClosing();
   const std::vector<std::shared_ptr<Partition>> partitions = All();
   const auto open = std::make_shared<std::atomic<size_t>>(partitions.size());
   env::Task ended = [open, done = std::move(done)]() mutable {
@@ -762,8 +689,7 @@ void PartitionTable::Close(absl::AnyInvocable<void(bool complete)> done) {
   };
   auto round = std::make_shared<Round>(
       deps_.control, [this, ended = std::move(ended)]() mutable {
-        if (!image::Replicates(image())) return ended();
-        SaveHighWatermarks(std::move(ended));
+        saver_.SaveLast(std::move(ended));
       });
   const absl::Status reason =
       MakeError(ErrorCode::kShuttingDown, "the broker is stopping",

@@ -21,7 +21,6 @@
 #ifndef BARNABAS_BROKER_REPLICATION_PARTITION_TABLE_H_
 #define BARNABAS_BROKER_REPLICATION_PARTITION_TABLE_H_
 
-#include <atomic>
 #include <cstdint>
 #include <functional>
 #include <memory>
@@ -40,10 +39,12 @@
 #include "broker/replication/clock_watch.h"
 #include "broker/replication/disk_guard.h"
 #include "broker/replication/high_watermark_file.h"
+#include "broker/replication/high_watermark_saver.h"
 #include "broker/replication/partition.h"
 #include "broker/replication/partition_settings.h"
 #include "broker/replication/replica_repair.h"
 #include "broker/replication/replication_metrics.h"
+#include "broker/replication/retention_timer.h"
 #include "broker/replication/set_aside_limit.h"
 #include "metadata/image/cluster_image.h"
 #include "proto/types/topic_partition.h"
@@ -142,7 +143,7 @@ class PartitionTable {
                           int32_t min_insync_replicas = 1) const;
 
   // Starts applying retention to all partitions every few seconds.
-  void StartRetention();
+  void StartRetention() { retention_.Start(); }
 
   // Acknowledges the accepted batches, closes every log and calls `done`.
   // `complete` is false if a log could not be closed. Its disk may then lack
@@ -187,13 +188,8 @@ class PartitionTable {
   bool CopyAgain(const UnusableLog& log);
   void OpenEmptied(const TopicPartition& key);
   void SetOffline(const TopicPartition& key, const absl::Status& why);
-  // Applies retention to the partition. Runs on its loop. `now_ms` is that of
-  // ApplyRetention.
-  void Retain(Partition* partition, std::optional<int64_t> now_ms);
   void MoveUnknownLogsAside(const image::ClusterImage& image);
-  void SaveUnlessSaving();
-  // Saves the high watermarks on a worker, then calls `done` on any thread.
-  void SaveHighWatermarks(env::Task done);
+  std::string BootIdToSave() const;
 
   const Deps deps_;
   // Null if there are no files.
@@ -202,6 +198,8 @@ class PartitionTable {
   const internal::v1::LogReport::History history_;
   NodeContacts contacts_;
   SetAsideLimit set_aside_limit_{deps_.directory, deps_.workers};
+  HighWatermarkSaver saver_;
+  RetentionTimer retention_;
 
   mutable absl::Mutex mutex_;
   absl::flat_hash_map<TopicPartition, std::shared_ptr<Partition>> partitions_
@@ -224,9 +222,6 @@ class PartitionTable {
   // are ready to be opened after the present round.
   std::set<TopicPartition> copying_again_;
   std::vector<TopicPartition> emptied_;
-  std::atomic<bool> saving_{false};
-  std::atomic<bool> closing_{false};
-  bool save_armed_ = false;
   // What was committed before a log is opened: in the last run, or in a log
   // that is being replaced.
   HighWatermarkFile::Marks earlier_marks_;
