@@ -12,8 +12,8 @@
 #include "google/protobuf/descriptor.h"
 #include "metadata/config/nearest.h"
 #include "metadata/config/quantity.h"
+#include "metadata/config/yaml_document.h"
 #include "proto/types/text.h"
-#include "proto/types/units.h"
 #include "yaml-cpp/yaml.h"
 
 namespace barnabas::config {
@@ -24,7 +24,7 @@ using google::protobuf::FieldDescriptor;
 using google::protobuf::Message;
 using google::protobuf::Reflection;
 
-constexpr int64_t kTextBytesMax = kMiB;
+constexpr char kNullRemark[] = "; in YAML, ~ and null mean no value";
 
 // The position of an error, and the list to which it is added.
 class Place {
@@ -100,9 +100,11 @@ void SetScalar(const FieldDescriptor& field, const std::string& name,
         reflection->SetString(&message, &field, text);
       }
       return;
-    case FieldDescriptor::CPPTYPE_BOOL:
-      if (text != "true" && text != "false") return refuse();
-      return reflection->SetBool(&message, &field, text == "true");
+    case FieldDescriptor::CPPTYPE_BOOL: {
+      const std::optional<bool> value = ParseYamlBool(text);
+      if (!value.has_value()) return refuse();
+      return reflection->SetBool(&message, &field, *value);
+    }
     case FieldDescriptor::CPPTYPE_INT32:
     case FieldDescriptor::CPPTYPE_INT64: {
       const std::optional<int64_t> number = ParseYamlNumber(field, text);
@@ -181,7 +183,8 @@ class YamlReader {
           *message.GetReflection()->MutableMessage(&message, &field));
     }
     if (!node.IsScalar()) {
-      At(node).Fault(absl::StrCat("\"", name, "\" must be one value"));
+      At(node).Fault(absl::StrCat("\"", name, "\" must be one value",
+                                  node.IsNull() ? kNullRemark : ""));
       return;
     }
     SetScalar(field, name, node.Scalar(), message, At(node));
@@ -197,8 +200,9 @@ class YamlReader {
       if (item.IsScalar()) {
         SetScalar(field, name, item.Scalar(), message, At(item));
       } else {
-        At(item).Fault(
-            absl::StrCat("\"", name, "\" must be a list of single values"));
+        At(item).Fault(absl::StrCat("\"", name,
+                                    "\" must be a list of single values",
+                                    item.IsNull() ? kNullRemark : ""));
       }
     }
   }
@@ -212,21 +216,18 @@ class YamlReader {
 bool MergeYaml(std::string_view file, std::string_view text,
                google::protobuf::Message& message,
                std::vector<std::string>& faults) {
-  if (static_cast<int64_t>(text.size()) > kTextBytesMax) {
-    faults.push_back(absl::StrCat(AsAbsl(file), ":1: the file has ",
-                                  text.size(), " bytes, at most ",
-                                  kTextBytesMax));
+  const absl::StatusOr<YAML::Node> root = LoadYamlDocument(text);
+  if (!root.ok()) {
+    faults.push_back(absl::StrCat(AsAbsl(file), ":", root.status().message()));
     return false;
   }
-  // The library reports errors with exceptions. Convert them to a status.
-  try {
-    const YAML::Node root = YAML::Load(std::string(text));
-    if (!root.IsNull()) YamlReader(file, faults).ReadMap(root, "", message);
-  } catch (const YAML::Exception& error) {
-    faults.push_back(absl::StrCat(AsAbsl(file), ":", error.mark.line + 1,
-                                  ": not YAML: ", error.msg));
-    return false;
-  }
+  const size_t before = faults.size();
+  if (!root->IsNull()) YamlReader(file, faults).ReadMap(*root, "", message);
+  const std::string tab = TabFault(text);
+  if (faults.size() == before || tab.empty()) return true;
+  // The other faults are probably consequences.
+  faults.insert(faults.begin() + static_cast<std::ptrdiff_t>(before),
+                absl::StrCat(AsAbsl(file), ":", tab));
   return true;
 }
 

@@ -5,8 +5,8 @@
 // unknown key is an error.
 //
 // Errors have the form "file:line: what" or "--set …: what", with lines from 1.
-// After an error the message must not be used. The text may have at most 1 MiB;
-// an empty one changes nothing.
+// After an error the message must not be used. yaml_document.h has the limits
+// of the text; an empty one changes nothing.
 #ifndef BARNABAS_METADATA_CONFIG_MESSAGE_YAML_H_
 #define BARNABAS_METADATA_CONFIG_MESSAGE_YAML_H_
 

@@ -80,6 +80,17 @@ void CheckNodeId(const std::string& host_name, Node& node, Faults& faults) {
   node.set_id(static_cast<int32_t>(id));
 }
 
+// A server runs as another user than the one who has written its file, so "~"
+// has no clear meaning.
+void CheckPath(const std::string& key, const std::string& path,
+               Faults& faults) {
+  if (!path.starts_with('~')) return;
+  faults.Add(absl::StrCat("\"", key, "\" is \"", path,
+                          "\", but ~ is not expanded here: write the whole "
+                          "path, or \"./",
+                          path, "\" for a folder with this name"));
+}
+
 void CheckTlsChoice(const std::string& key, const std::string& value,
                     const std::vector<std::string>& choices, Faults& faults) {
   if (value.empty() || std::count(choices.begin(), choices.end(), value) > 0)
@@ -102,6 +113,7 @@ bool CheckTls(Config& config, Faults& faults) {
     return config.insecure();
   v1::NodeTls& tls = *config.mutable_tls();
   if (tls.folder().empty()) faults.Add("\"tls.folder\" is missing");
+  CheckPath("tls.folder", tls.folder(), faults);
   if (tls.mode().empty()) tls.set_mode("require");
   if (tls.client_certificates().empty()) tls.set_client_certificates("require");
   CheckTlsChoice("tls.mode", tls.mode(), {"allow", "prefer", "require"},
@@ -275,6 +287,9 @@ absl::StatusOr<v1::BrokerNodeConfig> ParseBrokerNode(const NodeFile& file) {
                             config.node().data_dirs_size(),
                             " directories; exactly one is supported"));
   }
+  for (const std::string& path : config.node().data_dirs()) {
+    CheckPath("node.data_dirs", path, faults);
+  }
   const std::set<int32_t> controllers = CheckCluster(config.cluster(), faults);
   if (config.cluster().controllers_size() == 0) {
     faults.Add("\"cluster.controllers\" is missing: name at least one");
@@ -312,6 +327,7 @@ absl::StatusOr<v1::ControllerNodeConfig> ParseControllerNode(
   if (config.node().data_dir().empty()) {
     faults.Add("\"node.data_dir\" is missing");
   }
+  CheckPath("node.data_dir", config.node().data_dir(), faults);
   CheckCluster(config.cluster(), faults);
   if (config.listeners().has_client()) {
     faults.Add(

@@ -66,13 +66,15 @@ void TryTexts(FuzzInput* input) {
   if (!bytes.ok() || *bytes != text) Die("hexadecimal bytes are read back");
   cli::HexBytes(text).status().IgnoreError();
   cli::Base64Bytes(text).status().IgnoreError();
-  const auto tree_bytes = cli::BytesOf(cli::BytesTree(text));
+  const auto tree_bytes =
+      cli::BytesOfJson(cli::ToJson(cli::BytesTree(text), false));
   if (!tree_bytes.ok() || *tree_bytes != text) {
     Die("bytes in a document are read back");
   }
   const auto headers = cli::HeadersOf(text);
   if (headers.ok()) {
-    const auto again = cli::HeadersOf(cli::HeadersTree(*headers));
+    const auto again =
+        cli::HeadersOfJson(cli::ToJson(cli::HeadersTree(*headers), false));
     if (!again.ok() || *again != *headers) Die("headers are read back");
   }
 }

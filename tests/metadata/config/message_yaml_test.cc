@@ -149,5 +149,26 @@ TEST(MessageYaml, AnInvalidOverrideIsNamed) {
                   "--set node..id=1: unknown key \"node.\""));
 }
 
+TEST(MessageYaml, NamesTheCauseOfTypingErrors) {
+  const std::pair<std::string, const char*> cases[] = {
+      {"insecure: true\n---\ntls: {folder: /a}\n", "f.yaml:3: a second YAML"},
+      {"node:\n\tid: 1\n\track: a\n",
+       "f.yaml:2: the line is indented with a tab"},
+      {"node: {rack: ~}\n", "~ and null mean no value"},
+      {"a: [" + std::string(30'000, ',') + "]", "lines and items, at most"}};
+  for (const auto& [text, cause] : cases) {
+    v1::BrokerNodeConfig config;
+    EXPECT_THAT(Merge(text, config), ::testing::Contains(HasSubstr(cause)));
+  }
+}
+
+TEST(MessageYaml, AcceptsMarkersOfOneDocumentAndAnySpellingOfBooleans) {
+  v1::BrokerNodeConfig config;
+  EXPECT_THAT(Merge("---\ninsecure: Yes\n---\n", config), IsEmpty());
+  EXPECT_TRUE(config.insecure());
+  EXPECT_THAT(Merge("insecure: FALSE\n", config), IsEmpty());
+  EXPECT_FALSE(config.insecure());
+}
+
 }  // namespace
 }  // namespace barnabas::config

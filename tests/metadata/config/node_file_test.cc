@@ -217,5 +217,14 @@ TEST(NodeFile, ProbesMayLeaveLoopbackWithoutInsecure) {
   EXPECT_EQ(config.listeners().http().advertised(), "127.0.0.1:80");
 }
 
+TEST(NodeFile, APathMustNotBeginWithATilde) {
+  for (const char* setting : {"node.data_dirs=~/data", "tls.folder=~/tls"}) {
+    EXPECT_THAT(NodeFileError(Broker("", {setting})),
+                HasSubstr("~ is not expanded"));
+  }
+  EXPECT_THAT(NodeFileError(Controller("", {"node.data_dir=~/data"})),
+              HasSubstr("~ is not expanded"));
+}
+
 }  // namespace
 }  // namespace barnabas::config

@@ -19,6 +19,8 @@
 #include "tests/tools/cli/command_fixture.h"
 #include "tools/cli/frame/app.h"
 #include "tools/cli/frame/exit_code.h"
+#include "tools/cli/frame/parser.h"
+#include "tools/cli/frame/write_flags.h"
 #include "tools/cli/output/tree.h"
 
 namespace barnabas::cli {
@@ -576,6 +578,109 @@ TEST_F(RootTest, OnlyReadingCommandsAreRepeated) {
   EXPECT_EQ(Run({"topic", "create", "t", "--retry", "2"}).code, 3);
   EXPECT_EQ(script_.calls.size(), 1u);
   EXPECT_EQ(Run({"topic", "create", "t", "--watch"}).code, 2);
+}
+
+TEST_F(RootTest, EveryChangeImplementsOrRefusesEachFlagThatLimitsIt) {
+  int changes = 0;
+  Walk([&](const Command& command, const Words& path) {
+    if (!command.writes.has_value() || command.writes->applies) return;
+    ++changes;
+    Words words = path;
+    for (const Argument& argument : command.arguments) {
+      if (argument.min == 0) continue;
+      words.push_back(argument.name.substr(0, 6) == "broker" ? "broker" : "1");
+    }
+    std::vector<std::pair<Words, std::string>> refused = {
+        {{"--filter", "NAME=a"}, "has no --filter"},
+        {{"--output=template={"}, "without its }"},
+        {{"--context="}, "the value is empty"}};
+    if (!command.writes->dry_run) {
+      refused.push_back({{"--dry-run"}, "has no --dry-run"});
+    }
+    if (!command.writes->expect_version) {
+      refused.push_back({{"--expect-version", "1"}, "has no --expect-version"});
+    }
+    if (!command.writes->columns.empty()) {
+      refused.push_back({{"--sort-by", "nmae"}, "unknown column"});
+      refused.push_back({{"--columns", "nmae"}, "unknown column"});
+    }
+    for (const auto& [flags, message] : refused) {
+      const Words all = With(With(words, flags), {"--yes"});
+      const Ran ran = Run(all);
+      EXPECT_EQ(ran.code, 2) << Text(all);
+      EXPECT_NE(ran.err.find(message), std::string::npos)
+          << Text(all) << ran.err;
+    }
+  });
+  EXPECT_GT(changes, 45);
+  EXPECT_EQ(script_.calls, Words());
+}
+
+TEST_F(RootTest, EveryCommandAcceptsTheFlagsForConnectionAndDisplay) {
+  Walk([&](const Command& command, const Words& path) {
+    if (!command.writes.has_value()) return;
+    GlobalFlags flags;
+    for (const Flag& flag : GlobalFlagTable(&flags)) {
+      const std::string name = NamesOf(flag).back();
+      if (!flag.refused.empty() || name == "--dry-run" || name == "--filter" ||
+          name == "--expect-version" || name == "--watch") {
+        continue;
+      }
+      const Words& columns = command.writes->columns;
+      std::string value = "1";
+      if (name == "--output") value = "wide";
+      if (name == "-X") value = "retry=1";
+      if ((name == "--columns" || name == "--sort-by") && !columns.empty()) {
+        value = columns.back();
+      }
+      ASSERT_TRUE(flag.set(value).ok()) << name;
+      EXPECT_TRUE(CheckWriteFlags(*command.writes, flags, "").ok())
+          << Text(path) << " " << name;
+    }
+  });
+}
+
+TEST_F(RootTest, ChangesPrintTheColumnsThatTheyDeclare) {
+  for (const Words& words : Writing()) {
+    const Ran ran =
+        Run(With(words, {"--columns", "message,name", "--sort-by", "status"}));
+    EXPECT_EQ(ran.code, 0) << Text(words) << ran.err;
+    EXPECT_TRUE(ran.out.starts_with("MESSAGE")) << Text(words) << ran.out;
+  }
+}
+
+TEST_F(RootTest, CommandsThatOnlySometimesChangeRefuseOnlyThen) {
+  EXPECT_EQ(Run({"cluster", "features", "--filter", "NAME=a"}).code, 0);
+  EXPECT_EQ(Run({"broker", "log-level", "--dry-run"}).code, 0);
+  EXPECT_EQ(Run({"rpc", "--list", "--dry-run"}).code, 0);
+  script_.calls.clear();
+  for (const Words& words : std::vector<Words>{
+           {"cluster", "features", "upgrade", "metadata", "-l", "NAME=a"},
+           {"broker", "log-level", "all=2", "--dry-run"},
+           {"rpc", "DeleteTopics", "--dry-run"},
+           {"consume", "t", "-g", "g", "--dry-run"}}) {
+    EXPECT_EQ(Run(words).code, 2) << Text(words);
+  }
+  EXPECT_EQ(script_.calls, Words());
+}
+
+TEST_F(RootTest, AChangeIsNotFollowedByAUsageError) {
+  const Ran ran = Run({"topic", "delete", "t", "-y", "-o", "template={nmae}"});
+  EXPECT_EQ(ran.code, 0);
+  EXPECT_NE(ran.err.find("warning: the template"), std::string::npos);
+  EXPECT_TRUE(ParseJson(ran.out).ok()) << ran.out;
+}
+
+TEST_F(RootTest, AFlagWithoutEffectCausesAWarning) {
+  const Ran ran = Run({"topic", "trim", "t", "-o", "3", "-y", "--if-exists"});
+  EXPECT_EQ(ran.code, 0);
+  EXPECT_NE(ran.err.find("--if-exists has no effect"), std::string::npos);
+}
+
+TEST_F(RootTest, ATopicWhoseSettingsAreRefusedGetsNoPartitions) {
+  script_.item = MakeError(ErrorCode::kInvalidSetting, "no such key");
+  EXPECT_NE(Run({"topic", "alter", "t", "-c", "a=b", "-p", "9"}).code, 0);
+  EXPECT_EQ(script_.calls, Words{"AlterTopics"});
 }
 
 }  // namespace

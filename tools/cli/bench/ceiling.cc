@@ -102,6 +102,7 @@ Command BenchCeiling() {
        .set = SetText(&flags->beside.directory)},
   };
   AddResultFlags(&flags->files, &command.flags);
+  command.writes = Writes{.repeat = true};
   command.run = [flags](Session& session) {
     return RunCeilingBench(session, *flags);
   };

@@ -242,6 +242,7 @@ Command BenchConsume() {
                            .help = "Directory for the files of --ceiling.",
                            .set = SetText(&flags->beside.directory)});
   AddResultFlags(&flags->files, &command.flags);
+  command.writes = Writes{.repeat = true};
   command.run = [flags](Session& session) { return Run(session, *flags); };
   return command;
 }

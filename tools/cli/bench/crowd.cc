@@ -105,6 +105,7 @@ Command BenchCrowd() {
        .value = "TIME",
        .help = "Duration after all readers are connected; default 60s.",
        .set = SetDuration(&flags->load.duration)});
+  command.writes = Writes{.repeat = true};
   command.run = [flags](Session& session) {
     return RunCrowdBench(session, *flags);
   };

@@ -115,7 +115,7 @@ Command BenchE2e() {
       .summary = "Measure the time from Send until a consumer has the record"};
   command.details =
       "Example: barnabas bench e2e speed --rate 10000 --acks leader --ceiling";
-  command.writes = true;
+  command.writes = Writes{};
   AddTopicFlags(&flags->topic, &command);
   AddE2eLoadFlags(flags.get(), &command.flags);
   AddSendFlags(&flags->load.producer, &command.flags);

@@ -385,7 +385,7 @@ Command BenchCommit() {
   auto flags = std::make_shared<CommitFlags>();
   Command command{.name = "commit",
                   .summary = "Measure offset commits of groups"};
-  command.writes = true;
+  command.writes = Writes{};
   command.details =
       "Each call commits all partitions of the topic, for a temporary group.\n"
       "Example: barnabas bench commit wide --create --partitions 1000";

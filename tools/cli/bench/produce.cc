@@ -283,7 +283,7 @@ Command BenchProduce() {
       "acknowledgements of a partition. A second signal ends the command.\n\n"
       "Example: barnabas bench produce speed --create --partitions 6 "
       "--flush os\n  --acks leader --records 10000000 --ceiling";
-  command.writes = true;
+  command.writes = Writes{};
   AddTopicFlags(&flags->topic, &command);
   AddProduceLoadFlags(flags.get(), &command.flags);
   command.flags.push_back(

@@ -175,7 +175,8 @@ Command Make(const char* name, const char* summary,
              std::function<absl::Status(Session&, const Ids&)> run) {
   auto ids = std::make_shared<Ids>();
   Command command{.name = name, .summary = summary};
-  command.writes = true;
+  command.writes =
+      Writes{.dry_run = true, .if_exists = true, .columns = OutcomeColumns()};
   command.arguments = {{.name = "ID",
                         .help = "Ids of the brokers.",
                         .min = 1,

@@ -65,12 +65,16 @@ std::string SeverityText(v1::Severity severity) {
   return v1::Severity_Name(severity).substr(kPrefix);
 }
 
+Table LevelTable() {
+  return {{{"BROKER"}, {"SEVERITY"}, {"MODULE"}, {"VERBOSITY", true}}, {}};
+}
+
 absl::Status RunLogLevel(Session& session, const LogLevelFlags& flags) {
   ASSIGN_OR_RETURN(const std::vector<v1::SetLogLevelRequest> requests,
                    RequestsOf(flags));
   ASSIGN_OR_RETURN(const std::vector<BrokerTarget> targets,
                    BrokerTargets(session, flags.brokers, flags.local));
-  Table table{{{"BROKER"}, {"SEVERITY"}, {"MODULE"}, {"VERBOSITY", true}}, {}};
+  Table table = LevelTable();
   Tree list = Tree::List();
   for (const BrokerTarget& target : targets) {
     ASSIGN_OR_RETURN(const std::shared_ptr<client::NodeClient> node,
@@ -127,6 +131,14 @@ Command BrokerLogLevel() {
                         .min = 0,
                         .max = -1,
                         .set = AddText(&flags->changes)}};
+  command.writes =
+      Writes{.repeat = true,
+             .columns = ColumnNames(LevelTable()),
+             .applies =
+                 [flags] {
+                   return !flags->changes.empty() || !flags->severity.empty();
+                 },
+             .instead_of_dry_run = "--for TIME restores the previous level"};
   command.run = [flags](Session& session) {
     return RunLogLevel(session, *flags);
   };

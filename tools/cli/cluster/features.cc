@@ -120,7 +120,9 @@ Command ClusterFeatures() {
       "be raised, to a level that all nodes support. BEHIND lists the nodes "
       "that support less.\n"
       "Example: barnabas cluster features upgrade metadata 2 --dry-run";
-  command.writes = true;
+  command.writes = Writes{.dry_run = true,
+                          .columns = OutcomeColumns(),
+                          .applies = [words] { return !words->empty(); }};
   command.arguments = {{.name = "upgrade NAME [LEVEL]",
                         .help = "Raise a feature; default: the highest level "
                                 "that all nodes support.",

@@ -90,7 +90,7 @@ class FromCluster final : public NameSource {
   }
 
   std::vector<Offer> Contexts() override {
-    const auto contexts = LoadContexts(ContextsPath(world_.environment));
+    const auto contexts = LoadContexts(world_.environment);
     std::vector<Offer> offers;
     if (!contexts.ok()) return offers;
     for (const auto& [name, context] : contexts->named) {

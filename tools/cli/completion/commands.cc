@@ -69,8 +69,11 @@ Command CompletionCommand() {
 Command CompleteCommand() {
   auto words = std::make_shared<std::vector<std::string>>();
   Command command{.name = "__complete"};
-  command.arguments = {
-      {.name = "WORD", .min = 0, .max = -1, .set = AddText(words.get())}};
+  command.arguments = {{.name = "WORD",
+                        .min = 0,
+                        .max = -1,
+                        .set = AddText(words.get()),
+                        .may_be_empty = true}};
   command.run = [words](Session& session) { return Offered(session, *words); };
   return command;
 }

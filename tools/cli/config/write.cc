@@ -78,7 +78,10 @@ Command MakeWrite(const char* name, const char* summary, const char* argument,
                   absl::Status (*run)(Session&, WriteWords)) {
   auto words = std::make_shared<WriteWords>();
   Command command{.name = name, .summary = summary};
-  command.writes = true;
+  command.writes = Writes{.dry_run = true,
+                          .expect_version = true,
+                          .if_exists = true,
+                          .columns = OutcomeColumns()};
   command.arguments = {{.name = argument,
                         .help = "SCOPE is cluster, broker/ID or topic/NAME.",
                         .min = 1,

@@ -9,10 +9,13 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_split.h"
+#include "metadata/config/yaml_document.h"
 #include "proto/types/error.h"
 #include "proto/types/status_macros.h"
 #include "tools/cli/frame/exit_code.h"
 #include "tools/cli/frame/nearest.h"
+#include "tools/cli/frame/text_decoder.h"
 #include "tools/cli/output/tree.h"
 #include "yaml-cpp/yaml.h"
 
@@ -30,6 +33,7 @@ absl::Status Malformed(const std::string& path, const YAML::Mark& mark,
 
 absl::StatusOr<std::string> Scalar(const std::string& path,
                                    const YAML::Node& node) {
+  if (node.IsNull()) return "";
   if (!node.IsScalar()) return Malformed(path, node.Mark(), "text expected");
   return node.Scalar();
 }
@@ -42,6 +46,7 @@ const TlsField* FindTlsField(const std::string& key) {
 }
 
 absl::StatusOr<NamedContext> ReadOne(const std::string& path,
+                                     const std::string& home,
                                      const YAML::Node& node) {
   NamedContext context;
   if (!node.IsMap()) return Malformed(path, node.Mark(), "fields expected");
@@ -51,16 +56,24 @@ absl::StatusOr<NamedContext> ReadOne(const std::string& path,
       ASSIGN_OR_RETURN(context.description, Scalar(path, field.second));
     } else if (key == "tls") {
       ASSIGN_OR_RETURN(const std::string text, Scalar(path, field.second));
-      if (!absl::SimpleAtob(text, &context.tls.enabled)) {
+      if (const std::optional<bool> word = config::ParseYamlBool(text)) {
+        context.tls.enabled = *word;
+      } else if (!absl::SimpleAtob(text, &context.tls.enabled)) {
         return Malformed(path, field.second.Mark(), "true or false expected");
       }
     } else if (const TlsField* tls = FindTlsField(key)) {
       ASSIGN_OR_RETURN(std::string text, Scalar(path, field.second));
+      if (tls->is_path && text.starts_with("~/") && !home.empty()) {
+        text.replace(0, 1, home);
+      }
       // A path that was edited must not depend on the working directory.
       if (tls->is_path && !text.empty()) {
         text = fs::absolute(path).parent_path() / text;
       }
       context.tls.*tls->member = std::move(text);
+    } else if (key == "bootstrap" && field.second.IsScalar()) {
+      context.bootstrap = absl::StrSplit(
+          field.second.Scalar(), absl::ByAnyChar(", "), absl::SkipEmpty());
     } else if (key == "bootstrap" && field.second.IsSequence()) {
       for (const auto& item : field.second) {
         ASSIGN_OR_RETURN(std::string endpoint, Scalar(path, item));
@@ -75,6 +88,7 @@ absl::StatusOr<NamedContext> ReadOne(const std::string& path,
 }
 
 absl::StatusOr<Contexts> ReadAll(const std::string& path,
+                                 const std::string& home,
                                  const YAML::Node& root) {
   Contexts contexts;
   if (root.IsNull()) return contexts;
@@ -85,10 +99,12 @@ absl::StatusOr<Contexts> ReadAll(const std::string& path,
       ASSIGN_OR_RETURN(contexts.current, Scalar(path, field.second));
     } else if (key == "previous") {
       ASSIGN_OR_RETURN(contexts.previous, Scalar(path, field.second));
-    } else if (key == "contexts" && field.second.IsMap()) {
+    } else if (key == "contexts" &&
+               (field.second.IsMap() || field.second.IsNull())) {
       for (const auto& entry : field.second) {
         ASSIGN_OR_RETURN(const std::string name, Scalar(path, entry.first));
-        ASSIGN_OR_RETURN(contexts.named[name], ReadOne(path, entry.second));
+        ASSIGN_OR_RETURN(contexts.named[name],
+                         ReadOne(path, home, entry.second));
       }
     } else {
       return Malformed(path, field.first.Mark(),
@@ -148,16 +164,20 @@ std::string ContextsPath(const Environment& environment) {
                       "/.config/barnabas/contexts.yaml");
 }
 
-absl::StatusOr<Contexts> LoadContexts(const std::string& path) {
+absl::StatusOr<Contexts> LoadContexts(const Environment& environment) {
+  const std::string path = ContextsPath(environment);
   std::error_code error;
   if (!fs::exists(path, error)) return Contexts();
-  try {
-    return ReadAll(path, YAML::LoadFile(path));
-  } catch (const YAML::ParserException& fault) {
-    return Malformed(path, fault.mark, fault.msg);
-  } catch (const YAML::Exception& fault) {
-    return UsageError(absl::StrCat(path, ": ", fault.what()));
+  ASSIGN_OR_RETURN(const std::string text, ReadTextFile(path));
+  const absl::StatusOr<YAML::Node> root = config::LoadYamlDocument(text);
+  std::string fault(root.status().message());
+  if (root.ok()) {
+    absl::StatusOr<Contexts> contexts =
+        ReadAll(path, environment("HOME").value_or(""), *root);
+    fault = config::TabFault(text);
+    if (contexts.ok() || fault.empty()) return contexts;
   }
+  return UsageError(absl::StrCat(path, ":", fault), "barnabas context edit");
 }
 
 absl::Status SaveContexts(const std::string& path, const Contexts& contexts) {

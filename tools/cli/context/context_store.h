@@ -59,7 +59,7 @@ using Environment =
     std::function<std::optional<std::string>(const std::string&)>;
 
 std::string ContextsPath(const Environment& environment);
-absl::StatusOr<Contexts> LoadContexts(const std::string& path);
+absl::StatusOr<Contexts> LoadContexts(const Environment& environment);
 absl::Status SaveContexts(const std::string& path, const Contexts& contexts);
 
 // A name consists of letters, digits, '.', '_' and '-', and is not "-".

@@ -35,7 +35,7 @@ Tree TreeOfContext(const std::string& name, const NamedContext& context,
 
 absl::Status RunList(Session& session) {
   ASSIGN_OR_RETURN(const Contexts contexts,
-                   LoadContexts(ContextsPath(session.world().environment)));
+                   LoadContexts(session.world().environment));
   Table table{{{"NAME"}, {"CURRENT"}, {"BOOTSTRAP"}, {"DESCRIPTION"}}, {}};
   Tree list = Tree::List();
   for (const auto& [name, context] : contexts.named) {
@@ -52,7 +52,7 @@ absl::Status RunList(Session& session) {
 
 absl::Status RunShow(Session& session, std::string name) {
   ASSIGN_OR_RETURN(const Contexts contexts,
-                   LoadContexts(ContextsPath(session.world().environment)));
+                   LoadContexts(session.world().environment));
   if (name.empty()) name = session.flags().context;
   if (name.empty()) name = contexts.current;
   if (name.empty()) {

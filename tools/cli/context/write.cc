@@ -26,7 +26,8 @@ constexpr char kDefaultEndpoint[] = "localhost:9292";
 absl::Status Change(Session& session,
                     const std::function<absl::Status(Contexts*)>& change) {
   const std::string path = ContextsPath(session.world().environment);
-  ASSIGN_OR_RETURN(Contexts contexts, LoadContexts(path));
+  ASSIGN_OR_RETURN(Contexts contexts,
+                   LoadContexts(session.world().environment));
   RETURN_IF_ERROR(change(&contexts));
   if (!session.flags().writes.dry_run.empty()) return absl::OkStatus();
   return SaveContexts(path, contexts);
@@ -35,7 +36,7 @@ absl::Status Change(Session& session,
 absl::Status RunUse(Session& session, const std::string& name) {
   return Change(session, [&](Contexts* contexts) -> absl::Status {
     RETURN_IF_ERROR(contexts->Use(name));
-    session.PrintLine(
+    session.PrintDone(
         absl::StrCat("context \"", contexts->current, "\" selected"));
     return absl::OkStatus();
   });
@@ -67,8 +68,12 @@ absl::StatusOr<client::TlsOptions> WithAbsolutePaths(client::TlsOptions tls) {
 absl::Status RunCreate(Session& session, const CreateFlags& flags) {
   RETURN_IF_ERROR(CheckContextName(flags.name));
   return Change(session, [&](Contexts* contexts) -> absl::Status {
-    if (contexts->named.contains(flags.name) &&
-        !session.flags().writes.if_not_exists) {
+    if (contexts->named.contains(flags.name)) {
+      if (session.flags().writes.if_not_exists) {
+        session.PrintLine(
+            absl::StrCat("context \"", flags.name, "\" already exists"));
+        return flags.use ? contexts->Use(flags.name) : absl::OkStatus();
+      }
       return WithExitCode(
           MakeError(ErrorCode::kInvalidRequest,
                     absl::StrCat("context \"", flags.name, "\" exists"),
@@ -83,7 +88,7 @@ absl::Status RunCreate(Session& session, const CreateFlags& flags) {
     if (flags.use || contexts->current.empty()) {
       RETURN_IF_ERROR(contexts->Use(flags.name));
     }
-    session.PrintLine(
+    session.PrintDone(
         absl::StrCat("context \"", flags.name, "\" created",
                      contexts->current == flags.name ? " and selected" : ""));
     return absl::OkStatus();
@@ -102,15 +107,18 @@ absl::Status RunDelete(Session& session, const std::string& name) {
     if (contexts->current == name) {
       contexts->current = std::exchange(contexts->previous, "");
     }
-    session.PrintLine(absl::StrCat("context \"", name, "\" deleted"));
+    session.PrintDone(absl::StrCat("context \"", name, "\" deleted"));
     return absl::OkStatus();
   });
 }
 
 absl::Status RunEdit(Session& session) {
   const std::string path = ContextsPath(session.world().environment);
-  ASSIGN_OR_RETURN(const Contexts before, LoadContexts(path));
-  RETURN_IF_ERROR(SaveContexts(path, before));
+  // A file with errors is opened as it is, so that they can be corrected.
+  std::error_code error;
+  if (!std::filesystem::exists(path, error)) {
+    RETURN_IF_ERROR(SaveContexts(path, Contexts()));
+  }
   const Environment& environment = session.world().environment;
   std::string editor = environment("EDITOR").value_or("");
   if (editor.empty()) editor = environment("VISUAL").value_or("vi");
@@ -119,7 +127,7 @@ absl::Status RunEdit(Session& session) {
     return UsageError(absl::StrCat("the editor \"", editor, "\" failed"),
                       "set EDITOR to one that works");
   }
-  return LoadContexts(path).status();
+  return LoadContexts(session.world().environment).status();
 }
 
 }  // namespace
@@ -129,7 +137,7 @@ Command ContextUse() {
   Command command{.name = "use",
                   .aliases = {"select"},
                   .summary = "Select a context; - selects the previous one"};
-  command.writes = true;
+  command.writes = Writes{.dry_run = true};
   command.arguments = {{.name = "NAME",
                         .help = "The context, or - for the previous one.",
                         .set = SetText(name.get()),
@@ -147,12 +155,13 @@ Command ContextCreate() {
       "The context also keeps the TLS flags, with absolute paths.\n\n"
       "Example: barnabas context create prod -b b1.example.org:9292 \\\n"
       "           --cacert ca.crt --cert tls.crt --key tls.key";
-  command.writes = true;
+  command.writes = Writes{.dry_run = true, .if_not_exists = true};
   command.flags = {
       {.names = "--description",
        .value = "TEXT",
        .help = "Description of the cluster.",
-       .set = SetText(&flags->description)},
+       .set = SetText(&flags->description),
+       .may_be_empty = true},
       {.names = "--use",
        .help = "Also select the context.",
        .set = SetSwitch(&flags->use)},
@@ -169,7 +178,7 @@ Command ContextCreate() {
 Command ContextEdit() {
   Command command{.name = "edit",
                   .summary = "Open the file of all contexts in $EDITOR"};
-  command.writes = true;
+  command.writes = Writes{};
   command.run = RunEdit;
   return command;
 }
@@ -179,7 +188,7 @@ Command ContextDelete() {
   Command command{.name = "delete",
                   .aliases = {"rm"},
                   .summary = "Delete a context; the cluster is not changed"};
-  command.writes = true;
+  command.writes = Writes{.dry_run = true, .if_exists = true};
   command.arguments = {{.name = "NAME",
                         .help = "The context.",
                         .set = SetText(name.get()),

@@ -286,6 +286,11 @@ absl::Status Consume(Session& session, Flags flags) {
                    PlanConsume(*admin, flags.wish));
   ASSIGN_OR_RETURN(const std::unique_ptr<client::Consumer> consumer,
                    client::Consumer::Create(options));
+  if (flags.wish.until_end && flags.offsets.empty() && !flags.from_beginning) {
+    session.PrintLine(
+        "began at the end of the topic, so -e has nothing to read; "
+        "--from-beginning reads the stored records");
+  }
   session.interrupt().Arm();
   Run run(&session, &flags, std::move(printer), consumer.get());
   RETURN_IF_ERROR(run.Assign(planned));
@@ -329,7 +334,8 @@ void AddFlags(Flags* flags, std::vector<Flag>* table) {
                     .value = "FORMAT",
                     .help = "json, raw, or a pattern: barnabas help formats; "
                             "default '%v\\n'.",
-                    .set = SetText(&flags->format)});
+                    .set = SetText(&flags->format),
+                    .may_be_empty = true});
   table->push_back({.names = "--meta-only",
                     .help = "Do not print keys, values and headers.",
                     .set = SetSwitch(&flags->meta_only)});
@@ -372,6 +378,12 @@ Command ConsumeCommand() {
                         .max = -1,
                         .set = AddText(&flags->wish.topics),
                         .completes = CompletionKind::kTopic}};
+  command.writes =
+      Writes{.regex = true,
+             .repeat = true,
+             .applies = [flags] { return !flags->member.group.empty(); },
+             .instead_of_dry_run =
+                 "a member always commits; omit -g to read without committing"};
   command.run = [flags](Session& session) { return Consume(session, *flags); };
   return command;
 }

@@ -10,7 +10,6 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "absl/strings/str_join.h"
 #include "client/admin/group_admin.h"
 #include "client/group/group_consumer.h"
 #include "proto/types/error.h"
@@ -224,9 +223,12 @@ class Member {
     session_.interrupt().Arm();
     // The member must commit and leave after its output was closed.
     std::signal(SIGPIPE, SIG_IGN);
-    RETURN_IF_ERROR(session_.flags().regex
-                        ? consumer_->Subscribe({}, absl::StrJoin(names, "|"))
-                        : consumer_->Subscribe(names));
+    if (session_.flags().regex) {
+      ASSIGN_OR_RETURN(const std::string pattern, JoinPatterns(names));
+      RETURN_IF_ERROR(consumer_->Subscribe({}, pattern));
+    } else {
+      RETURN_IF_ERROR(consumer_->Subscribe(names));
+    }
     absl::Status status = Loop();
     leaving_ = true;
     const absl::Status closed =
@@ -532,10 +534,6 @@ absl::Status ConsumeAsMember(Session& session, const MemberFlags& flags,
                              const RecordPrinter& printer, int64_t count) {
   if (!wish.partitions.empty()) {
     return UsageError("a group assigns the partitions itself", "omit -p or -g");
-  }
-  if (!session.flags().writes.dry_run.empty()) {
-    return UsageError("a member always commits, so there is no dry run",
-                      "omit -g to read without committing");
   }
   client::GroupConsumerOptions options;
   options.consumer = consumer;

@@ -1,11 +1,5 @@
-#include <fcntl.h>
-#include <poll.h>
-#include <sys/stat.h>
-#include <unistd.h>
-
 #include <atomic>
-#include <cerrno>
-#include <cstring>
+#include <deque>
 #include <memory>
 #include <set>
 #include <utility>
@@ -19,6 +13,7 @@
 #include "storage/record/compression.h"
 #include "tools/cli/data/commands.h"
 #include "tools/cli/data/delivery_report.h"
+#include "tools/cli/data/input_source.h"
 #include "tools/cli/data/record_printer.h"
 #include "tools/cli/data/topic_check.h"
 #include "tools/cli/formats/record_input.h"
@@ -30,7 +25,6 @@
 namespace barnabas::cli {
 namespace {
 
-constexpr size_t kReadBytes = 64 * 1024;
 constexpr absl::Duration kClosePatience = absl::Seconds(30);
 
 // What is printed on stdout.
@@ -50,6 +44,7 @@ struct ProduceFlags {
   std::optional<int32_t> partition;
   std::string codec = "none";
   std::string format;
+  CsvOptions csv;
   Echo echo;
   bool null_empty = false;
   bool no_create = false;
@@ -85,6 +80,18 @@ absl::StatusOr<InputShape> ShapeOf(const ProduceFlags& flags) {
   }
   ASSIGN_OR_RETURN(shape.key_delimiter, Unescape(flags.key_delimiter));
   shape.null_empty = flags.null_empty;
+  if (flags.format == "csv") {
+    if (flags.delimiter.has_value() || !flags.key_delimiter.empty()) {
+      return UsageError("-D and -K are not for CSV",
+                        "--separator CHAR, --key-column NAME");
+    }
+    shape.csv = flags.csv;
+    return shape;
+  }
+  if (flags.csv != CsvOptions()) {
+    return UsageError("--key-column, --separator and --header-line are for CSV",
+                      "add -f csv");
+  }
   if (flags.format.empty()) return shape;
   if (!flags.key_delimiter.empty()) {
     return UsageError("-f and -K exclude each other",
@@ -125,16 +132,19 @@ class RunProduce {
           session->PrintLine(line);
         }) {}
 
-  // Sends the records from `descriptor` until its end or a signal. `name` is
-  // its name in messages.
-  absl::Status Feed(int descriptor, const std::string& name,
-                    const InputShape& shape) {
-    RecordInput input(shape);
+  // Sends the records of `source` until its end or a signal.
+  absl::Status Feed(InputSource* source) {
+    RecordInput* const input = &source->input();
     first_place_ = next_place_;
-    report_.AddSource(first_place_, input.in_lines() ? "line" : "record", name);
-    RETURN_IF_ERROR(WithContext(Read(descriptor, &input), name));
-    input.End();
-    return Send(&input);
+    report_.AddSource(first_place_, input->in_lines() ? "line" : "record",
+                      source->name());
+    for (bool more = true; more;) {
+      RETURN_IF_ERROR(WithContext(Send(input), source->name()));
+      ASSIGN_OR_RETURN(more, source->Read());
+    }
+    RETURN_IF_ERROR(Send(input));
+    source->Close();
+    return absl::OkStatus();
   }
 
   // Waits for the results and reports them.
@@ -157,25 +167,6 @@ class RunProduce {
   }
 
  private:
-  absl::Status Read(int descriptor, RecordInput* input) {
-    std::string buffer(kReadBytes, '\0');
-    while (!session_.interrupt().Raised()) {
-      pollfd wait{descriptor, POLLIN, 0};
-      if (poll(&wait, 1, 200) <= 0) continue;
-      const ssize_t got = ::read(descriptor, buffer.data(), buffer.size());
-      if (got < 0 && errno == EINTR) continue;
-      if (got < 0) {
-        return MakeError(
-            ErrorCode::kStorageError,
-            absl::StrCat("reading the input failed: ", std::strerror(errno)));
-      }
-      if (got == 0) return absl::OkStatus();
-      input->Add(std::string_view(buffer).substr(0, got));
-      RETURN_IF_ERROR(Send(input));
-    }
-    return absl::OkStatus();
-  }
-
   // Sends all complete records. A record that cannot be read or sent is
   // reported, and the others are sent.
   absl::Status Send(RecordInput* input) {
@@ -289,56 +280,25 @@ class RunProduce {
   absl::Mutex print_;
 };
 
-// Checks that all files can be read, before anything is sent.
-absl::Status CheckFiles(const std::vector<std::string>& files) {
-  for (const std::string& path : files) {
-    struct stat found = {};
-    int fault = 0;
-    if (path == "-") continue;
-    if (::stat(path.c_str(), &found) != 0 ||
-        ::access(path.c_str(), R_OK) != 0) {
-      fault = errno;
-    } else if (S_ISDIR(found.st_mode)) {
-      fault = EISDIR;
-    }
-    if (fault != 0) {
-      return UsageError(
-          absl::StrCat("cannot read ", path, ": ", std::strerror(fault)));
-    }
-  }
-  return absl::OkStatus();
-}
-
-absl::Status FeedAll(const ProduceFlags& flags, const InputShape& shape,
-                     RunProduce* run) {
-  constexpr char kStdin[] = "the input";
-  if (flags.files.empty()) return run->Feed(STDIN_FILENO, kStdin, shape);
-  for (const std::string& path : flags.files) {
-    if (path == "-") {
-      RETURN_IF_ERROR(run->Feed(STDIN_FILENO, kStdin, shape));
-      continue;
-    }
-    const int descriptor = ::open(path.c_str(), O_RDONLY | O_CLOEXEC);
-    if (descriptor < 0) {
-      return UsageError(
-          absl::StrCat("cannot read ", path, ": ", std::strerror(errno)));
-    }
-    const absl::Status fed = run->Feed(descriptor, path, shape);
-    ::close(descriptor);
-    RETURN_IF_ERROR(fed);
-  }
+absl::Status FeedAll(std::deque<InputSource>* sources, RunProduce* run) {
+  for (InputSource& source : *sources) RETURN_IF_ERROR(run->Feed(&source));
   return absl::OkStatus();
 }
 
 absl::Status Produce(Session& session, const ProduceFlags& flags) {
   ASSIGN_OR_RETURN(const InputShape shape, ShapeOf(flags));
-  RETURN_IF_ERROR(CheckFiles(flags.files));
   std::optional<RecordPrinter> printed;
   if (!flags.echo.format.empty()) {
     ASSIGN_OR_RETURN(printed, RecordPrinter::Make(flags.echo.format, false));
   }
   ASSIGN_OR_RETURN(const client::ProducerOptions options,
                    OptionsOf(session, flags));
+  std::deque<InputSource> sources;
+  for (const std::string& path :
+       flags.files.empty() ? std::vector<std::string>{"-"} : flags.files) {
+    RETURN_IF_ERROR(
+        sources.emplace_back(path, &shape, &session.interrupt()).Check());
+  }
   RETURN_IF_ERROR(CheckTopic(session, {.topic = flags.topic,
                                        .create = !flags.no_create,
                                        .partition = flags.partition}));
@@ -350,19 +310,21 @@ absl::Status Produce(Session& session, const ProduceFlags& flags) {
                    client::Producer::Create(options));
   session.interrupt().Arm();
   RunProduce run(&session, &flags, producer.get(), std::move(printed));
-  return run.Finish(FeedAll(flags, shape, &run));
+  return run.Finish(FeedAll(&sources, &run));
 }
 
 void AddRecordFlags(ProduceFlags* flags, std::vector<Flag>* table) {
   table->push_back({.names = "-k,--fixed-key",
                     .value = "KEY",
                     .help = "Key for records without one.",
-                    .set = SetText(&flags->key)});
+                    .set = SetText(&flags->key),
+                    .may_be_empty = true});
   table->push_back(
       {.names = "-K,--key-delimiter",
        .value = "DELIM",
        .help = "Records are KEY DELIM VALUE; blank lines are skipped.",
-       .set = SetText(&flags->key_delimiter)});
+       .set = SetText(&flags->key_delimiter),
+       .may_be_empty = true});
   table->push_back({.names = "-D,--delimiter",
                     .value = "DELIM",
                     .help = "Text that ends each record; all other bytes are "
@@ -372,12 +334,12 @@ void AddRecordFlags(ProduceFlags* flags, std::vector<Flag>* table) {
                     .value = "NAME=VALUE",
                     .help = "A header of every record; may be repeated.",
                     .set = AddKeyValue(&flags->headers)});
-  table->push_back(
-      {.names = "-f,--format",
-       .value = "FORMAT",
-       .help =
-           "Format of the input: json, or a pattern (barnabas help formats).",
-       .set = SetText(&flags->format)});
+  table->push_back({.names = "-f,--format",
+                    .value = "FORMAT",
+                    .help = "Format of the input: json, csv, or a pattern "
+                            "(barnabas help formats).",
+                    .set = SetText(&flags->format),
+                    .may_be_empty = true});
   table->push_back({.names = "-Z,--null-empty",
                     .help = "Treat empty keys and values as absent.",
                     .set = SetSwitch(&flags->null_empty)});
@@ -387,6 +349,36 @@ void AddRecordFlags(ProduceFlags* flags, std::vector<Flag>* table) {
        .help =
            "Send to this partition; default: selected by the key, or in turn.",
        .set = SetInteger(&flags->partition, 0, INT32_MAX)});
+}
+
+Setter SetSeparator(std::optional<char>* target) {
+  return [target](const std::string& text) -> absl::Status {
+    ASSIGN_OR_RETURN(const std::string bytes,
+                     Unescape(text == "tab" ? "\t" : text));
+    if (bytes.size() != 1 || bytes.find_first_of("\"\r\n") == 0) {
+      return UsageError(absl::StrCat("\"", text, "\" cannot separate cells"),
+                        "one character, such as ';', or tab");
+    }
+    *target = bytes[0];
+    return absl::OkStatus();
+  };
+}
+
+void AddCsvFlags(CsvOptions* csv, std::vector<Flag>* table) {
+  table->push_back({.names = "--key-column",
+                    .value = "NAME",
+                    .help = "With -f csv: the column with the keys.",
+                    .set = SetText(&csv->key_column)});
+  table->push_back({.names = "--separator",
+                    .value = "CHAR",
+                    .help = "With -f csv: the character between cells, or tab; "
+                            "default: found in the first 20 rows.",
+                    .set = SetSeparator(&csv->separator)});
+  table->push_back({.names = "--header-line",
+                    .value = "N",
+                    .help = "With -f csv: the line with the names of the "
+                            "columns; default: the first below a title.",
+                    .set = SetInteger(&csv->header_line, 1, 1000)});
 }
 
 void AddSendFlags(ProduceFlags* flags, std::vector<Flag>* table) {
@@ -421,7 +413,8 @@ void AddSendFlags(ProduceFlags* flags, std::vector<Flag>* table) {
        .value = "FORMAT",
        .help =
            "Print each acknowledged record in this format, as consume -f does.",
-       .set = SetText(&flags->echo.format)});
+       .set = SetText(&flags->echo.format),
+       .may_be_empty = true});
   table->push_back({.names = "--transactional-id",
                     .value = "ID",
                     .refused = "omit it: produce is idempotent by default"});
@@ -445,10 +438,13 @@ Command ProduceCommand() {
       "stored.\n"
       "\n"
       "Examples: printf 'a:1\\nb:2\\n' | barnabas produce orders -K :\n"
+      "          barnabas produce customers customers.csv -f csv --key-column "
+      "id\n"
       "          barnabas consume a -o start -e -f json | barnabas produce b "
       "-f json";
-  command.writes = true;
+  command.writes = Writes{.dry_run = true};
   AddRecordFlags(flags.get(), &command.flags);
+  AddCsvFlags(&flags->csv, &command.flags);
   AddSendFlags(flags.get(), &command.flags);
   command.arguments = {
       {.name = "TOPIC",

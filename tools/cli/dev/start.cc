@@ -179,7 +179,8 @@ absl::Status ChooseProtocol(const Session& session, const StartFlags& flags,
 
 absl::Status SelectContext(Session& session, const DevCluster& cluster) {
   const std::string path = ContextsPath(session.world().environment);
-  ASSIGN_OR_RETURN(Contexts contexts, LoadContexts(path));
+  ASSIGN_OR_RETURN(Contexts contexts,
+                   LoadContexts(session.world().environment));
   NamedContext& context = contexts.named[kContext];
   context.bootstrap = cluster.Bootstrap();
   context.tls = ClientTlsOf(cluster);
@@ -288,7 +289,10 @@ absl::Status RunStart(Session& session, const StartFlags& flags) {
   const absl::Duration begin = session.clock().Monotonic();
   ASSIGN_OR_RETURN(DevCluster cluster, WantedCluster(session, flags));
   RETURN_IF_ERROR(ChooseProtocol(session, flags, &cluster));
-  if (!session.flags().writes.dry_run.empty()) return absl::OkStatus();
+  if (session.dry_run()) {
+    session.PrintDone("would start the cluster in " + cluster.data);
+    return absl::OkStatus();
+  }
   RETURN_IF_ERROR(StartNodes(session, &cluster));
   Announce(session, cluster, session.clock().Monotonic() - begin);
   // Tests can choose a lower level.
@@ -326,7 +330,7 @@ Command DevStart() {
       .summary =
           "Start a local cluster, or those of its nodes that are not running"};
   command.details = "Example: barnabas dev start --controllers 3 --brokers 3";
-  command.writes = true;
+  command.writes = Writes{.dry_run = true};
   command.flags = {
       {.names = "--brokers",
        .value = "N",
@@ -375,7 +379,7 @@ Command DevStart() {
 Command DevAdd() {
   auto role = std::make_shared<std::string>();
   Command command{.name = "add", .summary = "Add a node to the local cluster"};
-  command.writes = true;
+  command.writes = Writes{};
   command.arguments = {
       {.name = "broker|controller",
        .help = "Role of the new node.",

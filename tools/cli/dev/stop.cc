@@ -39,7 +39,8 @@ absl::StatusOr<DevNode*> FindNode(DevCluster* cluster, int64_t id) {
 // Restores the context that was selected before `dev start`.
 absl::Status RestoreContext(Session& session) {
   const std::string path = ContextsPath(session.world().environment);
-  ASSIGN_OR_RETURN(Contexts contexts, LoadContexts(path));
+  ASSIGN_OR_RETURN(Contexts contexts,
+                   LoadContexts(session.world().environment));
   if (contexts.current != kDevContext) return absl::OkStatus();
   contexts.current = std::exchange(contexts.previous, "");
   return SaveContexts(path, contexts);
@@ -143,7 +144,10 @@ absl::Status RunPurge(Session& session, const std::string& data_flag) {
   }
   RETURN_IF_ERROR(session.Confirm(absl::StrCat("Delete the local cluster in ",
                                                data, " with all records?")));
-  if (!session.flags().writes.dry_run.empty()) return absl::OkStatus();
+  if (session.dry_run()) {
+    session.PrintDone("would delete the cluster in " + data);
+    return absl::OkStatus();
+  }
   for (const DevNode& node : cluster->nodes) {
     RETURN_IF_ERROR(DeleteNode(*cluster, node));
   }
@@ -167,7 +171,8 @@ absl::Status RunPurge(Session& session, const std::string& data_flag) {
 Command DevStop() {
   Command command{.name = "stop",
                   .summary = "Stop the local cluster and keep its data"};
-  command.writes = true;
+  command.writes =
+      Writes{.instead_of_dry_run = "barnabas dev status shows the nodes"};
   command.run = RunStop;
   return command;
 }
@@ -177,7 +182,8 @@ Command DevKill() {
   Command command{.name = "kill",
                   .summary = "Kill a node with SIGKILL, as in a crash"};
   command.details = "Example: barnabas dev kill 100; barnabas dev resume 100";
-  command.writes = true;
+  command.writes =
+      Writes{.instead_of_dry_run = "barnabas dev status shows the nodes"};
   command.flags = {{.names = "--pause",
                     .help = "Pause the process instead (SIGSTOP).",
                     .set = SetSwitch(&flags->pause)}};
@@ -192,7 +198,8 @@ Command DevResume() {
   auto id = std::make_shared<int64_t>(0);
   Command command{.name = "resume",
                   .summary = "Restart a killed node, or continue a paused one"};
-  command.writes = true;
+  command.writes =
+      Writes{.instead_of_dry_run = "barnabas dev status shows the nodes"};
   command.arguments = {{.name = "ID",
                         .help = "The node's id.",
                         .set = SetInteger(id.get(), 0, 1000000)}};
@@ -205,7 +212,7 @@ Command DevPurge() {
   Command command{.name = "purge",
                   .summary = "Delete the data of the local cluster"};
   command.details = "Files that `barnabas dev` did not create are kept.";
-  command.writes = true;
+  command.writes = Writes{.dry_run = true};
   command.flags = {
       {.names = "--data",
        .value = "DIR",

@@ -10,6 +10,7 @@
 #include "proto/types/error.h"
 #include "proto/types/status_macros.h"
 #include "proto/types/text.h"
+#include "tools/cli/output/json_reader.h"
 
 namespace barnabas::cli {
 namespace {
@@ -18,6 +19,14 @@ absl::Status NotOfForm(std::string_view text, const char* form) {
   return MakeError(
       ErrorCode::kInvalidRecord,
       absl::StrCat("\"", AsAbsl(text.substr(0, 40)), "\" is not ", form));
+}
+
+absl::Status CheckRoomForHeader(const HeaderList& headers) {
+  if (headers.size() < kInputHeadersMax) return absl::OkStatus();
+  return MakeError(
+      ErrorCode::kInvalidRecord,
+      absl::StrCat("the record has more than ", kInputHeadersMax, " headers"),
+      "move the data into the value");
 }
 
 bool NeedsEscape(char c) {
@@ -99,14 +108,20 @@ Tree BytesTree(const std::optional<std::string>& bytes) {
   return tree;
 }
 
-absl::StatusOr<std::optional<std::string>> BytesOf(const Tree& tree) {
-  if (tree.kind == Tree::Kind::kNull) return std::nullopt;
-  if (tree.kind == Tree::Kind::kText) return tree.text;
-  const Tree* base64 = tree.Find("base64");
-  if (base64 == nullptr || base64->kind != Tree::Kind::kText) {
-    return NotOfForm(ToJson(tree, false), "a text, null or {\"base64\": ...}");
+absl::StatusOr<std::optional<std::string>> BytesOfJson(std::string_view value) {
+  if (KindOfJson(value) == Tree::Kind::kNull) return std::nullopt;
+  int fields = 0;
+  std::string_view base64;
+  RETURN_IF_ERROR(ForEachJsonItem(
+      value, [&](const std::string& name, std::string_view item) {
+        ++fields;
+        if (name == "base64") base64 = item;
+        return absl::OkStatus();
+      }));
+  if (fields != 1 || KindOfJson(base64) != Tree::Kind::kText) {
+    return PlainJson(value);
   }
-  ASSIGN_OR_RETURN(std::string bytes, Base64Bytes(base64->text));
+  ASSIGN_OR_RETURN(std::string bytes, Base64Bytes(PlainJson(base64)));
   return bytes;
 }
 
@@ -144,6 +159,7 @@ absl::StatusOr<HeaderList> HeadersOf(std::string_view text) {
   HeaderList headers;
   if (text.empty()) return headers;
   for (absl::string_view part : absl::StrSplit(AsAbsl(text), ',')) {
+    RETURN_IF_ERROR(CheckRoomForHeader(headers));
     const std::string item(part);
     const size_t at = item.find('=');
     ASSIGN_OR_RETURN(std::string name, Unescaped(item.substr(0, at)));
@@ -166,24 +182,29 @@ Tree HeadersTree(const HeaderList& headers) {
   return list;
 }
 
-absl::StatusOr<HeaderList> HeadersOf(const Tree& tree) {
-  const auto wrong = [&tree] {
-    return NotOfForm(ToJson(tree, false),
-                     "a list of {\"name\": ..., \"value\": ...}");
+absl::StatusOr<HeaderList> HeadersOfJson(std::string_view value) {
+  const auto wrong = [value] {
+    return NotOfForm(value, "a list of {\"name\": ..., \"value\": ...}");
   };
-  if (tree.kind != Tree::Kind::kList) return wrong();
+  if (KindOfJson(value) != Tree::Kind::kList) return wrong();
   HeaderList headers;
-  for (const Tree& item : tree.items) {
-    const Tree* name = item.Find("name");
-    const Tree* value = item.Find("value");
-    if (name == nullptr || name->kind == Tree::Kind::kNull) return wrong();
-    ASSIGN_OR_RETURN(std::optional<std::string> name_bytes, BytesOf(*name));
-    std::optional<std::string> bytes;
-    if (value != nullptr) {
-      ASSIGN_OR_RETURN(bytes, BytesOf(*value));
-    }
+  const auto add = [&](const auto&, std::string_view item) -> absl::Status {
+    RETURN_IF_ERROR(CheckRoomForHeader(headers));
+    std::string_view name;
+    std::string_view content;
+    RETURN_IF_ERROR(ForEachJsonItem(
+        item, [&](const std::string& key, std::string_view field) {
+          if (key == "name") name = field;
+          if (key == "value") content = field;
+          return absl::OkStatus();
+        }));
+    ASSIGN_OR_RETURN(auto name_bytes, BytesOfJson(name));
+    if (!name_bytes.has_value()) return wrong();
+    ASSIGN_OR_RETURN(auto bytes, BytesOfJson(content));
     headers.emplace_back(*std::move(name_bytes), std::move(bytes));
-  }
+    return absl::OkStatus();
+  };
+  RETURN_IF_ERROR(ForEachJsonItem(value, add));
   return headers;
 }
 

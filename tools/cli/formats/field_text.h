@@ -17,13 +17,18 @@
 
 namespace barnabas::cli {
 
+// The most headers of a record in the input. Each needs 100 bytes of memory.
+inline constexpr size_t kInputHeadersMax = 100'000;
+
 using HeaderList =
     std::vector<std::pair<std::string, std::optional<std::string>>>;
 
 // Converts bytes to JSON: a string if they are UTF-8, otherwise {"base64":
 // ...}; null if absent.
 Tree BytesTree(const std::optional<std::string>& bytes);
-absl::StatusOr<std::optional<std::string>> BytesOf(const Tree& tree);
+// The reverse, for a checked value (json_reader.h). Any other object, a list, a
+// number and a boolean stand for their own text, as it was typed.
+absl::StatusOr<std::optional<std::string>> BytesOfJson(std::string_view value);
 
 std::string HexText(std::string_view bytes);
 absl::StatusOr<std::string> HexBytes(std::string_view text);
@@ -32,7 +37,7 @@ absl::StatusOr<std::string> Base64Bytes(std::string_view text);
 std::string HeadersText(const HeaderList& headers);
 absl::StatusOr<HeaderList> HeadersOf(std::string_view text);
 Tree HeadersTree(const HeaderList& headers);
-absl::StatusOr<HeaderList> HeadersOf(const Tree& tree);
+absl::StatusOr<HeaderList> HeadersOfJson(std::string_view value);
 
 bool IsUtf8(std::string_view text);
 

@@ -12,8 +12,10 @@
 #include "proto/types/status_macros.h"
 #include "proto/types/text.h"
 #include "re2/re2.h"
+#include "tools/cli/formats/csv_splitter.h"
 #include "tools/cli/frame/exit_code.h"
 #include "tools/cli/frame/values.h"
+#include "tools/cli/output/json_reader.h"
 #include "tools/cli/output/tree.h"
 
 namespace barnabas::cli {
@@ -25,7 +27,7 @@ constexpr char kForm[] =
 constexpr size_t kShownBytesMax = 60;
 // The first rows, which decide the separator and may contain the header.
 constexpr size_t kLeadingRows = 50;
-constexpr size_t kRowsMax = 1'000'000;
+constexpr size_t kLeadingBytes = kMiB;
 
 using Offsets = std::map<std::pair<std::string, int32_t>, FileOffset>;
 
@@ -102,85 +104,86 @@ absl::Status Add(const Fields& fields, char separator, Offsets* offsets) {
 absl::StatusOr<Offsets> FromJson(std::string_view text) {
   constexpr char kHint[] =
       "barnabas group offsets export GROUP -o json shows the form";
-  const absl::StatusOr<Tree> tree = ParseJson(text);
-  if (!tree.ok()) return UsageError(AsStd(tree.status().message()), kHint);
-  const Tree* list =
-      tree->kind == Tree::Kind::kList ? &*tree : tree->Find("offsets");
-  if (list == nullptr || list->kind != Tree::Kind::kList) {
+  const absl::StatusOr<std::string_view> root = CheckJson(text);
+  if (!root.ok()) return UsageError(AsStd(root.status().message()), kHint);
+  std::string_view list = *root;
+  RETURN_IF_ERROR(ForEachJsonItem(
+      *root, [&](const std::string& name, std::string_view value) {
+        if (name == "offsets") list = value;
+        return absl::OkStatus();
+      }));
+  if (KindOfJson(list) != Tree::Kind::kList) {
     return UsageError("the list \"offsets\" is missing", kHint);
   }
   Offsets offsets;
-  for (size_t i = 0; i < list->items.size(); ++i) {
-    const auto field = [&](const char* name) {
-      const Tree* value = list->items[i].Find(name);
-      return value == nullptr || value->kind == Tree::Kind::kNull
-                 ? std::string()
-                 : value->Plain();
-    };
-    const absl::Status added = Add({field("topic"), field("partition"),
-                                    field("offset"), field("metadata")},
-                                   ' ', &offsets);
-    if (!added.ok()) {
-      return UsageError(absl::StrCat("entry ", i + 1, ": ", added.message()),
-                        kHint);
-    }
-  }
+  int64_t entries = 0;
+  const auto add = [&](const auto&, std::string_view entry) -> absl::Status {
+    Fields fields;
+    RETURN_IF_ERROR(ForEachJsonItem(
+        entry, [&](const std::string& name, std::string_view value) {
+          if (KindOfJson(value) == Tree::Kind::kNull) return absl::OkStatus();
+          if (name == "topic") fields.topic = PlainJson(value);
+          if (name == "partition") fields.partition = PlainJson(value);
+          if (name == "offset") fields.offset = PlainJson(value);
+          if (name == "metadata") fields.metadata = PlainJson(value);
+          return absl::OkStatus();
+        }));
+    ++entries;
+    const absl::Status added = Add(fields, ' ', &offsets);
+    if (added.ok()) return added;
+    return UsageError(absl::StrCat("entry ", entries, ": ", added.message()),
+                      kHint);
+  };
+  RETURN_IF_ERROR(ForEachJsonItem(list, add));
   return offsets;
 }
 
-struct Row {
-  int line = 1;
-  // Without the empty ones at the end.
-  std::vector<std::string> cells = {};
-};
-
-// Returns up to `rows_max` rows with content. Each line ends with '\n'.
-absl::StatusOr<std::vector<Row>> SplitRows(const std::string& text,
-                                           char separator, size_t rows_max) {
-  std::vector<Row> rows;
-  Row row;
-  std::string cell;
-  int line = 1;
-  bool quoted = false;
-  for (size_t at = 0; at < text.size() && rows.size() < rows_max; ++at) {
-    if (!quoted && row.cells.empty() && cell.empty() &&
-        (text[at] == '#' || text.compare(at, 4, "sep=") == 0)) {
-      at = text.find('\n', at);
+// Returns the next row with content, without spaces around its cells.
+std::optional<CsvRow> NextRow(CsvSplitter* splitter, std::string_view* text) {
+  while (std::optional<CsvRow> row = splitter->Next(text, /*at_end=*/true)) {
+    std::vector<std::string>& cells = row->cells;
+    for (std::string& cell : cells) {
+      absl::StrReplaceAll({{"\u00a0", " "}, {"\u202f", " "}, {"\u2019", "'"}},
+                          &cell);
+      absl::StripAsciiWhitespace(&cell);
     }
-    const char c = text[at];
-    if (c == '\n') ++line;
-    if (c == '"' && quoted && text[at + 1] == '"') {
-      cell.push_back(text[++at]);
-    } else if (c == '"' && (quoted || cell.empty())) {
-      quoted = !quoted;
-    } else if (quoted || (c != separator && c != '\n')) {
-      if (c != ' ' || !cell.empty()) cell.push_back(c);
-    } else {
-      row.cells.emplace_back(absl::StripAsciiWhitespace(cell));
-      cell.clear();
-      if (c != '\n') continue;
-      while (!row.cells.empty() && row.cells.back().empty()) {
-        row.cells.pop_back();
-      }
-      if (!row.cells.empty()) rows.push_back(std::move(row));
-      row = Row{.line = line};
+    while (!cells.empty() && cells.back().empty()) cells.pop_back();
+    if (!row->IsBlank() && (cells.empty() || !cells[0].starts_with("sep="))) {
+      return row;
     }
   }
-  if (!quoted) return rows;
-  return UsageError(absl::StrCat("line ", row.line, ": a quote is not closed"),
+  return std::nullopt;
+}
+
+// Returns the rows that decide the separator and may contain the header.
+std::vector<CsvRow> LeadingRows(std::string_view text, char separator) {
+  CsvSplitter splitter(separator, /*comments=*/true);
+  const size_t size = text.size();
+  std::vector<CsvRow> rows;
+  while (rows.size() < kLeadingRows &&
+         (rows.empty() || size - text.size() < kLeadingBytes)) {
+    std::optional<CsvRow> row = NextRow(&splitter, &text);
+    if (!row.has_value()) break;
+    rows.push_back(*std::move(row));
+  }
+  return rows;
+}
+
+absl::Status CheckRow(const CsvRow& row) {
+  if (row.fault.ok()) return row.fault;
+  return UsageError(absl::StrCat("line ", row.line, ": ", row.fault.message()),
                     kForm);
 }
 
 // Returns the separator with which the most rows have enough cells.
-char SeparatorOf(const std::string& text) {
+char SeparatorOf(std::string_view text) {
   char best = ',';
   int64_t most = 0;
   for (const char separator : {'\t', ';', '|', ','}) {
-    const auto rows = SplitRows(text, separator, kLeadingRows);
-    if (!rows.ok()) continue;
+    const std::vector<CsvRow> rows = LeadingRows(text, separator);
     const int64_t count =
-        std::count_if(rows->begin(), rows->end(),
-                      [](const Row& row) { return row.cells.size() >= 3; });
+        std::count_if(rows.begin(), rows.end(),
+                      [](const CsvRow& row) { return row.cells.size() >= 3; });
     if (count <= most) continue;
     most = count;
     best = separator;
@@ -198,9 +201,9 @@ struct Layout {
   size_t first_row = 0;
 };
 
-absl::StatusOr<Layout> LayoutOf(const std::vector<Row>& rows) {
+absl::StatusOr<Layout> LayoutOf(const std::vector<CsvRow>& rows) {
   static const RE2 kDigits(R"(\d+)");
-  for (size_t i = 0; i < std::min(rows.size(), kLeadingRows); ++i) {
+  for (size_t i = 0; i < rows.size(); ++i) {
     const std::vector<std::string>& cells = rows[i].cells;
     // A row with offsets is no title, even if a header follows.
     if (cells.size() >= 3 && RE2::FullMatch(cells.back(), kDigits)) break;
@@ -225,6 +228,7 @@ absl::StatusOr<Layout> LayoutOf(const std::vector<Row>& rows) {
                   cells.size(),
                   i + 1};
   }
+  RETURN_IF_ERROR(CheckRow(rows.front()));
   const std::vector<std::string>& cells = rows.front().cells;
   size_t left = 0;
   while (cells[left].empty()) ++left;
@@ -233,34 +237,25 @@ absl::StatusOr<Layout> LayoutOf(const std::vector<Row>& rows) {
   return Layout{group, left, left + 1, left + 2, left + 3, 0};
 }
 
-absl::StatusOr<Offsets> FromCsv(std::string_view given,
+absl::StatusOr<Offsets> FromCsv(std::string_view text,
                                 const std::string& group) {
-  const std::string text =
-      absl::StrReplaceAll(AsAbsl(given), {{"\r\n", "\n"},
-                                          {"\r", "\n"},
-                                          {"\u00a0", " "},
-                                          {"\u202f", " "},
-                                          {"\u2019", "'"}}) +
-      "\n";
   const char separator = SeparatorOf(text);
-  ASSIGN_OR_RETURN(const std::vector<Row> rows,
-                   SplitRows(text, separator, kRowsMax + 1));
-  if (rows.size() > kRowsMax) {
-    return UsageError(absl::StrCat("more than ", kRowsMax, " lines"),
-                      "split the file");
-  }
+  const std::vector<CsvRow> rows = LeadingRows(text, separator);
   Offsets offsets;
   if (rows.empty()) return offsets;
   ASSIGN_OR_RETURN(const Layout layout, LayoutOf(rows));
   const size_t last = std::max({layout.group.value_or(0), layout.topic,
                                 layout.partition, layout.offset});
-  for (size_t i = layout.first_row; i < rows.size(); ++i) {
-    const std::vector<std::string>& cells = rows[i].cells;
+  CsvSplitter splitter(separator, /*comments=*/true);
+  for (size_t i = 0; const auto row = NextRow(&splitter, &text); ++i) {
+    RETURN_IF_ERROR(CheckRow(*row));
+    if (i < layout.first_row) continue;
+    const std::vector<std::string>& cells = row->cells;
     // Files that were joined repeat their header.
     if (layout.first_row > 0 && cells == rows[layout.first_row - 1].cells) {
       continue;
     }
-    const std::string place = absl::StrCat("line ", rows[i].line);
+    const std::string place = absl::StrCat("line ", row->line);
     if (cells.size() <= last || cells.size() > layout.width) {
       return UsageError(absl::StrCat(place, ": expected ", layout.width,
                                      " values, found ", cells.size()),

@@ -98,11 +98,11 @@ std::string NumberText(const std::optional<int64_t>& number) {
 }
 
 void PrintBytes(const Element& element, const std::optional<std::string>& bytes,
-                const std::string& null_text, std::string* out) {
+                std::string* out) {
   if (element.modifier == Modifier::kJson) {
     out->append(ToJson(BytesTree(bytes), false));
   } else if (!bytes.has_value()) {
-    out->append(null_text);
+    return;
   } else if (element.modifier == Modifier::kHex) {
     out->append(HexText(*bytes));
   } else if (element.modifier == Modifier::kBase64) {
@@ -175,10 +175,10 @@ void RecordFormat::Print(const FormatRecord& record, std::string* out) const {
         out->append(NumberText(record.offset));
         break;
       case Field::kKey:
-        PrintBytes(element, record.key, null_text_, out);
+        PrintBytes(element, record.key, out);
         break;
       case Field::kValue:
-        PrintBytes(element, record.value, null_text_, out);
+        PrintBytes(element, record.value, out);
         break;
       case Field::kHeaders:
         out->append(element.modifier == Modifier::kJson

@@ -9,8 +9,8 @@
 // After key and value: {hex} {base64} {json}; after headers: {json}; after a
 // time: {strftime[%F %T]} (UTC). Escapes: \n \t \r \0 \\ \xNN. Headers are
 // printed as name=value,name=value with '%', ',', '=' and control bytes as %NN;
-// a header without value is only a name. An absent key or value is `null_text`
-// (empty by default), or null in json.
+// a header without value is only a name. An absent key or value is empty, or
+// null in json.
 //
 // Print(Parse(text)) == text for every text printed with a pattern that can be
 // parsed (PrepareForParsing), unless a field contains the text that ends it.
@@ -73,9 +73,6 @@ class RecordFormat {
 
   static absl::StatusOr<RecordFormat> Compile(std::string_view pattern);
 
-  // Sets the text for an absent key or value.
-  void SetNullText(std::string text) { null_text_ = std::move(text); }
-
   // Appends the record to `out`.
   void Print(const FormatRecord& record, std::string* out) const;
 
@@ -103,7 +100,6 @@ class RecordFormat {
 
  private:
   std::vector<Element> elements_ = {};
-  std::string null_text_ = {};
   bool text_lines_ = false;
 };
 

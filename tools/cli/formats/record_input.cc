@@ -6,6 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "proto/types/error.h"
 #include "proto/types/limits.h"
+#include "proto/types/status_macros.h"
 #include "tools/cli/formats/record_json.h"
 #include "tools/cli/output/tree.h"
 
@@ -134,8 +135,11 @@ RecordInput::Result RecordInput::Parse(std::string_view piece) {
   if (shape_.format.has_value()) return ParseLine(piece);
   if (in_lines_ && piece.ends_with('\r')) piece.remove_suffix(1);
   if (shape_.json) {
-    absl::StatusOr<FormatRecord> record = ParseRecordJson(piece);
+    bool consumed = false;
+    absl::StatusOr<FormatRecord> record = ParseRecordJson(piece, &consumed);
     if (!record.ok()) return record.status();
+    // A record that is copied from a topic keeps its time.
+    if (!consumed) ConvertSeconds("timestampMs", &*record);
     Adjust(&*record);
     return *std::move(record);
   }
@@ -194,13 +198,48 @@ void RecordInput::Adjust(FormatRecord* record) {
     if (record->key == "") record->key.reset();
     if (record->value == "") record->value.reset();
   }
-  if (plain_time_ && record->timestamp_ms >= kSecondsMin &&
-      record->timestamp_ms < kSecondsEnd) {
-    notice_ = absl::StrCat(
-        "times such as ", *record->timestamp_ms,
-        " are interpreted as seconds since 1970; %d is in milliseconds");
-    *record->timestamp_ms *= 1000;
+  if (plain_time_) ConvertSeconds("%d", record);
+}
+
+void RecordInput::ConvertSeconds(const char* field, FormatRecord* record) {
+  const int64_t time = record->timestamp_ms.value_or(0);
+  if (time < kSecondsMin || time >= kSecondsEnd) return;
+  if (!std::exchange(seconds_noticed_, true)) {
+    notice_ = absl::StrCat("times such as ", time,
+                           " are interpreted as seconds since 1970; ", field,
+                           " is in milliseconds");
   }
+  record->timestamp_ms = time * 1000;
+}
+
+absl::StatusOr<bool> RecordInput::Prepare() {
+  if (!shape_.csv.has_value() || csv_.has_value()) return true;
+  // The rows before an undecodable byte are still read.
+  if (buffer_.empty()) RETURN_IF_ERROR(undecodable_);
+  ASSIGN_OR_RETURN(
+      std::optional<CsvRecords> begun,
+      CsvRecords::Begin(buffer_, at_end_ || !undecodable_.ok(), *shape_.csv));
+  if (!begun.has_value()) return false;
+  csv_.emplace(*std::move(begun));
+  notice_ = csv_->notice();
+  return true;
+}
+
+RecordInput::Result RecordInput::ReadCsv() {
+  const absl::StatusOr<bool> prepared = Prepare();
+  if (!prepared.ok()) {
+    ++place_;
+    return GiveUp(prepared.status());
+  }
+  if (!*prepared) return std::nullopt;
+  std::string_view rest = std::string_view(buffer_).substr(begin_);
+  Result record = csv_->Next(&rest, at_end_);
+  begin_ = buffer_.size() - rest.size();
+  place_ = csv_->line();
+  if (!record.ok()) return record;
+  if (!record->has_value()) return Wait();
+  Adjust(&**record);
+  return record;
 }
 
 // Called without a complete record in the buffer.
@@ -222,6 +261,7 @@ RecordInput::Result RecordInput::Next() {
     state_ = State::kReading;
   }
   if (state_ == State::kLost) return std::nullopt;
+  if (shape_.csv.has_value()) return ReadCsv();
   return streams_ ? ReadStream() : ReadPiece();
 }
 

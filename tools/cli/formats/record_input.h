@@ -24,6 +24,7 @@
 #include <string_view>
 
 #include "absl/status/statusor.h"
+#include "tools/cli/formats/csv_records.h"
 #include "tools/cli/formats/record_format.h"
 #include "tools/cli/frame/text_decoder.h"
 
@@ -39,6 +40,8 @@ struct InputShape {
   std::optional<RecordFormat> format = {};
   // Each record is a JSON object (record_json.h).
   bool json = false;
+  // Each record is a row of CSV. It excludes a delimiter.
+  std::optional<CsvOptions> csv = {};
   // Whether empty keys and values count as absent.
   bool null_empty = false;
 };
@@ -51,6 +54,10 @@ class RecordInput {
   void Add(std::string_view bytes);
   // There is no more input.
   void End();
+
+  // Returns whether the input so far is enough to begin, or the error that
+  // prevents all records of CSV. Next calls it too.
+  absl::StatusOr<bool> Prepare();
 
   // Returns the next record, or nullopt if more input is needed or at the end.
   absl::StatusOr<std::optional<FormatRecord>> Next();
@@ -73,6 +80,7 @@ class RecordInput {
   std::optional<std::string_view> Cut();
   Result ReadPiece();
   Result ReadStream();
+  Result ReadCsv();
   Result Wait();
   Result Parse(std::string_view piece);
   Result ParseLine(std::string_view piece);
@@ -80,6 +88,7 @@ class RecordInput {
   absl::Status TooLarge();
   absl::Status GiveUp(const absl::Status& status);
   void Adjust(FormatRecord* record);
+  void ConvertSeconds(const char* field, FormatRecord* record);
 
   const InputShape shape_;
   // The format determines the end of each record.
@@ -90,6 +99,7 @@ class RecordInput {
   // Whether a number in the format's time field may be in seconds.
   const bool plain_time_;
 
+  std::optional<CsvRecords> csv_;
   TextDecoder decoder_;
   absl::Status undecodable_;
   std::string buffer_;
@@ -100,6 +110,7 @@ class RecordInput {
   bool at_end_ = false;
   // The last line had no line feed.
   bool line_feed_added_ = false;
+  bool seconds_noticed_ = false;
   State state_ = State::kReading;
   int64_t place_ = 0;
   std::string notice_;

@@ -8,7 +8,9 @@
 #include "absl/strings/str_cat.h"
 #include "proto/types/error.h"
 #include "proto/types/status_macros.h"
+#include "proto/types/text.h"
 #include "tools/cli/formats/field_text.h"
+#include "tools/cli/output/json_reader.h"
 #include "tools/cli/output/tree.h"
 
 namespace barnabas::cli {
@@ -18,13 +20,12 @@ absl::Status NotARecord(std::string_view what, std::string_view hint) {
   return MakeError(ErrorCode::kInvalidRecord, what, hint);
 }
 
-absl::Status TakeTime(const Tree& tree, FormatRecord* record) {
-  if (tree.kind == Tree::Kind::kNull) return absl::OkStatus();
+absl::Status TakeTime(std::string_view value, FormatRecord* record) {
+  if (KindOfJson(value) == Tree::Kind::kNull) return absl::OkStatus();
   int64_t time_ms = 0;
-  if (!(tree.kind == Tree::Kind::kText || tree.kind == Tree::Kind::kNumber) ||
-      !absl::SimpleAtoi(tree.text, &time_ms)) {
+  if (!absl::SimpleAtoi(PlainJson(value), &time_ms)) {
     return NotARecord(
-        absl::StrCat("\"timestampMs\" is ", ToJson(tree, false),
+        absl::StrCat("\"timestampMs\" is ", AsAbsl(value.substr(0, 40)),
                      ", not a whole number of milliseconds since 1970"),
         "\"timestampMs\":\"1714564800123\"");
   }
@@ -33,27 +34,27 @@ absl::Status TakeTime(const Tree& tree, FormatRecord* record) {
   return absl::OkStatus();
 }
 
-absl::Status TakeField(const std::string& name, const Tree& tree,
+absl::Status TakeField(const std::string& name, std::string_view value,
                        FormatRecord* record) {
   absl::Status status;
   if (name == "key" || name == "value") {
-    absl::StatusOr<std::optional<std::string>> bytes = BytesOf(tree);
+    absl::StatusOr<std::optional<std::string>> bytes = BytesOfJson(value);
     status = bytes.status();
     if (bytes.ok()) {
       (name == "key" ? record->key : record->value) = *std::move(bytes);
     }
   } else if (name == "headers") {
-    if (tree.kind == Tree::Kind::kNull) return absl::OkStatus();
-    absl::StatusOr<HeaderList> headers = HeadersOf(tree);
+    if (KindOfJson(value) == Tree::Kind::kNull) return absl::OkStatus();
+    absl::StatusOr<HeaderList> headers = HeadersOfJson(value);
     status = headers.status();
     if (headers.ok()) record->headers = *std::move(headers);
   } else if (name == "timestampMs") {
-    return TakeTime(tree, record);
+    return TakeTime(value, record);
   } else if (name != "topic" && name != "partition" && name != "offset" &&
              name != "leaderEpoch") {
     // Otherwise a misspelled name would silently lose data.
     return NotARecord(
-        absl::StrCat("a record has no field ", JsonQuoted(name)),
+        absl::StrCat("a record has no field ", JsonQuoted(name.substr(0, 40))),
         "the fields are key, value, headers and timestampMs; to send JSON "
         "documents as values, leave -f json out");
   }
@@ -80,22 +81,27 @@ void AppendRecordJson(const FormatRecord& record, bool meta_only,
   out->append("}\n");
 }
 
-absl::StatusOr<FormatRecord> ParseRecordJson(std::string_view text) {
-  const absl::StatusOr<Tree> tree = ParseJson(text);
-  if (!tree.ok()) {
+absl::StatusOr<FormatRecord> ParseRecordJson(std::string_view text,
+                                             bool* has_offset) {
+  const absl::StatusOr<std::string_view> object = CheckJson(text);
+  if (!object.ok()) {
     return NotARecord(
-        absl::StrCat("the line is ", tree.status().message()),
+        absl::StrCat("the line is ", object.status().message()),
         "write one JSON object a line, as consume -f json and jq -c do");
   }
-  if (tree->kind != Tree::Kind::kObject) {
+  if (KindOfJson(*object) != Tree::Kind::kObject) {
     return NotARecord("the line is JSON, but not an object",
                       "write one JSON object a line: {\"value\":\"...\"}");
   }
   FormatRecord record;
-  for (size_t i = 0; i < tree->items.size(); ++i) {
-    RETURN_IF_ERROR(TakeField(tree->keys[i], tree->items[i], &record));
-  }
-  if (tree->Find("value") == nullptr) {
+  bool has_value = false;
+  RETURN_IF_ERROR(ForEachJsonItem(
+      *object, [&](const std::string& name, std::string_view value) {
+        has_value |= name == "value";
+        if (has_offset != nullptr && name == "offset") *has_offset = true;
+        return TakeField(name, value, &record);
+      }));
+  if (!has_value) {
     return NotARecord("the record has no \"value\"",
                       "write \"value\":null for a record without a value");
   }

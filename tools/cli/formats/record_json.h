@@ -30,8 +30,10 @@ void AppendRecordJson(const FormatRecord& record, bool meta_only,
 // Returns key, value, headers and timestamp of one object. "value" is required
 // but may be null; other fields may be missing. Topic, partition, offset and
 // leader epoch are ignored, because the caller decides where the record is
-// sent.
-absl::StatusOr<FormatRecord> ParseRecordJson(std::string_view text);
+// sent. A key or value that is not a string is taken as it was typed.
+// `has_offset` is set if the object has an offset, as those of `consume` do.
+absl::StatusOr<FormatRecord> ParseRecordJson(std::string_view text,
+                                             bool* has_offset = nullptr);
 
 }  // namespace barnabas::cli
 

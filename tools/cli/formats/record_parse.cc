@@ -17,6 +17,7 @@
 #include "tools/cli/formats/field_text.h"
 #include "tools/cli/formats/record_format.h"
 #include "tools/cli/frame/exit_code.h"
+#include "tools/cli/output/json_reader.h"
 
 namespace barnabas::cli {
 namespace {
@@ -77,13 +78,12 @@ absl::Status StoreNumber(std::string_view text, Field field,
   return absl::OkStatus();
 }
 
-absl::StatusOr<std::optional<std::string>> BytesFrom(
-    std::string_view text, Modifier modifier, const std::string& null_text) {
+absl::StatusOr<std::optional<std::string>> BytesFrom(std::string_view text,
+                                                     Modifier modifier) {
   if (modifier == Modifier::kJson) {
-    ASSIGN_OR_RETURN(const Tree tree, ParseJson(text));
-    return BytesOf(tree);
+    ASSIGN_OR_RETURN(const std::string_view value, CheckJson(text));
+    return BytesOfJson(value);
   }
-  if (!null_text.empty() && text == null_text) return std::nullopt;
   if (modifier == Modifier::kNone) return std::string(text);
   absl::StatusOr<std::string> bytes =
       modifier == Modifier::kHex ? HexBytes(text) : Base64Bytes(text);
@@ -94,8 +94,8 @@ absl::StatusOr<std::optional<std::string>> BytesFrom(
 absl::StatusOr<HeaderList> HeadersFrom(std::string_view text,
                                        Modifier modifier) {
   if (modifier != Modifier::kJson) return HeadersOf(text);
-  ASSIGN_OR_RETURN(const Tree tree, ParseJson(text));
-  return HeadersOf(tree);
+  ASSIGN_OR_RETURN(const std::string_view value, CheckJson(text));
+  return HeadersOfJson(value);
 }
 
 absl::StatusOr<int64_t> TimeFrom(std::string_view text,
@@ -110,8 +110,7 @@ absl::StatusOr<int64_t> TimeFrom(std::string_view text,
 }
 
 absl::Status Store(std::string_view text, const Element& element,
-                   const std::string& null_text, FormatRecord* record,
-                   Lengths* lengths) {
+                   FormatRecord* record, Lengths* lengths) {
   switch (element.field) {
     case Field::kLiteral:
       return absl::OkStatus();
@@ -119,13 +118,11 @@ absl::Status Store(std::string_view text, const Element& element,
       record->topic = std::string(text);
       return absl::OkStatus();
     case Field::kKey: {
-      ASSIGN_OR_RETURN(record->key,
-                       BytesFrom(text, element.modifier, null_text));
+      ASSIGN_OR_RETURN(record->key, BytesFrom(text, element.modifier));
       return absl::OkStatus();
     }
     case Field::kValue: {
-      ASSIGN_OR_RETURN(record->value,
-                       BytesFrom(text, element.modifier, null_text));
+      ASSIGN_OR_RETURN(record->value, BytesFrom(text, element.modifier));
       return absl::OkStatus();
     }
     case Field::kHeaders: {
@@ -258,7 +255,7 @@ absl::StatusOr<std::optional<FormatRecord>> RecordFormat::Parse(
         elements_[i + 1].text.starts_with('\n') && text.ends_with('\r')) {
       text.remove_suffix(1);
     }
-    RETURN_IF_ERROR(Store(text, element, null_text_, &record, &lengths));
+    RETURN_IF_ERROR(Store(text, element, &record, &lengths));
     rest.remove_prefix(size);
   }
   *input = rest;

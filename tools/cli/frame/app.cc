@@ -11,6 +11,7 @@
 #include "tools/cli/frame/exit_code.h"
 #include "tools/cli/frame/help.h"
 #include "tools/cli/frame/parser.h"
+#include "tools/cli/frame/write_flags.h"
 
 namespace barnabas::cli {
 namespace {
@@ -31,9 +32,6 @@ bool WantsJson(const std::vector<std::string>& words) {
 }
 
 absl::Status RunWatching(const Command& command, Session& session) {
-  if (command.writes) {
-    return UsageError("--watch is only for commands that read");
-  }
   session.interrupt().Arm();
   do {
     RETURN_IF_ERROR(Explained(session, command.run(session)));
@@ -41,11 +39,22 @@ absl::Status RunWatching(const Command& command, Session& session) {
   return absl::OkStatus();
 }
 
-absl::Status RunCommand(const Command& command, Session& session) {
+absl::Status RunCommand(const Command& command, const std::string& path,
+                        Session& session) {
   const GlobalFlags& flags = session.flags();
+  const Writes* const writes = WritesOf(command);
+  if (writes != nullptr) {
+    RETURN_IF_ERROR(CheckWriteFlags(*writes, flags, path));
+    for (const std::string& name : FlagsWithoutEffect(*writes, flags)) {
+      session.PrintLine(
+          absl::StrCat("warning: ", name, " has no effect on \"", path, "\""));
+    }
+    if (!session.dry_run()) session.ExpectChanges();
+  }
+  const bool repeats = writes == nullptr || writes->repeat;
   if (flags.watch > absl::ZeroDuration()) return RunWatching(command, session);
   absl::Status status = Explained(session, command.run(session));
-  for (int64_t i = 0; i < flags.retry && !command.writes; ++i) {
+  for (int64_t i = 0; i < flags.retry && repeats; ++i) {
     if (ExitCodeOf(status) != static_cast<int>(ExitCode::kUnreachable)) break;
     session.PrintVerbose(1, absl::StrCat("no response; attempt ", i + 2));
     if (session.interrupt().WaitFor(kRetryPause)) break;
@@ -85,7 +94,7 @@ absl::Status RunSelected(const Command& root, const std::vector<Flag>& globals,
     return UsageError(
         absl::StrCat("\"", PathText(selected), "\" needs a subcommand"));
   }
-  return RunCommand(command, session);
+  return RunCommand(command, PathText(selected), session);
 }
 
 void PrintError(const absl::Status& status, bool json, Session& session) {
@@ -115,7 +124,8 @@ int Run(const TreeMaker& make_tree, const std::vector<std::string>& words,
   Session session(&world, &flags, &root);
   Selection selected;
   absl::Status status =
-      ParseCommandLine(root, globals, Rewritten(words), &selected);
+      ParseCommandLine(root, globals, Rewritten(words), &selected,
+                       world.environment("HOME").value_or(""));
   if (status.ok()) status = ApplyOverrides(&flags);
   if (status.ok()) status = RunSelected(root, globals, selected, session);
   const absl::Status flushed = world.out->Flush();

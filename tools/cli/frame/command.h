@@ -9,6 +9,7 @@
 #define BARNABAS_TOOLS_CLI_FRAME_COMMAND_H_
 
 #include <functional>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -54,10 +55,13 @@ struct Flag {
   // If not empty, the flag is not supported yet. Says what to use instead.
   std::string refused = {};
   CompletionKind completes = CompletionKind::kNothing;
+  // The value is data and may be empty. Otherwise the parser refuses an empty
+  // value, which usually comes from a variable that is not set.
+  bool may_be_empty = false;
 };
 
 struct Argument {
-  // "NAME" or "NAME...", as in the usage line.
+  // For example "NAME". The usage line adds brackets and dots.
   std::string name = {};
   std::string help = {};
   int min = 1;
@@ -65,6 +69,27 @@ struct Argument {
   int max = 1;
   Setter set = {};
   CompletionKind completes = CompletionKind::kNothing;
+  // The parser refuses an empty word unless this is set.
+  bool may_be_empty = false;
+};
+
+// Declares that a command changes something outside of this process, and which
+// global flags it implements. write_flags.h checks the others.
+struct Writes {
+  bool dry_run = false;
+  bool expect_version = false;
+  bool if_exists = false;
+  bool if_not_exists = false;
+  bool regex = false;
+  // --watch and --retry. Running the command twice does no harm.
+  bool repeat = false;
+  // The columns of its result. Empty if it prints no table with fixed columns.
+  std::vector<std::string> columns = {};
+  // For a command that changes something only with certain flags or arguments:
+  // whether they were given.
+  std::function<bool()> applies = {};
+  // If there is no dry run: what to use instead. May be empty.
+  std::string instead_of_dry_run = {};
 };
 
 struct Command {
@@ -80,9 +105,8 @@ struct Command {
   std::function<absl::Status(Session&)> run = {};
   // If not empty, the command is not supported yet. Says what to use instead.
   std::string refused = {};
-  // The command changes something outside of this process, so --watch and
-  // --retry are not permitted.
-  bool writes = false;
+  // Empty for a command that only reads.
+  std::optional<Writes> writes = {};
 };
 
 }  // namespace barnabas::cli

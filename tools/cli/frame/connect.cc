@@ -39,8 +39,7 @@ absl::StatusOr<NamedContext> VariablesOf(const Environment& environment) {
 
 absl::StatusOr<NamedContext> ContextOf(const Session& session) {
   const Environment& environment = session.world().environment;
-  ASSIGN_OR_RETURN(const Contexts contexts,
-                   LoadContexts(ContextsPath(environment)));
+  ASSIGN_OR_RETURN(const Contexts contexts, LoadContexts(environment));
   std::string name = session.flags().context;
   if (name.empty()) {
     name = environment("BARNABAS_CONTEXT").value_or(contexts.current);

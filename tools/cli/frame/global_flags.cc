@@ -64,15 +64,6 @@ void AddConnectionFlags(GlobalFlags* flags, std::vector<Flag>* table) {
                     .set = SetInteger(&flags->retry, 0, kRetriesMax)});
 }
 
-// An empty value is refused, because it could turn TLS off unnoticed.
-Setter SetTlsValue(std::string* target) {
-  return [target](const std::string& text) {
-    if (text.empty()) return UsageError("the value is empty");
-    *target = text;
-    return absl::OkStatus();
-  };
-}
-
 void AddTlsFlags(client::TlsOptions* tls, std::vector<Flag>* table) {
   table->push_back(Switch(
       "--tls",
@@ -82,23 +73,23 @@ void AddTlsFlags(client::TlsOptions* tls, std::vector<Flag>* table) {
       {.names = "--cacert",
        .value = "FILE",
        .help = "The CAs of the nodes; default: those of this system.",
-       .set = SetTlsValue(&tls->ca_file),
+       .set = SetText(&tls->ca_file),
        .completes = CompletionKind::kFile});
   table->push_back({.names = "--cert",
                     .value = "FILE",
                     .help = "The certificate of this client.",
-                    .set = SetTlsValue(&tls->certificate_file),
+                    .set = SetText(&tls->certificate_file),
                     .completes = CompletionKind::kFile});
   table->push_back({.names = "--key",
                     .value = "FILE",
                     .help = "The private key of --cert.",
-                    .set = SetTlsValue(&tls->key_file),
+                    .set = SetText(&tls->key_file),
                     .completes = CompletionKind::kFile});
   table->push_back({.names = "--server-name",
                     .value = "NAME",
                     .help = "The name that the certificates of all nodes must "
                             "have; default: the host of each address.",
-                    .set = SetTlsValue(&tls->server_name)});
+                    .set = SetText(&tls->server_name)});
 }
 
 void AddShapeFlags(GlobalFlags* flags, std::vector<Flag>* table) {
@@ -122,11 +113,14 @@ void AddShapeFlags(GlobalFlags* flags, std::vector<Flag>* table) {
   table->push_back({.names = "--sort-by",
                     .value = "COLUMN",
                     .help = "Sort by a column; -COLUMN for descending order.",
-                    .set = SetText(&shape->sort_by)});
-  table->push_back({.names = "-l,--filter",
-                    .value = "EXPR",
-                    .help = "COLUMN=VALUE, != , ~ REGEX, > N, < N.",
-                    .set = SetText(&shape->filter)});
+                    .set = SetText(&shape->sort_by),
+                    .may_be_empty = true});
+  table->push_back(
+      {.names = "-l,--filter",
+       .value = "EXPR",
+       .help = "Show only some rows: COLUMN=VALUE, != , ~ REGEX, > N, < N. "
+               "Commands that change something refuse it.",
+       .set = SetText(&shape->filter)});
   table->push_back(
       Switch("-r,--regex", "Names are regular expressions.", &flags->regex));
   table->push_back({.names = "-w,--watch",
@@ -141,7 +135,8 @@ void AddWriteFlags(GlobalFlags* flags, std::vector<Flag>* table) {
   SafeWrites* writes = &flags->writes;
   table->push_back({.names = "--dry-run",
                     .value = "server|client",
-                    .help = "Check the command without changing anything.",
+                    .help = "Check the command without changing anything. A "
+                            "command without a dry run refuses it.",
                     .set = SetChoice(&writes->dry_run, {"server", "client"}),
                     .bare = "server"});
   table->push_back(
@@ -153,7 +148,8 @@ void AddWriteFlags(GlobalFlags* flags, std::vector<Flag>* table) {
                           &writes->if_not_exists));
   table->push_back({.names = "--expect-version",
                     .value = "V",
-                    .help = "Change the object only if it has version V.",
+                    .help = "Change the topic or setting only if it has "
+                            "version V. Other changes refuse it.",
                     .set = SetInteger(&writes->expect_version, 0, INT64_MAX)});
 }
 
@@ -238,6 +234,7 @@ absl::Status ApplyOverrides(GlobalFlags* flags) {
     if (key == "bootstrap") {
       ASSIGN_OR_RETURN(flags->bootstrap, ParseEndpoints(value));
     } else if (key == "context") {
+      if (value.empty()) return UsageError("-X context: the value is empty");
       flags->context = value;
     } else if (key == "timeout") {
       ASSIGN_OR_RETURN(flags->timeout, ParseDuration(value));

@@ -7,6 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
+#include "tools/cli/frame/write_flags.h"
 
 namespace barnabas::cli {
 namespace {
@@ -59,25 +60,15 @@ std::string FlagSection(const std::string& title,
 
 std::string Children(const Command& command) {
   Rows rows;
-  Rows later;
   for (const Command& child : command.children) {
-    // A hidden command.
-    if (child.summary.empty()) continue;
+    if (child.summary.empty() || IsUnsupported(child)) continue;
     std::string name = child.name;
     if (!child.aliases.empty()) {
       absl::StrAppend(&name, ", ", absl::StrJoin(child.aliases, ", "));
     }
-    (IsUnsupported(child) ? later : rows).emplace_back(name, child.summary);
+    rows.emplace_back(name, child.summary);
   }
-  std::string out;
-  if (!rows.empty()) absl::StrAppend(&out, "\nCommands:\n", Aligned(rows));
-  if (!later.empty()) {
-    absl::StrAppend(&out,
-                    "\n"
-                    "Not supported yet:\n",
-                    Aligned(later));
-  }
-  return out;
+  return rows.empty() ? "" : absl::StrCat("\nCommands:\n", Aligned(rows));
 }
 
 }  // namespace
@@ -137,7 +128,11 @@ std::string HelpText(const Command& root, const std::vector<Flag>& globals,
   if (selected.path.empty()) {
     absl::StrAppend(&out, FlagSection("Flags of every command", globals));
   } else {
-    absl::StrAppend(&out, "\nFlags of every command: barnabas --help\n");
+    const std::string implemented = absl::StrJoin(
+        ImplementedFlags(command.writes.value_or(Writes())), ", ");
+    absl::StrAppend(&out, "\n",
+                    implemented.empty() ? "" : "Also: " + implemented + "\n",
+                    "Flags of every command: barnabas --help\n");
   }
   return out;
 }

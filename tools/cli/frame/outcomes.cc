@@ -49,7 +49,10 @@ absl::Status PrintOutcomes(Session& session, const std::string& noun,
     return Named(noun, verb, outcomes[0]);
   }
   Document document{std::move(tree), list, {}};
-  Table table{{{"NAME"}, {"STATUS"}, {"MESSAGE"}}, {}};
+  Table table;
+  for (const std::string& name : OutcomeColumns()) {
+    table.columns.push_back({name});
+  }
   absl::Status first;
   int failed = 0;
   for (const Outcome& outcome : outcomes) {

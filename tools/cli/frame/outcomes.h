@@ -22,6 +22,11 @@ struct Outcome {
   std::string message = {};
 };
 
+// The columns that PrintOutcomes prints.
+inline std::vector<std::string> OutcomeColumns() {
+  return {"NAME", "STATUS", "MESSAGE"};
+}
+
 // `noun` is for example "topic" and `verb` "created". `tree` is the response
 // and `list` the field with its items.
 absl::Status PrintOutcomes(Session& session, const std::string& noun,

@@ -16,6 +16,7 @@
 #include "proto/types/status_macros.h"
 #include "proto/types/text.h"
 #include "tools/cli/frame/exit_code.h"
+#include "tools/cli/frame/help.h"
 #include "tools/cli/frame/nearest.h"
 
 namespace barnabas::cli {
@@ -23,6 +24,13 @@ namespace {
 
 // The value with which the option library means "any number".
 constexpr int kAny = CLI::detail::expected_max_vector_size;
+
+// The library would take the word after "--flag=" as the value. The parser
+// therefore appends this byte, which no argument of a program can contain.
+constexpr char kEmptyMark = '\0';
+
+constexpr char kEmptyHint[] =
+    "check that the variable is set, or omit the flag";
 
 // The results are read from the option after all words were parsed.
 const CLI::callback_t& Keep() {
@@ -104,20 +112,30 @@ void Build(const Command& command, const std::vector<Flag>* globals,
   }
 }
 
-absl::Status CallSetters(const Node& node) {
+absl::Status CallSetter(const Flag& flag, std::string value,
+                        const std::string& home) {
+  const std::string name = NamesOf(flag).back();
+  if (!flag.refused.empty()) return Unsupported(name, flag.refused);
+  if (value.ends_with(kEmptyMark)) value.pop_back();
+  if (flag.value.empty()) {
+    if (value == "false") return absl::OkStatus();
+    if (value != "true") return UsageError(name + " takes no value");
+    return WithPrefix(flag.set(""), name);
+  }
+  if (value.empty() && !flag.may_be_empty) {
+    return UsageError(name + ": the value is empty", kEmptyHint);
+  }
+  const bool is_path = flag.value == "FILE" || flag.value == "DIR";
+  if (is_path && !home.empty() && (value == "~" || value.starts_with("~/"))) {
+    value.replace(0, 1, home);
+  }
+  return WithPrefix(flag.set(value), name);
+}
+
+absl::Status CallSetters(const Node& node, const std::string& home) {
   for (const auto& [flag, option] : node.flags) {
     for (const std::string& value : option->results()) {
-      if (!flag->refused.empty()) {
-        return Unsupported(NamesOf(*flag).back(), flag->refused);
-      }
-      const bool is_switch = flag->value.empty();
-      if (is_switch && value == "false") continue;
-      if (is_switch && value != "true") {
-        return UsageError(
-            absl::StrCat(NamesOf(*flag).back(), " takes no value"));
-      }
-      const absl::Status set = flag->set(is_switch ? "" : value);
-      if (!set.ok()) return WithPrefix(set, NamesOf(*flag).back());
+      RETURN_IF_ERROR(CallSetter(*flag, value, home));
     }
   }
   return absl::OkStatus();
@@ -135,6 +153,10 @@ absl::Status Distribute(const Command& command,
     int taken = 0;
     while (at < words.size() && (argument.max < 0 || taken < argument.max) &&
            (taken < argument.min || words.size() - at > reserved)) {
+      if (words[at].empty() && !argument.may_be_empty) {
+        return UsageError(argument.name + " is empty",
+                          "check that the variable is set");
+      }
       RETURN_IF_ERROR(argument.set(words[at]));
       ++at;
       ++taken;
@@ -154,11 +176,43 @@ std::string FlagNameOf(const std::string& word) {
   return word.substr(0, word.find('='));
 }
 
+// A flag of the command takes precedence over a global one.
+const Flag* FlagNamed(const std::string& name, const Command& command,
+                      const std::vector<Flag>& globals) {
+  for (const std::vector<Flag>* flags : {&command.flags, &globals}) {
+    for (const Flag& flag : *flags) {
+      const std::vector<std::string> names = NamesOf(flag);
+      if (std::count(names.begin(), names.end(), name) > 0) return &flag;
+    }
+  }
+  return nullptr;
+}
+
+// Refuses "-g $UNSET --dry-run", in which the shell has removed the value.
+absl::Status CheckValuesArePresent(const std::vector<std::string>& words,
+                                   const Command& command,
+                                   const std::vector<Flag>& globals) {
+  for (size_t i = 0; i + 1 < words.size(); ++i) {
+    const Flag* flag = FlagNamed(words[i], command, globals);
+    if (flag == nullptr || flag->value.empty() || !flag->bare.empty()) continue;
+    const std::string& next = words[++i];
+    if (FlagNamed(FlagNameOf(next), command, globals) == nullptr) continue;
+    const std::string name = NamesOf(*flag).back();
+    return UsageError(
+        absl::StrCat(name, ": the value is missing before ", FlagNameOf(next)),
+        absl::StrCat("check that the variable is set; if this is the value, "
+                     "write ",
+                     name, name.starts_with("--") ? "=" : "", next));
+  }
+  return absl::OkStatus();
+}
+
 absl::Status UnknownFlag(const std::string& word, const Command& command,
                          const std::vector<Flag>& globals) {
   std::vector<std::string> known = {"--help"};
   for (const std::vector<Flag>* flags : {&command.flags, &globals}) {
     for (const Flag& flag : *flags) {
+      if (!flag.refused.empty()) continue;
       for (std::string& name : NamesOf(flag)) {
         if (name.starts_with("--")) known.push_back(std::move(name));
       }
@@ -173,7 +227,9 @@ absl::Status UnknownFlag(const std::string& word, const Command& command,
 
 absl::Status UnknownVerb(const std::string& word, const Command& command) {
   std::vector<std::string> known;
-  for (const Command& child : command.children) known.push_back(child.name);
+  for (const Command& child : command.children) {
+    if (!IsUnsupported(child)) known.push_back(child.name);
+  }
   const std::string near = Nearest(word, known);
   return UsageError(absl::StrCat("unknown command \"", word, "\""),
                     near.empty() ? "--help lists the commands"
@@ -209,6 +265,15 @@ std::vector<std::string> LongForms(std::vector<std::string> words,
       if (flag.bare.empty() || names.front() != word.substr(0, 2)) continue;
       word = absl::StrCat(names.back(), word.substr(2));
       break;
+    }
+  }
+  return words;
+}
+
+std::vector<std::string> WithEmptyMarks(std::vector<std::string> words) {
+  for (std::string& word : words) {
+    if (word.starts_with("--") && word.find('=') == word.size() - 1) {
+      word.push_back(kEmptyMark);
     }
   }
   return words;
@@ -273,14 +338,15 @@ std::string PathText(const Selection& selected) {
 absl::Status ParseCommandLine(const Command& root,
                               const std::vector<Flag>& globals,
                               const std::vector<std::string>& words,
-                              Selection* selected) {
+                              Selection* selected, const std::string& home) {
   CLI::App app;
   Nodes nodes;
   Build(root, &globals, words, &app, &nodes);
   // Words after "--" are arguments and not passed to the library.
   const auto dashes = std::find(words.begin(), words.end(), "--");
+  const std::vector<std::string> flagged(words.begin(), dashes);
   const absl::Status parsed =
-      RunLibrary(LongForms({words.begin(), dashes}, globals), &app);
+      RunLibrary(WithEmptyMarks(LongForms(flagged, globals)), &app);
   const CLI::App* leaf = Follow(app, nodes, selected);
   const Command& command = *nodes.at(leaf).command;
   if (HelpWanted(leaf, nodes) ||
@@ -288,8 +354,9 @@ absl::Status ParseCommandLine(const Command& root,
     selected->help = true;
     return absl::OkStatus();
   }
+  RETURN_IF_ERROR(CheckValuesArePresent(flagged, command, globals));
   // Global flags first, because they determine how errors are printed.
-  RETURN_IF_ERROR(CallSetters(nodes.at(&app)));
+  RETURN_IF_ERROR(CallSetters(nodes.at(&app), home));
   if (!command.refused.empty()) {
     return Unsupported(PathText(*selected), command.refused);
   }
@@ -297,7 +364,7 @@ absl::Status ParseCommandLine(const Command& root,
   ASSIGN_OR_RETURN(std::vector<std::string> arguments,
                    ArgumentsLeft(nodes, command, globals));
   for (const CLI::App* at = leaf; at != &app; at = at->get_parent()) {
-    RETURN_IF_ERROR(CallSetters(nodes.at(at)));
+    RETURN_IF_ERROR(CallSetters(nodes.at(at), home));
   }
   if (dashes != words.end()) {
     arguments.insert(arguments.end(), dashes + 1, words.end());

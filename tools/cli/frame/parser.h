@@ -6,6 +6,10 @@
 // a global one with the same name; words after "--" are never flags. Errors are
 // usage errors (exit 2), also for features that are not supported yet.
 // `selected` is set as far as possible.
+//
+// A variable that is not set must not change the meaning of a command. An empty
+// value is therefore an error unless it is data, "--flag=" does not take the
+// next word, and the name of a flag is not taken as the value of another.
 #ifndef BARNABAS_TOOLS_CLI_FRAME_PARSER_H_
 #define BARNABAS_TOOLS_CLI_FRAME_PARSER_H_
 
@@ -27,10 +31,13 @@ struct Selection {
   }
 };
 
+// `home` replaces "~" at the start of a path. Shells do not do this in
+// --flag=~/file.
 absl::Status ParseCommandLine(const Command& root,
                               const std::vector<Flag>& globals,
                               const std::vector<std::string>& words,
-                              Selection* selected);
+                              Selection* selected,
+                              const std::string& home = "");
 
 // Splits "-p,--partitions" into {"-p", "--partitions"}.
 std::vector<std::string> NamesOf(const Flag& flag);

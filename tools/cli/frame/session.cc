@@ -18,7 +18,13 @@ Session::Session(const CommandEnvironment* world, const GlobalFlags* flags,
 absl::Status Session::Print(const Document& document) {
   FormOptions form = form_.value_or(flags_.form);
   form.colour = world_.terminal.out_colour && !flags_.talk.no_colour;
-  ASSIGN_OR_RETURN(std::string text, Format(document, form));
+  absl::StatusOr<std::string> formatted = Format(document, form);
+  if (!formatted.ok() && changes_) {
+    PrintLine(absl::StrCat("warning: ", formatted.status().message(),
+                           "; the result follows as JSON"));
+    formatted = Format(document, {.form = Form::kJson});
+  }
+  ASSIGN_OR_RETURN(const std::string text, std::move(formatted));
   if (flags_.watch > absl::ZeroDuration()) {
     if (text == shown_) return absl::OkStatus();
     const bool clears = world_.terminal.out_is_tty &&

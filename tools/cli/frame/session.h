@@ -78,12 +78,22 @@ class Session {
 
   // Uses `form` instead of the global flag.
   void UseForm(FormOptions form) { form_ = std::move(form); }
+  // Declares that the command changes something. A format that does not fit
+  // the result is then a warning, because a usage error would mean that nothing
+  // was changed.
+  void ExpectChanges() { changes_ = true; }
   // Prints a result in the format of -o.
   absl::Status Print(const Document& document);
   // Prints a line on stderr, unless -q is given. Adds colour and newline.
   void PrintLine(std::string_view line);
   // Prints a line on stderr if -v was given at least `level` times.
   void PrintVerbose(int level, std::string_view line);
+
+  bool dry_run() const { return !flags_.writes.dry_run.empty(); }
+  // Prints what the command has done, with a remark if this is a dry run.
+  void PrintDone(const std::string& line) {
+    PrintLine(dry_run() ? line + " (dry run)" : line);
+  }
 
   // Returns an error (exit 2) unless --yes was given or the user agrees.
   absl::Status Confirm(const std::string& question);
@@ -109,6 +119,7 @@ class Session {
   // Replaces the format of the flag.
   std::optional<FormOptions> form_;
   std::optional<client::ClientOptions> client_options_;
+  bool changes_ = false;
   absl::Mutex say_;
   std::string request_id_;
   // With --watch, the last output.

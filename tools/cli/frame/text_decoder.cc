@@ -1,9 +1,18 @@
 #include "tools/cli/frame/text_decoder.h"
 
+#include <algorithm>
+#include <array>
+#include <cerrno>
+#include <cstring>
+#include <fstream>
+#include <iostream>
+
 #include "absl/strings/str_cat.h"
 #include "proto/types/error.h"
+#include "proto/types/limits.h"
 #include "proto/types/status_macros.h"
 #include "proto/types/text.h"
+#include "tools/cli/frame/exit_code.h"
 
 namespace barnabas::cli {
 namespace {
@@ -17,6 +26,35 @@ constexpr std::string_view kWideBigMark("\0\0\xfe\xff", 4);
 // is UTF-16. A shorter file needs at least two characters.
 constexpr size_t kGuessBytes = 8;
 constexpr size_t kGuessBytesMin = 4;
+
+// A file format that is not text, by its first bytes.
+struct PackedFormat {
+  std::string_view magic;
+  const char* name;
+  const char* hint;
+};
+
+constexpr char kSaveAsCsv[] = "unpack it, or save the sheet as CSV in UTF-8";
+constexpr PackedFormat kPackedFormats[] = {
+    {"\x1f\x8b\x08", "compressed with gzip", "pipe it through zcat"},
+    {"\x28\xb5\x2f\xfd", "compressed with zstd", "pipe it through zstdcat"},
+    {"\xfd\x37zXZ", "compressed with xz", "pipe it through xzcat"},
+    {"\x04\x22\x4d\x18", "compressed with lz4", "pipe it through lz4cat"},
+    // '?' is the digit of the block size.
+    {"BZh?1AY&SY", "compressed with bzip2", "pipe it through bzcat"},
+    {"7z\xbc\xaf\x27\x1c", "a 7z archive", "unpack it"},
+    {"PK\x03\x04", "a zip archive or a workbook (xlsx, ods)", kSaveAsCsv},
+    {"\xd0\xcf\x11\xe0", "an Office document (xls)", kSaveAsCsv},
+};
+
+// Whether `bytes` and `magic` are equal as far as both go.
+bool AgreesWith(std::string_view bytes, std::string_view magic) {
+  for (size_t i = 0; i < std::min(bytes.size(), magic.size()); ++i) {
+    const bool digit = bytes[i] >= '1' && bytes[i] <= '9';
+    if (magic[i] == '?' ? !digit : magic[i] != bytes[i]) return false;
+  }
+  return true;
+}
 
 absl::Status NotReadable(std::string_view encoding, std::string_view name) {
   return MakeError(ErrorCode::kInvalidRecord,
@@ -45,6 +83,8 @@ uint32_t UnitAt(std::string_view bytes, size_t at, bool little) {
   return little ? second << 8 | first : first << 8 | second;
 }
 
+}  // namespace
+
 void AppendUtf8(uint32_t code, std::string* out) {
   const auto put = [out](uint32_t byte) {
     out->push_back(static_cast<char>(byte));
@@ -67,13 +107,20 @@ void AppendUtf8(uint32_t code, std::string* out) {
   put(0x80 | (code & 0x3f));
 }
 
-}  // namespace
-
 absl::Status TextDecoder::Detect(bool at_end) {
   const std::string_view start = pending_;
   const auto may_become = [&](std::string_view mark) {
     return !at_end && start.size() < mark.size() && mark.starts_with(start);
   };
+  for (const PackedFormat& format : kPackedFormats) {
+    if (!AgreesWith(start, format.magic)) continue;
+    if (start.size() >= format.magic.size()) {
+      return MakeError(ErrorCode::kInvalidRecord,
+                       absl::StrCat("this is not text, it is ", format.name),
+                       format.hint);
+    }
+    if (!at_end) return absl::OkStatus();
+  }
   if (start.starts_with(kWideLittleMark) || start.starts_with(kWideBigMark)) {
     return NotReadable("UTF-32", "UTF-32");
   }
@@ -170,6 +217,40 @@ absl::StatusOr<std::string> DecodeText(std::string_view bytes) {
   RETURN_IF_ERROR(decoder.Decode(bytes, &text));
   RETURN_IF_ERROR(decoder.End(&text));
   return text;
+}
+
+std::string InputName(const std::string& path) {
+  return path == "-" ? "standard input" : path;
+}
+
+absl::StatusOr<std::string> ReadTextFile(const std::string& path) {
+  const std::string name = InputName(path);
+  std::ifstream file;
+  if (path != "-") file.open(path, std::ios::binary);
+  std::istream& input = path == "-" ? std::cin : file;
+  TextDecoder decoder;
+  std::string text;
+  absl::Status decoded;
+  std::array<char, 4096> buffer{};
+  while (decoded.ok() &&
+         input.read(buffer.data(), buffer.size()).gcount() > 0) {
+    decoded =
+        decoder.Decode(std::string_view(buffer.data(), input.gcount()), &text);
+    if (static_cast<int64_t>(text.size()) > kMessageBytesMax) {
+      return UsageError(absl::StrCat(name, " is larger than ",
+                                     kMessageBytesMax / kMiB, "MiB"),
+                        "split the file");
+    }
+  }
+  if (decoded.ok() && !input.eof()) {
+    return UsageError(
+        absl::StrCat("cannot read ", name, ": ", std::strerror(errno)),
+        "name a file, or - for standard input");
+  }
+  if (decoded.ok()) decoded = decoder.End(&text);
+  if (decoded.ok()) return text;
+  return WithExitCode(WithPrefix(decoded, name),
+                      static_cast<int>(ExitCode::kUsage));
 }
 
 }  // namespace barnabas::cli

@@ -5,8 +5,9 @@
 // UTF-8; everything else passes unchanged, whatever its encoding. Commands use
 // it only for text files, never for binary data.
 //
-// Errors (INVALID_RECORD): UTF-32, UTF-16 without a byte-order mark, and
-// malformed UTF-16. The message names the encoding, the hint how to convert.
+// Errors (INVALID_RECORD): compressed files, archives and workbooks, UTF-32,
+// UTF-16 without a byte-order mark, and malformed UTF-16. The message names the
+// format, the hint how to convert.
 // A decoder belongs to one file and one thread.
 #ifndef BARNABAS_TOOLS_CLI_FRAME_TEXT_DECODER_H_
 #define BARNABAS_TOOLS_CLI_FRAME_TEXT_DECODER_H_
@@ -23,7 +24,7 @@ namespace barnabas::cli {
 
 class TextDecoder {
  public:
-  // Appends the text of the file's next bytes to `out`. Up to eight bytes are
+  // Appends the text of the file's next bytes to `out`. Up to ten bytes are
   // buffered until the encoding is known.
   absl::Status Decode(std::string_view bytes, std::string* out);
   // Call it at the end of the file. Appends the text of the buffered bytes.
@@ -44,6 +45,15 @@ class TextDecoder {
 
 // Decodes the contents of a whole file.
 absl::StatusOr<std::string> DecodeText(std::string_view bytes);
+
+// Reads and decodes a file of at most kMessageBytesMax bytes, or standard input
+// for "-". All errors are usage errors that name the file.
+absl::StatusOr<std::string> ReadTextFile(const std::string& path);
+// The name of that file in messages.
+std::string InputName(const std::string& path);
+
+// Appends a code point as UTF-8.
+void AppendUtf8(uint32_t code, std::string* out);
 
 }  // namespace barnabas::cli
 

@@ -12,6 +12,7 @@
 #include "proto/types/limits.h"
 #include "proto/types/status_macros.h"
 #include "proto/types/text.h"
+#include "re2/re2.h"
 #include "tools/cli/frame/exit_code.h"
 #include "tools/cli/frame/nearest.h"
 
@@ -183,6 +184,25 @@ absl::StatusOr<std::string> Unescape(std::string_view text) {
     }
   }
   return out;
+}
+
+absl::StatusOr<std::string> JoinPatterns(
+    const std::vector<std::string>& patterns) {
+  std::string joined;
+  for (const std::string& pattern : patterns) {
+    const RE2 compiled(pattern, RE2::Quiet);
+    if (!compiled.ok()) {
+      return UsageError(
+          absl::StrCat("invalid regular expression: ", compiled.error()),
+          "an RE2 expression for the whole name: 'billing-.*'");
+    }
+    if (patterns.size() == 1) return pattern;
+    // After \Q without \E, the closing parenthesis would be a literal.
+    const bool quoting = !RE2("(?:" + pattern + ")", RE2::Quiet).ok();
+    absl::StrAppend(&joined, joined.empty() ? "" : "|", "(?:", pattern,
+                    quoting ? "\\E)" : ")");
+  }
+  return joined;
 }
 
 Setter SetSwitch(bool* target) {

@@ -2,7 +2,7 @@
 //
 // Durations: "10s" "1.5m" "100ms" "2h" "7d"; a number without a unit is
 // seconds. Sizes: "64MiB" "1k" "1GB", with k, M, G, T for powers of 1000 and
-// Ki, KiB and so on for powers of 1024. Only SetText accepts an empty text.
+// Ki, KiB and so on for powers of 1024. The parser decides on empty texts.
 // Errors are usage errors (exit 2) with the text and the expected form. The
 // target of a setter must outlive it.
 #ifndef BARNABAS_TOOLS_CLI_FRAME_VALUES_H_
@@ -33,6 +33,10 @@ absl::StatusOr<std::pair<std::string, std::string>> ParseKeyValue(
 // Replaces \n \t \r \0 \\ \" \xNN. Other characters after a backslash are
 // errors.
 absl::StatusOr<std::string> Unescape(std::string_view text);
+// Returns one RE2 expression that matches what any of `patterns` matches. A
+// flag such as (?i) applies only to the pattern that contains it.
+absl::StatusOr<std::string> JoinPatterns(
+    const std::vector<std::string>& patterns);
 
 // Setters.
 Setter SetSwitch(bool* target);

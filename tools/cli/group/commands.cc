@@ -70,12 +70,8 @@ absl::StatusOr<std::vector<std::string>> ExpandGroups(
     const Session& session, client::GroupAdmin& admin,
     const std::vector<std::string>& given) {
   if (!session.flags().regex) return given;
-  const RE2 pattern(absl::StrJoin(given, "|"), RE2::Quiet);
-  if (!pattern.ok()) {
-    return UsageError(
-        absl::StrCat("invalid regular expression: ", pattern.error()),
-        "an RE2 expression for the whole name: 'billing-.*'");
-  }
+  ASSIGN_OR_RETURN(const std::string joined, JoinPatterns(given));
+  const RE2 pattern(joined, RE2::Quiet);
   ASSIGN_OR_RETURN(const auto list, ListAll(admin));
   RETURN_IF_ERROR(CheckComplete(list));
   std::vector<std::string> names;
@@ -83,9 +79,10 @@ absl::StatusOr<std::vector<std::string>> ExpandGroups(
     if (RE2::FullMatch(one.group(), pattern)) names.push_back(one.group());
   }
   if (!names.empty() || session.flags().writes.if_exists) return names;
-  return MakeError(ErrorCode::kUnknownGroup,
-                   absl::StrCat("no group matches ", pattern.pattern()),
-                   "barnabas group list");
+  return MakeError(
+      ErrorCode::kUnknownGroup,
+      absl::StrCat("no group matches ", absl::StrJoin(given, " or ")),
+      "barnabas group list");
 }
 
 absl::StatusOr<v1::DescribeGroupResponse> Described(client::GroupAdmin& admin,
@@ -478,7 +475,8 @@ Command GroupRemoveMember() {
   auto flags = std::make_shared<Flags>();
   Command command{.name = "remove-member",
                   .summary = "Give the partitions of a member to the others"};
-  command.writes = true;
+  command.writes =
+      Writes{.dry_run = true, .if_exists = true, .columns = OutcomeColumns()};
   command.details =
       "For a member that will not return. One that still runs joins again.\n"
       "Example: barnabas group remove-member billing worker-3 --yes";
@@ -497,7 +495,10 @@ Command GroupDelete() {
   Command command{.name = "delete",
                   .aliases = {"rm"},
                   .summary = "Delete groups with their committed offsets"};
-  command.writes = true;
+  command.writes = Writes{.dry_run = true,
+                          .if_exists = true,
+                          .regex = true,
+                          .columns = OutcomeColumns()};
   command.details =
       "The groups must have no members.\n"
       "Example: barnabas group delete -r 'test-.*' --dry-run";

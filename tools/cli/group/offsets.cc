@@ -1,8 +1,3 @@
-#include <array>
-#include <cerrno>
-#include <cstring>
-#include <fstream>
-#include <iostream>
 #include <map>
 #include <memory>
 #include <utility>
@@ -27,7 +22,6 @@
 namespace barnabas::cli {
 namespace {
 
-constexpr int64_t kFileBytesMax = 32 * 1024 * 1024;
 constexpr char kTargets[] =
     "--to start, end, N, +N, -N, @TIME, -1h, file:FILE or group:OTHER";
 
@@ -73,29 +67,10 @@ std::string Counted(int count) {
 
 absl::StatusOr<std::vector<FileOffset>> ReadOffsetFile(
     const std::string& path, const std::string& group) {
-  const std::string name = path == "-" ? "standard input" : path;
-  std::ifstream file;
-  if (path != "-") file.open(path, std::ios::binary);
-  std::istream& input = path == "-" ? std::cin : file;
-  std::string bytes;
-  std::array<char, 4096> buffer{};
-  while (input.read(buffer.data(), buffer.size()).gcount() > 0) {
-    bytes.append(buffer.data(), input.gcount());
-    if (bytes.size() > kFileBytesMax) {
-      return UsageError(
-          absl::StrCat(name, " is larger than ", ByteText(kFileBytesMax)),
-          "split the file");
-    }
-  }
-  if (!input.eof()) {
-    return UsageError(
-        absl::StrCat("cannot read ", name, ": ", std::strerror(errno)),
-        "name a file, or - for standard input");
-  }
-  const absl::StatusOr<std::string> text = DecodeText(bytes);
-  auto offsets = text.ok() ? ParseOffsetFile(*text, group) : text.status();
+  ASSIGN_OR_RETURN(const std::string text, ReadTextFile(path));
+  auto offsets = ParseOffsetFile(text, group);
   if (offsets.ok()) return offsets;
-  return WithExitCode(WithPrefix(offsets.status(), name),
+  return WithExitCode(WithPrefix(offsets.status(), InputName(path)),
                       static_cast<int>(ExitCode::kUsage));
 }
 
@@ -399,7 +374,8 @@ Command OffsetsExport() {
 Command OffsetsImport() {
   auto flags = std::make_shared<OffsetFlags>();
   Command command{.name = "import", .summary = "Commit the offsets in a file"};
-  command.writes = true;
+  command.writes =
+      Writes{.dry_run = true, .columns = ColumnNames(ChangeTable({}))};
   command.details =
       "The group must have no members. Unlike seek --to file:FILE, this keeps\n"
       "metadata, and offsets that are outside of the log.\n"
@@ -419,7 +395,8 @@ Command OffsetsDelete() {
   Command command{.name = "delete",
                   .aliases = {"rm"},
                   .summary = "Delete the committed offsets of some topics"};
-  command.writes = true;
+  command.writes =
+      Writes{.dry_run = true, .if_exists = true, .columns = OutcomeColumns()};
   command.details =
       "No member may subscribe to the topics.\n"
       "Example: barnabas group offsets delete billing orders:0-2 --yes";
@@ -441,7 +418,8 @@ Command OffsetsDelete() {
 Command GroupSeek() {
   auto flags = std::make_shared<OffsetFlags>();
   Command command{.name = "seek", .summary = "Set where a group continues"};
-  command.writes = true;
+  command.writes =
+      Writes{.dry_run = true, .columns = ColumnNames(ChangeTable({}))};
   command.details =
       "The group must have no members. Without --topics, it moves in every\n"
       "topic in which it has an offset. Offsets are limited to the log.\n"

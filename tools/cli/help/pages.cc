@@ -77,10 +77,15 @@ constexpr char kFormats[] =
 After %k, %v and %s: {hex}, {base64}, {json}; after %h: {json}; after %d and
 %T: {strftime[%F %T]}, in UTC. Escapes: \n \t \r \0 \\ \" \xNN.
 consume -f json prints one object per line, and produce -f json reads it, with
-key, value, headers and time. consume -f raw prints only the values.
+key, value, headers and time. A key or value that is an object, a list or a
+number is stored as it was typed. consume -f raw prints only the values.
+
+produce -f csv sends each row as a JSON object with the names of the header.
+All cells are strings. It finds the separator (, ; | or tab) and skips a title
+above the header; --separator and --header-line overrule it.
 
 To read records, produce needs text between the fields, or lengths before them:
-'%K %V %k%v\n'. Numbers of ten digits in %d and %T are read as seconds.
+'%K %V %k%v\n'. Times of ten digits are read as seconds.
 A header's '%', ',', '=' and control bytes are written as %NN.
 
 Offsets of consume -o: start, end, N, -N (N records before the end), +N (N

@@ -209,7 +209,7 @@ Command InspectSegment() {
                     .value = "N",
                     .help = "Stop after N batches of each file.",
                     .set = SetInteger(&flags->count, 1, INT64_MAX)}};
-  command.arguments = {{.name = "FILE...",
+  command.arguments = {{.name = "FILE",
                         .help = "Segment files.",
                         .min = 1,
                         .max = -1,

@@ -32,7 +32,11 @@ absl::StatusOr<absl::Time> DateOfPages(const Session& session) {
 absl::Status RunMan(Session& session, const std::string& folder) {
   ASSIGN_OR_RETURN(const absl::Time date, DateOfPages(session));
   const Manual manual = ManualOf(session.root(), date);
-  if (!session.flags().writes.dry_run.empty()) return absl::OkStatus();
+  if (session.dry_run()) {
+    session.PrintDone(
+        absl::StrCat("would write ", manual.size(), " pages to ", folder));
+    return absl::OkStatus();
+  }
   std::error_code error;
   std::filesystem::create_directories(folder, error);
   if (error) return env::PosixError(error.value(), "create", folder);
@@ -56,7 +60,7 @@ Command ManCommand() {
   command.details =
       "The pages have the date of SOURCE_DATE_EPOCH, or today's.\n\n"
       "Example: barnabas man ~/.local/share/man/man1; man barnabas-produce";
-  command.writes = true;
+  command.writes = Writes{.dry_run = true};
   command.arguments = {
       {.name = "DIR",
        .help = "Folder for the pages; it is created if necessary.",

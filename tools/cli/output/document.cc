@@ -59,8 +59,9 @@ absl::StatusOr<std::string> Tables(const Document& document,
   return out;
 }
 
+// Without an `item`, it only checks the form of the pattern.
 absl::StatusOr<std::string> FillIn(const std::string& pattern,
-                                   const Tree& item) {
+                                   const Tree* item) {
   std::string out;
   for (size_t at = 0; at < pattern.size(); ++at) {
     if (pattern.compare(at, 2, "{{") == 0 ||
@@ -77,7 +78,9 @@ absl::StatusOr<std::string> FillIn(const std::string& pattern,
       return UsageError("the template has a { without its }");
     }
     const std::string path = pattern.substr(at + 1, end - at - 1);
-    const Tree* value = &item;
+    at = end;
+    if (item == nullptr) continue;
+    const Tree* value = item;
     for (const std::string& key :
          std::vector<std::string>(absl::StrSplit(path, '.'))) {
       const Tree* inner = value->Find(key);
@@ -90,7 +93,6 @@ absl::StatusOr<std::string> FillIn(const std::string& pattern,
       value = inner;
     }
     out.append(value->Plain());
-    at = end;
   }
   return out;
 }
@@ -100,7 +102,7 @@ absl::StatusOr<std::string> Template(const Document& document,
   ASSIGN_OR_RETURN(const std::string text, Unescape(pattern));
   std::string out;
   for (const Tree& item : ItemsOf(document)) {
-    ASSIGN_OR_RETURN(const std::string line, FillIn(text, item));
+    ASSIGN_OR_RETURN(const std::string line, FillIn(text, &item));
     out.append(line);
   }
   return out;
@@ -140,6 +142,22 @@ absl::StatusOr<std::string> Format(const Document& given,
     absl::StrAppend(&out, ToJson(item, false), "\n");
   }
   return out;
+}
+
+absl::Status CheckForm(const FormOptions& options,
+                       const std::vector<std::string>& columns) {
+  if (options.form == Form::kTemplate) {
+    ASSIGN_OR_RETURN(const std::string text, Unescape(options.pattern));
+    RETURN_IF_ERROR(FillIn(text, nullptr).status());
+  }
+  if (columns.empty()) return absl::OkStatus();
+  Table table;
+  for (const std::string& name : columns) table.columns.push_back({name});
+  RETURN_IF_ERROR(KeptRows(table, options.shape).status());
+  if (options.form != Form::kTable && options.form != Form::kWide) {
+    return absl::OkStatus();
+  }
+  return Shape(table, {}, options.shape).status();
 }
 
 Tree TreeOf(const google::protobuf::Message& message) {

@@ -47,6 +47,12 @@ struct FormOptions {
 absl::StatusOr<std::string> Format(const Document& document,
                                    const FormOptions& options);
 
+// Returns the errors of Format that are known before there is a result with
+// these `columns`: unknown columns, and a malformed template. Without
+// `columns`, any name is accepted.
+absl::Status CheckForm(const FormOptions& options,
+                       const std::vector<std::string>& columns);
+
 // Converts a message as ProtoJSON does, with lowerCamelCase names and default
 // values.
 Tree TreeOf(const google::protobuf::Message& message);

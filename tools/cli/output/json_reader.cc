@@ -1,4 +1,7 @@
-// ParseJson, declared in tree.h.
+// Also defines ParseJson of tree.h.
+#include "tools/cli/output/json_reader.h"
+
+#include <algorithm>
 #include <cstddef>
 #include <string>
 #include <string_view>
@@ -10,13 +13,18 @@
 #include "absl/strings/str_cat.h"
 #include "proto/types/error.h"
 #include "proto/types/status_macros.h"
-#include "tools/cli/output/tree.h"
+#include "proto/types/text.h"
+#include "tools/cli/frame/text_decoder.h"
 
 namespace barnabas::cli {
 namespace {
 
 constexpr int kNestingMax = 100;
 
+using ItemTaker =
+    absl::FunctionRef<absl::Status(const std::string&, std::string_view)>;
+
+// With a null `tree` or `out`, the methods only check the text.
 class Reader {
  public:
   explicit Reader(std::string_view text) : text_(text) {}
@@ -25,6 +33,15 @@ class Reader {
     RETURN_IF_ERROR(Value(0, tree));
     Space();
     return at_ == text_.size() ? absl::OkStatus() : Wrong("the end");
+  }
+
+  absl::Status Items(ItemTaker take) {
+    return Block([&](const std::string& name) {
+      Space();
+      const size_t begin = at_;
+      RETURN_IF_ERROR(Value(0, nullptr));
+      return take(name, text_.substr(begin, at_ - begin));
+    });
   }
 
  private:
@@ -58,43 +75,43 @@ class Reader {
   absl::Status Value(int level, Tree* tree) {
     if (level > kNestingMax) return Wrong("less nesting");
     const char c = Peek();
-    if (c == '{' || c == '[') return Block(level, c == '{', tree);
-    if (c == '"') {
-      tree->kind = Tree::Kind::kText;
-      return Text(&tree->text);
-    }
-    if (TakeWord("null")) return absl::OkStatus();
-    if (TakeWord("true") || TakeWord("false")) {
-      *tree = Tree::Bool(c == 't');
-      return absl::OkStatus();
-    }
     const size_t begin = at_;
-    while (at_ < text_.size() &&
-           (absl::ascii_isdigit(text_[at_]) ||
-            std::string_view("+-.eE").find(text_[at_]) != std::string::npos)) {
-      ++at_;
+    if (tree != nullptr) tree->kind = KindOfJson(text_.substr(begin));
+    if (c == '{' || c == '[') {
+      return Block([&](std::string& name) {
+        if (tree == nullptr) return Value(level + 1, nullptr);
+        if (c == '{') tree->keys.push_back(std::move(name));
+        return Value(level + 1, &tree->items.emplace_back());
+      });
     }
-    double number = 0;
-    tree->kind = Tree::Kind::kNumber;
-    tree->text = std::string(text_.substr(begin, at_ - begin));
-    return absl::SimpleAtod(tree->text, &number) ? absl::OkStatus()
-                                                 : Wrong("a value");
+    if (c == '"') return Text(tree == nullptr ? nullptr : &tree->text);
+    if (TakeWord("null")) return absl::OkStatus();
+    if (!TakeWord("true") && !TakeWord("false")) {
+      at_ = std::min(text_.find_first_not_of("0123456789+-.eE", at_),
+                     text_.size());
+      double number = 0;
+      if (!absl::SimpleAtod(AsAbsl(text_.substr(begin, at_ - begin)),
+                            &number)) {
+        return Wrong("a value");
+      }
+    }
+    if (tree != nullptr) tree->text = text_.substr(begin, at_ - begin);
+    return absl::OkStatus();
   }
 
-  absl::Status Block(int level, bool object, Tree* tree) {
-    *tree = object ? Tree::Object() : Tree::List();
+  // Reads an object or a list. `read_value` reads each value in it.
+  absl::Status Block(absl::FunctionRef<absl::Status(std::string&)> read_value) {
+    const bool object = text_[at_++] == '{';
     const char end = object ? '}' : ']';
-    ++at_;
     if (Take(end)) return absl::OkStatus();
     do {
+      std::string name;
       if (object) {
         if (Peek() != '"') return Wrong("a name");
-        tree->keys.emplace_back();
-        RETURN_IF_ERROR(Text(&tree->keys.back()));
+        RETURN_IF_ERROR(Text(&name));
         if (!Take(':')) return Wrong("a colon");
       }
-      tree->items.emplace_back();
-      RETURN_IF_ERROR(Value(level + 1, &tree->items.back()));
+      RETURN_IF_ERROR(read_value(name));
     } while (Take(','));
     return Take(end) ? absl::OkStatus() : Wrong("a comma or the end");
   }
@@ -103,10 +120,12 @@ class Reader {
     ++at_;
     while (at_ < text_.size() && text_[at_] != '"') {
       if (text_[at_] != '\\') {
-        out->push_back(text_[at_++]);
+        if (out != nullptr) out->push_back(text_[at_]);
+        ++at_;
         continue;
       }
-      RETURN_IF_ERROR(Escape(out));
+      std::string unused;
+      RETURN_IF_ERROR(Escape(out == nullptr ? &unused : out));
     }
     if (at_ >= text_.size()) return Wrong("a quote");
     ++at_;
@@ -143,32 +162,49 @@ class Reader {
     return digits.size() == 4 && absl::SimpleHexAtoi(digits, code);
   }
 
-  static void AppendUtf8(uint32_t code, std::string* out) {
-    const auto put = [out](uint32_t byte) {
-      out->push_back(static_cast<char>(byte));
-    };
-    if (code < 0x80) {
-      put(code);
-    } else if (code < 0x800) {
-      put(0xc0 | code >> 6);
-      put(0x80 | (code & 0x3f));
-    } else if (code < 0x10000) {
-      put(0xe0 | code >> 12);
-      put(0x80 | (code >> 6 & 0x3f));
-      put(0x80 | (code & 0x3f));
-    } else {
-      put(0xf0 | code >> 18);
-      put(0x80 | (code >> 12 & 0x3f));
-      put(0x80 | (code >> 6 & 0x3f));
-      put(0x80 | (code & 0x3f));
-    }
-  }
-
   std::string_view text_;
   size_t at_ = 0;
 };
 
 }  // namespace
+
+absl::StatusOr<std::string_view> CheckJson(std::string_view text) {
+  RETURN_IF_ERROR(Reader(text).Whole(nullptr));
+  return AsStd(absl::StripAsciiWhitespace(AsAbsl(text)));
+}
+
+Tree::Kind KindOfJson(std::string_view value) {
+  switch (value.empty() ? 'n' : value.front()) {
+    case '{':
+      return Tree::Kind::kObject;
+    case '[':
+      return Tree::Kind::kList;
+    case '"':
+      return Tree::Kind::kText;
+    case 'n':
+      return Tree::Kind::kNull;
+    case 't':
+    case 'f':
+      return Tree::Kind::kBool;
+    default:
+      return Tree::Kind::kNumber;
+  }
+}
+
+absl::Status ForEachJsonItem(std::string_view value, ItemTaker take) {
+  if (!value.starts_with('{') && !value.starts_with('[')) {
+    return absl::OkStatus();
+  }
+  return Reader(value).Items(take);
+}
+
+std::string PlainJson(std::string_view value) {
+  Tree tree;
+  if (value.starts_with('"') && Reader(value).Whole(&tree).ok()) {
+    return std::move(tree.text);
+  }
+  return std::string(value);
+}
 
 absl::StatusOr<Tree> ParseJson(std::string_view text) {
   Tree tree;

@@ -23,9 +23,7 @@ absl::StatusOr<size_t> ColumnOf(const Table& table, const std::string& name) {
   for (size_t i = 0; i < table.columns.size(); ++i) {
     if (table.columns[i].name == upper) return i;
   }
-  const std::string known = absl::StrJoin(
-      table.columns, " ",
-      [](std::string* out, const Column& column) { out->append(column.name); });
+  const std::string known = absl::StrJoin(ColumnNames(table), " ");
   return UsageError(absl::StrCat("unknown column \"", name, "\""),
                     absl::StrCat("columns: ", known));
 }
@@ -110,6 +108,13 @@ void AppendCell(const std::string& text, int width, bool right, bool last,
 }
 
 }  // namespace
+
+std::vector<std::string> ColumnNames(const Table& table) {
+  std::vector<std::string> names;
+  names.reserve(table.columns.size());
+  for (const Column& column : table.columns) names.push_back(column.name);
+  return names;
+}
 
 absl::StatusOr<std::vector<size_t>> KeptRows(const Table& table,
                                              const ShapeOptions& options) {

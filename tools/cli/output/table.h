@@ -29,6 +29,8 @@ struct Table {
   std::vector<std::vector<std::string>> rows = {};
 };
 
+std::vector<std::string> ColumnNames(const Table& table);
+
 struct ShapeOptions {
   bool wide = false;
   bool no_headers = false;

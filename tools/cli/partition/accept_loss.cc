@@ -106,6 +106,7 @@ Command PartitionAcceptLoss() {
   command.flags = {{.names = "--force",
                     .help = "Also if the partition has other replicas.",
                     .set = SetSwitch(force.get())}};
+  command.writes = Writes{.dry_run = true, .columns = OutcomeColumns()};
   command.run = [folder, force](Session& session) {
     return RunAcceptLoss(session, *folder, *force);
   };

@@ -149,7 +149,7 @@ Command PartitionTransferLeader() {
   command.details =
       "No record is lost. The leadership changes within a second.\n"
       "Example: barnabas partition transfer-leader orders:0 --to 101";
-  command.writes = true;
+  command.writes = Writes{.dry_run = true, .columns = OutcomeColumns()};
   command.flags = {{.names = "--to",
                     .value = "ID",
                     .help = "The new leader.",
@@ -175,7 +175,7 @@ Command PartitionElect() {
       "draining or not in sync, this is reported and the leader does not "
       "change.\n"
       "Example: barnabas partition elect --all";
-  command.writes = true;
+  command.writes = Writes{.dry_run = true, .columns = OutcomeColumns()};
   command.flags = {
       {.names = "--all",
        .help = "All partitions of all topics.",

@@ -265,7 +265,7 @@ Command PartitionMove() {
       "New replicas are copied first, then the others are removed. The first\n"
       "broker is the preferred leader. --dry-run prints how much is copied.\n"
       "Example: barnabas partition move orders:0 --replicas 101,102";
-  command.writes = true;
+  command.writes = Writes{.dry_run = true, .columns = OutcomeColumns()};
   command.flags = {{.names = "--replicas",
                     .value = "ID,...",
                     .help = "The brokers of its replicas.",
@@ -287,7 +287,7 @@ Command PartitionReassign() {
       "were\n"
       "added. Both spread replicas over racks and move as few as possible.\n"
       "Example: barnabas partition reassign --off 101 --dry-run";
-  command.writes = true;
+  command.writes = Writes{.dry_run = true, .columns = OutcomeColumns()};
   command.flags = {{.names = "--off",
                     .value = "ID,...",
                     .help = "Move all replicas off these brokers.",
@@ -313,7 +313,7 @@ Command PartitionCancel() {
   auto flags = std::make_shared<MoveFlags>();
   Command command{.name = "cancel",
                   .summary = "End a move and keep the former replicas"};
-  command.writes = true;
+  command.writes = Writes{.dry_run = true, .columns = OutcomeColumns()};
   command.arguments = {PartitionArgument(flags)};
   command.run = [flags](Session& session) {
     return RunCancel(session, *flags);

@@ -192,6 +192,10 @@ absl::Status FirstStart::Explain(const ControllerAnswer& answer) const {
       "start it, then run barnabas quorum begin again, or use --wait");
 }
 
+Table FirstStartTable() {
+  return {{{"ID", true}, {"ENDPOINT"}, {"STATE"}, {"TRY"}}, {}};
+}
+
 absl::Status FirstStart::Print(const Answers& answers) {
   v1::DescribeQuorumResponse newest;
   for (const ControllerAnswer& answer : answers) {
@@ -200,7 +204,7 @@ absl::Status FirstStart::Print(const Answers& answers) {
       newest = *answer.quorum;
     }
   }
-  Table table{{{"ID", true}, {"ENDPOINT"}, {"STATE"}, {"TRY"}}, {}};
+  Table table = FirstStartTable();
   Tree list = Tree::List();
   for (const ControllerAnswer& answer : answers) {
     const auto [state, hint] = StateOf(answer, newest);
@@ -296,7 +300,8 @@ Command QuorumBegin() {
       "not answer.\n"
       "Example: barnabas quorum begin --config /etc/barnabas/controller.yaml "
       "--wait";
-  command.writes = true;
+  command.writes =
+      Writes{.dry_run = true, .columns = ColumnNames(FirstStartTable())};
   command.flags = {
       ConfigFlag(&flags->config,
                  "A node file with the cluster id, the controllers and the TLS "
@@ -304,7 +309,7 @@ Command QuorumBegin() {
       {.names = "--wait",
        .help = "Wait until all controllers answer, up to --timeout (10m).",
        .set = SetSwitch(&flags->wait)}};
-  command.arguments = {{.name = "ID@HOST:PORT...",
+  command.arguments = {{.name = "ID@HOST:PORT",
                         .help = "Instead of --config: all controllers, with "
                                 "the addresses at which they reach each other.",
                         .min = 0,

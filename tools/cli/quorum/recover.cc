@@ -350,6 +350,16 @@ std::vector<std::string> QuorumRecovery::Warnings() const {
   return warnings;
 }
 
+Table RecoveryTable() {
+  return {{{"ID", true},
+           {"ROLE"},
+           {"ENDPOINT"},
+           {"METADATA"},
+           {"OFFSET", true},
+           {"VOTER"}},
+          {}};
+}
+
 absl::Status QuorumRecovery::Print() {
   struct Row {
     std::string role;
@@ -367,13 +377,7 @@ absl::Status QuorumRecovery::Print() {
         RelationToSource(node, *source_),
         node.answer.has_history() ? node.answer.history().version() : -1};
   }
-  Table table{{{"ID", true},
-               {"ROLE"},
-               {"ENDPOINT"},
-               {"METADATA"},
-               {"OFFSET", true},
-               {"VOTER"}},
-              {}};
+  Table table = RecoveryTable();
   Tree list = Tree::List();
   for (const auto& [id, row] : rows) {
     const char* const voter = IsNewVoter(id) ? "yes" : "no";
@@ -580,7 +584,8 @@ Command QuorumRecover() {
       "the voters. It refuses while a majority of the controllers has current\n"
       "metadata. --dry-run states what may be lost.\n"
       "Example: barnabas quorum recover --config controller.yaml --dry-run";
-  command.writes = true;
+  command.writes =
+      Writes{.dry_run = true, .columns = ColumnNames(RecoveryTable())};
   command.flags = {
       ConfigFlag(&flags->config,
                  "A node file with the cluster id, the controllers and the TLS "
@@ -593,7 +598,7 @@ Command QuorumRecover() {
        .value = "ID",
        .help = "Take the metadata of this node instead of the newest.",
        .set = SetInteger(&flags->from, 0, INT32_MAX)}};
-  command.arguments = {{.name = "ID@HOST:PORT...",
+  command.arguments = {{.name = "ID@HOST:PORT",
                         .help = "The new voters, if they are not the earlier "
                                 "ones or have other addresses.",
                         .min = 0,

@@ -191,6 +191,16 @@ absl::Status RunReplace(Session& session, const ReplaceFlags& flags) {
                      "is a voter again, with its new directory");
 }
 
+// The check of a dry run. The controllers have no such request.
+absl::Status CheckIsVoter(client::Admin& admin, int64_t id) {
+  ASSIGN_OR_RETURN(const v1::DescribeQuorumResponse quorum,
+                   admin.quorum().DescribeQuorum({}));
+  if (FindVoter(quorum, id) != nullptr) return absl::OkStatus();
+  return MakeError(ErrorCode::kInvalidRequest,
+                   absl::StrCat("controller ", id, " is not a voter"),
+                   "barnabas quorum describe");
+}
+
 absl::Status RunRemove(Session& session, int64_t id) {
   RETURN_IF_ERROR(session.Confirm(
       absl::StrCat("Remove controller ", id, " from the quorum?")));
@@ -199,9 +209,9 @@ absl::Status RunRemove(Session& session, int64_t id) {
   v1::RemoveVoterRequest request;
   request.set_id(static_cast<int32_t>(id));
   request.set_request_id(session.RequestId());
-  if (!DryRun(session)) {
-    RETURN_IF_ERROR(admin->quorum().RemoveVoter(request).status());
-  }
+  RETURN_IF_ERROR(DryRun(session)
+                      ? CheckIsVoter(*admin, id)
+                      : admin->quorum().RemoveVoter(request).status());
   return PrintResult(session, id, "removed",
                      "is no longer a voter; it can be stopped");
 }
@@ -212,8 +222,10 @@ absl::Status RunTransfer(Session& session, int64_t id) {
   v1::TransferLeadershipRequest request;
   request.set_id(static_cast<int32_t>(id));
   request.set_request_id(session.RequestId());
-  if (DryRun(session))
+  if (DryRun(session)) {
+    RETURN_IF_ERROR(CheckIsVoter(*admin, id));
     return PrintResult(session, id, "made leader", "would lead");
+  }
   RETURN_IF_ERROR(admin->quorum().TransferLeadership(request).status());
   const absl::Duration until = session.clock().Monotonic() + kTransferPatience;
   while (session.clock().Monotonic() < until) {
@@ -247,7 +259,7 @@ Command QuorumAdd() {
       "--join. It becomes a voter when it has caught up.\n"
       "Example: barnabas dev add controller; barnabas quorum add "
       "4@localhost:9333";
-  command.writes = true;
+  command.writes = Writes{.dry_run = true, .columns = OutcomeColumns()};
   command.arguments = {{.name = "ID@HOST:PORT",
                         .help = "The controller and its peer listener.",
                         .set = SetText(address.get())}};
@@ -269,7 +281,7 @@ Command QuorumReplace() {
       "controller,\n"
       "so a majority of the voters must still have their disks.\n"
       "Example: barnabas quorum replace 2";
-  command.writes = true;
+  command.writes = Writes{.dry_run = true, .columns = OutcomeColumns()};
   command.flags = {ConfigFlag(
       &flags->config,
       "Connect with the controllers and the TLS folder of this node file.")};
@@ -287,7 +299,7 @@ Command QuorumRemove() {
   Command command{.name = "remove",
                   .summary = "Remove a controller from the quorum"};
   command.details = "A leader that is removed transfers its leadership.";
-  command.writes = true;
+  command.writes = Writes{.dry_run = true, .columns = OutcomeColumns()};
   command.arguments = {{.name = "ID",
                         .help = "The controller's id.",
                         .set = SetInteger(id.get(), 0, INT32_MAX)}};
@@ -299,7 +311,7 @@ Command QuorumTransferLeader() {
   auto id = std::make_shared<int64_t>(0);
   Command command{.name = "transfer-leader",
                   .summary = "Transfer the leadership to another controller"};
-  command.writes = true;
+  command.writes = Writes{.dry_run = true, .columns = OutcomeColumns()};
   command.arguments = {{.name = "ID",
                         .help = "The new leader.",
                         .set = SetInteger(id.get(), 0, INT32_MAX)}};

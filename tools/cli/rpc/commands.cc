@@ -4,17 +4,13 @@
 #include <google/protobuf/util/json_util.h>
 
 #include <csignal>
-#include <iostream>
-#include <iterator>
 #include <memory>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "client/admin/raw_client.h"
 #include "proto/types/error.h"
-#include "proto/types/limits.h"
 #include "proto/types/status_macros.h"
-#include "storage/env/posix_file.h"
 #include "tools/cli/frame/connect.h"
 #include "tools/cli/frame/exit_code.h"
 #include "tools/cli/frame/text_decoder.h"
@@ -45,35 +41,11 @@ std::unique_ptr<Message> Empty(const google::protobuf::Descriptor* type) {
           ->New());
 }
 
-absl::StatusOr<std::string> ReadInput(const std::string& path) {
-  if (path == "-") {
-    return std::string(std::istreambuf_iterator<char>(std::cin), {});
-  }
-  env::PosixFileSystem files;
-  ASSIGN_OR_RETURN(const std::unique_ptr<env::File> file,
-                   files.Open(path, env::OpenMode::kRead));
-  ASSIGN_OR_RETURN(const int64_t size, file->Size());
-  if (size > kMessageBytesMax) {
-    return UsageError(absl::StrCat(path, " is larger than any message"));
-  }
-  std::string text(static_cast<size_t>(size), '\0');
-  ASSIGN_OR_RETURN(const size_t read,
-                   file->ReadAt(0, text.size(), text.data()));
-  text.resize(read);
-  return text;
-}
-
 absl::StatusOr<std::unique_ptr<Message>> RequestOf(
     const MethodDescriptor& method, const std::string& data) {
   std::string json = data;
   if (data.starts_with("@")) {
-    ASSIGN_OR_RETURN(const std::string bytes, ReadInput(data.substr(1)));
-    absl::StatusOr<std::string> text = DecodeText(bytes);
-    if (!text.ok()) {
-      return WithExitCode(WithPrefix(text.status(), data.substr(1)),
-                          static_cast<int>(ExitCode::kUsage));
-    }
-    json = *std::move(text);
+    ASSIGN_OR_RETURN(json, ReadTextFile(data.substr(1)));
   }
   std::unique_ptr<Message> request = Empty(method.input_type());
   if (json.empty()) return request;
@@ -189,7 +161,10 @@ Command RpcCommand() {
   auto flags = std::make_shared<Flags>();
   Command command{.name = "rpc",
                   .summary = "Call any method of the API with JSON"};
-  command.writes = true;
+  command.writes = Writes{.applies = [flags] { return !flags->method.empty(); },
+                          .instead_of_dry_run =
+                              "many requests have the field validateOnly: "
+                              "barnabas rpc --describe METHOD"};
   command.details =
       "Messages use protobuf's JSON mapping, in which 64-bit numbers are "
       "strings.\n"
@@ -198,7 +173,8 @@ Command RpcCommand() {
       {.names = "-d,--data",
        .value = "JSON|@FILE",
        .help = "The request; @- reads standard input; default {}.",
-       .set = SetText(&flags->data)},
+       .set = SetText(&flags->data),
+       .may_be_empty = true},
       {.names = "--list",
        .help = "List the methods.",
        .set = SetSwitch(&flags->list)},

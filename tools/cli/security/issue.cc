@@ -176,7 +176,11 @@ absl::Status RunIssueUser(Session& session, const IssueFlags& flags) {
 
 void AddFolderAndPeriod(int days, IssueFlags* flags, Command* command) {
   flags->valid_for = days * absl::Hours(24);
-  command->writes = true;
+  command->writes = Writes{
+      .dry_run = true,
+      .if_not_exists = true,
+      .columns = ColumnNames(
+          CertificateTable({}, absl::UnixEpoch()).sections.front().table)};
   command->arguments.push_back(
       {.name = "DIR",
        .help = "Folder for the files; it is created if necessary.",

@@ -190,7 +190,7 @@ absl::Status RunFormat(Session& session, FormatFlags flags) {
   }
   env::PosixFileSystem files;
   const env::SystemClock clock;
-  if (flags.ignore_formatted) {
+  if (session.flags().writes.if_not_exists || flags.ignore_formatted) {
     const absl::StatusOr<log::Identity> found =
         log::ReadIdentity(&files, flags.directory);
     if (found.ok()) {
@@ -203,7 +203,10 @@ absl::Status RunFormat(Session& session, FormatFlags flags) {
       return absl::OkStatus();
     }
   }
-  if (!session.flags().writes.dry_run.empty()) return absl::OkStatus();
+  if (session.dry_run()) {
+    session.PrintDone("would format " + flags.directory);
+    return absl::OkStatus();
+  }
   ASSIGN_OR_RETURN(const log::Identity identity, Format(flags, &files, &clock));
   session.PrintLine(absl::StrCat(
       flags.directory, " formatted for ", identity.role, " ",
@@ -238,7 +241,7 @@ Command StorageFormat() {
       "Example: barnabas storage format --config /etc/barnabas/broker.yaml\n"
       "Example: barnabas storage format /var/lib/barnabas --cluster-id ID "
       "--role controller --node-id 1 --voter 1@localhost:9293";
-  command.writes = true;
+  command.writes = Writes{.dry_run = true, .if_not_exists = true};
   command.flags = {
       ConfigFlag(&flags->config,
                  "The node file; BARNABAS_CFG_ variables apply too."),

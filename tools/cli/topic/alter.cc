@@ -1,6 +1,8 @@
 #include <map>
 #include <memory>
+#include <optional>
 #include <utility>
+#include <vector>
 
 #include "absl/strings/str_cat.h"
 #include "proto/types/status_macros.h"
@@ -46,6 +48,9 @@ absl::StatusOr<v1::AlterTopicsRequest> MakeAlterRequest(
   return request;
 }
 
+// Topics with the versions that they must have.
+using Versions = std::vector<std::pair<std::string, std::optional<int64_t>>>;
+
 // Both calls return results per topic. The first error of a topic is kept.
 class Results {
  public:
@@ -71,20 +76,20 @@ class Results {
   std::vector<Outcome> outcomes_;
 };
 
+// Adds partitions to the topics of `versions`, each if it still has its
+// version.
 absl::Status AddPartitions(Session& session, client::Admin& admin,
-                           const std::vector<std::string>& names, int32_t total,
+                           const Versions& versions, int32_t total,
                            Results* results, Tree* tree) {
+  if (versions.empty()) return absl::OkStatus();
   v1::AddPartitionsRequest request;
-  const SafeWrites& writes = session.flags().writes;
-  request.set_validate_only(!writes.dry_run.empty());
+  request.set_validate_only(session.dry_run());
   request.set_request_id(session.RequestId());
-  for (const std::string& name : names) {
+  for (const auto& [name, version] : versions) {
     v1::AddPartitions* topic = request.add_topics();
     topic->set_name(name);
     topic->set_total(total);
-    if (writes.expect_version.has_value()) {
-      topic->set_expected_version(*writes.expect_version);
-    }
+    if (version.has_value()) topic->set_expected_version(*version);
   }
   ASSIGN_OR_RETURN(const v1::AddPartitionsResponse reply,
                    admin.AddPartitions(request));
@@ -114,16 +119,28 @@ absl::Status RunAlter(Session& session, const AlterFlags& flags) {
                    ExpandNames(session, *admin, flags.names));
   Results results;
   Tree tree = Tree::Object();
-  if (has_settings) {
+  const std::optional<int64_t> expected = session.flags().writes.expect_version;
+  Versions versions;
+  if (!has_settings) {
+    for (const std::string& name : names) versions.emplace_back(name, expected);
+  } else {
     ASSIGN_OR_RETURN(const v1::AlterTopicsRequest request,
                      MakeAlterRequest(session, names, flags));
     ASSIGN_OR_RETURN(const v1::AlterTopicsResponse reply,
                      admin->AlterTopics(request));
     results.Add(reply.results(), "settings changed");
     tree = TreeOf(reply);
+    // Partitions cannot be removed, so a topic whose settings were refused
+    // gets none. The new settings have raised the version of the others.
+    for (const v1::TopicResult& result : reply.results()) {
+      if (result.has_error()) continue;
+      const bool raised = expected.has_value() && !session.dry_run();
+      versions.emplace_back(result.name(),
+                            raised ? result.version() : expected);
+    }
   }
   if (flags.partitions.has_value()) {
-    RETURN_IF_ERROR(AddPartitions(session, *admin, names, *flags.partitions,
+    RETURN_IF_ERROR(AddPartitions(session, *admin, versions, *flags.partitions,
                                   &results, &tree));
   }
   for (Outcome& outcome : results.outcomes()) {
@@ -143,7 +160,11 @@ Command TopicAlter() {
   Command command{.name = "alter",
                   .aliases = {"set"},
                   .summary = "Change settings and partition counts of topics"};
-  command.writes = true;
+  command.writes = Writes{.dry_run = true,
+                          .expect_version = true,
+                          .if_exists = true,
+                          .regex = true,
+                          .columns = OutcomeColumns()};
   command.flags = {
       {.names = "-c,--config",
        .value = "KEY=VALUE",

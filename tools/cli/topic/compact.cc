@@ -92,6 +92,10 @@ Command TopicCompact() {
                         .help = "The topic.",
                         .set = SetText(&flags->name),
                         .completes = CompletionKind::kTopic}};
+  command.writes = Writes{
+      .repeat = true,
+      .columns = OutcomeColumns(),
+      .instead_of_dry_run = "barnabas topic size shows the size of the topic"};
   command.run = [flags](Session& session) {
     return RunCompact(session, *flags);
   };

@@ -1,6 +1,4 @@
-#include <fstream>
 #include <memory>
-#include <sstream>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -11,6 +9,7 @@
 #include "tools/cli/frame/outcomes.h"
 #include "tools/cli/frame/text_decoder.h"
 #include "tools/cli/frame/values.h"
+#include "tools/cli/output/json_reader.h"
 #include "tools/cli/output/tree.h"
 #include "tools/cli/topic/commands.h"
 #include "tools/cli/topic/topic_names.h"
@@ -28,29 +27,32 @@ struct CreateFlags {
 
 // Reads [[100,101],[101,102]]: one list of brokers per partition.
 absl::Status ReadAssignment(const std::string& path, v1::CreateTopic* topic) {
-  std::ifstream file(path);
-  std::stringstream text;
-  text << file.rdbuf();
-  if (!file) return UsageError(absl::StrCat("cannot read ", path));
-  const absl::StatusOr<std::string> decoded = DecodeText(text.str());
-  if (!decoded.ok()) {
-    return WithExitCode(WithPrefix(decoded.status(), path),
-                        static_cast<int>(ExitCode::kUsage));
-  }
-  const absl::StatusOr<Tree> tree = ParseJson(*decoded);
-  if (!tree.ok() || tree->kind != Tree::Kind::kList) {
-    return UsageError(absl::StrCat(path, " is not a list of lists of brokers"),
-                      "[[100,101],[101,102]] for two partitions");
-  }
-  for (const Tree& partition : tree->items) {
-    v1::ReplicaAssignment* replicas = topic->add_assignments();
-    for (const Tree& broker : partition.items) {
-      ASSIGN_OR_RETURN(const int64_t id,
-                       ParseInteger(broker.text, 0, INT32_MAX));
-      replicas->add_brokers(static_cast<int32_t>(id));
+  ASSIGN_OR_RETURN(const std::string text, ReadTextFile(path));
+  const auto malformed = [&path] {
+    return UsageError(
+        absl::StrCat(path, " is not a list of at most ", kPartitionsPerTopicMax,
+                     " lists of at most ", kReplicationFactorMax, " brokers"),
+        "[[100,101],[101,102]] for two partitions");
+  };
+  const absl::StatusOr<std::string_view> list = CheckJson(text);
+  if (!list.ok() || KindOfJson(*list) != Tree::Kind::kList) return malformed();
+  return ForEachJsonItem(*list, [&](const auto&, std::string_view partition) {
+    if (KindOfJson(partition) != Tree::Kind::kList ||
+        topic->assignments_size() == kPartitionsPerTopicMax) {
+      return malformed();
     }
-  }
-  return absl::OkStatus();
+    v1::ReplicaAssignment* replicas = topic->add_assignments();
+    return ForEachJsonItem(
+        partition, [&](const auto&, std::string_view broker) -> absl::Status {
+          if (replicas->brokers_size() == kReplicationFactorMax) {
+            return malformed();
+          }
+          ASSIGN_OR_RETURN(const int64_t id,
+                           ParseInteger(PlainJson(broker), 0, INT32_MAX));
+          replicas->add_brokers(static_cast<int32_t>(id));
+          return absl::OkStatus();
+        });
+  });
 }
 
 absl::StatusOr<v1::CreateTopicsRequest> MakeRequest(Session& session,
@@ -115,7 +117,8 @@ Command TopicCreate() {
       .summary = "Create topics",
       .details =
           "Example: barnabas topic create orders -p 6 -r 3 -c retention.ms=-1"};
-  command.writes = true;
+  command.writes = Writes{
+      .dry_run = true, .if_not_exists = true, .columns = OutcomeColumns()};
   command.flags = {
       {.names = "-p,--partitions",
        .value = "N",

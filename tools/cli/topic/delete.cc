@@ -62,7 +62,11 @@ Command TopicDelete() {
   Command command{.name = "delete",
                   .aliases = {"rm"},
                   .summary = "Delete topics with all their records"};
-  command.writes = true;
+  command.writes = Writes{.dry_run = true,
+                          .expect_version = true,
+                          .if_exists = true,
+                          .regex = true,
+                          .columns = OutcomeColumns()};
   command.arguments = {{.name = "NAME",
                         .help = "Topics; regular expressions with -r.",
                         .min = 1,

@@ -52,8 +52,10 @@ absl::StatusOr<v1::ListTopicsResponse> Wanted(const Session& session,
                                               client::Admin& admin,
                                               const ListFlags& flags) {
   const bool regex = session.flags().regex;
-  const std::string pattern =
-      regex && !flags.names.empty() ? absl::StrJoin(flags.names, "|") : "";
+  std::string pattern;
+  if (regex) {
+    ASSIGN_OR_RETURN(pattern, JoinPatterns(flags.names));
+  }
   ASSIGN_OR_RETURN(v1::ListTopicsResponse reply,
                    ListAllTopics(admin, pattern, flags.internal));
   if (regex || flags.names.empty()) return reply;

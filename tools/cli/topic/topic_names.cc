@@ -40,12 +40,12 @@ absl::StatusOr<std::vector<std::string>> ExpandNames(
     const std::vector<std::string>& given) {
   if (!session.flags().regex) return given;
   std::vector<std::string> names;
-  for (const std::string& pattern : given) {
-    ASSIGN_OR_RETURN(const v1::ListTopicsResponse reply,
-                     ListAllTopics(admin, pattern, false));
-    for (const v1::TopicSummary& topic : reply.topics()) {
-      names.push_back(topic.name());
-    }
+  if (given.empty()) return names;
+  ASSIGN_OR_RETURN(const std::string pattern, JoinPatterns(given));
+  ASSIGN_OR_RETURN(const v1::ListTopicsResponse reply,
+                   ListAllTopics(admin, pattern, false));
+  for (const v1::TopicSummary& topic : reply.topics()) {
+    names.push_back(topic.name());
   }
   return names;
 }

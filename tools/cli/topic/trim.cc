@@ -104,7 +104,7 @@ Command TopicTrim() {
   auto flags = std::make_shared<TrimFlags>();
   Command command{.name = "trim",
                   .summary = "Delete the oldest records of a topic"};
-  command.writes = true;
+  command.writes = Writes{.dry_run = true, .columns = OutcomeColumns()};
   command.details =
       "Earlier records are deleted permanently and cannot be read any more. "
       "Disk space is\n"

@@ -22,11 +22,11 @@ TEST(FieldText, DistinguishesUtf8FromOtherBytes) {
 TEST(FieldText, KeepsAllBytesInJson) {
   for (const std::string& bytes :
        std::vector<std::string>{"", "text", std::string("\xff\x00\x01", 3)}) {
-    const auto back = BytesOf(BytesTree(bytes));
+    const auto back = BytesOfJson(ToJson(BytesTree(bytes), false));
     ASSERT_TRUE(back.ok()) << back.status();
     EXPECT_EQ(*back, bytes);
   }
-  const auto absent = BytesOf(BytesTree(std::nullopt));
+  const auto absent = BytesOfJson("null");
   ASSERT_TRUE(absent.ok());
   EXPECT_FALSE(absent->has_value());
 }
@@ -36,7 +36,7 @@ TEST(FieldText, RefusesInvalidText) {
   EXPECT_FALSE(HexBytes("zz").ok());
   EXPECT_FALSE(Base64Bytes("*").ok());
   EXPECT_FALSE(HeadersOf(std::string_view("a%2")).ok());
-  EXPECT_FALSE(BytesOf(Tree::Number(3)).ok());
+  EXPECT_FALSE(HeadersOf(std::string(kInputHeadersMax, ',')).ok());
 }
 
 }  // namespace

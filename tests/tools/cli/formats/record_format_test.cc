@@ -69,11 +69,6 @@ TEST(RecordFormat, PrintsAbsentKeysAsNullOnlyInJsonOrOnRequest) {
   EXPECT_EQ(Printed("[%k]", record), "[]");
   EXPECT_EQ(Printed("%k{json}", record), "null");
   EXPECT_EQ(Printed("%K", record), "-1");
-  RecordFormat format = Compiled("[%k]");
-  format.SetNullText("NULL");
-  std::string out;
-  format.Print(record, &out);
-  EXPECT_EQ(out, "[NULL]");
 }
 
 TEST(RecordFormat, RefusesUnknownPlaceholders) {

@@ -223,5 +223,17 @@ TEST(RecordInput, FailsIfARecordHasNoEnd) {
   EXPECT_EQ(CodeOf(record.status()), ErrorCode::kBatchTooLarge);
 }
 
+TEST(RecordInput, ConvertsSecondsInJsonUnlessTheRecordWasConsumed) {
+  RecordInput input({.json = true});
+  input.Add(R"({"value":"v","timestampMs":"1790000000","offset":"3"})"
+            "\n");
+  EXPECT_EQ(input.Next().value()->timestamp_ms, 1790000000);
+  EXPECT_EQ(input.TakeNotice(), "");
+  input.Add(R"({"value":"v","timestampMs":1790000000})"
+            "\n");
+  EXPECT_EQ(input.Next().value()->timestamp_ms, 1790000000000);
+  EXPECT_NE(input.TakeNotice().find("seconds"), std::string::npos);
+}
+
 }  // namespace
 }  // namespace barnabas::cli

@@ -68,7 +68,6 @@ TEST(RecordJson, DescribesTheErrorOfALine) {
       {"[1]", "not an object"},
       {R"({"key":"k"})", "no \"value\""},
       {R"({"value":"v","header":[]})", "no field \"header\""},
-      {R"({"value":{"a":1}})", "\"value\""},
       {R"({"value":"v","headers":{"a":"b"}})", "\"headers\""},
       {R"({"value":"v","headers":"a=b"})", "\"headers\""},
       {R"({"value":"v","timestampMs":"1.5"})", "\"timestampMs\""},
@@ -81,6 +80,19 @@ TEST(RecordJson, DescribesTheErrorOfALine) {
     EXPECT_NE(record.status().message().find(one.message), std::string::npos)
         << record.status();
   }
+}
+
+TEST(RecordJson, KeepsOtherValuesAsTheyWereTyped) {
+  for (const std::string typed :
+       {R"({"id": 9007199254740993, "price":1.50})", "[1,\"\\u00e4\"]", "17",
+        "true", R"({"base64":"YQ==","more":1})"}) {
+    const auto record =
+        ParseRecordJson("{\"key\": " + typed + " ,\"value\":" + typed + "}");
+    ASSERT_TRUE(record.ok()) << typed << record.status();
+    EXPECT_EQ(record->key, typed);
+    EXPECT_EQ(record->value, typed);
+  }
+  EXPECT_FALSE(ParseRecordJson(R"({"value":{"a":}})").ok());
 }
 
 }  // namespace

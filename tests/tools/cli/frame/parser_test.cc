@@ -198,5 +198,42 @@ TEST_F(ParserTest, HelpOverridesEverything) {
   }
 }
 
+TEST_F(ParserTest, RefusesEmptyAndMissingValues) {
+  for (const std::vector<std::string>& words :
+       std::vector<std::vector<std::string>>{
+           {"consume", "t", "--offset=", "--dry-run"},
+           {"consume", "t", "--offset", ""},
+           {"consume", "t", "--offset", "--dry-run"},
+           {"consume", "t", "-o", "-v"},
+           {"consume", "t", "--dry-run="},
+           {"consume", ""}}) {
+    EXPECT_EQ(ExitCodeOf(Parse(words)), 2) << testing::PrintToString(words);
+    EXPECT_EQ(given_.offset, "");
+  }
+  ASSERT_TRUE(Parse({"consume", "t", "--offset=--dry-run"}).ok());
+  EXPECT_EQ(given_.offset, "--dry-run");
+}
+
+TEST_F(ParserTest, EmptyDataDoesNotTakeTheNextWord) {
+  root_.children[1].flags[0].may_be_empty = true;
+  ASSERT_TRUE(Parse({"consume", "t", "--offset=", "--dry-run"}).ok());
+  EXPECT_EQ(given_.offset, "");
+  EXPECT_EQ(given_.dry_run, "server");
+}
+
+TEST_F(ParserTest, ExpandsTheHomeDirectoryInPaths) {
+  root_.children[1].flags[0].value = "FILE";
+  ASSERT_TRUE(ParseCommandLine(root_, globals_,
+                               {"consume", "t", "--offset=~/x"}, &selected_,
+                               "/home/a")
+                  .ok());
+  EXPECT_EQ(given_.offset, "/home/a/x");
+}
+
+TEST_F(ParserTest, SuggestsNoRefusedFlag) {
+  EXPECT_EQ(HintOf(Parse({"topic", "create", "a", "--soo"})),
+            "--help lists the flags");
+}
+
 }  // namespace
 }  // namespace barnabas::cli

@@ -94,5 +94,28 @@ TEST(TextDecoder, NamesEncodingsThatItRefuses) {
   }
 }
 
+TEST(TextDecoder, NamesCompressedFilesAndWorkbooks) {
+  const std::pair<std::string, const char*> cases[] = {
+      {"\x1f\x8b\x08...", "gzip"},
+      {"\x28\xb5\x2f\xfd", "zstd"},
+      {"\xfd"
+       "7zXZ.",
+       "xz"},
+      {"BZh91AY&SY", "bzip2"},
+      {"\x04\x22\x4d\x18", "lz4"},
+      {"PK\x03\x04", "xlsx"}};
+  for (const auto& [bytes, name] : cases) {
+    TextDecoder decoder;
+    std::string text;
+    absl::Status status;
+    for (const char c : bytes) status.Update(decoder.Decode({&c, 1}, &text));
+    EXPECT_NE(status.message().find(name), std::string::npos) << status;
+    EXPECT_EQ(text, "");
+  }
+  for (const char* text : {"BZ", "BZh9 is a code\n", "PK\n", "7z\n"}) {
+    EXPECT_EQ(DecodeText(text).value(), text);
+  }
+}
+
 }  // namespace
 }  // namespace barnabas::cli

@@ -3,6 +3,7 @@
 #include <string>
 
 #include "gtest/gtest.h"
+#include "re2/re2.h"
 #include "tools/cli/frame/exit_code.h"
 
 namespace barnabas::cli {
@@ -65,6 +66,15 @@ TEST(Values, RefusesOtherTextsAsUsage) {
   for (const absl::Status& status : all) {
     EXPECT_EQ(ExitCodeOf(status), 2) << status;
   }
+}
+
+TEST(Values, AFlagOfOnePatternDoesNotApplyToTheNext) {
+  const RE2 joined(JoinPatterns({"(?i)test", "\\Qa.", "prod"}).value());
+  for (const char* name : {"TEST", "a.", "prod"}) {
+    EXPECT_TRUE(RE2::FullMatch(name, joined)) << name;
+  }
+  EXPECT_FALSE(RE2::FullMatch("PROD", joined));
+  EXPECT_FALSE(JoinPatterns({"a)|(.*", "b"}).ok());
 }
 
 }  // namespace

@@ -1,0 +1,79 @@
+#include "metadata/config/yaml_document.h"
+
+#include <algorithm>
+#include <cstdint>
+#include <vector>
+
+#include "absl/strings/ascii.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_split.h"
+#include "proto/types/error.h"
+#include "proto/types/text.h"
+#include "proto/types/units.h"
+
+namespace barnabas::config {
+namespace {
+
+constexpr int64_t kYamlBytesMax = kMiB;
+constexpr int64_t kYamlItemsMax = 20'000;
+
+absl::Status YamlError(const std::string& what) {
+  return MakeError(ErrorCode::kInvalidNodeFile, what);
+}
+
+}  // namespace
+
+absl::StatusOr<YAML::Node> LoadYamlDocument(std::string_view text) {
+  if (static_cast<int64_t>(text.size()) > kYamlBytesMax) {
+    return YamlError(absl::StrCat("1: the file has ", text.size(),
+                                  " bytes, at most ", kYamlBytesMax));
+  }
+  const int64_t items = std::count_if(text.begin(), text.end(), [](char c) {
+    return c == '\n' || c == ',' || c == '[' || c == '{';
+  });
+  if (items > kYamlItemsMax) {
+    return YamlError(absl::StrCat("1: the file has ", items,
+                                  " lines and items, at most ", kYamlItemsMax));
+  }
+  // The library reports errors with exceptions. Convert them to a status.
+  try {
+    std::vector<YAML::Node> documents;
+    for (const YAML::Node& document : YAML::LoadAll(std::string(text))) {
+      if (!document.IsNull()) documents.push_back(document);
+    }
+    if (documents.size() <= 1) {
+      return documents.empty() ? YAML::Node() : documents.front();
+    }
+    return YamlError(absl::StrCat(
+        documents[1].Mark().line + 1,
+        ": a second YAML document begins here; remove the line \"---\" above"));
+  } catch (const YAML::Exception& error) {
+    const std::string tab = TabFault(text);
+    if (!tab.empty()) return YamlError(tab);
+    return YamlError(
+        absl::StrCat(error.mark.line + 1, ": not YAML: ", error.msg));
+  }
+}
+
+std::string TabFault(std::string_view text) {
+  int number = 0;
+  for (const absl::string_view line : absl::StrSplit(AsAbsl(text), '\n')) {
+    ++number;
+    const size_t content = line.find_first_not_of(" \t\r");
+    if (content != line.npos && line[content] != '#' &&
+        line.find('\t') < content) {
+      return absl::StrCat(
+          number, ": the line is indented with a tab; YAML needs spaces");
+    }
+  }
+  return "";
+}
+
+std::optional<bool> ParseYamlBool(std::string_view text) {
+  const std::string word = absl::AsciiStrToLower(AsAbsl(text));
+  if (word == "true" || word == "yes" || word == "on") return true;
+  if (word == "false" || word == "no" || word == "off") return false;
+  return std::nullopt;
+}
+
+}  // namespace barnabas::config

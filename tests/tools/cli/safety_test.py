@@ -1,0 +1,165 @@
+"""Dry runs, files and contexts, with a real cluster."""
+
+import hashlib
+import json
+import pathlib
+import subprocess
+
+import programs
+from dev_cluster import ask, run
+
+CONTEXTS = pathlib.Path('.config/barnabas/contexts.yaml')
+# Arguments with which each command that has a dry run would change something.
+CHANGES = {
+    'broker decommission': '100', 'broker drain': '100',
+    'broker undrain': '100', 'cluster features': 'upgrade metadata',
+    'config set': 'topic/t flush=os', 'config unset': 'topic/t retention.ms',
+    'context create': 'other --use', 'context delete': 'dev',
+    'context use': 'spare', 'dev purge': '', 'dev start': '--data elsewhere',
+    'group delete': 'g', 'group offsets delete': 'g t',
+    'group offsets import': 'g offsets.csv', 'group remove-member': 'g m',
+    'group seek': 'g --to start', 'man': 'pages',
+    'partition accept-loss': 'data', 'partition cancel': 't:0',
+    'partition elect': '--all', 'partition move': 't:0 --replicas 100',
+    'partition reassign': '--over 100',
+    'partition transfer-leader': 't:0 --to 100', 'produce': 'new offsets.csv',
+    'quorum add': '2@localhost:1', 'quorum begin': '--config NODE',
+    'quorum recover': '--config NODE', 'quorum remove': '1',
+    'quorum replace': '1', 'quorum transfer-leader': '1',
+    'security certs init': 'ca2',
+    'security certs issue node': f'node --ca ca --host a --cluster-id '
+                                 f'{programs.CLUSTER_ID}',
+    'security certs issue user': 'a user --ca ca',
+    'storage format': f'disk --node-id 7 --cluster-id {programs.CLUSTER_ID}',
+    'topic alter': 't -p 5 -c flush=os', 'topic create': 'new',
+    'topic delete': 't', 'topic trim': 't -o 3',
+}
+
+
+def setUpModule():
+    programs.start_cluster()
+    run('barnabas topic create t -c retention.ms=-1; seq 5 | barnabas produce t'
+        '; barnabas consume t -g g -e; echo t,0,1 > offsets.csv; '
+        f'barnabas context create spare; {programs.CERTS} init ca')
+
+
+def commands_with_dry_run(path=''):
+    text = run(f'barnabas {path} --help').stdout
+    if '\nAlso: --dry-run' in text:
+        yield path.strip()
+    listed = text.partition('\nCommands:\n')[2].partition('\n\n')[0]
+    for line in listed.splitlines():
+        if not line.startswith('   '):
+            yield from commands_with_dry_run(
+                f'{path} {line.split()[0].rstrip(",")}')
+
+
+def state():
+    files = {path: path.is_file() and hashlib.sha256(path.read_bytes()).digest()
+             for path in pathlib.Path().rglob('*')
+             if path.parts[0] not in ('data', 'bin')}
+    return (files, ask('topic list'), ask('broker list')['brokers'][0]['state'],
+            ask('topic offsets t'), ask('group offsets export g'),
+            ask('config describe topic/t'))
+
+
+def consumed(topic):
+    return run(f"barnabas consume {topic} -o start -e -f '%k %v\\n'").stdout
+
+
+class DryRunTest(programs.ProgramTest):
+
+    def test_no_dry_run_changes_anything(self):
+        self.assertEqual(sorted(CHANGES), sorted(commands_with_dry_run()))
+        before = state()
+        for command, words in CHANGES.items():
+            with self.subTest(command):
+                words = words.replace('NODE', 'data/controller-1/node.yaml')
+                done = run(f'barnabas {command} {words} --dry-run --yes',
+                           check=False)
+                self.assertNotIn(done.returncode, (2, 70), done)
+                self.assertEqual(before, state())
+
+    def test_an_existing_context_is_kept(self):
+        before = CONTEXTS.read_text()
+        run('barnabas context create spare -b other:1 --if-not-exists')
+        self.assertEqual(before, CONTEXTS.read_text())
+
+    def test_settings_and_partitions_change_with_one_version(self):
+        version = ask('topic create both')['results'][0]['version']
+        run(f'barnabas topic alter both -c flush=os -p 9 '
+            f'--expect-version {version}')
+        self.assertEqual(9, len(ask('topic describe both')['partitions']))
+
+
+class InputTest(programs.ProgramTest):
+
+    def test_csv_from_a_file_and_from_a_pipe(self):
+        pathlib.Path('a.csv').write_text(
+            'Customers;\r\n\r\nid;name\r\n007;"Zoë; Ltd"\r\n', 'utf-16')
+        done = run('cat a.csv | barnabas produce csv a.csv - -f csv '
+                   '--key-column id')
+        self.assertIn('line 3 is the header', done.stderr)
+        self.assertEqual('007 {"id":"007","name":"Zoë; Ltd"}\n' * 2,
+                         consumed('csv'))
+
+    def test_a_wrong_key_column_creates_no_topic(self):
+        self.assert_fails(r"printf 'a,b\n1,2\n' | barnabas produce none -f csv "
+                          '--key-column c', 2, 'no column "c"', 'one of: a, b')
+        self.assert_fails('barnabas topic describe none', 4)
+
+    def test_consume_says_that_it_began_at_the_end(self):
+        self.assertIn('began at the end', run('barnabas consume t -e').stderr)
+        self.assertEqual('', run('barnabas consume t -e -o end').stderr)
+
+    def test_memory_grows_by_at_most_five_times_the_input(self):
+        def peak(command, text):
+            pathlib.Path('input').write_text(text)
+            # A new process measures, because a child begins with the memory
+            # of its parent.
+            return 1024 * int(subprocess.check_output([
+                '/usr/bin/python3', '-c', 'import os, resource, sys; '
+                'os.system(sys.argv[1]); '
+                'print(resource.getrusage(resource.RUSAGE_CHILDREN).ru_maxrss)',
+                f'barnabas {command} > /dev/null 2>&1']))
+
+        count = 8_000_000
+        numbers = '[' + '0,' * count + '0]'
+        for command, text in (
+                ('produce big -f json input', f'{{"value":"v","x":{numbers}}}'),
+                ('produce big -f json input', json.dumps(
+                    {'value': 'v', 'headers': [{'name': ''}] * (count // 7)})),
+                ('produce big -f csv input', 'a,b\n' + 'x,' * count),
+                ('produce big -f csv input', 'a,b\n"' + 'xx' * count),
+                ('group offsets import g input -y', 'x,' * count),
+                ('group offsets import g input -y', numbers),
+                ('topic create big --replica-assignment input', numbers)):
+            with self.subTest(command, text=text[:30]):
+                self.assertLess(peak(command, text) - peak(command, 'x'),
+                                5 * len(text))
+
+
+class ContextsTest(programs.ProgramTest):
+
+    def write(self, text):
+        self.addCleanup(CONTEXTS.write_text, CONTEXTS.read_text())
+        CONTEXTS.write_text(text)
+
+    def test_typed_values_work(self):
+        self.write('current: a\nprevious: ~\ncontexts:\n  a:\n    tls: FALSE\n'
+                   '    bootstrap: host:1\n    cacert: ~/ca/ca.crt\n')
+        run('barnabas context use a')
+        self.assertIn(f'{pathlib.Path.home()}/ca/ca.crt', CONTEXTS.read_text())
+
+    def test_a_second_document_is_named(self):
+        self.write('current: a\n---\ncurrent: b\n')
+        self.assert_fails('barnabas context list', 2, ':3: a second YAML')
+
+    def test_a_tab_is_named_and_the_file_can_be_edited(self):
+        self.write('contexts:\n\ta:\n\t\ttls: true\n')
+        self.assert_fails('barnabas context list', 2, 'with a tab')
+        run("""EDITOR="sed -i 's/\t/  /g'" barnabas context edit""")
+
+
+if __name__ == '__main__':
+    programs.main()

@@ -1,0 +1,55 @@
+// InputSource: a file or the standard input of `produce`, on its way into a
+// RecordInput.
+//
+// Check reads the start of the input before anything is sent, so that a wrong
+// header is a usage error. A regular file is then closed and read again later;
+// what was read from a pipe is kept. Use an object on one thread at a time.
+#ifndef BARNABAS_TOOLS_CLI_DATA_INPUT_SOURCE_H_
+#define BARNABAS_TOOLS_CLI_DATA_INPUT_SOURCE_H_
+
+#include <memory>
+#include <string>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "tools/cli/formats/record_input.h"
+#include "tools/cli/frame/interrupt.h"
+
+namespace barnabas::cli {
+
+class InputSource {
+ public:
+  // `path` is "-" for standard input. The others must outlive the object.
+  InputSource(std::string path, const InputShape* shape, Interrupt* interrupt);
+  InputSource(const InputSource&) = delete;
+  InputSource& operator=(const InputSource&) = delete;
+  ~InputSource() { Close(); }
+
+  // Returns a usage error if the file cannot be read, or has no usable header.
+  absl::Status Check();
+
+  // Adds the next bytes to input(). Returns false after it has added the end,
+  // and after a signal.
+  absl::StatusOr<bool> Read();
+  // Releases the descriptor and the buffers.
+  void Close();
+
+  RecordInput& input();
+  // The name in messages.
+  std::string name() const { return path_ == "-" ? "the input" : path_; }
+
+ private:
+  absl::Status Unreadable(int error) const;
+
+  const std::string path_;
+  const InputShape& shape_;
+  Interrupt& interrupt_;
+
+  int descriptor_ = -1;
+  bool ended_ = false;
+  std::unique_ptr<RecordInput> input_;
+};
+
+}  // namespace barnabas::cli
+
+#endif  // BARNABAS_TOOLS_CLI_DATA_INPUT_SOURCE_H_

@@ -1,0 +1,249 @@
+#include "tools/cli/formats/csv_records.h"
+
+#include <algorithm>
+#include <map>
+#include <set>
+#include <utility>
+
+#include "absl/strings/ascii.h"
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "proto/types/error.h"
+#include "proto/types/limits.h"
+#include "proto/types/status_macros.h"
+#include "re2/re2.h"
+#include "tools/cli/formats/field_text.h"
+#include "tools/cli/frame/exit_code.h"
+#include "tools/cli/output/tree.h"
+
+namespace barnabas::cli {
+namespace {
+
+constexpr size_t kSampleRows = 20;
+// The header must end within this part of the text.
+constexpr size_t kSampleBytes = kMiB;
+constexpr char kHeaderHint[] =
+    "name the columns in a line above the data; --header-line N selects it";
+constexpr char kEncodingHint[] =
+    "save the file as CSV in UTF-8, or convert it: iconv -f WINDOWS-1252 -t "
+    "UTF-8 FILE";
+
+// Returns the most frequent number of cells, the larger one in a tie, and the
+// number of rows that have it.
+std::pair<size_t, int> UsualSize(const std::vector<size_t>& sizes) {
+  std::map<size_t, int> counts;
+  for (const size_t size : sizes) ++counts[size];
+  std::pair<size_t, int> usual;
+  for (const auto& [size, count] : counts) {
+    if (count >= usual.second) usual = {size, count};
+  }
+  return usual;
+}
+
+// Returns the separator with which the most rows have the same number of cells.
+// A comma comes last, because it also appears in numbers and sentences.
+char GuessSeparator(std::string_view sample, bool at_end, size_t rows_max) {
+  char best = ',';
+  int most = 0;
+  for (const char separator : {'\t', ';', ',', '|'}) {
+    std::vector<size_t> widths;
+    for (const CsvRow& row :
+         LeadingCsvRows(sample, at_end, CsvSplitter(separator), rows_max)) {
+      if (row.width > 1 && row.fault.ok()) widths.push_back(row.width);
+    }
+    const int count = UsualSize(widths).second;
+    if (count <= most) continue;
+    most = count;
+    best = separator;
+  }
+  return best;
+}
+
+// Returns the index of the first row that is neither blank nor a title.
+size_t GuessHeader(const std::vector<CsvRow>& rows) {
+  std::vector<size_t> sizes;
+  for (const CsvRow& row : rows) {
+    if (!row.cells.empty()) sizes.push_back(row.cells.size());
+  }
+  const size_t usual = UsualSize(sizes).first;
+  size_t header = rows.size();
+  for (size_t i = 0; i < rows.size(); ++i) {
+    const size_t size = rows[i].cells.size();
+    if (rows[i].IsBlank()) {
+      header = rows.size();
+    } else if (size >= usual || !rows[i].fault.ok()) {
+      return std::min(header, i);
+    } else if (size * 2 > usual) {
+      header = std::min(header, i);
+    }
+  }
+  return header;
+}
+
+// Whether the row has only numbers and dates, and therefore is no header.
+bool IsData(const CsvRow& row) {
+  static const RE2 kNumber(R"([-+\d\s.,:/]*)");
+  return std::all_of(
+      row.cells.begin(), row.cells.end(),
+      [](const std::string& cell) { return RE2::FullMatch(cell, kNumber); });
+}
+
+// Appends `cell` as a JSON string, in pieces, because escapes make a text up to
+// six times as long. It stops above kBatchBytesMax.
+void AppendCsvCell(std::string_view cell, std::string* out) {
+  constexpr size_t kPieceBytes = 64 * kKiB;
+  out->push_back('"');
+  while (!cell.empty() && static_cast<int64_t>(out->size()) <= kBatchBytesMax) {
+    const size_t size = std::min(cell.size(), kPieceBytes);
+    const std::string quoted = JsonQuoted(cell.substr(0, size));
+    out->append(quoted, 1, quoted.size() - 2);
+    cell.remove_prefix(size);
+  }
+  out->push_back('"');
+}
+
+}  // namespace
+
+absl::StatusOr<std::optional<CsvRecords>> CsvRecords::Begin(
+    std::string_view text, bool at_end, const CsvOptions& options) {
+  const std::string_view sample = text.substr(0, kSampleBytes);
+  const bool complete = at_end || text.size() >= kSampleBytes;
+  const bool whole = at_end && text.size() <= kSampleBytes;
+  const bool declared = sample.starts_with("sep=") && sample.size() > 5 &&
+                        (sample[5] == '\r' || sample[5] == '\n');
+  const bool guessing =
+      !options.separator.has_value() || !options.header_line.has_value();
+  const size_t rows_max =
+      options.header_line.value_or(0) + (guessing ? kSampleRows : 0);
+  const char separator = options.separator.value_or(
+      declared ? sample[4] : GuessSeparator(sample, whole, rows_max));
+  std::vector<CsvRow> rows =
+      LeadingCsvRows(sample, whole, CsvSplitter(separator), rows_max);
+  if (rows.size() < rows_max && !complete) return std::nullopt;
+  if (declared && !rows.empty()) rows.front() = {};
+  auto header = rows.begin() + static_cast<std::ptrdiff_t>(GuessHeader(rows));
+  if (options.header_line.has_value()) {
+    header = std::find_if(rows.begin(), rows.end(), [&](const CsvRow& row) {
+      return row.line == options.header_line && !row.IsBlank();
+    });
+  }
+  if (header == rows.end()) {
+    if (whole && text.find_first_not_of("\r\n") == std::string_view::npos) {
+      return CsvRecords(separator, {});
+    }
+    return UsageError("no header was found at the start of the CSV",
+                      kHeaderHint);
+  }
+  const std::string place = absl::StrCat("line ", header->line);
+  if (!header->fault.ok()) {
+    return UsageError(absl::StrCat(place, ": ", header->fault.message()),
+                      HintOf(header->fault));
+  }
+  if (!options.header_line.has_value() && IsData(*header)) {
+    return UsageError(place + " has only numbers, so it is no header",
+                      kHeaderHint);
+  }
+  const bool titled = !std::all_of(
+      rows.begin(), header, [](const CsvRow& row) { return row.IsBlank(); });
+  CsvRecords records(separator, std::move(*header));
+  if (titled && !options.header_line.has_value()) {
+    records.notice_ =
+        absl::StrCat(place,
+                     " is the header, and the lines above it are not sent; "
+                     "--header-line N selects another");
+  }
+  RETURN_IF_ERROR(WithPrefix(records.NameColumns(options.key_column), place));
+  return records;
+}
+
+absl::Status CsvRecords::NameColumns(const std::string& key_column) {
+  std::vector<std::string> names;
+  std::set<std::string> seen;
+  for (size_t i = 0; i < header_.width; ++i) {
+    std::string name;
+    if (i < header_.cells.size()) name = header_.cells[i];
+    absl::StripAsciiWhitespace(&name);
+    if (!IsUtf8(name))
+      return UsageError("the text is not UTF-8", kEncodingHint);
+    const bool named = !name.empty();
+    if (!named) name = "column";
+    // A name that exists gets the number of its column, until it is unique.
+    if (!named || seen.contains(name)) {
+      do absl::StrAppend(&name, "_", i + 1);
+      while (seen.contains(name));
+    }
+    seen.insert(name);
+    fields_.push_back({JsonQuoted(name), named});
+    names.push_back(std::move(name));
+  }
+  if (key_column.empty()) return absl::OkStatus();
+  auto key = std::find(names.begin(), names.end(), key_column);
+  if (key == names.end()) {
+    key =
+        std::find_if(names.begin(), names.end(), [&](const std::string& name) {
+          return absl::EqualsIgnoreCase(name, key_column);
+        });
+  }
+  if (key == names.end()) {
+    return UsageError(
+        absl::StrCat("the header has no column ", JsonQuoted(key_column)),
+        absl::StrCat("--key-column with one of: ",
+                     absl::StrJoin(names, ", ").substr(0, 400)));
+  }
+  key_ = key - names.begin();
+  return absl::OkStatus();
+}
+
+absl::StatusOr<FormatRecord> CsvRecords::RecordOf(CsvRow row) const {
+  RETURN_IF_ERROR(row.fault);
+  if (row.cells.size() > fields_.size()) {
+    return MakeError(
+        ErrorCode::kInvalidRecord,
+        absl::StrCat("the row has ", row.cells.size(),
+                     " cells, but the header has ", fields_.size()),
+        "put cells with the separator in quotes, or check "
+        "--separator and --header-line");
+  }
+  row.cells.resize(fields_.size());
+  FormatRecord record;
+  std::string& value = record.value.emplace("{");
+  for (size_t i = 0; i < fields_.size(); ++i) {
+    const std::string& cell = row.cells[i];
+    if (!fields_[i].named && cell.empty()) continue;
+    if (!IsUtf8(cell)) {
+      return MakeError(
+          ErrorCode::kInvalidRecord,
+          absl::StrCat("column ", fields_[i].name, " is not UTF-8"),
+          kEncodingHint);
+    }
+    absl::StrAppend(&value, value.size() > 1 ? "," : "", fields_[i].name, ":");
+    AppendCsvCell(cell, &value);
+  }
+  value.push_back('}');
+  if (static_cast<int64_t>(value.size()) > kBatchBytesMax) {
+    return MakeError(ErrorCode::kBatchTooLarge,
+                     absl::StrCat("as JSON, the row has more than ",
+                                  kBatchBytesMax, " bytes"),
+                     "split the row");
+  }
+  if (key_.has_value()) record.key = std::move(row.cells[*key_]);
+  return record;
+}
+
+absl::StatusOr<std::optional<FormatRecord>> CsvRecords::Next(
+    std::string_view* text, bool at_end) {
+  while (std::optional<CsvRow> row = splitter_.Next(text, at_end)) {
+    // Files that were joined repeat their header.
+    if (row->line <= header_.line || row->IsBlank() ||
+        (row->fault.ok() && row->cells == header_.cells)) {
+      continue;
+    }
+    line_ = row->line;
+    ASSIGN_OR_RETURN(FormatRecord record, RecordOf(*std::move(row)));
+    return record;
+  }
+  return std::nullopt;
+}
+
+}  // namespace barnabas::cli
