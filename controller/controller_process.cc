@@ -57,6 +57,8 @@ constexpr absl::Duration kCallsPatience = absl::Seconds(2);
 // the loop.
 constexpr absl::Duration kWatchdogPeriod = absl::Milliseconds(200);
 constexpr absl::Duration kStuck = absl::Seconds(10);
+// Within this time, an existing quorum calls a controller that has started.
+constexpr absl::Duration kFirstContactTime = absl::Seconds(5);
 constexpr int kWorkers = 4;
 
 config::HostPort AddressOf(const v1::ListenerConfig& listener) {
@@ -179,6 +181,9 @@ class RunningController {
   bool commit_save_failed_ = false;
   // The last result of EmptyLogAdvice. Accessed on the loop only.
   std::string advice_;
+  const absl::Duration started_at_ = clock_.Monotonic();
+  // The log is empty, and no quorum expects this controller.
+  std::atomic<bool> awaits_first_start_ = false;
   // Whether it serves requests. False during a failed start.
   bool opened_ = false;
   bool stopped_ = false;
@@ -356,6 +361,9 @@ absl::Status RunningController::ListenHttp() {
   env::NodeProbes probes;
   probes.live = [this] { return LivenessError(); };
   probes.ready = [this] { return health_.ReadinessError(); };
+  probes.synced = [this] {
+    return awaits_first_start_ ? "" : health_.ReadinessError();
+  };
   probes.started = [this] { return health_.StartupError(); };
   probes.metrics = [this] { return registry_.Render(); };
   env::HttpServer::Options options;
@@ -394,6 +402,10 @@ void RunningController::ReportAlive() {
   if (std::exchange(advice_, advice) != advice && !advice.empty()) {
     LOG(WARNING) << "This controller is not a voter: " << advice;
   }
+  // An update of a cluster that has never begun must be able to continue.
+  awaits_first_start_ = !advice.empty() &&
+                        !peers_->OtherDirectoryExpected().has_value() &&
+                        clock_.Monotonic() - started_at_ > kFirstContactTime;
   const absl::Status& suspension = driver_->suspension();
   if (!suspension.ok()) {
     health_.SetReady(

@@ -12,21 +12,19 @@ std::string SyncProbe::Check(const image::ClusterImage& image) {
   succeeded_ = succeeded_ || !image::Replicates(image);
   if (succeeded_) return "";
   int behind = 0;
-  TopicPartition example;
   for (const TopicPartition& key : image.PartitionsOn(self_)) {
     const image::PartitionState& state = *image.FindPartition(key);
     if (!state.HasLeader()) continue;
     if (std::count(state.isr.begin(), state.isr.end(), self_) > 0) {
       were_in_sync_.insert(key);
-    } else if (!were_in_sync_.contains(key) && behind++ == 0) {
-      example = key;
+    } else if (!were_in_sync_.contains(key)) {
+      ++behind;
     }
   }
   if (behind > 0) {
-    return absl::StrCat(
-        "replicas that have not been in sync since the start: ", behind,
-        ", for example ", image.FindTopic(example.topic)->name, "/",
-        example.partition.value());
+    // Probes need no certificate, so the answer names no topic.
+    return absl::StrCat("replicas that have not been in sync since the start: ",
+                        behind, "; barnabas cluster health names them");
   }
   succeeded_ = true;
   were_in_sync_.clear();

@@ -9,6 +9,7 @@
 #include "client/rpc/callback_threads.h"
 #include "client/rpc/channel_tls.h"
 #include "proto/types/limits.h"
+#include "storage/env/tls/certificate.h"
 
 namespace barnabas::rpc {
 namespace {
@@ -50,6 +51,14 @@ grpc::ChannelArguments ArgumentsFor(const std::string& agent) {
   return arguments;
 }
 
+// gRPC compares an IPv6 address with those of a certificate as text.
+std::string AsInCertificates(const std::string& endpoint) {
+  const size_t end = endpoint.find(']');
+  if (!endpoint.starts_with('[') || end == std::string::npos) return endpoint;
+  return "[" + tls::ShortestHost(endpoint.substr(1, end - 1)) +
+         endpoint.substr(end);
+}
+
 }  // namespace
 
 ChannelPool::ChannelPool(std::string agent, std::shared_ptr<ChannelTls> tls)
@@ -76,7 +85,7 @@ std::shared_ptr<grpc::Channel> ChannelPool::Get(const std::string& endpoint) {
   entry.credentials = newest;
   entry.channel =
       newest != nullptr
-          ? tls_->MakeChannel(endpoint, *newest, arguments)
+          ? tls_->MakeChannel(AsInCertificates(endpoint), *newest, arguments)
           : grpc::CreateCustomChannel(
                 endpoint, grpc::InsecureChannelCredentials(), arguments);
   // From now on, an idle channel is one that has lost its connection.

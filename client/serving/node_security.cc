@@ -21,6 +21,14 @@ std::string HostOfAddress(const std::string& address) {
   return host.starts_with("[") ? host.substr(1, host.size() - 2) : host;
 }
 
+void WarnAboutKey(const tls::Credentials& used) {
+  const std::string mode = tls::KeyModeWarning(used.key.path);
+  LOG_IF(WARNING, !mode.empty()) << "TLS: " << mode;
+  const absl::Status type = tls::CheckKeySuitsAllClients(used.chain);
+  LOG_IF(WARNING, !type.ok())
+      << "TLS: " << type.message() << "; " << HintOf(type) << ".";
+}
+
 }  // namespace
 
 absl::StatusOr<std::unique_ptr<NodeSecurity>> NodeSecurity::Open(
@@ -29,6 +37,9 @@ absl::StatusOr<std::unique_ptr<NodeSecurity>> NodeSecurity::Open(
   std::unique_ptr<NodeSecurity> security(new NodeSecurity(tls, cluster_id));
   if (tls.folder().empty()) return security;
   const absl::Status opened = security->OpenFolders(listeners, node_id);
+  // The clock may not be set yet. A service manager does not restart a node
+  // whose node file is invalid.
+  if (tls::IsNotYetValid(opened)) return opened;
   if (!opened.ok())
     return MakeError(ErrorCode::kInvalidNodeFile, std::string(opened.message()),
                      HintOf(opened));
@@ -73,6 +84,7 @@ absl::Status NodeSecurity::OpenFolders(const v1::NodeListeners& listeners,
     files.wait_until_stable = true;
     ASSIGN_OR_RETURN(folders_[folder],
                      tls::CertificateSource::Open(files, clock_.Wall()));
+    WarnAboutKey(*folders_[folder]->current());
   }
   if (tls_.mode() == "allow") return absl::OkStatus();
   to_peers_ = to_clients_ = std::make_shared<ChannelTls>(
@@ -152,6 +164,7 @@ void NodeSecurity::Reload() {
         << "New connections use the changed files in " << folder
         << "; trusted CAs: " << used->ca_fingerprints.size() << ", valid until "
         << tls::ValidityText(used->not_after) << ".";
+    if (used != before) WarnAboutKey(*used);
   }
   if (client_trust_ != nullptr) {
     client_trust_->Reload(clock_.Wall());

@@ -457,6 +457,7 @@ absl::StatusOr<v1::CheckRestartResponse> CheckRestart(
   Findings obstacles;
   // A broker that is down already serves nothing.
   std::map<TopicId, TopicProblems> topics;
+  bool waiting_helps = false;
   if (!state->fenced) {
     for (const TopicPartition& key : image.PartitionsOn(broker)) {
       const image::PartitionState& partition = *image.FindPartition(key);
@@ -465,10 +466,13 @@ absl::StatusOr<v1::CheckRestartResponse> CheckRestart(
       const int32_t index = key.partition.value();
       const int32_t min_isr =
           config::TopicConfigOf(image, key.topic).min_insync_replicas();
+      const size_t needed = MinInSyncOf(image, min_isr, partition);
       if (isr.size() == 1) {
         topics[key.topic].unavailable.push_back(index);
-      } else if (isr.size() - 1 < MinInSyncOf(image, min_isr, partition)) {
+        waiting_helps |= partition.replicas.size() > 1;
+      } else if (isr.size() - 1 < needed) {
         topics[key.topic].under_min_isr.push_back(index);
+        waiting_helps |= partition.replicas.size() > needed;
       }
     }
   }
@@ -497,6 +501,7 @@ absl::StatusOr<v1::CheckRestartResponse> CheckRestart(
   }
   v1::CheckRestartResponse response;
   response.set_can_restart(obstacles.empty());
+  response.set_permanent(!obstacles.empty() && !waiting_helps);
   for (v1::HealthFinding& obstacle : obstacles) {
     if (response.obstacles_size() == kObstaclesMax) break;
     *response.add_obstacles() = std::move(obstacle);

@@ -7,7 +7,10 @@
 #include <unistd.h>
 
 #include <cctype>
+#include <cstdio>
 
+#include "absl/strings/ascii.h"
+#include "absl/strings/escaping.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "proto/types/error.h"
@@ -63,6 +66,47 @@ std::string FolderForGlog(const std::string& directory) {
   return folder;
 }
 
+// Writes each message as one line. Messages contain names and reasons from
+// clients, which could otherwise add lines or control the reader's terminal.
+class OneLineLogger final : public google::base::Logger {
+ public:
+  // Writes to `file`, or to standard error if that is null.
+  explicit OneLineLogger(google::base::Logger* file) : file_(file) {}
+
+  void Write(bool flush, time_t time, const char* message,
+             size_t size) override {
+    const std::string line = OneLine(std::string_view(message, size));
+    if (file_ != nullptr) {
+      file_->Write(flush, time, line.data(), line.size());
+    } else {
+      std::fwrite(line.data(), 1, line.size(), stderr);
+    }
+  }
+  void Flush() override {
+    if (file_ != nullptr) file_->Flush();
+  }
+  google::uint32 LogSize() override {
+    return file_ == nullptr ? 0 : file_->LogSize();
+  }
+
+ private:
+  google::base::Logger* const file_;
+};
+
+// glog passes a message to the loggers of its severity and of all lower ones.
+void InstallLoggers(bool to_files) {
+  for (int severity = 0; severity < google::NUM_SEVERITIES; ++severity) {
+    if (to_files) {
+      google::base::SetLogger(
+          severity, new OneLineLogger(google::base::GetLogger(severity)));
+    } else if (severity == google::GLOG_INFO) {
+      google::base::SetLogger(severity, new OneLineLogger(nullptr));
+    } else {
+      google::SetLogDestination(severity, "");
+    }
+  }
+}
+
 bool IsModule(const std::string& module) {
   if (module.size() > 64) return false;
   for (const char c : module) {
@@ -75,6 +119,22 @@ bool IsModule(const std::string& module) {
 }
 
 }  // namespace
+
+std::string OneLine(std::string_view message) {
+  const bool ended = message.ends_with('\n');
+  if (ended) message.remove_suffix(1);
+  std::string line;
+  line.reserve(message.size() + 1);
+  for (const char c : message) {
+    if (absl::ascii_iscntrl(c) && c != '\t') {
+      line += absl::CHexEscape(absl::string_view(&c, 1));
+    } else {
+      line += c;
+    }
+  }
+  if (ended) line += '\n';
+  return line;
+}
 
 absl::StatusOr<LogSeverity> ParseSeverity(const std::string& text) {
   if (text == "info") return LogSeverity::kInfo;
@@ -94,19 +154,20 @@ absl::Status StartLogging(const LogOptions& options) {
     FLAGS_max_log_size = kFileMebibytesMax;
     // Otherwise glog keeps INFO lines in memory for up to 30 s.
     FLAGS_logbuflevel = -1;
-    FLAGS_logtostderr = false;
     // Also print the error that ends the process on standard error, where it is
     // noticed first.
     FLAGS_stderrthreshold = google::GLOG_FATAL;
   } else {
-    FLAGS_logtostderr = true;
+    FLAGS_stderrthreshold = google::NUM_SEVERITIES;
   }
+  FLAGS_logtostderr = false;
   FLAGS_minloglevel = ToGlog(options.severity);
   FLAGS_v = options.verbosity;
   FLAGS_log_utc_time = true;
   // glog keeps this pointer and uses it for every new log file.
   static const std::string* const program = new std::string(options.program);
   google::InitGoogleLogging(program->c_str());
+  InstallLoggers(/*to_files=*/!options.directory.empty());
   return absl::OkStatus();
 }
 

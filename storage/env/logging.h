@@ -17,6 +17,7 @@
 #include <cstdint>
 #include <map>
 #include <string>
+#include <string_view>
 
 #include "absl/base/thread_annotations.h"
 #include "absl/status/status.h"
@@ -57,6 +58,10 @@ struct LogFilter {
 
   bool operator==(const LogFilter&) const = default;
 };
+
+// Escapes control characters, except tabs and a line feed at the end. After
+// StartLogging, every message passes through it.
+std::string OneLine(std::string_view message);
 
 // LogLevels: the log levels in effect. glog permanently binds a VLOG statement
 // to the first pattern that matches its file, and ignores a module that an

@@ -119,11 +119,26 @@ absl::StatusOr<SocketAddress> Resolve(const std::string& host, int32_t port,
   return address;
 }
 
+bool NameDoesNotExist(const std::string& host) {
+  addrinfo* found = nullptr;
+  const int fault = getaddrinfo(host.c_str(), nullptr, nullptr, &found);
+  if (fault == 0) freeaddrinfo(found);
+  return fault == EAI_NONAME;
+}
+
 absl::StatusOr<int> OpenListeningSocket(const std::string& host, int32_t port) {
   ASSIGN_OR_RETURN(SocketAddress address, Resolve(host, port, true));
   const int descriptor = socket(address.storage.ss_family,
                                 SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+  if (descriptor < 0 && errno == EAFNOSUPPORT &&
+      WithoutBrackets(host) == "::") {
+    return OpenListeningSocket("0.0.0.0", port);
+  }
   if (descriptor < 0) return BindFault(host, port, errno);
+  if (address.storage.ss_family == AF_INET6) {
+    const int off = 0;
+    setsockopt(descriptor, IPPROTO_IPV6, IPV6_V6ONLY, &off, sizeof(off));
+  }
   // A restarted node can use its port again immediately. SO_REUSEPORT would let
   // two nodes share a port without an error.
   const int on = 1;

@@ -35,7 +35,12 @@ struct SocketAddress {
 absl::StatusOr<SocketAddress> Resolve(const std::string& host, int32_t port,
                                       bool to_listen);
 
-// Returns a listening, non-blocking socket, which the caller closes.
+// Whether the name server answers that there is no such name. False if it does
+// not answer.
+bool NameDoesNotExist(const std::string& host);
+
+// Returns a listening, non-blocking socket, which the caller closes. The host
+// "::" accepts IPv4 too, and works on a kernel without IPv6.
 absl::StatusOr<int> OpenListeningSocket(const std::string& host, int32_t port);
 
 // Returns the address of a socket and that of its peer. Empty if there is none.

@@ -1,6 +1,10 @@
 #include "storage/env/tls/certificate.h"
 
+#include <arpa/inet.h>
 #include <fcntl.h>
+#include <openssl/core_names.h>
+#include <openssl/ec.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -8,6 +12,7 @@
 #include <cstdlib>
 #include <system_error>
 
+#include "absl/strings/cord.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/strip.h"
@@ -20,6 +25,9 @@ namespace barnabas::tls {
 namespace {
 
 constexpr size_t kPemBytesMax = kMiB;
+constexpr char kNotYetValidPayload[] = "barnabas/not-yet-valid";
+constexpr char kKeyTypeHint[] =
+    "use ECDSA P-256 or P-384, or RSA with at least 2048 bits";
 constexpr char kIssueHint[] =
     "replace it; `barnabas security certs issue` makes certificates";
 
@@ -28,6 +36,61 @@ absl::Status Unfit(const PemFile& chain, const std::string& cause,
   return MakeError(ErrorCode::kUnauthenticated,
                    absl::StrCat("the certificate ", chain.path, " ", cause),
                    hint);
+}
+
+absl::Status NotYetValid(const PemFile& chain, const char* subject,
+                         absl::Time begin) {
+  absl::Status status =
+      Unfit(chain,
+            absl::StrCat(subject, " not yet valid: it begins at ",
+                         ValidityText(begin)),
+            "wait, or correct the clock of this machine");
+  status.SetPayload(kNotYetValidPayload, absl::Cord());
+  return status;
+}
+
+// Returns the name of the key's type, with the curve for ECDSA. A curve that is
+// given by its parameters has no name in TLS.
+std::string KeyTypeOf(const EVP_PKEY* key) {
+  if (EVP_PKEY_is_a(key, "EC") != 1) {
+    const char* name = EVP_PKEY_get0_type_name(key);
+    return name == nullptr ? "unknown" : name;
+  }
+  char curve[64] = "";
+  int explicit_curve = 0;
+  EVP_PKEY_get_int_param(key, OSSL_PKEY_PARAM_EC_DECODED_FROM_EXPLICIT_PARAMS,
+                         &explicit_curve);
+  if (explicit_curve != 0 ||
+      EVP_PKEY_get_group_name(key, curve, sizeof(curve), nullptr) != 1) {
+    return "ECDSA with explicit parameters";
+  }
+  const char* nist = EC_curve_nid2nist(OBJ_sn2nid(curve));
+  return absl::StrCat("ECDSA ", nist != nullptr ? nist : curve);
+}
+
+bool IsCommonKeyType(const std::string& type) {
+  return type == "RSA" || type == "ECDSA P-256" || type == "ECDSA P-384";
+}
+
+absl::Status CheckKeyType(const PemFile& chain, X509* certificate) {
+  const std::string type = KeyTypeOf(X509_get0_pubkey(certificate));
+  if (IsCommonKeyType(type) || type == "ECDSA P-521" || type == "ED25519" ||
+      type == "ED448" || type == "RSA-PSS") {
+    return absl::OkStatus();
+  }
+  return Unfit(
+      chain, absl::StrCat("has a key of type ", type, ", which TLS cannot use"),
+      kKeyTypeHint);
+}
+
+// gRPC compares addresses with those of a certificate as text.
+absl::Status CheckSpelling(const PemFile& chain, const std::string& host) {
+  const std::string shortest = ShortestHost(host);
+  if (shortest == host) return absl::OkStatus();
+  return Unfit(chain,
+               absl::StrCat("cannot match the advertised address ", host,
+                            ", which is not in its shortest form"),
+               absl::StrCat("advertise [", shortest, "]"));
 }
 
 std::string Listed(const std::vector<std::string>& names) {
@@ -127,17 +190,13 @@ absl::Status CheckIdentity(const PemFile& chain, const PemFile& key,
   const Certificate facts = Describe(own);
   if (now > facts.not_after)
     return Unfit(chain, "expired at " + ValidityText(facts.not_after));
-  if (now < facts.not_before) {
-    return Unfit(
-        chain,
-        "is not yet valid: it begins at " + ValidityText(facts.not_before),
-        "wait, or correct the clock of this machine");
-  }
+  if (now < facts.not_before) return NotYetValid(chain, "is", facts.not_before);
   if (purpose.server && !facts.for_servers)
     return Unfit(chain, "has the wrong usage: it is not for servers");
   if (purpose.client && !facts.for_clients)
     return Unfit(chain, "has the wrong usage: it is not for clients");
   for (const std::string& host : purpose.hosts) {
+    RETURN_IF_ERROR(CheckSpelling(chain, host));
     if (Covers(own, host)) continue;
     return Unfit(chain, absl::StrCat("lacks the advertised name ", host,
                                      "; it has ", Listed(facts.hosts)));
@@ -150,7 +209,40 @@ absl::Status CheckIdentity(const PemFile& chain, const PemFile& key,
                                      absl::StrJoin(purpose.uris, " or "),
                                      "; it has ", Listed(facts.uris)));
   }
+  RETURN_IF_ERROR(CheckKeyType(chain, own));
   return CheckStrength(chain, certificates);
+}
+
+absl::Status CheckKeySuitsAllClients(const PemFile& chain) {
+  ASSIGN_OR_RETURN(const auto certificates, ParseCertificates(chain));
+  const std::string type =
+      KeyTypeOf(X509_get0_pubkey(certificates.front().get()));
+  if (IsCommonKeyType(type)) return absl::OkStatus();
+  return Unfit(chain,
+               absl::StrCat("has a key of type ", type,
+                            ", which gRPC for Python and other clients refuse"),
+               kKeyTypeHint);
+}
+
+bool IsNotYetValid(const absl::Status& status) {
+  return status.GetPayload(kNotYetValidPayload).has_value();
+}
+
+std::string KeyModeWarning(const std::string& path) {
+  struct stat facts {};
+  if (::stat(path.c_str(), &facts) != 0 || !S_ISREG(facts.st_mode) ||
+      (facts.st_mode & S_IROTH) == 0) {
+    return "";
+  }
+  return absl::StrCat("every user may read the private key ", path,
+                      "; run: chmod o-r ", path);
+}
+
+std::string ShortestHost(const std::string& host) {
+  in6_addr address{};
+  char text[INET6_ADDRSTRLEN];
+  if (inet_pton(AF_INET6, host.c_str(), &address) != 1) return host;
+  return inet_ntop(AF_INET6, &address, text, sizeof(text));
 }
 
 absl::Status CheckIssuer(const PemFile& chain, const PemFile& cas,
@@ -166,9 +258,16 @@ absl::Status CheckIssuer(const PemFile& chain, const PemFile& cas,
   const Owned<X509_STORE_CTX, X509_STORE_CTX_free> check(X509_STORE_CTX_new());
   X509_STORE_CTX_init(check.get(), store.get(), certificates.front().get(),
                       intermediates.get());
+  // A CA of the file need not be a root.
+  X509_STORE_CTX_set_flags(check.get(), X509_V_FLAG_PARTIAL_CHAIN);
   X509_STORE_CTX_set_time(check.get(), 0, absl::ToTimeT(now));
   if (X509_verify_cert(check.get()) == 1) return absl::OkStatus();
   ERR_clear_error();
+  if (X509_STORE_CTX_get_error(check.get()) == X509_V_ERR_CERT_NOT_YET_VALID) {
+    return NotYetValid(
+        chain, "has a CA that is",
+        Describe(X509_STORE_CTX_get_current_cert(check.get())).not_before);
+  }
   return Unfit(chain,
                absl::StrCat("is not vouched for by a CA in ", cas.path, " (",
                             X509_verify_cert_error_string(

@@ -65,11 +65,26 @@ struct Purpose {
 };
 
 // Checks that the first certificate of `chain` belongs to `key`, is valid at
-// `now` and fits the purpose.
+// `now`, has a type of key that TLS can use, and fits the purpose.
 absl::Status CheckIdentity(const PemFile& chain, const PemFile& key,
                            const Purpose& purpose, absl::Time now);
 
-// Checks that one of the CAs vouches for the first certificate of `chain`.
+// Checks that the key is RSA, or ECDSA with P-256 or P-384. Clients that use
+// BoringSSL accept no other key from a server.
+absl::Status CheckKeySuitsAllClients(const PemFile& chain);
+
+// Whether the error of a check ends when the clock advances.
+bool IsNotYetValid(const absl::Status& status);
+
+// Returns a warning if every user may read the file, and otherwise "".
+std::string KeyModeWarning(const std::string& path);
+
+// Returns an IPv6 address as certificates print it, and any other host as it
+// is.
+std::string ShortestHost(const std::string& host);
+
+// Checks that one of the CAs vouches for the first certificate of `chain`. It
+// may be an intermediate CA.
 absl::Status CheckIssuer(const PemFile& chain, const PemFile& cas,
                          absl::Time now);
 

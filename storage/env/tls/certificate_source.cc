@@ -132,6 +132,11 @@ absl::Status CertificateSource::Use(const absl::StatusOr<Files>& files,
                                     absl::Time now) {
   RETURN_IF_ERROR(files.status());
   ASSIGN_OR_RETURN(Credentials next, Check(*files, now));
+  const std::shared_ptr<const Credentials> working = current();
+  if (options_.purpose.server && working != nullptr &&
+      CheckKeySuitsAllClients(working->chain).ok()) {
+    RETURN_IF_ERROR(CheckKeySuitsAllClients(next.chain));
+  }
   used_ = files;
   absl::MutexLock lock(&mutex_);
   if (current_ != nullptr) {

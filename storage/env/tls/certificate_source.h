@@ -2,7 +2,9 @@
 // that may change.
 //
 // Changed files are checked together. If they fail, the previous content stays
-// in use, and fault() says why. Thread-safe; only Open and Reload read files.
+// in use, and fault() says why. A server's key that all clients accept is not
+// replaced by one that only some accept. Thread-safe; only Open and Reload read
+// files.
 #ifndef BARNABAS_STORAGE_ENV_TLS_CERTIFICATE_SOURCE_H_
 #define BARNABAS_STORAGE_ENV_TLS_CERTIFICATE_SOURCE_H_
 

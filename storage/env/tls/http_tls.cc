@@ -36,11 +36,6 @@ absl::StatusOr<OwnedContext> HttpContextOf(const Credentials& credentials) {
                                                TakeOpenSslError());
   }
   SSL_CTX_set_verify(context, SSL_VERIFY_PEER, nullptr);
-  // No session is resumed, so each connection shows a certificate that is valid
-  // now.
-  SSL_CTX_set_session_cache_mode(context, SSL_SESS_CACHE_OFF);
-  SSL_CTX_set_options(context, SSL_OP_NO_TICKET | SSL_OP_NO_RENEGOTIATION);
-  SSL_CTX_set_num_tickets(context, 0);
   return owned;
 }
 

@@ -139,6 +139,19 @@ Certificate Describe(X509* certificate) {
 }
 
 void TuneServerConnection(SSL* connection) {
+  // A trusted CA need not be a root.
+  X509_VERIFY_PARAM_set_flags(SSL_get0_param(connection),
+                              X509_V_FLAG_PARTIAL_CHAIN);
+  // No session is resumed, so each connection shows a certificate that is valid
+  // now.
+  SSL_set_options(connection, SSL_OP_NO_TICKET | SSL_OP_NO_RENEGOTIATION);
+  SSL_set_num_tickets(connection, 0);
+  SSL_set_not_resumable_session_callback(connection,
+                                         [](SSL*, int) { return 1; });
+  // gRPC enables only P-256. In TLS 1.2, this list also limits the curves of
+  // certificates.
+  CHECK(SSL_set1_groups_list(connection, "P-256:X25519:P-384:P-521") == 1)
+      << "OpenSSL lacks a standard curve: " << TakeOpenSslError();
   // Otherwise an idle connection keeps two record buffers.
   SSL_set_mode(connection, SSL_MODE_RELEASE_BUFFERS);
   // For TLS 1.3, OpenSSL prefers AES-256, although AES-128 is a quarter faster.

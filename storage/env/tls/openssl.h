@@ -39,8 +39,10 @@ absl::StatusOr<OwnedKey> ParseKey(const PemFile& file);
 
 Certificate Describe(X509* certificate);
 
-// Makes a server's connection faster and smaller. It enables no cipher suite
-// that the system has disabled. Call it before the handshake.
+// Applies the rules of all listeners to a server's connection: intermediate CAs
+// are trusted, and no session is resumed. It also makes the connection faster
+// and smaller, but enables no cipher suite that the system has disabled. Call
+// it before the handshake.
 void TuneServerConnection(SSL* connection);
 
 // Returns the reason of this thread's first error, and clears all errors.

@@ -239,6 +239,7 @@ class ProbeHandshake {
       return false;
     }
     // Debian's default, which gRPC uses: no SHA-1, no RSA below 2,048 bits.
+    X509_STORE_CTX_set_flags(store, X509_V_FLAG_PARTIAL_CHAIN);
     X509_VERIFY_PARAM_set_auth_level(X509_STORE_CTX_get0_param(store), 2);
     if (X509_verify_cert(store) == 1) return true;
     const int error = X509_STORE_CTX_get_error(store);

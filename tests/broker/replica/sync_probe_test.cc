@@ -35,7 +35,9 @@ class SyncProbeTest : public ::testing::Test {
 
 TEST_F(SyncProbeTest, EachReplicaMustHaveBeenInSyncOnce) {
   Set(1, 100, {100});
-  EXPECT_THAT(Check(), ::testing::HasSubstr("1, for example t/1"));
+  EXPECT_THAT(Check(),
+              ::testing::EndsWith(
+                  "since the start: 1; barnabas cluster health names them"));
   Set(0, 100, {100});
   Set(1, 100, {100, 101});
   EXPECT_EQ(Check(), "");

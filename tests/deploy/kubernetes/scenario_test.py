@@ -20,7 +20,8 @@ from pod_history import PodHistory
 from steps import Installation
 
 PLANNED = ('update', 'external', 'eviction', 'scaling')
-UNDER_LOAD = (*PLANNED, 'broker_disk', 'controller_disk')
+UNDER_LOAD = (*PLANNED, 'update_with_failure', 'broker_disk',
+              'controller_disk')
 STEPS = (*UNDER_LOAD, 'dev')
 PAUSE_S_MAX = 1
 REACHED_S_MAX = 3
@@ -86,7 +87,7 @@ def run_under_load(namespace, installation, history, options):
             (int(pause['ms']) / 1000 for pause in verdict['pauses']
              if row.begin <= int(pause['beginUnixMs']) / 1000 < row.end),
             default=0)
-    return [first_start, *rows]
+    return [first_start, *rows, timed('removal', installation.removal)]
 
 
 def run_steps(options, folder):

@@ -7,11 +7,16 @@ import random
 import re
 import shutil
 import socket
+import time
 
 from metrics_recording import Recording, tls_context
 from namespace import run, wait_for
 from pages import run_section
 from pod_history import NODES
+
+# A node looks for it only on its own loopback.
+_MISSING_IMAGE = 'localhost:1/barnabas:missing'
+_ROLES = ('controller', 'broker')
 
 
 def _free_port_prefix():
@@ -62,7 +67,7 @@ class Installation:
     def __init__(self, namespace, manifests, folder, image, next_image):
         self._namespace = namespace
         self._folder = shutil.copytree(manifests, folder / namespace.name)
-        self._next_image = next_image
+        self._image, self._next_image = image, next_image
         self._port_prefix = wait_for('free ports', _free_port_prefix)
         self._edit('components/external/brokers.yaml', ':1929',
                    f':{self._port_prefix}')
@@ -94,8 +99,6 @@ class Installation:
         """Waits for health, and makes peers and clients use every broker."""
         wait_for('six ready pods',
                  lambda: sum(map(_is_ready, self._nodes().values())) == 6)
-        wait_for('the Job to finish',
-                 lambda: not self._namespace.get('jobs')['items'])
         self._namespace.barnabas('cluster', 'health', '--exit-when-healthy',
                                  '--timeout=4m')
 
@@ -134,6 +137,11 @@ class Installation:
         self._use_from_outside(1)
 
     def first_start(self):
+        """Installs with a wrong image first, then as the page says."""
+        self._set_image(_MISSING_IMAGE)
+        self._namespace.kubectl('apply', '-k', self._folder / 'overlays/tls')
+        wait_for('six pods', lambda: len(self._nodes()) == 6)
+        self._set_image(self._image)
         self._follow('Install with TLS')
 
     def update(self):
@@ -156,6 +164,38 @@ class Installation:
         paged = recording.alerts('page')
         assert not paged, f'alerts paged during the update: {paged}'
         print('No alert paged. Pending:', recording.alerts('page', 'pending'))
+
+    def _is_kept(self, role):
+        """Whether the last pod is to be replaced, and its server still runs."""
+        pod = self._nodes()[f'barnabas-{role}-2']
+        return ('deletionTimestamp' in pod['metadata'] and
+                'running' in pod['status']['containerStatuses'][0]['state'])
+
+    def update_with_failure(self):
+        """Updates while the first controller and the first broker are down."""
+        for role in _ROLES:
+            pod = f'barnabas-{role}-0'
+            self._namespace.kubectl('set', 'image', f'pod/{pod}',
+                                    f'{role}={_MISSING_IMAGE}')
+            wait_for(f'{pod} to be down', lambda pod=pod: 'running' not in
+                     self._nodes()[pod]['status']['containerStatuses'][0][
+                         'state'])
+            self._edit(f'base/config/{role}.yaml', r'\Z', '# Again.\n')
+        self._namespace.kubectl('apply', '-k', self._folder / 'overlays/tls')
+        wait_for('the update to begin', lambda: all(map(self._is_kept, _ROLES)))
+        # Each round needs the quorum, and two brokers.
+        end = time.monotonic() + 15
+        while time.monotonic() < end:
+            for command in (('topic', 'create', 'kept', '-r', '2'),
+                            ('topic', 'delete', 'kept', '--yes')):
+                self._namespace.kubectl('exec', 'barnabas-broker-1', '--',
+                                        'barnabas', *command)
+            assert all(map(self._is_kept, _ROLES)), self._nodes()
+        self._follow('Update while a pod is down')
+
+    def removal(self):
+        """Checks that the stop hooks do not wait for pods that are removed."""
+        self._follow('Remove the cluster')
 
     def external(self):
         user = self._folder / 'shop'

@@ -49,7 +49,7 @@ MISTAKES = {
         'base/controllers.yaml', 'Parallel', 'OrderedReady',
         'must start its pods in Parallel'),
     'wrong_secret': Edit(
-        'overlays/tls/begin.yaml', 'secretName: barnabas-tls',
+        'overlays/tls/controllers.yaml', 'secretName: barnabas-tls',
         'secretName: tls', 'the Secret tls, which does not exist'),
     'undefined_variable': Edit(
         'base/brokers.yaml', '$(POD_NAME)', '$(HOSTNAME)',

@@ -50,8 +50,16 @@ def _certificate_flags(overlay):
 
 
 def _listens(port):
-    with socket.socket() as connection:
-        return connection.connect_ex(('127.0.0.1', port)) == 0
+    """Whether the port accepts IPv4, and IPv6 if this machine has it."""
+    hosts = {socket.AF_INET: '127.0.0.1'}
+    addresses = pathlib.Path('/proc/net/if_inet6')
+    if addresses.exists() and addresses.read_text():
+        hosts[socket.AF_INET6] = '::1'
+    for family, host in hosts.items():
+        with socket.socket(family) as connection:
+            if connection.connect_ex((host, port)) != 0:
+                return False
+    return True
 
 
 def _status_of(probe, port):
@@ -97,7 +105,7 @@ class _Pod:
             folder.mkdir(parents=True, exist_ok=True)
             if kind == 'Secret':
                 certs = ['barnabas', 'security', 'certs']
-                self.run(container, [*certs, 'init', '/ca'])
+                self.run(container, [*certs, 'init', '/ca', '--if-not-exists'])
                 self.run(container, [*certs, 'issue', 'node', path, '--ca=/ca',
                                      *_certificate_flags(self.overlay)])
             else:
@@ -127,10 +135,19 @@ class _Pod:
                     f'`{" ".join(command[:3])}` ends with exit code '
                     f'{process.returncode}: {log.read_text()}')
 
-    def run_without_cluster(self, command):
+    def run_without_cluster(self, container, command):
         command = list(command)
         command[command.index('--timeout') + 1] = '100ms'
-        self.run(self.main, command, _WITHOUT_CLUSTER)
+        self.run(container, command, _WITHOUT_CLUSTER)
+
+    def initialise(self, restarted):
+        """Runs the init containers. Only a new pod may wait for the cluster."""
+        for container in pod_of(self.workload)['initContainers']:
+            command = command_of(container)
+            if '--wait' in command and not restarted:
+                self.run_without_cluster(container, command)
+            else:
+                self.run(container, command)
 
     def serve(self):
         ports = ports_of(self.workload)
@@ -148,7 +165,10 @@ class _Pod:
             for name, probe in probes_of(self.main).items():
                 expected = 503 if name == 'readinessProbe' else 200
                 status = _status_of(probe, ports[probe['port']])
-                if status != expected:
+                # A controller of a new cluster passes after a few seconds.
+                either = (self.main['name'], name, probe['path']) == (
+                    'controller', 'readinessProbe', '/syncz')
+                if status != expected and not (either and status == 200):
                     raise self._mistake(
                         f'the {name} {probe["path"]} gets {status} instead of '
                         f'{expected} from a node that waits for the others.')
@@ -166,13 +186,8 @@ def check(overlay, programs):
                     raise Mistake(f'{title(workload)} runs {container["image"]}'
                                   f', but the image is barnabas:{version}.')
                 pod.mount(container)
-                if container is not pod.main:
-                    # The second run is that of a restarted pod.
-                    pod.run(container, command_of(container))
-                    pod.run(container, command_of(container))
-            if workload['kind'] == 'Job':
-                pod.run_without_cluster(command_of(pod.main))
-            else:
-                pod.serve()
+            for restarted in (False, True):
+                pod.initialise(restarted)
+            pod.serve()
             if hook := pre_stop_of(pod.main):
-                pod.run_without_cluster(hook)
+                pod.run_without_cluster(pod.main, hook)

@@ -72,7 +72,7 @@ class Overlay:
             raise Mistake(f'kubectl cannot render {folder.name} cleanly: '
                           f'{done.stderr.strip()}')
         self.objects = list(yaml.load_all(done.stdout, yaml.CSafeLoader))
-        self.workloads = self.all('StatefulSet', 'Job')
+        self.workloads = self.all('StatefulSet')
 
     def all(self, *kinds):
         return [item for item in self.objects if item['kind'] in kinds]

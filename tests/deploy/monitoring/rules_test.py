@@ -158,7 +158,7 @@ def input_series(series, cluster='a', job='barnabas'):
         instance, metric, labels = re.fullmatch(
             r'(\w+) (\w+)\{?(.*?)\}?', name).groups()
         result.append({
-            'series': f'{metric}{{job="{job}",cluster="{cluster}",'
+            'series': f'{metric}{{job="{job}",barnabas_cluster="{cluster}",'
                       f'instance="{instance}",{labels}}}',
             'values': values if isinstance(values, str) else f'{values}x120'})
     return result
@@ -168,7 +168,8 @@ def fired(alert, cluster, minute, expected):
     """Returns a test of whether the alert has ever fired by `minute`."""
     return {
         'expr': 'group(count_over_time(ALERTS{alertstate="firing", '
-                f'alertname="Barnabas{alert}", cluster="{cluster}"}}[1d]))',
+                f'alertname="Barnabas{alert}", '
+                f'barnabas_cluster="{cluster}"}}[1d]))',
         'eval_time': f'{minute}m',
         'exp_samples': [{'labels': '{}', 'value': 1}] if expected else []}
 
@@ -217,7 +218,7 @@ class RulesTest(unittest.TestCase):
             'alert_rule_test': [{
                 'alertname': 'BarnabasFileDescriptorsLow', 'eval_time': '15m',
                 'exp_alerts': [{
-                    'exp_labels': {'job': 'barnabas', 'cluster': 'a',
+                    'exp_labels': {'job': 'barnabas', 'barnabas_cluster': 'a',
                                    'instance': 'b1', 'severity': 'ticket'},
                     'exp_annotations': {
                         'summary':

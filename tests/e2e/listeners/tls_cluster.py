@@ -13,7 +13,7 @@ import tempfile
 import threading
 import time
 import typing
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Sequence
 
 HOST = '127.0.0.1'
 CLUSTER_ID = 'Xk3mYpQvT1eRz0aBcDeFgA'
@@ -91,10 +91,11 @@ class Cluster:
                  *flags)
 
     def issue_node(self, name: str, node: int, ca: str = 'ca',
-                   cluster_id: str = CLUSTER_ID) -> None:
+                   cluster_id: str = CLUSTER_ID,
+                   flags: Sequence[str] = ()) -> None:
         self.run('security', 'certs', 'issue', 'node', name, '--ca', ca,
                  '--cluster-id', cluster_id, '--node-id', str(node),
-                 '--host', HOST)
+                 '--host', HOST, *flags)
 
     def flags_of(self, name: str) -> list[str]:
         """A client with the certificate `name`, or without one."""

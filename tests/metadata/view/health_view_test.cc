@@ -190,6 +190,7 @@ TEST(HealthView, ARestartNeedsOtherReplicasInSync) {
             "in sync");
   EXPECT_EQ(answer->obstacles(1).subject(), "topic pair");
   EXPECT_EQ(answer->obstacles(1).kind(), v1::HEALTH_KIND_UNDER_MIN_ISR);
+  EXPECT_TRUE(answer->permanent()) << "all replicas are in sync";
   request.set_broker_id(102);
   EXPECT_TRUE(CheckRestart(builder.image(), request)->can_restart());
   request.set_broker_id(109);

@@ -97,6 +97,11 @@ TEST_F(LoggingTest, WritesEachLineToItsFileAtOnce) {
   EXPECT_NE(Written().find("a second sentence"), std::string::npos);
 }
 
+TEST_F(LoggingTest, EscapesControlCharactersInAMessage) {
+  EXPECT_EQ(OneLine("a\nE1 b\r\x1b\t\xc3\xa4\n"),
+            "a\\nE1 b\\r\\x1b\t\xc3\xa4\n");
+}
+
 TEST_F(LoggingTest, NamesFilesAfterTheProgram) {
   LOG(WARNING) << "begins a file";
   int links = 0;

@@ -15,18 +15,16 @@
 #include "tools/cli/frame/exit_code.h"
 #include "tools/cli/frame/values.h"
 #include "tools/cli/node_file/node_settings.h"
+#include "tools/cli/node_file/restart_wait.h"
 
 namespace barnabas::cli {
 namespace {
 
-// Timeout of --wait without --timeout.
-constexpr absl::Duration kWaitPatience = absl::Minutes(10);
-constexpr absl::Duration kLook = absl::Milliseconds(500);
 constexpr absl::Duration kRetriedCallTimeout = absl::Seconds(5);
 
 struct CanRestartFlags {
   std::optional<int32_t> broker;
-  bool wait = false;
+  RestartWait wait;
   bool local = false;
   std::string config;
 };
@@ -51,6 +49,8 @@ absl::Status Show(Session& session, const v1::CheckRestartResponse& answer,
 struct RestartQuestion {
   int32_t broker = 0;
   client::ClientOptions options;
+  // The peer address, if a node file was given.
+  std::string advertised = {};
 };
 
 // The controllers are asked, because the node's certificate is certainly valid
@@ -62,13 +62,15 @@ absl::StatusOr<RestartQuestion> QuestionOfNodeFile(const Session& session,
   if (!broker.ok()) return NodeFileError(broker.status());
   ASSIGN_OR_RETURN(const ControllerAccess access,
                    LoadControllerAccess(session, path));
-  return RestartQuestion{broker->node().id(), access.options};
+  return RestartQuestion{broker->node().id(), access.options,
+                         broker->listeners().peer().advertised()};
 }
 
 absl::StatusOr<RestartQuestion> QuestionOf(Session& session,
                                            const CanRestartFlags& flags) {
   if (flags.local == flags.broker.has_value() ||
-      (!flags.local && !flags.config.empty())) {
+      (!flags.local && !flags.config.empty()) ||
+      (flags.wait.stop_hook && flags.config.empty())) {
     return UsageError(
         "name the broker either by its ID or with --local",
         "barnabas broker can-restart 101, or --local [--config FILE]");
@@ -108,11 +110,9 @@ absl::StatusOr<v1::CheckRestartResponse> AskOnce(client::Admin& admin,
 }
 
 absl::Status RunCanRestart(Session& session, const CanRestartFlags& flags) {
-  const absl::Duration until = session.clock().Monotonic() +
-                               session.flags().timeout.value_or(kWaitPatience);
   ASSIGN_OR_RETURN(RestartQuestion question, QuestionOf(session, flags));
   // A stop hook must outlast an election, and must end close to its timeout.
-  const bool retries = flags.wait && flags.local;
+  const bool retries = flags.wait.waits() && flags.local;
   if (retries) {
     question.options.request_timeout =
         std::min(question.options.request_timeout, kRetriedCallTimeout);
@@ -120,15 +120,14 @@ absl::Status RunCanRestart(Session& session, const CanRestartFlags& flags) {
   ASSIGN_OR_RETURN(const std::shared_ptr<client::Admin> admin,
                    Connect(session, question.options));
   absl::StatusOr<v1::CheckRestartResponse> answer;
-  while (true) {
+  RETURN_IF_ERROR(flags.wait.Run(session, question.advertised, [&] {
+    using Answer = RestartWait::Answer;
     answer = AskOnce(*admin, question.broker, flags.local);
-    const bool again =
-        answer.ok() ? flags.wait && !answer->can_restart() : retries;
-    if (!again || session.clock().Monotonic() >= until) break;
-    if (session.interrupt().WaitFor(kLook)) {
-      return SilentExit(static_cast<int>(ExitCode::kInterrupted));
-    }
-  }
+    // The error is returned below.
+    if (!answer.ok()) return retries ? Answer::kNotYet : Answer::kYes;
+    if (answer->can_restart()) return Answer::kYes;
+    return answer->permanent() ? Answer::kNever : Answer::kNotYet;
+  }));
   RETURN_IF_ERROR(answer.status());
   RETURN_IF_ERROR(Show(session, *answer, question.broker));
   return answer->can_restart()
@@ -155,10 +154,8 @@ Command BrokerCanRestart() {
        .set = SetSwitch(&flags->local)},
       ConfigFlag(&flags->config,
                  "With --local: the node file with the id, the controllers and "
-                 "the TLS folder."),
-      {.names = "--wait",
-       .help = "Wait until it can be restarted; exit 7 after --timeout (10m).",
-       .set = SetSwitch(&flags->wait)}};
+                 "the TLS folder.")};
+  flags->wait.AddFlags(&command.flags);
   command.arguments = {{.name = "ID",
                         .help = "The broker, unless --local is given.",
                         .min = 0,

@@ -9,6 +9,7 @@
 #include "client/admin/group_admin.h"
 #include "client/admin/raw_client.h"
 #include "proto/types/status_macros.h"
+#include "storage/env/tls/certificate.h"
 #include "tools/cli/context/context_store.h"
 #include "tools/cli/frame/diagnosis.h"
 #include "tools/cli/frame/error_text.h"
@@ -98,6 +99,7 @@ absl::StatusOr<client::ClientOptions> ClientOptionsFor(const Session& session) {
   ASSIGN_OR_RETURN(options.bootstrap,
                    ParseEndpoints(absl::StrJoin(options.bootstrap, ",")));
   RETURN_IF_ERROR(CheckTlsPair(options.tls));
+  session.WarnOnce(tls::KeyModeWarning(options.tls.key_file));
   if (session.flags().timeout.has_value()) {
     options.request_timeout = *session.flags().timeout;
   }

@@ -43,6 +43,14 @@ void Session::PrintLine(std::string_view line) {
   world_.err->Flush().IgnoreError();
 }
 
+void Session::WarnOnce(const std::string& warning) const {
+  if (warning.empty() || flags_.talk.quiet) return;
+  absl::MutexLock lock(&say_);
+  if (!warnings_.insert(warning).second) return;
+  world_.err->Write(absl::StrCat("warning: ", warning, "\n"));
+  world_.err->Flush().IgnoreError();
+}
+
 void Session::PrintVerbose(int level, std::string_view line) {
   if (flags_.talk.verbosity >= level) PrintLine(line);
 }

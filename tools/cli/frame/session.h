@@ -9,6 +9,7 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -86,6 +87,9 @@ class Session {
   absl::Status Print(const Document& document);
   // Prints a line on stderr, unless -q is given. Adds colour and newline.
   void PrintLine(std::string_view line);
+  // Prints a warning, unless it is empty, was printed before, or -q is given.
+  // Thread-safe.
+  void WarnOnce(const std::string& warning) const;
   // Prints a line on stderr if -v was given at least `level` times.
   void PrintVerbose(int level, std::string_view line);
 
@@ -120,7 +124,8 @@ class Session {
   std::optional<FormOptions> form_;
   std::optional<client::ClientOptions> client_options_;
   bool changes_ = false;
-  absl::Mutex say_;
+  mutable absl::Mutex say_;
+  mutable std::set<std::string> warnings_ ABSL_GUARDED_BY(say_);
   std::string request_id_;
   // With --watch, the last output.
   std::string shown_;

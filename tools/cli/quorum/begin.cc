@@ -13,6 +13,8 @@
 #include "client/rpc/unary_call.h"
 #include "proto/types/error.h"
 #include "proto/types/status_macros.h"
+#include "storage/env/posix_file.h"
+#include "storage/log/identity.h"
 #include "tools/cli/frame/connect.h"
 #include "tools/cli/frame/diagnosis.h"
 #include "tools/cli/frame/exit_code.h"
@@ -36,6 +38,7 @@ struct BeginFlags {
   std::string config;
   std::vector<std::string> controllers;
   bool wait = false;
+  bool if_unformatted = false;
 };
 
 absl::StatusOr<ControllerAccess> AccessOf(Session& session,
@@ -274,7 +277,29 @@ absl::Status FirstStart::Run(bool wait) {
   return SilentExit(static_cast<int>(ExitCode::kInterrupted));
 }
 
+// Whether the data directory of the broker with this node file is formatted.
+absl::StatusOr<bool> IsBrokerFormatted(const std::string& path) {
+  if (path.empty()) {
+    return UsageError("--if-unformatted needs the node file of a broker",
+                      "add --config FILE");
+  }
+  ASSIGN_OR_RETURN(const config::NodeFile file, LoadNodeFile(path));
+  const auto broker = config::ParseBrokerNode(file);
+  if (!broker.ok()) return NodeFileError(broker.status());
+  env::PosixFileSystem files;
+  const absl::Status found =
+      log::ReadIdentity(&files, broker->node().data_dirs(0)).status();
+  return CodeOf(found) != ErrorCode::kNotFormatted;
+}
+
 absl::Status RunBegin(Session& session, const BeginFlags& flags) {
+  if (flags.if_unformatted) {
+    ASSIGN_OR_RETURN(const bool formatted, IsBrokerFormatted(flags.config));
+    if (formatted) {
+      session.PrintLine("this broker is formatted; nothing was changed");
+      return absl::OkStatus();
+    }
+  }
   ASSIGN_OR_RETURN(ControllerAccess access, AccessOf(session, flags));
   std::sort(access.controllers.begin(), access.controllers.end(),
             [](const auto& a, const auto& b) { return a.id < b.id; });
@@ -308,7 +333,11 @@ Command QuorumBegin() {
                  "folder."),
       {.names = "--wait",
        .help = "Wait until all controllers answer, up to --timeout (10m).",
-       .set = SetSwitch(&flags->wait)}};
+       .set = SetSwitch(&flags->wait)},
+      {.names = "--if-unformatted",
+       .help = "With the node file of a broker: do nothing if its data "
+               "directory is formatted, because its cluster has begun before.",
+       .set = SetSwitch(&flags->if_unformatted)}};
   command.arguments = {{.name = "ID@HOST:PORT",
                         .help = "Instead of --config: all controllers, with "
                                 "the addresses at which they reach each other.",

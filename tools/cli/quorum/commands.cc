@@ -6,9 +6,9 @@ Command QuorumCommands() {
   Command quorum{.name = "quorum",
                  .summary = "Show and change the quorum of the controllers"};
   quorum.details = "Example: barnabas quorum status";
-  quorum.children = {QuorumStatus(), QuorumDescribe(),      QuorumBegin(),
-                     QuorumAdd(),    QuorumReplace(),       QuorumRecover(),
-                     QuorumRemove(), QuorumTransferLeader()};
+  quorum.children = {QuorumStatus(),  QuorumDescribe(), QuorumCanRestart(),
+                     QuorumBegin(),   QuorumAdd(),      QuorumReplace(),
+                     QuorumRecover(), QuorumRemove(),   QuorumTransferLeader()};
   return quorum;
 }
 

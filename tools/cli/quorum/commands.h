@@ -10,6 +10,7 @@ namespace barnabas::cli {
 
 Command QuorumStatus();
 Command QuorumDescribe();
+Command QuorumCanRestart();
 Command QuorumBegin();
 Command QuorumAdd();
 Command QuorumReplace();

@@ -12,8 +12,9 @@ FORMATS = {'percentunit': 'humanizePercentage', 's': 'humanizeDuration'}
 def _render_rule(signal: Signal, alert: Alert) -> str:
     condition = (f'({signal.expression()}) '
                  f'{OPERATORS[alert.comparison]} {alert.limit}')
-    place = ', '.join('%s {{ $labels.%s }}' % (label, label)
-                      for label in ('cluster', *signal.labels))
+    place = ', '.join(
+        '%s {{ $labels.%s }}' % (label.removeprefix('barnabas_'), label)
+        for label in ('barnabas_cluster', *signal.labels))
     value = '{{ $value | %s }}' % FORMATS.get(signal.unit, 'humanize')
     description = (f'{signal.title}: {value} ({place}). '
                    f'What users notice: {alert.impact}')

@@ -9,7 +9,7 @@ GRID_WIDTH = 24
 PANEL_HEIGHT = 8
 PANELS_PER_LINE = 3
 COLORS = {'page': 'red', 'ticket': 'orange'}
-CLUSTER = 'cluster="$cluster"'
+CLUSTER = 'barnabas_cluster="$cluster"'
 
 
 def _variable(label: str, series: str, several: bool = False) -> dict:
@@ -29,7 +29,8 @@ def _variable(label: str, series: str, several: bool = False) -> dict:
 def _variables(name: str) -> list[dict]:
     variables = [
         {'name': 'datasource', 'type': 'datasource', 'query': 'prometheus'},
-        _variable('cluster', 'up{job="barnabas"}'),
+        _variable('barnabas_cluster', 'up{job="barnabas"}') | {
+            'name': 'cluster'},
     ]
     if name == 'broker':
         variables.append(

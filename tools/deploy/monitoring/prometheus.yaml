@@ -19,4 +19,4 @@ scrape_configs:
     static_configs:
       # The HTTP listeners of all brokers and all controllers.
       - targets: ["localhost:9294", "localhost:9296"]
-        labels: {cluster: main}
+        labels: {barnabas_cluster: main}

@@ -9,7 +9,7 @@ spec:
   serviceName: barnabas-broker
   replicas: 3
   # After an outage, a broker may need the others to become ready.
-  # Updates still replace one pod at a time.
+  # An update then ignores unready pods with lower numbers, so preStop waits.
   podManagementPolicy: Parallel
   persistentVolumeClaimRetentionPolicy: {whenDeleted: Retain, whenScaled: Retain}
   selector:
@@ -24,8 +24,8 @@ spec:
       annotations:
         kubectl.kubernetes.io/default-container: broker
     spec:
-      # Up to 60 s for preStop, and the rest for handing over leadership.
-      terminationGracePeriodSeconds: 120
+      # Up to seven days for preStop, and the rest for handing over leadership.
+      terminationGracePeriodSeconds: 604860
       automountServiceAccountToken: false
       enableServiceLinks: false
       securityContext:
@@ -46,11 +46,13 @@ spec:
                     app.kubernetes.io/name: barnabas
                     app.kubernetes.io/component: broker
       initContainers:
-        # Formats an empty volume. The broker then copies its replicas.
-        - name: format
+        # Makes the controllers the first voters if this broker and all of them
+        # are empty. On an existing cluster it changes nothing.
+        - name: begin
           image: barnabas
-          command: [barnabas, storage, format]
-          args: [--config, /etc/barnabas/broker.yaml, --ignore-formatted]
+          command: [barnabas, quorum, begin]
+          args: [--config, /etc/barnabas/broker.yaml, --if-unformatted, --wait,
+            --timeout, 1h]
           envFrom:
             - configMapRef: {name: barnabas-environment}
           env: &env
@@ -84,6 +86,17 @@ spec:
           volumeMounts: &mounts
             - {name: data, mountPath: /var/lib/barnabas}
             - {name: config, mountPath: /etc/barnabas, readOnly: true}
+        # Formats an empty volume. The broker then replicates its partitions.
+        - name: format
+          image: barnabas
+          command: [barnabas, storage, format]
+          args: [--config, /etc/barnabas/broker.yaml, --ignore-formatted]
+          envFrom:
+            - configMapRef: {name: barnabas-environment}
+          env: *env
+          resources: *resources
+          securityContext: *security
+          volumeMounts: *mounts
       containers:
         - name: broker
           image: barnabas
@@ -115,7 +128,7 @@ spec:
             preStop:
               exec:
                 command: [barnabas, broker, can-restart, --local, --config,
-                  /etc/barnabas/broker.yaml, --wait, --timeout, 60s]
+                  /etc/barnabas/broker.yaml, --stop-hook, --timeout, 604800s]
       volumes:
         - name: config
           configMap: {name: barnabas-broker}

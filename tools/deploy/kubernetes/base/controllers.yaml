@@ -9,7 +9,7 @@ spec:
   serviceName: barnabas-controller
   replicas: 3
   # A controller becomes ready only together with a majority.
-  # Updates still replace one pod at a time.
+  # An update then ignores unready pods with lower numbers, so preStop waits.
   podManagementPolicy: Parallel
   persistentVolumeClaimRetentionPolicy: {whenDeleted: Retain, whenScaled: Retain}
   selector:
@@ -24,6 +24,8 @@ spec:
       annotations:
         kubectl.kubernetes.io/default-container: controller
     spec:
+      # Up to seven days for preStop.
+      terminationGracePeriodSeconds: 604830
       automountServiceAccountToken: false
       enableServiceLinks: false
       securityContext:
@@ -100,11 +102,18 @@ spec:
             periodSeconds: 10
             timeoutSeconds: 5
             failureThreshold: 6
-          # An update continues when this controller has caught up.
+          # An update continues when this controller has caught up, or if the
+          # cluster has never begun.
           readinessProbe:
-            httpGet: {path: /readyz, port: http}
+            httpGet: {path: /syncz, port: http}
             periodSeconds: 2
             timeoutSeconds: 5
+          lifecycle:
+            # Waits until the other controllers are a majority.
+            preStop:
+              exec:
+                command: [barnabas, quorum, can-restart, --config,
+                  /etc/barnabas/controller.yaml, --stop-hook, --timeout, 604800s]
       volumes:
         - name: config
           configMap: {name: barnabas-controller}

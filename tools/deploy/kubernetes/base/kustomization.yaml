@@ -5,7 +5,6 @@ kind: Kustomization
 resources:
   - controllers.yaml
   - brokers.yaml
-  - begin.yaml
   - services.yaml
   - disruption-budgets.yaml
   - network-policy.yaml

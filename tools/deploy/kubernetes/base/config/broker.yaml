@@ -2,10 +2,11 @@
 node:
   id_base: 100
   data_dirs: [/var/lib/barnabas]
+# [::] accepts IPv4 and IPv6.
 listeners:
   client:
-    bind: 0.0.0.0:9292
+    bind: "[::]:9292"
   peer:
-    bind: 0.0.0.0:9293
+    bind: "[::]:9293"
   http:
-    bind: 0.0.0.0:9294
+    bind: "[::]:9294"

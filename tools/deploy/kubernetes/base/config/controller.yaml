@@ -2,8 +2,9 @@
 node:
   id_base: 1
   data_dir: /var/lib/barnabas
+# [::] accepts IPv4 and IPv6.
 listeners:
   peer:
-    bind: 0.0.0.0:9293
+    bind: "[::]:9293"
   http:
-    bind: 0.0.0.0:9294
+    bind: "[::]:9294"

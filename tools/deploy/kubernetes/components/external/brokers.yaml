@@ -10,7 +10,7 @@
   path: /spec/template/spec/containers/0/env/-
   value:
     name: BARNABAS_CFG_LISTENERS__EXTERNAL__BIND
-    value: 0.0.0.0:9295
+    value: "[::]:9295"
 # The address at which clients reach this pod. This one suits `kubectl
 # port-forward` and up to ten brokers. The certificate must cover the host.
 - op: add

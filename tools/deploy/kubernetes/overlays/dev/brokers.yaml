@@ -6,6 +6,9 @@ spec:
   template:
     spec:
       initContainers:
+        - name: begin
+          resources:
+            requests: {cpu: 100m, memory: 256Mi}
         - name: format
           resources:
             requests: {cpu: 100m, memory: 256Mi}
@@ -13,5 +16,3 @@ spec:
         - name: broker
           resources:
             requests: {cpu: 100m, memory: 256Mi}
-          # The only broker would wait in vain for another replica.
-          lifecycle: null

@@ -26,6 +26,6 @@ replacements:
         fieldPaths:
           - spec.template.spec.initContainers.0.env.[name=BARNABAS_CFG_CLUSTER__CONTROLLERS].value
           - spec.template.spec.containers.0.env.[name=BARNABAS_CFG_CLUSTER__CONTROLLERS].value
-      - select: {kind: Job}
+      - select: {kind: StatefulSet, name: barnabas-broker}
         fieldPaths:
-          - spec.template.spec.containers.0.env.[name=BARNABAS_CFG_CLUSTER__CONTROLLERS].value
+          - spec.template.spec.initContainers.1.env.[name=BARNABAS_CFG_CLUSTER__CONTROLLERS].value

@@ -11,27 +11,27 @@ spec:
       rules:
         - alert: BarnabasPartitionsWithoutLeader
           expr: |-
-            (max by (cluster) (barnabas_leaderless_partitions{job="barnabas"}
-              and on (cluster, instance) barnabas_raft_is_leader{job="barnabas"} == 1)) > 0
+            (max by (barnabas_cluster{job="barnabas"}) (barnabas_leaderless_partitions{job="barnabas"}
+              and on (barnabas_cluster{job="barnabas"}, instance) barnabas_raft_is_leader{job="barnabas"} == 1)) > 0
           for: 1m
           labels:
             severity: page
           annotations:
             summary: "All replicas that have every acknowledged record of a partition are down."
-            description: "Partitions without a leader: {{ $value | humanize }} (cluster {{ $labels.cluster }}). What users notice: Nobody can produce to these partitions or consume from them."
+            description: "Partitions without a leader: {{ $value | humanize }} (cluster {{ $labels.barnabas_cluster }}). What users notice: Nobody can produce to these partitions or consume from them."
             runbook: |-
               1. `barnabas cluster health` names the topics and the brokers that they wait for. `barnabas partition list --unavailable` lists the partitions.
               2. Start these brokers with their data directories. Do not format or delete their disks: they hold the only complete copies.
               3. If the disks are lost, `barnabas partition elect TOPIC:PARTITION --unclean` makes an out-of-sync replica the leader. This loses the records that it lacks.
         - alert: BarnabasPartitionsBelowMinInSync
           expr: |-
-            (sum by (cluster) (barnabas_under_min_isr_partitions{job="barnabas"})) > 0
+            (sum by (barnabas_cluster{job="barnabas"}) (barnabas_under_min_isr_partitions{job="barnabas"})) > 0
           for: 1m
           labels:
             severity: page
           annotations:
             summary: "Partitions have fewer in-sync replicas than min.insync.replicas."
-            description: "Partitions below min.insync.replicas: {{ $value | humanize }} (cluster {{ $labels.cluster }}). What users notice: Producers with acks=all wait, and then fail with NOT_ENOUGH_REPLICAS. Stored records can be read. If the topic is __consumer_offsets, groups can neither commit nor join."
+            description: "Partitions below min.insync.replicas: {{ $value | humanize }} (cluster {{ $labels.barnabas_cluster }}). What users notice: Producers with acks=all wait, and then fail with NOT_ENOUGH_REPLICAS. Stored records can be read. If the topic is __consumer_offsets, groups can neither commit nor join."
             runbook: |-
               1. Pause any rolling restart.
               2. `barnabas cluster health` names the brokers to start. `barnabas topic describe TOPIC --under-min-isr` shows the replicas.
@@ -39,42 +39,42 @@ spec:
               4. If accepting records matters more than a second copy, run `barnabas config set topic/TOPIC min.insync.replicas=1`, and restore the value afterwards.
         - alert: BarnabasNoActiveController
           expr: |-
-            (sum by (cluster) (barnabas_raft_is_leader{job="barnabas"})
-              or 0 * count by (cluster) (count_over_time(up{job="barnabas"}[1h]))) < 1
+            (sum by (barnabas_cluster{job="barnabas"}) (barnabas_raft_is_leader{job="barnabas"})
+              or 0 * count by (barnabas_cluster{job="barnabas"}) (count_over_time(up{job="barnabas"}[1h]))) < 1
           for: 1m
           labels:
             severity: page
           annotations:
             summary: "No controller that Prometheus reaches leads the quorum."
-            description: "Active controllers: {{ $value | humanize }} (cluster {{ $labels.cluster }}). What users notice: Producing and consuming go on, but topics, settings and leaders cannot change. If a broker fails now, its partitions are unavailable."
+            description: "Active controllers: {{ $value | humanize }} (cluster {{ $labels.barnabas_cluster }}). What users notice: Producing and consuming go on, but topics, settings and leaders cannot change. If a broker fails now, its partitions are unavailable."
             runbook: |-
               1. Run `barnabas quorum status`. If it shows a leader, Prometheus cannot read that controller: see the error on its Targets page, and check its client certificate.
               2. Otherwise start controllers with their data directories until a majority runs. If they run, their logs say why they do not reach each other.
               3. If the cluster was removed on purpose, the alert ends after an hour.
         - alert: BarnabasHalfOfBrokersDown
           expr: |-
-            (max by (cluster) (barnabas_fenced_brokers{job="barnabas"} / barnabas_registered_brokers{job="barnabas"}
-              and on (cluster, instance) barnabas_raft_is_leader{job="barnabas"} == 1)) >= 0.5
+            (max by (barnabas_cluster{job="barnabas"}) (barnabas_fenced_brokers{job="barnabas"} / barnabas_registered_brokers{job="barnabas"}
+              and on (barnabas_cluster{job="barnabas"}, instance) barnabas_raft_is_leader{job="barnabas"} == 1)) >= 0.5
           for: 2m
           labels:
             severity: page
           annotations:
             summary: "At least half of the registered brokers are fenced."
-            description: "Share of brokers that are fenced: {{ $value | humanizePercentage }} (cluster {{ $labels.cluster }}). What users notice: The other brokers carry at least twice their usual load, and partitions may refuse records or be unavailable."
+            description: "Share of brokers that are fenced: {{ $value | humanizePercentage }} (cluster {{ $labels.barnabas_cluster }}). What users notice: The other brokers carry at least twice their usual load, and partitions may refuse records or be unavailable."
             runbook: |-
               1. `barnabas broker list` shows the fenced brokers. Look for a common cause: a rack, the network, a certificate, or a new version or node file.
               2. Start them, and wait with `barnabas cluster health --exit-when-healthy`.
               3. A broker that was removed on purpose counts until `barnabas broker decommission ID`.
         - alert: BarnabasProduceErrors
           expr: |-
-            (sum by (cluster) (rate(barnabas_produce_errors_total{job="barnabas"}[2m]))
-              / sum by (cluster) (rate(barnabas_produce_requests_total{job="barnabas"}[2m]))) > 0.05
+            (sum by (barnabas_cluster{job="barnabas"}) (rate(barnabas_produce_errors_total{job="barnabas"}[2m]))
+              / sum by (barnabas_cluster{job="barnabas"}) (rate(barnabas_produce_requests_total{job="barnabas"}[2m]))) > 0.05
           for: 2m
           labels:
             severity: page
           annotations:
             summary: "Brokers cannot store a part of the batches that producers send."
-            description: "Share of batches that fail: {{ $value | humanizePercentage }} (cluster {{ $labels.cluster }}). What users notice: Producers retry and slow down. Applications get errors when their timeouts expire."
+            description: "Share of batches that fail: {{ $value | humanizePercentage }} (cluster {{ $labels.barnabas_cluster }}). What users notice: Producers retry and slow down. Applications get errors when their timeouts expire."
             runbook: |-
               1. Run `barnabas cluster health`, and read the reason in the panel "Failed batches".
               2. For NOT_ENOUGH_REPLICAS, see BarnabasPartitionsBelowMinInSync. For DISK_FULL, see BarnabasDiskFull. For CORRUPT_LOG, see BarnabasLogDamaged.
@@ -94,7 +94,7 @@ spec:
             severity: page
           annotations:
             summary: "The disk of a node is full, or will be within four hours."
-            description: "Time until the disk is full: {{ $value | humanizeDuration }} (cluster {{ $labels.cluster }}, instance {{ $labels.instance }}). What users notice: A full broker hands leadership to replicas with free space. If there are none, producers fail with DISK_FULL. A full controller cannot store metadata."
+            description: "Time until the disk is full: {{ $value | humanizeDuration }} (cluster {{ $labels.barnabas_cluster }}, instance {{ $labels.instance }}). What users notice: A full broker hands leadership to replicas with free space. If there are none, producers fail with DISK_FULL. A full controller cannot store metadata."
             runbook: |-
               1. Enlarge the volume if you can. On a controller, also look for other files on the same disk.
               2. `barnabas broker log-dirs ID --partitions` shows which partitions use the space. The folder `set-aside` in the data directory holds logs that the broker no longer uses.
@@ -107,7 +107,7 @@ spec:
             severity: page
           annotations:
             summary: "A log is damaged or missing, and the broker cannot copy it again: no other replica is in sync, or no controller is active."
-            description: "Damaged logs: {{ $value | humanize }} (cluster {{ $labels.cluster }}, instance {{ $labels.instance }}). What users notice: The partition is unavailable, or consumers wait or fail at the damaged batch. Acknowledged records are lost if no other replica has them."
+            description: "Damaged logs: {{ $value | humanize }} (cluster {{ $labels.barnabas_cluster }}, instance {{ $labels.instance }}). What users notice: The partition is unavailable, or consumers wait or fail at the damaged batch. Acknowledged records are lost if no other replica has them."
             runbook: |-
               1. `barnabas cluster health` names the broker, the file and the offsets. Start every node that is down, with its data directory. As soon as another replica is in sync, it leads, and the damaged log is copied again.
               2. `barnabas partition verify TOPIC:PARTITION` shows which replicas are intact. While one is, restore no backup and delete no folder: a backup lacks the newer records.
@@ -122,7 +122,7 @@ spec:
             severity: page
           annotations:
             summary: "The certificate of a node expires within two days."
-            description: "Time until the certificate expires: {{ $value | humanizeDuration }} (cluster {{ $labels.cluster }}, instance {{ $labels.instance }}, folder {{ $labels.folder }}). What users notice: Nothing yet. Once it has expired, clients and other nodes cannot connect."
+            description: "Time until the certificate expires: {{ $value | humanizeDuration }} (cluster {{ $labels.barnabas_cluster }}, instance {{ $labels.instance }}, folder {{ $labels.folder }}). What users notice: Nothing yet. Once it has expired, clients and other nodes cannot connect."
             runbook: |-
               1. `barnabas security certs inspect HOST:PORT` shows the certificate in use and its names. If the folder already has a newer one, see BarnabasTlsFilesInvalid.
               2. Issue a certificate with the same names: `barnabas security certs issue node DIR --ca CA_DIR --cluster-id CLUSTER_ID --host HOST`. With cert-manager, read the events of the Certificate instead.
@@ -131,26 +131,26 @@ spec:
       rules:
         - alert: BarnabasBrokerFenced
           expr: |-
-            (max by (cluster) (barnabas_fenced_brokers{job="barnabas"} / barnabas_registered_brokers{job="barnabas"}
-              and on (cluster, instance) barnabas_raft_is_leader{job="barnabas"} == 1)) > 0
+            (max by (barnabas_cluster{job="barnabas"}) (barnabas_fenced_brokers{job="barnabas"} / barnabas_registered_brokers{job="barnabas"}
+              and on (barnabas_cluster{job="barnabas"}, instance) barnabas_raft_is_leader{job="barnabas"} == 1)) > 0
           for: 30m
           labels:
             severity: ticket
           annotations:
             summary: "A broker is down, is still starting or cannot reach the controllers."
-            description: "Share of brokers that are fenced: {{ $value | humanizePercentage }} (cluster {{ $labels.cluster }}). What users notice: Nothing, if its partitions have other in-sync replicas."
+            description: "Share of brokers that are fenced: {{ $value | humanizePercentage }} (cluster {{ $labels.barnabas_cluster }}). What users notice: Nothing, if its partitions have other in-sync replicas."
             runbook: |-
               1. Find the broker with `barnabas broker list`, read its log, and start it.
               2. If it does not come back, run `barnabas partition reassign --off ID`, then `barnabas broker decommission ID`.
         - alert: BarnabasUnderReplicatedPartitions
           expr: |-
-            (sum by (cluster) (barnabas_under_replicated_partitions{job="barnabas"})) > 0
+            (sum by (barnabas_cluster{job="barnabas"}) (barnabas_under_replicated_partitions{job="barnabas"})) > 0
           for: 30m
           labels:
             severity: ticket
           annotations:
             summary: "Replicas are not in sync, because their brokers are down, slow or still copying."
-            description: "Under-replicated partitions: {{ $value | humanize }} (cluster {{ $labels.cluster }}). What users notice: Nothing yet. The next failure may stop producers."
+            description: "Under-replicated partitions: {{ $value | humanize }} (cluster {{ $labels.barnabas_cluster }}). What users notice: Nothing yet. The next failure may stop producers."
             runbook: |-
               1. `barnabas partition list --under-replicated` shows the replicas. If it shows none, a reassignment is copying new replicas, and the alert ends with it.
               2. If the same broker is missing everywhere, check on its dashboard that it copies from leaders and that its disk syncs quickly.
@@ -162,19 +162,19 @@ spec:
             severity: ticket
           annotations:
             summary: "Prometheus cannot read the metrics of a node."
-            description: "Nodes that answer Prometheus: {{ $value | humanize }} (cluster {{ $labels.cluster }}, instance {{ $labels.instance }}). What users notice: Nothing, if it is the only one. The alerts about its disk, logs and certificate cannot fire."
+            description: "Nodes that answer Prometheus: {{ $value | humanize }} (cluster {{ $labels.barnabas_cluster }}, instance {{ $labels.instance }}). What users notice: Nothing, if it is the only one. The alerts about its disk, logs and certificate cannot fire."
             runbook: |-
               1. `barnabas cluster health` says whether the node is down. If it is, read its log and start it.
               2. Otherwise see the error on the Targets page of Prometheus. `barnabas security certs inspect HOST:PORT` shows the certificate of the node.
         - alert: BarnabasNodeFaulty
           expr: |-
-            (max by (cluster, kind) (barnabas_health_findings{job="barnabas", kind=~"CLOCK_DIFFERS|DISK_STALLED|DISK_FAILED|BROKER_ISOLATED|METADATA_OUTDATED|RECORDS_LOST"})) > 0
+            (max by (barnabas_cluster{job="barnabas"}, kind) (barnabas_health_findings{job="barnabas", kind=~"CLOCK_DIFFERS|DISK_STALLED|DISK_FAILED|BROKER_ISOLATED|METADATA_OUTDATED|RECORDS_LOST"})) > 0
           for: 2m
           labels:
             severity: ticket
           annotations:
             summary: "A node runs, but its clock, its disk, its connections or its stored state are wrong."
-            description: "Faults of nodes: {{ $value | humanize }} (cluster {{ $labels.cluster }}, kind {{ $labels.kind }}). What users notice: Usually nothing yet, because other nodes take over. The cluster tolerates one failure less."
+            description: "Faults of nodes: {{ $value | humanize }} (cluster {{ $labels.barnabas_cluster }}, kind {{ $labels.kind }}). What users notice: Usually nothing yet, because other nodes take over. The cluster tolerates one failure less."
             runbook: |-
               1. `barnabas cluster health` names the node, the cause and the repair.
               2. CLOCK_DIFFERS: correct the time of the node. It deletes nothing by age until then, so its disk may fill.
@@ -184,14 +184,14 @@ spec:
               6. RECORDS_LOST: tell the owners of the topic. Brokers keep removed records in the folder `set-aside`.
         - alert: BarnabasProduceSlow
           expr: |-
-            (histogram_quantile(0.99, sum by (cluster, instance, le)
+            (histogram_quantile(0.99, sum by (barnabas_cluster{job="barnabas"}, instance, le)
               (rate(barnabas_produce_latency_seconds_bucket{job="barnabas"}[5m])))) > 1
           for: 15m
           labels:
             severity: ticket
           annotations:
             summary: "A broker acknowledges batches slowly."
-            description: "Produce latency, 99th percentile: {{ $value | humanizeDuration }} (cluster {{ $labels.cluster }}, instance {{ $labels.instance }}). What users notice: Producers wait longer, and consumers see records later."
+            description: "Produce latency, 99th percentile: {{ $value | humanizeDuration }} (cluster {{ $labels.barnabas_cluster }}, instance {{ $labels.instance }}). What users notice: Producers wait longer, and consumers see records later."
             runbook: |-
               1. Compare the sync time and the CPU of all brokers on the cluster dashboard. With acks=all, one slow follower delays every leader.
               2. If one broker leads too many partitions, run `barnabas partition elect --preferred --all`. If all are busy, add a broker and run `barnabas partition reassign --over ID,ID,...` with the ids of all brokers.
@@ -204,7 +204,7 @@ spec:
             severity: ticket
           annotations:
             summary: "The disk of a node has little free space."
-            description: "Share of the disk in use: {{ $value | humanizePercentage }} (cluster {{ $labels.cluster }}, instance {{ $labels.instance }}). What users notice: Nothing yet."
+            description: "Share of the disk in use: {{ $value | humanizePercentage }} (cluster {{ $labels.barnabas_cluster }}, instance {{ $labels.instance }}). What users notice: Nothing yet."
             runbook: |-
               1. `barnabas broker log-dirs ID --partitions` shows which partitions use the space.
               2. Enlarge the volume, shorten the retention, or add a broker and run `barnabas partition reassign --over ID,ID,...` with the ids of all brokers.
@@ -218,7 +218,7 @@ spec:
             severity: ticket
           annotations:
             summary: "A broker found a damaged or missing log, and copies it again from another replica."
-            description: "Logs replaced in the last hour: {{ $value | humanize }} (cluster {{ $labels.cluster }}, instance {{ $labels.instance }}). What users notice: Nothing. The disk may be failing."
+            description: "Logs replaced in the last hour: {{ $value | humanize }} (cluster {{ $labels.barnabas_cluster }}, instance {{ $labels.instance }}). What users notice: Nothing. The disk may be failing."
             runbook: |-
               1. `barnabas partition list --under-replicated` shows whether the copy is complete.
               2. Look for disk errors in the kernel's log. The old log stays in the folder `set-aside` of the data directory, within the limit set.aside.max.bytes.
@@ -233,7 +233,7 @@ spec:
             severity: ticket
           annotations:
             summary: "The background check found a batch that has changed on disk, or a segment file that was removed."
-            description: "Damage found by the background check: {{ $value | humanize }} (cluster {{ $labels.cluster }}, instance {{ $labels.instance }}). What users notice: Nothing, if another replica is in sync: the log is copied again. Otherwise BarnabasLogDamaged fires too."
+            description: "Damage found by the background check: {{ $value | humanize }} (cluster {{ $labels.barnabas_cluster }}, instance {{ $labels.instance }}). What users notice: Nothing, if another replica is in sync: the log is copied again. Otherwise BarnabasLogDamaged fires too."
             runbook: |-
               1. The broker's log names the file, the offsets and the cause in a line with "cannot be used".
               2. `barnabas partition verify --all` checks all logs now, and compares the replicas. If one DIFFERS from the others, stop its broker, move the folder of the partition out of the data directory, and start the broker. If two differ from each other, `barnabas inspect segment` shows their records.
@@ -246,7 +246,7 @@ spec:
             severity: ticket
           annotations:
             summary: "The background check cannot read all logs of a broker within its interval."
-            description: "Logs with an overdue check: {{ $value | humanize }} (cluster {{ $labels.cluster }}, instance {{ $labels.instance }}). What users notice: Damage in records that nobody reads is found late, perhaps after the other replicas are damaged too."
+            description: "Logs with an overdue check: {{ $value | humanize }} (cluster {{ $labels.barnabas_cluster }}, instance {{ $labels.instance }}). What users notice: Damage in records that nobody reads is found late, perhaps after the other replicas are damaged too."
             runbook: |-
               1. Divide the size of the logs, from `barnabas broker log-dirs`, by log.verify.interval.ms. The check needs at least this rate.
               2. Raise the rate with `barnabas config set broker/ID log.verify.max.bytes.per.second=N`, or choose a longer interval.
@@ -258,7 +258,7 @@ spec:
             severity: ticket
           annotations:
             summary: "A broker cannot open or write some of its logs."
-            description: "Offline replicas: {{ $value | humanize }} (cluster {{ $labels.cluster }}, instance {{ $labels.instance }}). What users notice: Nothing, if other replicas lead these partitions."
+            description: "Offline replicas: {{ $value | humanize }} (cluster {{ $labels.barnabas_cluster }}, instance {{ $labels.instance }}). What users notice: Nothing, if other replicas lead these partitions."
             runbook: |-
               1. `barnabas cluster health` and the broker's log name the cause.
               2. Repair the disk, wait for `barnabas broker can-restart ID --wait`, and restart the broker.
@@ -270,47 +270,47 @@ spec:
             severity: ticket
           annotations:
             summary: "Compaction skips a partition, because it cannot read one of its batches."
-            description: "Partitions that cannot be compacted: {{ $value | humanize }} (cluster {{ $labels.cluster }}, instance {{ $labels.instance }}). What users notice: The partition grows, and old values of its keys remain readable."
+            description: "Partitions that cannot be compacted: {{ $value | humanize }} (cluster {{ $labels.barnabas_cluster }}, instance {{ $labels.instance }}). What users notice: The partition grows, and old values of its keys remain readable."
             runbook: |-
               1. The broker's log names the partition and the cause. `barnabas inspect segment FILE` shows the batches of a segment.
               2. If the batch is damaged, see BarnabasLogDamaged. If `barnabas partition verify TOPIC:PARTITION` finds no damage, its producer has encoded it wrongly, and all replicas have it. Compaction continues after `barnabas topic trim TOPIC` has removed it and the broker was restarted.
         - alert: BarnabasControllerMissing
           expr: |-
-            (max by (cluster) (barnabas_raft_voters{job="barnabas"}
-                and on (cluster, instance) barnabas_raft_is_leader{job="barnabas"} == 1)
-              - count by (cluster) (barnabas_raft_voters{job="barnabas"})) > 0
+            (max by (barnabas_cluster{job="barnabas"}) (barnabas_raft_voters{job="barnabas"}
+                and on (barnabas_cluster{job="barnabas"}, instance) barnabas_raft_is_leader{job="barnabas"} == 1)
+              - count by (barnabas_cluster{job="barnabas"}) (barnabas_raft_voters{job="barnabas"})) > 0
           for: 15m
           labels:
             severity: ticket
           annotations:
             summary: "Fewer controllers run than the quorum has voters."
-            description: "Missing controllers: {{ $value | humanize }} (cluster {{ $labels.cluster }}). What users notice: Nothing, while a majority runs."
+            description: "Missing controllers: {{ $value | humanize }} (cluster {{ $labels.barnabas_cluster }}). What users notice: Nothing, while a majority runs."
             runbook: |-
               1. Find the controller with `barnabas quorum status`, and start it.
               2. If it has lost its disk, format and start it, then run `barnabas quorum replace ID`.
         - alert: BarnabasControllerBehind
           expr: |-
-            (clamp_min(max by (cluster) (barnabas_raft_commit_index{job="barnabas"} offset 1m
+            (clamp_min(max by (barnabas_cluster{job="barnabas"}) (barnabas_raft_commit_index{job="barnabas"} offset 1m
                 or 0 * barnabas_raft_commit_index{job="barnabas"})
-              - on (cluster) group_right barnabas_raft_commit_index{job="barnabas"}, 0)) > 0
+              - on (barnabas_cluster{job="barnabas"}) group_right barnabas_raft_commit_index{job="barnabas"}, 0)) > 0
           for: 15m
           labels:
             severity: ticket
           annotations:
             summary: "A controller runs, but does not receive the metadata log."
-            description: "Metadata entries that a controller lacks: {{ $value | humanize }} (cluster {{ $labels.cluster }}, instance {{ $labels.instance }}). What users notice: Nothing, while a majority is up to date."
+            description: "Metadata entries that a controller lacks: {{ $value | humanize }} (cluster {{ $labels.barnabas_cluster }}, instance {{ $labels.instance }}). What users notice: Nothing, while a majority is up to date."
             runbook: |-
               1. Run `barnabas quorum status`, and read the log of the controller.
               2. If it has lost its disk, run `barnabas quorum replace ID`. Otherwise check its network, certificate and disk.
         - alert: BarnabasFrequentElections
           expr: |-
-            (sum by (cluster) (round(increase(barnabas_raft_elections_total{job="barnabas"}[15m])))) > 5
+            (sum by (barnabas_cluster{job="barnabas"}) (round(increase(barnabas_raft_elections_total{job="barnabas"}[15m])))) > 5
           for: 15m
           labels:
             severity: ticket
           annotations:
             summary: "The active controller changes again and again."
-            description: "Elections in 15 minutes: {{ $value | humanize }} (cluster {{ $labels.cluster }}). What users notice: Administrative commands and changes of partition leaders take longer."
+            description: "Elections in 15 minutes: {{ $value | humanize }} (cluster {{ $labels.barnabas_cluster }}). What users notice: Administrative commands and changes of partition leaders take longer."
             runbook: |-
               1. `barnabas quorum status` shows the voters. Check their sync time and CPU on the cluster dashboard, and the network between them.
         - alert: BarnabasCertificateRenewalDue
@@ -321,7 +321,7 @@ spec:
             severity: ticket
           annotations:
             summary: "The certificate of a node expires within 14 days."
-            description: "Time until the certificate expires: {{ $value | humanizeDuration }} (cluster {{ $labels.cluster }}, instance {{ $labels.instance }}, folder {{ $labels.folder }}). What users notice: Nothing yet."
+            description: "Time until the certificate expires: {{ $value | humanizeDuration }} (cluster {{ $labels.barnabas_cluster }}, instance {{ $labels.instance }}, folder {{ $labels.folder }}). What users notice: Nothing yet."
             runbook: |-
               1. Renew it as described for BarnabasCertificateExpiring, and check the result with `barnabas security certs inspect HOST:PORT`.
         - alert: BarnabasTlsFilesInvalid
@@ -332,20 +332,20 @@ spec:
             severity: ticket
           annotations:
             summary: "The files in a TLS folder are unusable, so the node keeps its previous certificate."
-            description: "Invalid TLS files: {{ $value | humanize }} (cluster {{ $labels.cluster }}, instance {{ $labels.instance }}, folder {{ $labels.folder }}). What users notice: Nothing yet. The node cannot start again with these files."
+            description: "Invalid TLS files: {{ $value | humanize }} (cluster {{ $labels.barnabas_cluster }}, instance {{ $labels.instance }}, folder {{ $labels.folder }}). What users notice: Nothing yet. The node cannot start again with these files."
             runbook: |-
               1. Do not restart the node. Its log names the cause, and `barnabas security certs inspect FILE` shows the new certificate.
               2. Correct the files. The node reads them again by itself.
         - alert: BarnabasConnectionLimitReached
           expr: |-
-            (sum by (cluster, instance)
+            (sum by (barnabas_cluster{job="barnabas"}, instance)
               (rate(barnabas_connections_refused_total{job="barnabas", reason=~"over_limit|out_of_descriptors"}[5m]))) > 0
           for: 10m
           labels:
             severity: ticket
           annotations:
             summary: "A node has as many connections as its settings, memory or file descriptors allow."
-            description: "Connections refused at a limit: {{ $value | humanize }} (cluster {{ $labels.cluster }}, instance {{ $labels.instance }}). What users notice: New clients cannot connect to this node."
+            description: "Connections refused at a limit: {{ $value | humanize }} (cluster {{ $labels.barnabas_cluster }}, instance {{ $labels.instance }}). What users notice: New clients cannot connect to this node."
             runbook: |-
               1. On the node's machine, `ss -tn` shows where the connections come from. Look for an application that creates clients and does not close them.
               2. If the connections are needed, raise the node's limits. Wait for `barnabas broker can-restart ID --wait` before the restart.
@@ -357,7 +357,7 @@ spec:
             severity: ticket
           annotations:
             summary: "A node restarts again and again."
-            description: "Restarts in 30 minutes: {{ $value | humanize }} (cluster {{ $labels.cluster }}, instance {{ $labels.instance }}). What users notice: Each crash of a broker pauses the partitions that it leads."
+            description: "Restarts in 30 minutes: {{ $value | humanize }} (cluster {{ $labels.barnabas_cluster }}, instance {{ $labels.instance }}). What users notice: Each crash of a broker pauses the partitions that it leads."
             runbook: |-
               1. Read the end of the previous log, and check whether the memory limit or the liveness probe ended the process.
               2. `barnabas broker drain ID` keeps leadership away from a broker until `barnabas broker undrain ID`.
@@ -369,7 +369,7 @@ spec:
             severity: ticket
           annotations:
             summary: "A node is close to its limit of file descriptors."
-            description: "Share of file descriptors in use: {{ $value | humanizePercentage }} (cluster {{ $labels.cluster }}, instance {{ $labels.instance }}). What users notice: Nothing yet. At the limit, it refuses connections and cannot open logs."
+            description: "Share of file descriptors in use: {{ $value | humanizePercentage }} (cluster {{ $labels.barnabas_cluster }}, instance {{ $labels.instance }}). What users notice: Nothing yet. At the limit, it refuses connections and cannot open logs."
             runbook: |-
               1. Raise `LimitNOFILE` of the service or of the container runtime. Wait for `barnabas broker can-restart ID --wait` before the restart.
         - alert: BarnabasGroupLagUnknown
@@ -380,7 +380,7 @@ spec:
             severity: ticket
           annotations:
             summary: "A coordinator cannot measure the lag of some groups."
-            description: "Failed lookups of the lag: {{ $value | humanize }} (cluster {{ $labels.cluster }}, instance {{ $labels.instance }}). What users notice: Dashboards lack the lag of these groups, and your own alerts on it cannot fire."
+            description: "Failed lookups of the lag: {{ $value | humanize }} (cluster {{ $labels.barnabas_cluster }}, instance {{ $labels.instance }}). What users notice: Dashboards lack the lag of these groups, and your own alerts on it cannot fire."
             runbook: |-
               1. `barnabas cluster health` shows partitions without a leader, and `barnabas group lag GROUP` repeats the lookup.
               2. Check that each broker reaches the advertised client addresses of the others.

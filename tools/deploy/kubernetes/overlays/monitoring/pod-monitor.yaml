@@ -25,6 +25,10 @@ spec:
       relabelings:
         - targetLabel: job
           replacement: barnabas
+        - targetLabel: barnabas_cluster
+          sourceLabels: [__meta_kubernetes_namespace]
+        # For rules and dashboards of users. Remove it if Prometheus has an
+        # external label with this name.
         - targetLabel: cluster
           sourceLabels: [__meta_kubernetes_namespace]
         # Unlike the address, the name stays the same after a restart.

@@ -5,6 +5,10 @@ metadata:
 spec:
   template:
     spec:
+      initContainers:
+        - name: begin
+          volumeMounts:
+            - {name: tls, mountPath: /etc/barnabas-tls, readOnly: true}
       containers:
         - name: broker
           livenessProbe:

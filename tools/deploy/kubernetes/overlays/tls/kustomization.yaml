@@ -17,4 +17,3 @@ configMapGenerator:
 patches:
   - path: controllers.yaml
   - path: brokers.yaml
-  - path: begin.yaml
