@@ -10,7 +10,7 @@
 #include <functional>
 #include <memory>
 
-#include "broker/replication/data_loops.h"
+#include "broker/partition/data_loops.h"
 #include "storage/env/clock.h"
 #include "storage/env/histogram.h"
 #include "storage/env/loop_watch.h"

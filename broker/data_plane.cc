@@ -6,7 +6,7 @@
 #include <utility>
 
 #include "absl/synchronization/notification.h"
-#include "broker/replication/settings_source.h"
+#include "broker/partition/settings_source.h"
 #include "metadata/config/effective.h"
 #include "proto/types/units.h"
 #include "storage/env/allocator.h"

@@ -10,8 +10,8 @@
 #define BARNABAS_BROKER_DISK_WATCH_H_
 
 #include "absl/status/statusor.h"
-#include "broker/replication/disk_guard.h"
-#include "broker/replication/partition_table.h"
+#include "broker/partition/disk_guard.h"
+#include "broker/partition/partition_table.h"
 #include "client/serving/health.h"
 #include "proto/types/ids.h"
 #include "storage/env/event_loop.h"

@@ -12,7 +12,7 @@
 
 #include "broker/cluster/controller_choice.h"
 #include "broker/coordinator/coordinator.h"
-#include "broker/replication/clock_watch.h"
+#include "broker/partition/clock_watch.h"
 #include "broker/service/group_router.h"
 #include "broker/service/lag_reporter.h"
 #include "broker/service/metadata_notifier.h"

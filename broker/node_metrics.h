@@ -7,8 +7,8 @@
 #define BARNABAS_BROKER_NODE_METRICS_H_
 
 #include "broker/access/buffer_pool.h"
-#include "broker/replication/disk_guard.h"
-#include "broker/replication/partition_table.h"
+#include "broker/partition/disk_guard.h"
+#include "broker/partition/partition_table.h"
 #include "client/serving/health.h"
 #include "client/serving/listener.h"
 #include "proto/types/ids.h"

@@ -9,7 +9,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/types/span.h"
-#include "broker/replication/batch_verification.h"
+#include "broker/partition/batch_verification.h"
 #include "proto/types/error.h"
 #include "proto/types/text.h"
 

@@ -32,7 +32,7 @@
 #include "barnabas/v1/common.pb.h"
 #include "barnabas/v1/record.pb.h"
 #include "broker/access/buffer_pool.h"
-#include "broker/replication/partition.h"
+#include "broker/partition/partition.h"
 #include "proto/types/offsets.h"
 #include "proto/types/status_macros.h"
 #include "storage/log/partition_log.h"

@@ -6,7 +6,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "broker/access/topic_lookup.h"
-#include "broker/replication/batch_coalescer.h"
+#include "broker/partition/batch_coalescer.h"
 #include "client/rpc/murmur2.h"
 #include "proto/types/error.h"
 #include "proto/types/limits.h"

@@ -26,9 +26,9 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "barnabas/v1/producer.pb.h"
-#include "broker/replication/partition.h"
-#include "broker/replication/partition_table.h"
-#include "broker/replication/produced_batch.h"
+#include "broker/partition/partition.h"
+#include "broker/partition/partition_table.h"
+#include "broker/partition/produced_batch.h"
 #include "storage/env/clock.h"
 
 namespace barnabas::broker {

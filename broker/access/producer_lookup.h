@@ -15,7 +15,7 @@
 #include <optional>
 
 #include "absl/status/statusor.h"
-#include "broker/replication/partition.h"
+#include "broker/partition/partition.h"
 #include "proto/types/ids.h"
 #include "storage/log/partition_log.h"
 

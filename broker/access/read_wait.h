@@ -13,7 +13,7 @@
 #include <utility>
 #include <vector>
 
-#include "broker/replication/partition.h"
+#include "broker/partition/partition.h"
 #include "proto/types/offsets.h"
 #include "storage/env/event_loop.h"
 

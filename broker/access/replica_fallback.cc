@@ -6,7 +6,7 @@
 #include <string>
 
 #include "absl/strings/str_cat.h"
-#include "broker/replication/batch_verification.h"
+#include "broker/partition/batch_verification.h"
 #include "metadata/image/features.h"
 #include "proto/types/error.h"
 

@@ -25,7 +25,7 @@
 #include "absl/base/thread_annotations.h"
 #include "absl/status/status.h"
 #include "absl/synchronization/mutex.h"
-#include "broker/replication/partition.h"
+#include "broker/partition/partition.h"
 #include "metadata/image/cluster_image.h"
 #include "proto/types/ids.h"
 #include "proto/types/offsets.h"

@@ -19,8 +19,8 @@
 #include "absl/status/statusor.h"
 #include "absl/types/span.h"
 #include "barnabas/v1/common.pb.h"
-#include "broker/replication/partition.h"
-#include "broker/replication/partition_table.h"
+#include "broker/partition/partition.h"
+#include "broker/partition/partition_table.h"
 #include "metadata/image/cluster_image.h"
 
 namespace barnabas::broker {

@@ -24,8 +24,8 @@
 #include "broker/coordinator/offset_applier.h"
 #include "broker/coordinator/shard.h"
 #include "broker/group/group_core.h"
-#include "broker/replication/clock_watch.h"
-#include "broker/replication/partition_table.h"
+#include "broker/partition/clock_watch.h"
+#include "broker/partition/partition_table.h"
 #include "storage/env/event_loop.h"
 #include "storage/env/metrics.h"
 

@@ -8,8 +8,8 @@
 #include <string_view>
 #include <utility>
 
-#include "broker/replication/batch_verification.h"
-#include "broker/replication/partition.h"
+#include "broker/partition/batch_verification.h"
+#include "broker/partition/partition.h"
 #include "proto/types/error.h"
 #include "proto/types/offsets_topic.h"
 #include "proto/types/seeded_bug.h"

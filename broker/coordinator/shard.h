@@ -29,8 +29,8 @@
 #include "absl/status/statusor.h"
 #include "broker/coordinator/offset_applier.h"
 #include "broker/group/group_core.h"
-#include "broker/replication/clock_watch.h"
-#include "broker/replication/partition.h"
+#include "broker/partition/clock_watch.h"
+#include "broker/partition/partition.h"
 #include "storage/env/event_loop.h"
 #include "storage/env/metrics.h"
 

@@ -11,7 +11,7 @@
 
 #include "absl/status/statusor.h"
 #include "barnabas/internal/v1/replication.pb.h"
-#include "broker/replication/replica_network.h"
+#include "broker/partition/replica_network.h"
 #include "client/rpc/frame_codec.h"
 
 namespace barnabas::broker {

@@ -6,7 +6,7 @@
 #include <iterator>
 #include <utility>
 
-#include "broker/replication/leader_role.h"
+#include "broker/partition/leader_role.h"
 #include "client/rpc/backoff.h"
 #include "proto/types/error.h"
 #include "proto/types/error_proto.h"

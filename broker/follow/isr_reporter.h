@@ -19,7 +19,7 @@
 #include "absl/status/statusor.h"
 #include "barnabas/internal/v1/controller.pb.h"
 #include "broker/cluster/controller_choice.h"
-#include "broker/replication/replica_network.h"
+#include "broker/partition/replica_network.h"
 #include "client/rpc/channel_pool.h"
 #include "proto/types/ids.h"
 #include "storage/env/event_loop.h"

@@ -6,8 +6,8 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "broker/replica/log_comparison.h"
-#include "broker/replication/batch_verification.h"
+#include "broker/partition/batch_verification.h"
+#include "broker/partition/core/log_comparison.h"
 #include "client/rpc/frame_codec.h"
 #include "proto/types/error.h"
 #include "proto/types/error_proto.h"

@@ -42,9 +42,9 @@
 #include "barnabas/internal/v1/replication.pb.h"
 #include "broker/access/buffer_pool.h"
 #include "broker/follow/catch_up_limit.h"
-#include "broker/replication/partition.h"
-#include "broker/replication/partition_table.h"
-#include "broker/replication/replica_network.h"
+#include "broker/partition/partition.h"
+#include "broker/partition/partition_table.h"
+#include "broker/partition/replica_network.h"
 #include "proto/types/units.h"
 #include "storage/env/event_loop.h"
 

@@ -22,7 +22,7 @@
 #include <vector>
 
 #include "absl/time/time.h"
-#include "broker/replication/replica_network.h"
+#include "broker/partition/replica_network.h"
 #include "client/rpc/byte_stream.h"
 #include "proto/types/ids.h"
 #include "proto/types/units.h"

@@ -22,7 +22,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "barnabas/v1/producer.pb.h"
-#include "broker/replication/produced_batch.h"
+#include "broker/partition/produced_batch.h"
 #include "proto/types/topic_partition.h"
 
 namespace barnabas::broker {

@@ -9,7 +9,7 @@
 #include <utility>
 
 #include "broker/cluster/metadata_follower.h"
-#include "broker/replication/partition_table.h"
+#include "broker/partition/partition_table.h"
 #include "storage/env/event_loop.h"
 
 namespace barnabas::broker {

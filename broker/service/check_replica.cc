@@ -5,7 +5,7 @@
 #include <vector>
 
 #include "broker/access/topic_lookup.h"
-#include "broker/replication/batch_verification.h"
+#include "broker/partition/batch_verification.h"
 #include "broker/service/listener_addresses.h"
 #include "client/rpc/status_bridge.h"
 #include "proto/types/error.h"

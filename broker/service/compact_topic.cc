@@ -6,7 +6,7 @@
 
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
-#include "broker/replication/compactor.h"
+#include "broker/partition/compactor.h"
 #include "broker/service/leader_call.h"
 #include "proto/types/error.h"
 

@@ -24,7 +24,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "broker/access/topic_lookup.h"
-#include "broker/replication/partition.h"
+#include "broker/partition/partition.h"
 #include "broker/service/listener_addresses.h"
 #include "broker/service/service_context.h"
 #include "client/rpc/status_bridge.h"

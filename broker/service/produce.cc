@@ -11,7 +11,7 @@
 #include "absl/base/thread_annotations.h"
 #include "absl/strings/str_cat.h"
 #include "absl/synchronization/mutex.h"
-#include "broker/replication/produced_batch.h"
+#include "broker/partition/produced_batch.h"
 #include "broker/service/listener_addresses.h"
 #include "client/rpc/status_bridge.h"
 #include "proto/types/error.h"

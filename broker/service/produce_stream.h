@@ -25,7 +25,7 @@
 #include "absl/synchronization/mutex.h"
 #include "absl/time/time.h"
 #include "barnabas/v1/producer.pb.h"
-#include "broker/replication/produced_batch.h"
+#include "broker/partition/produced_batch.h"
 #include "broker/service/ack_tracker.h"
 #include "broker/service/raw_stream.h"
 #include "broker/service/service_context.h"

@@ -4,7 +4,7 @@
 //    oldest readable    survives a crash     next offset to write
 //
 // It stores batches and has no notion of leaders, followers or clients.
-// broker/replication and controller/quorum use it, with one object per
+// broker/partition and controller/quorum use it, with one object per
 // directory. A batch covers the offsets [base, last]; all ends are exclusive.
 // Reading at the end returns nothing; below the start or above the end is
 // OFFSET_OUT_OF_RANGE with the valid range.

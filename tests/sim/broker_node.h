@@ -16,9 +16,9 @@
 #include <vector>
 
 #include "absl/time/time.h"
-#include "broker/replication/partition.h"
-#include "broker/replication/partition_table.h"
-#include "broker/replication/produced_batch.h"
+#include "broker/partition/partition.h"
+#include "broker/partition/partition_table.h"
+#include "broker/partition/produced_batch.h"
 #include "proto/types/ids.h"
 #include "proto/types/topic_partition.h"
 #include "proto/types/uuid.h"

@@ -4,7 +4,7 @@
 
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
-#include "broker/replication/log_report.h"
+#include "broker/partition/log_report.h"
 #include "storage/record/batch_reader.h"
 
 namespace barnabas::sim {

@@ -23,8 +23,8 @@
 
 #include "barnabas/internal/v1/controller.pb.h"
 #include "barnabas/v1/common.pb.h"
-#include "broker/replication/partition.h"
-#include "broker/replication/produced_batch.h"
+#include "broker/partition/partition.h"
+#include "broker/partition/produced_batch.h"
 #include "metadata/image/cluster_image.h"
 #include "proto/types/flush_mode.h"
 #include "proto/types/ids.h"

@@ -16,7 +16,7 @@
 
 #include "broker/access/buffer_pool.h"
 #include "broker/follow/catch_up_limit.h"
-#include "broker/replication/partition_table.h"
+#include "broker/partition/partition_table.h"
 #include "client/rpc/byte_stream.h"
 #include "proto/types/ids.h"
 #include "storage/env/event_loop.h"

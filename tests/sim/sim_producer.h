@@ -15,7 +15,7 @@
 #include "absl/status/status.h"
 #include "absl/time/time.h"
 #include "barnabas/v1/common.pb.h"
-#include "broker/replication/produced_batch.h"
+#include "broker/partition/produced_batch.h"
 #include "client/producer/send_window.h"
 #include "proto/types/offsets.h"
 #include "proto/types/topic_partition.h"

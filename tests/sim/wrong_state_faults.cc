@@ -5,7 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "barnabas/v1/cluster_admin.pb.h"
-#include "broker/replication/batch_verification.h"
+#include "broker/partition/batch_verification.h"
 #include "metadata/view/health_view.h"
 #include "proto/types/units.h"
 #include "storage/record/batch_header.h"

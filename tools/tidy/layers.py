@@ -40,15 +40,15 @@ LAYERS = [
            'storage/') + _TYPES + _MESSAGES, grpc=True),
     # Independent of the protocol. client/rpc/core is the target of murmur2.
     Layer('broker/access/',
-          ('broker/access/', 'broker/replica/', 'broker/replication/',
+          ('broker/access/', 'broker/partition/core/', 'broker/partition/',
            'client/rpc/core', 'client/rpc/murmur2', 'metadata/', 'storage/') +
           _TYPES + _MESSAGES),
     # A client of the cluster on behalf of others.
     Layer('broker/relay/',
           ('broker/relay/', 'broker/access/', 'client/group/', 'client/rpc/') +
           _RECORD + _TYPES + _MESSAGES, grpc=True),
-    Layer('broker/replica/',
-          ('broker/replica/', 'metadata/') + _TYPES + _MESSAGES),
+    Layer('broker/partition/core/',
+          ('broker/partition/core/', 'metadata/') + _TYPES + _MESSAGES),
     Layer('broker/group/',
           ('broker/group/', 'metadata/') + _TYPES + _MESSAGES),
     Layer('controller/',
@@ -72,7 +72,7 @@ LAYERS = [
            'storage/') + _TYPES + _MESSAGES, grpc=True),
 ]
 
-PURE_FOLDERS = ('metadata/', 'broker/replica/', 'broker/group/',
+PURE_FOLDERS = ('metadata/', 'broker/partition/core/', 'broker/group/',
                 'controller/planner/')
 
 # Headers that pure functions do not need.

@@ -12,7 +12,7 @@ _SKIPPED = {'node_modules', '__pycache__', 'out'}
 _SOURCES = ('.h', '.cc', '.proto', '.py', '.sh', '.bzl')
 # Definitions of other projects' contracts, which do not follow our rules.
 VENDORED = ('proto/google/', 'proto/grpc/')
-_TESTED = ('storage/', 'metadata/', 'broker/replica/', 'broker/group/',
+_TESTED = ('storage/', 'metadata/', 'broker/partition/core/', 'broker/group/',
            'controller/planner/')
 _STANDARD_ROOTS = {'bin', 'boot', 'dev', 'etc', 'home', 'lib', 'media', 'mnt',
                    'opt', 'proc', 'root', 'run', 'sbin', 'srv', 'sys', 'tmp',

@@ -10,7 +10,7 @@
 #include "absl/strings/str_cat.h"
 #include "barnabas/v1/consumer.pb.h"
 #include "broker/access/partition_reader.h"
-#include "broker/replication/batch_verification.h"
+#include "broker/partition/batch_verification.h"
 #include "proto/types/error.h"
 #include "proto/types/units.h"
 #include "tests/broker/follow/copying_cluster.h"

@@ -9,7 +9,7 @@
 #include <string>
 #include <utility>
 
-#include "broker/replication/partition.h"
+#include "broker/partition/partition.h"
 #include "proto/types/units.h"
 #include "storage/env/metrics.h"
 #include "storage/log/partition_log.h"

@@ -6,9 +6,9 @@
 #include <optional>
 
 #include "absl/strings/str_cat.h"
-#include "broker/replication/compaction_run.h"
-#include "broker/replication/high_watermark_file.h"
-#include "broker/replication/settings_source.h"
+#include "broker/partition/compaction_run.h"
+#include "broker/partition/high_watermark_file.h"
+#include "broker/partition/settings_source.h"
 #include "metadata/image/features.h"
 #include "proto/types/error.h"
 #include "proto/types/units.h"

@@ -8,7 +8,7 @@
 #include <utility>
 #include <vector>
 
-#include "broker/replication/batch_verification.h"
+#include "broker/partition/batch_verification.h"
 #include "proto/types/error.h"
 #include "proto/types/units.h"
 #include "tests/broker/follow/copying_cluster.h"

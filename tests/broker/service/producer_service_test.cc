@@ -10,7 +10,7 @@
 #include <string>
 
 #include "absl/time/time.h"
-#include "broker/replication/data_loops.h"
+#include "broker/partition/data_loops.h"
 #include "broker/service/consumer_service.h"
 #include "storage/env/metrics.h"
 #include "storage/env/system_clock.h"

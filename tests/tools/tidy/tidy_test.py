@@ -189,7 +189,7 @@ class LayerTest(unittest.TestCase):
 
     def test_what_any_protocol_needs_knows_no_grpc(self):
         self.assertEqual([], self.include(
-            'broker/access/a.cc', '"broker/replication/partition.h"'))
+            'broker/access/a.cc', '"broker/partition/partition.h"'))
         for refused in ('<grpcpp/support/slice.h>', '"client/rpc/backoff.h"',
                         '"broker/service/poll.h"'):
             self.assertEqual(['layer'], self.include(

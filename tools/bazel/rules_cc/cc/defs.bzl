@@ -17,7 +17,7 @@ _PROJECT = "@"
 
 # Layers whose precompiled header contains no messages and no gRPC.
 _PLAIN = ("storage", "proto/types", "tests/storage", "tests/support", "tests/proto", "tests/golden")
-_MESSAGES = ("metadata", "proto", "controller/planner", "controller/active", "controller/quorum", "broker/group", "broker/replica", "tests/fuzz", "tests/metadata", "tests/sim")
+_MESSAGES = ("metadata", "proto", "controller/planner", "controller/active", "controller/quorum", "broker/group", "broker/partition/core", "tests/fuzz", "tests/metadata", "tests/sim")
 
 # With more files in a unit, a change of one file takes too long to compile.
 _FILES_PER_UNIT = 12

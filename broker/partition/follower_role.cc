@@ -1,0 +1,463 @@
+#include "broker/partition/follower_role.h"
+
+#include <glog/logging.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "broker/partition/log_report.h"
+#include "proto/types/error.h"
+#include "proto/types/error_proto.h"
+#include "proto/types/seeded_bug.h"
+#include "proto/types/status_macros.h"
+
+namespace barnabas::broker {
+
+using internal::v1::ReplicaAnswer;
+
+void FollowerRole::Follow(std::shared_ptr<log::PartitionLog> log,
+                          const CopySource& source, Offset high_watermark) {
+  if (source_ == source) return;
+  Stop();
+  log_ = std::move(log);
+  source_ = source;
+  high_watermark_ = high_watermark;
+  retry_delay_ = kRetryMin;
+  blocked_at_ = searched_at_ = std::nullopt;
+  Connect();
+}
+
+void FollowerRole::Stop() {
+  if (retry_timer_ != 0) deps_.loop->Cancel(std::exchange(retry_timer_, 0));
+  stream_ = nullptr;
+  // Events of the old session that are on their way are ignored.
+  ++session_;
+  held_.clear();
+  source_.reset();
+  state_ = State::kIdle;
+}
+
+void FollowerRole::Connect() {
+  ++session_;
+  held_.clear();
+  // A replica that cannot store anything would join the in-sync replicas and
+  // leave them again with each batch.
+  absl::Status usable = deps_.syncer->CheckUsable();
+  if (usable.ok() && deps_.disk != nullptr) usable = deps_.disk->Check();
+  // It must not be in sync when its log is replaced by an empty one.
+  if (owner_->IsDamaged())
+    usable = MakeError(ErrorCode::kCorruptLog, "the log is damaged");
+  if (!usable.ok()) return Retry(usable);
+  const std::shared_ptr<void> owner = owner_->Share();
+  stream_ = deps_.network->Follow(
+      *source_, session_, deps_.loop,
+      std::shared_ptr<CopyEvents>(owner, static_cast<CopyEvents*>(this)));
+  Compare();
+}
+
+void FollowerRole::Compare() {
+  state_ = State::kComparing;
+  // A truncation for an earlier source may still be running. Its end calls this
+  // function again.
+  if (deps_.syncer->lent()) {
+    state_ = State::kTruncating;
+    return;
+  }
+  const log::PartitionLog::Facts facts = log_->facts();
+  if (blocked_at_ == facts.log_end &&
+      std::exchange(searched_at_, blocked_at_) != blocked_at_) {
+    return ChangeLog([owner = owner_](log::PartitionLog* log) {
+      return owner->ContinueFromSetAside(log);
+    });
+  }
+  stream_->Compare({.begin = facts.log_start,
+                    .log_end = facts.log_end,
+                    .last_epoch = facts.last_epoch,
+                    .tombstone_floor = facts.tombstone_floor});
+}
+
+void FollowerRole::OnAnswer(uint64_t session, const ReplicaAnswer& answer) {
+  if (session != session_) return;
+  // The leader can also end the copying.
+  if (state_ == State::kCopying && answer.has_ended()) {
+    return Retry(FromProto(answer.ended()));
+  }
+  if (state_ != State::kComparing) return;
+  switch (answer.result_case()) {
+    case ReplicaAnswer::kAgreed:
+      return OnAgreed(answer.agreed());
+    case ReplicaAnswer::kDiverged:
+      return Truncate(answer.diverged());
+    case ReplicaAnswer::kRestart:
+      return Restart(answer.restart());
+    case ReplicaAnswer::kEnded:
+      return Retry(FromProto(answer.ended()));
+    case ReplicaAnswer::RESULT_NOT_SET:
+      return Retry(MakeError(ErrorCode::kProtocolError,
+                             "the leader's answer has an unknown type"));
+  }
+}
+
+void FollowerRole::OnAgreed(const internal::v1::ReplicaMark& mark) {
+  state_ = State::kCopying;
+  probe_ = 0;
+  leader_high_watermark_ = leader_log_start_ = Offset(0);
+  leader_confirmed_start_ = Offset(0);
+  if (log_->facts().log_start == log_->facts().log_end) {
+    first_start_ = Offset(mark.log_start());
+  }
+  refused_.clear();
+  retry_delay_ = kRetryMin;
+  VLOG(1) << "Partition " << source_->key << ": copies from broker "
+          << source_->leader << " in epoch " << source_->epoch
+          << " from offset " << log_->facts().log_end;
+  SetMarks(Offset(mark.high_watermark()), Offset(mark.log_start()));
+  Report();
+  AppendHeld();
+}
+
+void FollowerRole::Truncate(const internal::v1::LogDivergence& divergence) {
+  const log::PartitionLog::Facts facts = log_->facts();
+  const auto own = log_->EndOfEpoch(LeaderEpoch(divergence.epoch()));
+  Offset end = std::min(Offset(divergence.end()),
+                        own.has_value() ? own->second : facts.log_start);
+  if (SEEDED_BUG(kTruncatesToHighWatermark)) end = high_watermark_;
+  if (end >= facts.log_end) {
+    return Retry(
+        MakeError(ErrorCode::kInternal,
+                  absl::StrCat("the leader refused a log that ends at ",
+                               facts.log_end.value(), " in epoch ",
+                               facts.last_epoch.value(),
+                               ", but accepts it up to ", divergence.end())));
+  }
+  // Compaction may have removed a whole epoch before the leader got its log.
+  // That is a gap, and no sign of lost records.
+  const Offset lacking = owner_->IsCompacted() && own.has_value() &&
+                                 own->first < facts.last_epoch &&
+                                 Offset(divergence.end()) >= high_watermark_
+                             ? std::max(end, high_watermark_)
+                             : end;
+  const replica::Removal removal = DecideFrom(lacking);
+  if (removal == replica::Removal::kRefuse) return Refuse(end);
+  const Offset from = std::max(end, facts.log_start);
+  const int64_t removed = Distance(from, facts.log_end);
+  deps_.metrics->truncated_records()->Add(removed);
+  std::string cause;
+  if (removal == replica::Removal::kSetAside) {
+    cause = absl::StrCat("broker ", source_->leader.value(), " leads epoch ",
+                         source_->epoch.value(), " without the offsets [",
+                         from.value(), ", ", facts.log_end.value(),
+                         "); the high watermark was ", high_watermark_.value());
+  } else {
+    LOG(INFO) << "Partition " << source_->key << ": " << removed
+              << " uncommitted offsets from " << end << " on are removed, "
+              << "because the leader does not have them";
+  }
+  LowerHighWatermark(end);
+  ChangeLog([owner = owner_, end, from, cause](log::PartitionLog* log) {
+    if (!cause.empty()) RETURN_IF_ERROR(owner->KeepBatches(*log, from, cause));
+    // The log may begin above `end` after an unclean election.
+    return end < log->facts().log_start ? log->Restart(end, Offset(0))
+                                        : log->TruncateSuffix(end);
+  });
+}
+
+replica::Removal FollowerRole::DecideFrom(Offset begin) const {
+  const log::PartitionLog::Facts facts = log_->facts();
+  return replica::DecideRemoval(
+      {.begin = begin,
+       .log_end = facts.log_end,
+       .last_epoch = facts.last_epoch,
+       .committed = MarkIn(*log_, high_watermark_),
+       .refusals =
+           static_cast<int>(refused_.size() - refused_.count(source_->epoch))},
+      owner_->causes());
+}
+
+void FollowerRole::Refuse(Offset begin) {
+  const absl::Status why =
+      MakeError(ErrorCode::kCorruptLog,
+                absl::StrCat("broker ", source_->leader.value(),
+                             " leads without the offsets [", begin.value(),
+                             ", ", log_->facts().log_end.value(),
+                             ") of this replica, whose high watermark is ",
+                             high_watermark_.value()));
+  // The proposal is repeated until a controller answers.
+  if (refused_.insert(source_->epoch).second) {
+    LOG_IF(ERROR, std::exchange(logged_, why) != why)
+        << "Partition " << source_->key << " keeps its records and asks "
+        << "for a comparison of the logs: " << why.message();
+    internal::v1::PartitionProposal proposal;
+    proposal.set_topic_id(source_->key.topic.ToString());
+    proposal.set_partition(source_->key.partition.value());
+    proposal.set_leader_epoch(source_->epoch.value());
+    proposal.set_refuses_leader(true);
+    deps_.reporter->Propose(
+        std::move(proposal),
+        [this, owner = owner_->Share(), loop = deps_.loop,
+         epoch = source_->epoch](const absl::Status& result, bool) {
+          if (result.ok()) return;
+          // No logs were compared. The next attempt refuses again, if the
+          // leader is the same.
+          loop->PostAlways([this, owner, epoch] { refused_.erase(epoch); });
+        });
+  }
+  retry_delay_ = kRetryMax;
+  Retry(why);
+}
+
+void FollowerRole::Restart(const internal::v1::RestartLog& restart) {
+  const Offset begin(restart.begin());
+  const Offset floor(restart.tombstone_floor());
+  const log::PartitionLog::Facts facts = log_->facts();
+  if (facts.log_start == begin && facts.log_end == begin &&
+      facts.last_epoch == kNoLeaderEpoch && facts.tombstone_floor >= floor) {
+    return Retry(
+        MakeError(ErrorCode::kInternal,
+                  absl::StrCat("the leader refused an empty log at offset ",
+                               begin.value(), ", at which it asked to begin")));
+  }
+  Offset deleted_end = facts.log_end;
+  replica::Removal removal = replica::Removal::kDelete;
+  if (restart.has_diverged_at()) {
+    deleted_end = std::min(deleted_end, Offset(restart.diverged_at()));
+    removal = DecideFrom(deleted_end);
+    if (removal == replica::Removal::kRefuse) return Refuse(deleted_end);
+  }
+  const bool checked =
+      std::max(owner_->causes().trimmed, owner_->ExpiredEnd(deleted_end)) >=
+          deleted_end ||
+      SEEDED_BUG(kAdoptsUncheckedStart);
+  if (facts.log_end > facts.log_start &&
+      (!checked || removal == replica::Removal::kSetAside)) {
+    const absl::Status why = MakeError(
+        ErrorCode::kOffsetOutOfRange,
+        absl::StrCat(
+            "the log has the offsets [", facts.log_start.value(), ", ",
+            facts.log_end.value(), ") and cannot be continued from broker ",
+            source_->leader.value(), ", whose log begins at ", begin.value(),
+            " and has all tombstones from ", floor.value(), " on"));
+    owner_->ReplaceLog(why);
+    retry_delay_ = kRetryMax;
+    return Retry(why);
+  }
+  LOG_IF(INFO, facts.log_end > facts.log_start)
+      << "Partition " << source_->key << ": the log begins again at offset "
+      << begin << ", because its records up to " << facts.log_end
+      << " are trimmed, expired or uncommitted";
+  checked_start_ = std::min(checked_start_, begin);
+  LowerHighWatermark(begin);
+  ChangeLog([begin, floor](log::PartitionLog* log) {
+    return log->Restart(begin, floor);
+  });
+}
+
+void FollowerRole::ChangeLog(LogSyncer::Work work) {
+  state_ = State::kTruncating;
+  deps_.syncer->RunAlone(std::move(work), [this, owner = owner_->Share()](
+                                              const absl::Status& result) {
+    if (state_ != State::kTruncating) return;
+    if (!result.ok()) return Fail(result);
+    Compare();
+  });
+}
+
+void FollowerRole::OnBatches(uint64_t session, CopiedBatches batches) {
+  if (session != session_) return;
+  // Batches may overtake the answer that announces them, because they take
+  // another path through the threads.
+  if (state_ == State::kComparing || deps_.syncer->lent()) {
+    held_.push_back(std::move(batches));
+    return;
+  }
+  if (state_ != State::kCopying) return;
+  Append(batches);
+}
+
+void FollowerRole::Append(const CopiedBatches& batches) {
+  const Offset begin = log_->facts().log_end;
+  if (batches.begin != begin) {
+    return Retry(
+        MakeError(ErrorCode::kInternal,
+                  absl::StrCat("the leader sent batches from offset ",
+                               batches.begin.value(),
+                               " on, but the log ends at ", begin.value())));
+  }
+  absl::Status status;
+  if (deps_.disk != nullptr) status = deps_.disk->Check();
+  for (const CopiedBatches::Batch& batch : batches.batches) {
+    if (!status.ok()) break;
+    status = log_->AppendAsFollower(
+        {.header = batch.header, .slices = batch.slices});
+  }
+  // Also after an error, because earlier batches may have been appended.
+  deps_.syncer->OnAppended();
+  if (!status.ok()) return Fail(status);
+  if (deps_.disk != nullptr) deps_.disk->Wrote(batches.bytes);
+  deps_.metrics->copied_bytes()->Add(batches.bytes);
+  SetMarks(batches.high_watermark, batches.log_start);
+  Report();
+}
+
+void FollowerRole::AppendHeld() {
+  while (!held_.empty() && state_ == State::kCopying && !deps_.syncer->lent()) {
+    const absl::StatusOr<CopiedBatches> batches = std::move(held_.front());
+    held_.pop_front();
+    if (!batches.ok()) return OnDamagedFrame(batches.status());
+    Append(*batches);
+  }
+}
+
+void FollowerRole::OnMarks(uint64_t session,
+                           const internal::v1::ReplicaMark& mark) {
+  if (session != session_ || state_ != State::kCopying) return;
+  leader_confirmed_start_ =
+      std::max(leader_confirmed_start_, Offset(mark.confirmed_start()));
+  SetMarks(Offset(mark.high_watermark()), Offset(mark.log_start()));
+  if (mark.probe() <= probe_) return;
+  probe_ = mark.probe();
+  Report();
+}
+
+void FollowerRole::SetMarks(Offset high_watermark, Offset log_start) {
+  // Batches that were held back have older marks than those received since.
+  leader_high_watermark_ = std::max(leader_high_watermark_, high_watermark);
+  leader_log_start_ = std::max(leader_log_start_, log_start);
+  const log::PartitionLog::Facts facts = log_->facts();
+  high_watermark_ = std::max(high_watermark_,
+                             std::min(leader_high_watermark_, facts.log_end));
+  owner_->PublishFollowed(high_watermark_);
+  if (leader_log_start_ > facts.log_start) FollowLogStart();
+}
+
+void FollowerRole::FollowLogStart() {
+  if (state_ != State::kCopying || log_start_armed_ ||
+      leader_log_start_ <= log_->facts().log_start) {
+    return;
+  }
+  log_start_armed_ = true;
+  deps_.loop->After(kLogStartDelay,
+                    [this, weak = std::weak_ptr<void>(owner_->Share())] {
+                      const std::shared_ptr<void> owner = weak.lock();
+                      if (owner != nullptr) AdoptLogStart();
+                    });
+}
+
+void FollowerRole::LowerHighWatermark(Offset end) {
+  if (end >= high_watermark_) return;
+  high_watermark_ = end;
+  // Before the log is changed. Readers then go to the leader, and are not told
+  // that their offset does not exist.
+  owner_->PublishFollowed(end);
+}
+
+void FollowerRole::AdoptLogStart() {
+  log_start_armed_ = false;
+  if (state_ != State::kCopying || deps_.syncer->lent()) return;
+  const log::PartitionLog::Facts facts = log_->facts();
+  Offset start = std::min(leader_log_start_, facts.log_end);
+  if (start <= facts.log_start) return;
+  const replica::RecordedCauses& causes = owner_->causes();
+  // Below level 6, a trim cannot be checked.
+  if (causes.available && !SEEDED_BUG(kAdoptsUncheckedStart)) {
+    Offset checked = std::min(start, causes.trimmed);
+    if (checked < start) checked = std::max(checked, owner_->ExpiredEnd(start));
+    if (checked > facts.log_start) checked_start_ = checked;
+    start = std::min(
+        start, std::max({checked, leader_confirmed_start_, first_start_}));
+    if (start <= facts.log_start) return;
+  }
+  deps_.syncer->RunAlone(
+      [start](log::PartitionLog* log) { return log->AdvanceStart(start); },
+      [this, owner = owner_->Share(),
+       session = session_](const absl::Status& result) {
+        // The partition may follow another leader since.
+        if (state_ == State::kTruncating) return Compare();
+        if (session != session_ || state_ != State::kCopying) return;
+        if (!result.ok()) return Fail(result);
+        AppendHeld();
+        Report();
+      });
+}
+
+void FollowerRole::OnSynced(const absl::Status& result) {
+  if (state_ != State::kCopying) return;
+  if (!result.ok()) return Fail(result);
+  Report();
+}
+
+void FollowerRole::Report() {
+  if (state_ != State::kCopying) return;
+  const log::PartitionLog::Facts facts = log_->facts();
+  stream_->Report(
+      {.written = facts.log_end,
+       .durable =
+           SEEDED_BUG(kReportsBeforeSync) ? facts.log_end : facts.durable_end,
+       .log_start = facts.log_start,
+       .probe = probe_,
+       .checked_start = checked_start_},
+      absl::OkStatus());
+}
+
+void FollowerRole::OnDisconnected(uint64_t session, const absl::Status& why) {
+  if (session != session_ || state_ == State::kIdle) return;
+  // The end of the truncation connects again.
+  if (state_ == State::kTruncating) {
+    Connect();
+    return;
+  }
+  // The leader checks whether its disk or the network has damaged the batch.
+  if (CodeOf(why) == ErrorCode::kCorruptRecord &&
+      !SEEDED_BUG(kIgnoresDamagedBatch)) {
+    if (held_.empty()) return OnDamagedFrame(why);
+    // The frames before it are intact.
+    held_.emplace_back(why);
+    return;
+  }
+  Retry(why);
+}
+
+void FollowerRole::OnDamagedFrame(const absl::Status& why) {
+  Fail(WithContext(why, absl::StrCat("a batch after offset ",
+                                     log_->facts().log_end.value())));
+}
+
+void FollowerRole::Fail(const absl::Status& why) {
+  LOG_IF(ERROR, std::exchange(logged_, why) != why)
+      << "Partition " << source_->key << " cannot be copied from broker "
+      << source_->leader << ": " << why;
+  if (log_->facts().failed) owner_->OnLogFailed(why);
+  if (stream_ != nullptr) {
+    const log::PartitionLog::Facts facts = log_->facts();
+    stream_->Report({.written = facts.log_end,
+                     .durable = facts.durable_end,
+                     .log_start = facts.log_start},
+                    why);
+  }
+  // A full disk or a failed log does not recover within milliseconds.
+  retry_delay_ = kRetryMax;
+  Retry(why);
+}
+
+void FollowerRole::Retry(const absl::Status& why) {
+  VLOG(1) << "Partition " << source_->key << ": copying from broker "
+          << source_->leader << " is interrupted: " << why;
+  if (CodeOf(why) == ErrorCode::kCorruptRecord)
+    blocked_at_ = log_->facts().log_end;
+  stream_ = nullptr;
+  ++session_;
+  held_.clear();
+  state_ = State::kWaiting;
+  const absl::Duration delay = retry_delay_;
+  retry_delay_ = std::min(2 * delay, kRetryMax);
+  retry_timer_ = deps_.loop->After(
+      delay, [this, weak = std::weak_ptr<void>(owner_->Share())] {
+        const std::shared_ptr<void> owner = weak.lock();
+        if (owner == nullptr) return;
+        retry_timer_ = 0;
+        if (state_ == State::kWaiting) Connect();
+      });
+}
+
+}  // namespace barnabas::broker

@@ -1,0 +1,221 @@
+#include "broker/partition/heartbeat_exchange.h"
+
+#include <algorithm>
+#include <map>
+#include <memory>
+#include <optional>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "barnabas/v1/cluster_admin.pb.h"
+#include "glog/logging.h"
+#include "metadata/config/effective.h"
+#include "proto/types/error.h"
+#include "proto/types/seeded_bug.h"
+
+namespace barnabas::broker {
+namespace {
+
+// They limit the size of heartbeats, because these are frequent.
+constexpr int32_t kOfflineTopicsMax = 100;
+constexpr size_t kTroublesMax = 20;
+
+// Sets all fields except the subject. `name` is "topic:partition".
+void DescribeTrouble(const ReplicaRepair::Trouble& trouble,
+                     const std::string& name,
+                     const image::PartitionState& state, BrokerId self,
+                     internal::v1::BrokerFinding* finding) {
+  const UnusableLog& log = trouble.log;
+  const bool affects_clients = state.leader == self || !state.HasLeader();
+  finding->set_level(affects_clients ? v1::HEALTH_LEVEL_CRITICAL
+                                     : v1::HEALTH_LEVEL_WARNING);
+  if (!log.damaged) {
+    finding->set_kind(v1::HEALTH_KIND_DISK_FAILED);
+    finding->set_message(
+        absl::StrCat("its replica of ", name,
+                     " accepts no more records: ", log.why.message()));
+    finding->set_hint("check the disk, then restart this node");
+    return;
+  }
+  finding->set_kind(v1::HEALTH_KIND_LOG_DAMAGED);
+  finding->set_message(
+      absl::StrCat("its replica of ", name,
+                   trouble.replaced ? " is being replaced: " : " is damaged: ",
+                   log.why.message()));
+  if (!affects_clients) {
+    finding->set_hint(
+        absl::StrCat("wait until it has replicated the log from broker ",
+                     state.leader.value(), ", and check the disk"));
+    return;
+  }
+  if (state.isr.size() > 1) {
+    finding->set_hint("wait until another replica leads, and check the disk");
+    return;
+  }
+  finding->set_hint(absl::StrCat(
+      state.replicas.size() > 1
+          ? "start the other replicas; if none has these records, "
+          : "",
+      "restore the damaged file from a backup, or remove the records up to the "
+      "damage with barnabas topic trim; then restart this node"));
+}
+
+}  // namespace
+
+void HeartbeatExchange::OnRegistered() { sent_.clear(); }
+
+absl::Duration HeartbeatExchange::DiskStall() const {
+  const absl::Duration wait = deps_.disk_wait();
+  // The lowest value of the setting.
+  if (wait < absl::Milliseconds(500)) return absl::ZeroDuration();
+  const absl::Duration timeout = absl::Milliseconds(
+      config::BrokerConfigOf(deps_.table->image(), deps_.self)
+          .disk_stall_timeout_ms());
+  return wait > timeout ? wait : absl::ZeroDuration();
+}
+
+void HeartbeatExchange::AddOffline(internal::v1::BrokerFaults& faults) {
+  offline_ = deps_.table->Offline().size();
+  std::map<Uuid, std::vector<OfflinePartition>> by_topic;
+  for (OfflinePartition& partition : deps_.table->Offline()) {
+    by_topic[partition.key.topic].push_back(std::move(partition));
+  }
+  for (const auto& [topic, partitions] : by_topic) {
+    if (faults.offline_size() == kOfflineTopicsMax) {
+      faults.set_unlisted_topics(static_cast<int32_t>(by_topic.size()) -
+                                 kOfflineTopicsMax);
+      break;
+    }
+    internal::v1::OfflinePartitions* entry = faults.add_offline();
+    entry->set_topic_id(topic.ToString());
+    entry->set_cause(std::string(partitions.front().why.message()));
+    entry->set_hint(HintOf(partitions.front().why));
+    for (const OfflinePartition& partition : partitions) {
+      entry->add_partitions(partition.key.partition.value());
+    }
+    std::sort(entry->mutable_partitions()->begin(),
+              entry->mutable_partitions()->end());
+  }
+}
+
+void HeartbeatExchange::AddTroubles(internal::v1::BrokerFaults& faults) {
+  std::vector<ReplicaRepair::Trouble> troubles = deps_.table->Troubles();
+  troubles_ = troubles.size();
+  if (troubles.empty() || SEEDED_BUG(kHidesDamage)) return;
+  const image::ClusterImage image = deps_.table->image();
+  // Logs that cannot be opened are among the offline partitions.
+  std::erase_if(troubles, [&](const ReplicaRepair::Trouble& trouble) {
+    return (trouble.log.lost && !trouble.replaced) ||
+           image.FindPartition(trouble.log.key) == nullptr;
+  });
+  std::stable_partition(troubles.begin(), troubles.end(),
+                        [](const auto& trouble) { return !trouble.replaced; });
+  for (size_t i = 0; i < std::min(troubles.size(), kTroublesMax); ++i) {
+    const TopicPartition& key = troubles[i].log.key;
+    std::string name = absl::StrCat(image.FindTopic(key.topic)->name, ":",
+                                    key.partition.value());
+    if (i + 1 == kTroublesMax && troubles.size() > kTroublesMax) {
+      absl::StrAppend(&name, " (and ", troubles.size() - kTroublesMax,
+                      " more in its log)");
+    }
+    DescribeTrouble(troubles[i], name, *image.FindPartition(key), deps_.self,
+                    faults.add_findings());
+  }
+}
+
+void HeartbeatExchange::AddLogs(internal::v1::BrokerHeartbeat& heartbeat) {
+  absl::flat_hash_set<std::string> sent;
+  for (internal::v1::LogReport& report : deps_.table->LogReports()) {
+    std::string bytes = report.SerializeAsString();
+    if (!sent_.contains(bytes)) {
+      if (heartbeat.logs_size() == kReportsMax) continue;
+      *heartbeat.add_logs() = std::move(report);
+    }
+    sent.insert(std::move(bytes));
+  }
+  sent_.swap(sent);
+}
+
+void HeartbeatExchange::Fill(internal::v1::BrokerHeartbeat& heartbeat) {
+  internal::v1::BrokerFaults& faults = *heartbeat.mutable_faults();
+  AddOffline(faults);
+  AddTroubles(faults);
+  faults.set_disk_full(deps_.disk != nullptr && deps_.disk->facts().full);
+  const absl::Duration stall = DiskStall();
+  faults.set_disk_stalled_ms(absl::ToInt64Milliseconds(stall));
+  if (stalled_ != (stall > absl::ZeroDuration())) {
+    stalled_ = !stalled_;
+    LOG_IF(ERROR, stalled_)
+        << "A write or sync has not ended for " << stall
+        << ". Other in-sync replicas take over the partitions";
+    LOG_IF(INFO, !stalled_) << "The disk answers again";
+  }
+  if (const auto suspension = deps_.clock->Check()) {
+    faults.set_clock_step_ms(absl::ToInt64Milliseconds(suspension->step));
+    faults.set_suspended_ms(absl::ToInt64Milliseconds(suspension->left));
+  }
+  for (const FindingSource& source : sources_) source(faults);
+  heartbeat.set_wall_ms(deps_.clock->MachineMs());
+  AddLogs(heartbeat);
+}
+
+void HeartbeatExchange::OnReply(
+    const internal::v1::BrokerHeartbeatReply& reply) {
+  deps_.table->contacts().OnController(deps_.clock->Monotonic());
+  internal::v1::ClockComparison clock = reply.clock();
+  // Controllers of earlier versions do not compare clocks.
+  if (!reply.has_clock())
+    clock.set_result(internal::v1::ClockComparison::RESULT_AGREES);
+  const bool differed = deps_.clock->Differs();
+  deps_.clock->OnCompared(clock);
+  if (differed != deps_.clock->Differs()) deps_.table->OnClockChanged();
+  for (const internal::v1::YieldLeadership& yield : reply.yields()) {
+    const std::optional<Uuid> topic = Uuid::Parse(yield.topic_id());
+    const std::shared_ptr<Partition> partition =
+        topic.has_value()
+            ? deps_.table->Find({*topic, PartitionIndex(yield.partition())})
+            : nullptr;
+    if (partition == nullptr) continue;
+    partition->loop()->PostAlways([partition, yield] {
+      partition->Yield(LeaderEpoch(yield.leader_epoch()),
+                       BrokerId(yield.successor()));
+    });
+  }
+}
+
+bool HeartbeatExchange::HasNews() const {
+  // A caller that has created a topic may check the health of the cluster next.
+  // The result must then include partitions that could not be opened.
+  if (deps_.table->Offline().size() != offline_ ||
+      deps_.table->Troubles().size() != troubles_ ||
+      (DiskStall() > absl::ZeroDuration()) != stalled_) {
+    return true;
+  }
+  const std::vector<internal::v1::LogReport> reports =
+      deps_.table->LogReports();
+  return std::any_of(reports.begin(), reports.end(), [&](const auto& report) {
+    return !sent_.contains(report.SerializeAsString());
+  });
+}
+
+std::string HeartbeatExchange::ReadinessError() const {
+  // This saves the pass over all partitions while heartbeats are answered.
+  if (deps_.table->contacts().HeardControllerSince(deps_.clock->Monotonic() -
+                                                   2 * kInterval)) {
+    return "";
+  }
+  // Writes that hang may block the threads that send heartbeats.
+  if (DiskStall() > absl::ZeroDuration()) {
+    return "its disk hangs: a write or sync has not ended within "
+           "disk.stall.timeout.ms";
+  }
+  for (const std::shared_ptr<Partition>& partition : deps_.table->All()) {
+    if (!partition->IsCutOff()) continue;
+    return absl::StrCat(
+        "it reaches neither a controller nor the in-sync replicas of ",
+        partition->topic(), ":", partition->key().partition.value());
+  }
+  return "";
+}
+
+}  // namespace barnabas::broker

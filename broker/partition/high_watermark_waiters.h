@@ -1,0 +1,60 @@
+// HighWatermarkWaiters: readers that wait for the high watermark of a
+// partition.
+//
+// A reader registers an offset and a callback. The callback runs once when the
+// high watermark is above the offset, or when the partition stops serving
+// reads. Readers thus need neither polling nor the partition's loop.
+//
+// Await and Cancel are thread-safe; Advance and Close are called on the
+// partition's loop. Callbacks run on the thread that causes them, without the
+// lock. A callback that is cancelled at the same time may still run. A new
+// object is closed, so its callbacks run immediately. OVERLOADED if more than
+// `readers_max` wait.
+#ifndef BARNABAS_BROKER_PARTITION_HIGH_WATERMARK_WAITERS_H_
+#define BARNABAS_BROKER_PARTITION_HIGH_WATERMARK_WAITERS_H_
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+
+#include "absl/base/thread_annotations.h"
+#include "absl/functional/any_invocable.h"
+#include "absl/status/status.h"
+#include "absl/synchronization/mutex.h"
+#include "broker/partition/core/waiters.h"
+#include "proto/types/offsets.h"
+
+namespace barnabas::broker {
+
+class HighWatermarkWaiters {
+ public:
+  // `may_read_here` is true if this is the only reader and there is little to
+  // read. It may then read on the thread that calls it.
+  using Wake = absl::AnyInvocable<void(bool may_read_here)>;
+
+  explicit HighWatermarkWaiters(size_t readers_max) : readers_(readers_max) {}
+
+  // `id` is chosen by the reader, for Cancel. May call `wake` immediately.
+  absl::Status Await(uint64_t id, Offset offset, Wake wake);
+  void Cancel(uint64_t id);
+
+  // Everything below `high_watermark` can be read.
+  void Advance(Offset high_watermark);
+  // Runs all callbacks, and those added before the next Advance.
+  void Close();
+
+ private:
+  struct Reader {
+    Offset offset;
+    Wake wake;
+  };
+
+  absl::Mutex mutex_;
+  // Not set while closed.
+  std::optional<Offset> high_watermark_ ABSL_GUARDED_BY(mutex_);
+  replica::ReadWaiters<Reader> readers_ ABSL_GUARDED_BY(mutex_);
+};
+
+}  // namespace barnabas::broker
+
+#endif  // BARNABAS_BROKER_PARTITION_HIGH_WATERMARK_WAITERS_H_

@@ -1,0 +1,145 @@
+#include "broker/partition/log_syncer.h"
+
+#include <glog/logging.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "absl/time/time.h"
+#include "proto/types/error.h"
+
+namespace barnabas::broker {
+namespace {
+
+// Delay before the next attempt if the worker pool is full.
+constexpr absl::Duration kWorkerRetry = absl::Milliseconds(5);
+
+}  // namespace
+
+void LogSyncer::Attach(std::shared_ptr<log::PartitionLog> log,
+                       const PartitionSettings& settings) {
+  log_ = std::move(log);
+  interval_ms_ = settings.flush_interval_ms;
+  pacer_.emplace(settings.log.flush, settings.flush_interval_bytes);
+  OnAppended();
+}
+
+void LogSyncer::Configure(const PartitionSettings& settings) {
+  interval_ms_ = settings.flush_interval_ms;
+  Carry(pacer_->SetFlush(settings.log.flush, settings.flush_interval_bytes));
+}
+
+int64_t LogSyncer::UnsyncedBytes() const {
+  const log::PartitionLog::Facts facts = log_->facts();
+  return facts.durable_end >= facts.log_end
+             ? 0
+             : std::max<int64_t>(facts.unsynced_bytes, 1);
+}
+
+void LogSyncer::OnAppended() { Carry(pacer_->OnAppended(UnsyncedBytes())); }
+
+absl::Status LogSyncer::CheckUsable() const {
+  if (!pacer_.has_value() || !pacer_->failed()) return absl::OkStatus();
+  return MakeError(ErrorCode::kStorageError,
+                   "a sync of the partition's log failed; it accepts no more "
+                   "batches until the broker starts again",
+                   "look at the broker's log, then restart the broker");
+}
+
+void LogSyncer::Carry(const replica::FlushPacer::Step& step) {
+  if (stopped_) return;
+  if (step.start_flush) StartSync();
+  if (!step.arm_timer) return;
+  deps_.loop->After(absl::Milliseconds(interval_ms_),
+                    [this, weak = std::weak_ptr<void>(owner_->Share())] {
+                      const std::shared_ptr<void> owner = weak.lock();
+                      if (owner != nullptr) Carry(pacer_->OnFlushDue());
+                    });
+}
+
+void LogSyncer::StartSync() {
+  syncing_ = true;
+  // The log is lent, or will be. StartAlone continues afterwards.
+  if (lent_) return;
+  std::unique_ptr<log::FlushJob> job = log_->StartFlush();
+  if (job == nullptr) {
+    // It became durable in another way, for example when a segment was closed.
+    deps_.loop->PostAlways(
+        [this, owner = owner_->Share()] { Synced(absl::OkStatus()); });
+    return;
+  }
+  RunSync(std::move(job));
+}
+
+void LogSyncer::RunOnWorker(
+    const std::shared_ptr<absl::AnyInvocable<void()>>& task) {
+  if (deps_.workers->Run([task] { (*task)(); })) return;
+  deps_.loop->After(kWorkerRetry, [this, owner = owner_->Share(), task] {
+    RunOnWorker(task);
+  });
+}
+
+void LogSyncer::RunSync(const std::shared_ptr<log::FlushJob>& job) {
+  RunOnWorker(std::make_shared<absl::AnyInvocable<void()>>(
+      [this, owner = owner_->Share(), job] {
+        const env::Clock& clock = deps_.loop->clock();
+        const absl::Duration begin = clock.Monotonic();
+        const absl::Status result = job->Run();
+        deps_.metrics->sync_nanoseconds()->Record(
+            absl::ToInt64Nanoseconds(clock.Monotonic() - begin));
+        deps_.loop->PostAlways([this, owner, job, result] {
+          log_->FinishFlush(*job, result);
+          Synced(result);
+        });
+      }));
+}
+
+void LogSyncer::Synced(const absl::Status& result) {
+  syncing_ = false;
+  if (!result.ok()) {
+    pacer_->OnFlushFailed();
+  } else if (alone_.has_value()) {
+    // The next sync comes after the work that waits for the log.
+    lent_ = true;
+    Carry(pacer_->OnFlushed(UnsyncedBytes()));
+    StartAlone();
+  } else {
+    Carry(pacer_->OnFlushed(UnsyncedBytes()));
+  }
+  if (!result.ok() && alone_.has_value()) {
+    Alone alone = std::move(*alone_);
+    alone_.reset();
+    alone.done(result);
+  }
+  owner_->OnSynced(result);
+}
+
+void LogSyncer::RunAlone(Work work, Done done) {
+  CHECK(!lent_ && !alone_.has_value()) << "one operation at a time";
+  alone_ = Alone{std::move(work), std::move(done)};
+  if (syncing_) return;
+  lent_ = true;
+  StartAlone();
+}
+
+void LogSyncer::StartAlone() {
+  auto alone = std::make_shared<Alone>(std::move(*alone_));
+  alone_.reset();
+  RunOnWorker(std::make_shared<absl::AnyInvocable<void()>>(
+      [this, owner = owner_->Share(), alone] {
+        const absl::Status result = alone->work(log_.get());
+        deps_.loop->PostAlways([this, owner, alone, result] {
+          lent_ = false;
+          if (syncing_) {
+            // A sync became due while the log was lent.
+            StartSync();
+          } else {
+            OnAppended();
+          }
+          alone->done(result);
+          owner_->OnSynced(absl::OkStatus());
+        });
+      }));
+}
+
+}  // namespace barnabas::broker

@@ -1,0 +1,573 @@
+#include "broker/partition/partition.h"
+
+#include <glog/logging.h>
+
+#include <algorithm>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "broker/partition/core/leader_state.h"
+#include "broker/partition/log_report.h"
+#include "broker/partition/retention.h"
+#include "proto/types/offsets_topic.h"
+#include "proto/types/seeded_bug.h"
+#include "proto/types/status_macros.h"
+#include "proto/types/text.h"
+
+namespace barnabas::broker {
+namespace {
+
+// Most waiting readers of a partition: far more than realistic numbers of
+// consumers, but harmless.
+constexpr size_t kReadersMax = 100 * 1000;
+
+// A broker that starts leaves the in-sync replicas, or the partition has no
+// leader. So this is true only after the log was compared with another one.
+bool IsProvenBy(const Leadership& leadership) {
+  return leadership.in_sync_here && leadership.leader.broker != kNoBroker;
+}
+
+}  // namespace
+
+absl::Status NotLedHere(const Leadership& leadership, PartitionIndex partition,
+                        std::string_view topic) {
+  if (leadership.leader.broker != kNoBroker) {
+    return WithLeader(
+        MakeError(ErrorCode::kNotLeader,
+                  absl::StrCat("this broker does not lead partition ",
+                               partition.value(), " of ", AsAbsl(topic)),
+                  "go to the broker that the detail names"),
+        leadership.leader);
+  }
+  if (leadership.awaited.empty()) {
+    return WithLeader(
+        MakeError(ErrorCode::kLeaderNotAvailable,
+                  absl::StrCat(
+                      "partition ", partition.value(), " of ", AsAbsl(topic),
+                      " has no leader until its replicas' logs are compared"),
+                  "barnabas cluster health"),
+        leadership.leader);
+  }
+  const bool one = leadership.awaited.size() == 1;
+  const std::string brokers =
+      absl::StrCat(one ? "broker " : "brokers ",
+                   absl::StrJoin(leadership.awaited, ", ",
+                                 [](std::string* text, BrokerId id) {
+                                   absl::StrAppend(text, id.value());
+                                 }));
+  return WithLeader(
+      MakeError(
+          ErrorCode::kLeaderNotAvailable,
+          absl::StrCat("partition ", partition.value(), " of ", AsAbsl(topic),
+                       " is unavailable: the only in-sync ",
+                       one ? "replica, " : "replicas, ", brokers,
+                       one ? ", is down" : ", are down"),
+          absl::StrCat("start ", brokers, " with its data directory")),
+      leadership.leader);
+}
+
+Partition::Partition(const Deps& deps, const TopicPartition& key,
+                     std::string topic, const PartitionSettings& settings)
+    : deps_(deps),
+      key_(key),
+      topic_(std::move(topic)),
+      counters_(deps.metrics->ForTopic(topic_)),
+      readers_(kReadersMax),
+      syncer_(
+          {.loop = deps.loop, .workers = deps.workers, .metrics = deps.metrics},
+          this),
+      leader_({.key = key,
+               .self = deps.self,
+               .loop = deps.loop,
+               .syncer = &syncer_,
+               .metrics = deps.metrics,
+               .disk = deps.disk,
+               .reporter = deps.reporter},
+              counters_, this),
+      follower_({.loop = deps.loop,
+                 .syncer = &syncer_,
+                 .metrics = deps.metrics,
+                 .disk = deps.disk,
+                 .network = deps.network,
+                 .reporter = deps.reporter},
+                this) {
+  Published first;
+  first.settings = settings;
+  first.closed =
+      MakeError(ErrorCode::kBrokerNotAvailable,
+                absl::StrCat("partition ", key_.partition.value(), " of ",
+                             topic_, " is being opened on this broker"),
+                "try again in a moment");
+  Replace(std::move(first));
+}
+
+std::shared_ptr<const Partition::Published> Partition::Snapshot() const {
+  absl::MutexLock lock(&mutex_);
+  return published_;
+}
+
+void Partition::Replace(Published next) {
+  now_ = std::make_shared<const Published>(std::move(next));
+  std::shared_ptr<const Published> old = now_;
+  absl::MutexLock lock(&mutex_);
+  // The old object is destroyed after the lock is released.
+  published_.swap(old);
+}
+
+PartitionSettings Partition::settings() const { return Snapshot()->settings; }
+
+absl::Status Partition::CheckServed(const Published& now,
+                                    std::optional<LeaderEpoch> epoch,
+                                    ReadFrom from) const {
+  const Leadership& leadership = now.leadership;
+  const bool elsewhere =
+      !leadership.leading && leadership.leader.broker != kNoBroker;
+  // Clients need not know about the log of this broker if another one leads, or
+  // may be elected.
+  const bool others =
+      leadership.replicated && leadership.replicas > 1 && !leadership.leading;
+  if (now.ended || !(elsewhere || others)) RETURN_IF_ERROR(now.closed);
+  const bool replica = from == ReadFrom::kAnyReplica && now.closed.ok() &&
+                       leadership.replicated && elsewhere;
+  if (!leadership.leading && !replica) {
+    return NotLedHere(leadership, key_.partition, topic_);
+  }
+  return replica::CheckLeaderEpoch(leadership.epoch, epoch);
+}
+
+absl::StatusOr<Partition::Positions> Partition::Serve(
+    std::optional<LeaderEpoch> epoch, ReadFrom from) const {
+  const std::shared_ptr<const Published> now = Snapshot();
+  RETURN_IF_ERROR(CheckServed(*now, epoch, from));
+  const int64_t visible = visible_.load(std::memory_order_acquire);
+  const log::PartitionLog::Facts facts = now->log->facts();
+  return Positions{
+      .log_start = facts.log_start,
+      .high_watermark = Offset(visible >> 1),
+      .log_end = facts.log_end,
+      .durable_end = facts.durable_end,
+      .epoch = now->leadership.epoch,
+      .size_bytes = facts.size_bytes,
+      .end_known = (visible & 1) != 0,
+  };
+}
+
+bool Partition::IsInSync(BrokerId broker) const {
+  const std::shared_ptr<const Published> now = Snapshot();
+  const std::vector<BrokerId>& isr = now->leadership.members.isr;
+  return std::find(isr.begin(), isr.end(), broker) != isr.end();
+}
+
+replica::CommitMark Partition::CommittedMark() const {
+  const std::shared_ptr<const Published> now = Snapshot();
+  const replica::CommitMark& earlier = deps_.earlier_mark;
+  if (now->log == nullptr) return earlier;
+  const replica::CommitMark mark = MarkIn(*now->log, high_watermark());
+  const bool superseded = std::max(earlier.epoch, LeaderEpoch(0)) <
+                          now->leadership.causes.loss_epoch;
+  if (superseded || now->proven || mark.end > earlier.end) return mark;
+  // A log may have other records up to the same offset.
+  return mark.end == earlier.end && earlier.epoch == kNoLeaderEpoch ? mark
+                                                                    : earlier;
+}
+
+std::optional<internal::v1::LogReport> Partition::Report(
+    internal::v1::LogReport::History at_start) const {
+  using internal::v1::LogReport;
+  const std::shared_ptr<const Published> now = Snapshot();
+  const bool lost = CodeOf(now->closed) == ErrorCode::kCorruptLog;
+  if (!now->opened || now->ended) return std::nullopt;
+  if (now->leadership.leader.broker != kNoBroker && !lost) return std::nullopt;
+  LogReport report;
+  report.set_topic_id(key_.topic.ToString());
+  report.set_partition(key_.partition.value());
+  report.set_leader_epoch(now->leadership.epoch.value());
+  report.set_history(now->proven ? LogReport::HISTORY_OPEN : at_start);
+  const replica::CommitMark mark = CommittedMark();
+  report.mutable_committed()->set_end(mark.end.value());
+  report.mutable_committed()->set_epoch(mark.epoch.value());
+  // The checksum of a batch does not cover its epoch.
+  if (now->log == nullptr || now->log->facts().failed ||
+      now->log->facts().last_epoch > now->leadership.epoch) {
+    report.set_condition(lost ? LogReport::CONDITION_MISSING
+                              : LogReport::CONDITION_UNUSABLE);
+    return report;
+  }
+  report.set_condition(damaged_ ? LogReport::CONDITION_DAMAGED
+                                : LogReport::CONDITION_INTACT);
+  DescribeLog(*now->log, &report);
+  return report;
+}
+
+bool Partition::IsCutOff(const Published& now) const {
+  const Leadership& leadership = now.leadership;
+  return deps_.contacts != nullptr && leadership.members.isr.size() > 1 &&
+         !deps_.contacts->HeardAnySince(
+             leadership.members.isr,
+             deps_.loop->clock().Monotonic() -
+                 absl::Milliseconds(now.settings.broker_session_timeout_ms));
+}
+
+void Partition::ReportUnusable(const absl::Status& why, bool damaged) const {
+  if (damaged) damaged_ = true;
+  if (deps_.on_unusable != nullptr) deps_.on_unusable({key_, why, damaged});
+}
+
+void Partition::ReportBlockedFollower(const absl::Status& why,
+                                      Offset from) const {
+  damaged_ = true;
+  if (const auto range = OffsetRangeOf(why))
+    damage_begin_ = range->begin.value();
+  if (deps_.on_unusable == nullptr) return;
+  deps_.on_unusable({.key = key_,
+                     .why = why,
+                     .damaged = true,
+                     .blocks_follower = from >= high_watermark()});
+}
+
+absl::StatusOr<log::ReadOutcome> Partition::Read(
+    Offset from, int64_t bytes_max, log::ReadCursor* cursor,
+    absl::FunctionRef<char*(size_t)> allocate, ReadFrom source) const {
+  const std::shared_ptr<const Published> now = Snapshot();
+  RETURN_IF_ERROR(CheckServed(*now, std::nullopt, source));
+  const Offset end = high_watermark();
+  // A reader may be above the high watermark if it was sent the log end, but
+  // not above the log end. The log checks both limits.
+  if (from >= end) {
+    const log::PartitionLog::Facts facts = now->log->facts();
+    if (from > facts.log_end && source == ReadFrom::kAnyReplica) {
+      return NotLedHere(now->leadership, key_.partition, topic_);
+    }
+    if (from > facts.log_end) {
+      return WithOffsetRange(
+          MakeError(
+              ErrorCode::kOffsetOutOfRange,
+              absl::StrCat("offset ", from.value(), " is above the log end ",
+                           facts.log_end.value()),
+              "seek to an offset in the range, or to start or end"),
+          {facts.log_start, facts.log_end});
+    }
+    return log::ReadOutcome{.bytes = {}, .next_offset = from};
+  }
+  absl::StatusOr<log::ReadOutcome> outcome =
+      now->log->Read(from, end, bytes_max, cursor, allocate);
+  if (outcome.ok()) {
+    counters_.fetched_bytes->Add(static_cast<int64_t>(outcome->bytes.size()));
+  } else if (CodeOf(outcome.status()) == ErrorCode::kCorruptRecord) {
+    deps_.metrics->corruptions()->Increment();
+    ReportUnusable(outcome.status(), /*damaged=*/true);
+  }
+  return outcome;
+}
+
+absl::StatusOr<log::ReadOutcome> Partition::ReadToEnd(
+    LeaderEpoch epoch, Offset from, int64_t bytes_max, log::ReadCursor* cursor,
+    absl::FunctionRef<char*(size_t)> allocate) const {
+  const std::shared_ptr<const Published> now = Snapshot();
+  RETURN_IF_ERROR(CheckServed(*now, epoch));
+  Offset end = now->log->facts().log_end;
+  // A follower drops a frame with a damaged batch, also the batches before it.
+  const Offset damage(damage_begin_.load(std::memory_order_relaxed));
+  if (from < damage) end = std::min(end, damage);
+  absl::StatusOr<log::ReadOutcome> outcome =
+      now->log->Read(from, end, bytes_max, cursor, allocate);
+  if (CodeOf(outcome.status()) == ErrorCode::kCorruptRecord) {
+    deps_.metrics->corruptions()->Increment();
+    ReportBlockedFollower(outcome.status(), from);
+  }
+  return outcome;
+}
+
+absl::StatusOr<std::shared_ptr<const log::PartitionLog>> Partition::Log()
+    const {
+  const std::shared_ptr<const Published> now = Snapshot();
+  RETURN_IF_ERROR(now->closed);
+  return std::shared_ptr<const log::PartitionLog>(now->log);
+}
+
+void Partition::Open(absl::StatusOr<std::unique_ptr<log::PartitionLog>> log,
+                     Offset high_watermark) {
+  opening_ = false;
+  Published next = *now_;
+  if (closing_ != nullptr) {
+    // The partition was deleted while it was being opened.
+    if (log.ok()) {
+      next.log = *std::move(log);
+      Replace(std::move(next));
+    }
+    CloseLog();
+    return;
+  }
+  next.closed = log.status();
+  next.opened = true;
+  if (log.ok()) {
+    next.log = *std::move(log);
+    next.proven = IsProvenBy(next.leadership);
+    SetVisible(
+        CommittedIn(*next.log, {high_watermark, deps_.earlier_mark.epoch}),
+        /*end_known=*/!next.leadership.leading);
+  }
+  Replace(std::move(next));
+  if (!now_->closed.ok()) return;
+  LOG_IF(WARNING, now_->log->facts().log_end < deps_.earlier_mark.end)
+      << "The log of partition " << key_ << " (" << topic_
+      << ") ends at offset " << now_->log->facts().log_end
+      << ", but the records below " << deps_.earlier_mark.end
+      << " were committed";
+  syncer_.Attach(now_->log, now_->settings);
+  ApplyLeadership();
+}
+
+bool Partition::BeginReopening() {
+  if (opening_ || closed_ || now_->log != nullptr) return false;
+  opening_ = true;
+  return true;
+}
+
+void Partition::Lead(const Leadership& leadership) {
+  Published next = *now_;
+  // Before readers see that this broker leads.
+  if (leadership.leading && leadership.epoch != next.leadership.epoch) {
+    SetVisible(high_watermark(), /*end_known=*/false);
+  }
+  next.leadership = leadership;
+  next.proven |= next.log != nullptr && IsProvenBy(leadership);
+  Replace(std::move(next));
+  if (now_->closed.ok()) ApplyLeadership();
+}
+
+void Partition::ApplyLeadership() {
+  const Leadership& leadership = now_->leadership;
+  if (leadership.leading) {
+    follower_.Stop();
+    // A truncation that began as a follower ends first.
+    if (syncer_.lent()) return;
+    if (!leader_.leading()) {
+      // After a loss, the log may end below the trim, and must begin again.
+      const Offset trimmed = leadership.causes.trimmed;
+      if (syncer_.IsBusy() && trimmed > now_->log->facts().log_end) return;
+      ApplyTrim(trimmed);
+      const LeaderEpoch last = now_->log->facts().last_epoch;
+      if (last > leadership.epoch) {
+        ReportUnusable(
+            MakeError(ErrorCode::kCorruptLog,
+                      absl::StrCat("its last batch has the leader epoch ",
+                                   last.value(), ", and the metadata only ",
+                                   leadership.epoch.value())),
+            /*damaged=*/true);
+      }
+    }
+    LeaderRole::Term term{.epoch = leadership.epoch,
+                          .members = leadership.members,
+                          .replicas = leadership.replicas};
+    if (!leadership.replicated) {
+      term.members = {.isr = {deps_.self}, .needed = 0};
+    }
+    leader_.Lead(now_->log, term, high_watermark(), now_->settings);
+    return FollowLogStart();
+  }
+  const bool begins = leader_.leading() || !follower_.following();
+  if (begins) {
+    leader_.Resign(CheckServed(*now_, std::nullopt));
+    readers_.Close();
+  }
+  if (leadership.replicated && !leadership.copy_from.empty()) {
+    follower_.Follow(now_->log,
+                     {.key = key_,
+                      .epoch = leadership.epoch,
+                      .leader = leadership.leader.broker,
+                      .endpoint = leadership.copy_from},
+                     high_watermark());
+    if (begins) readers_.Advance(high_watermark());
+    follower_.FollowLogStart();
+  } else {
+    follower_.Stop();
+  }
+}
+
+bool Partition::ApplyTrim(Offset limit) {
+  const Offset start = std::min(now_->leadership.causes.trimmed, limit);
+  if (start <= now_->log->facts().log_start) return false;
+  const absl::Status trimmed = now_->log->AdvanceStart(start);
+  LOG_IF(WARNING, !trimmed.ok()) << "Partition " << key_ << " (" << topic_
+                                 << ") could not be trimmed to offset " << start
+                                 << ", it will be tried again: " << trimmed;
+  return trimmed.ok();
+}
+
+void Partition::FollowLogStart() {
+  if (!now_->closed.ok()) return;
+  if (!leader_.leading()) return follower_.FollowLogStart();
+  if (ApplyTrim(high_watermark())) leader_.OnLogStartAdvanced();
+}
+
+Offset Partition::ExpiredEnd(Offset wanted) const {
+  std::optional<int64_t> now_ms;
+  if (deps_.clock == nullptr || deps_.clock->MayDeleteByAge()) {
+    now_ms = deps_.loop->clock().WallMs();
+  }
+  const absl::StatusOr<Offset> end =
+      now_->log->ExpiredEnd(KeptBy(now_->settings, now_ms), wanted);
+  if (end.ok()) return *end;
+  LOG(WARNING) << "The age of the records of partition " << key_
+               << " cannot be checked: " << end.status();
+  if (CodeOf(end.status()) == ErrorCode::kCorruptRecord) {
+    ReportUnusable(end.status(), /*damaged=*/true);
+  }
+  return now_->log->facts().log_start;
+}
+
+void Partition::Configure(const PartitionSettings& settings) {
+  Published next = *now_;
+  next.settings = settings;
+  Replace(std::move(next));
+  if (!now_->closed.ok()) return;
+  now_->log->SetConfig(settings.log);
+  syncer_.Configure(settings);
+  leader_.Configure(settings);
+}
+
+absl::Status Partition::CheckLeading(std::optional<LeaderEpoch> epoch) const {
+  RETURN_IF_ERROR(CheckServed(*now_, epoch));
+  RETURN_IF_ERROR(syncer_.CheckUsable());
+  if (!leader_.leading()) {
+    return WithRetryAfter(
+        MakeError(ErrorCode::kLeaderNotAvailable,
+                  absl::StrCat("this broker prepares to lead partition ",
+                               key_.partition.value(), " of ", topic_),
+                  "try again in a moment"),
+        20);
+  }
+  return absl::OkStatus();
+}
+
+void Partition::ConfirmLeadership(LeaderEpoch epoch, LogSyncer::Done done) {
+  const absl::Status leading = CheckLeading(epoch);
+  if (!leading.ok()) return done(leading);
+  leader_.Confirm(std::move(done));
+}
+
+absl::Status Partition::CheckProduce(const ProducedBatch& batch) const {
+  RETURN_IF_ERROR(CheckLeading(batch.leader_epoch));
+  const int32_t needed = now_->leadership.needed;
+  // Unknown values, such as Kafka's -1, get the strongest guarantee.
+  const bool all = batch.acks != v1::ACKS_NONE && batch.acks != v1::ACKS_LEADER;
+  if (all && now_->leadership.in_sync < needed) {
+    return MakeError(
+        ErrorCode::kNotEnoughReplicas,
+        absl::StrCat(
+            "partition ", key_.partition.value(), " of ", topic_,
+            " has too few in-sync replicas: ", now_->leadership.in_sync,
+            ", min.insync.replicas is ", needed),
+        "wait for replicas to catch up, or lower min.insync.replicas");
+  }
+  if (!all && IsCutOff(*now_) && !SEEDED_BUG(kAcknowledgesWhileCutOff)) {
+    return MakeError(
+        ErrorCode::kLeaderNotAvailable,
+        absl::StrCat("this broker reaches neither a controller nor an in-sync "
+                     "replica of partition ",
+                     key_.partition.value(), " of ", topic_,
+                     ", so another broker may lead it by now"),
+        "ask another broker for the leader");
+  }
+  return absl::OkStatus();
+}
+
+void Partition::Produce(ProducedBatch batch) {
+  absl::Status checked = CheckProduce(batch);
+  // If the disk is full, a replica with free space takes over.
+  if (checked.ok() && deps_.disk != nullptr) {
+    const absl::Status space = deps_.disk->Check();
+    if (!space.ok() && !leader_.YieldToAny()) checked = space;
+  }
+  if (checked.ok()) {
+    leader_.Produce(std::move(batch));
+  } else {
+    leader_.Refuse(batch, checked);
+  }
+}
+
+void Partition::Publish(Offset high_watermark, bool end_known) {
+  SetVisible(high_watermark, end_known);
+  // Before acknowledgements are written, so that readers start at the same
+  // time.
+  readers_.Advance(high_watermark);
+}
+
+void Partition::PublishFollowed(Offset high_watermark) {
+  SetVisible(high_watermark, /*end_known=*/true);
+  // Readers of any replica.
+  readers_.Advance(high_watermark);
+}
+
+void Partition::OnSynced(const absl::Status& result) {
+  LOG_IF(ERROR, !result.ok()) << "Partition " << key_ << " (" << topic_
+                              << ") accepts no more batches, because a sync of "
+                              << "its log failed: " << result;
+  if (!result.ok()) ReportUnusable(result, /*damaged=*/false);
+  leader_.OnSynced(result);
+  follower_.OnSynced(result);
+  // Accepted batches are acknowledged before the log is closed.
+  if (closing_ != nullptr) {
+    if (!syncer_.IsBusy()) CloseLog();
+  } else if (now_->leadership.leading && !leader_.leading() && result.ok()) {
+    ApplyLeadership();
+  }
+}
+
+absl::Status Partition::RunOnLog(LogWork work) {
+  RETURN_IF_ERROR(CheckServed(*now_, std::nullopt));
+  return work(now_->settings, high_watermark(), now_->log.get());
+}
+
+absl::Status Partition::RunOnReplica(LogWork work) {
+  RETURN_IF_ERROR(now_->closed);
+  if (syncer_.lent()) {
+    return MakeError(
+        ErrorCode::kBrokerNotAvailable,
+        absl::StrCat("the log of partition ", key_.partition.value(), " of ",
+                     topic_, " is being truncated"),
+        "try again in a moment");
+  }
+  return work(now_->settings, high_watermark(), now_->log.get());
+}
+
+void Partition::Yield(LeaderEpoch epoch, BrokerId successor) {
+  if (now_->leadership.epoch == epoch) leader_.Yield(successor);
+}
+
+void Partition::Close(const absl::Status& reason, LogSyncer::Done done) {
+  closed_ = true;
+  Published next = *now_;
+  next.closed = reason;
+  next.ended = true;
+  Replace(std::move(next));
+  leader_.DrainGathered();
+  follower_.Stop();
+  closing_ = std::move(done);
+  if (!syncer_.IsBusy() && !opening_) CloseLog();
+}
+
+void Partition::CloseLog() {
+  syncer_.Stop();
+  leader_.Resign(now_->closed);
+  readers_.Close();
+  auto work = [self = shared_from_this(), log = now_->log,
+               done = std::move(closing_)]() mutable {
+    const absl::Status closed =
+        log == nullptr ? absl::OkStatus() : log->Close();
+    LOG_IF(WARNING, !closed.ok())
+        << "Closing the log of " << self->key_ << " failed: " << closed;
+    done(closed);
+  };
+  closing_ = nullptr;
+  if (!deps_.workers->Run(std::move(work))) {
+    LOG(WARNING) << "The log of " << key_
+                 << " is left unclosed: the workers have stopped";
+  }
+}
+
+}  // namespace barnabas::broker

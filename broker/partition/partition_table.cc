@@ -1,0 +1,706 @@
+#include "broker/partition/partition_table.h"
+
+#include <glog/logging.h>
+
+#include <algorithm>
+#include <atomic>
+#include <functional>
+#include <limits>
+#include <string>
+
+#include "absl/strings/str_cat.h"
+#include "broker/partition/affected_partitions.h"
+#include "metadata/config/effective.h"
+#include "metadata/image/features.h"
+#include "proto/types/error.h"
+#include "proto/types/limits.h"
+#include "proto/types/seeded_bug.h"
+#include "proto/types/status_macros.h"
+#include "proto/types/text.h"
+
+namespace barnabas::broker {
+namespace {
+
+bool HasReplica(const image::PartitionState& state, BrokerId broker) {
+  return std::find(state.replicas.begin(), state.replicas.end(), broker) !=
+         state.replicas.end();
+}
+
+// Whether the broker has records of the partition while brokers do not copy
+// records: it is in sync, or was one of the last in-sync replicas.
+bool HoldsRecords(const image::PartitionState& state, BrokerId broker) {
+  return std::find(state.isr.begin(), state.isr.end(), broker) !=
+         state.isr.end();
+}
+
+// Whether opening the log again may succeed. Damage must be repaired by a
+// person, and the broker must not access the files at the same time.
+bool MayPass(const absl::Status& status) {
+  const ErrorCode code = CodeOf(status);
+  return code == ErrorCode::kDiskFull || code == ErrorCode::kLimitExceeded ||
+         code == ErrorCode::kStorageError ||
+         code == ErrorCode::kDirectoryUnusable;
+}
+
+// Returns the error for clients of a partition whose log will be opened again.
+absl::Status OfflineError(const Partition& partition, const absl::Status& why) {
+  // After an error about limits or permissions, producers would stop retrying,
+  // which is not necessary here.
+  const ErrorCode code = CodeOf(why) == ErrorCode::kDiskFull
+                             ? ErrorCode::kDiskFull
+                             : ErrorCode::kStorageError;
+  return MakeError(
+      code,
+      absl::StrCat("partition ", partition.key().partition.value(), " of ",
+                   partition.topic(),
+                   " is offline on this broker, which tries to open it again "
+                   "every few seconds: ",
+                   why.message()),
+      HintOf(why));
+}
+
+absl::Status LogMissing(const Partition& partition,
+                        const log::LogDirectory& directory) {
+  return MakeError(
+      ErrorCode::kCorruptLog,
+      absl::StrCat("the log of partition ", partition.key().partition.value(),
+                   " of ", partition.topic(), " is missing: ", directory.path(),
+                   "/", partition.key().ToString(),
+                   " existed when the broker ran before"),
+      absl::StrCat("restore this folder, or give up its records: barnabas "
+                   "partition elect ",
+                   partition.topic(), ":", partition.key().partition.value(),
+                   " --unclean"));
+}
+
+// Replaces the general hint of a damaged log with the commands for this one.
+absl::Status WithRepair(const absl::Status& why, const Partition& partition,
+                        const log::LogDirectory& directory) {
+  if (!HintOf(why).starts_with("barnabas storage verify")) return why;
+  return WithHint(
+      why,
+      absl::StrCat("barnabas storage verify ", directory.path(),
+                   " shows the damage; if no other replica has the records, "
+                   "restore the folder ",
+                   partition.key().ToString(),
+                   ", or give up all its records: barnabas partition elect ",
+                   partition.topic(), ":", partition.key().partition.value(),
+                   " --unclean"));
+}
+
+internal::v1::LogReport::History HistoryOf(const PartitionTable::Deps& deps,
+                                           const HighWatermarkFile* file) {
+  using internal::v1::LogReport;
+  if (deps.directory->clean_stop_epoch().has_value())
+    return LogReport::HISTORY_CLEAN_STOP;
+  const bool same_boot = file != nullptr && !deps.boot_id.empty() &&
+                         file->boot_id() == deps.boot_id;
+  return same_boot ? LogReport::HISTORY_CRASH : LogReport::HISTORY_POWER_CUT;
+}
+
+absl::Status TopicDeleted(const Partition& partition) {
+  return MakeError(ErrorCode::kUnknownTopic,
+                   absl::StrCat("topic ", partition.topic(), " was deleted"),
+                   "refresh metadata");
+}
+
+}  // namespace
+
+PartitionDecision DecideOn(const image::PartitionState* state, bool present,
+                           BrokerId self, bool replicated) {
+  if (state == nullptr) {
+    return present ? PartitionDecision::kRemoveDeleted
+                   : PartitionDecision::kIgnore;
+  }
+  if (!HasReplica(*state, self)) {
+    return present ? PartitionDecision::kRemoveMoved
+                   : PartitionDecision::kIgnore;
+  }
+  // A partition that is open remains open, because its callers must learn the
+  // new leader.
+  return present || replicated || HoldsRecords(*state, self)
+             ? PartitionDecision::kAdopt
+             : PartitionDecision::kIgnore;
+}
+
+// Its last owner posts the end of the round when it destroys this object.
+class PartitionTable::Round {
+ public:
+  Round(env::EventLoop* control, env::Task ended)
+      : control_(control), ended_(std::move(ended)) {}
+  ~Round() { control_->PostAlways(std::move(ended_)); }
+
+ private:
+  env::EventLoop* const control_;
+  env::Task ended_;
+};
+
+PartitionTable::PartitionTable(Deps deps)
+    : deps_(std::move(deps)),
+      high_watermarks_(deps_.files == nullptr
+                           ? nullptr
+                           : std::make_unique<HighWatermarkFile>(
+                                 deps_.files, deps_.directory->path())),
+      history_(HistoryOf(deps_, high_watermarks_.get())),
+      saver_({.file = high_watermarks_.get(),
+              .control = deps_.control,
+              .workers = deps_.workers,
+              .image = [this] { return image(); },
+              .partitions = [this] { return All(); },
+              .boot_id = [this] { return BootIdToSave(); }}),
+      retention_(
+          {.control = deps_.control,
+           .workers = deps_.workers,
+           .clock = deps_.clock,
+           .partitions = [this] { return All(); },
+           .on_failed = std::bind_front(&PartitionTable::SetOffline, this),
+           .on_pass =
+               [this] {
+                 saver_.SaveUnlessSaving();
+                 set_aside_limit_.Apply(image(), deps_.self);
+               }}),
+      repair_({.self = deps_.self,
+               .control = deps_.control,
+               .reporter = deps_.reporter,
+               .metrics = deps_.metrics,
+               .copy_again = [this](const UnusableLog& log) {
+                 return CopyAgain(log);
+               }}) {
+  if (high_watermarks_ != nullptr) earlier_marks_ = high_watermarks_->marks();
+}
+
+image::ClusterImage PartitionTable::image() const {
+  absl::ReaderMutexLock lock(&mutex_);
+  return image_;
+}
+
+std::vector<OfflinePartition> PartitionTable::Offline() const {
+  absl::ReaderMutexLock lock(&mutex_);
+  std::vector<OfflinePartition> offline;
+  offline.reserve(offline_.size());
+  for (const auto& [key, why] : offline_) offline.push_back({key, why});
+  return offline;
+}
+
+std::vector<internal::v1::LogReport> PartitionTable::LogReports() const {
+  std::set<TopicPartition> keys;
+  {
+    absl::ReaderMutexLock lock(&mutex_);
+    if (!image::ComparesLogs(image_)) return {};
+    keys = leaderless_;
+    for (const auto& [key, why] : offline_) keys.insert(key);
+  }
+  std::vector<internal::v1::LogReport> reports;
+  for (const TopicPartition& key : keys) {
+    const std::shared_ptr<Partition> partition = Find(key);
+    if (partition == nullptr) continue;
+    std::optional<internal::v1::LogReport> report = partition->Report(history_);
+    if (report.has_value()) reports.push_back(*std::move(report));
+  }
+  return reports;
+}
+
+PartitionSettings PartitionTable::SettingsFor(
+    const image::ClusterImage& image, const image::TopicState& topic) const {
+  PartitionSettings settings = deps_.settings(image, topic);
+  if (deps_.clock == nullptr || !deps_.clock->Differs()) return settings;
+  constexpr int64_t kNever = std::numeric_limits<int64_t>::max();
+  settings.log.timestamp_before_max_ms = kNever;
+  settings.log.timestamp_after_max_ms = kNever;
+  settings.log.producer_expiration_ms = kNever;
+  return settings;
+}
+
+void PartitionTable::OnClockChanged() {
+  deps_.control->PostAlways([this] {
+    clock_changed_ = true;
+    // Otherwise no image has arrived yet, or the end of the round continues.
+    if (applying_ || !unknown_logs_moved_) return;
+    next_ = image();
+    StartRound();
+  });
+}
+
+void PartitionTable::SetOffline(const TopicPartition& key,
+                                const absl::Status& why) {
+  absl::MutexLock lock(&mutex_);
+  // The partition may have been deleted in the meantime.
+  if (partitions_.contains(key)) offline_.insert_or_assign(key, why);
+}
+
+std::shared_ptr<Partition> PartitionTable::Find(
+    const TopicPartition& key) const {
+  absl::ReaderMutexLock lock(&mutex_);
+  const auto found = partitions_.find(key);
+  return found == partitions_.end() ? nullptr : found->second;
+}
+
+std::vector<std::shared_ptr<Partition>> PartitionTable::All() const {
+  std::vector<std::shared_ptr<Partition>> all;
+  {
+    absl::ReaderMutexLock lock(&mutex_);
+    all.reserve(partitions_.size());
+    for (const auto& [key, partition] : partitions_) all.push_back(partition);
+  }
+  std::sort(all.begin(), all.end(),
+            [](const auto& a, const auto& b) { return a->key() < b->key(); });
+  return all;
+}
+
+void PartitionTable::Apply(image::ClusterImage image, env::Task done) {
+  deps_.control->PostAlways(
+      [this, image = std::move(image), done = std::move(done)]() mutable {
+        waiting_.emplace_back(image.version(), std::move(done));
+        if (!next_.has_value() || next_->version() < image.version()) {
+          next_ = std::move(image);
+        }
+        if (!applying_) StartRound();
+      });
+}
+
+void PartitionTable::WhenApplied(LogIndex version, env::Task done) {
+  deps_.control->PostAlways([this, version, done = std::move(done)]() mutable {
+    if (image().version() >= version) {
+      done();
+    } else {
+      waiting_.emplace_back(version, std::move(done));
+    }
+  });
+}
+
+void PartitionTable::StartRound() {
+  applying_ = true;
+  const image::ClusterImage target = *std::move(next_);
+  next_.reset();
+  const auto added = std::make_shared<bool>(false);
+  auto round = std::make_shared<Round>(deps_.control, [this, target, added] {
+    RoundEnded(target);
+    // The loss of a log is noticed only if the file names it.
+    if (*added) saver_.SaveUnlessSaving();
+  });
+  if (!unknown_logs_moved_) MoveUnknownLogsAside(target);
+  unknown_logs_moved_ = true;
+  TopicSettings known;
+  std::set<TopicPartition> affected =
+      AffectedPartitions(image(), target, deps_.self);
+  if (std::exchange(clock_changed_, false)) {
+    for (const TopicPartition& key : target.PartitionsOn(deps_.self))
+      affected.insert(key);
+  }
+  if (!affected.empty()) saver_.SaveSoon();
+  for (const TopicPartition& key : affected) {
+    // It is updated when its old log is gone.
+    if (copying_again_.contains(key)) continue;
+    const bool had = Find(key) != nullptr;
+    Update(target, key, round, &known);
+    *added |= !had && Find(key) != nullptr;
+  }
+}
+
+void PartitionTable::Update(const image::ClusterImage& image,
+                            const TopicPartition& key,
+                            const std::shared_ptr<Round>& round,
+                            TopicSettings* known) {
+  const image::PartitionState* state = image.FindPartition(key);
+  const std::shared_ptr<Partition> partition = Find(key);
+  {
+    absl::MutexLock lock(&mutex_);
+    if (state != nullptr && !state->HasLeader() &&
+        HasReplica(*state, deps_.self)) {
+      leaderless_.insert(key);
+    } else {
+      leaderless_.erase(key);
+    }
+  }
+  switch (DecideOn(state, partition != nullptr, deps_.self,
+                   image::Replicates(image))) {
+    case PartitionDecision::kIgnore:
+      break;
+    case PartitionDecision::kAdopt: {
+      const image::TopicState& topic = *image.FindTopic(key.topic);
+      if (known->topic != key.topic) {
+        *known = {key.topic, SettingsFor(image, topic)};
+      }
+      Adopt(key, topic.name,
+            LeadershipOf(image, *state, known->settings.min_insync_replicas),
+            known->settings, round);
+      break;
+    }
+    case PartitionDecision::kRemoveDeleted:
+      Remove(TopicDeleted(*partition), partition, round);
+      break;
+    case PartitionDecision::kRemoveMoved:
+      missing_.erase(key);
+      Remove(NotLedHere(LeadershipOf(image, *state), key.partition,
+                        partition->topic()),
+             partition, round, state->loss.epoch);
+      break;
+  }
+}
+
+void PartitionTable::RoundEnded(const image::ClusterImage& image) {
+  {
+    absl::MutexLock lock(&mutex_);
+    image_ = image;
+  }
+  std::vector<env::Task> ready;
+  std::erase_if(waiting_, [&](std::pair<LogIndex, env::Task>& entry) {
+    if (entry.first > image.version()) return false;
+    ready.push_back(std::move(entry.second));
+    return true;
+  });
+  applying_ = false;
+  for (const TopicPartition& key : std::exchange(emptied_, {})) {
+    OpenEmptied(key);
+  }
+  repair_.OnImage(image);
+  for (env::Task& done : ready) done();
+  if (clock_changed_ && !next_.has_value()) next_ = image;
+  if (next_.has_value() && !applying_) StartRound();
+}
+
+void PartitionTable::Remove(const absl::Status& reason,
+                            std::shared_ptr<Partition> partition,
+                            std::shared_ptr<Round> round,
+                            LeaderEpoch loss_epoch) {
+  const TopicPartition key = partition->key();
+  const auto log = partition->Log();
+  const bool keep = log.ok() && (*log)->facts().last_epoch != kNoLeaderEpoch &&
+                    (*log)->facts().last_epoch < loss_epoch;
+  {
+    absl::MutexLock lock(&mutex_);
+    partitions_.erase(key);
+    offline_.erase(key);
+  }
+  LOG(INFO) << "Partition " << key << " (" << partition->topic()
+            << ") is removed from this broker: " << reason.message();
+  env::Task remove = [this, key, round, keep] {
+    const absl::Status deleted =
+        keep ? deps_.directory
+                   ->Retire(key,
+                            "the replica was moved away after an "
+                            "election that may have lost records")
+                   .status()
+             : deps_.directory->Delete(key);
+    if (keep) set_aside_limit_.NoteGrowth();
+    LOG_IF(ERROR, !deleted.ok()) << "The directory of removed partition " << key
+                                 << " could not be removed: " << deleted;
+  };
+  partition->loop()->PostAlways([partition, reason,
+                                 remove = std::move(remove)]() mutable {
+    partition->Close(reason, [remove = std::move(remove)](
+                                 const absl::Status&) mutable { remove(); });
+  });
+}
+
+void PartitionTable::Adopt(const TopicPartition& key, const std::string& topic,
+                           const Leadership& leadership,
+                           const PartitionSettings& settings,
+                           std::shared_ptr<Round> round) {
+  std::shared_ptr<Partition> partition = Find(key);
+  const bool fresh = partition == nullptr;
+  replica::CommitMark mark;
+  if (fresh) {
+    if (const auto earlier = earlier_marks_.extract(key))
+      mark = earlier.mapped();
+    auto on_unusable = [this](const UnusableLog& log) {
+      deps_.control->PostAlways([this, log] { repair_.Add(log); });
+    };
+    auto keep_batches = [this, key](const log::PartitionLog& log, Offset from,
+                                    const std::string& cause) -> absl::Status {
+      ASSIGN_OR_RETURN(const std::string path,
+                       deps_.directory->KeepBatches(key, log, from, cause));
+      set_aside_limit_.NoteGrowth();
+      LOG(ERROR) << "Partition " << key
+                 << ": records that may have been committed "
+                 << "are moved to " << path << ": " << cause;
+      return absl::OkStatus();
+    };
+    auto continue_log = [this, key](log::PartitionLog* log) -> absl::Status {
+      const Offset from = log->facts().log_end;
+      ASSIGN_OR_RETURN(const int64_t bytes,
+                       deps_.directory->ContinueFromSetAside(key, log));
+      LOG_IF(WARNING, bytes > 0)
+          << "Partition " << key << " takes the offsets [" << from << ", "
+          << log->facts().log_end
+          << ") from set-aside, because the leader's log is damaged";
+      return absl::OkStatus();
+    };
+    partition = std::make_shared<Partition>(
+        Partition::Deps{.self = deps_.self,
+                        .loop = deps_.loop_of(key),
+                        .workers = deps_.workers,
+                        .metrics = deps_.metrics,
+                        // Groups may use the reserve, so that consumers go on.
+                        .disk = topic == kOffsetsTopic ? nullptr : deps_.disk,
+                        .network = deps_.network,
+                        .reporter = deps_.reporter,
+                        .on_unusable = on_unusable,
+                        .keep_batches = keep_batches,
+                        .continue_log = continue_log,
+                        .clock = deps_.clock,
+                        .contacts = &contacts_,
+                        .earlier_mark = mark},
+        key, topic, settings);
+    absl::MutexLock lock(&mutex_);
+    partitions_.emplace(key, partition);
+  }
+  const bool configure = !fresh && partition->settings() != settings;
+  partition->loop()->PostAlways(
+      [partition, leadership, settings, configure, round] {
+        if (configure) partition->Configure(settings);
+        partition->Lead(leadership);
+      });
+  if (!fresh) return;
+  const Offset high_watermark = FirstHighWatermark(mark, leadership);
+  if (leadership.replicated && missing_.contains(key) &&
+      !SEEDED_BUG(kOpensMissingLogEmpty)) {
+    const absl::Status why = LogMissing(*partition, *deps_.directory);
+    OpenFailed(partition, high_watermark, why, /*failures=*/0);
+    partition->loop()->PostAlways(
+        [partition, round, why] { partition->Open(why); });
+    return;
+  }
+  OpenLog(partition, high_watermark, round, /*failures=*/0);
+}
+
+Offset PartitionTable::FirstHighWatermark(const replica::CommitMark& mark,
+                                          const Leadership& leadership) const {
+  if (high_watermarks_ == nullptr) return Offset(0);
+  if (high_watermarks_->exists() || mark.end > Offset(0)) return mark.end;
+  // Where brokers did not copy records, everything was committed.
+  const bool alone = leadership.leading && leadership.in_sync == 1;
+  return Offset(alone ? std::numeric_limits<int64_t>::max() : 0);
+}
+
+bool PartitionTable::CopyAgain(const UnusableLog& log) {
+  const TopicPartition key = log.key;
+  const std::shared_ptr<Partition> partition = Find(key);
+  if (partition == nullptr || copying_again_.contains(key)) return true;
+  {
+    // The present round may have removed the leader, and the controller may
+    // elect this log.
+    absl::ReaderMutexLock lock(&mutex_);
+    if (leaderless_.contains(key)) return false;
+  }
+  copying_again_.insert(key);
+  earlier_marks_[key] = partition->CommittedMark();
+  if (!log.outdated) deps_.metrics->replaced_logs()->Increment();
+  LogSyncer::Done emptied = [this, key, why = log.why](const absl::Status&) {
+    const absl::StatusOr<std::string> path =
+        deps_.directory->Retire(key, AsStd(why.message()));
+    set_aside_limit_.NoteGrowth();
+    LOG_IF(WARNING, path.ok())
+        << "Partition " << key << " is copied again from its leader; the old "
+        << "log was set aside as " << *path << ": " << why.message();
+    if (!path.ok() && CodeOf(path.status()) != ErrorCode::kUnknownPartition) {
+      // The partition stays offline until the broker starts again.
+      SetOffline(key, path.status());
+      return;
+    }
+    deps_.control->PostAlways([this, key] {
+      if (applying_) {
+        emptied_.push_back(key);
+      } else {
+        OpenEmptied(key);
+      }
+    });
+  };
+  partition->loop()->PostAlways([partition,
+                                 emptied = std::move(emptied)]() mutable {
+    partition->Close(
+        MakeError(ErrorCode::kBrokerNotAvailable,
+                  absl::StrCat("partition ", partition->key().partition.value(),
+                               " of ", partition->topic(),
+                               " is being copied again to this broker"),
+                  "refresh metadata and go to the leader"),
+        std::move(emptied));
+  });
+  return true;
+}
+
+void PartitionTable::OpenEmptied(const TopicPartition& key) {
+  copying_again_.erase(key);
+  missing_.erase(key);
+  {
+    absl::MutexLock lock(&mutex_);
+    partitions_.erase(key);
+    offline_.erase(key);
+  }
+  TopicSettings known;
+  Update(image(), key, /*round=*/nullptr, &known);
+}
+
+void PartitionTable::OpenLog(std::shared_ptr<Partition> partition,
+                             Offset high_watermark,
+                             std::shared_ptr<Round> round, int failures) {
+  const bool taken =
+      deps_.workers->Run([this, partition, high_watermark, round, failures] {
+        auto log = deps_.directory->OpenLog(
+            partition->key(), partition->topic(), partition->settings().log);
+        if (!log.ok()) {
+          log = WithRepair(log.status(), *partition, *deps_.directory);
+          OpenFailed(partition, high_watermark, log.status(), failures);
+          if (MayPass(log.status()))
+            log = OfflineError(*partition, log.status());
+        } else if ((*log)->recovery().cut_bytes > 0) {
+          const log::RecoveryReport& report = (*log)->recovery();
+          LOG(WARNING) << "Partition " << partition->key() << " ("
+                       << partition->topic() << ") lost an unsynced tail of "
+                       << report.cut_bytes << " bytes, kept in "
+                       << report.cut_file << "; the log ends at " << report.end;
+        }
+        if (log.ok() && failures > 0) {
+          LOG(INFO) << "Partition " << partition->key() << " ("
+                    << partition->topic() << ") is online again";
+          absl::MutexLock lock(&mutex_);
+          offline_.erase(partition->key());
+        }
+        partition->loop()->PostAlways(
+            [partition, high_watermark, round, log = std::move(log)]() mutable {
+              partition->Open(std::move(log), high_watermark);
+            });
+      });
+  if (taken) return;
+  // The queue is full of other logs to open, so try again later.
+  deps_.control->After(absl::Milliseconds(20),
+                       [this, partition, high_watermark, round, failures] {
+                         OpenLog(partition, high_watermark, round, failures);
+                       });
+}
+
+void PartitionTable::OpenFailed(const std::shared_ptr<Partition>& partition,
+                                Offset high_watermark, const absl::Status& why,
+                                int failures) {
+  SetOffline(partition->key(), why);
+  const bool again = MayPass(why);
+  LOG_IF(ERROR, failures == 0 || !again)
+      << "Partition " << partition->key() << " (" << partition->topic()
+      << ") is offline"
+      << (again ? "; it will be opened again every few seconds: " : ": ")
+      << why;
+  if (CodeOf(why) == ErrorCode::kCorruptLog) {
+    deps_.control->PostAlways(
+        [this, log = UnusableLog{.key = partition->key(),
+                                 .why = why,
+                                 .damaged = true,
+                                 .lost = true}] { repair_.Add(log); });
+  }
+  if (!again) return;
+  absl::Duration delay = kReopenDelayMin;
+  for (int i = 0; i < failures && delay < kReopenDelayMax; ++i) delay *= 2;
+  deps_.control->After(delay, [this, partition, high_watermark, failures] {
+    partition->loop()->PostAlways([this, partition, high_watermark, failures] {
+      if (!partition->BeginReopening()) return;
+      OpenLog(partition, high_watermark, nullptr, failures + 1);
+    });
+  });
+}
+
+void PartitionTable::MoveUnknownLogsAside(const image::ClusterImage& image) {
+  if (high_watermarks_ != nullptr) {
+    for (const auto& [key, mark] : high_watermarks_->marks()) {
+      // The log of a replica that was moved away is gone on purpose.
+      const image::PartitionState* state = image.FindPartition(key);
+      if (state != nullptr && HasReplica(*state, deps_.self)) {
+        missing_.insert(key);
+      }
+    }
+  }
+  for (const TopicPartition& key : deps_.directory->Present()) {
+    missing_.erase(key);
+    const image::PartitionState* state = image.FindPartition(key);
+    if (state != nullptr && HasReplica(*state, deps_.self)) continue;
+    const absl::StatusOr<std::string> path = deps_.directory->SetAside(key);
+    if (path.ok()) {
+      LOG(WARNING) << "Partition directory " << key
+                   << " belongs to no partition of this broker; it was set "
+                      "aside as "
+                   << *path;
+    } else {
+      LOG(ERROR) << "Unknown partition directory " << key
+                 << " could not be set aside: " << path.status();
+    }
+  }
+}
+
+Leadership PartitionTable::LeadershipOf(const image::ClusterImage& image,
+                                        const image::PartitionState& state,
+                                        int32_t min_insync_replicas) const {
+  Leadership leadership;
+  leadership.needed = config::MinInSync(min_insync_replicas, state);
+  leadership.leading = state.leader == deps_.self;
+  leadership.epoch = state.leader_epoch;
+  leadership.in_sync = static_cast<int32_t>(state.isr.size());
+  leadership.replicas = static_cast<int32_t>(state.replicas.size());
+  for (const BrokerId id : state.isr) {
+    const image::BrokerState* broker = image.FindBroker(id);
+    if (!state.HasLeader() && (broker == nullptr || !broker->IsEligible())) {
+      leadership.awaited.push_back(id);
+    }
+  }
+  leadership.leader.broker = state.leader;
+  leadership.leader.epoch = state.leader_epoch;
+  leadership.leader.metadata_version = image.version();
+  if (state.HasLeader()) {
+    leadership.leader.endpoint =
+        EndpointOf(image.FindBroker(state.leader), "client");
+  }
+  if (!image::Replicates(image)) return leadership;
+  leadership.replicated = true;
+  leadership.in_sync_here = HoldsRecords(state, deps_.self);
+  leadership.causes = {.available = image::ComparesLogs(image),
+                       .trimmed = state.log_start,
+                       .loss_epoch = state.loss.epoch,
+                       .compared_epoch = state.compared_epoch,
+                       .below_minimum = leadership.in_sync < leadership.needed};
+  if (leadership.leading) {
+    if (leadership.causes.available)
+      leadership.members.trimmed = state.log_start;
+    leadership.members.isr = state.isr;
+    leadership.members.partition_epoch = state.partition_epoch;
+    leadership.members.needed = leadership.needed;
+    for (const BrokerId id : state.replicas) {
+      const image::BrokerState* broker = image.FindBroker(id);
+      if (broker != nullptr && broker->IsEligible()) {
+        leadership.members.live.push_back({id, broker->epoch});
+      }
+    }
+  } else if (state.HasLeader()) {
+    leadership.copy_from = EndpointOf(image.FindBroker(state.leader), "peer");
+  }
+  return leadership;
+}
+
+std::string PartitionTable::BootIdToSave() const {
+  absl::ReaderMutexLock lock(&mutex_);
+  // A power cut counts until the elections after it have taken place.
+  const bool pending = history_ == internal::v1::LogReport::HISTORY_POWER_CUT &&
+                       !leaderless_.empty();
+  return pending ? "" : deps_.boot_id;
+}
+
+void PartitionTable::Close(absl::AnyInvocable<void(bool complete)> done) {
+  saver_.BeginClosing();
+  const std::vector<std::shared_ptr<Partition>> partitions = All();
+  const auto open = std::make_shared<std::atomic<size_t>>(partitions.size());
+  env::Task ended = [open, done = std::move(done)]() mutable {
+    done(open->load() == 0);
+  };
+  auto round = std::make_shared<Round>(
+      deps_.control, [this, ended = std::move(ended)]() mutable {
+        saver_.SaveLast(std::move(ended));
+      });
+  const absl::Status reason =
+      MakeError(ErrorCode::kShuttingDown, "the broker is stopping",
+                "refresh metadata and go to another broker");
+  for (const std::shared_ptr<Partition>& partition : partitions) {
+    partition->loop()->PostAlways([partition, reason, round, open] {
+      partition->Close(reason, [round, open](const absl::Status& closed) {
+        if (closed.ok()) --*open;
+      });
+    });
+  }
+}
+
+}  // namespace barnabas::broker

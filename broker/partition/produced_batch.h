@@ -1,0 +1,67 @@
+// ProducedBatch: a batch from a client on its way to a partition's log.
+//
+// It moves from the thread that read the request to the partition's loop. Every
+// batch given to Partition::Produce gets exactly one response through its sink,
+// on the partition's loop. The slices are valid as long as `keeper`. `records`
+// is null for an encoded batch, and `slices` is empty for structured records.
+#ifndef BARNABAS_BROKER_PARTITION_PRODUCED_BATCH_H_
+#define BARNABAS_BROKER_PARTITION_PRODUCED_BATCH_H_
+
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string_view>
+
+#include "absl/container/inlined_vector.h"
+#include "absl/status/statusor.h"
+#include "absl/time/time.h"
+#include "barnabas/v1/common.pb.h"
+#include "barnabas/v1/record.pb.h"
+#include "proto/types/offsets.h"
+#include "storage/record/batch_header.h"
+
+namespace barnabas::broker {
+
+// The acknowledgement of a stored batch.
+struct ProduceReceipt {
+  Offset base_offset;
+  Offset end_offset;
+  LeaderEpoch leader_epoch;
+  std::optional<int64_t> append_time_ms;
+  v1::Durability durability = v1::DURABILITY_UNSPECIFIED;
+  bool duplicate = false;
+  // Number of replicas that had the batch, as durable as `durability` says.
+  int32_t replicas = 0;
+};
+
+// Receives responses. `ticket` identifies a batch for the sink.
+class ProduceSink {
+ public:
+  virtual ~ProduceSink() = default;
+
+  virtual void Answer(uint64_t ticket,
+                      const absl::StatusOr<ProduceReceipt>& receipt) = 0;
+  // No more responses follow for now, so they can be sent.
+  virtual void OnResponsesEnd() = 0;
+};
+
+struct ProducedBatch {
+  std::shared_ptr<ProduceSink> sink;
+  uint64_t ticket = 0;
+  v1::Acks acks = v1::ACKS_ALL;
+  std::optional<LeaderEpoch> leader_epoch;
+  // Monotonic time.
+  absl::Duration arrived;
+
+  // An encoded batch that has passed CheckBatch and CheckProduced.
+  record::BatchHeader header;
+  absl::InlinedVector<std::string_view, 8> slices;
+  std::shared_ptr<const void> keeper;
+
+  // Structured records without a producer id, to be merged with others.
+  std::unique_ptr<v1::RecordBatch> records;
+};
+
+}  // namespace barnabas::broker
+
+#endif  // BARNABAS_BROKER_PARTITION_PRODUCED_BATCH_H_

@@ -1,0 +1,67 @@
+// ReplicationMetrics: the metrics of partitions.
+//
+// The instruments are created once and are thread-safe. If there are more
+// topics than the registry has series for, the further ones share the series
+// "_other".
+#ifndef BARNABAS_BROKER_PARTITION_REPLICATION_METRICS_H_
+#define BARNABAS_BROKER_PARTITION_REPLICATION_METRICS_H_
+
+#include <map>
+#include <string>
+
+#include "barnabas/v1/common.pb.h"
+#include "proto/types/error_code.h"
+#include "storage/env/histogram.h"
+#include "storage/env/metrics.h"
+
+namespace barnabas::broker {
+
+// The counters of a topic. Copies use the same instruments.
+struct TopicCounters {
+  env::Counter* produced_records = nullptr;
+  env::Counter* produced_bytes = nullptr;
+  env::Counter* fetched_bytes = nullptr;
+};
+
+class ReplicationMetrics {
+ public:
+  explicit ReplicationMetrics(env::Registry* registry);
+
+  TopicCounters ForTopic(const std::string& topic) const;
+
+  // Counts a batch that was answered with `code`, if the cluster is the cause.
+  // Invalid requests and changes of the leader do not count.
+  void CountProduceError(ErrorCode code) const;
+
+  env::Counter* stored() const { return stored_; }
+  env::Counter* refused() const { return refused_; }
+  env::Counter* corruptions() const { return corruptions_; }
+  env::Gauge* damaged_logs() const { return damaged_logs_; }
+  env::Counter* replaced_logs() const { return replaced_logs_; }
+  env::Counter* isr_changes() const { return isr_changes_; }
+  env::Counter* copied_bytes() const { return copied_bytes_; }
+  env::Counter* truncated_records() const { return truncated_records_; }
+  env::Histogram* sync_nanoseconds() const { return sync_nanoseconds_; }
+  // Time from the arrival of a batch to the response.
+  env::Histogram* ProduceLatency(v1::Acks acks) const;
+
+ private:
+  env::Registry* const registry_;
+  env::Counter* const stored_;
+  env::Counter* const refused_;
+  const std::map<ErrorCode, env::Counter*> produce_errors_;
+  env::Counter* const corruptions_;
+  env::Gauge* const damaged_logs_;
+  env::Counter* const replaced_logs_;
+  env::Counter* const isr_changes_;
+  env::Counter* const copied_bytes_;
+  env::Counter* const truncated_records_;
+  env::Histogram* const sync_nanoseconds_;
+  env::Histogram* const latency_none_;
+  env::Histogram* const latency_leader_;
+  env::Histogram* const latency_all_;
+};
+
+}  // namespace barnabas::broker
+
+#endif  // BARNABAS_BROKER_PARTITION_REPLICATION_METRICS_H_

@@ -1,0 +1,50 @@
+#include "broker/partition/set_aside_limit.h"
+
+#include <glog/logging.h>
+
+#include <algorithm>
+#include <set>
+
+#include "metadata/config/effective.h"
+#include "proto/types/status_macros.h"
+
+namespace barnabas::broker {
+namespace {
+
+absl::StatusOr<bool> Limit(log::LogDirectory* directory,
+                           const image::ClusterImage& image, BrokerId self,
+                           int64_t bytes_max) {
+  ASSIGN_OR_RETURN(const env::FileSystem::Space space, directory->Space());
+  std::set<TopicPartition> needed;
+  // A small disk needs its space for the logs that replace these.
+  if (space.free_bytes >= space.total_bytes / 5) {
+    for (const TopicPartition& key : image.PartitionsOn(self)) {
+      const std::vector<BrokerId>& isr = image.FindPartition(key)->isr;
+      if (std::count(isr.begin(), isr.end(), self) == 0) needed.insert(key);
+    }
+  }
+  return directory->LimitSetAside(std::min(bytes_max, space.total_bytes / 10),
+                                  needed);
+}
+
+}  // namespace
+
+void SetAsideLimit::Apply(const image::ClusterImage& image, BrokerId self) {
+  // The setting is not known before the first image.
+  if (image.version() < LogIndex(0)) return;
+  const int64_t bytes_max =
+      config::BrokerConfigOf(image, self).set_aside_max_bytes();
+  if (bytes_max_.exchange(bytes_max) != bytes_max) due_ = true;
+  if (!due_.exchange(false)) return;
+  const bool taken = workers_->Run([this, image, self, bytes_max] {
+    const absl::StatusOr<bool> postponed =
+        Limit(directory_, image, self, bytes_max);
+    LOG_IF(WARNING, !postponed.ok())
+        << "The folder set-aside could not be limited, it will be tried again: "
+        << postponed.status();
+    if (postponed.value_or(true)) due_ = true;
+  });
+  if (!taken) due_ = true;
+}
+
+}  // namespace barnabas::broker
