@@ -3,7 +3,7 @@
 // A follower opens a CopySession to the leader of its partition, and gets the
 // leader's answers and records as CopyEvents. A leader gets a FollowerStream
 // for each follower and notifies it when there is something to send.
-// broker/follow implements both sides.
+// broker/replication implements both sides.
 //
 // Events are delivered on the loop of the partition. They carry the number that
 // the follower gave its session, so that it can ignore those of earlier ones.

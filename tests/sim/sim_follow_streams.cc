@@ -6,7 +6,7 @@
 #include "absl/status/status.h"
 #include "absl/strings/str_cat.h"
 #include "barnabas/internal/v1/replication.pb.h"
-#include "broker/follow/leader_feed.h"
+#include "broker/replication/leader_feed.h"
 #include "client/rpc/frame_codec.h"
 #include "proto/types/error.h"
 

@@ -15,8 +15,8 @@
 #include <vector>
 
 #include "broker/access/buffer_pool.h"
-#include "broker/follow/catch_up_limit.h"
 #include "broker/partition/partition_table.h"
+#include "broker/replication/catch_up_limit.h"
 #include "client/rpc/byte_stream.h"
 #include "proto/types/ids.h"
 #include "storage/env/event_loop.h"

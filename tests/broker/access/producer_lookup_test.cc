@@ -5,7 +5,7 @@
 
 #include <string>
 
-#include "tests/broker/follow/copying_cluster.h"
+#include "tests/broker/replication/copying_cluster.h"
 #include "tests/support/batches.h"
 #include "tests/support/matchers.h"
 

@@ -13,7 +13,7 @@
 #include "broker/partition/batch_verification.h"
 #include "proto/types/error.h"
 #include "proto/types/units.h"
-#include "tests/broker/follow/copying_cluster.h"
+#include "tests/broker/replication/copying_cluster.h"
 #include "tests/support/matchers.h"
 
 namespace barnabas::broker {

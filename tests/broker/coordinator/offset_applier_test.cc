@@ -7,7 +7,7 @@
 #include <string>
 
 #include "proto/types/status_macros.h"
-#include "tests/broker/follow/copying_cluster.h"
+#include "tests/broker/replication/copying_cluster.h"
 #include "tests/storage/offsets/memory_offset_store.h"
 #include "tests/support/matchers.h"
 

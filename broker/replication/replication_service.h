@@ -5,8 +5,8 @@
 // `following` loop. A follower has one stream: a new one replaces the old one,
 // and a stream with an older broker epoch is refused with STALE_BROKER_EPOCH,
 // because it belongs to an earlier run of the follower.
-#ifndef BARNABAS_BROKER_SERVICE_REPLICATION_SERVICE_H_
-#define BARNABAS_BROKER_SERVICE_REPLICATION_SERVICE_H_
+#ifndef BARNABAS_BROKER_REPLICATION_REPLICATION_SERVICE_H_
+#define BARNABAS_BROKER_REPLICATION_REPLICATION_SERVICE_H_
 
 #include <grpcpp/support/server_callback.h>
 
@@ -16,8 +16,8 @@
 
 #include "absl/status/status.h"
 #include "barnabas/internal/v1/replication.grpc.pb.h"
-#include "broker/follow/catch_up_limit.h"
-#include "broker/follow/leader_feed.h"
+#include "broker/replication/catch_up_limit.h"
+#include "broker/replication/leader_feed.h"
 #include "broker/service/raw_stream.h"
 #include "broker/service/service_context.h"
 
@@ -54,4 +54,4 @@ class ReplicationService final : public RawReplication {
 
 }  // namespace barnabas::broker
 
-#endif  // BARNABAS_BROKER_SERVICE_REPLICATION_SERVICE_H_
+#endif  // BARNABAS_BROKER_REPLICATION_REPLICATION_SERVICE_H_

@@ -1,4 +1,4 @@
-#include "broker/follow/leader_links.h"
+#include "broker/replication/leader_links.h"
 
 #include <glog/logging.h>
 
@@ -14,7 +14,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/synchronization/mutex.h"
 #include "barnabas/internal/v1/replication.pb.h"
-#include "broker/follow/copied_batches.h"
+#include "broker/replication/copied_batches.h"
 #include "client/rpc/backoff.h"
 #include "client/rpc/frame_codec.h"
 #include "proto/types/error.h"

@@ -11,8 +11,8 @@
 // Follow is thread-safe. Streams are managed on the given loop. gRPC's threads
 // separate and check received batches and post them directly to the loops of
 // the partitions.
-#ifndef BARNABAS_BROKER_FOLLOW_LEADER_LINKS_H_
-#define BARNABAS_BROKER_FOLLOW_LEADER_LINKS_H_
+#ifndef BARNABAS_BROKER_REPLICATION_LEADER_LINKS_H_
+#define BARNABAS_BROKER_REPLICATION_LEADER_LINKS_H_
 
 #include <cstdint>
 #include <functional>
@@ -76,4 +76,4 @@ class LeaderLinks final : public ReplicaNetwork {
 
 }  // namespace barnabas::broker
 
-#endif  // BARNABAS_BROKER_FOLLOW_LEADER_LINKS_H_
+#endif  // BARNABAS_BROKER_REPLICATION_LEADER_LINKS_H_

@@ -1,4 +1,4 @@
-#include "broker/service/replication_service.h"
+#include "broker/replication/replication_service.h"
 
 #include <glog/logging.h>
 

@@ -1,4 +1,4 @@
-#include "tests/broker/follow/copying_cluster.h"
+#include "tests/broker/replication/copying_cluster.h"
 
 #include <glog/logging.h>
 #include <gtest/gtest.h>

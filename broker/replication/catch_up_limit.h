@@ -4,8 +4,8 @@
 // A sender asks DelayFrom before each frame and reports its size with Spend
 // afterwards, so one frame may exceed the limit, and the next one waits for it.
 // Used on one thread.
-#ifndef BARNABAS_BROKER_FOLLOW_CATCH_UP_LIMIT_H_
-#define BARNABAS_BROKER_FOLLOW_CATCH_UP_LIMIT_H_
+#ifndef BARNABAS_BROKER_REPLICATION_CATCH_UP_LIMIT_H_
+#define BARNABAS_BROKER_REPLICATION_CATCH_UP_LIMIT_H_
 
 #include <algorithm>
 #include <cstdint>
@@ -45,4 +45,4 @@ class CatchUpLimit {
 
 }  // namespace barnabas::broker
 
-#endif  // BARNABAS_BROKER_FOLLOW_CATCH_UP_LIMIT_H_
+#endif  // BARNABAS_BROKER_REPLICATION_CATCH_UP_LIMIT_H_

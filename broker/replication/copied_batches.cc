@@ -1,4 +1,4 @@
-#include "broker/follow/copied_batches.h"
+#include "broker/replication/copied_batches.h"
 
 #include <memory>
 #include <optional>

@@ -4,8 +4,8 @@
 // Partitions, logs, LeaderLinks and LeaderFeed are the product's own. The
 // streams between brokers are simulated, and the test takes the place of the
 // controllers: it changes the metadata, and accepts the proposals of leaders.
-#ifndef BARNABAS_TESTS_BROKER_FOLLOW_COPYING_CLUSTER_H_
-#define BARNABAS_TESTS_BROKER_FOLLOW_COPYING_CLUSTER_H_
+#ifndef BARNABAS_TESTS_BROKER_REPLICATION_COPYING_CLUSTER_H_
+#define BARNABAS_TESTS_BROKER_REPLICATION_COPYING_CLUSTER_H_
 
 #include <cstdint>
 #include <functional>
@@ -18,10 +18,10 @@
 #include <vector>
 
 #include "broker/access/buffer_pool.h"
-#include "broker/follow/leader_feed.h"
-#include "broker/follow/leader_links.h"
 #include "broker/partition/partition_table.h"
 #include "broker/partition/replication_metrics.h"
+#include "broker/replication/leader_feed.h"
+#include "broker/replication/leader_links.h"
 #include "metadata/image/features.h"
 #include "storage/env/metrics.h"
 #include "storage/log/log_directory.h"
@@ -144,4 +144,4 @@ class CopyingCluster {
 
 }  // namespace barnabas::broker
 
-#endif  // BARNABAS_TESTS_BROKER_FOLLOW_COPYING_CLUSTER_H_
+#endif  // BARNABAS_TESTS_BROKER_REPLICATION_COPYING_CLUSTER_H_

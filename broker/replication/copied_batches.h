@@ -6,8 +6,8 @@
 //
 // Errors: PROTOCOL_ERROR if the frame does not consist of whole batches; those
 // of record::CheckBatch; BATCH_TOO_LARGE above kBatchBytesMax.
-#ifndef BARNABAS_BROKER_FOLLOW_COPIED_BATCHES_H_
-#define BARNABAS_BROKER_FOLLOW_COPIED_BATCHES_H_
+#ifndef BARNABAS_BROKER_REPLICATION_COPIED_BATCHES_H_
+#define BARNABAS_BROKER_REPLICATION_COPIED_BATCHES_H_
 
 #include "absl/status/statusor.h"
 #include "barnabas/internal/v1/replication.pb.h"
@@ -23,4 +23,4 @@ absl::StatusOr<CopiedBatches> ReadCopiedBatches(
 
 }  // namespace barnabas::broker
 
-#endif  // BARNABAS_BROKER_FOLLOW_COPIED_BATCHES_H_
+#endif  // BARNABAS_BROKER_REPLICATION_COPIED_BATCHES_H_

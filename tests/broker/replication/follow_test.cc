@@ -10,10 +10,10 @@
 #include <utility>
 #include <vector>
 
-#include "broker/follow/catch_up_limit.h"
-#include "broker/follow/isr_reporter.h"
+#include "broker/replication/catch_up_limit.h"
+#include "broker/replication/isr_reporter.h"
 #include "proto/types/error.h"
-#include "tests/broker/follow/copying_cluster.h"
+#include "tests/broker/replication/copying_cluster.h"
 #include "tests/support/batches.h"
 #include "tests/support/matchers.h"
 

@@ -1,4 +1,4 @@
-#include "broker/follow/isr_reporter.h"
+#include "broker/replication/isr_reporter.h"
 
 #include <glog/logging.h>
 

@@ -1,4 +1,4 @@
-#include "broker/follow/leader_feed.h"
+#include "broker/replication/leader_feed.h"
 
 #include <glog/logging.h>
 

@@ -20,8 +20,8 @@
 // half of the credit, kCatchingUpMax partitions take turns at a time, and all
 // streams of the broker together stay below the rate of CatchUpLimit. So
 // replicas that come back do not slow down producers.
-#ifndef BARNABAS_BROKER_FOLLOW_LEADER_FEED_H_
-#define BARNABAS_BROKER_FOLLOW_LEADER_FEED_H_
+#ifndef BARNABAS_BROKER_REPLICATION_LEADER_FEED_H_
+#define BARNABAS_BROKER_REPLICATION_LEADER_FEED_H_
 
 #include <grpcpp/support/byte_buffer.h>
 
@@ -41,10 +41,10 @@
 #include "absl/time/time.h"
 #include "barnabas/internal/v1/replication.pb.h"
 #include "broker/access/buffer_pool.h"
-#include "broker/follow/catch_up_limit.h"
 #include "broker/partition/partition.h"
 #include "broker/partition/partition_table.h"
 #include "broker/partition/replica_network.h"
+#include "broker/replication/catch_up_limit.h"
 #include "proto/types/units.h"
 #include "storage/env/event_loop.h"
 
@@ -192,4 +192,4 @@ class LeaderFeed final : public FollowerStream,
 
 }  // namespace barnabas::broker
 
-#endif  // BARNABAS_BROKER_FOLLOW_LEADER_FEED_H_
+#endif  // BARNABAS_BROKER_REPLICATION_LEADER_FEED_H_

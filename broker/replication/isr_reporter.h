@@ -5,8 +5,8 @@
 // controller if necessary. A handover is not repeated after its
 // deadline; it ends with REQUEST_TIMED_OUT. Thread-safe; the work runs on the
 // given loop.
-#ifndef BARNABAS_BROKER_FOLLOW_ISR_REPORTER_H_
-#define BARNABAS_BROKER_FOLLOW_ISR_REPORTER_H_
+#ifndef BARNABAS_BROKER_REPLICATION_ISR_REPORTER_H_
+#define BARNABAS_BROKER_REPLICATION_ISR_REPORTER_H_
 
 #include <cstdint>
 #include <deque>
@@ -80,4 +80,4 @@ class IsrReporter final : public PartitionReporter {
 
 }  // namespace barnabas::broker
 
-#endif  // BARNABAS_BROKER_FOLLOW_ISR_REPORTER_H_
+#endif  // BARNABAS_BROKER_REPLICATION_ISR_REPORTER_H_
