@@ -9,12 +9,12 @@
 #include <string>
 #include <vector>
 
+#include "broker/access/metadata_notifier.h"
 #include "broker/cluster/admin_forwarder.h"
 #include "broker/cluster/producer_id_block.h"
 #include "broker/service/consumer_service.h"
 #include "broker/service/discovery_service.h"
 #include "broker/service/forwarded_services.h"
-#include "broker/service/metadata_notifier.h"
 #include "broker/service/producer_service.h"
 #include "broker/service/service_context.h"
 #include "broker/service/topic_admin_service.h"

@@ -10,12 +10,12 @@
 #include <memory>
 #include <string>
 
+#include "broker/access/metadata_notifier.h"
 #include "broker/cluster/controller_choice.h"
 #include "broker/coordinator/coordinator.h"
 #include "broker/partition/clock_watch.h"
-#include "broker/service/group_router.h"
-#include "broker/service/lag_reporter.h"
-#include "broker/service/metadata_notifier.h"
+#include "broker/routing/group_router.h"
+#include "broker/routing/lag_reporter.h"
 #include "broker/service/service_context.h"
 #include "client/rpc/channel_pool.h"
 #include "storage/env/loop_watch.h"

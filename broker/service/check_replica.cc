@@ -4,9 +4,9 @@
 #include <memory>
 #include <vector>
 
+#include "broker/access/listener_addresses.h"
 #include "broker/access/topic_lookup.h"
 #include "broker/partition/batch_verification.h"
-#include "broker/service/listener_addresses.h"
 #include "client/rpc/status_bridge.h"
 #include "proto/types/error.h"
 #include "proto/types/error_proto.h"

@@ -2,10 +2,11 @@
 
 #include <memory>
 
+#include "broker/access/offsets_for_times.h"
+#include "broker/access/partition_offsets.h"
 #include "broker/service/consume_stream.h"
 #include "broker/service/fetch_stream.h"
 #include "broker/service/list_offsets.h"
-#include "broker/service/offsets_for_times.h"
 #include "broker/service/poll.h"
 #include "broker/service/tail.h"
 #include "client/rpc/status_bridge.h"

@@ -3,8 +3,8 @@
 #include <utility>
 
 #include "absl/status/statusor.h"
+#include "broker/access/listener_addresses.h"
 #include "broker/access/topic_lookup.h"
-#include "broker/service/listener_addresses.h"
 #include "broker/service/watch_metadata.h"
 #include "client/rpc/status_bridge.h"
 #include "metadata/view/cluster_view.h"

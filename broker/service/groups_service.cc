@@ -7,12 +7,13 @@
 
 #include "absl/strings/numbers.h"
 #include "barnabas/v1/groups.grpc.pb.h"
+#include "broker/access/listener_addresses.h"
 #include "broker/group/join_rules.h"
-#include "broker/service/group_router.h"
+#include "broker/routing/group_router.h"
+#include "broker/routing/log_ranges.h"
+#include "broker/routing/reset_offsets.h"
+#include "broker/service/grpc_call.h"
 #include "broker/service/join_session.h"
-#include "broker/service/listener_addresses.h"
-#include "broker/service/log_ranges.h"
-#include "broker/service/reset_offsets.h"
 #include "client/rpc/status_bridge.h"
 #include "proto/types/error_proto.h"
 
@@ -145,7 +146,8 @@ class GroupsService final
           if (result.ok()) *response = std::move(*result);
           reactor->Finish(rpc::ToGrpc(ForCaller(*context_, result.status())));
         };
-    const absl::Duration deadline = context_->groups->DeadlineOf(*call);
+    const absl::Duration deadline =
+        context_->groups->DeadlineAfter(TimeLeft(*call));
     if (!context_->groups->loop()->Post([=] { work(deadline, done); })) {
       done(MakeError(ErrorCode::kOverloaded, "the coordinator is overloaded",
                      "try again later"));

@@ -7,8 +7,8 @@
 #include <utility>
 
 #include "absl/strings/str_replace.h"
-#include "broker/service/group_router.h"
-#include "broker/service/listener_addresses.h"
+#include "broker/access/listener_addresses.h"
+#include "broker/routing/group_router.h"
 #include "broker/service/raw_stream.h"
 #include "client/rpc/frame_codec.h"
 #include "proto/types/error_proto.h"

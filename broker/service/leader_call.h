@@ -23,9 +23,9 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "broker/access/listener_addresses.h"
 #include "broker/access/topic_lookup.h"
 #include "broker/partition/partition.h"
-#include "broker/service/listener_addresses.h"
 #include "broker/service/service_context.h"
 #include "client/rpc/status_bridge.h"
 #include "proto/types/error.h"

@@ -1,8 +1,6 @@
-// ListOffsets: returns log start, high watermark and log end of partitions.
-//
-// If the request names no partitions, it returns all of them. It does not
-// access the disk. Errors of the call are those of FindTopic; errors of a
-// partition are in its entry.
+// ListOffsets with `include_followers`. It adds the positions of the followers
+// to the result of broker/access/partition_offsets.h, and reads them on the
+// loops of the partitions.
 #ifndef BARNABAS_BROKER_SERVICE_LIST_OFFSETS_H_
 #define BARNABAS_BROKER_SERVICE_LIST_OFFSETS_H_
 
@@ -15,13 +13,6 @@
 
 namespace barnabas::broker {
 
-// Ignores `include_followers`.
-absl::Status ListOffsets(const ServiceContext& context,
-                         const v1::ListOffsetsRequest& request,
-                         v1::ListOffsetsResponse* response);
-
-// Also returns the positions of the followers, which it reads on the loops of
-// the partitions.
 grpc::ServerUnaryReactor* ListOffsetsWithFollowers(
     const ServiceContext* context, grpc::CallbackServerContext* call,
     const v1::ListOffsetsRequest* request, v1::ListOffsetsResponse* response);

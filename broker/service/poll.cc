@@ -10,11 +10,12 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "broker/access/listener_addresses.h"
 #include "broker/access/partition_reader.h"
 #include "broker/access/read_wait.h"
 #include "broker/access/topic_lookup.h"
-#include "broker/service/group_router.h"
-#include "broker/service/listener_addresses.h"
+#include "broker/routing/group_router.h"
+#include "broker/service/grpc_call.h"
 #include "client/rpc/status_bridge.h"
 #include "proto/types/error.h"
 #include "proto/types/error_proto.h"
@@ -266,7 +267,7 @@ grpc::ServerUnaryReactor* StartPoll(const ServiceContext* context,
                                     const v1::PollRequest* request,
                                     v1::PollResponse* response) {
   auto poll = std::make_shared<PollCall>(context, call, request, response);
-  poll->Begin(context->groups->DeadlineOf(*call));
+  poll->Begin(context->groups->DeadlineAfter(TimeLeft(*call)));
   return poll.get();
 }
 

@@ -2,10 +2,10 @@
 
 #include <memory>
 
+#include "broker/access/listener_addresses.h"
 #include "broker/access/producer_lookup.h"
 #include "broker/access/topic_lookup.h"
 #include "broker/service/init_producer.h"
-#include "broker/service/listener_addresses.h"
 #include "broker/service/produce.h"
 #include "broker/service/produce_stream.h"
 #include "client/rpc/status_bridge.h"

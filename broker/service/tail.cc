@@ -7,10 +7,10 @@
 #include <utility>
 #include <vector>
 
+#include "broker/access/listener_addresses.h"
 #include "broker/access/partition_reader.h"
 #include "broker/access/read_wait.h"
 #include "broker/access/topic_lookup.h"
-#include "broker/service/listener_addresses.h"
 #include "client/rpc/status_bridge.h"
 #include "proto/types/error.h"
 #include "proto/types/error_proto.h"

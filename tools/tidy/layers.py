@@ -40,9 +40,13 @@ LAYERS = [
            'storage/') + _TYPES + _MESSAGES, grpc=True),
     # Independent of the protocol. client/rpc/core is the target of murmur2.
     Layer('broker/access/',
-          ('broker/access/', 'broker/partition/core/', 'broker/partition/',
+          ('broker/access/', 'broker/partition/',
            'client/rpc/core', 'client/rpc/murmur2', 'metadata/', 'storage/') +
           _TYPES + _MESSAGES),
+    # It calls other brokers with gRPC, but serves no call itself.
+    Layer('broker/routing/',
+          ('broker/', 'client/rpc/', 'metadata/', 'storage/') + _TYPES +
+          _MESSAGES, grpc=True, refused=('broker/service/',)),
     # A client of the cluster on behalf of others.
     Layer('broker/relay/',
           ('broker/relay/', 'broker/access/', 'client/group/', 'client/rpc/') +

@@ -1,4 +1,4 @@
-#include "broker/service/group_router.h"
+#include "broker/routing/group_router.h"
 
 #include <grpcpp/generic/generic_stub.h>
 
@@ -11,7 +11,6 @@
 #include "client/rpc/status_bridge.h"
 #include "client/rpc/unary_call.h"
 #include "proto/types/error.h"
-#include "storage/env/system_clock.h"
 
 namespace barnabas::broker {
 namespace {
@@ -37,12 +36,8 @@ absl::Status CheckGroupOf(const group::Request& request) {
 
 }  // namespace
 
-absl::Duration GroupRouter::DeadlineOf(
-    const grpc::CallbackServerContext& call) const {
-  // gRPC uses the clock of the machine, also if the broker corrects it.
-  const absl::Duration left =
-      absl::FromChrono(call.deadline()) - env::SystemClock().Wall();
-  return loop_->clock().Monotonic() + std::min(kPatience, left * 0.9);
+absl::Duration GroupRouter::DeadlineAfter(absl::Duration timeout) const {
+  return loop_->clock().Monotonic() + std::min(kPatience, timeout * 0.9);
 }
 
 void GroupRouter::Begin(Routed routed) {

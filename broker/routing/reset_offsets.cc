@@ -1,4 +1,4 @@
-#include "broker/service/reset_offsets.h"
+#include "broker/routing/reset_offsets.h"
 
 #include <algorithm>
 #include <map>
@@ -9,7 +9,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "broker/access/topic_lookup.h"
-#include "broker/service/log_ranges.h"
+#include "broker/routing/log_ranges.h"
 #include "proto/types/error_proto.h"
 #include "proto/types/limits.h"
 #include "proto/types/status_macros.h"
@@ -153,7 +153,7 @@ v1::CommitOffsetsRequest CommitOf(const std::string& group,
 
 }  // namespace
 
-void ResetOffsets(const ServiceContext* context,
+void ResetOffsets(const BrokerContext* context,
                   const v1::ResetOffsetsRequest* request,
                   absl::Duration deadline,
                   ResultCallback<v1::ResetOffsetsResponse> done) {

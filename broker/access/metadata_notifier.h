@@ -8,8 +8,8 @@
 // Thread-safe. Watchers are called with the lock held, one call at a time, so
 // they must only queue the change. OVERLOADED if there are more than
 // kWatchersMax.
-#ifndef BARNABAS_BROKER_SERVICE_METADATA_NOTIFIER_H_
-#define BARNABAS_BROKER_SERVICE_METADATA_NOTIFIER_H_
+#ifndef BARNABAS_BROKER_ACCESS_METADATA_NOTIFIER_H_
+#define BARNABAS_BROKER_ACCESS_METADATA_NOTIFIER_H_
 
 #include <cstddef>
 #include <deque>
@@ -60,4 +60,4 @@ class MetadataNotifier {
 
 }  // namespace barnabas::broker
 
-#endif  // BARNABAS_BROKER_SERVICE_METADATA_NOTIFIER_H_
+#endif  // BARNABAS_BROKER_ACCESS_METADATA_NOTIFIER_H_

@@ -3,8 +3,8 @@
 //
 // Admin calls wait for it, so a client that creates a topic through this broker
 // can use the topic at once. It neither starts nor stops the wrapped follower.
-#ifndef BARNABAS_BROKER_SERVICE_APPLIED_METADATA_H_
-#define BARNABAS_BROKER_SERVICE_APPLIED_METADATA_H_
+#ifndef BARNABAS_BROKER_CLUSTER_APPLIED_METADATA_H_
+#define BARNABAS_BROKER_CLUSTER_APPLIED_METADATA_H_
 
 #include <utility>
 
@@ -41,4 +41,4 @@ class AppliedMetadata final : public MetadataFollower {
 
 }  // namespace barnabas::broker
 
-#endif  // BARNABAS_BROKER_SERVICE_APPLIED_METADATA_H_
+#endif  // BARNABAS_BROKER_CLUSTER_APPLIED_METADATA_H_

@@ -1,19 +1,19 @@
-#include "broker/service/offsets_for_times.h"
+#include "broker/access/offsets_for_times.h"
 
 #include <memory>
 #include <optional>
 #include <vector>
 
+#include "broker/access/listener_addresses.h"
 #include "broker/access/partition_reader.h"
 #include "broker/access/topic_lookup.h"
-#include "broker/service/listener_addresses.h"
 #include "proto/types/error_proto.h"
 #include "proto/types/status_macros.h"
 
 namespace barnabas::broker {
 namespace {
 
-absl::Status Find(const ServiceContext& context,
+absl::Status Find(const BrokerContext& context,
                   const image::ClusterImage& image,
                   const image::TopicState& topic, int64_t timestamp_ms,
                   v1::PartitionTimeOffset* found) {
@@ -39,7 +39,7 @@ absl::Status Find(const ServiceContext& context,
 
 }  // namespace
 
-absl::Status OffsetsForTimes(const ServiceContext& context,
+absl::Status OffsetsForTimes(const BrokerContext& context,
                              const v1::OffsetsForTimesRequest& request,
                              v1::OffsetsForTimesResponse* response) {
   const image::ClusterImage image = context.table->image();

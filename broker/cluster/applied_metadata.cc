@@ -1,4 +1,4 @@
-#include "broker/service/applied_metadata.h"
+#include "broker/cluster/applied_metadata.h"
 
 #include <utility>
 

@@ -4,22 +4,22 @@
 // partitions, and commits the results as absolute offsets. So it can repeat the
 // commit during a failover without shifting twice. It runs on the loop of the
 // coordinator.
-#ifndef BARNABAS_BROKER_SERVICE_RESET_OFFSETS_H_
-#define BARNABAS_BROKER_SERVICE_RESET_OFFSETS_H_
+#ifndef BARNABAS_BROKER_ROUTING_RESET_OFFSETS_H_
+#define BARNABAS_BROKER_ROUTING_RESET_OFFSETS_H_
 
 #include "absl/time/time.h"
 #include "barnabas/v1/groups.pb.h"
-#include "broker/service/group_router.h"
-#include "broker/service/service_context.h"
+#include "broker/access/broker_context.h"
+#include "broker/routing/group_router.h"
 
 namespace barnabas::broker {
 
 // `request` must exist until `done` is called.
-void ResetOffsets(const ServiceContext* context,
+void ResetOffsets(const BrokerContext* context,
                   const v1::ResetOffsetsRequest* request,
                   absl::Duration deadline,
                   ResultCallback<v1::ResetOffsetsResponse> done);
 
 }  // namespace barnabas::broker
 
-#endif  // BARNABAS_BROKER_SERVICE_RESET_OFFSETS_H_
+#endif  // BARNABAS_BROKER_ROUTING_RESET_OFFSETS_H_

@@ -4,8 +4,8 @@
 // then publishes the results together. Groups that were deleted or moved to
 // another broker thus disappear from the metrics. A topic has no lag while the
 // leader of one of its partitions does not answer.
-#ifndef BARNABAS_BROKER_SERVICE_LAG_REPORTER_H_
-#define BARNABAS_BROKER_SERVICE_LAG_REPORTER_H_
+#ifndef BARNABAS_BROKER_ROUTING_LAG_REPORTER_H_
+#define BARNABAS_BROKER_ROUTING_LAG_REPORTER_H_
 
 #include <cstdint>
 #include <memory>
@@ -16,7 +16,7 @@
 #include "absl/synchronization/mutex.h"
 #include "absl/time/time.h"
 #include "barnabas/v1/groups.pb.h"
-#include "broker/service/service_context.h"
+#include "broker/access/broker_context.h"
 #include "storage/env/metrics.h"
 
 namespace barnabas::broker {
@@ -28,7 +28,7 @@ class LagReporter {
   static constexpr absl::Duration kPause = absl::Seconds(5);
   static constexpr absl::Duration kPauseMax = absl::Minutes(1);
 
-  explicit LagReporter(const ServiceContext* context) : context_(context) {}
+  explicit LagReporter(const BrokerContext* context) : context_(context) {}
 
   // Both are thread-safe. The reporter runs until the loop stops.
   void Start();
@@ -41,7 +41,7 @@ class LagReporter {
   void Add(const v1::DescribeGroupResponse& group);
   void AddFailure(const absl::Status& why);
 
-  const ServiceContext* const context_;
+  const BrokerContext* const context_;
 
   // The present pass, and the partitions and groups that it has still to ask.
   std::unique_ptr<env::Registry> results_;
@@ -56,4 +56,4 @@ class LagReporter {
 
 }  // namespace barnabas::broker
 
-#endif  // BARNABAS_BROKER_SERVICE_LAG_REPORTER_H_
+#endif  // BARNABAS_BROKER_ROUTING_LAG_REPORTER_H_

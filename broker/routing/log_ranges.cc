@@ -1,15 +1,16 @@
-#include "broker/service/log_ranges.h"
+#include "broker/routing/log_ranges.h"
 
 #include <algorithm>
 #include <deque>
+#include <functional>
 #include <memory>
 #include <utility>
 
 #include "barnabas/v1/consumer.grpc.pb.h"
+#include "broker/access/offsets_for_times.h"
+#include "broker/access/partition_offsets.h"
 #include "broker/access/topic_lookup.h"
-#include "broker/service/group_router.h"
-#include "broker/service/list_offsets.h"
-#include "broker/service/offsets_for_times.h"
+#include "broker/routing/group_router.h"
 #include "client/rpc/unary_call.h"
 #include "proto/types/error_proto.h"
 #include "proto/types/status_macros.h"
@@ -20,7 +21,7 @@ namespace {
 // The calls to one leader follow each other. Leaders are asked in parallel.
 class RangeLookup : public std::enable_shared_from_this<RangeLookup> {
  public:
-  RangeLookup(const ServiceContext* context, absl::Duration deadline,
+  RangeLookup(const BrokerContext* context, absl::Duration deadline,
               std::function<void(const LogRanges&)> done)
       : context_(context), deadline_(deadline), done_(std::move(done)) {}
 
@@ -71,7 +72,7 @@ class RangeLookup : public std::enable_shared_from_this<RangeLookup> {
   // because it may be unable to reach its own advertised address.
   template <typename Response, typename Request, typename Remote>
   void Ask(BrokerId id, Request request,
-           absl::Status (*local)(const ServiceContext&, const Request&,
+           absl::Status (*local)(const BrokerContext&, const Request&,
                                  Response*),
            Remote remote) {
     const Leader& leader = leaders_.at(id);
@@ -87,7 +88,7 @@ class RangeLookup : public std::enable_shared_from_this<RangeLookup> {
           });
         };
     if (id == context_->self) {
-      context_->reading->At(context_->streams->NewId())
+      context_->reading->At(std::hash<std::string>()(query.topic))
           ->PostAlways([context = context_, local, request, answer] {
             Response response;
             const absl::Status status = local(*context, request, &response);
@@ -159,7 +160,7 @@ class RangeLookup : public std::enable_shared_from_this<RangeLookup> {
     if (leaders_.empty()) done_(ranges_);
   }
 
-  const ServiceContext* const context_;
+  const BrokerContext* const context_;
   const absl::Duration deadline_;
   const std::function<void(const LogRanges&)> done_;
 
@@ -181,14 +182,14 @@ void SetLag(const absl::StatusOr<LogRange>& range,
 
 }  // namespace
 
-void AskLogRanges(const ServiceContext* context, const RangeQueries& queries,
+void AskLogRanges(const BrokerContext* context, const RangeQueries& queries,
                   absl::Duration deadline,
                   std::function<void(const LogRanges&)> done) {
   std::make_shared<RangeLookup>(context, deadline, std::move(done))
       ->Begin(queries);
 }
 
-void DescribeGroupWithLag(const ServiceContext* context,
+void DescribeGroupWithLag(const BrokerContext* context,
                           const v1::DescribeGroupRequest& request,
                           absl::Duration deadline,
                           ResultCallback<v1::DescribeGroupResponse> done) {

@@ -8,8 +8,8 @@
 // Methods that are not marked thread-safe must be called on the loop of the
 // coordinator. Each callback runs there once, and never within the call that
 // passes it.
-#ifndef BARNABAS_BROKER_SERVICE_GROUP_ROUTER_H_
-#define BARNABAS_BROKER_SERVICE_GROUP_ROUTER_H_
+#ifndef BARNABAS_BROKER_ROUTING_GROUP_ROUTER_H_
+#define BARNABAS_BROKER_ROUTING_GROUP_ROUTER_H_
 
 #include <grpcpp/grpcpp.h>
 
@@ -54,9 +54,9 @@ class GroupRouter {
   // To the client listeners of other brokers.
   rpc::ChannelPool& channels() { return channels_; }
 
-  // The monotonic time until which the work for `call` may take. It leaves time
-  // to send the error. Thread-safe.
-  absl::Duration DeadlineOf(const grpc::CallbackServerContext& call) const;
+  // The monotonic time until which the work for a call may take, whose client
+  // waits for `timeout`. It leaves time to send the error. Thread-safe.
+  absl::Duration DeadlineAfter(absl::Duration timeout) const;
 
   // Both are thread-safe. A call that another broker has `forwarded` gets one
   // attempt, on this broker.
@@ -123,4 +123,4 @@ class GroupRouter {
 
 }  // namespace barnabas::broker
 
-#endif  // BARNABAS_BROKER_SERVICE_GROUP_ROUTER_H_
+#endif  // BARNABAS_BROKER_ROUTING_GROUP_ROUTER_H_

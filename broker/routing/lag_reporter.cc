@@ -1,12 +1,12 @@
-#include "broker/service/lag_reporter.h"
+#include "broker/routing/lag_reporter.h"
 
 #include <glog/logging.h>
 
 #include <algorithm>
 #include <map>
 
-#include "broker/service/group_router.h"
-#include "broker/service/log_ranges.h"
+#include "broker/routing/group_router.h"
+#include "broker/routing/log_ranges.h"
 #include "proto/types/error_proto.h"
 
 namespace barnabas::broker {

@@ -4,16 +4,16 @@
 // external listener cannot reach that, so the services convert every error that
 // may name a leader. For a broker without an external listener, the client
 // listener remains. Thread-safe.
-#ifndef BARNABAS_BROKER_SERVICE_LISTENER_ADDRESSES_H_
-#define BARNABAS_BROKER_SERVICE_LISTENER_ADDRESSES_H_
+#ifndef BARNABAS_BROKER_ACCESS_LISTENER_ADDRESSES_H_
+#define BARNABAS_BROKER_ACCESS_LISTENER_ADDRESSES_H_
 
 #include "absl/status/status.h"
 #include "barnabas/v1/discovery.pb.h"
-#include "broker/service/service_context.h"
+#include "broker/access/broker_context.h"
 
 namespace barnabas::broker {
 
-absl::Status ForCaller(const ServiceContext& context, absl::Status error);
+absl::Status ForCaller(const BrokerContext& context, absl::Status error);
 
 // Clients look for the endpoint named "client", so the external one gets this
 // name.
@@ -22,4 +22,4 @@ void NameAsClientEndpoints(
 
 }  // namespace barnabas::broker
 
-#endif  // BARNABAS_BROKER_SERVICE_LISTENER_ADDRESSES_H_
+#endif  // BARNABAS_BROKER_ACCESS_LISTENER_ADDRESSES_H_

@@ -4,8 +4,8 @@
 // It makes one call for each topic and leader, and one more to look up a time.
 // It runs on the loop of the coordinator. A leader that does not answer causes
 // an error for its partitions only.
-#ifndef BARNABAS_BROKER_SERVICE_LOG_RANGES_H_
-#define BARNABAS_BROKER_SERVICE_LOG_RANGES_H_
+#ifndef BARNABAS_BROKER_ROUTING_LOG_RANGES_H_
+#define BARNABAS_BROKER_ROUTING_LOG_RANGES_H_
 
 #include <compare>
 #include <cstdint>
@@ -18,7 +18,7 @@
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
 #include "barnabas/v1/groups.pb.h"
-#include "broker/service/service_context.h"
+#include "broker/access/broker_context.h"
 
 namespace barnabas::broker {
 
@@ -43,16 +43,16 @@ using LogRanges =
     std::map<RangeQuery, std::map<int32_t, absl::StatusOr<LogRange>>>;
 
 // `done` gets an entry for every partition in `queries`.
-void AskLogRanges(const ServiceContext* context, const RangeQueries& queries,
+void AskLogRanges(const BrokerContext* context, const RangeQueries& queries,
                   absl::Duration deadline,
                   std::function<void(const LogRanges&)> done);
 
 // Carries out Groups.DescribeGroup, with the lag if the request asks for it.
 void DescribeGroupWithLag(
-    const ServiceContext* context, const v1::DescribeGroupRequest& request,
+    const BrokerContext* context, const v1::DescribeGroupRequest& request,
     absl::Duration deadline,
     std::function<void(absl::StatusOr<v1::DescribeGroupResponse>)> done);
 
 }  // namespace barnabas::broker
 
-#endif  // BARNABAS_BROKER_SERVICE_LOG_RANGES_H_
+#endif  // BARNABAS_BROKER_ROUTING_LOG_RANGES_H_

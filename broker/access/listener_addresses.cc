@@ -1,4 +1,4 @@
-#include "broker/service/listener_addresses.h"
+#include "broker/access/listener_addresses.h"
 
 #include <optional>
 #include <utility>
@@ -7,7 +7,7 @@
 
 namespace barnabas::broker {
 
-absl::Status ForCaller(const ServiceContext& context, absl::Status error) {
+absl::Status ForCaller(const BrokerContext& context, absl::Status error) {
   if (context.listener != kExternalListener) return error;
   std::optional<LeaderHint> leader = LeaderOf(error);
   if (!leader.has_value() || leader->endpoint.empty()) return error;

@@ -1,4 +1,4 @@
-#include "broker/service/metadata_notifier.h"
+#include "broker/access/metadata_notifier.h"
 
 #include "proto/types/error.h"
 

@@ -1,0 +1,50 @@
+// BrokerContext: what the listeners of a broker use, whatever their protocol.
+//
+// BrokerProcess fills it once for each listener. All pointers are set, and
+// everything outlives the listeners.
+#ifndef BARNABAS_BROKER_ACCESS_BROKER_CONTEXT_H_
+#define BARNABAS_BROKER_ACCESS_BROKER_CONTEXT_H_
+
+#include <string>
+
+#include "broker/access/buffer_pool.h"
+#include "broker/access/produce_intake.h"
+#include "broker/access/replica_fallback.h"
+#include "broker/partition/background_check.h"
+#include "broker/partition/compactor.h"
+#include "broker/partition/data_loops.h"
+#include "broker/partition/disk_guard.h"
+#include "broker/partition/partition_table.h"
+#include "proto/types/ids.h"
+#include "storage/env/clock.h"
+
+namespace barnabas::broker {
+
+inline constexpr char kClientListener[] = "client";
+inline constexpr char kExternalListener[] = "external";
+
+class GroupRouter;
+
+struct BrokerContext {
+  BrokerId self;
+  const env::Clock* clock = nullptr;
+  PartitionTable* table = nullptr;
+  ProduceIntake* intake = nullptr;
+  // Loops for reading, and for timers of streams and calls.
+  const DataLoops* reading = nullptr;
+  BufferPool* buffers = nullptr;
+  Compactor* compactor = nullptr;
+  BackgroundCheck* background_check = nullptr;
+  // The thread that reads logs to check them.
+  env::WorkerPool* checker = nullptr;
+  ReplicaFallback* fallback = nullptr;
+  const DiskGuard* disk = nullptr;
+  std::string data_dir;
+  GroupRouter* groups = nullptr;
+  // The listener on which the services answer.
+  std::string listener = kClientListener;
+};
+
+}  // namespace barnabas::broker
+
+#endif  // BARNABAS_BROKER_ACCESS_BROKER_CONTEXT_H_
