@@ -13,8 +13,8 @@ namespace {
 
 // The delay before rounds that are requested immediately after each other; it
 // increases.
-constexpr rpc::BackoffRange kRoundGap{absl::Milliseconds(10),
-                                      absl::Milliseconds(500)};
+constexpr BackoffRange kRoundGap{absl::Milliseconds(10),
+                                 absl::Milliseconds(500)};
 // After this time without rounds, the delay is short again.
 constexpr absl::Duration kRefreshMemory = absl::Seconds(1);
 // Timeout of a call.
@@ -55,12 +55,11 @@ void ClusterView::Refresh() {
   if (std::exchange(wanted_, true) || !inquiries_.empty()) return;
   const absl::Duration since = deps_.loop->clock().Monotonic() - began_;
   if (since > kRefreshMemory) recent_refreshes_ = 0;
-  const rpc::BackoffRange after_failure{deps_.options.backoff_first,
-                                        deps_.options.backoff_max};
+  const BackoffRange after_failure{deps_.options.backoff_first,
+                                   deps_.options.backoff_max};
   const absl::Duration gap =
-      failures_ == 0
-          ? rpc::BackoffDelay(kRoundGap, recent_refreshes_++, deps_.seed)
-          : rpc::BackoffDelay(after_failure, failures_ - 1, deps_.seed);
+      failures_ == 0 ? BackoffDelay(kRoundGap, recent_refreshes_++, deps_.seed)
+                     : BackoffDelay(after_failure, failures_ - 1, deps_.seed);
   if (since >= gap) {
     Begin();
   } else {
@@ -109,11 +108,10 @@ std::string ClusterView::AnyEndpoint(int failures) const {
   return endpoints[static_cast<size_t>(failures) % endpoints.size()];
 }
 
-std::optional<rpc::BackoffRange> ClusterView::OnRefused(
+std::optional<BackoffRange> ClusterView::OnRefused(
     const std::string& topic, int32_t partition, const std::string& endpoint,
     const absl::Status& refusal) {
-  rpc::BackoffRange delay{deps_.options.backoff_first,
-                          deps_.options.backoff_max};
+  BackoffRange delay{deps_.options.backoff_first, deps_.options.backoff_max};
   const std::optional<LeaderHint> hint = LeaderOf(refusal);
   if (!hint.has_value()) return delay;
   if (!table_.ApplyHint(topic, partition, *hint)) {

@@ -26,8 +26,8 @@
 #include "client/client_options.h"
 #include "client/cluster_table.h"
 #include "client/metadata_watch.h"
-#include "client/rpc/backoff.h"
 #include "client/rpc/channel_pool.h"
+#include "proto/types/backoff.h"
 #include "storage/env/event_loop.h"
 
 namespace barnabas::client {
@@ -61,10 +61,10 @@ class ClusterView {
   // Applies what a refusal by the broker at `endpoint` says about the leader of
   // a partition. Returns the limits of the delay before the next attempt, or
   // nullopt if another broker leads, which can be called at once.
-  std::optional<rpc::BackoffRange> OnRefused(const std::string& topic,
-                                             int32_t partition,
-                                             const std::string& endpoint,
-                                             const absl::Status& refusal);
+  std::optional<BackoffRange> OnRefused(const std::string& topic,
+                                        int32_t partition,
+                                        const std::string& endpoint,
+                                        const absl::Status& refusal);
   const absl::Status& last_status() const { return last_status_; }
   // Returns a node for other calls, a different one after each failed round and
   // for each number of `failures`.

@@ -7,10 +7,10 @@
 #include <utility>
 
 #include "barnabas/internal/v1/controller.pb.h"
-#include "client/rpc/backoff.h"
 #include "client/rpc/byte_stream.h"
 #include "client/rpc/frame_codec.h"
 #include "metadata/image/features.h"
+#include "proto/types/backoff.h"
 #include "proto/types/error.h"
 #include "proto/types/error_proto.h"
 
@@ -304,7 +304,7 @@ bool SessionStream::Refuse(const absl::Status& status) {
 
 void SessionStream::Retry() {
   const absl::Duration delay =
-      rpc::BackoffDelay(rpc::BackoffRange(), outage_.attempts, options_.seed);
+      BackoffDelay(BackoffRange(), outage_.attempts, options_.seed);
   ++outage_.attempts;
   retry_timer_ = deps_.loop->After(delay, [this] {
     retry_timer_ = 0;

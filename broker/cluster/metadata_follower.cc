@@ -12,12 +12,12 @@
 #include "absl/synchronization/mutex.h"
 #include "barnabas/internal/v1/controller.pb.h"
 #include "broker/cluster/applied_waiters.h"
-#include "client/rpc/backoff.h"
 #include "client/rpc/byte_stream.h"
 #include "client/rpc/frame_codec.h"
 #include "metadata/image/cluster_delta.h"
 #include "metadata/image/image_diff.h"
 #include "metadata/image/snapshot_bytes.h"
+#include "proto/types/backoff.h"
 #include "proto/types/error.h"
 #include "proto/types/status_macros.h"
 
@@ -246,7 +246,7 @@ void StreamFollower::OnClosed(const absl::Status& closed) {
                  << " ended: " << status.message();
   }
   const absl::Duration delay =
-      rpc::BackoffDelay(rpc::BackoffRange(), attempt_++, options_.seed);
+      BackoffDelay(BackoffRange(), attempt_++, options_.seed);
   retry_timer_ = deps_.loop->After(delay, [this] {
     retry_timer_ = 0;
     Dial();

@@ -8,8 +8,8 @@
 
 #include "absl/strings/str_cat.h"
 #include "barnabas/internal/v1/controller.grpc.pb.h"
-#include "client/rpc/backoff.h"
 #include "client/rpc/unary_call.h"
+#include "proto/types/backoff.h"
 #include "proto/types/error.h"
 #include "proto/types/limits.h"
 
@@ -163,7 +163,7 @@ void PrefetchedBlock::Fetched(const std::string& endpoint,
       deps_.controllers->Failed(endpoint, answer.status());
     }
     const absl::Duration delay =
-        rpc::BackoffDelay(rpc::BackoffRange(), attempt_++, options_.seed);
+        BackoffDelay(BackoffRange(), attempt_++, options_.seed);
     deps_.loop->After(delay, [self = alive_, this] {
       if (!*self) return;
       fetching_ = false;

@@ -1,11 +1,11 @@
 #include "broker/group/group_records.h"
 
 #include <algorithm>
-#include <array>
 #include <type_traits>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "proto/kafka/wire.h"
 #include "proto/types/error.h"
 #include "proto/types/status_macros.h"
 
@@ -21,130 +21,17 @@ constexpr uint32_t kKnownTopicsTag = 10000;
 constexpr uint32_t kRebalancesTag = 10001;
 constexpr uint32_t kSessionTimeoutTag = 10000;
 
-// Writes the types of Kafka's protocol (KIP-482).
-class Writer {
- public:
-  // The tagged fields of a structure. Those with default values are left out.
-  using Tags = std::map<uint32_t, Writer>;
+using kafka::Reader;
+using kafka::Writer;
 
-  template <typename T>
-  void Int(T value) {
-    for (int shift = 8 * sizeof(T) - 8; shift >= 0; shift -= 8) {
-      bytes_.push_back(static_cast<char>(value >> shift));
-    }
-  }
-  void Id(const Uuid& id) {
-    bytes_.append(id.bytes().begin(), id.bytes().end());
-  }
-  void Count(size_t count) { Varint(count + 1); }
-  void Text(std::string_view text) {
-    Count(text.size());
-    bytes_.append(text);
-  }
-  void TextOrNull(std::string_view text) {
-    if (text.empty()) return Varint(0);
-    Text(text);
-  }
-  // Callers have limited the length of names to far less than 32 KiB.
-  void KeyText(std::string_view text) {
-    Int(static_cast<int16_t>(text.size()));
-    bytes_.append(text);
-  }
-  void EndStructure(const Tags& tags) {
-    Varint(tags.size());
-    for (const auto& [tag, field] : tags) {
-      Varint(tag);
-      Varint(field.bytes_.size());
-      bytes_.append(field.bytes_);
-    }
-  }
-  std::string Take() { return std::move(bytes_); }
-
- private:
-  void Varint(size_t value) {
-    for (; value >= 0x80; value >>= 7) {
-      bytes_.push_back(static_cast<char>(value | 0x80));
-    }
-    bytes_.push_back(static_cast<char>(value));
-  }
-
-  std::string bytes_;
-};
-
-// Reads what Writer writes. After the first malformed field, it returns zeros
-// and empty texts, and Finish fails.
-class Reader {
- public:
-  explicit Reader(std::string_view bytes) : rest_(bytes) {}
-
-  template <typename T>
-  T Int() {
-    uint64_t value = 0;
-    for (const char byte : Bytes(sizeof(T))) {
-      value = value << 8 | static_cast<uint8_t>(byte);
-    }
-    return static_cast<T>(value);
-  }
-  Uuid Id() {
-    std::array<uint8_t, 16> id{};
-    const std::string_view bytes = Bytes(id.size());
-    std::copy(bytes.begin(), bytes.end(), id.begin());
-    return Uuid(id);
-  }
-  // Null counts as empty. Each element has at least one byte.
-  size_t Count() {
-    const size_t count = std::max<size_t>(Varint(), 1) - 1;
-    return Require(count <= rest_.size()) ? count : 0;
-  }
-  std::string Text() { return std::string(Bytes(Count())); }
-  std::string KeyText() { return std::string(Bytes(Int<uint16_t>())); }
-  // Calls `read` for each element of an array.
-  template <typename Read>
-  void Array(Read read) {
-    for (size_t left = Count(); left > 0 && valid_; --left) read();
-  }
-  // Calls `read(tag, reader)` for each tagged field. It may ignore the field.
-  template <typename Read>
-  void EndStructure(Read read) {
-    for (size_t left = Varint(); left > 0 && valid_; --left) {
-      const size_t tag = Varint();
-      Reader field(Bytes(Varint()));
-      read(tag, field);
-      Require(field.valid_);
-    }
-  }
-
-  bool Require(bool condition) { return valid_ = valid_ && condition; }
-  bool valid() const { return valid_; }
-  absl::Status Finish(const char* part) const {
-    if (valid_ && rest_.empty()) return absl::OkStatus();
-    return MakeError(
-        ErrorCode::kCorruptRecord,
-        absl::StrCat("the ", part, " of a group's record is malformed, ",
-                     rest_.size(), " bytes before its end"),
-        "barnabas storage verify DIR");
-  }
-
- private:
-  std::string_view Bytes(size_t size) {
-    if (!Require(size <= rest_.size())) return {};
-    const std::string_view bytes = rest_.substr(0, size);
-    rest_.remove_prefix(size);
-    return bytes;
-  }
-  size_t Varint() {
-    size_t value = 0;
-    for (int shift = 0; Require(shift < 32); shift += 7) {
-      const size_t byte = Int<uint8_t>();
-      value |= (byte & 0x7f) << shift;
-      if (byte < 0x80) return value;
-    }
-    return 0;
-  }
-
-  std::string_view rest_;
-  bool valid_ = true;
-};
+absl::Status Finish(const Reader& reader, const char* part) {
+  if (reader.AtValidEnd()) return absl::OkStatus();
+  return MakeError(
+      ErrorCode::kCorruptRecord,
+      absl::StrCat("the ", part, " of a group's record is malformed, ",
+                   reader.bytes_left(), " bytes before its end"),
+      "barnabas storage verify DIR");
+}
 
 void IgnoreField(size_t /*tag*/, Reader& /*field*/) {}
 
@@ -344,7 +231,7 @@ absl::StatusOr<RecordKey> DecodeKey(std::string_view bytes) {
   if (key.type == RecordType::kOffset) {
     key.partition = PartitionIndex(in.Int<int32_t>());
   }
-  RETURN_IF_ERROR(in.Finish("key"));
+  RETURN_IF_ERROR(Finish(in, "key"));
   return key;
 }
 
@@ -460,7 +347,7 @@ absl::StatusOr<Value> DecodeValue(std::string_view bytes) {
   if (in.valid() && version != known) return Unsupported("version", version);
   Value value;
   ReadFields(in, value);
-  RETURN_IF_ERROR(in.Finish("value"));
+  RETURN_IF_ERROR(Finish(in, "value"));
   return value;
 }
 

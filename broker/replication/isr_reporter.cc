@@ -7,7 +7,7 @@
 #include <utility>
 
 #include "broker/partition/leader_role.h"
-#include "client/rpc/backoff.h"
+#include "proto/types/backoff.h"
 #include "proto/types/error.h"
 #include "proto/types/error_proto.h"
 
@@ -100,7 +100,7 @@ void IsrReporter::OnAnswer(const std::string& endpoint,
   waiting_.insert(waiting_.begin(), std::make_move_iterator(items.begin()),
                   std::make_move_iterator(items.end()));
   const absl::Duration delay =
-      rpc::BackoffDelay(rpc::BackoffRange(), attempt_++, options_.seed);
+      BackoffDelay(BackoffRange(), attempt_++, options_.seed);
   deps_.loop->After(delay, [self = alive_, this] {
     if (*self && sent_.empty()) SendNext();
   });

@@ -15,8 +15,8 @@
 #include "absl/synchronization/mutex.h"
 #include "barnabas/internal/v1/replication.pb.h"
 #include "broker/replication/copied_batches.h"
-#include "client/rpc/backoff.h"
 #include "client/rpc/frame_codec.h"
+#include "proto/types/backoff.h"
 #include "proto/types/error.h"
 #include "proto/types/error_proto.h"
 #include "proto/types/text.h"
@@ -28,8 +28,7 @@ using internal::v1::FollowRequest;
 using internal::v1::FollowResponse;
 using internal::v1::ReplicaAnswer;
 
-constexpr rpc::BackoffRange kRedial = {absl::Milliseconds(50),
-                                       absl::Seconds(1)};
+constexpr BackoffRange kRedial = {absl::Milliseconds(50), absl::Seconds(1)};
 
 // Where the events of a session go.
 struct Receiver {
@@ -440,8 +439,8 @@ void LeaderLinks::Link::Break(const absl::Status& why) {
   positions_.clear();
   dial_after_ = loop().clock().Monotonic() +
                 (failures_ == 0 ? absl::ZeroDuration()
-                                : rpc::BackoffDelay(kRedial, failures_ - 1,
-                                                    shared_->deps.seed));
+                                : BackoffDelay(kRedial, failures_ - 1,
+                                               shared_->deps.seed));
   ++failures_;
   // Receivers ask again, which opens the next stream.
   const std::shared_ptr<Routes> routes = std::exchange(routes_, NewRoutes());

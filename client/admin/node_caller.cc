@@ -8,9 +8,9 @@
 #include "absl/strings/strip.h"
 #include "absl/synchronization/notification.h"
 #include "client/channels.h"
-#include "client/rpc/backoff.h"
 #include "client/rpc/status_bridge.h"
 #include "client/rpc/unary_call.h"
+#include "proto/types/backoff.h"
 #include "proto/types/error.h"
 #include "storage/env/random.h"
 
@@ -161,7 +161,7 @@ absl::Status NodeCaller::Call(CallKind kind, const Attempt& attempt,
                               absl::Duration silence_max) {
   if (!channels_.ok()) return channels_.status();
   const absl::Duration begin = clock_.Monotonic();
-  const rpc::BackoffRange range{options_.backoff_first, options_.backoff_max};
+  const BackoffRange range{options_.backoff_first, options_.backoff_max};
   const int endpoints = [this] {
     absl::MutexLock lock(&mutex_);
     return static_cast<int>(endpoints_.size());
@@ -207,7 +207,7 @@ absl::Status NodeCaller::Call(CallKind kind, const Attempt& attempt,
         unanswered && !no_coordinator.ok() ? no_coordinator : status;
     if (!unreachable && !MayPass(CodeOf(status))) return cause;
     const absl::Duration wait =
-        std::max(rpc::BackoffDelay(range, attempts, seed_),
+        std::max(BackoffDelay(range, attempts, seed_),
                  absl::Milliseconds(RetryAfterOf(status).value_or(0)));
     const absl::Duration patience =
         unreachable && !others_remain && !any_silent && no_coordinator.ok()

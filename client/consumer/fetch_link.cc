@@ -6,8 +6,8 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "client/rpc/backoff.h"
 #include "client/rpc/frame_codec.h"
+#include "proto/types/backoff.h"
 #include "proto/types/error.h"
 #include "proto/types/error_proto.h"
 
@@ -80,10 +80,9 @@ void FetchLink::Open(int64_t credit_bytes) {
   routes_ = std::make_shared<FetchRoutes>(deps_->inbox, std::move(credit));
   absl::Duration wait = absl::ZeroDuration();
   if (failures_ > 0) {
-    const rpc::BackoffRange range{deps_->options.client.backoff_first,
-                                  deps_->options.client.backoff_max};
-    wait = closed_at_ + rpc::BackoffDelay(range, failures_ - 1, deps_->seed) -
-           Now();
+    const BackoffRange range{deps_->options.client.backoff_first,
+                             deps_->options.client.backoff_max};
+    wait = closed_at_ + BackoffDelay(range, failures_ - 1, deps_->seed) - Now();
   }
   if (wait <= absl::ZeroDuration()) return Start();
   timer_ = deps_->loop->After(wait, [this] {

@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
-#include "client/rpc/backoff.h"
+#include "proto/types/backoff.h"
 #include "proto/types/error_proto.h"
 #include "proto/types/limits.h"
 
@@ -37,7 +37,7 @@ v1::Position PositionOf(StartAt start) {
 }
 
 // The wait before a leader is asked again for its high watermark.
-constexpr rpc::BackoffRange kCheckGap{absl::Milliseconds(20), absl::Seconds(1)};
+constexpr BackoffRange kCheckGap{absl::Milliseconds(20), absl::Seconds(1)};
 
 bool IsUnknown(ErrorCode code) {
   return code == ErrorCode::kUnknownTopic ||
@@ -388,7 +388,7 @@ void Fetcher::OnLeaderOffset(const ConsumerPartition& partition,
     if (!answer.ok() || answer->high_watermark < next ||
         answer->leader_epoch < track.epoch) {
       const absl::Duration wait = std::max(
-          rpc::BackoffDelay(kCheckGap, track.check_failures++, deps_.seed),
+          BackoffDelay(kCheckGap, track.check_failures++, deps_.seed),
           absl::Milliseconds(RetryAfterOf(answer.status()).value_or(0)));
       return CheckAt(&track, Now() + wait);
     }
@@ -418,13 +418,12 @@ void Fetcher::OnFetchFailure(FetchLink* link,
     return Notify(*track, status);
   }
   ReportDelay(track, status);
-  const std::optional<rpc::BackoffRange> delay =
+  const std::optional<BackoffRange> delay =
       view_.OnRefused(track->partition.topic, track->partition.partition,
                       link->endpoint(), status);
   absl::Duration wait = absl::Milliseconds(RetryAfterOf(status).value_or(0));
   if (delay.has_value()) {
-    wait = std::max(wait,
-                    rpc::BackoffDelay(*delay, track->failures++, deps_.seed));
+    wait = std::max(wait, BackoffDelay(*delay, track->failures++, deps_.seed));
   }
   track->not_before = Now() + wait;
   After(wait, [this, partition = track->partition] {

@@ -343,8 +343,8 @@ absl::StatusOr<std::optional<CommitOffset>> BlockingGroupConsumer::Committed(
     }
     const absl::Duration retry_at =
         clock_.Monotonic() +
-        rpc::BackoffDelay({client.backoff_first, client.backoff_max}, attempt,
-                          env::RandomSeed());
+        BackoffDelay({client.backoff_first, client.backoff_max}, attempt,
+                     env::RandomSeed());
     if (!IsRetriable(CodeOf(response.status())) || retry_at >= until) {
       return response.status();
     }

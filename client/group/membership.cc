@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "client/rpc/backoff.h"
+#include "proto/types/backoff.h"
 #include "proto/types/error_proto.h"
 #include "proto/types/seeded_bug.h"
 #include "proto/types/split_mix.h"
@@ -16,8 +16,8 @@ namespace barnabas::client {
 namespace {
 
 // Short, because commits wait until the member has found a new coordinator.
-constexpr rpc::BackoffRange kJoinBackoff{absl::Milliseconds(10),
-                                         absl::Milliseconds(200)};
+constexpr BackoffRange kJoinBackoff{absl::Milliseconds(10),
+                                    absl::Milliseconds(200)};
 // Limits the wait that a broker asks for. An instance id, for example, may
 // become free at any time.
 constexpr absl::Duration kRetryAfterMax = absl::Milliseconds(500);
@@ -178,7 +178,7 @@ void Membership::OnStreamEnded(const absl::Status& status, absl::Duration now) {
   retry_at_ = now;
   if (followed_hint || !hint_.has_value()) {
     retry_at_ +=
-        std::max(rpc::BackoffDelay(kJoinBackoff, failures_++, random_),
+        std::max(BackoffDelay(kJoinBackoff, failures_++, random_),
                  std::min(kRetryAfterMax,
                           absl::Milliseconds(RetryAfterOf(why).value_or(0))));
   }

@@ -4,8 +4,8 @@
 #include <utility>
 
 #include "barnabas/v1/producer.grpc.pb.h"
-#include "client/rpc/backoff.h"
 #include "client/rpc/unary_call.h"
+#include "proto/types/backoff.h"
 #include "proto/types/error.h"
 
 namespace barnabas::client {
@@ -13,8 +13,8 @@ namespace {
 
 // Timeout of a node before the next one is called. It doubles after each
 // failure, because all nodes may be slow.
-constexpr rpc::BackoffRange kAttemptTimeout{absl::Milliseconds(1500),
-                                            absl::Seconds(5)};
+constexpr BackoffRange kAttemptTimeout{absl::Milliseconds(1500),
+                                       absl::Seconds(5)};
 
 }  // namespace
 
@@ -43,7 +43,7 @@ void IdentitySource::Ask() {
   auto stub = std::make_shared<v1::Producer::Stub>(
       deps_.channels->Get(deps_.endpoint(failures_)));
   rpc::CallUnary<v1::InitProducerResponse>(
-      {std::min(rpc::BackoffDelay(kAttemptTimeout, failures_, deps_.seed),
+      {std::min(BackoffDelay(kAttemptTimeout, failures_, deps_.seed),
                 deps_.options.request_timeout),
        false},
       std::move(request),
@@ -68,10 +68,10 @@ void IdentitySource::OnAnswer(
   } else {
     // An id that the cluster does not accept cannot be used any more.
     if (!IsRetriable(CodeOf(answer.status()))) current_ = {};
-    const rpc::BackoffRange range{deps_.options.backoff_first,
-                                  deps_.options.backoff_max};
-    timer_ = deps_.loop->After(
-        rpc::BackoffDelay(range, failures_++, deps_.seed), [this] { Ask(); });
+    const BackoffRange range{deps_.options.backoff_first,
+                             deps_.options.backoff_max};
+    timer_ = deps_.loop->After(BackoffDelay(range, failures_++, deps_.seed),
+                               [this] { Ask(); });
   }
   deps_.on_attempt();
 }

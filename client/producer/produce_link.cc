@@ -7,7 +7,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "client/rpc/backoff.h"
+#include "proto/types/backoff.h"
 #include "proto/types/error.h"
 #include "proto/types/error_proto.h"
 
@@ -41,10 +41,9 @@ void ProduceLink::Open() {
   if (state_ != State::kClosed || open_timer_ != 0) return;
   absl::Duration wait = absl::ZeroDuration();
   if (failures_ > 0) {
-    const rpc::BackoffRange range{deps_->options.backoff_first,
-                                  deps_->options.backoff_max};
-    wait = closed_at_ + rpc::BackoffDelay(range, failures_ - 1, deps_->seed) -
-           Now();
+    const BackoffRange range{deps_->options.backoff_first,
+                             deps_->options.backoff_max};
+    wait = closed_at_ + BackoffDelay(range, failures_ - 1, deps_->seed) - Now();
   }
   if (wait <= absl::ZeroDuration()) return Start();
   open_timer_ = deps_->loop->After(wait, [this] {

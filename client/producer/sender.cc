@@ -8,7 +8,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "client/producer/delivery_errors.h"
-#include "client/rpc/backoff.h"
+#include "proto/types/backoff.h"
 #include "proto/types/error_proto.h"
 #include "proto/types/limits.h"
 #include "storage/record/batch_header.h"
@@ -490,7 +490,7 @@ void Sender::OnRetriable(ProducerPartition* partition,
   const absl::Duration now = Now();
   const absl::Duration earliest =
       now + absl::Milliseconds(RetryAfterOf(status).value_or(0));
-  const std::optional<rpc::BackoffRange> delay =
+  const std::optional<BackoffRange> delay =
       view_.OnRefused(partition->topic, partition->index, endpoint, status);
   if (!delay.has_value()) {
     // All batches in flight are refused. They go to the next leader at once.
@@ -499,9 +499,9 @@ void Sender::OnRetriable(ProducerPartition* partition,
     // This batch was sent before the previous refusal, so it is no new failure.
     partition->not_before = std::max(partition->not_before, earliest);
   } else {
-    partition->not_before = std::max(
-        now + rpc::BackoffDelay(*delay, partition->failures++, deps_.seed),
-        earliest);
+    partition->not_before =
+        std::max(now + BackoffDelay(*delay, partition->failures++, deps_.seed),
+                 earliest);
   }
   if (retry == RetryClass::kAfterRefresh || retry == RetryClass::kAfterDelay) {
     view_.Watch(partition->topic);

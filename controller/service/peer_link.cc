@@ -5,8 +5,8 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "client/rpc/backoff.h"
 #include "client/rpc/frame_codec.h"
+#include "proto/types/backoff.h"
 #include "proto/types/error.h"
 #include "proto/types/host_port.h"
 #include "proto/types/status_macros.h"
@@ -153,7 +153,7 @@ void PeerLink::OnClosed(const absl::Status& closed) {
                                      "it ended the stream")
                          : closed);
   const absl::Duration delay =
-      rpc::BackoffDelay(rpc::BackoffRange(), attempt_++, deps_.seed);
+      BackoffDelay(BackoffRange(), attempt_++, deps_.seed);
   retry_timer_ = deps_.loop->After(delay, [this] {
     retry_timer_ = 0;
     Dial();

@@ -10,9 +10,9 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "google/protobuf/descriptor.h"
-#include "metadata/config/nearest.h"
 #include "metadata/config/quantity.h"
 #include "metadata/config/yaml_document.h"
+#include "proto/types/nearest.h"
 #include "proto/types/text.h"
 #include "yaml-cpp/yaml.h"
 

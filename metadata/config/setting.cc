@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "barnabas/v1/config.pb.h"
-#include "metadata/config/nearest.h"
+#include "proto/types/nearest.h"
 
 namespace barnabas::config {
 namespace {

@@ -62,7 +62,8 @@ def closure(graph, label):
 def as_path(label):
     """//storage/log:segment -> storage/log/segment, as included."""
     path = label[2:].replace(':', '/')
-    if path.startswith('proto/') and not path.startswith('proto/types/'):
+    if path.startswith('proto/') and not path.startswith(
+            ('proto/types/', 'proto/kafka/')):
         return path[len('proto/'):]
     return path
 

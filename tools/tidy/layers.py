@@ -5,7 +5,7 @@ from collections.abc import Iterator, Set
 
 from source import Finding, Source
 
-_TYPES = ('proto/types/',)
+_TYPES = ('proto/types/', 'proto/kafka/')
 _MESSAGES = ('barnabas/', 'google/', 'grpc/health/')
 _RECORD = ('storage/env/', 'storage/record/')
 # Clients and servers of gRPC; producer, consumer and admin are for users.

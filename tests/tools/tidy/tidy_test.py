@@ -190,7 +190,7 @@ class LayerTest(unittest.TestCase):
     def test_what_any_protocol_needs_knows_no_grpc(self):
         self.assertEqual([], self.include(
             'broker/access/a.cc', '"broker/partition/partition.h"'))
-        for refused in ('<grpcpp/support/slice.h>', '"client/rpc/backoff.h"',
+        for refused in ('<grpcpp/support/slice.h>', '"client/rpc/unary_call.h"',
                         '"broker/service/poll.h"'):
             self.assertEqual(['layer'], self.include(
                 'broker/access/a.cc', refused))
@@ -203,7 +203,7 @@ class LayerTest(unittest.TestCase):
         self.assertEqual(['layer'], self.include(
             'broker/service/a.cc', '"client/producer/producer.h"'))
         self.assertEqual([], self.include(
-            'broker/service/a.cc', '"client/rpc/backoff.h"'))
+            'broker/service/a.cc', '"client/rpc/unary_call.h"'))
         self.assertEqual([], self.include(
             'controller/a.cc', '"client/serving/listener.h"'))
 

@@ -1,10 +1,10 @@
-#include "client/rpc/backoff.h"
+#include "proto/types/backoff.h"
 
 #include <algorithm>
 
 #include "proto/types/split_mix.h"
 
-namespace barnabas::rpc {
+namespace barnabas {
 namespace {
 
 // After this many doublings, every range has reached its maximum.
@@ -22,4 +22,4 @@ absl::Duration BackoffDelay(const BackoffRange& range, int attempt,
   return plain * (0.8 + 0.4 * share);
 }
 
-}  // namespace barnabas::rpc
+}  // namespace barnabas

@@ -1,10 +1,10 @@
-#include "metadata/config/nearest.h"
+#include "proto/types/nearest.h"
 
 #include <gtest/gtest.h>
 
 #include <string>
 
-namespace barnabas::config {
+namespace barnabas {
 namespace {
 
 TEST(Nearest, FindsThePlausibleName) {
@@ -28,4 +28,4 @@ TEST(Nearest, SwappedLettersCountAsOneError) {
 }
 
 }  // namespace
-}  // namespace barnabas::config
+}  // namespace barnabas

@@ -1,4 +1,4 @@
-#include "metadata/config/nearest.h"
+#include "proto/types/nearest.h"
 
 #include <algorithm>
 #include <cstddef>
@@ -6,7 +6,7 @@
 #include "absl/strings/ascii.h"
 #include "proto/types/text.h"
 
-namespace barnabas::config {
+namespace barnabas {
 namespace {
 
 // Longer texts are not typing errors.
@@ -52,4 +52,4 @@ std::string NearestName(std::string_view name,
   return nearest;
 }
 
-}  // namespace barnabas::config
+}  // namespace barnabas

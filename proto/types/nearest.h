@@ -4,18 +4,18 @@
 // swapped neighbours), ignoring case; the first one in case of a tie. It is
 // empty if the distance is more than a third of the longer name. The cost is
 // proportional to the length of `name` times that of all candidates.
-#ifndef BARNABAS_METADATA_CONFIG_NEAREST_H_
-#define BARNABAS_METADATA_CONFIG_NEAREST_H_
+#ifndef BARNABAS_PROTO_TYPES_NEAREST_H_
+#define BARNABAS_PROTO_TYPES_NEAREST_H_
 
 #include <string>
 #include <string_view>
 #include <vector>
 
-namespace barnabas::config {
+namespace barnabas {
 
 std::string NearestName(std::string_view name,
                         const std::vector<std::string>& candidates);
 
-}  // namespace barnabas::config
+}  // namespace barnabas
 
-#endif  // BARNABAS_METADATA_CONFIG_NEAREST_H_
+#endif  // BARNABAS_PROTO_TYPES_NEAREST_H_

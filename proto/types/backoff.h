@@ -3,14 +3,14 @@
 // It doubles from a first delay up to a limit and then varies by 20 %, so that
 // many clients do not return at the same moment. The result is in [0.8 first,
 // 1.2 max].
-#ifndef BARNABAS_CLIENT_RPC_BACKOFF_H_
-#define BARNABAS_CLIENT_RPC_BACKOFF_H_
+#ifndef BARNABAS_PROTO_TYPES_BACKOFF_H_
+#define BARNABAS_PROTO_TYPES_BACKOFF_H_
 
 #include <cstdint>
 
 #include "absl/time/time.h"
 
-namespace barnabas::rpc {
+namespace barnabas {
 
 struct BackoffRange {
   absl::Duration first = absl::Milliseconds(50);
@@ -22,6 +22,6 @@ struct BackoffRange {
 absl::Duration BackoffDelay(const BackoffRange& range, int attempt,
                             uint64_t seed);
 
-}  // namespace barnabas::rpc
+}  // namespace barnabas
 
-#endif  // BARNABAS_CLIENT_RPC_BACKOFF_H_
+#endif  // BARNABAS_PROTO_TYPES_BACKOFF_H_

@@ -1,8 +1,8 @@
-#include "client/rpc/backoff.h"
+#include "proto/types/backoff.h"
 
 #include <gtest/gtest.h>
 
-namespace barnabas::rpc {
+namespace barnabas {
 namespace {
 
 const BackoffRange kRange{absl::Milliseconds(50), absl::Seconds(1)};
@@ -36,4 +36,4 @@ TEST(BackoffTest, ExtremeArgumentsGiveDelaysInRange) {
 }
 
 }  // namespace
-}  // namespace barnabas::rpc
+}  // namespace barnabas
