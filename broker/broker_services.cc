@@ -11,9 +11,9 @@ BrokerServices::BrokerServices(const Deps& deps)
       groups_(MakeGroupsService(deps.context)),
       discovery_(deps.context, deps.board, deps.cluster_id, deps.disk),
       topic_admin_(deps.context, deps.forwarder),
-      config_admin_(deps.forwarder),
-      cluster_admin_(deps.forwarder),
-      quorum_admin_(deps.forwarder),
+      config_admin_(deps.context, deps.forwarder),
+      cluster_admin_(deps.context, deps.forwarder),
+      quorum_admin_(deps.context, deps.forwarder),
       node_admin_(
           deps.levels, deps.timers,
           [context = deps.context](const v1::DescribeLogDirsRequest& request) {

@@ -15,6 +15,7 @@
 #include "broker/partition/data_loops.h"
 #include "broker/partition/disk_guard.h"
 #include "broker/partition/partition_table.h"
+#include "metadata/access/caller.h"
 #include "proto/types/ids.h"
 #include "storage/env/clock.h"
 

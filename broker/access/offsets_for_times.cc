@@ -40,11 +40,12 @@ absl::Status Find(const BrokerContext& context,
 }  // namespace
 
 absl::Status OffsetsForTimes(const BrokerContext& context,
+                             const access::Caller& caller,
                              const v1::OffsetsForTimesRequest& request,
                              v1::OffsetsForTimesResponse* response) {
   const image::ClusterImage image = context.table->image();
   ASSIGN_OR_RETURN(const image::TopicState* topic,
-                   FindTopic(image, request.topic()));
+                   FindTopic(caller, image, request.topic()));
   response->set_topic(topic->name);
   ASSIGN_OR_RETURN(const std::vector<int32_t> wanted,
                    NamedPartitions(request.partitions(), *topic));

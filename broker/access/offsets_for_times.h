@@ -11,10 +11,12 @@
 #include "absl/status/status.h"
 #include "barnabas/v1/consumer.pb.h"
 #include "broker/access/broker_context.h"
+#include "metadata/access/caller.h"
 
 namespace barnabas::broker {
 
 absl::Status OffsetsForTimes(const BrokerContext& context,
+                             const access::Caller& caller,
                              const v1::OffsetsForTimesRequest& request,
                              v1::OffsetsForTimesResponse* response);
 

@@ -26,11 +26,12 @@ absl::Status DescribeOffsets(const Partition& partition,
 }
 
 absl::Status ListOffsets(const BrokerContext& context,
+                         const access::Caller& caller,
                          const v1::ListOffsetsRequest& request,
                          v1::ListOffsetsResponse* response) {
   const image::ClusterImage image = context.table->image();
   ASSIGN_OR_RETURN(const image::TopicState* topic,
-                   FindTopic(image, request.topic()));
+                   FindTopic(caller, image, request.topic()));
   response->set_topic(topic->name);
   ASSIGN_OR_RETURN(const std::vector<int32_t> wanted,
                    NamedPartitions(request.partitions(), *topic));

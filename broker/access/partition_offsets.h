@@ -7,6 +7,7 @@
 #include "absl/status/status.h"
 #include "barnabas/v1/consumer.pb.h"
 #include "broker/access/broker_context.h"
+#include "metadata/access/caller.h"
 
 namespace barnabas::broker {
 
@@ -18,6 +19,7 @@ absl::Status DescribeOffsets(const Partition& partition,
 // `include_followers`. Errors of the call are those of FindTopic; errors of a
 // partition are in its entry.
 absl::Status ListOffsets(const BrokerContext& context,
+                         const access::Caller& caller,
                          const v1::ListOffsetsRequest& request,
                          v1::ListOffsetsResponse* response);
 

@@ -60,13 +60,14 @@ class CompletionGuard {
 }  // namespace
 
 absl::StatusOr<std::shared_ptr<Partition>> ProduceIntake::FindDestination(
-    const v1::ProduceBatch& envelope, Destination* destination) {
+    const access::Caller& caller, const v1::ProduceBatch& envelope,
+    Destination* destination) {
   const image::ClusterImage image = table_->image();
   destination->topic = envelope.topic().name();
   destination->topic_id = envelope.topic().id();
   if (envelope.has_partition()) destination->partition = envelope.partition();
   ASSIGN_OR_RETURN(const image::TopicState* topic,
-                   FindTopic(image, envelope.topic()));
+                   FindTopic(caller, image, envelope.topic()));
   destination->topic = topic->name;
   destination->topic_id = topic->id.ToString();
   if (topic->IsInternal()) {
@@ -94,11 +95,13 @@ absl::StatusOr<std::shared_ptr<Partition>> ProduceIntake::FindDestination(
   return FindPartition(*table_, image, *topic, destination->partition);
 }
 
-absl::StatusOr<RoutedBatch> ProduceIntake::Route(IncomingBatch incoming,
+absl::StatusOr<RoutedBatch> ProduceIntake::Route(const access::Caller& caller,
+                                                 IncomingBatch incoming,
                                                  Destination* destination) {
   const v1::ProduceBatch& envelope = *incoming.envelope;
   RoutedBatch routed;
-  ASSIGN_OR_RETURN(routed.partition, FindDestination(envelope, destination));
+  ASSIGN_OR_RETURN(routed.partition,
+                   FindDestination(caller, envelope, destination));
   destination->key = routed.partition->key();
   routed.batch.arrived = clock_->Monotonic();
   if (envelope.has_leader_epoch()) {

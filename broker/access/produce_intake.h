@@ -29,6 +29,7 @@
 #include "broker/partition/partition.h"
 #include "broker/partition/partition_table.h"
 #include "broker/partition/produced_batch.h"
+#include "metadata/access/caller.h"
 #include "storage/env/clock.h"
 
 namespace barnabas::broker {
@@ -62,12 +63,14 @@ class ProduceIntake {
       : table_(table), clock_(clock) {}
 
   // `destination` is set as far as known, also after errors.
-  absl::StatusOr<RoutedBatch> Route(IncomingBatch incoming,
+  absl::StatusOr<RoutedBatch> Route(const access::Caller& caller,
+                                    IncomingBatch incoming,
                                     Destination* destination);
 
  private:
   absl::StatusOr<std::shared_ptr<Partition>> FindDestination(
-      const v1::ProduceBatch& envelope, Destination* destination);
+      const access::Caller& caller, const v1::ProduceBatch& envelope,
+      Destination* destination);
   absl::Status TakeEncoded(IncomingBatch incoming, RoutedBatch* routed) const;
   absl::Status TakeStructured(v1::ProduceBatch* envelope,
                               RoutedBatch* routed) const;

@@ -19,7 +19,8 @@ absl::Status CheckStarted(const image::ClusterImage& image) {
 }
 
 absl::StatusOr<const image::TopicState*> FindTopic(
-    const image::ClusterImage& image, const v1::TopicRef& topic) {
+    const access::Caller& caller, const image::ClusterImage& image,
+    const v1::TopicRef& topic) {
   RETURN_IF_ERROR(CheckStarted(image));
   return view::ResolveTopic(image, topic);
 }

@@ -21,6 +21,7 @@
 #include "barnabas/v1/common.pb.h"
 #include "broker/partition/partition.h"
 #include "broker/partition/partition_table.h"
+#include "metadata/access/caller.h"
 #include "metadata/image/cluster_image.h"
 
 namespace barnabas::broker {
@@ -31,7 +32,8 @@ absl::Status CheckStarted(const image::ClusterImage& image);
 
 // Returns the topic, which is a part of `image`.
 absl::StatusOr<const image::TopicState*> FindTopic(
-    const image::ClusterImage& image, const v1::TopicRef& topic);
+    const access::Caller& caller, const image::ClusterImage& image,
+    const v1::TopicRef& topic);
 
 // Returns the partitions in a request, or all if it names none.
 absl::StatusOr<std::vector<int32_t>> NamedPartitions(

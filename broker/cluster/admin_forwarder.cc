@@ -15,13 +15,10 @@
 #include "metadata/image/history.h"
 #include "proto/types/error.h"
 #include "proto/types/offsets.h"
-#include "storage/env/system_clock.h"
 
 namespace barnabas::broker {
 namespace {
 
-// Marks a forwarded call. Metadata keys are lower case.
-constexpr char kForwardedKey[] = "barnabas-forwarded";
 constexpr absl::Duration kTimeoutMax = absl::Seconds(30);
 // Most attempts, which is enough time for another controller to take over.
 constexpr int kAttemptsMax = 40;
@@ -42,12 +39,12 @@ LogIndex VersionOf(const google::protobuf::Message& response) {
                       : response.GetReflection()->GetInt64(response, version));
 }
 
-grpc::Status AnswerAsOutdated(const absl::Status& why,
+absl::Status AnswerAsOutdated(const absl::Status& why,
                               google::protobuf::Message* response) {
   auto* const health = dynamic_cast<v1::CheckHealthResponse*>(response);
   if (health == nullptr) {
-    return rpc::ToGrpc(MakeError(ErrorCode::kVersionMismatch,
-                                 std::string(why.message()), HintOf(why)));
+    return MakeError(ErrorCode::kVersionMismatch, std::string(why.message()),
+                     HintOf(why));
   }
   v1::HealthFinding* const finding = health->add_findings();
   finding->set_level(v1::HEALTH_LEVEL_CRITICAL);
@@ -55,16 +52,16 @@ grpc::Status AnswerAsOutdated(const absl::Status& why,
   finding->set_subject("controllers");
   finding->set_message(std::string(why.message()));
   finding->set_hint(HintOf(why));
-  return grpc::Status::OK;
+  return absl::OkStatus();
 }
 
 }  // namespace
 
 struct AdminForwarder::Call {
-  Reactor* reactor = nullptr;
+  Done done;
   std::string method;
   grpc::ByteBuffer request;
-  // Owned by gRPC until the call is finished.
+  // Owned by the caller.
   Message* response = nullptr;
   bool write = true;
   // Time of the loop's monotonic clock.
@@ -83,38 +80,20 @@ struct AdminForwarder::Attempt {
   bool answered = false;
 };
 
-AdminForwarder::Reactor* AdminForwarder::Forward(Context* context,
-                                                 const Message* request,
-                                                 Message* response,
-                                                 bool write) {
-  Reactor* const reactor = context->DefaultReactor();
-  if (context->client_metadata().count(kForwardedKey) > 0) {
-    reactor->Finish(
-        rpc::ToGrpc(MakeError(ErrorCode::kInvalidRequest,
-                              "another broker has already forwarded this call",
-                              "set cluster.controllers to the peer listeners "
-                              "of controllers, not to brokers")));
-    return reactor;
-  }
+void AdminForwarder::Forward(const Message& request, Message* response,
+                             absl::Duration timeout, Done done, bool write) {
   const absl::Status outdated =
       deps_.outdated == nullptr ? absl::OkStatus() : deps_.outdated->status();
-  if (!outdated.ok()) {
-    reactor->Finish(AnswerAsOutdated(outdated, response));
-    return reactor;
-  }
+  if (!outdated.ok()) return done(AnswerAsOutdated(outdated, response));
   const auto call = std::make_shared<Call>();
-  call->reactor = reactor;
-  call->method = rpc::MethodOf(*request);
-  call->request = rpc::WriteMessage(*request);
+  call->done = std::move(done);
+  call->method = rpc::MethodOf(request);
+  call->request = rpc::WriteMessage(request);
   call->response = response;
   call->write = write;
-  // gRPC uses the clock of the machine, also if the broker corrects it.
-  const absl::Duration left =
-      absl::FromChrono(context->deadline()) - env::SystemClock().Wall();
   call->deadline =
-      deps_.loop->clock().Monotonic() + std::min(kTimeoutMax, left);
+      deps_.loop->clock().Monotonic() + std::min(kTimeoutMax, timeout);
   Send(call);
-  return reactor;
 }
 
 void AdminForwarder::Send(const CallPtr& call) {
@@ -171,10 +150,9 @@ void AdminForwarder::Answered(const CallPtr& call,
   deps_.controllers->Led(endpoint);
   const LogIndex version =
       call->write ? VersionOf(*call->response) : LogIndex(-1);
-  deps_.follower->WhenApplied(version, Left(*call),
-                              [call](const absl::Status& applied) {
-                                call->reactor->Finish(rpc::ToGrpc(applied));
-                              });
+  deps_.follower->WhenApplied(
+      version, Left(*call),
+      [call](const absl::Status& applied) { call->done(applied); });
 }
 
 void AdminForwarder::Failed(const CallPtr& call, const std::string& endpoint,
@@ -220,8 +198,7 @@ void AdminForwarder::TryAgain(const CallPtr& call, const std::string& endpoint,
 
 void AdminForwarder::Finish(const CallPtr& call, const std::string& endpoint,
                             const absl::Status& status) {
-  call->reactor->Finish(
-      rpc::ToGrpc(ExplainFailure(status, endpoint, call->write)));
+  call->done(ExplainFailure(status, endpoint, call->write));
 }
 
 absl::Duration AdminForwarder::Left(const Call& call) const {

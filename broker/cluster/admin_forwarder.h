@@ -1,9 +1,8 @@
 // AdminForwarder: passes a unary call on to the active controller.
 //
-// A broker serves the same admin services as a controller. The service methods
-// that only the active controller can answer consist of one call of Read or
-// Write, which sends the request to the same method of the controller, with the
-// caller's deadline (30 s if it has none).
+// A broker serves the same admin calls as a controller, in any protocol. Read
+// or Write sends a request that only the active controller can answer to the
+// gRPC method that has this type of request. A call takes at most 30 s.
 //
 // After a write, the broker answers once it has applied the metadata version of
 // the response, so that the caller's next request to this broker sees the
@@ -19,18 +18,17 @@
 // CheckHealth with METADATA_OUTDATED, and other calls with that error.
 //
 // Other errors: those of the controller, unchanged; CONTROLLER_NOT_AVAILABLE if
-// no controller can be reached; INVALID_REQUEST if another broker forwarded the
-// call to this one. A forwarded call is never forwarded again.
+// no controller can be reached.
 #ifndef BARNABAS_BROKER_CLUSTER_ADMIN_FORWARDER_H_
 #define BARNABAS_BROKER_CLUSTER_ADMIN_FORWARDER_H_
 
 #include <google/protobuf/message.h>
-#include <grpcpp/server_context.h>
-#include <grpcpp/support/server_callback.h>
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <string>
+#include <utility>
 
 #include "absl/status/status.h"
 #include "absl/time/time.h"
@@ -38,14 +36,17 @@
 #include "broker/cluster/metadata_follower.h"
 #include "broker/cluster/outdated_controllers.h"
 #include "client/rpc/channel_pool.h"
+#include "metadata/access/caller.h"
 #include "storage/env/event_loop.h"
 
 namespace barnabas::broker {
 
+// The gRPC metadata that marks a forwarded call. Keys are lower case.
+inline constexpr char kForwardedKey[] = "barnabas-forwarded";
+
 class AdminForwarder final {
  public:
-  using Reactor = grpc::ServerUnaryReactor;
-  using Context = grpc::CallbackServerContext;
+  using Done = std::function<void(const absl::Status&)>;
   using Message = google::protobuf::Message;
 
   // All outlive the forwarder.
@@ -60,13 +61,15 @@ class AdminForwarder final {
 
   explicit AdminForwarder(const Deps& deps) : deps_(deps) {}
 
-  // Called on gRPC's threads; the arguments are those of the service method,
-  // which returns the result.
-  Reactor* Read(Context* context, const Message* request, Message* response) {
-    return Forward(context, request, response, /*write=*/false);
+  // Both are thread-safe. `done` is called once, on any thread and perhaps
+  // before they return. `response` must exist until then.
+  void Read(const access::Caller& caller, const Message& request,
+            Message* response, absl::Duration timeout, Done done) {
+    Forward(request, response, timeout, std::move(done), /*write=*/false);
   }
-  Reactor* Write(Context* context, const Message* request, Message* response) {
-    return Forward(context, request, response, /*write=*/true);
+  void Write(const access::Caller& caller, const Message& request,
+             Message* response, absl::Duration timeout, Done done) {
+    Forward(request, response, timeout, std::move(done), /*write=*/true);
   }
 
  private:
@@ -76,8 +79,8 @@ class AdminForwarder final {
   using CallPtr = std::shared_ptr<Call>;
   using AttemptPtr = std::shared_ptr<Attempt>;
 
-  Reactor* Forward(Context* context, const Message* request, Message* response,
-                   bool write);
+  void Forward(const Message& request, Message* response,
+               absl::Duration timeout, Done done, bool write);
   void Send(const CallPtr& call);
   // Cancels the attempt when another controller than `endpoint` leads. A
   // controller that hangs keeps its connections open.

@@ -125,8 +125,8 @@ absl::StatusOr<std::shared_ptr<Shard>> Coordinator::Find(PartitionIndex index) {
   return shard->second;
 }
 
-void Coordinator::Join(group::SessionId session, group::Frame frame,
-                       std::string host, SendToMember send) {
+void Coordinator::Join(const access::Caller& caller, group::SessionId session,
+                       group::Frame frame, SendToMember send) {
   OnMetadataChanged();
   const auto shard = [&]() -> absl::StatusOr<std::shared_ptr<Shard>> {
     if (!frame->has_join()) {
@@ -154,7 +154,7 @@ void Coordinator::Join(group::SessionId session, group::Frame frame,
   }
   sessions_[session] = *shard;
   session_count_->Add(1);
-  (*shard)->Join({session, std::move(frame), std::move(host)}, std::move(send));
+  (*shard)->Join({session, std::move(frame), caller.host}, std::move(send));
 }
 
 void Coordinator::Receive(group::SessionId session, group::Frame frame) {

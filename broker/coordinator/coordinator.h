@@ -26,6 +26,7 @@
 #include "broker/group/group_core.h"
 #include "broker/partition/clock_watch.h"
 #include "broker/partition/partition_table.h"
+#include "metadata/access/caller.h"
 #include "storage/env/event_loop.h"
 #include "storage/env/metrics.h"
 
@@ -60,8 +61,8 @@ class Coordinator {
   void OnMetadataChanged();
 
   // `session` must be unique, and `frame` is the first one of its stream.
-  void Join(group::SessionId session, group::Frame frame, std::string host,
-            SendToMember send);
+  void Join(const access::Caller& caller, group::SessionId session,
+            group::Frame frame, SendToMember send);
   void Receive(group::SessionId session, group::Frame frame);
   // The stream has ended. Call it for every session, however it ended.
   void Close(group::SessionId session);

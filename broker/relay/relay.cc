@@ -38,7 +38,7 @@ void Relay::Stop() {
 }
 
 absl::StatusOr<std::shared_ptr<RelayedConsumer>> Relay::Add(
-    std::shared_ptr<RelayClient> client) {
+    const access::Caller& caller, std::shared_ptr<RelayClient> client) {
   absl::MutexLock lock(&mutex_);
   if (endpoint_.empty()) {
     return MakeError(ErrorCode::kBrokerNotAvailable,
@@ -64,7 +64,7 @@ absl::StatusOr<std::shared_ptr<RelayedConsumer>> Relay::Add(
     channels = std::make_shared<rpc::ChannelPool>("barnabas-relay", tls_);
   }
   auto consumer = std::make_shared<RelayedConsumer>(RelayedConsumer::Deps{
-      self_, endpoint_, loop, channels, std::move(client), [this, key] {
+      self_, caller, endpoint_, loop, channels, std::move(client), [this, key] {
         absl::MutexLock ended(&mutex_);
         consumers_.erase(key);
       }});

@@ -16,6 +16,7 @@
 #include "absl/status/statusor.h"
 #include "absl/synchronization/mutex.h"
 #include "client/rpc/channel_pool.h"
+#include "metadata/access/caller.h"
 #include "proto/types/ids.h"
 #include "storage/env/loop_watch.h"
 #include "storage/env/thread_event_loop.h"
@@ -45,7 +46,7 @@ class Relay {
   // OVERLOADED at kRelayedConsumersMax, BROKER_NOT_AVAILABLE before Start and
   // after Stop.
   absl::StatusOr<std::shared_ptr<RelayedConsumer>> Add(
-      std::shared_ptr<RelayClient> client);
+      const access::Caller& caller, std::shared_ptr<RelayClient> client);
 
  private:
   const BrokerId self_;

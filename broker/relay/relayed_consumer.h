@@ -27,6 +27,7 @@
 #include "barnabas/v1/consumer.pb.h"
 #include "broker/relay/frame_window.h"
 #include "client/group/group_reader.h"
+#include "metadata/access/caller.h"
 
 namespace barnabas::broker {
 
@@ -51,6 +52,7 @@ class RelayedConsumer : public std::enable_shared_from_this<RelayedConsumer> {
  public:
   struct Deps {
     BrokerId self;
+    access::Caller caller;
     std::string bootstrap;
     std::shared_ptr<env::EventLoop> loop;
     std::shared_ptr<rpc::ChannelPool> channels;

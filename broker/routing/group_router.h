@@ -22,6 +22,7 @@
 #include "absl/time/time.h"
 #include "broker/coordinator/coordinator.h"
 #include "client/rpc/channel_pool.h"
+#include "metadata/access/caller.h"
 #include "proto/types/offsets_topic.h"
 #include "storage/env/event_loop.h"
 
@@ -61,10 +62,11 @@ class GroupRouter {
   // Both are thread-safe. A call that another broker has `forwarded` gets one
   // attempt, on this broker.
   template <typename Response>
-  void Call(PartitionIndex index, group::Request request,
-            absl::Duration deadline, ResultCallback<Response> done,
-            bool forwarded = false) {
-    Begin({.index = index,
+  void Call(const access::Caller& caller, PartitionIndex index,
+            group::Request request, absl::Duration deadline,
+            ResultCallback<Response> done, bool forwarded = false) {
+    Begin({.caller = caller,
+           .index = index,
            .request = std::make_shared<group::Request>(std::move(request)),
            .empty = Response(),
            .deadline = deadline,
@@ -76,9 +78,9 @@ class GroupRouter {
            }});
   }
   template <typename Response, typename Request>
-  void Call(const Request& request, absl::Duration deadline,
-            ResultCallback<Response> done) {
-    Call(OffsetsPartitionOf(request.group()), request, deadline,
+  void Call(const access::Caller& caller, const Request& request,
+            absl::Duration deadline, ResultCallback<Response> done) {
+    Call(caller, OffsetsPartitionOf(request.group()), request, deadline,
          std::move(done));
   }
 
@@ -87,6 +89,7 @@ class GroupRouter {
 
  private:
   struct Routed {
+    access::Caller caller;
     PartitionIndex index;
     std::shared_ptr<const group::Request> request;
     // A response of the expected type.

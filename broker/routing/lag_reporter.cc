@@ -44,7 +44,7 @@ void LagReporter::Continue() {
     request.set_group(groups_.back());
     request.set_include_lag(true);
     groups_.pop_back();
-    DescribeGroupWithLag(context_, request, deadline,
+    DescribeGroupWithLag(context_, access::Caller(), request, deadline,
                          [this](const auto& group) {
                            if (group.ok()) Add(*group);
                            AddFailure(group.status());
@@ -54,7 +54,8 @@ void LagReporter::Continue() {
     v1::ListGroupsRequest request;
     request.set_groups_max(env::Registry::kSeriesPerFamilyMax);
     context_->groups->Call<v1::ListGroupsResponse>(
-        partitions_.back(), request, deadline, [this](const auto& list) {
+        access::Caller(), partitions_.back(), request, deadline,
+        [this](const auto& list) {
           if (list.ok()) {
             for (const auto& group : list->groups())
               groups_.push_back(group.group());

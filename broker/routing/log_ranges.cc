@@ -21,9 +21,13 @@ namespace {
 // The calls to one leader follow each other. Leaders are asked in parallel.
 class RangeLookup : public std::enable_shared_from_this<RangeLookup> {
  public:
-  RangeLookup(const BrokerContext* context, absl::Duration deadline,
+  RangeLookup(const BrokerContext* context, access::Caller caller,
+              absl::Duration deadline,
               std::function<void(const LogRanges&)> done)
-      : context_(context), deadline_(deadline), done_(std::move(done)) {}
+      : context_(context),
+        caller_(std::move(caller)),
+        deadline_(deadline),
+        done_(std::move(done)) {}
 
   void Begin(const RangeQueries& queries) {
     const image::ClusterImage image = context_->table->image();
@@ -53,7 +57,8 @@ class RangeLookup : public std::enable_shared_from_this<RangeLookup> {
                    int32_t partition) {
     v1::TopicRef name;
     name.set_name(query.topic);
-    ASSIGN_OR_RETURN(const image::TopicState* topic, FindTopic(image, name));
+    ASSIGN_OR_RETURN(const image::TopicState* topic,
+                     FindTopic(caller_, image, name));
     if (partition < 0 || partition >= std::ssize(topic->partitions)) {
       return FindPartition(*context_->table, image, *topic, partition).status();
     }
@@ -72,8 +77,8 @@ class RangeLookup : public std::enable_shared_from_this<RangeLookup> {
   // because it may be unable to reach its own advertised address.
   template <typename Response, typename Request, typename Remote>
   void Ask(BrokerId id, Request request,
-           absl::Status (*local)(const BrokerContext&, const Request&,
-                                 Response*),
+           absl::Status (*local)(const BrokerContext&, const access::Caller&,
+                                 const Request&, Response*),
            Remote remote) {
     const Leader& leader = leaders_.at(id);
     const auto& [query, partitions] = *leader.queries.begin();
@@ -89,12 +94,14 @@ class RangeLookup : public std::enable_shared_from_this<RangeLookup> {
         };
     if (id == context_->self) {
       context_->reading->At(std::hash<std::string>()(query.topic))
-          ->PostAlways([context = context_, local, request, answer] {
-            Response response;
-            const absl::Status status = local(*context, request, &response);
-            if (!status.ok()) return answer(status);
-            answer(std::move(response));
-          });
+          ->PostAlways(
+              [context = context_, caller = caller_, local, request, answer] {
+                Response response;
+                const absl::Status status =
+                    local(*context, caller, request, &response);
+                if (!status.ok()) return answer(status);
+                answer(std::move(response));
+              });
       return;
     }
     const auto stub = v1::Consumer::NewStub(
@@ -161,6 +168,7 @@ class RangeLookup : public std::enable_shared_from_this<RangeLookup> {
   }
 
   const BrokerContext* const context_;
+  const access::Caller caller_;
   const absl::Duration deadline_;
   const std::function<void(const LogRanges&)> done_;
 
@@ -182,19 +190,20 @@ void SetLag(const absl::StatusOr<LogRange>& range,
 
 }  // namespace
 
-void AskLogRanges(const BrokerContext* context, const RangeQueries& queries,
-                  absl::Duration deadline,
+void AskLogRanges(const BrokerContext* context, const access::Caller& caller,
+                  const RangeQueries& queries, absl::Duration deadline,
                   std::function<void(const LogRanges&)> done) {
-  std::make_shared<RangeLookup>(context, deadline, std::move(done))
+  std::make_shared<RangeLookup>(context, caller, deadline, std::move(done))
       ->Begin(queries);
 }
 
 void DescribeGroupWithLag(const BrokerContext* context,
+                          const access::Caller& caller,
                           const v1::DescribeGroupRequest& request,
                           absl::Duration deadline,
                           ResultCallback<v1::DescribeGroupResponse> done) {
   context->groups->Call<v1::DescribeGroupResponse>(
-      request, deadline,
+      caller, request, deadline,
       [=, done = std::move(done)](
           absl::StatusOr<v1::DescribeGroupResponse> described) {
         if (!described.ok()) return done(described.status());
@@ -203,7 +212,7 @@ void DescribeGroupWithLag(const BrokerContext* context,
           queries[{.topic = partition.topic()}].insert(partition.partition());
         }
         AskLogRanges(
-            context, queries, deadline,
+            context, caller, queries, deadline,
             [done,
              group = *std::move(described)](const LogRanges& ranges) mutable {
               for (v1::PartitionLag& partition : *group.mutable_partitions()) {

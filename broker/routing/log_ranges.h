@@ -19,6 +19,7 @@
 #include "absl/time/time.h"
 #include "barnabas/v1/groups.pb.h"
 #include "broker/access/broker_context.h"
+#include "metadata/access/caller.h"
 
 namespace barnabas::broker {
 
@@ -43,14 +44,14 @@ using LogRanges =
     std::map<RangeQuery, std::map<int32_t, absl::StatusOr<LogRange>>>;
 
 // `done` gets an entry for every partition in `queries`.
-void AskLogRanges(const BrokerContext* context, const RangeQueries& queries,
-                  absl::Duration deadline,
+void AskLogRanges(const BrokerContext* context, const access::Caller& caller,
+                  const RangeQueries& queries, absl::Duration deadline,
                   std::function<void(const LogRanges&)> done);
 
 // Carries out Groups.DescribeGroup, with the lag if the request asks for it.
 void DescribeGroupWithLag(
-    const BrokerContext* context, const v1::DescribeGroupRequest& request,
-    absl::Duration deadline,
+    const BrokerContext* context, const access::Caller& caller,
+    const v1::DescribeGroupRequest& request, absl::Duration deadline,
     std::function<void(absl::StatusOr<v1::DescribeGroupResponse>)> done);
 
 }  // namespace barnabas::broker

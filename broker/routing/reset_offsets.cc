@@ -37,7 +37,8 @@ absl::Status CheckReset(const v1::OffsetReset& reset) {
                    "use `shift` to move back");
 }
 
-absl::StatusOr<ResetPlan> PlanResets(const image::ClusterImage& image,
+absl::StatusOr<ResetPlan> PlanResets(const access::Caller& caller,
+                                     const image::ClusterImage& image,
                                      const v1::ResetOffsetsRequest& request,
                                      const v1::GetOffsetsResponse& committed) {
   std::set<std::string> own_topics;
@@ -53,7 +54,7 @@ absl::StatusOr<ResetPlan> PlanResets(const image::ClusterImage& image,
       v1::TopicRef reference;
       reference.set_name(name);
       ASSIGN_OR_RETURN(const image::TopicState* topic,
-                       FindTopic(image, reference));
+                       FindTopic(caller, image, reference));
       ASSIGN_OR_RETURN(
           const std::vector<int32_t> partitions,
           NamedPartitions(reset.partitions().partitions(), *topic));
@@ -153,7 +154,7 @@ v1::CommitOffsetsRequest CommitOf(const std::string& group,
 
 }  // namespace
 
-void ResetOffsets(const BrokerContext* context,
+void ResetOffsets(const BrokerContext* context, const access::Caller& caller,
                   const v1::ResetOffsetsRequest* request,
                   absl::Duration deadline,
                   ResultCallback<v1::ResetOffsetsResponse> done) {
@@ -161,7 +162,7 @@ void ResetOffsets(const BrokerContext* context,
     const auto changes = ChangesOf(plan, ranges);
     if (!changes.ok() || request->dry_run()) return done(changes);
     context->groups->Call<v1::CommitOffsetsResponse>(
-        CommitOf(request->group(), plan, *changes), deadline,
+        caller, CommitOf(request->group(), plan, *changes), deadline,
         [=](const auto& result) {
           if (!result.ok()) return done(result.status());
           if (result->refused().empty()) return done(changes);
@@ -174,15 +175,16 @@ void ResetOffsets(const BrokerContext* context,
   v1::GetOffsetsRequest read;
   read.set_group(request->group());
   context->groups->Call<v1::GetOffsetsResponse>(
-      read, deadline, [=, done = std::move(done)](const auto& committed) {
+      caller, read, deadline,
+      [=, done = std::move(done)](const auto& committed) {
         if (!committed.ok()) return done(committed.status());
         const auto plan =
-            PlanResets(context->table->image(), *request, *committed);
+            PlanResets(caller, context->table->image(), *request, *committed);
         if (!plan.ok()) return done(plan.status());
         RangeQueries queries;
         for (const auto& [key, planned] : *plan)
           queries[QueryOf(key.first, planned)].insert(key.second);
-        AskLogRanges(context, queries, deadline,
+        AskLogRanges(context, caller, queries, deadline,
                      [=](const LogRanges& ranges) { commit(*plan, ranges); });
       });
 }

@@ -11,11 +11,12 @@
 #include "barnabas/v1/groups.pb.h"
 #include "broker/access/broker_context.h"
 #include "broker/routing/group_router.h"
+#include "metadata/access/caller.h"
 
 namespace barnabas::broker {
 
 // `request` must exist until `done` is called.
-void ResetOffsets(const BrokerContext* context,
+void ResetOffsets(const BrokerContext* context, const access::Caller& caller,
                   const v1::ResetOffsetsRequest* request,
                   absl::Duration deadline,
                   ResultCallback<v1::ResetOffsetsResponse> done);

@@ -7,6 +7,7 @@
 #include "broker/access/listener_addresses.h"
 #include "broker/access/topic_lookup.h"
 #include "broker/partition/batch_verification.h"
+#include "broker/service/grpc_call.h"
 #include "client/rpc/status_bridge.h"
 #include "proto/types/error.h"
 #include "proto/types/error_proto.h"
@@ -42,11 +43,12 @@ void Summarize(const record::BatchHeader& header, v1::BatchSummary* summary) {
 }
 
 absl::Status CheckPartOfReplica(const ServiceContext& context,
+                                const access::Caller& caller,
                                 const v1::CheckReplicaRequest& request,
                                 v1::CheckReplicaResponse* response) {
   const image::ClusterImage image = context.table->image();
   ASSIGN_OR_RETURN(const image::TopicState* topic,
-                   FindTopic(image, request.topic()));
+                   FindTopic(caller, image, request.topic()));
   ASSIGN_OR_RETURN(
       const std::shared_ptr<Partition> partition,
       FindPartition(*context.table, image, *topic, request.partition()));
@@ -100,7 +102,8 @@ grpc::ServerUnaryReactor* CheckReplica(const ServiceContext* context,
         call->IsCancelled()
             ? absl::CancelledError("the client has disconnected")
             : ForCaller(*context,
-                        CheckPartOfReplica(*context, *request, response));
+                        CheckPartOfReplica(*context, CallerOf(*context, *call),
+                                           *request, response));
   });
   if (!taken) {
     check->status =

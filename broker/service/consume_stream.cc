@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "broker/relay/relayed_consumer.h"
+#include "broker/service/grpc_call.h"
 #include "broker/service/raw_stream.h"
 #include "client/rpc/frame_codec.h"
 #include "proto/types/error_proto.h"
@@ -27,12 +28,12 @@ class ConsumeStream final : public RawStream, public RelayClient {
                   context->metrics->consume_streams(), call),
         timers_(context->reading->At(0)) {}
 
-  void Start(Relay* relay) {
+  void Start(Relay* relay, const access::Caller& caller) {
     absl::Status refusal;
     {
       // A relay that stops may call Close at once, which must wait for Begin.
       absl::MutexLock lock(&start_mutex_);
-      const auto added = relay->Add(Self());
+      const auto added = relay->Add(caller, Self());
       refusal = added.status();
       if (added.ok()) consumer_ = *added;
       Begin();
@@ -139,7 +140,7 @@ grpc::ServerBidiReactor<grpc::ByteBuffer, grpc::ByteBuffer>* StartConsume(
     const ServiceContext* context, Relay* relay,
     grpc::CallbackServerContext* call) {
   const auto stream = std::make_shared<ConsumeStream>(context, call);
-  stream->Start(relay);
+  stream->Start(relay, CallerOf(*context, *call));
   return stream.get();
 }
 

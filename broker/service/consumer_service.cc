@@ -6,6 +6,7 @@
 #include "broker/access/partition_offsets.h"
 #include "broker/service/consume_stream.h"
 #include "broker/service/fetch_stream.h"
+#include "broker/service/grpc_call.h"
 #include "broker/service/list_offsets.h"
 #include "broker/service/poll.h"
 #include "broker/service/tail.h"
@@ -22,7 +23,7 @@ grpc::ServerUnaryReactor* ConsumerService::Poll(
 
 grpc::ServerWriteReactor<v1::TailResponse>* ConsumerService::Tail(
     grpc::CallbackServerContext* context, const v1::TailRequest* request) {
-  return StartTail(context_, request);
+  return StartTail(context_, context, request);
 }
 
 grpc::ServerBidiReactor<grpc::ByteBuffer, grpc::ByteBuffer>*
@@ -44,8 +45,8 @@ grpc::ServerUnaryReactor* ConsumerService::ListOffsets(
     return ListOffsetsWithFollowers(context_, context, request, response);
   }
   grpc::ServerUnaryReactor* reactor = context->DefaultReactor();
-  reactor->Finish(
-      rpc::ToGrpc(broker::ListOffsets(*context_, *request, response)));
+  reactor->Finish(rpc::ToGrpc(broker::ListOffsets(
+      *context_, CallerOf(*context_, *context), *request, response)));
   return reactor;
 }
 
@@ -56,9 +57,10 @@ grpc::ServerUnaryReactor* ConsumerService::OffsetsForTimes(
   grpc::ServerUnaryReactor* reactor = context->DefaultReactor();
   env::EventLoop* loop =
       context_->reading->At(reinterpret_cast<uintptr_t>(request) >> 6);
-  const bool taken = loop->Post([this, request, response, reactor] {
-    reactor->Finish(
-        rpc::ToGrpc(broker::OffsetsForTimes(*context_, *request, response)));
+  const bool taken = loop->Post([this, caller = CallerOf(*context_, *context),
+                                 request, response, reactor] {
+    reactor->Finish(rpc::ToGrpc(
+        broker::OffsetsForTimes(*context_, caller, *request, response)));
   });
   if (taken) return reactor;
   reactor->Finish(rpc::ToGrpc(MakeError(

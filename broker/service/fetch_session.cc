@@ -54,10 +54,11 @@ absl::Status CheckNotTruncated(const Partition& partition,
 }
 
 absl::StatusOr<std::unique_ptr<FetchSession>> FetchSession::Open(
-    const ServiceContext& context, const v1::AddSession& add) {
+    const ServiceContext& context, const access::Caller& caller,
+    const v1::AddSession& add) {
   const image::ClusterImage image = context.table->image();
   ASSIGN_OR_RETURN(const image::TopicState* topic,
-                   FindTopic(image, add.topic()));
+                   FindTopic(caller, image, add.topic()));
   ASSIGN_OR_RETURN(
       std::shared_ptr<Partition> partition,
       FindPartition(*context.table, image, *topic, add.partition()));

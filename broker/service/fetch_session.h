@@ -27,6 +27,7 @@
 #include "broker/access/partition_reader.h"
 #include "broker/access/read_wait.h"
 #include "broker/service/service_context.h"
+#include "metadata/access/caller.h"
 
 namespace barnabas::broker {
 
@@ -39,7 +40,8 @@ absl::Status CheckNotTruncated(const Partition& partition,
 class FetchSession {
  public:
   static absl::StatusOr<std::unique_ptr<FetchSession>> Open(
-      const ServiceContext& context, const v1::AddSession& add);
+      const ServiceContext& context, const access::Caller& caller,
+      const v1::AddSession& add);
 
   FetchSession(uint32_t session_id, PartitionReader place)
       : id(session_id), reader(std::move(place)) {}

@@ -5,6 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "broker/access/listener_addresses.h"
+#include "broker/service/grpc_call.h"
 #include "client/rpc/frame_codec.h"
 #include "proto/types/error.h"
 #include "proto/types/error_proto.h"
@@ -41,6 +42,7 @@ FetchStream::FetchStream(const ServiceContext* context,
     : RawStream(context->streams, context->held,
                 context->metrics->fetch_streams(), call),
       context_(context),
+      caller_(CallerOf(*context, *call)),
       id_(context->streams->NewId()),
       loop_(context->reading->At(id_)) {}
 
@@ -163,7 +165,7 @@ absl::Status FetchStream::TakeAdd(const v1::AddSession& add) {
     return absl::OkStatus();
   }
   absl::StatusOr<std::unique_ptr<FetchSession>> made =
-      FetchSession::Open(*context_, add);
+      FetchSession::Open(*context_, caller_, add);
   if (!made.ok()) {
     FailSession(add.session(), made.status());
     return absl::OkStatus();

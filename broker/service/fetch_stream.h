@@ -32,6 +32,7 @@
 #include "broker/service/fetch_session.h"
 #include "broker/service/raw_stream.h"
 #include "broker/service/service_context.h"
+#include "metadata/access/caller.h"
 #include "proto/types/limits.h"
 
 namespace barnabas::broker {
@@ -100,6 +101,7 @@ class FetchStream final : public RawStream {
   void OnLoop(absl::AnyInvocable<void(FetchStream*)> work);
 
   const ServiceContext* const context_;
+  const access::Caller caller_;
   const uint64_t id_;
   env::EventLoop* const loop_;
 

@@ -8,7 +8,7 @@
 #include "barnabas/v1/cluster_admin.grpc.pb.h"
 #include "barnabas/v1/config_admin.grpc.pb.h"
 #include "barnabas/v1/quorum_admin.grpc.pb.h"
-#include "broker/cluster/admin_forwarder.h"
+#include "broker/service/forwarded_calls.h"
 
 namespace barnabas::broker {
 
@@ -17,21 +17,21 @@ class ConfigAdminService final : public v1::ConfigAdmin::CallbackService {
   using Reactor = grpc::ServerUnaryReactor;
   using Context = grpc::CallbackServerContext;
 
-  explicit ConfigAdminService(AdminForwarder* forwarder)
-      : forwarder_(forwarder) {}
+  ConfigAdminService(const BrokerContext* context, AdminForwarder* forwarder)
+      : forwarded_(context, forwarder) {}
 
   Reactor* DescribeConfig(Context* context,
                           const v1::DescribeConfigRequest* request,
                           v1::DescribeConfigResponse* response) override {
-    return forwarder_->Read(context, request, response);
+    return forwarded_.Read(context, request, response);
   }
   Reactor* AlterConfig(Context* context, const v1::AlterConfigRequest* request,
                        v1::AlterConfigResponse* response) override {
-    return forwarder_->Write(context, request, response);
+    return forwarded_.Write(context, request, response);
   }
 
  private:
-  AdminForwarder* const forwarder_;
+  const ForwardedCalls forwarded_;
 };
 
 class ClusterAdminService final : public v1::ClusterAdmin::CallbackService {
@@ -39,66 +39,66 @@ class ClusterAdminService final : public v1::ClusterAdmin::CallbackService {
   using Reactor = grpc::ServerUnaryReactor;
   using Context = grpc::CallbackServerContext;
 
-  explicit ClusterAdminService(AdminForwarder* forwarder)
-      : forwarder_(forwarder) {}
+  ClusterAdminService(const BrokerContext* context, AdminForwarder* forwarder)
+      : forwarded_(context, forwarder) {}
 
   Reactor* DrainBrokers(Context* context,
                         const v1::DrainBrokersRequest* request,
                         v1::DrainBrokersResponse* response) override {
-    return forwarder_->Write(context, request, response);
+    return forwarded_.Write(context, request, response);
   }
   Reactor* UndrainBrokers(Context* context,
                           const v1::UndrainBrokersRequest* request,
                           v1::UndrainBrokersResponse* response) override {
-    return forwarder_->Write(context, request, response);
+    return forwarded_.Write(context, request, response);
   }
   Reactor* DecommissionBrokers(
       Context* context, const v1::DecommissionBrokersRequest* request,
       v1::DecommissionBrokersResponse* response) override {
-    return forwarder_->Write(context, request, response);
+    return forwarded_.Write(context, request, response);
   }
   Reactor* ElectLeaders(Context* context,
                         const v1::ElectLeadersRequest* request,
                         v1::ElectLeadersResponse* response) override {
-    return forwarder_->Write(context, request, response);
+    return forwarded_.Write(context, request, response);
   }
   Reactor* TransferLeaders(Context* context,
                            const v1::TransferLeadersRequest* request,
                            v1::TransferLeadersResponse* response) override {
-    return forwarder_->Write(context, request, response);
+    return forwarded_.Write(context, request, response);
   }
   Reactor* ReassignPartitions(
       Context* context, const v1::ReassignPartitionsRequest* request,
       v1::ReassignPartitionsResponse* response) override {
-    return forwarder_->Write(context, request, response);
+    return forwarded_.Write(context, request, response);
   }
   Reactor* ListReassignments(Context* context,
                              const v1::ListReassignmentsRequest* request,
                              v1::ListReassignmentsResponse* response) override {
-    return forwarder_->Read(context, request, response);
+    return forwarded_.Read(context, request, response);
   }
   Reactor* CheckRestart(Context* context,
                         const v1::CheckRestartRequest* request,
                         v1::CheckRestartResponse* response) override {
-    return forwarder_->Read(context, request, response);
+    return forwarded_.Read(context, request, response);
   }
   Reactor* CheckHealth(Context* context, const v1::CheckHealthRequest* request,
                        v1::CheckHealthResponse* response) override {
-    return forwarder_->Read(context, request, response);
+    return forwarded_.Read(context, request, response);
   }
   Reactor* DescribeFeatures(Context* context,
                             const v1::DescribeFeaturesRequest* request,
                             v1::DescribeFeaturesResponse* response) override {
-    return forwarder_->Read(context, request, response);
+    return forwarded_.Read(context, request, response);
   }
   Reactor* UpdateFeatures(Context* context,
                           const v1::UpdateFeaturesRequest* request,
                           v1::UpdateFeaturesResponse* response) override {
-    return forwarder_->Write(context, request, response);
+    return forwarded_.Write(context, request, response);
   }
 
  private:
-  AdminForwarder* const forwarder_;
+  const ForwardedCalls forwarded_;
 };
 
 class QuorumAdminService final : public v1::QuorumAdmin::CallbackService {
@@ -106,30 +106,30 @@ class QuorumAdminService final : public v1::QuorumAdmin::CallbackService {
   using Reactor = grpc::ServerUnaryReactor;
   using Context = grpc::CallbackServerContext;
 
-  explicit QuorumAdminService(AdminForwarder* forwarder)
-      : forwarder_(forwarder) {}
+  QuorumAdminService(const BrokerContext* context, AdminForwarder* forwarder)
+      : forwarded_(context, forwarder) {}
 
   Reactor* DescribeQuorum(Context* context,
                           const v1::DescribeQuorumRequest* request,
                           v1::DescribeQuorumResponse* response) override {
-    return forwarder_->Read(context, request, response);
+    return forwarded_.Read(context, request, response);
   }
   Reactor* AddVoter(Context* context, const v1::AddVoterRequest* request,
                     v1::AddVoterResponse* response) override {
-    return forwarder_->Write(context, request, response);
+    return forwarded_.Write(context, request, response);
   }
   Reactor* RemoveVoter(Context* context, const v1::RemoveVoterRequest* request,
                        v1::RemoveVoterResponse* response) override {
-    return forwarder_->Write(context, request, response);
+    return forwarded_.Write(context, request, response);
   }
   Reactor* TransferLeadership(
       Context* context, const v1::TransferLeadershipRequest* request,
       v1::TransferLeadershipResponse* response) override {
-    return forwarder_->Write(context, request, response);
+    return forwarded_.Write(context, request, response);
   }
 
  private:
-  AdminForwarder* const forwarder_;
+  const ForwardedCalls forwarded_;
 };
 
 }  // namespace barnabas::broker

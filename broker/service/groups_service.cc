@@ -20,7 +20,7 @@
 namespace barnabas::broker {
 namespace {
 
-void ListAllGroups(const ServiceContext* context,
+void ListAllGroups(const ServiceContext* context, const access::Caller& caller,
                    const v1::ListGroupsRequest& request,
                    absl::Duration deadline,
                    const ResultCallback<v1::ListGroupsResponse>& done) {
@@ -50,8 +50,8 @@ void ListAllGroups(const ServiceContext* context,
     done(std::move(response));
   };
   for (int32_t i = 0; i < kOffsetsPartitions; ++i) {
-    context->groups->Call<v1::ListGroupsResponse>(PartitionIndex(i), request,
-                                                  deadline, merge);
+    context->groups->Call<v1::ListGroupsResponse>(caller, PartitionIndex(i),
+                                                  request, deadline, merge);
   }
 }
 
@@ -98,22 +98,27 @@ class GroupsService final
                       v1::ListGroupsResponse* response) override {
     if (const auto index = ForwardedFor(*call))
       return AnswerHere(call, *index, request, response);
-    return Run(call, response, [=, this](auto deadline, const auto& done) {
-      ListAllGroups(context_, *request, deadline, done);
-    });
+    return Run(call, response,
+               [=, this](const auto& caller, auto deadline, const auto& done) {
+                 ListAllGroups(context_, caller, *request, deadline, done);
+               });
   }
   Reactor* DescribeGroup(Call* call, const v1::DescribeGroupRequest* request,
                          v1::DescribeGroupResponse* response) override {
     if (ForwardedFor(*call).has_value()) return Route(call, request, response);
-    return Run(call, response, [=, this](auto deadline, const auto& done) {
-      DescribeGroupWithLag(context_, *request, deadline, done);
-    });
+    return Run(call, response,
+               [=, this](const auto& caller, auto deadline, const auto& done) {
+                 DescribeGroupWithLag(context_, caller, *request, deadline,
+                                      done);
+               });
   }
   Reactor* ResetOffsets(Call* call, const v1::ResetOffsetsRequest* request,
                         v1::ResetOffsetsResponse* response) override {
-    return Run(call, response, [=, this](auto deadline, const auto& done) {
-      broker::ResetOffsets(context_, request, deadline, done);
-    });
+    return Run(call, response,
+               [=, this](const auto& caller, auto deadline, const auto& done) {
+                 broker::ResetOffsets(context_, caller, request, deadline,
+                                      done);
+               });
   }
   Reactor* GetOffsets(Call* call, const v1::GetOffsetsRequest* request,
                       v1::GetOffsetsResponse* response) override {
@@ -137,7 +142,7 @@ class GroupsService final
   }
 
  private:
-  // Runs `work(deadline, done)` on the loop. `done` ends the call.
+  // Runs `work(caller, deadline, done)` on the loop. `done` ends the call.
   template <typename Response, typename Work>
   Reactor* Run(Call* call, Response* response, Work work) {
     Reactor* const reactor = call->DefaultReactor();
@@ -148,7 +153,9 @@ class GroupsService final
         };
     const absl::Duration deadline =
         context_->groups->DeadlineAfter(TimeLeft(*call));
-    if (!context_->groups->loop()->Post([=] { work(deadline, done); })) {
+    const access::Caller caller = CallerOf(*context_, *call);
+    if (!context_->groups->loop()->Post(
+            [=] { work(caller, deadline, done); })) {
       done(MakeError(ErrorCode::kOverloaded, "the coordinator is overloaded",
                      "try again later"));
     }
@@ -160,18 +167,20 @@ class GroupsService final
     if (ForwardedFor(*call).has_value())
       return AnswerHere(call, OffsetsPartitionOf(request->group()), request,
                         response);
-    return Run(call, response, [=, this](auto deadline, const auto& done) {
-      context_->groups->Call(*request, deadline, done);
-    });
+    return Run(call, response,
+               [=, this](const auto& caller, auto deadline, const auto& done) {
+                 context_->groups->Call(caller, *request, deadline, done);
+               });
   }
 
   template <typename Request, typename Response>
   Reactor* AnswerHere(Call* call, PartitionIndex index, const Request* request,
                       Response* response) {
-    return Run(call, response, [=, this](auto deadline, const auto& done) {
-      context_->groups->Call(index, *request, deadline, done,
-                             /*forwarded=*/true);
-    });
+    return Run(call, response,
+               [=, this](const auto& caller, auto deadline, const auto& done) {
+                 context_->groups->Call(caller, index, *request, deadline, done,
+                                        /*forwarded=*/true);
+               });
   }
 
   const ServiceContext* const context_;

@@ -6,9 +6,9 @@
 #include <string>
 #include <utility>
 
-#include "absl/strings/str_replace.h"
 #include "broker/access/listener_addresses.h"
 #include "broker/routing/group_router.h"
+#include "broker/service/grpc_call.h"
 #include "broker/service/raw_stream.h"
 #include "client/rpc/frame_codec.h"
 #include "proto/types/error_proto.h"
@@ -16,13 +16,6 @@
 
 namespace barnabas::broker {
 namespace {
-
-// gRPC names a peer "ipv4:10.0.0.1:5000" or "ipv6:%5B::1%5D:5000".
-std::string HostOfPeer(const std::string& peer) {
-  const size_t begin = peer.find(':') + 1;
-  return absl::StrReplaceAll(peer.substr(begin, peer.rfind(':') - begin),
-                             {{"%5B", ""}, {"%5D", ""}, {"[", ""}, {"]", ""}});
-}
 
 class MemberStream final : public RawStream {
  public:
@@ -32,7 +25,7 @@ class MemberStream final : public RawStream {
         context_(context),
         router_(context->groups),
         id_(context->streams->NewId()),
-        host_(HostOfPeer(call->peer())) {}
+        caller_(CallerOf(*context, *call)) {}
 
   void Start() {
     join_timer_ = FailAfter(kJoinTimeout, MakeError(ErrorCode::kSessionExpired,
@@ -104,7 +97,7 @@ class MemberStream final : public RawStream {
       return router_->coordinator().Receive(id_, std::move(frame));
     router_->loop()->Cancel(join_timer_);
     router_->coordinator().Join(
-        id_, std::move(frame), host_,
+        caller_, id_, std::move(frame),
         [weak = std::weak_ptr(Self())](const v1::JoinSessionResponse& reply) {
           const auto self = weak.lock();
           if (self == nullptr) return;
@@ -174,7 +167,7 @@ class MemberStream final : public RawStream {
   const ServiceContext* const context_;
   GroupRouter* const router_;
   const group::SessionId id_;
-  const std::string host_;
+  const access::Caller caller_;
 
   env::TimerId join_timer_ = 0;
   std::atomic<bool> stopping_ = false;

@@ -26,8 +26,10 @@
 #include "broker/access/listener_addresses.h"
 #include "broker/access/topic_lookup.h"
 #include "broker/partition/partition.h"
+#include "broker/service/grpc_call.h"
 #include "broker/service/service_context.h"
 #include "client/rpc/status_bridge.h"
+#include "metadata/access/caller.h"
 #include "proto/types/error.h"
 #include "proto/types/error_proto.h"
 #include "proto/types/status_macros.h"
@@ -68,7 +70,9 @@ class LeaderCall : public std::enable_shared_from_this<
     auto made =
         std::make_shared<LeaderCall>(context, reactor, request, response);
     const bool taken = loop->Post(
-        [made, act = std::move(act)] { made->status_ = made->Start(act); });
+        [made, caller = CallerOf(*context, *call), act = std::move(act)] {
+          made->status_ = made->Start(caller, act);
+        });
     if (!taken) {
       made->status_ = MakeError(ErrorCode::kOverloaded,
                                 "the broker is overloaded", "try again later");
@@ -91,10 +95,10 @@ class LeaderCall : public std::enable_shared_from_this<
                      "check what took effect, then call another broker");
   }
 
-  absl::Status Start(const Act& act) {
+  absl::Status Start(const access::Caller& caller, const Act& act) {
     const image::ClusterImage image = context_->table->image();
     ASSIGN_OR_RETURN(const image::TopicState* topic,
-                     FindTopic(image, request_->topic()));
+                     FindTopic(caller, image, request_->topic()));
     ASSIGN_OR_RETURN(const std::vector<int32_t> wanted,
                      NamedPartitions(request_->partitions(), *topic));
     response_->set_topic(topic->name);

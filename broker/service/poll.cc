@@ -45,6 +45,7 @@ class PollCall : public grpc::ServerUnaryReactor,
   PollCall(const ServiceContext* context, grpc::CallbackServerContext* call,
            const v1::PollRequest* request, v1::PollResponse* response)
       : context_(context),
+        caller_(CallerOf(*context, *call)),
         held_(context->held->Open(call->peer())),
         loop_(context->reading->At(context->streams->NewId())),
         request_(*request),
@@ -79,13 +80,13 @@ class PollCall : public grpc::ServerUnaryReactor,
  private:
   void ReadCommitted(absl::Duration deadline) {
     const image::ClusterImage image = context_->table->image();
-    const auto topic = FindTopic(image, request_.topic());
+    const auto topic = FindTopic(caller_, image, request_.topic());
     if (!topic.ok()) return Answer(topic.status());
     v1::GetOffsetsRequest read;
     read.set_group(request_.group());
     read.add_topics()->set_topic((*topic)->name);
     context_->groups->Call<v1::GetOffsetsResponse>(
-        read, deadline, [self = shared_from_this()](auto committed) {
+        caller_, read, deadline, [self = shared_from_this()](auto committed) {
           self->loop_->PostAlways([self, committed = std::move(committed)] {
             if (!committed.ok()) return self->Answer(committed.status());
             for (const v1::GroupOffset& offset : committed->offsets()) {
@@ -124,7 +125,7 @@ class PollCall : public grpc::ServerUnaryReactor,
   absl::Status OpenPlaces() {
     const image::ClusterImage image = context_->table->image();
     ASSIGN_OR_RETURN(const image::TopicState* topic,
-                     FindTopic(image, request_.topic()));
+                     FindTopic(caller_, image, request_.topic()));
     if (request_.partitions_size() > kBatchesPerFrameMax) {
       return MakeError(ErrorCode::kLimitExceeded, "too many partitions",
                        "poll fewer partitions at once");
@@ -242,6 +243,7 @@ class PollCall : public grpc::ServerUnaryReactor,
   }
 
   const ServiceContext* const context_;
+  const access::Caller caller_;
   const std::unique_ptr<rpc::PeerMemoryUsage::Share> held_;
   env::EventLoop* const loop_;
   const v1::PollRequest request_;

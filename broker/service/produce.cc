@@ -13,6 +13,7 @@
 #include "absl/synchronization/mutex.h"
 #include "broker/access/listener_addresses.h"
 #include "broker/partition/produced_batch.h"
+#include "broker/service/grpc_call.h"
 #include "client/rpc/status_bridge.h"
 #include "proto/types/error.h"
 #include "proto/types/error_proto.h"
@@ -31,6 +32,7 @@ class ProduceCall : public grpc::ServerUnaryReactor,
   ProduceCall(const ServiceContext* context, grpc::CallbackServerContext* call,
               v1::ProduceResponse* response)
       : context_(context),
+        caller_(CallerOf(*context, *call)),
         held_(context->held->Open(call->peer())),
         loop_(context->reading->At(context->streams->NewId())),
         response_(response) {}
@@ -138,7 +140,7 @@ class ProduceCall : public grpc::ServerUnaryReactor,
     }
     Destination destination;
     absl::StatusOr<RoutedBatch> result =
-        context_->intake->Route(std::move(incoming), &destination);
+        context_->intake->Route(caller_, std::move(incoming), &destination);
     {
       absl::MutexLock lock(&mutex_);
       results_[index].set_topic(destination.topic);
@@ -172,6 +174,7 @@ class ProduceCall : public grpc::ServerUnaryReactor,
   }
 
   const ServiceContext* const context_;
+  const access::Caller caller_;
   const std::unique_ptr<rpc::PeerMemoryUsage::Share> held_;
   env::EventLoop* const loop_;
   v1::ProduceResponse* const response_;

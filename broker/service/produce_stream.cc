@@ -4,6 +4,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "broker/access/listener_addresses.h"
+#include "broker/service/grpc_call.h"
 #include "proto/types/error.h"
 #include "proto/types/error_proto.h"
 #include "proto/types/status_macros.h"
@@ -40,6 +41,7 @@ ProduceStream::ProduceStream(const ServiceContext* context,
     : RawStream(context->streams, context->held,
                 context->metrics->produce_streams(), call),
       context_(context),
+      caller_(CallerOf(*context, *call)),
       id_(context->streams->NewId()),
       timers_(context->reading->At(id_)),
       ledger_(kProduceCreditBytes) {}
@@ -147,7 +149,8 @@ void ProduceStream::TakeBatch(const std::shared_ptr<Received>& received,
   }
   Destination destination;
   absl::StatusOr<RoutedBatch> result = context_->intake->Route(
-      IncomingBatch{&view.envelope, view.encoded, received}, &destination);
+      caller_, IncomingBatch{&view.envelope, view.encoded, received},
+      &destination);
   if (destination.key.has_value()) {
     absl::MutexLock lock(&mutex_);
     ledger_.SetDestination(frame.sequence(), index, *destination.key);

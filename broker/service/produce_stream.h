@@ -30,6 +30,7 @@
 #include "broker/service/raw_stream.h"
 #include "broker/service/service_context.h"
 #include "client/rpc/frame_codec.h"
+#include "metadata/access/caller.h"
 #include "proto/types/limits.h"
 
 namespace barnabas::broker {
@@ -86,6 +87,7 @@ class ProduceStream final : public RawStream, public ProduceSink {
   bool ClaimNextRead() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
 
   const ServiceContext* const context_;
+  const access::Caller caller_;
   const uint64_t id_;
   env::EventLoop* const timers_;
 

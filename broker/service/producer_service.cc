@@ -5,6 +5,7 @@
 #include "broker/access/listener_addresses.h"
 #include "broker/access/producer_lookup.h"
 #include "broker/access/topic_lookup.h"
+#include "broker/service/grpc_call.h"
 #include "broker/service/init_producer.h"
 #include "broker/service/produce.h"
 #include "broker/service/produce_stream.h"
@@ -37,6 +38,7 @@ struct DescribeCall {
 };
 
 absl::Status StartDescribing(const PartitionTable& table,
+                             const access::Caller& caller,
                              const v1::DescribeProducerRequest& request,
                              const std::shared_ptr<DescribeCall>& call) {
   if (request.producer_id() < 0) {
@@ -45,7 +47,7 @@ absl::Status StartDescribing(const PartitionTable& table,
   }
   const image::ClusterImage image = table.image();
   ASSIGN_OR_RETURN(const image::TopicState* topic,
-                   FindTopic(image, request.topic()));
+                   FindTopic(caller, image, request.topic()));
   ASSIGN_OR_RETURN(const std::shared_ptr<Partition> partition,
                    FindPartition(table, image, *topic, request.partition()));
   const bool taken = partition->loop()->Post(
@@ -91,8 +93,8 @@ grpc::ServerUnaryReactor* ProducerService::DescribeProducer(
   call->context = context_;
   call->reactor = context->DefaultReactor();
   call->response = response;
-  const absl::Status started =
-      StartDescribing(*context_->table, *request, call);
+  const absl::Status started = StartDescribing(
+      *context_->table, CallerOf(*context_, *context), *request, call);
   if (!started.ok()) call->status = started;
   return call->reactor;
 }

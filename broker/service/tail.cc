@@ -11,6 +11,7 @@
 #include "broker/access/partition_reader.h"
 #include "broker/access/read_wait.h"
 #include "broker/access/topic_lookup.h"
+#include "broker/service/grpc_call.h"
 #include "client/rpc/status_bridge.h"
 #include "proto/types/error.h"
 #include "proto/types/error_proto.h"
@@ -27,8 +28,11 @@ class TailCall : public grpc::ServerWriteReactor<v1::TailResponse>,
                  public DrainableStream,
                  public std::enable_shared_from_this<TailCall> {
  public:
-  TailCall(const ServiceContext* context, const v1::TailRequest& request)
+  TailCall(const ServiceContext* context,
+           const grpc::CallbackServerContext* call,
+           const v1::TailRequest& request)
       : context_(context),
+        caller_(CallerOf(*context, *call)),
         loop_(context->reading->At(context->streams->NewId())),
         request_(request) {}
 
@@ -88,7 +92,7 @@ class TailCall : public grpc::ServerWriteReactor<v1::TailResponse>,
   absl::Status OpenReaders() {
     const image::ClusterImage image = context_->table->image();
     ASSIGN_OR_RETURN(const image::TopicState* topic,
-                     FindTopic(image, request_.topic()));
+                     FindTopic(caller_, image, request_.topic()));
     topic_ = topic->name;
     ASSIGN_OR_RETURN(std::vector<int32_t> partitions,
                      NamedPartitions(request_.partitions(), *topic));
@@ -220,6 +224,7 @@ class TailCall : public grpc::ServerWriteReactor<v1::TailResponse>,
   }
 
   const ServiceContext* const context_;
+  const access::Caller caller_;
   env::EventLoop* const loop_;
   const v1::TailRequest request_;
 
@@ -241,10 +246,11 @@ class TailCall : public grpc::ServerWriteReactor<v1::TailResponse>,
 }  // namespace
 
 grpc::ServerWriteReactor<v1::TailResponse>* StartTail(
-    const ServiceContext* context, const v1::TailRequest* request) {
-  auto call = std::make_shared<TailCall>(context, *request);
-  call->Begin();
-  return call.get();
+    const ServiceContext* context, const grpc::CallbackServerContext* call,
+    const v1::TailRequest* request) {
+  auto tail = std::make_shared<TailCall>(context, call, *request);
+  tail->Begin();
+  return tail.get();
 }
 
 }  // namespace barnabas::broker

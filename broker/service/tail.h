@@ -10,6 +10,7 @@
 #ifndef BARNABAS_BROKER_SERVICE_TAIL_H_
 #define BARNABAS_BROKER_SERVICE_TAIL_H_
 
+#include <grpcpp/server_context.h>
 #include <grpcpp/support/server_callback.h>
 
 #include "barnabas/v1/consumer.pb.h"
@@ -19,7 +20,8 @@ namespace barnabas::broker {
 
 // The reactor deletes itself.
 grpc::ServerWriteReactor<v1::TailResponse>* StartTail(
-    const ServiceContext* context, const v1::TailRequest* request);
+    const ServiceContext* context, const grpc::CallbackServerContext* call,
+    const v1::TailRequest* request);
 
 }  // namespace barnabas::broker
 

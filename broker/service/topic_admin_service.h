@@ -10,9 +10,9 @@
 
 #include "absl/status/statusor.h"
 #include "barnabas/v1/topic_admin.grpc.pb.h"
-#include "broker/cluster/admin_forwarder.h"
 #include "broker/service/check_replica.h"
 #include "broker/service/compact_topic.h"
+#include "broker/service/forwarded_calls.h"
 #include "broker/service/service_context.h"
 #include "broker/service/trim_topic.h"
 
@@ -21,31 +21,31 @@ namespace barnabas::broker {
 class TopicAdminService final : public v1::TopicAdmin::CallbackService {
  public:
   TopicAdminService(const ServiceContext* context, AdminForwarder* forwarder)
-      : context_(context), forwarder_(forwarder) {}
+      : context_(context), forwarded_(context, forwarder) {}
 
   grpc::ServerUnaryReactor* CreateTopics(
       grpc::CallbackServerContext* context,
       const v1::CreateTopicsRequest* request,
       v1::CreateTopicsResponse* response) override {
-    return forwarder_->Write(context, request, response);
+    return forwarded_.Write(context, request, response);
   }
   grpc::ServerUnaryReactor* AlterTopics(
       grpc::CallbackServerContext* context,
       const v1::AlterTopicsRequest* request,
       v1::AlterTopicsResponse* response) override {
-    return forwarder_->Write(context, request, response);
+    return forwarded_.Write(context, request, response);
   }
   grpc::ServerUnaryReactor* AddPartitions(
       grpc::CallbackServerContext* context,
       const v1::AddPartitionsRequest* request,
       v1::AddPartitionsResponse* response) override {
-    return forwarder_->Write(context, request, response);
+    return forwarded_.Write(context, request, response);
   }
   grpc::ServerUnaryReactor* DeleteTopics(
       grpc::CallbackServerContext* context,
       const v1::DeleteTopicsRequest* request,
       v1::DeleteTopicsResponse* response) override {
-    return forwarder_->Write(context, request, response);
+    return forwarded_.Write(context, request, response);
   }
   grpc::ServerUnaryReactor* TrimTopic(
       grpc::CallbackServerContext* context, const v1::TrimTopicRequest* request,
@@ -80,7 +80,7 @@ class TopicAdminService final : public v1::TopicAdmin::CallbackService {
       const v1::DescribeTopicRequest& request) const;
 
   const ServiceContext* const context_;
-  AdminForwarder* const forwarder_;
+  const ForwardedCalls forwarded_;
 };
 
 }  // namespace barnabas::broker

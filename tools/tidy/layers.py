@@ -49,8 +49,8 @@ LAYERS = [
           _MESSAGES, grpc=True, refused=('broker/service/',)),
     # A client of the cluster on behalf of others.
     Layer('broker/relay/',
-          ('broker/relay/', 'broker/access/', 'client/group/', 'client/rpc/') +
-          _RECORD + _TYPES + _MESSAGES, grpc=True),
+          ('broker/relay/', 'broker/access/', 'client/group/', 'client/rpc/',
+           'metadata/access/') + _RECORD + _TYPES + _MESSAGES, grpc=True),
     Layer('broker/partition/core/',
           ('broker/partition/core/', 'metadata/') + _TYPES + _MESSAGES),
     Layer('broker/group/',

@@ -13,6 +13,7 @@
 #include "absl/base/thread_annotations.h"
 #include "absl/synchronization/mutex.h"
 #include "absl/synchronization/notification.h"
+#include "broker/service/forwarded_calls.h"
 #include "metadata/image/image_parts.h"
 #include "storage/env/system_clock.h"
 #include "storage/env/thread_event_loop.h"
@@ -57,22 +58,24 @@ class FakeFollower final : public MetadataFollower {
 // The service of the broker, with the methods that these tests call.
 class BrokerAdmin final : public v1::TopicAdmin::CallbackService {
  public:
-  explicit BrokerAdmin(AdminForwarder* forwarder) : forwarder_(forwarder) {}
+  explicit BrokerAdmin(AdminForwarder* forwarder)
+      : forwarded_(&context_, forwarder) {}
   grpc::ServerUnaryReactor* CreateTopics(
       grpc::CallbackServerContext* context,
       const v1::CreateTopicsRequest* request,
       v1::CreateTopicsResponse* response) override {
-    return forwarder_->Write(context, request, response);
+    return forwarded_.Write(context, request, response);
   }
   grpc::ServerUnaryReactor* DeleteTopics(
       grpc::CallbackServerContext* context,
       const v1::DeleteTopicsRequest* request,
       v1::DeleteTopicsResponse* response) override {
-    return forwarder_->Write(context, request, response);
+    return forwarded_.Write(context, request, response);
   }
 
  private:
-  AdminForwarder* forwarder_;
+  const BrokerContext context_;
+  const ForwardedCalls forwarded_;
 };
 
 class AdminForwarderTest : public ::testing::Test {
