@@ -11,7 +11,6 @@
 #include "broker/partition/batch_verification.h"
 #include "broker/partition/partition.h"
 #include "proto/types/error.h"
-#include "proto/types/offsets_topic.h"
 #include "proto/types/seeded_bug.h"
 #include "proto/types/status_macros.h"
 #include "proto/types/units.h"
@@ -371,8 +370,9 @@ void OffsetApplier::FinishStep(const Step& step) {
   if (table == nullptr) return;
   if (!step.mismatch.empty()) {
     LOG(WARNING) << "The table of partition " << step.index << " of "
-                 << kOffsetsTopic << " ends at offset " << step.position->end
-                 << " and is rebuilt, because " << step.mismatch;
+                 << step.partition->topic() << " ends at offset "
+                 << step.position->end << " and is rebuilt, because "
+                 << step.mismatch;
     rebuilds_->Increment();
     table->applied.reset();
     table->compared = table->stale = table->due = true;
@@ -383,7 +383,7 @@ void OffsetApplier::FinishStep(const Step& step) {
     // A log that is not open has reported the reason itself.
     if (step.partition->Log().ok()) {
       LOG_IF(ERROR, table->retry_delay == kRetryMin)
-          << "Partition " << step.index << " of " << kOffsetsTopic
+          << "Partition " << step.index << " of " << step.partition->topic()
           << " cannot be applied to its table: " << step.log_status;
       if (CodeOf(step.log_status) == ErrorCode::kCorruptRecord) {
         step.partition->ReportUnusable(step.log_status, /*damaged=*/true);
@@ -394,7 +394,7 @@ void OffsetApplier::FinishStep(const Step& step) {
     return RetryLater(table);
   }
   if (!std::exchange(table->compared, true) && !existed && step.advanced) {
-    LOG(INFO) << "Partition " << step.index << " of " << kOffsetsTopic
+    LOG(INFO) << "Partition " << step.index << " of " << step.partition->topic()
               << " has no table, which is built from the log";
     rebuilds_->Increment();
   }

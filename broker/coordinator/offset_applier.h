@@ -1,5 +1,5 @@
-// OffsetApplier: applies the committed records of __consumer_offsets to the
-// OffsetStore, on leaders and followers.
+// OffsetApplier: applies the committed records of an internal topic, such as
+// __consumer_offsets, to an OffsetStore, on leaders and followers.
 //
 // The high watermark of a partition wakes it. It works in rounds on the worker,
 // one round at a time. A round applies a limited number of whole batches to

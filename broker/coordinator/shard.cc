@@ -2,7 +2,6 @@
 
 #include <glog/logging.h>
 
-#include <iterator>
 #include <utility>
 
 #include "absl/strings/ascii.h"
@@ -11,30 +10,12 @@
 #include "proto/types/error.h"
 #include "proto/types/error_proto.h"
 #include "proto/types/offsets_topic.h"
-#include "proto/types/seeded_bug.h"
-#include "storage/record/batch_builder.h"
+#include "proto/types/status_macros.h"
 
 namespace barnabas::broker {
 namespace {
 
 constexpr int64_t kRetryMs = 25;
-
-// Passes the end of one stored batch to a callback.
-class ReceiptSink final : public ProduceSink {
- public:
-  explicit ReceiptSink(std::function<void(absl::StatusOr<Offset>)> done)
-      : done_(std::move(done)) {}
-
-  void Answer(uint64_t,
-              const absl::StatusOr<ProduceReceipt>& receipt) override {
-    if (!receipt.ok()) return done_(receipt.status());
-    done_(receipt->end_offset);
-  }
-  void OnResponsesEnd() override {}
-
- private:
-  const std::function<void(absl::StatusOr<Offset>)> done_;
-};
 
 group::StoredRecords RecordsOf(OffsetApplier* applier, PartitionIndex index) {
   return {.get =
@@ -46,14 +27,6 @@ group::StoredRecords RecordsOf(OffsetApplier* applier, PartitionIndex index) {
                   group::StoredRecords::Visit visit) {
                 return applier->store()->Scan(index, prefix, from, visit);
               }};
-}
-
-absl::Status NotApplied(PartitionIndex index) {
-  return MakeError(
-      ErrorCode::kCoordinatorNotAvailable,
-      absl::StrCat("partition ", index.value(), " of ", kOffsetsTopic,
-                   " is not replicated and applied up to its end yet"),
-      "try again; if this lasts, `barnabas cluster health` says why");
 }
 
 }  // namespace
@@ -86,12 +59,11 @@ GroupCounters::GroupCounters(env::Registry* registry)
   }
 }
 
-Shard::Shard(const Deps& deps, std::shared_ptr<Partition> partition,
+Shard::Shard(const Deps& deps, const std::shared_ptr<Partition>& partition,
              LeaderEpoch epoch)
-    : deps_(deps),
-      partition_(std::move(partition)),
-      epoch_(epoch),
-      error_(CoordinatorNotAvailable(NotApplied(index()))) {}
+    : LogRounds(deps.loop, deps.applier, partition, epoch),
+      deps_(deps),
+      error_(CoordinatorNotAvailable(NotApplied(*partition))) {}
 
 group::Instant Shard::Now() const {
   return {deps_.loop->clock().Monotonic(), deps_.loop->clock().WallMs()};
@@ -134,132 +106,34 @@ void Shard::Enqueue(group::GroupCore::Event event) {
   ScheduleRound();
 }
 
-void Shard::Tick() {
-  if (state_ != State::kStopped) return ScheduleRound();
-  if (asking_) return;
-  AskPartition(
-      [epoch = epoch_](Partition& partition, const PartitionDone& done) {
-        const auto positions = partition.Serve(epoch);
-        if (!positions.ok()) return done(positions.status());
-        // A truncation that began as a follower may still lower the log end.
-        if (!partition.leader()->leading())
-          return done(NotApplied(partition.key().partition));
-        done(positions->log_end);
-      });
+void Shard::Start() {
+  core_.emplace(deps_.self, RecordsOf(deps_.applier, index()));
 }
 
-void Shard::AskPartition(
-    absl::AnyInvocable<void(Partition&, PartitionDone)> work) {
-  asking_ = true;
-  PartitionDone done = [weak = weak_from_this(), loop = deps_.loop,
-                        state = state_](absl::StatusOr<Offset> end) {
-    loop->PostAlways([weak, state, end = std::move(end)] {
-      if (const auto self = weak.lock()) self->OnPartitionDone(state, end);
-    });
-  };
-  partition_->loop()->PostAlways([partition = partition_,
-                                  work = std::move(work),
-                                  done = std::move(done)]() mutable {
-    work(*partition, std::move(done));
-  });
-}
-
-void Shard::OnPartitionDone(State asked_in, const absl::StatusOr<Offset>& end) {
-  asking_ = false;
-  if (asked_in != state_) return;
-  if (!end.ok()) return Fail(end.status());
-  if (!batches_.empty()) return AppendNextBatch();
-  awaited_ = *end;
-  if (state_ == State::kStopped) {
-    state_ = State::kStarting;
-    deps_.applier->Recheck(index());
-  } else {
-    state_ = State::kApplying;
-    if (SEEDED_BUG(kRepliesBeforeHighWatermark)) return EndRound();
-  }
-  OnTableChanged();
-}
-
-void Shard::OnTableChanged() {
-  const std::optional<Offset> applied = deps_.applier->applied(index());
-  if (!applied.has_value()) {
-    if (core_.has_value()) Fail(NotApplied(index()));
-    return;
-  }
-  if (*applied < awaited_) return;
-  if (state_ == State::kStarting) {
-    core_.emplace(deps_.self, RecordsOf(deps_.applier, index()));
-    state_ = State::kIdle;
-  } else if (state_ == State::kApplying) {
-    EndRound();
-  }
-}
-
-void Shard::ScheduleRound() {
-  if (state_ != State::kIdle || std::exchange(round_scheduled_, true)) return;
-  // Events that already wait in the loop's queue become part of the round.
-  deps_.loop->PostAlways([weak = weak_from_this()] {
-    if (const auto self = weak.lock()) self->BeginRound();
-  });
-}
-
-void Shard::BeginRound() {
-  round_scheduled_ = false;
-  // The table may be unusable although its notification has not run yet.
-  OnTableChanged();
-  if (state_ != State::kIdle) return;
-  const group::Instant now = Now();
+absl::StatusOr<std::optional<std::deque<LogRounds::Batch>>> Shard::Plan() {
   group::GroupCore::Metadata metadata = *deps_.metadata;
   // After the wall clock was set, all offsets may look old.
   if (deps_.clock != nullptr && !deps_.clock->MayDeleteByAge())
     metadata.retention_ms.reset();
-  auto plan = core_->Plan(metadata, now);
-  if (!plan.ok()) return OnReadFailed(plan.status());
-  if (!plan->has_value()) {
-    if (core_->HasEvents()) ScheduleRound();
-    return;
+  ASSIGN_OR_RETURN(auto plan, core_->Plan(metadata, Now()));
+  if (!plan.has_value()) return std::nullopt;
+  std::deque<Batch> batches;
+  for (group::Batch& planned : *plan) {
+    Batch& batch = batches.emplace_back();
+    batch.reserve(planned.size());
+    for (group::Record& record : planned) {
+      batch.push_back({std::move(record.key), std::move(record.value)});
+    }
   }
-  state_ = State::kStoring;
-  batches_.assign(std::make_move_iterator((*plan)->begin()),
-                  std::make_move_iterator((*plan)->end()));
-  if (!batches_.empty()) return AppendNextBatch();
-  if (SEEDED_BUG(kReadsWithoutConfirmation)) return EndRound();
-  AskPartition([epoch = epoch_, end = awaited_](Partition& partition,
-                                                PartitionDone done) {
-    partition.ConfirmLeadership(
-        epoch, [end, done = std::move(done)](const absl::Status& confirmed) {
-          if (!confirmed.ok()) return done(confirmed);
-          done(end);
-        });
-  });
+  return batches;
 }
 
-void Shard::AppendNextBatch() {
-  const group::Instant now = Now();
-  record::BatchBuilder builder;
-  for (const group::Record& record : batches_.front())
-    builder.Append(now.wall_ms, record.key, record.value);
-  batches_.pop_front();
-  const auto bytes = std::make_shared<const std::string>(builder.Finish());
-  ProducedBatch batch;
-  if (SEEDED_BUG(kRepliesBeforeHighWatermark)) batch.acks = v1::ACKS_LEADER;
-  batch.leader_epoch = epoch_;
-  batch.arrived = now.monotonic;
-  batch.header = *record::BatchHeader::Parse(*bytes);
-  batch.slices = {*bytes};
-  batch.keeper = bytes;
-  AskPartition([batch = std::move(batch)](Partition& partition,
-                                          PartitionDone done) mutable {
-    batch.sink = std::make_shared<ReceiptSink>(std::move(done));
-    partition.Produce(std::move(batch));
-  });
+absl::StatusOr<env::Task> Shard::Complete() {
+  ASSIGN_OR_RETURN(group::GroupCore::Replies replies, core_->Complete());
+  return [this, replies = std::move(replies)]() mutable { Reply(&replies); };
 }
 
-void Shard::EndRound() {
-  auto replies = core_->Complete();
-  if (!replies.ok()) return OnReadFailed(replies.status());
-  state_ = State::kIdle;
-  if (core_->HasEvents()) ScheduleRound();
+void Shard::Reply(group::GroupCore::Replies* replies) {
   Report(*replies);
   for (const auto& [id, frame] : replies->frames) {
     const auto session = sessions_.find(id);
@@ -288,13 +162,10 @@ void Shard::Report(const group::GroupCore::Replies& replies) const {
   }
 }
 
-void Shard::OnReadFailed(const absl::Status& cause) {
-  Fail(cause);
-  deps_.applier->OnReadFailed(cause);
-}
-
-void Shard::Fail(const absl::Status& cause) {
-  const absl::Status error = CoordinatorNotAvailable(cause);
+void Shard::OnFailed(const absl::Status& cause) {
+  // The hints of a partition are for producers.
+  const absl::Status error =
+      CoordinatorNotAvailable(WithHint(cause, HintOf(NotApplied(partition()))));
   LOG_IF(WARNING, core_.has_value() && error != error_)
       << "The groups in partition " << index() << " of " << kOffsetsTopic
       << " are interrupted: " << cause.message();
@@ -302,10 +173,9 @@ void Shard::Fail(const absl::Status& cause) {
 }
 
 void Shard::Stop(const absl::Status& error) {
-  state_ = State::kStopped;
+  Halt();
   error_ = error;
   core_.reset();
-  batches_.clear();
   v1::JoinSessionResponse frame;
   *frame.mutable_failed() = ToProto(error);
   for (const auto& [id, send] : std::exchange(sessions_, {})) send(frame);

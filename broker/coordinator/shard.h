@@ -1,15 +1,8 @@
 // Shard: coordinates the groups of one partition of __consumer_offsets, during
 // one leader epoch of this broker.
 //
-// It carries out the rounds of the pure GroupCore:
-//
-//   state       event                                    next state
-//   stopped     Tick, and the partition returns its end  starting
-//   starting    the table has applied the log            idle
-//   idle        the core plans a round                   storing
-//   storing     records committed, or leader confirmed   applying
-//   applying    the table has applied them; replies      idle
-//   any         a step fails                             stopped
+// It passes sessions and calls to the pure GroupCore, whose rounds LogRounds
+// carries out.
 //
 // When a step fails, all sessions and calls end with COORDINATOR_NOT_AVAILABLE.
 // Members join again with their ids and keep their partitions. All methods must
@@ -27,6 +20,7 @@
 
 #include "absl/functional/any_invocable.h"
 #include "absl/status/statusor.h"
+#include "broker/coordinator/log_rounds.h"
 #include "broker/coordinator/offset_applier.h"
 #include "broker/group/group_core.h"
 #include "broker/partition/clock_watch.h"
@@ -52,7 +46,7 @@ struct GroupCounters {
   std::map<v1::RebalanceCause, env::Counter*> rebalances;
 };
 
-class Shard : public std::enable_shared_from_this<Shard> {
+class Shard final : public LogRounds {
  public:
   static constexpr size_t kCallsMax = 10 * size_t{1000};
 
@@ -67,12 +61,9 @@ class Shard : public std::enable_shared_from_this<Shard> {
     ClockWatch* clock = nullptr;
   };
 
-  Shard(const Deps& deps, std::shared_ptr<Partition> partition,
+  Shard(const Deps& deps, const std::shared_ptr<Partition>& partition,
         LeaderEpoch epoch);
 
-  bool Leads(const Partition* partition, LeaderEpoch epoch) const {
-    return partition == partition_.get() && epoch == epoch_;
-  }
   // Join and Call require that this returns OK.
   absl::Status CheckAvailable() const;
 
@@ -82,47 +73,26 @@ class Shard : public std::enable_shared_from_this<Shard> {
   void Close(group::SessionId session);
   void Call(std::shared_ptr<const group::Request> request, GroupCallDone done);
 
-  // Call it first, and then at intervals of GroupCore::kTick.
-  void Tick();
-  void OnTableChanged();
   // Ends all sessions and calls with `error`.
   void Stop(const absl::Status& error);
 
  private:
-  enum class State { kStopped, kStarting, kIdle, kStoring, kApplying };
-  // Gets the offset up to which the table must apply the log next.
-  using PartitionDone = std::function<void(absl::StatusOr<Offset>)>;
+  void Start() override;
+  bool HasEvents() const override { return core_->HasEvents(); }
+  absl::StatusOr<std::optional<std::deque<Batch>>> Plan() override;
+  absl::StatusOr<env::Task> Complete() override;
+  void OnFailed(const absl::Status& cause) override;
 
-  PartitionIndex index() const { return partition_->key().partition; }
   group::Instant Now() const;
-  // Runs `work` on the loop of the partition. Its result goes to
-  // OnPartitionDone.
-  void AskPartition(absl::AnyInvocable<void(Partition&, PartitionDone)> work);
-  void OnPartitionDone(State asked_in, const absl::StatusOr<Offset>& end);
   void Enqueue(group::GroupCore::Event event);
-  void ScheduleRound();
-  void BeginRound();
-  void AppendNextBatch();
-  void EndRound();
+  void Reply(group::GroupCore::Replies* replies);
   void Report(const group::GroupCore::Replies& replies) const;
-  void Fail(const absl::Status& cause);
-  void OnReadFailed(const absl::Status& cause);
 
   const Deps deps_;
-  const std::shared_ptr<Partition> partition_;
-  const LeaderEpoch epoch_;
 
-  State state_ = State::kStopped;
   // Why the shard is stopped.
   absl::Status error_;
-  // The shard does not start again before the partition has answered, because a
-  // batch could be appended after the new core has read the table.
-  bool asking_ = false;
-  bool round_scheduled_ = false;
-  Offset awaited_;
   std::optional<group::GroupCore> core_;
-  // The batches of this round that are not appended yet.
-  std::deque<group::Batch> batches_;
   std::map<group::SessionId, SendToMember> sessions_;
   std::map<group::CallId, GroupCallDone> calls_;
   group::CallId last_call_ = 0;

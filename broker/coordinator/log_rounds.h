@@ -1,0 +1,113 @@
+// LogRounds: carries out the rounds of a state machine that is stored in one
+// partition of an internal topic, during one leader epoch of this broker.
+//
+// A derived class plans the records of a round. This class appends them, or
+// confirms the leadership if there are none, waits until the table has applied
+// them, and then lets the derived class reply:
+//
+//   state       event                                    next state
+//   stopped     Tick, and the partition returns its end  starting
+//   starting    the table has applied the log            idle
+//   idle        Plan returns a round                     storing
+//   storing     records committed, or leader confirmed   applying
+//   applying    the table has applied them; replies      idle
+//   any         a step fails                             stopped
+//
+// All methods must be called on `loop`, and a shared_ptr must own the object.
+#ifndef BARNABAS_BROKER_COORDINATOR_LOG_ROUNDS_H_
+#define BARNABAS_BROKER_COORDINATOR_LOG_ROUNDS_H_
+
+#include <deque>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "absl/functional/any_invocable.h"
+#include "absl/status/statusor.h"
+#include "broker/coordinator/offset_applier.h"
+#include "broker/partition/partition.h"
+#include "storage/env/event_loop.h"
+
+namespace barnabas::broker {
+
+// The error while the table of a partition is behind its log.
+absl::Status NotApplied(const Partition& partition);
+
+class LogRounds : public std::enable_shared_from_this<LogRounds> {
+ public:
+  struct Record {
+    std::string key;
+    // Absent if the record deletes the key.
+    std::optional<std::string> value;
+  };
+  // Records that are stored together or not at all.
+  using Batch = std::vector<Record>;
+
+  // `loop` and `applier` outlive the object. The applier is that of the
+  // partition's topic.
+  LogRounds(env::EventLoop* loop, OffsetApplier* applier,
+            std::shared_ptr<Partition> partition, LeaderEpoch epoch);
+  virtual ~LogRounds() = default;
+
+  bool Leads(const Partition* partition, LeaderEpoch epoch) const {
+    return partition == partition_.get() && epoch == epoch_;
+  }
+  // Call it first, and then at regular intervals.
+  void Tick();
+  void OnTableChanged();
+
+ protected:
+  // The table has applied the log, so the state can be read from it.
+  virtual void Start() = 0;
+  // Whether events wait for a round.
+  virtual bool HasEvents() const = 0;
+  // Returns the batches of the next round, or nullopt if there is nothing to
+  // store or to answer. Errors of both are those of reading the table.
+  virtual absl::StatusOr<std::optional<std::deque<Batch>>> Plan() = 0;
+  // The round is stored and applied. Returns the task that sends its replies.
+  virtual absl::StatusOr<env::Task> Complete() = 0;
+  // A step has failed. The derived class discards its state and calls Halt.
+  virtual void OnFailed(const absl::Status& cause) = 0;
+
+  // Call it after an event was added.
+  void ScheduleRound();
+  // Ends the present round. Tick starts again.
+  void Halt();
+
+  const Partition& partition() const { return *partition_; }
+  PartitionIndex index() const { return partition_->key().partition; }
+
+ private:
+  enum class State { kStopped, kStarting, kIdle, kStoring, kApplying };
+  // Gets the offset up to which the table must apply the log next.
+  using PartitionDone = std::function<void(absl::StatusOr<Offset>)>;
+
+  // Runs `work` on the loop of the partition. Its result goes to
+  // OnPartitionDone.
+  void AskPartition(absl::AnyInvocable<void(Partition&, PartitionDone)> work);
+  void OnPartitionDone(State asked_in, const absl::StatusOr<Offset>& end);
+  void BeginRound();
+  void AppendNextBatch();
+  void EndRound();
+  void OnReadFailed(const absl::Status& cause);
+
+  env::EventLoop* const loop_;
+  OffsetApplier* const applier_;
+  const std::shared_ptr<Partition> partition_;
+  const LeaderEpoch epoch_;
+
+  State state_ = State::kStopped;
+  // The rounds do not start again before the partition has answered, because a
+  // batch could be appended after the new state was read from the table.
+  bool asking_ = false;
+  bool round_scheduled_ = false;
+  Offset awaited_;
+  // The batches of this round that are not appended yet.
+  std::deque<Batch> batches_;
+};
+
+}  // namespace barnabas::broker
+
+#endif  // BARNABAS_BROKER_COORDINATOR_LOG_ROUNDS_H_
