@@ -5,6 +5,7 @@
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "proto/types/backoff.h"
 #include "proto/types/error.h"
 
 namespace barnabas::broker {
@@ -73,7 +74,7 @@ absl::Status ExplainFailure(const absl::Status& status,
 }
 
 absl::Duration RetryDelay(int attempt) {
-  return std::min(kPauseMax, kPauseFirst * (1 << std::clamp(attempt, 0, 8)));
+  return DoubledDelay({kPauseFirst, kPauseMax}, attempt);
 }
 
 LostWrite OutcomeOf(LogIndex version, Term term,

@@ -10,6 +10,7 @@
 
 #include "broker/partition/batch_verification.h"
 #include "broker/partition/partition.h"
+#include "proto/types/backoff.h"
 #include "proto/types/error.h"
 #include "proto/types/seeded_bug.h"
 #include "proto/types/status_macros.h"
@@ -114,7 +115,8 @@ struct OffsetApplier::Table {
   bool compared = false;
   std::optional<Offset> applied;
   log::ReadCursor cursor;
-  absl::Duration retry_delay = kRetryMin;
+  // Failed attempts since the table has last advanced.
+  int failures = 0;
 };
 
 // The work of a round for one partition.
@@ -277,14 +279,12 @@ void OffsetApplier::RunOnWorker(const std::function<void()>& work,
     working_ = false;
     Continue();
   });
-  const bool taken = deps_.worker->Run(
+  env::RunOnWorker(
+      deps_.loop, deps_.worker, kRetryMax,
       [loop = deps_.loop, work, finish = std::move(finish)]() mutable {
         work();
         loop->PostAlways(std::move(finish));
       });
-  if (taken) return;
-  deps_.loop->After(kRetryMax,
-                    IfAlive([this, work, done] { RunOnWorker(work, done); }));
 }
 
 void OffsetApplier::Continue() {
@@ -382,7 +382,7 @@ void OffsetApplier::FinishStep(const Step& step) {
     table->applied.reset();
     // A log that is not open has reported the reason itself.
     if (step.partition->Log().ok()) {
-      LOG_IF(ERROR, table->retry_delay == kRetryMin)
+      LOG_IF(ERROR, table->failures == 0)
           << "Partition " << step.index << " of " << step.partition->topic()
           << " cannot be applied to its table: " << step.log_status;
       if (CodeOf(step.log_status) == ErrorCode::kCorruptRecord) {
@@ -399,7 +399,7 @@ void OffsetApplier::FinishStep(const Step& step) {
     rebuilds_->Increment();
   }
   table->cursor = step.cursor;
-  if (step.advanced) table->retry_delay = kRetryMin;
+  if (step.advanced) table->failures = 0;
   // A table that is partly rebuilt lacks commits that were acknowledged.
   if (step.rest.Empty() || table->applied.has_value()) {
     table->applied = step.rest.begin;
@@ -430,13 +430,14 @@ void OffsetApplier::AwaitRecords(const std::shared_ptr<Table>& table) {
 }
 
 void OffsetApplier::RetryLater(const std::shared_ptr<Table>& table) {
-  deps_.loop->After(table->retry_delay, [this, weak = std::weak_ptr(table)] {
+  const absl::Duration delay =
+      DoubledDelay({kRetryMin, kRetryMax}, table->failures++);
+  deps_.loop->After(delay, [this, weak = std::weak_ptr(table)] {
     const std::shared_ptr<Table> waiting = weak.lock();
     if (waiting == nullptr) return;
     waiting->due = true;
     Continue();
   });
-  table->retry_delay = std::min(2 * table->retry_delay, kRetryMax);
 }
 
 void OffsetApplier::Fail(const absl::Status& why) {
@@ -450,11 +451,10 @@ void OffsetApplier::Fail(const absl::Status& why) {
     Reset(table->partition);
   }
   const absl::Duration now = deps_.loop->clock().Monotonic();
-  reopen_delay_ = now - std::exchange(failed_at_, now) > kHealthyTime
-                      ? kReopenMin
-                      : std::clamp(2 * reopen_delay_, kReopenMin, kReopenMax);
+  if (now - std::exchange(failed_at_, now) > kHealthyTime) reopenings_ = 0;
   pausing_ = true;
-  deps_.loop->After(reopen_delay_, IfAlive([this] {
+  deps_.loop->After(DoubledDelay({kReopenMin, kReopenMax}, reopenings_++),
+                    IfAlive([this] {
                       pausing_ = false;
                       Continue();
                     }));

@@ -109,7 +109,7 @@ class OffsetApplier {
   absl::Status health_;
   // The store has failed, and the delay before the next attempt is running.
   bool pausing_ = false;
-  absl::Duration reopen_delay_;
+  int reopenings_ = 0;
   absl::Duration failed_at_;
 };
 

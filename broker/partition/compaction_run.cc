@@ -124,19 +124,18 @@ void CompactionRun::BeginPass() {
 
 void CompactionRun::RunJob() {
   const absl::Duration began = Now();
-  const bool taken = worker_->Run([self = shared_from_this(), began] {
-    absl::Status ran = self->job_->Run();
-    if (const std::optional<OffsetRange> range = OffsetRangeOf(ran)) {
-      // The range may begin one batch before the damage.
-      ran = ConfirmDamage(*self->partition_, ran, range->begin,
-                          kBatchBytesMax + 1);
-    }
-    self->partition_->loop()->PostAlways(
-        [self, ran, began] { self->Advance(ran, began); });
-  });
-  if (taken) return;
-  partition_->loop()->After(kCleanerRetry,
-                            [self = shared_from_this()] { self->RunJob(); });
+  env::RunOnWorker(
+      partition_->loop(), worker_, kCleanerRetry,
+      [self = shared_from_this(), began] {
+        absl::Status ran = self->job_->Run();
+        if (const std::optional<OffsetRange> range = OffsetRangeOf(ran)) {
+          // The range may begin one batch before the damage.
+          ran = ConfirmDamage(*self->partition_, ran, range->begin,
+                              kBatchBytesMax + 1);
+        }
+        self->partition_->loop()->PostAlways(
+            [self, ran, began] { self->Advance(ran, began); });
+      });
 }
 
 void CompactionRun::Advance(const absl::Status& ran, absl::Duration began) {

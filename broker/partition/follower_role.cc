@@ -7,6 +7,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "broker/partition/log_report.h"
+#include "proto/types/backoff.h"
 #include "proto/types/error.h"
 #include "proto/types/error_proto.h"
 #include "proto/types/seeded_bug.h"
@@ -23,7 +24,7 @@ void FollowerRole::Follow(std::shared_ptr<log::PartitionLog> log,
   log_ = std::move(log);
   source_ = source;
   high_watermark_ = high_watermark;
-  retry_delay_ = kRetryMin;
+  retries_ = 0;
   blocked_at_ = searched_at_ = std::nullopt;
   Connect();
 }
@@ -108,7 +109,7 @@ void FollowerRole::OnAgreed(const internal::v1::ReplicaMark& mark) {
     first_start_ = Offset(mark.log_start());
   }
   refused_.clear();
-  retry_delay_ = kRetryMin;
+  retries_ = 0;
   VLOG(1) << "Partition " << source_->key << ": copies from broker "
           << source_->leader << " in epoch " << source_->epoch
           << " from offset " << log_->facts().log_end;
@@ -203,7 +204,7 @@ void FollowerRole::Refuse(Offset begin) {
           loop->PostAlways([this, owner, epoch] { refused_.erase(epoch); });
         });
   }
-  retry_delay_ = kRetryMax;
+  retries_ = kRetriesUntilMax;
   Retry(why);
 }
 
@@ -239,7 +240,7 @@ void FollowerRole::Restart(const internal::v1::RestartLog& restart) {
             source_->leader.value(), ", whose log begins at ", begin.value(),
             " and has all tombstones from ", floor.value(), " on"));
     owner_->ReplaceLog(why);
-    retry_delay_ = kRetryMax;
+    retries_ = kRetriesUntilMax;
     return Retry(why);
   }
   LOG_IF(INFO, facts.log_end > facts.log_start)
@@ -436,7 +437,7 @@ void FollowerRole::Fail(const absl::Status& why) {
                     why);
   }
   // A full disk or a failed log does not recover within milliseconds.
-  retry_delay_ = kRetryMax;
+  retries_ = kRetriesUntilMax;
   Retry(why);
 }
 
@@ -449,8 +450,7 @@ void FollowerRole::Retry(const absl::Status& why) {
   ++session_;
   held_.clear();
   state_ = State::kWaiting;
-  const absl::Duration delay = retry_delay_;
-  retry_delay_ = std::min(2 * delay, kRetryMax);
+  const absl::Duration delay = DoubledDelay({kRetryMin, kRetryMax}, retries_++);
   retry_timer_ = deps_.loop->After(
       delay, [this, weak = std::weak_ptr<void>(owner_->Share())] {
         const std::shared_ptr<void> owner = weak.lock();

@@ -58,6 +58,8 @@ class FollowerRole final : private CopyEvents {
   // Delay before the next attempt after a failure; it doubles each time.
   static constexpr absl::Duration kRetryMin = absl::Milliseconds(10);
   static constexpr absl::Duration kRetryMax = absl::Seconds(1);
+  // After this many retries, the delay is kRetryMax.
+  static constexpr int kRetriesUntilMax = 7;
   // A new log start of the leader is applied after this time, because each
   // change syncs files.
   static constexpr absl::Duration kLogStartDelay = absl::Milliseconds(500);
@@ -156,7 +158,7 @@ class FollowerRole final : private CopyEvents {
   // Identifies events of the present session.
   uint64_t session_ = 0;
   // Delay of the next attempt.
-  absl::Duration retry_delay_ = kRetryMin;
+  int retries_ = 0;
   env::TimerId retry_timer_ = 0;
   bool log_start_armed_ = false;
   // The highest marks that the leader has sent in this session.

@@ -71,27 +71,19 @@ void LogSyncer::StartSync() {
   RunSync(std::move(job));
 }
 
-void LogSyncer::RunOnWorker(
-    const std::shared_ptr<absl::AnyInvocable<void()>>& task) {
-  if (deps_.workers->Run([task] { (*task)(); })) return;
-  deps_.loop->After(kWorkerRetry, [this, owner = owner_->Share(), task] {
-    RunOnWorker(task);
-  });
-}
-
 void LogSyncer::RunSync(const std::shared_ptr<log::FlushJob>& job) {
-  RunOnWorker(std::make_shared<absl::AnyInvocable<void()>>(
-      [this, owner = owner_->Share(), job] {
-        const env::Clock& clock = deps_.loop->clock();
-        const absl::Duration begin = clock.Monotonic();
-        const absl::Status result = job->Run();
-        deps_.metrics->sync_nanoseconds()->Record(
-            absl::ToInt64Nanoseconds(clock.Monotonic() - begin));
-        deps_.loop->PostAlways([this, owner, job, result] {
-          log_->FinishFlush(*job, result);
-          Synced(result);
-        });
-      }));
+  env::RunOnWorker(deps_.loop, deps_.workers, kWorkerRetry,
+                   [this, owner = owner_->Share(), job] {
+                     const env::Clock& clock = deps_.loop->clock();
+                     const absl::Duration begin = clock.Monotonic();
+                     const absl::Status result = job->Run();
+                     deps_.metrics->sync_nanoseconds()->Record(
+                         absl::ToInt64Nanoseconds(clock.Monotonic() - begin));
+                     deps_.loop->PostAlways([this, owner, job, result] {
+                       log_->FinishFlush(*job, result);
+                       Synced(result);
+                     });
+                   });
 }
 
 void LogSyncer::Synced(const absl::Status& result) {
@@ -125,21 +117,21 @@ void LogSyncer::RunAlone(Work work, Done done) {
 void LogSyncer::StartAlone() {
   auto alone = std::make_shared<Alone>(std::move(*alone_));
   alone_.reset();
-  RunOnWorker(std::make_shared<absl::AnyInvocable<void()>>(
-      [this, owner = owner_->Share(), alone] {
-        const absl::Status result = alone->work(log_.get());
-        deps_.loop->PostAlways([this, owner, alone, result] {
-          lent_ = false;
-          if (syncing_) {
-            // A sync became due while the log was lent.
-            StartSync();
-          } else {
-            OnAppended();
-          }
-          alone->done(result);
-          owner_->OnSynced(absl::OkStatus());
-        });
-      }));
+  env::RunOnWorker(deps_.loop, deps_.workers, kWorkerRetry,
+                   [this, owner = owner_->Share(), alone] {
+                     const absl::Status result = alone->work(log_.get());
+                     deps_.loop->PostAlways([this, owner, alone, result] {
+                       lent_ = false;
+                       if (syncing_) {
+                         // A sync became due while the log was lent.
+                         StartSync();
+                       } else {
+                         OnAppended();
+                       }
+                       alone->done(result);
+                       owner_->OnSynced(absl::OkStatus());
+                     });
+                   });
 }
 
 }  // namespace barnabas::broker

@@ -80,8 +80,6 @@ class LogSyncer {
   void RunSync(const std::shared_ptr<log::FlushJob>& job);
   void Synced(const absl::Status& result);
   void StartAlone();
-  // Repeats the attempt later if the queue of the workers is full.
-  void RunOnWorker(const std::shared_ptr<absl::AnyInvocable<void()>>& task);
 
   const Deps deps_;
   Owner* const owner_;

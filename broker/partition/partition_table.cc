@@ -12,6 +12,7 @@
 #include "broker/partition/affected_partitions.h"
 #include "metadata/config/effective.h"
 #include "metadata/image/features.h"
+#include "proto/types/backoff.h"
 #include "proto/types/error.h"
 #include "proto/types/limits.h"
 #include "proto/types/seeded_bug.h"
@@ -20,6 +21,9 @@
 
 namespace barnabas::broker {
 namespace {
+
+// The delay while the workers are busy with other logs.
+constexpr absl::Duration kOpenRetry = absl::Milliseconds(20);
 
 bool HasReplica(const image::PartitionState& state, BrokerId broker) {
   return std::find(state.replicas.begin(), state.replicas.end(), broker) !=
@@ -534,8 +538,9 @@ void PartitionTable::OpenEmptied(const TopicPartition& key) {
 void PartitionTable::OpenLog(std::shared_ptr<Partition> partition,
                              Offset high_watermark,
                              std::shared_ptr<Round> round, int failures) {
-  const bool taken =
-      deps_.workers->Run([this, partition, high_watermark, round, failures] {
+  env::RunOnWorker(
+      deps_.control, deps_.workers, kOpenRetry,
+      [this, partition, high_watermark, round, failures] {
         auto log = deps_.directory->OpenLog(
             partition->key(), partition->topic(), partition->settings().log);
         if (!log.ok()) {
@@ -561,12 +566,6 @@ void PartitionTable::OpenLog(std::shared_ptr<Partition> partition,
               partition->Open(std::move(log), high_watermark);
             });
       });
-  if (taken) return;
-  // The queue is full of other logs to open, so try again later.
-  deps_.control->After(absl::Milliseconds(20),
-                       [this, partition, high_watermark, round, failures] {
-                         OpenLog(partition, high_watermark, round, failures);
-                       });
 }
 
 void PartitionTable::OpenFailed(const std::shared_ptr<Partition>& partition,
@@ -587,8 +586,8 @@ void PartitionTable::OpenFailed(const std::shared_ptr<Partition>& partition,
                                  .lost = true}] { repair_.Add(log); });
   }
   if (!again) return;
-  absl::Duration delay = kReopenDelayMin;
-  for (int i = 0; i < failures && delay < kReopenDelayMax; ++i) delay *= 2;
+  const absl::Duration delay =
+      DoubledDelay({kReopenDelayMin, kReopenDelayMax}, failures);
   deps_.control->After(delay, [this, partition, high_watermark, failures] {
     partition->loop()->PostAlways([this, partition, high_watermark, failures] {
       if (!partition->BeginReopening()) return;

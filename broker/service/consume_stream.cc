@@ -1,6 +1,5 @@
 #include "broker/service/consume_stream.h"
 
-#include <deque>
 #include <memory>
 #include <utility>
 
@@ -43,25 +42,13 @@ class ConsumeStream final : public RawStream, public RelayClient {
   }
 
   void Send(const v1::ConsumeResponse& response) override {
-    grpc::ByteBuffer message = rpc::WriteMessage(response);
-    const auto bytes = static_cast<int64_t>(message.Length());
-    Hold(bytes);
-    {
-      absl::MutexLock lock(&mutex_);
-      queued_bytes_ += bytes;
-      queue_.emplace_back().Swap(&message);
-    }
+    Enqueue(rpc::WriteMessage(response));
     WriteNext();
   }
 
-  bool IsCongested() const override {
-    absl::MutexLock lock(&mutex_);
-    return IsCongestedLocked();
-  }
-
+  bool IsCongested() const override { return IsLarge(backlog()); }
   bool IsFull() const override {
-    absl::MutexLock lock(&mutex_);
-    return queue_.size() >= kQueuedResponsesMax;
+    return backlog().messages >= kQueuedResponsesMax;
   }
 
   void ReadRequest() override { ReadNext(); }
@@ -102,25 +89,14 @@ class ConsumeStream final : public RawStream, public RelayClient {
   // Relay::Stop has closed the stream before.
   void GoAway() override {}
 
-  bool NextMessage(grpc::ByteBuffer* message) override {
-    bool was_congested = false;
-    {
-      absl::MutexLock lock(&mutex_);
-      if (queue_.empty()) return false;
-      was_congested = IsCongestedLocked();
-      message->Swap(&queue_.front());
-      queue_.pop_front();
-      queued_bytes_ -= static_cast<int64_t>(message->Length());
-    }
-    Hold(-static_cast<int64_t>(message->Length()));
-    const auto consumer = consumer_.lock();
-    if (was_congested && consumer != nullptr) consumer->Wake();
-    return true;
+  void OnDequeued(const Backlog& before) override {
+    if (!IsLarge(before)) return;
+    if (const auto consumer = consumer_.lock()) consumer->Wake();
   }
 
-  bool IsCongestedLocked() const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
-    return queued_bytes_ >= kQueuedBytesMax ||
-           queue_.size() >= kQueuedResponsesMax;
+  static bool IsLarge(const Backlog& queued) {
+    return queued.bytes >= kQueuedBytesMax ||
+           queued.messages >= kQueuedResponsesMax;
   }
 
   env::EventLoop* const timers_;
@@ -129,9 +105,6 @@ class ConsumeStream final : public RawStream, public RelayClient {
 
   // Taken before all other locks.
   absl::Mutex start_mutex_;
-  mutable absl::Mutex mutex_;
-  std::deque<grpc::ByteBuffer> queue_ ABSL_GUARDED_BY(mutex_);
-  int64_t queued_bytes_ ABSL_GUARDED_BY(mutex_) = 0;
 };
 
 }  // namespace

@@ -22,7 +22,7 @@ constexpr int64_t kLingerMaxMs = kMinuteMs;
 constexpr int64_t kHeldBytesMax = 2 * kFrameBytesCeiling;
 // While the queued frames are smaller than this together, more of them may
 // wait, so that new records of many partitions leave in one packet.
-constexpr size_t kSmallFramesBytes = 16 * kKiB;
+constexpr int64_t kSmallFramesBytes = 16 * kKiB;
 constexpr int kSmallFramesAhead = 16;
 
 absl::Status FetchProtocolError(std::string_view what, std::string_view hint) {
@@ -404,26 +404,15 @@ void FetchStream::Fail(const absl::Status& why) {
 }
 
 bool FetchStream::HasRoom() const {
-  absl::MutexLock lock(&mutex_);
-  return !IsFull();
+  const Backlog queued = backlog();
+  return queued.messages <
+         (queued.bytes < kSmallFramesBytes ? kSmallFramesAhead : kFramesAhead);
 }
 
-bool FetchStream::IsFull() const {
-  return outgoing_.size() >= (outgoing_bytes_ < kSmallFramesBytes
-                                  ? kSmallFramesAhead
-                                  : kFramesAhead);
-}
-
-bool FetchStream::HasNextMessage() const {
-  absl::MutexLock lock(&mutex_);
-  return !outgoing_.empty();
-}
+bool FetchStream::HasNextMessage() const { return backlog().messages > 0; }
 
 void FetchStream::ReadOn() {
-  {
-    absl::MutexLock lock(&mutex_);
-    reading_paused_ = outgoing_.size() >= kAnswersMax;
-  }
+  reading_paused_ = backlog().messages >= kAnswersMax;
   if (!reading_paused_) ReadNext();
 }
 
@@ -432,38 +421,30 @@ void FetchStream::Send(v1::FetchStreamResponse response) {
 }
 
 void FetchStream::SendFrame(grpc::ByteBuffer message) {
-  Hold(static_cast<int64_t>(message.Length()));
   {
     absl::MutexLock lock(&mutex_);
-    outgoing_bytes_ += message.Length();
-    outgoing_.push_back(std::move(message));
-    full_ = full_ || IsFull();
+    Enqueue(std::move(message));
+    full_ = full_ || !HasRoom();
   }
   WriteNext();
 }
 
-bool FetchStream::NextMessage(grpc::ByteBuffer* message) {
+void FetchStream::OnDequeued(const Backlog&) {
   bool refill = false;
   {
     absl::MutexLock lock(&mutex_);
-    if (outgoing_.empty()) return false;
-    message->Swap(&outgoing_.front());
-    outgoing_.pop_front();
-    outgoing_bytes_ -= message->Length();
     wrote_ = true;
     // Resume reading when half of the frames are written, so that reading and
     // writing overlap.
-    refill = full_ && outgoing_.size() <= kFramesAhead / 2;
+    refill = full_ && backlog().messages <= kFramesAhead / 2;
     if (refill) full_ = false;
   }
-  Hold(-static_cast<int64_t>(message->Length()));
   if (refill) {
     OnLoop([](FetchStream* self) {
       self->Pump();
       if (self->reading_paused_ && !self->over_) self->ReadOn();
     });
   }
-  return true;
 }
 
 void FetchStream::ArmHeartbeat(absl::Duration interval) {
@@ -480,7 +461,7 @@ void FetchStream::WriteHeartbeat(absl::Duration interval) {
   if (++silences_ > kHeartbeatsMissed) return Fail(SilentFor(interval));
   {
     absl::MutexLock lock(&mutex_);
-    if (std::exchange(wrote_, false) || !outgoing_.empty()) return;
+    if (std::exchange(wrote_, false) || HasNextMessage()) return;
   }
   v1::FetchStreamResponse response;
   response.mutable_heartbeat()->set_time_ms(context_->clock->WallMs());

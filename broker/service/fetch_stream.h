@@ -52,7 +52,7 @@ class FetchStream final : public RawStream {
   void OnMessage(const grpc::ByteBuffer& message) override;
   void OnHalfClose() override;
   void OnStreamClosed() override;
-  bool NextMessage(grpc::ByteBuffer* message) override;
+  void OnDequeued(const Backlog& before) override;
   bool HasNextMessage() const override;
 
   // Everything below runs on the loop.
@@ -84,7 +84,6 @@ class FetchStream final : public RawStream {
   void Send(v1::FetchStreamResponse response);
   void SendFrame(grpc::ByteBuffer message);
   bool HasRoom() const;
-  bool IsFull() const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   // Reads the next message, unless too many responses wait.
   void ReadOn();
   void ArmHeartbeat(absl::Duration interval);
@@ -122,8 +121,6 @@ class FetchStream final : public RawStream {
   bool linger_armed_ = false;
 
   mutable absl::Mutex mutex_;
-  std::deque<grpc::ByteBuffer> outgoing_ ABSL_GUARDED_BY(mutex_);
-  size_t outgoing_bytes_ ABSL_GUARDED_BY(mutex_) = 0;
   bool full_ ABSL_GUARDED_BY(mutex_) = false;
   bool wrote_ ABSL_GUARDED_BY(mutex_) = false;
   bool gone_ ABSL_GUARDED_BY(mutex_) = false;

@@ -1,7 +1,6 @@
 #include "broker/service/join_session.h"
 
 #include <atomic>
-#include <deque>
 #include <memory>
 #include <string>
 #include <utility>
@@ -136,32 +135,19 @@ class MemberStream final : public RawStream {
   void Send(const v1::JoinSessionResponse& frame) {
     const bool last = frame.has_left() || frame.has_failed();
     const grpc::ByteBuffer message = rpc::WriteMessage(frame);
-    const auto bytes = static_cast<int64_t>(message.Length());
     bool unread = false;
     {
       absl::MutexLock lock(&mutex_);
       if (ended_) return;
-      unread = unsent_.size() >= kUnsentFramesMax ||
-               unsent_bytes_ > kMessageBytesMax;
+      const Backlog unsent = backlog();
+      unread = unsent.messages >= kUnsentFramesMax ||
+               unsent.bytes > kMessageBytesMax;
       ended_ = last || unread;
-      unsent_.push_back(message);
-      unsent_bytes_ += bytes;
-      Hold(bytes);
+      Enqueue(message);
     }
     if (unread) return Abort();
     if (last) return End(FromProto(frame.failed()));
     WriteNext();
-  }
-
-  bool NextMessage(grpc::ByteBuffer* message) override {
-    absl::MutexLock lock(&mutex_);
-    if (unsent_.empty()) return false;
-    message->Swap(&unsent_.front());
-    unsent_.pop_front();
-    const auto bytes = static_cast<int64_t>(message->Length());
-    unsent_bytes_ -= bytes;
-    Hold(-bytes);
-    return true;
   }
 
   const ServiceContext* const context_;
@@ -181,8 +167,6 @@ class MemberStream final : public RawStream {
   bool reading_ ABSL_GUARDED_BY(mutex_) = true;
   int waiting_frames_ ABSL_GUARDED_BY(mutex_) = 0;
   int64_t waiting_bytes_ ABSL_GUARDED_BY(mutex_) = 0;
-  std::deque<grpc::ByteBuffer> unsent_ ABSL_GUARDED_BY(mutex_);
-  int64_t unsent_bytes_ ABSL_GUARDED_BY(mutex_) = 0;
   bool ended_ ABSL_GUARDED_BY(mutex_) = false;
 };
 

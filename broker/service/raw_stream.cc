@@ -32,6 +32,34 @@ void RawStream::ReadNext() {
   StartRead(&incoming_);
 }
 
+void RawStream::Enqueue(grpc::ByteBuffer message) {
+  const auto bytes = static_cast<int64_t>(message.Length());
+  Hold(bytes);
+  absl::MutexLock lock(&queue_mutex_);
+  queued_bytes_ += bytes;
+  queued_.emplace_back().Swap(&message);
+}
+
+RawStream::Backlog RawStream::backlog() const {
+  absl::MutexLock lock(&queue_mutex_);
+  return {queued_.size(), queued_bytes_};
+}
+
+bool RawStream::NextMessage(grpc::ByteBuffer* message) {
+  Backlog before;
+  {
+    absl::MutexLock lock(&queue_mutex_);
+    if (queued_.empty()) return false;
+    before = {queued_.size(), queued_bytes_};
+    message->Swap(&queued_.front());
+    queued_.pop_front();
+    queued_bytes_ -= static_cast<int64_t>(message->Length());
+  }
+  Hold(-static_cast<int64_t>(message->Length()));
+  OnDequeued(before);
+  return true;
+}
+
 void RawStream::WriteNext() {
   {
     absl::MutexLock lock(&mutex_);

@@ -1,8 +1,8 @@
-// RawStream: the common part of the produce and fetch streams.
+// RawStream: the common part of all bidirectional streams of a broker.
 //
 // It reads one message at a time, writes the next message as soon as the last
 // one was written, so that later data accumulates, and ends the call exactly
-// once. Derived classes provide the messages.
+// once. Derived classes enqueue the messages, or make them in NextMessage.
 //
 // It runs on gRPC's threads and on loops. A mutex protects the state of
 // writing; derived classes protect their own state. NextMessage is never called
@@ -17,6 +17,7 @@
 #include <grpcpp/support/server_callback.h>
 
 #include <cstdint>
+#include <deque>
 #include <memory>
 #include <string>
 
@@ -53,6 +54,12 @@ class RawStream
   void OnDone() final;
 
  protected:
+  // The messages of Enqueue that wait to be written.
+  struct Backlog {
+    size_t messages = 0;
+    int64_t bytes = 0;
+  };
+
   // A message arrived. Call ReadNext() for the next one.
   virtual void OnMessage(const grpc::ByteBuffer& message) = 0;
   // The client sends no more messages.
@@ -60,8 +67,10 @@ class RawStream
   // The call has ended or the connection broke. Nothing can be written any
   // more.
   virtual void OnStreamClosed() = 0;
-  // Returns the next message to write, or false if there is none.
-  virtual bool NextMessage(grpc::ByteBuffer* message) = 0;
+  // Returns the next message to write, or false if there is none. By default
+  // it takes the oldest one of Enqueue and calls OnDequeued.
+  virtual bool NextMessage(grpc::ByteBuffer* message);
+  virtual void OnDequeued(const Backlog& before) {}
   // Whether the next call of NextMessage is certain to return a message. gRPC
   // then sends small messages together.
   virtual bool HasNextMessage() const { return false; }
@@ -70,6 +79,10 @@ class RawStream
   void Hold(int64_t bytes) { held_->Add(bytes); }
 
   void ReadNext();
+  // Adds a message, and counts it as held memory. Call WriteNext afterwards.
+  // Both may be called with a lock of the derived class held.
+  void Enqueue(grpc::ByteBuffer message);
+  Backlog backlog() const;
   // NextMessage may have a message now.
   void WriteNext();
   // Ends the call after all messages of NextMessage were written.
@@ -92,6 +105,11 @@ class RawStream
   grpc::ByteBuffer outgoing_;
 
   CancellableCall call_;
+
+  // No other lock is taken while this one is held.
+  mutable absl::Mutex queue_mutex_;
+  std::deque<grpc::ByteBuffer> queued_ ABSL_GUARDED_BY(queue_mutex_);
+  int64_t queued_bytes_ ABSL_GUARDED_BY(queue_mutex_) = 0;
 
   absl::Mutex mutex_;
   bool writing_ ABSL_GUARDED_BY(mutex_) = false;

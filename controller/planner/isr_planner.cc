@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "controller/planner/broker_check.h"
 #include "controller/planner/item_error.h"
 #include "controller/planner/replica_rules.h"
 #include "controller/planner/yield_planner.h"
@@ -35,23 +36,9 @@ absl::Status ProposalRefused(ErrorCode code, const std::string& what) {
 
 absl::Status CheckCaller(const image::ClusterImage& image,
                          const internal::v1::AlterPartitionsRequest& request) {
-  const image::BrokerState* broker =
-      image.FindBroker(BrokerId(request.broker_id()));
-  if (broker == nullptr) {
-    return MakeError(ErrorCode::kBrokerNotRegistered,
-                     absl::StrCat("partitions not changed: no broker has the "
-                                  "id ",
-                                  request.broker_id()),
-                     "barnabas broker list");
-  }
-  if (broker->epoch.value() != request.broker_epoch()) {
-    return MakeError(
-        ErrorCode::kStaleBrokerEpoch,
-        absl::StrCat("partitions not changed: broker ", request.broker_id(),
-                     " has the epoch ", broker->epoch.value(), ", the request ",
-                     request.broker_epoch()),
-        "register again");
-  }
+  RETURN_IF_ERROR(CheckBrokerEpoch(image, request.broker_id(),
+                                   request.broker_epoch(),
+                                   "partitions not changed"));
   if (!image::Replicates(image)) {
     return MakeError(
         ErrorCode::kUnsupportedFeature,

@@ -4,11 +4,13 @@
 #include <limits>
 
 #include "absl/strings/str_cat.h"
+#include "controller/planner/broker_check.h"
 #include "metadata/image/broker_state.h"
 #include "metadata/image/cluster_image.h"
 #include "proto/types/error.h"
 #include "proto/types/ids.h"
 #include "proto/types/limits.h"
+#include "proto/types/status_macros.h"
 
 namespace barnabas::planner {
 namespace {
@@ -22,23 +24,9 @@ constexpr int64_t kGapsEnd = int64_t{1} << 45;
 absl::StatusOr<command::Planned<internal::v1::AllocateProducerIdsResponse>>
 PlanProducerIds(const PlanContext& context,
                 const internal::v1::AllocateProducerIdsRequest& request) {
-  const image::BrokerState* broker =
-      context.image.FindBroker(BrokerId(request.broker_id()));
-  if (broker == nullptr) {
-    return MakeError(ErrorCode::kBrokerNotRegistered,
-                     absl::StrCat("producer ids not given: no broker has the "
-                                  "id ",
-                                  request.broker_id()),
-                     "barnabas broker list");
-  }
-  if (broker->epoch.value() != request.broker_epoch()) {
-    return MakeError(
-        ErrorCode::kStaleBrokerEpoch,
-        absl::StrCat("producer ids not given: broker ", request.broker_id(),
-                     " has the epoch ", broker->epoch.value(), ", the request ",
-                     request.broker_epoch()),
-        "register again");
-  }
+  RETURN_IF_ERROR(CheckBrokerEpoch(context.image, request.broker_id(),
+                                   request.broker_epoch(),
+                                   "producer ids not given"));
   int64_t first = context.image.totals().next_producer_id.value();
   if (context.first_producer_ids && first < kGapsEnd) {
     first +=

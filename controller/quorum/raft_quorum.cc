@@ -41,6 +41,8 @@ raft::Options CoreOptions(uint64_t seed) {
   raft::Options options;
   options.uncommitted_bytes_max = kUncommittedBytesMax;
   options.seed = seed;
+  const absl::Status valid = raft::Validate(options);
+  CHECK(valid.ok()) << valid;
   return options;
 }
 

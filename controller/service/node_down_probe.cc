@@ -2,6 +2,8 @@
 
 #include <utility>
 
+#include "proto/types/backoff.h"
+
 namespace barnabas::controller {
 namespace {
 
@@ -71,7 +73,8 @@ void NodeDownProbe::Tried(const std::shared_ptr<Target>& target,
     --running_;
     return;
   }
-  const absl::Duration pause = kPauseFirst * (1 << target->tries);
+  const absl::Duration pause =
+      DoubledDelay({kPauseFirst, absl::InfiniteDuration()}, target->tries);
   loop_->After(pause, [this, target, alive = alive_] {
     if (*alive) Try(target);
   });

@@ -17,8 +17,10 @@ struct BackoffRange {
   absl::Duration max = absl::Seconds(1);
 };
 
-// Returns the wait after `attempt` failures, counted from 0. The same arguments
-// give the same result.
+// Returns the wait after `attempt` failures, counted from 0, without variation.
+absl::Duration DoubledDelay(const BackoffRange& range, int attempt);
+
+// Returns DoubledDelay, varied. The same arguments give the same result.
 absl::Duration BackoffDelay(const BackoffRange& range, int attempt,
                             uint64_t seed);
 

@@ -36,14 +36,18 @@ size_t EditDistance(const std::string& a, const std::string& b) {
 
 std::string NearestName(std::string_view name,
                         const std::vector<std::string>& candidates) {
-  if (name.size() > kLengthMax) return "";
+  if (name.empty() || name.size() > kLengthMax) return "";
   const std::string wanted = absl::AsciiStrToLower(AsAbsl(name));
   std::string nearest;
   size_t nearest_distance = 0;
   for (const std::string& candidate : candidates) {
+    const std::string known = absl::AsciiStrToLower(candidate);
+    const bool begins = wanted.size() >= 3 && known.starts_with(wanted);
     const size_t distance =
-        EditDistance(wanted, absl::AsciiStrToLower(candidate));
-    if (distance * 3 > std::max(wanted.size(), candidate.size())) continue;
+        begins && known != wanted ? 1 : EditDistance(wanted, known);
+    if (distance >
+        std::max<size_t>(1, std::max(wanted.size(), known.size()) / 3))
+      continue;
     if (nearest.empty() || distance < nearest_distance) {
       nearest = candidate;
       nearest_distance = distance;

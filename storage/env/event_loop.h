@@ -14,6 +14,7 @@
 #define BARNABAS_STORAGE_ENV_EVENT_LOOP_H_
 
 #include <cstdint>
+#include <memory>
 #include <utility>
 
 #include "absl/functional/any_invocable.h"
@@ -61,6 +62,17 @@ class WorkerPool {
   // pool has stopped.
   [[nodiscard]] virtual bool Run(Task work) = 0;
 };
+
+// Runs `work` on a worker. While the pool refuses it, `loop` tries again after
+// each `retry`. The pool must exist as long as the loop runs.
+inline void RunOnWorker(EventLoop* loop, WorkerPool* pool, absl::Duration retry,
+                        Task work) {
+  // A pool destroys the task that it refuses.
+  auto shared = std::make_shared<Task>(std::move(work));
+  if (pool->Run([shared] { (*shared)(); })) return;
+  loop->After(retry,
+              [=] { RunOnWorker(loop, pool, retry, std::move(*shared)); });
+}
 
 }  // namespace barnabas::env
 

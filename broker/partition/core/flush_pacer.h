@@ -39,7 +39,6 @@ class FlushPacer {
   // The settings changed.
   [[nodiscard]] Step SetFlush(FlushMode flush, int64_t background_bytes);
 
-  bool flushing() const { return flushing_; }
   bool failed() const { return failed_; }
 
  private:

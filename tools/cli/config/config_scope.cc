@@ -3,9 +3,9 @@
 #include <cstddef>
 
 #include "absl/strings/str_cat.h"
+#include "proto/types/nearest.h"
 #include "proto/types/status_macros.h"
 #include "tools/cli/frame/exit_code.h"
-#include "tools/cli/frame/nearest.h"
 #include "tools/cli/frame/values.h"
 
 namespace barnabas::cli {
@@ -34,7 +34,7 @@ absl::StatusOr<v1::ConfigScope> ParseScope(const std::string& text) {
     scope.set_kind(v1::SCOPE_KIND_BROKER);
     RETURN_IF_ERROR(ParseInteger(name, 0, INT32_MAX).status());
   } else {
-    const std::string near = Nearest(kind, {"cluster", "broker", "topic"});
+    const std::string near = NearestName(kind, {"cluster", "broker", "topic"});
     return UsageError(
         absl::StrCat("\"", text, "\" is not a scope"),
         near.empty() || name.empty()

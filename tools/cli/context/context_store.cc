@@ -12,9 +12,9 @@
 #include "absl/strings/str_split.h"
 #include "metadata/config/yaml_document.h"
 #include "proto/types/error.h"
+#include "proto/types/nearest.h"
 #include "proto/types/status_macros.h"
 #include "tools/cli/frame/exit_code.h"
-#include "tools/cli/frame/nearest.h"
 #include "tools/cli/frame/text_decoder.h"
 #include "tools/cli/output/tree.h"
 #include "yaml-cpp/yaml.h"
@@ -117,7 +117,7 @@ absl::StatusOr<Contexts> ReadAll(const std::string& path,
 absl::Status NoContext(const std::string& name, const Contexts& contexts) {
   std::vector<std::string> known;
   for (const auto& [key, context] : contexts.named) known.push_back(key);
-  const std::string near = Nearest(name, known);
+  const std::string near = NearestName(name, known);
   return WithExitCode(
       MakeError(ErrorCode::kInvalidRequest,
                 absl::StrCat("no context \"", name, "\""),

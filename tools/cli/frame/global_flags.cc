@@ -7,9 +7,9 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
+#include "proto/types/nearest.h"
 #include "proto/types/status_macros.h"
 #include "tools/cli/frame/exit_code.h"
-#include "tools/cli/frame/nearest.h"
 #include "tools/cli/frame/values.h"
 
 namespace barnabas::cli {
@@ -196,7 +196,7 @@ absl::Status SetForm(const std::string& text, FormOptions* form) {
     form->pattern = parts.second;
     return absl::OkStatus();
   }
-  const std::string near = Nearest(parts.first, names);
+  const std::string near = NearestName(parts.first, names);
   return UsageError(
       absl::StrCat("\"", text, "\" is not one of ", absl::StrJoin(names, ", ")),
       near.empty() ? "" : absl::StrCat("did you mean ", near, "?"));
@@ -243,7 +243,7 @@ absl::Status ApplyOverrides(GlobalFlags* flags) {
     } else if (key == "output") {
       RETURN_IF_ERROR(SetForm(value, &flags->form));
     } else {
-      const std::string near = Nearest(key, known);
+      const std::string near = NearestName(key, known);
       return UsageError(absl::StrCat("-X has no key \"", key, "\""),
                         near.empty()
                             ? "-X list shows all keys"

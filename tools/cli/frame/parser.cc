@@ -13,11 +13,11 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "proto/types/error.h"
+#include "proto/types/nearest.h"
 #include "proto/types/status_macros.h"
 #include "proto/types/text.h"
 #include "tools/cli/frame/exit_code.h"
 #include "tools/cli/frame/help.h"
-#include "tools/cli/frame/nearest.h"
 
 namespace barnabas::cli {
 namespace {
@@ -219,7 +219,7 @@ absl::Status UnknownFlag(const std::string& word, const Command& command,
     }
   }
   const std::string name = FlagNameOf(word);
-  const std::string near = Nearest(name, known);
+  const std::string near = NearestName(name, known);
   return UsageError(absl::StrCat("unknown flag ", name),
                     near.empty() ? "--help lists the flags"
                                  : absl::StrCat("did you mean ", near, "?"));
@@ -230,7 +230,7 @@ absl::Status UnknownVerb(const std::string& word, const Command& command) {
   for (const Command& child : command.children) {
     if (!IsUnsupported(child)) known.push_back(child.name);
   }
-  const std::string near = Nearest(word, known);
+  const std::string near = NearestName(word, known);
   return UsageError(absl::StrCat("unknown command \"", word, "\""),
                     near.empty() ? "--help lists the commands"
                                  : absl::StrCat("did you mean ", near, "?"));

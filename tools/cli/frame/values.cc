@@ -10,11 +10,11 @@
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
 #include "proto/types/limits.h"
+#include "proto/types/nearest.h"
 #include "proto/types/status_macros.h"
 #include "proto/types/text.h"
 #include "re2/re2.h"
 #include "tools/cli/frame/exit_code.h"
-#include "tools/cli/frame/nearest.h"
 
 namespace barnabas::cli {
 namespace {
@@ -337,7 +337,7 @@ Setter SetChoice(std::string* target, std::vector<std::string> choices) {
         return absl::OkStatus();
       }
     }
-    const std::string near = Nearest(text, choices);
+    const std::string near = NearestName(text, choices);
     return UsageError(
         absl::StrCat("\"", text, "\" is not one of ",
                      absl::StrJoin(choices, ", ")),

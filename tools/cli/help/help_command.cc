@@ -3,11 +3,11 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "proto/types/nearest.h"
 #include "proto/types/status_macros.h"
 #include "tools/cli/frame/exit_code.h"
 #include "tools/cli/frame/global_flags.h"
 #include "tools/cli/frame/help.h"
-#include "tools/cli/frame/nearest.h"
 #include "tools/cli/frame/session.h"
 #include "tools/cli/frame/values.h"
 #include "tools/cli/help/commands.h"
@@ -33,7 +33,7 @@ absl::Status Unknown(const std::string& word, const Command& command,
   if (pages) {
     for (std::string& page : HelpPageNames()) known.push_back(std::move(page));
   }
-  const std::string near = Nearest(word, known);
+  const std::string near = NearestName(word, known);
   return UsageError(
       absl::StrCat("there is no help for \"", word, "\""),
       near.empty() ? "" : absl::StrCat("did you mean ", near, "?"));

@@ -15,8 +15,8 @@
 #include "barnabas/v1/quorum_admin.grpc.pb.h"
 #include "barnabas/v1/topic_admin.grpc.pb.h"
 #include "grpc/health/v1/health.grpc.pb.h"
+#include "proto/types/nearest.h"
 #include "tools/cli/frame/exit_code.h"
-#include "tools/cli/frame/nearest.h"
 
 namespace barnabas::cli {
 namespace {
@@ -56,7 +56,7 @@ std::string Plain(std::string_view name) {
 
 absl::Status Unknown(std::string_view what, std::string_view name,
                      const std::vector<std::string>& known) {
-  const std::string near = Nearest(std::string(name), known);
+  const std::string near = NearestName(std::string(name), known);
   return UsageError(absl::StrCat("unknown ", std::string(what), " \"",
                                  std::string(name), "\""),
                     near.empty() ? "barnabas rpc --list"
