@@ -2,7 +2,7 @@
 //
 // It registers and sends heartbeats through the ControllerLink, follows the
 // metadata, makes the partition table apply it, and updates the health status.
-// BrokerProcess owns it and calls Start, BeginStop and Stop; everything else
+// BrokerProcess owns it and calls Start, HandOver and Stop; everything else
 // runs on the membership loop.
 //
 // The broker asks to be unfenced only after its partitions have applied every

@@ -126,7 +126,7 @@ absl::Status CheckRemovable(const image::ClusterImage& image,
   const std::string id = broker.id.ToString();
   if (!broker.fenced || connected) {
     return MakeError(
-        ErrorCode::kBrokerInUse, "it runs",
+        ErrorCode::kBrokerInUse, "it is still running",
         absl::StrCat("barnabas broker drain ", id,
                      ", then stop its process, then decommission it"));
   }

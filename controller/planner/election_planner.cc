@@ -191,7 +191,7 @@ absl::Status CheckPartition(const image::TopicState& topic, int32_t index) {
   if (index >= 0 && index < count) return absl::OkStatus();
   return MakeError(ErrorCode::kUnknownPartition,
                    absl::StrCat("topic ", topic.name, " has no partition ",
-                                index, ", its ", count, " are numbered from 0"),
+                                index, "; its partitions are 0 to ", count - 1),
                    absl::StrCat("barnabas topic describe ", topic.name, " -p"));
 }
 

@@ -147,8 +147,10 @@ absl::StatusOr<internal::v1::VotersRecord> RaftMembers::Without(
   const std::optional<raft::VoterSet> next =
       voter == nullptr ? std::nullopt : voters().Without(voter->key);
   if (!next.has_value()) {
-    return Refused(absl::StrCat("controller ", node.value(),
-                                " is not a voter, or is the only one"));
+    return Refused(absl::StrCat(
+        "controller ", node.value(),
+        voter == nullptr ? " is not a voter"
+                         : " is the only voter, so it cannot be removed"));
   }
   return RecordOf(*next);
 }

@@ -302,11 +302,12 @@ absl::StatusOr<LogIndex> Core::RemoveVoter(const ReplicaKey& key) {
   RETURN_IF_ERROR(RequireChangeable());
   std::optional<VoterSet> voters = replica_.membership.current().Without(key);
   if (!voters.has_value()) {
-    return MakeError(ErrorCode::kInvalidRequest,
-                     absl::StrCat("node ", key.id.value(), " directory ",
-                                  key.directory.ToString(),
-                                  " is not a voter, or is the only one"),
-                     "barnabas quorum status");
+    return MakeError(
+        ErrorCode::kInvalidRequest,
+        absl::StrCat("node ", key.id.value(), " directory ",
+                     key.directory.ToString(),
+                     " cannot be removed: it is no voter, or the last one"),
+        "barnabas quorum status");
   }
   return ChangeVoters(*std::move(voters));
 }

@@ -16,7 +16,6 @@ namespace barnabas::raft {
 
 class Membership {
  public:
-  // Takes the sets from the snapshot and the log.
   Membership() = default;
 
   const VoterSet& current() const;

@@ -136,7 +136,7 @@ def decommission():
     run('barnabas dev add broker')
     wait_for('a fourth broker', lambda: is_running(103))
     done = run('barnabas broker decommission 103 -y', check=False)
-    assert done.returncode == 5 and 'it runs' in done.stderr, done.stderr
+    assert done.returncode == 5 and 'still running' in done.stderr, done.stderr
     run('barnabas broker drain 103')
     run('barnabas dev kill 103')
     wait_for('gone', lambda: not is_running(103))

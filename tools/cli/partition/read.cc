@@ -160,7 +160,7 @@ absl::StatusOr<v1::PartitionDetail> DescribeOne(client::Admin& admin,
   return MakeError(
       ErrorCode::kUnknownPartition,
       absl::StrCat("topic ", named.topic, " has no partition ", named.partition,
-                   ", its ", reply.partitions_size(), " are numbered from 0"),
+                   "; its partitions are 0 to ", reply.partitions_size() - 1),
       absl::StrCat("barnabas topic describe ", named.topic, " -p"));
 }
 
