@@ -12,7 +12,6 @@
 #include "broker/partition/affected_partitions.h"
 #include "metadata/config/effective.h"
 #include "metadata/image/features.h"
-#include "proto/types/backoff.h"
 #include "proto/types/error.h"
 #include "proto/types/limits.h"
 #include "proto/types/seeded_bug.h"
@@ -21,9 +20,6 @@
 
 namespace barnabas::broker {
 namespace {
-
-// The delay while the workers are busy with other logs.
-constexpr absl::Duration kOpenRetry = absl::Milliseconds(20);
 
 bool HasReplica(const image::PartitionState& state, BrokerId broker) {
   return std::find(state.replicas.begin(), state.replicas.end(), broker) !=
@@ -37,32 +33,6 @@ bool HoldsRecords(const image::PartitionState& state, BrokerId broker) {
          state.isr.end();
 }
 
-// Whether opening the log again may succeed. Damage must be repaired by a
-// person, and the broker must not access the files at the same time.
-bool MayPass(const absl::Status& status) {
-  const ErrorCode code = CodeOf(status);
-  return code == ErrorCode::kDiskFull || code == ErrorCode::kLimitExceeded ||
-         code == ErrorCode::kStorageError ||
-         code == ErrorCode::kDirectoryUnusable;
-}
-
-// Returns the error for clients of a partition whose log will be opened again.
-absl::Status OfflineError(const Partition& partition, const absl::Status& why) {
-  // After an error about limits or permissions, producers would stop retrying,
-  // which is not necessary here.
-  const ErrorCode code = CodeOf(why) == ErrorCode::kDiskFull
-                             ? ErrorCode::kDiskFull
-                             : ErrorCode::kStorageError;
-  return MakeError(
-      code,
-      absl::StrCat("partition ", partition.key().partition.value(), " of ",
-                   partition.topic(),
-                   " is offline on this broker, which tries to open it again "
-                   "every few seconds: ",
-                   why.message()),
-      HintOf(why));
-}
-
 absl::Status LogMissing(const Partition& partition,
                         const log::LogDirectory& directory) {
   return MakeError(
@@ -73,21 +43,6 @@ absl::Status LogMissing(const Partition& partition,
                    " existed when the broker ran before"),
       absl::StrCat("restore this folder, or give up its records: barnabas "
                    "partition elect ",
-                   partition.topic(), ":", partition.key().partition.value(),
-                   " --unclean"));
-}
-
-// Replaces the general hint of a damaged log with the commands for this one.
-absl::Status WithRepair(const absl::Status& why, const Partition& partition,
-                        const log::LogDirectory& directory) {
-  if (!HintOf(why).starts_with("barnabas storage verify")) return why;
-  return WithHint(
-      why,
-      absl::StrCat("barnabas storage verify ", directory.path(),
-                   " shows the damage; if no other replica has the records, "
-                   "restore the folder ",
-                   partition.key().ToString(),
-                   ", or give up all its records: barnabas partition elect ",
                    partition.topic(), ":", partition.key().partition.value(),
                    " --unclean"));
 }
@@ -163,6 +118,17 @@ PartitionTable::PartitionTable(Deps deps)
                  saver_.SaveUnlessSaving();
                  set_aside_limit_.Apply(image(), deps_.self);
                }}),
+      opener_(
+          {.directory = deps_.directory,
+           .control = deps_.control,
+           .workers = deps_.workers,
+           .on_offline = std::bind_front(&PartitionTable::SetOffline, this),
+           .on_online =
+               [this](const TopicPartition& key) {
+                 absl::MutexLock lock(&mutex_);
+                 offline_.erase(key);
+               },
+           .on_unusable = std::bind_front(&PartitionTable::OnUnusable, this)}),
       repair_({.self = deps_.self,
                .control = deps_.control,
                .reporter = deps_.reporter,
@@ -223,6 +189,10 @@ void PartitionTable::OnClockChanged() {
     next_ = image();
     StartRound();
   });
+}
+
+void PartitionTable::OnUnusable(const UnusableLog& log) {
+  deps_.control->PostAlways([this, log] { repair_.Add(log); });
 }
 
 void PartitionTable::SetOffline(const TopicPartition& key,
@@ -407,9 +377,6 @@ void PartitionTable::Adopt(const TopicPartition& key, const std::string& topic,
   if (fresh) {
     if (const auto earlier = earlier_marks_.extract(key))
       mark = earlier.mapped();
-    auto on_unusable = [this](const UnusableLog& log) {
-      deps_.control->PostAlways([this, log] { repair_.Add(log); });
-    };
     auto keep_batches = [this, key](const log::PartitionLog& log, Offset from,
                                     const std::string& cause) -> absl::Status {
       ASSIGN_OR_RETURN(const std::string path,
@@ -431,20 +398,21 @@ void PartitionTable::Adopt(const TopicPartition& key, const std::string& topic,
       return absl::OkStatus();
     };
     partition = std::make_shared<Partition>(
-        Partition::Deps{.self = deps_.self,
-                        .loop = deps_.loop_of(key),
-                        .workers = deps_.workers,
-                        .metrics = deps_.metrics,
-                        // Groups may use the reserve, so that consumers go on.
-                        .disk = topic == kOffsetsTopic ? nullptr : deps_.disk,
-                        .network = deps_.network,
-                        .reporter = deps_.reporter,
-                        .on_unusable = on_unusable,
-                        .keep_batches = keep_batches,
-                        .continue_log = continue_log,
-                        .clock = deps_.clock,
-                        .contacts = &contacts_,
-                        .earlier_mark = mark},
+        Partition::Deps{
+            .self = deps_.self,
+            .loop = deps_.loop_of(key),
+            .workers = deps_.workers,
+            .metrics = deps_.metrics,
+            // Groups may use the reserve, so that consumers go on.
+            .disk = topic == kOffsetsTopic ? nullptr : deps_.disk,
+            .network = deps_.network,
+            .reporter = deps_.reporter,
+            .on_unusable = std::bind_front(&PartitionTable::OnUnusable, this),
+            .keep_batches = keep_batches,
+            .continue_log = continue_log,
+            .clock = deps_.clock,
+            .contacts = &contacts_,
+            .earlier_mark = mark},
         key, topic, settings);
     absl::MutexLock lock(&mutex_);
     partitions_.emplace(key, partition);
@@ -460,12 +428,12 @@ void PartitionTable::Adopt(const TopicPartition& key, const std::string& topic,
   if (leadership.replicated && missing_.contains(key) &&
       !SEEDED_BUG(kOpensMissingLogEmpty)) {
     const absl::Status why = LogMissing(*partition, *deps_.directory);
-    OpenFailed(partition, high_watermark, why, /*failures=*/0);
+    opener_.OnFailed(partition, high_watermark, why, /*failures=*/0);
     partition->loop()->PostAlways(
         [partition, round, why] { partition->Open(why); });
     return;
   }
-  OpenLog(partition, high_watermark, round, /*failures=*/0);
+  opener_.Open(partition, high_watermark, round, /*failures=*/0);
 }
 
 Offset PartitionTable::FirstHighWatermark(const replica::CommitMark& mark,
@@ -533,67 +501,6 @@ void PartitionTable::OpenEmptied(const TopicPartition& key) {
   }
   TopicSettings known;
   Update(image(), key, /*round=*/nullptr, &known);
-}
-
-void PartitionTable::OpenLog(std::shared_ptr<Partition> partition,
-                             Offset high_watermark,
-                             std::shared_ptr<Round> round, int failures) {
-  env::RunOnWorker(
-      deps_.control, deps_.workers, kOpenRetry,
-      [this, partition, high_watermark, round, failures] {
-        auto log = deps_.directory->OpenLog(
-            partition->key(), partition->topic(), partition->settings().log);
-        if (!log.ok()) {
-          log = WithRepair(log.status(), *partition, *deps_.directory);
-          OpenFailed(partition, high_watermark, log.status(), failures);
-          if (MayPass(log.status()))
-            log = OfflineError(*partition, log.status());
-        } else if ((*log)->recovery().cut_bytes > 0) {
-          const log::RecoveryReport& report = (*log)->recovery();
-          LOG(WARNING) << "Partition " << partition->key() << " ("
-                       << partition->topic() << ") lost an unsynced tail of "
-                       << report.cut_bytes << " bytes, kept in "
-                       << report.cut_file << "; the log ends at " << report.end;
-        }
-        if (log.ok() && failures > 0) {
-          LOG(INFO) << "Partition " << partition->key() << " ("
-                    << partition->topic() << ") is online again";
-          absl::MutexLock lock(&mutex_);
-          offline_.erase(partition->key());
-        }
-        partition->loop()->PostAlways(
-            [partition, high_watermark, round, log = std::move(log)]() mutable {
-              partition->Open(std::move(log), high_watermark);
-            });
-      });
-}
-
-void PartitionTable::OpenFailed(const std::shared_ptr<Partition>& partition,
-                                Offset high_watermark, const absl::Status& why,
-                                int failures) {
-  SetOffline(partition->key(), why);
-  const bool again = MayPass(why);
-  LOG_IF(ERROR, failures == 0 || !again)
-      << "Partition " << partition->key() << " (" << partition->topic()
-      << ") is offline"
-      << (again ? "; it will be opened again every few seconds: " : ": ")
-      << why;
-  if (CodeOf(why) == ErrorCode::kCorruptLog) {
-    deps_.control->PostAlways(
-        [this, log = UnusableLog{.key = partition->key(),
-                                 .why = why,
-                                 .damaged = true,
-                                 .lost = true}] { repair_.Add(log); });
-  }
-  if (!again) return;
-  const absl::Duration delay =
-      DoubledDelay({kReopenDelayMin, kReopenDelayMax}, failures);
-  deps_.control->After(delay, [this, partition, high_watermark, failures] {
-    partition->loop()->PostAlways([this, partition, high_watermark, failures] {
-      if (!partition->BeginReopening()) return;
-      OpenLog(partition, high_watermark, nullptr, failures + 1);
-    });
-  });
 }
 
 void PartitionTable::MoveUnknownLogsAside(const image::ClusterImage& image) {

@@ -8,8 +8,7 @@
 // that differ between the applied image and the next one are updated, so the
 // cost of a change does not depend on the number of partitions.
 //
-// If a log cannot be opened because of missing disk space or file descriptors
-// or an I/O error, this is repeated until it succeeds. A damaged log stays
+// LogOpener repeats the opening after errors that may pass. A damaged log stays
 // offline until the broker restarts, or, if brokers copy records to each other,
 // is copied again (replica_repair.h). The same applies to a log that has
 // vanished.
@@ -40,6 +39,7 @@
 #include "broker/partition/disk_guard.h"
 #include "broker/partition/high_watermark_file.h"
 #include "broker/partition/high_watermark_saver.h"
+#include "broker/partition/log_opener.h"
 #include "broker/partition/partition.h"
 #include "broker/partition/partition_settings.h"
 #include "broker/partition/replica_repair.h"
@@ -84,11 +84,6 @@ struct OfflinePartition {
 
 class PartitionTable {
  public:
-  // The first and the longest delay before a log is opened again. The delay
-  // doubles each time.
-  static constexpr absl::Duration kReopenDelayMin = absl::Milliseconds(500);
-  static constexpr absl::Duration kReopenDelayMax = absl::Seconds(8);
-
   struct Deps {
     BrokerId self;
     log::LogDirectory* directory = nullptr;
@@ -172,12 +167,6 @@ class PartitionTable {
   // Does what `image` says about the partition.
   void Update(const image::ClusterImage& image, const TopicPartition& key,
               const std::shared_ptr<Round>& round, TopicSettings* known);
-  // `high_watermark` is the one from before the last stop, `failures` the
-  // number of earlier attempts. Only the first attempt belongs to a round.
-  void OpenLog(std::shared_ptr<Partition> partition, Offset high_watermark,
-               std::shared_ptr<Round> round, int failures);
-  void OpenFailed(const std::shared_ptr<Partition>& partition,
-                  Offset high_watermark, const absl::Status& why, int failures);
   // The high watermark to begin with.
   Offset FirstHighWatermark(const replica::CommitMark& mark,
                             const Leadership& leadership) const;
@@ -187,6 +176,7 @@ class PartitionTable {
   // Replaces the log by an empty one, which the leader fills.
   bool CopyAgain(const UnusableLog& log);
   void OpenEmptied(const TopicPartition& key);
+  void OnUnusable(const UnusableLog& log);
   void SetOffline(const TopicPartition& key, const absl::Status& why);
   void MoveUnknownLogsAside(const image::ClusterImage& image);
   std::string BootIdToSave() const;
@@ -200,6 +190,7 @@ class PartitionTable {
   SetAsideLimit set_aside_limit_{deps_.directory, deps_.workers};
   HighWatermarkSaver saver_;
   RetentionTimer retention_;
+  LogOpener opener_;
 
   mutable absl::Mutex mutex_;
   absl::flat_hash_map<TopicPartition, std::shared_ptr<Partition>> partitions_

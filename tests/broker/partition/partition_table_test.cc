@@ -119,7 +119,7 @@ TEST_F(PartitionTableTest, ALogThatCannotBeOpenedIsOpenedOnceThatIsPossible) {
   EXPECT_THAT(table_->Offline()[0].why,
               HasErrorCode(ErrorCode::kLimitExceeded));
   files_.plan()->Clear();
-  scheduler_.RunFor(PartitionTable::kReopenDelayMax);
+  scheduler_.RunFor(LogOpener::kDelayMax);
   EXPECT_OK(Served(1));
   EXPECT_TRUE(table_->Offline().empty());
 }
