@@ -8,8 +8,8 @@ import time
 from collections.abc import Callable
 
 import replicated_cluster
-from machines import say
-from namespaces import Trouble
+from harness.machines import say
+from harness.namespaces import Trouble
 
 Combinations = list[tuple[str, str]]
 
@@ -22,13 +22,14 @@ def _arguments(description: str, known: Combinations) -> argparse.Namespace:
     which.add_argument('--all', action='store_const', dest='only', const=names)
     which.add_argument('--only', nargs='+', metavar='FAULT/ROLE',
                        choices=names, help=' '.join(names))
-    parser.add_argument('--seed', type=int, default=replicated_cluster.day(),
-                        help='decides details; default: the number of the day')
+    parser.add_argument('--seed', type=int,
+                        default=replicated_cluster.seed_of_commit(),
+                        help='decides details; default: from the commit')
     return parser.parse_args()
 
 
 def main(description: str, known: Combinations,
-         of_day: Callable[[int], Combinations],
+         of_seed: Callable[[int], Combinations],
          run: Callable[[str, str, int, str, list[str]], str]) -> None:
     """`run(fault, role, seed, folder, programs)` returns a row of the table."""
     chosen = _arguments(description, known)
@@ -39,7 +40,7 @@ def main(description: str, known: Combinations,
     say('seed %d' % chosen.seed)
     table = []
     for fault, role in ([each.split('/') for each in chosen.only]
-                        if chosen.only else of_day(chosen.seed)):
+                        if chosen.only else of_seed(chosen.seed)):
         place = os.path.join(folder, '%s-%s' % (fault, role))
         begin = time.monotonic()
         try:

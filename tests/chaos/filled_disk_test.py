@@ -9,13 +9,11 @@ the group must continue at its committed offset, without another restart.
 
 import os
 import sys
+import unittest
 
-HERE = os.path.dirname(os.path.realpath(__file__))
-sys.path[:0] = [HERE, os.path.join(HERE, '..', 'e2e')]
-sys.dont_write_bytecode = True
-import dev_cluster
 import replicated_cluster
-from dev_cluster import run
+from harness import commands, dev_cluster
+from harness.commands import run
 
 
 def read(flags):
@@ -35,10 +33,10 @@ def check_on_full_disk(data, filler):
     run('barnabas cluster health --exit-when-healthy')
 
 
-def main():
+def start_on_full_disk():
     if replicated_cluster.prepare() is None:
         return
-    home = dev_cluster.prepare(sys.argv[1:])
+    home = commands.prepare(sys.argv[1:])
     data = os.path.join(home, 'cluster')
     directory = os.path.join(data, 'broker-100', 'data')
     try:
@@ -56,5 +54,11 @@ def main():
         run('barnabas dev stop', check=False)
 
 
+class FilledDiskTest(unittest.TestCase):
+
+    def test_a_broker_starts_and_its_group_continues(self):
+        start_on_full_disk()
+
+
 if __name__ == '__main__':
-    main()
+    unittest.main(argv=sys.argv[:1])

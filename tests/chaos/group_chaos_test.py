@@ -9,7 +9,7 @@ partition may have two owners, no commit may be lost and no record skipped. A
 combination counts only if the fault had an effect and at least 1,000 commits
 were acknowledged.
 
-Without options, it runs 3 combinations, of which one changes every day.
+Without options, it runs 3 combinations, of which one changes with the commit.
 """
 
 import contextlib
@@ -17,17 +17,13 @@ import os
 import random
 import signal
 import subprocess
-import sys
 import time
 
-HERE = os.path.dirname(os.path.realpath(__file__))
-sys.path[:0] = [HERE, os.path.join(HERE, '..', 'e2e')]
-sys.dont_write_bytecode = True
 import combinations
 import group_history
-import machines
-from machines import BROKERS, PATIENCE, say, wait_for
-from namespaces import Trouble, run
+from harness import machines
+from harness.machines import BROKERS, PATIENCE, say, wait_for
+from harness.namespaces import Trouble, run
 from replicated_cluster import TOPIC, running_cluster
 from replicated_faults import FAULTS, Faults, nodes_of
 
@@ -267,11 +263,11 @@ def run_combination(fault, role, seed, folder, programs):
                     len(group.find('lost')), sum(ends), handled - sum(ends)))
 
 
-def combinations_of_day(day):
+def combinations_of_seed(seed):
     others = [each for each in COMBINATIONS if each not in ALWAYS]
-    return [*ALWAYS, others[day % len(others)]]
+    return [*ALWAYS, others[seed % len(others)]]
 
 
 if __name__ == '__main__':
-    combinations.main(__doc__, COMBINATIONS, combinations_of_day,
+    combinations.main(__doc__, COMBINATIONS, combinations_of_seed,
                       run_combination)

@@ -13,15 +13,11 @@ import json
 import os
 import random
 import subprocess
-import sys
 
-HERE = os.path.dirname(os.path.realpath(__file__))
-sys.path[:0] = [HERE, os.path.join(HERE, '..', 'e2e')]
-sys.dont_write_bytecode = True
-import machines
 import replicated_cluster
-from machines import BROKERS, PATIENCE, say, wait_for
-from namespaces import Trouble, run
+from harness import machines
+from harness.machines import BROKERS, PATIENCE, say, wait_for
+from harness.namespaces import Trouble, run
 from replicated_cluster import ALL_NODES, PARTITIONS, TOPIC, running_cluster
 from replicated_faults import Faults
 
@@ -131,7 +127,8 @@ def main():
     parser = argparse.ArgumentParser(description=__doc__.split('\n')[0])
     parser.add_argument('programs', nargs=4)
     parser.add_argument('--rounds', type=int, default=2)
-    parser.add_argument('--seed', type=int, default=replicated_cluster.day())
+    parser.add_argument('--seed', type=int,
+                        default=replicated_cluster.seed_of_commit())
     chosen = parser.parse_args()
     folder = replicated_cluster.prepare()
     if folder is None:

@@ -9,25 +9,20 @@ nodes with this role. Every acknowledged record must be read once and in order.
 Then all replicas must be in sync and equal. A combination counts only if the
 fault had an effect and at least 20,000 records were acknowledged.
 
-Without options, it runs 10 combinations, which change every day.
+Without options, it runs 10 combinations, which change with the commit.
 """
 
-import os
 import random
 import re
 import signal
 import subprocess
-import sys
 import time
 
-HERE = os.path.dirname(os.path.realpath(__file__))
-sys.path[:0] = [HERE, os.path.join(HERE, '..', 'e2e')]
-sys.dont_write_bytecode = True
 import combinations
-import machines
 import replicated_state_faults as state_faults
-from machines import BROKERS, say, wait_for
-from namespaces import Trouble
+from harness import machines
+from harness.machines import BROKERS, say, wait_for
+from harness.namespaces import Trouble
 from replicated_cluster import TOPIC, running_cluster
 from replicated_faults import COMBINATIONS, Faults, nodes_of
 
@@ -43,9 +38,9 @@ PATIENCE_S = 120
 STATE_LOAD_S = 150
 # After a fault of the network, partitions should be writable within this time.
 WRITABLE_AIM_S = 5
-DAILY = 8
-DAILY_STATE = 2
-# Has no common divisor with the number of combinations, so that the days select
+SAMPLE = 8
+STATE_SAMPLE = 2
+# Has no common divisor with the number of combinations, so that the seeds select
 # different faults and roles.
 STRIDE = 11
 VERDICT = re.compile(r'verified: (\d+) acknowledged, (\d+) read, (\d+) lost, '
@@ -175,13 +170,13 @@ def run_combination(fault, role, seed, folder, programs):
         return '%d acknowledged' % acknowledged
 
 
-def combinations_of_day(day):
-    return [known[(day * daily + i) * STRIDE % len(known)]
-            for known, daily in ((COMBINATIONS, DAILY),
-                                 (state_faults.COMBINATIONS, DAILY_STATE))
-            for i in range(daily)]
+def combinations_of_seed(seed):
+    return [known[(seed * count + i) * STRIDE % len(known)]
+            for known, count in ((COMBINATIONS, SAMPLE),
+                                 (state_faults.COMBINATIONS, STATE_SAMPLE))
+            for i in range(count)]
 
 
 if __name__ == '__main__':
     combinations.main(__doc__, COMBINATIONS + state_faults.COMBINATIONS,
-                      combinations_of_day, run_combination)
+                      combinations_of_seed, run_combination)

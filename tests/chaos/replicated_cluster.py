@@ -11,12 +11,10 @@ import shutil
 import signal
 import struct
 import sys
-import time
 
-import machines
-import namespaces
-from machines import BROKERS, CONTROLLERS, wait_for
-from namespaces import Trouble, run
+from harness import machines, namespaces
+from harness.machines import BROKERS, CONTROLLERS, wait_for
+from harness.namespaces import Trouble, run
 
 ALL_NODES = CONTROLLERS + BROKERS
 TOPIC = 'records'
@@ -302,6 +300,8 @@ def prepare():
     return folder
 
 
-def day():
-    """Returns a number that is the default seed and changes every day."""
-    return int(time.time()) // 86400
+def seed_of_commit():
+    """Returns the default seed. It is 0 for a source tree without git."""
+    commit = run('git', '-C', os.path.dirname(os.path.realpath(__file__)),
+                 'rev-parse', 'HEAD', check=False).stdout
+    return int(commit[:6] or '0', 16)

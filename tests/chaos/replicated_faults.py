@@ -10,9 +10,9 @@ import re
 import signal
 import subprocess
 
-import machines
-from machines import BROKERS, PATIENCE, PULSE, wait_for
-from namespaces import Trouble, run
+from harness import machines
+from harness.machines import BROKERS, PATIENCE, PULSE, wait_for
+from harness.namespaces import Trouble, run
 from replicated_cluster import ALL_NODES
 
 # Without a reaction to wait for, a fault lasts this long: longer than the

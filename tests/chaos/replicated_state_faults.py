@@ -13,8 +13,8 @@ import shutil
 import signal
 import time
 
-from machines import BROKERS, PATIENCE, PULSE, wait_for
-from namespaces import Trouble, run
+from harness.machines import BROKERS, PATIENCE, PULSE, wait_for
+from harness.namespaces import Trouble, run
 from replicated_cluster import ALL_NODES, TOPIC
 from replicated_faults import PROGRESS, Faults, Strace
 

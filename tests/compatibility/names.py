@@ -18,8 +18,9 @@ import subprocess
 import sys
 import urllib.request
 
-import dev_cluster
-from dev_cluster import run
+import checks
+from harness import commands
+from harness.commands import output
 
 TOPIC = 'orders'
 # With -o json. {data} is the cluster's data folder, {log} a .log file.
@@ -68,7 +69,7 @@ def sections(text):
 
 def flags_and_commands(command=()):
     """Yields `command NAME` and `flag COMMAND FLAG` of the whole tree."""
-    text = sections(run('barnabas', 'help', *command))
+    text = sections(output('barnabas', 'help', *command))
     path = ' '.join(command)
     for heading in ('Flags:', 'Flags of every command:'):
         for line in text.get(heading, '').split('\n'):
@@ -115,14 +116,14 @@ def json_fields(data):
                    os.path.join(folder, name)))
     for command in JSON_COMMANDS:
         words = command.format(data=data, log=log).split()
-        text = run('barnabas', *words, '-o', 'json')
+        text = output('barnabas', *words, '-o', 'json')
         for path in fields(json.loads(text)):
             yield 'json %s: %s' % (command.partition(' {')[0], path)
 
 
 def settings():
     for scope in ('cluster', 'broker/100', 'topic/' + TOPIC):
-        found = json.loads(run('barnabas', 'config', 'describe', scope, '-o',
+        found = json.loads(output('barnabas', 'config', 'describe', scope, '-o',
                                'json'))
         for entry in found['settings']:
             yield 'setting %s %s' % (scope.split('/')[0], entry['key'])
@@ -141,11 +142,11 @@ def metrics(role, port):
 
 def names(data):
     """All names of the programs on PATH, sorted."""
-    with dev_cluster.cluster(data) as base:
-        run('barnabas', 'topic', 'create', TOPIC)
-        run('barnabas', 'produce', TOPIC, feed='a\nb\n')
-        run('barnabas', 'consume', TOPIC, '--from-beginning', '-n', '2')
-        run('barnabas', 'consume', TOPIC, '-g', 'readers', '--from-beginning',
+    with checks.cluster(data) as base:
+        output('barnabas', 'topic', 'create', TOPIC)
+        output('barnabas', 'produce', TOPIC, feed='a\nb\n')
+        output('barnabas', 'consume', TOPIC, '--from-beginning', '-n', '2')
+        output('barnabas', 'consume', TOPIC, '-g', 'readers', '--from-beginning',
             '-n', '2')
         return sorted({
             *flags_and_commands(), *server_flags(), *json_fields(data),
@@ -155,7 +156,7 @@ def names(data):
 
 def main():
     action, *files = sys.argv[1:]
-    home = dev_cluster.prepare(files[-3:])
+    home = commands.prepare(files[-3:])
     present = names(os.path.join(home, 'data'))
     if action == 'print':
         print('\n'.join(present))

@@ -22,8 +22,10 @@ import signal
 import sys
 import tarfile
 
-import dev_cluster
-from dev_cluster import ask, await_health, barnabas, run, wait_for
+import checks
+from checks import await_health, barnabas
+from harness import commands, dev_cluster
+from harness.commands import ask, output, wait_for
 from stored_data import CODECS, LEFT_OUT
 
 BROKERS = (100, 101, 102)
@@ -44,7 +46,7 @@ def create(topic, assignment, *settings):
 
 
 def produce(topic, numbers, text, *flags):
-    run('barnabas', 'produce', topic, '-q', '-K', ':', *flags, feed=''.join(
+    output('barnabas', 'produce', topic, '-q', '-K', ':', *flags, feed=''.join(
         'key-%d:%d %s\n' % (each % 10, each, text) for each in numbers))
 
 
@@ -56,7 +58,7 @@ def fill_segments(topic, count):
 def compact(topic):
     """Leaves gaps, and removes the records of one key with their tombstone."""
     fill_segments(topic, 3)
-    run('barnabas', 'produce', topic, '-q', '-K', ':', '-Z', feed='key-3:\n')
+    output('barnabas', 'produce', topic, '-q', '-K', ':', '-Z', feed='key-3:\n')
     for number in (300, 301):
         barnabas('topic compact %s --wait' % topic)
         produce(topic, [number], 'after a pass')
@@ -127,7 +129,7 @@ def topics():
 
 def contents():
     for topic in topics():
-        text = run('barnabas', 'consume', topic, '--from-beginning', '-e', '-f',
+        text = output('barnabas', 'consume', topic, '--from-beginning', '-e', '-f',
                    '%t:%p offset %o time %d headers %h key %k value %v\\n')
         lines = text.replace(LARGE, 'LARGE').splitlines()
         if 'compacted' in topic:
@@ -170,12 +172,12 @@ def crash(data):
 def write(folder, data):
     os.makedirs(folder, exist_ok=True)
     # Several controllers would need the same ports at each start.
-    with dev_cluster.cluster(data, '--brokers', '3', '--snapshot-bytes',
+    with checks.cluster(data, '--brokers', '3', '--snapshot-bytes',
                              '8KiB'):
         fill()
         written = {'stopped': list(contents())}
     pack(data, os.path.join(folder, 'stopped.tar.xz'))
-    with dev_cluster.cluster(data):
+    with checks.cluster(data):
         await_health()
         written['crashed'] = crash(data)
         pack(data, os.path.join(folder, 'crashed.tar.xz'))
@@ -207,23 +209,23 @@ def check(folder, home, state):
         archive.extractall(home)
     with open(os.path.join(folder, state + '.txt'), encoding='utf-8') as file:
         wanted = file.read().splitlines()
-    with dev_cluster.cluster(data):
-        compare(wanted, '%s, at level %d' % (state, dev_cluster.raise_level()))
-        dev_cluster.check_undamaged(data)
+    with checks.cluster(data):
+        compare(wanted, '%s, at level %d' % (state, checks.raise_level()))
+        checks.check_undamaged(data)
     # Now the logs are opened at the new level.
-    with dev_cluster.cluster(data):
+    with checks.cluster(data):
         await_health()
         compare(wanted, state + ', after a restart')
         # Both archives have the same logs, except for their last records.
         for broker in BROKERS if state == 'crashed' else ():
             lead_all(broker)
             compare(wanted, '%s, from broker %d' % (state, broker))
-        dev_cluster.check_undamaged(data)
+        checks.check_undamaged(data)
 
 
 def main():
     action, folder, *programs = sys.argv[1:]
-    home = dev_cluster.prepare(programs)
+    home = commands.prepare(programs)
     if action == 'write':
         write(folder, os.path.join(home, 'data'))
         return

@@ -18,8 +18,10 @@ import re
 import signal
 import subprocess
 
-import dev_cluster
-from dev_cluster import ask, barnabas, wait_for
+import checks
+from checks import barnabas
+from harness import commands, dev_cluster
+from harness.commands import ask, wait_for
 
 TOPIC = 'records'
 GROUP = 'readers'
@@ -97,10 +99,10 @@ def run_under_load(home, data, old):
         await_progress()
         for node in ORDER:
             upgrade(data, node)
-        print('the level is %d' % dev_cluster.raise_level(), flush=True)
+        print('the level is %d' % checks.raise_level(), flush=True)
         await_progress()
         producer.send_signal(signal.SIGINT)
-        code = producer.wait(dev_cluster.PATIENCE_S)
+        code = producer.wait(commands.PATIENCE_S)
         found = VERDICT.search('\n'.join(lines_of(verdict)))
         if code != 0 or not found:
             raise SystemExit('\n'.join(lines_of(verdict)))
@@ -112,7 +114,7 @@ def run_under_load(home, data, old):
             raise SystemExit('the member ended with %d' % member.returncode)
         print('the member got %d records in %d lines' % (count,
                                                          len(lines_of(read))))
-    dev_cluster.check_undamaged(data)
+    checks.check_undamaged(data)
 
 
 def main():
@@ -121,9 +123,9 @@ def main():
     parser.add_argument('programs', nargs=3)
     chosen = parser.parse_args()
     old = os.path.join(os.path.realpath(chosen.before), 'barnabas')
-    home = dev_cluster.prepare(chosen.programs)
+    home = commands.prepare(chosen.programs)
     data = os.path.join(home, 'data')
-    with dev_cluster.cluster(data, '--controllers', '3', '--brokers', '3',
+    with checks.cluster(data, '--controllers', '3', '--brokers', '3',
                              program=old):
         run_under_load(home, data, old)
     print('nothing was set aside, and the cluster is healthy')

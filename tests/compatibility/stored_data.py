@@ -17,8 +17,9 @@ import shutil
 import sys
 import tarfile
 
-import dev_cluster
-from dev_cluster import run
+import checks
+from harness import commands
+from harness.commands import output
 
 CODECS = ('none', 'gzip', 'snappy', 'lz4', 'zstd')
 TOPIC = 'orders'
@@ -27,34 +28,34 @@ LEFT_OUT = ('log.txt', 'lock', 'node.yaml')
 
 
 def fill():
-    run('barnabas', 'topic', 'create', TOPIC, '-p', '2', '-c',
+    output('barnabas', 'topic', 'create', TOPIC, '-p', '2', '-c',
         'retention.ms=-1')
-    run('barnabas', 'config', 'set', 'cluster', 'num.partitions=3')
+    output('barnabas', 'config', 'set', 'cluster', 'num.partitions=3')
     # Enough metadata for a snapshot.
     for number in range(8):
-        run('barnabas', 'topic', 'create', 'other-%d' % number, '-p', '5')
+        output('barnabas', 'topic', 'create', 'other-%d' % number, '-p', '5')
     # One batch for each codec, then one without headers in partition 1.
     for codec in CODECS:
-        run('barnabas', 'produce', TOPIC, '-p', '0', '-K', ':', '-z', codec,
+        output('barnabas', 'produce', TOPIC, '-p', '0', '-K', ':', '-z', codec,
             '-H', 'codec=' + codec, '-H', 'second=2',
             feed=''.join('%s-%d:%s\n' % (codec, number, 'value' * 20)
                          for number in range(5)))
-    run('barnabas', 'produce', TOPIC, '-p', '1', feed='no key\n')
+    output('barnabas', 'produce', TOPIC, '-p', '1', feed='no key\n')
 
 
 def contents():
     """Every record, and the metadata that a restart does not change."""
-    topic = json.loads(run('barnabas', 'topic', 'describe', TOPIC, '-o',
+    topic = json.loads(output('barnabas', 'topic', 'describe', TOPIC, '-o',
                            'json'))
     yield 'topic %s %s' % (topic['name'], topic['id'])
-    yield 'all topics: ' + ' '.join(run('barnabas', 'topic', 'list', '-o',
+    yield 'all topics: ' + ' '.join(output('barnabas', 'topic', 'list', '-o',
                                         'name').split())
     for scope, key in (('topic/' + TOPIC, 'retention.ms'),
                        ('cluster', 'num.partitions')):
-        yield '%s %s=%s' % (scope, key, run('barnabas', 'config', 'get', scope,
+        yield '%s %s=%s' % (scope, key, output('barnabas', 'config', 'get', scope,
                                             key).strip())
     for partition in ('0', '1'):
-        text = run('barnabas', 'consume', TOPIC, '-p', partition,
+        text = output('barnabas', 'consume', TOPIC, '-p', partition,
                    '--from-beginning', '--exit-at-end', '-f',
                    'partition %p offset %o time %d headers %h key %k value %v'
                    '\\n')
@@ -63,7 +64,7 @@ def contents():
 
 def write(folder, data):
     # So small that the controller also writes snapshots.
-    with dev_cluster.cluster(data, '--snapshot-bytes', '1KiB'):
+    with checks.cluster(data, '--snapshot-bytes', '1KiB'):
         fill()
         lines = list(contents())
     os.makedirs(folder, exist_ok=True)
@@ -87,13 +88,13 @@ def check(folder, home, stopped_cleanly):
                 os.remove(os.path.join(parent, 'clean-stop'))
     with open(os.path.join(folder, 'contents.txt'), encoding='utf-8') as file:
         wanted = file.read().splitlines()
-    with dev_cluster.cluster(data):
+    with checks.cluster(data):
         found = list(contents())
-        dev_cluster.raise_level()
-        dev_cluster.check_undamaged(data)
+        checks.raise_level()
+        checks.check_undamaged(data)
     # Now the logs are opened at the new level.
-    with dev_cluster.cluster(data):
-        dev_cluster.check_undamaged(data)
+    with checks.cluster(data):
+        checks.check_undamaged(data)
         if found == wanted:
             found = list(contents())
     for line in difflib.unified_diff(wanted, found, 'written', 'read',
@@ -106,7 +107,7 @@ def check(folder, home, stopped_cleanly):
 
 def main():
     action, folder, *programs = sys.argv[1:]
-    home = dev_cluster.prepare(programs)
+    home = commands.prepare(programs)
     if action == 'write':
         write(folder, os.path.join(home, 'data'))
         return 0

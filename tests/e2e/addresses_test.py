@@ -6,19 +6,19 @@ A real broker is restarted with different advertised addresses, for example an
 IPv6 address and a host name that cannot be resolved.
 """
 
+import json
 import os
 import socket
 import subprocess
-import sys
 
-import dev_cluster
-from dev_cluster import pid_of, run, wait_for
+from harness import dev_cluster
+from harness.commands import run, wait_for
 
 
 def ports():
     """Returns the ports of the broker's client listener and the controller."""
     text = run('barnabas cluster info -o json').stdout
-    info = dev_cluster.json.loads(text)
+    info = json.loads(text)
     client = [each['port'] for each in info['brokers'][0]['endpoints']
               if each['listener'] == 'client'][0]
     return client, info['controllers'][0]['port']
@@ -89,26 +89,26 @@ def unknown_name(data, client):
         assert done.returncode != 0 and cause in done.stderr, done
 
 
-def main():
-    dev_cluster.prepare(sys.argv[1:4])
-    dev_cluster.start('--brokers 1')
-    try:
+class AddressesTest(dev_cluster.ClusterTest):
+
+    @classmethod
+    def setUpClass(cls):
+        super().setUpClass()
         run('barnabas topic create t && echo first | barnabas produce t')
-        client, controller = ports()
-        typed_addresses(client, controller)
-        data = dev_cluster.nodes()[0]
-        broker = pid_of(100)
+        cls.client, cls.controller = ports()
+
+    def test_1_typed_addresses_work(self):
+        typed_addresses(self.client, self.controller)
+
+    def test_2_a_broker_advertises_ipv6(self):
         run('barnabas dev kill 100')
-        wait_for('the broker is gone',
-                 lambda: not os.path.exists('/proc/%d' % broker))
-        if has_ipv6():
-            ipv6(data, client)
-        else:
-            print('there is no IPv6 here: left out')
-        unknown_name(data, client)
-    finally:
-        run('barnabas dev stop', check=False)
+        if not has_ipv6():
+            self.skipTest('there is no IPv6 here')
+        ipv6(self.data, self.client)
+
+    def test_3_an_unknown_name_is_the_cause(self):
+        unknown_name(self.data, self.client)
 
 
 if __name__ == '__main__':
-    main()
+    dev_cluster.main()

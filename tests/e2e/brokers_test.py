@@ -9,11 +9,11 @@ are created in the meantime. replication_test.py tests replicated partitions.
 
 import os
 import signal
-import sys
 import time
 
-import dev_cluster
-from dev_cluster import Creator, ask, run, wait_for
+from harness import dev_cluster
+from harness.commands import ask, run, wait_for
+from topic_creator import Creator, said_at
 
 RECORDS = 600
 
@@ -102,8 +102,8 @@ def down(broker, how, limit_s):
         begin = time.time()
         os.kill(pid, how)
         text = 'Broker %d is now fenced, was running.' % broker
-        wait_for('fenced', lambda: dev_cluster.said_at(data, text, begin))
-        seconds = dev_cluster.said_at(data, text, begin)
+        wait_for('fenced', lambda: said_at(data, text, begin))
+        seconds = said_at(data, text, begin)
         print('broker %d fenced %.3f s after signal %d' %
               (broker, seconds, how))
         assert seconds <= limit_s, seconds
@@ -173,25 +173,35 @@ def get_well():
     assert len(told['brokers']) == 4 and len(told['controllers']) == 3, told
 
 
-def main():
-    dev_cluster.prepare(sys.argv[1:])
-    try:
-        # Brokers do not copy records to each other at this level.
-        dev_cluster.start('--controllers 3 --brokers 3 --metadata-level 2')
+class BrokersTest(dev_cluster.ClusterTest):
+
+    # Brokers do not replicate records at this level.
+    flags = '--controllers 3 --brokers 3 --metadata-level 2'
+
+    def test_1_topics_have_one_replica_in_sync(self):
         make_topics()
+
+    def test_2_acknowledgements_are_honest(self):
         honest_acks()
+
+    def test_3_a_drained_broker_gets_no_replicas(self):
         drain()
+
+    def test_4_a_killed_broker_is_fenced(self):
         down(100, signal.SIGKILL, 0.5)
+
+    def test_5_a_paused_broker_is_fenced(self):
         down(102, signal.SIGSTOP, 4)
+
+    def test_6_preferred_replicas_are_elected(self):
         elect()
+
+    def test_7_only_an_empty_stopped_broker_is_decommissioned(self):
         decommission()
+
+    def test_8_the_cluster_becomes_healthy(self):
         get_well()
-    except AssertionError:
-        print(run('barnabas dev logs -n 60', check=False).stdout)
-        raise
-    finally:
-        run('barnabas dev stop', check=False)
 
 
 if __name__ == '__main__':
-    main()
+    dev_cluster.main()

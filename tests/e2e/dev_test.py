@@ -6,10 +6,9 @@
 import json
 import os
 import subprocess
-import sys
 
-import dev_cluster
-from dev_cluster import run, wait_for
+from harness import commands, dev_cluster
+from harness.commands import run, wait_for
 
 STREAMS = ('0', '1', '2')
 
@@ -52,7 +51,7 @@ def command_streams():
 def node_streams(data, node):
     """No file of the node gets the number of a closed stream."""
     role, node_id = node['role'], int(node['id'])
-    endpoint = [each['endpoint'] for each in dev_cluster.ask(
+    endpoint = [each['endpoint'] for each in commands.ask(
         'dev status')['nodes'] if int(each['id']) == node_id][0]
     run('barnabas dev kill %d' % node_id)
     command = 'exec barnabas-%s --config %s/%s-%d/node.yaml <&- >&- 2>&-' % (
@@ -70,21 +69,18 @@ def node_streams(data, node):
     run('barnabas dev resume %d' % node_id)
 
 
-def main():
-    dev_cluster.prepare(sys.argv[1:])
-    try:
-        dev_cluster.start('')
-        data, nodes = dev_cluster.nodes()
-        second_cluster(data)
+class DevTest(dev_cluster.ClusterTest):
+
+    def test_1_another_cluster_is_not_taken_for_this_one(self):
+        second_cluster(self.data)
+
+    def test_2_commands_notice_closed_and_full_streams(self):
         command_streams()
-        for node in nodes:
-            node_streams(data, node)
-    except AssertionError:
-        print(run('barnabas dev logs -n 60', check=False).stdout)
-        raise
-    finally:
-        run('barnabas dev stop', check=False)
+
+    def test_3_nodes_start_with_closed_streams(self):
+        for node in dev_cluster.nodes()[1]:
+            node_streams(self.data, node)
 
 
 if __name__ == '__main__':
-    main()
+    dev_cluster.main()

@@ -12,20 +12,20 @@ import subprocess
 import sys
 import unittest
 
-import dev_cluster
-from dev_cluster import ask, run
+from harness import commands, dev_cluster
+from harness.commands import ask, run
 
 PATIENCE_S = 90
 
 
 def setUpModule():
-    os.chdir(dev_cluster.prepare(sys.argv[1:4]))
+    os.chdir(commands.prepare(sys.argv[1:4]))
     dev_cluster.start('--brokers 3')
     unittest.addModuleCleanup(run, 'barnabas dev stop')
 
 
 def wait_for(what, condition):
-    return dev_cluster.wait_for(what, condition, PATIENCE_S)[0]
+    return commands.wait_for(what, condition, PATIENCE_S)[0]
 
 
 def lines_of(path):

@@ -11,11 +11,11 @@ import sys
 import unittest
 import urllib.request
 
-import dev_cluster
 import grpc
-from dev_cluster import ask, run
+from harness import commands, dev_cluster
+from harness.commands import ask, run
 
-FOLDER = dev_cluster.prepare(sys.argv[1:4])
+FOLDER = commands.prepare(sys.argv[1:4])
 subprocess.run(['protoc', '-Iproto', '-I/usr/include', f'--python_out={FOLDER}',
                 *glob.glob('proto/**/*.proto', recursive=True)], check=True)
 sys.path.insert(0, FOLDER)
@@ -28,7 +28,7 @@ NODES = {}
 
 
 def wait_for(what, condition):
-    return dev_cluster.wait_for(what, condition, 90)[0]
+    return commands.wait_for(what, condition, 90)[0]
 
 
 def connect(broker):

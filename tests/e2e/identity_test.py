@@ -13,10 +13,9 @@ import os
 import re
 import signal
 import subprocess
-import sys
 
-import dev_cluster
-from dev_cluster import ask, run, wait_for
+from harness import dev_cluster
+from harness.commands import ask, run, wait_for
 
 # A second broker waits for two session timeouts for the first one to stop.
 PATIENCE_S = 30
@@ -128,25 +127,33 @@ def half_snapshot(data):
     run('barnabas quorum transfer-leader 3')
 
 
-def main():
-    dev_cluster.prepare(sys.argv[1:])
-    base = next(filter(None, map(dev_cluster.free_base, range(50, 90))))
-    try:
-        dev_cluster.start('--controllers 3 --brokers 2 --snapshot-bytes 1000')
+class IdentityTest(dev_cluster.ClusterTest):
+
+    flags = '--controllers 3 --brokers 2 --snapshot-bytes 1000'
+
+    @classmethod
+    def setUpClass(cls):
+        super().setUpClass()
+        cls.spare = next(
+            filter(None, map(dev_cluster.free_base, range(50, 90))))
         for number in range(TOPICS):
             run('barnabas topic create kept-%d -p 20' % number)
-        data, _ = dev_cluster.nodes()
-        another_cluster(data, base)
-        second_controller(data, base)
-        second_broker(data, base)
-        half_snapshot(data)
+
+    def test_1_the_directory_of_another_cluster_is_refused(self):
+        another_cluster(self.data, self.spare)
+
+    def test_2_a_second_controller_is_refused(self):
+        second_controller(self.data, self.spare)
+
+    def test_3_a_second_broker_is_refused(self):
+        second_broker(self.data, self.spare)
+
+    def test_4_half_a_snapshot_is_refused(self):
+        half_snapshot(self.data)
+
+    def test_5_nothing_was_lost(self):
         check_all_well()
-    except AssertionError:
-        print(run('barnabas dev logs -n 40', check=False).stdout)
-        raise
-    finally:
-        run('barnabas dev stop', check=False)
 
 
 if __name__ == '__main__':
-    main()
+    dev_cluster.main()

@@ -12,10 +12,9 @@ import glob
 import os
 import shutil
 import signal
-import sys
 
-import dev_cluster
-from dev_cluster import ask, run
+from harness import commands, dev_cluster
+from harness.commands import ask, run
 
 OFFSETS = '__consumer_offsets'
 GROUP = 'billing'
@@ -25,7 +24,7 @@ COORDINATOR, SUCCESSOR = BROKERS[:2]
 
 
 def wait_for(what, condition):
-    return dev_cluster.wait_for(what, condition, patience_s=60)[0]
+    return commands.wait_for(what, condition, patience_s=60)[0]
 
 
 def partitions():
@@ -129,21 +128,31 @@ def check_folders(home, old):
     take_over(home, damage, 'is discarded', ['orders,0,7'])
 
 
-def main():
-    temporary = dev_cluster.prepare(sys.argv[1:])
-    dev_cluster.start('--brokers 3')
-    try:
-        home = os.path.join(dev_cluster.nodes()[0], 'broker-%d' % SUCCESSOR)
+class OffsetsTopicTest(dev_cluster.ClusterTest):
+
+    flags = '--brokers 3'
+
+    @classmethod
+    def setUpClass(cls):
+        super().setUpClass()
+        cls.home = os.path.join(cls.data, 'broker-%d' % SUCCESSOR)
         run('barnabas config set cluster auto.leader.rebalance.enable=false')
+
+    def test_1_the_topic_grows_to_three_replicas(self):
         create_on_one_broker()
+
+    def test_2_changes_that_lose_offsets_are_refused(self):
         check_protection()
-        check_folders(home, os.path.join(temporary, 'old'))
-    finally:
+
+    def test_3_the_table_changes_no_answer(self):
+        check_folders(self.home, os.path.expanduser('~/old'))
+
+    def test_4_the_directory_is_intact_and_can_be_purged(self):
         run('barnabas dev stop')
-    run('barnabas storage verify %s/data' % home)
-    run('barnabas dev purge --yes')
-    assert not os.path.exists(home)
+        run('barnabas storage verify %s/data' % self.home)
+        run('barnabas dev purge --yes')
+        self.assertFalse(os.path.exists(self.home))
 
 
 if __name__ == '__main__':
-    main()
+    dev_cluster.main()

@@ -21,18 +21,20 @@ import shutil
 import signal
 import struct
 import subprocess
-import sys
 import threading
 import time
 
-sys.path.insert(0, os.path.dirname(os.path.realpath(__file__)))
-sys.dont_write_bytecode = True
-# pylint: disable=wrong-import-position
 import linearizability
-import machines
-import namespaces
-from machines import BROKERS, CONTROLLERS, PATIENCE, PULSE, say, wait_for
-from namespaces import Trouble, run
+from harness import machines, namespaces
+from harness.machines import (
+    BROKERS,
+    CONTROLLERS,
+    PATIENCE,
+    PULSE,
+    say,
+    wait_for,
+)
+from harness.namespaces import Trouble, run
 
 # The longest time in seconds until the cluster works again after a fault that a
 # majority survives.

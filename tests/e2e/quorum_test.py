@@ -6,10 +6,10 @@ Every topic whose creation was acknowledged must exist, whichever process ended.
 """
 
 import json
-import sys
 
-import dev_cluster
-from dev_cluster import Creator, run, wait_for
+from harness import dev_cluster
+from harness.commands import run, wait_for
+from topic_creator import Creator
 
 ROUNDS = 3
 
@@ -115,23 +115,27 @@ def restart_all():
     run('barnabas topic create afterwards')
 
 
-def main():
-    dev_cluster.prepare(sys.argv[1:])
-    try:
-        # Logs are trimmed early, so a new node begins with a snapshot.
-        dev_cluster.start('--controllers 3 --brokers 3 --snapshot-bytes 4000')
-        assert voters(leader_but()) == [1, 2, 3]
+class QuorumTest(dev_cluster.ClusterTest):
+
+    # Logs are trimmed early, so a new node begins with a snapshot.
+    flags = '--controllers 3 --brokers 3 --snapshot-bytes 4000'
+
+    def test_1_leaders_are_killed(self):
+        self.assertEqual([1, 2, 3], voters(leader_but()))
         kill_leaders()
+
+    def test_2_voters_change(self):
         change_voters()
+
+    def test_3_a_controller_joins_behind_a_snapshot(self):
         join_behind_a_snapshot()
+
+    def test_4_the_metadata_can_be_inspected(self):
         look_inside()
+
+    def test_5_all_nodes_restart(self):
         restart_all()
-    except AssertionError:
-        print(run('barnabas dev logs -n 40', check=False).stdout)
-        raise
-    finally:
-        run('barnabas dev stop', check=False)
 
 
 if __name__ == '__main__':
-    main()
+    dev_cluster.main()

@@ -17,8 +17,8 @@ import sys
 import tempfile
 import unittest
 
-import dev_cluster
-from dev_cluster import ask, run
+from harness import commands
+from harness.commands import ask, run
 
 CLUSTER = 'q1Sh-9_ISia_zwGINzRvyQ'
 PATIENCE_S = 60
@@ -29,7 +29,7 @@ ADVICE = 'barnabas quorum recover'
 
 
 def wait_for(what, condition):
-    return dev_cluster.wait_for(what, condition, PATIENCE_S)[0]
+    return commands.wait_for(what, condition, PATIENCE_S)[0]
 
 
 class Node:
@@ -442,5 +442,5 @@ class RecoveryTest(unittest.TestCase):
 
 
 if __name__ == '__main__':
-    dev_cluster.prepare(sys.argv[1:4])
+    commands.prepare(sys.argv[1:4])
     unittest.main(argv=sys.argv[:1] + sys.argv[4:], verbosity=2)

@@ -11,10 +11,9 @@ import os
 import re
 import signal
 import subprocess
-import sys
 
-import dev_cluster
-from dev_cluster import ask, run, wait_for
+from harness import dev_cluster
+from harness.commands import ask, run, wait_for
 
 TOPIC = 'orders'
 RATE = 2000
@@ -107,29 +106,38 @@ def logs_of(data, broker):
     return logs
 
 
-def main():
-    dev_cluster.prepare(sys.argv[1:])
-    dev_cluster.start('--brokers 3 --metadata-level 3')
-    try:
+class ReplicationTest(dev_cluster.ClusterTest):
+
+    flags = '--brokers 3 --metadata-level 3'
+
+    @classmethod
+    def setUpClass(cls):
+        super().setUpClass()
         run('barnabas topic create %s -p %d -r 3' % (TOPIC, PARTITIONS))
+
+    def test_1_a_leader_is_killed(self):
         produce('all', lambda old: run('barnabas dev kill %d' % old))
+
+    def test_2_a_leader_is_paused(self):
         produce('all', lambda old: run('barnabas dev kill %d --pause' % old))
+
+    def test_3_a_leader_is_stopped(self):
         produce('leader', terminate)
+
+    def test_4_followers_are_shown(self):
         check_followers()
-        data, nodes = dev_cluster.nodes()
-        brokers = [int(each['id']) for each in nodes if int(each['id']) >= 100]
+
+    def test_5_all_logs_are_equal(self):
         wait_for('all replicas in sync', all_in_sync)
-    finally:
         run('barnabas dev stop')
-    expected = logs_of(data, brokers[0])
-    assert len(expected) >= PARTITIONS, expected.keys()
-    for broker in brokers[1:]:
-        logs = logs_of(data, broker)
-        assert logs.keys() == expected.keys(), (logs.keys(), expected.keys())
-        differ = [name for name in logs if logs[name] != expected[name]]
-        assert not differ, differ
-    print('the logs of %d brokers are equal' % len(brokers))
+        expected = logs_of(self.data, 100)
+        self.assertGreaterEqual(len(expected), PARTITIONS)
+        for broker in (101, 102):
+            logs = logs_of(self.data, broker)
+            self.assertEqual(expected.keys(), logs.keys())
+            self.assertEqual([], [name for name in logs
+                                  if logs[name] != expected[name]])
 
 
 if __name__ == '__main__':
-    main()
+    dev_cluster.main()

@@ -16,9 +16,10 @@ import json
 import os
 import sys
 import tarfile
+import unittest
 
-import dev_cluster
-from dev_cluster import ask, run, wait_for
+from harness import commands, dev_cluster
+from harness.commands import ask, run, wait_for
 
 # The level of the feature "metadata" from which on brokers copy records.
 REPLICATION_LEVEL = 3
@@ -113,9 +114,8 @@ def compare_logs(data, names, brokers):
     print('the logs of %d partitions are equal' % len(names))
 
 
-def main():
-    archive, *programs = sys.argv[1:]
-    home = dev_cluster.prepare(programs)
+def upgrade(archive, *programs):
+    home = commands.prepare(programs)
     with tarfile.open(archive) as packed:
         packed.extractall(home)
     data = os.path.join(home, 'cluster')
@@ -152,5 +152,11 @@ def main():
     compare_logs(data, names, brokers)
 
 
+class UpgradeTest(unittest.TestCase):
+
+    def test_every_record_is_kept_and_replicated(self):
+        upgrade(*sys.argv[1:])
+
+
 if __name__ == '__main__':
-    main()
+    unittest.main(argv=sys.argv[:1])

@@ -12,10 +12,11 @@ import shutil
 import signal
 import subprocess
 import sys
+import unittest
 
 import barnabas
-import dev_cluster
 import live_cluster
+from harness import dev_cluster
 from live_cluster import PATIENCE_S, TEMPORARY, Program, wait_for
 
 # In the order of the README.
@@ -88,7 +89,7 @@ def run_with_kill(produce, consume, place, brokers, admin):
     return consumer.lines
 
 
-def main(language):
+def run_example(language):
     cache = pathlib.Path(os.environ['CLIENTS'], language)
     if not (cache / 'path').exists():
         print(f'SKIPPED: needs {TOOLS[language]}; install and run '
@@ -109,5 +110,11 @@ def main(language):
           f'missing, {len(lines) - len(LINES)} delivered again')
 
 
+class ExampleTest(unittest.TestCase):
+
+    def test_the_example_survives_a_killed_broker(self):
+        run_example(sys.argv[1])
+
+
 if __name__ == '__main__':
-    main(sys.argv[1])
+    unittest.main(argv=sys.argv[:1])

@@ -7,15 +7,15 @@ import re
 import subprocess
 import threading
 
-import dev_cluster
-from dev_cluster import run
+from harness import commands, dev_cluster
+from harness.commands import run
 
 PATIENCE_S = 90
 TEMPORARY = pathlib.Path(os.environ['TEST_TMPDIR'])
 
 
 def wait_for(what, condition):
-    return dev_cluster.wait_for(what, condition, PATIENCE_S)[0]
+    return commands.wait_for(what, condition, PATIENCE_S)[0]
 
 
 def code_blocks(path, language):
@@ -26,12 +26,12 @@ def code_blocks(path, language):
 @contextlib.contextmanager
 def start():
     """Yields the addresses by broker id."""
-    dev_cluster.prepare(['tools/cli/barnabas', 'broker/barnabas-broker',
+    commands.prepare(['tools/cli/barnabas', 'broker/barnabas-broker',
                          'controller/barnabas-controller'])
     try:
         dev_cluster.start('--brokers 3')
         yield {broker['id']: f'{at["host"]}:{at["port"]}'
-               for broker in dev_cluster.ask('broker list')['brokers']
+               for broker in commands.ask('broker list')['brokers']
                for at in broker['endpoints'] if at['listener'] == 'client'}
     finally:
         run('barnabas dev stop', check=False)

@@ -12,10 +12,10 @@ import threading
 import unittest
 
 import barnabas
-import dev_cluster
 import live_cluster
 from barnabas import ErrorCode
-from dev_cluster import run
+from harness import commands, dev_cluster
+from harness.commands import run
 from live_cluster import PATIENCE_S, TEMPORARY, stored_values, wait_for
 
 GUIDE = 'client/python/README.md'
@@ -34,7 +34,7 @@ def programs_of(path, address):
 
 
 def in_sync(address):
-    found = dev_cluster.ask(
+    found = commands.ask(
         f'-b {address} rpc Discovery/DescribeTopics -d '
         """'{"includeInternal": true}'""")
     return all(len(partition['isr']) == len(partition['replicas'])

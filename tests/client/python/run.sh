@@ -9,7 +9,7 @@ export CLIENTS=$HOME/.cache/barnabas/clients
   echo "$CLIENTS/python is missing; run tools/setup --tests" >&2
   exit 1
 }
-export PYTHONPATH=$PWD/client/python:$PWD/tests/client/python:$PWD/tests/e2e
+export PYTHONPATH=$PWD/client/python:$PWD/tests/client/python:$PWD/tests
 export PYTHONDONTWRITEBYTECODE=1
 # The tests fork only to start programs.
 export GRPC_ENABLE_FORK_SUPPORT=0

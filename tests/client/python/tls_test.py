@@ -11,12 +11,12 @@ import threading
 import unittest
 
 import barnabas
-import dev_cluster
 import grpc
 from barnabas import Admin, Consumer, Producer, Tls, TlsError
 from barnabas._api import message_class
 from barnabas._cluster import Cluster
-from dev_cluster import ask, run
+from harness import commands, dev_cluster
+from harness.commands import ask, run
 from live_cluster import PATIENCE_S, code_blocks, wait_for
 
 GUIDE = pathlib.Path('client/python/README.md').absolute()
@@ -36,7 +36,7 @@ class TlsTest(unittest.TestCase):
 
     @classmethod
     def setUpClass(cls):
-        os.chdir(dev_cluster.prepare([
+        os.chdir(commands.prepare([
             'tools/cli/barnabas', 'broker/barnabas-broker',
             'controller/barnabas-controller']))
         cls.addClassCleanup(run, 'barnabas dev stop', check=False)

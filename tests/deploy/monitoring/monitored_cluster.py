@@ -7,22 +7,19 @@ import pathlib
 import select
 import signal
 import subprocess
-import sys
 
-sys.path.insert(0, str(pathlib.Path(__file__).absolute().parents[2] / 'e2e'))
-
-import dev_cluster
+from harness import commands, dev_cluster
 from metrics_recording import Recording, tls_context
 
 PATIENCE_S = 120
 
 
 def barnabas(command):
-    return dev_cluster.run(f'barnabas {command}').stdout
+    return commands.run(f'barnabas {command}').stdout
 
 
 def wait_for(what, condition):
-    return dev_cluster.wait_for(what, condition, PATIENCE_S)[0]
+    return commands.wait_for(what, condition, PATIENCE_S)[0]
 
 
 @contextlib.contextmanager
@@ -46,7 +43,7 @@ class MonitoredCluster:
     """Has `size` brokers from id 100 and `size` controllers from id 1."""
 
     def __init__(self, programs, size):
-        self.home = pathlib.Path(dev_cluster.prepare(programs))
+        self.home = pathlib.Path(commands.prepare(programs))
         dev_cluster.start(f'--tls --brokers {size} --controllers {size}')
         self._data = pathlib.Path(dev_cluster.nodes()[0])
         state = json.loads((self._data / 'cluster.json').read_text())

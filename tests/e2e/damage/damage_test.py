@@ -9,8 +9,8 @@ import subprocess
 import sys
 import unittest
 
-import dev_cluster
-from dev_cluster import ask, run, wait_for
+from harness import commands, dev_cluster
+from harness.commands import ask, run, wait_for
 
 PATIENCE_S = 60
 RECORDS = 500
@@ -28,7 +28,7 @@ with Consumer(sys.argv[1], sys.argv[2], group='python') as consumer:
 
 
 def setUpModule():
-    dev_cluster.prepare(PROGRAMS)
+    commands.prepare(PROGRAMS)
     dev_cluster.start('--brokers 3 --racks 3 --data $HOME/cluster')
     unittest.addModuleCleanup(run, 'barnabas dev stop')
 

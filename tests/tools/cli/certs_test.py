@@ -3,7 +3,7 @@
 import pathlib
 
 import programs
-from dev_cluster import ask, run
+from harness.commands import ask, run
 from programs import CERTS, CLUSTER_ID, EXPIRED
 
 NODE = f'{CERTS} issue node --ca ca --cluster-id {CLUSTER_ID}'

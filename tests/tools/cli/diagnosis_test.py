@@ -11,7 +11,7 @@ import threading
 import warnings
 
 import programs
-from dev_cluster import run, wait_for
+from harness.commands import run, wait_for
 from programs import CERTS, CLUSTER_ID, EXPIRED
 
 

@@ -4,7 +4,7 @@ import pathlib
 import re
 
 import programs
-from dev_cluster import run
+from harness.commands import run
 
 MAN = 'SOURCE_DATE_EPOCH=1700000000 barnabas man'
 

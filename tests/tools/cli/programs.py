@@ -1,10 +1,11 @@
 """Shared by the tests that run the real programs in a temporary folder."""
 
 import os
+import sys
 import unittest
 
-import dev_cluster
-from dev_cluster import run
+from harness import commands, dev_cluster
+from harness.commands import run
 
 CERTS = 'barnabas security certs'
 CLUSTER_ID = 'MkU3OEVBNTcwNTJENDM2Qg'
@@ -20,7 +21,7 @@ def start_cluster(flags=''):
     """Starts a cluster in the folder "data". Returns its broker."""
     unittest.addModuleCleanup(run, 'barnabas dev stop', check=False)
     dev_cluster.start('--data data ' + flags)
-    return dev_cluster.ask('dev status')['nodes'][0]
+    return commands.ask('dev status')['nodes'][0]
 
 
 class ProgramTest(unittest.TestCase):
@@ -39,7 +40,5 @@ class ProgramTest(unittest.TestCase):
 
 
 def main():
-    os.chdir(dev_cluster.prepare([
-        'tools/cli/barnabas', 'broker/barnabas-broker',
-        'controller/barnabas-controller']))
-    unittest.main()
+    os.chdir(commands.prepare(sys.argv[1:4]))
+    unittest.main(argv=sys.argv[:1] + sys.argv[4:])

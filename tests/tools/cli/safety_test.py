@@ -6,7 +6,7 @@ import pathlib
 import subprocess
 
 import programs
-from dev_cluster import ask, run
+from harness.commands import ask, run
 
 CONTEXTS = pathlib.Path('.config/barnabas/contexts.yaml')
 # Arguments with which each command that has a dry run would change something.

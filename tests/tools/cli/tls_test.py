@@ -4,7 +4,7 @@ import concurrent.futures
 import pathlib
 
 import programs
-from dev_cluster import ask, run, wait_for
+from harness.commands import ask, run, wait_for
 from programs import CERTS, EXPIRED, flags_of
 
 CA = 'data/dev-tls/ca'

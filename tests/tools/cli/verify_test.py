@@ -6,7 +6,7 @@ import subprocess
 import time
 
 import programs
-from dev_cluster import ask, run, wait_for
+from harness.commands import ask, run, wait_for
 
 PATIENCE_S = 60
 

@@ -11,12 +11,11 @@ import pty
 import select
 import shutil
 import subprocess
-import sys
 import time
 import unittest
 
-sys.path.insert(0, os.path.join(os.path.dirname(__file__), '..'))
-import tour  # noqa: E402
+from harness import dev_cluster
+from harness.commands import run
 
 PATIENCE = 60
 
@@ -162,21 +161,11 @@ class ShellsTest(unittest.TestCase):
         self.assertTrue(done.stdout.startswith('orders.eu'), done.stdout)
 
 
-def main():
-    programs = sys.argv[1:]
-    temporary = tour.prepare(programs)
-    if not tour.start(os.path.join(temporary, 'data'), 1):
-        print('\n'.join(tour.run('barnabas dev logs')))
-        sys.exit('the cluster did not start')
-    try:
-        for topic in ('orders.eu', 'payments'):
-            print('\n'.join(tour.run('barnabas topic create ' + topic)))
-        program = unittest.main(argv=['shells_test'], exit=False, verbosity=2)
-        failed = not program.result.wasSuccessful()
-    finally:
-        print('\n'.join(tour.run('barnabas dev stop')))
-    sys.exit(1 if failed else 0)
+def setUpModule():
+    unittest.addModuleCleanup(run, 'barnabas dev stop', check=False)
+    dev_cluster.start('')
+    run('barnabas topic create orders.eu payments')
 
 
 if __name__ == '__main__':
-    main()
+    dev_cluster.main()

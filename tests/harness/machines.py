@@ -12,8 +12,8 @@ import subprocess
 import threading
 import time
 
-import namespaces
-from namespaces import Trouble, run
+from harness import namespaces
+from harness.namespaces import Trouble, run
 
 CONTROLLERS = (1, 2, 3)
 BROKERS = (100, 101, 102)

@@ -1,0 +1,62 @@
+"""/metrics follows Prometheus' rules and has the names that alerts use."""
+
+import os
+import pwd
+import shutil
+import urllib.request
+
+from harness import dev_cluster
+from harness.commands import run
+
+# tools/setup stores promtool in its cache.
+PROMTOOL = shutil.which('promtool') or (
+    pwd.getpwuid(os.getuid()).pw_dir +
+    '/.cache/barnabas/promtool/usr/bin/promtool')
+HANDLED = 'barnabas_grpc_server_handled_total.*method='
+
+
+class MetricsTest(dev_cluster.ClusterTest):
+
+    @classmethod
+    def setUpClass(cls):
+        super().setUpClass()
+        run('barnabas topic create metered -p 3 && '
+            'seq 1000 | barnabas produce metered')
+        read = run('barnabas consume metered -o start -e').stdout
+        assert len(read.split()) == 1000
+        run('barnabas topic describe nosuch', check=False)
+
+    def check(self, port, *lines):
+        url = f'http://localhost:{port}/metrics'
+        with urllib.request.urlopen(url) as reply:
+            text = reply.read().decode()
+        run([PROMTOOL, 'check', 'metrics'], feed=text)
+        for line in lines:
+            self.assertRegex(text, '(?m)^' + line)
+
+    def test_broker(self):
+        self.check(
+            self.base + 2, 'barnabas_build_info', 'barnabas_broker_ready',
+            'barnabas_partitions', 'barnabas_produce_records_total.* 1000$',
+            'barnabas_fetch_bytes_total', 'barnabas_storage_free_bytes',
+            'barnabas_storage_fsync_seconds_count', 'barnabas_grpc_streams',
+            'barnabas_event_loop_lag_seconds_count',
+            'process_resident_memory_bytes',
+            'barnabas_connections{listener="client"}',
+            'barnabas_connections_refused_total.*reason="offender"} 0$',
+            HANDLED + '"ProduceStream",code="OK"',
+            # A consumer does not wait for the end of its stream.
+            HANDLED + '"FetchStream",code="(OK|CANCELLED)"',
+            HANDLED + '"DescribeTopic",code="NOT_FOUND"',
+            'barnabas_grpc_server_handling_seconds_count')
+
+    def test_controller(self):
+        self.check(
+            self.base + 12, 'barnabas_raft_is_leader', 'process_open_fds',
+            'barnabas_raft_commit_index', 'barnabas_registered_brokers',
+            'barnabas_connections{listener="peer"}',
+            HANDLED + '"CreateTopics",code="OK"} 1$')
+
+
+if __name__ == '__main__':
+    dev_cluster.main()

@@ -1,0 +1,104 @@
+"""Starts, examines and stops a cluster of `barnabas dev`."""
+
+import contextlib
+import json
+import os
+import socket
+import sys
+import unittest
+
+from harness.commands import ask, prepare, run
+
+ATTEMPTS = 5
+PORTS = 100
+
+
+def free_base(seed):
+    """Returns the first of `PORTS` consecutive free ports, or None."""
+    # The kernel gives ports from 32768 on to outgoing connections.
+    base = 10000 + (os.getpid() * 37 + seed * 101) % 220 * PORTS
+    for port in range(base, base + PORTS):
+        with socket.socket() as probe:
+            try:
+                probe.bind(('127.0.0.1', port))
+            except OSError:
+                return None
+    return base
+
+
+def start(flags, program='barnabas'):
+    """Returns the first port of the cluster."""
+    done = None
+    for base in filter(None, map(free_base, range(ATTEMPTS))):
+        done = run('%s dev start %s --port-base %d' % (program, flags, base),
+                   check=False)
+        if done.returncode == 0:
+            return base
+    raise AssertionError('the cluster did not start: %s' % (done,))
+
+
+@contextlib.contextmanager
+def running(flags, program='barnabas'):
+    """Yields the first port. The cluster must stop without an error."""
+    base = start(flags, program)
+    try:
+        yield base
+    finally:
+        run('barnabas dev stop')
+
+
+def _state(data):
+    with open(os.path.join(data, 'cluster.json'), encoding='utf-8') as file:
+        return json.load(file)
+
+
+def nodes():
+    """Returns data directory and nodes from the state file of `dev`."""
+    data = ask('dev status')['data']
+    return data, _state(data)['nodes']
+
+
+def pid_of(node_id):
+    return [int(node['pid']) for node in nodes()[1]
+            if int(node['id']) == node_id][0]
+
+
+def pids(data):
+    """Returns the process ids of the running nodes, by node id."""
+    return {node['id']: node['pid'] for node in _state(data)['nodes']
+            if node['pid'] > 0 and not ended(node['pid'])}
+
+
+def ended(pid):
+    try:
+        with open('/proc/%d/stat' % pid, encoding='utf-8') as file:
+            # The other threads of a zombie may still have its files open.
+            return (file.read().rsplit(')', 1)[1].split()[0] == 'Z' and
+                    len(os.listdir('/proc/%d/task' % pid)) == 1)
+    except (FileNotFoundError, ProcessLookupError):
+        return True
+
+
+class ClusterTest(unittest.TestCase):
+    """The tests of a class share a cluster, and run in alphabetical order."""
+
+    # The flags of `barnabas dev start`.
+    flags = ''
+
+    @classmethod
+    def setUpClass(cls):
+        cls.addClassCleanup(run, 'barnabas dev stop', check=False)
+        cls.base = start(cls.flags)
+        cls.data = nodes()[0]
+
+    def run(self, result=None):
+        before = len(result.failures) + len(result.errors)
+        super().run(result)
+        if len(result.failures) + len(result.errors) > before:
+            print(run('barnabas dev logs -n 40', check=False).stdout)
+
+
+def main():
+    """Runs the tests of a file: FILE BARNABAS BROKER CONTROLLER [TEST…]"""
+    prepare(sys.argv[1:4])
+    unittest.main(argv=sys.argv[:1] + sys.argv[4:], verbosity=2)

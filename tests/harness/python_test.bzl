@@ -1,0 +1,51 @@
+"""Tests in Python."""
+
+PROGRAMS = [
+    "//tools/cli:barnabas",
+    "//broker:barnabas-broker",
+    "//controller:barnabas-controller",
+]
+
+PROGRAM_PATHS = ["$(location %s)" % program for program in PROGRAMS]
+
+def python_test(name, src = None, programs = True, args = None, data = [], size = "medium", **kwargs):
+    """Runs a Python file that may import `harness`.
+
+    Args:
+      name: the target.
+      src: the file; by default `name` with ".py".
+      programs: whether the test needs the three programs.
+      args: the arguments of the file; by default the paths of the programs.
+      data: further files.
+      size: as for sh_test.
+      **kwargs: as for sh_test.
+    """
+    src = src or name + ".py"
+    if args == None:
+        args = PROGRAM_PATHS if programs else []
+    files = [src, "//tests/harness"] + (PROGRAMS if programs else [])
+    native.sh_test(
+        name = name,
+        srcs = ["//tests/harness:run_python.sh"],
+        args = ["$(location %s)" % src] + args,
+        data = files + [file for file in data if file not in files],
+        size = size,
+        **kwargs
+    )
+
+def page_test(name, page, brokers = 1, **kwargs):
+    """Runs the commands of a page on a new cluster, and compares their output.
+
+    Args:
+      name: the target.
+      page: a page of the manual, or a text file with commands.
+      brokers: the number of brokers; 0 if the page starts its own cluster.
+      **kwargs: as for python_test.
+    """
+    python_test(
+        name = name,
+        src = "//tests/harness:pages.py",
+        args = PROGRAM_PATHS + ["$(location %s)" % page, str(brokers)],
+        data = [page],
+        **kwargs
+    )
