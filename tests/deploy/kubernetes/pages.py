@@ -39,7 +39,7 @@ def _execute(command, folder, namespace):
                 os.killpg(shell.pid, signal.SIGKILL)
 
 
-def run_section(page, heading, namespace):
+def run_section(page, heading, folder, namespace):
     section = page.read_text().split(f'\n## {heading}\n')[1].split('\n## ')[0]
     examples = _EXAMPLE.findall(section)
     assert examples, f'"{heading}" in {page.name} has no commands'
@@ -47,7 +47,7 @@ def run_section(page, heading, namespace):
         print('$', command)
         deadline = time.monotonic() + TIMEOUT_S
         while True:
-            output, code = _execute(command, page.parent, namespace)
+            output, code = _execute(command, folder, namespace)
             if code == (7 if 'not healthy' in expected else 0) and all(
                     _contains(output, line) for line in expected.splitlines()):
                 break

@@ -4,6 +4,7 @@ import contextlib
 import http.client
 import json
 import random
+import pathlib
 import re
 import shutil
 import socket
@@ -14,6 +15,7 @@ from namespace import run, wait_for
 from pages import run_section
 from pod_history import NODES
 
+MANUAL = pathlib.Path(__file__).resolve().parents[3] / 'docs'
 # A node looks for it only on its own loopback.
 _MISSING_IMAGE = 'localhost:1/barnabas:missing'
 _ROLES = ('controller', 'broker')
@@ -84,8 +86,8 @@ class Installation:
         self._edit('base/kustomization.yaml', r'newName: .*(\s+)newTag: .*',
                    rf'newName: {name}\1newTag: "{tag}"')
 
-    def _follow(self, heading, page='README.md'):
-        run_section(self._folder / page, heading, self._namespace)
+    def _follow(self, heading, page='kubernetes.md'):
+        run_section(MANUAL / page, heading, self._folder, self._namespace)
 
     def _nodes(self):
         return {pod['metadata']['name']: pod for pod in
@@ -239,7 +241,7 @@ class Installation:
 
     def _lose_disk(self, heading, claim):
         before = self._namespace.get('pvc', claim)['spec']['volumeName']
-        self._follow(heading, 'LOST_DISK.md')
+        self._follow(heading, 'kubernetes-lost-disk.md')
         assert self._namespace.get('pvc', claim)['spec']['volumeName'] != before
 
     def broker_disk(self):

@@ -96,8 +96,8 @@ def unknown_words(command):
 class CommandsTest(unittest.TestCase):
 
     def test_all_commands_and_flags_exist(self):
-        for page in (MONITORING / 'RUNBOOK.md', MONITORING / 'README.md',
-                     OVERLAY / 'README.md'):
+        for page in (MONITORING / 'RUNBOOK.md', OVERLAY / 'README.md',
+                     MONITORING.parents[2] / 'docs/monitoring.md'):
             commands = re.findall(r'(?:`|    )barnabas ([^`\n]+)',
                                   page.read_text())
             self.assertTrue(commands, page)

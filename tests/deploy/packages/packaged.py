@@ -13,8 +13,8 @@ PACKAGES = Path(os.environ['BARNABAS_PACKAGES']).resolve()
 VERSION = re.search(r'kVersion\[\] = "(.*)"',
                     (SOURCE / 'proto/types/version.h').read_text())[1]
 IMAGE = PACKAGES / f'barnabas-{VERSION}-image.tar'
-SERVER_MANUAL = 'tools/deploy/README.md'
-CPP_MANUAL = 'tools/deploy/cpp/README.md'
+SERVER_MANUAL = 'docs/install.md'
+CPP_MANUAL = 'docs/cpp-client.md'
 ROLES = ('controller', 'broker')
 
 

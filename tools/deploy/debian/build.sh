@@ -69,7 +69,10 @@ add_servers() {
     echo "/etc/barnabas/$role.yaml" >> "$tree/DEBIAN/conffiles"
   done
   cp "$here"/{postinst,prerm,postrm} "$tree/DEBIAN"
-  put "usr/share/doc/$package/README.md" < "$here/../README.md"
+  (cd "$ROOT/docs" && find . -name '*.md' -o -name '*.svg') |
+    while read -r file; do
+      put "usr/share/doc/$package/$file" < "$ROOT/docs/$file"
+    done
   # Selected by name, because a user may have put keys beside the manifests.
   (cd "$here/.." && find kubernetes monitoring -type f -regextype egrep \
     -regex '.*\.(ya?ml|json|md)') |
@@ -88,7 +91,7 @@ add_library() {
   cp -r "$input/include" "$tree/usr/include/barnabas"
   sed "s|@version@|$VERSION|; s|@libdir@|/$folder|; s|@libs@|${flags[*]}|" \
     "$here/../cpp/barnabas.pc.in" | put "$folder/pkgconfig/barnabas.pc"
-  put "usr/share/doc/$package/README.md" < "$here/../cpp/README.md"
+  put "usr/share/doc/$package/README.md" < "$ROOT/docs/cpp-client.md"
 
   # The package depends on the owners of the libraries that it names. Those
   # without a link, such as librt, are part of the C library.
