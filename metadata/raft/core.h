@@ -20,7 +20,7 @@
 // another directory id, from an older term or in the wrong role are dropped or
 // refused, and reported in Effects::facts.
 //
-// The core guarantees the invariants R1 to R17 of ARCHITECTURE.md. In debug
+// The core guarantees the invariants R1 to R17 of invariants.md. In debug
 // builds and simulations, invariants.h checks them after every event, as far as
 // a single node can.
 #ifndef BARNABAS_METADATA_RAFT_CORE_H_

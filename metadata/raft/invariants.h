@@ -1,4 +1,4 @@
-// Checks the Raft invariants R1 to R17 of ARCHITECTURE.md, as far as a single
+// Checks the Raft invariants R1 to R17 of invariants.md, as far as a single
 // node can.
 //
 // Debug builds and simulations call these functions after every event. They

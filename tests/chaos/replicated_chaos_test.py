@@ -40,8 +40,8 @@ STATE_LOAD_S = 150
 WRITABLE_AIM_S = 5
 SAMPLE = 8
 STATE_SAMPLE = 2
-# Has no common divisor with the number of combinations, so that the seeds select
-# different faults and roles.
+# Has no common divisor with the number of combinations, so that the seeds
+# select different faults and roles.
 STRIDE = 11
 VERDICT = re.compile(r'verified: (\d+) acknowledged, (\d+) read, (\d+) lost, '
                      r'(\d+) doubled, (\d+) out of order')

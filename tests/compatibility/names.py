@@ -123,8 +123,7 @@ def json_fields(data):
 
 def settings():
     for scope in ('cluster', 'broker/100', 'topic/' + TOPIC):
-        found = json.loads(output('barnabas', 'config', 'describe', scope, '-o',
-                               'json'))
+        found = commands.ask('config describe ' + scope)
         for entry in found['settings']:
             yield 'setting %s %s' % (scope.split('/')[0], entry['key'])
 
@@ -146,8 +145,8 @@ def names(data):
         output('barnabas', 'topic', 'create', TOPIC)
         output('barnabas', 'produce', TOPIC, feed='a\nb\n')
         output('barnabas', 'consume', TOPIC, '--from-beginning', '-n', '2')
-        output('barnabas', 'consume', TOPIC, '-g', 'readers', '--from-beginning',
-            '-n', '2')
+        output('barnabas', 'consume', TOPIC, '-g', 'readers',
+               '--from-beginning', '-n', '2')
         return sorted({
             *flags_and_commands(), *server_flags(), *json_fields(data),
             *settings(), *metrics('broker', base + 2),

@@ -47,7 +47,7 @@ def create(topic, assignment, *settings):
 
 def produce(topic, numbers, text, *flags):
     output('barnabas', 'produce', topic, '-q', '-K', ':', *flags, feed=''.join(
-        'key-%d:%d %s\n' % (each % 10, each, text) for each in numbers))
+           'key-%d:%d %s\n' % (each % 10, each, text) for each in numbers))
 
 
 def fill_segments(topic, count):
@@ -129,8 +129,9 @@ def topics():
 
 def contents():
     for topic in topics():
-        text = output('barnabas', 'consume', topic, '--from-beginning', '-e', '-f',
-                   '%t:%p offset %o time %d headers %h key %k value %v\\n')
+        text = output('barnabas', 'consume', topic, '--from-beginning', '-e',
+                      '-f',
+                      '%t:%p offset %o time %d headers %h key %k value %v\\n')
         lines = text.replace(LARGE, 'LARGE').splitlines()
         if 'compacted' in topic:
             # Each replica compacts by itself, so only the last values count.

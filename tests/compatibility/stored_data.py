@@ -29,7 +29,7 @@ LEFT_OUT = ('log.txt', 'lock', 'node.yaml')
 
 def fill():
     output('barnabas', 'topic', 'create', TOPIC, '-p', '2', '-c',
-        'retention.ms=-1')
+           'retention.ms=-1')
     output('barnabas', 'config', 'set', 'cluster', 'num.partitions=3')
     # Enough metadata for a snapshot.
     for number in range(8):
@@ -37,28 +37,28 @@ def fill():
     # One batch for each codec, then one without headers in partition 1.
     for codec in CODECS:
         output('barnabas', 'produce', TOPIC, '-p', '0', '-K', ':', '-z', codec,
-            '-H', 'codec=' + codec, '-H', 'second=2',
-            feed=''.join('%s-%d:%s\n' % (codec, number, 'value' * 20)
-                         for number in range(5)))
+               '-H', 'codec=' + codec, '-H', 'second=2',
+               feed=''.join('%s-%d:%s\n' % (codec, number, 'value' * 20)
+                            for number in range(5)))
     output('barnabas', 'produce', TOPIC, '-p', '1', feed='no key\n')
 
 
 def contents():
     """Every record, and the metadata that a restart does not change."""
     topic = json.loads(output('barnabas', 'topic', 'describe', TOPIC, '-o',
-                           'json'))
+                              'json'))
     yield 'topic %s %s' % (topic['name'], topic['id'])
     yield 'all topics: ' + ' '.join(output('barnabas', 'topic', 'list', '-o',
-                                        'name').split())
+                                           'name').split())
     for scope, key in (('topic/' + TOPIC, 'retention.ms'),
                        ('cluster', 'num.partitions')):
-        yield '%s %s=%s' % (scope, key, output('barnabas', 'config', 'get', scope,
-                                            key).strip())
+        value = output('barnabas', 'config', 'get', scope, key).strip()
+        yield '%s %s=%s' % (scope, key, value)
     for partition in ('0', '1'):
         text = output('barnabas', 'consume', TOPIC, '-p', partition,
-                   '--from-beginning', '--exit-at-end', '-f',
-                   'partition %p offset %o time %d headers %h key %k value %v'
-                   '\\n')
+                      '--from-beginning', '--exit-at-end', '-f',
+                      'partition %p offset %o time %d headers %h key %k '
+                      'value %v\\n')
         yield from text.splitlines()
 
 

@@ -2,7 +2,7 @@
 //
 // It records who led each term, which entry was committed at each offset, the
 // resulting images, and the registered broker epochs, over all restarts.
-// ARCHITECTURE.md defines the names of the invariants. broken() returns the
+// invariants.md defines the names of the invariants. broken() returns the
 // first violation.
 #ifndef BARNABAS_TESTS_SIM_CONTROLLER_CHECKER_H_
 #define BARNABAS_TESTS_SIM_CONTROLLER_CHECKER_H_

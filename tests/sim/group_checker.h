@@ -2,7 +2,7 @@
 // members against the committed log.
 //
 // Requests and answers are reported at the moment at which the coordinator
-// receives or sends them. GroupReplay checks the log itself. ARCHITECTURE.md
+// receives or sends them. GroupReplay checks the log itself. invariants.md
 // defines the names of the invariants.
 #ifndef BARNABAS_TESTS_SIM_GROUP_CHECKER_H_
 #define BARNABAS_TESTS_SIM_GROUP_CHECKER_H_

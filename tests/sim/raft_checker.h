@@ -1,4 +1,4 @@
-// RaftChecker: checks the Raft invariants R1 to R21 of ARCHITECTURE.md across
+// RaftChecker: checks the Raft invariants R1 to R21 of invariants.md across
 // nodes, at every event.
 //
 // It records who led each term, who voted for whom, what was committed, and

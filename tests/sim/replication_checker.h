@@ -2,7 +2,7 @@
 //
 // It records the content of each partition up to the highest high watermark
 // that any broker published, and compares every replica with it.
-// ARCHITECTURE.md defines the names of the invariants. Violations are reported
+// invariants.md defines the names of the invariants. Violations are reported
 // to the ControllerChecker.
 //
 // OnTask runs after every task and is cheap as long as no high watermark

@@ -1,11 +1,11 @@
-"""Invariants are named in code, and ARCHITECTURE.md defines every name."""
+"""Invariants are named in code, and one page defines every name."""
 
 import re
 from collections.abc import Iterator, Set
 
 from source import Finding, Source
 
-DEFINITIONS = 'ARCHITECTURE.md'
+DEFINITIONS = 'docs/internals/invariants.md'
 
 _ROW = re.compile(r'^\| ([A-Z]\d{1,2}) \|', re.M)
 # One letter for the topic and a number: R1, S12. P50 to P99 are percentiles.

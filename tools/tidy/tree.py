@@ -68,6 +68,9 @@ def check_top_level(root):
 
 
 def _needs_readme(folder, paths):
+    if folder.startswith('tools/cli/'):
+        # One table in tools/cli/README.md describes these.
+        return False
     if folder.startswith('tests/'):
         # tests/X has the same structure as X and is described by X and
         # tests/README.md.

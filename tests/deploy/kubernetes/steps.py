@@ -3,8 +3,8 @@
 import contextlib
 import http.client
 import json
-import random
 import pathlib
+import random
 import re
 import shutil
 import socket

@@ -137,7 +137,8 @@ class Recording:
             for key in sorted(set().union(*scrapes)):
                 metric, labels = key
                 yield {
-                    'series': f'{metric}{{job="barnabas",barnabas_cluster="test",'
+                    'series': f'{metric}{{job="barnabas",'
+                              'barnabas_cluster="test",'
                               f'instance="{node}",{labels}}}',
                     'values': ' '.join(
                         f'{scrape[key]:f}' if key in scrape else 'stale'

@@ -3,7 +3,15 @@
 import unittest
 
 from container import Server
-from packaged import ROLES, SERVER_MANUAL, VERSION, code_blocks, eventually, run
+from packaged import (
+    ROLES,
+    SERVER_MANUAL,
+    UPGRADE_MANUAL,
+    VERSION,
+    code_blocks,
+    eventually,
+    run,
+)
 
 UNITS = 'barnabas-controller barnabas-broker'
 CHECKSUMS = 'find /var/lib/barnabas -type f -exec sha256sum {} + | sort'
@@ -155,7 +163,7 @@ class ThreeServersTest(unittest.TestCase):
         admin.shell(client + 'barnabas topic create numbers -p 1 -r 3')
         for n, server in servers.items():
             admin.shell(client + f'echo {n} | barnabas produce numbers')
-            server.follow('Upgrade')
+            server.follow('Servers', UPGRADE_MANUAL)
             admin.wait_for(client + 'barnabas cluster health')
         self.assertEqual('1\n2\n3', admin.shell(
             client + 'barnabas consume numbers --from-beginning -e'))

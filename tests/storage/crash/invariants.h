@@ -2,7 +2,7 @@
 //
 // An image is opened as a node opens it and compared with the model. There is
 // one function per invariant; the result names the first one that is violated
-// and what was found. ARCHITECTURE.md defines the names. S8 means that all
+// and what was found. invariants.md defines the names. S8 means that all
 // others hold after every power cut, also after a second one, and that the node
 // can continue to work. An image from before the directory was formatted may be
 // unformatted; it must be possible to format it.

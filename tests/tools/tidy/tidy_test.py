@@ -428,7 +428,8 @@ class TreeTest(unittest.TestCase):
         self.assertEqual([], self.found())
 
     def test_invariants_are_defined(self):
-        self.write('ARCHITECTURE.md', '| name | what |\n| S3 | a rule |\n')
+        self.write('docs/internals/invariants.md',
+                   '| name | what |\n| S3 | a rule |\n')
         self.write('broker/README.md', 'Keeps S3. Latency: P99.\n')
         self.write('broker/a.cc', '// S3\n')
         self.assertEqual([], self.found())

@@ -225,9 +225,9 @@ TEST_F(ParserTest, ExpandsTheHomeDirectoryInPaths) {
   root_.children[1].flags[0].value = "FILE";
   ASSERT_TRUE(ParseCommandLine(root_, globals_,
                                {"consume", "t", "--offset=~/x"}, &selected_,
-                               "/home/a")
+                               "/users/a")
                   .ok());
-  EXPECT_EQ(given_.offset, "/home/a/x");
+  EXPECT_EQ(given_.offset, "/users/a/x");
 }
 
 TEST_F(ParserTest, SuggestsNoRefusedFlag) {
