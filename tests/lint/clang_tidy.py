@@ -1,7 +1,9 @@
 #!/usr/bin/env python3
 """Runs clang-tidy over C++ files in as few translation units as possible.
 
-    clang_tidy.py FILE…      (in the workspace; paths relative to it)
+    clang_tidy.py [--cache FOLDER] FILE…
+
+Run it in the workspace, with relative paths.
 
 clang-tidy spends nearly all its time on the headers of gRPC, protobuf and
 Abseil, which every source includes. So the files are not checked one by one:
@@ -9,11 +11,17 @@ one translation unit includes as many of them as compile together. Sources that
 define the same name in an unnamed namespace do not; the compiler finds them,
 and they go to the next unit.
 
+With --cache, a file that has passed is not checked again until its content, the
+configuration or this program changes.
+
 Prints clang-tidy's findings in the given files; exit code 1 if there are any.
 """
 
+import argparse
 import concurrent.futures
+import hashlib
 import os
+import pathlib
 import re
 import subprocess
 import sys
@@ -62,8 +70,8 @@ def failing_lines(unit: str, flags: list[str]) -> tuple[set[int], str]:
 
 
 def make_units(files: list[str], folder: str,
-               flags: list[str]) -> Iterator[tuple[str, str]]:
-    """Yields each unit with '', or with the errors of its only file."""
+               flags: list[str]) -> Iterator[tuple[str, list[str], str]]:
+    """Yields each unit with its files, and the errors of an only file."""
     number = 0
     while files:
         unit = os.path.join(folder, f'unit{number}.cc')
@@ -73,7 +81,7 @@ def make_units(files: list[str], folder: str,
             write_unit(unit, files)
             failing, errors = failing_lines(unit, flags)
             if not failing or len(files) == 1:
-                yield unit, errors
+                yield unit, files, errors
                 break
             # The first file stays, so each unit takes at least one.
             later += [file for line, file in enumerate(files, 1)
@@ -95,23 +103,44 @@ def check(unit: str, files: list[str], flags: list[str]) -> str:
     return result.stdout
 
 
+def receipt(cache: pathlib.Path, file: str) -> pathlib.Path:
+    """Returns the path that exists if this content of `file` has passed."""
+    digest = hashlib.sha256(file.encode())
+    for path in (file, '.clang-tidy', __file__):
+        digest.update(pathlib.Path(path).read_bytes())
+    return cache / digest.hexdigest()
+
+
 def main() -> int:
-    files = sys.argv[1:]
+    parser = argparse.ArgumentParser()
+    parser.add_argument('--cache', type=pathlib.Path)
+    parser.add_argument('files', nargs='+')
+    options = parser.parse_args()
     findings = []
     with (tempfile.TemporaryDirectory() as folder,
           concurrent.futures.ThreadPoolExecutor(os.cpu_count()) as pool):
-        if os.path.isdir('proto'):
+        cache = options.cache or pathlib.Path(folder)
+        cache.mkdir(parents=True, exist_ok=True)
+        receipts = {file: receipt(cache, file) for file in options.files}
+        files = sorted(file for file in receipts if not receipts[file].exists())
+        if files and os.path.isdir('proto'):
             generate_messages(folder)
         flags = [*_FLAGS, '-isystem', folder]
         checks = []
-        for unit, errors in make_units(files, folder, flags):
+        for unit, members, errors in make_units(files, folder, flags):
             if errors:
                 findings.append(errors)
             else:
-                checks.append(pool.submit(check, unit, files, flags))
-        findings += [done.result() for done in checks]
+                checks.append((members, pool.submit(check, unit, files, flags)))
+        for members, done in checks:
+            findings.append(done.result())
+            for file in members:
+                if (f'{file}:' not in findings[-1] and
+                        'clang-tidy failed' not in findings[-1]):
+                    receipts[file].touch()
     text = '\n'.join(finding for finding in findings if finding)
-    print(f'{len(files)} files in {len(checks)} translation units\n{text}')
+    print(f'{len(files)} of {len(receipts)} files in {len(checks)} translation '
+          f'units\n{text}')
     return 1 if _WARNING.search(text) else 0
 
 

@@ -6,4 +6,5 @@ source "$(dirname "${BASH_SOURCE[0]}")/new_files.sh"
 need clang-tidy-14
 
 new_files '*.cc' '*.h'
-python3 -B "$TREE/tests/lint/clang_tidy.py" "${FILES[@]:0:60}"
+python3 -B "$TREE/tests/lint/clang_tidy.py" \
+  --cache "$HOME/.cache/barnabas/clang-tidy" "${FILES[@]:0:60}"

@@ -35,3 +35,12 @@ cat found
 grep -q 'one.cc:6:.*bugprone-use-after-move' found
 grep -q 'two.cc:6:.*bugprone-use-after-move' found
 grep -q 'broken.cc:1:.*error: use of undeclared' found
+
+# A file that has passed is checked again only after a change.
+check --cache cache good.cc one.cc > found || true
+check --cache cache good.cc one.cc > found || true
+grep -q '^1 of 2 files' found
+grep -q 'one.cc:6:.*bugprone-use-after-move' found
+cp two.cc good.cc
+check --cache cache good.cc > found || true
+grep -q 'good.cc:6:.*bugprone-use-after-move' found

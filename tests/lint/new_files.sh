@@ -30,13 +30,14 @@ new_files() {
   cd "$TREE" || exit 1
   untracked=$(git ls-files --others --exclude-standard -- "$@")
   added=$(git diff -l9999 --name-only --diff-filter=A "$BASE" -- "$@")
-  by_date=$(git log --format= --name-only --no-renames --diff-filter=A \
+  by_date=$(git log --format= --name-only -l9999 --diff-filter=A \
     "$BASE..HEAD" -- "$@")
   mapfile -t FILES < <({
     printf '%s\n' "$untracked"
-    # Files that are in the index only are in no log.
-    grep -Fvx -e "$by_date" <<< "$added" || true
+    git diff --name-only --diff-filter=A HEAD -- "$@"
     grep -Fx -e "$added" <<< "$by_date" || true
+    # New files that were moved later come last.
+    printf '%s\n' "$added"
   } | awk 'NF && !seen[$0]++')
   [ "${#FILES[@]}" -gt 0 ] || skip "no new file matches $*"
 }

@@ -1,18 +1,22 @@
 """Counts the test cases of `bazel test` runs.
 
-    test_summary.py EVENTS…
+    test_summary.py [--time NAME SECONDS]… [--expected-skips FILE] EVENTS…
 
 EVENTS are files written with --build_event_json_file, one per run. It prints
-each skipped case with its reason, each failed case and, in the last line,
-`N passed, N failed`. A target without cases of its own, because it crashed,
-timed out or was not built, counts as one failed case. A shell test counts as
-one case. The exit code is 1 if anything failed or nothing ran.
+the given times, the slowest targets, each skipped case with its reason, each
+failed case and, in the last line, `N passed, N failed`. A target without cases
+of its own, because it crashed, timed out or was not built, counts as one failed
+case. A shell test counts as one case. With --expected-skips, a skipped case
+fails unless a regular expression in FILE matches its line. The exit code is 1
+if anything failed or nothing ran.
 
 A script that cannot run prints a line `SKIPPED: reason` or `NOT TESTED HERE:
 reason` and succeeds. If it leaves out only a part, it prints `NOT CHECKED HERE:
 reason`.
 """
 
+import argparse
+import collections
 import json
 import os
 import re
@@ -143,9 +147,44 @@ def summarize_all(paths):
     return passed, failures, skips
 
 
+def slowest_targets(paths: list[str], count: int = 10) -> list[str]:
+    """Returns a line for each of the targets that took longest."""
+    seconds: dict[str, float] = collections.defaultdict(float)
+    for path in filter(os.path.exists, paths):
+        for event in read_events(path):
+            result = event.get('testResult', {})
+            milliseconds = int(result.get('testAttemptDurationMillis', 0))
+            if milliseconds and not result.get('cachedLocally'):
+                label = event['id']['testResult']['label']
+                name = f'{label} ({os.path.basename(path)})'
+                seconds[name] += milliseconds / 1000
+    names = sorted(seconds, key=lambda name: -seconds[name])[:count]
+    return [f'{seconds[name]:5.0f} s  {name}' for name in names]
+
+
+def unexpected_skips(skips: list[str], path: str) -> list[str]:
+    with open(path, encoding='utf-8') as file:
+        patterns = [line for line in file.read().splitlines()
+                    if line and not line.startswith('#')]
+    return [skip for skip in skips
+            if not any(re.search(pattern, skip) for pattern in patterns)]
+
+
 def main():
-    passed, failures, skips = summarize_all(sys.argv[1:])
-    for title, lines in (('Skipped:', skips), ('Failed:', failures)):
+    parser = argparse.ArgumentParser()
+    parser.add_argument('--time', nargs=2, action='append', default=[])
+    parser.add_argument('--expected-skips')
+    parser.add_argument('events', nargs='+')
+    options = parser.parse_args()
+    passed, failures, skips = summarize_all(options.events)
+    if options.expected_skips:
+        for skip in unexpected_skips(skips, options.expected_skips):
+            skips.remove(skip)
+            failures.append(f'{skip} (skipped, which is not expected)')
+    times = [f'{seconds:>5} s  {name}' for name, seconds in options.time]
+    for title, lines in (('Times, with building:', times),
+                         ('Slowest targets:', slowest_targets(options.events)),
+                         ('Skipped:', skips), ('Failed:', failures)):
         if lines:
             print('\n  '.join([title, *lines]))
     tail = ', %d skipped' % len(skips) if skips else ''

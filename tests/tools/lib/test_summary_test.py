@@ -87,7 +87,7 @@ class TestSummaryTest(unittest.TestCase):
         passed, failures, skipped = test_summary.summarize_all([run, run])
         self.assertEqual((2, 0, 2), (passed, len(failures), len(skipped)))
 
-    def printed(self, cases, log='', status='PASSED'):
+    def printed(self, cases, log='', status='PASSED', flags=()):
         """Returns the lines that the program prints for one target."""
         folder = self.folder.name
         files = {'test.xml': '<testsuites>%s</testsuites>' % cases,
@@ -101,8 +101,33 @@ class TestSummaryTest(unittest.TestCase):
             with open(folder + '/' + name, 'w', encoding='utf-8') as file:
                 file.write(text)
         return subprocess.run(
-            [sys.executable, test_summary.__file__, folder + '/events'],
+            [sys.executable, test_summary.__file__, *flags, folder + '/events'],
             stdout=subprocess.PIPE, text=True, check=False).stdout.splitlines()
+
+    def test_a_skip_fails_unless_it_is_expected(self):
+        expected = os.path.join(self.folder.name, 'expected')
+        with open(expected, 'w', encoding='utf-8') as file:
+            file.write('# A comment.\n\nno IPv.\n')
+        lines = self.printed(
+            '<testcase name="a"/>',
+            'NOT CHECKED HERE: no IPv6\nNOT CHECKED HERE: no Java\n',
+            flags=['--expected-skips', expected])
+        self.assertEqual('1 passed, 1 failed, 1 skipped', lines[-1])
+        self.assertIn('no Java', lines[-2])
+
+    def test_the_slowest_targets_add_shards_and_omit_cached_results(self):
+        path = os.path.join(self.folder.name, 'debug')
+        with open(path, 'w', encoding='utf-8') as file:
+            for label, seconds, cached in (
+                    ('//a', 5, False), ('//b', 4, False), ('//b', 3, False),
+                    ('//c', 9, True), ('//d', 1, False)):
+                print(json.dumps({
+                    'id': {'testResult': {'label': label}},
+                    'testResult': {'cachedLocally': cached,
+                                   'testAttemptDurationMillis':
+                                       str(seconds * 1000)}}), file=file)
+        self.assertEqual(['    7 s  //b (debug)', '    5 s  //a (debug)'],
+                         test_summary.slowest_targets([path], 2))
 
     def test_skipped_cases_and_reasons_precede_the_last_line(self):
         self.assertEqual(
