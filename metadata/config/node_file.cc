@@ -228,6 +228,7 @@ std::set<int32_t> CheckCluster(const v1::NodeCluster& cluster, Faults& faults) {
 }
 
 void CheckLog(const v1::NodeLog& log, Faults& faults) {
+  CheckPath("log.directory", log.directory(), faults);
   if (log.verbosity() < 0 || log.verbosity() > kVerbosityMax) {
     faults.Add(absl::StrCat("\"log.verbosity\" is ", log.verbosity(),
                             ", not in 0…", kVerbosityMax));

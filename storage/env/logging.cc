@@ -13,6 +13,7 @@
 #include "absl/strings/escaping.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_replace.h"
 #include "proto/types/error.h"
 
 namespace barnabas::env {
@@ -132,6 +133,10 @@ std::string OneLine(std::string_view message) {
       line += c;
     }
   }
+  // Some readers of logs also end a line at these characters of Unicode.
+  absl::StrReplaceAll(
+      {{"\u0085", "\\u0085"}, {"\u2028", "\\u2028"}, {"\u2029", "\\u2029"}},
+      &line);
   if (ended) line += '\n';
   return line;
 }

@@ -183,7 +183,7 @@ class GroupCommandsTest(unittest.TestCase):
                 ('consume $N -g $N --assignor uniform', 1, 'range'),
                 ('consume $N -g $N --instance-id one --timeout 5s', 5,
                  'UNRELEASED_INSTANCE_ID'),
-                ('consume -r "(" -g $N', 1, 'INVALID_PATTERN'),
+                ('consume -r "(" -g $N', 2, 'invalid regular expression'),
                 ('consume missing -g $N', 4, 'UNKNOWN_TOPIC'),
                 ('consume $N -g ""', 2, 'empty'),
                 ('consume $N -g $N -p 0', 2, 'omit -p'),

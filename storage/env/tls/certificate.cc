@@ -75,11 +75,12 @@ bool IsCommonKeyType(const std::string& type) {
 absl::Status CheckKeyType(const PemFile& chain, X509* certificate) {
   const std::string type = KeyTypeOf(X509_get0_pubkey(certificate));
   if (IsCommonKeyType(type) || type == "ECDSA P-521" || type == "ED25519" ||
-      type == "ED448" || type == "RSA-PSS") {
+      type == "RSA-PSS") {
     return absl::OkStatus();
   }
   return Unfit(
-      chain, absl::StrCat("has a key of type ", type, ", which TLS cannot use"),
+      chain,
+      absl::StrCat("has a key of type ", type, ", which gRPC cannot use"),
       kKeyTypeHint);
 }
 

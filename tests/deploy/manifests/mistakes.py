@@ -64,11 +64,11 @@ MISTAKES = {
         'base/config/broker.yaml', '/var/lib/barnabas', '/data',
         '/data, where no persistent volume is mounted'),
     'missing_tls_folder': Edit(
-        'overlays/tls/brokers.yaml', '/etc/barnabas-tls', '/etc/tls',
+        'overlays/tls/controllers.yaml', '/etc/barnabas-tls', '/etc/tls',
         'reads /etc/barnabas-tls/tls.crt, which no volume'),
     'short_grace_period': Edit(
-        'base/brokers.yaml', 'Seconds: 120', 'Seconds: 30',
-        'preStop alone may take 60 s'),
+        'base/brokers.yaml', 'Seconds: 604860', 'Seconds: 30',
+        'preStop alone may take 604800 s'),
     'old_image': Edit(
         'base/kustomization.yaml', 'newTag: ', 'newTag: old-',
         'runs barnabas:old-'),

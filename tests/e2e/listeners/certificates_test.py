@@ -86,7 +86,8 @@ class CertificatesTest(unittest.TestCase):
 
     def test_a_key_that_clients_refuse_replaces_no_working_one(self):
         self.cluster.start_all('require')
-        for key, cause in ((curve('secp256k1'), 'secp256k1, which TLS cannot'),
+        for key, cause in ((curve('secp256k1'), 'secp256k1, which gRPC can'),
+                           ('ed448', 'ED448, which gRPC cannot'),
                            ('ed25519', 'ED25519, which gRPC for Python')):
             self.renew('tls-100', key)
             wait_for(cause, lambda cause=cause:

@@ -104,6 +104,7 @@ class Cluster:
 
     def context_of(self, name: str) -> ssl.SSLContext:
         context = ssl.create_default_context(cafile=self.folder / 'user/ca.crt')
+        context.verify_flags |= ssl.VERIFY_X509_PARTIAL_CHAIN
         context.set_alpn_protocols(['h2'])
         if name:
             context.load_cert_chain(self.folder / name / 'tls.crt',

@@ -218,7 +218,8 @@ TEST(NodeFile, ProbesMayLeaveLoopbackWithoutInsecure) {
 }
 
 TEST(NodeFile, APathMustNotBeginWithATilde) {
-  for (const char* setting : {"node.data_dirs=~/data", "tls.folder=~/tls"}) {
+  for (const char* setting :
+       {"node.data_dirs=~/data", "tls.folder=~/tls", "log.directory=~/logs"}) {
     EXPECT_THAT(NodeFileError(Broker("", {setting})),
                 HasSubstr("~ is not expanded"));
   }

@@ -98,6 +98,7 @@ TEST_F(LoggingTest, WritesEachLineToItsFileAtOnce) {
 }
 
 TEST_F(LoggingTest, EscapesControlCharactersInAMessage) {
+  EXPECT_EQ(OneLine("a\u2028b"), "a\\u2028b");
   EXPECT_EQ(OneLine("a\nE1 b\r\x1b\t\xc3\xa4\n"),
             "a\\nE1 b\\r\\x1b\t\xc3\xa4\n");
 }

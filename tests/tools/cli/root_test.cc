@@ -650,7 +650,7 @@ TEST_F(RootTest, ChangesPrintTheColumnsThatTheyDeclare) {
 }
 
 TEST_F(RootTest, CommandsThatOnlySometimesChangeRefuseOnlyThen) {
-  EXPECT_EQ(Run({"cluster", "features", "--filter", "NAME=a"}).code, 0);
+  EXPECT_EQ(Run({"cluster", "features", "--filter", "FEATURE=a"}).code, 0);
   EXPECT_EQ(Run({"broker", "log-level", "--dry-run"}).code, 0);
   EXPECT_EQ(Run({"rpc", "--list", "--dry-run"}).code, 0);
   script_.calls.clear();
@@ -675,12 +675,6 @@ TEST_F(RootTest, AFlagWithoutEffectCausesAWarning) {
   const Ran ran = Run({"topic", "trim", "t", "-o", "3", "-y", "--if-exists"});
   EXPECT_EQ(ran.code, 0);
   EXPECT_NE(ran.err.find("--if-exists has no effect"), std::string::npos);
-}
-
-TEST_F(RootTest, ATopicWhoseSettingsAreRefusedGetsNoPartitions) {
-  script_.item = MakeError(ErrorCode::kInvalidSetting, "no such key");
-  EXPECT_NE(Run({"topic", "alter", "t", "-c", "a=b", "-p", "9"}).code, 0);
-  EXPECT_EQ(script_.calls, Words{"AlterTopics"});
 }
 
 }  // namespace

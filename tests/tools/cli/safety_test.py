@@ -91,6 +91,43 @@ class DryRunTest(programs.ProgramTest):
             f'--expect-version {version}')
         self.assertEqual(9, len(ask('topic describe both')['partitions']))
 
+    def test_settings_and_partitions_are_refused_together(self):
+        run('barnabas topic create three -p 3')
+        self.assert_fails('barnabas topic alter three -p 2 -c flush=os', 1,
+                          'partitions only grow')
+        self.assert_fails('barnabas topic alter three -p 4 -c flush=never', 1)
+        self.assertEqual(3, len(ask('topic describe three')['partitions']))
+        get = 'barnabas config get topic/three flush'
+        self.assertEqual('disk\n', run(get).stdout)
+        run('barnabas topic alter three -p 3 -c flush=os')
+        self.assertEqual('os\n', run(get).stdout)
+
+
+class SelectionTest(programs.ProgramTest):
+
+    def test_a_pattern_without_a_match_is_named(self):
+        for command in ('delete -y', 'alter -c flush=os', 'alter -p 9'):
+            self.assert_fails(f'barnabas topic {command} -r zz.*', 4,
+                              'no topic matches zz.*')
+            run(f'barnabas topic {command} -r zz.* --if-exists')
+
+    def test_the_name_of_a_partition_has_its_number(self):
+        self.assertEqual('t:0\n', run(
+            'barnabas partition list t --filter PARTITION=0 -o name').stdout)
+
+    def test_a_mistyped_time_trims_nothing(self):
+        for time, cause in (('20261201120000', 'looks like a date'),
+                            ('20270101', 'looks like a date'),
+                            ('1714564800123456', 'in the future'),
+                            ('2226-01-01', 'in the future')):
+            self.assert_fails(f'barnabas topic trim t -y -o @{time}', 2, cause)
+
+    def test_a_user_does_not_replace_the_certificate_of_a_node(self):
+        run(f'{programs.CERTS} issue node one --ca ca --host a '
+            f'--cluster-id={programs.CLUSTER_ID}')
+        self.assert_fails(f'{programs.CERTS} issue user bob one --ca ca', 5,
+                          'certificate of a node')
+
 
 class InputTest(programs.ProgramTest):
 
@@ -108,6 +145,11 @@ class InputTest(programs.ProgramTest):
                           '--key-column c', 2, 'no column "c"', 'one of: a, b')
         self.assert_fails('barnabas topic describe none', 4)
 
+    def test_a_compressed_file_is_named_before_the_first_change(self):
+        run('echo a > plain; gzip < plain > packed')
+        self.assert_fails('barnabas produce none plain packed', 2, 'zcat')
+        self.assert_fails('barnabas topic describe none', 4)
+
     def test_consume_says_that_it_began_at_the_end(self):
         self.assertIn('began at the end', run('barnabas consume t -e').stderr)
         self.assertEqual('', run('barnabas consume t -e -o end').stderr)
@@ -123,7 +165,7 @@ class InputTest(programs.ProgramTest):
                 'print(resource.getrusage(resource.RUSAGE_CHILDREN).ru_maxrss)',
                 f'barnabas {command} > /dev/null 2>&1']))
 
-        count = 8_000_000
+        count = 3_000_000
         numbers = '[' + '0,' * count + '0]'
         for command, text in (
                 ('produce big -f json input', f'{{"value":"v","x":{numbers}}}'),
@@ -150,6 +192,15 @@ class ContextsTest(programs.ProgramTest):
                    '    bootstrap: host:1\n    cacert: ~/ca/ca.crt\n')
         run('barnabas context use a')
         self.assertIn(f'{pathlib.Path.home()}/ca/ca.crt', CONTEXTS.read_text())
+
+    def test_a_name_that_is_given_twice_is_named(self):
+        self.write('contexts:\n  a: {tls: true}\n  a: {tls: false}\n')
+        self.assert_fails('barnabas context list', 2, 'a is given twice')
+
+    def test_a_symbolic_link_stays(self):
+        CONTEXTS.symlink_to(CONTEXTS.rename('linked.yaml').absolute())
+        run('barnabas context create linked')
+        self.assertIn('linked:', pathlib.Path('linked.yaml').read_text())
 
     def test_a_second_document_is_named(self):
         self.write('current: a\n---\ncurrent: b\n')

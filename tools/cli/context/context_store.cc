@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <filesystem>
 #include <fstream>
+#include <set>
 #include <system_error>
 #include <utility>
 
@@ -45,11 +46,24 @@ const TlsField* FindTlsField(const std::string& key) {
   return nullptr;
 }
 
+// yaml-cpp accepts a key twice. Saving the file would then lose one value.
+absl::Status CheckUniqueKeys(const std::string& path, const YAML::Node& map) {
+  std::set<std::string> seen;
+  for (const auto& field : map) {
+    ASSIGN_OR_RETURN(const std::string key, Scalar(path, field.first));
+    if (!seen.insert(key).second) {
+      return Malformed(path, field.first.Mark(), key + " is given twice");
+    }
+  }
+  return absl::OkStatus();
+}
+
 absl::StatusOr<NamedContext> ReadOne(const std::string& path,
                                      const std::string& home,
                                      const YAML::Node& node) {
   NamedContext context;
   if (!node.IsMap()) return Malformed(path, node.Mark(), "fields expected");
+  RETURN_IF_ERROR(CheckUniqueKeys(path, node));
   for (const auto& field : node) {
     ASSIGN_OR_RETURN(const std::string key, Scalar(path, field.first));
     if (key == "description") {
@@ -93,6 +107,7 @@ absl::StatusOr<Contexts> ReadAll(const std::string& path,
   Contexts contexts;
   if (root.IsNull()) return contexts;
   if (!root.IsMap()) return Malformed(path, root.Mark(), "fields expected");
+  RETURN_IF_ERROR(CheckUniqueKeys(path, root));
   for (const auto& field : root) {
     ASSIGN_OR_RETURN(const std::string key, Scalar(path, field.first));
     if (key == "current") {
@@ -101,6 +116,7 @@ absl::StatusOr<Contexts> ReadAll(const std::string& path,
       ASSIGN_OR_RETURN(contexts.previous, Scalar(path, field.second));
     } else if (key == "contexts" &&
                (field.second.IsMap() || field.second.IsNull())) {
+      RETURN_IF_ERROR(CheckUniqueKeys(path, field.second));
       for (const auto& entry : field.second) {
         ASSIGN_OR_RETURN(const std::string name, Scalar(path, entry.first));
         ASSIGN_OR_RETURN(contexts.named[name],
@@ -205,12 +221,15 @@ absl::Status SaveContexts(const std::string& path, const Contexts& contexts) {
       .Add("contexts", std::move(named));
   std::error_code error;
   fs::create_directories(fs::path(path).parent_path(), error);
-  const std::string temporary = path + ".new";
+  // A symbolic link stays one.
+  const std::string target = fs::weakly_canonical(path, error);
+  if (error) return Unwritable(path, error.message());
+  const std::string temporary = target + ".new";
   std::ofstream file(temporary, std::ios::trunc);
   file << "# Written by `barnabas context`.\n" << ToYaml(root);
   file.close();
   if (!file) return Unwritable(temporary, "the write failed");
-  fs::rename(temporary, path, error);
+  fs::rename(temporary, target, error);
   return error ? Unwritable(path, error.message()) : absl::OkStatus();
 }
 

@@ -35,7 +35,10 @@ absl::Status InputSource::Check() {
     }
     if (S_ISDIR(found.st_mode)) return Unreadable(EISDIR);
   }
-  if (!shape_.csv.has_value()) return absl::OkStatus();
+  // A pipe may stay silent for long, so only CSV waits for it.
+  if (!shape_.csv.has_value() && !S_ISREG(found.st_mode)) {
+    return absl::OkStatus();
+  }
   for (bool more = true; more;) {
     ASSIGN_OR_RETURN(more, Read());
     const absl::StatusOr<bool> prepared = input().Prepare();

@@ -2,8 +2,9 @@
 // RecordInput.
 //
 // Check reads the start of the input before anything is sent, so that a wrong
-// header is a usage error. A regular file is then closed and read again later;
-// what was read from a pipe is kept. Use an object on one thread at a time.
+// header or a compressed file is a usage error. A regular file is then closed
+// and read again later; what was read from a pipe is kept. Use an object on one
+// thread at a time.
 #ifndef BARNABAS_TOOLS_CLI_DATA_INPUT_SOURCE_H_
 #define BARNABAS_TOOLS_CLI_DATA_INPUT_SOURCE_H_
 

@@ -9,6 +9,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "absl/strings/strip.h"
 #include "proto/types/error.h"
 #include "proto/types/limits.h"
 #include "proto/types/status_macros.h"
@@ -81,6 +82,34 @@ size_t GuessHeader(const std::vector<CsvRow>& rows) {
   return header;
 }
 
+int64_t FilledCells(const CsvRow& row) {
+  return std::count_if(row.cells.begin(), row.cells.end(),
+                       [](const std::string& cell) { return !cell.empty(); });
+}
+
+// Whether the row is only spaces, or the Ctrl-Z with which old programs end a
+// file.
+bool IsPadding(const CsvRow& row) {
+  return row.width == 1 && row.cells.size() == 1 &&
+         row.cells[0].find_first_not_of(" \t\x1a") == std::string::npos;
+}
+
+// Files that were joined repeat their header, with its byte-order mark.
+bool RepeatsHeader(const CsvRow& row, const CsvRow& header) {
+  if (!row.fault.ok() || row.cells.empty() ||
+      row.cells.size() != header.cells.size()) {
+    return false;
+  }
+  absl::string_view first = row.cells[0];
+  if (absl::ConsumePrefix(&first, "\xef\xbb\xbf") &&
+      absl::ConsumePrefix(&first, "\"")) {
+    absl::ConsumeSuffix(&first, "\"");
+  }
+  return first == header.cells[0] &&
+         std::equal(row.cells.begin() + 1, row.cells.end(),
+                    header.cells.begin() + 1);
+}
+
 // Whether the row has only numbers and dates, and therefore is no header.
 bool IsData(const CsvRow& row) {
   static const RE2 kNumber(R"([-+\d\s.,:/]*)");
@@ -143,6 +172,13 @@ absl::StatusOr<std::optional<CsvRecords>> CsvRecords::Begin(
   if (!options.header_line.has_value() && IsData(*header)) {
     return UsageError(place + " has only numbers, so it is no header",
                       kHeaderHint);
+  }
+  if (!options.header_line.has_value() && header != rows.begin() &&
+      FilledCells(header[-1]) > 1) {
+    return UsageError(
+        absl::StrCat("line ", header[-1].line, " has fewer names than ", place,
+                     " has cells, so either may be the header"),
+        "select it with --header-line N");
   }
   const bool titled = !std::all_of(
       rows.begin(), header, [](const CsvRow& row) { return row.IsBlank(); });
@@ -234,9 +270,8 @@ absl::StatusOr<FormatRecord> CsvRecords::RecordOf(CsvRow row) const {
 absl::StatusOr<std::optional<FormatRecord>> CsvRecords::Next(
     std::string_view* text, bool at_end) {
   while (std::optional<CsvRow> row = splitter_.Next(text, at_end)) {
-    // Files that were joined repeat their header.
-    if (row->line <= header_.line || row->IsBlank() ||
-        (row->fault.ok() && row->cells == header_.cells)) {
+    if (row->line <= header_.line || row->IsBlank() || IsPadding(*row) ||
+        RepeatsHeader(*row, header_)) {
       continue;
     }
     line_ = row->line;

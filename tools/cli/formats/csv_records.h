@@ -7,7 +7,8 @@
 // The first 20 rows determine the separator (comma, semicolon, tab or bar) and
 // the header, unless the options name both. Rows above the header are titles if
 // they have at most half of the usual number of cells, or fewer cells and a
-// blank row below them. A first line "sep=;" names the separator.
+// blank row below them. A title directly above the header must have one cell. A
+// first line "sep=;" names the separator.
 //
 // Errors: Begin returns a usage error if there is no usable header. Next
 // reports a row that cannot be converted, and continues after it. Use an object

@@ -25,10 +25,20 @@ std::optional<CsvRow> CsvSplitter::Next(std::string_view* text, bool at_end) {
   }
   if (!at_end || row_bytes_ == 0) return std::nullopt;
   if (state_ == State::kQuoted) {
-    row_.fault = MakeError(ErrorCode::kInvalidRecord, "a quote is not closed",
-                           "close it; within quotes, write a quote as \"\"");
+    row_.fault = OpenQuote(line_ - (last_ == '\n' || last_ == '\r' ? 1 : 0));
   }
   return EndRow();
+}
+
+absl::Status CsvSplitter::OpenQuote(int64_t last_line) const {
+  return MakeError(
+      ErrorCode::kInvalidRecord,
+      absl::StrCat("a quote is not closed",
+                   last_line > row_.line
+                       ? absl::StrCat(", so lines ", row_.line, " to ",
+                                      last_line, " are not read")
+                       : ""),
+      "close it; within quotes, write a quote as \"\"");
 }
 
 bool CsvSplitter::Take(char c) {
@@ -53,6 +63,11 @@ bool CsvSplitter::Take(char c) {
   } else if (c == '"' && state_ == State::kAfterQuote) {
     state_ = State::kQuoted;
   } else if (c != ' ' || state_ != State::kCellStart) {
+    // The quote before this text opens a cell of a later row.
+    if (state_ == State::kAfterQuote && c != ' ' && row_.fault.ok() &&
+        cell_.find_first_of("\r\n") != std::string::npos) {
+      row_.fault = OpenQuote(line_);
+    }
     state_ = State::kPlain;
   }
   if (row_.fault.ok()) cell_.push_back(c);

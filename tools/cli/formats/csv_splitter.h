@@ -54,6 +54,7 @@ class CsvSplitter {
 
   // Returns whether `c` ends the row.
   bool Take(char c);
+  absl::Status OpenQuote(int64_t last_line) const;
   void EndCell();
   CsvRow EndRow();
 

@@ -8,6 +8,7 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "proto/types/status_macros.h"
+#include "re2/re2.h"
 #include "tools/cli/frame/exit_code.h"
 #include "tools/cli/frame/values.h"
 
@@ -18,12 +19,21 @@ constexpr int64_t kOffsetMax = std::numeric_limits<int64_t>::max();
 // Smaller numbers are seconds. 100,000,000,000 ms is in 1973, and as seconds in
 // the year 5138.
 constexpr int64_t kSecondsBelow = 100'000'000'000;
+// From 2033 on, the seconds since 1970 can look like a date.
+constexpr absl::Duration kNearby = absl::Hours(24 * 365);
 constexpr char kForms[] = "start, end, N, -N, +N, @TIME, s@MS, e@MS, N:M, :end";
 
 bool IsDigits(const std::string& text) {
   return !text.empty() && std::all_of(text.begin(), text.end(), [](char c) {
     return absl::ascii_isdigit(static_cast<unsigned char>(c));
   });
+}
+
+// Whether the digits are a date like 20240501, with or without a time.
+bool IsCompactDate(const std::string& digits) {
+  static const RE2 kDate(
+      R"(20\d\d(0[1-9]|1[0-2])(0[1-9]|[12]\d|3[01])(\d\d){0,3})");
+  return RE2::FullMatch(digits, kDate);
 }
 
 // Parses durations like "PT1H30M" and "P2DT3S".
@@ -89,7 +99,16 @@ absl::StatusOr<int64_t> ParseTimePoint(const std::string& text,
                                        absl::Time now) {
   int64_t number = 0;
   if (IsDigits(text) && absl::SimpleAtoi(text, &number)) {
-    return number < kSecondsBelow ? number * 1000 : number;
+    const int64_t ms = number < kSecondsBelow ? number * 1000 : number;
+    if (IsCompactDate(text) &&
+        absl::AbsDuration(absl::FromUnixMillis(ms) - now) > kNearby) {
+      return UsageError(
+          absl::StrCat(
+              "\"", text,
+              "\" looks like a date, but digits alone are a time since 1970"),
+          "write a date as 2024-05-01 or 2024-05-01T12:00:00Z");
+    }
+    return ms;
   }
   if (text == "now") return absl::ToUnixMillis(now);
   if (text.starts_with('-')) {

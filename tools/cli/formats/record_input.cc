@@ -213,9 +213,10 @@ void RecordInput::ConvertSeconds(const char* field, FormatRecord* record) {
 }
 
 absl::StatusOr<bool> RecordInput::Prepare() {
-  if (!shape_.csv.has_value() || csv_.has_value()) return true;
+  if (csv_.has_value()) return true;
   // The rows before an undecodable byte are still read.
   if (buffer_.empty()) RETURN_IF_ERROR(undecodable_);
+  if (!shape_.csv.has_value()) return true;
   ASSIGN_OR_RETURN(
       std::optional<CsvRecords> begun,
       CsvRecords::Begin(buffer_, at_end_ || !undecodable_.ok(), *shape_.csv));

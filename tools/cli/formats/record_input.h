@@ -56,7 +56,7 @@ class RecordInput {
   void End();
 
   // Returns whether the input so far is enough to begin, or the error that
-  // prevents all records of CSV. Next calls it too.
+  // prevents all records. Next calls it too for CSV.
   absl::StatusOr<bool> Prepare();
 
   // Returns the next record, or nullopt if more input is needed or at the end.

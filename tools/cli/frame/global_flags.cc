@@ -118,7 +118,7 @@ void AddShapeFlags(GlobalFlags* flags, std::vector<Flag>* table) {
   table->push_back(
       {.names = "-l,--filter",
        .value = "EXPR",
-       .help = "Show only some rows: COLUMN=VALUE, != , ~ REGEX, > N, < N. "
+       .help = "Show only some rows: COLUMN=VALUE; also != ~ !~ < <= > >=. "
                "Commands that change something refuse it.",
        .set = SetText(&shape->filter)});
   table->push_back(

@@ -111,8 +111,15 @@ absl::StatusOr<std::string> Template(const Document& document,
 std::string Names(const Document& document) {
   std::string out;
   if (document.sections.empty()) return out;
-  for (const auto& row : document.sections.front().table.rows) {
-    if (!row.empty()) absl::StrAppend(&out, Visible(row.front()), "\n");
+  const Table& table = document.sections.front().table;
+  // The name of a topic would stand for all its partitions.
+  const bool partitions = table.columns.size() > 1 &&
+                          table.columns[0].name == "TOPIC" &&
+                          table.columns[1].name == "PARTITION";
+  for (const auto& row : table.rows) {
+    if (row.empty()) continue;
+    absl::StrAppend(&out, Visible(row[0]), partitions ? ":" + row[1] : "",
+                    "\n");
   }
   return out;
 }

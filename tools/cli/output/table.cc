@@ -1,9 +1,11 @@
 #include "tools/cli/output/table.h"
 
 #include <algorithm>
+#include <iterator>
 #include <numeric>
 #include <optional>
 #include <regex>
+#include <string_view>
 #include <utility>
 
 #include "absl/strings/ascii.h"
@@ -45,34 +47,62 @@ bool Less(const std::string& a, const std::string& b) {
   return a < b;
 }
 
+// Longer signs come first.
+constexpr std::string_view kSigns[] = {
+    "==", "!=", "!~", "<=", ">=", "=", "~", "<", ">"};
+constexpr char kFilterHint[] =
+    "COLUMN, one of = != ~ !~ < <= > >=, and a value: NAME~^tmp";
+
 struct Filter {
   size_t column = 0;
-  // '=', '!', '~', '<' or '>'.
-  char sign = '=';
+  std::string_view sign;
   std::string value;
   std::regex pattern;
 
   bool Keeps(const std::string& cell) const {
-    if (sign == '=') return cell == value;
-    if (sign == '!') return cell != value;
-    if (sign == '~') return std::regex_search(cell, pattern);
-    return sign == '<' ? Less(cell, value) : Less(value, cell);
+    if (sign == "=" || sign == "==") return cell == value;
+    if (sign == "!=") return cell != value;
+    if (sign.ends_with('~')) {
+      return std::regex_search(cell, pattern) == (sign == "~");
+    }
+    // An unknown number is neither smaller nor larger.
+    if (NumberOf(value).has_value() != NumberOf(cell).has_value()) return false;
+    const bool less = Less(cell, value);
+    const bool greater = Less(value, cell);
+    if (!less && !greater) return sign.ends_with('=');
+    return sign.starts_with('<') ? less : greater;
   }
 };
 
 absl::StatusOr<Filter> ParseFilter(const Table& table,
                                    const std::string& text) {
-  Filter filter;
-  const size_t at = text.find_first_of("=!~<>");
-  if (at == std::string::npos || at == 0) {
+  const size_t at = std::min(text.find_first_of("=!~<>"), text.size());
+  const auto* const sign = std::find_if(
+      std::begin(kSigns), std::end(kSigns), [&](std::string_view one) {
+        return std::string_view(text).substr(at).starts_with(one);
+      });
+  if (at == 0 || sign == std::end(kSigns)) {
     return UsageError(absl::StrCat("\"", text, "\" is not a filter"),
-                      "COLUMN=VALUE, COLUMN!=VALUE, COLUMN~REGEX, COLUMN>N");
+                      kFilterHint);
   }
-  filter.sign = text[at];
-  const bool longer = text[at] == '!' && text.substr(at, 2) == "!=";
-  filter.value = text.substr(at + (longer ? 2 : 1));
+  Filter filter;
+  filter.sign = *sign;
+  filter.value = text.substr(at + sign->size());
   ASSIGN_OR_RETURN(filter.column, ColumnOf(table, text.substr(0, at)));
-  if (filter.sign == '~') {
+  const bool is_order = sign->starts_with('<') || sign->starts_with('>');
+  const bool is_pattern = sign->ends_with('~');
+  // A variable that is not set would select every row. The first column has
+  // names; other cells can be empty.
+  if (filter.value.empty() && (is_order || is_pattern || filter.column == 0)) {
+    return UsageError(absl::StrCat("the filter \"", text, "\" has no value"),
+                      kFilterHint);
+  }
+  if (is_order && table.columns[filter.column].right &&
+      !NumberOf(filter.value).has_value()) {
+    return UsageError(absl::StrCat("\"", filter.value, "\" is not a number"),
+                      kFilterHint);
+  }
+  if (is_pattern) {
     try {
       filter.pattern = std::regex(filter.value);
     } catch (const std::regex_error& error) {

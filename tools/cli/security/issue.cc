@@ -110,6 +110,24 @@ absl::Status EndWithCa(Session& session, const tls::PemFile& ca,
   return absl::OkStatus();
 }
 
+// A user's certificate in the folder of a node would stop that node, and the
+// reverse would give the user the rights of a node.
+absl::Status CheckSameKind(const std::string& folder,
+                           const tls::CertificateRequest& request) {
+  // A missing or damaged certificate is replaced.
+  const auto file = tls::ReadPemFile(folder + "/tls.crt");
+  if (!file.ok()) return absl::OkStatus();
+  const auto present = tls::DescribeAll(*file);
+  if (!present.ok() || present->front().uris.empty() == request.uris.empty()) {
+    return absl::OkStatus();
+  }
+  return WithExitCode(
+      UsageError(absl::StrCat(folder, " contains the certificate of a ",
+                              request.uris.empty() ? "node" : "user"),
+                 "choose another folder, or delete " + file->path),
+      static_cast<int>(ExitCode::kConflict));
+}
+
 absl::Status Issue(Session& session, const IssueFlags& flags,
                    tls::CertificateRequest request) {
   constexpr char kCaHint[] =
@@ -123,6 +141,7 @@ absl::Status Issue(Session& session, const IssueFlags& flags,
                      tls::ReadPemFile(flags.folder + "/tls.crt"));
     return PrintCertificate(session, present);
   }
+  RETURN_IF_ERROR(CheckSameKind(flags.folder, request));
   RETURN_IF_ERROR(EndWithCa(session, ca->certificate, &request));
   const auto issued = tls::MakeCertificate(*ca, request);
   RETURN_IF_ERROR(

@@ -1,10 +1,12 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <utility>
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "proto/types/error_proto.h"
 #include "proto/types/status_macros.h"
 #include "tools/cli/frame/connect.h"
 #include "tools/cli/frame/exit_code.h"
@@ -51,39 +53,51 @@ absl::StatusOr<v1::AlterTopicsRequest> MakeAlterRequest(
 // Topics with the versions that they must have.
 using Versions = std::vector<std::pair<std::string, std::optional<int64_t>>>;
 
-// Both calls return results per topic. The first error of a topic is kept.
+// The results of several calls, with one row for each topic.
 class Results {
  public:
-  void Add(const google::protobuf::RepeatedPtrField<v1::TopicResult>& results,
-           const std::string& message) {
-    for (const v1::TopicResult& result : results) {
-      Outcome outcome = OutcomeOf(result, message);
-      const auto [at, added] =
-          index_.try_emplace(result.name(), outcomes_.size());
-      if (added) {
-        outcomes_.push_back(std::move(outcome));
-      } else if (outcomes_[at->second].status.ok()) {
-        absl::StrAppend(&outcomes_[at->second].message, ", ", message);
-        outcomes_[at->second].status = outcome.status;
-      }
+  explicit Results(const std::vector<std::string>& names) {
+    for (const std::string& name : names) {
+      if (!index_.try_emplace(name, outcomes_.size()).second) continue;
+      outcomes_.emplace_back().name = name;
+      merged_.add_results()->set_name(name);
+    }
+  }
+
+  // An error also names the changes that were made before it.
+  void Add(const v1::TopicResult& result, const std::string& message,
+           int64_t metadata_version) {
+    const auto found = index_.find(result.name());
+    if (found == index_.end()) return;
+    *merged_.mutable_results(static_cast<int>(found->second)) = result;
+    merged_.set_metadata_version(metadata_version);
+    Outcome& outcome = outcomes_[found->second];
+    if (!result.has_error()) {
+      absl::StrAppend(&outcome.message, outcome.message.empty() ? "" : ", ",
+                      message);
+    } else if (outcome.message.empty()) {
+      outcome.status = FromProto(result.error());
+    } else {
+      outcome.status = WithPrefix(FromProto(result.error()),
+                                  outcome.message + ", but no partition added");
     }
   }
 
   std::vector<Outcome>& outcomes() { return outcomes_; }
+  Tree tree() const { return TreeOf(merged_); }
 
  private:
   std::map<std::string, size_t> index_;
   std::vector<Outcome> outcomes_;
+  v1::AlterTopicsResponse merged_;
 };
 
-// Adds partitions to the topics of `versions`, each if it still has its
-// version.
-absl::Status AddPartitions(Session& session, client::Admin& admin,
-                           const Versions& versions, int32_t total,
-                           Results* results, Tree* tree) {
-  if (versions.empty()) return absl::OkStatus();
+absl::StatusOr<v1::AddPartitionsResponse> AddPartitions(
+    Session& session, client::Admin& admin, const Versions& versions,
+    int32_t total, bool validate_only) {
+  if (versions.empty()) return v1::AddPartitionsResponse();
   v1::AddPartitionsRequest request;
-  request.set_validate_only(session.dry_run());
+  request.set_validate_only(validate_only);
   request.set_request_id(session.RequestId());
   for (const auto& [name, version] : versions) {
     v1::AddPartitions* topic = request.add_topics();
@@ -91,20 +105,48 @@ absl::Status AddPartitions(Session& session, client::Admin& admin,
     topic->set_total(total);
     if (version.has_value()) topic->set_expected_version(*version);
   }
-  ASSIGN_OR_RETURN(const v1::AddPartitionsResponse reply,
-                   admin.AddPartitions(request));
-  results->Add(reply.results(), absl::StrCat(total, " partitions"));
-  for (const v1::TopicResult& result : reply.results()) {
-    if (result.has_error()) continue;
-    // Producers select a partition by the hash of the key modulo the number of
-    // partitions.
-    session.PrintLine(absl::StrCat(
-        "warning: topic ", result.name(), ": with ", total,
-        " partitions, new records of a key may go to another partition than "
-        "its earlier records, and consumers may read them out of order"));
+  return admin.AddPartitions(request);
+}
+
+// Changes the settings of the topics whose new number of partitions is valid.
+// Returns the topics that still need their partitions.
+absl::StatusOr<Versions> AlterSettings(Session& session, client::Admin& admin,
+                                       const AlterFlags& flags,
+                                       const Versions& topics,
+                                       Results* results) {
+  std::vector<std::string> names;
+  std::set<std::string> growing;
+  if (flags.partitions.has_value()) {
+    ASSIGN_OR_RETURN(const v1::AddPartitionsResponse check,
+                     AddPartitions(session, admin, topics, *flags.partitions,
+                                   /*validate_only=*/true));
+    for (const v1::TopicResult& result : check.results()) {
+      if (!result.has_error()) {
+        growing.insert(result.name());
+      } else if (result.error().code() != v1::ERROR_CODE_NOTHING_TO_CHANGE) {
+        results->Add(result, "", check.metadata_version());
+        continue;
+      }
+      names.push_back(result.name());
+    }
+  } else {
+    for (const auto& [name, version] : topics) names.push_back(name);
   }
-  *tree = TreeOf(reply);
-  return absl::OkStatus();
+  ASSIGN_OR_RETURN(const v1::AlterTopicsRequest request,
+                   MakeAlterRequest(session, names, flags));
+  if (names.empty()) return Versions();
+  ASSIGN_OR_RETURN(const v1::AlterTopicsResponse reply,
+                   admin.AlterTopics(request));
+  const std::optional<int64_t> expected = session.flags().writes.expect_version;
+  Versions rest;
+  for (const v1::TopicResult& result : reply.results()) {
+    results->Add(result, "settings changed", reply.metadata_version());
+    if (result.has_error() || !growing.contains(result.name())) continue;
+    // The new settings have raised the version.
+    const bool raised = expected.has_value() && !session.dry_run();
+    rest.emplace_back(result.name(), raised ? result.version() : expected);
+  }
+  return rest;
 }
 
 absl::Status RunAlter(Session& session, const AlterFlags& flags) {
@@ -116,41 +158,39 @@ absl::Status RunAlter(Session& session, const AlterFlags& flags) {
   ASSIGN_OR_RETURN(const std::shared_ptr<client::Admin> admin,
                    Connect(session));
   ASSIGN_OR_RETURN(const std::vector<std::string> names,
-                   ExpandNames(session, *admin, flags.names));
-  Results results;
-  Tree tree = Tree::Object();
-  const std::optional<int64_t> expected = session.flags().writes.expect_version;
-  Versions versions;
-  if (!has_settings) {
-    for (const std::string& name : names) versions.emplace_back(name, expected);
-  } else {
-    ASSIGN_OR_RETURN(const v1::AlterTopicsRequest request,
-                     MakeAlterRequest(session, names, flags));
-    ASSIGN_OR_RETURN(const v1::AlterTopicsResponse reply,
-                     admin->AlterTopics(request));
-    results.Add(reply.results(), "settings changed");
-    tree = TreeOf(reply);
-    // Partitions cannot be removed, so a topic whose settings were refused
-    // gets none. The new settings have raised the version of the others.
-    for (const v1::TopicResult& result : reply.results()) {
-      if (result.has_error()) continue;
-      const bool raised = expected.has_value() && !session.dry_run();
-      versions.emplace_back(result.name(),
-                            raised ? result.version() : expected);
-    }
+                   NamesToChange(session, *admin, flags.names));
+  Results results(names);
+  Versions topics;
+  for (const Outcome& outcome : results.outcomes()) {
+    topics.emplace_back(outcome.name, session.flags().writes.expect_version);
+  }
+  if (has_settings) {
+    ASSIGN_OR_RETURN(topics,
+                     AlterSettings(session, *admin, flags, topics, &results));
   }
   if (flags.partitions.has_value()) {
-    RETURN_IF_ERROR(AddPartitions(session, *admin, versions, *flags.partitions,
-                                  &results, &tree));
+    const int32_t total = *flags.partitions;
+    ASSIGN_OR_RETURN(
+        const v1::AddPartitionsResponse reply,
+        AddPartitions(session, *admin, topics, total, session.dry_run()));
+    for (const v1::TopicResult& result : reply.results()) {
+      results.Add(result, absl::StrCat(total, " partitions"),
+                  reply.metadata_version());
+      if (result.has_error()) continue;
+      // Producers select a partition by the hash of the key modulo the number
+      // of partitions.
+      session.PrintLine(absl::StrCat(
+          "warning: topic ", result.name(), ": with ", total,
+          " partitions, new records of a key may go to another partition than "
+          "its earlier records, and consumers may read them out of order"));
+    }
   }
   for (Outcome& outcome : results.outcomes()) {
     ApplyExistsFlags(session, &outcome);
-    if (!session.flags().writes.dry_run.empty()) {
-      absl::StrAppend(&outcome.message, " (dry run)");
-    }
+    if (session.dry_run()) absl::StrAppend(&outcome.message, " (dry run)");
   }
   return PrintOutcomes(session, "topic", "changed", results.outcomes(),
-                       std::move(tree), "results");
+                       results.tree(), "results");
 }
 
 }  // namespace

@@ -30,7 +30,11 @@ absl::Status RunDelete(Session& session,
   ASSIGN_OR_RETURN(const std::shared_ptr<client::Admin> admin,
                    Connect(session));
   ASSIGN_OR_RETURN(const std::vector<std::string> names,
-                   ExpandNames(session, *admin, given));
+                   NamesToChange(session, *admin, given));
+  if (names.empty()) {
+    return PrintOutcomes(session, "topic", "deleted", {},
+                         TreeOf(v1::DeleteTopicsResponse()), "results");
+  }
   RETURN_IF_ERROR(session.Confirm(Question(names)));
   const SafeWrites& writes = session.flags().writes;
   v1::DeleteTopicsRequest request;

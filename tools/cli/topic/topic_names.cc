@@ -50,6 +50,18 @@ absl::StatusOr<std::vector<std::string>> ExpandNames(
   return names;
 }
 
+absl::StatusOr<std::vector<std::string>> NamesToChange(
+    const Session& session, client::Admin& admin,
+    const std::vector<std::string>& given) {
+  ASSIGN_OR_RETURN(std::vector<std::string> names,
+                   ExpandNames(session, admin, given));
+  if (!names.empty() || session.flags().writes.if_exists) return names;
+  return MakeError(
+      ErrorCode::kUnknownTopic,
+      absl::StrCat("no topic matches ", absl::StrJoin(given, " or ")),
+      "barnabas topic list");
+}
+
 absl::StatusOr<std::vector<v1::SettingValue>> ParseSettings(
     const std::vector<std::string>& texts) {
   std::vector<v1::SettingValue> settings;

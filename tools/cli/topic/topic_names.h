@@ -25,6 +25,12 @@ absl::StatusOr<std::vector<std::string>> ExpandNames(
     const Session& session, client::Admin& admin,
     const std::vector<std::string>& given);
 
+// Like ExpandNames, but patterns without a match are an error unless
+// --if-exists is given.
+absl::StatusOr<std::vector<std::string>> NamesToChange(
+    const Session& session, client::Admin& admin,
+    const std::vector<std::string>& given);
+
 // Parses "key=value" texts.
 absl::StatusOr<std::vector<v1::SettingValue>> ParseSettings(
     const std::vector<std::string>& texts);

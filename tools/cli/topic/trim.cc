@@ -35,6 +35,13 @@ absl::StatusOr<v1::Position> PositionOf(const Session& session,
   if (point.kind == OffsetPoint::Kind::kEnd) {
     position.set_end(true);
   } else if (point.kind == OffsetPoint::Kind::kTime) {
+    const absl::Time time = absl::FromUnixMillis(point.value);
+    if (time > session.clock().Wall() + absl::Hours(24)) {
+      return UsageError(
+          absl::StrCat(to, " is in the future, on ",
+                       absl::FormatTime("%Y-%m-%d", time, absl::UTCTimeZone())),
+          "correct the time, or delete all records with -o end");
+    }
     position.set_timestamp_ms(point.value);
   } else if (point.kind == OffsetPoint::Kind::kOffset) {
     position.set_offset(point.value);

@@ -4,8 +4,8 @@ groups:
     rules:
       - alert: BarnabasPartitionsWithoutLeader
         expr: |-
-          (max by (barnabas_cluster{job="barnabas"}) (barnabas_leaderless_partitions{job="barnabas"}
-            and on (barnabas_cluster{job="barnabas"}, instance) barnabas_raft_is_leader{job="barnabas"} == 1)) > 0
+          (max by (barnabas_cluster) (barnabas_leaderless_partitions{job="barnabas"}
+            and on (barnabas_cluster, instance) barnabas_raft_is_leader{job="barnabas"} == 1)) > 0
         for: 1m
         labels:
           severity: page
@@ -18,7 +18,7 @@ groups:
             3. If the disks are lost, `barnabas partition elect TOPIC:PARTITION --unclean` makes an out-of-sync replica the leader. This loses the records that it lacks.
       - alert: BarnabasPartitionsBelowMinInSync
         expr: |-
-          (sum by (barnabas_cluster{job="barnabas"}) (barnabas_under_min_isr_partitions{job="barnabas"})) > 0
+          (sum by (barnabas_cluster) (barnabas_under_min_isr_partitions{job="barnabas"})) > 0
         for: 1m
         labels:
           severity: page
@@ -32,8 +32,8 @@ groups:
             4. If accepting records matters more than a second copy, run `barnabas config set topic/TOPIC min.insync.replicas=1`, and restore the value afterwards.
       - alert: BarnabasNoActiveController
         expr: |-
-          (sum by (barnabas_cluster{job="barnabas"}) (barnabas_raft_is_leader{job="barnabas"})
-            or 0 * count by (barnabas_cluster{job="barnabas"}) (count_over_time(up{job="barnabas"}[1h]))) < 1
+          (sum by (barnabas_cluster) (barnabas_raft_is_leader{job="barnabas"})
+            or 0 * count by (barnabas_cluster) (count_over_time(up{job="barnabas"}[1h]))) < 1
         for: 1m
         labels:
           severity: page
@@ -46,8 +46,8 @@ groups:
             3. If the cluster was removed on purpose, the alert ends after an hour.
       - alert: BarnabasHalfOfBrokersDown
         expr: |-
-          (max by (barnabas_cluster{job="barnabas"}) (barnabas_fenced_brokers{job="barnabas"} / barnabas_registered_brokers{job="barnabas"}
-            and on (barnabas_cluster{job="barnabas"}, instance) barnabas_raft_is_leader{job="barnabas"} == 1)) >= 0.5
+          (max by (barnabas_cluster) (barnabas_fenced_brokers{job="barnabas"} / barnabas_registered_brokers{job="barnabas"}
+            and on (barnabas_cluster, instance) barnabas_raft_is_leader{job="barnabas"} == 1)) >= 0.5
         for: 2m
         labels:
           severity: page
@@ -60,8 +60,8 @@ groups:
             3. A broker that was removed on purpose counts until `barnabas broker decommission ID`.
       - alert: BarnabasProduceErrors
         expr: |-
-          (sum by (barnabas_cluster{job="barnabas"}) (rate(barnabas_produce_errors_total{job="barnabas"}[2m]))
-            / sum by (barnabas_cluster{job="barnabas"}) (rate(barnabas_produce_requests_total{job="barnabas"}[2m]))) > 0.05
+          (sum by (barnabas_cluster) (rate(barnabas_produce_errors_total{job="barnabas"}[2m]))
+            / sum by (barnabas_cluster) (rate(barnabas_produce_requests_total{job="barnabas"}[2m]))) > 0.05
         for: 2m
         labels:
           severity: page
@@ -124,8 +124,8 @@ groups:
     rules:
       - alert: BarnabasBrokerFenced
         expr: |-
-          (max by (barnabas_cluster{job="barnabas"}) (barnabas_fenced_brokers{job="barnabas"} / barnabas_registered_brokers{job="barnabas"}
-            and on (barnabas_cluster{job="barnabas"}, instance) barnabas_raft_is_leader{job="barnabas"} == 1)) > 0
+          (max by (barnabas_cluster) (barnabas_fenced_brokers{job="barnabas"} / barnabas_registered_brokers{job="barnabas"}
+            and on (barnabas_cluster, instance) barnabas_raft_is_leader{job="barnabas"} == 1)) > 0
         for: 30m
         labels:
           severity: ticket
@@ -137,7 +137,7 @@ groups:
             2. If it does not come back, run `barnabas partition reassign --off ID`, then `barnabas broker decommission ID`.
       - alert: BarnabasUnderReplicatedPartitions
         expr: |-
-          (sum by (barnabas_cluster{job="barnabas"}) (barnabas_under_replicated_partitions{job="barnabas"})) > 0
+          (sum by (barnabas_cluster) (barnabas_under_replicated_partitions{job="barnabas"})) > 0
         for: 30m
         labels:
           severity: ticket
@@ -161,7 +161,7 @@ groups:
             2. Otherwise see the error on the Targets page of Prometheus. `barnabas security certs inspect HOST:PORT` shows the certificate of the node.
       - alert: BarnabasNodeFaulty
         expr: |-
-          (max by (barnabas_cluster{job="barnabas"}, kind) (barnabas_health_findings{job="barnabas", kind=~"CLOCK_DIFFERS|DISK_STALLED|DISK_FAILED|BROKER_ISOLATED|METADATA_OUTDATED|RECORDS_LOST"})) > 0
+          (max by (barnabas_cluster, kind) (barnabas_health_findings{job="barnabas", kind=~"CLOCK_DIFFERS|DISK_STALLED|DISK_FAILED|BROKER_ISOLATED|METADATA_OUTDATED|RECORDS_LOST"})) > 0
         for: 2m
         labels:
           severity: ticket
@@ -177,7 +177,7 @@ groups:
             6. RECORDS_LOST: tell the owners of the topic. Brokers keep removed records in the folder `set-aside`.
       - alert: BarnabasProduceSlow
         expr: |-
-          (histogram_quantile(0.99, sum by (barnabas_cluster{job="barnabas"}, instance, le)
+          (histogram_quantile(0.99, sum by (barnabas_cluster, instance, le)
             (rate(barnabas_produce_latency_seconds_bucket{job="barnabas"}[5m])))) > 1
         for: 15m
         labels:
@@ -269,9 +269,9 @@ groups:
             2. If the batch is damaged, see BarnabasLogDamaged. If `barnabas partition verify TOPIC:PARTITION` finds no damage, its producer has encoded it wrongly, and all replicas have it. Compaction continues after `barnabas topic trim TOPIC` has removed it and the broker was restarted.
       - alert: BarnabasControllerMissing
         expr: |-
-          (max by (barnabas_cluster{job="barnabas"}) (barnabas_raft_voters{job="barnabas"}
-              and on (barnabas_cluster{job="barnabas"}, instance) barnabas_raft_is_leader{job="barnabas"} == 1)
-            - count by (barnabas_cluster{job="barnabas"}) (barnabas_raft_voters{job="barnabas"})) > 0
+          (max by (barnabas_cluster) (barnabas_raft_voters{job="barnabas"}
+              and on (barnabas_cluster, instance) barnabas_raft_is_leader{job="barnabas"} == 1)
+            - count by (barnabas_cluster) (barnabas_raft_voters{job="barnabas"})) > 0
         for: 15m
         labels:
           severity: ticket
@@ -283,9 +283,9 @@ groups:
             2. If it has lost its disk, format and start it, then run `barnabas quorum replace ID`.
       - alert: BarnabasControllerBehind
         expr: |-
-          (clamp_min(max by (barnabas_cluster{job="barnabas"}) (barnabas_raft_commit_index{job="barnabas"} offset 1m
+          (clamp_min(max by (barnabas_cluster) (barnabas_raft_commit_index{job="barnabas"} offset 1m
               or 0 * barnabas_raft_commit_index{job="barnabas"})
-            - on (barnabas_cluster{job="barnabas"}) group_right barnabas_raft_commit_index{job="barnabas"}, 0)) > 0
+            - on (barnabas_cluster) group_right barnabas_raft_commit_index{job="barnabas"}, 0)) > 0
         for: 15m
         labels:
           severity: ticket
@@ -297,7 +297,7 @@ groups:
             2. If it has lost its disk, run `barnabas quorum replace ID`. Otherwise check its network, certificate and disk.
       - alert: BarnabasFrequentElections
         expr: |-
-          (sum by (barnabas_cluster{job="barnabas"}) (round(increase(barnabas_raft_elections_total{job="barnabas"}[15m])))) > 5
+          (sum by (barnabas_cluster) (round(increase(barnabas_raft_elections_total{job="barnabas"}[15m])))) > 5
         for: 15m
         labels:
           severity: ticket
@@ -331,7 +331,7 @@ groups:
             2. Correct the files. The node reads them again by itself.
       - alert: BarnabasConnectionLimitReached
         expr: |-
-          (sum by (barnabas_cluster{job="barnabas"}, instance)
+          (sum by (barnabas_cluster, instance)
             (rate(barnabas_connections_refused_total{job="barnabas", reason=~"over_limit|out_of_descriptors"}[5m]))) > 0
         for: 10m
         labels:

@@ -11,7 +11,9 @@ DASHBOARDS = {
     'broker': 'Barnabas: one broker',
 }
 # A metric in a query. The groups are its name and its label matchers.
-SELECTOR = re.compile(r'\b(barnabas_\w+|process_\w+|up)\b(?:\{([^}]*)\})?')
+# barnabas_cluster is a label.
+SELECTOR = re.compile(
+    r'\b(barnabas_(?!cluster\b)\w+|process_\w+|up)\b(?:\{([^}]*)\})?')
 ALERT_NAME = re.compile(r'\bBarnabas[A-Z]\w+')
 OPERATORS = {'above': '>', 'at_least': '>=', 'below': '<'}
 

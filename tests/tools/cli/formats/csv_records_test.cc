@@ -58,7 +58,8 @@ TEST(CsvRecords, ReadsWhatSpreadsheetsSave) {
         "Prices, May;\n;\nid;price\n007;1,50\n8;2\n",
         "Prices\n\"id\", \"price\"\n\"007\", \"1,50\"\n\"8\",2\n",
         ";Prices;;\n\n;id;price;\n;007;1,50;\n;8;2;\n",
-        "id;price\n007;1,50\nid;price\n8;2\n"}) {
+        "id;price\n007;1,50\nid;price\n8;2\n",
+        "id;price\n007;1,50\n  \n\xef\xbb\xbfid;price\n8;2\n\x1a"}) {
     EXPECT_THAT(ReadCsv(text, {.key_column = "ID"}),
                 ElementsAre(R"(007|{"id":"007","price":"1,50"})",
                             R"(8|{"id":"8","price":"2"})"))
@@ -86,6 +87,19 @@ TEST(CsvRecords, ReportsRowsWithTheirLinesAndContinues) {
   EXPECT_THAT(ReadCsv("a,b\n" + std::string(20'000, ',') + "\n1,2\n"),
               ElementsAre(HasSubstr("2: the row has more than 16384 cells"),
                           R"(|{"a":"1","b":"2"})"));
+}
+
+TEST(CsvRecords, NamesTheLinesThatAStrayQuoteHides) {
+  EXPECT_THAT(ReadCsv("id,n\n1,\"open\n2,x\n3,\"y\"\n4,z\n"),
+              ElementsAre(HasSubstr("lines 2 to 4 are not read"),
+                          R"(|{"id":"4","n":"z"})"));
+  EXPECT_THAT(ReadCsv("id,n\n1,\"open\n2,x\n"),
+              ElementsAre(HasSubstr("lines 2 to 3 are not read")));
+}
+
+TEST(CsvRecords, DoesNotTakeAHeaderWithUnnamedColumnsForATitle) {
+  EXPECT_THAT(ReadCsv("id,name,,\n1,ann,x,y\n2,bob,x,y\n"),
+              ElementsAre(HasSubstr("either may be the header")));
 }
 
 TEST(CsvRecords, SendsNothingWithoutAUsableHeader) {

@@ -61,6 +61,10 @@ TEST(Table, FiltersRows) {
   EXPECT_EQ(names("NAME~^e"), "events\n");
   EXPECT_EQ(names("SIZE>1KiB"), "orders\nevents\n");
   EXPECT_EQ(names("SIZE<1KiB"), "a\n");
+  EXPECT_EQ(names("SIZE>=1KiB"), "orders\nevents\n");
+  EXPECT_EQ(names("NAME<=events"), "a\nevents\n");
+  EXPECT_EQ(names("NAME==a"), "a\n");
+  EXPECT_EQ(names("NAME!~s$"), "a\n");
 }
 
 TEST(Table, RefusesUnknownColumnsAndBadFilters) {
@@ -69,6 +73,11 @@ TEST(Table, RefusesUnknownColumnsAndBadFilters) {
        std::vector<ShapeOptions>{{.sort_by = "COLOUR"},
                                  {.filter = "COLOUR=red"},
                                  {.filter = "NAME"},
+                                 {.filter = "NAME~"},
+                                 {.filter = "NAME!="},
+                                 {.filter = "NAME!a"},
+                                 {.filter = "SIZE<"},
+                                 {.filter = "SIZE<abc"},
                                  {.filter = "NAME~["}}) {
     EXPECT_EQ(ExitCodeOf(KeptRows(table, options).status()), 2);
   }
