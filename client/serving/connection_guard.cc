@@ -9,6 +9,8 @@ namespace {
 
 // Limit for the time that counts between two updates.
 constexpr absl::Duration kSeenMax = absl::Milliseconds(500);
+// Limit for the time in which reset streams are added up.
+constexpr absl::Duration kBehindMax = absl::Seconds(30);
 
 }  // namespace
 
@@ -17,6 +19,7 @@ int64_t ConnectionGuard::Note(uint64_t id, absl::Duration now,
   Entry& entry = entries_[id];
   const int64_t came = traffic.received_bytes - entry.received;
   entry.received = traffic.received_bytes;
+  entry.caught_up |= traffic.unread_bytes == 0;
   SetUnproductiveBytes(entry.unproductive + came, &entry);
   if (traffic.sent_bytes > entry.sent) {
     entry.sent = traffic.sent_bytes;
@@ -53,14 +56,17 @@ std::string ConnectionGuard::Judge(uint64_t id, absl::Duration now,
   entry.counts = counts;
   entry.open_streams =
       std::max<int64_t>(0, counts.started - counts.answered - counts.broken);
-  if (now - entry.second >= absl::Seconds(1)) {
+  // A server on a busy machine may read fewer resets in a second than the
+  // limit. The count therefore continues while the server is behind.
+  if (now - entry.second >= (entry.caught_up ? absl::Seconds(1) : kBehindMax)) {
+    entry.caught_up = false;
     entry.second = now;
     entry.at_second = counts;
   }
   const int64_t broken = counts.broken - entry.at_second.broken;
   const int64_t answered = counts.answered - entry.at_second.answered;
   if (broken > options_.broken_streams_max && broken > answered) {
-    return absl::StrCat("reset ", broken, " streams within a second");
+    return absl::StrCat("reset ", broken, " streams in a burst");
   }
   if (entry.open_streams > options_.open_streams_max) {
     return absl::StrCat("opened streams faster than they end and has ",

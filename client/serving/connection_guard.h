@@ -124,6 +124,8 @@ class ConnectionGuard {
     // Start of the second in which reset streams are counted.
     absl::Duration second;
     StreamCounts at_second;
+    // Whether the server has read all data at some time since then.
+    bool caught_up = true;
   };
 
   void SetUnproductiveBytes(int64_t bytes, Entry* entry);

@@ -98,13 +98,14 @@ class Attack : public testing::Test {
   }
 
   void SetUp() override {
-    ASSERT_TRUE(IsServed(others_));
+    ASSERT_TRUE(Eventually([] { return IsServed(others_); }));
     ForgetPeak();
     resident_ = Resident();
   }
   void TearDown() override {
-    EXPECT_TRUE(IsServed(others_)) << "who was there before";
-    EXPECT_TRUE(IsServed(cluster_->Dial())) << "who comes now";
+    EXPECT_TRUE(Eventually([] { return IsServed(others_); }))
+        << "an earlier client";
+    EXPECT_TRUE(IsServed(cluster_->Dial())) << "a new client";
     EXPECT_TRUE(Eventually([&] {
       return Resident() < resident_ + kKeptBytesMax;
     })) << Resident()

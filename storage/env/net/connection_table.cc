@@ -3,6 +3,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include <climits>
 #include <utility>
 
 namespace barnabas::env {
@@ -141,6 +142,10 @@ bool ConnectionTable::Shut(uint64_t id) {
   // This shuts the socket down, so that the owner of the other descriptor sees
   // the end of the stream and closes it.
   shutdown(found->second.descriptor, SHUT_RDWR);
+  // The owner would still read and handle what has arrived, which can be many
+  // megabytes of an attack. For TCP, MSG_TRUNC discards it. The call fails if
+  // nothing has arrived.
+  recv(found->second.descriptor, nullptr, INT_MAX, MSG_TRUNC | MSG_DONTWAIT);
   return true;
 }
 

@@ -127,7 +127,8 @@ class TcpAcceptor {
   virtual int32_t port() const = 0;
   virtual AcceptorFacts facts() const = 0;
   virtual std::vector<OpenConnection> Connections() const = 0;
-  // Closes one connection. Returns false if it does not exist any more.
+  // Closes one connection and discards its unread data. Returns false if it
+  // does not exist any more.
   virtual bool Shut(uint64_t connection) = 0;
 };
 

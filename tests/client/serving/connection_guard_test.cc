@@ -90,6 +90,17 @@ TEST_F(ConnectionGuardTest, ResetStreamsCountForOneSecond) {
   }
 }
 
+TEST_F(ConnectionGuardTest, ResetStreamsAddUpWhileTheServerIsBehind) {
+  std::string verdict;
+  for (int64_t second = 0; second < 10 && verdict.empty(); ++second) {
+    const absl::Duration now = kBegin + absl::Seconds(second);
+    const int64_t broken = second * 1000;
+    guard_.Note(1, now, {.received_bytes = broken * 100, .unread_bytes = 100});
+    verdict = guard_.Judge(1, now, {.started = broken + 1, .broken = broken});
+  }
+  EXPECT_EQ(verdict, "reset 3000 streams in a burst");
+}
+
 TEST_F(ConnectionGuardTest, AcceptsAClientThatCancelsSomeCalls) {
   EXPECT_EQ(Verdict(1, 1000, {.started = 1}), "");
   EXPECT_EQ(

@@ -3,6 +3,7 @@
 
 #include <fcntl.h>
 #include <gtest/gtest.h>
+#include <netinet/in.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -66,6 +67,26 @@ TEST_F(ConnectionTableTest, ShutsDownTheSocketOfAConnection) {
   char byte = 0;
   EXPECT_EQ(recv(far_[0], &byte, 1, 0), 0) << "the other end sees it";
   EXPECT_FALSE(table_.Shut(3));
+}
+
+TEST_F(ConnectionTableTest, DiscardsTheUnreadDataOfAClosedConnection) {
+  sockaddr_in address = {};
+  address.sin_family = AF_INET;
+  address.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
+  auto* const name = reinterpret_cast<sockaddr*>(&address);
+  socklen_t size = sizeof(address);
+  far_ = {socket(AF_INET, SOCK_STREAM, 0), socket(AF_INET, SOCK_STREAM, 0)};
+  ASSERT_EQ(bind(far_[0], name, size), 0);
+  ASSERT_EQ(listen(far_[0], 1), 0);
+  ASSERT_EQ(getsockname(far_[0], name, &size), 0);
+  ASSERT_EQ(connect(far_[1], name, size), 0);
+  const int accepted = accept(far_[0], nullptr, nullptr);
+  table_.AddWaiting(2, accepted, absl::Seconds(10));
+  ASSERT_EQ(send(far_[1], "flood", 5, 0), 5);
+  char byte = 0;
+  ASSERT_EQ(recv(accepted, &byte, 1, 0), 1);
+  EXPECT_TRUE(table_.Shut(2));
+  EXPECT_EQ(recv(accepted, &byte, 1, 0), 0);
 }
 
 TEST_F(ConnectionTableTest, ClosesItsDescriptorsWhenDestroyed) {
