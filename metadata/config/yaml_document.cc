@@ -2,14 +2,17 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <sstream>
 #include <vector>
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "proto/types/error.h"
+#include "proto/types/status_macros.h"
 #include "proto/types/text.h"
 #include "proto/types/units.h"
+#include "yaml-cpp/eventhandler.h"
 
 namespace barnabas::config {
 namespace {
@@ -19,6 +22,41 @@ constexpr int64_t kYamlItemsMax = 20'000;
 
 absl::Status YamlError(const std::string& what) {
   return MakeError(ErrorCode::kInvalidNodeFile, what);
+}
+
+// Ignores the content of documents, and remembers where the last one begins.
+class DocumentStarts final : public YAML::EventHandler {
+ public:
+  void OnDocumentStart(const YAML::Mark& mark) override { last = mark; }
+  void OnDocumentEnd() override {}
+  void OnNull(const YAML::Mark&, YAML::anchor_t) override {}
+  void OnAlias(const YAML::Mark&, YAML::anchor_t) override {}
+  void OnScalar(const YAML::Mark&, const std::string&, YAML::anchor_t,
+                const std::string&) override {}
+  void OnSequenceStart(const YAML::Mark&, const std::string&, YAML::anchor_t,
+                       YAML::EmitterStyle::value) override {}
+  void OnSequenceEnd() override {}
+  void OnMapStart(const YAML::Mark&, const std::string&, YAML::anchor_t,
+                  YAML::EmitterStyle::value) override {}
+  void OnMapEnd() override {}
+
+  YAML::Mark last;
+};
+
+// At a stray comma, yaml-cpp reports empty documents without end, and LoadAll
+// would use all memory. Every real document has a line of its own.
+absl::Status CheckDocumentsEnd(std::string_view text) {
+  std::istringstream stream{std::string(text)};
+  YAML::Parser parser(stream);
+  DocumentStarts starts;
+  for (int64_t count = 0; parser.HandleNextDocument(starts); ++count) {
+    if (count > kYamlItemsMax) {
+      return YamlError(absl::StrCat(
+          starts.last.line + 1, ": not YAML: unexpected character in column ",
+          starts.last.column + 1));
+    }
+  }
+  return absl::OkStatus();
 }
 
 }  // namespace
@@ -37,6 +75,7 @@ absl::StatusOr<YAML::Node> LoadYamlDocument(std::string_view text) {
   }
   // The library reports errors with exceptions. Convert them to a status.
   try {
+    RETURN_IF_ERROR(CheckDocumentsEnd(text));
     std::vector<YAML::Node> documents;
     for (const YAML::Node& document : YAML::LoadAll(std::string(text))) {
       if (!document.IsNull()) documents.push_back(document);

@@ -150,7 +150,7 @@ def _library_advice(path: str, layer: Layer, target: str) -> str | None:
 
 def _pure_advice(path: str, target: str) -> str | None:
     # Parsing text is pure. Only this folder parses node files.
-    if target == 'yaml-cpp/yaml.h' and path.startswith('metadata/config/'):
+    if target.startswith('yaml-cpp/') and path.startswith('metadata/config/'):
         return None
     if target.startswith(('grpcpp/', 'grpc/')) or '.grpc.pb.h' in target:
         return 'pure code must not use gRPC; take plain arguments'

@@ -217,6 +217,13 @@ TEST(NodeFile, ProbesMayLeaveLoopbackWithoutInsecure) {
   EXPECT_EQ(config.listeners().http().advertised(), "127.0.0.1:80");
 }
 
+TEST(NodeFile, AStrayCommaIsNamed) {
+  for (const char* text : {",", "{insecure: true},\n"}) {
+    EXPECT_THAT(NodeFileError(ParseBrokerNode({"broker.yaml", text, {}})),
+                HasSubstr("1: not YAML"));
+  }
+}
+
 TEST(NodeFile, APathMustNotBeginWithATilde) {
   for (const char* setting :
        {"node.data_dirs=~/data", "tls.folder=~/tls", "log.directory=~/logs"}) {
