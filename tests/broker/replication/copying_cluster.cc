@@ -172,6 +172,7 @@ class CopyingCluster::Stream final : public rpc::ByteStream {
                          .wake = [weak = std::weak_ptr<State>(state_)] {
                            if (const auto state = weak.lock()) Deliver(state);
                          }});
+    state_->cluster->feeds_.push_back(state_->feed);
     ArmTick(state_);
   }
   ~Stream() override {
@@ -284,6 +285,11 @@ CopyingCluster::CopyingCluster(
 CopyingCluster::~CopyingCluster() {
   for (auto& [id, node] : nodes_) node->Stop();
   for (auto& [id, node] : nodes_) node->links_.Stop();
+  // A feed and its partitions own each other until the feed is closed, which a
+  // stopped loop does not do.
+  for (const std::weak_ptr<LeaderFeed>& weak : feeds_) {
+    if (const std::shared_ptr<LeaderFeed> feed = weak.lock()) feed->Close();
+  }
 }
 
 CopyingCluster::Node* CopyingCluster::NodeAt(const std::string& endpoint) {

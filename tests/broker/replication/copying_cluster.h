@@ -135,6 +135,7 @@ class CopyingCluster {
       std::make_shared<CollectedAnswers>();
   std::map<int32_t, std::unique_ptr<support::FaultFiles>> disks_;
   std::map<int32_t, std::unique_ptr<Node>> nodes_;
+  std::vector<std::weak_ptr<LeaderFeed>> feeds_;
   std::set<int32_t> isolated_;
   std::set<int32_t> refusers_;
   absl::Duration controller_delay_ = absl::Milliseconds(2);
