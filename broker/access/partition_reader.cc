@@ -72,7 +72,7 @@ void FillRecord(const record::RecordView& view, v1::Record* record) {
     v1::Header* header = record->add_headers();
     header->set_name(ToUtf8(header_view.name));
     if (header->name() != header_view.name) {
-      header->set_name_bytes(std::string(header_view.name));
+      header->set_raw_name(std::string(header_view.name));
     }
     if (header_view.value.has_value()) {
       header->set_value(std::string(*header_view.value));

@@ -23,7 +23,7 @@ HeaderViews HeadersOf(const v1::Record& record) {
   HeaderViews views;
   for (const v1::Header& header : record.headers()) {
     views.push_back(
-        {header.name_bytes().empty() ? header.name() : header.name_bytes(),
+        {header.raw_name().empty() ? header.name() : header.raw_name(),
          header.has_value() ? std::optional<std::string_view>(header.value())
                             : std::nullopt});
   }

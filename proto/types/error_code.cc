@@ -201,6 +201,8 @@ constexpr ErrorAttributes kTable[] = {
      ErrorScope::kCall, RetryClass::kNever},
     {ErrorCode::kUnknownGroup, "UNKNOWN_GROUP", absl::StatusCode::kNotFound,
      ErrorScope::kCall, RetryClass::kNever},
+    {ErrorCode::kMemberReplaced, "MEMBER_REPLACED", absl::StatusCode::kAborted,
+     ErrorScope::kStream, RetryClass::kNever},
 };
 
 }  // namespace

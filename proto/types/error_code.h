@@ -96,6 +96,7 @@ enum class ErrorCode : int32_t {
   kGroupSubscribed = 99,
   kGroupFull = 100,
   kUnknownGroup = 101,
+  kMemberReplaced = 102,
 };
 
 // What an error affects.

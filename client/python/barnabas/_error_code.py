@@ -83,6 +83,7 @@ class ErrorCode(enum.IntEnum):
     GROUP_SUBSCRIBED = 99
     GROUP_FULL = 100
     UNKNOWN_GROUP = 101
+    MEMBER_REPLACED = 102
 
 
 # After these errors, the same request may succeed later or on another broker.

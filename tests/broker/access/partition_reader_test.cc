@@ -114,9 +114,9 @@ TEST_F(PartitionReaderTest, HeaderNamesThatAreNotUtf8KeepTheirBytes) {
   const v1::Record& record = received.records(0);
   ASSERT_EQ(record.headers_size(), 2);
   EXPECT_EQ(record.headers(0).name(), "caf\xef\xbf\xbd");
-  EXPECT_EQ(record.headers(0).name_bytes(), "caf\xe9");
+  EXPECT_EQ(record.headers(0).raw_name(), "caf\xe9");
   EXPECT_EQ(record.headers(1).name(), "plain");
-  EXPECT_EQ(record.headers(1).name_bytes(), "");
+  EXPECT_EQ(record.headers(1).raw_name(), "");
 }
 
 TEST_F(PartitionReaderTest, RecordsBeforeADamagedBatchAreReturnedFirst) {

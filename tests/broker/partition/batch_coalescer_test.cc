@@ -102,7 +102,7 @@ TEST(BatchCoalescer, StoresAHeaderNameByItsBytes) {
   ProducedBatch batch = Structured(1, {"a"});
   v1::Header* header = batch.records->mutable_records(0)->add_headers();
   header->set_name("caf\xef\xbf\xbd");
-  header->set_name_bytes("caf\xe9");
+  header->set_raw_name("caf\xe9");
   ASSERT_TRUE(gathering.Add(&batch, {}, kNow).ok());
   const std::vector<GatheredBatch> drained = gathering.Drain(1 << 20);
   ASSERT_EQ(drained.size(), 1u);

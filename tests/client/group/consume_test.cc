@@ -118,7 +118,7 @@ TEST_F(ConsumeTest, FramesFitDefaultClientsAndKeepHeaderNames) {
     EXPECT_LT(frame.ByteSizeLong(), 4 * kMiB);
     for (const v1::Record& record : frame.records().structured().records()) {
       EXPECT_EQ(record.offset(), next++);
-      EXPECT_TRUE(record.headers(0).name_bytes() == name);
+      EXPECT_TRUE(record.headers(0).raw_name() == name);
     }
     EXPECT_EQ(frame.records().next_offset(), next);
   }
