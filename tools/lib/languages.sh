@@ -1,0 +1,60 @@
+# The part of tools/setup that fetches what the tests of other languages need.
+# It uses fetch_client of tools/setup.
+
+fetch_go() {
+  cp "$ROOT"/client/examples/go/go.{mod,sum} . &&
+    GOMODCACHE=$PWD/modules go mod download -modcacherw
+}
+
+# Maven fetches protoc only when it builds. Without the _remote files, it uses
+# the libraries whatever mirror they came from.
+fetch_java() {
+  mkdir -p tree/client/examples/java &&
+    cp -r "$ROOT/proto" tree &&
+    cp "$ROOT/client/examples/java/pom.xml" tree/client/examples/java &&
+    MAVEN_OPTS="${MAVEN_OPTS:-} -XX:TieredStopAtLevel=1" \
+      mvn -B -q -f tree/client/examples/java -Dmaven.main.skip \
+      "-Dmaven.repo.local=$PWD/repository" compile &&
+    find repository -name _remote.repositories -delete &&
+    rm -r tree
+}
+
+fetch_node() {
+  cp "$ROOT"/client/examples/node/package{,-lock}.json . &&
+    npm ci --ignore-scripts --no-audit --no-fund --loglevel=error
+}
+
+# at_least VERSION COMMAND…: whether the command prints that version or a later
+# one.
+at_least() {
+  local text
+  text=$("${@:2}" 2> /dev/null) && [[ $text =~ [0-9]+(\.[0-9]+)* ]] &&
+    printf '%s\n' "$1" "${BASH_REMATCH[0]}" | sort -CV
+}
+
+# prepare_example LANGUAGE LOCK-FILE. Bazel gives tests a PATH of its own, so
+# the file `path` has the one with the language's tools.
+prepare_example() {
+  fetch_client "$1" "$(sha256sum < "$ROOT/client/examples/$1/$2")"
+  printf '%s' "$PATH" > "$CACHE/clients/$1/path"
+}
+
+# The tools of these languages are optional. The test of a language without a
+# file `path` is skipped.
+prepare_examples() {
+  if at_least 1.26 go version; then
+    prepare_example go go.sum
+  else
+    rm -f "$CACHE/clients/go/path"
+  fi
+  if at_least 17 javac -version && command -v mvn > /dev/null; then
+    prepare_example java pom.xml
+  else
+    rm -f "$CACHE/clients/java/path"
+  fi
+  if at_least 18 node --version && command -v npm > /dev/null; then
+    prepare_example node package-lock.json
+  else
+    rm -f "$CACHE/clients/node/path"
+  fi
+}
