@@ -81,7 +81,7 @@ void PartitionAcks::Refuse(const ProducedBatch& batch,
 
 void PartitionAcks::AbandonAll(const absl::Status& why) {
   const absl::Status status = PerhapsStored(why);
-  const auto abandon = [&status](Pending ack) {
+  const auto abandon = [&status](const Pending& ack) {
     ack.sink->Answer(ack.ticket, status);
     ack.sink->OnResponsesEnd();
   };
@@ -97,7 +97,7 @@ void PartitionAcks::AbandonExpired() {
   const auto is_expired = [oldest](const Pending& ack) {
     return ack.stored <= oldest;
   };
-  const auto abandon = [this, &status](Pending ack) {
+  const auto abandon = [this, &status](const Pending& ack) {
     metrics_->CountProduceError(CodeOf(status));
     ack.sink->Answer(ack.ticket, status);
     ack.sink->OnResponsesEnd();

@@ -334,8 +334,8 @@ void PartitionTable::RoundEnded(const image::ClusterImage& image) {
 }
 
 void PartitionTable::Remove(const absl::Status& reason,
-                            std::shared_ptr<Partition> partition,
-                            std::shared_ptr<Round> round,
+                            const std::shared_ptr<Partition>& partition,
+                            const std::shared_ptr<Round>& round,
                             LeaderEpoch loss_epoch) {
   const TopicPartition key = partition->key();
   const auto log = partition->Log();
@@ -370,7 +370,7 @@ void PartitionTable::Remove(const absl::Status& reason,
 void PartitionTable::Adopt(const TopicPartition& key, const std::string& topic,
                            const Leadership& leadership,
                            const PartitionSettings& settings,
-                           std::shared_ptr<Round> round) {
+                           const std::shared_ptr<Round>& round) {
   std::shared_ptr<Partition> partition = Find(key);
   const bool fresh = partition == nullptr;
   replica::CommitMark mark;

@@ -158,12 +158,13 @@ class PartitionTable {
   void RoundEnded(const image::ClusterImage& image);
   // Closes the partition with `reason` and deletes its directory. A log from
   // before `loss_epoch` is set aside, because it may have the lost records.
-  void Remove(const absl::Status& reason, std::shared_ptr<Partition> partition,
-              std::shared_ptr<Round> round,
+  void Remove(const absl::Status& reason,
+              const std::shared_ptr<Partition>& partition,
+              const std::shared_ptr<Round>& round,
               LeaderEpoch loss_epoch = LeaderEpoch(0));
   void Adopt(const TopicPartition& key, const std::string& topic,
              const Leadership& leadership, const PartitionSettings& settings,
-             std::shared_ptr<Round> round);
+             const std::shared_ptr<Round>& round);
   // Does what `image` says about the partition.
   void Update(const image::ClusterImage& image, const TopicPartition& key,
               const std::shared_ptr<Round>& round, TopicSettings* known);

@@ -34,7 +34,7 @@ template <typename Response>
 ActiveDriver::Done FinishWith(grpc::ServerUnaryReactor* reactor,
                               Response* response) {
   return [reactor, response](absl::StatusOr<active::AdminResponse> answer) {
-    if (answer.ok()) *response = std::get<Response>(*std::move(answer));
+    if (answer.ok()) *response = std::get<Response>(std::move(*answer));
     reactor->Finish(rpc::ToGrpc(answer.status()));
   };
 }
@@ -86,7 +86,7 @@ void FinishRead(const image::ClusterImage& image,
   if (status.ok()) {
     absl::StatusOr<Response> answer = read(image);
     status = answer.status();
-    if (answer.ok()) *response = *std::move(answer);
+    if (answer.ok()) *response = std::move(*answer);
   }
   reactor->Finish(rpc::ToGrpc(status));
 }
