@@ -201,8 +201,9 @@ constexpr ErrorAttributes kTable[] = {
      ErrorScope::kCall, RetryClass::kNever},
     {ErrorCode::kUnknownGroup, "UNKNOWN_GROUP", absl::StatusCode::kNotFound,
      ErrorScope::kCall, RetryClass::kNever},
-    {ErrorCode::kMemberReplaced, "MEMBER_REPLACED", absl::StatusCode::kAborted,
-     ErrorScope::kStream, RetryClass::kNever},
+    {ErrorCode::kMemberReplaced, "MEMBER_REPLACED",
+     absl::StatusCode::kUnavailable, ErrorScope::kStream,
+     RetryClass::kAfterDelay},
 };
 
 }  // namespace

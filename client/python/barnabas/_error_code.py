@@ -112,4 +112,5 @@ RETRIABLE = frozenset({
     ErrorCode.NOT_COORDINATOR,
     ErrorCode.COORDINATOR_NOT_AVAILABLE,
     ErrorCode.UNRELEASED_INSTANCE_ID,
+    ErrorCode.MEMBER_REPLACED,
 })
