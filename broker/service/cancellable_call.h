@@ -9,6 +9,7 @@
 
 #include "absl/base/thread_annotations.h"
 #include "absl/synchronization/mutex.h"
+#include "client/rpc/status_bridge.h"
 
 namespace barnabas::broker {
 
@@ -20,6 +21,13 @@ class CancellableCall {
   void Cancel() {
     absl::MutexLock lock(&mutex_);
     if (call_ != nullptr) call_->TryCancel();
+  }
+  // Call it once, before the call is finished with `status`.
+  void AddTrailers(const grpc::Status& status) {
+    absl::MutexLock lock(&mutex_);
+    if (call_ == nullptr) return;
+    for (const auto& [name, value] : rpc::PlainTrailersOf(status))
+      call_->AddTrailingMetadata(name, value);
   }
   // Call it from OnDone.
   void OnCallDone() {

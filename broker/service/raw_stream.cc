@@ -101,6 +101,7 @@ void RawStream::WriteOn() {
     }
     const grpc::Status sent = rpc::ToGrpc(status);
     record_.set_code(sent.error_code());
+    call_.AddTrailers(sent);
     Finish(sent);
     return;
   }

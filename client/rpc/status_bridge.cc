@@ -3,7 +3,10 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <string_view>
 
+#include "absl/strings/ascii.h"
+#include "absl/strings/str_format.h"
 #include "barnabas/v1/error.pb.h"
 #include "google/protobuf/any.pb.h"
 #include "google/rpc/error_details.pb.h"
@@ -18,6 +21,8 @@ constexpr char kDomain[] = "barnabas";
 // Many HTTP/2 peers accept 8 KiB of headers, and base64 adds a third.
 constexpr size_t kDetailBytesMax = 5 * 1024;
 constexpr size_t kMessageBytes = 1024;
+// The rest of the 8 KiB is for the names, and for the headers of a response.
+constexpr int64_t kTrailerValueBytesMax = 7 * 1024;
 
 std::string Shortened(std::string text) {
   if (text.size() > kMessageBytes) {
@@ -28,6 +33,23 @@ std::string Shortened(std::string text) {
     text += "...";
   }
   return text;
+}
+
+// Encodes as gRPC does for the message of a status, up to `bytes_max`.
+std::string PercentEncoded(std::string_view text, int64_t bytes_max) {
+  std::string encoded;
+  size_t complete = 0;
+  for (const char byte : text) {
+    // Do not cut within a UTF-8 character.
+    if ((byte & 0xC0) != 0x80) complete = encoded.size();
+    if (byte >= ' ' && byte <= '~' && byte != '%') {
+      encoded.push_back(byte);
+    } else {
+      absl::StrAppendFormat(&encoded, "%%%02X", static_cast<uint8_t>(byte));
+    }
+    if (std::ssize(encoded) > bytes_max) return encoded.substr(0, complete);
+  }
+  return encoded;
 }
 
 void AddReason(ErrorCode code, google::rpc::Status* status) {
@@ -93,6 +115,22 @@ absl::Status FromGrpc(const grpc::Status& status) {
   return absl::Status(
       known ? static_cast<absl::StatusCode>(code) : absl::StatusCode::kUnknown,
       status.error_message());
+}
+
+std::vector<std::pair<std::string, std::string>> PlainTrailersOf(
+    const grpc::Status& status) {
+  if (status.error_details().empty()) return {};
+  const absl::Status error = FromGrpc(status);
+  std::vector<std::pair<std::string, std::string>> trailers = {
+      {"barnabas-error-code", std::string(NameOf(CodeOf(error)))}};
+  const int64_t room =
+      kTrailerValueBytesMax - std::ssize(status.error_details()) * 4 / 3 -
+      std::ssize(PercentEncoded(status.error_message(), kTrailerValueBytesMax));
+  // HTTP/2 permits no space at either end of a value.
+  const std::string hint(
+      absl::StripAsciiWhitespace(PercentEncoded(HintOf(error), room)));
+  if (!hint.empty()) trailers.emplace_back("barnabas-error-hint", hint);
+  return trailers;
 }
 
 }  // namespace barnabas::rpc

@@ -16,12 +16,22 @@
 
 #include <grpcpp/support/status.h>
 
+#include <string>
+#include <utility>
+#include <vector>
+
 #include "absl/status/status.h"
 
 namespace barnabas::rpc {
 
 grpc::Status ToGrpc(const absl::Status& status);
 absl::Status FromGrpc(const grpc::Status& status);
+
+// Returns the code and the hint of a status from ToGrpc as plain trailers, for
+// clients that cannot decode the details. The hint is shortened so that all
+// trailers together fit in 8 KiB.
+std::vector<std::pair<std::string, std::string>> PlainTrailersOf(
+    const grpc::Status& status);
 
 }  // namespace barnabas::rpc
 

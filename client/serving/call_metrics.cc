@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "client/rpc/status_bridge.h"
 #include "grpc/health/v1/health.pb.h"
 
 namespace barnabas::rpc {
@@ -47,7 +48,10 @@ class CallCounter final : public grpc::experimental::Interceptor {
   void Intercept(InterceptorBatchMethods* methods) override {
     if (methods->QueryInterceptionHookPoint(
             InterceptionHookPoints::PRE_SEND_STATUS)) {
-      record_.set_code(methods->GetSendStatus().error_code());
+      const grpc::Status status = methods->GetSendStatus();
+      record_.set_code(status.error_code());
+      for (auto& trailer : PlainTrailersOf(status))
+        methods->GetSendTrailingMetadata()->insert(std::move(trailer));
     }
     methods->Proceed();
   }

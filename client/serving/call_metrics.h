@@ -8,6 +8,9 @@
 // without a status counts as CANCELLED. Calls of unknown names have
 // service="_other" and method="_other", which limits the number of series.
 //
+// The same interceptor adds the plain trailers of errors (status_bridge.h), so
+// the owner of a method adds these as well.
+//
 // Create it and call Own before the listener starts; everything else is
 // thread-safe.
 #ifndef BARNABAS_CLIENT_SERVING_CALL_METRICS_H_

@@ -124,5 +124,23 @@ TEST(StatusBridgeTest, DamagedDetailsAreIgnored) {
   EXPECT_EQ(strange.code(), absl::StatusCode::kUnknown);
 }
 
+TEST(StatusBridgeTest, PlainTrailersAreEncodedAndFitBesideTheDetails) {
+  const auto trailers = PlainTrailersOf(
+      ToGrpc(MakeError(ErrorCode::kUnknownTopic, "no", "100% café\n")));
+  EXPECT_EQ(trailers.at(0).second, "UNKNOWN_TOPIC");
+  EXPECT_EQ(trailers.at(1).second, "100%25 caf%C3%A9%0A");
+
+  std::string hint;
+  for (int i = 0; i < 600; ++i) hint += "é";
+  const grpc::Status large =
+      ToGrpc(MakeError(ErrorCode::kUnknownTopic, std::string(700, 'm'), hint));
+  const std::string cut = PlainTrailersOf(large).at(1).second;
+  EXPECT_TRUE(cut.ends_with("%C3%A9"));
+  EXPECT_LE(cut.size() + large.error_message().size() +
+                large.error_details().size() * 4 / 3,
+            7 * 1024);
+  EXPECT_TRUE(PlainTrailersOf(grpc::Status::CANCELLED).empty());
+}
+
 }  // namespace
 }  // namespace barnabas::rpc
