@@ -6,8 +6,11 @@
 #include <unistd.h>
 
 #include <atomic>
+#include <optional>
 #include <thread>
 #include <utility>
+
+#include "storage/env/system_clock.h"
 
 namespace barnabas::env {
 namespace {
@@ -40,12 +43,14 @@ class SigwaitThread final : public StopSignal {
  private:
   void Run() {
     const sigset_t set = StopSet();
-    bool stopping = false;
+    const SystemClock clock;
+    std::optional<absl::Duration> first_at;
     while (!done_) {
       int signal_number = 0;
       if (sigwait(&set, &signal_number) != 0) continue;
       if (signal_number == kWakeSignal) continue;
-      if (stopping) {
+      if (first_at.has_value()) {
+        if (clock.Monotonic() - *first_at < kRepeatedSignalTime) continue;
         // The user does not want to wait for the clean stop. The next start
         // runs recovery.
         LOG(WARNING) << "Second signal " << signal_number
@@ -53,7 +58,7 @@ class SigwaitThread final : public StopSignal {
         google::FlushLogFiles(google::GLOG_INFO);
         _exit(128 + signal_number);
       }
-      stopping = true;
+      first_at = clock.Monotonic();
       on_stop_(signal_number);
     }
   }

@@ -2,14 +2,20 @@
 //
 // Call BlockSignals first in main, before any thread starts, so that signals
 // interrupt no thread. A StopSignal then waits for a signal on its own thread
-// and calls back once. A second signal ends the process immediately.
+// and calls back once. A later signal ends the process immediately.
 #ifndef BARNABAS_STORAGE_ENV_SIGNALS_H_
 #define BARNABAS_STORAGE_ENV_SIGNALS_H_
 
 #include <functional>
 #include <memory>
 
+#include "absl/time/time.h"
+
 namespace barnabas::env {
+
+// Signals within this time after the first one count as that signal. Programs
+// such as `timeout` send one to the process and one to its group.
+inline constexpr absl::Duration kRepeatedSignalTime = absl::Milliseconds(500);
 
 void BlockSignals();
 

@@ -48,7 +48,7 @@ TEST_F(SignalsTest, AWriteToAClosedPipeIsAnErrorAndNotFatal) {
   close(ends[1]);
 }
 
-TEST(SignalsDeathTest, ASecondSignalEndsTheProcessAtOnce) {
+TEST(SignalsDeathTest, OnlyALaterSignalEndsTheProcessAtOnce) {
   GTEST_FLAG_SET(death_test_style, "threadsafe");
   EXPECT_EXIT(
       {
@@ -57,9 +57,13 @@ TEST(SignalsDeathTest, ASecondSignalEndsTheProcessAtOnce) {
         const auto watch = StopSignal::Watch([&](int) { told.Notify(); });
         kill(getpid(), SIGTERM);
         told.WaitForNotification();
-        kill(getpid(), SIGTERM);
+        // The exit code tells which of the two has ended the process.
+        kill(getpid(), SIGINT);
         absl::Notification never;
-        never.WaitForNotificationWithTimeout(absl::Seconds(10));
+        for (int i = 0; i < 10; ++i) {
+          never.WaitForNotificationWithTimeout(2 * kRepeatedSignalTime);
+          kill(getpid(), SIGTERM);
+        }
       },
       ::testing::ExitedWithCode(128 + SIGTERM), "Second signal");
 }

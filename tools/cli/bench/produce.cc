@@ -280,7 +280,7 @@ Command BenchProduce() {
   command.details =
       "SIGINT or SIGTERM ends the sending; --verify then still checks all\n"
       "records. It also reports errors and the longest pause between the\n"
-      "acknowledgements of a partition. A second signal ends the command.\n\n"
+      "acknowledgements of a partition. A later signal ends the command.\n\n"
       "Example: barnabas bench produce speed --create --partitions 6 "
       "--flush os\n  --acks leader --records 10000000 --ceiling";
   command.writes = Writes{};

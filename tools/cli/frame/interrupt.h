@@ -1,8 +1,9 @@
 // Interrupt: handles Ctrl-C for commands that end cleanly.
 //
 // Before Arm, SIGINT and SIGTERM end the process as usual (130, 143). After
-// Arm, the first signal sets a flag and wakes waiting threads, and the second
-// one ends the process at once. Raised and WaitFor are thread-safe.
+// Arm, the first signal sets a flag and wakes waiting threads, and one
+// after env::kRepeatedSignalTime ends the process at once. Raised and WaitFor
+// are thread-safe.
 #ifndef BARNABAS_TOOLS_CLI_FRAME_INTERRUPT_H_
 #define BARNABAS_TOOLS_CLI_FRAME_INTERRUPT_H_
 
