@@ -2,6 +2,7 @@
 
 #include <google/protobuf/message.h>
 #include <google/protobuf/util/json_util.h>
+#include <re2/re2.h>
 
 #include <csignal>
 #include <memory>
@@ -49,6 +50,11 @@ absl::StatusOr<std::unique_ptr<Message>> RequestOf(
   }
   std::unique_ptr<Message> request = Empty(method.input_type());
   if (json.empty()) return request;
+  if (method.input_type()->name() == "ProduceRequest") {
+    // The former name of Header.raw_name. A quote in a text has a backslash.
+    static const RE2 kFormerName(R"re(([{,]\s*)"name_bytes"(\s*:))re");
+    RE2::GlobalReplace(&json, kFormerName, R"(\1"raw_name"\2)");
+  }
   const auto parsed =
       google::protobuf::util::JsonStringToMessage(json, request.get());
   if (parsed.ok()) return request;
