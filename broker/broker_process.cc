@@ -151,7 +151,8 @@ class RunningBroker final : public BrokerProcess {
                         .services = BrokerServices::Names(),
                         .network = connections_.leaders.get(),
                         .reporter = connections_.reporter.get(),
-                        .files = &files_});
+                        .files = &files_,
+                        .tls = security_->to_clients()});
     groups_ = std::make_unique<GroupPlane>(GroupPlane::Deps{
         .context = data_->context(),
         .metadata = &published_state_.metadata,

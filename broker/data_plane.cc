@@ -94,6 +94,7 @@ DataPlane::DataPlane(const Deps& deps)
       intake_(&table_, deps.clock),
       buffers_(kPooledBytesMax),
       streams_(service_metrics_.streams()),
+      leaders_(deps.clock, deps.tls),
       context_{{.self = deps.self,
                 .clock = deps.clock,
                 .table = &table_,
@@ -105,7 +106,8 @@ DataPlane::DataPlane(const Deps& deps)
                 .checker = deps.threads->checker(),
                 .fallback = &fallback_,
                 .disk = &disk_,
-                .data_dir = deps.directory->path()},
+                .data_dir = deps.directory->path(),
+                .leaders = &leaders_},
                &streams_,
                &service_metrics_,
                &held_,
@@ -141,7 +143,9 @@ void DataPlane::DrainStreams(absl::Duration patience) {
   LOG(INFO) << "Notifying " << streams_.size()
             << " streams that the broker is stopping";
   streams_.GoAwayAll();
-  if (streams_.Wait(patience)) return;
+  const bool ended = streams_.Wait(patience);
+  leaders_.Stop();
+  if (ended) return;
   LOG(WARNING) << streams_.size() << " streams are still open after "
                << patience << "; they will be cancelled";
 }

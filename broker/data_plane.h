@@ -5,6 +5,7 @@
 #ifndef BARNABAS_BROKER_DATA_PLANE_H_
 #define BARNABAS_BROKER_DATA_PLANE_H_
 
+#include <memory>
 #include <string>
 #include <vector>
 
@@ -21,6 +22,7 @@
 #include "broker/partition/heartbeat_exchange.h"
 #include "broker/partition/partition_table.h"
 #include "broker/partition/replication_metrics.h"
+#include "broker/routing/leader_connections.h"
 #include "broker/service/open_streams.h"
 #include "broker/service/service_context.h"
 #include "broker/service/service_metrics.h"
@@ -54,6 +56,8 @@ class DataPlane {
     ReplicaNetwork* network = nullptr;
     PartitionReporter* reporter = nullptr;
     env::PosixFileSystem* files = nullptr;
+    // For the client listeners of other brokers; null for plaintext.
+    std::shared_ptr<rpc::ChannelTls> tls;
   };
 
   explicit DataPlane(const Deps& deps);
@@ -68,7 +72,7 @@ class DataPlane {
   ClockWatch* clock_watch() { return &clock_watch_; }
 
   // Sends GoAway on all streams and waits up to `patience` until they have
-  // ended.
+  // ended. Then it ends the relayed calls.
   void DrainStreams(absl::Duration patience);
   // Closes all logs. Returns false if one could not be closed, or if it takes
   // longer than `patience`.
@@ -96,6 +100,7 @@ class DataPlane {
   ProduceIntake intake_;
   BufferPool buffers_;
   OpenStreams streams_;
+  LeaderConnections leaders_;
   ServiceContext context_;
   env::IdleMemoryTrimmer idle_trim_;
 };

@@ -25,6 +25,7 @@ inline constexpr char kClientListener[] = "client";
 inline constexpr char kExternalListener[] = "external";
 
 class GroupRouter;
+class LeaderConnections;
 
 struct BrokerContext {
   BrokerId self;
@@ -42,6 +43,7 @@ struct BrokerContext {
   const DiskGuard* disk = nullptr;
   std::string data_dir;
   GroupRouter* groups = nullptr;
+  LeaderConnections* leaders = nullptr;
   // The listener on which the services answer.
   std::string listener = kClientListener;
 };

@@ -24,14 +24,6 @@ absl::StatusOr<Offset> AtTime(const Partition& partition, int64_t timestamp_ms,
   return std::min(match->offset, high_watermark);
 }
 
-// Returns the bytes that the last of `records` adds to the message.
-int64_t BytesOfLast(const v1::RecordBatch& records) {
-  const size_t size =
-      records.records(records.records_size() - 1).ByteSizeLong();
-  return static_cast<int64_t>(
-      1 + google::protobuf::io::CodedOutputStream::VarintSize64(size) + size);
-}
-
 bool HasValidChecksum(const record::BatchView& batch) {
   return record::BatchCrc({&batch.bytes, 1}) == batch.header.crc;
 }
@@ -78,6 +70,12 @@ void FillRecord(const record::RecordView& view, v1::Record* record) {
       header->set_value(std::string(*header_view.value));
     }
   }
+}
+
+int64_t BytesAsSent(const v1::Record& record) {
+  const size_t size = record.ByteSizeLong();
+  return static_cast<int64_t>(
+      1 + google::protobuf::io::CodedOutputStream::VarintSize64(size) + size);
 }
 
 absl::Status CheckEndKnown(const Partition& partition,
@@ -293,7 +291,7 @@ absl::StatusOr<bool> PartitionReader::GiveOut(const AnswerRoom& room,
       }
       if (room.records > 0 && read->records >= room.records) return true;
       FillRecord(run.record, records->add_records());
-      const int64_t size = BytesOfLast(*records);
+      const int64_t size = BytesAsSent(*records->records().rbegin());
       if (read->bytes + size > room.bytes &&
           (read->bytes > 0 || !room.oversize)) {
         records->mutable_records()->RemoveLast();

@@ -42,6 +42,8 @@ namespace barnabas::broker {
 
 // Copies a record into its structured form.
 void FillRecord(const record::RecordView& view, v1::Record* record);
+// Returns the bytes that a record adds to a response.
+int64_t BytesAsSent(const v1::Record& record);
 
 // Returns LEADER_NOT_AVAILABLE while a new leader does not know which records
 // earlier leaders have committed. The end would otherwise appear to go back.

@@ -4,6 +4,7 @@
 #include <string_view>
 #include <utility>
 
+#include "absl/container/flat_hash_map.h"
 #include "absl/strings/str_cat.h"
 #include "broker/access/topic_lookup.h"
 #include "broker/partition/batch_coalescer.h"
@@ -59,6 +60,39 @@ class CompletionGuard {
 
 }  // namespace
 
+std::vector<BatchPart> ProduceIntake::Split(const v1::ProduceBatch& batch,
+                                            const image::TopicState& topic) {
+  const auto partitions = static_cast<int32_t>(topic.partitions.size());
+  const auto& records = batch.structured().records();
+  const auto keyed =
+      std::find_if(records.begin(), records.end(),
+                   [](const v1::Record& record) { return record.has_key(); });
+  int32_t first = 0;
+  if (keyed != records.end()) {
+    first = rpc::PartitionOfKey(keyed->key(), partitions);
+  } else {
+    // A repeated batch must reach the partition that knows its sequence.
+    const uint64_t turn =
+        batch.has_producer()
+            ? static_cast<uint64_t>(batch.producer().producer_id())
+            : turns_[std::hash<std::string>()(topic.name) % turns_.size()]
+                  .fetch_add(1, std::memory_order_relaxed);
+    first = static_cast<int32_t>(turn % static_cast<uint64_t>(partitions));
+  }
+  std::vector<BatchPart> parts = {{first, {}}};
+  absl::flat_hash_map<int32_t, size_t> part_of = {{first, 0}};
+  for (int32_t index = 0; index < records.size(); ++index) {
+    const int32_t partition =
+        records[index].has_key()
+            ? rpc::PartitionOfKey(records[index].key(), partitions)
+            : first;
+    const auto [entry, added] = part_of.try_emplace(partition, parts.size());
+    if (added) parts.push_back({partition, {}});
+    parts[entry->second].records.push_back(index);
+  }
+  return parts;
+}
+
 absl::StatusOr<std::shared_ptr<Partition>> ProduceIntake::FindDestination(
     const access::Caller& caller, const v1::ProduceBatch& envelope,
     Destination* destination) {
@@ -83,14 +117,16 @@ absl::StatusOr<std::shared_ptr<Partition>> ProduceIntake::FindDestination(
                      "set `partition`: only structured records are routed by "
                      "their key");
     }
-    const int32_t count = static_cast<int32_t>(topic->partitions.size());
-    const auto& records = envelope.structured().records();
-    destination->partition =
-        !records.empty() && records[0].has_key()
-            ? rpc::PartitionOfKey(records[0].key(), count)
-            : static_cast<int32_t>(
-                  turn_.fetch_add(1, std::memory_order_relaxed) %
-                  static_cast<uint32_t>(count));
+    const std::vector<BatchPart> parts = Split(envelope, *topic);
+    if (parts.size() > 1) {
+      return Invalid(
+          absl::StrCat("the batch names no partition, and its keys belong to ",
+                       parts.size(), " partitions, such as ",
+                       parts[0].partition, " and ", parts[1].partition),
+          "send one batch for each partition; only Produce splits a batch, "
+          "and only if it has no producer id");
+    }
+    destination->partition = parts[0].partition;
   }
   return FindPartition(*table_, image, *topic, destination->partition);
 }

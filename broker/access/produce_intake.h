@@ -9,11 +9,12 @@
 // Thread-safe.
 //
 // Errors: those of topic_lookup.h, batch_check.h and append_rules.h, and
-// INVALID_REQUEST, also for a batch without payload. A batch with an error is
-// not stored.
+// INVALID_REQUEST, also for a batch without payload or with the keys of several
+// partitions. A batch with an error is not stored.
 #ifndef BARNABAS_BROKER_ACCESS_PRODUCE_INTAKE_H_
 #define BARNABAS_BROKER_ACCESS_PRODUCE_INTAKE_H_
 
+#include <array>
 #include <atomic>
 #include <cstdint>
 #include <memory>
@@ -57,6 +58,13 @@ struct Destination {
   std::optional<TopicPartition> key;
 };
 
+// The records of a structured batch that belong to one partition.
+struct BatchPart {
+  int32_t partition = 0;
+  // Their positions in the batch.
+  std::vector<int32_t> records;
+};
+
 class ProduceIntake {
  public:
   ProduceIntake(const PartitionTable* table, const env::Clock* clock)
@@ -66,6 +74,12 @@ class ProduceIntake {
   absl::StatusOr<RoutedBatch> Route(const access::Caller& caller,
                                     IncomingBatch incoming,
                                     Destination* destination);
+
+  // Chooses the partitions for a structured batch that names none, as
+  // producer.proto describes. There is at least one part, and the first one has
+  // the first record.
+  std::vector<BatchPart> Split(const v1::ProduceBatch& batch,
+                               const image::TopicState& topic);
 
  private:
   absl::StatusOr<std::shared_ptr<Partition>> FindDestination(
@@ -77,7 +91,9 @@ class ProduceIntake {
 
   const PartitionTable* const table_;
   const env::Clock* const clock_;
-  std::atomic<uint32_t> turn_{0};
+  // By the hash of the topic. With one counter, a client that alternates
+  // between two topics would use half of their partitions.
+  std::array<std::atomic<uint32_t>, 1021> turns_{};
 };
 
 // Posts every batch to the loop of its partition, with one post per loop.

@@ -21,6 +21,7 @@
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
 #include "broker/coordinator/coordinator.h"
+#include "broker/routing/result_callback.h"
 #include "client/rpc/channel_pool.h"
 #include "metadata/access/caller.h"
 #include "proto/types/offsets_topic.h"
@@ -31,9 +32,6 @@ namespace barnabas::broker {
 // The gRPC metadata of a call that another broker has forwarded. Its value is
 // the partition of __consumer_offsets. Such a call is not forwarded again.
 inline constexpr char kOffsetsPartitionKey[] = "barnabas-offsets-partition";
-
-template <typename Response>
-using ResultCallback = std::function<void(absl::StatusOr<Response>)>;
 
 class GroupRouter {
  public:

@@ -83,6 +83,7 @@ class RangeLookup : public std::enable_shared_from_this<RangeLookup> {
     const Leader& leader = leaders_.at(id);
     const auto& [query, partitions] = *leader.queries.begin();
     request.mutable_topic()->set_name(query.topic);
+    request.set_routing(v1::ROUTING_LEADER_ONLY);
     request.mutable_partitions()->Add(partitions.begin(), partitions.end());
     auto answer =
         [self = shared_from_this(), id,

@@ -2,16 +2,11 @@
 
 #include <memory>
 
-#include "broker/access/offsets_for_times.h"
-#include "broker/access/partition_offsets.h"
 #include "broker/service/consume_stream.h"
 #include "broker/service/fetch_stream.h"
-#include "broker/service/grpc_call.h"
 #include "broker/service/list_offsets.h"
 #include "broker/service/poll.h"
 #include "broker/service/tail.h"
-#include "client/rpc/status_bridge.h"
-#include "proto/types/error.h"
 
 namespace barnabas::broker {
 
@@ -41,31 +36,14 @@ ConsumerService::Consume(grpc::CallbackServerContext* context) {
 grpc::ServerUnaryReactor* ConsumerService::ListOffsets(
     grpc::CallbackServerContext* context, const v1::ListOffsetsRequest* request,
     v1::ListOffsetsResponse* response) {
-  if (request->include_followers()) {
-    return ListOffsetsWithFollowers(context_, context, request, response);
-  }
-  grpc::ServerUnaryReactor* reactor = context->DefaultReactor();
-  reactor->Finish(rpc::ToGrpc(broker::ListOffsets(
-      *context_, CallerOf(*context_, *context), *request, response)));
-  return reactor;
+  return StartListOffsets(context_, context, request, response);
 }
 
 grpc::ServerUnaryReactor* ConsumerService::OffsetsForTimes(
     grpc::CallbackServerContext* context,
     const v1::OffsetsForTimesRequest* request,
     v1::OffsetsForTimesResponse* response) {
-  grpc::ServerUnaryReactor* reactor = context->DefaultReactor();
-  env::EventLoop* loop =
-      context_->reading->At(reinterpret_cast<uintptr_t>(request) >> 6);
-  const bool taken = loop->Post([this, caller = CallerOf(*context_, *context),
-                                 request, response, reactor] {
-    reactor->Finish(rpc::ToGrpc(
-        broker::OffsetsForTimes(*context_, caller, *request, response)));
-  });
-  if (taken) return reactor;
-  reactor->Finish(rpc::ToGrpc(MakeError(
-      ErrorCode::kOverloaded, "the broker is overloaded", "try again later")));
-  return reactor;
+  return StartOffsetsForTimes(context_, context, request, response);
 }
 
 }  // namespace barnabas::broker

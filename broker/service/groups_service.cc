@@ -9,6 +9,7 @@
 #include "barnabas/v1/groups.grpc.pb.h"
 #include "broker/access/listener_addresses.h"
 #include "broker/group/join_rules.h"
+#include "broker/routing/group_removals.h"
 #include "broker/routing/group_router.h"
 #include "broker/routing/log_ranges.h"
 #include "broker/routing/reset_offsets.h"
@@ -134,11 +135,21 @@ class GroupsService final
   }
   Reactor* DeleteGroup(Call* call, const v1::DeleteGroupRequest* request,
                        v1::DeleteGroupResponse* response) override {
-    return Route(call, request, response);
+    if (ForwardedFor(*call).has_value()) return Route(call, request, response);
+    return Run(call, response,
+               [=, this](const auto& caller, auto deadline, const auto& done) {
+                 DeleteGroupOnce(context_->groups, caller, *request, deadline,
+                                 done);
+               });
   }
   Reactor* RemoveMember(Call* call, const v1::RemoveMemberRequest* request,
                         v1::RemoveMemberResponse* response) override {
-    return Route(call, request, response);
+    if (ForwardedFor(*call).has_value()) return Route(call, request, response);
+    return Run(call, response,
+               [=, this](const auto& caller, auto deadline, const auto& done) {
+                 RemoveMemberOnce(context_->groups, caller, *request, deadline,
+                                  done);
+               });
   }
 
  private:
@@ -147,10 +158,7 @@ class GroupsService final
   Reactor* Run(Call* call, Response* response, Work work) {
     Reactor* const reactor = call->DefaultReactor();
     const ResultCallback<Response> done =
-        [=, this](absl::StatusOr<Response> result) {
-          if (result.ok()) *response = std::move(*result);
-          reactor->Finish(rpc::ToGrpc(ForCaller(*context_, result.status())));
-        };
+        FinishWith(*context_, reactor, response);
     const absl::Duration deadline =
         context_->groups->DeadlineAfter(TimeLeft(*call));
     const access::Caller caller = CallerOf(*context_, *call);

@@ -2,6 +2,7 @@
 
 #include <grpc/grpc_security_constants.h>
 
+#include <algorithm>
 #include <string>
 
 #include "absl/strings/str_replace.h"
@@ -33,6 +34,14 @@ access::Caller CallerOf(const BrokerContext& context,
 absl::Duration TimeLeft(const grpc::CallbackServerContext& call) {
   // gRPC uses the clock of the machine, also if the broker corrects it.
   return absl::FromChrono(call.deadline()) - env::SystemClock().Wall();
+}
+
+absl::Duration DeadlineOf(const BrokerContext& context,
+                          const grpc::CallbackServerContext& call,
+                          absl::Duration timeout) {
+  const absl::Duration left = TimeLeft(call);
+  const absl::Duration margin = std::min(left / 10, absl::Milliseconds(500));
+  return context.clock->Monotonic() + std::min(timeout, left - margin);
 }
 
 }  // namespace barnabas::broker

@@ -57,6 +57,7 @@ class LeaderCall : public std::enable_shared_from_this<
     }
   };
   using Act = std::function<void(Part)>;
+  using Done = std::function<void(const absl::Status&)>;
 
   // Returns the reactor for the service method. Request and response are valid
   // until the call is finished.
@@ -65,28 +66,37 @@ class LeaderCall : public std::enable_shared_from_this<
                                          const Request* request,
                                          Response* response, Act act) {
     grpc::ServerUnaryReactor* reactor = call->DefaultReactor();
+    Run(context, CallerOf(*context, *call), request, response, std::move(act),
+        [reactor](const absl::Status& status) {
+          reactor->Finish(rpc::ToGrpc(status));
+        });
+    return reactor;
+  }
+
+  // The same with a callback, which gets the status of the call.
+  static void Run(const ServiceContext* context, const access::Caller& caller,
+                  const Request* request, Response* response, Act act,
+                  Done done) {
     env::EventLoop* loop =
         context->reading->At(reinterpret_cast<uintptr_t>(request) >> 6);
-    auto made =
-        std::make_shared<LeaderCall>(context, reactor, request, response);
-    const bool taken = loop->Post(
-        [made, caller = CallerOf(*context, *call), act = std::move(act)] {
-          made->status_ = made->Start(caller, act);
-        });
+    auto made = std::make_shared<LeaderCall>(context, std::move(done), request,
+                                             response);
+    const bool taken = loop->Post([made, caller, act = std::move(act)] {
+      made->status_ = made->Start(caller, act);
+    });
     if (!taken) {
       made->status_ = MakeError(ErrorCode::kOverloaded,
                                 "the broker is overloaded", "try again later");
     }
-    return reactor;
   }
 
-  LeaderCall(const ServiceContext* context, grpc::ServerUnaryReactor* reactor,
-             const Request* request, Response* response)
+  LeaderCall(const ServiceContext* context, Done done, const Request* request,
+             Response* response)
       : context_(context),
-        reactor_(reactor),
+        done_(std::move(done)),
         request_(request),
         response_(response) {}
-  ~LeaderCall() { reactor_->Finish(rpc::ToGrpc(status_)); }
+  ~LeaderCall() { done_(status_); }
 
  private:
   // The error for work that was dropped.
@@ -121,7 +131,7 @@ class LeaderCall : public std::enable_shared_from_this<
   }
 
   const ServiceContext* const context_;
-  grpc::ServerUnaryReactor* const reactor_;
+  const Done done_;
   const Request* const request_;
   Response* const response_;
   // The status of the call.

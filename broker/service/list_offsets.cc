@@ -1,8 +1,11 @@
 #include "broker/service/list_offsets.h"
 
 #include <memory>
+#include <utility>
 
+#include "broker/access/offsets_for_times.h"
 #include "broker/access/partition_offsets.h"
+#include "broker/routing/routed_lookup.h"
 #include "broker/service/leader_call.h"
 
 namespace barnabas::broker {
@@ -29,23 +32,79 @@ void AddFollowers(const image::ClusterImage& image, Partition& partition,
   }
 }
 
+void ListOffsetsHere(const ServiceContext* context,
+                     const access::Caller& caller,
+                     v1::ListOffsetsRequest request,
+                     const ResultCallback<v1::ListOffsetsResponse>& done) {
+  const auto response = std::make_shared<v1::ListOffsetsResponse>();
+  const auto kept =
+      std::make_shared<v1::ListOffsetsRequest>(std::move(request));
+  const auto finish = [kept, response, done](const absl::Status& status) {
+    if (!status.ok()) return done(status);
+    done(std::move(*response));
+  };
+  if (!kept->include_followers())
+    return finish(ListOffsets(*context, caller, *kept, response.get()));
+  const auto describe = [context](const OffsetsCall::Part& part) {
+    part.partition->loop()->PostAlways([part, image = context->table->image()] {
+      const absl::Status described =
+          DescribeOffsets(*part.partition, part.entry);
+      if (described.ok()) AddFollowers(image, *part.partition, part.entry);
+      part.Set(described);
+    });
+  };
+  OffsetsCall::Run(context, caller, kept.get(), response.get(), describe,
+                   finish);
+}
+
+void FindTimesHere(const ServiceContext* context, const access::Caller& caller,
+                   v1::OffsetsForTimesRequest request,
+                   const ResultCallback<v1::OffsetsForTimesResponse>& done) {
+  const bool taken =
+      context->reading->At(context->streams->NewId())
+          ->Post([context, caller, request = std::move(request), done] {
+            v1::OffsetsForTimesResponse response;
+            const absl::Status status =
+                OffsetsForTimes(*context, caller, request, &response);
+            if (!status.ok()) return done(status);
+            done(std::move(response));
+          });
+  if (taken) return;
+  done(MakeError(ErrorCode::kOverloaded, "the broker is overloaded",
+                 "try again later"));
+}
+
+template <typename Request, typename Response, typename Here>
+grpc::ServerUnaryReactor* StartLookup(const ServiceContext* context,
+                                      grpc::CallbackServerContext* call,
+                                      const Request& request,
+                                      Response* response, Here here) {
+  grpc::ServerUnaryReactor* const reactor = call->DefaultReactor();
+  const access::Caller caller = CallerOf(*context, *call);
+  RouteLookup<Request, Response>(
+      context, caller, request,
+      DeadlineOf(*context, *call, RoutedCall::kPatience),
+      [=](Request part, const ResultCallback<Response>& done) {
+        here(context, caller, std::move(part), done);
+        return CancelCall();
+      },
+      FinishWith(*context, reactor, response));
+  return reactor;
+}
+
 }  // namespace
 
-grpc::ServerUnaryReactor* ListOffsetsWithFollowers(
+grpc::ServerUnaryReactor* StartListOffsets(
     const ServiceContext* context, grpc::CallbackServerContext* call,
     const v1::ListOffsetsRequest* request, v1::ListOffsetsResponse* response) {
-  return OffsetsCall::Begin(
-      context, call, request, response,
-      [context](const OffsetsCall::Part& part) {
-        part.partition->loop()->PostAlways(
-            [part, image = context->table->image()] {
-              const absl::Status described =
-                  DescribeOffsets(*part.partition, part.entry);
-              if (described.ok())
-                AddFollowers(image, *part.partition, part.entry);
-              part.Set(described);
-            });
-      });
+  return StartLookup(context, call, *request, response, &ListOffsetsHere);
+}
+
+grpc::ServerUnaryReactor* StartOffsetsForTimes(
+    const ServiceContext* context, grpc::CallbackServerContext* call,
+    const v1::OffsetsForTimesRequest* request,
+    v1::OffsetsForTimesResponse* response) {
+  return StartLookup(context, call, *request, response, &FindTimesHere);
 }
 
 }  // namespace barnabas::broker

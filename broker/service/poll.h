@@ -1,8 +1,8 @@
 // Poll: returns records of one or more partitions of a topic.
 //
-// If there are no records, it waits for the first one, up to 60 s, and reads
-// again. After the timeout, the partitions in the response are empty. Sizes are
-// limited to 1 KiB to 32 MiB. It runs on a reading loop.
+// It determines the positions and passes the request to local_poll.h, or to
+// broker/routing/routed_poll.h if it is relayed. The wait is limited to 60 s,
+// and the size to 1 KiB to 32 MiB.
 //
 // Errors of the call: UNKNOWN_TOPIC, INVALID_REQUEST, those of GetOffsets for
 // `group`. Errors of a partition are in its part of the response.

@@ -1,7 +1,7 @@
 // Produce: the unary produce call.
 //
-// It sends every batch to its partition and responds when the last one has a
-// result, in the order of the request. The timeout is 1 ms to 10 minutes, 30 s
+// It responds when each batch has a result from the leader of its partition
+// (broker/routing/routed_produce.h). The timeout is 1 ms to 10 minutes, 30 s
 // by default. A request without batches is INVALID_REQUEST. An error of a batch
 // is in its result. After the timeout, the result is REQUEST_TIMED_OUT, and the
 // batch may still be stored.
@@ -15,7 +15,7 @@
 
 namespace barnabas::broker {
 
-// The reactor deletes itself. Request and response must outlive it.
+// Request and response must be valid until the call is finished.
 grpc::ServerUnaryReactor* StartProduce(const ServiceContext* context,
                                        grpc::CallbackServerContext* call,
                                        const v1::ProduceRequest* request,

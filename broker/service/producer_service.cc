@@ -1,37 +1,42 @@
 #include "broker/service/producer_service.h"
 
 #include <memory>
+#include <utility>
 
-#include "broker/access/listener_addresses.h"
 #include "broker/access/producer_lookup.h"
 #include "broker/access/topic_lookup.h"
+#include "broker/routing/routed_lookup.h"
 #include "broker/service/grpc_call.h"
 #include "broker/service/init_producer.h"
 #include "broker/service/produce.h"
 #include "broker/service/produce_stream.h"
-#include "client/rpc/status_bridge.h"
 #include "proto/types/error.h"
 #include "proto/types/status_macros.h"
 
 namespace barnabas::broker {
 namespace {
 
-// Finishes the call when its last owner is destroyed, also if a loop stops.
+// Calls `done` when its last owner is destroyed, also if a loop stops.
 struct DescribeCall {
-  ~DescribeCall() { reactor->Finish(rpc::ToGrpc(ForCaller(*context, status))); }
+  ~DescribeCall() {
+    if (status.ok()) {
+      done(response);
+    } else {
+      done(status);
+    }
+  }
 
   void Answer(const FoundProducer& found) {
     status = found.status();
     if (!found.ok() || !found->has_value()) return;
-    response->set_known(true);
-    response->set_producer_epoch((*found)->epoch.value());
-    response->set_last_sequence((*found)->sequence);
-    response->set_last_offset((*found)->offset.value());
+    response.set_known(true);
+    response.set_producer_epoch((*found)->epoch.value());
+    response.set_last_sequence((*found)->sequence);
+    response.set_last_offset((*found)->offset.value());
   }
 
-  const ServiceContext* context = nullptr;
-  grpc::ServerUnaryReactor* reactor = nullptr;
-  v1::DescribeProducerResponse* response = nullptr;
+  ResultCallback<v1::DescribeProducerResponse> done;
+  v1::DescribeProducerResponse response;
   absl::Status status =
       MakeError(ErrorCode::kShuttingDown, "the broker is stopping",
                 "call the next leader of the partition");
@@ -89,14 +94,22 @@ grpc::ServerUnaryReactor* ProducerService::DescribeProducer(
     grpc::CallbackServerContext* context,
     const v1::DescribeProducerRequest* request,
     v1::DescribeProducerResponse* response) {
-  const auto call = std::make_shared<DescribeCall>();
-  call->context = context_;
-  call->reactor = context->DefaultReactor();
-  call->response = response;
-  const absl::Status started = StartDescribing(
-      *context_->table, CallerOf(*context_, *context), *request, call);
-  if (!started.ok()) call->status = started;
-  return call->reactor;
+  grpc::ServerUnaryReactor* const reactor = context->DefaultReactor();
+  const access::Caller caller = CallerOf(*context_, *context);
+  RouteDescribeProducer(
+      context_, caller, *request,
+      DeadlineOf(*context_, *context, RoutedCall::kPatience),
+      [table = context_->table, caller](const v1::DescribeProducerRequest& here,
+                                        auto done) {
+        const auto call = std::make_shared<DescribeCall>();
+        call->done = std::move(done);
+        const absl::Status started =
+            StartDescribing(*table, caller, here, call);
+        if (!started.ok()) call->status = started;
+        return CancelCall();
+      },
+      FinishWith(*context_, reactor, response));
+  return reactor;
 }
 
 }  // namespace barnabas::broker

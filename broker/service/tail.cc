@@ -1,28 +1,51 @@
 #include "broker/service/tail.h"
 
-#include <algorithm>
 #include <deque>
+#include <map>
 #include <memory>
 #include <optional>
 #include <utility>
 #include <vector>
 
+#include "absl/strings/str_cat.h"
 #include "broker/access/listener_addresses.h"
 #include "broker/access/partition_reader.h"
 #include "broker/access/read_wait.h"
 #include "broker/access/topic_lookup.h"
+#include "broker/routing/relayed_tail.h"
+#include "broker/routing/tail_positions.h"
 #include "broker/service/grpc_call.h"
+#include "broker/service/local_poll.h"
 #include "client/rpc/status_bridge.h"
 #include "proto/types/error.h"
 #include "proto/types/error_proto.h"
 #include "proto/types/limits.h"
 #include "proto/types/status_macros.h"
+#include "storage/record/batch_header.h"
 
 namespace barnabas::broker {
 namespace {
 
 // Size of the records in one message. A larger record gets its own message.
 constexpr int64_t kBytesPerMessage = 256 * kKiB;
+
+// Removes the structured records after the first `most`, and returns the number
+// of the others. Encoded batches count their offsets.
+int64_t CountUpTo(int64_t most, v1::FetchedPartition* part) {
+  if (part->has_encoded()) {
+    const auto header = record::BatchHeader::Parse(part->encoded());
+    return header.has_value()
+               ? part->next_offset() - header->base_offset.value()
+               : 0;
+  }
+  if (part->structured().records_size() > most) {
+    auto* records = part->mutable_structured()->mutable_records();
+    const auto kept = static_cast<int>(most);
+    part->set_next_offset((*records)[kept].offset());
+    records->DeleteSubrange(kept, records->size() - kept);
+  }
+  return part->structured().records_size();
+}
 
 class TailCall : public grpc::ServerWriteReactor<v1::TailResponse>,
                  public DrainableStream,
@@ -33,13 +56,16 @@ class TailCall : public grpc::ServerWriteReactor<v1::TailResponse>,
            const v1::TailRequest& request)
       : context_(context),
         caller_(CallerOf(*context, *call)),
+        held_(context->held->Open(call->peer())),
         loop_(context->reading->At(context->streams->NewId())),
-        request_(request) {}
+        request_(request),
+        relays_(
+            IsRelayed(request.routing(), request.lane() == v1::LANE_ENCODED)),
+        local_(MakeLocalPoll(context, caller_)) {}
 
   void Begin() {
     self_ = shared_from_this();
     context_->streams->Add(self_);
-    StartSendInitialMetadata();
     loop_->PostAlways([self = shared_from_this()] { self->Start(); });
   }
 
@@ -53,7 +79,8 @@ class TailCall : public grpc::ServerWriteReactor<v1::TailResponse>,
   void GoAway() override {
     Stop(MakeError(
         ErrorCode::kShuttingDown, "the broker is stopping",
-        "call another broker, and begin after the last record received"));
+        "call another broker with the last `next_offset` of each partition in "
+        "`positions`"));
   }
   void OnCancel() override {
     Stop(absl::CancelledError("the client has disconnected"));
@@ -80,46 +107,96 @@ class TailCall : public grpc::ServerWriteReactor<v1::TailResponse>,
   }
 
   void Start() {
-    const absl::Status opened = OpenReaders();
-    if (!opened.ok() && !ending_.over) {
-      ending_.status = opened;
-      ending_.over = true;
+    if (ending_.over) return;
+    absl::StatusOr<TailPositions::Begins> begins = FindBegins();
+    if (!begins.ok()) return Stop(begins.status());
+    relayed_ = std::make_shared<RelayedTail>(
+        RelayedTail::Deps{context_, caller_, loop_, local_, topic_, topic_id_,
+                          request_.lane(), [this] { ContinueReading(); }});
+    LocalPoll poll = local_;
+    if (relays_) {
+      poll = [this](const v1::PollRequest& request, auto done) {
+        return RoutePoll(context_, caller_, request, absl::InfiniteDuration(),
+                         local_, std::move(done));
+      };
     }
-    ArmHeartbeat();
-    ContinueReading();
+    positions_ = std::make_shared<TailPositions>(
+        TailPositions::Deps{loop_, std::move(poll), relays_, topic_id_,
+                            request_.until(),
+                            [this](const auto& found) { Open(found); }},
+        *std::move(begins));
+    positions_->Start();
   }
 
-  absl::Status OpenReaders() {
+  absl::StatusOr<TailPositions::Begins> FindBegins() {
     const image::ClusterImage image = context_->table->image();
     ASSIGN_OR_RETURN(const image::TopicState* topic,
                      FindTopic(caller_, image, request_.topic()));
     topic_ = topic->name;
-    ASSIGN_OR_RETURN(std::vector<int32_t> partitions,
+    topic_id_ = topic->id;
+    ASSIGN_OR_RETURN(const std::vector<int32_t> named,
                      NamedPartitions(request_.partitions(), *topic));
-    std::sort(partitions.begin(), partitions.end());
-    partitions.erase(std::unique(partitions.begin(), partitions.end()),
-                     partitions.end());
-    v1::Position end;
-    end.set_end(true);
-    for (const int32_t partition : partitions) {
-      ASSIGN_OR_RETURN(
-          std::shared_ptr<Partition> found,
-          FindPartition(*context_->table, image, *topic, partition));
-      const absl::StatusOr<Offset> from =
-          ResolvePosition(*found, request_.begin(), end);
-      RETURN_IF_ERROR(context_->fallback->ForReader(found, from.status()));
-      const absl::StatusOr<std::optional<Offset>> until =
-          ResolveStop(*found, request_.until());
-      RETURN_IF_ERROR(context_->fallback->ForReader(found, until.status()));
-      readers_.emplace_back(std::move(found), *from, *until);
+    v1::Position begin = request_.begin();
+    if (begin.at_case() == v1::Position::AT_NOT_SET) begin.set_end(true);
+    TailPositions::Begins begins;
+    for (const int32_t partition : named) begins[partition] = begin;
+    for (const v1::PollPartition& own : request_.positions()) {
+      const auto found = begins.find(own.partition());
+      if (found == begins.end()) {
+        return MakeError(
+            ErrorCode::kInvalidRequest,
+            absl::StrCat("`positions` names partition ", own.partition(),
+                         ", which is not among the partitions to read"),
+            "remove it, or add it to `partitions`");
+      }
+      if (own.begin().at_case() != v1::Position::AT_NOT_SET)
+        found->second = own.begin();
     }
-    return absl::OkStatus();
+    return begins;
+  }
+
+  void Open(const TailPositions::Found& found) {
+    const bool is_first = timer_ == 0;
+    for (const auto& [partition, range] : found) {
+      if (!range.ok()) {
+        if (is_first) return Stop(range.status());
+        relayed_->AddError(partition, 0, range.status());
+        continue;
+      }
+      stops_[partition] = range->until;
+      std::shared_ptr<Partition> replica =
+          context_->table->Find({topic_id_, PartitionIndex(partition)});
+      if (is_first && replica != nullptr) {
+        // On a follower, its first read passes it to `relayed_`.
+        std::optional<Offset> until;
+        if (range->until.has_value()) until = Offset(*range->until);
+        readers_.emplace_back(std::move(replica), Offset(range->begin), until);
+      } else if (relays_) {
+        relayed_->Add(partition, range->begin, range->until);
+      } else {
+        return Stop(MakeError(ErrorCode::kNotLeader,
+                              absl::StrCat("partition ", partition, " of ",
+                                           topic_, " has left this broker"),
+                              "call its next leader"));
+      }
+    }
+    if (is_first) {
+      StartSendInitialMetadata();
+      ArmHeartbeat();
+    }
+    ContinueReading();
   }
 
   // Writes the next message, waits for records, or ends the call.
   void ContinueReading() {
+    if (relayed_ != nullptr) {
+      const int64_t bytes = relayed_->waiting_bytes();
+      held_->Add(bytes - std::exchange(held_bytes_, bytes));
+    }
     if (ending_.finished || writing_) return;
-    if (!ending_.over && (waiting_ == nullptr || beat_)) Fill();
+    // The call may be done, and released, before this function returns.
+    const std::shared_ptr<TailCall> self = shared_from_this();
+    if (!ending_.over) Fill();
     if (response_.frame_case() != v1::TailResponse::FRAME_NOT_SET) {
       writing_ = true;
       outgoing_.Clear();
@@ -130,34 +207,71 @@ class TailCall : public grpc::ServerWriteReactor<v1::TailResponse>,
     if (!ending_.over) return;
     ending_.finished = true;
     if (waiting_ != nullptr) waiting_->Cancel();
+    if (relayed_ != nullptr) relayed_->Stop();
+    if (positions_ != nullptr) positions_->Stop();
     loop_->Cancel(timer_);
     Finish(rpc::ToGrpc(ForCaller(*context_, ending_.status)));
   }
 
-  // Creates the next message in response_, if there are records.
+  // Creates the next message in response_, if there is one. The partitions of
+  // this broker and the others take turns.
   void Fill() {
     if (std::exchange(beat_, false)) {
       response_.mutable_heartbeat()->set_time_ms(context_->clock->WallMs());
       return;
     }
-    for (size_t tried = 0; tried < readers_.size(); ++tried) {
+    relayed_first_ = !relayed_first_;
+    if (relayed_first_ && TakeRelayed()) return;
+    if (ReadHere() || TakeRelayed()) return;
+    if (HasEnough() ||
+        (readers_.empty() && relayed_->IsDone() && positions_->IsDone())) {
+      ending_.over = true;
+    } else if (waiting_ == nullptr && !readers_.empty()) {
+      Await();
+    }
+  }
+
+  bool HasEnough() const {
+    return request_.records_max() > 0 && sent_ >= request_.records_max();
+  }
+
+  // Both return whether they have created a message.
+  bool TakeRelayed() {
+    if (HasEnough()) return false;
+    std::optional<v1::TailResponse> message = relayed_->Next();
+    if (!message.has_value()) return false;
+    response_ = *std::move(message);
+    if (request_.records_max() > 0 && response_.has_records())
+      sent_ += CountUpTo(request_.records_max() - sent_,
+                         response_.mutable_records());
+    return true;
+  }
+
+  bool ReadHere() {
+    if (waiting_ != nullptr) return false;
+    for (size_t left = readers_.size(); left > 0; --left) {
       PartitionReader reader = std::move(readers_.front());
       readers_.pop_front();
       if (reader.AtEnd()) {
         v1::PartitionEnd* end = response_.mutable_end();
         end->set_partition(reader.partition()->key().partition.value());
         end->set_next_offset(reader.next().value());
-        return;
+        return true;
       }
       const absl::Status read =
           context_->fallback->ForReader(reader.partition(), ReadOne(&reader));
+      const int32_t partition = reader.partition()->key().partition.value();
+      if (relays_ && IsLeaderChange(read)) {
+        relayed_->Add(partition, reader.next().value(), stops_.at(partition));
+        continue;
+      }
       if (!read.ok()) {
         response_.mutable_records()->set_topic(topic_);
-        response_.mutable_records()->set_partition(
-            reader.partition()->key().partition.value());
+        response_.mutable_records()->set_partition(partition);
+        response_.mutable_records()->set_next_offset(reader.next().value());
         *response_.mutable_records()->mutable_error() =
             ToProto(ForCaller(*context_, read));
-        return;
+        return true;
       }
       // Continue with a reader that has batches in memory until none are left,
       // so that a call keeps those of one partition at most.
@@ -166,15 +280,9 @@ class TailCall : public grpc::ServerWriteReactor<v1::TailResponse>,
       } else {
         readers_.push_back(std::move(reader));
       }
-      if (response_.frame_case() != v1::TailResponse::FRAME_NOT_SET) return;
+      if (response_.has_records()) return true;
     }
-    const bool enough =
-        request_.records_max() > 0 && sent_ >= request_.records_max();
-    if (readers_.empty() || enough) {
-      ending_.over = true;
-      return;
-    }
-    Await();
+    return false;
   }
 
   absl::Status ReadOne(PartitionReader* reader) {
@@ -217,7 +325,7 @@ class TailCall : public grpc::ServerWriteReactor<v1::TailResponse>,
       const std::shared_ptr<TailCall> self = weak.lock();
       if (self == nullptr || self->ending_.finished) return;
       self->ArmHeartbeat();
-      if (self->writing_ || self->waiting_ == nullptr) return;
+      if (self->writing_) return;
       self->beat_ = true;
       self->ContinueReading();
     });
@@ -225,11 +333,22 @@ class TailCall : public grpc::ServerWriteReactor<v1::TailResponse>,
 
   const ServiceContext* const context_;
   const access::Caller caller_;
+  const std::unique_ptr<rpc::PeerMemoryUsage::Share> held_;
   env::EventLoop* const loop_;
   const v1::TailRequest request_;
+  const bool relays_;
+  const LocalPoll local_;
 
   std::shared_ptr<TailCall> self_;
   std::string topic_;
+  TopicId topic_id_;
+  // Like `relayed_`, it is stopped before the call is finished.
+  std::shared_ptr<TailPositions> positions_;
+  std::map<int32_t, std::optional<int64_t>> stops_;
+  // The partitions that this broker does not lead.
+  std::shared_ptr<RelayedTail> relayed_;
+  bool relayed_first_ = false;
+  int64_t held_bytes_ = 0;
   // The first one is read next.
   std::deque<PartitionReader> readers_;
   std::shared_ptr<ReadWait> waiting_;

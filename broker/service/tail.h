@@ -2,7 +2,8 @@
 //
 // It reads the partitions in turn and waits if there are no records. The stream
 // ends when every partition has reached its stop position or enough records
-// were sent. It runs on a reading loop.
+// were sent. It runs on a reading loop. Partitions that this broker does not
+// lead, or no longer leads, are read by broker/routing/relayed_tail.h.
 //
 // Before the first record, errors such as UNKNOWN_TOPIC, UNKNOWN_PARTITION and
 // OFFSET_OUT_OF_RANGE end the call. Later, an error of a partition is sent as a

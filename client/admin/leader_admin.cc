@@ -151,6 +151,10 @@ template <typename Service, typename Response, typename Request,
           typename Method>
 absl::StatusOr<Response> AskLeaders(NodeCaller* caller, CallKind kind,
                                     Request request, Method method) {
+  if constexpr (requires { request.routing(); }) {
+    if (request.routing() == v1::ROUTING_UNSPECIFIED)
+      request.set_routing(v1::ROUTING_LEADER_ONLY);
+  }
   absl::StatusOr<Response> response =
       Ask<Service, Response>(caller, kind, request, method);
   if (response.status().code() == absl::StatusCode::kUnimplemented) {

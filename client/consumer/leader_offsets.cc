@@ -48,6 +48,7 @@ void LeaderOffsets::AskLeader(const std::string& endpoint,
                               std::vector<int32_t> partitions) {
   v1::ListOffsetsRequest request;
   request.mutable_topic()->set_name(topic);
+  request.set_routing(v1::ROUTING_LEADER_ONLY);
   request.mutable_partitions()->Assign(partitions.begin(), partitions.end());
   auto stub =
       std::make_shared<v1::Consumer::Stub>(deps_.channels->Get(endpoint));

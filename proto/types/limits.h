@@ -68,11 +68,14 @@ inline constexpr int32_t kMembersPerGroupMax = 1000;
 inline constexpr int32_t kPartitionsPerGroupMax = 20 * 1000;
 // Names of groups, members, instances, racks and clients.
 inline constexpr int32_t kGroupNameBytesMax = 255;
+inline constexpr int32_t kConsumerIdBytesMax = 64;
 // The text that an application stores with a committed offset.
 inline constexpr int32_t kCommitMetadataBytesMax = 4096;
 // JoinSession streams and Consume streams of one broker.
 inline constexpr int32_t kGroupSessionsMax = 10 * 1000;
 inline constexpr int32_t kRelayedConsumersMax = 1000;
+// Calls that one broker has passed to other leaders.
+inline constexpr int32_t kRelayedCallsMax = 16 * 1024;
 
 static_assert(kMessageBytesMax > kBatchBytesMax,
               "a message must hold the largest batch");

@@ -89,16 +89,18 @@ class GroupFixture : public testing::Test {
     ASSERT_OK_AND_ASSIGN(admin_, Admin::Create(client_));
     ASSERT_OK_AND_ASSIGN(groups_, GroupAdmin::Create(client_));
     ASSERT_TRUE(Eventually([this] { return TryCreateTopic(name_); }));
-    ASSERT_TRUE(Eventually([this] {
-      v1::ListTopicsRequest request;
-      request.set_include_internal(true);
-      const auto listed = admin_->ListTopics(request);
-      if (!listed.ok()) return false;
-      for (const v1::TopicSummary& topic : listed->topics()) {
-        if (topic.under_replicated() > 0) return false;
-      }
-      return true;
-    }));
+    ASSERT_TRUE(Eventually([this] { return AllInSync(); }));
+  }
+
+  bool AllInSync() {
+    v1::ListTopicsRequest request;
+    request.set_include_internal(true);
+    const auto listed = admin_->ListTopics(request);
+    if (!listed.ok()) return false;
+    for (const v1::TopicSummary& topic : listed->topics()) {
+      if (topic.under_replicated() > 0) return false;
+    }
+    return true;
   }
 
   void TearDown() override {
@@ -122,12 +124,12 @@ class GroupFixture : public testing::Test {
     return true;
   }
 
-  // The topic has two partitions on three brokers.
+  // The topic has three replicas.
   bool TryCreateTopic(const std::string& name) {
     v1::CreateTopicsRequest request;
     v1::CreateTopic* topic = request.add_topics();
     topic->set_name(name);
-    topic->set_partitions(2);
+    topic->set_partitions(partitions_);
     topic->set_replication_factor(3);
     const auto created = admin_->CreateTopics(request);
     return created.ok() && !created->results(0).has_error();
@@ -185,6 +187,8 @@ class GroupFixture : public testing::Test {
 
   const std::string name_ =
       testing::UnitTest::GetInstance()->current_test_info()->name();
+  // Of the topic. A suite may change it before SetUp.
+  int32_t partitions_ = 2;
   ClientOptions client_;
   std::unique_ptr<Admin> admin_;
   std::unique_ptr<GroupAdmin> groups_;

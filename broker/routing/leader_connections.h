@@ -1,0 +1,71 @@
+// LeaderConnections: the connections on which a broker relays calls to the
+// client listeners of other brokers.
+//
+// A connection carries a limited number of calls, and its server closes it if
+// too many are cancelled (client/serving/connection_guard.h). This class stays
+// within both limits, whatever the clients of the broker do. Thread-safe.
+#ifndef BARNABAS_BROKER_ROUTING_LEADER_CONNECTIONS_H_
+#define BARNABAS_BROKER_ROUTING_LEADER_CONNECTIONS_H_
+
+#include <google/protobuf/message.h>
+
+#include <atomic>
+#include <functional>
+#include <memory>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/base/thread_annotations.h"
+#include "absl/status/statusor.h"
+#include "absl/synchronization/mutex.h"
+#include "absl/time/time.h"
+#include "client/rpc/channel_pool.h"
+#include "storage/env/clock.h"
+
+namespace barnabas::broker {
+
+// Ends a call early if it is still in progress. May be empty.
+using CancelCall = std::function<void()>;
+
+class LeaderConnections {
+ public:
+  // `tls` is null for plaintext.
+  LeaderConnections(const env::Clock* clock,
+                    std::shared_ptr<rpc::ChannelTls> tls)
+      : clock_(clock), tls_(std::move(tls)) {}
+
+  // Calls the method that takes `request`. `done` runs once on a thread of
+  // gRPC, after `response` was filled, even if the call was cancelled.
+  //
+  // After an error nothing was sent, and `done` does not run: OVERLOADED, or
+  // BROKER_NOT_AVAILABLE while the connection is not established.
+  absl::StatusOr<CancelCall> Call(const std::string& endpoint,
+                                  const google::protobuf::Message& request,
+                                  absl::Duration timeout,
+                                  google::protobuf::Message* response,
+                                  std::function<void(absl::Status)> done);
+
+  // The broker stops, so relayed calls must end.
+  void Stop() { stopped_ = true; }
+  bool stopped() const { return stopped_; }
+
+ private:
+  // One connection to each broker.
+  struct Pool;
+
+  // Returns the first pool that has room for a call, or null.
+  std::shared_ptr<Pool> FindPool();
+
+  const env::Clock* const clock_;
+  const std::shared_ptr<rpc::ChannelTls> tls_;
+
+  std::atomic<bool> stopped_ = false;
+  // No other lock is taken while this one is held.
+  absl::Mutex mutex_;
+  std::vector<std::shared_ptr<Pool>> pools_ ABSL_GUARDED_BY(mutex_);
+};
+
+}  // namespace barnabas::broker
+
+#endif  // BARNABAS_BROKER_ROUTING_LEADER_CONNECTIONS_H_

@@ -1,0 +1,34 @@
+// Carries out lookups at the leaders of their partitions: ListOffsets,
+// OffsetsForTimes and DescribeProducer.
+//
+// `local` answers for the partitions that this broker leads. `done` runs once,
+// on any thread. The error of a partition is in its entry, if the response has
+// entries. The call fails for an error of the topic, and with LIMIT_EXCEEDED.
+#ifndef BARNABAS_BROKER_ROUTING_ROUTED_LOOKUP_H_
+#define BARNABAS_BROKER_ROUTING_ROUTED_LOOKUP_H_
+
+#include "absl/time/time.h"
+#include "barnabas/v1/consumer.pb.h"
+#include "barnabas/v1/producer.pb.h"
+#include "broker/access/broker_context.h"
+#include "broker/routing/routed_call.h"
+#include "metadata/access/caller.h"
+
+namespace barnabas::broker {
+
+// For ListOffsetsRequest and OffsetsForTimesRequest.
+template <typename Request, typename Response>
+void RouteLookup(const BrokerContext* context, const access::Caller& caller,
+                 const Request& request, absl::Duration deadline,
+                 LocalCall<Request, Response> local,
+                 ResultCallback<Response> done);
+
+void RouteDescribeProducer(
+    const BrokerContext* context, const access::Caller& caller,
+    const v1::DescribeProducerRequest& request, absl::Duration deadline,
+    LocalCall<v1::DescribeProducerRequest, v1::DescribeProducerResponse> local,
+    ResultCallback<v1::DescribeProducerResponse> done);
+
+}  // namespace barnabas::broker
+
+#endif  // BARNABAS_BROKER_ROUTING_ROUTED_LOOKUP_H_

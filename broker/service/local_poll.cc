@@ -1,0 +1,189 @@
+#include "broker/service/local_poll.h"
+
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "broker/access/listener_addresses.h"
+#include "broker/access/partition_reader.h"
+#include "broker/access/read_wait.h"
+#include "broker/access/topic_lookup.h"
+#include "proto/types/error_proto.h"
+#include "proto/types/status_macros.h"
+
+namespace barnabas::broker {
+namespace {
+
+// A partition of the request. `reader` is empty if it failed.
+struct Place {
+  int32_t partition = 0;
+  absl::Status error;
+  std::optional<PartitionReader> reader;
+};
+
+class PartitionPoll : public std::enable_shared_from_this<PartitionPoll> {
+ public:
+  PartitionPoll(const ServiceContext* context, env::EventLoop* loop,
+                v1::PollRequest request, ResultCallback<v1::PollResponse> done)
+      : context_(context),
+        loop_(loop),
+        request_(std::move(request)),
+        done_(std::move(done)) {}
+
+  void Start(const access::Caller& caller) {
+    const image::ClusterImage image = context_->table->image();
+    const auto topic = FindTopic(caller, image, request_.topic());
+    if (!topic.ok()) return Answer(topic.status());
+    topic_ = (*topic)->name;
+    for (const v1::PollPartition& asked : request_.partitions())
+      OpenPlace(image, **topic, asked);
+    const absl::Duration wait = WaitOf(request_);
+    if (ReadAll() || wait == absl::ZeroDuration())
+      return Answer(absl::OkStatus());
+    std::vector<ReadWait::Place> places;
+    places.reserve(places_.size());
+    for (const Place& place : places_)
+      places.emplace_back(place.reader->partition(), place.reader->next());
+    wait_ = ReadWait::Begin(loop_, std::move(places),
+                            [self = shared_from_this()] { self->Again(); });
+    timer_ = loop_->After(wait, [self = shared_from_this()] { self->Again(); });
+  }
+
+  void Answer(const absl::Status& status) {
+    if (done_ == nullptr) return;
+    if (wait_ != nullptr) wait_->Cancel();
+    loop_->Cancel(timer_);
+    // Some readers may contain batches that did not fit in the response.
+    places_.clear();
+    const auto done = std::exchange(done_, nullptr);
+    if (!status.ok()) return done(status);
+    done(std::move(response_));
+  }
+
+ private:
+  void Again() {
+    if (done_ == nullptr) return;
+    response_.clear_partitions();
+    ReadAll();
+    Answer(absl::OkStatus());
+  }
+
+  void OpenPlace(const image::ClusterImage& image,
+                 const image::TopicState& topic,
+                 const v1::PollPartition& asked) {
+    Place& place = places_.emplace_back();
+    place.partition = asked.partition();
+    const auto found =
+        FindPartition(*context_->table, image, topic, asked.partition());
+    if (!found.ok()) {
+      place.error = found.status();
+      return;
+    }
+    const absl::StatusOr<Offset> offset =
+        ResolvePosition(**found, asked.begin(), asked.begin());
+    if (!offset.ok()) {
+      place.error = context_->fallback->ForReader(*found, offset.status());
+      return;
+    }
+    place.reader.emplace(*found, *offset, std::nullopt);
+  }
+
+  // Fills the response. Returns true if there are records or errors.
+  bool ReadAll() {
+    bytes_left_ = RecordBytesOf(request_, places_.size(), topic_.size());
+    records_left_ = request_.records_max();
+    read_bytes_ = 0;
+    bool something = false;
+    for (size_t i = 0; i < places_.size(); ++i) {
+      Place& place = places_[i];
+      v1::FetchedPartition* part = response_.add_partitions();
+      part->set_topic(topic_);
+      part->set_partition(place.partition);
+      // First an equal share for each partition, so that one partition cannot
+      // exclude the others.
+      if (place.error.ok()) {
+        const int64_t share =
+            bytes_left_ / static_cast<int64_t>(places_.size() - i);
+        place.error = context_->fallback->ForReader(
+            place.reader->partition(), ReadOne(&place, share, part));
+      }
+      if (!place.error.ok())
+        *part->mutable_error() = ToProto(ForCaller(*context_, place.error));
+      something |= !place.error.ok();
+    }
+    // Then the rest for partitions with more records.
+    for (size_t i = 0; places_.size() > 1 && i < places_.size(); ++i) {
+      v1::FetchedPartition* part =
+          response_.mutable_partitions(static_cast<int>(i));
+      if (!places_[i].error.ok() ||
+          part->next_offset() >= part->high_watermark()) {
+        continue;
+      }
+      // The next poll returns the error again.
+      ReadOne(&places_[i], bytes_left_, part).IgnoreError();
+    }
+    return something || read_bytes_ > 0;
+  }
+
+  // Adds at most about `bytes_max` of records to `part`.
+  absl::Status ReadOne(Place* place, int64_t bytes_max,
+                       v1::FetchedPartition* part) {
+    AnswerRoom room = {.bytes = bytes_max, .oversize = read_bytes_ == 0};
+    if (request_.records_max() > 0) {
+      room.records = records_left_;
+      if (records_left_ <= 0) room = {.oversize = false};
+    }
+    if (request_.positions_only()) room = {.oversize = false};
+    context_->metrics->fetch_requests()->Increment();
+    ASSIGN_OR_RETURN(const ReadResult read,
+                     FillAnswer(request_.lane(), room, context_->buffers,
+                                &*place->reader, part));
+    if (!read.encoded.empty()) part->mutable_encoded()->append(read.encoded);
+    if (part->has_structured() && part->structured().records().empty()) {
+      part->clear_payload();
+    }
+    bytes_left_ -= read.bytes;
+    records_left_ -= read.records;
+    read_bytes_ += read.bytes;
+    return absl::OkStatus();
+  }
+
+  const ServiceContext* const context_;
+  env::EventLoop* const loop_;
+  const v1::PollRequest request_;
+  // Null after the answer.
+  ResultCallback<v1::PollResponse> done_;
+
+  v1::PollResponse response_;
+  std::string topic_;
+  std::vector<Place> places_;
+  std::shared_ptr<ReadWait> wait_;
+  env::TimerId timer_ = 0;
+  int64_t bytes_left_ = 0;
+  int64_t records_left_ = 0;
+  int64_t read_bytes_ = 0;
+};
+
+}  // namespace
+
+LocalPoll MakeLocalPoll(const ServiceContext* context, access::Caller caller) {
+  env::EventLoop* const loop = context->reading->At(context->streams->NewId());
+  return [context, loop, caller = std::move(caller)](
+             v1::PollRequest request,
+             ResultCallback<v1::PollResponse> done) -> CancelCall {
+    const auto poll = std::make_shared<PartitionPoll>(
+        context, loop, std::move(request), std::move(done));
+    loop->PostAlways([poll, caller] { poll->Start(caller); });
+    return [loop, weak = std::weak_ptr(poll)] {
+      if (const auto running = weak.lock()) {
+        loop->PostAlways([running] {
+          running->Answer(absl::CancelledError("the poll has ended"));
+        });
+      }
+    };
+  };
+}
+
+}  // namespace barnabas::broker
