@@ -93,29 +93,39 @@ std::string Group::FindInstance(const std::string& instance_id) const {
   return "";
 }
 
-const std::set<TopicId>& Group::Resolve(const MemberValue& member,
-                                        const image::ClusterImage& image) {
-  const auto [entry, added] =
-      resolved_.try_emplace({member.topics, member.pattern});
-  if (added) entry->second = TopicsOf(member, image);
-  return entry->second;
+std::string Group::FindConsumer(const std::string& consumer_id) const {
+  if (consumer_id.empty()) return "";
+  const std::string prefix = consumer_id + "/";
+  for (auto at = members_.lower_bound(prefix);
+       at != members_.end() && at->first.starts_with(prefix); ++at) {
+    if (IsMemberOfConsumer(at->first, consumer_id)) return at->first;
+  }
+  return "";
+}
+
+const TopicMatch& Group::Resolve(const MemberValue& member,
+                                 const image::ClusterImage& image) {
+  return resolved_
+      .try_emplace({member.topics, member.pattern}, member.topics,
+                   member.pattern, image)
+      .first->second;
 }
 
 std::set<TopicId> Group::SubscribedTopics(const image::ClusterImage& image) {
   std::set<const std::set<TopicId>*> used;
   std::set<TopicId> topics;
   for (const auto& [id, member] : members_) {
-    const std::set<TopicId>& own = Resolve(member.value, image);
+    const std::set<TopicId>& own = Resolve(member.value, image).topics();
     if (used.insert(&own).second) topics.insert(own.begin(), own.end());
   }
   std::erase_if(resolved_, [&](const auto& entry) {
-    return !used.contains(&entry.second);
+    return !used.contains(&entry.second.topics());
   });
   return topics;
 }
 
 void Group::OnTopicsChanged(const image::ClusterImage& image) {
-  resolved_.clear();
+  for (auto& [subscription, match] : resolved_) match.OnTopicsChanged(image);
   for (const auto& [id, known] : value_.topics) {
     if (Subscribes(id) && image.FindTopic(id) == nullptr) {
       AddCause(v1::REBALANCE_CAUSE_TOPIC_DELETED,
@@ -155,9 +165,14 @@ absl::Status Group::CheckAdmission(const MemberValue& value,
                      assignor(), ", not ", value.assignor),
         "use the same assignor, or stop all members to change it");
   }
+  const absl::Status pattern = Resolve(value, image).status();
+  if (!pattern.ok()) {
+    resolved_.erase({value.topics, value.pattern});
+    return pattern;
+  }
   // A member that adds no topic is accepted, even if topics have grown beyond
   // the limit meanwhile.
-  const std::set<TopicId>& own = Resolve(value, image);
+  const std::set<TopicId>& own = Resolve(value, image).topics();
   if (std::all_of(own.begin(), own.end(),
                   [&](const TopicId& id) { return Subscribes(id); })) {
     return absl::OkStatus();
@@ -175,11 +190,13 @@ absl::Status Group::CheckAdmission(const MemberValue& value,
 }
 
 absl::Status Group::Put(const std::string& id, MemberValue value,
-                        const image::ClusterImage& image, const Instant& now) {
+                        const image::ClusterImage& image, const Instant& now,
+                        const std::string& former) {
   if (value.assignor.empty())
     value.assignor = members_.empty() ? "uniform" : assignor();
-  const std::string old_id =
-      members_.contains(id) ? id : FindInstance(value.instance_id);
+  const std::string old_id = members_.contains(id) ? id
+                             : former.empty() ? FindInstance(value.instance_id)
+                                              : former;
   if (!old_id.empty()) {
     const Member& old = members_.at(old_id);
     if (old.value.instance_id != value.instance_id) {
@@ -323,7 +340,7 @@ v1::Rebalance Group::ComputeTargets(const image::ClusterImage& image,
   for (const auto& [instance, id] : order) {
     const Member& member = members_.at(id);
     inputs.push_back(
-        {&Resolve(member.value, image), &member.target.partitions});
+        {&Resolve(member.value, image).topics(), &member.target.partitions});
   }
   auto targets = Assign(AssignorNamed(assignor()).value_or(Assignor::kUniform),
                         counts, inputs);

@@ -28,6 +28,7 @@
 #include "barnabas/v1/groups.pb.h"
 #include "broker/group/group_records.h"
 #include "broker/group/group_table.h"
+#include "broker/group/topic_match.h"
 #include "metadata/image/cluster_image.h"
 
 namespace barnabas::group {
@@ -73,17 +74,20 @@ class Group {
   std::string assignor() const;
   v1::GroupState state() const;
   bool Subscribes(const TopicId& topic) const;
-  // Both return a member id, or an empty text.
+  // These return a member id, or an empty text.
   std::string OwnerOf(const TopicPartition& partition) const;
   std::string FindInstance(const std::string& instance_id) const;
+  std::string FindConsumer(const std::string& consumer_id) const;
 
   // Call it first, and whenever topics were created, deleted or extended.
   void OnTopicsChanged(const image::ClusterImage& image);
-  // Adds or updates a member. A new one takes over the partitions of a member
-  // with its instance id. Errors, after which nothing has changed: GROUP_FULL,
-  // UNSUPPORTED_ASSIGNOR, UNRELEASED_INSTANCE_ID, INVALID_REQUEST.
+  // Adds or updates a member. A new one takes over the partitions of `former`,
+  // which must not be connected, or else of a member with its instance id.
+  // Errors, after which nothing has changed: GROUP_FULL, UNSUPPORTED_ASSIGNOR,
+  // UNRELEASED_INSTANCE_ID, INVALID_PATTERN, INVALID_REQUEST.
   absl::Status Put(const std::string& id, MemberValue value,
-                   const image::ClusterImage& image, const Instant& now);
+                   const image::ClusterImage& image, const Instant& now,
+                   const std::string& former = "");
   // `what` continues the sentence "member ID …".
   void Remove(const std::string& id, v1::RebalanceCause cause,
               const std::string& what);
@@ -103,8 +107,8 @@ class Group {
   using SubscriptionKey = std::pair<std::vector<std::string>, std::string>;
 
   RecordKey KeyOf(RecordType type, const std::string& member = "") const;
-  const std::set<TopicId>& Resolve(const MemberValue& member,
-                                   const image::ClusterImage& image);
+  const TopicMatch& Resolve(const MemberValue& member,
+                            const image::ClusterImage& image);
   std::set<TopicId> SubscribedTopics(const image::ClusterImage& image);
   // `replaced` is the id of the member whose place `value` takes, if any.
   absl::Status CheckAdmission(const MemberValue& value,
@@ -130,7 +134,7 @@ class Group {
   // The member that has each partition, assigned or revoking.
   std::map<TopicPartition, std::string> owners_;
   // The topics of each distinct subscription.
-  std::map<SubscriptionKey, std::set<TopicId>> resolved_;
+  std::map<SubscriptionKey, TopicMatch> resolved_;
 
   // Changes since the last Settle: the records to write, by type and member id;
   // the causes of a rebalance; the targets of removed members.

@@ -1,8 +1,7 @@
 #include "broker/group/join_rules.h"
 
-#include <re2/re2.h>
-
 #include <algorithm>
+#include <set>
 #include <utility>
 
 #include "absl/strings/ascii.h"
@@ -74,6 +73,12 @@ absl::Status CheckGroupName(std::string_view name) {
                    "name a group");
 }
 
+bool IsMemberOfConsumer(std::string_view member_id,
+                        std::string_view consumer_id) {
+  return member_id.starts_with(consumer_id) &&
+         member_id.rfind('/') == consumer_id.size();
+}
+
 absl::StatusOr<MemberValue> MemberOf(const v1::JoinGroup& join,
                                      const std::string& host) {
   if (join.member_id().empty()) {
@@ -81,6 +86,18 @@ absl::StatusOr<MemberValue> MemberOf(const v1::JoinGroup& join,
                      "choose a unique text, such as a random UUID");
   }
   RETURN_IF_ERROR(CheckLabel("member id", join.member_id()));
+  if (!join.consumer_id().empty() &&
+      !IsMemberOfConsumer(join.member_id(), join.consumer_id())) {
+    return MakeError(
+        ErrorCode::kInvalidRequest,
+        "the member id does not fit the consumer id",
+        "use the consumer id, a slash and a suffix without a slash");
+  }
+  if (join.replace() && join.consumer_id().empty()) {
+    return MakeError(ErrorCode::kInvalidRequest,
+                     "`replace` is set without a consumer id",
+                     "set `consumer_id`");
+  }
   RETURN_IF_ERROR(CheckLabel("instance id", join.instance_id()));
   RETURN_IF_ERROR(CheckLabel("rack", join.rack()));
   RETURN_IF_ERROR(CheckLabel("client name", join.client_name()));
@@ -121,13 +138,6 @@ absl::StatusOr<MemberValue> WithSubscription(
                                   " bytes; the limit is ", kPatternBytesMax),
                      "choose a shorter one");
   }
-  if (const RE2 compiled(pattern, RE2::Quiet); !compiled.ok()) {
-    return MakeError(
-        ErrorCode::kInvalidPattern,
-        absl::StrCat("the pattern ", Quoted(pattern),
-                     " is not valid: ", compiled.error()),
-        "write an RE2 expression for the whole name, such as orders-.*");
-  }
   const std::set<std::string> topics(subscription.topics().begin(),
                                      subscription.topics().end());
   for (const std::string& topic : topics)
@@ -135,21 +145,6 @@ absl::StatusOr<MemberValue> WithSubscription(
   member.topics.assign(topics.begin(), topics.end());
   member.pattern = pattern;
   return member;
-}
-
-std::set<TopicId> TopicsOf(const MemberValue& member,
-                           const image::ClusterImage& image) {
-  std::set<TopicId> topics;
-  for (const std::string& name : member.topics) {
-    if (const auto* topic = image.FindTopic(name)) topics.insert(topic->id);
-  }
-  if (member.pattern.empty()) return topics;
-  const RE2 pattern(member.pattern, RE2::Quiet);
-  image.ForEachTopic([&](const image::TopicState& topic) {
-    if (!topic.IsInternal() && RE2::FullMatch(topic.name, pattern))
-      topics.insert(topic.id);
-  });
-  return topics;
 }
 
 }  // namespace barnabas::group

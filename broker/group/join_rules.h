@@ -1,12 +1,11 @@
-// Validates what members send when they join, and finds the topics of a
-// subscription.
+// Validates what members send when they join. TopicMatch checks the
+// syntax of patterns.
 //
 // Errors: INVALID_REQUEST, INVALID_TOPIC_NAME, INVALID_PATTERN, LIMIT_EXCEEDED,
 // UNSUPPORTED_ASSIGNOR.
 #ifndef BARNABAS_BROKER_GROUP_JOIN_RULES_H_
 #define BARNABAS_BROKER_GROUP_JOIN_RULES_H_
 
-#include <set>
 #include <string>
 #include <string_view>
 
@@ -14,7 +13,6 @@
 #include "absl/status/statusor.h"
 #include "barnabas/v1/groups.pb.h"
 #include "broker/group/group_records.h"
-#include "metadata/image/cluster_image.h"
 
 namespace barnabas::group {
 
@@ -22,15 +20,14 @@ absl::Status CheckGroupName(std::string_view name);
 // Checks a text that appears in logs and descriptions. It may be empty.
 absl::Status CheckLabel(std::string_view what, std::string_view text);
 
+bool IsMemberOfConsumer(std::string_view member_id,
+                        std::string_view consumer_id);
+
 // Returns the member with defaults for the values that `join` leaves out.
 absl::StatusOr<MemberValue> MemberOf(const v1::JoinGroup& join,
                                      const std::string& host);
 absl::StatusOr<MemberValue> WithSubscription(
     MemberValue member, const v1::Subscription& subscription);
-
-// The existing topics to which `member` subscribes.
-std::set<TopicId> TopicsOf(const MemberValue& member,
-                           const image::ClusterImage& image);
 
 }  // namespace barnabas::group
 

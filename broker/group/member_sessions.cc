@@ -56,7 +56,19 @@ absl::Status GroupCore::Join(const Joined& event) {
                      ", but has epoch ", known->second.current.epoch.value()),
         kJoinAgain);
   }
-  RETURN_IF_ERROR(group.Put(id, std::move(value), metadata_.image, now_));
+  const std::string former = group.FindConsumer(join.consumer_id());
+  if (!former.empty() && former != id) {
+    const absl::Status replaced =
+        MakeError(ErrorCode::kMemberReplaced,
+                  absl::StrCat("a newer member of group ", group.name(),
+                               " has the consumer id ", join.consumer_id()),
+                  "give consumers that run at the same time different ids");
+    if (!join.replace()) return replaced;
+    if (const SessionId session = group.members().at(former).session)
+      Fail(session, replaced);
+  }
+  RETURN_IF_ERROR(
+      group.Put(id, std::move(value), metadata_.image, now_, former));
 
   Member& member = group.members().at(id);
   if (member.session != 0) {

@@ -4,10 +4,13 @@
 
 #include <algorithm>
 #include <utility>
+#include <vector>
 
+#include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "broker/access/partition_reader.h"
 #include "proto/types/error_proto.h"
+#include "proto/types/limits.h"
 #include "proto/types/status_macros.h"
 #include "proto/types/units.h"
 
@@ -18,6 +21,7 @@ using ChangeKind = client::AssignmentChange::Kind;
 
 // The interval at which timeouts are checked.
 constexpr absl::Duration kTick = absl::Milliseconds(500);
+constexpr absl::Duration kSilenceMin = absl::Seconds(1);
 constexpr absl::Duration kSilenceMax = absl::Seconds(3);
 // Timeouts of the phases. The one for joining adds to the session timeout, for
 // which a static member may have to wait.
@@ -30,8 +34,6 @@ constexpr int64_t kPrefetchBytes = 2 * kMiB;
 // These keep a frame below the 4 MiB that gRPC clients accept by default.
 constexpr int64_t kFrameBytesMax = 3 * kMiB;
 constexpr size_t kPartitionsPerFrameMax = 10 * 1000;
-// The most that tag and length add to a record.
-constexpr int64_t kRecordPrefixBytes = 5;
 // At this number of waiting frames or confirmations, their source pauses.
 constexpr size_t kBacklogMax = 1024;
 
@@ -55,6 +57,16 @@ absl::StatusOr<v1::ConsumeOpen> ApplyLimits(v1::ConsumeOpen open) {
   if (open.session_timeout_ms() == 0) open.set_session_timeout_ms(15 * 1000);
   if (open.client_name().empty()) open.set_client_name("barnabas-relay");
   return open;
+}
+
+absl::Status NotOwned(const client::ConsumerPartition& partition) {
+  return MakeError(
+      ErrorCode::kStaleMemberEpoch,
+      absl::StrCat(
+          "partition ", partition.partition, " of ",
+          absl::CEscape(partition.topic.substr(0, kTopicNameLengthMax)),
+          " does not belong to this member"),
+      "keep reading; its owner continues at the last committed offset");
 }
 
 client::StartAt StartOf(const v1::Position& position) {
@@ -83,6 +95,7 @@ client::GroupConsumerOptions OptionsOf(const v1::ConsumeOpen& open,
   options.consumer.frame_bytes = kPrefetchBytes / 4;
   options.group = open.group();
   options.instance_id = open.instance_id();
+  options.consumer_id = open.consumer_id();
   options.assignor = open.assignor();
   options.session_timeout = absl::Milliseconds(open.session_timeout_ms());
   // A release waits for a full window, the revocation and the commit.
@@ -148,6 +161,15 @@ absl::Status RelayedConsumer::TakeRequest(const v1::ConsumeRequest& request) {
                                         : "the first frame is not `open`",
                      "send `open` first and once");
   }
+  const int named =
+      request.commit().offsets_size() + request.control().partitions_size();
+  if (named > kPartitionsPerGroupMax) {
+    return MakeError(
+        ErrorCode::kLimitExceeded,
+        absl::StrCat("a frame names ", named, " partitions; the limit is ",
+                     kPartitionsPerGroupMax),
+        "name each partition once");
+  }
   switch (request.frame_case()) {
     case v1::ConsumeRequest::kOpen:
       return Open(request.open());
@@ -159,6 +181,12 @@ absl::Status RelayedConsumer::TakeRequest(const v1::ConsumeRequest& request) {
       }
       break;
     }
+    case v1::ConsumeRequest::kRelease:
+      return window_.OnRelease(request.release().sequence());
+    case v1::ConsumeRequest::kCommit:
+      return TakeCommit(request.commit());
+    case v1::ConsumeRequest::kControl:
+      return TakeControl(request.control());
     case v1::ConsumeRequest::kClose:
       Leave(absl::OkStatus());
       break;
@@ -167,7 +195,7 @@ absl::Status RelayedConsumer::TakeRequest(const v1::ConsumeRequest& request) {
       *response.mutable_unsupported() =
           ToProto(MakeError(ErrorCode::kUnsupportedFrame,
                             "this broker does not support this type of frame",
-                            "send only `open`, `done` and `close`"));
+                            "upgrade the broker"));
       Send(response);
     }
   }
@@ -184,14 +212,114 @@ absl::Status RelayedConsumer::Open(const v1::ConsumeOpen& open) {
                                               nullptr, [this] { Wake(); }});
   RETURN_IF_ERROR(reader_->Subscribe(
       {open.topics().begin(), open.topics().end()}, open.pattern()));
+  window_ = FrameWindow(open_.manual_commit());
   phase_ = Phase::kReading;
   phase_until_ = Now() + options.session_timeout + kJoinPatience;
   v1::ConsumeResponse response;
   response.mutable_ready()->set_broker_id(deps_.self.value());
   response.mutable_ready()->set_heartbeat_ms(
-      absl::ToInt64Milliseconds(kSilenceMax));
+      absl::ToInt64Milliseconds(SilenceMax()));
+  response.mutable_ready()->set_has_controls(true);
   Send(response);
   return absl::OkStatus();
+}
+
+absl::Duration RelayedConsumer::SilenceMax() const {
+  return std::clamp(absl::Milliseconds(open_.session_timeout_ms()) / 3,
+                    kSilenceMin, kSilenceMax);
+}
+
+absl::Status RelayedConsumer::TakeCommit(const v1::ConsumeCommit& commit) {
+  if (!open_.manual_commit()) {
+    return MakeError(ErrorCode::kProtocolError,
+                     "the stream has sent `commit`, but each `done` commits",
+                     "set `manual_commit` in `open`");
+  }
+  absl::Status refusal;
+  std::vector<client::CommitOffset> offsets;
+  for (const v1::ConsumeOffset& chosen : commit.offsets()) {
+    client::CommitOffset offset{{chosen.topic(), chosen.partition()},
+                                chosen.offset(),
+                                -1,
+                                chosen.metadata()};
+    absl::Status valid = client::CheckCommitOffset(offset);
+    if (!reader_->Has(offset.partition))
+      valid.Update(NotOwned(offset.partition));
+    if (valid.ok()) offsets.push_back(std::move(offset));
+    refusal.Update(valid);
+  }
+  window_.OnCommit(commit.number(), std::move(offsets), refusal);
+  return absl::OkStatus();
+}
+
+absl::Status RelayedConsumer::TakeControl(const v1::ConsumeControl& control) {
+  if (!control.pause() && !control.resume() && !control.has_seek()) {
+    return MakeError(ErrorCode::kProtocolError, "a `control` has no action",
+                     "set `seek`, or set `pause` or `resume` to true");
+  }
+  absl::Status status;
+  for (const v1::ConsumePartition& named : control.partitions())
+    status.Update(Control(control, {named.topic(), named.partition()}));
+  v1::ConsumeResponse response;
+  response.mutable_controlled();
+  if (!status.ok())
+    *response.mutable_controlled()->mutable_error() = ToProto(status);
+  Send(response);
+  return absl::OkStatus();
+}
+
+absl::Status RelayedConsumer::Control(
+    const v1::ConsumeControl& control,
+    const client::ConsumerPartition& partition) {
+  if (!reader_->Has(partition)) return NotOwned(partition);
+  // The client skips these records even if the request is refused.
+  const std::optional<int64_t> skipped =
+      control.resume() ? std::nullopt : Withdraw(partition);
+  if (reader_->IsRevoked(partition)) return NotOwned(partition);
+  client::AssignedConsumer& consumer = reader_->consumer();
+  if (control.resume()) return consumer.Resume(partition);
+  if (control.pause()) RETURN_IF_ERROR(consumer.Pause(partition));
+  const client::CommitOffset sought{partition, control.seek(), -1, ""};
+  const absl::Status valid = client::CheckCommitOffset(sought);
+  if (control.has_seek() && valid.ok()) {
+    // An offset outside of the log would stop all later members too.
+    if (!open_.fail_out_of_range()) window_.OnSeek(sought);
+    return consumer.Seek(partition, client::StartAt::Offset(sought.offset));
+  }
+  if (skipped.has_value())
+    RETURN_IF_ERROR(
+        consumer.Seek(partition, client::StartAt::Offset(*skipped)));
+  return valid;
+}
+
+std::optional<int64_t> RelayedConsumer::Withdraw(
+    const client::ConsumerPartition& partition) {
+  std::optional<int64_t> first = window_.Withdraw(partition);
+  std::erase_if(unsent_, [&](const Unsent& unsent) {
+    if (unsent.records == nullptr || unsent.end.partition != partition)
+      return false;
+    first = first.value_or(
+        unsent.records->records()[unsent.records_sent].offset.value());
+    return true;
+  });
+  return first;
+}
+
+bool RelayedConsumer::HasUrgent() const {
+  return std::any_of(unsent_.begin(), unsent_.end(),
+                     [](const Unsent& unsent) { return unsent.IsUrgent(); });
+}
+
+void RelayedConsumer::UpdateHold() {
+  const bool unsure = !reader_->membership()->MayRead(Now());
+  // A loss reaches the client before the hold ends.
+  const bool held =
+      held_ ? (unsure && reader_->HasPartitions()) || HasUrgent()
+            : unsure && reader_->HasPartitions() && window_.outstanding() > 0;
+  if (held == std::exchange(held_, held)) return;
+  v1::ConsumeResponse response;
+  response.mutable_hold()->set_held(held);
+  Send(response);
 }
 
 void RelayedConsumer::Advance() {
@@ -203,6 +331,7 @@ void RelayedConsumer::Advance() {
   if (phase_ == Phase::kReading) {
     const absl::Status delivered = Deliver();
     if (!delivered.ok()) Leave(delivered);
+    if (delivered.ok()) UpdateHold();
   }
   if (phase_ == Phase::kLeaving) {
     if (reader_ == nullptr || Now() >= phase_until_) return End();
@@ -218,14 +347,15 @@ void RelayedConsumer::Advance() {
     needs_request_ = false;
     deps_.client->ReadRequest();
   }
-  if (reader_ != nullptr && Now() - sent_at_ >= kSilenceMax - 2 * kTick &&
+  const absl::Duration tick = std::min(kTick, SilenceMax() / 3);
+  if (reader_ != nullptr && Now() - sent_at_ >= SilenceMax() - 2 * tick &&
       !deps_.client->IsCongested()) {
     v1::ConsumeResponse response;
     response.mutable_heartbeat();
     Send(response);
   }
   if (timer_ != 0) return;
-  timer_ = deps_.loop->After(kTick, [this] {
+  timer_ = deps_.loop->After(tick, [this] {
     timer_ = 0;
     Wake();
   });
@@ -305,15 +435,19 @@ absl::Status RelayedConsumer::Deliver() {
     if (!change.has_value()) break;
     QueueChange(*change);
   }
-  if (window_.outstanding() >= open_.frames_max() ||
-      deps_.client->IsCongested()) {
+  // The group may have refused the member for good.
+  if (unsent_.empty()) RETURN_IF_ERROR(reader_->Failure());
+  const size_t room = open_.frames_max() + (HasUrgent() ? kBacklogMax : 0);
+  if (window_.outstanding() >= room || deps_.client->IsCongested())
     return absl::OkStatus();
-  }
   if (unsent_.empty()) RETURN_IF_ERROR(QueueRecords());
   if (unsent_.empty()) return absl::OkStatus();
   Unsent& next = unsent_.front();
   if (next.records == nullptr) {
-    SendFrame({.releases = next.releases}, &next.notice);
+    FrameWindow::Frame frame{.releases = next.releases};
+    for (const v1::ConsumePartition& one : next.notice.assignment().revoked())
+      frame.revoked.push_back({one.topic(), one.partition()});
+    SendFrame(std::move(frame), &next.notice);
   } else if (reader_->membership()->MayRead(Now())) {
     SendRecords(&next);
   } else {
@@ -380,6 +514,17 @@ absl::Status RelayedConsumer::QueueRecords() {
     }
     unsent_.push_back({.records = std::move(records), .end = std::move(end)});
   }
+  // Compaction may have removed the last records, and the lag should still
+  // become 0.
+  for (const client::ConsumerPartition& partition : outcome.at_end) {
+    const bool has_records =
+        std::any_of(unsent_.begin(), unsent_.end(), [&](const Unsent& unsent) {
+          return unsent.end.partition == partition;
+        });
+    const std::optional<client::CommitOffset> position =
+        reader_->UncommittedPosition(partition);
+    if (!has_records && position.has_value()) window_.OnGap(*position);
+  }
   for (const auto& [partition, status] : outcome.troubles) {
     if (CodeOf(status) == ErrorCode::kOffsetOutOfRange ||
         CodeOf(status) == ErrorCode::kLogTruncated) {
@@ -417,7 +562,7 @@ void RelayedConsumer::SendRecords(Unsent* unsent) {
   for (const record::RecordView& view : records) {
     v1::Record* record = list->Add();
     FillRecord(view, record);
-    bytes += static_cast<int64_t>(record->ByteSizeLong()) + kRecordPrefixBytes;
+    bytes += BytesAsSent(*record);
     if (bytes > open_.bytes_max() && list->size() > 1) {
       list->RemoveLast();
       frame.end->offset = view.offset.value();
@@ -425,6 +570,7 @@ void RelayedConsumer::SendRecords(Unsent* unsent) {
       break;
     }
   }
+  frame.records_end = list->rbegin()->offset() + 1;
   fetched->set_next_offset(frame.end->offset);
   unsent->records_sent += list->size();
   if (list->size() == records.size()) unsent->records.reset();

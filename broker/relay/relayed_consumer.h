@@ -21,6 +21,7 @@
 #include <deque>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 
 #include "absl/status/statusor.h"
@@ -82,13 +83,30 @@ class RelayedConsumer : public std::enable_shared_from_this<RelayedConsumer> {
     client::CommitOffset end;
     v1::ConsumeResponse notice;
     bool releases = false;
+
+    // Revocations and losses do not wait for room.
+    bool IsUrgent() const {
+      return !notice.assignment().revoked().empty() ||
+             !notice.assignment().lost().empty();
+    }
   };
 
   // Runs `task` and then Advance on the loop, unless the consumer has ended.
   void Post(env::Task task);
   absl::Status TakeRequest(const v1::ConsumeRequest& request);
   absl::Status Open(const v1::ConsumeOpen& open);
+  absl::Status TakeCommit(const v1::ConsumeCommit& commit);
+  absl::Status TakeControl(const v1::ConsumeControl& control);
+  absl::Status Control(const v1::ConsumeControl& control,
+                       const client::ConsumerPartition& partition);
+  // Drops the records of the partition that are not done, and returns the
+  // offset of the first one.
+  std::optional<int64_t> Withdraw(const client::ConsumerPartition& partition);
   void Advance();
+  // Notifies the client when it must not handle its frames, and when that ends.
+  void UpdateHold();
+  bool HasUrgent() const;
+  absl::Duration SilenceMax() const;
   void CheckTimeouts();
   void AdvanceCommits();
   void Confirm(const absl::Status& status);
@@ -118,6 +136,7 @@ class RelayedConsumer : public std::enable_shared_from_this<RelayedConsumer> {
   uint64_t commit_ = 0;
   bool needs_request_ = false;
   bool leave_sent_ = false;
+  bool held_ = false;
 
   // The timeout of the phase. In kReading it runs while the member has no
   // session with the coordinator.

@@ -25,6 +25,8 @@ namespace {
 // The default number of records per Poll: few enough to stay in a core's cache
 // until they are used, and enough to make the cost of a Poll negligible.
 constexpr int64_t kRecordsAtOnce = 2048;
+// How long other partitions wait for the one that should be read first.
+constexpr absl::Duration kFirstTurnPatience = absl::Milliseconds(500);
 
 absl::Status NotAssigned(const ConsumerPartition& partition) {
   return MakeError(ErrorCode::kInvalidRequest,
@@ -224,20 +226,19 @@ absl::Status AssignedConsumer::Seek(const ConsumerPartition& partition,
 absl::Status AssignedConsumer::Pause(const ConsumerPartition& partition) {
   ASSIGN_OR_RETURN(Place * place, Find(partition));
   if (std::exchange(place->paused, true)) return absl::OkStatus();
-  // Prefetched records would use credit that other partitions need.
-  End(partition, place);
+  // Prefetched records would use credit that other partitions need. A start
+  // such as the end is determined first, because it would be another one later.
+  if (place->position.has_value()) End(partition, place);
   return absl::OkStatus();
 }
 
 absl::Status AssignedConsumer::Resume(const ConsumerPartition& partition) {
   ASSIGN_OR_RETURN(Place * place, Find(partition));
   if (!std::exchange(place->paused, false)) return absl::OkStatus();
-  if (!place->stalled.ok()) return absl::OkStatus();
+  if (!place->stalled.ok() || !place->position.has_value())
+    return absl::OkStatus();
   const std::optional<int64_t> end_reported = place->end_reported;
-  Begin(partition,
-        place->position.has_value() ? StartAt::Offset(*place->position)
-                                    : place->start,
-        place, place->last_epoch);
+  Begin(partition, StartAt::Offset(*place->position), place, place->last_epoch);
   place->end_reported = end_reported;
   return absl::OkStatus();
 }
@@ -332,6 +333,7 @@ void AssignedConsumer::TakeEvent(FetchEvent event) {
     }
   }
   if (event.frame != nullptr) place.frames.push_back(std::move(event));
+  if (place.paused && place.position.has_value()) End(found->first, &place);
 }
 
 void AssignedConsumer::Stall(const ConsumerPartition& partition,
@@ -395,12 +397,46 @@ size_t AssignedConsumer::ReadPlace(const ConsumerPartition& partition,
   return inflated_bytes;
 }
 
+void AssignedConsumer::BeginWith(std::deque<ConsumerPartition> order) {
+  first_ = std::move(order);
+  first_until_ = clock_.Monotonic() + kFirstTurnPatience;
+  loop_->After(kFirstTurnPatience, [weak = std::weak_ptr(fetcher_), this] {
+    // An event without a partition only makes Poll look again.
+    if (!weak.expired()) inbox_.Put(FetchEvent());
+  });
+}
+
+bool AssignedConsumer::TryChooseFirst() {
+  for (; !first_.empty(); first_.pop_front()) {
+    const auto found = places_.find(first_.front());
+    if (found == places_.end()) continue;
+    const Place& place = found->second;
+    if (!place.frames.empty() && !place.held) {
+      turn_ = found->first;
+      turn_is_new_ = true;
+      first_.clear();
+      break;
+    }
+    const bool has_none = IsAtEnd(place) || place.paused || !place.stalled.ok();
+    if (!has_none && clock_.Monotonic() < first_until_) return false;
+  }
+  return true;
+}
+
+bool AssignedConsumer::IsAtEnd(const Place& place) {
+  return place.frames.empty() && place.stalled.ok() &&
+         place.position.has_value() && !place.paused && place.end_known &&
+         place.high_watermark >= 0 && *place.position >= place.high_watermark;
+}
+
 void AssignedConsumer::Collect(int64_t records_max, PollOutcome* outcome) {
+  if (!TryChooseFirst()) return;
   int64_t left = records_max > 0 ? records_max : kRecordsAtOnce;
   size_t inflated_bytes = 0;
   auto at = places_.find(turn_);
   // Finish a partly read frame first, because its batch is in memory.
-  if (at == places_.end() || at->second.cursor == nullptr) {
+  const bool is_new = std::exchange(turn_is_new_, false);
+  if (at == places_.end() || (at->second.cursor == nullptr && !is_new)) {
     at = places_.upper_bound(turn_);
   }
   for (size_t turns = places_.size(); turns > 0 && left > 0; --turns, ++at) {
@@ -413,11 +449,7 @@ void AssignedConsumer::Collect(int64_t records_max, PollOutcome* outcome) {
       turn_ = partition;
       left -= static_cast<int64_t>(outcome->batches.back()->records().size());
     }
-    const bool at_end = place.frames.empty() && place.stalled.ok() &&
-                        place.position.has_value() && !place.paused &&
-                        place.end_known && place.high_watermark >= 0 &&
-                        *place.position >= place.high_watermark;
-    if (at_end && place.end_reported != place.position) {
+    if (IsAtEnd(place) && place.end_reported != place.position) {
       place.end_reported = place.position;
       outcome->at_end.push_back(partition);
     }

@@ -70,6 +70,10 @@ class AssignedConsumer : public Consumer {
   void Hold(const ConsumerPartition& partition, bool held) {
     places_.at(partition).held = held;
   }
+  // The next records are those of the first of `order` that has any. Poll waits
+  // a moment for its leader. Add the partitions in the same order, because a
+  // leader serves them in that order.
+  void BeginWith(std::deque<ConsumerPartition> order);
   // Like Position, but does not wait.
   std::optional<ReadPosition> KnownPosition(
       const ConsumerPartition& partition) const;
@@ -115,6 +119,10 @@ class AssignedConsumer : public Consumer {
   void TakeEvent(FetchEvent event);
   // Assigns another partition of an assigned topic.
   void Follow(const ConsumerPartition& partition);
+  // Sets turn_ as BeginWith demands. Returns false while Poll must wait for
+  // that.
+  bool TryChooseFirst();
+  static bool IsAtEnd(const Place& place);
   void Collect(int64_t records_max, PollOutcome* outcome);
   // Reads the records of a frame of `place`, if there are any. Returns the
   // size of those that were compressed.
@@ -142,6 +150,11 @@ class AssignedConsumer : public Consumer {
   uint64_t last_token_ = 0;
   // The partition with which the next Poll begins.
   ConsumerPartition turn_;
+  // Whether it has not had its turn yet.
+  bool turn_is_new_ = false;
+  // The rest of the order of BeginWith, and the end of the wait.
+  std::deque<ConsumerPartition> first_;
+  absl::Duration first_until_;
   bool closed_ = false;
 };
 

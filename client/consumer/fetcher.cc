@@ -80,7 +80,15 @@ env::TimerId Fetcher::After(absl::Duration delay, env::Task task) {
 
 void Fetcher::OnViewRound() {
   if (deps_.on_contact != nullptr) deps_.on_contact(view_.last_status());
-  for (auto& [partition, track] : tracks_) Consider(&track);
+  // In the order in which they began, which AssignedConsumer::BeginWith needs.
+  std::vector<Track*> tracks;
+  tracks.reserve(tracks_.size());
+  for (auto& [partition, track] : tracks_) tracks.push_back(&track);
+  std::sort(tracks.begin(), tracks.end(),
+            [](const Track* left, const Track* right) {
+              return left->token < right->token;
+            });
+  for (Track* track : tracks) Consider(track);
   MoveSessions();
   if (deps_.options.follow_topics) ReportUnassigned();
 }

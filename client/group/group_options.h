@@ -96,6 +96,10 @@ struct GroupConsumerOptions {
   bool auto_commit = true;
   absl::Duration auto_commit_interval = absl::Seconds(5);
   GroupListener listener;
+  // A random text of at most 64 bytes. The member replaces the one with the
+  // same text at once, for example that of a process that has crashed. The
+  // replaced member fails with MEMBER_REPLACED.
+  std::string consumer_id;
 };
 
 }  // namespace barnabas::client

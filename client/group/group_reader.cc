@@ -3,6 +3,8 @@
 #include <glog/logging.h>
 
 #include <algorithm>
+#include <deque>
+#include <random>
 
 #include "absl/strings/str_cat.h"
 #include "proto/types/limits.h"
@@ -53,6 +55,8 @@ absl::Status CheckOptions(const GroupConsumerOptions& options) {
   for (const auto& [what, name] : names) {
     RETURN_IF_ERROR(CheckText(what, name, kGroupNameBytesMax));
   }
+  RETURN_IF_ERROR(
+      CheckText("consumer id", options.consumer_id, kConsumerIdBytesMax));
   if (options.session_timeout < absl::Seconds(1) ||
       options.session_timeout > absl::Minutes(30)) {
     return Invalid(absl::StrCat("the session timeout is ",
@@ -73,6 +77,15 @@ absl::Status CheckOptions(const GroupConsumerOptions& options) {
     return Invalid("the start position is negative", "use 0 or more");
   }
   return absl::OkStatus();
+}
+
+absl::Status CheckCommitOffset(const CommitOffset& offset) {
+  if (offset.offset < 0) {
+    return Invalid(absl::StrCat("offset ", offset.offset, " is negative"),
+                   "use the offset of the next record to read");
+  }
+  return CheckText("metadata of a commit", offset.metadata,
+                   kCommitMetadataBytesMax);
 }
 
 GroupReader::GroupReader(const GroupConsumerOptions& options,
@@ -146,7 +159,6 @@ std::optional<GroupReader::Change> GroupReader::NextChange() {
     const ConsumerPartition partition{assigned.topic(), assigned.partition()};
     switch (change.kind) {
       case AssignmentChange::Kind::kAssigned:
-        Add(assigned);
         break;
       case AssignmentChange::Kind::kRevoked:
         CHECK(consumer_.Pause(partition).ok()) << "revoked but not assigned";
@@ -160,7 +172,30 @@ std::optional<GroupReader::Change> GroupReader::NextChange() {
     }
     change.partitions.push_back(partition);
   }
+  if (change.kind == AssignmentChange::Kind::kAssigned)
+    AddAll(std::move(next->partitions));
   return change;
+}
+
+void GroupReader::AddAll(std::vector<v1::AssignedPartition> partitions) {
+  const bool is_first = partitions_.empty();
+  // Partitions whose commits have the same time get a random order.
+  std::shuffle(partitions.begin(), partitions.end(),
+               std::minstd_rand(env::RandomSeed()));
+  std::stable_sort(partitions.begin(), partitions.end(),
+                   [](const auto& left, const auto& right) {
+                     return left.commit_time_ms() < right.commit_time_ms();
+                   });
+  std::deque<ConsumerPartition> order;
+  for (const v1::AssignedPartition& assigned : partitions) {
+    Add(assigned);
+    order.push_back({assigned.topic(), assigned.partition()});
+  }
+  if (is_first && order.size() > 1) consumer_.BeginWith(std::move(order));
+}
+
+bool GroupReader::IsRevoked(const ConsumerPartition& partition) const {
+  return std::binary_search(revoked_.begin(), revoked_.end(), partition);
 }
 
 void GroupReader::Add(const v1::AssignedPartition& assigned) {
@@ -193,15 +228,17 @@ void GroupReader::Release() {
   link_->Flush();
 }
 
+absl::Status GroupReader::Failure() const {
+  const GroupLink::Locked member = membership();
+  // The caller learns of lost partitions before the error.
+  const bool failed =
+      member->state() == Membership::State::kFailed && partitions_.empty();
+  return failed ? member->status() : absl::OkStatus();
+}
+
 absl::StatusOr<PollOutcome> GroupReader::Read(int64_t records_max) {
-  {
-    const GroupLink::Locked member = membership();
-    // The caller learns of lost partitions before the error.
-    if (member->state() == Membership::State::kFailed && partitions_.empty()) {
-      return member->status();
-    }
-    if (!member->MayRead(Now())) return PollOutcome();
-  }
+  RETURN_IF_ERROR(Failure());
+  if (!membership()->MayRead(Now())) return PollOutcome();
   ASSIGN_OR_RETURN(PollOutcome outcome,
                    consumer_.Poll(absl::ZeroDuration(), records_max));
   std::erase_if(outcome.troubles, [this](const PartitionTrouble& trouble) {
@@ -271,14 +308,21 @@ void GroupReader::CommitStarts() {
 
 std::vector<CommitOffset> GroupReader::Uncommitted() const {
   std::vector<CommitOffset> offsets;
-  for (const auto& [partition, progress] : partitions_) {
-    const auto position = consumer_.KnownPosition(partition);
-    if (position.has_value() && position->offset >= 0 &&
-        position->offset != progress.committed) {
-      offsets.push_back({partition, position->offset, position->epoch, ""});
-    }
+  for (const auto& entry : partitions_) {
+    if (auto position = UncommittedPosition(entry.first))
+      offsets.push_back(*std::move(position));
   }
   return offsets;
+}
+
+std::optional<CommitOffset> GroupReader::UncommittedPosition(
+    const ConsumerPartition& partition) const {
+  const auto position = consumer_.KnownPosition(partition);
+  if (!position.has_value() || position->offset < 0 ||
+      position->offset == partitions_.at(partition).committed) {
+    return std::nullopt;
+  }
+  return CommitOffset{partition, position->offset, position->epoch, ""};
 }
 
 absl::StatusOr<uint64_t> GroupReader::Commit(
@@ -288,12 +332,7 @@ absl::StatusOr<uint64_t> GroupReader::Commit(
   size_t bytes = 0;
   std::vector<Progress*> affected;
   for (CommitOffset& offset : offsets) {
-    if (offset.offset < 0) {
-      return Invalid(absl::StrCat("offset ", offset.offset, " is negative"),
-                     "commit the offset of the next record to read");
-    }
-    RETURN_IF_ERROR(CheckText("metadata of a commit", offset.metadata,
-                              kCommitMetadataBytesMax));
+    RETURN_IF_ERROR(CheckCommitOffset(offset));
     bytes +=
         kFieldBytes + offset.partition.topic.size() + offset.metadata.size();
     const auto found = partitions_.find(offset.partition);

@@ -12,7 +12,9 @@
 //   Read
 //
 // A partition without a valid committed offset returns no records until its
-// start is committed, so the group decides only once where it begins.
+// start is committed, so the group decides only once where it begins. The first
+// records are those of the partition with the oldest commit, so members that
+// read only a few records take the partitions in turn.
 #ifndef BARNABAS_CLIENT_GROUP_GROUP_READER_H_
 #define BARNABAS_CLIENT_GROUP_GROUP_READER_H_
 
@@ -35,6 +37,9 @@ inline constexpr absl::Duration kPollIntervalMax = absl::Hours(24);
 // Returns INVALID_REQUEST for options that a GroupReader must not get.
 absl::Status CheckOptions(const GroupConsumerOptions& options);
 
+// Returns INVALID_REQUEST for a negative offset or invalid metadata.
+absl::Status CheckCommitOffset(const CommitOffset& offset);
+
 class GroupReader {
  public:
   struct Change {
@@ -55,18 +60,28 @@ class GroupReader {
   // Release.
   std::optional<Change> NextChange();
   void Release();
-  // Fails if the group has refused the member for good.
+  // The error if the group has refused the member for good. Read returns it
+  // too.
+  absl::Status Failure() const;
   absl::StatusOr<PollOutcome> Read(int64_t records_max);
 
   // Returns the positions that are not known to be committed.
   std::vector<CommitOffset> Uncommitted() const;
+  std::optional<CommitOffset> UncommittedPosition(
+      const ConsumerPartition& partition) const;
   // Validates the offsets and returns the number of the commit.
   absl::StatusOr<uint64_t> Commit(std::vector<CommitOffset> offsets);
   // Drops all partitions. The commits so far complete before HasLeft is true.
   void Leave(bool permanent, const std::string& reason);
   bool HasLeft() const;
 
+  // These three include revoked partitions until Release.
   std::vector<ConsumerPartition> Assignment() const;
+  bool HasPartitions() const { return !partitions_.empty(); }
+  bool Has(const ConsumerPartition& partition) const {
+    return partitions_.contains(partition);
+  }
+  bool IsRevoked(const ConsumerPartition& partition) const;
   // For positions only; the reader changes the assignment.
   AssignedConsumer& consumer() { return consumer_; }
   GroupLink::Locked membership() const { return link_->Access(); }
@@ -85,6 +100,7 @@ class GroupReader {
     absl::Duration retry_at = -absl::InfiniteDuration();
   };
 
+  void AddAll(std::vector<v1::AssignedPartition> partitions);
   void Add(const v1::AssignedPartition& assigned);
   void Remove(const ConsumerPartition& partition);
   void CommitStarts();

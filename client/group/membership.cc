@@ -47,6 +47,8 @@ Membership::Membership(const GroupConsumerOptions& options, uint64_t seed)
     : random_(seed) {
   join_.set_group(options.group);
   join_.set_instance_id(options.instance_id);
+  join_.set_consumer_id(options.consumer_id);
+  join_.set_replace(!options.consumer_id.empty());
   join_.set_assignor(options.assignor);
   join_.set_rack(options.consumer.rack);
   join_.set_client_name(options.consumer.client.client_name);
@@ -66,6 +68,8 @@ void Membership::OnResponse(const v1::JoinSessionResponse& response,
       state_ = State::kJoined;
       status_ = absl::OkStatus();
       ready_ = response.ready();
+      // From now on, another member with the consumer id is a newer one.
+      join_.clear_replace();
       hint_.reset();
       session_until_ = stream_.heartbeat_at +
                        absl::Milliseconds(ready_.session_timeout_ms());
@@ -186,7 +190,8 @@ void Membership::OnStreamEnded(const absl::Status& status, absl::Duration now) {
       code == ErrorCode::kFencedMemberEpoch) {
     return Reset(leave_.has_value() ? State::kIdle : State::kWaiting, why);
   }
-  if (!IsRetriable(code)) return Abort(why);
+  if (!IsRetriable(code) || code == ErrorCode::kMemberReplaced)
+    return Abort(why);
   if (state_ == State::kJoined) {
     reconnect_until_ = now + absl::Milliseconds(ready_.reconnect_timeout_ms());
     // Often only the connection has failed.
@@ -436,7 +441,9 @@ void Membership::Reset(State next, const absl::Status& why) {
   session_until_ = release_until_ = reconnect_until_ = -kNever;
   const uint64_t high = SplitMix64(random_);
   random_ = SplitMix64(high);
-  join_.set_member_id(Uuid::FromRandom(high, random_).ToString());
+  join_.set_member_id(absl::StrCat(join_.consumer_id(),
+                                   join_.consumer_id().empty() ? "" : "/",
+                                   Uuid::FromRandom(high, random_).ToString()));
   join_.set_member_epoch(0);
 }
 

@@ -6,6 +6,8 @@
 
 #include "absl/strings/str_cat.h"
 #include "proto/types/error.h"
+#include "proto/types/name_regex.h"
+#include "proto/types/status_macros.h"
 
 namespace barnabas::rpc {
 
@@ -20,16 +22,8 @@ absl::StatusOr<NamePattern> NamePattern::Compile(const std::string& pattern) {
                                   " bytes, more than ", kPatternBytesMax),
                      "use a shorter one");
   }
-  re2::RE2::Options options;
-  options.set_log_errors(false);
-  options.set_never_capture(true);
-  auto expression = std::make_shared<const re2::RE2>(pattern, options);
-  if (!expression->ok()) {
-    return MakeError(ErrorCode::kInvalidRequest,
-                     absl::StrCat("the pattern is not a regular expression: ",
-                                  expression->error()),
-                     "see the syntax of RE2, for example orders-.*");
-  }
+  ASSIGN_OR_RETURN(auto expression,
+                   CompileNameRegex(pattern, ErrorCode::kInvalidRequest));
   return NamePattern(std::move(expression));
 }
 

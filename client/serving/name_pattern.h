@@ -2,8 +2,8 @@
 //
 // It uses RE2 on the whole name, so the time is linear in the length of the
 // name for every pattern. An empty pattern matches all names. Matches is
-// thread-safe. INVALID_REQUEST for patterns that RE2 does not accept or that
-// are longer than kPatternBytesMax.
+// thread-safe. INVALID_REQUEST for patterns that RE2 does not accept, that are
+// too complex, or that are longer than kPatternBytesMax.
 #ifndef BARNABAS_CLIENT_SERVING_NAME_PATTERN_H_
 #define BARNABAS_CLIENT_SERVING_NAME_PATTERN_H_
 

@@ -82,6 +82,46 @@ class GroupCommandsTest(unittest.TestCase):
         self.assertEqual(ask('group describe $N -m')['members'], [])
         self.assertEqual(self.offsets(), [offset])
 
+    def test_short_runs_take_the_partitions_in_turn(self):
+        self.create(600, 6)
+        read = [self.consume('-n 5 -q -f "%p\\n"')[0] for _ in range(6)]
+        self.assertEqual(sorted(read), list(range(6)))
+
+    def test_a_signal_that_is_sent_twice_counts_once(self):
+        self.create(5)
+        member = self.spawn('consume $N -g $N -q', stdout=subprocess.PIPE)
+        for _ in range(5):
+            member.stdout.readline()
+        member.send_signal(signal.SIGINT)
+        # The kernel merges a signal with the same one that is still pending.
+        status = pathlib.Path(f'/proc/{member.pid}/status')
+        while 'ShdPnd:\t0000000000000002' in status.read_text(encoding='ascii'):
+            pass
+        self.stop(member)
+        self.assert_left_at(5)
+
+    def test_the_lag_ends_although_the_last_records_were_compacted(self):
+        run('barnabas topic create $N -c cleanup.policy=compact '
+            '-c delete.retention.ms=0 -c segment.ms=100')
+        run(r"printf 'kept:1\ngone:1\ngone:\n' | barnabas produce $N -K : -Z")
+        wait_for('compaction', lambda: run(
+            'barnabas topic compact $N --wait > /dev/null; '
+            'barnabas consume $N -o start -e').stdout == '1\n')
+        member = self.spawn('consume $N -g $N -q', stdout=subprocess.DEVNULL)
+        wait_for('the commit', lambda: self.offsets() == [3])
+        self.stop(member)
+
+    def test_rpc_accepts_the_former_name_of_raw_name(self):
+        self.create(0)
+        for field in ('name_bytes', 'raw_name', 'nameBytes'):
+            request = {'batches': [{'topic': {'name': self.name}, 'structured': {
+                'records': [{'headers': [{field: '/w=='}]}]}}]}
+            run(f"barnabas rpc Produce -d '{json.dumps(request)}'")
+        polled = ask(f"""rpc Poll -d '{{"topic": {{"name": "{self.name}"}}}}'""")
+        self.assertEqual(['/w=='] * 3, [
+            record['headers'][0]['nameBytes']
+            for record in polled['partitions'][0]['structured']['records']])
+
     def test_members_share_a_topic(self):
         self.create(600, 6)
         shells = [self.spawn(f'consume $N -g $N > {name}') for name in 'abc']

@@ -271,6 +271,26 @@ TEST_F(GroupCoreTest, AStaticMemberIsReplacedWithoutARebalance) {
   EXPECT_EQ(Described().group_epoch(), 1);
 }
 
+TEST_F(GroupCoreTest, G1AConsumerReplacesItsMemberButIsNotReplacedByIt) {
+  const auto join = [this](SessionId id, const char* member, bool replace) {
+    v1::JoinGroup& frame = QueueJoin(id, member);
+    frame.set_consumer_id("c");
+    frame.set_replace(replace);
+    RunRounds();
+    return got_[id].failed.code();
+  };
+  join(1, "c/old", true);
+  MoveCoordinator();
+  join(2, "c/new", true);
+  EXPECT_EQ(Has(2), 4);
+  EXPECT_EQ(join(3, "c/older", false), v1::ERROR_CODE_MEMBER_REPLACED);
+  EXPECT_EQ(join(4, "c/d/other", true), v1::ERROR_CODE_INVALID_REQUEST);
+  join(5, "c/newest", true);
+  EXPECT_EQ(got_[2].failed.code(), v1::ERROR_CODE_MEMBER_REPLACED);
+  EXPECT_EQ(Has(5), 4);
+  EXPECT_EQ(Described().members_size(), 1);
+}
+
 TEST_F(GroupCoreTest, APatternFindsNewTopicsButNoInternalOnes) {
   QueueJoin(1, "a").mutable_subscription()->set_pattern(".*new");
   RunRounds();

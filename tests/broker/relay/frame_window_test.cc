@@ -82,5 +82,52 @@ TEST_F(FrameWindowTest, NextConfirmationReportsAnEarlierFailureOnce) {
   }
 }
 
+TEST_F(FrameWindowTest, AReleaseWithdrawsEarlierFramesOnly) {
+  const uint64_t revocation =
+      window_.Add({.releases = true, .revoked = {{"t", 0}}});
+  EXPECT_EQ(CodeOf(window_.OnRelease(1)), ErrorCode::kProtocolError);
+  EXPECT_EQ(CodeOf(window_.OnRelease(99)), ErrorCode::kProtocolError);
+  Done(1, 4);
+  EXPECT_TRUE(window_.OnRelease(revocation).ok());
+  const FrameWindow::Commit last = Begin();
+  EXPECT_EQ(last.offsets.at(0).offset, 4);
+  EXPECT_TRUE(last.releases);
+  window_.OnCommitted({});
+  // The partition has returned.
+  const uint64_t later =
+      window_.Add({4, client::CommitOffset{{"t", 0}, 6, -1, ""}});
+  Done(later);
+  const FrameWindow::Commit next = Begin();
+  EXPECT_EQ(next.offsets.at(0).offset, 6);
+  EXPECT_FALSE(next.releases);
+}
+
+TEST_F(FrameWindowTest, AGapIsCommittedAfterTheRecordsBeforeIt) {
+  window_.OnGap({{"t", 0}, 35, -1, ""});
+  EXPECT_FALSE(window_.TryBeginCommit().has_value());
+  Done(3);
+  EXPECT_EQ(Begin().offsets.at(0).offset, 35);
+  window_.OnCommitted({});
+  window_.OnGap({{"t", 0}, 40, -1, ""});
+  EXPECT_EQ(Begin().offsets.at(0).offset, 40);
+}
+
+TEST_F(FrameWindowTest, AManualCommitSkipsAGapOnlyAfterTheLastRecord) {
+  window_ = FrameWindow(/*manual=*/true);
+  Done(window_.Add({.end = client::CommitOffset{{"t", 0}, 12, -1, ""},
+                    .records_end = 10}),
+       {}, /*confirm=*/false);
+  EXPECT_FALSE(window_.TryBeginCommit().has_value());
+  for (const auto& [chosen, committed] : {std::pair{9, 9}, {10, 12}}) {
+    window_.OnCommit(1, {{{"t", 0}, chosen, -1, "note"}}, {});
+    EXPECT_EQ(Begin().offsets.at(0).offset, committed);
+    window_.OnCommitted({});
+  }
+  window_.OnGap({{"t", 0}, 15, -1, ""});
+  const client::CommitOffset raised = Begin().offsets.at(0);
+  EXPECT_EQ(raised.offset, 15);
+  EXPECT_EQ(raised.metadata, "note");
+}
+
 }  // namespace
 }  // namespace barnabas::broker

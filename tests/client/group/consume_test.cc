@@ -1,3 +1,5 @@
+#include <google/protobuf/text_format.h>
+
 #include <csignal>
 #include <list>
 
@@ -26,6 +28,11 @@ class Stream {
     request.mutable_done()->set_sequence(sequence);
     request.mutable_done()->set_confirm(confirm);
     if (next_offset) request.mutable_done()->set_next_offset(*next_offset);
+    Write(request);
+  }
+  void Send(const std::string& text) {
+    v1::ConsumeRequest request;
+    ASSERT_TRUE(google::protobuf::TextFormat::ParseFromString(text, &request));
     Write(request);
   }
   // Skips other frames without answering them. Records must not be among them.
@@ -71,6 +78,18 @@ class ConsumeTest : public GroupFixture {
     *request.mutable_open() = open_;
     streams_.emplace_back(channel_).Write(request);
     return streams_.back();
+  }
+
+  // The fields that name a partition, in text format.
+  std::string Named(int32_t partition) const {
+    return absl::StrCat("topic: '", name_, "' partition: ", partition);
+  }
+  // Sends a `control` and returns its error.
+  v1::ErrorCode Control(Stream& stream, int32_t partition,
+                        const std::string& action) {
+    stream.Send(absl::StrCat("control { partitions {", Named(partition), "} ",
+                             action, "}"));
+    return stream.Await(Response::kControlled).controlled().error().code();
   }
 
   rpc::ChannelPool channels_{"test"};
@@ -137,6 +156,129 @@ TEST_F(ConsumeTest, RevocationWaitsForOutstandingFrames) {
   first.Done(revocation.sequence());
   const Response frame = second.Await(Response::kRecords);
   EXPECT_EQ(frame.records().structured().records().at(0).offset(), 1);
+}
+
+TEST_F(ConsumeTest, AReleaseOvertakesAFullWindow) {
+  for (const int partition : {0, 1}) {
+    Produce(partition, 10);
+    SetOffset(partition, 0);
+  }
+  open_.set_frames_max(2);
+  Stream& first = Open();
+  first.Done(first.Await(Response::kAssignment).sequence());
+  const Response handled = first.Await(Response::kRecords);
+  first.Await(Response::kRecords);
+  first.Done(handled.sequence(), false, 3);
+  Stream& second = Open();
+  const Response revocation = first.Await(Response::kAssignment);
+  const int32_t moved = revocation.assignment().revoked().at(0).partition();
+  const int64_t next = moved == handled.records().partition() ? 3 : 0;
+  first.Send(absl::StrCat("release { sequence: ", revocation.sequence(), "}"));
+  second.Done(second.Await(Response::kAssignment).sequence());
+  const Response taken = second.Await(Response::kRecords);
+  EXPECT_EQ(taken.records().structured().records().at(0).offset(), next);
+  first.Done(revocation.sequence(), true);
+  EXPECT_FALSE(first.Await(Response::kCommitted).committed().has_error());
+  EXPECT_EQ(CommittedOffset(moved), next);
+  EXPECT_EQ(CommittedOffset(1 - moved), 10);
+}
+
+TEST_F(ConsumeTest, ALossOvertakesAFullWindow) {
+  open_.set_frames_max(1);
+  Stream& stream = Open();
+  stream.Await(Response::kAssignment);
+  RemoveOnlyMember();
+  EXPECT_EQ(stream.Await(Response::kAssignment).assignment().lost_size(), 2);
+}
+
+TEST_F(ConsumeTest, FramesAreHeldWhileTheCoordinatorIsSilent) {
+  SetOffset(0, 0);
+  const int coordinator = Describe().coordinator_id();
+  channel_ = channels_.Get(brokers_[coordinator == 101 ? 102 : 101].endpoint);
+  open_.set_session_timeout_ms(2000);
+  Stream& stream = Open();
+  stream.Await(Response::kAssignment);
+  const auto process = std::move(brokers_[coordinator].process);
+  process->Signal(SIGSTOP);
+  EXPECT_TRUE(stream.Await(Response::kHold).hold().held());
+  process->Kill();
+  EXPECT_FALSE(stream.Await(Response::kHold).hold().held());
+}
+
+TEST_F(ConsumeTest, AReconnectingConsumerReplacesItsFormerMember) {
+  Produce(0, 1);
+  open_.set_consumer_id("same");
+  Stream& former = Open();
+  former.Await(Response::kRecords);
+  const int32_t epoch = Describe().group_epoch();
+  channel_ = channels_.Get(brokers_[102].endpoint);
+  EXPECT_EQ(Open().Await(Response::kRecords).records().next_offset(), 1);
+  EXPECT_EQ(former.Finish(), ErrorCode::kMemberReplaced);
+  EXPECT_EQ(Describe().group_epoch(), epoch);
+}
+
+TEST_F(ConsumeTest, OnlyChosenOffsetsAreCommittedManually) {
+  Produce(0, 10);
+  open_.set_manual_commit(true);
+  Stream& stream = Open();
+  stream.Done(stream.Await(Response::kRecords).sequence(), true);
+  stream.Await(Response::kCommitted);
+  EXPECT_EQ(CommittedOffset(0), 0);
+  stream.Send(absl::StrCat("commit { number: 7 offsets {", Named(0),
+                           " offset: 4 } offsets {", Named(9), "} }"));
+  const Response answer = stream.Await(Response::kCommitted);
+  EXPECT_EQ(answer.committed().commit_number(), 7);
+  EXPECT_EQ(answer.committed().error().code(),
+            v1::ERROR_CODE_STALE_MEMBER_EPOCH);
+  EXPECT_EQ(stream.Close(), ErrorCode::kUnspecified);
+  EXPECT_EQ(CommittedOffset(0), 4);
+}
+
+TEST_F(ConsumeTest, PauseAndSeekSkipTheRecordsThatAreNotDone) {
+  Produce(0, 10);
+  Stream& stream = Open();
+  const uint64_t sequence = stream.Await(Response::kRecords).sequence();
+  const auto next_offset = [&] {
+    const Response frame = stream.Await(Response::kRecords);
+    return frame.records().structured().records().at(0).offset();
+  };
+  stream.Done(sequence, false, 3);
+  EXPECT_EQ(Control(stream, 0, "pause: true"), v1::ERROR_CODE_UNSPECIFIED);
+  stream.Done(sequence, true);
+  stream.Await(Response::kCommitted);
+  stream.Await(Response::kHeartbeat);
+  EXPECT_EQ(CommittedOffset(0), 3);
+  Control(stream, 0, "resume: true");
+  EXPECT_EQ(next_offset(), 3);
+  EXPECT_EQ(Control(stream, 0, "seek: -1"), v1::ERROR_CODE_INVALID_REQUEST);
+  EXPECT_EQ(next_offset(), 3);
+  Control(stream, 0, "seek: 1");
+  EXPECT_EQ(next_offset(), 1);
+  EXPECT_EQ(Control(stream, 9, "seek: 1"), v1::ERROR_CODE_STALE_MEMBER_EPOCH);
+  EXPECT_EQ(stream.Close(), ErrorCode::kUnspecified);
+  EXPECT_EQ(CommittedOffset(0), 1);
+}
+
+TEST_F(ConsumeTest, ASeekThatFailsTheStreamIsNotCommitted) {
+  Produce(0, 1);
+  open_.set_fail_out_of_range(true);
+  Stream& stream = Open();
+  stream.Await(Response::kRecords);
+  Control(stream, 0, "seek: 99");
+  EXPECT_EQ(stream.Finish(), ErrorCode::kOffsetOutOfRange);
+  EXPECT_EQ(CommittedOffset(0), 0);
+}
+
+TEST_F(ConsumeTest, AnEarlyPauseDoesNotPostponeTheStart) {
+  Produce(0, 3);
+  open_.mutable_begin()->set_end(true);
+  Stream& stream = Open();
+  stream.Await(Response::kAssignment);
+  Control(stream, 0, "pause: true");
+  ASSERT_TRUE(Eventually([&] { return CommittedOffset(0) == 3; }));
+  Produce(0, 1);
+  Control(stream, 0, "resume: true");
+  EXPECT_EQ(stream.Await(Response::kRecords).records().next_offset(), 4);
 }
 
 TEST_F(ConsumeTest, VanishedClientFreesItsPartitions) {

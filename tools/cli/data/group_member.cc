@@ -348,9 +348,12 @@ class Member {
     }
     for (const auto& batch : polled.batches) RETURN_IF_ERROR(Print(*batch));
     for (const Partition& partition : polled.at_end) {
-      if (!end_.has_value() || !reading_.contains(partition)) continue;
+      if (!reading_.contains(partition)) continue;
       ASSIGN_OR_RETURN(const int64_t position, consumer_->Position(partition));
-      if (position >= end_->OffsetOf(partition)) {
+      if (!end_.has_value()) {
+        // Compaction may have removed the last records.
+        output_.Add("", {partition, position, -1, ""});
+      } else if (position >= end_->OffsetOf(partition)) {
         RETURN_IF_ERROR(Finish(partition, position));
       }
     }
