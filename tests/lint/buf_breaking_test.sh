@@ -1,12 +1,45 @@
 #!/usr/bin/env bash
-# Programs built for the protos of BASE work with today's protos.
+# Programs built for the protos of BASE and of RENAMED_AFTER work with today's
+# protos. buf has no exceptions. The script instead makes the two permitted
+# changes in the earlier protos, so that any other change of the same kind fails.
 set -euo pipefail
 source "$(dirname "${BASH_SOURCE[0]}")/lint.sh"
 source "$(dirname "${BASH_SOURCE[0]}")/new_files.sh"
 need "$NPM/buf"
 
-need_base
-git -C "$TREE" archive "$BASE" proto | tar -x -C "$TEST_TMPDIR"
-cd "$TREE/proto"
-BUF_CACHE_DIR=$TEST_TMPDIR/cache "$NPM/buf" breaking . \
-  --against "$TEST_TMPDIR/proto"
+# In this commit, Header.raw_name is named name_bytes.
+RENAMED_AFTER=63146cd8d5e332179bb4fd1b2f7825dd1b3a6807
+export BUF_CACHE_DIR=$TEST_TMPDIR/cache
+
+for BASE in "$BASE" "$RENAMED_AFTER"; do
+  need_base
+  earlier=$TEST_TMPDIR/$BASE
+  mkdir "$earlier"
+  git -C "$TREE" archive "$BASE:proto" | tar -x -C "$earlier"
+  sed -i '/^package /a option go_package = "barnabas/v1";' \
+    "$earlier"/barnabas/v1/*.proto
+  sed -i 's/name_bytes = 3;/raw_name = 3 [json_name = "nameBytes"];/' \
+    "$earlier/barnabas/v1/record.proto"
+  "$NPM/buf" breaking "$TREE/proto" --against "$earlier"
+done
+
+# refuses RULE SED-SCRIPT: buf reports this change of record.proto.
+refuses() {
+  local changed
+  changed=$(mktemp -d "$TEST_TMPDIR/changed.XXXXXX")
+  cp -r "$TREE/proto/." "$changed"
+  sed -i "$2" "$changed/barnabas/v1/record.proto"
+  if "$NPM/buf" breaking "$changed" --against "$earlier" --error-format json \
+    > "$changed/report" || ! grep -q "\"$1\"" "$changed/report"; then
+    echo "buf does not report $1 after $2" >&2
+    exit 1
+  fi
+}
+
+refuses FIELD_SAME_NAME 's/raw_name = 3/stored_name = 3/'
+refuses FIELD_SAME_NAME 's/string name = 1/string title = 1/'
+refuses FIELD_SAME_JSON_NAME 's/ \[json_name = "nameBytes"\]//'
+refuses FIELD_SAME_TYPE 's/bytes raw_name/string raw_name/'
+refuses FIELD_NO_DELETE '/raw_name = 3/d'
+refuses FILE_SAME_GO_PACKAGE 's|go_package = "barnabas/v1"|go_package = "a/b"|'
+refuses FILE_SAME_JAVA_PACKAGE '/^package /a option java_package = "a.b";'
