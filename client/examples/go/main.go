@@ -1,13 +1,17 @@
-// Produces the lines of standard input, or consumes as a member of a group.
-// Both continue on another broker when one fails.
+// Produces the lines of standard input, reads a whole topic, or consumes as a
+// member of a group. One address is enough, and brokers may fail meanwhile.
 package main
 
 import (
 	"bufio"
+	"bytes"
 	"context"
+	"crypto/rand"
+	"encoding/binary"
 	"fmt"
 	"io"
 	"log"
+	"net/url"
 	"os"
 	"strconv"
 	"strings"
@@ -17,14 +21,18 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/credentials/insecure"
 	"google.golang.org/grpc/keepalive"
+	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 
 	pb "example/barnabas/v1"
 )
 
-var brokers []*grpc.ClientConn // The first one is in use.
-var failures int               // Since the last success.
+var (
+	addresses []string
+	broker    *grpc.ClientConn
+	failures  int // Since the last success.
+)
 
 func check(err error) {
 	if err != nil {
@@ -32,22 +40,46 @@ func check(err error) {
 	}
 }
 
-// retry calls attempt until it succeeds, each time with the next broker.
+// connect uses the next address. Behind a load balancer, a new connection to
+// the same address reaches another broker.
+func connect() {
+	var err error
+	broker, err = grpc.NewClient("passthrough:///"+addresses[0],
+		grpc.WithTransportCredentials(insecure.NewCredentials()),
+		grpc.WithKeepaliveParams(keepalive.ClientParameters{Time: 10 * time.Second}), // Detects a silent broker.
+		grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(33<<20)))
+	check(err)
+	addresses = append(addresses[1:], addresses[0])
+}
+
+// retry calls attempt until it succeeds, each time with a new connection.
 func retry(attempt func() error) {
 	for err := attempt(); err != nil; err = attempt() {
 		code := status.Code(err)
 		if failures++; failures > 150 || code != codes.Unavailable && code != codes.DeadlineExceeded {
 			log.Fatal(err)
 		}
-		log.Print("trying the next broker: ", err)
-		brokers = append(brokers[1:], brokers[0])
+		log.Print("trying again: ", err)
+		check(broker.Close())
 		time.Sleep(200 * time.Millisecond)
+		connect()
 	}
 	failures = 0
 }
 
-// asStatus gives the error of a partition the status that error.proto names.
-func asStatus(e *pb.Error) error {
+// callError adds the code and the hint of the trailers to the error of a call.
+func callError(err error, trailer metadata.MD) error {
+	code := trailer.Get("barnabas-error-code")
+	if err == nil || code == nil {
+		return err
+	}
+	hint, malformed := url.PathUnescape(strings.Join(trailer.Get("barnabas-error-hint"), ""))
+	check(malformed)
+	return status.Errorf(status.Code(err), "%s: %s; hint: %s", code[0], status.Convert(err).Message(), hint)
+}
+
+// itemError gives the error of a topic or partition the status that error.proto names.
+func itemError(e *pb.Error) error {
 	if e == nil {
 		return nil
 	}
@@ -55,53 +87,146 @@ func asStatus(e *pb.Error) error {
 	if value := e.Code.Descriptor().Values().ByNumber(e.Code.Number()); value != nil {
 		code = codes.Code(proto.GetExtension(value.Options(), pb.E_Attributes).(*pb.ErrorAttributes).Status)
 	}
-	return status.Errorf(code, "%s; %s", e.Message, e.Hint)
+	return status.Errorf(code, "%s: %s; hint: %s", strings.TrimPrefix(e.Code.String(), "ERROR_CODE_"), e.Message, e.Hint)
 }
 
-func produce(topic string, partition int32) {
+// murmur2 is the hash with which all clients choose the partition of a key.
+func murmur2(key []byte) uint32 {
+	const m = 0x5bd1e995
+	hash := 0x9747b28c ^ uint32(len(key))
+	for ; len(key) >= 4; key = key[4:] {
+		word := binary.LittleEndian.Uint32(key) * m
+		hash = hash*m ^ (word^word>>24)*m
+	}
+	for i, rest := range key {
+		hash ^= uint32(rest) << (8 * i)
+	}
+	if len(key) > 0 {
+		hash *= m
+	}
+	hash = (hash ^ hash>>13) * m
+	return hash ^ hash>>15
+}
+
+// produce sends each line to the given partition. If that is negative, a line
+// is KEY:VALUE, and goes to the partition of its key.
+func produce(topic *pb.TopicRef, given int32) {
+	ctx := context.Background()
+	var trailer metadata.MD
+	var partitions uint32
+	retry(func() error {
+		request := &pb.DescribeTopicsRequest{Topics: []*pb.TopicRef{topic}}
+		response, err := pb.NewDiscoveryClient(broker).DescribeTopics(ctx, request, grpc.Trailer(&trailer))
+		if err != nil {
+			return callError(err, trailer)
+		}
+		partitions = uint32(len(response.Topics[0].GetTopic().GetPartitions()))
+		return itemError(response.Topics[0].Error)
+	})
 	var id *pb.InitProducerResponse
 	retry(func() (err error) {
-		id, err = pb.NewProducerClient(brokers[0]).InitProducer(context.Background(), &pb.InitProducerRequest{})
-		return err
+		id, err = pb.NewProducerClient(broker).InitProducer(ctx, &pb.InitProducerRequest{}, grpc.Trailer(&trailer))
+		return callError(err, trailer)
 	})
+	sequences := map[int32]int32{} // The next one of each partition.
 	lines := bufio.NewScanner(os.Stdin)
-	for sequence := int32(0); lines.Scan(); sequence++ {
+	lines.Buffer(nil, 32<<20)
+	for lines.Scan() {
+		record, partition := &pb.Record{Value: lines.Bytes()}, given
+		if given < 0 {
+			var found bool
+			if record.Key, record.Value, found = bytes.Cut(lines.Bytes(), []byte(":")); !found {
+				log.Fatal("a line is not KEY:VALUE")
+			}
+			partition = int32(murmur2(record.Key) & 0x7fffffff % partitions)
+		}
 		// A repeated request has the same sequence, so the line is stored once.
 		request := &pb.ProduceRequest{Batches: []*pb.ProduceBatch{{
-			Topic:     &pb.TopicRef{Name: topic},
+			Topic:     topic,
 			Partition: &partition,
-			Producer:  &pb.ProducerState{ProducerId: id.ProducerId, ProducerEpoch: id.ProducerEpoch, BaseSequence: sequence},
-			Payload:   &pb.ProduceBatch_Structured{Structured: &pb.RecordBatch{Records: []*pb.Record{{Value: lines.Bytes()}}}},
+			Producer:  &pb.ProducerState{ProducerId: id.ProducerId, ProducerEpoch: id.ProducerEpoch, BaseSequence: sequences[partition]},
+			Payload:   &pb.ProduceBatch_Structured{Structured: &pb.RecordBatch{Records: []*pb.Record{record}}},
 		}}}
 		retry(func() error {
-			response, err := pb.NewProducerClient(brokers[0]).Produce(context.Background(), request)
+			response, err := pb.NewProducerClient(broker).Produce(ctx, request, grpc.Trailer(&trailer))
 			if err != nil {
-				return err
+				return callError(err, trailer)
 			}
-			return asStatus(response.Results[0].Error)
+			return itemError(response.Results[0].Error)
 		})
+		sequences[partition] = (sequences[partition] + 1) & 0x7fffffff
 	}
 	check(lines.Err())
 }
 
-func consume(topic, group string) error {
+// handle prints the records of one partition.
+func handle(fetched *pb.FetchedPartition) error {
+	if fetched.Error != nil {
+		return itemError(fetched.Error)
+	}
+	for _, record := range fetched.GetStructured().GetRecords() {
+		key := ""
+		if record.Key != nil {
+			key = string(record.Key) + ":"
+		}
+		if _, err := fmt.Printf("%d %d %s%s\n", fetched.Partition, record.GetOffset(), key, record.Value); err != nil {
+			return err
+		}
+	}
+	failures = 0
+	return nil
+}
+
+// read continues at the offsets in next, and advances them.
+func read(topic *pb.TopicRef, next map[int32]int64) error {
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
-	stream, err := pb.NewConsumerClient(brokers[0]).Consume(ctx)
+	request := &pb.TailRequest{
+		Topic: topic,
+		Begin: &pb.Position{At: &pb.Position_Start{Start: true}},
+		Until: &pb.Position{At: &pb.Position_End{End: true}},
+	}
+	for partition, offset := range next {
+		request.Positions = append(request.Positions,
+			&pb.PollPartition{Partition: partition, Begin: &pb.Position{At: &pb.Position_Offset{Offset: offset}}})
+	}
+	stream, err := pb.NewConsumerClient(broker).Tail(ctx, request)
 	if err != nil {
 		return err
 	}
-	err = stream.Send(&pb.ConsumeRequest{Frame: &pb.ConsumeRequest_Open{Open: &pb.ConsumeOpen{Group: group, Topics: []string{topic}}}})
+	for {
+		frame, err := stream.Recv()
+		if err == io.EOF {
+			return nil
+		} else if err != nil {
+			return callError(err, stream.Trailer())
+		}
+		if fetched := frame.GetRecords(); fetched != nil {
+			if err := handle(fetched); err != nil {
+				return err
+			}
+			next[fetched.Partition] = fetched.NextOffset
+		}
+	}
+}
+
+func consume(open *pb.ConsumeOpen) error {
+	ctx, cancel := context.WithCancel(context.Background())
+	defer cancel()
+	stream, err := pb.NewConsumerClient(broker).Consume(ctx)
+	if err != nil {
+		return err
+	}
+	err = stream.Send(&pb.ConsumeRequest{Frame: &pb.ConsumeRequest_Open{Open: open}})
 	for err == nil || err == io.EOF { // After EOF from Send, Recv has the cause.
 		var frame *pb.ConsumeResponse
 		if frame, err = stream.Recv(); err != nil {
-			break
+			return callError(err, stream.Trailer())
 		}
-		check(asStatus(frame.GetRecords().GetError()))
-		for _, record := range frame.GetRecords().GetStructured().GetRecords() {
-			fmt.Println(frame.GetRecords().Partition, record.GetOffset(), string(record.Value))
+		if fetched := frame.GetRecords(); fetched != nil {
+			err = handle(fetched)
 		}
-		if frame.Sequence > 0 { // Commits the frame and asks for more.
+		if err == nil && frame.Sequence > 0 { // Commits the frame and asks for more.
 			failures = 0
 			err = stream.Send(&pb.ConsumeRequest{Frame: &pb.ConsumeRequest_Done{Done: &pb.ConsumeDone{Sequence: frame.Sequence}}})
 		}
@@ -110,21 +235,28 @@ func consume(topic, group string) error {
 }
 
 func main() {
-	if len(os.Args) != 5 || os.Args[2] != "produce" && os.Args[2] != "consume" {
-		log.Fatal("usage: BROKER,... produce TOPIC PARTITION | BROKER,... consume TOPIC GROUP")
+	const usage = "usage: BROKER,... produce TOPIC [PARTITION] | read TOPIC | consume TOPIC GROUP"
+	if len(os.Args) < 4 {
+		log.Fatal(usage)
 	}
-	for _, address := range strings.Split(os.Args[1], ",") {
-		broker, err := grpc.NewClient("passthrough:///"+address, grpc.WithTransportCredentials(insecure.NewCredentials()),
-			grpc.WithKeepaliveParams(keepalive.ClientParameters{Time: 10 * time.Second}), // Detects a silent broker.
-			grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(33<<20)))
+	addresses = strings.Split(os.Args[1], ",")
+	connect()
+	verb, topic, rest := os.Args[2], &pb.TopicRef{Name: os.Args[3]}, os.Args[4:]
+	switch {
+	case verb == "produce" && len(rest) == 0:
+		produce(topic, -1)
+	case verb == "produce" && len(rest) == 1:
+		partition, err := strconv.ParseUint(rest[0], 10, 31)
 		check(err)
-		brokers = append(brokers, broker)
+		produce(topic, int32(partition))
+	case verb == "read" && len(rest) == 0:
+		next := map[int32]int64{}
+		retry(func() error { return read(topic, next) })
+	case verb == "consume" && len(rest) == 1:
+		// With the same id, a new stream replaces the member of the earlier one at once.
+		open := &pb.ConsumeOpen{Group: rest[0], Topics: []string{topic.Name}, ConsumerId: rand.Text()}
+		retry(func() error { return consume(open) })
+	default:
+		log.Fatal(usage)
 	}
-	if os.Args[2] == "consume" {
-		retry(func() error { return consume(os.Args[3], os.Args[4]) })
-		return
-	}
-	partition, err := strconv.ParseInt(os.Args[4], 10, 32)
-	check(err)
-	produce(os.Args[3], int32(partition))
 }

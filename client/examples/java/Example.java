@@ -1,103 +1,210 @@
+import barnabas.v1.Common.Position;
 import barnabas.v1.Common.TopicRef;
 import barnabas.v1.ConsumerGrpc;
 import barnabas.v1.ConsumerOuterClass.*;
+import barnabas.v1.DiscoveryGrpc;
+import barnabas.v1.DiscoveryOuterClass.DescribeTopicsRequest;
 import barnabas.v1.ErrorOuterClass;
 import barnabas.v1.ProducerGrpc;
 import barnabas.v1.ProducerOuterClass.*;
 import com.google.protobuf.ByteString;
 import io.grpc.*;
+import java.io.*;
+import java.net.URLDecoder;
+import java.nio.ByteBuffer;
+import java.nio.ByteOrder;
 import java.nio.charset.StandardCharsets;
 import java.util.*;
 import java.util.concurrent.*;
 
 /**
- * Produces the lines of standard input, or consumes as a member of a group. Both continue on
- * another broker when one fails.
+ * Produces the lines of standard input, reads a whole topic, or consumes as a member of a group.
+ * One address is enough, and brokers may fail meanwhile.
  */
 public final class Example {
-  private final List<Channel> brokers = new ArrayList<>(); // The first one is in use.
+  private final Writer output =
+      new OutputStreamWriter(new FileOutputStream(FileDescriptor.out), StandardCharsets.UTF_8);
+  private final List<String> addresses;
+  private ManagedChannel broker;
   private int failures; // Since the last success.
 
-  /** Calls `attempt` until it succeeds, each time with the next broker. */
+  private Example(String list) {
+    addresses = Arrays.asList(list.split(","));
+    connect();
+  }
+
+  /**
+   * Uses the next address. Behind a load balancer, a new connection to the same address reaches
+   * another broker.
+   */
+  private void connect() {
+    broker = Grpc.newChannelBuilder(addresses.get(0), InsecureChannelCredentials.create())
+        .keepAliveTime(10, TimeUnit.SECONDS) // Detects a silent broker.
+        .maxInboundMessageSize(33 << 20).build();
+    Collections.rotate(addresses, -1);
+  }
+
+  /** Calls `attempt` until it succeeds, each time with a new connection. */
   private <T> T retry(Callable<T> attempt) throws Exception {
-    for (failures = 0; ; Thread.sleep(200)) {
+    for (failures = 0; ; connect()) {
       try {
         return attempt.call();
       } catch (StatusException e) {
         var temporary = Set.of(Status.Code.UNAVAILABLE, Status.Code.DEADLINE_EXCEEDED);
         // grpc-java reports a connection that closes during a write as UNKNOWN.
         var closed = e.getCause() instanceof java.nio.channels.ClosedChannelException;
-        if (++failures > 150 || !(closed || temporary.contains(e.getStatus().getCode()))) throw e;
-        System.err.println("trying the next broker: " + e.getMessage());
-        Collections.rotate(brokers, -1);
+        if (++failures > 150 || !(closed || temporary.contains(e.getStatus().getCode()))) {
+          throw new IOException(describe(e), e);
+        }
+        System.err.println("trying again: " + describe(e));
+        broker.shutdownNow();
+        Thread.sleep(200);
       }
     }
   }
 
-  /** Gives the error of a partition the status that error.proto names. */
-  private static StatusException asStatus(ErrorOuterClass.Error error) {
-    var options = error.getCode().getValueDescriptor().getOptions();
-    return Status.fromCodeValue(options.getExtension(ErrorOuterClass.attributes).getStatusValue())
-        .withDescription(error.getMessage() + "; " + error.getHint()).asException();
+  /** Adds the code and the hint of the trailers to the error of a call. */
+  private static String describe(StatusException e) {
+    var code = trailer(e, "barnabas-error-code");
+    if (code.isEmpty()) return e.getMessage();
+    // URLDecoder would turn a plus sign into a space.
+    var hint = trailer(e, "barnabas-error-hint").replace("+", "%2B");
+    return code + ": " + e.getStatus().getDescription()
+        + "; hint: " + URLDecoder.decode(hint, StandardCharsets.UTF_8);
   }
 
-  private void produce(String topic, int partition) throws Exception {
-    var id = retry(() -> ProducerGrpc.newBlockingV2Stub(brokers.get(0))
+  private static String trailer(StatusException e, String name) {
+    var key = Metadata.Key.of(name, Metadata.ASCII_STRING_MARSHALLER);
+    return Optional.ofNullable(e.getTrailers()).map(trailers -> trailers.get(key)).orElse("");
+  }
+
+  /** Gives the error of a topic or partition the status that error.proto names. */
+  private static StatusException itemError(ErrorOuterClass.Error error) {
+    var code = ErrorOuterClass.ErrorCode.getDescriptor()
+        .findValueByNumberCreatingIfUnknown(error.getCodeValue());
+    int status = code.getOptions().getExtension(ErrorOuterClass.attributes).getStatusValue();
+    return (status == 0 ? Status.UNKNOWN : Status.fromCodeValue(status))
+        .withDescription(code.getName().replace("ERROR_CODE_", "") + ": " + error.getMessage()
+            + "; hint: " + error.getHint())
+        .asException();
+  }
+
+  /** The hash with which all clients choose the partition of a key. */
+  private static int murmur2(ByteString key) {
+    final int m = 0x5bd1e995;
+    ByteBuffer bytes = key.asReadOnlyByteBuffer().order(ByteOrder.LITTLE_ENDIAN);
+    int hash = 0x9747b28c ^ key.size();
+    while (bytes.remaining() >= 4) {
+      int word = bytes.getInt() * m;
+      hash = hash * m ^ (word ^ word >>> 24) * m;
+    }
+    for (int shift = 0; bytes.hasRemaining(); shift += 8) hash ^= (bytes.get() & 0xff) << shift;
+    if (key.size() % 4 > 0) hash *= m;
+    hash = (hash ^ hash >>> 13) * m;
+    return hash ^ hash >>> 15;
+  }
+
+  /**
+   * Sends each line to the given partition. If that is negative, a line is KEY:VALUE, and goes to
+   * the partition of its key.
+   */
+  private void produce(TopicRef topic, int given) throws Exception {
+    int partitions = retry(() -> {
+      var described = DiscoveryGrpc.newBlockingV2Stub(broker)
+          .describeTopics(DescribeTopicsRequest.newBuilder().addTopics(topic).build()).getTopics(0);
+      if (described.hasError()) throw itemError(described.getError());
+      return described.getTopic().getPartitionsCount();
+    });
+    var id = retry(() -> ProducerGrpc.newBlockingV2Stub(broker)
         .initProducer(InitProducerRequest.getDefaultInstance()));
-    var lines = new Scanner(System.in, StandardCharsets.UTF_8);
-    for (int sequence = 0; lines.hasNextLine(); sequence++) {
+    var sequences = new HashMap<Integer, Integer>(); // The next one of each partition.
+    var lines = new BufferedReader(new InputStreamReader(System.in, StandardCharsets.UTF_8));
+    for (String line; (line = lines.readLine()) != null; ) {
       var request = ProduceRequest.newBuilder();
-      var batch = request.addBatchesBuilder()
-          .setTopic(TopicRef.newBuilder().setName(topic)).setPartition(partition);
+      var batch = request.addBatchesBuilder().setTopic(topic).setPartition(given);
+      var record = batch.getStructuredBuilder().addRecordsBuilder();
+      if (given < 0) {
+        var parts = line.split(":", 2);
+        if (parts.length < 2) throw new IOException("a line is not KEY:VALUE");
+        record.setKey(ByteString.copyFromUtf8(parts[0]));
+        batch.setPartition((murmur2(record.getKey()) & 0x7fffffff) % partitions);
+        line = parts[1];
+      }
+      record.setValue(ByteString.copyFromUtf8(line));
       // A repeated request has the same sequence, so the line is stored once.
+      int sequence = sequences.getOrDefault(batch.getPartition(), 0);
       batch.getProducerBuilder().setProducerId(id.getProducerId())
           .setProducerEpoch(id.getProducerEpoch()).setBaseSequence(sequence);
-      batch.getStructuredBuilder().addRecordsBuilder()
-          .setValue(ByteString.copyFromUtf8(lines.nextLine()));
       retry(() -> {
-        var result = ProducerGrpc.newBlockingV2Stub(brokers.get(0))
-            .produce(request.build()).getResults(0);
-        if (result.hasError()) throw asStatus(result.getError());
+        var result = ProducerGrpc.newBlockingV2Stub(broker).produce(request.build()).getResults(0);
+        if (result.hasError()) throw itemError(result.getError());
         return result;
       });
+      sequences.put(batch.getPartition(), (sequence + 1) & 0x7fffffff);
     }
-    if (lines.ioException() != null) throw lines.ioException();
   }
 
-  private Void consume(String topic, String group) throws Exception {
-    var stream = ConsumerGrpc.newBlockingV2Stub(brokers.get(0)).consume();
-    stream.write(ConsumeRequest.newBuilder()
-        .setOpen(ConsumeOpen.newBuilder().setGroup(group).addTopics(topic)).build());
+  /** Prints the records of one partition. */
+  private void handle(FetchedPartition fetched) throws IOException, StatusException {
+    if (fetched.hasError()) throw itemError(fetched.getError());
+    for (var record : fetched.getStructured().getRecordsList()) {
+      var key = record.hasKey() ? record.getKey().toStringUtf8() + ":" : "";
+      output.write(fetched.getPartition() + " " + record.getOffset() + " " + key
+          + record.getValue().toStringUtf8() + "\n");
+    }
+    output.flush();
+    failures = 0;
+  }
+
+  /** Continues at the offsets in `next`, and advances them. */
+  private Void read(TopicRef topic, Map<Integer, Long> next) throws Exception {
+    var request = TailRequest.newBuilder().setTopic(topic)
+        .setBegin(Position.newBuilder().setStart(true))
+        .setUntil(Position.newBuilder().setEnd(true));
+    next.forEach((partition, offset) ->
+        request.addPositionsBuilder().setPartition(partition).getBeginBuilder().setOffset(offset));
+    var stream = ConsumerGrpc.newBlockingV2Stub(broker).tail(request.build());
+    for (TailResponse frame; (frame = stream.read()) != null; ) {
+      if (!frame.hasRecords()) continue;
+      handle(frame.getRecords());
+      next.put(frame.getRecords().getPartition(), frame.getRecords().getNextOffset());
+    }
+    return null;
+  }
+
+  private Void consume(ConsumeOpen open) throws Exception {
+    var stream = ConsumerGrpc.newBlockingV2Stub(broker).consume();
+    stream.write(ConsumeRequest.newBuilder().setOpen(open).build());
     for (ConsumeResponse frame; (frame = stream.read()) != null; ) {
-      var records = frame.getRecords();
-      if (records.hasError()) throw new IllegalStateException(asStatus(records.getError()));
-      for (var record : records.getStructured().getRecordsList()) {
-        System.out.printf("%d %d %s%n",
-            records.getPartition(), record.getOffset(), record.getValue().toStringUtf8());
-      }
-      if (System.out.checkError()) throw new IllegalStateException("standard output is closed");
+      if (frame.hasRecords()) handle(frame.getRecords());
       if (frame.getSequence() > 0) { // Commits the frame and asks for more.
         failures = 0;
         stream.write(ConsumeRequest.newBuilder()
             .setDone(ConsumeDone.newBuilder().setSequence(frame.getSequence())).build());
       }
     }
-    return null;
+    throw new IOException("the broker ended the stream");
   }
 
   public static void main(String[] args) throws Exception {
-    if (args.length != 4 || !Set.of("produce", "consume").contains(args[1])) {
+    if (!(args.length == 3 && args[1].matches("produce|read")
+        || args.length == 4 && (args[1] + " " + args[3]).matches("produce \\d{1,9}|consume .+"))) {
       System.err.println(
-          "usage: BROKER,... produce TOPIC PARTITION | BROKER,... consume TOPIC GROUP");
+          "usage: BROKER,... produce TOPIC [PARTITION] | read TOPIC | consume TOPIC GROUP");
       System.exit(1);
     }
-    var example = new Example();
-    for (String address : args[0].split(",")) {
-      example.brokers.add(Grpc.newChannelBuilder(address, InsecureChannelCredentials.create())
-          .keepAliveTime(10, TimeUnit.SECONDS) // Detects a silent broker.
-          .maxInboundMessageSize(33 << 20).build());
+    var example = new Example(args[0]);
+    var topic = TopicRef.newBuilder().setName(args[2]).build();
+    if (args[1].equals("produce")) {
+      example.produce(topic, args.length == 4 ? Integer.parseInt(args[3]) : -1);
+    } else if (args[1].equals("read")) {
+      var next = new HashMap<Integer, Long>();
+      example.retry(() -> example.read(topic, next));
+    } else {
+      // With the same id, a new stream replaces the member of the earlier one at once.
+      var open = ConsumeOpen.newBuilder().setGroup(args[3]).addTopics(args[2])
+          .setConsumerId(UUID.randomUUID().toString()).build();
+      example.retry(() -> example.consume(open));
     }
-    if (args[1].equals("produce")) example.produce(args[2], Integer.parseInt(args[3]));
-    else example.retry(() -> example.consume(args[2], args[3]));
   }
 }

@@ -42,33 +42,13 @@
       </extension>
     </extensions>
     <plugins>
-      <!-- The fields name and name_bytes of Header would both get a method
-           getNameBytes. Another name does not change the encoding. -->
-      <plugin>
-        <artifactId>maven-antrun-plugin</artifactId>
-        <version>3.1.0</version>
-        <executions>
-          <execution>
-            <phase>initialize</phase>
-            <goals><goal>run</goal></goals>
-            <configuration>
-              <target>
-                <copy todir="target/proto">
-                  <fileset dir="../../../proto" includes="barnabas/v1/*.proto"/>
-                </copy>
-                <replace file="target/proto/barnabas/v1/record.proto"
-                         token="name_bytes" value="raw_name"/>
-              </target>
-            </configuration>
-          </execution>
-        </executions>
-      </plugin>
       <plugin>
         <groupId>org.xolstice.maven.plugins</groupId>
         <artifactId>protobuf-maven-plugin</artifactId>
         <version>0.6.1</version>
         <configuration>
-          <protoSourceRoot>target/proto</protoSourceRoot>
+          <protoSourceRoot>../../../proto</protoSourceRoot>
+          <includes><include>barnabas/v1/*.proto</include></includes>
           <protocArtifact>com.google.protobuf:protoc:${protoc.version}:exe:${os.detected.classifier}</protocArtifact>
           <pluginId>grpc-java</pluginId>
           <pluginArtifact>io.grpc:protoc-gen-grpc-java:${grpc.version}:exe:${os.detected.classifier}</pluginArtifact>

@@ -1,5 +1,6 @@
-// Produces the lines of standard input, or consumes as a member of a group.
-// Both continue on another broker when one fails.
+// Produces the lines of standard input, reads a whole topic, or consumes as a
+// member of a group. One address is enough, and brokers may fail meanwhile.
+import { randomUUID } from 'node:crypto';
 import { createInterface } from 'node:readline';
 import { setTimeout } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
@@ -7,75 +8,156 @@ import { promisify } from 'node:util';
 import grpc from '@grpc/grpc-js';
 import { loadSync } from '@grpc/proto-loader';
 
-const [addresses, verb, topic, argument] = process.argv.slice(2);
-if (!(verb === 'consume' && argument || verb === 'produce' && /^\d{1,9}$/.test(argument))) {
-  console.error('usage: BROKER,... produce TOPIC PARTITION | BROKER,... consume TOPIC GROUP');
-  process.exit(1);
-}
+const { Consumer, Discovery, Producer } = grpc.loadPackageDefinition(loadSync(
+  ['barnabas/v1/consumer.proto', 'barnabas/v1/discovery.proto', 'barnabas/v1/producer.proto'], {
+    includeDirs: [fileURLToPath(new URL('../../../proto', import.meta.url))],
+    longs: String, enums: String, defaults: true,
+  })).barnabas.v1;
 
-const { Producer, Consumer } = grpc.loadPackageDefinition(loadSync('barnabas/v1/consumer.proto', {
-  includeDirs: [fileURLToPath(new URL('../../../proto', import.meta.url))],
-  longs: String, enums: String, defaults: true,
-})).barnabas.v1;
-
-// The first broker is in use.
-const brokers = addresses.split(',').map((address) =>
-  new (verb === 'produce' ? Producer : Consumer)(address, grpc.credentials.createInsecure(), {
-    'grpc.keepalive_time_ms': 10_000, // Detects a silent broker.
-    'grpc.max_receive_message_length': 33 << 20,
-  }));
+const [list = '', verb, name, ...rest] = process.argv.slice(2);
+const addresses = list.split(',');
+const topic = { name };
+let channel, consumer, discovery, producer;
 let failures; // Since the last success.
 
-// grpc-js reports some broken connections as CANCELLED.
+// Uses the next address. Behind a load balancer, a new connection to the same
+// address reaches another broker.
+function connect() {
+  const credentials = grpc.credentials.createInsecure();
+  channel = new grpc.Channel(addresses[0], credentials, {
+    'grpc.keepalive_time_ms': 10_000, // Detects a silent broker.
+    'grpc.max_receive_message_length': 33 << 20,
+    'grpc.use_local_subchannel_pool': 1, // Does not reuse the earlier connection.
+  });
+  [consumer, discovery, producer] = [Consumer, Discovery, Producer].map(
+    (Service) => new Service(addresses[0], credentials, { channelOverride: channel }));
+  addresses.push(addresses.shift());
+}
+
+// grpc-js reports some broken connections as CANCELLED. The names are those to
+// which error.proto gives the first two statuses.
 const temporary = [grpc.status.UNAVAILABLE, grpc.status.DEADLINE_EXCEEDED, grpc.status.CANCELLED,
-  'ERROR_CODE_NOT_LEADER', 'ERROR_CODE_LEADER_NOT_AVAILABLE', 'ERROR_CODE_NOT_ENOUGH_REPLICAS',
-  'ERROR_CODE_REQUEST_TIMED_OUT', 'ERROR_CODE_BROKER_NOT_AVAILABLE', 'ERROR_CODE_SHUTTING_DOWN'];
+  'NOT_LEADER', 'UNKNOWN_LEADER_EPOCH', 'LEADER_NOT_AVAILABLE', 'NOT_ENOUGH_REPLICAS',
+  'STORAGE_ERROR', 'REQUEST_TIMED_OUT', 'BROKER_NOT_AVAILABLE', 'SHUTTING_DOWN'];
 
-// Calls `attempt` until it succeeds, each time with the next broker.
+// Calls `attempt` until it succeeds, each time with a new connection.
 async function retry(attempt) {
-  for (failures = 0; ; await setTimeout(200)) {
+  for (failures = 0; ; connect()) {
     try {
-      return await attempt(brokers[0]);
+      return await attempt();
     } catch (error) {
-      if (++failures > 150 || !temporary.includes(error.code)) throw error;
-      console.error('trying the next broker:', error.message);
-      brokers.push(brokers.shift());
+      if (++failures > 150 || !temporary.includes(error.code)) throw new Error(describe(error));
+      console.error('trying again:', describe(error));
+      channel.close();
+      await setTimeout(200);
     }
   }
 }
 
-async function produce(partition) {
-  const id = await retry((broker) => promisify(broker.initProducer).call(broker, {}));
-  let sequence = 0;
+// Adds the code and the hint of the trailers to the error of a call.
+function describe(error) {
+  const [code] = error.metadata?.get('barnabas-error-code') ?? [];
+  if (!code) return error.message;
+  const [hint = ''] = error.metadata.get('barnabas-error-hint');
+  return `${code}: ${error.details}; hint: ${decodeURIComponent(hint)}`;
+}
+
+// Throws the error of a topic or partition, if there is one.
+function check({ error }) {
+  if (!error) return;
+  const code = String(error.code).replace('ERROR_CODE_', '');
+  throw Object.assign(new Error(`${code}: ${error.message}; hint: ${error.hint}`), { code });
+}
+
+const call = (client, method, request) => promisify(client[method]).call(client, request);
+
+// The hash with which all clients choose the partition of a key.
+function murmur2(key) {
+  const mix = (value) => Math.imul(value, 0x5bd1e995);
+  let hash = 0x9747b28c ^ key.length;
+  for (; key.length >= 4; key = key.subarray(4)) {
+    const word = mix(key.readInt32LE());
+    hash = mix(hash) ^ mix(word ^ word >>> 24);
+  }
+  if (key.length > 0) hash = mix(hash ^ key.readUIntLE(0, key.length));
+  hash = mix(hash ^ hash >>> 13);
+  return hash ^ hash >>> 15;
+}
+
+// Sends each line to the given partition. Without one, a line is KEY:VALUE, and
+// goes to the partition of its key.
+async function produce(given) {
+  const partitions = await retry(async () => {
+    const { topics: [described] } = await call(discovery, 'describeTopics', { topics: [topic] });
+    check(described);
+    return described.topic.partitions.length;
+  });
+  const id = await retry(() => call(producer, 'initProducer', {}));
+  const sequences = new Map(); // The next one of each partition.
   for await (const line of createInterface({ input: process.stdin })) {
+    let record = { value: Buffer.from(line) };
+    if (given === undefined) {
+      const colon = record.value.indexOf(':');
+      if (colon < 0) throw new Error('a line is not KEY:VALUE');
+      record = { key: record.value.subarray(0, colon), value: record.value.subarray(colon + 1) };
+    }
+    const partition = given ?? (murmur2(record.key) & 0x7fffffff) % partitions;
     // A repeated request has the same sequence, so the line is stored once.
-    const batches = [{
-      topic: { name: topic },
-      partition,
-      producer: { ...id, baseSequence: sequence++ },
-      structured: { records: [{ value: Buffer.from(line) }] },
-    }];
-    await retry(async (broker) => {
-      const { results: [{ error }] } = await promisify(broker.produce).call(broker, { batches });
-      if (error) throw Object.assign(new Error(error.message), error);
-    });
+    const baseSequence = sequences.get(partition) ?? 0;
+    const batches = [
+      { topic, partition, producer: { ...id, baseSequence }, structured: { records: [record] } }];
+    await retry(async () => check((await call(producer, 'produce', { batches })).results[0]));
+    sequences.set(partition, (baseSequence + 1) & 0x7fffffff);
   }
 }
 
-async function consume(broker, group) {
-  const print = promisify(process.stdout.write).bind(process.stdout);
-  const stream = broker.consume();
-  stream.write({ open: { group, topics: [topic] } });
+const print = promisify(process.stdout.write).bind(process.stdout);
+
+// Prints the records of one partition.
+async function handle(fetched) {
+  check(fetched);
+  for (const { offset, key, value } of fetched.structured?.records ?? []) {
+    await print(`${fetched.partition} ${offset} ${key ? `${key}:` : ''}${value ?? ''}\n`);
+  }
+  failures = 0;
+}
+
+// Continues at the offsets in `next`, and advances them.
+async function read(next) {
+  const positions = [...next].map(([partition, offset]) => ({ partition, begin: { offset } }));
+  const stream = consumer.tail({ topic, begin: { start: true }, until: { end: true }, positions });
+  for await (const { records } of stream) {
+    if (!records) continue;
+    await handle(records);
+    next.set(records.partition, records.nextOffset);
+  }
+}
+
+async function consume(open) {
+  const stream = consumer.consume();
+  stream.write({ open });
   for await (const { sequence, records } of stream) {
-    if (records?.error) throw new Error(`${records.error.message}; ${records.error.hint}`);
-    for (const record of records?.structured?.records ?? []) {
-      await print(`${records.partition} ${record.offset} ${record.value ?? ''}\n`);
-    }
+    if (records) await handle(records);
     if (sequence !== '0') { // Commits the frame and asks for more.
       failures = 0;
       stream.write({ done: { sequence } });
     }
   }
+  throw new Error('the broker ended the stream');
 }
 
-await (verb === 'produce' ? produce(Number(argument)) : retry((broker) => consume(broker, argument)));
+if (!name || !/^(produce( \d{1,9})?|read|consume .+)$/.test([verb, ...rest].join(' ')) || rest[1]) {
+  console.error('usage: BROKER,... produce TOPIC [PARTITION] | read TOPIC | consume TOPIC GROUP');
+  process.exit(1);
+}
+connect();
+if (verb === 'produce') {
+  await produce(rest[0] && Number(rest[0]));
+} else if (verb === 'read') {
+  const next = new Map();
+  await retry(() => read(next));
+} else {
+  // With the same id, a new stream replaces the member of the earlier one at once.
+  const open = { group: rest[0], topics: [name], consumerId: randomUUID() };
+  await retry(() => consume(open));
+}
