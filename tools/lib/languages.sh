@@ -19,9 +19,19 @@ fetch_java() {
     rm -r tree
 }
 
-fetch_node() {
-  cp "$ROOT"/client/examples/node/package{,-lock}.json . &&
+# fetch_npm LANGUAGE
+fetch_npm() {
+  cp "$ROOT/client/examples/$1"/package{,-lock}.json . &&
     npm ci --ignore-scripts --no-audit --no-fund --loglevel=error
+}
+
+fetch_node() { fetch_npm node; }
+
+fetch_typescript() { fetch_npm typescript; }
+
+fetch_rust() {
+  cargo vendor --quiet --locked --respect-source-config \
+    --manifest-path "$ROOT/client/examples/rust/Cargo.toml" "$PWD/vendor"
 }
 
 # at_least VERSION COMMAND…: whether the command prints that version or a later
@@ -54,7 +64,14 @@ prepare_examples() {
   fi
   if at_least 18 node --version && command -v npm > /dev/null; then
     prepare_example node package-lock.json
+    prepare_example typescript package-lock.json
   else
-    rm -f "$CACHE/clients/node/path"
+    rm -f "$CACHE"/clients/{node,typescript}/path
+  fi
+  if at_least 1.88 cargo --version; then
+    # The tests lack the variables with which rustup finds this toolchain.
+    PATH=$(rustc --print sysroot)/bin:$PATH prepare_example rust Cargo.lock
+  else
+    rm -f "$CACHE/clients/rust/path"
   fi
 }
