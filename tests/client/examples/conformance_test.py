@@ -1,0 +1,259 @@
+"""Runs the same scenario with the example of each language.
+
+    conformance_test.py go|java|node|python
+
+Three brokers are behind one address. A producer, two members of a group and a
+reader use it while first another broker and then the one behind it is killed.
+"""
+
+import collections
+import contextlib
+import pathlib
+import subprocess
+import sys
+import threading
+import unittest
+
+import barnabas
+import live_cluster
+from balancer import Balancer
+from harness.commands import run
+from live_cluster import PATIENCE_S, Program, wait_for
+from toolchain import Toolchain, skip_if_missing
+
+LANGUAGE = sys.argv[1]
+# The Python package connects to the leaders. The others need the relay.
+IS_RELAYED = LANGUAGE != 'python'
+EARLIER = pathlib.Path('tests/client/examples/earlier').absolute()
+JAVAC = ("javac -Xlint:all -Werror -cp 'target/classes:target/dependency/*' "
+         '-d target/lint')
+# Linters, and programs for earlier protos, which must still compile.
+CHECKS = {
+    'go': ['"$(go env GOROOT)/bin/gofmt" main.go | diff main.go -', 'go vet',
+           f'bash "{EARLIER}/mapped_packages.sh"'],
+    'java': [f'{JAVAC} Example.java "{EARLIER}/HeaderNames.java"'],
+    'node': ['node --check example.mjs'],
+    'python': [],
+}
+PARTITIONS = 6
+# murmur2 has a case for each length modulo 4, and bytes above 127 are unsigned.
+KEYS = ['', *(stem + 'x' * length for stem in ('k', 'ä', 'customer-')
+              for length in range(5)), 'é', 'ab€', 'k€', 'ключ']
+LINES_PER_KILL = 200
+# 32 MB are more than the buffers between a leader and a reader hold.
+HISTORY = [f'{number}:{"x" * 8000}' for number in range(4000)]
+
+
+def by_partition(lines):
+    """Returns the output that is expected for these lines of input."""
+    expected = collections.defaultdict(list)
+    for line in lines:
+        partition = barnabas.partition_for_key(
+            line.partition(':')[0].encode(), PARTITIONS)
+        expected[partition].append(
+            f'{partition} {len(expected[partition])} {line}')
+    return expected
+
+
+def split_output(lines):
+    """Returns the lines of each partition, in the order of the output."""
+    found = collections.defaultdict(list)
+    for line in lines:
+        found[int(line.partition(' ')[0])].append(line)
+    return found
+
+
+class ConformanceTest(unittest.TestCase):
+
+    @classmethod
+    def setUpClass(cls):
+        cls.tools = Toolchain(LANGUAGE)
+        cls.tools.build()
+        cls.brokers = cls.enterClassContext(live_cluster.start())
+        cls.admin = cls.enterClassContext(
+            barnabas.Admin(list(cls.brokers.values())))
+        cls.balancer = cls.enterClassContext(
+            Balancer(list(cls.brokers.values())))
+
+    def command(self, arguments, address=None):
+        address = address or self.balancer.address
+        return f'exec {self.tools.program()} {address} {arguments}'
+
+    def start(self, arguments, kind=Program, **options):
+        return kind(['bash', '-c', self.command(arguments)], encoding='utf-8',
+                    cwd=self.tools.folder, env=self.tools.environment,
+                    **options)
+
+    def wait_for(self, what, condition):
+        """Fails at once if a program has ended."""
+        wait_for(what, lambda: (
+            any(p.poll() is not None for p in self.programs) or condition()))
+        self.assertEqual([], [p for p in self.programs if p.poll() is not None])
+
+    def send(self, count, tag='line'):
+        for _ in range(count):
+            number = len(self.sent)
+            self.sent.append(f'{KEYS[number % len(KEYS)]}:{tag}:{number}')
+            print(self.sent[-1], file=self.producer.stdin, flush=True)
+
+    def wait_until_consumed(self, lines):
+        self.wait_for('the output of the group', lambda: set(lines) <= {
+            line.split(' ', 2)[2] for member in self.members
+            for line in member.lines})
+
+    def wait_until_committed(self):
+        self.wait_until_consumed(self.sent)
+        ends = {('orders', partition): len(lines)
+                for partition, lines in by_partition(self.sent).items()}
+        self.wait_for('the commits of the group', lambda: all(
+            self.admin.get_offsets('billing').get(partition, 0) >= end
+            for partition, end in ends.items()))
+
+    def consumer_ids(self):
+        """Waits until both members have half of the partitions."""
+        members = []
+
+        def is_balanced():
+            with contextlib.suppress(barnabas.NotFoundError):
+                members[:] = self.admin.describe_group('billing').members
+            return [len(m.assigned) for m in members if m.connected] == [3, 3]
+
+        self.wait_for('a balanced group', is_balanced)
+        return {member.member_id.partition('/')[0] for member in members}
+
+    @contextlib.contextmanager
+    def reading_history(self):
+        """Inside of `with`, a reader is blocked at the start of the topic."""
+        with self.start('read history', subprocess.Popen,
+                        stdout=subprocess.PIPE) as reader:
+            watchdog = threading.Timer(2 * PATIENCE_S, reader.kill)
+            watchdog.start()
+            try:
+                first = reader.stdout.readline()
+                self.assertTrue(first, 'the reader has ended')
+                yield
+                lines = (first + reader.stdout.read()).splitlines()
+                self.assertEqual(0, reader.wait())
+            finally:
+                watchdog.cancel()
+                reader.kill()
+        # assertEqual would need minutes for the difference.
+        self.assertTrue(by_partition(HISTORY) == split_output(lines),
+                        f'{len(lines)} lines for {len(HISTORY)} records')
+
+    def kill(self, broker):
+        for topic in ('orders', 'history'):
+            self.assertIn(broker, [
+                p.leader for p in self.admin.describe_topic(topic).partitions])
+        run(f'barnabas dev kill {broker}')
+
+    def restart(self, broker):
+        run(f'barnabas dev resume {broker}')
+        self.wait_for('all replicas in sync', lambda: all(
+            len(partition.isr) == 3 for topic in ('orders', 'history')
+            for partition in self.admin.describe_topic(topic).partitions))
+
+    def kill_another_leader(self, broker):
+        with self.reading_history():
+            connections = self.balancer.connections
+            self.send(LINES_PER_KILL // 2)
+            self.wait_until_consumed([self.sent[-LINES_PER_KILL // 2]])
+            self.kill(broker)
+            self.send(LINES_PER_KILL // 2)
+        self.wait_until_committed()
+        if IS_RELAYED:
+            self.assertEqual(connections, self.balancer.connections,
+                             'a program had to retry although its broker lived')
+        self.restart(broker)
+
+    def kill_the_broker_behind_the_address(self, broker):
+        with self.reading_history():
+            connections = self.balancer.connections
+            # The record is stored, but the producer must send it again.
+            self.balancer.marker = b':unanswered:'
+            self.send(1, 'unanswered')
+            self.wait_until_consumed(self.sent)
+            self.balancer.marker = None
+            self.send(LINES_PER_KILL // 2)
+            self.kill(broker)
+            self.send(LINES_PER_KILL // 2)
+        self.wait_until_committed()
+        if IS_RELAYED:
+            self.assertTrue(self.balancer.marker_seen)
+            self.assertGreaterEqual(self.balancer.connections, connections + 4,
+                                    'not all four programs were interrupted')
+        self.restart(broker)
+
+    def check_members(self, committed):
+        """`committed` are lines that must not have been delivered again."""
+        expected = by_partition(self.sent)
+        for member in self.members:
+            self.assertTrue(member.lines)
+            for partition, lines in split_output(member.lines).items():
+                first_deliveries = dict.fromkeys(lines)
+                self.assertEqual([line for line in expected[partition]
+                                  if line in first_deliveries],
+                                 list(first_deliveries))
+        deliveries = collections.Counter(
+            line.split(' ', 2)[2] for member in self.members
+            for line in member.lines)
+        self.assertEqual(set(self.sent), set(deliveries))
+        self.assertEqual([], [one for one in committed if deliveries[one] > 1])
+
+    def test_nothing_is_lost_doubled_or_reordered_while_brokers_die(self):
+        run(f'barnabas topic create orders history -p {PARTITIONS} -r 3')
+        run('barnabas produce history -K : -q', feed='\n'.join(HISTORY) + '\n')
+        behind_address, *others = self.brokers
+        self.sent = []
+        with (self.start('produce orders') as self.producer,
+              self.start('consume orders billing') as first,
+              self.start('consume orders billing') as second):
+            self.members = [first, second]
+            self.programs = [self.producer, first, second]
+            consumer_ids = self.consumer_ids()
+            self.send(2 * len(KEYS))
+            self.wait_until_committed()
+            committed = list(self.sent)
+
+            # If possible, the group loses its coordinator too.
+            coordinator = self.admin.describe_group('billing').coordinator
+            self.kill_another_leader(
+                coordinator if coordinator in others else others[0])
+            self.kill_the_broker_behind_the_address(behind_address)
+
+            self.assertEqual(consumer_ids, self.consumer_ids())
+            self.producer.stdin.close()
+            self.assertEqual(0, self.producer.wait(PATIENCE_S))
+        self.check_members(committed)
+        # The command line confirms what the example reads.
+        for output in (self.tools.run(self.command('read orders')),
+                       run(r'barnabas consume orders -o start -e '
+                           r'-f "%p %o %k:%v\n"')):
+            self.assertEqual(by_partition(self.sent),
+                             split_output(output.stdout.splitlines()))
+
+    def test_a_list_of_addresses_and_a_given_partition_work(self):
+        run('barnabas topic create plain -p 3')
+        with Balancer([]) as closing:
+            addresses = f'{closing.address},{self.balancer.address}'
+            self.tools.run(self.command('produce plain 2', addresses),
+                           feed='one\ntwo:three\n')
+        self.assertEqual('2 0 one\n2 1 two:three\n',
+                         self.tools.run(self.command('read plain')).stdout)
+
+    def test_an_error_shows_its_code_and_hint(self):
+        # The first is the error of an item, the second is in the trailers.
+        for arguments in ('produce absent', 'read absent'):
+            done = self.tools.run(self.command(arguments), False, 'a:b\n')
+            self.assertNotEqual(0, done.returncode)
+            self.assertRegex(done.stderr,
+                             r'UNKNOWN_TOPIC: .*absent.*; hint: .*barnabas to')
+
+    def test_linters_pass_and_earlier_programs_compile(self):
+        for command in CHECKS[LANGUAGE]:
+            self.tools.run(command)
+
+
+if __name__ == '__main__':
+    skip_if_missing(LANGUAGE)
+    unittest.main(argv=sys.argv[:1] + sys.argv[2:], verbosity=2)
