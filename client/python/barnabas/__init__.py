@@ -1,4 +1,4 @@
-"""Producer, consumer and administration for Barnabas, blocking and asyncio."""
+"""Producer, consumer, reader and administration for Barnabas."""
 
 import pkgutil
 
@@ -12,22 +12,29 @@ from ._admin import (
     PartitionLag,
     Topic,
 )
-from ._consumer import AsyncConsumer, Consumer, OffsetReset, Rebalance, Record
+from ._batch import Delivery, Receipt
+from ._consumer import AsyncConsumer, Consumer
 from ._error_code import ErrorCode
 from ._errors import (
     AlreadyExistsError,
     BufferFullError,
     CommitError,
+    DeserializationError,
     Error,
     NotFoundError,
     OutcomeUnknownError,
     TlsError,
     UnavailableError,
 )
+from ._member import OffsetReset, Rebalance
+from ._offsets import OffsetRange
 from ._partitions import TopicPartition, partition_for_key
 from ._producer import AsyncProducer, Producer
-from ._send_queue import Delivery, Receipt
+from ._reader import AsyncReader, Reader
+from ._records import Record
 from ._tls import Tls
+
+__version__ = '0.1.0'
 
 # Stubs that a program generates itself are named barnabas.v1. This keeps them
 # importable from other folders of sys.path.
@@ -35,9 +42,10 @@ __path__ = pkgutil.extend_path(__path__, __name__)
 
 __all__ = [
     'Admin', 'AlreadyExistsError', 'AsyncAdmin', 'AsyncConsumer',
-    'AsyncProducer', 'BufferFullError', 'CommitError', 'Consumer', 'Delivery',
-    'Error', 'ErrorCode', 'Group', 'Member', 'NotFoundError', 'OffsetChange',
+    'AsyncProducer', 'AsyncReader', 'BufferFullError', 'CommitError',
+    'Consumer', 'Delivery', 'DeserializationError', 'Error', 'ErrorCode',
+    'Group', 'Member', 'NotFoundError', 'OffsetChange', 'OffsetRange',
     'OffsetReset', 'OutcomeUnknownError', 'Partition', 'PartitionLag',
-    'Producer', 'Rebalance', 'Receipt', 'Record', 'Tls', 'TlsError', 'Topic',
-    'TopicPartition', 'UnavailableError', 'partition_for_key',
+    'Producer', 'Reader', 'Rebalance', 'Receipt', 'Record', 'Tls', 'TlsError',
+    'Topic', 'TopicPartition', 'UnavailableError', 'partition_for_key',
 ]

@@ -6,11 +6,13 @@ import functools
 from collections.abc import Callable, Coroutine, Iterable, Mapping, Sequence
 from typing import Any, Concatenate, ParamSpec, TypeVar
 
-from . import _errors
+from . import _errors, _offsets
 from ._api import Message, Position, check_positive, encode_position, optional
 from ._cluster import Cluster
 from ._errors import Error
+from ._offsets import OffsetRange
 from ._partitions import TopicPartition
+from ._process import EngineSlot
 from ._tls import Tls
 
 _P = ParamSpec('_P')
@@ -103,10 +105,15 @@ class Admin:
                  timeout: float = 30, tls: Tls | None = None) -> None:
         check_positive(timeout=timeout)
         self._timeout = timeout
-        self._cluster = Cluster(bootstrap, tls)
+
+        def create() -> tuple[Cluster, Callable[[], None]]:
+            cluster = Cluster(bootstrap, tls)
+            return cluster, cluster.close
+        self._slot = EngineSlot(create)
 
     def close(self) -> None:
-        self._cluster.close()
+        self._slot.get().close()
+        self._slot.on_closed()
 
     def __enter__(self) -> 'Admin':
         return self
@@ -115,11 +122,11 @@ class Admin:
         self.close()
 
     def _read(self, method: str, **fields: Any) -> Message:
-        return self._cluster.call(method, self._timeout, **fields)
+        return self._slot.get().call(method, self._timeout, **fields)
 
     def _change(self, method: str, **fields: Any) -> Message:
-        return self._cluster.call(method, self._timeout, repeatable=False,
-                                  **fields)
+        return self._slot.get().call(method, self._timeout, repeatable=False,
+                                     **fields)
 
     def _change_topic(self, method: str, **item: Any) -> None:
         result = self._change('TopicAdmin/' + method, topics=[item]).results[0]
@@ -172,6 +179,10 @@ class Admin:
     def delete_topic(self, name: str) -> None:
         self._change_topic('DeleteTopics', topic={'name': name})
 
+    def get_offset_ranges(self, topic: str) -> dict[int, OffsetRange]:
+        """Returns the offsets that can be read, by partition."""
+        return _offsets.list_ranges(self._slot.get(), topic, [], self._timeout)
+
     def create_producer_id(self) -> int:
         """Returns a new id for the option `producer_id` of a producer."""
         return self._read('Producer/InitProducer').producer_id
@@ -208,8 +219,7 @@ class Admin:
             _key(each): PartitionLag(
                 optional(each, 'committed_offset'),
                 optional(each, 'high_watermark'), optional(each, 'lag'),
-                _errors.from_message(each.error) if each.HasField('error')
-                else None)
+                _errors.from_item(each))
             for each in found.partitions}
 
     def get_offsets(self, group: str) -> dict[TopicPartition, int]:
@@ -298,6 +308,7 @@ class AsyncAdmin:
     alter_topic = _in_thread(Admin.alter_topic)
     add_partitions = _in_thread(Admin.add_partitions)
     delete_topic = _in_thread(Admin.delete_topic)
+    get_offset_ranges = _in_thread(Admin.get_offset_ranges)
     create_producer_id = _in_thread(Admin.create_producer_id)
     list_groups = _in_thread(Admin.list_groups)
     describe_group = _in_thread(Admin.describe_group)

@@ -20,6 +20,29 @@ from google.protobuf import (
 # The classes exist only at run time. The public interface exposes none of them.
 Message = Any
 Position = Literal['start', 'end'] | int | datetime.datetime
+ROUTING_LEADER_ONLY = 1
+ROUTING_ANY_BROKER = 2
+
+
+def _columns_file() -> Message:
+    """Declares Columns, which reads a RecordBatch as one list for each field.
+
+    Protobuf merges the occurrences of a singular message, and concatenates
+    their repeated fields. Columns has the repeated field `records` as a
+    singular one, and each field of a record as a repeated one.
+    """
+    file = descriptor_pb2.FileDescriptorProto(name='columns.proto',
+                                              package='barnabas.python')
+    fields = file.message_type.add(name='Fields').field
+    for number, (name, kind) in enumerate((
+            ('key', 'BYTES'), ('value', 'BYTES'), ('timestamp_ms', 'INT64'),
+            ('headers', 'BYTES'), ('offset', 'INT64')), 1):
+        fields.add(name=name, number=number, type='TYPE_' + kind,
+                   label='LABEL_REPEATED')
+    file.message_type.add(name='Columns').field.add(
+        name='records', number=1, type='TYPE_MESSAGE', label='LABEL_OPTIONAL',
+        type_name='.barnabas.python.Fields')
+    return file
 
 
 def _load_pool() -> Any:
@@ -29,6 +52,7 @@ def _load_pool() -> Any:
     for file in descriptor_pb2.FileDescriptorSet.FromString(
             pkgutil.get_data(__name__, 'api.binpb')).file:
         pool.AddSerializedFile(file.SerializeToString())
+    pool.AddSerializedFile(_columns_file().SerializeToString())
     return pool
 
 
@@ -63,3 +87,9 @@ def check_positive(**options: float | None) -> None:
     for name, value in options.items():
         if value is not None and not 0 < value < float('inf'):
             raise ValueError(f'{name} is {value}; pass a finite number above 0')
+
+
+def check_callable(**options: object) -> None:
+    for name, value in options.items():
+        if value is not None and not callable(value):
+            raise TypeError(f'{name} is {value!r}; pass a function')

@@ -1,13 +1,15 @@
 """Channels: one gRPC channel for each address, with the newest credentials."""
 
+import contextlib
 import threading
+import time
 import weakref
 from collections.abc import Callable, Collection
 from typing import Any
 
 import grpc
 
-from . import _errors
+from . import _errors, _grpc_runtime
 from ._tls import Credentials
 
 _CHANNEL_OPTIONS = [
@@ -33,6 +35,9 @@ class Channels:
         self._current: dict[str, grpc.Channel] = {}
         # All open channels. Weak references do not keep old responses alive.
         self._calls: dict[grpc.Channel, weakref.WeakSet[Any]] = {}
+        # The next call to these addresses gets a new connection. Callbacks of
+        # gRPC add to it without the lock.
+        self.stale: set[str] = set()
 
     def start(self, address: str, begin: Callable[[grpc.Channel], Any]) -> Any:
         """Returns the call that `begin` starts."""
@@ -41,7 +46,8 @@ class Channels:
                 raise _errors.closed()
             if self._credentials and self._credentials.refresh():
                 self._current.clear()
-            if address not in self._current:
+            if address not in self._current or address in self.stale:
+                self.stale.discard(address)
                 self._current[address] = self._open(address)
             channel = self._current[address]
             calls = self._calls.setdefault(channel, weakref.WeakSet())
@@ -71,7 +77,26 @@ class Channels:
         for channel in channels:
             channel.close()
 
+    def suspend(self, deadline: float) -> bool:
+        """Keeps the lock until `resume`. Returns whether all is closed."""
+        self._lock.acquire()
+        calls = [call for calls in self._calls.values() for call in calls]
+        for call in calls:
+            with contextlib.suppress(grpc.FutureTimeoutError,
+                                     grpc.FutureCancelledError):
+                call.exception(max(deadline - time.monotonic(), 0))
+        if not all(call.done() for call in calls):
+            return False
+        channels, self._calls, self._current = self._calls, {}, {}
+        for channel in channels:
+            channel.close()
+        return True
+
+    def resume(self) -> None:
+        self._lock.release()
+
     def _open(self, address: str) -> grpc.Channel:
+        _grpc_runtime.prepare(self)
         target = 'dns:///' + address
         if not self._credentials:
             return grpc.insecure_channel(target, _CHANNEL_OPTIONS)

@@ -1,17 +1,30 @@
-"""Cluster: the brokers that a client knows, and calls to any one of them."""
+"""Cluster: the brokers that a client knows, and calls to any one of them.
 
+An advertised address may be unreachable for the client, or lead to another node
+than it does inside the cluster. So a leader is called directly only after the
+node at its address has identified itself. Until then, any broker relays.
+"""
+
+import dataclasses
+import functools
 import logging
+import queue
 import random
 import re
 import threading
 import time
 from collections.abc import Iterator, Sequence
-from typing import Any
+from typing import Any, NamedTuple
 
 import grpc
 
 from . import _errors
-from ._api import Message, message_class
+from ._api import (
+    ROUTING_ANY_BROKER,
+    ROUTING_LEADER_ONLY,
+    Message,
+    message_class,
+)
 from ._channels import Channels
 from ._diagnosis import diagnose
 from ._error_code import ErrorCode
@@ -25,6 +38,13 @@ LOG = logging.getLogger('barnabas')
 _FIRST_CONTACT_S = 5
 # The time for the first read on a node. It doubles, because all may be slow.
 _SILENCE_S = 2.0
+# The next address is tried as well after this time without an answer.
+_STAGGER_S = 0.25
+# The time between two attempts to reach a leader at its advertised address.
+_RECHECK_S = 2.0
+# A call is cancelled this long after its deadline. gRPC's own timers do not run
+# in some child processes.
+OVERDUE_S = 2.0
 # The most addresses whose failures are examined and reported.
 _CAUSES_MAX = 3
 _ROLE_BROKER = 2
@@ -47,6 +67,35 @@ def _parse_addresses(bootstrap: str | Sequence[str]) -> list[str]:
     return addresses
 
 
+def answer_of(call: Any, address: str, wait: float) -> Message:
+    """Returns the response of a call, or raises. It cancels a late call."""
+    try:
+        return call.result(wait)
+    except grpc.RpcError as failure:
+        raise _errors.from_call(failure, address) from None
+    except (grpc.FutureTimeoutError, grpc.FutureCancelledError):
+        call.cancel()
+        raise _errors.no_answer(address, 'the client gave up') from None
+
+
+class Route(NamedTuple):
+    address: str
+    routing: int
+
+
+@dataclasses.dataclass
+class _Node:
+    """What is known of the node at an address."""
+    # Cluster id and node id, from the last answer.
+    identity: tuple[str, int] | None = None
+    asking: bool = False
+    asked_at: float = -_RECHECK_S
+    # Whether the last question had no usable answer.
+    failed: bool = False
+    # When a question last got no answer in its time.
+    silent_at: float = 0
+
+
 class Cluster:
     """Thread-safe. Calls block until their deadline, or until `close`."""
 
@@ -55,10 +104,15 @@ class Cluster:
         self._bootstrap = _parse_addresses(bootstrap)
         self._closed = threading.Event()
         self._lock = threading.Lock()
+        self._id = ''
         # Addresses by broker id. Replaced, never changed.
         self.brokers: dict[int, str] = {}
+        # The address that `find_broker` has returned last.
+        self.entry = self._bootstrap[0]
         # All addresses, in the order in which they are tried.
-        self._candidates = list(self._bootstrap)
+        self._nodes = {address: _Node() for address in self._bootstrap}
+        # The addresses that `check_routes` asks.
+        self._unchecked: set[str] = set()
         self._credentials = None if tls is None else Credentials(tls)
         self._channels = Channels(self._credentials)
 
@@ -70,10 +124,46 @@ class Cluster:
         if self._closed.wait(seconds):
             raise _errors.closed()
 
-    def avoid(self, address: str) -> None:
-        """Tries all other addresses before this one."""
+    def avoid(self, address: str, *, failed: bool = True) -> None:
+        """Tries all other addresses before this one.
+
+        After a failure, the node has to identify itself again.
+        """
         with self._lock:
-            self._candidates.sort(key=lambda other: other == address)
+            if node := self._nodes.pop(address, None):
+                self._nodes[address] = node
+                if failed and node.identity:
+                    node.identity, node.asked_at = None, -_RECHECK_S
+
+    def was_silent(self, address: str, since: float) -> bool:
+        with self._lock:
+            return self._nodes.get(address, _Node()).silent_at > since
+
+    def route(self, leader: int) -> Route | None:
+        """Returns where to send a request for a leader. It makes no call.
+
+        Call `check_routes` afterwards. None means that the answer of that check
+        is expected within a moment.
+        """
+        with self._lock:
+            address = self.brokers.get(leader, '')
+            if node := self._nodes.get(address):
+                if node.identity == (self._id, leader):
+                    return Route(address, ROUTING_LEADER_ONLY)
+                age = time.monotonic() - node.asked_at
+                if not node.asking and age >= _RECHECK_S:
+                    self._unchecked.add(address)
+                    age = 0
+                if not node.failed and not node.identity and age < _STAGGER_S:
+                    return None
+            return Route(self.entry, ROUTING_ANY_BROKER)
+
+    def check_routes(self) -> None:
+        """Asks the nodes that `route` was unsure of. It does not wait."""
+        with self._lock:
+            addresses, self._unchecked = self._unchecked, set()
+        for address in addresses:
+            self._identify(address, 2 * _SILENCE_S)
 
     def start(self, address: str, method: str,
               request: dict[str, Any] | Iterator[Message],
@@ -83,22 +173,18 @@ class Cluster:
         request_class = message_class(name + 'Request')
         signature = ('/barnabas.v1.' + method, request_class.SerializeToString,
                      message_class(name + 'Response').FromString)
-
-        def begin(channel: grpc.Channel) -> Any:
-            if isinstance(request, dict):
-                return channel.unary_unary(*signature).future(
-                    request_class(**request), timeout)
-            return channel.stream_stream(*signature)(request)
-
-        return self._channels.start(address, begin)
+        if not isinstance(request, dict):
+            return self._channels.start(address, lambda channel: (
+                channel.stream_stream(*signature)(request)))
+        message = request_class(**request)
+        return self._channels.start(address, lambda channel: (
+            channel.unary_unary(*signature).future(message, timeout)))
 
     def call_at(self, address: str, method: str, timeout: float,
                 **fields: Any) -> Message:
         """Makes one attempt."""
-        try:
-            return self.start(address, method, fields, timeout).result()
-        except grpc.RpcError as failure:
-            raise _errors.from_call(failure, address) from None
+        return answer_of(self.start(address, method, fields, timeout), address,
+                         timeout + OVERDUE_S)
 
     def call(self, method: str, timeout: float, *, repeatable: bool = True,
              **fields: Any) -> Message:
@@ -137,17 +223,21 @@ class Cluster:
             causes: dict[str, str] = {}
             # The addresses that failed before their time was over.
             refused: list[str] = []
-            while address := self._first_except(causes):
-                left = max(deadline - time.monotonic(), _SILENCE_S)
-                silent_at = time.monotonic() + _SILENCE_S
+            timeout = min(max(deadline - time.monotonic(), _SILENCE_S),
+                          _SILENCE_S * 2 ** min(rounds, 3))
+            for address, call in self._ask_in_turn(timeout):
                 try:
-                    if self._probe(address, min(
-                            left, _SILENCE_S * 2 ** min(rounds, 3))):
-                        return address
-                    causes[address] = f'{address} is not a running broker'
-                except UnavailableError as error:
+                    self._learn_brokers(address, answer_of(call, address, 0),
+                                        timeout)
+                    return address
+                except Error as error:
+                    # Anything may listen at an advertised address.
+                    if self._closed.is_set() or (
+                            address in self._bootstrap and
+                            not isinstance(error, UnavailableError)):
+                        raise
                     causes[address] = error.message
-                    if time.monotonic() < silent_at:
+                    if call.code() == grpc.StatusCode.UNAVAILABLE:
                         refused.append(address)
                 self.avoid(address)
             now = time.monotonic()
@@ -172,16 +262,67 @@ class Cluster:
 
     def _diagnose(self, addresses: list[str]) -> dict[str, TlsError]:
         return {address: error for address in addresses[:_CAUSES_MAX]
-                if (error := diagnose(address, self._credentials))}
+                if (error := diagnose(
+                    address, self._credentials,
+                    functools.partial(self._connect_again, address)))}
 
-    def _first_except(self, tried: dict[str, str]) -> str | None:
+    def _connect_again(self, address: str) -> str:
+        """Returns why gRPC cannot use a new connection; empty if it can."""
+        self._channels.stale.add(address)
+        call = self._identify(address, _SILENCE_S)
+        return (call.details() if call.code() == grpc.StatusCode.UNAVAILABLE
+                else '')
+
+    def _ask_in_turn(self, timeout: float) -> Iterator[tuple[str, Any]]:
+        """Yields each address with its GetServerInfo call, as the calls end."""
         with self._lock:
-            return next((address for address in self._candidates
-                         if address not in tried), None)
+            waiting = list(self._nodes)
+        ended: queue.SimpleQueue[str] = queue.SimpleQueue()
+        calls: dict[str, Any] = {}
+        while waiting or calls:
+            if waiting:
+                address = waiting.pop(0)
+                calls[address] = self._identify(address, timeout)
+                calls[address].add_done_callback(
+                    lambda _, at=address: ended.put(at))
+            try:
+                address = ended.get(
+                    timeout=_STAGGER_S if waiting else timeout + OVERDUE_S)
+            except queue.Empty:
+                if waiting:
+                    continue
+                yield from calls.items()
+                return
+            yield address, calls.pop(address)
 
-    def _probe(self, address: str, timeout: float) -> bool:
-        """Learns the brokers from a node. Returns whether it is one of them."""
-        node = self.call_at(address, 'Discovery/GetServerInfo', timeout)
+    def _identify(self, address: str, timeout: float) -> Any:
+        call = self.start(address, 'Discovery/GetServerInfo', {}, timeout)
+        with self._lock:
+            node = self._nodes.get(address, _Node())
+            node.asking, node.asked_at = True, time.monotonic()
+        call.add_done_callback(
+            functools.partial(self._on_identity, address, node))
+        return call
+
+    def _on_identity(self, address: str, node: _Node, call: Any) -> None:
+        code = call.code()
+        found = call.result() if code == grpc.StatusCode.OK else None
+        with self._lock:
+            node.asking, node.failed = False, found is None
+            node.identity = found and (found.cluster_id, found.node_id)
+            if code == grpc.StatusCode.DEADLINE_EXCEEDED:
+                node.silent_at = time.monotonic()
+                # A load balancer may connect to another broker next time.
+                self._channels.stale.add(address)
+
+    def _learn_brokers(self, address: str, node: Message,
+                       timeout: float) -> None:
+        """Raises unless the node is a running broker of this cluster."""
+        unusable = UnavailableError(
+            ErrorCode.BROKER_NOT_AVAILABLE,
+            f'{address} is not a running broker of the cluster')
+        if address not in self._bootstrap and node.cluster_id != self._id:
+            raise unusable
         cluster = self.call_at(address, 'Discovery/DescribeCluster', timeout)
         brokers = {
             broker.id: (f'[{at.host}]:{at.port}' if ':' in at.host
@@ -189,13 +330,18 @@ class Cluster:
             for broker in cluster.brokers for at in broker.endpoints
             if at.listener == 'client'}
         if not brokers:
-            return False
-        known = [*self._bootstrap, *brokers.values()]
-        with self._lock:
-            self.brokers = brokers
-            self._candidates = list(dict.fromkeys(
-                [old for old in self._candidates if old in known] + known))
-        self._channels.keep_only(known)
-        return node.role == _ROLE_BROKER and any(
+            raise unusable
+        running = node.role == _ROLE_BROKER and any(
             broker.id == node.node_id and broker.state == _BROKER_RUNNING
             for broker in cluster.brokers)
+        known = [*self._bootstrap, *brokers.values()]
+        with self._lock:
+            self._id, self.brokers = node.cluster_id, brokers
+            self._nodes = {at: self._nodes.get(at) or _Node()
+                           for at in [address, *self._nodes, *known]
+                           if at in known}
+            if running:
+                self.entry = address
+        self._channels.keep_only([address, *known])
+        if not running:
+            raise unusable

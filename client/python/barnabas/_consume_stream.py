@@ -1,9 +1,10 @@
 """ConsumeStream: one call of Consumer.Consume, and the thread that reads it."""
 
 import collections
+import dataclasses
 import queue
-import threading
 import time
+from collections.abc import Callable, Collection
 from typing import Any
 
 import grpc
@@ -14,20 +15,62 @@ from ._cluster import LOG, Cluster
 from ._error_code import ErrorCode
 from ._errors import Error, UnavailableError
 from ._monitor import Monitor
+from ._partitions import TopicPartition
+from ._process import start_thread
 
 # A broker is silent if it sends no `ready` in this time, or nothing for this
 # number of its heartbeat intervals.
 _READY_S = 15.0
 _HEARTBEATS = 3
+# A stream also seems silent after this process was paused. The thread gets this
+# time to read what has arrived meanwhile, before the stream is used or ended.
+_CATCH_UP_S = 0.3
+_LEAVE_S = 10
+
+
+def needs_controls(feature: str) -> Error:
+    return Error(ErrorCode.UNSUPPORTED_FEATURE,
+                 f'the broker is too old for {feature} in a group',
+                 'upgrade the brokers')
+
+
+def encode_partitions(
+        partitions: Collection[TopicPartition]) -> list[dict[str, Any]]:
+    return [each._asdict() for each in partitions]
+
+
+@dataclasses.dataclass(eq=False, slots=True)
+class Frame:
+    """A response that needs a `done`."""
+    response: Message
+    # Set if the frame has records.
+    partition: TopicPartition | None
+    # Nothing but the `done` is left to do.
+    finished: bool = False
+
+
+@dataclasses.dataclass(eq=False)
+class Request:
+    """A request that the broker answers."""
+    # The records of these partitions are skipped until the answer.
+    skipped: Collection[TopicPartition] = ()
+    answered: bool = False
+    error: Error | None = None
 
 
 class ConsumeStream:
-    """The thread changes the attributes under the monitor, and notifies it."""
+    """The thread changes the attributes under the monitor, and notifies it.
+
+    It calls `on_urgent` when the application must not begin another record.
+    """
 
     def __init__(self, cluster: Cluster, monitor: Monitor, opening: Message,
-                 delay: float, deadline: float) -> None:
+                 on_urgent: Callable[[], None], delay: float,
+                 deadline: float) -> None:
         self._cluster = cluster
         self._monitor = monitor
+        self._open = opening.open
+        self._on_urgent = on_urgent
         # None half-closes the stream.
         self._requests: queue.SimpleQueue[Message] = queue.SimpleQueue()
         self._requests.put(opening)
@@ -36,34 +79,83 @@ class ConsumeStream:
         self._address = ''
         self._heard_at = 0.0
         self._silence_max = _READY_S
+        self._silent_since: float | None = None
+        self._caught_up_at = 0.0
+        self._held = False
         self.ready = False
+        self.has_controls = False
         # Set by the first assignment, which comes even if it is empty.
         self.joined = False
-        # Frames for the application. The broker limits them to `frames_max`.
-        self.frames: collections.deque[Message] = collections.deque()
-        # Requests for a confirmation without an answer, and the last answer.
-        self.unconfirmed = 0
-        self.commit_error: Error | None = None
+        # The frames without a `done`. The broker limits them to `frames_max`.
+        self.frames: collections.deque[Frame] = collections.deque()
+        # Those of the frames that change the assignment and are not finished.
+        self.changes: collections.deque[Frame] = collections.deque()
+        # The requests without an answer. Each kind is answered in order.
+        self._commits: collections.deque[Request] = collections.deque()
+        self.controls: collections.deque[Request] = collections.deque()
+        self._commit_number = 0
+        self._last_done: dict[str, Any] = {}
         # Why the stream has ended.
         self.error: Error | None = None
 
-        self.thread = threading.Thread(target=self._run, args=(delay, deadline),
-                                       name='barnabas-consumer', daemon=True)
-        self.thread.start()
+        self.thread = start_thread('consumer',
+                                   lambda: self._run(delay, deadline))
 
-    def send_done(self, sequence: int, next_offset: int | None = None, *,
-                  confirm: bool = False) -> None:
+    def send(self, **frame: Any) -> None:
+        self._requests.put(message_class('ConsumeRequest')(**frame))
+
+    def send_done(self, sequence: int, next_offset: int | None = None) -> None:
+        self._last_done = {'sequence': sequence, 'next_offset': next_offset}
+        self.send(done=self._last_done)
+
+    def confirm(self) -> Request:
+        """Asks whether everything that is done is committed."""
         with self._monitor:
-            self.unconfirmed += confirm
-        self._requests.put(message_class('ConsumeRequest')(done={
-            'sequence': sequence, 'next_offset': next_offset,
-            'confirm': confirm}))
+            self._commits.append(request := Request())
+            self.send(done={**self._last_done, 'confirm': True})
+        return request
+
+    def commit(self, offsets: list[Message]) -> Request:
+        with self._monitor:
+            self._commit_number += 1
+            self.send(commit={'number': self._commit_number,
+                              'offsets': offsets})
+            self._commits.append(request := Request())
+        return request
+
+    def control(self, partitions: Collection[TopicPartition],
+                **action: int) -> Request:
+        request = Request(() if 'resume' in action else set(partitions))
+        with self._monitor:
+            self.send(control={'partitions': encode_partitions(partitions),
+                               **action})
+            self.controls.append(request)
+            for frame in self.frames:
+                frame.finished |= frame.partition in request.skipped
+        return request
 
     def half_close(self) -> None:
         self._requests.put(None)
 
+    def leave(self) -> None:
+        """Gives the broker time to commit what is done. It blocks."""
+        self.half_close()
+        if self.ready:
+            self.thread.join(_LEAVE_S)
+
+    def readable_until(self) -> float:
+        """Returns until when the member is known to have its partitions."""
+        if self._held or time.monotonic() < self._caught_up_at:
+            return 0.0
+        return self._heard_at + self._silence_max
+
     def end_if_silent(self) -> None:
-        if self._call and time.monotonic() - self._heard_at > self._silence_max:
+        now = time.monotonic()
+        if not self._call or now - self._heard_at <= self._silence_max:
+            self._silent_since = None
+        elif self._silent_since is None:
+            self._silent_since = now
+        elif now - self._silent_since > _CATCH_UP_S:
             self.end(_errors.no_answer(
                 self._address, f'silent for {self._silence_max} s'))
 
@@ -77,12 +169,14 @@ class ConsumeStream:
                 self._call.cancel()
             # Ends gRPC's thread that waits for requests.
             self.half_close()
+            self._on_urgent()
             self._monitor.notify_all()
 
     def _run(self, delay: float, deadline: float) -> None:
         try:
             self._cluster.pause(delay)
             address = self._cluster.find_broker(deadline)
+            self._warn_of_missing_topics(address)
             with self._monitor:
                 if self.error:
                     return
@@ -102,29 +196,73 @@ class ConsumeStream:
         except Exception as error:
             if not self.error:
                 LOG.exception('The thread of the consumer failed')
-                self.end(Error(ErrorCode.INTERNAL, repr(error),
-                               'report this bug with the log'))
+                self.end(_errors.internal(error))
+
+    def _warn_of_missing_topics(self, address: str) -> None:
+        """A topic may be created later, but more often its name is wrong."""
+        topics, pattern = self._open.topics, self._open.pattern
+        try:
+            if topics:
+                for each in self._cluster.call_at(
+                        address, 'Discovery/DescribeTopics', _READY_S / 3,
+                        topics=[{'name': name} for name in topics]).topics:
+                    if error := _errors.from_item(each):
+                        LOG.warning('The consumer waits for a topic: %s', error)
+            if pattern and not self._cluster.call_at(
+                    address, 'TopicAdmin/ListTopics', _READY_S / 3,
+                    pattern=pattern).topics:
+                LOG.warning('The consumer waits for a topic: no whole name '
+                            'matches the pattern %r', pattern)
+        except Error as error:
+            # The stream fails too if the cause is the broker or the pattern.
+            LOG.info('The topics of the consumer were not checked: %s', error)
 
     def _on_response(self, response: Message) -> None:
-        self._heard_at = time.monotonic()
+        now = time.monotonic()
+        if now - self._heard_at > self._silence_max:
+            self._caught_up_at = now + _CATCH_UP_S
+        self._heard_at, self._silent_since = now, None
         kind = response.WhichOneof('frame')
         if kind in ('failed', 'unsupported'):
             raise _errors.from_message(getattr(response, kind))
         if kind == 'ready':
-            self.ready = True
-            self._silence_max = _HEARTBEATS * response.ready.heartbeat_ms / 1000
-            LOG.info('Consuming through broker %d at %s',
-                     response.ready.broker_id, self._address)
-        elif kind == 'committed':
-            self.unconfirmed -= 1
-            self.commit_error = (
-                _errors.from_message(response.committed.error)
-                if response.committed.HasField('error') else None)
-        elif response.assignment.lost:
+            self._on_ready(response.ready)
+        elif kind in ('committed', 'controlled'):
+            request = (self._commits if kind == 'committed'
+                       else self.controls).popleft()
+            request.error = _errors.from_item(getattr(response, kind))
+            request.answered = True
+        elif kind == 'hold':
+            self._held = response.hold.held
+            self._on_urgent()
+        elif kind == 'assignment' and response.assignment.lost:
             # The frames before this one must not reach the application, and the
             # broker may be cut off from the others.
             raise UnavailableError(ErrorCode.SESSION_EXPIRED,
                                    response.assignment.reason)
-        elif response.sequence or kind in ('assignment', 'offset_reset'):
-            self.joined = True
-            self.frames.append(response)
+        elif response.sequence:
+            self._on_frame(response, kind)
+
+    def _on_ready(self, ready: Message) -> None:
+        if self._open.manual_commit and not ready.has_controls:
+            raise needs_controls('manual commits')
+        self.ready, self.has_controls = True, ready.has_controls
+        # Older brokers send heartbeats regardless of the session timeout.
+        self._silence_max = min(
+            _HEARTBEATS * ready.heartbeat_ms,
+            max(self._open.session_timeout_ms, ready.heartbeat_ms)) / 1000
+        LOG.info('Consuming through broker %d at %s', ready.broker_id,
+                 self._address)
+
+    def _on_frame(self, response: Message, kind: str | None) -> None:
+        self.joined = True
+        frame = Frame(response, None)
+        if kind == 'records' and not response.records.HasField('error'):
+            frame.partition = TopicPartition(response.records.topic,
+                                             response.records.partition)
+            frame.finished = any(frame.partition in request.skipped
+                                 for request in self.controls)
+        self.frames.append(frame)
+        if kind == 'assignment':
+            self.changes.append(frame)
+            self._on_urgent()

@@ -2,9 +2,10 @@
 
 import socket
 import ssl
+from collections.abc import Callable
 
 from ._errors import TlsError
-from ._tls import Credentials, tls_error
+from ._tls import Credentials, tls_error, unusual_key
 
 _TIMEOUT_S = 2.0
 # The preface of an HTTP/2 client with an empty SETTINGS frame (RFC 9113, 3.4).
@@ -65,13 +66,36 @@ def _refused_server(address: str, name: str,
     return tls_error(f'{subject} is invalid: {error.verify_message}', inspect)
 
 
-def _diagnose_tls(address: str, own: Credentials) -> TlsError | None:
+def _refused_by_grpc(address: str, own: Credentials, server: bytes | None,
+                     cause: str) -> TlsError | None:
+    """OpenSSL has connected. grpcio from PyPI has BoringSSL instead."""
+    if not cause:
+        return None
+    for owner, certificate in ((own.certificate_file, own.certificate),
+                               (address, server)):
+        if certificate and (kind := unusual_key(certificate)):
+            return tls_error(
+                f'the certificate of {owner} has a key of the type {kind}, '
+                'which the TLS library of grpcio does not support',
+                'issue a certificate with a P-256, P-384 or RSA key')
+    if 'failed to connect' not in cause:
+        return None
+    return tls_error(
+        f'the TLS library of grpcio cannot connect to {address}, although '
+        f'OpenSSL can: {cause}',
+        'set GRPC_VERBOSITY=debug to see its reason')
+
+
+def _diagnose_tls(address: str, own: Credentials,
+                  connect_again: Callable[[], str]) -> TlsError | None:
     name = own.server_name or _host(address)
     try:
         with (_connect(address) as plain,
               own.for_ssl.wrap_socket(plain, server_hostname=name) as secure):
+            server = secure.getpeercert(binary_form=True)
             if _first_byte(secure):
-                return None
+                # The node may have started since gRPC failed.
+                return _refused_by_grpc(address, own, server, connect_again())
     except ssl.SSLCertVerificationError as error:
         return _refused_server(address, name, error)
     except (ConnectionError, ssl.SSLError):
@@ -90,10 +114,14 @@ def _diagnose_tls(address: str, own: Credentials) -> TlsError | None:
         'use a current client certificate from a CA of the cluster')
 
 
-def diagnose(address: str, own: Credentials | None) -> TlsError | None:
-    """Returns why TLS prevents a connection, if it does."""
+def diagnose(address: str, own: Credentials | None,
+             connect_again: Callable[[], str]) -> TlsError | None:
+    """Returns why TLS prevents a connection, if it does.
+
+    `connect_again` returns why a new connection of gRPC fails, if it does.
+    """
     try:
-        return (_diagnose_tls(address, own) if own
+        return (_diagnose_tls(address, own, connect_again) if own
                 else _diagnose_plaintext(address))
     except (OSError, UnicodeError):
         # The node is unknown, down or silent, which gRPC's error says.

@@ -1,5 +1,7 @@
 """The exceptions of the package, and their conversion from the API's errors."""
 
+from typing import Any
+
 import grpc
 
 from ._api import Message, message_class
@@ -44,6 +46,12 @@ class CommitError(Error):
     """A commit was not confirmed. The records may be delivered again."""
 
 
+class DeserializationError(Error):
+    """A deserializer raised `__cause__`. `record` has the stored bytes."""
+
+    record: Any
+
+
 class TlsError(Error):
     """The TLS files are unusable, or the settings do not fit the cluster."""
 
@@ -69,6 +77,11 @@ def from_message(error: Message) -> Error:
     except ValueError:
         code = ErrorCode.UNSPECIFIED
     return _CLASSES.get(code, Error)(code, error.message, error.hint)
+
+
+def from_item(item: Message) -> Error | None:
+    """Returns the field `error` of a message, if it is set."""
+    return from_message(item.error) if item.HasField('error') else None
 
 
 def from_call(call: grpc.RpcError, address: str) -> Error:
@@ -102,3 +115,8 @@ def outcome_unknown(cause: Error, what: str) -> Error:
 def closed() -> Error:
     return Error(ErrorCode.SHUTTING_DOWN, 'the client was closed',
                  'create a new client')
+
+
+def internal(cause: Exception) -> Error:
+    return Error(ErrorCode.INTERNAL, repr(cause),
+                 'report this bug with the log')

@@ -8,9 +8,13 @@ first step, and `run` needs no event loop.
 
 import asyncio
 import functools
+import os
 import threading
 from collections.abc import Callable, Coroutine
 from typing import Any, ParamSpec, TypeVar
+
+from ._error_code import ErrorCode
+from ._errors import Error
 
 _P = ParamSpec('_P')
 _T = TypeVar('_T')
@@ -20,7 +24,10 @@ class Monitor(threading.Condition):
     """A reentrant lock and a condition for which tasks can wait as well."""
 
     def __init__(self, for_asyncio: bool) -> None:
-        super().__init__()
+        # Taking this lock directly is faster than `with monitor`.
+        self.lock = threading.RLock()
+        super().__init__(self.lock)
+        self._process = os.getpid()
         self.for_asyncio = for_asyncio
         self._tasks: dict[asyncio.Future[None], Callable[[], object]] = {}
 
@@ -31,12 +38,21 @@ class Monitor(threading.Condition):
                 del self._tasks[future]
                 future.get_loop().call_soon_threadsafe(future.set_result, None)
 
+    def check_process(self) -> None:
+        """Raises in a child process, where nothing would end a wait."""
+        if self._process != os.getpid():
+            raise Error(ErrorCode.INVALID_REQUEST,
+                        'this delivery or loop began before a fork, and '
+                        'belongs to the parent process',
+                        'send or begin a loop again in the child')
+
     async def until(self, ready: Callable[[], object],
                     timeout: float | None = None) -> bool:
         """Returns whether `ready`, called with the lock, was true in time.
 
         The caller does not hold the lock.
         """
+        self.check_process()
         with self:
             if not self.for_asyncio:
                 return bool(self.wait_for(ready, timeout))

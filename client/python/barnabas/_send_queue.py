@@ -22,16 +22,15 @@ The queue makes no calls. All methods need the lock of the producer.
 """
 
 import collections
-import dataclasses
-from collections.abc import Callable, Generator
+from collections.abc import Callable
 from typing import Any, NamedTuple
 
 from . import _errors
 from ._api import Message
+from ._batch import Batch, Receipt
 from ._cluster import backoff
 from ._error_code import RETRIABLE, ErrorCode
 from ._errors import Error, UnavailableError
-from ._monitor import Monitor
 
 SEQUENCES = 1 << 31
 _SEQUENCE_ERRORS = (ErrorCode.OUT_OF_ORDER_SEQUENCE,
@@ -44,67 +43,10 @@ class Identity(NamedTuple):
     producer_epoch: int
 
 
-class Receipt(NamedTuple):
-    """Where a record is stored."""
-    topic: str
-    partition: int
-    # None if an earlier attempt stored it and the broker forgot where.
-    offset: int | None
-
-
-class Delivery:
-    """The result of `send`. Call `result`, or await it with asyncio."""
-
-    __slots__ = ('_monitor', '_outcome', '_raised')
-
-    def __init__(self, monitor: Monitor) -> None:
-        self._monitor = monitor
-        self._outcome: Receipt | Error | None = None
-        self._raised = False
-
-    def done(self) -> bool:
-        return self._outcome is not None
-
-    def result(self, timeout: float | None = None) -> Receipt:
-        """Waits until the record is stored, or raises its Error."""
-        with self._monitor:
-            self._monitor.wait_for(self.done, timeout)
-        if self._outcome is None:
-            raise TimeoutError(f'the record has no result after {timeout} s; '
-                               'the producer continues to send it')
-        if isinstance(self._outcome, Error):
-            self._raised = True
-            raise self._outcome.with_traceback(None)
-        return self._outcome
-
-    def __await__(self) -> Generator[Any, None, Receipt]:
-        yield from self._monitor.until(self.done).__await__()
-        return self.result()
-
-
-class Entry(NamedTuple):
-    # The fields of a Record message.
-    record: dict[str, Any]
-    size: int
-    delivery: Delivery
-
-
-@dataclasses.dataclass
-class Batch:
-    # Increases over all batches of the producer.
-    number: int
-    opened: float
-    entries: list[Entry] = dataclasses.field(default_factory=list)
-    # Counted until the batch is sealed, after which it takes no more records.
-    size: int = 0
-    sealed: bool = False
-    in_doubt: bool = False
-
-
 class SendQueue:
 
     def __init__(self, topic: str, partition: int,
-                 complete: Callable[[Entry, Receipt | Error], None]) -> None:
+                 complete: Callable[[Batch, Receipt | Error], None]) -> None:
         self.topic = topic
         self.partition = partition
         self._complete = complete
@@ -112,9 +54,11 @@ class SendQueue:
         self.leader: int | None = None
         self.leader_epoch = -1
         self.batches: collections.deque[Batch] = collections.deque()
+        # The last batch, while it takes more records.
+        self.filling: Batch | None = None
         self.in_flight = False
         self.retry_at = 0.0
-        self._failures = 0
+        self.failures = 0
         self._last_error: Error | None = None
 
         self.identity: Identity | None = None
@@ -129,16 +73,28 @@ class SendQueue:
         self.needs_identity = False
         self._sequence = sequence % SEQUENCES
 
+    def _pop(self) -> Batch:
+        if self.batches[0] is self.filling:
+            self.filling = None
+        self.in_flight = False
+        return self.batches.popleft()
+
+    def take_all(self) -> list[Batch]:
+        """Empties a queue whose topic no longer exists."""
+        return [self._pop() for _ in range(len(self.batches))]
+
     def start_attempt(self) -> dict[str, Any]:
         """Returns the first batch as the fields of a ProduceBatch."""
         assert self.identity and not self.needs_identity
         batch = self.batches[0]
-        batch.sealed = self.in_flight = True
+        if batch is self.filling:
+            self.filling = None
+        self.in_flight = True
         return {
-            'topic': {'name': self.topic}, 'partition': self.partition,
+            'partition': self.partition,
             'producer': {**self.identity._asdict(),
                          'base_sequence': self._sequence},
-            'structured': {'records': [each.record for each in batch.entries]}}
+            'structured': {'records': batch.records}}
 
     def on_result(self, result: Message, now: float) -> None:
         if not result.HasField('error'):
@@ -150,15 +106,11 @@ class SendQueue:
                 each.index: each.message for each in result.error.records})
 
     def _on_stored(self, offset: int | None) -> None:
-        entries = self.batches.popleft().entries
-        self.in_flight = False
-        self._failures = 0
+        batch = self._pop()
+        self.failures = 0
         self._last_error = None
-        self._sequence = (self._sequence + len(entries)) % SEQUENCES
-        for index, entry in enumerate(entries):
-            self._complete(entry, Receipt(
-                self.topic, self.partition,
-                None if offset is None else offset + index))
+        self._sequence = (self._sequence + len(batch.records)) % SEQUENCES
+        self._complete(batch, Receipt(self.topic, self.partition, offset))
 
     def on_error(self, error: Error, now: float,
                  refused: dict[int, str]) -> None:
@@ -172,32 +124,43 @@ class SendQueue:
         if error.code in RETRIABLE or (out_of_sequence and not batch.in_doubt):
             self.needs_identity = out_of_sequence
             self._last_error = error
-            self._failures += 1
-            self.retry_at = now + backoff(self._failures)
+            self.failures += 1
+            self.retry_at = now + backoff(self.failures)
         elif batch.in_doubt:
             self.fail_first(error)
         elif refused and not self.gapless:
-            # The hint is about the first refused record.
-            first = refused[min(refused)]
-            for index, reason in refused.items():
-                self._complete(batch.entries[index], Error(
-                    error.code, reason, error.hint if reason == first
-                    else 'correct the record and send it again'))
-            batch.entries = [entry for index, entry in enumerate(batch.entries)
-                             if index not in refused]
-            if not batch.entries:
-                self.batches.popleft()
-        elif len(batch.entries) > 1 and (
+            self._drop_refused(error, refused)
+        elif len(batch.records) > 1 and (
                 refused or error.code == ErrorCode.BATCH_TOO_LARGE):
-            half = len(batch.entries) // 2
-            self.batches.appendleft(
-                dataclasses.replace(batch, entries=batch.entries[:half]))
-            del batch.entries[:half]
+            count = len(self._pop().records)
+            halves = [batch.sibling(), batch.sibling()]
+            for index in range(count):
+                batch.move_next(halves[index >= count // 2])
+            self.batches.extendleft(reversed(halves))
         else:
             self.fail_first(error)
 
+    def _drop_refused(self, error: Error, refused: dict[int, str]) -> None:
+        batch = self._pop()
+        rest = batch.sibling()
+        # The hint is about the first refused record.
+        first = refused[min(refused)]
+        for index in range(len(batch.records)):
+            target = batch.sibling() if index in refused else rest
+            batch.move_next(target)
+            if index in refused:
+                self._complete(target, Error(
+                    error.code, refused[index],
+                    error.hint if refused[index] == first
+                    else 'correct the record and send it again'))
+        if rest.records:
+            self.batches.appendleft(rest)
+
     def expire(self, now: float, timeout: float, cause: Error | None) -> None:
         """Fails old batches. `cause` is the last error of a metadata call."""
+        # KeyboardInterrupt in `send` may leave a batch without records.
+        while self.batches and not self.batches[0].records:
+            self._pop()
         while self.batches and self.batches[0].opened + timeout <= now:
             error = self._last_error or cause or UnavailableError(
                 ErrorCode.LEADER_NOT_AVAILABLE, 'no leader took the record',
@@ -207,18 +170,14 @@ class SendQueue:
                 f'within {timeout} s: {error.message}', error.hint))
 
     def fail_first(self, error: Error) -> None:
-        batch = self.batches.popleft()
-        if batch.in_doubt or self.in_flight:
+        if self.batches[0].in_doubt or self.in_flight:
             error = _errors.outcome_unknown(error, 'the record')
             self.needs_identity = True
-        self.in_flight = False
-        for entry in batch.entries:
-            self._complete(entry, error)
+        self._complete(self._pop(), error)
         if self.gapless:
             self.stopped = Error(
                 ErrorCode.OUT_OF_ORDER_SEQUENCE,
                 f'an earlier record for {self.topic}/{self.partition} failed: '
                 f'{error.message}', 'create a new producer and call resume')
             while self.batches:
-                for entry in self.batches.popleft().entries:
-                    self._complete(entry, self.stopped)
+                self._complete(self._pop(), self.stopped)

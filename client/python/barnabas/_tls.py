@@ -1,6 +1,7 @@
 """The TLS settings of a client, and the credentials in their files."""
 
 import base64
+import codecs
 import dataclasses
 import datetime
 import logging
@@ -20,6 +21,9 @@ _READ_GAP_S = 1.0
 _FILE_BYTES_MAX = 1 << 20
 _DER_SEQUENCE = 0x30
 _DER_UTC_TIME = 0x17
+# By the object identifier of the algorithm or curve.
+_UNUSUAL_KEYS = {'2b81040023': 'P-521', '2b6570': 'Ed25519', '2b6571': 'Ed448',
+                 '2a864886f70d01010a': 'RSA-PSS'}
 _ISSUE = 'barnabas security certs issue user creates the files'
 
 
@@ -78,14 +82,49 @@ def _der_time(tag: int, text: bytes) -> datetime.datetime:
     return datetime.datetime.strptime(text.decode(), '%Y%m%d%H%M%S%z')
 
 
-def _check_period(path: pathlib.Path, pem: bytes) -> None:
-    """Reads the validity (RFC 5280, 4.1), which `ssl` shows only for peers."""
-    der = base64.b64decode(re.findall(rb'CERTIFICATE-----([^-]+)', pem)[0])
+def _sequences(der: bytes) -> list[bytes]:
+    """Returns these parts of a certificate (RFC 5280, 4.1), which `ssl` hides:
+    signature algorithm, issuer, validity, subject and public key.
+    """
     signed = _der_items(_der_items(der)[0][1])[0][1]
-    # It follows the signature algorithm and the issuer.
-    validity = [content for tag, content in _der_items(signed)
-                if tag == _DER_SEQUENCE][2]
-    begin, end = (_der_time(*item) for item in _der_items(validity))
+    return [content for tag, content in _der_items(signed)
+            if tag == _DER_SEQUENCE]
+
+
+def _first_certificate(pem: bytes) -> bytes:
+    return base64.b64decode(re.findall(rb'CERTIFICATE-----([^-]+)', pem)[0])
+
+
+def _period(der: bytes) -> list[datetime.datetime]:
+    return [_der_time(*item) for item in _der_items(_sequences(der)[2])]
+
+
+def unusual_key(der: bytes) -> str | None:
+    """Returns the type of a certificate's key, if BoringSSL refuses it."""
+    algorithm = _der_items(_sequences(der)[4])[0][1]
+    return next((_UNUSUAL_KEYS[content.hex()]
+                 for _, content in _der_items(algorithm)
+                 if content.hex() in _UNUSUAL_KEYS), None)
+
+
+def _current_cas(pem: bytes) -> bytes:
+    """Leaves out the CAs that are not valid now, if any other one is.
+
+    BoringSSL tries only the first CA with a matching name.
+    """
+    def is_current(block: bytes) -> bool:
+        begin, end = _period(_first_certificate(block))
+        return begin.timestamp() <= time.time() <= end.timestamp()
+    blocks = re.findall(
+        rb'-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----', pem)
+    current = [block for block in blocks if is_current(block)]
+    if len(current) in (0, len(blocks)):
+        return pem
+    return b'\n'.join([*current, b''])
+
+
+def _check_period(path: pathlib.Path, der: bytes) -> None:
+    begin, end = _period(der)
     if time.time() > end.timestamp():
         raise tls_error(f'the certificate {path} expired at {end}', _ISSUE)
     if time.time() < begin.timestamp():
@@ -159,8 +198,15 @@ class Credentials:
         if content != self._read_all():
             raise tls_error('the TLS files changed while they were read',
                             'try again')
-        if self.certificate_file and content[2]:
-            _check_period(self.certificate_file, content[2])
+        # OpenSSL skips a byte order mark, but BoringSSL does not.
+        cas, key, chain = (pem and pem.replace(codecs.BOM_UTF8, b'')
+                           for pem in content)
+        certificate = chain and _first_certificate(chain)
+        if self.certificate_file and certificate:
+            _check_period(self.certificate_file, certificate)
         self._content: list[bytes | None] = content
+        # The certificate of this client, as DER.
+        self.certificate = certificate
         self.for_ssl = context
-        self.for_grpc = grpc.ssl_channel_credentials(*content)
+        self.for_grpc = grpc.ssl_channel_credentials(
+            cas and _current_cas(cas), key, chain)

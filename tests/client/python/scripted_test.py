@@ -311,7 +311,7 @@ class ConsumerTest(ScriptedCase):
         self.assertRaises(barnabas.CommitError, consumer.commit)
         self.assertEqual(7, next(loop).offset)
 
-    @unittest.mock.patch('barnabas._consumer._PROGRESS_S', 0)
+    @unittest.mock.patch('barnabas._member._PROGRESS_S', 0)
     def test_a_slow_loop_commits_within_a_frame(self):
         loop = iter(self.consumer([READY, records(1, 0, 1, 2)]))
         self.assertEqual([0, 1], [next(loop).offset, next(loop).offset])

@@ -1,0 +1,101 @@
+"""Keeps grpcio usable after a fork and under gevent, or says why it is not.
+
+grpcio 1.80 and later restart their threads in a child process, unless
+GRPC_ENABLE_FORK_SUPPORT turns that off. Otherwise a child shares the poller of
+its parent and has no timer thread, so calls hang. It is safe only if no channel
+was open. This module therefore closes idle channels before such a fork, and
+refuses to open channels in the child if one was busy.
+"""
+
+import functools
+import os
+import re
+import sys
+import time
+import weakref
+from typing import Protocol
+
+import grpc
+
+from ._error_code import ErrorCode
+from ._errors import Error
+
+# How long a fork waits for running calls.
+_FORK_WAIT_S = 1.0
+# Under gevent, each channel with a call occupies a thread of the hub's pool.
+_GEVENT_THREADS = 128
+_RESTARTS_AFTER_FORK = (
+    [int(part) for part in re.findall(r'\d+', grpc.__version__)] >= [1, 80] and
+    os.environ.get('GRPC_ENABLE_FORK_SUPPORT', '1').lower() in (
+        '1', 't', 'true', 'y', 'yes'))
+
+
+class Suspendable(Protocol):
+
+    def suspend(self, deadline: float) -> bool:
+        """Blocks new calls. Returns whether it has closed all channels."""
+
+    def resume(self) -> None:
+        """Permits calls again."""
+
+
+_users: weakref.WeakSet[Suspendable] = weakref.WeakSet()
+_suspended: list[Suspendable] = []
+_busy_at_fork = False
+_unusable = False
+
+
+@functools.cache
+def _enable_gevent() -> None:
+    from grpc.experimental.gevent import init_gevent
+    init_gevent()
+    pool = sys.modules['gevent'].get_hub().threadpool
+    pool.maxsize = max(pool.maxsize, _GEVENT_THREADS)
+
+
+def prepare(user: Suspendable) -> None:
+    """Call it before each new channel."""
+    if _unusable:
+        raise Error(
+            ErrorCode.UNSUPPORTED_FEATURE,
+            f'grpcio {grpc.__version__} cannot connect after this fork, '
+            'because a Barnabas client of the parent had a running call',
+            'fork before the first loop of a consumer or reader, use the '
+            "start method 'spawn', or use grpcio 1.80 or later without "
+            'GRPC_ENABLE_FORK_SUPPORT=0')
+    eventlet = sys.modules.get('eventlet.patcher')
+    if eventlet and eventlet.is_monkey_patched('thread'):
+        raise Error(ErrorCode.UNSUPPORTED_FEATURE,
+                    'grpcio does not work in a program that eventlet patches',
+                    'use threads, asyncio or gevent')
+    gevent = sys.modules.get('gevent.monkey')
+    if gevent and gevent.is_module_patched('threading'):
+        _enable_gevent()
+    _users.add(user)
+
+
+def _before_fork() -> None:
+    global _busy_at_fork
+    deadline = time.monotonic() + _FORK_WAIT_S
+    _busy_at_fork = False
+    for user in list(_users):
+        _busy_at_fork |= not user.suspend(deadline)
+        _suspended.append(user)
+
+
+def _after_fork_in_parent() -> None:
+    while _suspended:
+        _suspended.pop().resume()
+
+
+def _after_fork_in_child() -> None:
+    global _unusable
+    _unusable |= _busy_at_fork
+    _after_fork_in_parent()
+    _users.clear()
+
+
+if hasattr(os, 'register_at_fork') and not _RESTARTS_AFTER_FORK:
+    os.register_at_fork(before=_before_fork,
+                        after_in_parent=_after_fork_in_parent,
+                        after_in_child=_after_fork_in_child)

@@ -1,0 +1,216 @@
+"""The loops over records that consumers and readers have in common.
+
+All decisions are made in the application's thread or task, when it asks for
+records. So callbacks run there, and an application that hangs does not join its
+group again.
+
+A record is handled when its loop asks for the next one. Leaving the loop does
+not count: an iterator cannot tell `break` from an exception that the
+application catches.
+"""
+
+import abc
+import asyncio
+import enum
+import math
+import time
+from collections.abc import AsyncIterator, Callable, Iterator
+from typing import ClassVar, Generic, TypeVar
+
+from . import _errors
+from ._api import check_callable, check_positive
+from ._monitor import Monitor, run
+from ._process import EngineSlot
+from ._records import Cursor, Deserializer, Record
+
+# How often a waiting loop checks for `stop` and for a silent broker.
+CHECK_S = 0.2
+
+
+class Step(enum.Enum):
+    # The cursor has records that may be handed out.
+    RECORDS = enum.auto()
+    # Something else was done; the next step follows at once.
+    WORKED = enum.auto()
+    # The cluster has no new records.
+    IDLE = enum.auto()
+    # It is unknown whether there are records. That must not look like an empty
+    # topic, so the timeout of the loop begins again.
+    WAITING = enum.auto()
+    ENDED = enum.auto()
+
+
+class Source(abc.ABC):
+    """The engine of a consumer or reader."""
+
+    def __init__(self, for_asyncio: bool) -> None:
+        self.monitor = Monitor(for_asyncio)
+        self.cursor = Cursor([])
+        # Until this time, a loop takes records from the cursor without a step.
+        # Any thread may set it to 0.
+        self.check_at = 0.0
+        self.closed = False
+
+    @abc.abstractmethod
+    async def step(self, wait: float) -> Step:
+        """Does the next thing. It waits at most `wait` for new records."""
+
+    @abc.abstractmethod
+    async def on_handled(self, at_end: bool) -> None:
+        """The loop asks for more. `at_end` means that of a batch or loop."""
+
+    def replace_cursor(self, records: list[Record]) -> None:
+        self.cursor.loop = None
+        self.cursor = Cursor(records)
+
+    def interrupt(self) -> None:
+        """Makes the loop take a step before its next record."""
+        with self.monitor:
+            self.check_at = 0.0
+            self.monitor.notify_all()
+
+
+_S = TypeVar('_S', bound=Source)
+
+
+class Iterating(Generic[_S]):
+    """The base of the classes that applications iterate over."""
+
+    _FOR_ASYNCIO: ClassVar[bool]
+
+    def __init__(self, create: Callable[[], tuple[_S, Callable[[], None]]],
+                 records_max: int, key_deserializer: Deserializer | None,
+                 value_deserializer: Deserializer | None) -> None:
+        check_positive(records_max=records_max)
+        check_callable(key_deserializer=key_deserializer,
+                       value_deserializer=value_deserializer)
+        self._records_max = records_max
+        self._deserializers = key_deserializer, value_deserializer
+        self._stopped = False
+        self._slot = EngineSlot(create)
+
+    def stop(self) -> None:
+        """Ends the loop after the present record, and all later loops at once.
+
+        Signal handlers and other threads may call it.
+        """
+        self._stopped = True
+        if source := self._slot.engine:
+            source.check_at = 0.0
+
+    def _source(self) -> _S:
+        source = self._slot.get()
+        if source.closed:
+            raise _errors.closed()
+        return source
+
+
+class _Loop:
+    """The state of one `for` loop of the application."""
+
+    def __init__(self, client: Iterating, batches: bool, limit: int | None,
+                 timeout: float | None) -> None:
+        check_positive(limit=limit or None, timeout=timeout or None)
+        self._client = client
+        self._source: Source = client._source()
+        self._batches = batches
+        self._left = 1 << 63 if limit is None else limit
+        self._timeout = math.inf if timeout is None else timeout
+
+    async def next_records(self) -> list[Record]:
+        """Returns records that can be taken now, or none at the end."""
+        source = self._source
+        source.monitor.check_process()
+        cursor = source.cursor
+        if cursor.loop is self:
+            cursor.handled = cursor.taken
+        cursor.taken, cursor.loop = cursor.handled, None
+        if source.closed:
+            return []
+        await source.on_handled(self._batches)
+        if source.monitor.for_asyncio:
+            # Other tasks must also run while there is a backlog.
+            await asyncio.sleep(0)
+        idle_at = time.monotonic() + self._timeout
+        while self._left > 0 and not self._client._stopped:
+            wait = min(max(idle_at - time.monotonic(), 0), CHECK_S)
+            step = await source.step(wait)
+            if step is Step.RECORDS and not self._client._stopped:
+                return self._select(source.cursor)
+            if step is Step.WAITING:
+                idle_at = time.monotonic() + self._timeout
+            elif step is Step.ENDED or (step is Step.IDLE and not wait):
+                break
+        if not source.closed:
+            await source.on_handled(True)
+        return []
+
+    def _select(self, cursor: Cursor) -> list[Record]:
+        client = self._client
+        end = min(len(cursor.records),
+                  cursor.handled + int(min(self._left, client._records_max)))
+        if any(client._deserializers):
+            end = cursor.deserialize(end, *client._deserializers)
+        cursor.loop = self
+        return cursor.records[cursor.handled:end]
+
+    def take_all(self, records: list[Record]) -> list[Record]:
+        self._left -= len(records)
+        self._source.cursor.taken += len(records)
+        return records
+
+    def take_each(self, records: list[Record]) -> Iterator[Record]:
+        """Ends early if the source needs a step."""
+        source, now = self._source, time.monotonic
+        cursor = source.cursor
+        for record in records:
+            self._left -= 1
+            cursor.taken += 1
+            yield record
+            if cursor.loop is not self or now() >= source.check_at:
+                return
+            cursor.handled = cursor.taken
+
+
+class BlockingLoops(Iterating[_S]):
+    _FOR_ASYNCIO = False
+
+    def records(self, *, limit: int | None = None,
+                timeout: float | None = None) -> Iterator[Record]:
+        """Ends after `limit` records, or `timeout` seconds without one."""
+        loop = _Loop(self, False, limit, timeout)
+        while records := run(loop.next_records()):
+            yield from loop.take_each(records)
+
+    def batches(self, *, limit: int | None = None,
+                timeout: float | None = None) -> Iterator[list[Record]]:
+        """Like `records`, with lists of records of one partition."""
+        loop = _Loop(self, True, limit, timeout)
+        while records := run(loop.next_records()):
+            yield loop.take_all(records)
+
+    def __iter__(self) -> Iterator[Record]:
+        return self.records()
+
+
+class AsyncLoops(Iterating[_S]):
+    _FOR_ASYNCIO = True
+
+    async def records(self, *, limit: int | None = None,
+                      timeout: float | None = None) -> AsyncIterator[Record]:
+        """Ends after `limit` records, or `timeout` seconds without one."""
+        loop = _Loop(self, False, limit, timeout)
+        while records := await loop.next_records():
+            for record in loop.take_each(records):
+                yield record
+
+    async def batches(
+            self, *, limit: int | None = None,
+            timeout: float | None = None) -> AsyncIterator[list[Record]]:
+        """Like `records`, with lists of records of one partition."""
+        loop = _Loop(self, True, limit, timeout)
+        while records := await loop.next_records():
+            yield loop.take_all(records)
+
+    def __aiter__(self) -> AsyncIterator[Record]:
+        return self.records()
