@@ -12,21 +12,11 @@ from typing import Any, NamedTuple
 from ._errors import Error
 from ._monitor import Monitor
 
-# Estimates of what the objects of a buffered record and header occupy.
+# What a buffered record counts beside its content, for the objects of its
+# delivery and its callback.
 RECORD_MEMORY = 400
-_HEADER_MEMORY = 250
 
-# The fields of a Record message.
-Fields = dict[str, Any]
 OnDelivery = Callable[['Delivery'], object]
-
-
-def memory_of(record: Fields) -> int:
-    return (RECORD_MEMORY + len(record['key'] or b'') +
-            len(record['value'] or b'') +
-            sum(_HEADER_MEMORY + len(each['name'].encode()) +
-                len(each['value'] or b'')
-                for each in record.get('headers', ())))
 
 
 class Receipt(NamedTuple):
@@ -44,7 +34,8 @@ class Batch:
     # Increases over all batches of the producer.
     number: int
     opened: float
-    records: list[Fields] = dataclasses.field(default_factory=list)
+    # Each is encoded as an element of RecordBatch.records.
+    records: list[bytes] = dataclasses.field(default_factory=list)
     size: int = 0
     # The indexes of the records whose partition the application has chosen.
     pinned: set[int] = dataclasses.field(default_factory=set)
@@ -67,7 +58,10 @@ class Batch:
         """Moves the first record that has not moved yet."""
         index, new_index = len(self.moved), len(target.records)
         target.records.append(self.records[index])
-        target.size += memory_of(self.records[index])
+        # Each record takes an equal share of the memory that is left.
+        share = self.size // (len(self.records) - index)
+        self.size -= share
+        target.size += share
         if index in self.pinned:
             target.pinned.add(new_index)
         if index in self.callbacks:
@@ -80,11 +74,10 @@ class Batch:
 class Delivery:
     """The result of `send`. Call `result`, or await it with asyncio."""
 
+    # SendBuffer sets them. A constructor would take a tenth of `send`.
     __slots__ = ('_batch', '_index')
-
-    def __init__(self, batch: Batch, index: int) -> None:
-        self._batch = batch
-        self._index = index
+    _batch: Batch
+    _index: int
 
     def _locate(self) -> tuple[Batch, int]:
         batch, index = self._batch, self._index

@@ -166,19 +166,22 @@ class Cluster:
             self._identify(address, 2 * _SILENCE_S)
 
     def start(self, address: str, method: str,
-              request: dict[str, Any] | Iterator[Message],
+              request: dict[str, Any] | bytes | Iterator[Message],
               timeout: float | None = None) -> Any:
         """Starts 'Service/Method'. Returns a future, or a response stream."""
         name = method.split('/')[1]
         request_class = message_class(name + 'Request')
-        signature = ('/barnabas.v1.' + method, request_class.SerializeToString,
-                     message_class(name + 'Response').FromString)
-        if not isinstance(request, dict):
+        path = '/barnabas.v1.' + method
+        parse = message_class(name + 'Response').FromString
+        if isinstance(request, dict):
+            request = request_class(**request).SerializeToString()
+        if isinstance(request, bytes):
             return self._channels.start(address, lambda channel: (
-                channel.stream_stream(*signature)(request)))
-        message = request_class(**request)
+                channel.unary_unary(path, None, parse).future(request,
+                                                              timeout)))
         return self._channels.start(address, lambda channel: (
-            channel.unary_unary(*signature).future(message, timeout)))
+            channel.stream_stream(path, request_class.SerializeToString,
+                                  parse)(request)))
 
     def call_at(self, address: str, method: str, timeout: float,
                 **fields: Any) -> Message:

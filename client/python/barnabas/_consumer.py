@@ -41,7 +41,7 @@ class _ConsumerCore(Iterating[Member]):
                  handling_timeout: float = 300,
                  reconnect_timeout: float = 300,
                  tls: Tls | None = None) -> None:
-        """Joins when the first loop begins. README.md describes the options."""
+        """Joins in the first loop. docs/python-reading.md has the options."""
         check_positive(records_max=records_max, session_timeout=session_timeout,
                        handling_timeout=handling_timeout,
                        reconnect_timeout=reconnect_timeout)

@@ -18,7 +18,7 @@ from collections.abc import AsyncIterator, Callable, Iterator
 from typing import ClassVar, Generic, TypeVar
 
 from . import _errors
-from ._api import check_callable, check_positive
+from ._api import Message, check_callable, check_positive
 from ._monitor import Monitor, run
 from ._process import EngineSlot
 from ._records import Cursor, Deserializer, Record
@@ -45,7 +45,7 @@ class Source(abc.ABC):
 
     def __init__(self, for_asyncio: bool) -> None:
         self.monitor = Monitor(for_asyncio)
-        self.cursor = Cursor([])
+        self.cursor = Cursor()
         # Until this time, a loop takes records from the cursor without a step.
         # Any thread may set it to 0.
         self.check_at = 0.0
@@ -59,9 +59,9 @@ class Source(abc.ABC):
     async def on_handled(self, at_end: bool) -> None:
         """The loop asks for more. `at_end` means that of a batch or loop."""
 
-    def replace_cursor(self, records: list[Record]) -> None:
+    def replace_cursor(self, fetched: Message = None) -> None:
         self.cursor.loop = None
-        self.cursor = Cursor(records)
+        self.cursor = Cursor(fetched)
 
     def interrupt(self) -> None:
         """Makes the loop take a step before its next record."""
@@ -117,8 +117,8 @@ class _Loop:
         self._left = 1 << 63 if limit is None else limit
         self._timeout = math.inf if timeout is None else timeout
 
-    async def next_records(self) -> list[Record]:
-        """Returns records that can be taken now, or none at the end."""
+    async def next_records(self) -> Iterator[Record] | None:
+        """Returns records that can be taken now, or None at the end."""
         source = self._source
         source.monitor.check_process()
         cursor = source.cursor
@@ -126,7 +126,7 @@ class _Loop:
             cursor.handled = cursor.taken
         cursor.taken, cursor.loop = cursor.handled, None
         if source.closed:
-            return []
+            return None
         await source.on_handled(self._batches)
         if source.monitor.for_asyncio:
             # Other tasks must also run while there is a backlog.
@@ -143,23 +143,24 @@ class _Loop:
                 break
         if not source.closed:
             await source.on_handled(True)
-        return []
+        return None
 
-    def _select(self, cursor: Cursor) -> list[Record]:
+    def _select(self, cursor: Cursor) -> Iterator[Record]:
         client = self._client
-        end = min(len(cursor.records),
+        end = min(cursor.count,
                   cursor.handled + int(min(self._left, client._records_max)))
         if any(client._deserializers):
             end = cursor.deserialize(end, *client._deserializers)
         cursor.loop = self
-        return cursor.records[cursor.handled:end]
+        return cursor.records(end)
 
-    def take_all(self, records: list[Record]) -> list[Record]:
-        self._left -= len(records)
-        self._source.cursor.taken += len(records)
-        return records
+    def take_all(self, records: Iterator[Record]) -> list[Record]:
+        batch = list(records)
+        self._left -= len(batch)
+        self._source.cursor.taken += len(batch)
+        return batch
 
-    def take_each(self, records: list[Record]) -> Iterator[Record]:
+    def take_each(self, records: Iterator[Record]) -> Iterator[Record]:
         """Ends early if the source needs a step."""
         source, now = self._source, time.monotonic
         cursor = source.cursor

@@ -24,7 +24,6 @@ from ._errors import CommitError, Error, UnavailableError
 from ._loops import CHECK_S, Source, Step
 from ._partitions import TopicPartition
 from ._producer import Output, ProducerCore
-from ._records import decode_records
 
 # How often a part of a frame is reported. Otherwise an application that needs
 # more than handling_timeout for a frame would get the same one forever.
@@ -214,8 +213,8 @@ class Member(Source):
     async def _begin_frame(self, stream: ConsumeStream, frame: Frame) -> None:
         """If a callback raises, the frame remains for the next loop."""
         response = frame.response
-        if frame.partition and (records := decode_records(response.records)):
-            self.replace_cursor(records)
+        if frame.partition and response.records.structured.records:
+            self.replace_cursor(response.records)
             self._frame, self._reported = frame, 0
             return
         if response.HasField('offset_reset'):
@@ -243,7 +242,7 @@ class Member(Source):
 
     def _drop_cursor(self) -> None:
         self._frame, self._reported = None, 0
-        self.replace_cursor([])
+        self.replace_cursor()
 
     # Rebalances.
 
@@ -320,7 +319,7 @@ class Member(Source):
             assert frame.partition
             if self._manual:
                 self._positions[frame.partition] = (
-                    cursor.records[cursor.handled - 1].offset + 1)
+                    cursor.offsets[cursor.handled - 1] + 1)
             else:
                 await self._flush_outputs(timeout)
                 self._dirty = True

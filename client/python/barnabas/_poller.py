@@ -5,6 +5,7 @@ last records of the previous answer, so at most two answers of each leader are
 in memory.
 """
 
+import bisect
 import collections
 import dataclasses
 import math
@@ -19,7 +20,6 @@ from ._cluster import LOG, OVERDUE_S, Cluster, answer_of, backoff
 from ._error_code import ErrorCode
 from ._errors import Error, NotFoundError, UnavailableError
 from ._loops import CHECK_S, Source, Step
-from ._records import decode_records
 
 # How long a leader waits for new records, and how much longer it may take.
 _WAIT_S = 1.0
@@ -126,15 +126,15 @@ class Poller(Source):
         found.update((each.partition, each.structured.records[0].offset)
                      for each in reversed(self._arrived))
         if (offset := self.cursor.next_offset()) is not None:
-            found[self.cursor.records[0].partition] = offset
+            found[self.cursor.partition] = offset
         return found
 
     def move(self, offsets: dict[int, int]) -> None:
         """Forgets the records that have arrived, and continues at offsets."""
         self._arrived = collections.deque(
             each for each in self._arrived if each.partition not in offsets)
-        if self.cursor.records and self.cursor.records[0].partition in offsets:
-            self.replace_cursor([])
+        if self.cursor.partition in offsets:
+            self.replace_cursor()
         for number, offset in offsets.items():
             old = self._partitions[number]
             self._partitions[number] = _Partition(offset, old.end, old.leader)
@@ -142,8 +142,8 @@ class Poller(Source):
                 self._polls.pop(old.leader).future.cancel()
 
     async def on_handled(self, at_end: bool) -> None:
-        if self.cursor.records and self.cursor.next_offset() is None:
-            self.replace_cursor([])
+        if self.cursor.count and self.cursor.next_offset() is None:
+            self.replace_cursor()
 
     async def step(self, wait: float) -> Step:
         await self.open()
@@ -157,7 +157,7 @@ class Poller(Source):
             self._known_paused = paused
         self._collect_answers()
         delay = self._start_polls()
-        if self.cursor.records:
+        if self.cursor.count:
             return Step.RECORDS
         for partition in self._partitions.values():
             if partition.error:
@@ -177,11 +177,9 @@ class Poller(Source):
         return Step.IDLE if idle else Step.WAITING
 
     def _begin_next(self) -> None:
-        records = decode_records(self._arrived[0])
-        end = self._partitions[self._arrived[0].partition].end
-        if records[-1].offset >= end:
-            records = [each for each in records if each.offset < end]
-        self.replace_cursor(records)
+        self.replace_cursor(self._arrived[0])
+        self.cursor.count = bisect.bisect_left(
+            self.cursor.offsets, self._partitions[self.cursor.partition].end)
         self._arrived.popleft()
 
     def _wanted(self) -> dict[int, _Partition]:

@@ -11,8 +11,8 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 from typing import Any, ClassVar, NamedTuple
 
 from . import _errors
-from ._api import check_callable, check_positive
-from ._batch import RECORD_MEMORY, Delivery, Fields, OnDelivery, memory_of
+from ._api import check_callable, check_positive, message_class
+from ._batch import RECORD_MEMORY, Delivery, OnDelivery
 from ._cluster import LOG, Cluster
 from ._error_code import ErrorCode
 from ._errors import BufferFullError, Error
@@ -21,6 +21,7 @@ from ._process import EngineSlot
 from ._record_batch import BatchEncoder, Compression
 from ._sender import Sender, SenderOptions
 from ._tls import Tls
+from ._wire import KEY, RECORD, VALUE, encode_timestamp
 
 Value = bytes | str | None
 Headers = Mapping[str, Value] | Iterable[tuple[str, Value]]
@@ -40,7 +41,7 @@ def _to_bytes(name: str, value: object) -> bytes | None:
                     'serialize it to bytes or str')
 
 
-def _encode_headers(headers: Headers) -> list[Fields]:
+def _encode_headers(headers: Headers) -> bytes:
     encoded = []
     for name, content in (headers.items() if isinstance(headers, Mapping)
                           else headers):
@@ -48,13 +49,14 @@ def _encode_headers(headers: Headers) -> list[Fields]:
             raise TypeError(f'the header name {name!r} must be a str')
         encoded.append({'name': name,
                         'value': _to_bytes('header value', content)})
-    return encoded
+    return message_class('Record')(headers=encoded).SerializeToString()
 
 
 class _Waiting(NamedTuple):
     """A checked record that waits: the arguments of SendBuffer.try_append."""
     topic: str
-    record: Fields
+    key: bytes | None
+    record: bytes
     size: int
     partition: int | None
     on_delivery: OnDelivery | None
@@ -83,7 +85,7 @@ class ProducerCore:
                  key_serializer: Serializer | None = None,
                  value_serializer: Serializer | None = None,
                  tls: Tls | None = None) -> None:
-        """Connects on first use. README.md describes the options."""
+        """Connects on first use. docs/python-producing.md has the options."""
         check_positive(
             linger=linger or None, batch_bytes=batch_bytes,
             buffer_bytes=buffer_bytes, send_timeout=send_timeout,
@@ -100,6 +102,8 @@ class ProducerCore:
         self._key_serializer = key_serializer
         self._value_serializer = value_serializer
         self._record_bytes_max = min(buffer_bytes, _RECORD_BYTES_MAX)
+        # The nanosecond at which a millisecond began, and its encoded field.
+        self._clock = 0, b''
         self._lines: dict[str, _Line] = {}
         lines, for_asyncio = self._lines, self._FOR_ASYNCIO
 
@@ -114,28 +118,41 @@ class ProducerCore:
                headers: Headers, timestamp_ms: int | None,
                on_delivery: OnDelivery | None) -> Delivery | _Waiting:
         """Checks all fields, so that encoding cannot fail in the sender."""
+        if timestamp_ms is None:
+            now = time.time_ns()
+            began, fields = self._clock
+            if not 0 <= now - began < 1_000_000:
+                fields = encode_timestamp(now // 1_000_000)
+                self._clock = now - now % 1_000_000, fields
+        elif type(timestamp_ms) is int and 0 <= timestamp_ms < 1 << 63:
+            fields = encode_timestamp(timestamp_ms)
+        else:
+            raise ValueError(f'timestamp_ms is {timestamp_ms!r}; pass the '
+                             'milliseconds since 1970 as an int')
         size = RECORD_MEMORY
-        if self._value_serializer is not None and value is not None:
-            value = self._value_serializer(value)
-        if type(value) is not bytes:
-            value = _to_bytes('value', value)
-        if value is not None:
-            size += len(value)
         if key is not None:
             if self._key_serializer is not None:
                 key = self._key_serializer(key)
             if type(key) is not bytes:
                 key = _to_bytes('key', key)
-            size += len(key or b'')
-        if timestamp_ms is None:
-            timestamp_ms = time.time_ns() // 1_000_000
-        elif type(timestamp_ms) is not int or not 0 <= timestamp_ms < 1 << 63:
-            raise ValueError(f'timestamp_ms is {timestamp_ms!r}; pass the '
-                             'milliseconds since 1970 as an int')
-        record = {'key': key, 'value': value, 'timestamp_ms': timestamp_ms}
+            if key is not None:
+                size += len(key)
+                fields += KEY[len(key)] + key
         if headers:
-            record['headers'] = _encode_headers(headers)
-            size = memory_of(record)
+            encoded = _encode_headers(headers)
+            size += len(encoded)
+            fields += encoded
+        if self._value_serializer is not None and value is not None:
+            value = self._value_serializer(value)
+        if type(value) is not bytes:
+            value = _to_bytes('value', value)
+        if value is None:
+            record = RECORD[len(fields)] + fields
+        else:
+            length = len(value)
+            size += length
+            fields += VALUE[length]
+            record = RECORD[len(fields) + length] + fields + value
         if size > self._record_bytes_max:
             raise Error(ErrorCode.BATCH_TOO_LARGE,
                         f'the record needs {size} bytes; the limit is '
@@ -154,9 +171,9 @@ class ProducerCore:
             if self._FOR_ASYNCIO:
                 sender.callbacks.loop = asyncio.get_running_loop()
         if topic not in self._lines and (delivery := sender.buffer.try_append(
-                topic, record, size, partition, on_delivery)):
+                topic, key, record, size, partition, on_delivery)):
             return delivery
-        return _Waiting(topic, record, size, partition, on_delivery)
+        return _Waiting(topic, key, record, size, partition, on_delivery)
 
     async def _wait_and_append(self, waiting: _Waiting, began: float,
                                failures: dict[int, tuple[float, Error]],

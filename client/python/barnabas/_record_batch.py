@@ -12,6 +12,7 @@ from typing import Any, Literal
 
 from ._error_code import ErrorCode
 from ._errors import Error
+from ._wire import decode_columns, parse_records, varint
 
 Compression = Literal['gzip', 'snappy', 'lz4', 'zstd']
 
@@ -81,13 +82,7 @@ def _find_crc32c() -> Callable[[bytes], int]:
 
 @functools.lru_cache(1 << 14)
 def _varint(number: int) -> bytes:
-    rest = number << 1 ^ number >> 63
-    encoded = bytearray()
-    while rest > 0x7f:
-        encoded.append(rest & 0x7f | 0x80)
-        rest >>= 7
-    encoded.append(rest)
-    return bytes(encoded)
+    return varint(number << 1 ^ number >> 63)
 
 
 def _sized(data: bytes | None) -> bytes:
@@ -113,26 +108,21 @@ class BatchEncoder:
                 f'pip install {name.split(".")[0]} google-crc32c') from None
         self._crc32c = _find_crc32c()
 
-    def encode(self, records: list[dict[str, Any]], producer_id: int,
+    def encode(self, records: list[bytes], producer_id: int,
                producer_epoch: int, base_sequence: int) -> bytes:
-        """Each record has the fields of a Record message."""
-        base_time = records[0]['timestamp_ms']
+        """Takes the records of a Batch."""
+        _, times, keys, values, headers = decode_columns(parse_records(records))
         parts: list[bytes] = []
-        for index, record in enumerate(records):
-            headers = b'\0'
-            if 'headers' in record:
-                headers = _varint(len(record['headers'])) + b''.join(
-                    _sized(each['name'].encode()) + _sized(each['value'])
-                    for each in record['headers'])
-            body = b''.join((
-                b'\0', _varint(record['timestamp_ms'] - base_time),
-                _varint(index), _sized(record['key']), _sized(record['value']),
-                headers))
+        for index, (time, key, value, pairs) in enumerate(
+                zip(times, keys, values, headers, strict=True)):
+            body = b''.join((b'\0', _varint(time - times[0]), _varint(index),
+                             _sized(key), _sized(value), _varint(len(pairs))))
+            for name, content in pairs:
+                body += _sized(name.encode()) + _sized(content)
             parts += _varint(len(body)), body
         checked = _AFTER_CHECKSUM.pack(
-            self._attributes, len(records) - 1, base_time,
-            max(record['timestamp_ms'] for record in records), producer_id,
-            producer_epoch, base_sequence,
+            self._attributes, len(records) - 1, times[0], max(times),
+            producer_id, producer_epoch, base_sequence,
             len(records)) + self._compress(b''.join(parts))
         return _BEFORE_CHECKSUM.pack(0, len(checked) + _COUNTED_BYTES, -1, 2,
                                      self._crc32c(checked)) + checked

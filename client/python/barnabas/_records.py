@@ -1,17 +1,15 @@
 """Record, and Cursor: the records of one response and how far a loop is."""
 
 import itertools
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from typing import Any, NamedTuple
 
-from ._api import Message, message_class, optional
+from ._api import Message
 from ._error_code import ErrorCode
 from ._errors import DeserializationError
+from ._wire import decode_columns
 
 Deserializer = Callable[[bytes], Any]
-
-# Shorter batches are decoded faster record by record.
-_COLUMNS_MIN = 16
 
 
 class Record(NamedTuple):
@@ -25,39 +23,23 @@ class Record(NamedTuple):
     headers: list[tuple[str, bytes | None]]
 
 
-def decode_records(fetched: Message) -> list[Record]:
-    """Takes a FetchedPartition with structured records."""
-    topic, partition = fetched.topic, fetched.partition
-    records = fetched.structured.records
-    count = len(records)
-    new, repeat = tuple.__new__, itertools.repeat
-    if count >= _COLUMNS_MIN and not records[0].headers:
-        # This takes a third of the time, but shows no record boundaries. So it
-        # needs fields that all records have, or none.
-        columns = message_class('Columns', 'barnabas.python').FromString(
-            fetched.structured.SerializeToString()).records
-        if not columns.headers and len(columns.key) in (0, count) and (
-                len(columns.value) == len(columns.offset) ==
-                len(columns.timestamp_ms) == count):
-            return list(map(new, repeat(Record), zip(
-                repeat(topic), repeat(partition), columns.offset[:],
-                columns.timestamp_ms[:], columns.key[:] or repeat(None),
-                columns.value[:], [[] for _ in range(count)], strict=False)))
-    return [new(Record, (
-        topic, partition, each.offset, each.timestamp_ms,
-        each.key or optional(each, 'key'),
-        each.value or optional(each, 'value'),
-        [(header.name, header.value or optional(header, 'value'))
-         for header in each.headers])) for each in records]
-
-
 class Cursor:
-    """Records of one partition. handled <= taken <= len(records)."""
+    """Records of one partition. handled <= taken <= count.
 
-    __slots__ = ('records', 'handled', 'taken', 'loop', '_deserialized')
+    It creates a Record only when a loop takes it. Python's collector would
+    otherwise examine all records of a response several times.
+    """
 
-    def __init__(self, records: list[Record]) -> None:
-        self.records = records
+    __slots__ = ('topic', 'partition', 'offsets', 'count', 'handled', 'taken',
+                 'loop', '_columns', '_deserialized')
+
+    def __init__(self, fetched: Message = None) -> None:
+        """Takes a FetchedPartition with structured records, or is empty."""
+        self.topic: str = fetched.topic if fetched else ''
+        self.partition: int = fetched.partition if fetched else -1
+        self._columns = decode_columns(fetched and fetched.structured)
+        self.offsets = self._columns.offsets
+        self.count = len(self.offsets)
         self.handled = 0
         # The application holds the records from `handled` to this index.
         self.taken = 0
@@ -67,9 +49,16 @@ class Cursor:
 
     def next_offset(self) -> int | None:
         """Returns the offset of the first record that is not handled."""
-        if self.handled == len(self.records):
-            return None
-        return self.records[self.handled].offset
+        return self.offsets[self.handled] if self.handled < self.count else None
+
+    def records(self, end: int) -> Iterator[Record]:
+        """Returns the records from the first unhandled one up to an index."""
+        part, repeat = slice(self.handled, end), itertools.repeat
+        offsets, timestamps, keys, values, headers = self._columns
+        return map(tuple.__new__, repeat(Record), zip(  # type: ignore[arg-type]
+            repeat(self.topic), repeat(self.partition), offsets[part],
+            timestamps[part], keys[part], values[part],
+            map(list.copy, headers[part]), strict=False))
 
     def deserialize(self, end: int, for_key: Deserializer | None,
                     for_value: Deserializer | None) -> int:
@@ -77,9 +66,9 @@ class Cursor:
 
         It raises only for the next record, so that earlier ones come first.
         """
+        keys, values = self._columns.keys, self._columns.values
         for index in range(self._deserialized, end):
-            record = self.records[index]
-            topic, partition, offset, timestamp_ms, key, value, headers = record
+            key, value = keys[index], values[index]
             try:
                 if for_key and key is not None:
                     key = for_key(key)
@@ -88,14 +77,14 @@ class Cursor:
             except Exception as cause:
                 if index > self.handled:
                     return index
+                offset = self.offsets[index]
                 error = DeserializationError(
                     ErrorCode.INVALID_RECORD,
-                    f'the record at offset {offset} of {topic}/{partition} '
-                    f'cannot be deserialized: {cause!r}',
+                    f'the record at offset {offset} of {self.topic}/'
+                    f'{self.partition} cannot be deserialized: {cause!r}',
                     f'to skip it, seek to offset {offset + 1} of the partition')
-                error.record = record
+                error.record = next(self.records(end))
                 raise error from cause
-            self.records[index] = Record(topic, partition, offset, timestamp_ms,
-                                         key, value, headers)
+            keys[index], values[index] = key, value
             self._deserialized = index + 1
         return end

@@ -11,15 +11,18 @@ import time
 
 from . import _errors
 from ._api import Message, optional
-from ._batch import Batch, Delivery, Fields, OnDelivery, Receipt
+from ._batch import Batch, Delivery, OnDelivery, Receipt
 from ._error_code import ErrorCode
 from ._errors import Error, NotFoundError
 from ._monitor import Monitor
 from ._partitions import partition_for_key
 from ._send_queue import SendQueue
+from ._wire import parse_records
 
 _FAILURES_MAX = 10_000
 _FORMER_IDS_MAX = 16
+_KEYS_MAX = 1 << 15
+_KEY_BYTES_MAX = 64
 
 
 def no_partition(topic: str, partition: int, count: int) -> Error:
@@ -34,6 +37,8 @@ class Topic:
     queues: list[SendQueue] = dataclasses.field(default_factory=list)
     # Takes the records without a key until its batch is full or sent.
     sticky: SendQueue | None = None
+    # The queues of recent short keys. Hashing takes longer than all of `send`.
+    keys: dict[bytes, SendQueue] = dataclasses.field(default_factory=dict)
     # Deleted topics of this name, which a broker that lags may still report.
     former_ids: collections.deque[str] = dataclasses.field(
         default_factory=lambda: collections.deque(maxlen=_FORMER_IDS_MAX))
@@ -53,6 +58,7 @@ class SendBuffer:
         # The queues that have batches.
         self.active: set[SendQueue] = set()
         self.free_bytes = buffer_bytes
+        self._remembered_keys = 0
         self._last_batch = 0
         # Batches up to this number do not linger.
         self.flushed_batch = 0
@@ -67,7 +73,7 @@ class SendBuffer:
         self.failed_records = 0
         self.last_error: Error | None = None
 
-    def try_append(self, name: str, record: Fields, size: int,
+    def try_append(self, name: str, key: bytes | None, record: bytes, size: int,
                    partition: int | None,
                    on_delivery: OnDelivery | None) -> Delivery | None:
         """Returns None without metadata or memory. It takes the lock."""
@@ -81,27 +87,37 @@ class SendBuffer:
                 if partition >= len(topic.queues):
                     return None
                 queue: SendQueue | None = topic.queues[partition]
-            elif record['key'] is None:
+            elif key is None:
                 queue = topic.sticky
             else:
-                queue = topic.queues[
-                    partition_for_key(record['key'], len(topic.queues))]
+                queue = topic.keys.get(key) or self._queue_of_key(topic, key)
             batch = queue.filling if queue else None
             if batch is None or batch.size + size > self._batch_bytes:
-                if queue is None or (partition is None and
-                                     record['key'] is None):
+                if queue is None or (partition is None and key is None):
                     queue = self._move_sticky(topic)
                 batch = self._batch_with_room(queue, size)
-            index = len(batch.records)
+            delivery = Delivery()
+            delivery._batch = batch
+            delivery._index = index = len(batch.records)
             batch.records.append(record)
             batch.size += size
             self.free_bytes -= size
-            delivery = Delivery(batch, index)
             if partition is not None:
                 batch.pinned.add(index)
             if on_delivery is not None:
                 batch.callbacks[index] = on_delivery, delivery
             return delivery
+
+    def _queue_of_key(self, topic: Topic, key: bytes) -> SendQueue:
+        queue = topic.queues[partition_for_key(key, len(topic.queues))]
+        if len(key) <= _KEY_BYTES_MAX:
+            self._remembered_keys += 1
+            if self._remembered_keys > _KEYS_MAX:
+                self._remembered_keys = 1
+                for each in self.topics.values():
+                    each.keys.clear()
+            topic.keys[key] = queue
+        return queue
 
     def _move_sticky(self, topic: Topic) -> SendQueue:
         if topic.sticky:
@@ -191,6 +207,8 @@ class SendBuffer:
         if not (topic.queues and topic.queues[0].gapless):
             if recreated:
                 former, topic.queues, topic.sticky = topic.queues, [], None
+            if len(new.partitions) > len(topic.queues):
+                topic.keys.clear()
             topic.queues += [
                 SendQueue(new.name, index, self._complete)
                 for index in range(len(topic.queues), len(new.partitions))]
@@ -211,13 +229,14 @@ class SendBuffer:
         for batch, old in sorted(waiting, key=lambda each: each[0].number):
             gone = batch.sibling()
             targets: dict[int, Batch] = {}
-            for index, record in enumerate(batch.records):
+            for index, record in enumerate(
+                    parse_records(batch.records).records):
                 if index in batch.pinned:
                     partition = old
-                elif record['key'] is None:
+                elif not record.HasField('key'):
                     partition = old % count
                 else:
-                    partition = partition_for_key(record['key'], count)
+                    partition = partition_for_key(record.key, count)
                 if partition < count and partition not in targets:
                     targets[partition] = batch.sibling()
                     topic.queues[partition].batches.append(targets[partition])

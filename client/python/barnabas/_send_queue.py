@@ -23,7 +23,7 @@ The queue makes no calls. All methods need the lock of the producer.
 
 import collections
 from collections.abc import Callable
-from typing import Any, NamedTuple
+from typing import NamedTuple
 
 from . import _errors
 from ._api import Message
@@ -83,18 +83,15 @@ class SendQueue:
         """Empties a queue whose topic no longer exists."""
         return [self._pop() for _ in range(len(self.batches))]
 
-    def start_attempt(self) -> dict[str, Any]:
-        """Returns the first batch as the fields of a ProduceBatch."""
+    def start_attempt(self) -> tuple[dict[str, int], list[bytes]]:
+        """Returns the fields of a ProducerState, and the first batch."""
         assert self.identity and not self.needs_identity
         batch = self.batches[0]
         if batch is self.filling:
             self.filling = None
         self.in_flight = True
-        return {
-            'partition': self.partition,
-            'producer': {**self.identity._asdict(),
-                         'base_sequence': self._sequence},
-            'structured': {'records': batch.records}}
+        return ({**self.identity._asdict(), 'base_sequence': self._sequence},
+                batch.records)
 
     def on_result(self, result: Message, now: float) -> None:
         if not result.HasField('error'):

@@ -15,7 +15,12 @@ from collections.abc import Callable
 from typing import Any
 
 from . import _errors, _process
-from ._api import ROUTING_ANY_BROKER, ROUTING_LEADER_ONLY, Message
+from ._api import (
+    ROUTING_ANY_BROKER,
+    ROUTING_LEADER_ONLY,
+    Message,
+    message_class,
+)
 from ._callbacks import DeliveryCallbacks
 from ._cluster import LOG, OVERDUE_S, Cluster, Route, answer_of, backoff
 from ._error_code import ErrorCode
@@ -25,6 +30,7 @@ from ._offsets import NOT_FOUND_S
 from ._record_batch import BatchEncoder
 from ._send_buffer import SendBuffer, Topic, no_partition
 from ._send_queue import Identity, SendQueue
+from ._wire import encode_batch
 
 _TOPICS_MAX = 1000
 _CALL_BYTES_MAX = 4 << 20
@@ -58,8 +64,9 @@ class _Call:
     # Each with its leader when the call started.
     queues: dict[SendQueue, int | None] = dataclasses.field(
         default_factory=dict)
-    # The fields of the ProduceBatch messages.
-    batches: list[dict[str, Any]] = dataclasses.field(default_factory=list)
+    # The fields of the ProduceBatch messages, and their records.
+    batches: list[tuple[dict[str, Any], list[bytes]]] = dataclasses.field(
+        default_factory=list)
     size: int = 0
     future: Any = None
     ended: bool = False
@@ -185,18 +192,20 @@ class Sender:
         return f'Records have failed ({count}): {self.buffer.last_error}'
 
     def _start(self, call: _Call) -> None:
-        batches, call.batches = call.batches, []
-        if encoder := self._options.encoder:
-            for batch in batches:
-                batch['encoded'] = encoder.encode(
-                    batch.pop('structured')['records'], **batch.pop('producer'))
         timeout = self._options.request_timeout
         # The broker's time ends first, so that a partition that is stuck does
         # not hide the results of the others.
+        pieces = [message_class('ProduceRequest')(
+            routing=call.route.routing,
+            timeout_ms=int(timeout * 800)).SerializeToString()]
+        for fields, records in call.batches:
+            if encoder := self._options.encoder:
+                fields['encoded'] = encoder.encode(records,
+                                                   **fields.pop('producer'))
+            pieces += encode_batch(fields, [] if encoder else records)
+        call.batches = []
         call.future = self._cluster.start(
-            call.route.address, 'Producer/Produce',
-            {'batches': batches, 'routing': call.route.routing,
-             'timeout_ms': int(timeout * 800)}, timeout)
+            call.route.address, 'Producer/Produce', b''.join(pieces), timeout)
         call.started = time.monotonic()
         self._calls.append(call)
         call.future.add_done_callback(functools.partial(self._on_ended, call))
@@ -289,10 +298,11 @@ class Sender:
             return
         call.size = size
         call.queues[queue] = queue.leader
-        call.batches.append({
+        producer, records = queue.start_attempt()
+        call.batches.append(({
             'topic': {'name': queue.topic,
                       'id': self.buffer.topics[queue.topic].id},
-            **queue.start_attempt()})
+            'partition': queue.partition, 'producer': producer}, records))
 
     # The metadata thread. The caller of `send` loads a new topic itself.
 
