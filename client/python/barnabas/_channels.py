@@ -82,6 +82,9 @@ class Channels:
         self._lock.acquire()
         calls = [call for calls in self._calls.values() for call in calls]
         for call in calls:
+            # A stream has no deadline.
+            if not call.done() and call.time_remaining() is None:
+                return False
             with contextlib.suppress(grpc.FutureTimeoutError,
                                      grpc.FutureCancelledError):
                 call.exception(max(deadline - time.monotonic(), 0))

@@ -18,7 +18,7 @@ from typing import Any, NamedTuple
 
 import grpc
 
-from . import _errors
+from . import _errors, _grpc_runtime
 from ._api import (
     ROUTING_ANY_BROKER,
     ROUTING_LEADER_ONLY,
@@ -259,7 +259,8 @@ class Cluster:
                     ErrorCode.BROKER_NOT_AVAILABLE,
                     'no broker is available: ' +
                     '; '.join(list(causes.values())[:_CAUSES_MAX]),
-                    'check the address, or start a cluster: barnabas dev start')
+                    'check the address, or start a cluster: barnabas dev start'
+                    + _grpc_runtime.fork_hint())
             rounds += 1
             self.pause(backoff(rounds))
 

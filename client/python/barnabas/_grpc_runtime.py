@@ -7,8 +7,10 @@ was open. This module therefore closes idle channels before such a fork, and
 refuses to open channels in the child if one was busy.
 """
 
+import contextlib
 import functools
 import os
+import pathlib
 import re
 import sys
 import time
@@ -20,10 +22,14 @@ import grpc
 from ._error_code import ErrorCode
 from ._errors import Error
 
-# How long a fork waits for running calls.
-_FORK_WAIT_S = 1.0
+# How long a fork waits for running calls, and then for the threads of gRPC.
+_CALLS_WAIT_S = 2.0
+_THREADS_WAIT_S = 1.0
 # Under gevent, each channel with a call occupies a thread of the hub's pool.
 _GEVENT_THREADS = 128
+_CORE_THREADS = (b'grpc_', b'event_engine', b'lifeguard', b'timer_manager')
+_FORK_HINT = ("fork before the first call, use the start method 'spawn', or "
+              'use grpcio 1.80 or later without GRPC_ENABLE_FORK_SUPPORT=0')
 _RESTARTS_AFTER_FORK = (
     [int(part) for part in re.findall(r'\d+', grpc.__version__)] >= [1, 80] and
     os.environ.get('GRPC_ENABLE_FORK_SUPPORT', '1').lower() in (
@@ -41,8 +47,11 @@ class Suspendable(Protocol):
 
 _users: weakref.WeakSet[Suspendable] = weakref.WeakSet()
 _suspended: list[Suspendable] = []
+_used = False
 _busy_at_fork = False
+# In a child process: the parent had a call, or had used gRPC at all.
 _unusable = False
+_inherited = False
 
 
 @functools.cache
@@ -55,14 +64,13 @@ def _enable_gevent() -> None:
 
 def prepare(user: Suspendable) -> None:
     """Call it before each new channel."""
+    global _used
     if _unusable:
         raise Error(
             ErrorCode.UNSUPPORTED_FEATURE,
             f'grpcio {grpc.__version__} cannot connect after this fork, '
             'because a Barnabas client of the parent had a running call',
-            'fork before the first loop of a consumer or reader, use the '
-            "start method 'spawn', or use grpcio 1.80 or later without "
-            'GRPC_ENABLE_FORK_SUPPORT=0')
+            _FORK_HINT)
     eventlet = sys.modules.get('eventlet.patcher')
     if eventlet and eventlet.is_monkey_patched('thread'):
         raise Error(ErrorCode.UNSUPPORTED_FEATURE,
@@ -72,15 +80,39 @@ def prepare(user: Suspendable) -> None:
     if gevent and gevent.is_module_patched('threading'):
         _enable_gevent()
     _users.add(user)
+    _used = True
+
+
+def fork_hint() -> str:
+    """Returns an addition to the hint of a failed connection, or nothing.
+
+    The application may have had gRPC channels of its own at the fork.
+    """
+    return f'; if the cluster is up, {_FORK_HINT}' if _inherited else ''
+
+
+def _has_core_threads() -> bool:
+    """Only Linux shows them."""
+    for name in pathlib.Path('/proc/self/task').glob('*/comm'):
+        # A thread may end at any time.
+        with contextlib.suppress(OSError):
+            if name.read_bytes().startswith(_CORE_THREADS):
+                return True
+    return False
 
 
 def _before_fork() -> None:
     global _busy_at_fork
-    deadline = time.monotonic() + _FORK_WAIT_S
+    deadline = time.monotonic() + _CALLS_WAIT_S
     _busy_at_fork = False
     for user in list(_users):
         _busy_at_fork |= not user.suspend(deadline)
         _suspended.append(user)
+    # The core of gRPC ends in the background, after its last channel.
+    deadline = time.monotonic() + _THREADS_WAIT_S
+    while (_used and not _busy_at_fork and time.monotonic() < deadline and
+           _has_core_threads()):
+        time.sleep(0.002)
 
 
 def _after_fork_in_parent() -> None:
@@ -89,8 +121,9 @@ def _after_fork_in_parent() -> None:
 
 
 def _after_fork_in_child() -> None:
-    global _unusable
+    global _unusable, _inherited
     _unusable |= _busy_at_fork
+    _inherited = _used
     _after_fork_in_parent()
     _users.clear()
 

@@ -143,8 +143,8 @@ class Sender:
             error = self.buffer.take_unseen()
             uncalled = not self.callbacks.have_run(last)
         if unsent and is_new:
-            LOG.error('%s, and %d records are not acknowledged; close the '
-                      'producer or use it in `with`', event, unsent)
+            LOG.error('%s with records that are not acknowledged (%d); close '
+                      'the producer or use it in `with`', event, unsent)
         if error:
             LOG.error('%s, and records have failed: %s', event, error)
         if uncalled and is_new and self.monitor.for_asyncio:

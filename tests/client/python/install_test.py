@@ -1,20 +1,39 @@
 """Installs the package with the commands of its README, without a network."""
 
 import filecmp
+import http.client
 import os
 import pathlib
 import shutil
+import socket
 import subprocess
 import unittest
 
-from live_cluster import TEMPORARY, code_blocks
+import live_cluster
+from harness import commands
+from live_cluster import PATIENCE_S, TEMPORARY, code_blocks
 
 GUIDE = 'client/python/README.md'
+PAGES = [GUIDE, 'docs/python-producing.md', 'docs/python-reading.md']
 CHECKOUT = TEMPORARY / 'checkout'
 CLIENTS = pathlib.Path(os.environ['CLIENTS'])
+BROKERS = {}
 # Produces a record with whichever package Python finds.
 USE = (f'python {os.getcwd()}/tests/client/python/scripted_test.py '
        '-k repeated_unchanged')
+# The master has used the producer. Its workers end with buffered records.
+SHOP = '''
+from barnabas import Producer
+
+producer = Producer({address!r}, linger=100)
+producer.send('orders', 'preloaded')
+producer.flush()
+
+def application(request, start_response):
+    producer.send('orders', request['PATH_INFO'], key=request['PATH_INFO'])
+    start_response('200 OK', [])
+    return [b'accepted']
+'''
 
 
 def run(command, environment='pypi', code=0):
@@ -35,19 +54,67 @@ def setUpModule():
         'git -c user.name=test -c user.email=test commit -qm test')
     run('python3 -m venv ../pypi')
     run('pip install ./client/python googleapis-common-protos')
+    BROKERS.update(
+        unittest.enterModuleContext(live_cluster.start('--brokers 1')))
 
 
 class InstallTest(unittest.TestCase):
 
     def test_from_checkout_git_url_and_wheel(self):
-        commands = code_blocks(GUIDE, 'sh')[0].splitlines()
-        self.assertEqual(3, len(commands))
-        self.assertIn(commands[0], pathlib.Path('README.md').read_text('utf-8'))
-        for command in commands:
-            run('pip uninstall -y barnabas')
-            run('python -c "import barnabas"', code=1)
-            run(command)
-            run(USE)
+        lines = code_blocks(GUIDE, 'sh')[0].splitlines()
+        self.assertEqual(3, len(lines))
+        self.assertIn(lines[0], pathlib.Path('README.md').read_text('utf-8'))
+        run(USE)
+        for name, line in zip(('git', 'wheel'), lines[1:], strict=True):
+            # The new environment borrows pip, which takes long to install.
+            run(f'python -m venv --without-pip ../{name}; '
+                f'ln -s $(echo $PWD/../pypi/lib/*/site-packages/pip) '
+                f'../{name}/lib/*/site-packages/')
+            run('python -c "import grpc"', name, code=1)
+            run(f'pip() {{ python -m pip "$@"; }}; {line}; '
+                'pip install gunicorn', name)
+            self.run_applications(name)
+
+    def run_applications(self, environment):
+        """Produces under gunicorn --preload, and consumes with a pool."""
+        [address] = BROKERS.values()
+        (CHECKOUT / 'shop.py').write_text(SHOP.format(address=address))
+        (CHECKOUT / 'pool.py').write_text(code_blocks(
+            PAGES[2], 'python')[-1].replace('localhost:9292', address))
+        commands.run('barnabas topic create orders -p 3')
+        with socket.create_server(('127.0.0.1', 0)) as port, subprocess.Popen(
+                [TEMPORARY / environment / 'bin/gunicorn', '--preload', '-w2',
+                 f'--bind=fd://{port.fileno()}', 'shop:application'],
+                cwd=CHECKOUT, env={'HOME': TEMPORARY},
+                pass_fds=[port.fileno()]) as server:
+            try:
+                client = http.client.HTTPConnection(*port.getsockname(),
+                                                    timeout=PATIENCE_S)
+                for number in range(150):
+                    client.request('GET', f'/{number}')
+                    self.assertEqual(b'accepted', client.getresponse().read())
+            finally:
+                server.terminate()
+        self.assertCountEqual(['preloaded', *map('/{}'.format, range(150))],
+                              live_cluster.stored_values('orders'))
+        self.assertEqual(151, len(set(
+            run('python pool.py', environment).splitlines())))
+        self.assertEqual('', run('python pool.py', environment))
+        commands.run('barnabas group delete pool --yes && '
+                     'barnabas topic delete orders --yes')
+
+    def test_the_extras_install_the_codecs(self):
+        run("pip install './client/python[snappy,lz4,zstd]'")
+        run('python -c "import barnabas, google_crc32c; '
+            "[barnabas.Producer('localhost:1', compression=codec).close() "
+            ''' for codec in ('snappy', 'lz4', 'zstd')]"''')
+
+    def test_the_version_is_that_of_the_programs(self):
+        module, package = run(
+            'python -c "import barnabas, importlib.metadata as m; '
+            '''print(barnabas.__version__, m.version('barnabas'))"''').split()
+        self.assertEqual(module, package)
+        self.assertIn(module, commands.run('barnabas --version').stdout.split())
 
     def test_debian_packages_satisfy_the_dependencies(self):
         run('/usr/bin/python3 -m venv --system-site-packages --without-pip '
@@ -66,11 +133,13 @@ class InstallTest(unittest.TestCase):
                 'barnabas.Consumer"')
 
     def test_type_hints_accept_the_readme_and_find_mistakes(self):
-        for number, block in enumerate(code_blocks(GUIDE, 'python')):
+        for number, block in enumerate(
+                block for page in PAGES
+                for block in code_blocks(page, 'python')):
             (CHECKOUT / f'good{number}.py').write_text(block)
         (CHECKOUT / 'bad.py').write_text(
             'import barnabas\n'
-            'barnabas.Producer("").send("t", 1)\n'
+            'barnabas.Producer("").send(1, "v")\n'
             '_ = barnabas.AsyncAdmin("").delete_topic(1)\n')
         found = run(f'PYTHONPATH={CLIENTS.parent}/python python -m mypy '
                     '--strict good*.py bad.py', code=1)

@@ -5,6 +5,7 @@ import os
 import pathlib
 import re
 import subprocess
+import sys
 import threading
 
 from harness import commands, dev_cluster
@@ -23,13 +24,21 @@ def code_blocks(path, language):
                       pathlib.Path(path).read_text('utf-8'), re.M | re.S)
 
 
+def programs_of(path, address):
+    """Returns the commands that run the Python programs of a document."""
+    blocks = code_blocks(path, 'python')
+    assert all('localhost:9292' in block for block in blocks)
+    return [[sys.executable, '-c', block.replace('localhost:9292', address)]
+            for block in blocks]
+
+
 @contextlib.contextmanager
-def start():
+def start(flags='--brokers 3'):
     """Yields the addresses by broker id."""
     commands.prepare(['tools/cli/barnabas', 'broker/barnabas-broker',
                          'controller/barnabas-controller'])
     try:
-        dev_cluster.start('--brokers 3')
+        dev_cluster.start(flags)
         yield {broker['id']: f'{at["host"]}:{at["port"]}'
                for broker in commands.ask('broker list')['brokers']
                for at in broker['endpoints'] if at['listener'] == 'client'}

@@ -6,17 +6,25 @@ import contextlib
 import datetime
 import os
 import signal
+import socket
 import subprocess
-import sys
 import threading
 import unittest
+import unittest.mock
 
 import barnabas
+import grpc
 import live_cluster
 from barnabas import ErrorCode
 from harness import commands, dev_cluster
 from harness.commands import run
-from live_cluster import PATIENCE_S, TEMPORARY, stored_values, wait_for
+from live_cluster import (
+    PATIENCE_S,
+    TEMPORARY,
+    programs_of,
+    stored_values,
+    wait_for,
+)
 
 GUIDE = 'client/python/README.md'
 BROKERS = {}
@@ -26,13 +34,6 @@ def setUpModule():
     BROKERS.update(unittest.enterModuleContext(live_cluster.start()))
 
 
-def programs_of(path, address):
-    blocks = live_cluster.code_blocks(path, 'python')
-    assert all('localhost:9292' in block for block in blocks)
-    return [[sys.executable, '-c', block.replace('localhost:9292', address)]
-            for block in blocks]
-
-
 def in_sync(address):
     found = commands.ask(
         f'-b {address} rpc Discovery/DescribeTopics -d '
@@ -40,6 +41,20 @@ def in_sync(address):
     return all(len(partition['isr']) == len(partition['replicas'])
                for each in found['topics']
                for partition in each['topic']['partitions'])
+
+
+@contextlib.contextmanager
+def only_reachable(address):
+    """Yields another name of a broker. Advertised addresses stay silent."""
+    alias = address.replace('localhost', '127.0.0.1')
+    assert alias not in BROKERS.values()
+    connect = grpc.insecure_channel
+    with socket.create_server(('127.0.0.1', 0)) as silent:
+        nowhere = '127.0.0.1:%d' % silent.getsockname()[1]
+        with unittest.mock.patch(
+                'grpc.insecure_channel', lambda target, options: connect(
+                    target if target.endswith(alias) else nowhere, options)):
+            yield alias
 
 
 class LiveTest(unittest.TestCase):
@@ -118,6 +133,25 @@ class LiveTest(unittest.TestCase):
                     0, producer.send(self.name, 'a').result().offset)
                 self.delete_everywhere(self.name)
 
+    def test_buffered_records_move_to_the_partitions_of_a_new_topic(self):
+        self.admin.create_topic(self.name, 6)
+        keys = [str(number % 10) for number in range(30)]
+        with barnabas.Producer(self.address, linger=100) as producer:
+            sent = [producer.send(self.name, '', key=key) for key in keys]
+            kept, gone = (producer.send(self.name, '', partition=number)
+                          for number in (3, 5))
+            self.delete_everywhere(self.name)
+            self.admin.create_topic(self.name, 4)
+            with self.raises(ErrorCode.UNKNOWN_PARTITION):
+                producer.flush(PATIENCE_S)
+        self.assertEqual((3, True), (kept.result().partition,
+                                     bool(gone.exception())))
+        for index, key in enumerate(keys):
+            self.assertEqual(barnabas.partition_for_key(key.encode(), 4),
+                             sent[index].result().partition)
+        for earlier, later in zip(sent, sent[10:], strict=False):
+            self.assertLess(earlier.result().offset, later.result().offset)
+
     def test_producer_fails_only_invalid_records(self):
         self.admin.create_topic(self.name, 1, settings={
             'cleanup.policy': 'compact', 'max.message.bytes': 1024})
@@ -150,13 +184,17 @@ class LiveTest(unittest.TestCase):
         self.fill(0)
         leader = self.admin.describe_topic(self.name).partitions[0].leader
         self.address = BROKERS[leader]
-        with (barnabas.Producer(self.address, request_timeout=2) as producer,
+        with (barnabas.Producer(self.address,
+                                request_timeout=2 * PATIENCE_S) as producer,
+              barnabas.Reader(self.address, self.name) as reader,
               self.consumer(session_timeout=6) as consumer):
             producer.send(self.name, 'before')
             self.assertEqual(b'before', next(iter(consumer)).value)
             consumer.commit()
+            list(reader.records(limit=1))
             self.fail_broker(leader, signal.SIGSTOP)
-            producer.send(self.name, 'after')
+            producer.send(self.name, 'after').result(PATIENCE_S)
+            self.assertEqual(b'after', next(iter(reader)).value)
             self.assertEqual(b'after', next(iter(consumer)).value)
 
     def test_records_keep_their_fields_with_asyncio(self):
@@ -276,7 +314,9 @@ class LiveTest(unittest.TestCase):
 
     def test_a_consumer_outlives_its_topic(self):
         with self.consumer() as consumer:
-            self.assertEqual([], list(consumer.records(timeout=0)))
+            with self.assertLogs('barnabas', 'WARNING') as logs:
+                self.assertEqual([], list(consumer.records(timeout=0)))
+            self.assertIn(self.name, logs.output[0])
             for _ in range(2):
                 self.fill(1)
                 [record] = consumer.records(limit=1)
@@ -318,11 +358,28 @@ class LiveTest(unittest.TestCase):
         with self.raises(ErrorCode.UNKNOWN_GROUP, barnabas.NotFoundError):
             admin.describe_group(name)
 
+    def test_all_clients_work_through_one_forwarded_port(self):
+        with only_reachable(self.address) as address:
+            with barnabas.Admin(address) as admin:
+                admin.create_topic(self.name, 3)
+            for compression in (None, 'gzip'):
+                with barnabas.Producer(address,
+                                       compression=compression) as producer:
+                    for number in range(3):
+                        producer.send(self.name, '', partition=number)
+            with barnabas.Reader(address, self.name, end='end') as reader:
+                self.assertEqual(6, len(list(reader)))
+            with barnabas.Consumer(address, self.name,
+                                   group=self.name) as consumer:
+                self.assertEqual(6, len(list(consumer.records(limit=6))))
+
     def test_the_programs_of_the_guide_run(self):
         def output(program):
             return subprocess.check_output(program, cwd=TEMPORARY, text=True,
                                            timeout=PATIENCE_S)
-        produce, _, with_asyncio, resume = programs_of(GUIDE, self.address)
+        produce, _, with_asyncio = programs_of(GUIDE, self.address)
+        report, resume = programs_of('docs/python-producing.md', self.address)
+        read, copy, pool = programs_of('docs/python-reading.md', self.address)
         output(produce)
         self.addCleanup(self.delete_everywhere, 'orders')
         self.assertIn('one more', output(with_asyncio))
@@ -331,6 +388,13 @@ class LiveTest(unittest.TestCase):
             output(resume)
         self.assertEqual(['a', 'b', 'c'],
                          [v for v in stored_values('orders') if len(v) == 1])
+        self.assertIn('Receipt', output(report))
+        self.assertIn('{"item": "tea"}', output(read))
+        self.admin.create_topic('archive')
+        output(copy)
+        self.assertCountEqual(stored_values('orders'), stored_values('archive'))
+        self.assertEqual(15, len(output(pool).splitlines()))
+        self.assertEqual(15, sum(self.admin.get_offsets('pool').values()))
 
     def test_the_readme_consumer_survives_the_kill_of_its_broker(self):
         self.admin.create_topic('orders', 3)

@@ -2,114 +2,26 @@
 
 import asyncio
 import concurrent.futures
+import json
 import pathlib
 import pickle
-import queue
 import socket
+import sys
 import threading
 import unittest
 import unittest.mock
 
 import barnabas
-import grpc
 from barnabas import ErrorCode
-from barnabas._api import message_class
-
-PATIENCE_S = 60
-
-
-def refusal(code, **fields):
-    return {'error': {'code': code, 'message': 'no', 'hint': 'wait', **fields}}
-
-
-def records(sequence, *offsets):
-    return {'sequence': sequence, 'records': {'topic': 't', 'structured': {
-        'records': [{'offset': offset} for offset in offsets]}}}
-
-
-READY = {'ready': {'heartbeat_ms': 60_000}}
-ASSIGNED = {'sequence': 1, 'assignment': {'assigned': [{'topic': 't'}]}}
-
-
-class ScriptedBroker(grpc.GenericRpcHandler):
-    """Leads the one partition of every topic."""
-
-    def __init__(self):
-        # Returns the result for the values of a batch, or None to lose it.
-        self.answer = lambda values: {}
-        # Epoch, sequence and values of each attempt.
-        self.attempts = []
-        # The frames of each Consume stream.
-        self.streams = []
-        self.done = queue.Queue()
-        self.commit_result = {}
-        self.creations = 0
-        self.server = grpc.server(concurrent.futures.ThreadPoolExecutor(8),
-                                  handlers=[self])
-        self.port = self.server.add_insecure_port('127.0.0.1:0')
-        self.address = f'127.0.0.1:{self.port}'
-        self.server.start()
-
-    def service(self, details):
-        name = details.method.split('/')[-1]
-        if not hasattr(self, name):
-            return None
-        make = (grpc.stream_stream_rpc_method_handler if name == 'Consume'
-                else grpc.unary_unary_rpc_method_handler)
-        response = message_class(name + 'Response')
-        return make(getattr(self, name),
-                    message_class(name + 'Request').FromString,
-                    lambda fields: response(**fields).SerializeToString())
-
-    def GetServerInfo(self, request, context):
-        return {'node_id': 1, 'role': 'ROLE_BROKER'}
-
-    def DescribeCluster(self, request, context):
-        return {'brokers': [{
-            'id': 1, 'state': 'BROKER_STATE_RUNNING', 'endpoints': [{
-                'listener': 'client', 'host': '127.0.0.1',
-                'port': self.port}]}]}
-
-    def DescribeTopics(self, request, context):
-        return {'topics': [
-            {'topic': {'name': topic.name, 'partitions': [{'leader': 1}]}}
-            for topic in request.topics]}
-
-    def InitProducer(self, request, context):
-        return {'producer_id': 7, 'producer_epoch': (
-            request.producer_epoch + request.HasField('producer_id'))}
-
-    def DescribeProducer(self, request, context):
-        return {'known': True, 'last_sequence': 2**31 - 2}
-
-    def CreateTopics(self, request, context):
-        self.creations += 1
-        context.abort(grpc.StatusCode.UNAVAILABLE, 'connection lost')
-
-    def Produce(self, request, context):
-        [batch] = request.batches
-        values = ''.join(r.value.decode() for r in batch.structured.records)
-        self.attempts.append((batch.producer.producer_epoch,
-                              batch.producer.base_sequence, values))
-        result = self.answer(values)
-        if result is None:
-            context.abort(grpc.StatusCode.UNAVAILABLE, 'connection lost')
-        return {'results': [result]}
-
-    def Consume(self, requests, context):
-        next(requests)
-        yield from self.streams.pop(0)
-        for request in requests:
-            self.done.put((request.done.sequence, request.done.next_offset))
-            if request.done.confirm:
-                yield {'committed': self.commit_result}
-
-
-class ScriptedCase(unittest.TestCase):
-
-    def setUp(self):
-        self.broker = ScriptedBroker()
-        self.addCleanup(lambda: self.broker.server.stop(None).wait())
+from barnabas._record_batch import portable_crc32c
+from scripted_broker import (
+    ASSIGNED,
+    PATIENCE_S,
+    READY,
+    ScriptedCase,
+    records,
+    refusal,
+)
 
 
 class ProducerTest(ScriptedCase):
@@ -269,6 +181,119 @@ class ProducerTest(ScriptedCase):
             self.assertRaises(kind, producer.send, 't', 'a', **fields)
         self.assertEqual(['Receipt'], self.send(producer, 'a'))
 
+    def test_tasks_keep_their_order_while_they_wait(self):
+        values = [letter * size for letter, size in zip(
+            'abcdefgh', (1, 300, 1, 1, 300, 1, 300, 1), strict=True)]
+
+        async def main():
+            async with barnabas.AsyncProducer(self.broker.address,
+                                              buffer_bytes=1000) as producer:
+                await asyncio.gather(*[producer.send('t', each)
+                                       for each in values])
+        asyncio.run(main())
+        self.assertEqual(''.join(values),
+                         ''.join(each for *_, each in self.broker.attempts))
+
+    def test_tasks_share_the_failure_to_find_a_topic(self):
+        self.broker.DescribeTopics = unittest.mock.Mock(return_value={
+            'topics': [refusal(ErrorCode.UNKNOWN_TOPIC)]})
+
+        async def main():
+            async with barnabas.AsyncProducer(self.broker.address,
+                                              send_timeout=0.1) as producer:
+                return await asyncio.gather(
+                    *[producer.send('t', '') for _ in range(100)],
+                    return_exceptions=True)
+        self.assertEqual({barnabas.NotFoundError},
+                         set(map(type, asyncio.run(main()))))
+        self.assertLess(self.broker.DescribeTopics.call_count, 20)
+
+    def test_callbacks_get_each_result_before_flush_returns(self):
+        producer = self.producer(
+            refusal(ErrorCode.INVALID_RECORD, records=[{'index': 1}]),
+            refusal(ErrorCode.BATCH_TOO_LARGE), {'base_offset': 5},
+            {'base_offset': 6})
+        found = {}
+
+        def note(delivery):
+            error = delivery.exception()
+            found[delivery] = error.code if error else delivery.result().offset
+        sent = [producer.send('t', each, on_delivery=note) for each in 'abc']
+        producer.flush()
+        self.assertEqual([5, ErrorCode.INVALID_RECORD, 6],
+                         [found[each] for each in sent])
+
+    def test_flush_raises_the_exception_of_a_callback(self):
+        producer = self.producer()
+        for kind, callback in ((KeyError, {}.pop), (TypeError, asyncio.sleep),
+                               (RuntimeError, lambda _: producer.flush()),
+                               (SystemExit, sys.exit)):
+            with self.assertLogs('barnabas', 'ERROR'):
+                producer.send('t', 'a', on_delivery=callback)
+                self.assertRaises(kind, producer.flush)
+
+    def test_a_callback_can_send_while_the_buffer_is_full(self):
+        producer = self.producer(buffer_bytes=500, send_timeout=5)
+        producer.send('t', 'a', on_delivery=lambda _: [
+            producer.send('t', each, on_delivery=repr) for each in 'bc'])
+        producer.flush()
+        producer.flush()
+        self.assertEqual('abc',
+                         ''.join(each for *_, each in self.broker.attempts))
+
+    def test_callbacks_of_asyncio_run_in_the_event_loop(self):
+        async def main():
+            called = asyncio.Queue()
+            async with barnabas.AsyncProducer(self.broker.address) as producer:
+                await producer.send('t', 'a', on_delivery=lambda _: (
+                    called.put_nowait(threading.current_thread())))
+                return await asyncio.wait_for(called.get(), PATIENCE_S)
+        self.assertIs(threading.current_thread(), asyncio.run(main()))
+
+    def test_a_failure_is_logged_without_a_flush(self):
+        producer = self.producer(refusal(ErrorCode.INVALID_RECORD), linger=0)
+        logged = threading.Event()
+        with unittest.mock.patch('barnabas._sender.LOG') as log:
+            log.warning.side_effect = lambda *_: logged.set()
+            delivery = producer.send('t', 'a')
+            self.assertTrue(logged.wait(PATIENCE_S))
+        self.assertIn(str(delivery.exception()), log.warning.call_args.args[1])
+
+    def test_an_attempt_ends_when_the_partition_has_a_new_leader(self):
+        producer = self.producer(linger=0, request_timeout=2 * PATIENCE_S)
+        arrived, _ = self.hold_answers()
+        delivery = producer.send('t', 'a')
+        self.assertTrue(arrived.wait(PATIENCE_S))
+        self.broker.answer = lambda _: {}
+        self.broker.topic = {'partitions': [{'leader': 2, 'leader_epoch': 1}]}
+        delivery.result(PATIENCE_S)
+        self.assertEqual([(0, 0, 'a')] * 2, self.broker.attempts)
+
+    def test_serializers_are_not_called_for_none(self):
+        producer = self.producer(value_serializer=json.dumps,
+                                 key_serializer=str.upper)
+        producer.send('t', [1])
+        producer.send('t', None, key='k')
+        self.assertRaises(TypeError, producer.send, 't', {1})
+        producer.flush()
+        self.assertEqual([(0, 0, '[1]')], self.broker.attempts)
+
+    def test_a_missing_codec_names_the_pip_command(self):
+        with unittest.mock.patch.dict(sys.modules, zstandard=None):
+            self.assertRaisesRegex(barnabas.Error, 'pip install zstandard',
+                                   self.producer, compression='zstd')
+        self.assertRaisesRegex(ValueError, "'gzip'", self.producer,
+                               compression='zip')
+
+    def test_the_portable_checksum_equals_the_definition(self):
+        self.assertEqual(0xe3069283, portable_crc32c(b'123456789'))
+        data, state = bytes(range(256)) * 5, 0xffffffff
+        for length, byte in enumerate(data):
+            self.assertEqual(state ^ 0xffffffff, portable_crc32c(data[:length]))
+            state ^= byte
+            for _ in range(8):
+                state = state >> 1 ^ 0x82f63b78 * (state & 1)
+
 
 class ConsumerTest(ScriptedCase):
 
@@ -296,6 +321,8 @@ class ConsumerTest(ScriptedCase):
             self.assertEqual(1, len(list(consumer.records(limit=1))))
         self.assertEqual([[], [('t', 0)], []], [each.lost for each in changes])
         self.assertIn('silent', changes[1].reason)
+        first, second = (each.consumer_id for each in self.broker.openings)
+        self.assertTrue(first and first == second)
 
     def test_records_of_a_lost_partition_are_dropped(self):
         handling = threading.Event()
@@ -403,7 +430,7 @@ class AdminTest(ScriptedCase):
             self.assertRaisesRegex(ValueError, 'HOST:PORT', barnabas.Admin, bad)
 
     def test_asyncio_has_all_methods(self):
-        for name in ('Admin', 'Producer', 'Consumer'):
+        for name in ('Admin', 'Producer', 'Consumer', 'Reader'):
             self.assertEqual(*(
                 [each for each in dir(getattr(barnabas, kind + name))
                  if not each.startswith('_')] for kind in ('', 'Async')))

@@ -2,6 +2,7 @@
 
 import asyncio
 import concurrent.futures
+import contextlib
 import dataclasses
 import os
 import pathlib
@@ -111,6 +112,31 @@ class TlsTest(unittest.TestCase):
             with (self.assertRaisesRegex(TlsError, cause),
                   Consumer(address, 't', group='g', tls=tls) as consumer):
                 next(iter(consumer))
+
+    def test_cas_with_a_byte_order_mark_or_an_expired_copy_work(self):
+        old = run(f'openssl x509 -in {CA}/ca.crt -signkey {CA}/ca.key '
+                  '-days -1').stdout
+        for prefix in ('\ufeff', old):
+            pathlib.Path('cas.crt').write_text(
+                prefix + pathlib.Path(CA, 'ca.crt').read_text(), 'utf-8')
+            with Admin(self.address, tls=dataclasses.replace(
+                    self.tls, ca_file='cas.crt')) as admin:
+                admin.list_topics()
+
+    def test_a_key_that_grpcio_refuses_is_named(self):
+        tls = dataclasses.replace(self.tls, certificate_file='odd.crt',
+                                  key_file='odd.key')
+        for name, key in (('P-521', 'ec -pkeyopt ec_paramgen_curve:P-521'),
+                          ('Ed25519', 'ed25519'), ('RSA-PSS', 'rsa-pss')):
+            run(f'openssl req -x509 -newkey {key} -nodes -keyout odd.key '
+                f'-out odd.crt -subj /CN=odd -CA {CA}/ca.crt -CAkey {CA}/ca.key'
+                ' -addext basicConstraints=CA:FALSE'
+                ' -addext extendedKeyUsage=clientAuth')
+            # Debian's grpcio has OpenSSL, and grpcio from PyPI has BoringSSL.
+            with (contextlib.nullcontext() if grpc.__file__.startswith('/usr/')
+                  else self.assertRaisesRegex(TlsError, f'odd.crt .* {name}'),
+                  Admin(self.address, tls=tls) as admin):
+                admin.list_topics()
 
     def test_unusable_files_are_refused_at_once(self):
         for tls, cause in [
