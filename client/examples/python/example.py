@@ -4,7 +4,6 @@ One address is enough, and brokers may fail meanwhile.
 """
 
 import sys
-import uuid
 
 import barnabas
 
@@ -30,24 +29,9 @@ def handle(record: barnabas.Record) -> None:
 
 
 def read(brokers: list[str], topic: str) -> None:
-    """Reads in a group of its own, up to the present end of the topic."""
-    group = f'read-{uuid.uuid4()}'
-    with barnabas.Admin(brokers) as admin:
-        starts = admin.reset_offsets(group, topic, to='start', dry_run=True)
-        ends = admin.reset_offsets(group, topic, to='end', dry_run=True)
-        left = {each.partition: range(starts[each].new_offset, end.new_offset)
-                for each, end in ends.items()}
-        if not any(left.values()):
-            return
-        with barnabas.Consumer(brokers, topic, group=group) as consumer:
-            for record in consumer:
-                # After a failure, a group delivers some records again.
-                if record.offset in (offsets := left[record.partition]):
-                    handle(record)
-                    left[record.partition] = range(record.offset + 1,
-                                                   offsets.stop)
-                if not any(left.values()):
-                    consumer.stop()
+    with barnabas.Reader(brokers, topic, begin='start', end='end') as reader:
+        for record in reader:
+            handle(record)
 
 
 def consume(brokers: list[str], topic: str, group: str) -> None:
