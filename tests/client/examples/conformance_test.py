@@ -170,7 +170,7 @@ class ConformanceTest(unittest.TestCase):
         with self.reading_history():
             connections = self.balancer.connections
             # The record is stored, but the producer must send it again.
-            self.balancer.marker = b':unanswered:'
+            self.balancer.marker = b'unanswered'
             self.send(1, 'unanswered')
             self.wait_until_consumed(self.sent)
             self.balancer.marker = None
@@ -215,7 +215,7 @@ class ConformanceTest(unittest.TestCase):
             self.wait_until_committed()
             committed = list(self.sent)
 
-            # If possible, the group loses its coordinator too.
+            # One of the two killed brokers coordinates the group.
             coordinator = self.admin.describe_group('billing').coordinator
             self.kill_another_leader(
                 coordinator if coordinator in others else others[0])
