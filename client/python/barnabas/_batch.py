@@ -115,5 +115,6 @@ class Delivery:
 
     def __await__(self) -> Generator[Any, None, Receipt]:
         if not self.done():
+            self._batch.monitor.check_process()
             yield from self._batch.monitor.until(self.done).__await__()
         return self.result()

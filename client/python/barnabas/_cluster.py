@@ -104,7 +104,7 @@ class Cluster:
         self._bootstrap = _parse_addresses(bootstrap)
         self._closed = threading.Event()
         self._lock = threading.Lock()
-        self._id = ''
+        self.id = ''
         # Addresses by broker id. Replaced, never changed.
         self.brokers: dict[int, str] = {}
         # The address that `find_broker` has returned last.
@@ -148,7 +148,7 @@ class Cluster:
         with self._lock:
             address = self.brokers.get(leader, '')
             if node := self._nodes.get(address):
-                if node.identity == (self._id, leader):
+                if node.identity == (self.id, leader):
                     return Route(address, ROUTING_LEADER_ONLY)
                 age = time.monotonic() - node.asked_at
                 if not node.asking and age >= _RECHECK_S:
@@ -325,7 +325,7 @@ class Cluster:
         unusable = UnavailableError(
             ErrorCode.BROKER_NOT_AVAILABLE,
             f'{address} is not a running broker of the cluster')
-        if address not in self._bootstrap and node.cluster_id != self._id:
+        if address not in self._bootstrap and node.cluster_id != self.id:
             raise unusable
         cluster = self.call_at(address, 'Discovery/DescribeCluster', timeout)
         brokers = {
@@ -340,7 +340,7 @@ class Cluster:
             for broker in cluster.brokers)
         known = [*self._bootstrap, *brokers.values()]
         with self._lock:
-            self._id, self.brokers = node.cluster_id, brokers
+            self.id, self.brokers = node.cluster_id, brokers
             self._nodes = {at: self._nodes.get(at) or _Node()
                            for at in [address, *self._nodes, *known]
                            if at in known}

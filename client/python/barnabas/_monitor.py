@@ -52,12 +52,11 @@ class Monitor(threading.Condition):
 
         The caller does not hold the lock.
         """
-        self.check_process()
         with self:
-            if not self.for_asyncio:
-                return bool(self.wait_for(ready, timeout))
             if ready():
                 return True
+            if not self.for_asyncio:
+                return bool(self.wait_for(ready, timeout))
             future = asyncio.get_running_loop().create_future()
             self._tasks[future] = ready
         try:

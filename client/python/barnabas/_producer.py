@@ -28,6 +28,10 @@ Headers = Mapping[str, Value] | Iterable[tuple[str, Value]]
 Serializer = Callable[[Any], Value]
 
 _RECORD_BYTES_MAX = 32 << 20
+# The prefixes of short fields, by their length.
+_SHORT = 2048
+_KEYS, _VALUES, _RECORDS = ([field.prefix(length) for length in range(_SHORT)]
+                            for field in (KEY, VALUE, RECORD))
 
 
 def _to_bytes(name: str, value: object) -> bytes | None:
@@ -60,6 +64,10 @@ class _Waiting(NamedTuple):
     size: int
     partition: int | None
     on_delivery: OnDelivery | None
+
+
+class _MustWait(Exception):
+    """Passes a _Waiting record to the coroutine `send`."""
 
 
 @dataclasses.dataclass
@@ -101,9 +109,10 @@ class ProducerCore:
             encoder=None if compression is None else BatchEncoder(compression))
         self._key_serializer = key_serializer
         self._value_serializer = value_serializer
+        self._resumes = producer_id is not None
         self._record_bytes_max = min(buffer_bytes, _RECORD_BYTES_MAX)
-        # The nanosecond at which a millisecond began, and its encoded field.
-        self._clock = 0, b''
+        # The bounds of the present millisecond, and its encoded field.
+        self._clock = 0.0, 0.0, b''
         self._lines: dict[str, _Line] = {}
         lines, for_asyncio = self._lines, self._FOR_ASYNCIO
 
@@ -114,16 +123,21 @@ class ProducerCore:
             return sender, sender.release
         self._slot = EngineSlot(create)
 
-    def _offer(self, topic: str, value: Any, key: Any, partition: int | None,
-               headers: Headers, timestamp_ms: int | None,
-               on_delivery: OnDelivery | None) -> Delivery | _Waiting:
-        """Checks all fields, so that encoding cannot fail in the sender."""
+    def _send(self, topic: str, value: Any, key: Any = None,
+              partition: int | None = None, headers: Headers = (),
+              timestamp_ms: int | None = None,
+              on_delivery: OnDelivery | None = None) -> Delivery:
+        """Buffers a record. If it raises, the record is not sent.
+
+        It waits only for the metadata of a new topic and for memory. Without a
+        serializer, key and value are bytes, str or None.
+        """
+        # Each further call in this function costs a tenth of the throughput.
         if timestamp_ms is None:
-            now = time.time_ns()
-            began, fields = self._clock
-            if not 0 <= now - began < 1_000_000:
-                fields = encode_timestamp(now // 1_000_000)
-                self._clock = now - now % 1_000_000, fields
+            now = time.time()
+            begin, end, fields = self._clock
+            if not (begin <= now and now < end):
+                fields = self._advance_clock(now)
         elif type(timestamp_ms) is int and 0 <= timestamp_ms < 1 << 63:
             fields = encode_timestamp(timestamp_ms)
         else:
@@ -136,8 +150,10 @@ class ProducerCore:
             if type(key) is not bytes:
                 key = _to_bytes('key', key)
             if key is not None:
-                size += len(key)
-                fields += KEY[len(key)] + key
+                length = len(key)
+                size += length
+                fields += (_KEYS[length] if length < _SHORT
+                           else KEY.prefix(length)) + key
         if headers:
             encoded = _encode_headers(headers)
             size += len(encoded)
@@ -146,24 +162,25 @@ class ProducerCore:
             value = self._value_serializer(value)
         if type(value) is not bytes:
             value = _to_bytes('value', value)
-        if value is None:
-            record = RECORD[len(fields)] + fields
-        else:
+        if value is not None:
             length = len(value)
             size += length
-            fields += VALUE[length]
-            record = RECORD[len(fields) + length] + fields + value
+            fields += (_VALUES[length] if length < _SHORT
+                       else VALUE.prefix(length)) + value
+        length = len(fields)
+        record = (_RECORDS[length] if length < _SHORT
+                  else RECORD.prefix(length)) + fields
+        if partition is not None:
+            if partition < 0:
+                raise ValueError(f'partition is {partition}; the first is 0')
+        elif key is None and self._resumes:
+            raise ValueError('a producer with producer_id needs a key or a '
+                             'partition for each record')
         if size > self._record_bytes_max:
             raise Error(ErrorCode.BATCH_TOO_LARGE,
                         f'the record needs {size} bytes; the limit is '
                         f'{self._record_bytes_max}',
                         'split the record, or raise buffer_bytes up to 32 MiB')
-        if partition is not None:
-            if partition < 0:
-                raise ValueError(f'partition is {partition}; the first is 0')
-        elif key is None and self._options.producer_id is not None:
-            raise ValueError('a producer with producer_id needs a key or a '
-                             'partition for each record')
         sender = self._slot.engine or self._slot.get()
         if on_delivery is not None:
             if not callable(on_delivery):
@@ -173,7 +190,16 @@ class ProducerCore:
         if topic not in self._lines and (delivery := sender.buffer.try_append(
                 topic, key, record, size, partition, on_delivery)):
             return delivery
-        return _Waiting(topic, key, record, size, partition, on_delivery)
+        waiting = _Waiting(topic, key, record, size, partition, on_delivery)
+        if self._FOR_ASYNCIO:
+            raise _MustWait(waiting)
+        return run(self._wait_and_append(waiting, time.monotonic(), {}))
+
+    def _advance_clock(self, now: float) -> bytes:
+        now_ms = int(now * 1000)
+        field = encode_timestamp(now_ms)
+        self._clock = now_ms / 1000, (now_ms + 1) / 1000, field
+        return field
 
     async def _wait_and_append(self, waiting: _Waiting, began: float,
                                failures: dict[int, tuple[float, Error]],
@@ -313,24 +339,10 @@ class Producer(ProducerCore):
     """Stores each record at most once, in the order of `send`. Thread-safe."""
 
     _FOR_ASYNCIO = False
+    send = ProducerCore._send
     flush = blocking(ProducerCore._flush)
     resume = blocking(ProducerCore._resume)
     close = blocking(ProducerCore._close)
-
-    def send(self, topic: str, value: Any, *, key: Any = None,
-             partition: int | None = None, headers: Headers = (),
-             timestamp_ms: int | None = None,
-             on_delivery: OnDelivery | None = None) -> Delivery:
-        """Buffers a record. If it raises, the record is not sent.
-
-        It waits only for the metadata of a new topic and for memory. Without a
-        serializer, key and value are bytes, str or None.
-        """
-        result = self._offer(topic, value, key, partition, headers,
-                             timestamp_ms, on_delivery)
-        if isinstance(result, Delivery):
-            return result
-        return run(self._wait_and_append(result, time.monotonic(), {}))
 
     def __enter__(self) -> 'Producer':
         return self
@@ -348,21 +360,23 @@ class AsyncProducer(ProducerCore):
     resume = ProducerCore._resume
     close = ProducerCore._close
 
-    async def send(self, topic: str, value: Any, *, key: Any = None,
+    async def send(self, topic: str, value: Any, key: Any = None,
                    partition: int | None = None, headers: Headers = (),
                    timestamp_ms: int | None = None,
                    on_delivery: OnDelivery | None = None) -> Delivery:
         """Like Producer.send. Calls for a topic keep their order."""
-        result = self._offer(topic, value, key, partition, headers,
-                             timestamp_ms, on_delivery)
-        if isinstance(result, Delivery):
-            return result
+        try:
+            return self._send(topic, value, key, partition, headers,
+                              timestamp_ms, on_delivery)
+        except _MustWait as signal:
+            [waiting] = signal.args
         began = time.monotonic()
         line = self._lines.setdefault(topic, _Line())
         line.tasks += 1
         try:
             async with line.lock:
-                return await self._wait_and_append(result, began, line.failures)
+                return await self._wait_and_append(waiting, began,
+                                                   line.failures)
         finally:
             line.tasks -= 1
             if not line.tasks:

@@ -20,7 +20,6 @@ from ._send_queue import SendQueue
 from ._wire import parse_records
 
 _FAILURES_MAX = 10_000
-_FORMER_IDS_MAX = 16
 _KEYS_MAX = 1 << 15
 _KEY_BYTES_MAX = 64
 
@@ -39,9 +38,8 @@ class Topic:
     sticky: SendQueue | None = None
     # The queues of recent short keys. Hashing takes longer than all of `send`.
     keys: dict[bytes, SendQueue] = dataclasses.field(default_factory=dict)
-    # Deleted topics of this name, which a broker that lags may still report.
-    former_ids: collections.deque[str] = dataclasses.field(
-        default_factory=lambda: collections.deque(maxlen=_FORMER_IDS_MAX))
+    # The cluster id and metadata version of the newest description.
+    described: tuple[str, int] = ('', 0)
 
 
 class SendBuffer:
@@ -193,15 +191,15 @@ class SendBuffer:
                 queue.fail_first(error)
         self.active.clear()
 
-    def update_topic(self, new: Message) -> None:
-        """Takes a TopicInfo message."""
+    def update_topic(self, new: Message, cluster_id: str, version: int) -> None:
+        """Takes a TopicInfo message, and where it comes from."""
         topic = self.topics.setdefault(new.name, Topic(new.id))
-        if new.id in topic.former_ids:
-            return
         recreated = topic.id != new.id
-        if recreated:
-            topic.former_ids.append(topic.id)
-            topic.id = new.id
+        # A broker that lags may still report a deleted topic of this name.
+        if cluster_id != topic.described[0] or version >= topic.described[1]:
+            topic.id, topic.described = new.id, (cluster_id, version)
+        elif recreated:
+            return
         former: list[SendQueue] = []
         # After `resume`, keys must stay in their partitions.
         if not (topic.queues and topic.queues[0].gapless):

@@ -373,7 +373,8 @@ class Sender:
                 if described.HasField('error'):
                     error = _errors.from_message(described.error)
                 else:
-                    self.buffer.update_topic(described.topic)
+                    self.buffer.update_topic(described.topic, self._cluster.id,
+                                             response.metadata_version)
             self.monitor.notify_all()
         return error
 

@@ -11,7 +11,6 @@ from ._api import Message, message_class, optional
 
 # Shorter batches are decoded faster record by record.
 _COLUMNS_MIN = 16
-_CACHED_LENGTHS = 4096
 _LENGTH_DELIMITED = 2
 _TIMESTAMP_TAG = b'\x18'
 
@@ -25,25 +24,23 @@ def varint(number: int) -> bytes:
     return bytes(encoded)
 
 
-class _Prefixes(dict[int, bytes]):
-    """The tag and length that stand before the content of a field."""
+class _Field:
+    """A field that has a length."""
 
     def __init__(self, message: str, field: str) -> None:
         number = message_class(message).DESCRIPTOR.fields_by_name[field].number
         self._tag = varint(number << 3 | _LENGTH_DELIMITED)
 
-    def __missing__(self, length: int) -> bytes:
-        prefix = self._tag + varint(length)
-        if length < _CACHED_LENGTHS:
-            self[length] = prefix
-        return prefix
+    def prefix(self, length: int) -> bytes:
+        """Returns the tag and length that stand before the content."""
+        return self._tag + varint(length)
 
 
-KEY = _Prefixes('Record', 'key')
-VALUE = _Prefixes('Record', 'value')
-RECORD = _Prefixes('RecordBatch', 'records')
-_STRUCTURED = _Prefixes('ProduceBatch', 'structured')
-_BATCH = _Prefixes('ProduceRequest', 'batches')
+KEY = _Field('Record', 'key')
+VALUE = _Field('Record', 'value')
+RECORD = _Field('RecordBatch', 'records')
+_STRUCTURED = _Field('ProduceBatch', 'structured')
+_BATCH = _Field('ProduceRequest', 'batches')
 
 
 def encode_timestamp(timestamp_ms: int) -> bytes:
@@ -55,8 +52,8 @@ def encode_batch(fields: dict[str, Any], records: list[bytes]) -> list[bytes]:
     head = message_class('ProduceBatch')(**fields).SerializeToString()
     payload = b''.join(records)
     if records:
-        head += _STRUCTURED[len(payload)]
-    return [_BATCH[len(head) + len(payload)], head, payload]
+        head += _STRUCTURED.prefix(len(payload))
+    return [_BATCH.prefix(len(head) + len(payload)), head, payload]
 
 
 def parse_records(records: list[bytes]) -> Message:

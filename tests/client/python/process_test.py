@@ -60,8 +60,11 @@ class ProcessTest(unittest.TestCase):
                 reader = Reader(ADDRESS, NAME)
                 reader.seek('end')
                 buffered = producer.send(NAME, 'parent')
+                closed = Producer(ADDRESS)
+                closed.close()
 
                 def work():
+                    closed.close()
                     assert NAME in admin.list_topics()
                     producer.send(NAME, 'child')
                     producer.close()

@@ -138,6 +138,7 @@ class CodecTest(LiveCase):
         # Only some of these shapes can be decoded as columns.
         plain = [(None, text.encode(), [])] * 20
         shapes = [plain, [(b'', None, [])] * 20, [*plain, (b'k', b'', [])],
+                  [(bytes(3000), bytes(20_000), [])],
                   [*plain, (None, None, [])],
                   [*plain, (None, b'v', [('é', None), ('h', b'')])]]
         for codec in (None, *(codec for codec, module in MODULES.items()

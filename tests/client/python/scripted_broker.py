@@ -53,6 +53,7 @@ class ScriptedBroker(grpc.GenericRpcHandler):
         self.later = []
         self.commit_result = {}
         self.creations = 0
+        self.metadata_version = 5
         self.topic = {'partitions': [{'leader': 1}]}
         # The `open` frame of each Consume stream.
         self.openings = []
@@ -83,7 +84,7 @@ class ScriptedBroker(grpc.GenericRpcHandler):
                 'port': self.port}]}]}
 
     def DescribeTopics(self, request, context):
-        return {'topics': [
+        return {'metadata_version': self.metadata_version, 'topics': [
             {'topic': {'name': topic.name, **self.topic}}
             for topic in request.topics]}
 

@@ -269,6 +269,15 @@ class ProducerTest(ScriptedCase):
         delivery.result(PATIENCE_S)
         self.assertEqual([(0, 0, 'a')] * 2, self.broker.attempts)
 
+    def test_a_broker_that_lags_does_not_bring_back_a_deleted_topic(self):
+        self.broker.topic = {'id': 'new', 'partitions': [{'leader': 1}]}
+        producer = self.producer(send_timeout=0.1)
+        producer.send('t', 'a')
+        self.broker.topic = {'id': 'old', 'partitions': [{'leader': 1}] * 2}
+        self.broker.metadata_version -= 1
+        self.assertRaises(barnabas.NotFoundError, producer.send, 't', 'b',
+                          partition=1)
+
     def test_serializers_are_not_called_for_none(self):
         producer = self.producer(value_serializer=json.dumps,
                                  key_serializer=str.upper)
