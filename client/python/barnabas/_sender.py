@@ -157,7 +157,12 @@ class Sender:
                 step()
         except Exception as error:
             # After `abort`, the calls of the cluster raise.
-            if self._running:
+            if self._running and 'interpreter shutdown' in str(error):
+                self.abort(Error(
+                    ErrorCode.SHUTTING_DOWN,
+                    'this version of Python starts no thread while it exits',
+                    'close the producer before the program ends'))
+            elif self._running:
                 LOG.exception('A thread of the producer failed')
                 self.abort(_errors.internal(error))
 
