@@ -3,8 +3,9 @@
 grpcio 1.80 and later restart their threads in a child process, unless
 GRPC_ENABLE_FORK_SUPPORT turns that off. Otherwise a child shares the poller of
 its parent and has no timer thread, so calls hang. It is safe only if no channel
-was open. This module therefore closes idle channels before such a fork, and
-refuses to open channels in the child if one was busy.
+was open and gRPC does not use epoll. This module therefore selects poll, closes
+idle channels before such a fork, and refuses to open channels in the child if
+one was busy.
 """
 
 import contextlib
@@ -30,7 +31,7 @@ _GEVENT_THREADS = 128
 _CORE_THREADS = (b'grpc_', b'event_engine', b'lifeguard', b'timer_manager')
 _FORK_HINT = ("fork before the first call, use the start method 'spawn', or "
               'use grpcio 1.80 or later without GRPC_ENABLE_FORK_SUPPORT=0')
-_RESTARTS_AFTER_FORK = (
+_FORKS_UNSAFELY = hasattr(os, 'fork') and not (
     [int(part) for part in re.findall(r'\d+', grpc.__version__)] >= [1, 80] and
     os.environ.get('GRPC_ENABLE_FORK_SUPPORT', '1').lower() in (
         '1', 't', 'true', 'y', 'yes'))
@@ -62,6 +63,22 @@ def _enable_gevent() -> None:
     pool.maxsize = max(pool.maxsize, _GEVENT_THREADS)
 
 
+@functools.cache
+def _select_poll() -> None:
+    """The epoll set of gRPC outlives all channels, so a child would share it.
+
+    gRPC reads the variable once, for its first channel. Other programs that
+    this process starts do not inherit it.
+    """
+    if 'GRPC_POLL_STRATEGY' not in os.environ:
+        os.environ['GRPC_POLL_STRATEGY'] = 'poll'
+        try:
+            # A channel connects only for a call.
+            grpc.insecure_channel('localhost:0').close()
+        finally:
+            os.environ.pop('GRPC_POLL_STRATEGY', None)
+
+
 def prepare(user: Suspendable) -> None:
     """Call it before each new channel."""
     global _used
@@ -79,6 +96,8 @@ def prepare(user: Suspendable) -> None:
     gevent = sys.modules.get('gevent.monkey')
     if gevent and gevent.is_module_patched('threading'):
         _enable_gevent()
+    if _FORKS_UNSAFELY:
+        _select_poll()
     _users.add(user)
     _used = True
 
@@ -128,7 +147,7 @@ def _after_fork_in_child() -> None:
     _users.clear()
 
 
-if hasattr(os, 'register_at_fork') and not _RESTARTS_AFTER_FORK:
+if _FORKS_UNSAFELY:
     os.register_at_fork(before=_before_fork,
                         after_in_parent=_after_fork_in_parent,
                         after_in_child=_after_fork_in_child)

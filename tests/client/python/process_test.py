@@ -79,6 +79,10 @@ class ProcessTest(unittest.TestCase):
                         sys.exit(1)
                 in_child(work)
                 producer.close()
+                # With a shared epoll set, only some runs would hang.
+                if 'GRPC_ENABLE_FORK_SUPPORT' in os.environ:
+                    files = os.popen(f'ls -l /proc/{os.getpid()}/fd').read()
+                    assert 'pipe' in files and 'eventpoll' not in files
                 ''', **variables)
         self.assertEqual(['child', 'parent'] * 2, stored_values(self.name))
 
