@@ -4,7 +4,7 @@
 
 It prints records/s and the processor time of a record as JSON. All producers
 are idempotent, wait for all replicas and linger 5 ms. All consumers are in a
-new group and commit automatically. Each library uses its fastest loop.
+new group and commit automatically.
 """
 
 import asyncio
@@ -17,6 +17,8 @@ import uuid
 VALUE = b'x' * 100
 KEYS = [b'customer-%d' % number for number in range(10_000)]
 BATCH_BYTES = 256 << 10
+# About 1 MiB, which the other libraries fetch from a partition by default.
+FRAME_RECORDS = 8000
 PATIENCE_S = 60
 
 
@@ -64,10 +66,16 @@ def barnabas_produce(bootstrap, topic, keys, meter):
 
 def barnabas_consume(bootstrap, topic, group, meter):
     from barnabas import Consumer
-    with Consumer(bootstrap, topic, group=group) as consumer:
-        for batch in consumer.batches(timeout=PATIENCE_S):
-            if meter.add(len(batch), sum(len(each.value) for each in batch)):
+    with Consumer(bootstrap, topic, group=group,
+                  records_max=FRAME_RECORDS) as consumer:
+        count = 1
+        while True:
+            size = 0
+            for record in consumer.records(limit=count, timeout=PATIENCE_S):
+                size += len(record.value)
+            if meter.add(count, size):
                 break
+            count = meter.count - 1
 
 
 async def barnabas_asyncio_produce(bootstrap, topic, keys, meter):
@@ -82,10 +90,17 @@ async def barnabas_asyncio_produce(bootstrap, topic, keys, meter):
 
 async def barnabas_asyncio_consume(bootstrap, topic, group, meter):
     from barnabas import AsyncConsumer
-    async with AsyncConsumer(bootstrap, topic, group=group) as consumer:
-        async for batch in consumer.batches(timeout=PATIENCE_S):
-            if meter.add(len(batch), sum(len(each.value) for each in batch)):
+    async with AsyncConsumer(bootstrap, topic, group=group,
+                             records_max=FRAME_RECORDS) as consumer:
+        count = 1
+        while True:
+            size = 0
+            async for record in consumer.records(limit=count,
+                                                 timeout=PATIENCE_S):
+                size += len(record.value)
+            if meter.add(count, size):
                 break
+            count = meter.count - 1
 
 
 def confluent_kafka_produce(bootstrap, topic, keys, meter):

@@ -164,13 +164,14 @@ class _Loop:
         """Ends early if the source needs a step."""
         source, now = self._source, time.monotonic
         cursor = source.cursor
+        taken = begin = cursor.taken
         for record in records:
-            self._left -= 1
-            cursor.taken += 1
+            cursor.taken = taken = taken + 1
             yield record
             if cursor.loop is not self or now() >= source.check_at:
-                return
-            cursor.handled = cursor.taken
+                break
+            cursor.handled = taken
+        self._left -= taken - begin
 
 
 class BlockingLoops(Iterating[_S]):
