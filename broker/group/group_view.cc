@@ -66,6 +66,7 @@ v1::MemberAssignment AssignmentOf(const Group& group, const Member& member,
     if (!committed.has_value()) continue;
     partition->set_committed_offset(committed->offset.value());
     partition->set_commit_time_ms(committed->commit_time_ms);
+    partition->set_annotated(!committed->metadata.empty());
     if (committed->leader_epoch.has_value())
       partition->set_committed_leader_epoch(committed->leader_epoch->value());
   }

@@ -14,6 +14,7 @@
 #include "metadata/image/features.h"
 #include "proto/types/error.h"
 #include "proto/types/limits.h"
+#include "proto/types/offsets_topic.h"
 #include "proto/types/seeded_bug.h"
 #include "proto/types/status_macros.h"
 #include "proto/types/text.h"

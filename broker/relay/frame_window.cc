@@ -106,6 +106,11 @@ void FrameWindow::OnCommit(uint64_t number,
   next_.confirmations.push_back({.commit_number = number, .refusal = refusal});
 }
 
+void FrameWindow::OnAssigned(const client::CommitOffset& committed) {
+  if (manual_)
+    chosen_[committed.partition] = {committed.offset, committed, committed};
+}
+
 void FrameWindow::OnGap(const client::CommitOffset& position) {
   if (manual_) {
     Chosen& chosen = chosen_[position.partition];

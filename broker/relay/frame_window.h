@@ -57,6 +57,8 @@ class FrameWindow {
   // `refusal`.
   void OnCommit(uint64_t number, std::vector<client::CommitOffset> offsets,
                 const absl::Status& refusal);
+  // Reading of a new partition begins at this committed offset.
+  void OnAssigned(const client::CommitOffset& committed);
   // There are no records between the last frame of a partition and `position`.
   // It is committed when all records before it are.
   void OnGap(const client::CommitOffset& position);

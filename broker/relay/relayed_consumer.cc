@@ -467,6 +467,8 @@ void RelayedConsumer::QueueChange(const client::GroupReader::Change& change) {
                                 unsent.end.partition);
     });
   }
+  for (const client::CommitOffset& committed : change.plain_commits)
+    window_.OnAssigned(committed);
   if (change.kind == ChangeKind::kLost) {
     for (Unsent& unsent : unsent_) unsent.releases = false;
     window_.OnLost(MakeError(
@@ -513,6 +515,15 @@ absl::Status RelayedConsumer::QueueRecords() {
       end.leader_epoch = position->epoch;
     }
     unsent_.push_back({.records = std::move(records), .end = std::move(end)});
+  }
+  if (!outcome.delays.empty()) {
+    const client::PartitionDelay& first = outcome.delays.front();
+    v1::ConsumeResponse response;
+    v1::ConsumeDelay* delay = response.mutable_delay();
+    delay->mutable_partition()->set_topic(first.partition.topic);
+    delay->mutable_partition()->set_partition(first.partition.partition);
+    *delay->mutable_error() = ToProto(first.status);
+    Send(response);
   }
   // Compaction may have removed the last records, and the lag should still
   // become 0.

@@ -22,7 +22,7 @@ template <typename Router>
 void DeleteGroupOnce(Router* router, const access::Caller& caller,
                      const v1::DeleteGroupRequest& request,
                      absl::Duration deadline,
-                     ResultCallback<v1::DeleteGroupResponse> done) {
+                     const ResultCallback<v1::DeleteGroupResponse>& done) {
   using Response = v1::DeleteGroupResponse;
   v1::DescribeGroupRequest lookup;
   lookup.set_group(request.group());
@@ -46,7 +46,7 @@ template <typename Router>
 void RemoveMemberOnce(Router* router, const access::Caller& caller,
                       const v1::RemoveMemberRequest& request,
                       absl::Duration deadline,
-                      ResultCallback<v1::RemoveMemberResponse> done) {
+                      const ResultCallback<v1::RemoveMemberResponse>& done) {
   using Response = v1::RemoveMemberResponse;
   v1::DescribeGroupRequest lookup;
   lookup.set_group(request.group());

@@ -159,6 +159,10 @@ std::optional<GroupReader::Change> GroupReader::NextChange() {
     const ConsumerPartition partition{assigned.topic(), assigned.partition()};
     switch (change.kind) {
       case AssignmentChange::Kind::kAssigned:
+        if (assigned.has_committed_offset() && !assigned.annotated()) {
+          change.plain_commits.push_back(
+              {.partition = partition, .offset = assigned.committed_offset()});
+        }
         break;
       case AssignmentChange::Kind::kRevoked:
         CHECK(consumer_.Pause(partition).ok()) << "revoked but not assigned";

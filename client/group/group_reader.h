@@ -46,6 +46,8 @@ class GroupReader {
     AssignmentChange::Kind kind = AssignmentChange::Kind::kAssigned;
     std::vector<ConsumerPartition> partitions;
     std::string reason;
+    // For kAssigned: the committed offsets that have no metadata.
+    std::vector<CommitOffset> plain_commits = {};
   };
 
   // Listener, interceptors and automatic commits are left to the caller.

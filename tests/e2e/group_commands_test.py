@@ -113,11 +113,12 @@ class GroupCommandsTest(unittest.TestCase):
 
     def test_rpc_accepts_the_former_name_of_raw_name(self):
         self.create(0)
+        topic = {'topic': {'name': self.name}}
         for field in ('name_bytes', 'raw_name', 'nameBytes'):
-            request = {'batches': [{'topic': {'name': self.name}, 'structured': {
+            request = {'batches': [{**topic, 'structured': {
                 'records': [{'headers': [{field: '/w=='}]}]}}]}
             run(f"barnabas rpc Produce -d '{json.dumps(request)}'")
-        polled = ask(f"""rpc Poll -d '{{"topic": {{"name": "{self.name}"}}}}'""")
+        polled = ask(f"rpc Poll -d '{json.dumps(topic)}'")
         self.assertEqual(['/w=='] * 3, [
             record['headers'][0]['nameBytes']
             for record in polled['partitions'][0]['structured']['records']])

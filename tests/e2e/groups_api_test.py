@@ -152,11 +152,11 @@ class GroupsApiTest(unittest.TestCase):
 
     def test_poll_begins_at_the_committed_offset(self):
         commit('poll', 98)
-        offsets = wait_for('records from the leader', lambda: [
-            record.offset for broker in BROKERS
-            for record in call('Poll', broker, topic={'name': 'orders'},
-                               group='poll').partitions[0].structured.records])
-        self.assertEqual([98, 99], offsets)
+        for broker in BROKERS:
+            polled = call('Poll', broker, topic={'name': 'orders'},
+                          group='poll')
+            records = polled.partitions[0].structured.records
+            self.assertEqual([98, 99], [record.offset for record in records])
 
     def test_the_lag_is_a_metric_while_the_group_exists(self):
         commit('lag', 60)

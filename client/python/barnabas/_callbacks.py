@@ -23,6 +23,8 @@ class DeliveryCallbacks:
         # The event loop of the last `send` with a callback.
         self.loop: asyncio.AbstractEventLoop | None = None
         self._thread: threading.Thread | None = None
+        # The number of batches whose callbacks have ended.
+        self.batches_run = 0
         self._scheduled = False
         self._running: Batch | None = None
         self._exception: BaseException | None = None
@@ -73,6 +75,7 @@ class DeliveryCallbacks:
 
     def _next_batch(self) -> Batch | None:
         with self._monitor:
+            self.batches_run += self._running is not None
             waiting = self._buffer.uncalled
             self._running = batch = waiting.popleft() if waiting else None
             self._scheduled = batch is not None

@@ -26,6 +26,9 @@ _HEARTBEATS = 3
 # time to read what has arrived meanwhile, before the stream is used or ended.
 _CATCH_UP_S = 0.3
 _LEAVE_S = 10
+# How long a `delay` holds, and how often it is logged.
+_DELAY_S = 3.0
+_DELAY_LOG_S = 30.0
 
 
 def needs_controls(feature: str) -> Error:
@@ -82,6 +85,9 @@ class ConsumeStream:
         self._silent_since: float | None = None
         self._caught_up_at = 0.0
         self._held = False
+        self._delay_log_at = 0.0
+        # Until then, a partition cannot be read.
+        self.delayed_until = 0.0
         self.ready = False
         self.has_controls = False
         # Set by the first assignment, which comes even if it is empty.
@@ -235,6 +241,12 @@ class ConsumeStream:
         elif kind == 'hold':
             self._held = response.hold.held
             self._on_urgent()
+        elif kind == 'delay':
+            self.delayed_until = now + _DELAY_S
+            if now >= self._delay_log_at:
+                self._delay_log_at = now + _DELAY_LOG_S
+                LOG.warning('The consumer waits for a partition: %s',
+                            _errors.from_message(response.delay.error))
         elif kind == 'assignment' and response.assignment.lost:
             # The frames before this one must not reach the application, and the
             # broker may be cut off from the others.

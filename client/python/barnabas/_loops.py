@@ -50,6 +50,8 @@ class Source(abc.ABC):
         # Any thread may set it to 0.
         self.check_at = 0.0
         self.closed = False
+        # The number of times that any loop has asked for records.
+        self.turns = 0
 
     @abc.abstractmethod
     async def step(self, wait: float) -> Step:
@@ -116,11 +118,24 @@ class _Loop:
         self._batches = batches
         self._left = 1 << 63 if limit is None else limit
         self._timeout = math.inf if timeout is None else timeout
+        self._turn: int | None = None
+        self._displaced = False
+
+    def _check_alone(self) -> None:
+        """Two loops that take turns would repeat one record for ever."""
+        source = self._source
+        displaced = self._turn not in (None, source.turns)
+        if displaced and self._displaced:
+            raise RuntimeError('two loops read from one client at the same '
+                               'time; use one loop, or one client for each')
+        self._displaced = displaced
+        self._turn = source.turns = source.turns + 1
 
     async def next_records(self) -> Iterator[Record] | None:
         """Returns records that can be taken now, or None at the end."""
         source = self._source
         source.monitor.check_process()
+        self._check_alone()
         cursor = source.cursor
         if cursor.loop is self:
             cursor.handled = cursor.taken

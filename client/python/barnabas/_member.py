@@ -86,6 +86,16 @@ def _decode_partitions(partitions: Message) -> list[TopicPartition]:
     return [TopicPartition(each.topic, each.partition) for each in partitions]
 
 
+def _check_partitions(
+        partitions: Iterable[TopicPartition]) -> set[TopicPartition]:
+    given = list(partitions)
+    if not all(isinstance(each, tuple | list) and len(each) == 2
+               for each in given):
+        raise TypeError(f'the partitions are {partitions!r}; pass a list such '
+                        "as [TopicPartition('orders', 0)]")
+    return {TopicPartition(*each) for each in given}
+
+
 def _not_committed(cause: Error) -> CommitError:
     return CommitError(cause.code,
                        f'the commit is not confirmed: {cause.message}',
@@ -137,9 +147,12 @@ class Member(Source):
                 self._may_read(stream) or self._has_change(stream)), CHECK_S)
             return Step.WAITING
         elif not stream.frames:
+            delayed = time.monotonic() < stream.delayed_until
             await self._wait(stream, lambda: stream.frames or (
-                self.paused != self._paused_at_broker), wait)
-            return Step.WORKED if stream.frames else Step.IDLE
+                self.paused != self._paused_at_broker),
+                CHECK_S if delayed else wait)
+            if not stream.frames:
+                return Step.WAITING if delayed else Step.IDLE
         elif stream.frames[0].finished:
             self._finish_frame(stream)
         elif stream.frames[0] is self._frame:
@@ -381,7 +394,7 @@ class Member(Source):
         """Returns partitions of the member, by default all."""
         stream, owned = self.connection.stream, self.assignment
         chosen = (set(owned) if partitions is None
-                  else {TopicPartition(*each) for each in partitions})
+                  else _check_partitions(partitions))
         if stream and stream.ready and not stream.has_controls:
             raise needs_controls(action)
         if chosen - owned or not (stream and stream.joined):
@@ -401,7 +414,8 @@ class Member(Source):
                 self.paused = self.paused | self.select('pause', partitions)
             else:
                 self.paused = self.paused.difference(
-                    self.paused if partitions is None else partitions)
+                    self.paused if partitions is None
+                    else _check_partitions(partitions))
             self.interrupt()
 
     async def _send_pauses(self, stream: ConsumeStream) -> None:

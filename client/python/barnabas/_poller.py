@@ -99,6 +99,9 @@ class Poller(Source):
         numbers = list(_offsets.list_ranges(
             self.cluster, options.topic, options.partitions,
             options.reconnect_timeout))
+        # The offsets belong to this topic, not to a later one with its name.
+        if not isinstance(topic := self._describe(), Error):
+            self._topic_id = topic.id
         begins = self.resolve(options.begin, numbers)
         ends = {} if options.end is None else self.resolve(options.end, numbers)
         return {number: _Partition(begins[number], ends.get(number, math.inf))

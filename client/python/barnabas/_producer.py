@@ -32,6 +32,12 @@ _RECORD_BYTES_MAX = 32 << 20
 _SHORT = 2048
 _KEYS, _VALUES, _RECORDS = ([field.prefix(length) for length in range(_SHORT)]
                             for field in (KEY, VALUE, RECORD))
+# A callback that always sends another record must not keep `close` waiting.
+_CHAIN_MAX = 16
+
+
+def _time_left(began: float, timeout: float | None) -> float | None:
+    return None if timeout is None else began + timeout - time.monotonic()
 
 
 def _to_bytes(name: str, value: object) -> bytes | None:
@@ -258,6 +264,18 @@ class ProducerCore:
             sender.callbacks.run()
         return drained
 
+    async def _drain_chains(self, timeout: float | None) -> bool:
+        """Like `_drain`, also for the records that the callbacks send."""
+        callbacks = self._slot.get().callbacks
+        began = time.monotonic()
+        for _ in range(_CHAIN_MAX):
+            before = callbacks.batches_run
+            if not await self._drain(_time_left(began, timeout)):
+                return False
+            if callbacks.batches_run == before:
+                break
+        return True
+
     async def _flush(self, timeout: float | None = None) -> None:
         """Waits for the results and callbacks of all earlier records.
 
@@ -271,11 +289,21 @@ class ProducerCore:
     async def _close(self, timeout: float | None = None) -> None:
         """Flushes. Records without a result after `timeout` fail."""
         sender = self._sender_outside_callback()
-        with sender.monitor:
-            sender.buffer.accepting = False
+        began = time.monotonic()
         try:
-            await self._drain(timeout)
+            await self._drain_chains(timeout)
+            with sender.monitor:
+                sender.buffer.accepting = False
+            await self._drain(_time_left(began, timeout))
+        except BaseException as interruption:
+            with sender.monitor:
+                if unsent := sender.buffer.count_unsent():
+                    LOG.error('%d records may not be stored, because close '
+                              'ended with %r', unsent, interruption)
+            raise
         finally:
+            with sender.monitor:
+                sender.buffer.accepting = False
             sender.abort(_errors.closed())
             self._slot.on_closed()
         await self._drain(None)
@@ -327,7 +355,7 @@ class Output:
 
     async def flush(self, timeout: float | None) -> Error | None:
         """Returns an error if any record has failed since the constructor."""
-        if not await self._producer._drain(timeout):
+        if not await self._producer._drain_chains(timeout):
             return Error(ErrorCode.REQUEST_TIMED_OUT,
                          f'records have no result after {timeout} s')
         if self._buffer.failed_records > self._failed_before:

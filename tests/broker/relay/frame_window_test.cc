@@ -127,6 +127,10 @@ TEST_F(FrameWindowTest, AManualCommitSkipsAGapOnlyAfterTheLastRecord) {
   const client::CommitOffset raised = Begin().offsets.at(0);
   EXPECT_EQ(raised.offset, 15);
   EXPECT_EQ(raised.metadata, "note");
+  window_.OnCommitted({});
+  window_.OnAssigned({{"t", 1}, 3, -1, ""});
+  window_.OnGap({{"t", 1}, 5, -1, ""});
+  EXPECT_EQ(Begin().offsets.at(0).offset, 5);
 }
 
 }  // namespace

@@ -33,7 +33,8 @@ void AddValues(const v1::FetchedPartition& part, Values* values) {
 
 int CountOf(const Values& values) {
   int count = 0;
-  for (const auto& entry : values) count += std::ssize(entry.second);
+  for (const auto& entry : values)
+    count += static_cast<int>(entry.second.size());
   return count;
 }
 

@@ -131,6 +131,77 @@ class ReaderTest(LiveCase):
         self.assertRaises(barnabas.NotFoundError, next, iter(reader))
 
 
+class SilentFailuresTest(LiveCase):
+
+    def test_a_reader_notices_a_new_topic_before_its_first_loop(self):
+        self.fill(2)
+        reader = self.reader(begin='end')
+        self.admin.delete_topic(self.name)
+        self.fill(5)
+        with self.assertRaises(barnabas.NotFoundError):
+            next(iter(reader))
+
+    def test_two_loops_at_a_time_are_refused(self):
+        self.fill(5)
+        reader = self.reader()
+        with self.assertRaisesRegex(RuntimeError, 'two loops'):
+            list(itertools.islice(zip(reader, reader, strict=True), 10))
+
+    def test_close_and_commits_wait_for_the_records_of_callbacks(self):
+        self.fill(1)
+        self.admin.create_topic('small', settings={'max.message.bytes': 1024})
+        with barnabas.Producer(self.address) as producer:
+            producer.send('small', 'a',
+                          on_delivery=lambda _: producer.send('small', 'b'))
+        self.assertEqual(['a', 'b'], stored_values('small'))
+
+        producer = barnabas.Producer(self.address, linger=60)
+        consumer = barnabas.Consumer(self.address, self.name, group=self.name,
+                                     outputs=[producer])
+        with self.assertRaises(barnabas.CommitError), consumer:
+            for _ in consumer.records(limit=1):
+                producer.send('small', 'c', on_delivery=lambda _: producer.send(
+                    'small', 'x' * 2000))
+        self.assertRaises(barnabas.Error, producer.close)
+        self.assertEqual(0, self.committed())
+
+    def test_a_cancelled_close_logs_its_records(self):
+        self.fill(0)
+
+        async def cancel_close():
+            producer = barnabas.AsyncProducer(self.address, linger=60)
+            await producer.send(self.name, 'a')
+            # The sender cannot complete the record while this lock is held.
+            with producer._slot.get().monitor:
+                closing = asyncio.create_task(producer.close())
+                await asyncio.sleep(0)
+                closing.cancel()
+                await asyncio.wait([closing])
+        with self.assertLogs('barnabas', 'ERROR') as logs:
+            asyncio.run(cancel_close())
+        self.assertIn('1 records may not be stored', logs.output[0])
+
+    def test_a_partition_without_a_leader_does_not_look_empty(self):
+        last = max(BROKERS)
+        self.admin.create_topic(self.name, 3, replication_factor=1)
+        with barnabas.Producer(self.address) as producer:
+            for partition in range(3):
+                producer.send(self.name, 'x', partition=partition)
+        run(f'barnabas dev kill {last}')
+        consumer = self.consumer()
+        with (self.assertLogs('barnabas', 'WARNING') as logs,
+              concurrent.futures.ThreadPoolExecutor() as pool):
+            read = pool.submit(
+                lambda: list(consumer.records(limit=3, timeout=5)))
+            try:
+                wait_for('the warning', lambda: any(
+                    'waits for a partition' in line for line in logs.output))
+                self.assertRaises(TimeoutError, read.result, 6)
+            finally:
+                run(f'barnabas dev resume {last}')
+        self.assertEqual(3, len(read.result()))
+
+
 class CodecTest(LiveCase):
 
     def test_each_codec_keeps_all_fields_and_is_read_by_the_cpp_client(self):

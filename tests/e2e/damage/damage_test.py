@@ -179,8 +179,17 @@ class DamageTest(unittest.TestCase):
     def test_poll_is_told_to_try_again(self):
         self.fill()
         self.flip(100)
-        request = {'topic': {'name': self.topic}, 'begin': {'offset': BATCH}}
+        request = {'topic': {'name': self.topic}, 'begin': {'offset': BATCH},
+                   'routing': 'ROUTING_LEADER_ONLY'}
         self.assertIn('LEADER_NOT_AVAILABLE',
+                      call(address_of(100), 'Poll', request))
+        self.assert_repaired(100)
+
+    def test_a_relayed_poll_continues_at_another_replica(self):
+        self.fill()
+        self.flip(100)
+        request = {'topic': {'name': self.topic}, 'begin': {'offset': BATCH}}
+        self.assertIn(f'"offset": "{BATCH}"',
                       call(address_of(100), 'Poll', request))
         self.assert_repaired(100)
 

@@ -61,12 +61,13 @@ class PodsTest(unittest.TestCase):
         other = [each.get('partition', each)['leader']
                  for each in leaders].index(101)
         topic = {'topic': {'name': 't'}}
+        direct = {'routing': 'ROUTING_LEADER_ONLY'}
         calls = {
             'Discovery/DescribeCluster': {},
-            'Consumer/ListOffsets': topic,
-            'Consumer/OffsetsForTimes': {**topic, 'timestampMs': 1},
+            'Consumer/ListOffsets': {**topic, **direct},
+            'Consumer/OffsetsForTimes': {**topic, **direct, 'timestampMs': 1},
             'TopicAdmin/CompactTopic': topic,
-            'Producer/Produce': {'batches': [{
+            'Producer/Produce': {**direct, 'batches': [{
                 **topic, 'partition': other,
                 'structured': {'records': [{'value': 'eA=='}]}}]},
         }
