@@ -117,6 +117,8 @@ class Installation:
             self._namespace.forward(f'barnabas-broker-{index}',
                                     f'{self._port_prefix}{index}:9295')[0]
             for index in range(brokers)]
+        service, port = self._namespace.forward('svc/barnabas', ':9292')
+        plain = ['-b', f'localhost:{port}', '--timeout=2m', *flags]
         flags = ['-b', f'localhost:{self._port_prefix}0', '--timeout=2m',
                  *flags]
         records = [f'{key}:value\n' for key in range(100)]
@@ -126,9 +128,13 @@ class Installation:
         read = run('barnabas', 'consume', 'outside', '--from-beginning', '-n',
                    '100', '-f', r'%k:%v\n', *flags).stdout
         assert sorted(read.splitlines(keepends=True)) == sorted(records), read
+        tail = run('barnabas', 'rpc', 'Tail', *plain, '-d', json.dumps({
+            'topic': {'name': 'outside'}, 'begin': {'start': True},
+            'until': {'end': True}})).stdout
+        assert tail.count('"key"') == len(records), tail
         run('barnabas', 'topic', 'delete', 'outside', '--yes', *flags)
         # This machine may also reach the pods directly.
-        for forward in forwards:
+        for forward in (*forwards, service):
             forward.close()
             assert 'Handling connection' in forward.text(), (
                 f'the client did not use this address: {forward.text()}')
