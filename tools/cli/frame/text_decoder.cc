@@ -125,7 +125,7 @@ absl::Status TextDecoder::Detect(bool at_end) {
     return NotReadable("UTF-32", "UTF-32");
   }
   if (may_become(kUtf8Mark) || may_become(kBigMark) ||
-      may_become(kWideLittleMark)) {
+      may_become(kWideLittleMark) || may_become(kWideBigMark)) {
     return absl::OkStatus();
   }
   if (start.starts_with(kUtf8Mark)) {
