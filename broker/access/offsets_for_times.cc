@@ -2,24 +2,17 @@
 
 #include <memory>
 #include <optional>
-#include <vector>
 
-#include "broker/access/listener_addresses.h"
+#include "broker/access/partition_entries.h"
 #include "broker/access/partition_reader.h"
-#include "broker/access/topic_lookup.h"
-#include "proto/types/error_proto.h"
 #include "proto/types/status_macros.h"
 
 namespace barnabas::broker {
 namespace {
 
 absl::Status Find(const BrokerContext& context,
-                  const image::ClusterImage& image,
-                  const image::TopicState& topic, int64_t timestamp_ms,
-                  v1::PartitionTimeOffset* found) {
-  ASSIGN_OR_RETURN(
-      const std::shared_ptr<Partition> partition,
-      FindPartition(*context.table, image, topic, found->partition()));
+                  const std::shared_ptr<Partition>& partition,
+                  int64_t timestamp_ms, v1::PartitionTimeOffset* found) {
   const absl::StatusOr<Partition::Positions> now =
       partition->Serve(std::nullopt);
   RETURN_IF_ERROR(context.fallback->ForReader(partition, now.status()));
@@ -43,21 +36,11 @@ absl::Status OffsetsForTimes(const BrokerContext& context,
                              const access::Caller& caller,
                              const v1::OffsetsForTimesRequest& request,
                              v1::OffsetsForTimesResponse* response) {
-  const image::ClusterImage image = context.table->image();
-  ASSIGN_OR_RETURN(const image::TopicState* topic,
-                   FindTopic(caller, image, request.topic()));
-  response->set_topic(topic->name);
-  ASSIGN_OR_RETURN(const std::vector<int32_t> wanted,
-                   NamedPartitions(request.partitions(), *topic));
-  for (const int32_t partition : wanted) {
-    v1::PartitionTimeOffset* found = response->add_partitions();
-    found->set_partition(partition);
-    const absl::Status status =
-        Find(context, image, *topic, request.timestamp_ms(), found);
-    if (!status.ok())
-      *found->mutable_error() = ToProto(ForCaller(context, status));
-  }
-  return absl::OkStatus();
+  return FillEntries(context, caller, request, response,
+                     [&](const auto& partition, auto* entry) {
+                       return Find(context, partition, request.timestamp_ms(),
+                                   entry);
+                     });
 }
 
 }  // namespace barnabas::broker

@@ -1,12 +1,7 @@
 #include "broker/access/partition_offsets.h"
 
-#include <memory>
-#include <vector>
-
-#include "broker/access/listener_addresses.h"
+#include "broker/access/partition_entries.h"
 #include "broker/access/partition_reader.h"
-#include "broker/access/topic_lookup.h"
-#include "proto/types/error_proto.h"
 #include "proto/types/status_macros.h"
 
 namespace barnabas::broker {
@@ -29,23 +24,10 @@ absl::Status ListOffsets(const BrokerContext& context,
                          const access::Caller& caller,
                          const v1::ListOffsetsRequest& request,
                          v1::ListOffsetsResponse* response) {
-  const image::ClusterImage image = context.table->image();
-  ASSIGN_OR_RETURN(const image::TopicState* topic,
-                   FindTopic(caller, image, request.topic()));
-  response->set_topic(topic->name);
-  ASSIGN_OR_RETURN(const std::vector<int32_t> wanted,
-                   NamedPartitions(request.partitions(), *topic));
-  for (const int32_t partition : wanted) {
-    v1::PartitionOffsets* offsets = response->add_partitions();
-    offsets->set_partition(partition);
-    const absl::StatusOr<std::shared_ptr<Partition>> found =
-        FindPartition(*context.table, image, *topic, partition);
-    const absl::Status described =
-        found.ok() ? DescribeOffsets(**found, offsets) : found.status();
-    if (!described.ok())
-      *offsets->mutable_error() = ToProto(ForCaller(context, described));
-  }
-  return absl::OkStatus();
+  return FillEntries(context, caller, request, response,
+                     [](const auto& partition, auto* entry) {
+                       return DescribeOffsets(*partition, entry);
+                     });
 }
 
 }  // namespace barnabas::broker
