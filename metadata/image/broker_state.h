@@ -15,8 +15,11 @@
 
 namespace barnabas::image {
 
+inline constexpr char kKafkaListener[] = "kafka";
+inline constexpr char kKafkaExternalListener[] = "kafka_external";
+
 struct BrokerEndpoint {
-  // "client", "peer" or "http".
+  // The key in `listeners` of the node file, such as "client".
   std::string listener;
   std::string host;
   int32_t port = 0;

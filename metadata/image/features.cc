@@ -48,6 +48,10 @@ bool ComparesLogs(const ClusterImage& image) {
   return LevelOf(image, kMetadataFeature) >= kLogComparisonLevel;
 }
 
+bool ServesKafka(const ClusterImage& image) {
+  return LevelOf(image, kMetadataFeature) >= kKafkaLevel;
+}
+
 FeatureRanges RangesFrom(const FeatureRangeList& list) {
   FeatureRanges ranges;
   for (const internal::v1::FeatureRange& range : list) {

@@ -15,6 +15,8 @@
 //                 groups
 //              6: leaders are elected by comparing logs, and the metadata
 //                 records trims and losses of records
+//              7: no further records. Brokers serve Kafka's protocol, and know
+//                 its groups and all of its topic settings
 //
 // A feature has level 1 until it is raised, and a node that lists no features
 // supports level 1.
@@ -43,8 +45,10 @@ inline constexpr int32_t kReplicationLevel = 3;
 inline constexpr int32_t kGroupsLevel = 5;
 // The level that elections by comparing logs require.
 inline constexpr int32_t kLogComparisonLevel = 6;
+// The level that Kafka's protocol requires.
+inline constexpr int32_t kKafkaLevel = 7;
 // The level of new clusters, and the highest one.
-inline constexpr int32_t kReleasedLevel = 6;
+inline constexpr int32_t kReleasedLevel = 7;
 
 using FeatureRanges = std::vector<FeatureRange>;
 using FeatureRangeList =
@@ -62,6 +66,8 @@ int32_t LevelOf(const ClusterImage& image, std::string_view name);
 bool Replicates(const ClusterImage& image);
 // Whether partitions without a leader get one by a comparison of their logs.
 bool ComparesLogs(const ClusterImage& image);
+// Whether brokers may serve Kafka's protocol.
+bool ServesKafka(const ClusterImage& image);
 
 FeatureRanges RangesFrom(const FeatureRangeList& list);
 void WriteRanges(const FeatureRanges& ranges, FeatureRangeList& list);

@@ -13,6 +13,7 @@
 #include "barnabas/internal/v1/cluster_record.pb.h"
 #include "proto/types/ids.h"
 #include "proto/types/offsets.h"
+#include "proto/types/offsets_topic.h"
 #include "proto/types/uuid.h"
 
 namespace barnabas::image {
@@ -75,8 +76,7 @@ struct TopicState {
   std::vector<PartitionState> partitions;
 
   bool operator==(const TopicState&) const = default;
-  // Names that begin with two underscores are reserved for the system.
-  bool IsInternal() const { return name.rfind("__", 0) == 0; }
+  bool IsInternal() const { return IsInternalTopic(name); }
 };
 
 }  // namespace barnabas::image

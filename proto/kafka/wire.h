@@ -26,12 +26,15 @@ class Writer {
 
   template <typename T>
   void Int(T value) {
-    for (int shift = 8 * sizeof(T) - 8; shift >= 0; shift -= 8) {
-      bytes_.push_back(static_cast<char>(value >> shift));
+    char bytes[sizeof(T)];
+    for (size_t i = 0; i < sizeof(T); ++i) {
+      bytes[i] = static_cast<char>(value >> (8 * (sizeof(T) - 1 - i)));
     }
+    bytes_.append(bytes, sizeof(T));
   }
   void Id(const Uuid& id) {
-    bytes_.append(id.bytes().begin(), id.bytes().end());
+    bytes_.append(reinterpret_cast<const char*>(id.bytes().data()),
+                  id.bytes().size());
   }
   void Count(size_t count) { Varint(count + 1); }
   void Text(std::string_view text) {
@@ -55,9 +58,7 @@ class Writer {
       bytes_.append(field.bytes_);
     }
   }
-  std::string Take() { return std::move(bytes_); }
-
- private:
+  void Bytes(std::string_view bytes) { bytes_.append(bytes); }
   void Varint(size_t value) {
     for (; value >= 0x80; value >>= 7) {
       bytes_.push_back(static_cast<char>(value | 0x80));
@@ -65,6 +66,10 @@ class Writer {
     bytes_.push_back(static_cast<char>(value));
   }
 
+  size_t size() const { return bytes_.size(); }
+  std::string Take() { return std::move(bytes_); }
+
+ private:
   std::string bytes_;
 };
 
@@ -111,12 +116,6 @@ class Reader {
     }
   }
 
-  bool Require(bool condition) { return valid_ = valid_ && condition; }
-  bool valid() const { return valid_; }
-  bool AtValidEnd() const { return valid_ && rest_.empty(); }
-  size_t bytes_left() const { return rest_.size(); }
-
- private:
   std::string_view Bytes(size_t size) {
     if (!Require(size <= rest_.size())) return {};
     const std::string_view bytes = rest_.substr(0, size);
@@ -133,6 +132,12 @@ class Reader {
     return 0;
   }
 
+  bool Require(bool condition) { return valid_ = valid_ && condition; }
+  bool valid() const { return valid_; }
+  bool AtValidEnd() const { return valid_ && rest_.empty(); }
+  size_t bytes_left() const { return rest_.size(); }
+
+ private:
   std::string_view rest_;
   bool valid_ = true;
 };

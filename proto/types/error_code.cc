@@ -204,6 +204,9 @@ constexpr ErrorAttributes kTable[] = {
     {ErrorCode::kMemberReplaced, "MEMBER_REPLACED",
      absl::StatusCode::kUnavailable, ErrorScope::kStream,
      RetryClass::kAfterDelay},
+    {ErrorCode::kInconsistentGroupProtocol, "INCONSISTENT_GROUP_PROTOCOL",
+     absl::StatusCode::kFailedPrecondition, ErrorScope::kStream,
+     RetryClass::kNever},
 };
 
 }  // namespace

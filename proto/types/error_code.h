@@ -97,6 +97,7 @@ enum class ErrorCode : int32_t {
   kGroupFull = 100,
   kUnknownGroup = 101,
   kMemberReplaced = 102,
+  kInconsistentGroupProtocol = 103,
 };
 
 // What an error affects.

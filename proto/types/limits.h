@@ -76,6 +76,11 @@ inline constexpr int32_t kGroupSessionsMax = 10 * 1000;
 inline constexpr int32_t kRelayedConsumersMax = 1000;
 // Calls that one broker has passed to other leaders.
 inline constexpr int32_t kRelayedCallsMax = 16 * 1024;
+// A request of Kafka's protocol, and the elements of all of its arrays.
+inline constexpr int64_t kKafkaRequestBytesMax = 100 * kMiB;
+inline constexpr int32_t kKafkaElementsMax = 400 * 1000;
+// The stored record of a classic Kafka group.
+inline constexpr int64_t kClassicGroupBytesMax = 8 * kMiB;
 
 static_assert(kMessageBytesMax > kBatchBytesMax,
               "a message must hold the largest batch");

@@ -17,6 +17,13 @@ namespace barnabas {
 inline constexpr char kOffsetsTopic[] = "__consumer_offsets";
 inline constexpr int32_t kOffsetsPartitions = 50;
 
+// Whether only the system writes to the topic with this name. Other names that
+// begin with "__" belong to Kafka programs, such as "__debezium-heartbeat".
+constexpr bool IsInternalTopic(std::string_view name) {
+  return name == kOffsetsTopic || name == "__transaction_state" ||
+         name == "__share_group_state" || name.starts_with("__barnabas");
+}
+
 // Java's String.hashCode of a UTF-8 text. Java hashes UTF-16 code units.
 constexpr uint32_t JavaStringHash(std::string_view text) {
   uint32_t hash = 0;

@@ -78,6 +78,15 @@ enum class SeededBug {
   kKeepsSessionTimeAfterMove,
   kExpiresSubscribedOffsets,
   kReleasesBeforeLastCommit,
+  // Groups of Kafka's clients.
+  kAcceptsOldGeneration,
+  kReusesGeneration,
+  kCommitsWhileCompleting,
+  kKeepsFencedInstance,
+  kForgetsStaticReplacement,
+  kWaitsForSilentMember,
+  kIgnoresInterruptedRebalance,
+  kReleasesOwnedPartitions,
   // Clients.
   kReportsDoubtAsFailure,
 };

@@ -84,6 +84,7 @@ class ErrorCode(enum.IntEnum):
     GROUP_FULL = 100
     UNKNOWN_GROUP = 101
     MEMBER_REPLACED = 102
+    INCONSISTENT_GROUP_PROTOCOL = 103
 
 
 # After these errors, the same request may succeed later or on another broker.
