@@ -72,6 +72,9 @@ constexpr FieldRule AsBytes() { return {.bytes = true}; }
 #define WIRE_FIELD(name, ...) \
   f(#name, name, ::barnabas::kafka::FieldRule(__VA_ARGS__))
 
+// In the fields `*authorized_operations`: the response does not list them.
+inline constexpr int32_t kNoOperations = std::numeric_limits<int32_t>::min();
+
 // The record batches of a partition.
 struct Records {
   // After decoding, a part of the input.
