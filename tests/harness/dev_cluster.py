@@ -58,6 +58,17 @@ def nodes():
     return data, _state(data)['nodes']
 
 
+def kafka_bootstrap():
+    """Returns the Kafka addresses of all brokers, separated by commas."""
+    return ask('dev status')['kafka_bootstrap']
+
+
+def kafka_addresses():
+    """Returns "host:port" of each Kafka listener, by broker id."""
+    return {node['id']: node['kafka'] for node in nodes()[1]
+            if 'kafka' in node}
+
+
 def pid_of(node_id):
     return [int(node['pid']) for node in nodes()[1]
             if int(node['id']) == node_id][0]

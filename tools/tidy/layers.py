@@ -66,6 +66,11 @@ LAYERS = [
           ('tools/', 'client/', 'metadata/config/', 'storage/',
            'controller/quorum/format', 'controller/quorum/snapshot_codec') +
           _TYPES + _MESSAGES, grpc=True),
+    # `dev start` writes node files according to the feature level.
+    Layer('tools/cli/dev/',
+          ('tools/', 'client/', 'metadata/config/', 'metadata/image/features',
+           'storage/', 'controller/quorum/format') + _TYPES + _MESSAGES,
+          grpc=True),
     # `quorum recover` computes an image, because no controller is active then.
     Layer('tools/cli/quorum/',
           ('tools/', 'client/', 'metadata/config/', 'metadata/image/',

@@ -5,7 +5,9 @@
 #ifndef BARNABAS_TOOLS_CLI_DEV_COMMANDS_H_
 #define BARNABAS_TOOLS_CLI_DEV_COMMANDS_H_
 
+#include "tools/cli/dev/dev_state.h"
 #include "tools/cli/frame/command.h"
+#include "tools/cli/output/document.h"
 
 namespace barnabas::cli {
 
@@ -17,6 +19,9 @@ Command DevResume();
 Command DevAdd();
 Command DevLogs();
 Command DevPurge();
+
+// The result of `dev status`. `dev start` prints it without the table.
+Document DevStatusOf(const DevCluster& cluster);
 
 // All subcommands.
 Command DevCommands();

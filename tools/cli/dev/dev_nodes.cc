@@ -4,6 +4,7 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <cstddef>
 #include <filesystem>
 #include <fstream>
 #include <memory>
@@ -38,6 +39,7 @@ namespace fs = std::filesystem;
 constexpr absl::Duration kStep = absl::Milliseconds(20);
 // Interval in which a node that is not ready is asked for the reason.
 constexpr absl::Duration kDiagnosisPeriod = absl::Milliseconds(500);
+constexpr absl::Duration kStopPatience = absl::Seconds(30);
 constexpr int kTailLines = 5;
 // The ports of a killed process may remain in use slightly longer than the
 // process exists.
@@ -45,6 +47,9 @@ constexpr absl::Duration kPortPatience = absl::Seconds(1);
 constexpr char kOtherPorts[] =
     "stop the other process, or choose other ports: barnabas dev stop; "
     "barnabas dev start --port-base PORT";
+constexpr char kOtherKafkaPort[] =
+    "stop the other process, or choose another port: barnabas dev start "
+    "--kafka-port PORT";
 
 std::string DataOf(const DevCluster& cluster, const DevNode& node) {
   return cluster.Folder(node) + "/data";
@@ -92,6 +97,10 @@ std::string NodeFileText(const DevCluster& cluster, const DevNode& node) {
   absl::StrAppend(&text, "listeners:\n");
   if (!node.controller) {
     absl::StrAppend(&text, Listener("client", cluster.ClientPort(node)));
+  }
+  if (node.kafka_port != 0) {
+    absl::StrAppend(&text, "  kafka: {bind: \"", node.KafkaAddress(),
+                    "\", advertised: \"", node.KafkaAddress(), "\"}\n");
   }
   absl::StrAppend(&text, Listener("peer", cluster.PeerPort(node)),
                   Listener("http", cluster.HttpPort(node)));
@@ -144,7 +153,8 @@ absl::Status PortTaken(const DevNode& node, int32_t port,
           ErrorCode::kAddressInUse,
           absl::StrCat("port ", port, " of ", node.Role(), " ", node.id,
                        " is in use", holder.empty() ? "" : " by ", holder),
-          kOtherPorts),
+          node.slot == 0 && port == node.kafka_port ? kOtherKafkaPort
+                                                    : kOtherPorts),
       static_cast<int>(ExitCode::kConflict));
 }
 
@@ -162,20 +172,44 @@ bool IsPortFree(int32_t port) {
   return true;
 }
 
-absl::Status CheckPorts(const Session& session, const DevCluster& cluster,
-                        const DevNode& node) {
+// Returns false if the port is still in use after kPortPatience.
+bool AwaitFreePort(const Session& session, int32_t port) {
+  const absl::Duration until = session.clock().Monotonic() + kPortPatience;
+  while (!IsPortFree(port)) {
+    if (session.clock().Monotonic() > until) return false;
+    session.interrupt().WaitFor(kStep);
+  }
+  return true;
+}
+
+std::vector<int32_t> PortsOf(const DevCluster& cluster, const DevNode& node) {
   std::vector<int32_t> ports = {cluster.PeerPort(node), cluster.HttpPort(node)};
   if (!node.controller) ports.insert(ports.begin(), cluster.ClientPort(node));
-  for (const int32_t port : ports) {
-    const absl::Duration until = session.clock().Monotonic() + kPortPatience;
-    while (!IsPortFree(port)) {
-      if (session.clock().Monotonic() > until) {
-        return PortTaken(node, port, env::PortHolder(port));
-      }
-      session.interrupt().WaitFor(kStep);
+  if (node.kafka_port != 0) ports.push_back(node.kafka_port);
+  return ports;
+}
+
+absl::Status CheckPorts(const Session& session, const DevCluster& cluster,
+                        const DevNode& node) {
+  for (const int32_t port : PortsOf(cluster, node)) {
+    if (!AwaitFreePort(session, port)) {
+      return PortTaken(node, port, env::PortHolder(port));
     }
   }
   return absl::OkStatus();
+}
+
+int32_t NextKafkaPort(const Session& session, const DevCluster& cluster,
+                      const DevNode& broker) {
+  const int32_t own = cluster.ClientPort(broker) + 3;
+  if (broker.slot != 0) return own;
+  if (cluster.chosen_kafka_port != 0) return cluster.chosen_kafka_port;
+  if (cluster.port_base != kDevPortBase) return own;
+  // Only the broker's own last process is worth waiting for.
+  const bool free = broker.kafka_port == kUsualKafkaPort
+                        ? AwaitFreePort(session, kUsualKafkaPort)
+                        : IsPortFree(kUsualKafkaPort);
+  return free ? kUsualKafkaPort : own;
 }
 
 // Returns the address for health checks: the peer port of a controller, the
@@ -257,7 +291,43 @@ absl::Status EndedEarly(const DevCluster& cluster, const DevNode& node) {
                    absl::StrCat("barnabas dev logs ", node.id));
 }
 
+void EndNode(Session& session, DevNode* node) {
+  if (StateOf(*node) == ProcessState::kPaused) SignalNode(*node, SIGCONT);
+  SignalNode(*node, SIGTERM);
+  const absl::Duration until = session.clock().Monotonic() + kStopPatience;
+  bool forced = false;
+  while (StateOf(*node) != ProcessState::kDead) {
+    if (!forced && session.clock().Monotonic() > until) {
+      forced = true;
+      session.PrintLine(
+          absl::StrCat(node->Role(), " ", node->id, " did not stop within ",
+                       absl::FormatDuration(kStopPatience), " and was killed"));
+      SignalNode(*node, SIGKILL);
+    }
+    session.interrupt().WaitFor(kStep);
+  }
+  node->pid = 0;
+  node->start_ticks = 0;
+}
+
 }  // namespace
+
+absl::Status AssignKafkaPorts(const Session& session, DevCluster* cluster) {
+  if (!cluster->kafka) return absl::OkStatus();
+  std::ptrdiff_t users = 0;
+  for (DevNode& node : cluster->nodes) {
+    if (!node.controller && StateOf(node) == ProcessState::kDead) {
+      node.kafka_port = NextKafkaPort(session, *cluster, node);
+    }
+    users +=
+        std::ranges::count(PortsOf(*cluster, node), cluster->chosen_kafka_port);
+  }
+  if (users <= 1) return absl::OkStatus();
+  return UsageError(
+      absl::StrCat("the local cluster needs the Kafka port ",
+                   cluster->chosen_kafka_port, " for another listener"),
+      "barnabas dev start --kafka-port PORT");
+}
 
 absl::Status CheckNode(const Session& session, const DevCluster& cluster,
                        const DevNode& node) {
@@ -380,23 +450,12 @@ absl::Status AwaitReady(Session& session, const DevCluster& cluster,
       static_cast<int>(ExitCode::kConditionNotMet));
 }
 
-absl::Status EndNode(Session& session, DevNode* node, absl::Duration patience) {
-  if (StateOf(*node) == ProcessState::kPaused) SignalNode(*node, SIGCONT);
-  SignalNode(*node, SIGTERM);
-  const absl::Duration until = session.clock().Monotonic() + patience;
-  bool forced = false;
-  while (StateOf(*node) != ProcessState::kDead) {
-    if (!forced && session.clock().Monotonic() > until) {
-      forced = true;
-      session.PrintLine(
-          absl::StrCat(node->Role(), " ", node->id, " did not stop within ",
-                       absl::FormatDuration(patience), " and was killed"));
-      SignalNode(*node, SIGKILL);
-    }
-    session.interrupt().WaitFor(kStep);
+absl::Status EndNodes(Session& session, DevCluster* cluster, bool controllers) {
+  for (DevNode& node : cluster->nodes) {
+    if (node.controller != controllers) continue;
+    EndNode(session, &node);
+    RETURN_IF_ERROR(SaveCluster(*cluster));
   }
-  node->pid = 0;
-  node->start_ticks = 0;
   return absl::OkStatus();
 }
 

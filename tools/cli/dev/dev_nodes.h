@@ -15,6 +15,11 @@
 
 namespace barnabas::cli {
 
+// Gives each stopped broker its Kafka port, if the cluster has such listeners.
+// The first broker gets the chosen port, or else, with the default port base,
+// the usual one if that is free. A usage error if the chosen port is another
+// port of the cluster.
+absl::Status AssignKafkaPorts(const Session& session, DevCluster* cluster);
 // Checks whether a stopped node can be started: ADDRESS_IN_USE (exit 5) if one
 // of its ports is in use; DIRECTORY_UNUSABLE if the node is new to DATA and its
 // folder contains files. Changes nothing.
@@ -31,8 +36,9 @@ absl::Status StartNode(const Session& session, const DevCluster& cluster,
 // if a node of another cluster answers on its port.
 absl::Status AwaitReady(Session& session, const DevCluster& cluster,
                         const DevNode& node, absl::Duration patience);
-// Stops the server. After `patience` it is killed, and this is reported.
-absl::Status EndNode(Session& session, DevNode* node, absl::Duration patience);
+// Stops all controllers or all brokers, and saves the state after each. A
+// server that has not stopped after 30 s is killed, and this is reported.
+absl::Status EndNodes(Session& session, DevCluster* cluster, bool controllers);
 
 }  // namespace barnabas::cli
 

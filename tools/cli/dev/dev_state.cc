@@ -9,6 +9,8 @@
 
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "metadata/config/address.h"
 #include "proto/types/error.h"
 #include "proto/types/status_macros.h"
 #include "tools/cli/output/tree.h"
@@ -101,6 +103,11 @@ absl::Status WritePointer(const DevEnvironment& environment, const char* field,
 
 }  // namespace
 
+std::string DevNode::KafkaAddress() const {
+  // Kafka's clients may resolve "localhost" to ::1, where nothing listens.
+  return kafka_port == 0 ? "" : absl::StrCat("127.0.0.1:", kafka_port);
+}
+
 DevNode* DevCluster::Find(int32_t id) {
   for (DevNode& node : nodes) {
     if (node.id == id) return &node;
@@ -121,6 +128,14 @@ std::vector<std::string> DevCluster::Bootstrap() const {
     }
   }
   return endpoints;
+}
+
+std::string DevCluster::KafkaBootstrap() const {
+  std::vector<std::string> addresses;
+  for (const DevNode& node : nodes) {
+    if (node.kafka_port != 0) addresses.push_back(node.KafkaAddress());
+  }
+  return absl::StrJoin(addresses, ",");
 }
 
 std::string DefaultDevData(const DevEnvironment& environment) {
@@ -144,6 +159,8 @@ absl::StatusOr<std::optional<DevCluster>> LoadCluster(const std::string& data) {
   cluster.metadata_level =
       static_cast<int32_t>(NumberOf(*tree, "metadataLevel"));
   cluster.tls = TextOf(*tree, "tls") == "true";
+  cluster.chosen_kafka_port =
+      static_cast<int32_t>(NumberOf(*tree, "kafkaPort"));
   const Tree* nodes = tree->Find("nodes");
   if (cluster.cluster_id.empty() || nodes == nullptr) {
     return NotOurs(path, "clusterId and nodes are missing");
@@ -156,6 +173,10 @@ absl::StatusOr<std::optional<DevCluster>> LoadCluster(const std::string& data) {
     node.directory_id = TextOf(item, "directoryId");
     node.pid = NumberOf(item, "pid");
     node.start_ticks = NumberOf(item, "startTicks");
+    if (const auto kafka = config::ParseHostPort(TextOf(item, "kafka"))) {
+      node.kafka_port = kafka->port;
+      cluster.kafka = true;
+    }
     cluster.nodes.push_back(node);
   }
   return cluster;
@@ -171,6 +192,8 @@ absl::Status SaveCluster(const DevCluster& cluster) {
         .Add("directoryId", Tree::Text(node.directory_id))
         .Add("pid", Tree::Number(node.pid))
         .Add("startTicks", Tree::Number(node.start_ticks));
+    if (node.kafka_port != 0)
+      item.Add("kafka", Tree::Text(node.KafkaAddress()));
     nodes.items.push_back(std::move(item));
   }
   Tree tree = Tree::Object();
@@ -180,6 +203,7 @@ absl::Status SaveCluster(const DevCluster& cluster) {
       .Add("racks", Tree::Number(cluster.racks))
       .Add("metadataLevel", Tree::Number(cluster.metadata_level))
       .Add("tls", Tree::Bool(cluster.tls))
+      .Add("kafkaPort", Tree::Number(cluster.chosen_kafka_port))
       .Add("nodes", std::move(nodes));
   return WriteText(cluster.data + kClusterFile, ToJson(tree, true) + "\n");
 }

@@ -6,8 +6,9 @@
 // stopped, so that stop, status, kill, resume and purge need no flags. Both are
 // replaced atomically.
 //
-// A node in slot s listens on port_base + 10 s (clients), + 1 (peers) and + 2
-// (HTTP). Brokers have the first slots. A process id is used only together with
+// A node in slot s listens on port_base + 10 s (clients), + 1 (peers), + 2
+// (HTTP) and + 3 (Kafka's protocol; the first broker may have another port).
+// Brokers have the first slots. A process id is used only together with
 // its start time, so another process with the same id never gets a signal.
 //
 // Errors: DIRECTORY_UNUSABLE; INVALID_REQUEST for a file of another program;
@@ -27,6 +28,8 @@
 namespace barnabas::cli {
 
 inline constexpr int32_t kDevPortBase = 9292;
+// The port at which Kafka's clients expect a broker by default.
+inline constexpr int32_t kUsualKafkaPort = 9092;
 
 struct DevNode {
   int32_t id = 0;
@@ -40,8 +43,12 @@ struct DevNode {
   int64_t pid = 0;
   // Start time from /proc, in clock ticks after boot.
   int64_t start_ticks = 0;
+  // The port of the Kafka listener; 0 if the node has none.
+  int32_t kafka_port = 0;
 
   std::string Role() const { return controller ? "controller" : "broker"; }
+  // For example "127.0.0.1:9092", or empty.
+  std::string KafkaAddress() const;
 };
 
 struct DevCluster {
@@ -57,6 +64,11 @@ struct DevCluster {
   int32_t metadata_level = 0;
   // Whether all listeners require TLS and client certificates.
   bool tls = false;
+  // Whether brokers get a Kafka listener when they start. It is false until the
+  // feature level permits one, because earlier brokers refuse such a node file.
+  bool kafka = false;
+  // The first broker's Kafka port if the user has chosen it, or else 0.
+  int32_t chosen_kafka_port = 0;
   std::vector<DevNode> nodes;
 
   int32_t ClientPort(const DevNode& node) const {
@@ -76,6 +88,8 @@ struct DevCluster {
   DevNode* Find(int32_t id);
   // Addresses of all brokers, for clients.
   std::vector<std::string> Bootstrap() const;
+  // The Kafka addresses of all brokers, separated by commas, or empty.
+  std::string KafkaBootstrap() const;
 };
 
 using DevEnvironment =

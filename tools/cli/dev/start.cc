@@ -8,6 +8,7 @@
 #include "absl/strings/str_join.h"
 #include "client/admin/admin.h"
 #include "controller/quorum/format.h"
+#include "metadata/image/features.h"
 #include "proto/types/error.h"
 #include "proto/types/error_proto.h"
 #include "proto/types/status_macros.h"
@@ -38,6 +39,7 @@ struct StartFlags {
   std::optional<int64_t> controllers;
   std::string data;
   std::optional<int64_t> port_base;
+  std::optional<int32_t> kafka_port;
   int64_t snapshot_bytes = 0;
   std::optional<int64_t> racks;
   std::optional<int32_t> metadata_level;
@@ -79,6 +81,8 @@ DevCluster NewCluster(const std::string& data, const StartFlags& flags) {
   cluster.snapshot_bytes = flags.snapshot_bytes;
   cluster.racks = static_cast<int32_t>(flags.racks.value_or(0));
   cluster.metadata_level = flags.metadata_level.value_or(0);
+  cluster.kafka = flags.metadata_level.value_or(image::kReleasedLevel) >=
+                  image::kKafkaLevel;
   for (int64_t i = 0; i < flags.brokers.value_or(1); ++i) {
     AddNode(&cluster, /*controller=*/false);
   }
@@ -177,6 +181,27 @@ absl::Status ChooseProtocol(const Session& session, const StartFlags& flags,
   return absl::OkStatus();
 }
 
+// Applies --kafka-port. Without it, a cluster keeps an earlier choice.
+absl::Status ChooseKafkaPort(const StartFlags& flags, DevCluster* cluster) {
+  if (!flags.kafka_port.has_value()) return absl::OkStatus();
+  for (const DevNode& node : cluster->nodes) {
+    if (node.slot != 0 || node.kafka_port == 0 ||
+        node.kafka_port == *flags.kafka_port ||
+        StateOf(node) == ProcessState::kDead) {
+      continue;
+    }
+    return WithExitCode(
+        MakeError(
+            ErrorCode::kInvalidRequest,
+            absl::StrCat("broker ", node.id, " is running with the Kafka port ",
+                         node.kafka_port),
+            "barnabas dev stop, and then repeat this command"),
+        static_cast<int>(ExitCode::kConflict));
+  }
+  cluster->chosen_kafka_port = *flags.kafka_port;
+  return absl::OkStatus();
+}
+
 absl::Status SelectContext(Session& session, const DevCluster& cluster) {
   const std::string path = ContextsPath(session.world().environment);
   ASSIGN_OR_RETURN(Contexts contexts,
@@ -214,6 +239,10 @@ void Announce(Session& session, const DevCluster& cluster,
       "  bootstrap ", absl::StrJoin(cluster.Bootstrap(), ","), "   metrics ",
       cluster.tls ? "https" : "http", "://localhost:", http_port,
       "/metrics   context \"", kContext, "\" selected"));
+  if (cluster.kafka) {
+    session.PrintLine(
+        absl::StrCat("  Kafka clients ", cluster.KafkaBootstrap()));
+  }
   if (cluster.tls) {
     session.PrintLine(
         absl::StrCat("  TLS: clients need ca.crt, tls.crt and tls.key from ",
@@ -226,6 +255,7 @@ void Announce(Session& session, const DevCluster& cluster,
 // Starts the stopped nodes and waits for all. After a process may have been
 // started, the state is saved in any case, so that `dev stop` finds it.
 absl::Status StartNodes(Session& session, DevCluster* cluster) {
+  RETURN_IF_ERROR(AssignKafkaPorts(session, cluster));
   for (const DevNode& node : cluster->nodes) {
     RETURN_IF_ERROR(CheckNode(session, *cluster, node));
   }
@@ -254,8 +284,11 @@ absl::Status StartNodes(Session& session, DevCluster* cluster) {
   return SelectContext(session, *cluster);
 }
 
-// Gives a cluster that an earlier version created the features of this one.
-absl::Status RaiseFeatures(Session& session, const DevCluster& cluster) {
+// Gives a cluster that an earlier version created the features of this one,
+// unless a test has chosen a level. Returns the level of the feature
+// "metadata".
+absl::StatusOr<int32_t> RaiseFeatures(Session& session,
+                                      const DevCluster& cluster) {
   client::ClientOptions options;
   options.client_name = "barnabas-cli";
   options.bootstrap = cluster.Bootstrap();
@@ -266,13 +299,18 @@ absl::Status RaiseFeatures(Session& session, const DevCluster& cluster) {
                    admin->cluster().DescribeFeatures({}));
   v1::UpdateFeaturesRequest request;
   request.set_request_id(session.RequestId());
+  int32_t metadata_level = 0;
   for (const v1::FeatureInfo& feature : present.features()) {
-    if (feature.level() >= feature.max_level()) continue;
+    const int32_t level = cluster.metadata_level > 0
+                              ? feature.level()
+                              : std::max(feature.level(), feature.max_level());
+    if (feature.name() == image::kMetadataFeature) metadata_level = level;
+    if (level == feature.level()) continue;
     v1::FeatureUpdate* update = request.add_updates();
     update->set_name(feature.name());
-    update->set_level(feature.max_level());
+    update->set_level(level);
   }
-  if (request.updates_size() == 0) return absl::OkStatus();
+  if (request.updates_size() == 0) return metadata_level;
   ASSIGN_OR_RETURN(const v1::UpdateFeaturesResponse reply,
                    admin->cluster().UpdateFeatures(request));
   for (const v1::FeatureResult& result : reply.results()) {
@@ -282,22 +320,55 @@ absl::Status RaiseFeatures(Session& session, const DevCluster& cluster) {
                      result.name(), "\" was raised from level ",
                      result.previous_level(), " to ", result.level()));
   }
-  return absl::OkStatus();
+  return metadata_level;
+}
+
+bool HasRunningBroker(const DevCluster& cluster) {
+  return std::ranges::any_of(cluster.nodes, [](const DevNode& node) {
+    return !node.controller && StateOf(node) != ProcessState::kDead;
+  });
+}
+
+// Restarts the brokers of a cluster that has no Kafka listeners, if `level`
+// permits them. Brokers that ran before this command (`in_use`) are left
+// unchanged.
+absl::Status AddKafkaListeners(Session& session, int32_t level, bool in_use,
+                               DevCluster* cluster) {
+  if (level < image::kKafkaLevel) {
+    session.PrintLine(absl::StrCat("  no Kafka listener: it requires level ",
+                                   image::kKafkaLevel, " of the feature \"",
+                                   image::kMetadataFeature,
+                                   "\", and the cluster has level ", level));
+    return absl::OkStatus();
+  }
+  if (in_use) {
+    session.PrintLine(
+        "  no Kafka listener until the brokers restart: barnabas dev stop; "
+        "barnabas dev start");
+    return absl::OkStatus();
+  }
+  RETURN_IF_ERROR(EndNodes(session, cluster, /*controllers=*/false));
+  cluster->kafka = true;
+  return StartNodes(session, cluster);
 }
 
 absl::Status RunStart(Session& session, const StartFlags& flags) {
   const absl::Duration begin = session.clock().Monotonic();
   ASSIGN_OR_RETURN(DevCluster cluster, WantedCluster(session, flags));
   RETURN_IF_ERROR(ChooseProtocol(session, flags, &cluster));
+  RETURN_IF_ERROR(ChooseKafkaPort(flags, &cluster));
   if (session.dry_run()) {
     session.PrintDone("would start the cluster in " + cluster.data);
     return absl::OkStatus();
   }
+  const bool in_use = HasRunningBroker(cluster);
   RETURN_IF_ERROR(StartNodes(session, &cluster));
+  ASSIGN_OR_RETURN(const int32_t level, RaiseFeatures(session, cluster));
+  if (!cluster.kafka) {
+    RETURN_IF_ERROR(AddKafkaListeners(session, level, in_use, &cluster));
+  }
   Announce(session, cluster, session.clock().Monotonic() - begin);
-  // Tests can choose a lower level.
-  if (cluster.metadata_level > 0) return absl::OkStatus();
-  return RaiseFeatures(session, cluster);
+  return session.Print({.tree = DevStatusOf(cluster).tree});
 }
 
 absl::Status RunAdd(Session& session, const std::string& role) {
@@ -355,6 +426,12 @@ Command DevStart() {
        .value = "PORT",
        .help = "First port (default: 9292); each node uses ten ports.",
        .set = SetInteger(&flags->port_base, 1024, 65000)},
+      {.names = "--kafka-port",
+       .value = "PORT",
+       .help = "Port of the first broker for Kafka's clients (default: 9092 if "
+               "it is free and the first port is 9292, or else the first port "
+               "+ 3). Later starts keep this.",
+       .set = SetInteger(&flags->kafka_port, 1024, 65535)},
       {.names = "--tls",
        .help = "Create certificates, and require TLS and client certificates. "
                "Later starts keep this.",

@@ -36,49 +36,7 @@ std::string StateText(ProcessState state) {
 absl::Status RunStatus(Session& session) {
   ASSIGN_OR_RETURN(const DevCluster cluster,
                    LoadRunning(session.world().environment));
-  Table table{{{"ID", true},
-               {"ROLE"},
-               {"STATE"},
-               {"PID", true},
-               {"MEMORY", true},
-               {"ENDPOINT"},
-               {"HTTP"},
-               {"LOG", false, true}},
-              {}};
-  Tree nodes = Tree::List();
-  for (const DevNode& node : cluster.nodes) {
-    const ProcessState state = StateOf(node);
-    const int32_t port =
-        node.controller ? cluster.PeerPort(node) : cluster.ClientPort(node);
-    const std::string endpoint = absl::StrCat("localhost:", port);
-    const std::string http = absl::StrCat("localhost:", cluster.HttpPort(node));
-    const int64_t pid = state == ProcessState::kDead ? 0 : node.pid;
-    table.rows.push_back({absl::StrCat(node.id), node.Role(), StateText(state),
-                          pid == 0 ? "-" : absl::StrCat(pid),
-                          ByteText(MemoryOf(node)), endpoint, http,
-                          cluster.LogFile(node)});
-    Tree item = Tree::Object();
-    item.Add("id", Tree::Number(node.id))
-        .Add("role", Tree::Text(node.Role()))
-        .Add("state", Tree::Text(StateText(state)))
-        .Add("pid", Tree::Number(pid))
-        .Add("memoryBytes", Tree::Number(MemoryOf(node)))
-        .Add("endpoint", Tree::Text(endpoint))
-        .Add("http", Tree::Text(http))
-        .Add("log", Tree::Text(cluster.LogFile(node)));
-    nodes.items.push_back(std::move(item));
-  }
-  Tree tree = Tree::Object();
-  tree.Add("clusterId", Tree::Text(cluster.cluster_id))
-      .Add("data", Tree::Text(cluster.data))
-      .Add("tls", Tree::Bool(cluster.tls))
-      .Add("nodes", std::move(nodes));
-  if (cluster.tls) {
-    tree.Add("certificates", Tree::Text(CertificateRoot(cluster)));
-    table.columns.push_back({"TLS"});
-    for (std::vector<std::string>& row : table.rows) row.push_back("required");
-  }
-  return session.Print({tree, "nodes", {{"", table}}});
+  return session.Print(DevStatusOf(cluster));
 }
 
 struct LogFlags {
@@ -142,6 +100,59 @@ absl::Status RunLogs(Session& session, const LogFlags& flags) {
 }
 
 }  // namespace
+
+Document DevStatusOf(const DevCluster& cluster) {
+  Table table{{{"ID", true},
+               {"ROLE"},
+               {"STATE"},
+               {"PID", true},
+               {"MEMORY", true},
+               {"ENDPOINT"},
+               {"HTTP"},
+               {"LOG", false, true}},
+              {}};
+  if (cluster.kafka) table.columns.push_back({"KAFKA"});
+  Tree nodes = Tree::List();
+  for (const DevNode& node : cluster.nodes) {
+    const ProcessState state = StateOf(node);
+    const int32_t port =
+        node.controller ? cluster.PeerPort(node) : cluster.ClientPort(node);
+    const std::string endpoint = absl::StrCat("localhost:", port);
+    const std::string http = absl::StrCat("localhost:", cluster.HttpPort(node));
+    const int64_t pid = state == ProcessState::kDead ? 0 : node.pid;
+    table.rows.push_back({absl::StrCat(node.id), node.Role(), StateText(state),
+                          pid == 0 ? "-" : absl::StrCat(pid),
+                          ByteText(MemoryOf(node)), endpoint, http,
+                          cluster.LogFile(node)});
+    if (cluster.kafka) {
+      table.rows.back().push_back(node.kafka_port == 0 ? "-"
+                                                       : node.KafkaAddress());
+    }
+    Tree item = Tree::Object();
+    item.Add("id", Tree::Number(node.id))
+        .Add("role", Tree::Text(node.Role()))
+        .Add("state", Tree::Text(StateText(state)))
+        .Add("pid", Tree::Number(pid))
+        .Add("memoryBytes", Tree::Number(MemoryOf(node)))
+        .Add("endpoint", Tree::Text(endpoint))
+        .Add("http", Tree::Text(http))
+        .Add("kafka", Tree::Text(node.KafkaAddress()))
+        .Add("log", Tree::Text(cluster.LogFile(node)));
+    nodes.items.push_back(std::move(item));
+  }
+  Tree tree = Tree::Object();
+  tree.Add("clusterId", Tree::Text(cluster.cluster_id))
+      .Add("data", Tree::Text(cluster.data))
+      .Add("tls", Tree::Bool(cluster.tls))
+      .Add("kafka_bootstrap", Tree::Text(cluster.KafkaBootstrap()))
+      .Add("nodes", std::move(nodes));
+  if (cluster.tls) {
+    tree.Add("certificates", Tree::Text(CertificateRoot(cluster)));
+    table.columns.push_back({"TLS"});
+    for (std::vector<std::string>& row : table.rows) row.push_back("required");
+  }
+  return {tree, "nodes", {{"", table}}};
+}
 
 Command DevStatus() {
   Command command{.name = "status",

@@ -25,7 +25,6 @@ namespace barnabas::cli {
 namespace {
 
 constexpr char kDevContext[] = "dev";
-constexpr absl::Duration kStopPatience = absl::Seconds(30);
 constexpr absl::Duration kResumePatience = absl::Seconds(60);
 
 absl::StatusOr<DevNode*> FindNode(DevCluster* cluster, int64_t id) {
@@ -50,13 +49,8 @@ absl::Status RunStop(Session& session) {
   ASSIGN_OR_RETURN(DevCluster cluster,
                    LoadRunning(session.world().environment));
   // Brokers notify the controller when they stop, so it stops last.
-  for (const bool controllers : {false, true}) {
-    for (DevNode& node : cluster.nodes) {
-      if (node.controller != controllers) continue;
-      RETURN_IF_ERROR(EndNode(session, &node, kStopPatience));
-      RETURN_IF_ERROR(SaveCluster(cluster));
-    }
-  }
+  RETURN_IF_ERROR(EndNodes(session, &cluster, /*controllers=*/false));
+  RETURN_IF_ERROR(EndNodes(session, &cluster, /*controllers=*/true));
   RETURN_IF_ERROR(RestoreContext(session));
   RETURN_IF_ERROR(SetStopped(session.world().environment, cluster.data));
   session.PrintLine(
