@@ -1,10 +1,21 @@
 # The part of tools/setup that fetches what the tests of other languages need.
 # It uses fetch_client of tools/setup.
 
-fetch_go() {
-  cp "$ROOT"/client/examples/go/go.{mod,sum} . &&
+KAFKA_JARS=(
+  org.apache.kafka:kafka-clients:4.3.1 org.apache.kafka:kafka-streams:4.3.1
+  org.slf4j:slf4j-simple:1.7.36
+)
+KAFKA_DRIVERS=$ROOT/tests/kafka/drivers
+
+# fetch_modules FOLDER: the modules of the go.mod in that folder.
+fetch_modules() {
+  cp "$1"/go.{mod,sum} . &&
     GOMODCACHE=$PWD/modules go mod download -modcacherw
 }
+
+fetch_go() { fetch_modules "$ROOT/client/examples/go"; }
+
+fetch_kafka_go() { fetch_modules "$KAFKA_DRIVERS/go"; }
 
 # Maven fetches protoc only when it builds. Without the _remote files, it uses
 # the libraries whatever mirror they came from.
@@ -19,15 +30,19 @@ fetch_java() {
     rm -r tree
 }
 
-# fetch_npm LANGUAGE
+fetch_kafka_java() { "$ROOT/tools/lib/fetch_jars" jars "${KAFKA_JARS[@]}"; }
+
+# fetch_npm FOLDER: the packages of the lock file in that folder.
 fetch_npm() {
-  cp "$ROOT/client/examples/$1"/package{,-lock}.json . &&
+  cp "$1"/package{,-lock}.json . &&
     npm ci --ignore-scripts --no-audit --no-fund --loglevel=error
 }
 
-fetch_node() { fetch_npm node; }
+fetch_node() { fetch_npm "$ROOT/client/examples/node"; }
 
-fetch_typescript() { fetch_npm typescript; }
+fetch_typescript() { fetch_npm "$ROOT/client/examples/typescript"; }
+
+fetch_kafka_node() { fetch_npm "$KAFKA_DRIVERS/node"; }
 
 fetch_rust() {
   cargo vendor --quiet --locked --respect-source-config \
@@ -42,31 +57,40 @@ at_least() {
     printf '%s\n' "$1" "${BASH_REMATCH[0]}" | sort -CV
 }
 
-# prepare_example LANGUAGE LOCK-FILE. Bazel gives tests a PATH of its own, so
-# the file `path` has the one with the language's tools.
-prepare_example() {
-  fetch_client "$1" "$(sha256sum < "$ROOT/client/examples/$1/$2")"
+# prepare_client NAME WANT: like fetch_client. Bazel gives tests a PATH of its
+# own, so the file `path` has the one with the language's tools.
+prepare_client() {
+  fetch_client "$1" "$2"
   printf '%s' "$PATH" > "$CACHE/clients/$1/path"
+}
+
+# prepare_example LANGUAGE LOCK-FILE
+prepare_example() {
+  prepare_client "$1" "$(sha256sum < "$ROOT/client/examples/$1/$2")"
 }
 
 # The tools of these languages are optional. The test of a language without a
 # file `path` is skipped.
-prepare_examples() {
+prepare_languages() {
   if at_least 1.26 go version; then
     prepare_example go go.sum
+    prepare_client kafka_go "$(sha256sum < "$KAFKA_DRIVERS/go/go.sum")"
   else
-    rm -f "$CACHE/clients/go/path"
+    rm -f "$CACHE"/clients/{go,kafka_go}/path
   fi
   if at_least 17 javac -version && command -v mvn > /dev/null; then
     prepare_example java pom.xml
+    prepare_client kafka_java "${KAFKA_JARS[*]}"
   else
-    rm -f "$CACHE/clients/java/path"
+    rm -f "$CACHE"/clients/{java,kafka_java}/path
   fi
   if at_least 18 node --version && command -v npm > /dev/null; then
     prepare_example node package-lock.json
     prepare_example typescript package-lock.json
+    prepare_client kafka_node \
+      "$(sha256sum < "$KAFKA_DRIVERS/node/package-lock.json")"
   else
-    rm -f "$CACHE"/clients/{node,typescript}/path
+    rm -f "$CACHE"/clients/{node,typescript,kafka_node}/path
   fi
   if at_least 1.88 cargo --version; then
     # The tests lack the variables with which rustup finds this toolchain.
