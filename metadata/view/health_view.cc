@@ -229,6 +229,40 @@ void AddLevels(const image::ClusterImage& image,
   }
 }
 
+// Adds what keeps Kafka's clients from using the listener `name`.
+void AddKafkaListener(const image::ClusterImage& image, const char* name,
+                      Findings& findings) {
+  std::set<int32_t> with;
+  std::set<int32_t> without;
+  image.ForEachBroker([&](const image::BrokerState& broker) {
+    // A fenced broker has its own finding, and may return with other listeners.
+    if (broker.fenced) return;
+    (broker.FindEndpoint(name) ? with : without).insert(broker.id.value());
+  });
+  if (with.empty()) return;
+  const std::string subject = absl::StrCat("listener ", name);
+  if (!image::ServesKafka(image)) {
+    Add(v1::HEALTH_LEVEL_WARNING, v1::HEALTH_KIND_FEATURE_LEVEL, subject,
+        absl::StrCat("closes all connections: it requires level ",
+                     image::kKafkaLevel, ", and the cluster uses level ",
+                     image::LevelOf(image, image::kMetadataFeature)),
+        absl::StrCat("when all nodes are upgraded: barnabas cluster features "
+                     "upgrade ",
+                     image::kMetadataFeature, " ", image::kKafkaLevel),
+        findings);
+  } else if (!without.empty()) {
+    // A new kind would crash earlier versions of the command line.
+    Add(v1::HEALTH_LEVEL_WARNING, v1::HEALTH_KIND_BROKER_ISOLATED, subject,
+        absl::StrCat("is missing on ", BrokersText(without),
+                     ": Kafka clients cannot reach the partitions and groups "
+                     "that ",
+                     without.size() == 1 ? "it leads" : "they lead"),
+        absl::StrCat("add listeners.", name, " to the node file and restart ",
+                     BrokersText(without)),
+        findings);
+  }
+}
+
 void AddBroker(const image::BrokerState& broker, bool awaited,
                Findings& findings) {
   const std::string id = broker.id.ToString();
@@ -427,6 +461,8 @@ v1::CheckHealthResponse CheckHealth(const image::ClusterImage& image,
     AddClock(image, id, clock, findings);
   for (const LostRecords& loss : inputs.losses) AddLoss(image, loss, findings);
   AddLevels(image, inputs.features, findings);
+  AddKafkaListener(image, image::kKafkaListener, findings);
+  AddKafkaListener(image, image::kKafkaExternalListener, findings);
   std::stable_sort(findings.begin(), findings.end(),
                    [](const v1::HealthFinding& a, const v1::HealthFinding& b) {
                      return std::tuple(a.level(), a.kind()) <

@@ -35,6 +35,62 @@ void LeaderGoes(ImageBuilder& builder, std::string_view topic,
   });
 }
 
+// Registers and unfences a broker that also has the listener `name`.
+void BrokerWithListener(ImageBuilder& builder, int32_t id, const char* name) {
+  builder.Add([&](internal::v1::ClusterRecord& record) {
+    auto* broker = record.mutable_register_broker();
+    broker->set_broker_id(id);
+    broker->set_incarnation_id(image::TestId(id).ToString());
+    broker->set_directory_id(image::TestId(1000 + id).ToString());
+    image::WriteRanges(image::UnderstoodFeatures(),
+                       *broker->mutable_features());
+    for (const char* listener : {"client", name}) {
+      internal::v1::BrokerEndpoint* endpoint = broker->add_endpoints();
+      endpoint->set_listener(listener);
+      endpoint->set_host("host");
+      endpoint->set_port(9000 + broker->endpoints_size());
+    }
+  });
+  Change(builder, id, /*fenced=*/false, /*draining=*/false);
+}
+
+TEST(HealthView, NamesTheBrokersThatLackAKafkaListener) {
+  for (const char* name :
+       {image::kKafkaListener, image::kKafkaExternalListener}) {
+    ImageBuilder builder(image::kKafkaLevel);
+    BrokerWithListener(builder, 100, name);
+    EXPECT_TRUE(CheckHealth(builder.image(), {}).healthy());
+    builder.Broker(101).Broker(102);
+    const auto health = CheckHealth(builder.image(), {});
+    ASSERT_EQ(health.findings_size(), 1);
+    EXPECT_EQ(health.findings(0).level(), v1::HEALTH_LEVEL_WARNING);
+    EXPECT_EQ(health.findings(0).subject(), std::string("listener ") + name);
+    EXPECT_THAT(health.findings(0).message(),
+                HasSubstr("is missing on brokers 101, 102:"));
+  }
+}
+
+TEST(HealthView, IgnoresTheListenersOfFencedBrokers) {
+  ImageBuilder builder(image::kKafkaLevel);
+  BrokerWithListener(builder, 100, image::kKafkaListener);
+  builder.FencedBroker(101);
+  const auto health = CheckHealth(builder.image(), {});
+  ASSERT_EQ(health.findings_size(), 1);
+  EXPECT_EQ(health.findings(0).kind(), v1::HEALTH_KIND_BROKER_FENCED);
+}
+
+TEST(HealthView, AKafkaListenerBelowItsLevelNamesTheUpgrade) {
+  ImageBuilder builder(image::kKafkaLevel - 1);
+  builder.Broker(100);
+  EXPECT_TRUE(CheckHealth(builder.image(), {}).healthy());
+  BrokerWithListener(builder, 101, image::kKafkaListener);
+  const auto health = CheckHealth(builder.image(), {});
+  ASSERT_EQ(health.findings_size(), 1);
+  EXPECT_EQ(health.findings(0).kind(), v1::HEALTH_KIND_FEATURE_LEVEL);
+  EXPECT_THAT(health.findings(0).hint(),
+              HasSubstr("barnabas cluster features upgrade metadata 7"));
+}
+
 TEST(HealthView, AWholeClusterIsHealthy) {
   ImageBuilder builder;
   builder.Broker(100).Broker(101).Topic("orders", {{100, 101}});

@@ -126,7 +126,7 @@ TEST(TopicView, APageIsLimitedByPartitionsButHasAtLeastOneTopic) {
 
 TEST(TopicView, InternalTopicsAreListedOnRequest) {
   ImageBuilder builder = Many(1);
-  builder.Topic("__offsets", {{100}});
+  builder.Topic("__consumer_offsets", {{100}});
   v1::ListTopicsRequest request;
   ASSERT_OK_AND_ASSIGN(v1::ListTopicsResponse response,
                        ListTopics(builder.image(), request, Any));

@@ -398,6 +398,15 @@ TEST_F(RootTest, ColumnsAreFixed) {
   EXPECT_EQ(header({"topic", "create", "t"}), "NAME STATUS MESSAGE");
 }
 
+TEST_F(RootTest, HealthShowsAFindingOfANewerServer) {
+  script_.item = absl::InternalError("not healthy");
+  script_.health_kind = static_cast<v1::HealthKind>(1000);
+  const Ran ran = Run({"cluster", "health"});
+  EXPECT_EQ(ran.code, 7);
+  EXPECT_NE(ran.out.find("CRITICAL  UNKNOWN  broker 100"), std::string::npos)
+      << ran.out;
+}
+
 TEST_F(RootTest, TrimNeedsAnOffset) {
   EXPECT_EQ(Run({"topic", "trim", "t", "-y"}).code, 2);
   EXPECT_EQ(Run({"topic", "trim", "t", "-y", "-o", "start"}).code, 2);

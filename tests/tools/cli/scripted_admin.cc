@@ -422,7 +422,7 @@ absl::StatusOr<v1::CheckHealthResponse> ScriptedCluster::CheckHealth(
   if (reply.healthy()) return reply;
   v1::HealthFinding* finding = reply.add_findings();
   finding->set_level(v1::HEALTH_LEVEL_CRITICAL);
-  finding->set_kind(v1::HEALTH_KIND_BROKER_FENCED);
+  finding->set_kind(script_.health_kind);
   finding->set_subject("broker 100");
   finding->set_message("is fenced");
   finding->set_hint("start it");

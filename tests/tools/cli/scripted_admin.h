@@ -20,6 +20,8 @@ struct Script {
   absl::Status item;
   // Whether TrimTopic deletes segments.
   bool trim_frees = true;
+  // The kind of the finding that CheckHealth returns if `item` is not OK.
+  v1::HealthKind health_kind = v1::HEALTH_KIND_BROKER_FENCED;
   // The called methods, in order.
   std::vector<std::string> calls;
 };

@@ -1,5 +1,7 @@
 #include "tools/cli/broker/broker_table.h"
 
+#include <algorithm>
+
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
 #include "proto/types/error.h"
@@ -40,6 +42,10 @@ absl::StatusOr<v1::BrokerInfo> BrokerById(
 }
 
 Table BrokerTable(const v1::DescribeClusterResponse& cluster, int64_t now_ms) {
+  const bool no_kafka =
+      std::ranges::all_of(cluster.brokers(), [](const v1::BrokerInfo& broker) {
+        return EndpointOf(broker, "kafka").empty();
+      });
   Table table{{{"ID", true},
                {"HOST"},
                {"RACK"},
@@ -52,7 +58,8 @@ Table BrokerTable(const v1::DescribeClusterResponse& cluster, int64_t now_ms) {
                {"AGE", true},
                {"EPOCH", true, true},
                {"DIRECTORY", false, true},
-               {"INCARNATION", false, true}},
+               {"INCARNATION", false, true},
+               {"KAFKA", false, no_kafka}},
               {}};
   for (const v1::BrokerInfo& broker : cluster.brokers()) {
     table.rows.push_back(
@@ -62,7 +69,7 @@ Table BrokerTable(const v1::DescribeClusterResponse& cluster, int64_t now_ms) {
          ByteText(broker.disk_free_bytes()), broker.version(),
          AgeText(absl::Milliseconds(now_ms - broker.registered_ms())),
          absl::StrCat(broker.epoch()), broker.directory_id(),
-         broker.incarnation_id()});
+         broker.incarnation_id(), EndpointOf(broker, "kafka")});
   }
   return table;
 }

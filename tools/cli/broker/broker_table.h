@@ -1,6 +1,7 @@
 // The table of `broker list`, and the addresses of brokers.
 //
-// Columns: ID HOST RACK STATE LEADERS REPLICAS DISK-USED DISK-FREE VERSION AGE.
+// Columns: ID HOST RACK STATE LEADERS REPLICAS DISK-USED DISK-FREE VERSION AGE,
+// and KAFKA if a broker has that listener.
 // BrokerById returns BROKER_NOT_REGISTERED for an unknown id.
 #ifndef BARNABAS_TOOLS_CLI_BROKER_BROKER_TABLE_H_
 #define BARNABAS_TOOLS_CLI_BROKER_BROKER_TABLE_H_

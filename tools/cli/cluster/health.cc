@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "absl/strings/strip.h"
 #include "proto/types/error.h"
 #include "proto/types/status_macros.h"
 #include "tools/cli/cluster/commands.h"
@@ -20,8 +21,10 @@ constexpr absl::Duration kLook = absl::Milliseconds(500);
 // is no controller.
 constexpr absl::Duration kHealthPatience = absl::Seconds(4);
 
+// `name` is empty for a value that only a newer server knows.
 std::string WithoutPrefix(const std::string& name, const char* prefix) {
-  return name.substr(std::string(prefix).size());
+  return name.empty() ? "UNKNOWN"
+                      : std::string(absl::StripPrefix(name, prefix));
 }
 
 // Returns the cluster's health, or the problem that no controller leads.
