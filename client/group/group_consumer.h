@@ -16,8 +16,9 @@
 // Poll returns no records while the group may have removed the member, and
 // continues without loss if it has not. A removed member reports its partitions
 // as lost and joins again. Poll fails if the group refuses the member for good,
-// for example with INVALID_PATTERN, UNSUPPORTED_ASSIGNOR or GROUP_FULL; another
-// Subscribe tries again. consumer.h describes the errors of partitions.
+// for example with INVALID_PATTERN, UNSUPPORTED_ASSIGNOR, GROUP_FULL, or
+// INCONSISTENT_GROUP_PROTOCOL while the group has classic Kafka members;
+// another Subscribe tries again. consumer.h describes the errors of partitions.
 #ifndef BARNABAS_CLIENT_GROUP_GROUP_CONSUMER_H_
 #define BARNABAS_CLIENT_GROUP_GROUP_CONSUMER_H_
 

@@ -12,7 +12,7 @@ import subprocess
 import sys
 import unittest
 
-from harness import commands, dev_cluster
+from harness import commands, dev_cluster, kafka_connection
 from harness.commands import ask, run
 
 PATIENCE_S = 90
@@ -81,6 +81,50 @@ class GroupCommandsTest(unittest.TestCase):
     def assert_left_at(self, offset):
         self.assertEqual(ask('group describe $N -m')['members'], [])
         self.assertEqual(self.offsets(), [offset])
+
+    def row(self, command):
+        """Returns the only row of a table, by column."""
+        names, cells = run('barnabas ' + command).stdout.splitlines()
+        return dict(zip(names.split(), cells.split(), strict=True))
+
+    def test_members_of_grpc_have_a_protocol(self):
+        self.create(1)
+        self.spawn('consume $N -g $N -q', stdout=subprocess.DEVNULL)
+        self.assertEqual(['GROUP_PROTOCOL_GRPC'], self.stable(1)['protocols'])
+        for command in ('list --filter GROUP=$N', 'describe $N -s',
+                        'describe $N -m'):
+            self.assertEqual('grpc', self.row('group ' + command)['PROTOCOL'])
+
+    def test_a_classic_consumer_has_partitions_and_keeps_others_out(self):
+        self.create(2, 2)
+        member = self.enterContext(subprocess.Popen(
+            ['kcat', '-q', '-b', dev_cluster.kafka_bootstrap(), '-G', self.name,
+             self.name], stdout=subprocess.DEVNULL))
+        self.addCleanup(member.kill)
+        group = self.stable(1)
+        self.assertEqual((['GROUP_PROTOCOL_KAFKA_CLASSIC'], 'consumer'),
+                         (group['protocols'], group['protocolType']))
+        self.assertEqual(
+            'kafka-classic',
+            self.row('group list --filter GROUP=$N')['PROTOCOL'])
+        shown = self.row('group describe $N -m')
+        self.assertEqual('kafka-classic', shown['PROTOCOL'])
+        self.assertIn(self.name, shown['PARTITIONS'])
+        self.assertNotIn('CONNECTED', shown)
+        self.fails('consume $N -g $N', 5, 'INCONSISTENT_GROUP_PROTOCOL')
+
+    def test_a_group_of_connect_has_only_members(self):
+        self.create(1)
+        self.consume('-n 1')
+        coordinator = ask('group describe $N -m')['coordinatorId']
+        run('barnabas group delete $N --yes')
+        member = kafka_connection.join_alone(
+            dev_cluster.kafka_addresses()[coordinator], self.name, 'connect')
+        summary = self.row('group describe $N -s')
+        self.assertEqual(('kafka-classic:connect', '-'),
+                         (summary['PROTOCOL'], summary['LAG']))
+        self.assertEqual(member, self.row('group describe $N -m')['MEMBER'])
+        self.assertNotIn('PARTITION', run('barnabas group describe $N').stdout)
 
     def test_short_runs_take_the_partitions_in_turn(self):
         self.create(600, 6)

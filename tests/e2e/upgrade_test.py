@@ -7,7 +7,7 @@ and three brokers that did not copy records to each other. Today's programs
 start on it and must return every record. Then the feature level is raised. If
 the new level replicates records, every broker must get a copy of them: all
 records can be read while any one broker is down, and the logs are equal. None
-of the data may count as damaged.
+of the data may count as damaged. `dev start` must add Kafka listeners.
 """
 
 import collections
@@ -18,7 +18,7 @@ import sys
 import tarfile
 import unittest
 
-from harness import commands, dev_cluster
+from harness import commands, dev_cluster, kafka_connection
 from harness.commands import ask, run, wait_for
 
 # The level of the feature "metadata" from which on brokers copy records.
@@ -128,6 +128,8 @@ def upgrade(archive, *programs):
         assert {topic['name'] for topic in listed} == set(expected)
         check(expected, sorted(expected), 'before the upgrade')
         level = raise_level()
+        assert all(map(kafka_connection.is_served,
+                       dev_cluster.kafka_bootstrap().split(',')))
         check(expected, sorted(expected), 'at level %d' % level)
         if level < REPLICATION_LEVEL:
             print('brokers do not copy records at this level')

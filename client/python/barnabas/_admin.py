@@ -19,6 +19,8 @@ _P = ParamSpec('_P')
 _T = TypeVar('_T')
 Settings = Mapping[str, str | int | float | bool | None]
 _STATES = {1: 'empty', 2: 'reconciling', 3: 'stable'}
+# Earlier coordinators have only gRPC members, and name no protocol.
+_PROTOCOLS = {0: 'grpc', 1: 'grpc', 2: 'kafka-consumer', 3: 'kafka-classic'}
 
 
 @dataclasses.dataclass(frozen=True)
@@ -46,6 +48,8 @@ class Member:
     host: str
     connected: bool
     assigned: list[TopicPartition]
+    # 'grpc', 'kafka-consumer' (KIP-848) or 'kafka-classic'.
+    protocol: str = 'grpc'
 
 
 @dataclasses.dataclass(frozen=True)
@@ -59,6 +63,10 @@ class Group:
     members: list[Member]
     # The reasons of the last rebalances, oldest first.
     rebalances: list[str]
+    # The protocols of the members, each once.
+    protocols: list[str] = dataclasses.field(default_factory=list)
+    # What classic members use the group for, such as 'consumer' or 'connect'.
+    protocol_type: str = ''
 
 
 @dataclasses.dataclass(frozen=True)
@@ -206,11 +214,14 @@ class Admin:
                    member.host, member.connected,
                    [TopicPartition(each.topic, partition)
                     for each in member.assigned
-                    for partition in each.partitions])
+                    for partition in each.partitions],
+                   _PROTOCOLS.get(member.protocol, 'unknown'))
             for member in found.members]
         return Group(found.group, _STATES.get(found.state, 'unknown'),
                      found.group_epoch, found.assignor, found.coordinator_id,
-                     members, [each.reason for each in found.rebalances])
+                     members, [each.reason for each in found.rebalances],
+                     sorted({member.protocol for member in members}),
+                     found.protocol_type)
 
     def get_lag(self, group: str) -> dict[TopicPartition, PartitionLag]:
         found = self._read('Groups/DescribeGroup', group=group,

@@ -16,7 +16,7 @@ import barnabas
 import grpc
 import live_cluster
 from barnabas import ErrorCode
-from harness import commands, dev_cluster
+from harness import commands, dev_cluster, kafka_connection
 from harness.commands import run
 from live_cluster import (
     PATIENCE_S,
@@ -331,6 +331,20 @@ class LiveTest(unittest.TestCase):
             with self.raises(code), self.consumer(**options) as consumer:
                 list(consumer.records(timeout=PATIENCE_S))
 
+    def test_a_classic_group_is_described_and_refuses_a_consumer(self):
+        self.admin.commit_offsets(self.name, {(self.name, 0): 0})
+        coordinator = self.admin.describe_group(self.name).coordinator
+        kafka_connection.join_alone(dev_cluster.kafka_addresses()[coordinator],
+                                    self.name, 'connect')
+        group = self.admin.describe_group(self.name)
+        self.assertEqual(
+            (['kafka-classic'], 'connect', ['kafka-classic']),
+            (group.protocols, group.protocol_type,
+             [member.protocol for member in group.members]))
+        with (self.raises(ErrorCode.INCONSISTENT_GROUP_PROTOCOL),
+              self.consumer() as consumer):
+            list(consumer.records(timeout=PATIENCE_S))
+
     def test_groups(self):
         self.fill(10)
         admin, name, key = self.admin, self.name, (self.name, 0)
@@ -341,6 +355,7 @@ class LiveTest(unittest.TestCase):
             list(consumer.records(limit=1))
             with self.raises(ErrorCode.GROUP_NOT_EMPTY):
                 admin.delete_group(name)
+        self.assertEqual(['grpc'], admin.describe_group(name).protocols)
         [member] = admin.describe_group(name).members
         self.assertEqual(('one', [key]), (member.instance_id, member.assigned))
         admin.remove_member(name, 'one')

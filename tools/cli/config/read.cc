@@ -1,5 +1,7 @@
 // `config get`, `config list` and `config describe`.
+#include <algorithm>
 #include <memory>
+#include <string_view>
 #include <utility>
 
 #include "absl/strings/ascii.h"
@@ -17,6 +19,9 @@ namespace barnabas::cli {
 namespace {
 
 using ReadWords = std::vector<std::string>;
+
+// How config.proto begins the description of a setting that is only stored.
+constexpr std::string_view kNoEffect = "No effect";
 
 absl::StatusOr<v1::DescribeConfigResponse> Ask(Session& session,
                                                const v1::ConfigScope& scope,
@@ -78,6 +83,33 @@ Document DocumentOf(const v1::DescribeConfigResponse& reply, bool meanings) {
   return {TreeOf(reply), "settings", {{"", std::move(table)}}};
 }
 
+// Prints the settings of `reply`. A plain table of a whole scope leaves out
+// those that exist only for Kafka's tools, unless they are set.
+absl::Status PrintSettings(Session& session, v1::DescribeConfigResponse reply,
+                           const ReadWords& keys, bool meanings) {
+  const FormOptions& form = session.flags().form;
+  const int all = reply.settings_size();
+  if (keys.empty() && form.form == Form::kTable && form.shape.filter.empty()) {
+    auto& settings = *reply.mutable_settings();
+    settings.erase(std::remove_if(settings.begin(), settings.end(),
+                                  [](const v1::DescribedSetting& setting) {
+                                    return setting.origin() ==
+                                               v1::ORIGIN_DEFAULT &&
+                                           setting.doc().starts_with(kNoEffect);
+                                  }),
+                   settings.end());
+  }
+  RETURN_IF_ERROR(session.Print(DocumentOf(reply, meanings)));
+  // With --watch, the table is printed only when it changes.
+  if (reply.settings_size() < all &&
+      session.flags().watch == absl::ZeroDuration()) {
+    session.PrintLine(absl::StrCat(all - reply.settings_size(),
+                                   " settings of Kafka have no effect and are "
+                                   "not set; -o wide shows them"));
+  }
+  return absl::OkStatus();
+}
+
 absl::Status RunGet(Session& session, ReadWords words) {
   ASSIGN_OR_RETURN(const v1::ConfigScope scope, TakeScope(&words));
   if (words.empty()) {
@@ -99,14 +131,14 @@ absl::Status RunList(Session& session, ReadWords words) {
   ASSIGN_OR_RETURN(const v1::ConfigScope scope, TakeScope(&words));
   ASSIGN_OR_RETURN(const v1::DescribeConfigResponse reply,
                    Ask(session, scope, words));
-  return session.Print(DocumentOf(reply, false));
+  return PrintSettings(session, reply, words, /*meanings=*/false);
 }
 
 absl::Status RunDescribe(Session& session, ReadWords words) {
   ASSIGN_OR_RETURN(const v1::ConfigScope scope, TakeScope(&words));
   ASSIGN_OR_RETURN(const v1::DescribeConfigResponse reply,
                    Ask(session, scope, words));
-  return session.Print(DocumentOf(reply, true));
+  return PrintSettings(session, reply, words, /*meanings=*/true);
 }
 
 Command MakeRead(const char* name, const char* summary, int min,

@@ -1,5 +1,6 @@
 #include "tools/cli/group/commands.h"
 
+#include <algorithm>
 #include <map>
 #include <memory>
 #include <optional>
@@ -25,6 +26,8 @@ namespace {
 
 // Limits the number of pages, in case a server repeats them.
 constexpr int kPagesMax = 10'000;
+// The protocol type of classic Kafka members that read partitions.
+constexpr char kConsumerType[] = "consumer";
 
 struct Flags {
   std::string group;
@@ -42,6 +45,40 @@ struct Flags {
 std::string StateText(v1::GroupState state) {
   return std::string(
       absl::StripPrefix(v1::GroupState_Name(state), "GROUP_STATE_"));
+}
+
+// `type` is the protocol type of the group.
+std::string ProtocolText(int protocol, const std::string& type) {
+  // Earlier coordinators have only gRPC members, and name no protocol.
+  if (protocol == v1::GROUP_PROTOCOL_UNSPECIFIED ||
+      protocol == v1::GROUP_PROTOCOL_GRPC) {
+    return "grpc";
+  }
+  if (protocol == v1::GROUP_PROTOCOL_KAFKA_CONSUMER) return "kafka-consumer";
+  if (protocol != v1::GROUP_PROTOCOL_KAFKA_CLASSIC) return "unknown";
+  return type == kConsumerType ? "kafka-classic" : "kafka-classic:" + type;
+}
+
+// `group` is a GroupSummary or a DescribeGroupResponse.
+template <typename Group>
+std::string ProtocolsText(const Group& group) {
+  if (group.protocols().empty() && group.state() != v1::GROUP_STATE_EMPTY) {
+    return ProtocolText(v1::GROUP_PROTOCOL_UNSPECIFIED, "");
+  }
+  return absl::StrJoin(
+      group.protocols(), ",", [&](std::string* out, int protocol) {
+        out->append(ProtocolText(protocol, group.protocol_type()));
+      });
+}
+
+bool IsClassic(const v1::DescribeGroupResponse& group) {
+  return std::ranges::count(group.protocols(),
+                            v1::GROUP_PROTOCOL_KAFKA_CLASSIC) > 0;
+}
+
+// False if the members share other work than partitions, as Connect's do.
+bool ReadsPartitions(const v1::DescribeGroupResponse& group) {
+  return !IsClassic(group) || group.protocol_type() == kConsumerType;
 }
 
 absl::StatusOr<v1::ListGroupsResponse> ListAll(client::GroupAdmin& admin) {
@@ -99,7 +136,11 @@ absl::Status List(Session& session, const Flags& flags) {
   ASSIGN_OR_RETURN(const auto all, ListAll(*admin));
   v1::ListGroupsResponse shown;
   *shown.mutable_errors() = all.errors();
-  Table table{{{"GROUP"}, {"STATE"}, {"MEMBERS", true}, {"COORDINATOR", true}},
+  Table table{{{"GROUP"},
+               {"STATE"},
+               {"MEMBERS", true},
+               {"COORDINATOR", true},
+               {"PROTOCOL"}},
               {}};
   for (const v1::GroupSummary& one : all.groups()) {
     const std::string state = StateText(one.state());
@@ -108,7 +149,8 @@ absl::Status List(Session& session, const Flags& flags) {
     }
     *shown.add_groups() = one;
     table.rows.push_back({one.group(), state, absl::StrCat(one.members()),
-                          absl::StrCat(one.coordinator_id())});
+                          absl::StrCat(one.coordinator_id()),
+                          ProtocolsText(one)});
   }
   RETURN_IF_ERROR(
       session.Print({TreeOf(shown), "groups", {{"", std::move(table)}}}));
@@ -127,18 +169,21 @@ PartitionSet SetOf(
 }
 
 Table MemberTable(const v1::DescribeGroupResponse& group) {
+  // Classic members have no stream, and move partitions among themselves.
+  const bool classic = IsClassic(group);
   Table table{{{"MEMBER"},
                {"INSTANCE"},
                {"CLIENT"},
                {"HOST"},
-               {"CONNECTED"},
-               {"PARTITIONS"},
-               {"RELEASING"},
-               {"AWAITING"},
+               {"CONNECTED", false, classic},
+               {"PARTITIONS", false, !ReadsPartitions(group)},
+               {"RELEASING", false, classic},
+               {"AWAITING", false, classic},
                {"EPOCH", true, true},
                {"RACK", false, true},
                {"TOPICS", false, true},
-               {"PATTERN", false, true}},
+               {"PATTERN", false, true},
+               {"PROTOCOL"}},
               {}};
   for (const v1::GroupMember& member : group.members()) {
     const PartitionSet assigned = SetOf(member.assigned());
@@ -146,11 +191,15 @@ Table MemberTable(const v1::DescribeGroupResponse& group) {
     for (const auto& partition : assigned) awaited.erase(partition);
     table.rows.push_back(
         {member.member_id(), member.instance_id(), member.client_name(),
-         member.host(), member.connected() ? "yes" : "no",
+         member.host(),
+         classic              ? ""
+         : member.connected() ? "yes"
+                              : "no",
          PartitionsText(assigned), PartitionsText(SetOf(member.revoking())),
          PartitionsText(awaited), absl::StrCat(member.member_epoch()),
          member.rack(), absl::StrJoin(member.subscription().topics(), ","),
-         member.subscription().pattern()});
+         member.subscription().pattern(),
+         ProtocolText(member.protocol(), group.protocol_type())});
   }
   return table;
 }
@@ -241,6 +290,7 @@ absl::Status Describe(Session& session, const Flags& flags) {
       const auto group,
       Described(*admin, flags.group, all || flags.summary || flags.partitions));
   const TotalLag lag = TotalLagOf(group);
+  const bool has_lag = ReadsPartitions(group) || !group.partitions().empty();
   Document document{TreeOf(group), "", {}};
   if (all || flags.summary) {
     Table table{{{"GROUP"},
@@ -249,20 +299,22 @@ absl::Status Describe(Session& session, const Flags& flags) {
                  {"ASSIGNOR"},
                  {"MEMBERS", true},
                  {"LAG", true},
-                 {"COORDINATOR", true}},
+                 {"COORDINATOR", true},
+                 {"PROTOCOL"}},
                 {}};
-    table.rows.push_back({group.group(), StateText(group.state()),
-                          absl::StrCat(group.group_epoch()), group.assignor(),
-                          absl::StrCat(group.members_size()),
-                          lag.unknown.ok() ? absl::StrCat(lag.known) : "?",
-                          absl::StrCat(group.coordinator_id())});
+    const std::string total = lag.unknown.ok() ? absl::StrCat(lag.known) : "?";
+    table.rows.push_back(
+        {group.group(), StateText(group.state()),
+         absl::StrCat(group.group_epoch()), group.assignor(),
+         absl::StrCat(group.members_size()), has_lag ? total : "",
+         absl::StrCat(group.coordinator_id()), ProtocolsText(group)});
     document.sections.push_back({"summary", std::move(table)});
   }
   if (flags.members || (all && !group.members().empty())) {
     if (document.sections.empty()) document.list = "members";
     document.sections.push_back({"members", MemberTable(group)});
   }
-  if (all || flags.partitions) {
+  if (flags.partitions || (all && has_lag)) {
     if (document.sections.empty()) document.list = "partitions";
     document.sections.push_back({"partitions", EmptyLagTable()});
     AddLagRows(group, &document.sections.back().table);
@@ -270,7 +322,10 @@ absl::Status Describe(Session& session, const Flags& flags) {
   if (flags.rebalances || (all && !group.rebalances().empty())) {
     if (document.sections.empty()) document.list = "rebalances";
     document.sections.push_back({"rebalances", RebalanceTable(group)});
-    document.sections.push_back({"moves", MoveTable(group)});
+    Table moves = MoveTable(group);
+    if (!IsClassic(group) || !moves.rows.empty()) {
+      document.sections.push_back({"moves", std::move(moves)});
+    }
   }
   RETURN_IF_ERROR(session.Print(document));
   if (!lag.unknown.ok()) {
@@ -439,7 +494,7 @@ Command GroupDescribe() {
       "Example: barnabas group describe billing -m --watch";
   command.flags = {
       {.names = "-s,--summary",
-       .help = "State, total lag and coordinator.",
+       .help = "State, total lag, coordinator and protocol.",
        .set = SetSwitch(&flags->summary)},
       {.names = "-m,--members",
        .help = "The members with their partitions.",

@@ -13,6 +13,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "proto/types/error_proto.h"
+#include "proto/types/offsets_topic.h"
 #include "proto/types/status_macros.h"
 #include "tools/cli/frame/connect.h"
 #include "tools/cli/frame/exit_code.h"
@@ -118,7 +119,7 @@ absl::Status WarnAboutMinInSync(Session& session, client::Admin& admin,
     const std::string& topic = result.partition().topic();
     const int replicas = result.replicas_size();
     if (result.has_error() || replicas == result.replicas_before_size() ||
-        topic.starts_with("__") || !seen.insert(topic).second) {
+        IsInternalTopic(topic) || !seen.insert(topic).second) {
       continue;
     }
     v1::DescribeConfigRequest request;
