@@ -19,7 +19,7 @@ from namespace import Namespace, run, wait_for
 from pod_history import PodHistory
 from steps import Installation
 
-PLANNED = ('update', 'external', 'eviction', 'scaling')
+PLANNED = ('update', 'external', 'kafka', 'eviction', 'scaling')
 UNDER_LOAD = (*PLANNED, 'update_with_failure', 'broker_disk',
               'controller_disk')
 STEPS = (*UNDER_LOAD, 'dev')
@@ -140,8 +140,9 @@ def parse_options():
     parser.add_argument('--on-node', action='store_true',
                         help='this is the only node: import the image with ctr')
     options = parser.parse_args()
-    if 'external' in options.steps and 'update' not in options.steps:
-        parser.error('the step external needs update, which adds the listener')
+    for step in ('external', 'kafka'):
+        if step in options.steps and 'update' not in options.steps:
+            parser.error(f'the step {step} needs update, which adds listeners')
     return options
 
 

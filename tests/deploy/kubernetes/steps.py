@@ -19,6 +19,8 @@ MANUAL = pathlib.Path(__file__).resolve().parents[3] / 'docs'
 # A node looks for it only on its own loopback.
 _MISSING_IMAGE = 'localhost:1/barnabas:missing'
 _ROLES = ('controller', 'broker')
+# A port-forward does not always listen on ::1.
+_KCAT = ('kcat', '-X', 'broker.address.family=v4')
 
 
 def _free_port_prefix():
@@ -30,6 +32,14 @@ def _free_port_prefix():
     except OSError:
         return None
     return prefix
+
+
+def _close_used(forwards):
+    # This machine may also reach the pods directly.
+    for forward in forwards:
+        forward.close()
+        assert 'Handling connection' in forward.text(), (
+            f'the client did not use this address: {forward.text()}')
 
 
 def _is_ready(pod):
@@ -73,6 +83,10 @@ class Installation:
         self._port_prefix = wait_for('free ports', _free_port_prefix)
         self._edit('components/external/brokers.yaml', ':1929',
                    f':{self._port_prefix}')
+        self._kafka_prefix = wait_for('other free ports', lambda: (
+            (prefix := _free_port_prefix()) != self._port_prefix and prefix))
+        self._edit('components/external/brokers.yaml', 'localhost:1909',
+                   f'localhost:{self._kafka_prefix}')
         self._set_image(image)
 
     def _edit(self, path, pattern, replacement):
@@ -133,16 +147,49 @@ class Installation:
             'until': {'end': True}})).stdout
         assert tail.count('"key"') == len(records), tail
         run('barnabas', 'topic', 'delete', 'outside', '--yes', *flags)
-        # This machine may also reach the pods directly.
-        for forward in (*forwards, service):
-            forward.close()
-            assert 'Handling connection' in forward.text(), (
-                f'the client did not use this address: {forward.text()}')
+        _close_used([*forwards, service])
         print(f'100 records written and read through {brokers} port-forwards')
+
+    def _kcat_from_outside(self, brokers, *flags, stdin=''):
+        """Runs kcat, which must use a port-forward to each broker."""
+        # Each run gets new ones, because a port-forward may end when its client
+        # closes a connection with an open request.
+        forwards = [
+            self._namespace.forward(f'barnabas-broker-{index}',
+                                    f'{self._kafka_prefix}{index}:9094')[0]
+            for index in range(brokers)]
+        output = run(*_KCAT, '-b', f'localhost:{self._kafka_prefix}0', *flags,
+                     stdin=stdin).stdout
+        _close_used(forwards)
+        return output
+
+    def _use_with_kafka(self, brokers, *flags):
+        service, port = self._namespace.forward('svc/barnabas', ':9092')
+        listed = json.loads(run(*_KCAT, '-b', f'localhost:{port}', '-L', '-J',
+                                '-m', '120', *flags).stdout)['brokers']
+        _close_used([service])
+        assert {each['id']: each['name'] for each in listed} == {
+            100 + index: f'barnabas-broker-{index}.barnabas-broker.'
+                         f'{self._namespace.name}.svc.cluster.local:9092'
+            for index in range(brokers)}, listed
+        records = sorted(f'{key}:value' for key in range(100))
+        self._namespace.barnabas('topic', 'create', 'kafka', '-p', '6')
+        self._kcat_from_outside(brokers, '-P', '-t', 'kafka', '-K', ':', *flags,
+                                stdin='\n'.join(records) + '\n')
+        inside = self._namespace.kubectl(
+            'exec', 'svc/barnabas', '--', 'barnabas', 'consume', 'kafka',
+            '--from-beginning', '-n', '100', '-f', r'%k:%v\n').stdout
+        assert sorted(inside.splitlines()) == records, inside
+        read = self._kcat_from_outside(brokers, '-C', '-t', 'kafka', '-o',
+                                       'beginning', '-e', '-K', ':', *flags)
+        assert sorted(read.splitlines()) == records, read
+        self._namespace.barnabas('topic', 'delete', 'kafka', '--yes')
+        print(f'kcat moved 100 records through {brokers} port-forwards')
 
     def dev(self):
         self._follow('Try it')
         self._use_from_outside(1)
+        self._use_with_kafka(1)
 
     def first_start(self):
         """Installs with a wrong image first, then as the page says."""
@@ -210,6 +257,13 @@ class Installation:
         self._use_from_outside(3, f'--cacert={user}/ca.crt',
                                f'--cert={user}/tls.crt',
                                f'--key={user}/tls.key')
+
+    def kafka(self):
+        user = self._folder / 'shop'
+        self._use_with_kafka(3, '-X', 'security.protocol=ssl',
+                             '-X', f'ssl.ca.location={user}/ca.crt',
+                             '-X', f'ssl.certificate.location={user}/tls.crt',
+                             '-X', f'ssl.key.location={user}/tls.key')
 
     def _try_eviction(self, pod):
         done = self._namespace.kubectl(

@@ -57,6 +57,13 @@ MISTAKES = {
     'service_advertised': Edit(
         'base/brokers.yaml', '$(POD_NAME).barnabas-broker', 'barnabas',
         'instead of the address of the pod'),
+    'wrong_kafka_port_advertised': Edit(
+        'base/brokers.yaml', '$(DOMAIN):9092', '$(DOMAIN):9292',
+        'svc.cluster.local:9092.'),
+    'kafka_port_not_admitted': Edit(
+        'components/external/network-policy.yaml',
+        '      - port: kafka-external\n', '',
+        'admits no client to the port kafka-external', 'external'),
     'controllers_not_listed': Edit(
         'base/controllers.yaml', 'replicas: 3', 'replicas: 5',
         'does not list the controllers that exist'),
@@ -85,6 +92,9 @@ MISTAKES = {
     'wrong_port_number': Edit(
         'base/config/broker.yaml', ':9294', ':8080',
         'does not listen on the port http, 9294'),
+    'wrong_kafka_port_number': Edit(
+        'components/external/brokers.yaml', ']:9094', ']:9095',
+        'does not listen on the port kafka-external, 9094', 'external'),
     'wrong_probe_path': Edit(
         'base/brokers.yaml', 'path: /syncz', 'path: /synced',
         'readinessProbe /synced gets 404'),

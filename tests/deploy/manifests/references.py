@@ -41,6 +41,15 @@ def _check_port(user, port, workloads):
                       'do not have.')
 
 
+def _check_admitted(policy, workloads):
+    admitted = {port['port'] for rule in policy['spec']['ingress']
+                for port in rule.get('ports', [])}
+    for workload in workloads:
+        for port in sorted(ports_of(workload).keys() - admitted - {'peer'}):
+            raise Mistake(f'{title(policy)} admits no client to the port '
+                          f'{port}.')
+
+
 def _check_selectors(overlay):
     for service in overlay.all('Service'):
         selector = {'matchLabels': service['spec']['selector']}
@@ -57,6 +66,7 @@ def _check_selectors(overlay):
                 _check_port(policy, port['port'], pods)
             for source in rule.get('from', []):
                 _select(overlay, policy, source['podSelector'])
+        _check_admitted(policy, pods)
     for monitor in overlay.all('PodMonitor'):
         pods = _select(overlay, monitor, monitor['spec']['selector'])
         for endpoint in monitor['spec']['podMetricsEndpoints']:
@@ -127,7 +137,7 @@ def _check_server(overlay, workload):
         _check_port(workload, probe['port'], [workload])
     variables = overlay.variables(workload, container)
     ports = ports_of(workload)
-    for listener in sorted(ports.keys() & {'client', 'peer'}):
+    for listener in sorted(ports.keys() & {'client', 'kafka', 'peer'}):
         own = f'{_pod_name(workload, 0, variables)}:{ports[listener]}'
         advertised = variables.get(
             f'BARNABAS_CFG_LISTENERS__{listener.upper()}__ADVERTISED')

@@ -19,6 +19,8 @@ import urllib.request
 
 import promtool
 import yaml
+from harness import dev_cluster, kafka_connection
+from metrics_recording import tls_context
 from monitored_cluster import (
     PATIENCE_S,
     MonitoredCluster,
@@ -43,6 +45,12 @@ class QueriesTest(unittest.TestCase):
         cls.enterClassContext(running(
             ['barnabas', 'consume', 'orders', '-g', 'billing'],
             stdout=subprocess.DEVNULL))
+        # The member does not exist, so the answer is an error.
+        kafka_connection.call(
+            dev_cluster.kafka_bootstrap(), kafka_connection.HEARTBEAT,
+            kafka_connection.string('audit') + bytes(4) +
+            kafka_connection.string('nobody'),
+            tls_context(cls.cluster.home / 'prometheus-tls'))
         cls.deadline = time.monotonic() + PATIENCE_S
         cls.variables = {
             'cluster': 'main', 'instance': cls.cluster.addresses[100],

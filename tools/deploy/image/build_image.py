@@ -102,7 +102,8 @@ def main(output: str, debs: list[str]) -> None:
         'Env': ['PATH=/usr/bin'],
         'Cmd': ['barnabas', 'help'],
         'WorkingDir': '/',
-        'ExposedPorts': {f'{port}/tcp': {} for port in (9292, 9293, 9294)},
+        'ExposedPorts': {f'{port}/tcp': {}
+                         for port in (9092, 9292, 9293, 9294)},
         'Labels': {'org.opencontainers.image.title': 'Barnabas',
                    'org.opencontainers.image.version': version},
     }

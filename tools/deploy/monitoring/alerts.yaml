@@ -172,7 +172,7 @@ groups:
             1. `barnabas cluster health` names the node, the cause and the repair.
             2. CLOCK_DIFFERS: correct the time of the node. It deletes nothing by age until then, so its disk may fill.
             3. DISK_STALLED or DISK_FAILED: check the disk and the kernel's log, and restart the broker when the disk works.
-            4. BROKER_ISOLATED: repair the connections between the brokers.
+            4. BROKER_ISOLATED: repair the connections between the brokers, or add the Kafka listener that a broker lacks.
             5. METADATA_OUTDATED: the controllers have older metadata than the brokers, for example after a restore. Follow backup.md in the manual.
             6. RECORDS_LOST: tell the owners of the topic. Brokers keep removed records in the folder `set-aside`.
       - alert: BarnabasProduceSlow

@@ -72,6 +72,8 @@ spec:
               value: $(POD_NAME).barnabas-broker.$(DOMAIN):9293
             - name: BARNABAS_CFG_LISTENERS__CLIENT__ADVERTISED
               value: $(POD_NAME).barnabas-broker.$(DOMAIN):9292
+            - name: BARNABAS_CFG_LISTENERS__KAFKA__ADVERTISED
+              value: $(POD_NAME).barnabas-broker.$(DOMAIN):9092
             # For `kubectl exec POD -- barnabas`.
             - name: BARNABAS_BOOTSTRAP
               value: $(POD_NAME).barnabas-broker.$(DOMAIN):9292
@@ -110,6 +112,7 @@ spec:
           terminationMessagePolicy: FallbackToLogsOnError
           ports:
             - {name: client, containerPort: 9292}
+            - {name: kafka, containerPort: 9092}
             - {name: peer, containerPort: 9293}
             - {name: http, containerPort: 9294}
           # No startup probe: /livez also succeeds during a long recovery.

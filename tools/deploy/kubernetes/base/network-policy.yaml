@@ -13,6 +13,7 @@ spec:
     # Add `from` here to admit only some clients.
     - ports:
         - port: client
+        - port: kafka
         - port: http
     # Nodes reach each other on all ports. Controllers connect to brokers too: a
     # refused connection shows them that the process has ended.

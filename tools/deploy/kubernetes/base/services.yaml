@@ -13,6 +13,7 @@ spec:
     app.kubernetes.io/component: broker
   ports:
     - {name: client, port: 9292, targetPort: client}
+    - {name: kafka, port: 9092, targetPort: kafka}
 ---
 # The next two give each pod a name. Nodes must reach each other before they can
 # become ready.
@@ -31,6 +32,7 @@ spec:
     app.kubernetes.io/component: broker
   ports:
     - {name: client, port: 9292, targetPort: client}
+    - {name: kafka, port: 9092, targetPort: kafka}
     - {name: peer, port: 9293, targetPort: peer}
     - {name: http, port: 9294, targetPort: http}
 ---

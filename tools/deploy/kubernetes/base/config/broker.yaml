@@ -6,6 +6,8 @@ node:
 listeners:
   client:
     bind: "[::]:9292"
+  kafka:
+    bind: "[::]:9092"
   peer:
     bind: "[::]:9293"
   http:

@@ -21,3 +21,17 @@
 - op: add
   path: /spec/template/spec/containers/0/ports/-
   value: {name: external, containerPort: 9295}
+# The same for Kafka's clients.
+- op: add
+  path: /spec/template/spec/containers/0/env/-
+  value:
+    name: BARNABAS_CFG_LISTENERS__KAFKA_EXTERNAL__BIND
+    value: "[::]:9094"
+- op: add
+  path: /spec/template/spec/containers/0/env/-
+  value:
+    name: BARNABAS_CFG_LISTENERS__KAFKA_EXTERNAL__ADVERTISED
+    value: localhost:1909$(POD_INDEX)
+- op: add
+  path: /spec/template/spec/containers/0/ports/-
+  value: {name: kafka-external, containerPort: 9094}

@@ -1,4 +1,4 @@
-# Adds a listener for clients outside the Kubernetes cluster to any overlay.
+# Adds listeners for clients outside the Kubernetes cluster to any overlay.
 apiVersion: kustomize.config.k8s.io/v1alpha1
 kind: Component
 patches:

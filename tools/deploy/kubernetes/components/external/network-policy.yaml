@@ -3,3 +3,4 @@
   value:
     ports:
       - port: external
+      - port: kafka-external

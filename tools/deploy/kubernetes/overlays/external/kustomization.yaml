@@ -1,4 +1,4 @@
-# The overlay tls with a listener for clients outside the Kubernetes cluster.
+# The overlay tls with listeners for clients outside the Kubernetes cluster.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 resources:
