@@ -1,0 +1,63 @@
+"""Downloads the systems, and provides the commands that the manual names."""
+
+import pathlib
+import shlex
+import subprocess
+
+HERE = pathlib.Path(__file__).resolve().parent
+ROOT = HERE.parents[2]
+# The Kafka of the benchmarks. It keeps its jars and data in $PEERS_DIR/kafka.
+KAFKA = ROOT / 'tests/bench/peers/kafka'
+
+_LOGGER = 'org.slf4j:slf4j-simple:1.7.36'
+_FLINK = ('clients', 'connector-base', 'json', 'table-api-java-bridge',
+          'table-planner-loader', 'table-runtime')
+# The artifacts of each folder of jars.
+_JARS = {
+    'streams': ['org.apache.kafka:kafka-streams:4.3.1', _LOGGER],
+    'connect': ['org.apache.kafka:connect-runtime:4.3.1',
+                'org.apache.kafka:connect-mirror:4.3.1', _LOGGER],
+    'debezium': ['io.debezium:debezium-connector-postgres:3.7.1.Final'],
+    'flink': [*(f'org.apache.flink:flink-{part}:2.2.1' for part in _FLINK),
+              'org.apache.flink:flink-connector-kafka:5.0.0-2.2', _LOGGER],
+}
+# Maven has the jars of Kafka and Flink, but not their scripts. This table has
+# the folder of jars and the arguments of `java` for each script.
+_SCRIPTS = {
+    'connect-distributed.sh': (
+        'connect', 'org.apache.kafka.connect.cli.ConnectDistributed'),
+    'connect-mirror-maker.sh': (
+        'connect', 'org.apache.kafka.connect.mirror.MirrorMaker'),
+    'kafka-consumer-groups.sh': (
+        'kafka/libs',
+        'org.apache.kafka.tools.consumer.group.ConsumerGroupCommand'),
+    'kafka-delete-records.sh': (
+        'kafka/libs', 'org.apache.kafka.tools.DeleteRecordsCommand'),
+    'kafka-topics.sh': ('kafka/libs', 'org.apache.kafka.tools.TopicCommand'),
+    'sql-client.sh': (
+        'flink', '--add-opens=java.base/java.lang=ALL-UNNAMED',
+        '--add-opens=java.base/java.util=ALL-UNNAMED',
+        str(HERE / 'RunSql.java')),
+}
+
+
+def fetch(name, cache):
+    """Fills the folder `name` of the cache, unless it is up to date."""
+    subprocess.run([KAFKA, 'setup'] if name == 'kafka' else
+                   [ROOT / 'tools/lib/fetch_jars', cache / name, *_JARS[name]],
+                   check=True)
+
+
+def write_scripts(folder, cache):
+    for name, (jars, *arguments) in _SCRIPTS.items():
+        command = shlex.join(['java', '-Xmx1g', '-XX:+UseSerialGC', '-cp',
+                              f'{cache / jars}/*', *arguments])
+        (folder / name).write_text(f'#!/bin/sh\nexec {command} "$@"\n')
+        (folder / name).chmod(0o755)
+
+
+def postgres_programs():
+    """Returns the folder of Debian's newest PostgreSQL, or None."""
+    servers = pathlib.Path('/usr/lib/postgresql').glob('*/bin/postgres')
+    return max((server.parent for server in servers), default=None,
+               key=lambda folder: float(folder.parent.name))
