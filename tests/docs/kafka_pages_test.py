@@ -1,0 +1,82 @@
+"""Checks the parts of the pages about Kafka clients that are not commands."""
+
+import os
+import re
+import shutil
+import socket
+import struct
+import subprocess
+import unittest
+from pathlib import Path
+
+from harness import dev_cluster
+from harness.commands import output, run, wait_for
+from kafka import installed
+
+README = Path('README.md').read_text('utf-8')
+PAGE = Path('docs/kafka-clients.md').read_text('utf-8')
+LIST_TOPICS = Path('tests/docs/ListTopics.java').absolute()
+
+
+def block(text, language):
+    [found] = re.findall(rf'^```{language}\n(.*?)^```', text, re.M | re.S)
+    return found
+
+
+def java(jars, *arguments):
+    return [shutil.which('java', path=installed.search_path('java')),
+            '-XX:TieredStopAtLevel=1', '-XX:+UseSerialGC',
+            '-cp', ':'.join(map(str, jars)), *arguments]
+
+
+def served_versions(address):
+    """Returns the first and last version by key, from ApiVersions 0."""
+    host, port = address.split(':')
+    with socket.create_connection((host, int(port)), 60) as connection:
+        connection.sendall(struct.pack('>ihhih', 10, 18, 0, 1, -1))
+        answer = connection.makefile('rb')
+        _, _, _, count = struct.unpack('>iihi', answer.read(14))
+        return {key: (first, last) for key, first, last in
+                struct.iter_unpack('>hhh', answer.read(6 * count))}
+
+
+class KafkaPagesTest(unittest.TestCase):
+
+    def setUp(self):
+        os.chdir(os.environ['TEST_TMPDIR'])
+
+    def test_the_page_lists_the_served_versions(self):
+        listed = {int(key): (int(first), int(last or first))
+                  for key, first, last in
+                  re.findall(r'[A-Z]\w+ \((\d+)\) (\d+)(?:–(\d+))?', PAGE)}
+        with dev_cluster.running('--data versions'):
+            self.assertEqual(served_versions(dev_cluster.kafka_bootstrap()),
+                             listed)
+
+    def test_the_program_of_the_readme_prints_records(self):
+        jars = [installed.clients_jar(), *installed.JARS.glob('slf4j-api-*')]
+        printed = Path('printed')
+        with dev_cluster.running('--data readme'), printed.open('w') as file:
+            run('barnabas topic create orders -p 3')
+            run('barnabas produce orders -K :', feed='ann:tea\nbob:milk\n')
+            Path('Audit.java').write_text(block(README, 'java').replace(
+                '127.0.0.1:9092', dev_cluster.kafka_bootstrap()))
+            program = subprocess.Popen(java(jars, 'Audit.java'), stdout=file)
+            self.addCleanup(program.wait)
+            self.addCleanup(program.kill)
+            wait_for('both records', lambda: ['ann=tea', 'bob=milk'] == sorted(
+                printed.read_text().split()), 120)
+
+    def test_java_connects_with_the_tls_settings_of_the_page(self):
+        Path('tls.properties').write_text(block(PAGE, 'properties'))
+        with dev_cluster.running('--data secure --tls'):
+            run('barnabas topic create orders')
+            run(re.search(r'^    \$ (cat .*)', PAGE, re.M)[1])
+            self.assertEqual('orders\n', output(*java(
+                installed.JARS.glob('*.jar'), LIST_TOPICS,
+                dev_cluster.kafka_bootstrap(), 'tls.properties')))
+
+
+if __name__ == '__main__':
+    installed.skip_unless('java')
+    dev_cluster.main()
