@@ -83,6 +83,18 @@ class JudgeTest(unittest.TestCase):
         self.assertEqual(verdict.NOT_ASKED, self.state(
             FOUR_TIMES, {'barnabas': [8.0]}, NOBODY))
 
+    def test_a_failure_of_barnabas_shows_without_the_peer(self):
+        self.assertEqual(verdict.NO_FIGURE, self.state(FOUR_TIMES, {}, NOBODY))
+        of_kafka = Aim('told', 'kafka p50', 'ms', peer='kafka')
+        self.assertEqual(verdict.NOT_ASKED, self.state(of_kafka, {}, NOBODY))
+
+    def test_a_ratio_without_an_aim_is_reported(self):
+        beside = Aim('told', 'rate', '/s', against='kafka rate', peer='kafka')
+        found = judge(beside, {'rate': [1.0], 'kafka rate': [4.0]}, KAFKA)
+        self.assertEqual((verdict.TOLD, 4.0, 0.25),
+                         (found.state, found.against, found.ratio))
+        self.assertEqual(verdict.NO_FIGURE, self.state(beside, {'rate': [1.0]}))
+
     def test_what_is_only_told_neither_holds_nor_fails(self):
         found = judge(TOLD, {'idle': [4000.0]}, NOBODY)
         self.assertEqual(verdict.TOLD, found.state)
@@ -149,6 +161,22 @@ class TableTest(unittest.TestCase):
                                   (2048, 'MiB', '2.00 GiB'), (0.3, 's', '0.30 s'),
                                   (40212, '', '40212')):
             self.assertEqual(text, verdict.number(value, unit))
+
+
+class SelectTest(unittest.TestCase):
+
+    def test_patterns_choose_rows_in_the_order_of_the_table(self):
+        self.assertEqual(
+            ['cpu', 'kafka-consume-100', 'kafka-consume-1k'],
+            [row.name for row in rows.select(['kafka-consume-*', 'cpu'])])
+
+    def test_the_rows_of_kafka_clients_run_only_on_request(self):
+        self.assertEqual(list(rows.GRPC_ROWS), rows.select([]))
+        self.assertEqual(list(rows.KAFKA_ROWS), rows.select(['kafka-*']))
+
+    def test_a_pattern_without_a_row_is_refused(self):
+        with self.assertRaisesRegex(ValueError, 'kafka-cpu'):
+            rows.select(['cpu', 'kafka-cpu'])
 
 
 class BuildsTest(unittest.TestCase):

@@ -11,7 +11,8 @@ import machine
 class Barnabas:
     """Controllers and brokers, one of each by default, below `folder`."""
 
-    def __init__(self, programs, folder, brokers=1, controllers=1):
+    def __init__(self, programs, folder, brokers=1, controllers=1, tls=False):
+        self.tls = tls
         self.broker_count = brokers
         self.controller_count = controllers
         self.programs = os.path.abspath(programs)
@@ -43,16 +44,21 @@ class Barnabas:
         if self.base is None:
             self.base = machine.free_base(
                 10 * (self.broker_count + self.controller_count), os.getpid())
+        if not self.tls:
+            # The variable would replace the context that has the certificates.
             self.environment['BARNABAS_BOOTSTRAP'] = ','.join(self.endpoints())
         self.up = True
         self.cli('dev', 'start', '--data', self.data(), '--port-base',
                  str(self.base), '--brokers', str(self.broker_count),
-                 '--controllers', str(self.controller_count), seconds=90)
+                 '--controllers', str(self.controller_count),
+                 *(['--tls'] if self.tls else []), seconds=90)
+
+    def ports(self):
+        """The client ports of the brokers, in the order of their ids."""
+        return [self.base + 10 * number for number in range(self.broker_count)]
 
     def endpoints(self):
-        """The client ports of the brokers, in the order of their ids."""
-        return ['localhost:%d' % (self.base + 10 * number)
-                for number in range(self.broker_count)]
+        return ['localhost:%d' % port for port in self.ports()]
 
     def data(self):
         return os.path.join(self.folder, 'data')
@@ -72,9 +78,10 @@ class Barnabas:
         return machine.resident_together_mib(self.processes().values())
 
     def create(self, topic, partitions, flush='os', replicas=1):
+        """With `flush` None, the topic keeps the default."""
         self.cli('topic', 'create', topic, '-p', str(partitions), '-r',
-                 str(replicas), '-c', 'flush=' + flush, '--timeout', '240s',
-                 seconds=300)
+                 str(replicas), *(['-c', 'flush=' + flush] if flush else []),
+                 '--timeout', '240s', seconds=300)
 
     def partitions(self, topic):
         """Leader, replicas and in-sync replicas of each partition."""

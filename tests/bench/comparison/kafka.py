@@ -1,41 +1,153 @@
-"""Runs Kafka on this machine with ../peers/kafka.
+"""Clusters with Kafka's protocol, and the clients in ../peers that use them.
 
-A cluster has as many nodes as its topics have replicas.
+A Kafka cluster has as many nodes as its topics have replicas. `Listener` gives
+a Barnabas cluster the same interface.
 """
 
+import glob
 import os
 
 import machine
 
 _SCRIPT = os.path.join(os.path.dirname(os.path.abspath(__file__)), '..',
                        'peers', 'kafka')
-_FIRST_PORT = 19092
+# These three follow from the script's use of ports, and from `dev start`.
+_PORTS = 110
+_TLS_PORT_OFFSET = 50
+_LISTENER_PORT_OFFSET = 3
+
+# The topic setting with which Kafka syncs every batch before it answers.
+SYNCED = 'flush.messages=1'
 
 
-class Kafka:
+class Cluster:
+    """Runs the clients against the brokers on `ports()`.
+
+    `folder` has the jars and the built clients.
+    """
 
     def __init__(self, folder):
         self.environment = dict(os.environ, PEERS_DIR=folder)
-        self.nodes = 0
+
+    def ports(self):
+        raise NotImplementedError
+
+    def words(self, *words):
+        return [_SCRIPT, *map(str, words)]
 
     def call(self, *words, seconds=machine.COMMAND_SECONDS, **more):
-        return machine.run([_SCRIPT, *words],
-                           dict(self.environment, **more), seconds)
+        return machine.run(self.words(*words), dict(self.environment, **more),
+                           seconds)
 
     def bootstrap(self):
-        return ','.join('127.0.0.1:%d' % (_FIRST_PORT + node)
-                        for node in range(self.nodes))
+        return _addresses(self.ports())
+
+    def client(self, *words, **more):
+        return machine.json_of(self.call('client', *words, **more),
+                               'kafka_c_client ' + words[0])
+
+    def partitions(self, topic):
+        """Leader, its port, replicas and in-sync replicas of each partition."""
+        found = self.client('leaders', self.bootstrap(), topic)['partitions']
+        return sorted(found, key=lambda one: one['partition'])
+
+    def records(self, topic):
+        """The number of records in the topic, according to its leaders."""
+        return self.client('count', self.bootstrap(), topic)['records']
+
+
+def _addresses(ports):
+    return ','.join('127.0.0.1:%d' % port for port in ports)
+
+
+def _await_removal(pattern, topic):
+    """Waits until a deleted topic can no longer disturb a measurement."""
+    machine.wait_until(lambda: not glob.glob(pattern), 90,
+                       'removing the files of ' + topic, 0.02)
+
+
+class Listener(Cluster):
+    """The Kafka listener of a running `barnabas.Barnabas`."""
+
+    name = 'barnabas'
+
+    def __init__(self, folder, cluster):
+        super().__init__(folder)
+        self.cluster = cluster
+        if not machine.answers(self.ports()[0]):
+            raise machine.Trouble('the broker in %s has no Kafka listener' %
+                                  cluster.programs)
+
+    def ports(self):
+        return [port + _LISTENER_PORT_OFFSET for port in self.cluster.ports()]
+
+    def tls(self):
+        """The bootstrap addresses for TLS, and the client's certificates."""
+        return self.bootstrap(), os.path.join(self.cluster.data(), 'dev-tls',
+                                              'user')
+
+    def processes(self):
+        """Includes the controller, because Kafka's process is both."""
+        return self.cluster.processes()
+
+    def resume(self, broker):
+        self.cluster.cli('dev', 'resume', str(broker))
+
+    def add_topic(self, topic, partitions, flush):
+        self.cluster.create(topic, partitions, flush, len(self.ports()))
+
+    def delete(self, topic):
+        topic_id = self.cluster.json('topic', 'describe', topic)['id']
+        self.cluster.delete(topic)
+        data = os.path.join(self.cluster.data(), 'broker*', 'data')
+        _await_removal(os.path.join(data, topic_id + '-*'), topic)
+        _await_removal(os.path.join(data, 'deleted', '*'), topic)
+
+
+class Kafka(Cluster):
+    """Apache Kafka on free ports, with its data in `nodes_folder`."""
+
+    name = 'kafka'
+
+    def __init__(self, folder, nodes_folder=None):
+        super().__init__(folder)
+        self.nodes_folder = nodes_folder or os.path.join(folder, 'kafka')
+        self.environment['KAFKA_NODES_DIR'] = self.nodes_folder
+        self.nodes = 0
+        self.base = None
+        # Whether kafka_clients.py has started and warmed the running cluster.
+        self.warm = False
+
+    def ports(self):
+        return [self.base + node for node in range(self.nodes)]
+
+    def tls(self):
+        """The bootstrap addresses for TLS, and the client's certificates."""
+        return (_addresses(port + _TLS_PORT_OFFSET for port in self.ports()),
+                os.path.join(self.nodes_folder, 'tls'))
+
+    def processes(self):
+        """The process ids by node id."""
+        return {node: int(self.call('pid', node))
+                for node in range(1, self.nodes + 1)}
 
     def setup(self):
         self.call('setup')
 
-    def start(self, nodes):
+    def start(self, nodes, tls=False):
         """Replaces the running cluster by a new one with so many nodes."""
-        self.call('start', str(nodes))
+        self.stop()
+        self.base = machine.free_base(_PORTS, os.getpid() + 100)
+        self.environment['KAFKA_PORT'] = str(self.base)
+        self.call('start', nodes, KAFKA_TLS='1' if tls else '')
         self.nodes = nodes
 
     def stop(self):
+        self.nodes, self.warm = 0, False
         self.call('stop', seconds=120)
+
+    def resume(self, broker):
+        self.call('resume', broker)
 
     def create(self, topic, partitions, setting='', replicas=1):
         if self.nodes != replicas:
@@ -44,25 +156,18 @@ class Kafka:
             self.create('warm', 6, replicas=replicas)
             self.produce('warm', 2000000, 100, 'all')
             self.delete('warm')
-        self.call('topic', topic, str(partitions), str(replicas),
-                  *([setting] if setting else []))
+        self.call('topic', topic, partitions, replicas, setting)
+
+    def add_topic(self, topic, partitions, flush):
+        """`flush` is the value of Barnabas's setting, or None for the default.
+        """
+        self.create(topic, partitions, SYNCED if flush == 'disk' else '',
+                    self.nodes)
 
     def delete(self, topic):
         self.call('delete', topic)
-
-    def client(self, *words, **more):
-        return machine.json_of(self.call('client', *words, **more),
-                               'kafka_c_client ' + words[0])
-
-    def client_words(self, work, topic, *more):
-        """The command of a client that runs in the background."""
-        return [_SCRIPT, 'client', work, self.bootstrap(), topic,
-                *map(str, more)]
-
-    def partitions(self, topic):
-        """Leader, replicas and in-sync replicas of each partition."""
-        found = self.client('leaders', self.bootstrap(), topic)['partitions']
-        return sorted(found, key=lambda one: one['partition'])
+        _await_removal(os.path.join(self.nodes_folder, 'node*', 'data',
+                                    topic + '-*'), topic)
 
     def produce(self, topic, count, size, acks, keys=0):
         words = ['produce', self.bootstrap(), topic, str(count),

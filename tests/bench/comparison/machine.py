@@ -1,8 +1,10 @@
 """Runs programs and reads their data in /proc. Every wait has a timeout."""
 
+import contextlib
 import json
 import mmap
 import os
+import select
 import signal
 import socket
 import subprocess
@@ -68,6 +70,36 @@ def end(process, seconds=15):
         except subprocess.TimeoutExpired:
             process.kill()
             process.wait()
+
+
+class Dialogue:
+    """A program that answers each line of its input with one line of JSON."""
+
+    def __init__(self, words, log, environment):
+        with open(log, 'wb') as errors:
+            self.process = subprocess.Popen(
+                words, env=environment, stdin=subprocess.PIPE,
+                stdout=subprocess.PIPE, stderr=errors)
+        self.log = log
+
+    def ask(self, line, seconds):
+        with contextlib.suppress(BrokenPipeError):
+            # The missing answer reports a program that has ended.
+            os.write(self.process.stdin.fileno(), line.encode() + b'\n')
+        if not select.select([self.process.stdout], [], [], seconds)[0]:
+            raise Trouble('the client did not answer in %d s' % seconds)
+        answer = self.process.stdout.readline()
+        if not answer:
+            with open(self.log, encoding='utf-8', errors='replace') as file:
+                raise Trouble('the client ended: ' + file.read()[-1000:])
+        return json.loads(answer)
+
+    def end(self):
+        """The program ends with its standard input."""
+        self.process.stdin.close()
+        with contextlib.suppress(subprocess.TimeoutExpired):
+            self.process.wait(10)
+        end(self.process)
 
 
 def wait_until(condition, seconds, what, step=0.005):
@@ -138,6 +170,16 @@ def cpu_seconds(pid):
     with open('/proc/%d/stat' % pid, encoding='ascii') as file:
         fields = file.read().rsplit(')', 1)[1].split()
     return (int(fields[11]) + int(fields[12])) / _TICKS
+
+
+def await_quiet(pids, seconds=3):
+    """Waits until the processes are nearly idle, but for `seconds` at most."""
+    limit = time.monotonic() + seconds
+    while time.monotonic() < limit:
+        before = sum(map(cpu_seconds, pids))
+        time.sleep(0.1)
+        if sum(map(cpu_seconds, pids)) - before < 1.5 / _TICKS:
+            return
 
 
 def bytes_read(pid):

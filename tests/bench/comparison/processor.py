@@ -34,8 +34,7 @@ def per_gigabyte(bench: Bench, size: int, records: int,
     def kafkas() -> dict[str, float]:
         kafka, topic = bench.kafka, bench.topic()
         kafka.create(topic, throughput.PARTITIONS, replicas=replicas)
-        brokers = [int(kafka.call('pid', str(node + 1)))
-                   for node in range(replicas)]
+        brokers = list(kafka.processes().values())
         figures = {
             'kafka produced': used(brokers, lambda: kafka.produce(
                 topic, records, size, 'all')),

@@ -41,12 +41,13 @@ class Bench:
         self.topics += 1
         return 'compare-%d' % self.topics
 
-    def cluster(self, name='main', brokers=1):
+    def cluster(self, name='main', brokers=1, tls=False):
         """Returns the cluster with this name. Starts it when it is first used.
         """
         if name not in self.clusters:
-            fresh = barnabas.Barnabas(self.programs,
-                                      os.path.join(self.folder, name), brokers)
+            fresh = barnabas.Barnabas(
+                self.programs, os.path.join(self.folder, name), brokers,
+                tls=tls)
             self.clusters[name] = fresh
             fresh.start()
         return self.clusters[name]

@@ -5,9 +5,11 @@ constants are our own limits, with Kafka's figures for comparison.
 """
 
 import dataclasses
+import fnmatch
 import typing
 
 import footprint
+import kafka_clients
 import latency
 import processor
 import replicated
@@ -54,7 +56,7 @@ _PROCESSOR = tuple(
     _most(f"{work}: ≤ 1/3 of Kafka's", 1 / 3, 'kafka ' + work, work, 's',
           'kafka') for work in ('produced', 'consumed'))
 
-ROWS = (
+GRPC_ROWS = (
     Row('produce-100', 'produce 100 B, 6 partitions, acks=leader, flush: os',
         lambda bench: throughput.produce(bench, 100, 10000000),
         _against_both(4, 0.6)),
@@ -157,4 +159,105 @@ ROWS = (
          _told('info: the controller', 'controller', '%'))),
 )
 
+
+def _rate(times):
+    return _least(f'≥ {times:g} × Kafka', times, 'kafka rate', 'rate',
+                  peer='kafka')
+
+
+def _share(text, share, figure, unit):
+    return _most(f"{text} ≤ {share:g} of Kafka's", share, 'kafka ' + figure,
+                 figure, unit, 'kafka')
+
+
+def _beside(text, figure, unit):
+    return Aim('info: ' + text, figure, unit, against='kafka ' + figure,
+               peer='kafka')
+
+
+def _produce(*arguments, **more):
+    return lambda bench: kafka_clients.produce(
+        bench, kafka_clients.Load(*arguments, **more))
+
+
+def _java(*arguments, **more):
+    return lambda bench: kafka_clients.produce_with_java(
+        bench, kafka_clients.Load(*arguments, **more))
+
+
+_GIGABYTE = 'CPU for a GB'
+_GIGABYTE_BESIDE = _beside(_GIGABYTE, 'cpu', 'ms')
+_END_TO_END = (_share('p50', 0.6, 'p50', 'ms'), _share('p99', 0.4, 'p99', 'ms'))
+
+# The same Kafka client runs against Barnabas and Kafka. The rows with three
+# brokers come last, so that each Kafka cluster is started only once.
+KAFKA_ROWS = (
+    Row('kafka-produce-100', 'librdkafka: produce 100 B',
+        _produce(100, 2500000), (_rate(1.25), _GIGABYTE_BESIDE)),
+    Row('kafka-produce-1k', 'librdkafka: produce 1 KiB',
+        _produce(1024, 600000),
+        (_rate(1.25), _share(_GIGABYTE, 0.5, 'cpu', 'ms'))),
+    Row('kafka-tls', 'librdkafka: produce 1 KiB with TLS',
+        _produce(1024, 300000, tls=True),
+        (_share(_GIGABYTE, 0.6, 'cpu', 'ms'), _beside('rate', 'rate', '/s'))),
+    Row('kafka-synced', 'librdkafka: produce 1 KiB, both sync',
+        _produce(1024, 300000, flush='disk'), (_rate(1.5),)),
+    Row('kafka-defaults-100', 'librdkafka: produce 100 B, defaults',
+        _produce(100, 2000000, flush=None), (_rate(1),)),
+    Row('kafka-defaults-1k', 'librdkafka: produce 1 KiB, defaults',
+        _produce(1024, 400000, flush=None), (_rate(1),)),
+    Row('kafka-java-100', 'Java: produce 100 B', _java(100, 2000000),
+        (_rate(1.1),)),
+    Row('kafka-java-1k', 'Java: produce 1 KiB', _java(1024, 400000),
+        (_rate(1.1),)),
+    Row('kafka-java-defaults', 'Java: produce 1 KiB, defaults',
+        _java(1024, 100000, flush=None), (_beside('rate', 'rate', '/s'),)),
+    Row('kafka-consume-100', 'librdkafka: consume 100 B',
+        lambda bench: kafka_clients.consume(bench, 100, 2500000),
+        (_rate(1), _GIGABYTE_BESIDE)),
+    Row('kafka-consume-1k', 'librdkafka: consume 1 KiB',
+        lambda bench: kafka_clients.consume(bench, 1024, 1000000),
+        (_rate(1.15), _share(_GIGABYTE, 0.4, 'cpu', 'ms'))),
+    Row('kafka-requests', 'one record in each request, 16 connections',
+        kafka_clients.small_requests,
+        (_rate(2), _share('CPU for a request', 0.25, 'cpu', 'µs'),
+         _beside("the client's CPU for a request", 'client cpu', 'µs'))),
+    Row('kafka-e2e', 'end to end at 10,000/s, linger 0.2 ms',
+        lambda bench: kafka_clients.end_to_end(bench, 0.2), _END_TO_END),
+    Row('kafka-e2e-0', 'end to end at 10,000/s, linger 0',
+        lambda bench: kafka_clients.end_to_end(bench, 0), _END_TO_END),
+    Row('kafka-partitions', '1,000 fetched partitions, one with records',
+        kafka_clients.many_fetched, (_share('CPU', 0.25, 'cpu', '%'),)),
+    Row('kafka-first', 'first record of a new classic group',
+        kafka_clients.first_record,
+        (_bound('≤ 0.6 s', 'first', 's', 0.6), _beside('time', 'first', 's'))),
+    Row('kafka-idle', 'memory of an idle plaintext connection',
+        kafka_clients.idle_connections,
+        (_bound('≤ 4 KiB', 'memory', 'KiB', 4),)),
+    Row('kafka-replicated-100', 'librdkafka: produce 100 B, 3 replicas',
+        _produce(100, 1200000, replicas=3), (_rate(1.5), _GIGABYTE_BESIDE)),
+    Row('kafka-replicated-1k', 'librdkafka: produce 1 KiB, 3 replicas',
+        _produce(1024, 200000, replicas=3), (_rate(1.5), _GIGABYTE_BESIDE)),
+    Row('kafka-replicated-synced',
+        'librdkafka: produce 1 KiB, 3 replicas, both sync',
+        _produce(1024, 120000, flush='disk', replicas=3), (_rate(1.5),)),
+    Row('kafka-failover', 'librdkafka: gap after kill -9 of a leader',
+        kafka_clients.failover,
+        (_bound('median ≤ 1 s', 'gap', 's', 1),
+         _beside('Kafka has one round', 'gap', 's'))),
+)
+
+ROWS = GRPC_ROWS + KAFKA_ROWS
 NAMES = tuple(row.name for row in ROWS)
+
+
+def select(patterns):
+    """Returns the rows whose names match a pattern; without any, those of gRPC.
+    """
+    for pattern in patterns:
+        if not fnmatch.filter(NAMES, pattern):
+            raise ValueError(f'no row is named {pattern}; --help lists them')
+    if not patterns:
+        return list(GRPC_ROWS)
+    return [row for row in ROWS if any(
+        fnmatch.fnmatch(row.name, pattern) for pattern in patterns)]

@@ -1,5 +1,6 @@
 """Measurements of throughput: producing, consuming, codecs, many partitions."""
 
+import kafka
 import machine
 
 PARTITIONS = 6
@@ -88,7 +89,7 @@ def flush_disk(bench, size, records, partitions):
     if bench.kafka:
         contestants.append(('kafka', lambda: produced_by_kafka(
             bench, size, records, partitions, '1',
-            setting='flush.messages=1')))
+            setting=kafka.SYNCED)))
     return bench.take_turns(contestants)
 
 

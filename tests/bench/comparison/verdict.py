@@ -32,7 +32,8 @@ class Aim:
     """`figure` must be `relation` `factor` times the samples `against`.
 
     Without `against`, `factor` is the limit itself. Without `relation`, the
-    figure is only reported. `peer` is the system that must have been requested.
+    figure and the ratio are only reported. `peer` is the system that must have
+    been requested; the names of its figures begin with its name.
     """
     text: str
     figure: str
@@ -69,13 +70,15 @@ def ratio_of(figures, against):
 
 def judge(aim, samples, asked):
     """Compares `samples` with `aim`. `asked`: the systems that took part."""
-    if aim.peer and aim.peer not in asked:
-        return Verdict(aim, NOT_ASKED, tuple(usable(samples.get(aim.figure))))
     raw = samples.get(aim.figure) or []
     figures = usable(raw)
-    if not figures or len(figures) != len(raw):
+    complete = figures and len(figures) == len(raw)
+    if aim.peer and aim.peer not in asked and (
+            complete or aim.figure.startswith(aim.peer)):
+        return Verdict(aim, NOT_ASKED, tuple(figures))
+    if not complete:
         return Verdict(aim, NO_FIGURE, tuple(figures))
-    if not aim.relation:
+    if not aim.relation and not aim.against:
         return Verdict(aim, TOLD, tuple(figures))
     if aim.against:
         raw = samples.get(aim.against) or []
@@ -86,6 +89,8 @@ def judge(aim, samples, asked):
     else:
         base = aim.factor
         ratio = statistics.median(figures) / base
+    if not aim.relation:
+        return Verdict(aim, TOLD, tuple(figures), base, ratio)
     bound = aim.factor if aim.against else 1
     held = ratio >= bound if aim.relation == AT_LEAST else ratio <= bound
     return Verdict(aim, HOLDS if held else MISSED, tuple(figures), base, ratio)
@@ -106,6 +111,8 @@ _SCALES = {
     'ms': [(1000, 1000, '%.2f', 's'), (10, 1, '%.1f', 'ms'),
            (0, 1, '%.3f', 'ms')],
     's': [(10, 1, '%.1f', 's'), (0, 1, '%.2f', 's')],
+    'µs': [(0, 1, '%.1f', 'µs')],
+    'KiB': [(0, 1, '%.2f', 'KiB')],
     'ns': [(0, 1, '%.0f', 'ns')],
     'MB/s': [(1000, 1000, '%.2f', 'GB/s'), (0, 1, '%.0f', 'MB/s')],
     '%': [(0, 1, '%.2f', '%')],

@@ -3,18 +3,27 @@
 //
 //   kafka_c_client produce BROKER TOPIC COUNT SIZE ACKS [KEYS]
 //        (a delivery report for each record; KEYS: so many keys, hashed with
-//        murmur2; without it librdkafka chooses partitions)
-//   kafka_c_client consume BROKER TOPIC COUNT
-//   kafka_c_client e2e     BROKER TOPIC RATE SECONDS SIZE   (acks=1;
-//        prints percentiles of send-to-receive time, first 2 s left out;
-//        LINGER_MS in the environment, 1 by default)
+//        murmur2; without it librdkafka chooses partitions; with CONNECT_FIRST
+//        in the environment, the first record of each partition is acknowledged
+//        before the time begins)
+//   kafka_c_client consume BROKER TOPIC COUNT   (in a new classic group)
+//   kafka_c_client fetch   BROKER TOPIC COUNT   (all partitions, no group)
+//   kafka_c_client e2e     BROKER TOPIC RATE SECONDS SIZE   (acks=1; sends to
+//        partition 0 and fetches all, of which the others must be empty; prints
+//        percentiles of send-to-receive time; in the environment, LINGER_MS is
+//        1 by default, and WARM_SECONDS, which are left out, 2)
 //   kafka_c_client gaps    BROKER TOPIC PARTITIONS RATE   (acks=all; for each
 //        line of standard input it prints one line, like ../gap_client.cc but
 //        without "replicas"; ends with standard input)
 //   kafka_c_client leaders BROKER TOPIC
-//        (leader, replicas and in-sync replicas of each partition)
+//        (leader, its port, replicas and in-sync replicas of each partition)
+//   kafka_c_client count   BROKER TOPIC   (the sum of the high watermarks)
+//   kafka_c_client create  BROKER TOPIC PARTITIONS REPLICAS [SETTING=VALUE]
+//   kafka_c_client delete  BROKER TOPIC
 //
-// BROKER may be a list. Prints one JSON line. Build:
+// BROKER may be a list. CLIENT_SETTINGS in the environment has lines of the
+// form NAME=VALUE, which replace the settings chosen here. Prints one JSON
+// line, in which "cpu s" is the time of SERVER_PIDS (see clocks.h). Build:
 // cc -O2 kafka_c_client.c -lrdkafka -lpthread
 #include <librdkafka/rdkafka.h>
 #include <poll.h>
@@ -26,10 +35,17 @@
 #include <time.h>
 #include <unistd.h>
 
-static double now(void) {
-  struct timespec t;
-  clock_gettime(CLOCK_MONOTONIC, &t);
-  return t.tv_sec + t.tv_nsec * 1e-9;
+#include "clocks.h"
+
+enum { kTimeoutMs = 60000, kPartitionsMax = 10000, kBatch = 10000 };
+
+static void fail(const char* what, const char* why) {
+  fprintf(stderr, "%s: %s\n", what, why);
+  exit(1);
+}
+
+static void check(rd_kafka_resp_err_t error, const char* what) {
+  if (error) fail(what, rd_kafka_err2str(error));
 }
 
 // Acknowledgements of one partition, for `gaps`.
@@ -45,7 +61,7 @@ static int gaps_count;
 static void on_delivery(rd_kafka_t* k, const rd_kafka_message_t* m, void* o) {
   (void)k, (void)o;
   if (m->err) {
-    failed++;
+    if (!failed++) fprintf(stderr, "produce: %s\n", rd_kafka_err2str(m->err));
     return;
   }
   acked++;
@@ -59,21 +75,52 @@ static void on_delivery(rd_kafka_t* k, const rd_kafka_message_t* m, void* o) {
 
 static void set(rd_kafka_conf_t* c, const char* key, const char* value) {
   char e[256];
-  if (rd_kafka_conf_set(c, key, value, e, sizeof e)) {
-    fprintf(stderr, "%s\n", e);
-    exit(1);
-  }
+  if (rd_kafka_conf_set(c, key, value, e, sizeof e)) fail(key, e);
+}
+
+// Ends the name in NAME=VALUE, and returns the value.
+static char* split_setting(char* setting) {
+  char* sign = strchr(setting, '=');
+  if (!sign) fail(setting, "a setting has the form NAME=VALUE");
+  *sign = 0;
+  return sign + 1;
+}
+
+static rd_kafka_t* open_client(rd_kafka_type_t type, rd_kafka_conf_t* c) {
+  const char* given = getenv("CLIENT_SETTINGS");
+  char *lines = strdup(given ? given : ""), e[256];
+  for (char* line = strtok(lines, "\n"); line; line = strtok(NULL, "\n"))
+    set(c, line, split_setting(line));
+  free(lines);
+  rd_kafka_t* k = rd_kafka_new(type, c, e, sizeof e);
+  if (!k) fail("creating the client", e);
+  return k;
 }
 
 static rd_kafka_t* open_producer(rd_kafka_conf_t* c) {
-  char e[256];
   rd_kafka_conf_set_dr_msg_cb(c, on_delivery);
-  rd_kafka_t* k = rd_kafka_new(RD_KAFKA_PRODUCER, c, e, sizeof e);
-  if (!k) {
-    fprintf(stderr, "%s\n", e);
-    exit(1);
-  }
-  return k;
+  return open_client(RD_KAFKA_PRODUCER, c);
+}
+
+static const struct rd_kafka_metadata* describe(rd_kafka_t* k,
+                                                rd_kafka_topic_t* t) {
+  const struct rd_kafka_metadata* m;
+  check(rd_kafka_metadata(k, 0, t, &m, 5000), "metadata");
+  if (m->topic_cnt != 1) fail("metadata", "the response lacks the topic");
+  check(m->topics[0].err, "metadata");
+  return m;
+}
+
+static int partitions_of(rd_kafka_t* k, rd_kafka_topic_t* t) {
+  return describe(k, t)->topics[0].partition_cnt;
+}
+
+static int64_t end_of(rd_kafka_t* k, const char* topic, int partition) {
+  int64_t begin, end;
+  check(rd_kafka_query_watermark_offsets(k, topic, partition, &begin, &end,
+                                         kTimeoutMs),
+        "listing offsets");
+  return end;
 }
 
 static int produce(rd_kafka_conf_t* c, const char* topic, long count, int size,
@@ -81,59 +128,62 @@ static int produce(rd_kafka_conf_t* c, const char* topic, long count, int size,
   set(c, "acks", acks);
   set(c, "linger.ms", "5");
   set(c, "queue.buffering.max.messages", "500000");
+  if (keys) set(c, "partitioner", "murmur2_random");
   rd_kafka_t* k = open_producer(c);
-  char why[256], key[32];
-  rd_kafka_topic_conf_t* tc = rd_kafka_topic_conf_new();
-  if (keys && rd_kafka_topic_conf_set(tc, "partitioner", "murmur2_random", why,
-                                      sizeof why)) {
-    fprintf(stderr, "%s\n", why);
-    exit(1);
-  }
-  rd_kafka_topic_t* t = rd_kafka_topic_new(k, topic, tc);
-  char* payload = malloc(size);
+  rd_kafka_topic_t* t = rd_kafka_topic_new(k, topic, NULL);
+  char *payload = malloc(size), key[32];
   memset(payload, 'x', size);
-  double begin = now();
-  for (long i = 0; i < count;) {
+  int early = getenv("CONNECT_FIRST") ? partitions_of(k, t) : 0;
+  for (int i = 0; i < early; i++)
+    if (rd_kafka_produce(t, i, 0, payload, size, NULL, 0, NULL))
+      check(rd_kafka_last_error(), "produce");
+  check(rd_kafka_flush(k, kTimeoutMs), "the first records");
+  double cpu = server_cpu_seconds(), begin = now();
+  for (long i = early; i < count && !failed;) {
     int key_size = keys ? snprintf(key, sizeof key, "key-%ld", i % keys) : 0;
     if (!rd_kafka_produce(t, RD_KAFKA_PARTITION_UA, 0, payload, size,
                           keys ? key : NULL, key_size, NULL)) {
       i++;
       if (i % 1000 == 0) rd_kafka_poll(k, 0);
-    } else {
+    } else if (rd_kafka_last_error() == RD_KAFKA_RESP_ERR__QUEUE_FULL) {
       rd_kafka_poll(k, 1);
+    } else {
+      check(rd_kafka_last_error(), "produce");
     }
   }
-  rd_kafka_flush(k, 60000);
-  double s = now() - begin;
+  check(rd_kafka_flush(k, kTimeoutMs), "the last records");
+  double rate = (acked - early) / (now() - begin);
   printf(
       "{\"peer\":\"kafka+librdkafka\",\"work\":\"produce %d B, acks=%s\","
-      "\"records/s\":%.0f,\"MB/s\":%.1f,\"acked\":%ld,\"failed\":%ld}\n",
-      size, acks, acked / s, acked / s * size / 1e6, acked, failed);
+      "\"records/s\":%.0f,\"MB/s\":%.1f,\"acked\":%ld,\"failed\":%ld,"
+      "\"cpu s\":%.6f}\n",
+      size, acks, rate, rate * size / 1e6, acked, failed,
+      server_cpu_seconds() - cpu);
   return failed || acked != count;
 }
 
-static int consume(rd_kafka_conf_t* c, const char* topic, long count) {
-  char e[256], group[64];
-  snprintf(group, sizeof group, "g%ld",
-           (long)time(NULL) * 1000 + rand() % 1000);
-  set(c, "group.id", group);
-  set(c, "auto.offset.reset", "earliest");
-  set(c, "enable.auto.commit", "false");
-  set(c, "queued.max.messages.kbytes", "262144");
-  rd_kafka_t* k = rd_kafka_new(RD_KAFKA_CONSUMER, c, e, sizeof e);
-  rd_kafka_poll_set_consumer(k);
-  rd_kafka_topic_partition_list_t* l = rd_kafka_topic_partition_list_new(1);
-  rd_kafka_topic_partition_list_add(l, topic, RD_KAFKA_PARTITION_UA);
-  rd_kafka_subscribe(k, l);
-  rd_kafka_queue_t* q = rd_kafka_queue_get_consumer(k);
-  static rd_kafka_message_t* m[10000];
+// Reads the records of `produce`, and checks that none is missing or repeated.
+// The rate counts from the first record. The caller began at time `opened`,
+// when the servers had used `cpu`.
+static int read_records(rd_kafka_queue_t* q, long count, double opened,
+                        double cpu) {
+  static rd_kafka_message_t* m[kBatch];
+  static int64_t next[kPartitionsMax];
   long n = 0, bytes = 0;
-  double begin = 0, limit = now() + 60;
+  double begin = 0, limit = now() + kTimeoutMs / 1e3;
   while (n < count && now() < limit) {
-    ssize_t got = rd_kafka_consume_batch_queue(q, 100, m, 10000);
+    // The call waits until it has all that it was asked for.
+    long wanted = !n ? 1 : count - n < kBatch ? count - n : kBatch;
+    ssize_t got = rd_kafka_consume_batch_queue(q, 100, m, wanted);
     for (ssize_t i = 0; i < got; i++) {
-      if (!m[i]->err) {
+      if (m[i]->err) {
+        fprintf(stderr, "consume: %s\n", rd_kafka_message_errstr(m[i]));
+      } else {
         if (!begin) begin = now();
+        if (m[i]->partition >= kPartitionsMax ||
+            m[i]->offset != next[m[i]->partition]++ || !m[i]->len ||
+            *(const char*)m[i]->payload != 'x')
+          fail("consume", "a record is not the one that was sent");
         n++, bytes += m[i]->len;
       }
       rd_kafka_message_destroy(m[i]);
@@ -142,10 +192,53 @@ static int consume(rd_kafka_conf_t* c, const char* topic, long count) {
   double s = now() - begin;
   printf(
       "{\"peer\":\"kafka+librdkafka\",\"work\":\"consume\",\"records/s\":%.0f,"
-      "\"MB/s\":%.1f,\"records\":%ld}\n",
-      n / s, bytes / s / 1e6, n);
-  rd_kafka_consumer_close(k);
+      "\"MB/s\":%.1f,\"records\":%ld,\"bytes\":%ld,\"first s\":%.4f,"
+      "\"cpu s\":%.6f}\n",
+      n / s, bytes / s / 1e6, n, bytes, begin - opened,
+      server_cpu_seconds() - cpu);
+  if (n < count) fprintf(stderr, "%ld of %ld records arrived\n", n, count);
   return n < count;
+}
+
+static int consume(rd_kafka_conf_t* c, const char* topic, long count) {
+  char group[64];
+  snprintf(group, sizeof group, "g%ld-%d", (long)time(NULL), getpid());
+  set(c, "group.id", group);
+  set(c, "auto.offset.reset", "earliest");
+  set(c, "enable.auto.commit", "false");
+  set(c, "queued.max.messages.kbytes", "262144");
+  double cpu = server_cpu_seconds(), opened = now();
+  rd_kafka_t* k = open_client(RD_KAFKA_CONSUMER, c);
+  rd_kafka_poll_set_consumer(k);
+  rd_kafka_topic_partition_list_t* l = rd_kafka_topic_partition_list_new(1);
+  rd_kafka_topic_partition_list_add(l, topic, RD_KAFKA_PARTITION_UA);
+  check(rd_kafka_subscribe(k, l), "subscribing");
+  int code = read_records(rd_kafka_queue_get_consumer(k), count, opened, cpu);
+  rd_kafka_consumer_close(k);
+  return code;
+}
+
+// Starts to fetch all partitions into one queue: partition 0 from `offset`, and
+// the others from 0.
+static rd_kafka_queue_t* start_fetching(rd_kafka_t* k, rd_kafka_topic_t* t,
+                                        int partitions, int64_t offset) {
+  rd_kafka_queue_t* q = rd_kafka_queue_new(k);
+  for (int i = 0; i < partitions; i++)
+    if (rd_kafka_consume_start_queue(t, i, i ? 0 : offset, q))
+      check(rd_kafka_last_error(), "starting to fetch");
+  return q;
+}
+
+static int fetch(rd_kafka_conf_t* c, const char* topic, long count) {
+  // librdkafka pauses for up to a second when its queue is full, which would
+  // slow down the faster broker.
+  set(c, "queued.min.messages", "10000000");
+  set(c, "queued.max.messages.kbytes", "2097151");
+  rd_kafka_t* k = open_client(RD_KAFKA_CONSUMER, c);
+  rd_kafka_topic_t* t = rd_kafka_topic_new(k, topic, NULL);
+  int partitions = partitions_of(k, t);
+  double cpu = server_cpu_seconds(), opened = now();
+  return read_records(start_fetching(k, t, partitions, 0), count, opened, cpu);
 }
 
 static void print_gaps(void) {
@@ -204,16 +297,22 @@ static void print_ids(const char* name, const int32_t* ids, int count) {
   printf("]");
 }
 
+static int port_of(const struct rd_kafka_metadata* m, int broker) {
+  for (int i = 0; i < m->broker_cnt; i++)
+    if (m->brokers[i].id == broker) return m->brokers[i].port;
+  return -1;
+}
+
 static int leaders(rd_kafka_conf_t* c, const char* topic) {
-  char e[256];
-  rd_kafka_t* k = rd_kafka_new(RD_KAFKA_PRODUCER, c, e, sizeof e);
-  rd_kafka_topic_t* t = rd_kafka_topic_new(k, topic, NULL);
-  const struct rd_kafka_metadata* m;
-  if (rd_kafka_metadata(k, 0, t, &m, 5000) || m->topic_cnt != 1) return 1;
+  // Unlike a producer, a consumer does not create the topic that it asks for.
+  rd_kafka_t* k = open_client(RD_KAFKA_CONSUMER, c);
+  const struct rd_kafka_metadata* m =
+      describe(k, rd_kafka_topic_new(k, topic, NULL));
   printf("{\"partitions\":[");
   for (int i = 0; i < m->topics[0].partition_cnt; i++) {
     const struct rd_kafka_metadata_partition* p = &m->topics[0].partitions[i];
     printf("%s{\"partition\":%d,\"leader\":%d", i ? "," : "", p->id, p->leader);
+    printf(",\"port\":%d", port_of(m, p->leader));
     print_ids("replicas", p->replicas, p->replica_cnt);
     print_ids("isr", p->isrs, p->isr_cnt);
     printf("}");
@@ -222,16 +321,73 @@ static int leaders(rd_kafka_conf_t* c, const char* topic) {
   return 0;
 }
 
-static int e2e_size, e2e_seconds;
-static double e2e_rate, e2e_begin;
+static int count_records(rd_kafka_conf_t* c, const char* topic) {
+  rd_kafka_t* k = open_client(RD_KAFKA_CONSUMER, c);
+  int partitions = partitions_of(k, rd_kafka_topic_new(k, topic, NULL));
+  long total = 0;
+  for (int i = 0; i < partitions; i++) total += end_of(k, topic, i);
+  printf("{\"records\":%ld}\n", total);
+  return 0;
+}
+
+// Waits for the result of creating or deleting one topic.
+static int await_topic_result(rd_kafka_queue_t* q) {
+  rd_kafka_event_t* event = rd_kafka_queue_poll(q, kTimeoutMs);
+  if (!event) fail("changing the topic", "no answer");
+  check(rd_kafka_event_error(event), "changing the topic");
+  size_t count;
+  const rd_kafka_topic_result_t** results =
+      rd_kafka_event_type(event) == RD_KAFKA_EVENT_CREATETOPICS_RESULT
+          ? rd_kafka_CreateTopics_result_topics(event, &count)
+          : rd_kafka_DeleteTopics_result_topics(event, &count);
+  for (size_t i = 0; i < count; i++)
+    check(rd_kafka_topic_result_error(results[i]), "changing the topic");
+  printf("{}\n");
+  return 0;
+}
+
+static int create_topic(rd_kafka_conf_t* c, const char* name, int partitions,
+                        int replicas, char* setting) {
+  char e[256];
+  rd_kafka_t* k = open_producer(c);
+  rd_kafka_NewTopic_t* topic =
+      rd_kafka_NewTopic_new(name, partitions, replicas, e, sizeof e);
+  if (!topic) fail(name, e);
+  if (setting)
+    check(rd_kafka_NewTopic_set_config(topic, setting, split_setting(setting)),
+          setting);
+  rd_kafka_queue_t* q = rd_kafka_queue_new(k);
+  rd_kafka_CreateTopics(k, &topic, 1, NULL, q);
+  return await_topic_result(q);
+}
+
+static int delete_topic(rd_kafka_conf_t* c, const char* name) {
+  rd_kafka_t* k = open_producer(c);
+  rd_kafka_DeleteTopic_t* topic = rd_kafka_DeleteTopic_new(name);
+  rd_kafka_queue_t* q = rd_kafka_queue_new(k);
+  rd_kafka_DeleteTopics(k, &topic, 1, NULL, q);
+  return await_topic_result(q);
+}
+
+static int e2e_size;
+static double e2e_rate, e2e_seconds, e2e_begin;
 static rd_kafka_t* e2e_producer;
 static rd_kafka_topic_t* e2e_topic;
+
+// Sends a record that begins with the time at which it was due.
+static void e2e_send_one(double due) {
+  char payload[e2e_size];
+  memset(payload, 0, e2e_size);
+  memcpy(payload, &due, sizeof due);
+  if (rd_kafka_produce(e2e_topic, 0, RD_KAFKA_MSG_F_COPY, payload, e2e_size,
+                       NULL, 0, NULL))
+    check(rd_kafka_last_error(), "produce");
+}
 
 static void* e2e_send(void* unused) {
   (void)unused;
   // Like `barnabas bench e2e`, wake up when a record is due, not 50 us later.
   if (prctl(PR_SET_TIMERSLACK, 1) != 0) perror("timer slack");
-  char* payload = calloc(1, e2e_size);
   long total = (long)(e2e_rate * e2e_seconds);
   for (long i = 0; i < total; i++) {
     double due = e2e_begin + i / e2e_rate, t;
@@ -239,9 +395,7 @@ static void* e2e_send(void* unused) {
       struct timespec nap = {0, (long)((due - t) * 1e9)};
       nanosleep(&nap, NULL);
     }
-    memcpy(payload, &due, sizeof due);
-    rd_kafka_produce(e2e_topic, RD_KAFKA_PARTITION_UA, RD_KAFKA_MSG_F_COPY,
-                     payload, e2e_size, NULL, 0, NULL);
+    e2e_send_one(due);
     if (i % 100 == 0) rd_kafka_poll(e2e_producer, 0);
   }
   rd_kafka_flush(e2e_producer, 30000);
@@ -253,53 +407,73 @@ static int by_value(const void* a, const void* b) {
   return (d > 0) - (d < 0);
 }
 
+// Sends records with the time 0, until one has arrived and the consumer has
+// seen the end of each empty partition.
+static void e2e_connect(rd_kafka_queue_t* q, int empty) {
+  double limit = now() + kTimeoutMs / 1e3;
+  for (int arrived = 0; !arrived || empty > 0;) {
+    if (now() > limit) fail("end to end", "the consumer did not get ready");
+    rd_kafka_message_t* m = rd_kafka_consume_queue(q, 20);
+    if (!m) {
+      e2e_send_one(0);
+      continue;
+    }
+    if (!m->err) arrived = 1;
+    if (m->err == RD_KAFKA_RESP_ERR__PARTITION_EOF && m->partition) empty--;
+    rd_kafka_message_destroy(m);
+  }
+}
+
 static int e2e(rd_kafka_conf_t* c, const char* topic) {
-  char e[256], group[64];
+  const char *linger = getenv("LINGER_MS"), *warm = getenv("WARM_SECONDS");
+  double warm_seconds = warm ? atof(warm) : 2;
   rd_kafka_conf_t* pc = rd_kafka_conf_dup(c);
   set(pc, "acks", "1");
-  const char* linger = getenv("LINGER_MS");
   set(pc, "linger.ms", linger ? linger : "1");
   e2e_producer = open_producer(pc);
   e2e_topic = rd_kafka_topic_new(e2e_producer, topic, NULL);
-  snprintf(group, sizeof group, "e%ld", (long)time(NULL));
-  set(c, "group.id", group);
-  set(c, "auto.offset.reset", "latest");
-  rd_kafka_t* k = rd_kafka_new(RD_KAFKA_CONSUMER, c, e, sizeof e);
-  rd_kafka_poll_set_consumer(k);
-  rd_kafka_topic_partition_list_t* l = rd_kafka_topic_partition_list_new(1);
-  rd_kafka_topic_partition_list_add(l, topic, 0);
-  l->elems[0].offset = RD_KAFKA_OFFSET_END;
-  rd_kafka_assign(k, l);
-  for (double t = now() + 3; now() < t;) {
-    rd_kafka_message_t* m = rd_kafka_consumer_poll(k, 100);
-    if (m) rd_kafka_message_destroy(m);
-  }
+  int partitions = partitions_of(e2e_producer, e2e_topic);
+  if (partitions > 1) set(c, "enable.partition.eof", "true");
+  rd_kafka_t* k = open_client(RD_KAFKA_CONSUMER, c);
+  rd_kafka_topic_t* t = rd_kafka_topic_new(k, topic, NULL);
+  rd_kafka_queue_t* q =
+      start_fetching(k, t, partitions_of(k, t), end_of(e2e_producer, topic, 0));
+  e2e_connect(q, partitions - 1);
   long total = (long)(e2e_rate * e2e_seconds), n = 0, kept = 0;
-  double* took = malloc(sizeof(double) * total);
+  double *took = malloc(sizeof(double) * total), cpu = 0, kept_since = 0;
   e2e_begin = now();
   pthread_t sender;
   pthread_create(&sender, NULL, e2e_send, NULL);
-  double limit = now() + e2e_seconds + 20;
+  double limit = now() + e2e_seconds + kTimeoutMs / 1e3;
   while (n < total && now() < limit) {
-    rd_kafka_message_t* m = rd_kafka_consumer_poll(k, 100);
+    rd_kafka_message_t* m = rd_kafka_consume_queue(q, 100);
     if (!m) continue;
-    if (!m->err) {
-      double due, t = now();
+    double due = 0, arrival = now();
+    if (!m->err && m->len == (size_t)e2e_size)
       memcpy(&due, m->payload, sizeof due);
-      if (due > e2e_begin + 2) took[kept++] = (t - due) * 1e3;
-      n++;
+    if (due > 0) n++;
+    if (due > e2e_begin + warm_seconds) {
+      if (!kept) cpu = server_cpu_seconds(), kept_since = arrival;
+      took[kept++] = (arrival - due) * 1e3;
     }
     rd_kafka_message_destroy(m);
   }
+  double seconds = now() - kept_since;
+  cpu = server_cpu_seconds() - cpu;
   pthread_join(sender, NULL);
+  if (n < total || !kept || failed) {
+    fprintf(stderr, "%ld of %ld records arrived, %ld after the warm-up\n", n,
+            total, kept);
+    return 1;
+  }
   qsort(took, kept, sizeof *took, by_value);
   printf(
       "{\"peer\":\"kafka+librdkafka\",\"work\":\"end to end %d B at %.0f/s\","
-      "\"p50 ms\":%.2f,\"p99 ms\":%.2f,\"p99.9 ms\":%.2f,\"records\":%ld}\n",
+      "\"p50 ms\":%.3f,\"p99 ms\":%.3f,\"p99.9 ms\":%.3f,\"records\":%ld,"
+      "\"seconds\":%.6f,\"cpu s\":%.6f}\n",
       e2e_size, e2e_rate, took[kept / 2], took[(long)(kept * 0.99)],
-      took[(long)(kept * 0.999)], n);
-  rd_kafka_consumer_close(k);
-  return n < total;
+      took[(long)(kept * 0.999)], n, seconds, cpu);
+  return 0;
 }
 
 int main(int n, char** a) {
@@ -314,8 +488,14 @@ int main(int n, char** a) {
                    n == 8 ? atol(a[7]) : 0);
   if (!strcmp(a[1], "leaders")) return leaders(c, a[3]);
   if (!strcmp(a[1], "consume") && n == 5) return consume(c, a[3], atol(a[4]));
+  if (!strcmp(a[1], "fetch") && n == 5) return fetch(c, a[3], atol(a[4]));
+  if (!strcmp(a[1], "count")) return count_records(c, a[3]);
+  if (!strcmp(a[1], "create") && (n == 6 || n == 7))
+    return create_topic(c, a[3], atoi(a[4]), atoi(a[5]), a[6]);
+  if (!strcmp(a[1], "delete")) return delete_topic(c, a[3]);
   if (!strcmp(a[1], "e2e") && n == 7) {
-    e2e_rate = atof(a[4]), e2e_seconds = atoi(a[5]), e2e_size = atoi(a[6]);
+    e2e_rate = atof(a[4]), e2e_seconds = atof(a[5]), e2e_size = atoi(a[6]);
+    if (e2e_size < (int)sizeof(double)) fail("SIZE", "must be at least 8");
     return e2e(c, a[3]);
   }
   if (!strcmp(a[1], "gaps") && n == 6)

@@ -1,0 +1,36 @@
+// The clocks of the C clients in this folder.
+#ifndef BARNABAS_TESTS_BENCH_PEERS_CLOCKS_H_
+#define BARNABAS_TESTS_BENCH_PEERS_CLOCKS_H_
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <time.h>
+
+static double seconds_of(clockid_t clock) {
+  struct timespec t;
+  if (clock_gettime(clock, &t)) {
+    perror("reading a clock");
+    exit(1);
+  }
+  return t.tv_sec + t.tv_nsec * 1e-9;
+}
+
+static double now(void) { return seconds_of(CLOCK_MONOTONIC); }
+
+// Returns the processor time of the processes in the variable SERVER_PIDS. The
+// client reads it, because only the client knows when the measured work begins.
+static double server_cpu_seconds(void) {
+  char* rest = getenv("SERVER_PIDS");
+  double total = 0;
+  for (long pid; rest && (pid = strtol(rest, &rest, 10)) > 0;) {
+    clockid_t clock;
+    if (clock_getcpuclockid(pid, &clock)) {
+      fprintf(stderr, "the server with process id %ld has ended\n", pid);
+      exit(1);
+    }
+    total += seconds_of(clock);
+  }
+  return total;
+}
+
+#endif  // BARNABAS_TESTS_BENCH_PEERS_CLOCKS_H_
