@@ -1,7 +1,7 @@
 #include "broker/broker_services.h"
 
+#include "broker/access/log_dirs.h"
 #include "broker/service/groups_service.h"
-#include "broker/service/log_dirs.h"
 
 namespace barnabas::broker {
 

@@ -1,11 +1,7 @@
 // TopicAdmin.TrimTopic: deletes the oldest records of partitions.
 //
-// It determines the new log start and moves it on the partition's loop. The log
-// start is durable before segments are deleted (S2). If a partition already
-// begins there, nothing happens.
-//
-// Errors: INVALID_REQUEST without a position. Per partition:
-// OFFSET_OUT_OF_RANGE above the high watermark, NOT_LEADER, errors of the log.
+// The call fails with INVALID_REQUEST without a position. The errors of a
+// partition are those of TrimPartition.
 #ifndef BARNABAS_BROKER_SERVICE_TRIM_TOPIC_H_
 #define BARNABAS_BROKER_SERVICE_TRIM_TOPIC_H_
 

@@ -50,9 +50,10 @@ struct Item {
   v1::ConfigScope scope;
   const config::SettingList& settings;
   std::optional<int64_t> expected_version;
+  bool kafka_rules = false;
 };
 
-// With a minimum above the number of replicas, every write would be refused.
+// A minimum above the number of replicas promises copies that do not exist.
 absl::Status CheckMinInSync(const view::SettingScope& scope,
                             const std::vector<config::SettingChange>& changes) {
   if (scope.topic == nullptr || scope.topic->partitions.empty()) {
@@ -96,7 +97,9 @@ absl::StatusOr<LogIndex> PlanItem(const PlanContext& context, const Item& item,
   ASSIGN_OR_RETURN(
       const std::vector<config::SettingChange> wanted,
       config::ValidateChanges(scope.target, current, item.settings));
-  RETURN_IF_ERROR(CheckMinInSync(scope, wanted));
+  RETURN_IF_ERROR(
+      config::CheckLevelOfChanges(context.image, scope.target.scope, wanted));
+  if (!item.kafka_rules) RETURN_IF_ERROR(CheckMinInSync(scope, wanted));
   Records records;
   for (const auto& [key, value] : wanted) {
     const auto found = current.find(key);
@@ -185,10 +188,12 @@ absl::StatusOr<command::Planned<v1::AlterTopicsResponse>> PlanAlterTopics(
 absl::StatusOr<command::Planned<v1::AlterConfigResponse>> PlanAlterConfig(
     const PlanContext& context, const v1::AlterConfigRequest& request) {
   RETURN_IF_ERROR(CheckItemCount("scopes", request.changes_size()));
+  RETURN_IF_ERROR(CheckKafkaRules(context.image, request.kafka_rules()));
   v1::AlterConfigResponse response;
   Changes changes;
   for (const v1::AlterConfig& change : request.changes()) {
-    Item item{change.scope(), change.settings(), std::nullopt};
+    Item item{change.scope(), change.settings(), std::nullopt,
+              request.kafka_rules()};
     if (change.has_expected_version()) {
       item.expected_version = change.expected_version();
     }

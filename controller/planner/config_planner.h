@@ -6,7 +6,8 @@
 // An item without settings is NOTHING_TO_CHANGE.
 //
 // Errors: INVALID_SETTING with all errors, UNKNOWN_TOPIC,
-// BROKER_NOT_REGISTERED, VERSION_MISMATCH with both versions.
+// BROKER_NOT_REGISTERED, VERSION_MISMATCH with both versions,
+// UNSUPPORTED_FEATURE for a setting or value above the level of the cluster.
 #ifndef BARNABAS_CONTROLLER_PLANNER_CONFIG_PLANNER_H_
 #define BARNABAS_CONTROLLER_PLANNER_CONFIG_PLANNER_H_
 

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "metadata/image/features.h"
 #include "proto/types/error.h"
 #include "proto/types/limits.h"
 #include "proto/types/text.h"
@@ -42,6 +43,13 @@ absl::Status CheckItemCount(std::string_view what, int64_t count) {
         "split the call");
   }
   return absl::OkStatus();
+}
+
+absl::Status CheckKafkaRules(const image::ClusterImage& image,
+                             bool kafka_rules) {
+  if (!kafka_rules) return absl::OkStatus();
+  return image::RequireLevel(image, image::kKafkaLevel,
+                             "a request with kafka_rules");
 }
 
 }  // namespace barnabas::planner

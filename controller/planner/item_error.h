@@ -9,6 +9,7 @@
 #include <string_view>
 
 #include "absl/status/status.h"
+#include "metadata/image/cluster_image.h"
 #include "proto/types/offsets.h"
 
 namespace barnabas::planner {
@@ -25,6 +26,10 @@ absl::Status CheckVersion(LogIndex actual, int64_t expected);
 // Returns LIMIT_EXCEEDED or INVALID_REQUEST unless a request has between 1 and
 // the permitted number of items.
 absl::Status CheckItemCount(std::string_view what, int64_t count);
+
+// Returns UNSUPPORTED_FEATURE if a request has `kafka_rules` below their level.
+absl::Status CheckKafkaRules(const image::ClusterImage& image,
+                             bool kafka_rules);
 
 }  // namespace barnabas::planner
 

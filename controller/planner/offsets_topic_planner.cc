@@ -79,8 +79,9 @@ PlanOffsetsTopic(const PlanContext& context) {
   if (context.image.FindTopic(std::string_view(kOffsetsTopic)) == nullptr) {
     v1::TopicResult result;
     RETURN_IF_ERROR(creation.AddWithAnyName(
-        DescribeTopic(context.image, context.offsets_partitions,
-                      std::clamp(LiveBrokerCount(context.image), 1, kReplicas)),
+        DescribeTopic(
+            context.image, context.offsets_partitions,
+            std::clamp(image::LiveBrokerCount(context.image), 1, kReplicas)),
         result));
   }
   return FinishPlan(context, /*validate_only=*/false, creation.TakeRecords(),

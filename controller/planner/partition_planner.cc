@@ -66,14 +66,6 @@ std::string CandidateText(int32_t live, int32_t draining) {
 
 }  // namespace
 
-int32_t LiveBrokerCount(const image::ClusterImage& image) {
-  int32_t live = 0;
-  image.ForEachBroker([&](const image::BrokerState& broker) {
-    if (broker.AcceptsNewReplicas()) ++live;
-  });
-  return live;
-}
-
 absl::StatusOr<placement::Assignment> PlaceReplicas(
     const image::ClusterImage& image, int32_t partitions, int32_t factor,
     uint64_t seed) {

@@ -31,9 +31,6 @@ namespace barnabas::planner {
 using ManualAssignment =
     google::protobuf::RepeatedPtrField<v1::ReplicaAssignment>;
 
-// Number of brokers that may get new replicas.
-int32_t LiveBrokerCount(const image::ClusterImage& image);
-
 // Assigns replicas for `partitions` new partitions to live brokers.
 absl::StatusOr<placement::Assignment> PlaceReplicas(
     const image::ClusterImage& image, int32_t partitions, int32_t factor,

@@ -61,7 +61,7 @@ void ElectionSettings::Load(const TopicId& topic) {
   const v1::TopicConfig config = config::TopicConfigOf(image_, topic);
   min_in_sync_ = config.min_insync_replicas();
   unclean_ = config.unclean_leader_election_enable() == "true";
-  syncs_ = config.flush() != "os";
+  syncs_ = config::FlushModeOf(config) == FlushMode::kDisk;
   compacts_ = absl::StrContains(config.cleanup_policy(), "compact");
   topic_ = topic;
 }

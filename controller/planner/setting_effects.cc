@@ -15,6 +15,7 @@ namespace {
 bool AffectsPartitions(const internal::v1::ClusterRecord& record) {
   const std::string& key = record.config().key();
   return key == "min.insync.replicas" || key == "flush" ||
+         key == "flush.messages" || key == "flush.ms" ||
          key == "unclean.leader.election.enable";
 }
 

@@ -6,7 +6,7 @@
 //   |---------------------------------------|---------------------------------|
 //   | lower min.insync.replicas             | with enough members in sync now,|
 //   |                                       | no replica stays eligible       |
-//   | flush=os                              | are no longer marked as synced  |
+//   | the topic no longer syncs (flush=os)  | are no longer marked as synced  |
 //   | unclean.leader.election.enable=true   | without a leader elect any live |
 //   |                                       | replica                         |
 //

@@ -48,16 +48,6 @@ absl::Status CheckCounts(const v1::CreateTopic& topic) {
   return absl::OkStatus();
 }
 
-// Whether the new topic acknowledges batches only after a sync.
-bool SyncsBatches(const image::ClusterImage& image,
-                  const std::vector<config::SettingChange>& settings) {
-  std::string flush = config::TopicConfigOf(image, TopicId()).flush();
-  for (const auto& [key, value] : settings) {
-    if (key == "flush" && value.has_value()) flush = *value;
-  }
-  return flush != "os";
-}
-
 void Describe(const placement::Assignment& assignment,
               v1::TopicResult& result) {
   result.set_partitions(static_cast<int32_t>(assignment.size()));
@@ -83,8 +73,9 @@ internal::v1::ClusterRecord TopicSettingRecord(
   return record;
 }
 
-TopicCreation::TopicCreation(const PlanContext& context)
+TopicCreation::TopicCreation(const PlanContext& context, bool kafka_rules)
     : context_(context),
+      kafka_rules_(kafka_rules),
       cluster_(config::ClusterConfigOf(context.image)),
       draw_(context.seed),
       partitions_(context.image.totals().partitions) {}
@@ -97,7 +88,7 @@ void TopicCreation::NoteNames(const v1::CreateTopicsRequest& request) {
 }
 
 absl::Status TopicCreation::CheckName(const std::string& name) const {
-  RETURN_IF_ERROR(CheckTopicName(name));
+  RETURN_IF_ERROR(CheckTopicName(name, kafka_rules_));
   if (repeated_.count(name) != 0) {
     return MakeError(ErrorCode::kInvalidRequest,
                      "the call names it more than once", "name it once");
@@ -128,12 +119,11 @@ absl::StatusOr<placement::Assignment> TopicCreation::Assign(
   const int32_t partitions =
       topic.has_partitions() ? topic.partitions() : cluster_.num_partitions();
   RETURN_IF_ERROR(CheckPartitionCount(partitions));
-  const int32_t usual =
-      std::min({cluster_.default_replication_factor(),
-                LiveBrokerCount(context_.image), context_.in_sync_max});
-  const int32_t factor = topic.has_replication_factor()
-                             ? topic.replication_factor()
-                             : std::max(usual, 1);
+  const int32_t factor =
+      topic.has_replication_factor()
+          ? topic.replication_factor()
+          : std::min(config::DefaultReplicationFactor(context_.image),
+                     context_.in_sync_max);
   return PlaceReplicas(context_.image, partitions, factor, draw_.Next());
 }
 
@@ -143,11 +133,14 @@ absl::StatusOr<std::vector<config::SettingChange>> TopicCreation::CheckSettings(
       std::vector<config::SettingChange> changes,
       config::ValidateChanges({image::ConfigScope::kTopic, topic.name()}, {},
                               topic.settings()));
+  RETURN_IF_ERROR(config::CheckLevelOfChanges(
+      context_.image, image::ConfigScope::kTopic, changes));
   bool given = false;
   for (const auto& [key, value] : changes) {
     if (key != kMinInSync || !value.has_value()) continue;
     given = true;
-    if (config::ParseInteger(*value).value_or(0) <= factor) continue;
+    if (kafka_rules_ || config::ParseInteger(*value).value_or(0) <= factor)
+      continue;
     return WithSetting(
         MakeError(ErrorCode::kInvalidSetting,
                   absl::StrCat("setting \"", kMinInSync, "\": ", *value,
@@ -242,7 +235,8 @@ absl::Status TopicCreation::AddWithAnyName(const v1::CreateTopic& topic,
   for (const config::SettingChange& change : settings) {
     records_.push_back(TopicSettingRecord(id, change));
   }
-  const bool synced = SyncsBatches(context_.image, settings);
+  const bool synced = config::FlushModeOf(config::NewTopicConfigOf(
+                          context_.image, settings)) == FlushMode::kDisk;
   for (size_t i = 0; i < assignment.size(); ++i) {
     records_.push_back(NewPartition(
         context_.image, id, PartitionIndex(static_cast<int32_t>(i)),

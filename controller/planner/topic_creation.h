@@ -11,7 +11,7 @@
 //
 // Errors: INVALID_TOPIC_NAME, TOPIC_ALREADY_EXISTS, INVALID_PARTITION_COUNT,
 // INVALID_REPLICATION_FACTOR, INVALID_REPLICA_ASSIGNMENT, INVALID_SETTING,
-// LIMIT_EXCEEDED, BROKER_NOT_AVAILABLE, INVALID_REQUEST.
+// LIMIT_EXCEEDED, BROKER_NOT_AVAILABLE, INVALID_REQUEST, UNSUPPORTED_FEATURE.
 #ifndef BARNABAS_CONTROLLER_PLANNER_TOPIC_CREATION_H_
 #define BARNABAS_CONTROLLER_PLANNER_TOPIC_CREATION_H_
 
@@ -38,7 +38,8 @@ internal::v1::ClusterRecord TopicSettingRecord(
 
 class TopicCreation {
  public:
-  explicit TopicCreation(const PlanContext& context);
+  // `kafka_rules` is the field of CreateTopicsRequest.
+  explicit TopicCreation(const PlanContext& context, bool kafka_rules = false);
 
   // Finds names that occur more than once in the request. All of these topics
   // fail.
@@ -63,6 +64,7 @@ class TopicCreation {
   TopicId NewId();
 
   const PlanContext context_;
+  const bool kafka_rules_;
   const v1::ClusterConfig cluster_;
 
   command::SeededRandom draw_;

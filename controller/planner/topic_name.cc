@@ -2,53 +2,29 @@
 
 #include <algorithm>
 
-#include "absl/strings/ascii.h"
-#include "absl/strings/escaping.h"
-#include "absl/strings/str_cat.h"
 #include "metadata/image/topic_state.h"
+#include "metadata/view/topic_ref.h"
 #include "proto/types/error.h"
-#include "proto/types/limits.h"
-#include "proto/types/text.h"
+#include "proto/types/offsets_topic.h"
+#include "proto/types/status_macros.h"
 
 namespace barnabas::planner {
 namespace {
-
-constexpr std::string_view kNameHint =
-    "1 to 249 of letters, digits, '.', '_', '-': barnabas topic create NAME";
-
-absl::Status RefuseName(std::string_view what) {
-  return MakeError(ErrorCode::kInvalidTopicName, what, kNameHint);
-}
-
-bool IsAllowed(unsigned char letter) {
-  return absl::ascii_isalnum(letter) || letter == '.' || letter == '_' ||
-         letter == '-';
-}
 
 char Folded(char letter) { return letter == '.' ? '_' : letter; }
 
 }  // namespace
 
-absl::Status CheckTopicName(std::string_view name) {
-  if (name.empty()) return RefuseName("the name is empty");
-  if (name.size() > static_cast<size_t>(kTopicNameLengthMax)) {
-    return RefuseName(absl::StrCat("the name has ", name.size(),
-                                   " characters, at most ",
-                                   kTopicNameLengthMax));
+absl::Status CheckTopicName(std::string_view name, bool kafka_rules) {
+  RETURN_IF_ERROR(view::CheckTopicSyntax(name));
+  if (kafka_rules ? !IsInternalTopic(name) : !name.starts_with("__")) {
+    return absl::OkStatus();
   }
-  if (name == "." || name == "..") {
-    return RefuseName("the name is that of a folder");
-  }
-  const auto bad = std::find_if_not(name.begin(), name.end(), IsAllowed);
-  if (bad != name.end()) {
-    return RefuseName(absl::StrCat(
-        "the name has '", absl::CHexEscape(absl::string_view(&*bad, 1)),
-        "' at position ", bad - name.begin() + 1));
-  }
-  if (name.substr(0, 2) == "__") {
-    return RefuseName("names that begin with \"__\" belong to the system");
-  }
-  return absl::OkStatus();
+  return MakeError(ErrorCode::kInvalidTopicName,
+                   kafka_rules
+                       ? "the name is reserved for an internal topic"
+                       : "names that begin with \"__\" belong to the system",
+                   "choose another name: barnabas topic create NAME");
 }
 
 bool NamesCollide(std::string_view a, std::string_view b) {

@@ -1,9 +1,9 @@
 // Rules for the names of new topics.
 //
-// A name has 1 to 249 letters, digits, '.', '_' and '-', and is neither "." nor
-// "..". Two leading underscores are reserved for the system. Two names that
-// differ only in '.' and '_' conflict, because metrics do not distinguish them.
-// INVALID_TOPIC_NAME names the violated rule.
+// A name passes view::CheckTopicSyntax. Two leading underscores are reserved
+// for the system; with Kafka's rules, only the names of internal topics are.
+// Two names that differ only in '.' and '_' conflict, because metrics do not
+// distinguish them. INVALID_TOPIC_NAME names the violated rule.
 #ifndef BARNABAS_CONTROLLER_PLANNER_TOPIC_NAME_H_
 #define BARNABAS_CONTROLLER_PLANNER_TOPIC_NAME_H_
 
@@ -16,7 +16,7 @@
 
 namespace barnabas::planner {
 
-absl::Status CheckTopicName(std::string_view name);
+absl::Status CheckTopicName(std::string_view name, bool kafka_rules = false);
 
 // Returns whether two different names conflict.
 bool NamesCollide(std::string_view a, std::string_view b);

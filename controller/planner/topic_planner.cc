@@ -188,7 +188,8 @@ absl::Status PlanDeletion(const PlanContext& context,
 absl::StatusOr<command::Planned<v1::CreateTopicsResponse>> PlanCreateTopics(
     const PlanContext& context, const v1::CreateTopicsRequest& request) {
   RETURN_IF_ERROR(CheckItemCount("topics", request.topics_size()));
-  TopicCreation creation(context);
+  RETURN_IF_ERROR(CheckKafkaRules(context.image, request.kafka_rules()));
+  TopicCreation creation(context, request.kafka_rules());
   creation.NoteNames(request);
   v1::CreateTopicsResponse response;
   for (const v1::CreateTopic& topic : request.topics()) {

@@ -4,7 +4,8 @@
 // Items are checked in order, each with the changes of the previous ones. All
 // successful items form one entry. With validate_only there are no records.
 //
-// Errors of the request: INVALID_REQUEST (also without items), LIMIT_EXCEEDED.
+// Errors of the request: INVALID_REQUEST (also without items), LIMIT_EXCEEDED,
+// UNSUPPORTED_FEATURE.
 // Errors of items: as described in error.proto, with topic, value, limit and a
 // hint.
 #ifndef BARNABAS_CONTROLLER_PLANNER_TOPIC_PLANNER_H_

@@ -65,28 +65,30 @@ bool FollowsReplicas(const image::ClusterImage& image,
          !IsMinInSyncSet(image, *topic);
 }
 
+void SetField(const Setting& setting, const std::string& value,
+              Message& message) {
+  const FieldDescriptor* field = setting.field;
+  const google::protobuf::Reflection* reflection = message.GetReflection();
+  if (setting.kind == ValueKind::kText) {
+    return reflection->SetString(&message, field, value);
+  }
+  if (setting.kind == ValueKind::kRatio) {
+    return reflection->SetDouble(&message, field,
+                                 ParseRatio(value).value_or(0));
+  }
+  const int64_t number = ParseInteger(value).value_or(0);
+  if (field->cpp_type() == FieldDescriptor::CPPTYPE_INT32) {
+    reflection->SetInt32(&message, field, static_cast<int32_t>(number));
+  } else {
+    reflection->SetInt64(&message, field, number);
+  }
+}
+
 void Fill(const image::ClusterImage& image, ConfigScope home,
           std::string_view object, Message& message) {
   for (const Setting* setting : SettingsOf(home)) {
     if (setting->home != home) continue;
-    const EffectiveValue effective = Recorded(image, *setting, object);
-    const FieldDescriptor* field = setting->field;
-    const google::protobuf::Reflection* reflection = message.GetReflection();
-    if (setting->kind == ValueKind::kText) {
-      reflection->SetString(&message, field, effective.value);
-      continue;
-    }
-    if (setting->kind == ValueKind::kRatio) {
-      reflection->SetDouble(&message, field,
-                            ParseRatio(effective.value).value_or(0));
-      continue;
-    }
-    const int64_t number = ParseInteger(effective.value).value_or(0);
-    if (field->cpp_type() == FieldDescriptor::CPPTYPE_INT32) {
-      reflection->SetInt32(&message, field, static_cast<int32_t>(number));
-    } else {
-      reflection->SetInt64(&message, field, number);
-    }
+    SetField(*setting, Recorded(image, *setting, object).value, message);
   }
 }
 
@@ -146,11 +148,33 @@ v1::ClusterConfig ClusterConfigOf(const image::ClusterImage& image) {
   return config;
 }
 
+v1::TopicConfig NewTopicConfigOf(const image::ClusterImage& image,
+                                 const std::vector<SettingChange>& own) {
+  v1::TopicConfig config = TopicConfigOf(image, TopicId());
+  for (const auto& [key, value] : own) {
+    if (!value.has_value()) continue;
+    SetField(*FindSetting(ConfigScope::kTopic, key), *value, config);
+  }
+  return config;
+}
+
+FlushMode FlushModeOf(const v1::TopicConfig& topic) {
+  const bool syncs = topic.flush() != "os" || topic.flush_messages() == 1 ||
+                     topic.flush_ms() == 0;
+  return syncs ? FlushMode::kDisk : FlushMode::kOs;
+}
+
+int32_t DefaultReplicationFactor(const image::ClusterImage& image) {
+  return std::clamp(image::LiveBrokerCount(image), 1,
+                    ClusterConfigOf(image).default_replication_factor());
+}
+
 int32_t MinInSync(int32_t min_insync_replicas,
                   const image::PartitionState& partition) {
   const auto present = static_cast<int32_t>(partition.replicas.size()) -
                        static_cast<int32_t>(partition.adding.size());
-  if (min_insync_replicas == kMinInSyncByReplicas) return present > 2 ? 2 : 1;
+  if (min_insync_replicas == kMinInSyncByReplicas)
+    return MinInSyncByReplicas(present);
   return std::max(1, std::min(min_insync_replicas, present));
 }
 
@@ -189,7 +213,7 @@ EffectiveTopicConfig EffectiveTopicConfigOf(const image::ClusterImage& image,
   if (from.message_timestamp_type() == "LogAppendTime") {
     config.timestamp = TimestampMode::kLogAppendTime;
   }
-  if (from.flush() == "os") config.flush = FlushMode::kOs;
+  config.flush = FlushModeOf(from);
   return config;
 }
 

@@ -16,10 +16,12 @@
 #include <cstdint>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "barnabas/v1/config.pb.h"
 #include "barnabas/v1/config_admin.pb.h"
 #include "metadata/config/setting.h"
+#include "metadata/config/validate.h"
 #include "metadata/image/cluster_image.h"
 #include "proto/types/flush_mode.h"
 #include "proto/types/ids.h"
@@ -53,6 +55,23 @@ v1::TopicConfig TopicConfigOf(const image::ClusterImage& image,
 v1::BrokerDynamicConfig BrokerConfigOf(const image::ClusterImage& image,
                                        BrokerId broker);
 v1::ClusterConfig ClusterConfigOf(const image::ClusterImage& image);
+
+// The settings that a new topic gets with the validated `own` ones.
+v1::TopicConfig NewTopicConfigOf(const image::ClusterImage& image,
+                                 const std::vector<SettingChange>& own);
+
+// kDisk with flush=disk, and with the two settings by which Kafka's programs
+// ask for a sync of every record: flush.messages=1 and flush.ms=0.
+FlushMode FlushModeOf(const v1::TopicConfig& topic);
+
+// The replicas of a new topic whose request names no number:
+// default.replication.factor, but at most the number of brokers that take new
+// replicas, and at least 1.
+int32_t DefaultReplicationFactor(const image::ClusterImage& image);
+// The value of min.insync.replicas while it follows the number of replicas.
+constexpr int32_t MinInSyncByReplicas(int32_t replicas) {
+  return replicas > 2 ? 2 : 1;
+}
 
 enum class TimestampMode { kCreateTime, kLogAppendTime };
 

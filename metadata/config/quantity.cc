@@ -56,8 +56,7 @@ std::optional<int64_t> Parse(std::string_view text,
 std::optional<double> ParseRatio(std::string_view text) {
   double value = 0;
   const char* const end = text.data() + text.size();
-  const auto [stop, error] =
-      std::from_chars(text.data(), end, value, std::chars_format::fixed);
+  const auto [stop, error] = std::from_chars(text.data(), end, value);
   // The parser accepts "nan" and "inf", which are not valid ratios.
   if (error != std::errc() || stop != end || !(value - value == 0)) {
     return std::nullopt;

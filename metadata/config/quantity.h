@@ -16,7 +16,7 @@ namespace barnabas::config {
 std::optional<int64_t> ParseInteger(std::string_view text);
 std::optional<int64_t> ParseMilliseconds(std::string_view text);
 std::optional<int64_t> ParseBytes(std::string_view text);
-// A decimal number such as "0.5".
+// A decimal number such as "0.5" or "1.0E-4".
 std::optional<double> ParseRatio(std::string_view text);
 
 }  // namespace barnabas::config

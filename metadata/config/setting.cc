@@ -56,6 +56,7 @@ Setting Read(const FieldDescriptor& field, ConfigScope home) {
   setting.cluster_key = annotation.cluster_key().empty()
                             ? annotation.key()
                             : annotation.cluster_key();
+  if (annotation.level() > 0) setting.level = annotation.level();
   setting.field = &field;
   return setting;
 }

@@ -37,6 +37,8 @@ struct Setting {
   // The key under which the cluster stores the default; the same key unless the
   // annotation names another one.
   std::string cluster_key;
+  // The level of the feature "metadata" from which on it can be set.
+  int32_t level = 1;
   // The field in config.proto.
   const google::protobuf::FieldDescriptor* field = nullptr;
 };

@@ -1,15 +1,20 @@
 #include "metadata/config/validate.h"
 
 #include <algorithm>
+#include <charconv>
 #include <cstdint>
+#include <iterator>
 #include <set>
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "absl/strings/str_split.h"
 #include "metadata/config/quantity.h"
+#include "metadata/image/features.h"
 #include "metadata/image/scope_name.h"
 #include "proto/types/error.h"
 #include "proto/types/error_proto.h"
+#include "proto/types/status_macros.h"
 #include "proto/types/text.h"
 
 namespace barnabas::config {
@@ -65,12 +70,45 @@ absl::StatusOr<std::string> CanonicalRatio(const Setting& setting,
   const std::optional<double> ratio = ParseRatio(text);
   if (ratio.has_value() && *ratio >= static_cast<double>(setting.minimum) &&
       *ratio <= static_cast<double>(setting.maximum)) {
-    return absl::StrCat(*ratio);
+    // Without an exponent, which earlier versions cannot read.
+    char digits[400];
+    return std::string(digits, std::to_chars(digits, std::end(digits), *ratio,
+                                             std::chars_format::fixed)
+                                   .ptr);
   }
   return Fault(absl::StrCat("setting \"", setting.key, "\": \"", AsAbsl(text),
                             "\" is not a number from ", setting.minimum, " to ",
                             setting.maximum),
                SettingDetail{setting.key, std::string(text), ""});
+}
+
+// Whether `text` is empty, "*", or a list like "0:101,1:102".
+bool IsReplicaList(std::string_view text) {
+  if (text == "*") return true;
+  for (const absl::string_view replica :
+       absl::StrSplit(AsAbsl(text), ',', absl::SkipEmpty())) {
+    const size_t colon = replica.find(':');
+    if (colon == replica.npos ||
+        ParseInteger(AsStd(replica.substr(0, colon))).value_or(-1) < 0 ||
+        ParseInteger(AsStd(replica.substr(colon + 1))).value_or(-1) < 0) {
+      return false;
+    }
+  }
+  return true;
+}
+
+// The level from which on brokers can read the canonical `value`.
+int32_t LevelOfValue(const Setting& setting, const std::string& value) {
+  constexpr int64_t kFormerMaximum = 9'200'000'000'000'000'000;
+  const std::string& key = setting.key;
+  if (key == "retention.ms" || key == "retention.bytes" ||
+      key == "segment.ms" || key == "segment.jitter.ms") {
+    if (ParseInteger(value) > kFormerMaximum) return image::kKafkaLevel;
+  }
+  if (key == "compression.type" && value != "producer") {
+    return image::kKafkaLevel;
+  }
+  return setting.level;
 }
 
 absl::Status UnknownKey(const SettingTarget& target, const std::string& key) {
@@ -159,6 +197,17 @@ std::string SettingTarget::ToString() const {
 
 absl::StatusOr<std::string> CanonicalValue(const Setting& setting,
                                            std::string_view text) {
+  if (text.size() > kValueBytesMax) {
+    return Fault(
+        absl::StrCat("setting \"", setting.key, "\": the value has more than ",
+                     kValueBytesMax, " bytes"),
+        SettingDetail{setting.key, "", ""});
+  }
+  if (setting.key.ends_with(".throttled.replicas") && !IsReplicaList(text)) {
+    return Fault(absl::StrCat("setting \"", setting.key, "\": \"", AsAbsl(text),
+                              "\" is neither * nor a list of PARTITION:BROKER"),
+                 SettingDetail{setting.key, std::string(text), ""});
+  }
   if (setting.kind == ValueKind::kInteger) {
     return CanonicalNumber(setting, text);
   }
@@ -181,6 +230,7 @@ absl::StatusOr<std::vector<SettingChange>> ValidateChanges(
   std::set<std::string> seen;
   image::SettingMap after = current;
   for (const v1::SettingValue& one : asked) {
+    if (faults.size() == kFaultsMax) return Join(target, faults);
     if (!seen.insert(one.key()).second) {
       faults.push_back(
           Fault(absl::StrCat("setting \"", one.key(), "\" is given twice"),
@@ -202,6 +252,19 @@ absl::StatusOr<std::vector<SettingChange>> ValidateChanges(
   if (target.scope == ConfigScope::kTopic) CheckTogether(after, faults);
   if (!faults.empty()) return Join(target, faults);
   return changes;
+}
+
+absl::Status CheckLevelOfChanges(const image::ClusterImage& image,
+                                 ConfigScope scope,
+                                 const std::vector<SettingChange>& changes) {
+  for (const auto& [key, value] : changes) {
+    if (!value.has_value()) continue;
+    const Setting& setting = *FindSetting(scope, key);
+    RETURN_IF_ERROR(
+        image::RequireLevel(image, LevelOfValue(setting, *value),
+                            absl::StrCat("setting ", key, "=", *value)));
+  }
+  return absl::OkStatus();
 }
 
 }  // namespace barnabas::config

@@ -2,11 +2,12 @@
 //
 // The result contains the changes to record in the metadata. Values may have
 // units ("7d", "64MiB"); the recorded value is the plain number, so all nodes
-// read the same text. INVALID_SETTING lists all errors and has the first one as
-// typed detail.
+// read the same text. INVALID_SETTING lists the errors, at most kFaultsMax, and
+// has the first one as typed detail.
 #ifndef BARNABAS_METADATA_CONFIG_VALIDATE_H_
 #define BARNABAS_METADATA_CONFIG_VALIDATE_H_
 
+#include <cstddef>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -21,6 +22,10 @@
 #include "metadata/image/cluster_image.h"
 
 namespace barnabas::config {
+
+inline constexpr size_t kFaultsMax = 100;
+// Size of a value. It is the longest string of Kafka's protocol.
+inline constexpr size_t kValueBytesMax = 32767;
 
 // A key and its canonical value; nullopt resets the setting.
 using SettingChange = std::pair<std::string, std::optional<std::string>>;
@@ -46,6 +51,14 @@ absl::StatusOr<std::string> CanonicalValue(const Setting& setting,
 absl::StatusOr<std::vector<SettingChange>> ValidateChanges(
     const SettingTarget& target, const image::SettingMap& current,
     const SettingList& asked);
+
+// Returns UNSUPPORTED_FEATURE if one of the validated `changes` needs a higher
+// level of the feature "metadata" than the cluster has. A broker of an earlier
+// version would ignore such a value, and for example delete records after the
+// default time.
+absl::Status CheckLevelOfChanges(const image::ClusterImage& image,
+                                 image::ConfigScope scope,
+                                 const std::vector<SettingChange>& changes);
 
 }  // namespace barnabas::config
 

@@ -118,4 +118,12 @@ LogIndex SettingsVersion(const ClusterImage& image, ConfigScope scope,
   return found == nullptr ? LogIndex(-1) : found->version;
 }
 
+int32_t LiveBrokerCount(const ClusterImage& image) {
+  int32_t live = 0;
+  image.ForEachBroker([&](const BrokerState& broker) {
+    if (broker.AcceptsNewReplicas()) ++live;
+  });
+  return live;
+}
+
 }  // namespace barnabas::image

@@ -92,6 +92,9 @@ class ClusterImage {
   std::shared_ptr<const ImageParts> parts_;
 };
 
+// The number of brokers that take new replicas.
+int32_t LiveBrokerCount(const ClusterImage& image);
+
 }  // namespace barnabas::image
 
 #endif  // BARNABAS_METADATA_IMAGE_CLUSTER_IMAGE_H_

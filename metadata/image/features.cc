@@ -52,6 +52,19 @@ bool ServesKafka(const ClusterImage& image) {
   return LevelOf(image, kMetadataFeature) >= kKafkaLevel;
 }
 
+absl::Status RequireLevel(const ClusterImage& image, int32_t level,
+                          std::string_view what) {
+  const int32_t present = LevelOf(image, kMetadataFeature);
+  if (present >= level) return absl::OkStatus();
+  return MakeError(
+      ErrorCode::kUnsupportedFeature,
+      absl::StrCat(AsAbsl(what), " needs level ", level, " of feature \"",
+                   kMetadataFeature, "\", the cluster is at ", present),
+      absl::StrCat("upgrade all nodes, then run barnabas cluster features "
+                   "upgrade ",
+                   kMetadataFeature));
+}
+
 FeatureRanges RangesFrom(const FeatureRangeList& list) {
   FeatureRanges ranges;
   for (const internal::v1::FeatureRange& range : list) {

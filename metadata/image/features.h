@@ -68,6 +68,10 @@ bool Replicates(const ClusterImage& image);
 bool ComparesLogs(const ClusterImage& image);
 // Whether brokers may serve Kafka's protocol.
 bool ServesKafka(const ClusterImage& image);
+// Returns UNSUPPORTED_FEATURE with the upgrade command if the feature
+// "metadata" is below `level`. `what` is the subject of the message.
+absl::Status RequireLevel(const ClusterImage& image, int32_t level,
+                          std::string_view what);
 
 FeatureRanges RangesFrom(const FeatureRangeList& list);
 void WriteRanges(const FeatureRanges& ranges, FeatureRangeList& list);

@@ -1,10 +1,14 @@
 #include "metadata/view/topic_ref.h"
 
+#include <algorithm>
 #include <optional>
 #include <string_view>
 
+#include "absl/strings/ascii.h"
+#include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "proto/types/error.h"
+#include "proto/types/limits.h"
 #include "proto/types/uuid.h"
 
 namespace barnabas::view {
@@ -28,6 +32,18 @@ absl::StatusOr<const image::TopicState*> ResolveId(
                      kHint);
   }
   return topic;
+}
+
+constexpr std::string_view kNameHint =
+    "1 to 249 of letters, digits, '.', '_', '-': barnabas topic create NAME";
+
+absl::Status RefuseName(std::string_view what) {
+  return MakeError(ErrorCode::kInvalidTopicName, what, kNameHint);
+}
+
+bool IsAllowed(unsigned char letter) {
+  return absl::ascii_isalnum(letter) || letter == '.' || letter == '_' ||
+         letter == '-';
 }
 
 }  // namespace
@@ -60,6 +76,25 @@ absl::StatusOr<const image::TopicState*> ResolveTopic(
 
 std::string TextOf(const v1::TopicRef& reference) {
   return reference.name().empty() ? reference.id() : reference.name();
+}
+
+absl::Status CheckTopicSyntax(std::string_view name) {
+  if (name.empty()) return RefuseName("the name is empty");
+  if (name.size() > static_cast<size_t>(kTopicNameLengthMax)) {
+    return RefuseName(absl::StrCat("the name has ", name.size(),
+                                   " characters, at most ",
+                                   kTopicNameLengthMax));
+  }
+  if (name == "." || name == "..") {
+    return RefuseName("the name is that of a folder");
+  }
+  const auto bad = std::find_if_not(name.begin(), name.end(), IsAllowed);
+  if (bad != name.end()) {
+    return RefuseName(absl::StrCat(
+        "the name has '", absl::CHexEscape(absl::string_view(&*bad, 1)),
+        "' at position ", bad - name.begin() + 1));
+  }
+  return absl::OkStatus();
 }
 
 }  // namespace barnabas::view

@@ -6,7 +6,9 @@
 #define BARNABAS_METADATA_VIEW_TOPIC_REF_H_
 
 #include <string>
+#include <string_view>
 
+#include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "barnabas/v1/common.pb.h"
 #include "metadata/image/cluster_image.h"
@@ -20,6 +22,11 @@ absl::StatusOr<const image::TopicState*> ResolveTopic(
 
 // Returns the name if it is set, else the id.
 std::string TextOf(const v1::TopicRef& reference);
+
+// Returns INVALID_TOPIC_NAME unless `name` has 1 to 249 letters, digits, '.',
+// '_' and '-', and is neither "." nor "..". The message is valid UTF-8 and
+// short, whatever the name contains.
+absl::Status CheckTopicSyntax(std::string_view name);
 
 }  // namespace barnabas::view
 

@@ -1,4 +1,4 @@
-#include "broker/service/log_dirs.h"
+#include "broker/access/log_dirs.h"
 
 #include <algorithm>
 #include <memory>
@@ -14,7 +14,7 @@ namespace barnabas::broker {
 namespace {
 
 // Returns false if the partition no longer exists.
-bool Fill(const Partition& partition, v1::PartitionSize* size) {
+bool FillSize(const Partition& partition, v1::PartitionSize* size) {
   size->set_topic(partition.topic());
   size->set_topic_id(partition.key().topic.ToString());
   size->set_partition(partition.key().partition.value());
@@ -33,7 +33,7 @@ bool Fill(const Partition& partition, v1::PartitionSize* size) {
 }  // namespace
 
 v1::DescribeLogDirsResponse DescribeLogDirs(
-    const ServiceContext& context, const v1::DescribeLogDirsRequest& request) {
+    const BrokerContext& context, const v1::DescribeLogDirsRequest& request) {
   v1::DescribeLogDirsResponse response;
   response.set_node_id(context.self.value());
   v1::LogDir* dir = response.add_dirs();
@@ -53,7 +53,7 @@ v1::DescribeLogDirsResponse DescribeLogDirs(
   int64_t bytes = 0;
   for (const std::shared_ptr<Partition>& partition : all) {
     v1::PartitionSize size;
-    if (!Fill(*partition, &size)) continue;
+    if (!FillSize(*partition, &size)) continue;
     bytes += size.size_bytes();
     if (!wanted.empty() && !wanted.contains(partition->topic())) continue;
     *dir->add_partitions() = std::move(size);
