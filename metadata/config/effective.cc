@@ -59,6 +59,8 @@ EffectiveValue Recorded(const image::ClusterImage& image,
   return {setting.default_value, v1::ORIGIN_DEFAULT};
 }
 
+int32_t MinInSyncByReplicas(int32_t replicas) { return replicas > 2 ? 2 : 1; }
+
 bool FollowsReplicas(const image::ClusterImage& image,
                      const image::TopicState* topic) {
   return topic != nullptr && MinInSyncFollowsReplicas(image) &&
@@ -122,6 +124,15 @@ EffectiveValue Effective(const image::ClusterImage& image,
     highest = std::max(highest, MinInSync(kMinInSyncByReplicas, partition));
   }
   return {absl::StrCat(highest), v1::ORIGIN_DEFAULT};
+}
+
+EffectiveValue EffectiveForNewTopic(const image::ClusterImage& image,
+                                    const Setting& setting, int32_t replicas) {
+  EffectiveValue effective = Recorded(image, setting, "");
+  if (setting.key == kMinInSyncKey && effective.origin == v1::ORIGIN_DEFAULT) {
+    effective.value = absl::StrCat(MinInSyncByReplicas(replicas));
+  }
+  return effective;
 }
 
 v1::TopicConfig TopicConfigOf(const image::ClusterImage& image,

@@ -48,6 +48,10 @@ struct EffectiveValue {
 EffectiveValue Effective(const image::ClusterImage& image,
                          const Setting& setting, std::string_view object);
 
+// The value for a new topic that has `replicas` replicas and does not set it.
+EffectiveValue EffectiveForNewTopic(const image::ClusterImage& image,
+                                    const Setting& setting, int32_t replicas);
+
 // All fields of the results are set. min_insync_replicas may be
 // kMinInSyncByReplicas.
 v1::TopicConfig TopicConfigOf(const image::ClusterImage& image,
@@ -68,10 +72,6 @@ FlushMode FlushModeOf(const v1::TopicConfig& topic);
 // default.replication.factor, but at most the number of brokers that take new
 // replicas, and at least 1.
 int32_t DefaultReplicationFactor(const image::ClusterImage& image);
-// The value of min.insync.replicas while it follows the number of replicas.
-constexpr int32_t MinInSyncByReplicas(int32_t replicas) {
-  return replicas > 2 ? 2 : 1;
-}
 
 enum class TimestampMode { kCreateTime, kLogAppendTime };
 

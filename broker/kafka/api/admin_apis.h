@@ -1,0 +1,58 @@
+// The handlers of Kafka's requests on topics, settings and the cluster.
+//
+// Changes become the requests of the gRPC API and go to the active controller
+// (forwarded_items.h). Descriptions come from the image of this broker. Each
+// handler is in the file that has the name of its API. The exceptions are
+// IncrementalAlterConfigs in alter_configs.cc, and the ACL calls in acls.cc.
+#ifndef BARNABAS_BROKER_KAFKA_API_ADMIN_APIS_H_
+#define BARNABAS_BROKER_KAFKA_API_ADMIN_APIS_H_
+
+#include <vector>
+
+#include "broker/kafka/call.h"
+#include "broker/kafka/served_api.h"
+#include "proto/kafka/cluster_messages.h"
+#include "proto/kafka/config_messages.h"
+#include "proto/kafka/record_messages.h"
+#include "proto/kafka/security_messages.h"
+#include "proto/kafka/topic_messages.h"
+
+namespace barnabas::broker {
+
+std::vector<ServedApi> AdminApis();
+
+void ServeCreateTopics(const KafkaCallPtr& call,
+                       kafka::CreateTopicsRequest request);
+void ServeDeleteTopics(const KafkaCallPtr& call,
+                       kafka::DeleteTopicsRequest request);
+void ServeCreatePartitions(const KafkaCallPtr& call,
+                           kafka::CreatePartitionsRequest request);
+void ServeDeleteRecords(const KafkaCallPtr& call,
+                        kafka::DeleteRecordsRequest request);
+void ServeDescribeConfigs(const KafkaCallPtr& call,
+                          kafka::DescribeConfigsRequest request);
+void ServeAlterConfigs(const KafkaCallPtr& call,
+                       kafka::AlterConfigsRequest request);
+void ServeIncrementalAlterConfigs(
+    const KafkaCallPtr& call, kafka::IncrementalAlterConfigsRequest request);
+void ServeDescribeLogDirs(const KafkaCallPtr& call,
+                          kafka::DescribeLogDirsRequest request);
+void ServeElectLeaders(const KafkaCallPtr& call,
+                       kafka::ElectLeadersRequest request);
+void ServeAlterPartitionReassignments(
+    const KafkaCallPtr& call,
+    kafka::AlterPartitionReassignmentsRequest request);
+void ServeListPartitionReassignments(
+    const KafkaCallPtr& call, kafka::ListPartitionReassignmentsRequest request);
+void ServeSaslHandshake(const KafkaCallPtr& call,
+                        kafka::SaslHandshakeRequest request);
+void ServeDescribeAcls(const KafkaCallPtr& call,
+                       kafka::DescribeAclsRequest request);
+void ServeCreateAcls(const KafkaCallPtr& call,
+                     kafka::CreateAclsRequest request);
+void ServeDeleteAcls(const KafkaCallPtr& call,
+                     kafka::DeleteAclsRequest request);
+
+}  // namespace barnabas::broker
+
+#endif  // BARNABAS_BROKER_KAFKA_API_ADMIN_APIS_H_

@@ -1,0 +1,193 @@
+#include "broker/kafka/api/setting_names.h"
+
+#include <set>
+#include <utility>
+
+#include "absl/strings/ascii.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "absl/strings/str_split.h"
+#include "absl/strings/strip.h"
+#include "metadata/config/quantity.h"
+#include "metadata/view/topic_ref.h"
+#include "proto/types/error.h"
+#include "proto/types/status_macros.h"
+#include "proto/types/text.h"
+
+namespace barnabas::broker {
+namespace {
+
+struct BrokerSettingName {
+  std::string_view key;
+  std::string_view name;
+};
+
+// Other settings have their key as their name. Kafka's name for flush.ms is
+// log.flush.interval.ms, but that is a setting of our brokers.
+constexpr BrokerSettingName kBrokerSettingNames[] = {
+    {"cleanup.policy", "log.cleanup.policy"},
+    {"delete.retention.ms", "log.cleaner.delete.retention.ms"},
+    {"file.delete.delay.ms", "log.segment.delete.delay.ms"},
+    {"flush.messages", "log.flush.interval.messages"},
+    {"index.interval.bytes", "log.index.interval.bytes"},
+    {"local.retention.bytes", "log.local.retention.bytes"},
+    {"local.retention.ms", "log.local.retention.ms"},
+    {"max.compaction.lag.ms", "log.cleaner.max.compaction.lag.ms"},
+    {"max.message.bytes", "message.max.bytes"},
+    {"message.timestamp.after.max.ms", "log.message.timestamp.after.max.ms"},
+    {"message.timestamp.before.max.ms", "log.message.timestamp.before.max.ms"},
+    {"message.timestamp.type", "log.message.timestamp.type"},
+    {"min.cleanable.dirty.ratio", "log.cleaner.min.cleanable.ratio"},
+    {"min.compaction.lag.ms", "log.cleaner.min.compaction.lag.ms"},
+    {"preallocate", "log.preallocate"},
+    {"retention.bytes", "log.retention.bytes"},
+    {"retention.ms", "log.retention.ms"},
+    {"segment.bytes", "log.segment.bytes"},
+    {"segment.index.bytes", "log.index.size.max.bytes"},
+    {"segment.jitter.ms", "log.roll.jitter.ms"},
+    {"segment.ms", "log.roll.ms"},
+};
+
+std::string PlainValueOf(const config::Setting& setting,
+                         std::string_view value) {
+  absl::string_view text = absl::StripAsciiWhitespace(AsAbsl(value));
+  // The controller refuses a value that is too long.
+  if (text.size() > config::kValueBytesMax) {
+    return ToUtf8(AsStd(text.substr(0, config::kValueBytesMax + 1)));
+  }
+  if (IsListSetting(setting)) {
+    return ToUtf8(absl::StrJoin(ElementsOfList(AsStd(text)), ","));
+  }
+  if (setting.kind != config::ValueKind::kText) absl::ConsumePrefix(&text, "+");
+  const std::string lower = absl::AsciiStrToLower(text);
+  return lower == "true" || lower == "false" ? lower : ToUtf8(AsStd(text));
+}
+
+}  // namespace
+
+absl::StatusOr<std::optional<v1::ConfigScope>> ScopeOfResource(
+    int8_t type, const std::string& name) {
+  v1::ConfigScope scope;
+  switch (static_cast<ConfigResource>(type)) {
+    case ConfigResource::kTopic:
+      RETURN_IF_ERROR(view::CheckTopicSyntax(name));
+      scope.set_kind(v1::SCOPE_KIND_TOPIC);
+      scope.set_name(name);
+      return scope;
+    case ConfigResource::kBroker: {
+      scope.set_kind(v1::SCOPE_KIND_CLUSTER);
+      if (name.empty()) return scope;
+      const std::optional<int64_t> id = config::ParseInteger(name);
+      if (!id.has_value()) {
+        return MakeError(ErrorCode::kInvalidRequest,
+                         "the name of the broker resource is not a number",
+                         "use a broker id, or no name for all brokers");
+      }
+      scope.set_kind(v1::SCOPE_KIND_BROKER);
+      scope.set_name(absl::StrCat(*id));
+      return scope;
+    }
+    case ConfigResource::kBrokerLogger:
+    case ConfigResource::kClientMetrics:
+    case ConfigResource::kGroup:
+      if (!name.empty()) return std::nullopt;
+      return MakeError(ErrorCode::kInvalidRequest, "the resource has no name",
+                       "name the resource");
+  }
+  return MakeError(ErrorCode::kInvalidRequest,
+                   absl::StrCat("the resource type ", type, " is unknown"),
+                   "use the type of topics (2) or of brokers (4)");
+}
+
+ConfigSource ConfigSourceOf(v1::Origin origin) {
+  switch (origin) {
+    case v1::ORIGIN_TOPIC:
+      return ConfigSource::kTopic;
+    case v1::ORIGIN_BROKER:
+      return ConfigSource::kBroker;
+    case v1::ORIGIN_CLUSTER:
+      return ConfigSource::kCluster;
+    case v1::ORIGIN_NODE_FILE:
+      return ConfigSource::kNodeFile;
+    case v1::ORIGIN_DEFAULT:
+    case v1::ORIGIN_UNSPECIFIED:
+    case v1::Origin_INT_MIN_SENTINEL_DO_NOT_USE_:
+    case v1::Origin_INT_MAX_SENTINEL_DO_NOT_USE_:
+      break;
+  }
+  return ConfigSource::kDefault;
+}
+
+std::string BrokerNameOf(const config::Setting& setting) {
+  for (const auto& [key, name] : kBrokerSettingNames) {
+    if (key == setting.key) return std::string(name);
+  }
+  return setting.key;
+}
+
+const config::Setting* FindKafkaSetting(bool of_topic, std::string_view name) {
+  if (of_topic) return config::FindSetting(image::ConfigScope::kTopic, name);
+  // kafka-reassign-partitions sets both to the value of --throttle.
+  if (name == "leader.replication.throttled.rate" ||
+      name == "follower.replication.throttled.rate") {
+    name = "replica.catchup.max.bytes.per.second";
+  }
+  for (const BrokerSettingName& known : kBrokerSettingNames) {
+    if (known.name == name) name = known.key;
+  }
+  return config::FindSetting(image::ConfigScope::kCluster, name);
+}
+
+bool IsListSetting(const config::Setting& setting) {
+  return setting.key == "cleanup.policy" ||
+         setting.key.ends_with(".throttled.replicas");
+}
+
+std::vector<std::string> ElementsOfList(std::string_view list) {
+  std::vector<std::string> elements;
+  std::set<absl::string_view> seen;
+  for (absl::string_view element :
+       absl::StrSplit(AsAbsl(list), ',', absl::SkipWhitespace())) {
+    element = absl::StripAsciiWhitespace(element);
+    if (seen.insert(element).second) elements.emplace_back(element);
+  }
+  return elements;
+}
+
+bool IsDescribedAsReadOnly(const config::Setting& setting) {
+  return setting.key == "flush";
+}
+
+std::string KafkaValueOf(const config::Setting& setting, std::string value) {
+  if (setting.kind == config::ValueKind::kRatio &&
+      value.find('.') == value.npos) {
+    value += ".0";
+  }
+  return value;
+}
+
+void SettingChanges::Set(std::string_view name, std::string_view value) {
+  if (const config::Setting* setting = FindKafkaSetting(of_topic_, name)) {
+    changes_[setting->key] = PlainValueOf(*setting, value);
+  } else if (!std::exchange(has_unknown_, true)) {
+    // One unknown name is enough for the controller to refuse the item.
+    constexpr size_t kNameBytesMax = 200;
+    changes_[ToUtf8(name.substr(0, kNameBytesMax))] = "";
+  }
+}
+
+void SettingChanges::Reset(const config::Setting& setting) {
+  changes_.emplace(setting.key, std::nullopt);
+}
+
+config::SettingList SettingChanges::ToList() const {
+  config::SettingList list;
+  for (const auto& [key, value] : changes_) {
+    v1::SettingValue* added = list.Add();
+    added->set_key(key);
+    if (value.has_value()) added->set_value(*value);
+  }
+  return list;
+}
+
+}  // namespace barnabas::broker

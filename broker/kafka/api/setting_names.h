@@ -1,0 +1,97 @@
+// Converts between our settings and their names and values in Kafka.
+//
+//   | resource in Kafka     | our settings                                   |
+//   |-----------------------|------------------------------------------------|
+//   | topic                 | those of the topic, under the same names       |
+//   | broker without a name | those of the cluster                           |
+//   | broker with an id     | those of that broker; the cluster's, read-only |
+//   | group, broker logger, | none                                           |
+//   | client metrics        |                                                |
+//
+// In a broker resource, the default of a topic setting has another name, such
+// as log.retention.ms for retention.ms. The functions are thread-safe, and
+// their arguments may contain any bytes.
+#ifndef BARNABAS_BROKER_KAFKA_API_SETTING_NAMES_H_
+#define BARNABAS_BROKER_KAFKA_API_SETTING_NAMES_H_
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "barnabas/v1/config_admin.pb.h"
+#include "metadata/config/setting.h"
+#include "metadata/config/validate.h"
+#include "metadata/image/cluster_image.h"
+
+namespace barnabas::broker {
+
+// The numbers are those of the protocol.
+enum class ConfigResource : int8_t {
+  kTopic = 2,
+  kBroker = 4,
+  kBrokerLogger = 8,
+  kClientMetrics = 16,
+  kGroup = 32,
+};
+enum class ConfigSource : int8_t {
+  kTopic = 1,
+  kBroker = 2,
+  kCluster = 3,
+  kNodeFile = 4,
+  kDefault = 5,
+};
+
+// Returns nullopt for a kind of resource that has no settings in Barnabas.
+// Errors: INVALID_REQUEST; INVALID_TOPIC_NAME.
+absl::StatusOr<std::optional<v1::ConfigScope>> ScopeOfResource(
+    int8_t type, const std::string& name);
+
+ConfigSource ConfigSourceOf(v1::Origin origin);
+
+// The name of a setting in a broker resource.
+std::string BrokerNameOf(const config::Setting& setting);
+
+// Returns the setting that has this name in a topic or in a broker resource, or
+// nullptr.
+const config::Setting* FindKafkaSetting(bool of_topic, std::string_view name);
+
+// Whether the value is a list, on which APPEND and SUBTRACT work.
+bool IsListSetting(const config::Setting& setting);
+// Returns the elements without spaces, each one once.
+std::vector<std::string> ElementsOfList(std::string_view list);
+
+// Kafka does not know the setting `flush`. MirrorMaker would copy it there, but
+// it skips settings that are described as read-only.
+bool IsDescribedAsReadOnly(const config::Setting& setting);
+
+// Returns a value as Kafka writes it.
+std::string KafkaValueOf(const config::Setting& setting, std::string value);
+
+// Collects the settings of one item for the controller, which validates them.
+// Of two values for one setting, the later one counts.
+class SettingChanges {
+ public:
+  explicit SettingChanges(bool of_topic) : of_topic_(of_topic) {}
+
+  // Accepts what Kafka accepts: spaces around values and elements of lists, and
+  // booleans in any case.
+  void Set(std::string_view name, std::string_view value);
+  // Does nothing if the setting has a change.
+  void Reset(const config::Setting& setting);
+
+  config::SettingList ToList() const;
+
+ private:
+  const bool of_topic_;
+  std::map<std::string, std::optional<std::string>> changes_;
+  bool has_unknown_ = false;
+};
+
+}  // namespace barnabas::broker
+
+#endif  // BARNABAS_BROKER_KAFKA_API_SETTING_NAMES_H_
