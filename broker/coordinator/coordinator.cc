@@ -29,7 +29,10 @@ Coordinator::Coordinator(Deps deps)
                       if (shard != shards_.end())
                         shard->second->OnTableChanged();
                     },
-                .registry = deps_.registry}) {}
+                .registry = deps_.registry}) {
+  if (deps_.consumer_session_timeout_ms.has_value())
+    metadata_.consumer_session_timeout_ms = *deps_.consumer_session_timeout_ms;
+}
 
 void Coordinator::OnMetadataChanged() {
   const image::ClusterImage image = deps_.partitions->image();
@@ -43,8 +46,10 @@ void Coordinator::OnMetadataChanged() {
   });
   if (sizes != topic_sizes_) ++metadata_.topics_version;
   topic_sizes_ = std::move(sizes);
-  metadata_.retention_ms =
-      config::ClusterConfigOf(image).offsets_retention_ms();
+  const auto settings = config::ClusterConfigOf(image);
+  metadata_.retention_ms = settings.offsets_retention_ms();
+  metadata_.initial_rebalance_delay =
+      absl::Milliseconds(settings.group_initial_rebalance_delay_ms());
   UpdateShards();
   if (!std::exchange(ticking_, true)) Tick();
 }
@@ -78,7 +83,10 @@ void Coordinator::Tick() {
   OnMetadataChanged();
   // A partition that is copied again is replaced without a new image.
   UpdateShards();
-  for (const auto& [index, shard] : shards_) shard->Tick();
+  for (const auto& [index, shard] : shards_) {
+    shard->Tick();
+    shard->EndOverdueCalls();
+  }
   deps_.loop->After(group::GroupCore::kTick, [this] { Tick(); });
 }
 
@@ -178,6 +186,28 @@ void Coordinator::Call(PartitionIndex index,
   const auto shard = Find(index);
   if (!shard.ok()) return done(shard.status());
   (*shard)->Call(std::move(request), std::move(done));
+}
+
+void Coordinator::Call(PartitionIndex index,
+                       std::shared_ptr<const group::KafkaRequest> request,
+                       KafkaCallDone done) {
+  const absl::Status ready = EnsureTopic();
+  if (!ready.ok()) return done(ready);
+  const auto shard = shards_.find(index);
+  if (shard == shards_.end()) return done(NotCoordinatedHere(index));
+  shard->second->Call(std::move(request), std::move(done));
+}
+
+void Coordinator::EndKafkaCalls() {
+  ended_ = MakeError(ErrorCode::kNotCoordinator, "this broker is stopping",
+                     "look for the coordinator again");
+  for (const auto& [index, shard] : shards_) shard->EndKafkaCalls(ended_);
+}
+
+absl::Status Coordinator::EnsureTopic() {
+  RETURN_IF_ERROR(ended_);
+  OnMetadataChanged();
+  return topic_ == nullptr ? CreateTopic() : absl::OkStatus();
 }
 
 absl::Status CheckGroupsSupported(const image::ClusterImage& image) {

@@ -16,6 +16,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -53,6 +54,8 @@ class Coordinator {
     // Asks a controller to create __consumer_offsets, and passes the result to
     // its argument, on `loop`.
     std::function<void(std::function<void(const absl::Status&)>)> create_topic;
+    // Simulations shorten the session of ConsumerGroupHeartbeat.
+    std::optional<int32_t> consumer_session_timeout_ms = {};
   };
 
   explicit Coordinator(Deps deps);
@@ -70,6 +73,14 @@ class Coordinator {
   // `index` is the partition of the request's group, or the one to list.
   void Call(PartitionIndex index, std::shared_ptr<const group::Request> request,
             GroupCallDone done);
+  void Call(PartitionIndex index,
+            std::shared_ptr<const group::KafkaRequest> request,
+            KafkaCallDone done);
+  // Present and later calls of Kafka's clients fail, because the broker stops.
+  void EndKafkaCalls();
+  // Begins to create __consumer_offsets if it is missing, and fails until it
+  // exists.
+  absl::Status EnsureTopic();
 
   OffsetApplier& applier() { return applier_; }
 
@@ -95,6 +106,8 @@ class Coordinator {
   std::map<group::SessionId, std::weak_ptr<Shard>> sessions_;
   bool ticking_ = false;
   bool creating_ = false;
+  // The error of Kafka's calls after EndKafkaCalls.
+  absl::Status ended_;
   // The result of the last attempt to create the topic.
   absl::Status creation_;
 };

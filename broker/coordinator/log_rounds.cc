@@ -102,6 +102,7 @@ void LogRounds::OnTableChanged() {
   if (state_ == State::kStarting) {
     Start();
     state_ = State::kIdle;
+    if (HasEvents()) ScheduleRound();
   } else if (state_ == State::kApplying) {
     EndRound();
   }

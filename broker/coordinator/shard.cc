@@ -10,6 +10,7 @@
 #include "proto/types/error.h"
 #include "proto/types/error_proto.h"
 #include "proto/types/offsets_topic.h"
+#include "proto/types/split_mix.h"
 #include "proto/types/status_macros.h"
 
 namespace barnabas::broker {
@@ -63,6 +64,8 @@ Shard::Shard(const Deps& deps, const std::shared_ptr<Partition>& partition,
              LeaderEpoch epoch)
     : LogRounds(deps.loop, deps.applier, partition, epoch),
       deps_(deps),
+      identity_(SplitMix64(static_cast<uint64_t>(epoch.value()) << 32 |
+                           static_cast<uint64_t>(index().value()))),
       error_(CoordinatorNotAvailable(NotApplied(*partition))) {}
 
 group::Instant Shard::Now() const {
@@ -74,7 +77,7 @@ absl::Status Shard::CheckAvailable() const {
     const absl::Status table = deps_.applier->health();
     return table.ok() ? error_ : CoordinatorNotAvailable(table);
   }
-  if (calls_.size() < kCallsMax) return absl::OkStatus();
+  if (calls_.size() + kafka_calls_.size() < kCallsMax) return absl::OkStatus();
   return MakeError(
       ErrorCode::kOverloaded,
       absl::StrCat(kCallsMax, " calls already wait for the coordinator"),
@@ -101,13 +104,38 @@ void Shard::Call(std::shared_ptr<const group::Request> request,
   Enqueue(group::GroupCore::Called{last_call_, std::move(request)});
 }
 
+void Shard::Call(std::shared_ptr<const group::KafkaRequest> request,
+                 KafkaCallDone done) {
+  if (!core_.has_value() && early_calls_.size() < kCallsMax) {
+    early_calls_.push_back({std::move(request), std::move(done),
+                            Now().monotonic + kStartPatience});
+    return;
+  }
+  const absl::Status available = CheckAvailable();
+  if (!available.ok()) return done(available);
+  kafka_calls_[++last_call_] = std::move(done);
+  Enqueue(group::GroupCore::KafkaCalled{last_call_, std::move(request)});
+}
+
+void Shard::EndOverdueCalls() {
+  while (!early_calls_.empty() &&
+         early_calls_.front().deadline <= Now().monotonic) {
+    early_calls_.front().done(CheckAvailable());
+    early_calls_.pop_front();
+  }
+}
+
 void Shard::Enqueue(group::GroupCore::Event event) {
   core_->Enqueue(std::move(event), Now());
   ScheduleRound();
 }
 
 void Shard::Start() {
-  core_.emplace(deps_.self, RecordsOf(deps_.applier, index()));
+  core_.emplace(deps_.self, RecordsOf(deps_.applier, index()),
+                SplitMix64(identity_ + static_cast<uint64_t>(Now().wall_ms)) +
+                    last_call_);
+  for (EarlyCall& call : std::exchange(early_calls_, {}))
+    Call(std::move(call.request), std::move(call.done));
 }
 
 absl::StatusOr<std::optional<std::deque<LogRounds::Batch>>> Shard::Plan() {
@@ -143,6 +171,11 @@ void Shard::Reply(group::GroupCore::Replies* replies) {
   }
   for (auto& [id, response] : replies->responses)
     calls_.extract(id).mapped()(std::move(response));
+  for (auto& [id, response] : replies->kafka) {
+    // EndKafkaCalls may have answered it.
+    if (auto call = kafka_calls_.extract(id))
+      call.mapped()(std::move(response));
+  }
 }
 
 void Shard::Report(const group::GroupCore::Replies& replies) const {
@@ -150,9 +183,13 @@ void Shard::Report(const group::GroupCore::Replies& replies) const {
   deps_.counters->refused->Add(replies.refused_offsets);
   for (const auto& [group, rebalance] : replies.rebalances) {
     deps_.counters->rebalances.at(rebalance.cause())->Increment();
-    LOG(INFO) << "Group " << group << " moves " << rebalance.moved_count()
-              << " partitions in epoch " << rebalance.group_epoch()
-              << ", because " << rebalance.reason();
+    // The leader of a classic group decides later which partitions move.
+    const int32_t moved = rebalance.moved_count();
+    LOG(INFO) << "Group " << group
+              << (moved == 0 ? " rebalances"
+                             : absl::StrCat(" moves ", moved, " partitions"))
+              << " in epoch " << rebalance.group_epoch() << ", because "
+              << rebalance.reason();
   }
   for (const auto& [group, count] : replies.expired_offsets) {
     deps_.counters->expired->Add(count);
@@ -169,10 +206,20 @@ void Shard::OnFailed(const absl::Status& cause) {
   LOG_IF(WARNING, core_.has_value() && error != error_)
       << "The groups in partition " << index() << " of " << kOffsetsTopic
       << " are interrupted: " << cause.message();
-  Stop(error);
+  Interrupt(error);
 }
 
 void Shard::Stop(const absl::Status& error) {
+  Interrupt(error);
+  EndKafkaCalls(error);
+}
+
+void Shard::EndKafkaCalls(const absl::Status& error) {
+  for (auto& [id, done] : std::exchange(kafka_calls_, {})) done(error);
+  for (EarlyCall& call : std::exchange(early_calls_, {})) call.done(error);
+}
+
+void Shard::Interrupt(const absl::Status& error) {
   Halt();
   error_ = error;
   core_.reset();
@@ -185,6 +232,8 @@ void Shard::Stop(const absl::Status& error) {
           ? error
           : CoordinatorNotAvailable(error);
   for (auto& [id, done] : std::exchange(calls_, {})) done(in_doubt);
+  // Kafka's clients treat both codes alike.
+  for (auto& [id, done] : std::exchange(kafka_calls_, {})) done(error);
 }
 
 }  // namespace barnabas::broker

@@ -5,8 +5,10 @@
 // carries out.
 //
 // When a step fails, all sessions and calls end with COORDINATOR_NOT_AVAILABLE.
-// Members join again with their ids and keep their partitions. All methods must
-// be called on the loop of the Coordinator.
+// Members join again with their ids and keep their partitions. Calls of Kafka's
+// clients that arrive before the shard has started wait for it, because these
+// clients repeat a call only after a pause. All methods must be called on the
+// loop of the Coordinator.
 #ifndef BARNABAS_BROKER_COORDINATOR_SHARD_H_
 #define BARNABAS_BROKER_COORDINATOR_SHARD_H_
 
@@ -33,6 +35,8 @@ namespace barnabas::broker {
 // Sends a frame to a member. `left` and `failed` are the last ones.
 using SendToMember = std::function<void(const v1::JoinSessionResponse&)>;
 using GroupCallDone = absl::AnyInvocable<void(absl::StatusOr<group::Response>)>;
+using KafkaCallDone =
+    absl::AnyInvocable<void(absl::StatusOr<group::KafkaResponse>)>;
 
 // Returns COORDINATOR_NOT_AVAILABLE with the message and hint of `cause`.
 absl::Status CoordinatorNotAvailable(const absl::Status& cause);
@@ -49,6 +53,8 @@ struct GroupCounters {
 class Shard final : public LogRounds {
  public:
   static constexpr size_t kCallsMax = 10 * size_t{1000};
+  // How long a call of a Kafka client waits for the shard to start.
+  static constexpr absl::Duration kStartPatience = absl::Seconds(2);
 
   // All outlive the shard.
   struct Deps {
@@ -72,29 +78,47 @@ class Shard final : public LogRounds {
   void Receive(group::SessionId session, group::Frame frame);
   void Close(group::SessionId session);
   void Call(std::shared_ptr<const group::Request> request, GroupCallDone done);
+  // It checks the availability itself.
+  void Call(std::shared_ptr<const group::KafkaRequest> request,
+            KafkaCallDone done);
+  // Call it at regular intervals.
+  void EndOverdueCalls();
 
   // Ends all sessions and calls with `error`.
   void Stop(const absl::Status& error);
+  void EndKafkaCalls(const absl::Status& error);
 
  private:
+  struct EarlyCall {
+    std::shared_ptr<const group::KafkaRequest> request;
+    KafkaCallDone done;
+    absl::Duration deadline;
+  };
+
   void Start() override;
   bool HasEvents() const override { return core_->HasEvents(); }
   absl::StatusOr<std::optional<std::deque<Batch>>> Plan() override;
   absl::StatusOr<env::Task> Complete() override;
   void OnFailed(const absl::Status& cause) override;
 
+  // Like Stop, but the calls that wait for the start remain.
+  void Interrupt(const absl::Status& error);
   group::Instant Now() const;
   void Enqueue(group::GroupCore::Event event);
   void Reply(group::GroupCore::Replies* replies);
   void Report(const group::GroupCore::Replies& replies) const;
 
   const Deps deps_;
+  // Differs between all shards of a cluster, past and present.
+  const uint64_t identity_;
 
   // Why the shard is stopped.
   absl::Status error_;
   std::optional<group::GroupCore> core_;
   std::map<group::SessionId, SendToMember> sessions_;
   std::map<group::CallId, GroupCallDone> calls_;
+  std::map<group::CallId, KafkaCallDone> kafka_calls_;
+  std::deque<EarlyCall> early_calls_;
   group::CallId last_call_ = 0;
 };
 

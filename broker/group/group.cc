@@ -5,6 +5,7 @@
 #include "absl/strings/str_cat.h"
 #include "broker/group/assignor.h"
 #include "broker/group/join_rules.h"
+#include "proto/kafka/consumer_protocol.h"
 #include "proto/types/error.h"
 #include "proto/types/limits.h"
 #include "proto/types/seeded_bug.h"
@@ -24,6 +25,35 @@ int32_t CountOf(const image::TopicState& topic) {
 
 KnownTopic NewTopic(const image::TopicState& topic, int32_t first_partitions) {
   return {topic.name, first_partitions, CountOf(topic), std::nullopt};
+}
+
+// Adds `moves` to the description of a rebalance.
+void AddMoves(std::map<TopicPartition, v1::MovedPartition> moves,
+              const image::ClusterImage& image, v1::Rebalance& rebalance) {
+  for (auto& [key, move] : moves) {
+    const image::TopicState* topic = image.FindTopic(key.topic);
+    if (topic == nullptr) continue;
+    rebalance.set_moved_count(rebalance.moved_count() + 1);
+    if (rebalance.moved_size() == kMovesMax) continue;
+    move.set_topic(topic->name);
+    move.set_partition(key.partition.value());
+    *rebalance.add_moved() = std::move(move);
+  }
+}
+
+// Whether a member has reported that it owns none of `partitions`.
+bool OwnsNone(const std::optional<Report>& report,
+              const std::map<TopicPartition, GroupEpoch>& partitions) {
+  if (!report.has_value() || !report->owned.has_value()) return false;
+  return SEEDED_BUG(kReleasesOwnedPartitions) ||
+         std::none_of(partitions.begin(), partitions.end(),
+                      [&](const auto& partition) {
+                        return report->owned->contains(partition.first);
+                      });
+}
+
+bool MayAdvance(const Member& member) {
+  return !member.value.uses_kafka || member.away || member.report.has_value();
 }
 
 }  // namespace
@@ -47,6 +77,8 @@ Group::Group(std::string name, GroupTable* table, const Instant& now)
         now.monotonic + absl::Milliseconds(member.value.session_timeout_ms);
     member.release_by =
         now.monotonic + absl::Milliseconds(member.value.rebalance_timeout_ms);
+    member.away = member.value.left;
+    member.outdated = member.value.uses_kafka;
     if (SEEDED_BUG(kForgetsMemberEpoch)) member.current.epoch = GroupEpoch(0);
     if (SEEDED_BUG(kKeepsSessionTimeAfterMove)) {
       member.expires -=
@@ -55,6 +87,15 @@ Group::Group(std::string name, GroupTable* table, const Instant& now)
     for (const auto& owned : member.current.assigned) owners_[owned.first] = id;
     for (const auto& owned : member.current.revoking) owners_[owned.first] = id;
   }
+  // A group without a rebalance never had members.
+  if (!members_.empty() || value_.epoch == GroupEpoch(0)) return;
+  if (auto classic = table_->Get<ClassicValue>(KeyOf(RecordType::kClassic)))
+    classic_.Load(*std::move(classic), now);
+}
+
+bool Group::IsClassic() const {
+  return members_.empty() && (!classic_.protocol_type().empty() ||
+                              (value_.epoch == GroupEpoch(0) && causes_ == 0));
 }
 
 RecordKey Group::KeyOf(RecordType type, const std::string& member) const {
@@ -66,9 +107,12 @@ std::string Group::assignor() const {
 }
 
 v1::GroupState Group::state() const {
-  if (members_.empty()) return v1::GROUP_STATE_EMPTY;
+  if (size() == 0) return v1::GROUP_STATE_EMPTY;
+  if (members_.empty() && classic_.state() != ClassicGroup::State::kStable)
+    return v1::GROUP_STATE_RECONCILING;
   for (const auto& [id, member] : members_) {
-    if (member.current.state != MemberState::kStable)
+    if (member.current.state != MemberState::kStable ||
+        member.current.epoch != value_.epoch)
       return v1::GROUP_STATE_RECONCILING;
   }
   return v1::GROUP_STATE_STABLE;
@@ -82,7 +126,11 @@ bool Group::Subscribes(const TopicId& topic) const {
 
 std::string Group::OwnerOf(const TopicPartition& partition) const {
   const auto owner = owners_.find(partition);
-  return owner == owners_.end() ? "" : owner->second;
+  if (owner == owners_.end()) return "";
+  // A classic member that was removed stays there until the rebalance ends.
+  return members_.empty() && !classic_.members().contains(owner->second)
+             ? ""
+             : owner->second;
 }
 
 std::string Group::FindInstance(const std::string& instance_id) const {
@@ -121,10 +169,19 @@ std::set<TopicId> Group::SubscribedTopics(const image::ClusterImage& image) {
   std::erase_if(resolved_, [&](const auto& entry) {
     return !used.contains(&entry.second.topics());
   });
+  if (!classic_topics_.has_value()) return topics;
+  for (const std::string& name : *classic_topics_) {
+    if (const auto* topic = image.FindTopic(name)) topics.insert(topic->id);
+  }
   return topics;
 }
 
 void Group::OnTopicsChanged(const image::ClusterImage& image) {
+  // Classic members notice the change themselves, and then join again.
+  if (members_.empty()) {
+    topics_changed_ = true;
+    return;
+  }
   for (auto& [subscription, match] : resolved_) match.OnTopicsChanged(image);
   for (const auto& [id, known] : value_.topics) {
     if (Subscribes(id) && image.FindTopic(id) == nullptr) {
@@ -192,6 +249,13 @@ absl::Status Group::CheckAdmission(const MemberValue& value,
 absl::Status Group::Put(const std::string& id, MemberValue value,
                         const image::ClusterImage& image, const Instant& now,
                         const std::string& former) {
+  if (!classic_.members().empty()) {
+    return MakeError(
+        ErrorCode::kInconsistentGroupProtocol,
+        absl::StrCat("the members of group ", name_,
+                     " use Kafka's classic protocol"),
+        "stop them, give them group.protocol=consumer, or use another group");
+  }
   if (value.assignor.empty())
     value.assignor = members_.empty() ? "uniform" : assignor();
   const std::string old_id = members_.contains(id) ? id
@@ -205,7 +269,13 @@ absl::Status Group::Put(const std::string& id, MemberValue value,
           absl::StrCat("member ", id, " has joined with another instance id"),
           "join with a new member id");
     }
-    if (old_id != id && old.session != 0) {
+    if (old_id == id && old.value.uses_kafka != value.uses_kafka) {
+      return MakeError(
+          ErrorCode::kInvalidRequest,
+          absl::StrCat("member ", id, " has joined with another protocol"),
+          "join with a new member id");
+    }
+    if (old_id != id && old.IsConnected()) {
       const absl::Duration left =
           absl::Ceil(old.expires - now.monotonic, absl::Seconds(1));
       return WithRetryAfter(
@@ -221,6 +291,7 @@ absl::Status Group::Put(const std::string& id, MemberValue value,
     }
   }
   RETURN_IF_ERROR(CheckAdmission(value, old_id, image));
+  ForgetClassic();
   if (!old_id.empty() && old_id != id) TakeOver(old_id, id);
   Member& member = members_[id];
   if (old_id.empty()) {
@@ -269,6 +340,30 @@ void Group::Release(const std::string& id) {
   changed_.emplace(RecordType::kCurrent, id);
 }
 
+void Group::MarkAway(const std::string& id) {
+  Member& member = members_.at(id);
+  member.away = true;
+  Release(id);
+  // A member with a stream is not connected after a move of the coordinator.
+  if (!member.value.uses_kafka) return;
+  member.value.left = true;
+  changed_.emplace(RecordType::kMember, id);
+}
+
+void Group::OnReport(const std::string& id, Report report) {
+  Member& member = members_.at(id);
+  const CurrentValue& current = member.current;
+  member.report = std::move(report);
+  if (OwnsNone(member.report, current.revoking)) Release(id);
+  if (current.state == MemberState::kWaiting ||
+      (current.state == MemberState::kStable &&
+       (causes_ > 0 || current.epoch != value_.epoch))) {
+    reported_ = true;
+  } else {
+    member.report.reset();
+  }
+}
+
 void Group::ForgetTopics(int64_t time_ms) {
   const size_t forgotten = std::erase_if(value_.topics, [&](const auto& known) {
     return known.second.unsubscribed_ms.value_or(INT64_MAX) <= time_ms;
@@ -289,22 +384,94 @@ void Group::AddCause(v1::RebalanceCause cause, const std::string& reason) {
 
 std::optional<v1::Rebalance> Group::Settle(const image::ClusterImage& image,
                                            const Instant& now) {
-  if (causes_ == 0 && changed_.empty()) return std::nullopt;
-  std::optional<v1::Rebalance> rebalance;
+  std::optional<v1::Rebalance> rebalance = SettleClassic(image, now);
+  if (!std::exchange(reported_, false) && causes_ == 0 && changed_.empty())
+    return rebalance;
   if (std::exchange(causes_, 0) > 0) {
     value_.epoch = value_.epoch.Next();
     UpdateKnownTopics(image, now);
     rebalance = ComputeTargets(image, now);
-    if (value_.rebalances.size() >= kRebalancesMax)
-      value_.rebalances.erase(value_.rebalances.begin());
-    value_.rebalances.push_back(*rebalance);
-    changed_.emplace(RecordType::kGroup, "");
+    AddRebalance(*rebalance);
     changed_.emplace(RecordType::kTargetEpoch, "");
   }
-  for (auto& [id, member] : members_) Revoke(id, member, now);
-  for (auto& [id, member] : members_) Grant(id, member);
+  for (auto& [id, member] : members_) {
+    if (MayAdvance(member)) Revoke(id, member, now);
+  }
+  for (auto& [id, member] : members_) {
+    if (MayAdvance(member)) Grant(id, member);
+    member.report.reset();
+  }
+  table_->PermitSplit();
   Store(now);
   return rebalance;
+}
+
+void Group::AddRebalance(const v1::Rebalance& rebalance) {
+  if (value_.rebalances.size() >= kRebalancesMax)
+    value_.rebalances.erase(value_.rebalances.begin());
+  value_.rebalances.push_back(rebalance);
+  changed_.emplace(RecordType::kGroup, "");
+}
+
+std::optional<v1::Rebalance> Group::SettleClassic(
+    const image::ClusterImage& image, const Instant& now) {
+  ClassicGroup::Changes changes = classic_.TakeChanges();
+  const bool topics_changed = std::exchange(topics_changed_, false);
+  if (!members_.empty() || causes_ > 0) return std::nullopt;
+  if (changes.rebalance.has_value()) {
+    exists_ = true;
+    AddRebalance(*changes.rebalance);
+  }
+  if (topics_changed || changes.subscribed) {
+    classic_topics_ = classic_.SubscribedTopics();
+    const std::map<TopicId, KnownTopic> before = value_.topics;
+    UpdateKnownTopics(image, now);
+    if (value_.topics != before) changed_.emplace(RecordType::kGroup, "");
+  }
+  if (topics_changed || changes.stored.has_value()) {
+    const auto before = std::exchange(owners_, {});
+    FindClassicOwners(image);
+    if (changes.assigned) {
+      std::map<TopicPartition, v1::MovedPartition> moves;
+      for (const auto& [key, id] : before) moves[key].set_from_member(id);
+      for (const auto& [key, id] : owners_) moves[key].set_to_member(id);
+      std::erase_if(moves, [](const auto& move) {
+        return move.second.from_member() == move.second.to_member();
+      });
+      AddMoves(std::move(moves), image, value_.rebalances.back());
+      changed_.emplace(RecordType::kGroup, "");
+    }
+  }
+  if (changes.stored.has_value()) {
+    table_->PermitSplit();
+    Store(now);
+    table_->Put(KeyOf(RecordType::kClassic), *changes.stored);
+  }
+  return std::move(changes.rebalance);
+}
+
+void Group::FindClassicOwners(const image::ClusterImage& image) {
+  if (classic_.protocol_type() != kafka::kConsumerProtocolType) return;
+  for (const auto& [id, member] : classic_.members()) {
+    const auto assignment =
+        kafka::DecodeConsumerBytes<kafka::ConsumerAssignment>(
+            member.assignment);
+    if (!assignment.has_value()) continue;
+    for (const auto& [name, partitions] : assignment->assigned_partitions) {
+      const image::TopicState* topic = image.FindTopic(name);
+      if (topic == nullptr) continue;
+      for (const int32_t index : partitions) {
+        if (index >= 0 && index < CountOf(*topic))
+          owners_.try_emplace({topic->id, PartitionIndex(index)}, id);
+      }
+    }
+  }
+}
+
+void Group::ForgetClassic() {
+  if (!classic_.protocol_type().empty())
+    table_->Delete(KeyOf(RecordType::kClassic));
+  classic_.Forget();
 }
 
 void Group::UpdateKnownTopics(const image::ClusterImage& image,
@@ -366,15 +533,7 @@ v1::Rebalance Group::ComputeTargets(const image::ClusterImage& image,
   v1::Rebalance rebalance = std::exchange(next_, {});
   rebalance.set_group_epoch(value_.epoch.value());
   rebalance.set_time_ms(now.wall_ms);
-  for (auto& [key, move] : moves) {
-    const image::TopicState* topic = image.FindTopic(key.topic);
-    if (topic == nullptr) continue;
-    rebalance.set_moved_count(rebalance.moved_count() + 1);
-    if (rebalance.moved_size() == kMovesMax) continue;
-    move.set_topic(topic->name);
-    move.set_partition(key.partition.value());
-    *rebalance.add_moved() = std::move(move);
-  }
+  AddMoves(std::move(moves), image, rebalance);
   return rebalance;
 }
 
@@ -396,7 +555,7 @@ void Group::Revoke(const std::string& id, Member& member, const Instant& now) {
       now.monotonic + absl::Milliseconds(member.value.rebalance_timeout_ms);
   member.outdated = true;
   changed_.emplace(RecordType::kCurrent, id);
-  if (member.away) Release(id);
+  if (member.away || OwnsNone(member.report, current.revoking)) Release(id);
 }
 
 void Group::Grant(const std::string& id, Member& member) {
@@ -404,8 +563,12 @@ void Group::Grant(const std::string& id, Member& member) {
   if (current.state == MemberState::kRevoking) return;
   bool changed = current.epoch != value_.epoch;
   if (!changed && current.state == MemberState::kStable) return;
-  if (changed)
-    current.previous_epoch = std::exchange(current.epoch, value_.epoch);
+  if (changed) {
+    // The member may miss several answers in a row.
+    current.previous_epoch =
+        member.report.has_value() ? member.report->epoch : current.epoch;
+    current.epoch = value_.epoch;
+  }
   for (const TopicPartition& key : member.target.partitions) {
     if (!owners_.try_emplace(key, id).second) continue;
     current.assigned[key] = current.epoch;
@@ -426,7 +589,6 @@ void Group::MarkAllRecords(const std::string& id) {
 }
 
 void Group::Store(const Instant& now) {
-  table_->PermitSplit();
   for (const auto& [type, id] : std::exchange(changed_, {})) {
     const RecordKey key = KeyOf(type, id);
     const auto member = members_.find(id);
@@ -453,6 +615,7 @@ void Group::Create() {
 }
 
 void Group::Delete() {
+  ForgetClassic();
   table_->Delete(KeyOf(RecordType::kTargetEpoch));
   table_->Delete(KeyOf(RecordType::kGroup));
   exists_ = false;

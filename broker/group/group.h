@@ -11,7 +11,11 @@
 //   revoking          Release                            as from waiting
 //
 // A partition has at most one owner (G1). It changes its owner only after the
-// old one has released it or was removed (G3).
+// old one has released it or was removed (G3). A member that uses Kafka's
+// protocol takes these steps only after OnReport.
+//
+// Instead of such members, a group may have classic ones. ClassicGroup decides
+// about them, and this class stores the results and follows their topics.
 #ifndef BARNABAS_BROKER_GROUP_GROUP_H_
 #define BARNABAS_BROKER_GROUP_GROUP_H_
 
@@ -26,8 +30,10 @@
 #include "absl/status/status.h"
 #include "absl/time/time.h"
 #include "barnabas/v1/groups.pb.h"
+#include "broker/group/classic_group.h"
 #include "broker/group/group_records.h"
 #include "broker/group/group_table.h"
+#include "broker/group/instant.h"
 #include "broker/group/topic_match.h"
 #include "metadata/image/cluster_image.h"
 
@@ -36,12 +42,18 @@ namespace barnabas::group {
 // Identifies the stream of a member. Never 0.
 using SessionId = uint64_t;
 
-struct Instant {
-  absl::Duration monotonic;
-  int64_t wall_ms = 0;
+// What a member says about itself in a ConsumerGroupHeartbeat.
+struct Report {
+  GroupEpoch epoch;
+  // Absent if they have not changed.
+  std::optional<std::set<TopicPartition>> owned = {};
 };
 
 struct Member {
+  bool IsConnected() const {
+    return session != 0 || (value.uses_kafka && !away);
+  }
+
   // Stored in the log.
   MemberValue value;
   TargetValue target;
@@ -57,6 +69,8 @@ struct Member {
   bool away = false;
   // The member was not sent its present assignment yet.
   bool outdated = false;
+  // From OnReport until Settle, if the member has not reached its target.
+  std::optional<Report> report;
 };
 
 class Group {
@@ -64,6 +78,8 @@ class Group {
   // Reads the group, if the table has it. The timeouts of its members begin
   // again, because they must first find this coordinator (G12).
   Group(std::string name, GroupTable* table, const Instant& now);
+  Group(const Group&) = delete;
+  Group& operator=(const Group&) = delete;
 
   const std::string& name() const { return name_; }
   bool exists() const { return exists_; }
@@ -71,9 +87,22 @@ class Group {
   const std::map<std::string, Member>& members() const { return members_; }
   // Callers change only the fields that are not stored.
   std::map<std::string, Member>& members() { return members_; }
+  const ClassicGroup& classic() const { return classic_; }
+  // Callers add classic members only while members() is empty.
+  ClassicGroup& classic() { return classic_; }
+  // The number of members of all kinds.
+  size_t size() const { return members_.size() + classic_.members().size(); }
+  // Whether all of the group is in the table.
+  bool idle() const { return members_.empty() && classic_.idle(); }
+  // Whether its present or last members are classic, or it never had any.
+  bool IsClassic() const;
   std::string assignor() const;
   v1::GroupState state() const;
   bool Subscribes(const TopicId& topic) const;
+  // Also true if classic members do not show what they read.
+  bool MayRead(const TopicId& topic) const {
+    return !classic_topics_.has_value() || Subscribes(topic);
+  }
   // These return a member id, or an empty text.
   std::string OwnerOf(const TopicPartition& partition) const;
   std::string FindInstance(const std::string& instance_id) const;
@@ -84,7 +113,8 @@ class Group {
   // Adds or updates a member. A new one takes over the partitions of `former`,
   // which must not be connected, or else of a member with its instance id.
   // Errors, after which nothing has changed: GROUP_FULL, UNSUPPORTED_ASSIGNOR,
-  // UNRELEASED_INSTANCE_ID, INVALID_PATTERN, INVALID_REQUEST.
+  // UNRELEASED_INSTANCE_ID, INVALID_PATTERN, INVALID_REQUEST,
+  // INCONSISTENT_GROUP_PROTOCOL.
   absl::Status Put(const std::string& id, MemberValue value,
                    const image::ClusterImage& image, const Instant& now,
                    const std::string& former = "");
@@ -93,6 +123,10 @@ class Group {
               const std::string& what);
   // The member no longer reads the partitions that it had to release.
   void Release(const std::string& id);
+  // A static member has left, and keeps its partitions for a successor.
+  void MarkAway(const std::string& id);
+  // Lets a member that uses Kafka's protocol move towards its target.
+  void OnReport(const std::string& id, Report report);
   // Forgets the topics whose last subscription ended at `time_ms` or earlier.
   void ForgetTopics(int64_t time_ms);
   // Returns the rebalance, if there was one.
@@ -120,6 +154,12 @@ class Group {
   void UpdateKnownTopics(const image::ClusterImage& image, const Instant& now);
   v1::Rebalance ComputeTargets(const image::ClusterImage& image,
                                const Instant& now);
+  void AddRebalance(const v1::Rebalance& rebalance);
+  std::optional<v1::Rebalance> SettleClassic(const image::ClusterImage& image,
+                                             const Instant& now);
+  // Derives `owners_` from the assignments of classic members.
+  void FindClassicOwners(const image::ClusterImage& image);
+  void ForgetClassic();
   void Revoke(const std::string& id, Member& member, const Instant& now);
   void Grant(const std::string& id, Member& member);
   void MarkAllRecords(const std::string& id);
@@ -135,6 +175,9 @@ class Group {
   std::map<TopicPartition, std::string> owners_;
   // The topics of each distinct subscription.
   std::map<SubscriptionKey, TopicMatch> resolved_;
+  ClassicGroup classic_{&value_};
+  // ClassicGroup::SubscribedTopics at the last Settle.
+  std::optional<std::set<std::string>> classic_topics_{std::in_place};
 
   // Changes since the last Settle: the records to write, by type and member id;
   // the causes of a rebalance; the targets of removed members.
@@ -142,6 +185,9 @@ class Group {
   v1::Rebalance next_;
   int causes_ = 0;
   std::map<TopicPartition, std::string> vacated_;
+  // A member has a `report`; topics have changed while members() was empty.
+  bool reported_ = false;
+  bool topics_changed_ = false;
 };
 
 }  // namespace barnabas::group

@@ -1,6 +1,7 @@
 // The part of GroupCore that answers the unary calls of the service Groups.
 #include <algorithm>
 #include <iterator>
+#include <map>
 #include <set>
 #include <string>
 #include <utility>
@@ -17,17 +18,20 @@ namespace {
 
 absl::Status CheckEmpty(const Group& group) {
   constexpr int kNamedMax = 5;
-  if (group.members().empty()) return absl::OkStatus();
+  if (group.size() == 0) return absl::OkStatus();
+  std::map<std::string, std::string> hosts;
+  for (const auto& [id, member] : group.members())
+    hosts[id] = member.value.host;
+  for (const auto& [id, member] : group.classic().members())
+    hosts[id] = member.host;
   std::string message = absl::StrCat("group ", group.name(), " has members: ");
   int named = 0;
-  for (const auto& [id, member] : group.members()) {
+  for (const auto& [id, host] : hosts) {
     if (named == kNamedMax) {
-      absl::StrAppend(&message, " and ", group.members().size() - named,
-                      " more");
+      absl::StrAppend(&message, " and ", group.size() - named, " more");
       break;
     }
-    absl::StrAppend(&message, named++ > 0 ? ", " : "", id, " on ",
-                    member.value.host);
+    absl::StrAppend(&message, named++ > 0 ? ", " : "", id, " on ", host);
   }
   return MakeError(ErrorCode::kGroupNotEmpty, message,
                    "stop the members first; `barnabas group remove-member` "
@@ -79,9 +83,7 @@ absl::StatusOr<Response> GroupCore::Answer(
     Group& group = Use(name);
     Settle(group);
     v1::GroupSummary* summary = response.add_groups();
-    summary->set_group(name);
-    summary->set_state(group.state());
-    summary->set_members(static_cast<int32_t>(group.members().size()));
+    *summary = SummaryOf(group);
     summary->set_coordinator_id(self_.value());
   }
   return response;
@@ -139,9 +141,13 @@ absl::StatusOr<Response> GroupCore::Answer(
     const v1::RemoveMemberRequest& request) {
   RETURN_IF_ERROR(CheckLabel("member id", request.member()));
   ASSIGN_OR_RETURN(Group* const group, UseExisting(request.group()));
-  const std::string id = group->members().contains(request.member())
-                             ? request.member()
-                             : group->FindInstance(request.member());
+  ClassicGroup& classic = group->classic();
+  const std::string& named = request.member();
+  const std::string id =
+      group->members().contains(named) || classic.members().contains(named)
+          ? named
+      : group->IsClassic() ? classic.FindInstance(named)
+                           : group->FindInstance(named);
   if (id.empty()) {
     return MakeError(
         ErrorCode::kUnknownMember,
@@ -149,8 +155,12 @@ absl::StatusOr<Response> GroupCore::Answer(
                      request.member()),
         "`barnabas group describe` lists the members");
   }
-  Fence(*group, id, v1::REBALANCE_CAUSE_MEMBER_FENCED,
-        "was removed by an operator");
+  const std::string what = "was removed by an operator";
+  if (group->IsClassic()) {
+    classic.Remove(id, v1::REBALANCE_CAUSE_MEMBER_FENCED, what, now_);
+  } else {
+    Fence(*group, id, v1::REBALANCE_CAUSE_MEMBER_FENCED, what);
+  }
   v1::RemoveMemberResponse response;
   response.set_member_id(id);
   return response;

@@ -22,7 +22,16 @@ constexpr int64_t kSweepWork = 500;
 constexpr int64_t kSweepWorkPerGroup = 20;
 constexpr int64_t kSweepIntervalMsMax = 10 * kMinuteMs;
 
+const KafkaRequest::Body* KafkaBodyOf(const GroupCore::Event& event) {
+  const auto* called = std::get_if<GroupCore::KafkaCalled>(&event);
+  return called == nullptr ? nullptr : &called->request->body;
+}
+
 bool Deletes(const GroupCore::Event& event) {
+  if (const KafkaRequest::Body* body = KafkaBodyOf(event)) {
+    return std::holds_alternative<kafka::OffsetDeleteRequest>(*body) ||
+           std::holds_alternative<KafkaGroupDeletion>(*body);
+  }
   const auto* called = std::get_if<GroupCore::Called>(&event);
   return called != nullptr &&
          (std::holds_alternative<v1::DeleteOffsetsRequest>(*called->request) ||
@@ -33,6 +42,14 @@ bool Deletes(const GroupCore::Event& event) {
 size_t SubscriptionBytes(const GroupCore::Event& event) {
   if (const auto* joined = std::get_if<GroupCore::Joined>(&event))
     return joined->frame->ByteSizeLong();
+  const auto* heartbeat =
+      std::get_if<kafka::ConsumerGroupHeartbeatRequest>(KafkaBodyOf(event));
+  if (heartbeat != nullptr && heartbeat->subscribed_topic_names.has_value()) {
+    size_t bytes = 0;
+    for (const std::string& name : *heartbeat->subscribed_topic_names)
+      bytes += name.size();
+    return bytes;
+  }
   const auto* received = std::get_if<GroupCore::Received>(&event);
   return received == nullptr ? 0 : received->frame->subscribe().ByteSizeLong();
 }
@@ -71,7 +88,8 @@ absl::StatusOr<std::optional<std::vector<Batch>>> GroupCore::Plan(
   for (const std::string& name : used_) Settle(groups_.at(name));
   RETURN_IF_ERROR(table_.status());
   if (table_.bytes() > 0 || !replies_.frames.empty() ||
-      !replies_.responses.empty())
+      !replies_.responses.empty() || !replies_.kafka.empty() ||
+      !heartbeats_.empty())
     return table_.TakeBatches();
   EndRound();
   return std::nullopt;
@@ -111,6 +129,7 @@ absl::StatusOr<GroupCore::Replies> GroupCore::Complete() {
       sent->set_number(++sessions_.at(member.session).assignments);
     }
   }
+  AnswerHeartbeats();
   RETURN_IF_ERROR(table_.status());
   EndRound();
   return std::exchange(replies_, {});
@@ -118,8 +137,9 @@ absl::StatusOr<GroupCore::Replies> GroupCore::Complete() {
 
 void GroupCore::EndRound() {
   for (const std::string& name : std::exchange(used_, {})) {
-    if (groups_.at(name).members().empty()) groups_.erase(name);
+    if (groups_.at(name).idle()) groups_.erase(name);
   }
+  active_groups_ = groups_.size();
 }
 
 Group& GroupCore::Use(const std::string& name) {
@@ -133,13 +153,17 @@ void GroupCore::Settle(Group& group) {
   if (auto rebalance = group.Settle(metadata_.image, now_)) {
     replies_.rebalances.emplace_back(group.name(), *std::move(rebalance));
   }
+  for (auto& [call, response] : group.classic().TakeAnswers())
+    replies_.kafka.emplace_back(call, std::move(response));
 }
 
 absl::StatusOr<GroupOffsets::List<v1::RefusedOffset>> GroupCore::Commit(
     Group& group, const GroupOffsets::List<v1::GroupOffset>& offsets,
-    const std::optional<GroupOffsets::Committer>& committer) {
-  ASSIGN_OR_RETURN(auto refused,
-                   OffsetsOf(group).Commit(offsets, committer, now_.wall_ms));
+    const std::optional<GroupOffsets::Committer>& committer,
+    GroupOffsets::Negative negative) {
+  ASSIGN_OR_RETURN(
+      auto refused,
+      OffsetsOf(group).Commit(offsets, committer, negative, now_.wall_ms));
   replies_.committed_offsets += offsets.size() - refused.size();
   replies_.refused_offsets += refused.size();
   return refused;
@@ -151,6 +175,7 @@ void GroupCore::ExtendTimeouts(absl::Duration by) {
       member.expires += by;
       member.release_by += by;
     }
+    group.classic().ExtendTimeouts(by);
   }
 }
 
@@ -162,14 +187,15 @@ void GroupCore::RemoveOverdueMembers() {
     return absl::FormatDuration(absl::Milliseconds(ms));
   };
   for (auto& [name, group] : groups_) {
+    if (group.classic().Expire(handled_until, now_)) Use(name);
     for (auto next = group.members().begin(); next != group.members().end();) {
       const auto& [id, member] = *next++;
       if (member.expires <= handled_until) {
         const std::string timeout = text(member.value.session_timeout_ms);
         Fence(Use(name), std::string(id), v1::REBALANCE_CAUSE_MEMBER_SILENT,
               member.away ? "left and did not return within " + timeout
-              : member.session == 0 ? "lost its connection and did not return"
-                                    : "was silent for " + timeout);
+              : !member.IsConnected() ? "lost its connection and did not return"
+                                      : "was silent for " + timeout);
       } else if (member.current.state == MemberState::kRevoking &&
                  member.release_by <= handled_until) {
         Fence(Use(name), std::string(id), v1::REBALANCE_CAUSE_MEMBER_FENCED,
@@ -196,12 +222,14 @@ void GroupCore::Sweep() {
       return;
     }
     Group& group = Use(swept_group_);
+    // It finds the topics of classic members.
+    if (group.members().empty()) Settle(group);
     const auto [expired, kept] = OffsetsOf(group).Expire(oldest_ms);
     if (expired > 0)
       replies_.expired_offsets.emplace_back(group.name(), expired);
     // The last rebalance of an empty group is the one that made it empty.
     const std::vector<v1::Rebalance>& rebalances = group.value().rebalances;
-    if (kept == 0 && group.members().empty() &&
+    if (kept == 0 && group.idle() &&
         (rebalances.empty() || rebalances.back().time_ms() <= oldest_ms)) {
       group.Delete();
     }

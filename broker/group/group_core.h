@@ -11,6 +11,9 @@
 // commit is checked in the order of the log (G4). If any step fails, the caller
 // destroys the core and creates another one; there is no rollback. Only groups
 // with members stay in memory. They are read from the table when first needed.
+//
+// Each call gets one reply. That of a JoinGroup or SyncGroup may come many
+// rounds later.
 #ifndef BARNABAS_BROKER_GROUP_GROUP_CORE_H_
 #define BARNABAS_BROKER_GROUP_GROUP_CORE_H_
 
@@ -31,6 +34,7 @@
 #include "broker/group/group.h"
 #include "broker/group/group_offsets.h"
 #include "broker/group/group_table.h"
+#include "broker/group/kafka_request.h"
 #include "metadata/image/cluster_image.h"
 
 namespace barnabas::group {
@@ -45,7 +49,6 @@ using Response =
                  v1::GetOffsetsResponse, v1::CommitOffsetsResponse,
                  v1::DeleteOffsetsResponse, v1::DeleteGroupResponse,
                  v1::RemoveMemberResponse>;
-using CallId = uint64_t;
 // The core releases a frame when it has handled it.
 using Frame = std::shared_ptr<const v1::JoinSessionRequest>;
 
@@ -58,6 +61,8 @@ class GroupCore {
   static constexpr absl::Duration kTick = absl::Milliseconds(100);
   // How long a member whose stream broke keeps its partitions.
   static constexpr absl::Duration kReconnectTimeout = absl::Seconds(3);
+  // Kafka's clients cannot join further groups while so many have members.
+  static constexpr size_t kActiveGroupsMax = 10 * size_t{1000};
 
   // The first frame of a stream, which is `join`.
   struct Joined {
@@ -76,7 +81,11 @@ class GroupCore {
     CallId call = 0;
     std::shared_ptr<const Request> request;
   };
-  using Event = std::variant<Joined, Received, Closed, Called>;
+  struct KafkaCalled {
+    CallId call = 0;
+    std::shared_ptr<const KafkaRequest> request;
+  };
+  using Event = std::variant<Joined, Received, Closed, Called, KafkaCalled>;
 
   struct Metadata {
     // It must be at least as new as the image of any earlier coordinator.
@@ -85,12 +94,18 @@ class GroupCore {
     int64_t topics_version = 0;
     // Absent while nothing may expire by age.
     std::optional<int64_t> retention_ms;
+    // How long an empty classic group waits for further members.
+    absl::Duration initial_rebalance_delay = {};
+    // For members that send ConsumerGroupHeartbeat. Kafka's clients need 30 s
+    // to give up a coordinator that hangs.
+    int32_t consumer_session_timeout_ms = 45 * 1000;
   };
 
   struct Replies {
     // `left` and `failed` are the last frames of their sessions.
     std::vector<std::pair<SessionId, v1::JoinSessionResponse>> frames;
     std::vector<std::pair<CallId, absl::StatusOr<Response>>> responses;
+    std::vector<std::pair<CallId, absl::StatusOr<KafkaResponse>>> kafka;
     // For the log and for metrics, by group.
     std::vector<std::pair<std::string, v1::Rebalance>> rebalances;
     std::vector<std::pair<std::string, int32_t>> expired_offsets;
@@ -98,8 +113,9 @@ class GroupCore {
     int64_t refused_offsets = 0;
   };
 
-  GroupCore(BrokerId self, StoredRecords stored)
-      : self_(self), table_(std::move(stored)) {}
+  // Member ids are made from `seed`, so each core needs its own.
+  GroupCore(BrokerId self, StoredRecords stored, uint64_t seed)
+      : self_(self), table_(std::move(stored)), seed_(seed) {}
 
   void Enqueue(Event event, const Instant& now);
   bool HasEvents() const { return !queue_.empty(); }
@@ -123,6 +139,17 @@ class GroupCore {
     // The number of assignments that were sent.
     uint64_t assignments = 0;
   };
+  // A ConsumerGroupHeartbeat that is answered at the end of its round.
+  struct Heartbeat {
+    CallId call = 0;
+    Group* group = nullptr;
+    std::string member;
+    GroupEpoch epoch;
+    // The request had all fields.
+    bool full = false;
+  };
+  // Absent if the reply is added later.
+  using KafkaAnswer = std::optional<absl::StatusOr<KafkaResponse>>;
 
   // Returns the group, and makes it a part of this round.
   Group& Use(const std::string& name);
@@ -140,7 +167,8 @@ class GroupCore {
   void EndRound();
   absl::StatusOr<GroupOffsets::List<v1::RefusedOffset>> Commit(
       Group& group, const GroupOffsets::List<v1::GroupOffset>& offsets,
-      const std::optional<GroupOffsets::Committer>& committer);
+      const std::optional<GroupOffsets::Committer>& committer,
+      GroupOffsets::Negative negative = GroupOffsets::Negative::kIsRefused);
 
   // The sessions of members, in member_sessions.cc.
   void On(const Joined& event);
@@ -165,11 +193,50 @@ class GroupCore {
   absl::StatusOr<Response> Answer(const v1::DeleteGroupRequest& request);
   absl::StatusOr<Response> Answer(const v1::RemoveMemberRequest& request);
 
+  // The calls of Kafka's clients, in kafka_calls.cc. `group` is null if no
+  // group can have the name in the request.
+  void On(const KafkaCalled& event);
+  static kafka::Error RefusalOfName(const std::string& name);
+  KafkaAnswer Answer(const KafkaCalled& event, Group* group,
+                     const KafkaCommit& request);
+  KafkaAnswer Answer(const KafkaCalled& event, Group* group,
+                     const KafkaOffsetLookup& request);
+  KafkaAnswer Answer(const KafkaCalled& event, Group* group,
+                     const kafka::OffsetDeleteRequest& request);
+  KafkaAnswer Answer(const KafkaCalled& event, Group* group,
+                     const ClassicGroupLookup& request);
+  KafkaAnswer Answer(const KafkaCalled& event, Group* group,
+                     const ConsumerGroupLookup& request);
+  KafkaAnswer Answer(const KafkaCalled& event, Group* group,
+                     const KafkaGroupDeletion& request);
+  KafkaAnswer Answer(const KafkaCalled& event, Group* group,
+                     const KafkaListing& request);
+
+  // Those of classic members, in classic_calls.cc.
+  std::string NewMemberId(const std::string& prefix);
+  absl::Status CheckRoomFor(const Group& group) const;
+  KafkaAnswer Answer(const KafkaCalled& event, Group* group,
+                     const kafka::JoinGroupRequest& request);
+  KafkaAnswer Answer(const KafkaCalled& event, Group* group,
+                     const kafka::SyncGroupRequest& request);
+  KafkaAnswer Answer(const KafkaCalled& event, Group* group,
+                     const kafka::HeartbeatRequest& request);
+  KafkaAnswer Answer(const KafkaCalled& event, Group* group,
+                     const kafka::LeaveGroupRequest& request);
+
+  // Those of KIP-848, in consumer_heartbeats.cc.
+  KafkaAnswer Answer(const KafkaCalled& event, Group* group,
+                     const kafka::ConsumerGroupHeartbeatRequest& request);
+  void AnswerHeartbeats();
+
   const BrokerId self_;
 
   GroupTable table_;
+  uint64_t seed_;
   std::deque<Queued> queue_;
   std::map<std::string, Group> groups_;
+  // The size of `groups_` after the last round.
+  size_t active_groups_ = 0;
   std::map<SessionId, Session> sessions_;
   absl::Duration last_tick_ = -absl::InfiniteDuration();
   // When the last sweep ended, and the last group of the present one.
@@ -180,6 +247,7 @@ class GroupCore {
   Metadata metadata_;
   Instant now_;
   std::set<std::string> used_;
+  std::vector<Heartbeat> heartbeats_;
   Replies replies_;
 };
 

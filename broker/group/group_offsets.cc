@@ -16,7 +16,7 @@ namespace {
 
 // KIP-1251: a commit is not refused because other partitions moved while it was
 // on its way.
-bool MayCommit(const GroupOffsets::Committer& committer,
+bool MayCommit(const Group& group, const GroupOffsets::Committer& committer,
                const TopicPartition& key) {
   const CurrentValue& current = *committer.current;
   for (const auto* owned : {&current.assigned, &current.revoking}) {
@@ -24,12 +24,14 @@ bool MayCommit(const GroupOffsets::Committer& committer,
     if (since == owned->end()) continue;
     return since->second <= committer.epoch && committer.epoch <= current.epoch;
   }
-  return false;
+  return committer.unowned_too && group.OwnerOf(key).empty();
 }
 
 absl::Status CheckOffset(
-    const v1::GroupOffset& offset, const image::TopicState* topic,
-    const std::optional<GroupOffsets::Committer>& committer) {
+    const Group& group, const v1::GroupOffset& offset,
+    const image::TopicState* topic,
+    const std::optional<GroupOffsets::Committer>& committer,
+    GroupOffsets::Negative negative) {
   if (topic == nullptr) {
     return MakeError(
         ErrorCode::kUnknownTopic,
@@ -53,7 +55,7 @@ absl::Status CheckOffset(
                      absl::StrCat("name a partition from 0 to ",
                                   topic->partitions.size() - 1));
   }
-  if (offset.offset() < 0) {
+  if (offset.offset() < 0 && negative == GroupOffsets::Negative::kIsRefused) {
     return MakeError(
         ErrorCode::kInvalidRequest,
         absl::StrCat("the offset ", offset.offset(), " is negative"),
@@ -67,7 +69,8 @@ absl::Status CheckOffset(
         "commit a shorter text");
   }
   if (committer.has_value() &&
-      !MayCommit(*committer, {topic->id, PartitionIndex(offset.partition())})) {
+      !MayCommit(group, *committer,
+                 {topic->id, PartitionIndex(offset.partition())})) {
     return MakeError(
         ErrorCode::kStaleMemberEpoch,
         absl::StrCat("partition ", offset.partition(), " of ", topic->name,
@@ -101,7 +104,8 @@ RecordKey GroupOffsets::KeyOf(const std::string& topic,
 
 absl::StatusOr<GroupOffsets::List<v1::RefusedOffset>> GroupOffsets::Commit(
     const List<v1::GroupOffset>& offsets,
-    const std::optional<Committer>& committer, int64_t now_ms) {
+    const std::optional<Committer>& committer, Negative negative,
+    int64_t now_ms) {
   if (offsets.size() > kPartitionsPerGroupMax) {
     return MakeError(
         ErrorCode::kLimitExceeded,
@@ -114,12 +118,18 @@ absl::StatusOr<GroupOffsets::List<v1::RefusedOffset>> GroupOffsets::Commit(
   for (const v1::GroupOffset& offset : offsets) {
     if (topic == nullptr || topic->name != offset.topic())
       topic = image_->FindTopic(offset.topic());
-    const absl::Status checked = CheckOffset(offset, topic, committer);
+    const absl::Status checked =
+        CheckOffset(*group_, offset, topic, committer, negative);
     if (!checked.ok()) {
       v1::RefusedOffset* refusal = refused.Add();
       refusal->set_topic(offset.topic());
       refusal->set_partition(offset.partition());
       *refusal->mutable_error() = ToProto(checked);
+      continue;
+    }
+    if (offset.offset() < 0) {
+      group_->Create();
+      DeleteKey(KeyOf(topic->name, offset.partition()));
       continue;
     }
     OffsetValue value;
@@ -194,7 +204,7 @@ absl::StatusOr<int32_t> GroupOffsets::Delete(
   }
   for (const v1::PartitionList& list : topics) {
     const image::TopicState* topic = image_->FindTopic(list.topic());
-    if (topic == nullptr || !group_->Subscribes(topic->id)) continue;
+    if (topic == nullptr || !group_->MayRead(topic->id)) continue;
     return MakeError(ErrorCode::kGroupSubscribed,
                      absl::StrCat("a member of group ", group_->name(),
                                   " subscribes to ", topic->name),
@@ -219,12 +229,19 @@ int32_t GroupOffsets::DeleteAll() {
 
 GroupOffsets::Expiry GroupOffsets::Expire(int64_t time_ms) {
   group_->ForgetTopics(time_ms);
+  // Classic members may have read topics without showing it.
+  const ClassicGroup& classic = group_->classic();
+  const bool recently_empty = !classic.protocol_type().empty() &&
+                              classic.members().empty() &&
+                              classic.changed_ms() > time_ms;
   Expiry expiry;
   table_->ForEach<OffsetValue>(
       KeyPrefix(RecordType::kOffset, group_->name()),
       [&](const RecordKey& key, OffsetValue& value) {
-        const bool subscribed = group_->value().topics.contains(value.topic) &&
-                                !SEEDED_BUG(kExpiresSubscribedOffsets);
+        const bool subscribed =
+            (group_->value().topics.contains(value.topic) ||
+             group_->MayRead(value.topic) || recently_empty) &&
+            !SEEDED_BUG(kExpiresSubscribedOffsets);
         if (image_->FindTopic(value.topic) != nullptr &&
             (subscribed || value.commit_time_ms > time_ms)) {
           ++expiry.kept;

@@ -29,7 +29,11 @@ class GroupOffsets {
   struct Committer {
     const CurrentValue* current = nullptr;
     GroupEpoch epoch;
+    // It may also commit the partitions that have no owner.
+    bool unowned_too = false;
   };
+  // What a negative offset in a commit does.
+  enum class Negative { kIsRefused, kDeletes };
 
   GroupOffsets(Group* group, GroupTable* table,
                const image::ClusterImage* image)
@@ -38,7 +42,8 @@ class GroupOffsets {
   // Returns the refused offsets (G4), or LIMIT_EXCEEDED for too many offsets.
   absl::StatusOr<List<v1::RefusedOffset>> Commit(
       const List<v1::GroupOffset>& offsets,
-      const std::optional<Committer>& committer, int64_t now_ms);
+      const std::optional<Committer>& committer, Negative negative,
+      int64_t now_ms);
 
   std::optional<OffsetValue> Find(const std::string& topic,
                                   const TopicPartition& key);

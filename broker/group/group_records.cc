@@ -12,14 +12,16 @@
 namespace barnabas::group {
 namespace {
 
-// Offsets have this version, and all other values version 0.
+// All other values have version 0.
 constexpr int16_t kOffsetVersion = 4;
+constexpr int16_t kClassicVersion = 3;
 
 // Kafka has at most one tagged field in each structure.
 constexpr uint32_t kKafkaTag = 0;
 constexpr uint32_t kKnownTopicsTag = 10000;
 constexpr uint32_t kRebalancesTag = 10001;
 constexpr uint32_t kSessionTimeoutTag = 10000;
+constexpr uint32_t kKafkaMemberTag = 10001;
 
 using kafka::Reader;
 using kafka::Writer;
@@ -45,6 +47,7 @@ absl::Status Unsupported(const char* what, int number) {
 // Whether a name follows the group in the key; nullopt for an unknown type.
 std::optional<bool> HasName(RecordType type) {
   switch (type) {
+    case RecordType::kClassic:
     case RecordType::kGroup:
     case RecordType::kTargetEpoch:
       return false;
@@ -176,6 +179,10 @@ void ReadFields(Reader& in, MemberValue& value) {
   in.EndStructure([&](size_t tag, Reader& field) {
     if (tag == kSessionTimeoutTag)
       value.session_timeout_ms = field.Int<int32_t>();
+    if (tag == kKafkaMemberTag) {
+      value.uses_kafka = true;
+      value.left = field.Int<int8_t>() != 0;
+    }
   });
 }
 
@@ -206,6 +213,11 @@ void ReadFields(Reader& in, CurrentValue& value) {
   value.assigned = ReadOwned(in, value.epoch);
   value.revoking = ReadOwned(in, value.epoch);
   in.EndStructure(IgnoreField);
+}
+
+void ReadFields(Reader& in, ClassicValue& value) {
+  in.Require(kafka::Decoder(in.Bytes(in.bytes_left()), {kClassicVersion})
+                 .Decode(value));
 }
 
 }  // namespace
@@ -308,6 +320,7 @@ std::string EncodeValue(const MemberValue& value) {
   if (value.session_timeout_ms != 0) {
     tags[kSessionTimeoutTag].Int(value.session_timeout_ms);
   }
+  if (value.uses_kafka) tags[kKafkaMemberTag].Int<int8_t>(value.left ? 1 : 0);
   return Finish(out, tags);
 }
 
@@ -339,11 +352,21 @@ std::string EncodeValue(const CurrentValue& value) {
   return Finish(out, {});
 }
 
+std::string EncodeValue(const ClassicValue& value) {
+  kafka::Encoder encoder({kClassicVersion});
+  encoder.out().Int(kClassicVersion);
+  // It refuses only texts of 32 KiB or more, and members have shorter ones.
+  static_cast<void>(encoder.Encode(value));
+  return encoder.out().Take();
+}
+
 template <typename Value>
 absl::StatusOr<Value> DecodeValue(std::string_view bytes) {
   Reader in(bytes);
   const auto version = in.Int<int16_t>();
-  const int known = std::is_same_v<Value, OffsetValue> ? kOffsetVersion : 0;
+  const int known = std::is_same_v<Value, OffsetValue>    ? kOffsetVersion
+                    : std::is_same_v<Value, ClassicValue> ? kClassicVersion
+                                                          : 0;
   if (in.valid() && version != known) return Unsupported("version", version);
   Value value;
   ReadFields(in, value);
@@ -357,5 +380,6 @@ template absl::StatusOr<MemberValue> DecodeValue(std::string_view);
 template absl::StatusOr<TargetEpochValue> DecodeValue(std::string_view);
 template absl::StatusOr<TargetValue> DecodeValue(std::string_view);
 template absl::StatusOr<CurrentValue> DecodeValue(std::string_view);
+template absl::StatusOr<ClassicValue> DecodeValue(std::string_view);
 
 }  // namespace barnabas::group

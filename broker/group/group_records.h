@@ -9,6 +9,7 @@
 //                   i32 partitions, i64 unsubscribed ms or -1, tagged fields}
 //   kGroup   10001  array of bytes, each a barnabas.v1.Rebalance
 //   kMember  10000  i32 session timeout ms
+//   kMember  10001  only for Kafka's members: i8, 1 if the member has left
 //
 // Decoding fails with CORRUPT_RECORD, and with UNSUPPORTED_FORMAT for an
 // unknown type or version.
@@ -25,6 +26,7 @@
 
 #include "absl/status/statusor.h"
 #include "barnabas/v1/groups.pb.h"
+#include "proto/kafka/codec.h"
 #include "proto/types/offsets.h"
 #include "proto/types/strong_int.h"
 #include "proto/types/topic_partition.h"
@@ -37,6 +39,7 @@ using GroupEpoch = StrongInt<struct GroupEpochTag, int32_t>;
 
 enum class RecordType : int16_t {
   kOffset = 1,
+  kClassic = 2,
   kGroup = 3,
   kMember = 5,
   kTargetEpoch = 6,
@@ -104,8 +107,54 @@ struct MemberValue {
   int32_t rebalance_timeout_ms = 0;
   std::string assignor;
   int32_t session_timeout_ms = 0;
+  // The member sends ConsumerGroupHeartbeat, and has no stream.
+  bool uses_kafka = false;
+  // Such a member is static and has left, so another one may take its place.
+  bool left = false;
 
   bool operator==(const MemberValue&) const = default;
+};
+
+// The members of a classic group, in version 3 of Kafka's value.
+struct ClassicValue {
+  struct Member {
+    std::string id = {};
+    std::optional<std::string> instance_id = {};
+    std::string client_name = {};
+    std::string host = {};
+    int32_t rebalance_timeout_ms = 0;
+    int32_t session_timeout_ms = 0;
+    std::string subscription = {};
+    std::string assignment = {};
+
+    void Fields(auto& f) {
+      WIRE_FIELD(id);
+      WIRE_FIELD(instance_id);
+      WIRE_FIELD(client_name);
+      WIRE_FIELD(host);
+      WIRE_FIELD(rebalance_timeout_ms);
+      WIRE_FIELD(session_timeout_ms);
+      WIRE_FIELD(subscription, kafka::AsBytes());
+      WIRE_FIELD(assignment, kafka::AsBytes());
+    }
+  };
+
+  std::string protocol_type = {};
+  int32_t generation = 0;
+  // Both are null if there are no members.
+  std::optional<std::string> protocol = {};
+  std::optional<std::string> leader = {};
+  int64_t changed_ms = 0;
+  std::vector<Member> members = {};
+
+  void Fields(auto& f) {
+    WIRE_FIELD(protocol_type);
+    WIRE_FIELD(generation);
+    WIRE_FIELD(protocol);
+    WIRE_FIELD(leader);
+    WIRE_FIELD(changed_ms);
+    WIRE_FIELD(members);
+  }
 };
 
 // The group epoch for which the targets were computed.
@@ -147,8 +196,9 @@ std::string EncodeValue(const MemberValue& value);
 std::string EncodeValue(const TargetEpochValue& value);
 std::string EncodeValue(const TargetValue& value);
 std::string EncodeValue(const CurrentValue& value);
+std::string EncodeValue(const ClassicValue& value);
 
-// `Value` is one of the six types above.
+// `Value` is one of the seven types above.
 template <typename Value>
 absl::StatusOr<Value> DecodeValue(std::string_view bytes);
 

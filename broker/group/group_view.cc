@@ -1,8 +1,12 @@
 #include "broker/group/group_view.h"
 
 #include <map>
+#include <set>
 #include <string>
 #include <utility>
+
+#include "broker/group/join_rules.h"
+#include "proto/kafka/consumer_protocol.h"
 
 namespace barnabas::group {
 namespace {
@@ -23,6 +27,48 @@ void AddPartition(const Group& group, const TopicPartition& key,
   lists->rbegin()->add_partitions(key.partition.value());
 }
 
+v1::GroupProtocol ProtocolOf(const Member& member) {
+  return member.value.uses_kafka ? v1::GROUP_PROTOCOL_KAFKA_CONSUMER
+                                 : v1::GROUP_PROTOCOL_GRPC;
+}
+
+v1::GroupMember DescribeMember(const Group& group, const std::string& id,
+                               const ClassicMember& member) {
+  const ClassicGroup& classic = group.classic();
+  v1::GroupMember view;
+  view.set_member_id(id);
+  view.set_instance_id(member.instance_id);
+  view.set_client_name(member.client_name);
+  view.set_host(member.host);
+  view.set_member_epoch(classic.generation().value());
+  view.set_connected(true);
+  view.set_protocol(v1::GROUP_PROTOCOL_KAFKA_CLASSIC);
+  if (classic.protocol_type() != kafka::kConsumerProtocolType) return view;
+  // The members can write any bytes where the name of a topic belongs.
+  if (const auto subscription =
+          kafka::DecodeConsumerBytes<kafka::ConsumerSubscription>(
+              member.SubscriptionFor(classic.protocol()))) {
+    for (const std::string& topic : subscription->topics) {
+      if (IsTopicName(topic)) view.mutable_subscription()->add_topics(topic);
+    }
+  }
+  if (const auto assignment =
+          kafka::DecodeConsumerBytes<kafka::ConsumerAssignment>(
+              member.assignment)) {
+    for (const auto& [topic, partitions] : assignment->assigned_partitions) {
+      if (!IsTopicName(topic) || partitions.empty()) continue;
+      v1::PartitionList* list = view.add_assigned();
+      list->set_topic(topic);
+      for (const int32_t index :
+           std::set<int32_t>(partitions.begin(), partitions.end()))
+        list->add_partitions(index);
+    }
+  }
+  // Only the leader knows the next assignment.
+  *view.mutable_target() = view.assigned();
+  return view;
+}
+
 v1::GroupMember DescribeMember(const Group& group, const std::string& id,
                                const Member& member) {
   v1::GroupMember view;
@@ -32,7 +78,8 @@ v1::GroupMember DescribeMember(const Group& group, const std::string& id,
   view.set_host(member.value.host);
   view.set_rack(member.value.rack);
   view.set_member_epoch(member.current.epoch.value());
-  view.set_connected(member.session != 0);
+  view.set_connected(member.IsConnected());
+  view.set_protocol(ProtocolOf(member));
   view.mutable_subscription()->set_pattern(member.value.pattern);
   for (const std::string& topic : member.value.topics)
     view.mutable_subscription()->add_topics(topic);
@@ -73,13 +120,35 @@ v1::MemberAssignment AssignmentOf(const Group& group, const Member& member,
   return assignment;
 }
 
+v1::GroupSummary SummaryOf(const Group& group) {
+  v1::GroupSummary summary;
+  summary.set_group(group.name());
+  summary.set_state(group.state());
+  summary.set_members(static_cast<int32_t>(group.size()));
+  std::set<v1::GroupProtocol> protocols;
+  for (const auto& [id, member] : group.members())
+    protocols.insert(ProtocolOf(member));
+  if (!group.classic().members().empty())
+    protocols.insert(v1::GROUP_PROTOCOL_KAFKA_CLASSIC);
+  for (const v1::GroupProtocol protocol : protocols)
+    summary.add_protocols(protocol);
+  summary.set_protocol_type(group.classic().protocol_type());
+  return summary;
+}
+
 v1::DescribeGroupResponse Describe(const Group& group, GroupOffsets offsets,
                                    bool with_partitions) {
   v1::DescribeGroupResponse view;
   view.set_group(group.name());
-  view.set_state(group.state());
+  const v1::GroupSummary summary = SummaryOf(group);
+  view.set_state(summary.state());
+  *view.mutable_protocols() = summary.protocols();
+  view.set_protocol_type(summary.protocol_type());
   view.set_group_epoch(group.value().epoch.value());
-  view.set_assignor(group.assignor());
+  view.set_assignor(group.IsClassic() ? group.classic().protocol()
+                                      : group.assignor());
+  for (const auto& [id, member] : group.classic().members())
+    *view.add_members() = DescribeMember(group, id, member);
   for (const auto& [id, member] : group.members())
     *view.add_members() = DescribeMember(group, id, member);
   for (const v1::Rebalance& rebalance : group.value().rebalances)

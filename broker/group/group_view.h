@@ -12,6 +12,9 @@ namespace barnabas::group {
 v1::MemberAssignment AssignmentOf(const Group& group, const Member& member,
                                   GroupOffsets offsets);
 
+// All fields except the coordinator.
+v1::GroupSummary SummaryOf(const Group& group);
+
 // `with_partitions` adds the owner and committed offset of each partition.
 v1::DescribeGroupResponse Describe(const Group& group, GroupOffsets offsets,
                                    bool with_partitions);

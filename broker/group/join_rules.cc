@@ -21,27 +21,24 @@ constexpr size_t kPatternBytesMax = 4096;
 
 // Quotes the beginning of a text that was not validated.
 std::string Quoted(const std::string& text) {
-  return absl::StrCat("\"", absl::Utf8SafeCEscape(text.substr(0, 80)), "\"");
+  return absl::StrCat("\"", absl::Utf8SafeCEscape(ToUtf8(text.substr(0, 80))),
+                      "\"");
 }
 
 absl::StatusOr<int32_t> TimeoutOf(const char* what, int32_t ms,
                                   int32_t default_ms, int32_t ms_max) {
-  constexpr int32_t kMsMin = 1000;
   if (ms == 0) return default_ms;
-  if (ms >= kMsMin && ms <= ms_max) return ms;
+  if (ms >= kTimeoutMsMin && ms <= ms_max) return ms;
   return MakeError(
       ErrorCode::kInvalidRequest,
       absl::StrCat("a ", what, " timeout of ", ms, " ms is out of range"),
-      absl::StrCat("choose a value from ", kMsMin, " to ", ms_max, " ms"));
+      absl::StrCat("choose a value from ", kTimeoutMsMin, " to ", ms_max,
+                   " ms"));
 }
 
 // A topic with such a name can never exist, so the member would wait for ever.
 absl::Status CheckTopicName(const std::string& name) {
-  const bool valid = std::all_of(name.begin(), name.end(), [](char c) {
-    return absl::ascii_isalnum(c) || c == '.' || c == '_' || c == '-';
-  });
-  if (valid && !name.empty() && name.size() <= kTopicNameLengthMax)
-    return absl::OkStatus();
+  if (IsTopicName(name)) return absl::OkStatus();
   return MakeError(ErrorCode::kInvalidTopicName,
                    absl::StrCat(Quoted(name), " is not a valid topic name"),
                    "use 1 to 249 letters, digits, '.', '_' and '-', or "
@@ -64,7 +61,36 @@ absl::Status CheckLabel(std::string_view what, std::string_view text) {
                      " contains a control character"),
         "remove line ends, tabs and other control characters");
   }
+  if (!IsUtf8(text)) {
+    return MakeError(
+        ErrorCode::kInvalidRequest,
+        absl::StrCat("the ", AsAbsl(what), " ", Quoted(std::string(text)),
+                     " is not valid UTF-8"),
+        "encode the text as UTF-8");
+  }
   return absl::OkStatus();
+}
+
+std::string LabelOf(std::string_view text, size_t bytes_max) {
+  std::string label = ToUtf8(text.substr(0, bytes_max));
+  label.resize(std::min(label.size(), bytes_max));
+  while (!IsUtf8(label)) label.pop_back();
+  std::replace_if(label.begin(), label.end(), absl::ascii_iscntrl, '?');
+  return label;
+}
+
+absl::Status CheckAssignor(const std::string& name) {
+  if (name.empty() || AssignorNamed(name).has_value()) return absl::OkStatus();
+  return MakeError(ErrorCode::kUnsupportedAssignor,
+                   absl::StrCat("there is no assignor ", Quoted(name)),
+                   "choose uniform, range or round-robin");
+}
+
+bool IsTopicName(std::string_view name) {
+  return !name.empty() && name.size() <= kTopicNameLengthMax &&
+         std::all_of(name.begin(), name.end(), [](char c) {
+           return absl::ascii_isalnum(c) || c == '.' || c == '_' || c == '-';
+         });
 }
 
 absl::Status CheckGroupName(std::string_view name) {
@@ -101,21 +127,16 @@ absl::StatusOr<MemberValue> MemberOf(const v1::JoinGroup& join,
   RETURN_IF_ERROR(CheckLabel("instance id", join.instance_id()));
   RETURN_IF_ERROR(CheckLabel("rack", join.rack()));
   RETURN_IF_ERROR(CheckLabel("client name", join.client_name()));
-  if (!join.assignor().empty() && !AssignorNamed(join.assignor()).has_value()) {
-    return MakeError(
-        ErrorCode::kUnsupportedAssignor,
-        absl::StrCat("there is no assignor ", Quoted(join.assignor())),
-        "choose uniform, range or round-robin");
-  }
+  RETURN_IF_ERROR(CheckAssignor(join.assignor()));
   MemberValue member;
   member.instance_id = join.instance_id();
   member.rack = join.rack();
   member.client_name = join.client_name();
   member.host = host;
   member.assignor = join.assignor();
-  ASSIGN_OR_RETURN(
-      member.session_timeout_ms,
-      TimeoutOf("session", join.session_timeout_ms(), 15000, 30 * kMinuteMs));
+  ASSIGN_OR_RETURN(member.session_timeout_ms,
+                   TimeoutOf("session", join.session_timeout_ms(), 15000,
+                             kSessionTimeoutMsMax));
   ASSIGN_OR_RETURN(member.rebalance_timeout_ms,
                    TimeoutOf("rebalance", join.rebalance_timeout_ms(),
                              5 * kMinuteMs, INT32_MAX));
@@ -137,6 +158,11 @@ absl::StatusOr<MemberValue> WithSubscription(
                      absl::StrCat("the pattern has ", pattern.size(),
                                   " bytes; the limit is ", kPatternBytesMax),
                      "choose a shorter one");
+  }
+  if (!IsUtf8(pattern)) {
+    return MakeError(ErrorCode::kInvalidPattern,
+                     "the pattern is not valid UTF-8",
+                     "encode the pattern as UTF-8");
   }
   const std::set<std::string> topics(subscription.topics().begin(),
                                      subscription.topics().end());

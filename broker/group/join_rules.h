@@ -6,6 +6,8 @@
 #ifndef BARNABAS_BROKER_GROUP_JOIN_RULES_H_
 #define BARNABAS_BROKER_GROUP_JOIN_RULES_H_
 
+#include <cstddef>
+#include <cstdint>
 #include <string>
 #include <string_view>
 
@@ -13,12 +15,24 @@
 #include "absl/status/statusor.h"
 #include "barnabas/v1/groups.pb.h"
 #include "broker/group/group_records.h"
+#include "proto/types/limits.h"
+#include "proto/types/units.h"
 
 namespace barnabas::group {
+
+inline constexpr int32_t kTimeoutMsMin = 1000;
+inline constexpr int32_t kSessionTimeoutMsMax = 30 * kMinuteMs;
 
 absl::Status CheckGroupName(std::string_view name);
 // Checks a text that appears in logs and descriptions. It may be empty.
 absl::Status CheckLabel(std::string_view what, std::string_view text);
+// Returns the beginning of any text in a form that CheckLabel accepts.
+std::string LabelOf(std::string_view text,
+                    size_t bytes_max = kGroupNameBytesMax);
+// An empty name stands for the assignor of the group.
+absl::Status CheckAssignor(const std::string& name);
+// Whether a topic can have this name.
+bool IsTopicName(std::string_view name);
 
 bool IsMemberOfConsumer(std::string_view member_id,
                         std::string_view consumer_id);

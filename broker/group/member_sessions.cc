@@ -39,6 +39,8 @@ absl::Status GroupCore::Join(const Joined& event) {
   RETURN_IF_ERROR(CheckGroupName(join.group()));
   ASSIGN_OR_RETURN(MemberValue value, MemberOf(join, event.host));
   Group& group = Use(join.group());
+  // The last classic member may have left in this round.
+  if (group.IsClassic()) Settle(group);
   const auto known = group.members().find(id);
   if (known == group.members().end()) {
     if (join.member_epoch() != 0) {
@@ -156,13 +158,12 @@ absl::Status GroupCore::Handle(SessionId id, const Session& session,
 
 void GroupCore::Leave(Group& group, const std::string& id,
                       const v1::LeaveGroup& leave) {
-  Member& member = group.members().at(id);
+  const Member& member = group.members().at(id);
   if (member.value.instance_id.empty() || leave.permanent()) {
     group.Remove(id, v1::REBALANCE_CAUSE_MEMBER_LEFT,
                  leave.reason().empty() ? "left" : "left: " + leave.reason());
   } else {
-    member.away = true;
-    group.Release(id);
+    group.MarkAway(id);
   }
 }
 

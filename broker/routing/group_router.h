@@ -82,8 +82,11 @@ class GroupRouter {
          std::move(done));
   }
 
-  // Present and later calls fail.
-  void Stop() { stopped_ = true; }
+  // Present and later calls fail, also those of Kafka's clients.
+  void Stop() {
+    stopped_ = true;
+    coordinator_->EndKafkaCalls();
+  }
 
  private:
   struct Routed {

@@ -3,7 +3,7 @@
 # tests: they read what this left.
 #
 #   make_golden.sh LIBS           the partitions in kafka/
-#   make_golden.sh LIBS groups    kafka_group_records.txt
+#   make_golden.sh LIBS groups    kafka_group_records.txt, kafka_classic_records.txt
 #
 # LIBS is a folder with Kafka's jars: org.apache.kafka:kafka_2.13:4.3.1 and
 # org.apache.kafka:kafka-tools:4.3.1 with all they depend on, and
@@ -131,6 +131,7 @@ if [ "${2:-}" = groups ]; then
   start
   LC_ALL=C.UTF-8 kafka_ "$HERE/GroupRecords.java" $BROKER \
     > "$HERE/kafka_group_records.txt"
+  kafka_ "$HERE/ClassicRecords.java" > "$HERE/kafka_classic_records.txt"
   stop
   rm -rf "$WORK"
   exit

@@ -146,6 +146,7 @@ absl::Status GroupReplay::ReplayRecord(const group::RecordKey& key,
       }
       break;
     }
+    case RecordType::kClassic:
     case RecordType::kTargetEpoch:
       break;
   }

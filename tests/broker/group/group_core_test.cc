@@ -3,15 +3,13 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include <map>
-#include <memory>
 #include <set>
 #include <string>
 #include <vector>
 
 #include "proto/types/error.h"
 #include "proto/types/limits.h"
-#include "tests/metadata/image/image_builder.h"
+#include "tests/broker/group/group_core_fixture.h"
 #include "tests/support/matchers.h"
 
 namespace barnabas::group {
@@ -19,154 +17,6 @@ namespace {
 
 using ::barnabas::support::HasErrorCode;
 using ::testing::HasSubstr;
-
-// Runs the core on a map, with the group "g" and four partitions of "orders".
-class GroupCoreTest : public testing::Test {
- protected:
-  // What a session has received.
-  struct Inbox {
-    v1::MemberAssignment assignment;
-    v1::MemberCommitted committed;
-    v1::Error failed;
-  };
-
-  GroupCoreTest() {
-    cluster_.Broker(1);
-    AddTopic("orders", 4);
-    MoveCoordinator();
-  }
-
-  void AddTopic(const std::string& name, int partitions) {
-    cluster_.Topic(name, std::vector<std::vector<int32_t>>(partitions, {1}));
-  }
-
-  void MoveCoordinator() {
-    StoredRecords stored;
-    stored.get = [this](std::string_view key) -> std::optional<std::string> {
-      const auto row = rows_.find(std::string(key));
-      if (row == rows_.end()) return std::nullopt;
-      return row->second;
-    };
-    stored.scan = [this](auto prefix, auto from, auto visit) {
-      auto row = rows_.lower_bound(std::string(std::max(prefix, from)));
-      while (row != rows_.end() && row->first.starts_with(prefix) &&
-             visit(row->first, row->second))
-        ++row;
-      return absl::OkStatus();
-    };
-    core_.emplace(BrokerId(1), stored);
-  }
-
-  absl::StatusOr<std::optional<std::vector<Batch>>> Plan() {
-    return core_->Plan(
-        {cluster_.image(), cluster_.image().version().value(), retention_ms_},
-        now_);
-  }
-
-  void RunRounds() {
-    do {
-      ASSERT_OK_AND_ASSIGN(const auto plan, Plan());
-      if (!plan.has_value()) continue;
-      for (const Batch& batch : *plan) {
-        ++batches_;
-        for (const auto& [key, value] : batch) {
-          rows_.erase(key);
-          if (value.has_value()) rows_[key] = *value;
-        }
-      }
-      ASSERT_OK_AND_ASSIGN(const auto replies, core_->Complete());
-      for (const auto& [id, frame] : replies.frames) {
-        if (frame.has_assignment()) got_[id].assignment = frame.assignment();
-        if (frame.has_committed()) got_[id].committed = frame.committed();
-        if (frame.has_failed()) got_[id].failed = frame.failed();
-      }
-      for (const auto& reply : replies.responses) response_ = reply.second;
-    } while (core_->HasEvents());
-  }
-
-  // The sessions in `alive` send heartbeats meanwhile.
-  void Pass(int seconds, const std::vector<SessionId>& alive = {}) {
-    for (int i = 0; i < 2 * seconds; ++i) {
-      now_.monotonic += absl::Milliseconds(500);
-      now_.wall_ms += 500;
-      for (const SessionId id : alive) Queue(id).mutable_heartbeat();
-      RunRounds();
-    }
-  }
-
-  // The Queue functions return the message, which may be changed until the
-  // next round.
-  v1::JoinSessionRequest& Queue(SessionId id) {
-    const auto frame = std::make_shared<v1::JoinSessionRequest>();
-    core_->Enqueue(GroupCore::Received{id, frame}, now_);
-    return *frame;
-  }
-  v1::JoinGroup& QueueJoin(SessionId id, const std::string& member) {
-    const auto frame = std::make_shared<v1::JoinSessionRequest>();
-    core_->Enqueue(GroupCore::Joined{id, frame, "host"}, now_);
-    v1::JoinGroup& join = *frame->mutable_join();
-    join.set_group("g");
-    join.set_member_id(member);
-    join.mutable_subscription()->add_topics("orders");
-    return join;
-  }
-  template <typename Message>
-  Message& QueueCall() {
-    const auto request = std::make_shared<Request>(Message());
-    core_->Enqueue(GroupCore::Called{1, request}, now_);
-    auto& message = std::get<Message>(*request);
-    if constexpr (requires { message.group(); }) message.set_group("g");
-    return message;
-  }
-  template <typename Commit>
-  static Commit& FillAll(Commit& commit, int64_t offset) {
-    for (int partition = 0; partition < 4; ++partition) {
-      v1::GroupOffset* added = commit.add_offsets();
-      added->set_topic("orders");
-      added->set_partition(partition);
-      added->set_offset(offset);
-    }
-    return commit;
-  }
-
-  void Join(SessionId id, const std::string& member) {
-    QueueJoin(id, member);
-    RunRounds();
-  }
-  void Release(SessionId id) {
-    Queue(id).mutable_released()->set_number(got_[id].assignment.number());
-    RunRounds();
-  }
-  // Returns the number of refused partitions.
-  int CommitAll(SessionId id, int epoch, int64_t offset) {
-    FillAll(*Queue(id).mutable_commit(), offset).set_member_epoch(epoch);
-    RunRounds();
-    return got_[id].committed.refused_size();
-  }
-  template <typename Message>
-  Message Result() {
-    RunRounds();
-    return std::get<Message>(response_.value());
-  }
-  int StoredOffsets() {
-    QueueCall<v1::GetOffsetsRequest>();
-    return Result<v1::GetOffsetsResponse>().offsets_size();
-  }
-  v1::DescribeGroupResponse Described() {
-    QueueCall<v1::DescribeGroupRequest>();
-    return Result<v1::DescribeGroupResponse>();
-  }
-  int Has(SessionId id) { return got_[id].assignment.partitions_size(); }
-
-  image::ImageBuilder cluster_;
-  std::map<std::string, std::string> rows_;
-  std::optional<GroupCore> core_;
-  Instant now_ = {absl::Seconds(1), 1'000'000};
-  std::optional<int64_t> retention_ms_ = 20'000;
-  std::map<SessionId, Inbox> got_;
-  absl::StatusOr<Response> response_;
-  int batches_ = 0;
-};
 
 TEST_F(GroupCoreTest, G1APartitionMovesAfterItsReleaseWithTheLastCommit) {
   Join(1, "a");

@@ -4,8 +4,10 @@
 #include <gtest/gtest.h>
 
 #include <fstream>
+#include <sstream>
 
 #include "absl/strings/escaping.h"
+#include "proto/kafka/consumer_protocol.h"
 #include "proto/types/offsets_topic.h"
 #include "proto/types/status_macros.h"
 #include "tests/support/matchers.h"
@@ -26,7 +28,9 @@ struct KafkaRecord {
 
 std::vector<KafkaRecord> KafkaRecords() {
   std::vector<KafkaRecord> records;
-  std::ifstream file("tests/golden/kafka_group_records.txt");
+  std::stringstream file;
+  file << std::ifstream("tests/golden/kafka_group_records.txt").rdbuf()
+       << std::ifstream("tests/golden/kafka_classic_records.txt").rdbuf();
   for (KafkaRecord record;
        std::getline(file >> record.partition >> record.key >> record.value,
                     record.text);) {
@@ -65,6 +69,7 @@ absl::StatusOr<std::string> EncodeAgain(RecordType type,
                                         std::string_view bytes) {
   const std::map<RecordType, absl::StatusOr<std::string> (*)(std::string_view)>
       codecs = {{RecordType::kOffset, EncodeAgain<OffsetValue>},
+                {RecordType::kClassic, EncodeAgain<ClassicValue>},
                 {RecordType::kGroup, EncodeAgain<GroupValue>},
                 {RecordType::kMember, EncodeAgain<MemberValue>},
                 {RecordType::kTargetEpoch, EncodeAgain<TargetEpochValue>},
@@ -83,7 +88,7 @@ TEST(GroupRecordsTest, RecordsOfKafkaAreEncodedToTheSameBytes) {
     EXPECT_EQ(EncodeAgain(key.type, record.value).value(), record.value);
     types.insert(key.type);
   }
-  EXPECT_EQ(types.size(), 6u);
+  EXPECT_EQ(types.size(), 7u);
 }
 
 TEST(GroupRecordsTest, GroupsAreInTheSamePartitionsAsInKafka) {
@@ -118,6 +123,43 @@ TEST(GroupRecordsTest, FieldsHaveTheValuesThatKafkaWrote) {
   EXPECT_EQ(KafkaValueWith<CurrentValue>("memberEpoch=3").epoch, GroupEpoch(3));
 }
 
+TEST(GroupRecordsTest, AClassicGroupHasTheValuesThatKafkaWrote) {
+  const auto group = KafkaValueWith<ClassicValue>("generation=5");
+  EXPECT_EQ(group.protocol_type, "consumer");
+  EXPECT_EQ(group.generation, 5);
+  EXPECT_EQ(group.protocol, "range");
+  EXPECT_EQ(group.leader, "b");
+  EXPECT_EQ(group.changed_ms, 1'700'000'000'000);
+  ASSERT_EQ(group.members.size(), 2u);
+  EXPECT_EQ(group.members[0].instance_id, std::nullopt);
+  const ClassicValue::Member& member = group.members[1];
+  EXPECT_EQ(member.id, "b");
+  EXPECT_EQ(member.instance_id, "pod-1");
+  EXPECT_EQ(member.client_name, "client-b");
+  EXPECT_EQ(member.host, "/192.0.2.1");
+  EXPECT_EQ(member.rebalance_timeout_ms, 300'000);
+  EXPECT_EQ(member.session_timeout_ms, 45'000);
+  EXPECT_EQ(KafkaValueWith<ClassicValue>("generation=6").leader, std::nullopt);
+}
+
+TEST(GroupRecordsTest, TheBytesOfConsumersAreDecodedInAllVersions) {
+  const auto group = KafkaValueWith<ClassicValue>("generation=5");
+  for (const ClassicValue::Member& member : group.members) {
+    const auto subscription =
+        kafka::DecodeConsumerBytes<kafka::ConsumerSubscription>(
+            member.subscription)
+            .value();
+    EXPECT_THAT(subscription.topics, testing::ElementsAre("orders", "refunds"));
+    const auto assignment =
+        kafka::DecodeConsumerBytes<kafka::ConsumerAssignment>(member.assignment)
+            .value();
+    EXPECT_EQ(assignment.assigned_partitions.at(0).topic, "orders");
+    EXPECT_THAT(assignment.assigned_partitions.at(0).partitions,
+                testing::ElementsAre(subscription.version, 7));
+    EXPECT_EQ(kafka::EncodeConsumerBytes(assignment), member.assignment);
+  }
+}
+
 TEST(GroupRecordsTest, OwnFieldsHaveAFixedFormat) {
   GroupValue group{.epoch = GroupEpoch(9),
                    .topics = {{TopicId({1}), {"t", 2, 3, 4}}}};
@@ -136,6 +178,10 @@ TEST(GroupRecordsTest, OwnFieldsHaveAFixedFormat) {
   EXPECT_THAT(absl::BytesToHexString(EncodeValue(member)),
               testing::EndsWith("02000100904e0400000005"));
   EXPECT_EQ(DecodeValue<MemberValue>(EncodeValue(member)).value(), member);
+  const MemberValue away{.uses_kafka = true, .left = true};
+  EXPECT_THAT(absl::BytesToHexString(EncodeValue(away)),
+              testing::EndsWith("02000100914e0101"));
+  EXPECT_EQ(DecodeValue<MemberValue>(EncodeValue(away)).value(), away);
 }
 
 TEST(GroupRecordsTest, APrefixDoesNotMatchLongerNames) {
@@ -171,6 +217,8 @@ TEST(GroupRecordsTest, MalformedRecordsAreCorrupt) {
     for (size_t size = 0; size < record.value.size(); ++size) {
       ASSERT_THAT(EncodeAgain(type, record.value.substr(0, size)), corrupt);
     }
+    // The codec of Kafka's messages ignores bytes after the last field.
+    if (type == RecordType::kClassic) continue;
     ASSERT_THAT(EncodeAgain(type, record.value + "x"), corrupt);
   }
 }

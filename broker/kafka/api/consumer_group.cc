@@ -1,0 +1,31 @@
+// ConsumerGroupHeartbeat and ConsumerGroupDescribe: the groups of KIP-848.
+#include <utility>
+#include <vector>
+
+#include "broker/kafka/api/coordinator_call.h"
+#include "broker/kafka/api/group_apis.h"
+
+namespace barnabas::broker {
+
+void ServeConsumerGroupHeartbeat(const KafkaCallPtr& call,
+                                 kafka::ConsumerGroupHeartbeatRequest request) {
+  ReplyFromCoordinator<kafka::ConsumerGroupHeartbeatResponse>(
+      call, std::move(request));
+}
+
+void ServeConsumerGroupDescribe(const KafkaCallPtr& call,
+                                kafka::ConsumerGroupDescribeRequest request) {
+  using Response = kafka::ConsumerGroupDescribeResponse;
+  CallForEachGroup<group::ConsumerGroupLookup, Response::Group>(
+      call, std::move(request.group_ids),
+      [call, operations = request.include_authorized_operations](
+          std::vector<Response::Group> groups) {
+        for (Response::Group& group : groups) {
+          if (operations && group.error_code == kafka::Error::kNone)
+            group.authorized_operations = kAllGroupOperations;
+        }
+        call->Reply(Response{.groups = std::move(groups)});
+      });
+}
+
+}  // namespace barnabas::broker

@@ -1,0 +1,69 @@
+#include "broker/kafka/api/coordinator_call.h"
+
+#include <algorithm>
+#include <set>
+
+#include "proto/types/error.h"
+
+namespace barnabas::broker {
+namespace {
+
+constexpr size_t kOpenPartsMax = 500;
+
+struct OpenCoordinatorCall {
+  KafkaCallPtr call;
+  CoordinatorCall parts;
+  size_t sent = 0;
+  size_t answered = 0;
+};
+
+// Runs on the loop of the coordinator.
+void SendNextParts(const std::shared_ptr<OpenCoordinatorCall>& open) {
+  const KafkaCall& call = *open->call;
+  const size_t begin = open->sent;
+  const size_t end = std::min(open->parts.parts, begin + kOpenPartsMax);
+  open->sent = end;
+  for (size_t i = begin; i < end; ++i) {
+    CoordinatorCall::Part part = open->parts.make(i);
+    call.context().coordinator->Call(
+        part.index,
+        std::make_shared<const group::KafkaRequest>(
+            group::KafkaRequest{call.version(), call.client_id(),
+                                call.caller().host, std::move(part.body)}),
+        [open, i](absl::StatusOr<group::KafkaResponse> result) {
+          open->parts.take(i, std::move(result));
+          if (++open->answered < open->sent) return;
+          if (open->sent < open->parts.parts) {
+            open->call->context().coordinator_loop->PostAlways(
+                [open] { SendNextParts(open); });
+          } else if (open->parts.finish != nullptr) {
+            open->parts.finish();
+          }
+        });
+  }
+}
+
+}  // namespace
+
+void CallCoordinator(const KafkaCallPtr& call, CoordinatorCall parts) {
+  const auto open = std::make_shared<OpenCoordinatorCall>(
+      OpenCoordinatorCall{call, std::move(parts)});
+  if (open->parts.parts > 0 &&
+      call->context().coordinator_loop->Post([open] { SendNextParts(open); }))
+    return;
+  const absl::Status refused =
+      MakeError(ErrorCode::kOverloaded,
+                "the coordinator is overloaded or stopping", "try again later");
+  for (size_t i = 0; i < open->parts.parts; ++i) open->parts.take(i, refused);
+  if (open->parts.finish != nullptr) open->parts.finish();
+}
+
+std::vector<std::string> DistinctGroups(std::vector<std::string> names) {
+  std::set<std::string> seen;
+  std::erase_if(names, [&](const std::string& name) {
+    return !seen.insert(name).second;
+  });
+  return names;
+}
+
+}  // namespace barnabas::broker

@@ -1,0 +1,143 @@
+// FindCoordinator: the broker that coordinates each of some groups.
+//
+// The first such call in a cluster creates __consumer_offsets, and waits for
+// it.
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "absl/time/time.h"
+#include "broker/kafka/api/group_apis.h"
+#include "broker/kafka/errors.h"
+#include "proto/types/error.h"
+#include "proto/types/offsets_topic.h"
+
+namespace barnabas::broker {
+namespace {
+
+using FoundCoordinator = kafka::FindCoordinatorResponse::Coordinator;
+
+constexpr int8_t kGroupKeyType = 0;
+constexpr int8_t kTransactionKeyType = 1;
+constexpr kafka::Version kSeveralKeysSince = 4;
+constexpr absl::Duration kOffsetsTopicPatience = absl::Seconds(2);
+constexpr absl::Duration kOffsetsTopicPause = absl::Milliseconds(10);
+
+FoundCoordinator NoCoordinator(kafka::Error error,
+                               std::optional<std::string> message) {
+  return {.node_id = -1,
+          .port = -1,
+          .error_code = error,
+          .error_message = std::move(message)};
+}
+
+FoundCoordinator CoordinatorOf(const KafkaContext& context,
+                               const image::ClusterImage& image,
+                               const image::TopicState& topic,
+                               const std::string& name) {
+  const int32_t index = OffsetsPartitionOf(name).value();
+  const image::BrokerState* broker =
+      image.FindBroker(topic.partitions[index].leader);
+  const image::BrokerEndpoint* endpoint =
+      broker == nullptr ? nullptr : broker->FindEndpoint(context.listener);
+  if (endpoint == nullptr) {
+    return NoCoordinator(
+        kafka::Error::kCoordinatorNotAvailable,
+        absl::StrCat("partition ", index, " of ", kOffsetsTopic,
+                     " has no leader with the listener ", context.listener));
+  }
+  return {.node_id = broker->id.value(),
+          .host = endpoint->host,
+          .port = endpoint->port};
+}
+
+// `find` returns the answer for one key.
+template <typename Find>
+void ReplyWithCoordinators(KafkaCall& call,
+                           const std::vector<std::string>& keys, Find find) {
+  kafka::FindCoordinatorResponse response;
+  for (const std::string& key : keys) {
+    FoundCoordinator& found = response.coordinators.emplace_back(find(key));
+    found.key = key;
+    if (found.error_code != kafka::Error::kNone) call.Count(found.error_code);
+  }
+  if (call.version() < kSeveralKeysSince) {
+    const FoundCoordinator& found = response.coordinators.front();
+    response.error_code = found.error_code;
+    response.error_message = found.error_message;
+    response.node_id = found.node_id;
+    response.host = found.host;
+    response.port = found.port;
+  }
+  call.Reply(response);
+}
+
+void RefuseAllKeys(KafkaCall& call, const std::vector<std::string>& keys,
+                   kafka::Error error,
+                   const std::optional<std::string>& message) {
+  ReplyWithCoordinators(call, keys, [&](const std::string&) {
+    return NoCoordinator(error, message);
+  });
+}
+
+// Returns false if __consumer_offsets does not exist.
+bool TryFindCoordinators(KafkaCall& call,
+                         const std::vector<std::string>& keys) {
+  const image::ClusterImage image = call.context().table->image();
+  const image::TopicState* topic = image.FindTopic(kOffsetsTopic);
+  if (topic == nullptr) return false;
+  ReplyWithCoordinators(call, keys, [&](const std::string& name) {
+    return CoordinatorOf(call.context(), image, *topic, name);
+  });
+  return true;
+}
+
+// Runs on the loop of the coordinator.
+void AwaitOffsetsTopic(const KafkaCallPtr& call, std::vector<std::string> keys,
+                       absl::Duration deadline) {
+  const KafkaContext& context = call->context();
+  const absl::Status created = context.coordinator->EnsureTopic();
+  if (TryFindCoordinators(*call, keys)) return;
+  // A stopping broker returns NOT_COORDINATOR.
+  if (context.clock->Monotonic() >= deadline ||
+      CodeOf(created) != ErrorCode::kCoordinatorNotAvailable) {
+    return RefuseAllKeys(*call, keys, kafka::Error::kCoordinatorNotAvailable,
+                         KafkaMessageOf(created));
+  }
+  context.coordinator_loop->After(
+      kOffsetsTopicPause, [call, keys = std::move(keys), deadline]() mutable {
+        AwaitOffsetsTopic(call, std::move(keys), deadline);
+      });
+}
+
+}  // namespace
+
+void ServeFindCoordinator(const KafkaCallPtr& call,
+                          kafka::FindCoordinatorRequest request) {
+  std::vector<std::string> keys = std::move(request.coordinator_keys);
+  if (call->version() < kSeveralKeysSince) keys = {std::move(request.key)};
+  if (request.key_type == kTransactionKeyType) {
+    // librdkafka would repeat the lookup after UNSUPPORTED_VERSION.
+    return RefuseAllKeys(*call, keys,
+                         kafka::Error::kTransactionalIdAuthorizationFailed,
+                         "Barnabas does not support transactions; next: remove "
+                         "transactional.id");
+  }
+  if (request.key_type != kGroupKeyType) {
+    return RefuseAllKeys(*call, keys, kafka::Error::kInvalidRequest,
+                         "Barnabas has coordinators only for groups, and does "
+                         "not support share groups");
+  }
+  if (TryFindCoordinators(*call, keys)) return;
+  const absl::Duration deadline =
+      call->context().clock->Monotonic() + kOffsetsTopicPatience;
+  // Each connection has at most one such call.
+  call->context().coordinator_loop->PostAlways(
+      [call, keys = std::move(keys), deadline]() mutable {
+        AwaitOffsetsTopic(call, std::move(keys), deadline);
+      });
+}
+
+}  // namespace barnabas::broker
