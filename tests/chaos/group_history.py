@@ -36,7 +36,7 @@ def parse(member: str, line: str) -> Event:
     return Event(member, kind, *map(int, numbers))
 
 
-def _two_owners(events: list[Event]) -> Iterator[str]:
+def two_owners(events: list[Event]) -> Iterator[str]:
     ownerships = []
     present = {}
     # The answer to a commit may arrive after the partition is gone.
@@ -59,7 +59,7 @@ def _two_owners(events: list[Event]) -> Iterator[str]:
             yield 'two owners: %s and %s' % (first, second)
 
 
-def _lost_commits(events: list[Event]) -> Iterator[str]:
+def lost_commits(events: list[Event]) -> Iterator[str]:
     commits = sorted((event.ended, event.offset) for event in events
                      if event.kind == 'committed')
     highest = list(itertools.accumulate(
@@ -70,7 +70,7 @@ def _lost_commits(events: list[Event]) -> Iterator[str]:
             yield 'lost commit: %d was acknowledged before %s' % (least, event)
 
 
-def _skipped_records(events: list[Event], end: int) -> Iterator[str]:
+def skipped_records(events: list[Event], end: int) -> Iterator[str]:
     ranges = [(event.offset, event.records) for event in events
               if event.kind == 'records']
     reached = 0
@@ -86,6 +86,6 @@ def anomalies(events: list[Event], ends: list[int]) -> list[str]:
     for partition, end in enumerate(ends):
         own = [event for event in events if event.partition == partition]
         found += ['%s in partition %d' % (text, partition) for text in (
-            *_two_owners(own), *_lost_commits(own),
-            *_skipped_records(own, end))]
+            *two_owners(own), *lost_commits(own),
+            *skipped_records(own, end))]
     return found

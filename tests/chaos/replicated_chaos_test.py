@@ -100,6 +100,14 @@ class Load:
 
 def settings_of(fault, role, choice):
     """Returns the settings of the topic."""
+    if (fault, role) in state_faults.COMBINATIONS:
+        # With a minimum of 1, the last in-sync replica has the only copy of
+        # some records.
+        return {'flush': 'disk' if fault in state_faults.HANGING
+                else choice.choice(['disk', 'os']),
+                'min_insync_replicas': 2,
+                'segment_bytes': state_faults.SEGMENT_BYTES
+                if fault in state_faults.STORED else 1 << 30}
     # With `flush: os`, a power failure of all replicas may lose records.
     synced = fault == 'failing_sync' or (fault, role) == ('power', 'all')
     return {'flush': 'disk' if synced else choice.choice(['disk', 'os']),
@@ -115,13 +123,6 @@ def await_health(cluster):
 
 
 def run_state_fault(cluster, fault, role, choice):
-    # With a minimum of 1, the last in-sync replica has the only copy of some
-    # records.
-    cluster.set_up_topic(
-        flush='disk' if fault in state_faults.HANGING else choice.choice(
-            ['disk', 'os']),
-        min_insync_replicas=2, segment_bytes=state_faults.SEGMENT_BYTES
-        if fault in state_faults.STORED else 1 << 30)
     size = state_faults.LARGE_BYTES if fault == 'large_packets' else 100
     with Load(cluster, STATE_LOAD_S, '--size', str(size), '--batch',
               '32KiB') as load:
@@ -151,10 +152,10 @@ def run_state_fault(cluster, fault, role, choice):
 def run_combination(fault, role, seed, folder, programs):
     choice = random.Random('%s %s %d' % (fault, role, seed))
     with running_cluster(folder, programs[:3]) as cluster:
+        cluster.set_up_topic(**settings_of(fault, role, choice))
         if (fault, role) in state_faults.COMBINATIONS:
             cluster.clock_library = programs[3] if programs[3:] else None
             return run_state_fault(cluster, fault, role, choice)
-        cluster.set_up_topic(**settings_of(fault, role, choice))
         with Load(cluster, LONGER_LOAD_S.get((fault, role), LOAD_S)) as load:
             wait_for('records', lambda: cluster.committed() > BEFORE)
             nodes = nodes_of(cluster, role)

@@ -93,6 +93,9 @@ class ReplicatedCluster(machines.Cluster):
         # The library of tests/e2e/clock_offset.cc, if a test sets clocks.
         self.clock_library = None
         self._clock_files = {}
+        # If set, only the logs of the topic with this id are compared. Each
+        # broker applies retention and compaction at its own times.
+        self.compared_topic_id = ''
 
     def set_clock(self, node, error_s):
         """From its next start on, the node's wall clock is that far ahead."""
@@ -118,13 +121,23 @@ class ReplicatedCluster(machines.Cluster):
         self.create_topic(PARTITIONS, **settings)
 
     def create_topic(self, partitions, **settings):
-        flags = []
+        self._create(TOPIC, ['-p', str(partitions), '-r', '3'], settings)
+        wait_for('all replicas in sync', self.in_sync)
+
+    def create_topic_beside(self, topic, **settings):
+        """Creates a topic with the replicas and leaders of the main one."""
+        path = os.path.join(self.folder, topic + '.json')
+        with open(path, 'w') as file:
+            json.dump([each['replicas'] for each in wait_for(
+                'the partitions', self.partitions)], file)
+        self._create(topic, ['--replica-assignment', path], settings)
+
+    def _create(self, topic, flags, settings):
         for name, value in settings.items():
             flags += ['-c', '%s=%s' % (name.replace('_', '.'), value)]
         wait_for('the topic', lambda: self.call(
-            BROKERS[0], 'topic', 'create', TOPIC, '-p', str(partitions), '-r',
-            '3', *flags, check=False).returncode == 0)
-        wait_for('all replicas in sync', self.in_sync)
+            BROKERS[0], 'topic', 'create', topic, *flags,
+            check=False).returncode == 0)
 
     def ask(self, *words):
         """Returns the response of any broker, or None."""
@@ -199,6 +212,8 @@ class ReplicatedCluster(machines.Cluster):
             # ID-NUMBER
             if not os.path.isdir(path) or not folder.rsplit(
                     '-', 1)[-1].isdigit():
+                continue
+            if not folder.startswith(self.compared_topic_id):
                 continue
             for name in os.listdir(path):
                 if name.endswith('.log'):

@@ -50,6 +50,8 @@ class Cluster:
         self.folder = folder
         self.barnabas, self.broker, self.controller = programs
         self.processes = {}
+        # The listeners that only brokers have. A test may add `kafka`.
+        self.broker_ports = {'client': 9292}
         self.cluster_id = self.random_id()
 
     def prepare(self, node):
@@ -118,7 +120,7 @@ class Cluster:
                  'insecure: true', 'listeners:']
         ports = {'peer': 9293, 'http': 9294}
         if node >= 100:
-            ports = {'client': 9292, **ports}
+            ports = {**self.broker_ports, **ports}
         for name, port in ports.items():
             text.append('  %s: {bind: "%s:%d", advertised: "%s:%d"}' % (
                 name, host, port, host, port))

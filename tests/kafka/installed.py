@@ -15,11 +15,14 @@ _TOOLCHAINS = {'go': 'Go 1.26', 'java': 'JDK 17 and Maven',
 
 # Kafka's Java client and Streams, with their dependencies and a logger.
 JARS = _CLIENTS / 'kafka_java/jars'
+# Kafka's command-line tools, with their dependencies and a logger.
+TOOL_JARS = _CLIENTS / 'kafka_java/tools'
 # confluent-kafka and aiokafka, for the PYTHONPATH of Debian's Python.
 PYTHON_SITE = _CLIENTS / 'kafka_python'
-# franz-go, sarama and kafka-go, and the cache of the Go compiler.
+# franz-go, sarama and kafka-go.
 GO_MODULES = _CLIENTS / 'kafka_go/modules'
-GO_BUILD_CACHE = _CLIENTS / 'kafka_go/build'
+# Shared with tests/client/examples, which also compiles the standard library.
+GO_BUILD_CACHE = _CLIENTS / 'go/build'
 # kafkajs.
 NODE_MODULES = _CLIENTS / 'kafka_node/node_modules'
 

@@ -5,6 +5,9 @@ KAFKA_JARS=(
   org.apache.kafka:kafka-clients:4.3.1 org.apache.kafka:kafka-streams:4.3.1
   org.slf4j:slf4j-simple:1.7.36
 )
+KAFKA_TOOL_JARS=(
+  org.apache.kafka:kafka-tools:4.3.1 org.slf4j:slf4j-simple:1.7.36
+)
 KAFKA_DRIVERS=$ROOT/tests/kafka/drivers
 
 # fetch_modules FOLDER: the modules of the go.mod in that folder.
@@ -30,7 +33,10 @@ fetch_java() {
     rm -r tree
 }
 
-fetch_kafka_java() { "$ROOT/tools/lib/fetch_jars" jars "${KAFKA_JARS[@]}"; }
+fetch_kafka_java() {
+  "$ROOT/tools/lib/fetch_jars" jars "${KAFKA_JARS[@]}" &&
+    "$ROOT/tools/lib/fetch_jars" tools "${KAFKA_TOOL_JARS[@]}"
+}
 
 # fetch_npm FOLDER: the packages of the lock file in that folder.
 fetch_npm() {
@@ -80,7 +86,7 @@ prepare_languages() {
   fi
   if at_least 17 javac -version && command -v mvn > /dev/null; then
     prepare_example java pom.xml
-    prepare_client kafka_java "${KAFKA_JARS[*]}"
+    prepare_client kafka_java "${KAFKA_JARS[*]} ${KAFKA_TOOL_JARS[*]}"
   else
     rm -f "$CACHE"/clients/{java,kafka_java}/path
   fi

@@ -1,0 +1,231 @@
+// The driver of Kafka's Java client. README.md describes its input and output.
+
+import com.fasterxml.jackson.core.JsonProcessingException;
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.ObjectMapper;
+import com.fasterxml.jackson.databind.node.ArrayNode;
+import com.fasterxml.jackson.databind.node.ObjectNode;
+import java.io.BufferedReader;
+import java.io.IOException;
+import java.io.InputStreamReader;
+import java.io.PrintStream;
+import java.io.UncheckedIOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Properties;
+import java.util.concurrent.CompletableFuture;
+import org.apache.kafka.clients.consumer.CommitFailedException;
+import org.apache.kafka.clients.consumer.ConsumerRebalanceListener;
+import org.apache.kafka.clients.consumer.ConsumerRecord;
+import org.apache.kafka.clients.consumer.CooperativeStickyAssignor;
+import org.apache.kafka.clients.consumer.KafkaConsumer;
+import org.apache.kafka.clients.consumer.OffsetAndMetadata;
+import org.apache.kafka.clients.producer.KafkaProducer;
+import org.apache.kafka.clients.producer.ProducerRecord;
+import org.apache.kafka.common.TopicPartition;
+import org.apache.kafka.common.errors.RebalanceInProgressException;
+import org.apache.kafka.common.errors.TimeoutException;
+import org.apache.kafka.common.header.Header;
+import org.apache.kafka.common.serialization.StringDeserializer;
+import org.apache.kafka.common.serialization.StringSerializer;
+
+public final class Driver implements ConsumerRebalanceListener {
+  private static final ObjectMapper JSON = new ObjectMapper();
+  private static final PrintStream OUTPUT =
+      new PrintStream(System.out, true, StandardCharsets.UTF_8);
+
+  private final JsonNode options;
+  private final Properties settings = new Properties();
+  private final Map<TopicPartition, OffsetAndMetadata> uncommitted =
+      new HashMap<>();
+  private final BufferedReader input = new BufferedReader(
+      new InputStreamReader(System.in, StandardCharsets.UTF_8));
+
+  public static void main(String[] arguments) throws JsonProcessingException {
+    JsonNode options = JSON.readTree(arguments[0]);
+    try {
+      Driver driver = new Driver(options);
+      if (options.has("group")) {
+        driver.consume();
+      } else {
+        driver.produce();
+      }
+    } catch (Exception error) {
+      error.printStackTrace();
+      printError(error);
+      System.exit(1);
+    }
+  }
+
+  private Driver(JsonNode options) throws IOException {
+    this.options = options;
+    copy("bootstrap", "bootstrap.servers");
+    copy("request_timeout_ms", "request.timeout.ms");
+    if (options.has("ca")) {
+      settings.put("security.protocol", "SSL");
+      settings.put("ssl.truststore.type", "PEM");
+      copy("ca", "ssl.truststore.location");
+    }
+    if (options.has("certificate")) {
+      settings.put("ssl.keystore.type", "PEM");
+      settings.put("ssl.keystore.certificate.chain", readFile("certificate"));
+      settings.put("ssl.keystore.key", readFile("key"));
+    }
+  }
+
+  private void produce() throws IOException {
+    copy("compression", "compression.type");
+    copy("transactional_id", "transactional.id");
+    try (var producer = new KafkaProducer<>(
+        settings, new StringSerializer(), new StringSerializer())) {
+      if (options.has("transactional_id")) {
+        producer.initTransactions();
+      }
+      int count = 0;
+      for (String line; (line = input.readLine()) != null; ) {
+        int index = count++;
+        producer.send(parse(line), (stored, error) -> {
+          if (error != null) {
+            printError(error);
+            return;
+          }
+          OUTPUT.println(event("stored").put("index", index)
+              .put("partition", stored.partition())
+              .put("offset", stored.offset()));
+        });
+      }
+    }
+  }
+
+  private static ProducerRecord<String, String> parse(String line)
+      throws JsonProcessingException {
+    JsonNode given = JSON.readTree(line);
+    var record = new ProducerRecord<>(
+        given.get("topic").textValue(), null, given.get("timestampMs").asLong(),
+        given.get("key").textValue(), given.get("value").textValue());
+    for (JsonNode header : given.get("headers")) {
+      record.headers().add(header.get("name").textValue(),
+          header.get("value").textValue().getBytes(StandardCharsets.UTF_8));
+    }
+    return record;
+  }
+
+  private void consume() {
+    copy("group", "group.id");
+    copy("instance", "group.instance.id");
+    copy("rack", "client.rack");
+    settings.put("auto.offset.reset", "earliest");
+    settings.put("enable.auto.commit", "false");
+    String protocol = options.get("protocol").textValue();
+    if (protocol.equals("consumer")) {
+      settings.put("group.protocol", "consumer");
+    } else {
+      copy("session_timeout_ms", "session.timeout.ms");
+      copy("heartbeat_ms", "heartbeat.interval.ms");
+    }
+    if (protocol.equals("cooperative")) {
+      settings.put("partition.assignment.strategy",
+          CooperativeStickyAssignor.class.getName());
+    }
+    List<String> topics = new ArrayList<>();
+    options.get("topics").forEach(topic -> topics.add(topic.textValue()));
+    var inputEnd = CompletableFuture.runAsync(this::readToEnd);
+    try (var consumer = new KafkaConsumer<>(
+        settings, new StringDeserializer(), new StringDeserializer())) {
+      consumer.subscribe(topics, this);
+      while (!inputEnd.isDone()) {
+        var records = consumer.poll(Duration.ofMillis(200));
+        records.forEach(Driver::printRecord);
+        if (!records.isEmpty()) {
+          uncommitted.putAll(records.nextOffsets());
+          commit(consumer);
+        }
+      }
+    }
+  }
+
+  private void commit(KafkaConsumer<String, String> consumer) {
+    var offsets = Map.copyOf(uncommitted);
+    ObjectNode event = event("committed").put("began", System.nanoTime());
+    try {
+      consumer.commitSync(offsets);
+    } catch (CommitFailedException | RebalanceInProgressException
+        | TimeoutException error) {
+      OUTPUT.println(event("refused").put("message", error.toString()));
+      return;
+    }
+    uncommitted.clear();
+    ArrayNode list = event.put("time", System.nanoTime()).putArray("offsets");
+    offsets.forEach((partition, offset) -> list.addArray()
+        .add(partition.topic()).add(partition.partition())
+        .add(offset.offset()));
+    OUTPUT.println(event);
+  }
+
+  @Override
+  public void onPartitionsAssigned(Collection<TopicPartition> partitions) {
+    printPartitions("assigned", partitions);
+  }
+
+  @Override
+  public void onPartitionsRevoked(Collection<TopicPartition> partitions) {
+    uncommitted.keySet().removeAll(partitions);
+    printPartitions("revoked", partitions);
+  }
+
+  private static void printPartitions(String kind,
+      Collection<TopicPartition> partitions) {
+    ObjectNode event = event(kind).put("time", System.nanoTime());
+    ArrayNode list = event.putArray("partitions");
+    for (TopicPartition each : partitions) {
+      list.addArray().add(each.topic()).add(each.partition());
+    }
+    OUTPUT.println(event);
+  }
+
+  private static void printRecord(ConsumerRecord<String, String> record) {
+    ObjectNode event = event("record").put("topic", record.topic())
+        .put("partition", record.partition()).put("offset", record.offset())
+        .put("timestampMs", record.timestamp()).put("key", record.key())
+        .put("value", record.value());
+    ArrayNode headers = event.putArray("headers");
+    for (Header header : record.headers()) {
+      headers.addObject().put("name", header.key())
+          .put("value", new String(header.value(), StandardCharsets.UTF_8));
+    }
+    OUTPUT.println(event);
+  }
+
+  private static void printError(Exception error) {
+    OUTPUT.println(event("error").put("message", error.toString()));
+  }
+
+  private static ObjectNode event(String kind) {
+    return JSON.createObjectNode().put("event", kind);
+  }
+
+  private void copy(String option, String setting) {
+    if (options.has(option)) {
+      settings.put(setting, options.get(option).asText());
+    }
+  }
+
+  private String readFile(String option) throws IOException {
+    return Files.readString(Path.of(options.get(option).textValue()));
+  }
+
+  private void readToEnd() {
+    try {
+      input.skip(Long.MAX_VALUE);
+    } catch (IOException error) {
+      throw new UncheckedIOException(error);
+    }
+  }
+}

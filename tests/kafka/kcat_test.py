@@ -1,0 +1,77 @@
+"""kcat works with the same topics and groups as `barnabas`."""
+
+import json
+
+from harness import dev_cluster
+from harness.commands import ask, output
+
+from kafka.fixture import KafkaTest, numbered
+
+
+class KcatTest(KafkaTest):
+
+    def test_it_lists_brokers_leaders_and_replicas(self):
+        topic = self.create_topic('listed')
+        listed = json.loads(self.kcat('-L', '-J', '-t', topic).stdout)
+        self.assertEqual(
+            dev_cluster.kafka_addresses(),
+            {broker['id']: broker['name'] for broker in listed['brokers']})
+        self.assertEqual(
+            [(each['partition']['leader'], each['partition']['replicas'])
+             for each in ask(f'topic describe {topic} -p')['partitions']],
+            [(each['leader'], [replica['id'] for replica in each['replicas']])
+             for each in listed['topics'][0]['partitions']])
+
+    def test_it_creates_a_topic_and_writes_with_each_codec(self):
+        value = 'text ' * 100
+        for codec in ('none', 'gzip', 'snappy', 'lz4', 'zstd'):
+            with self.subTest(codec):
+                self.kcat('-P', '-t', codec, '-p', '0', '-z', codec, '-K', ':',
+                          '-H', 'from=kcat', feed=f'key:{value}\n')
+                self.assertEqual(f'key from=kcat {value}', output(
+                    'barnabas', 'consume', codec, '--from-beginning', '-e',
+                    '-f', '%k %h %v'))
+                self.assertEqual([codec], [
+                    batch['codec'] for batch in self.batches(codec, 0)])
+
+    def test_it_reads_to_the_end_and_finds_an_offset_by_time(self):
+        topic = self.create_topic('read', 1)
+        records = [record._replace(timestamp_ms=record.timestamp_ms + 1000 * at,
+                                   headers=(('from', 'grpc'),))
+                   for at, record in enumerate(numbered(topic, range(3)))]
+        self.produce_with_grpc(records)
+        self.assertEqual(
+            [f'{each.key} {each.value} {each.timestamp_ms} from=grpc'
+             for each in records],
+            self.kcat('-C', '-t', topic, '-e', '-X', 'check.crcs=true', '-f',
+                      '%k %s %T %h\n').stdout.splitlines())
+        self.assertEqual(f'{topic} [0] offset 2\n', self.kcat(
+            '-Q', '-t', f'{topic}:0:{records[1].timestamp_ms + 1}').stdout)
+
+    def test_it_and_a_grpc_member_continue_at_the_offsets_of_each_other(self):
+        topic = self.create_topic('turns')
+
+        def read_with_kcat():
+            return self.kcat('-X', 'auto.offset.reset=earliest', '-e', '-G',
+                             'turns', topic).stdout
+
+        def read_with_grpc():
+            return output('barnabas', 'consume', topic, '-g', 'turns', '-e')
+
+        for turn, read in enumerate((read_with_kcat, read_with_grpc) * 2):
+            records = numbered(topic, range(turn * 10, turn * 10 + 10))
+            self.produce_with_grpc(records)
+            self.assertCountEqual([record.value for record in records],
+                                  read().split())
+
+    def test_a_transaction_fails_with_the_reason(self):
+        done = self.kcat('-P', '-t', self.create_topic('transaction'), '-m',
+                         '60', '-X', 'transactional.id=id', feed='value\n',
+                         check=False)
+        self.assertEqual(1, done.returncode)
+        self.assertRegex(done.stderr, '(?i)transactions.* not supported|'
+                                      'not support transactions')
+
+
+if __name__ == '__main__':
+    dev_cluster.main()
