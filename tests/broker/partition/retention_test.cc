@@ -70,6 +70,19 @@ TEST_F(RetentionTest, WithoutBoundsEverythingStays) {
   EXPECT_EQ(StartAfter(kBegin + 1000 * 1000), Offset(0));
 }
 
+TEST_F(RetentionTest, WithTheLargestBoundsEverythingStays) {
+  settings_.retention_ms = INT64_MAX;
+  settings_.retention_bytes = INT64_MAX;
+  settings_.log.segment_ms = INT64_MAX;
+  settings_.log.segment_open_ms_max = INT64_MAX;
+  log_->SetConfig(settings_.log);
+  clock_.Advance(absl::Hours(24 * 365));
+  for (const int64_t now_ms : {int64_t{-2}, int64_t{0}, 100 * kBegin}) {
+    EXPECT_EQ(StartAfter(now_ms), Offset(0));
+  }
+  EXPECT_EQ(log_->facts().segments, 10);
+}
+
 TEST_F(RetentionTest, OldSealedSegmentsGo) {
   settings_.retention_ms = 5000;
   EXPECT_EQ(StartAfter(kBegin + 5000), Offset(0));

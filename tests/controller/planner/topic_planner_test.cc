@@ -216,14 +216,14 @@ TEST(DeleteTopics, ByNameByIdOrByBoth) {
 
 TEST(DeleteTopics, WhatIsNotThereOrIsAnotherTopicIsRefused) {
   ImageBuilder builder = TopicCluster();
-  builder.Topic("__system", {{100}});
+  builder.Topic("__barnabas_system", {{100}});
   v1::DeleteTopicsRequest request;
   request.add_topics()->mutable_topic()->set_name("none");
   request.add_topics()->mutable_topic()->set_name("old");
   request.mutable_topics(1)->mutable_topic()->set_id(TestId(9).ToString());
   request.add_topics()->mutable_topic()->set_name("old");
   request.mutable_topics(2)->set_expected_version(0);
-  request.add_topics()->mutable_topic()->set_name("__system");
+  request.add_topics()->mutable_topic()->set_name("__barnabas_system");
   request.add_topics()->mutable_topic()->set_name("old");
   request.add_topics()->mutable_topic()->set_id(TestId(1).ToString());
   ASSERT_OK_AND_ASSIGN(const auto planned,

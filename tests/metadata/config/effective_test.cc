@@ -63,6 +63,30 @@ TEST(Effective, TheTypedValuesAreTheDefaultsOfTheTable) {
   EXPECT_EQ(config.timestamp, TimestampMode::kCreateTime);
 }
 
+TEST(Effective, NewTopicsGetNoMoreReplicasThanThereAreBrokers) {
+  ImageBuilder builder;
+  EXPECT_EQ(DefaultReplicationFactor(builder.image()), 1);
+  builder.Broker(1).Broker(2).FencedBroker(3);
+  EXPECT_EQ(DefaultReplicationFactor(builder.image()), 2);
+  builder.Broker(4).Broker(5);
+  EXPECT_EQ(DefaultReplicationFactor(builder.image()), 3);
+}
+
+TEST(Effective, TheLargestRetentionAndAgeAreRead) {
+  ImageBuilder builder = OneTopic();
+  for (const char* key :
+       {"retention.ms", "retention.bytes", "segment.ms", "segment.jitter.ms"}) {
+    builder.Set(ConfigScope::kTopic, TestId(1).ToString(), key,
+                "9223372036854775807");
+  }
+  const EffectiveTopicConfig config =
+      EffectiveTopicConfigOf(builder.image(), TestId(1));
+  EXPECT_EQ(config.retention_ms, INT64_MAX);
+  EXPECT_EQ(config.retention_bytes, INT64_MAX);
+  EXPECT_EQ(config.segment_ms, INT64_MAX);
+  EXPECT_EQ(config.segment_jitter_ms, INT64_MAX);
+}
+
 TEST(Effective, TypedValuesFollowOverrides) {
   ImageBuilder builder = OneTopic();
   const std::string id = TestId(1).ToString();

@@ -64,6 +64,43 @@ TEST(Validate, RatiosAreDecimalNumbers) {
   }
 }
 
+TEST(Validate, SmallRatiosAreRecordedWithoutAnExponent) {
+  const std::string key = "min.cleanable.dirty.ratio";
+  for (const char* text : {"0.00001", "1.0E-5"}) {
+    EXPECT_THAT(Validate(ConfigScope::kTopic, {{key, text}}),
+                IsOkAndHolds(ElementsAre(Pair(key, "0.00001"))));
+  }
+}
+
+TEST(Validate, ThrottledReplicasAreAListOfLimitedSize) {
+  const std::string key = "leader.replication.throttled.replicas";
+  std::string longest = "0:1";
+  while (longest.size() < kValueBytesMax) longest += ",0:1";
+  for (const std::string& text : std::vector<std::string>{"", "*", longest}) {
+    EXPECT_OK(Validate(ConfigScope::kTopic, {{key, text}}));
+  }
+  for (const std::string& text :
+       std::vector<std::string>{"0", "0:x", "*,0:1", "-1:1", longest + "0"}) {
+    EXPECT_THAT(Validate(ConfigScope::kTopic, {{key, text}}),
+                HasErrorCode(ErrorCode::kInvalidSetting));
+  }
+}
+
+TEST(Validate, RemoteStorageCannotBeEnabled) {
+  EXPECT_THAT(
+      Validate(ConfigScope::kTopic, {{"remote.storage.enable", "true"}}),
+      HasErrorCode(ErrorCode::kInvalidSetting));
+}
+
+TEST(Validate, TheSearchForFaultsEndsAtItsLimit) {
+  Asked asked;
+  for (size_t i = 0; i < 2 * kFaultsMax; ++i) {
+    asked.emplace_back(std::to_string(i), "1");
+  }
+  EXPECT_THAT(Message(Validate(ConfigScope::kTopic, asked)),
+              testing::StartsWith("100 faults: "));
+}
+
 TEST(Validate, TheLeastCompactionLagIsNotAboveTheMost) {
   EXPECT_THAT(
       Message(Validate(ConfigScope::kTopic, {{"max.compaction.lag.ms", "1s"}},

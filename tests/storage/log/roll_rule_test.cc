@@ -80,6 +80,19 @@ TEST_F(RollRuleTest, WithoutNewRecordsByItsOpenTime) {
   EXPECT_TRUE(IsAged(*segment_, config_, 1, 1101));
 }
 
+TEST_F(RollRuleTest, NeverByTimeWithTheLargestAgeAndJitter) {
+  config_.segment_ms = std::numeric_limits<int64_t>::max();
+  for (const int64_t jitter_ms : {int64_t{0}, config_.segment_ms}) {
+    config_.segment_jitter_ms = jitter_ms;
+    // The clock may also have been set back.
+    for (const int64_t now_ms : {int64_t{0}, 100 * kWriteTimeMsMin}) {
+      EXPECT_FALSE(Rolls(now_ms, now_ms));
+      EXPECT_FALSE(Rolls(-1, now_ms));
+      EXPECT_FALSE(IsAged(*segment_, config_, 1, now_ms));
+    }
+  }
+}
+
 TEST_F(RollRuleTest, IfRelativeOffsetsWouldOverflow) {
   EXPECT_FALSE(Rolls(1000, 5000, std::numeric_limits<int32_t>::max()));
   EXPECT_TRUE(
