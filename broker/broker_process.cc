@@ -3,6 +3,7 @@
 #include <glog/logging.h>
 
 #include <atomic>
+#include <functional>
 #include <list>
 #include <memory>
 #include <optional>
@@ -23,6 +24,7 @@
 #include "broker/cluster/saved_metadata_service.h"
 #include "broker/data_plane.h"
 #include "broker/group_plane.h"
+#include "broker/kafka_plane.h"
 #include "broker/membership.h"
 #include "broker/node_metrics.h"
 #include "broker/partition/core/sync_probe.h"
@@ -125,11 +127,11 @@ class RunningBroker final : public BrokerProcess {
         levels_(levels),
         security_(std::move(security)),
         connections_(config, security_->to_peers()),
-        threads_(&clock_,
-                 registry_.AddHistogram(
-                     "barnabas_event_loop_lag_seconds",
-                     "Time that tasks waited in the queue of an event loop.",
-                     env::Scale::Seconds())) {}
+        loop_lag_(registry_.AddHistogram(
+            "barnabas_event_loop_lag_seconds",
+            "Time that tasks waited in the queue of an event loop.",
+            env::Scale::Seconds())),
+        threads_(&clock_, loop_lag_) {}
   ~RunningBroker() override { Stop(); }
 
   absl::Status Open() {
@@ -186,7 +188,8 @@ class RunningBroker final : public BrokerProcess {
             .unreachable =
                 [this] { return connections_.leaders->Unreachable(); },
             .seed = seed,
-            .certificate_fault = [this] { return security_->Fault(); }});
+            .certificate_fault = [this] { return security_->Fault(); },
+            .on_ready = [this] { OpenKafkaListeners(); }});
     replication_ =
         std::make_unique<ReplicationService>(ReplicationService::Deps{
             .context = data_->context(),
@@ -197,6 +200,14 @@ class RunningBroker final : public BrokerProcess {
     if (config_.listeners().has_external()) {
       RETURN_IF_ERROR(
           ListenForClients(kExternalListener, config_.listeners().external()));
+    }
+    if (config_.listeners().has_kafka()) {
+      RETURN_IF_ERROR(
+          ListenForKafka(image::kKafkaListener, config_.listeners().kafka()));
+    }
+    if (config_.listeners().has_kafka_external()) {
+      RETURN_IF_ERROR(ListenForKafka(image::kKafkaExternalListener,
+                                     config_.listeners().kafka_external()));
     }
     RETURN_IF_ERROR(ListenForHttp());
     RETURN_IF_ERROR(ListenForPeers());
@@ -240,6 +251,7 @@ class RunningBroker final : public BrokerProcess {
     // Clients are still served meanwhile.
     if (membership_ != nullptr) membership_->HandOver(kHandOverPatience);
     bool closed = false;
+    if (kafka_ != nullptr) kafka_->Drain();
     if (!clients_.empty()) {
       for (ClientServer& each : clients_) each.listener->StopAccepting();
       data_->DrainStreams(kStreamsPatience);
@@ -247,6 +259,7 @@ class RunningBroker final : public BrokerProcess {
       for (ClientServer& each : clients_)
         each.listener->Shutdown(kCallsPatience);
     }
+    if (kafka_ != nullptr) kafka_->Stop(kCallsPatience);
     if (groups_ != nullptr) groups_->Stop();
     if (peers_ != nullptr) {
       peers_->Shutdown(kCallsPatience);
@@ -406,8 +419,7 @@ class RunningBroker final : public BrokerProcess {
     options.health = &published_state_.health;
     options.calls = data_->calls();
     options.held = data_->context()->held;
-    options.connection_memory_share =
-        (1 - kPeerMemoryShare) / (config_.listeners().has_external() ? 2 : 1);
+    options.connection_memory_share = ClientMemoryShare();
     auto listener = rpc::Listener::Start(options);
     if (!listener.ok()) {
       clients_.pop_back();
@@ -416,6 +428,59 @@ class RunningBroker final : public BrokerProcess {
     server.listener = *std::move(listener);
     endpoints_.push_back(Advertised(name, settings, server.listener->port()));
     return absl::OkStatus();
+  }
+
+  absl::Status ListenForKafka(const std::string& name,
+                              const v1::ListenerConfig& settings) {
+    if (kafka_ == nullptr) {
+      ASSIGN_OR_RETURN(
+          kafka_,
+          KafkaPlane::Start(&clock_, threads_.partitions().size(), loop_lag_));
+      kafka_->AddLoopsTo(&loop_watch_);
+    }
+    KafkaListener::Options options;
+    KafkaContext& context = options.context;
+    context = {*data_->context()};
+    context.listener = name;
+    context.cluster_id = directory_->identity().cluster_id.ToString();
+    context.read_at_controller =
+        std::bind_front(&AdminForwarder::Read, membership_->forwarder());
+    context.write_at_controller =
+        std::bind_front(&AdminForwarder::Write, membership_->forwarder());
+    context.next_producer_id =
+        std::bind_front(&ProducerIdBlock::Next, membership_->producer_ids());
+    context.coordinator = &groups_->router()->coordinator();
+    context.coordinator_loop = groups_->router()->loop().get();
+    const config::HostPort address = AddressOf(settings.bind());
+    options.host = address.host;
+    options.port = address.port;
+    const rpc::ListenerSecurity security = security_->ForListener(settings);
+    options.certificates = security.certificates;
+    options.plaintext = security.plaintext;
+    options.client_certificates = security.client_certificates;
+    options.connection_memory_share = ClientMemoryShare();
+    options.registry = &registry_;
+    ASSIGN_OR_RETURN(const int32_t port, kafka_->Bind(std::move(options)));
+    endpoints_.push_back(Advertised(name, settings, port));
+    LOG(INFO) << "Listener " << name << " accepts Kafka's clients on port "
+              << port << " when the broker is ready";
+    return absl::OkStatus();
+  }
+
+  // Until then, clients are refused and try another broker. They would take a
+  // broker without metadata for an empty cluster.
+  void OpenKafkaListeners() {
+    const absl::Status opened =
+        kafka_ == nullptr ? absl::OkStatus() : kafka_->Open();
+    if (!opened.ok()) End(opened);
+  }
+
+  // The part of the memory for connections that each listener for clients gets.
+  double ClientMemoryShare() const {
+    const v1::NodeListeners& listeners = config_.listeners();
+    return (1 - kPeerMemoryShare) /
+           (1 + listeners.has_external() + listeners.has_kafka() +
+            listeners.has_kafka_external());
   }
 
   absl::Status ListenForHttp() {
@@ -480,6 +545,9 @@ class RunningBroker final : public BrokerProcess {
   std::unique_ptr<log::LogDirectory> directory_;
   std::unique_ptr<SavedMetadata> saved_;
   NodeConnections connections_;
+  env::Histogram* const loop_lag_;
+  // Null without a Kafka listener.
+  std::unique_ptr<KafkaPlane> kafka_;
   std::unique_ptr<DataPlane> data_;
   BrokerThreads threads_;
   std::unique_ptr<GroupPlane> groups_;

@@ -323,6 +323,7 @@ void Membership::UpdateReadiness() {
       << "The controller has fenced this broker";
   LOG_IF(WARNING, admitted && !serving)
       << "This broker is not ready: " << error;
+  if (serving && deps_.on_ready != nullptr) deps_.on_ready();
   for (const std::string& service : deps_.services) {
     deps_.health->SetService(service, serving);
   }

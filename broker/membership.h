@@ -75,6 +75,8 @@ class Membership final : public ControllerLinkEvents {
     // Returns what is wrong with the certificates, or an empty text. May be
     // null.
     std::function<std::string()> certificate_fault = nullptr;
+    // Called whenever the broker becomes ready, before it says so. May be null.
+    std::function<void()> on_ready = nullptr;
   };
 
   Membership(const v1::BrokerNodeConfig& config, const Uuid& incarnation,

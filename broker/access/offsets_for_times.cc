@@ -8,39 +8,36 @@
 #include "proto/types/status_macros.h"
 
 namespace barnabas::broker {
-namespace {
 
-absl::Status Find(const BrokerContext& context,
-                  const std::shared_ptr<Partition>& partition,
-                  int64_t timestamp_ms, v1::PartitionTimeOffset* found) {
+absl::StatusOr<std::optional<log::PartitionLog::TimeMatch>> FindCommittedTime(
+    const BrokerContext& context, const std::shared_ptr<Partition>& partition,
+    std::optional<int64_t> timestamp_ms) {
   const absl::StatusOr<Partition::Positions> now =
       partition->Serve(std::nullopt);
   RETURN_IF_ERROR(context.fallback->ForReader(partition, now.status()));
-  const absl::StatusOr<std::optional<log::PartitionLog::TimeMatch>> looked_up =
-      FindTime(*partition, timestamp_ms);
-  RETURN_IF_ERROR(context.fallback->ForReader(partition, looked_up.status()));
-  const std::optional<log::PartitionLog::TimeMatch>& match = *looked_up;
-  // Do not return records above the high watermark.
-  if (!match.has_value() || match->offset >= now->high_watermark) {
-    return absl::OkStatus();
-  }
-  found->set_offset(match->offset.value());
-  found->set_timestamp_ms(match->timestamp_ms);
-  found->set_leader_epoch(match->epoch.value());
-  return absl::OkStatus();
+  auto match = FindTime(*partition, timestamp_ms);
+  RETURN_IF_ERROR(context.fallback->ForReader(partition, match.status()));
+  if (match->has_value() && (*match)->offset >= now->high_watermark)
+    return std::nullopt;
+  return match;
 }
-
-}  // namespace
 
 absl::Status OffsetsForTimes(const BrokerContext& context,
                              const access::Caller& caller,
                              const v1::OffsetsForTimesRequest& request,
                              v1::OffsetsForTimesResponse* response) {
-  return FillEntries(context, caller, request, response,
-                     [&](const auto& partition, auto* entry) {
-                       return Find(context, partition, request.timestamp_ms(),
-                                   entry);
-                     });
+  return FillEntries(
+      context, caller, request, response,
+      [&](const auto& partition, auto* entry) -> absl::Status {
+        ASSIGN_OR_RETURN(
+            const auto match,
+            FindCommittedTime(context, partition, request.timestamp_ms()));
+        if (!match.has_value()) return absl::OkStatus();
+        entry->set_offset(match->offset.value());
+        entry->set_timestamp_ms(match->timestamp_ms);
+        entry->set_leader_epoch(match->epoch.value());
+        return absl::OkStatus();
+      });
 }
 
 }  // namespace barnabas::broker

@@ -8,12 +8,23 @@
 #ifndef BARNABAS_BROKER_ACCESS_OFFSETS_FOR_TIMES_H_
 #define BARNABAS_BROKER_ACCESS_OFFSETS_FOR_TIMES_H_
 
+#include <cstdint>
+#include <memory>
+#include <optional>
+
 #include "absl/status/status.h"
+#include "absl/status/statusor.h"
 #include "barnabas/v1/consumer.pb.h"
 #include "broker/access/broker_context.h"
 #include "metadata/access/caller.h"
 
 namespace barnabas::broker {
+
+// Returns the first record at or after a time, or without a time the record
+// with the largest one, if that record is below the high watermark.
+absl::StatusOr<std::optional<log::PartitionLog::TimeMatch>> FindCommittedTime(
+    const BrokerContext& context, const std::shared_ptr<Partition>& partition,
+    std::optional<int64_t> timestamp_ms);
 
 absl::Status OffsetsForTimes(const BrokerContext& context,
                              const access::Caller& caller,

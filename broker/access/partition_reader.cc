@@ -12,6 +12,7 @@
 #include "broker/partition/batch_verification.h"
 #include "proto/types/error.h"
 #include "proto/types/text.h"
+#include "storage/log/log_reader.h"
 
 namespace barnabas::broker {
 namespace {
@@ -28,28 +29,15 @@ bool HasValidChecksum(const record::BatchView& batch) {
   return record::BatchCrc({&batch.bytes, 1}) == batch.header.crc;
 }
 
-// Returns the batches of `read` before the first one with a wrong checksum.
-// `from` is the offset at which it began.
-log::ReadOutcome IntactPart(const log::ReadOutcome& read, Offset from) {
-  log::ReadOutcome intact{{}, from};
-  record::BatchReader batches(read.bytes);
-  while (true) {
-    const std::optional<record::BatchView> batch =
-        batches.Next().value_or(std::nullopt);
-    if (!batch.has_value() || !HasValidChecksum(*batch)) return intact;
-    intact = {read.bytes.substr(0, intact.bytes.size() + batch->bytes.size()),
-              batch->header.NextOffset()};
-  }
-}
-
 }  // namespace
 
 absl::StatusOr<std::optional<log::PartitionLog::TimeMatch>> FindTime(
-    const Partition& partition, int64_t timestamp_ms) {
+    const Partition& partition, std::optional<int64_t> timestamp_ms) {
   ASSIGN_OR_RETURN(const std::shared_ptr<const log::PartitionLog> log,
                    partition.Log());
   const absl::StatusOr<std::optional<log::PartitionLog::TimeMatch>> match =
-      log->FindTime(timestamp_ms);
+      timestamp_ms.has_value() ? log->FindTime(*timestamp_ms)
+                               : log->FindTime(log::LargestTime());
   const std::optional<OffsetRange> range = OffsetRangeOf(match.status());
   if (!range.has_value()) return match;
   return ConfirmDamage(partition, match.status(), range->begin);
@@ -203,7 +191,7 @@ absl::StatusOr<ReadResult> PartitionReader::ReadEncoded(const AnswerRoom& room,
       ReadLog(room.bytes, buffers, &read.buffer);
   if (!stored.ok()) return ConfirmDamage(*partition_, stored.status(), next_);
   const log::ReadOutcome outcome =
-      check_encoded_ ? IntactPart(*stored, next_) : *stored;
+      check_encoded_ ? log::IntactPart(*stored, next_) : *stored;
   if (outcome.bytes.empty() && !stored->bytes.empty()) {
     RETURN_IF_ERROR(VerifyBatchesAt(*partition_, next_, /*bytes_max=*/1));
     return MakeError(

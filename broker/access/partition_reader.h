@@ -52,7 +52,7 @@ absl::Status CheckEndKnown(const Partition& partition,
 
 // Like PartitionLog::FindTime, but confirms and reports damage that it meets.
 absl::StatusOr<std::optional<log::PartitionLog::TimeMatch>> FindTime(
-    const Partition& partition, int64_t timestamp_ms);
+    const Partition& partition, std::optional<int64_t> timestamp_ms);
 
 // Returns the present offset for `position`. If it is empty, `otherwise` is
 // used, and if that is empty too, the start of the log. A replica that does not

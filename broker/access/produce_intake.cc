@@ -29,18 +29,24 @@ absl::Status Invalid(std::string_view what, std::string_view hint) {
   return MakeError(ErrorCode::kInvalidRequest, what, hint);
 }
 
-// Appending up to this size takes no longer than waking the loop, so the thread
-// that read the batch does it, unless the loop already has other tasks.
-constexpr int64_t kAtOnceBytesMax = 16 * kKiB;
+absl::Status CheckWritable(const image::TopicState& topic, ErrorCode code) {
+  if (!topic.IsInternal()) return absl::OkStatus();
+  return MakeError(
+      code,
+      absl::StrCat("topic ", topic.name,
+                   " belongs to the system, and only brokers write to it"),
+      "produce to another topic; barnabas group seek changes committed "
+      "offsets");
+}
 
-bool IsSmall(const std::vector<RoutedBatch>& batches) {
+bool IsSmall(const std::vector<RoutedBatch>& batches, int64_t bytes_max) {
   int64_t bytes = 0;
   for (const RoutedBatch& routed : batches) {
     // These are merged on the loop.
     if (routed.batch.records != nullptr) return false;
     bytes += routed.batch.header.SizeBytes();
   }
-  return bytes <= kAtOnceBytesMax;
+  return bytes <= bytes_max;
 }
 
 // Calls `done` when its last owner is destroyed.
@@ -104,13 +110,7 @@ absl::StatusOr<std::shared_ptr<Partition>> ProduceIntake::FindDestination(
                    FindTopic(caller, image, envelope.topic()));
   destination->topic = topic->name;
   destination->topic_id = topic->id.ToString();
-  if (topic->IsInternal()) {
-    return Invalid(
-        absl::StrCat("topic ", topic->name,
-                     " belongs to the system, and only brokers write to it"),
-        "produce to another topic; barnabas group seek changes committed "
-        "offsets");
-  }
+  RETURN_IF_ERROR(CheckWritable(*topic, ErrorCode::kInvalidRequest));
   if (!envelope.has_partition()) {
     if (envelope.payload_case() != v1::ProduceBatch::kStructured) {
       return Invalid("an encoded batch has no partition",
@@ -144,9 +144,12 @@ absl::StatusOr<RoutedBatch> ProduceIntake::Route(const access::Caller& caller,
     routed.batch.leader_epoch = LeaderEpoch(envelope.leader_epoch());
   }
   switch (envelope.payload_case()) {
-    case v1::ProduceBatch::kEncoded:
+    case v1::ProduceBatch::kEncoded: {
+      ASSIGN_OR_RETURN(routed.batch.header,
+                       record::CheckBatch(incoming.encoded));
       RETURN_IF_ERROR(TakeEncoded(std::move(incoming), &routed));
       return routed;
+    }
     case v1::ProduceBatch::kStructured:
       RETURN_IF_ERROR(TakeStructured(incoming.envelope, &routed));
       return routed;
@@ -156,9 +159,35 @@ absl::StatusOr<RoutedBatch> ProduceIntake::Route(const access::Caller& caller,
   return Invalid("a batch has no payload", "fill in `structured` or `encoded`");
 }
 
+absl::StatusOr<RoutedBatch> ProduceIntake::RouteKafkaBatch(
+    const image::ClusterImage& image, const image::TopicState& topic,
+    int32_t partition, std::string_view bytes,
+    std::shared_ptr<const void> keeper) const {
+  RETURN_IF_ERROR(CheckWritable(topic, ErrorCode::kInvalidTopicName));
+  RoutedBatch routed;
+  ASSIGN_OR_RETURN(routed.partition,
+                   FindPartition(*table_, image, topic, partition));
+  routed.batch.arrived = clock_->Monotonic();
+  routed.batch.any_first_sequence = true;
+  // CheckBatch would report these as damage, and clients would send them again.
+  const std::optional<record::BatchHeader> header =
+      record::BatchHeader::Parse(bytes);
+  if (!header.has_value() || header->SizeBytes() != std::ssize(bytes)) {
+    return MakeError(
+        ErrorCode::kInvalidRecord,
+        absl::StrCat("the ", bytes.size(),
+                     " bytes of the partition are not exactly one batch"),
+        "send one batch of version 2 for each partition");
+  }
+  ASSIGN_OR_RETURN(routed.batch.header, record::CheckBatch({bytes}));
+  RETURN_IF_ERROR(log::RepairLargestTimestamp(bytes, &routed.batch.header));
+  RETURN_IF_ERROR(
+      TakeEncoded({.encoded = {bytes}, .keeper = std::move(keeper)}, &routed));
+  return routed;
+}
+
 absl::Status ProduceIntake::TakeEncoded(IncomingBatch incoming,
                                         RoutedBatch* routed) const {
-  ASSIGN_OR_RETURN(routed->batch.header, record::CheckBatch(incoming.encoded));
   const log::LogConfig config = routed->partition->settings().log;
   RETURN_IF_ERROR(
       record::CheckProduced(routed->batch.header, config.message_bytes_max));
@@ -203,14 +232,17 @@ absl::Status ProduceIntake::TakeStructured(v1::ProduceBatch* envelope,
 }
 
 void PostBatches(std::vector<RoutedBatch> batches,
-                 absl::AnyInvocable<void()> done) {
+                 absl::AnyInvocable<void()> done, int64_t at_once_bytes_max) {
   // Every task owns it, including tasks that a stopped loop drops.
-  const auto end = std::make_shared<CompletionGuard>(std::move(done));
+  const auto end = done == nullptr
+                       ? nullptr
+                       : std::make_shared<CompletionGuard>(std::move(done));
   const auto by_loop = [](const RoutedBatch& a, const RoutedBatch& b) {
     return a.partition->loop() < b.partition->loop();
   };
   // Stable, so that the batches of a partition stay in order.
-  std::stable_sort(batches.begin(), batches.end(), by_loop);
+  if (batches.size() > 1)
+    std::stable_sort(batches.begin(), batches.end(), by_loop);
   while (!batches.empty()) {
     env::EventLoop* loop = batches.back().partition->loop();
     auto begin = batches.end();
@@ -221,7 +253,7 @@ void PostBatches(std::vector<RoutedBatch> batches,
     auto post = std::make_shared<std::vector<RoutedBatch>>(
         std::make_move_iterator(begin), std::make_move_iterator(batches.end()));
     batches.erase(begin, batches.end());
-    const bool at_once = IsSmall(*post);
+    const bool at_once = IsSmall(*post, at_once_bytes_max);
     env::Task produce = [post, end] {
       for (RoutedBatch& routed : *post) {
         routed.partition->Produce(std::move(routed.batch));

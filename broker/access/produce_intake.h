@@ -20,6 +20,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "absl/container/inlined_vector.h"
@@ -31,6 +32,7 @@
 #include "broker/partition/partition_table.h"
 #include "broker/partition/produced_batch.h"
 #include "metadata/access/caller.h"
+#include "proto/types/units.h"
 #include "storage/env/clock.h"
 
 namespace barnabas::broker {
@@ -75,6 +77,13 @@ class ProduceIntake {
                                     IncomingBatch incoming,
                                     Destination* destination);
 
+  // The same for one batch of a Kafka client. `keeper` owns its memory. The
+  // result has `any_first_sequence`, and a correct largest timestamp.
+  absl::StatusOr<RoutedBatch> RouteKafkaBatch(
+      const image::ClusterImage& image, const image::TopicState& topic,
+      int32_t partition, std::string_view bytes,
+      std::shared_ptr<const void> keeper) const;
+
   // Chooses the partitions for a structured batch that names none, as
   // producer.proto describes. There is at least one part, and the first one has
   // the first record.
@@ -85,6 +94,7 @@ class ProduceIntake {
   absl::StatusOr<std::shared_ptr<Partition>> FindDestination(
       const access::Caller& caller, const v1::ProduceBatch& envelope,
       Destination* destination);
+  // The caller has set the header, from CheckBatch.
   absl::Status TakeEncoded(IncomingBatch incoming, RoutedBatch* routed) const;
   absl::Status TakeStructured(v1::ProduceBatch* envelope,
                               RoutedBatch* routed) const;
@@ -99,9 +109,12 @@ class ProduceIntake {
 // Posts every batch to the loop of its partition, with one post per loop.
 // Batches for a full loop are refused with OVERLOADED through their sink.
 // `done`, if given, is called once, on any thread, when all partitions have
-// their batches.
+// their batches. If a loop sleeps, the calling thread appends its batches,
+// unless they have more than `at_once_bytes_max`. Appending the default size
+// takes no longer than waking the loop.
 void PostBatches(std::vector<RoutedBatch> batches,
-                 absl::AnyInvocable<void()> done = nullptr);
+                 absl::AnyInvocable<void()> done = nullptr,
+                 int64_t at_once_bytes_max = 16 * kKiB);
 
 }  // namespace barnabas::broker
 

@@ -12,6 +12,7 @@
 #include <memory>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "absl/functional/any_invocable.h"
@@ -52,8 +53,10 @@ class KafkaCall {
   const std::string& client_id() const { return header_.client_id; }
   // The loop of the connection.
   env::EventLoop& loop() const;
-  // Owns the memory of the Records in the request.
-  const std::shared_ptr<const void>& keeper() const { return keeper_; }
+  // The loop on which the calls of the connection may wait for the disk.
+  env::EventLoop& reading_loop() const;
+  // Returns the owner of the memory of the Records in the request, once.
+  std::shared_ptr<const void> TakeKeeper() { return std::move(keeper_); }
 
   // Returns Kafka's code for `status` in the response to this call, and counts
   // it. `by_id` says that the request has named the topic by its id.
@@ -91,9 +94,12 @@ class KafkaCall {
   const std::shared_ptr<KafkaConnection> connection_;
   const uint64_t number_;
   const Header header_;
-  const std::shared_ptr<const void> keeper_;
+  std::shared_ptr<const void> keeper_;
   bool ended_ = false;
 };
+
+// Names a client for the log.
+std::string DescribeClient(std::string_view client_id);
 
 using KafkaCallPtr = std::shared_ptr<KafkaCall>;
 

@@ -149,8 +149,11 @@ kafka::Error KafkaErrorOf(ErrorCode code, const kafka::Api& api,
                                         : Error::kNoReassignmentInProgress;
     case ErrorCode::kInvalidRequest:
       return Error::kInvalidRequest;
+    // For Produce, the feature is a transaction.
     case ErrorCode::kUnsupportedFeature:
-      return Error::kUnsupportedVersion;
+      return kind == ApiKind::kProduce
+                 ? Error::kTransactionalIdAuthorizationFailed
+                 : Error::kUnsupportedVersion;
     case ErrorCode::kUnauthenticated:
     case ErrorCode::kPermissionDenied:
       return Error::kClusterAuthorizationFailed;

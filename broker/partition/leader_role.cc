@@ -193,8 +193,11 @@ void LeaderRole::DrainGathered() {
 }
 
 void LeaderRole::AppendOne(ProducedBatch batch) {
-  absl::StatusOr<log::AppendOutcome> outcome = log_->AppendAsLeader(
-      {.header = batch.header, .slices = batch.slices}, state_->epoch());
+  absl::StatusOr<log::AppendOutcome> outcome =
+      log_->AppendAsLeader({.header = batch.header,
+                            .slices = batch.slices,
+                            .any_first_sequence = batch.any_first_sequence},
+                           state_->epoch());
   if (!outcome.ok()) {
     acks_.Refuse(batch, outcome.status());
     return OnAppendFailed(outcome.status());

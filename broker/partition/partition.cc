@@ -228,9 +228,9 @@ void Partition::ReportBlockedFollower(const absl::Status& why,
                      .blocks_follower = from >= high_watermark()});
 }
 
-absl::StatusOr<log::ReadOutcome> Partition::Read(
-    Offset from, int64_t bytes_max, log::ReadCursor* cursor,
-    absl::FunctionRef<char*(size_t)> allocate, ReadFrom source) const {
+template <typename Outcome, typename ReadLog>
+absl::StatusOr<Outcome> Partition::ReadCommitted(Offset from, ReadFrom source,
+                                                 ReadLog read) const {
   const std::shared_ptr<const Published> now = Snapshot();
   RETURN_IF_ERROR(CheckServed(*now, std::nullopt, source));
   const Offset end = high_watermark();
@@ -250,17 +250,34 @@ absl::StatusOr<log::ReadOutcome> Partition::Read(
               "seek to an offset in the range, or to start or end"),
           {facts.log_start, facts.log_end});
     }
-    return log::ReadOutcome{.bytes = {}, .next_offset = from};
+    return Outcome{log::ReadOutcome{.bytes = {}, .next_offset = from}};
   }
-  absl::StatusOr<log::ReadOutcome> outcome =
-      now->log->Read(from, end, bytes_max, cursor, allocate);
+  absl::StatusOr<Outcome> outcome = read(*now->log, end);
   if (outcome.ok()) {
-    counters_.fetched_bytes->Add(static_cast<int64_t>(outcome->bytes.size()));
+    counters_.fetched_bytes->Add(outcome->size());
   } else if (CodeOf(outcome.status()) == ErrorCode::kCorruptRecord) {
     deps_.metrics->corruptions()->Increment();
     ReportUnusable(outcome.status(), /*damaged=*/true);
   }
   return outcome;
+}
+
+absl::StatusOr<log::ReadOutcome> Partition::Read(
+    Offset from, int64_t bytes_max, log::ReadCursor* cursor,
+    absl::FunctionRef<char*(size_t)> allocate, ReadFrom source) const {
+  return ReadCommitted<log::ReadOutcome>(
+      from, source, [&](const log::PartitionLog& log, Offset end) {
+        return log.Read(from, end, bytes_max, cursor, allocate);
+      });
+}
+
+absl::StatusOr<log::RangeOutcome> Partition::ReadRange(
+    Offset from, const log::RangeLimits& limits, log::ReadCursor* cursor,
+    absl::FunctionRef<char*(size_t)> allocate, ReadFrom source) const {
+  return ReadCommitted<log::RangeOutcome>(
+      from, source, [&](const log::PartitionLog& log, Offset end) {
+        return log.ReadRange(from, end, limits, cursor, allocate);
+      });
 }
 
 absl::StatusOr<log::ReadOutcome> Partition::ReadToEnd(

@@ -166,6 +166,10 @@ class Partition : public std::enable_shared_from_this<Partition>,
       Offset from, int64_t bytes_max, log::ReadCursor* cursor,
       absl::FunctionRef<char*(size_t)> allocate,
       ReadFrom source = ReadFrom::kLeader) const;
+  // The same with PartitionLog::ReadRange.
+  absl::StatusOr<log::RangeOutcome> ReadRange(
+      Offset from, const log::RangeLimits& limits, log::ReadCursor* cursor,
+      absl::FunctionRef<char*(size_t)> allocate, ReadFrom source) const;
   // Reads complete batches up to the log end, for followers.
   // FENCED_LEADER_EPOCH or NOT_LEADER if this broker does not lead in `epoch`.
   absl::StatusOr<log::ReadOutcome> ReadToEnd(
@@ -268,6 +272,11 @@ class Partition : public std::enable_shared_from_this<Partition>,
   absl::Status CheckServed(const Published& now,
                            std::optional<LeaderEpoch> epoch,
                            ReadFrom from = ReadFrom::kLeader) const;
+
+  // Calls `read(log, high watermark)` if there are records for a client.
+  template <typename Outcome, typename ReadLog>
+  absl::StatusOr<Outcome> ReadCommitted(Offset from, ReadFrom source,
+                                        ReadLog read) const;
 
   bool IsCutOff(const Published& now) const;
   // Applies the recorded trim to the log of the leader, up to `limit`. Returns

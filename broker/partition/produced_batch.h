@@ -57,6 +57,8 @@ struct ProducedBatch {
   record::BatchHeader header;
   absl::InlinedVector<std::string_view, 8> slices;
   std::shared_ptr<const void> keeper;
+  // See log::AppendInput.
+  bool any_first_sequence = false;
 
   // Structured records without a producer id, to be merged with others.
   std::unique_ptr<v1::RecordBatch> records;

@@ -27,6 +27,7 @@
 #include "proto/types/status_macros.h"
 #include "storage/env/allocator.h"
 #include "storage/env/memory.h"
+#include "storage/env/tls/trust_watch.h"
 
 namespace barnabas::rpc {
 namespace {
@@ -47,8 +48,6 @@ constexpr int kMetadataBytesMax = 16 * 1024;
 // The memory of an idle connection, as measured.
 constexpr int64_t kPlaintextConnectionBytes = 16 * kKiB;
 constexpr int64_t kTlsConnectionBytes = 100 * kKiB;
-// The connections of a removed CA are closed within this time.
-constexpr int kRevocationSeconds = 10;
 
 // gRPC logs an error for each bad client. Each of its statements therefore logs
 // at most one error a minute.
@@ -75,10 +74,9 @@ int32_t ConnectionsMax(const ListenerOptions& options) {
   const int64_t each = options.security.certificates == nullptr
                            ? kPlaintextConnectionBytes
                            : kTlsConnectionBytes;
-  const int64_t in_process = env::MemoryLimitBytes() / 4 / each;
-  return static_cast<int32_t>(std::min<double>(
+  return std::min(
       options.connections_max,
-      static_cast<double>(in_process) * options.connection_memory_share));
+      env::ConnectionsThatFit(each, options.connection_memory_share));
 }
 
 // Returns null if anybody may call all services.
@@ -167,10 +165,8 @@ class GrpcListener final : public Listener {
         return MakeServerCredentials(security_.certificates,
                                      security_.client_certificates, gate_);
       };
-      trust_epoch_ = security_.certificates->current()->trust_epoch;
-      trust_loop_ = std::make_unique<env::ThreadEventLoop>(
-          env::ThreadEventLoop::Options{&clock_, name_ + " trust"});
-      trust_loop_->PostAlways([this] { WatchTrust(); });
+      trust_ = std::make_unique<tls::TrustWatch>(name_, security_.certificates,
+                                                 acceptor_.get());
     }
     entrances_ =
         std::make_unique<ConnectionAcceptors>(name_, &builder, credentials);
@@ -213,13 +209,17 @@ class GrpcListener final : public Listener {
   void StopAccepting() override { acceptor_->StopAccepting(); }
   env::AcceptorFacts facts() const override { return acceptor_->facts(); }
   int64_t offenders() const override { return watch_.offenders(); }
-  void RegisterMetrics(env::Registry* registry) const override;
+  void RegisterMetrics(env::Registry* registry) const override {
+    env::RegisterListenerMetrics(
+        name_, acceptor_.get(), refusals_.get(), [this] { return offenders(); },
+        registry);
+  }
   env::TcpAcceptor* acceptor() override { return acceptor_.get(); }
   grpc::Server* server() override { return server_.get(); }
 
   void Shutdown(absl::Duration grace) override {
     acceptor_->StopAccepting();
-    if (trust_loop_ != nullptr) trust_loop_->Stop();
+    trust_.reset();
     if (server_ == nullptr || shut_) return;
     shut_ = true;
     if (health_ != nullptr && server_->GetHealthCheckService() != nullptr) {
@@ -235,7 +235,6 @@ class GrpcListener final : public Listener {
   ConnectionWatch::Deps WatchDeps(const ListenerOptions& options);
   std::optional<tls::HandshakeWatch::Events> HandshakeOf(
       const env::OpenConnection& connection) const;
-  void WatchTrust();
 
   const std::string name_;
   HealthRegistry* const health_;
@@ -243,10 +242,8 @@ class GrpcListener final : public Listener {
   // Shared with handshakes, which may end later.
   const std::shared_ptr<env::RefusalLog> refusals_;
   const std::shared_ptr<Gate> gate_;
-  // With TLS, this loop closes the connections when a CA is removed.
-  const env::SystemClock clock_;
-  int64_t trust_epoch_ = 0;
-  std::unique_ptr<env::ThreadEventLoop> trust_loop_;
+  // Null without TLS.
+  std::unique_ptr<tls::TrustWatch> trust_;
   // Accessed by the acceptor's thread only.
   SocketCounts counts_;
   ConnectionWatch watch_;
@@ -293,42 +290,6 @@ std::optional<tls::HandshakeWatch::Events> GrpcListener::HandshakeOf(
         };
   }
   return events;
-}
-
-void GrpcListener::WatchTrust() {
-  trust_loop_->After(absl::Seconds(1), [this] { WatchTrust(); });
-  const int64_t epoch = security_.certificates->current()->trust_epoch;
-  if (std::exchange(trust_epoch_, epoch) == epoch) return;
-  std::vector<env::OpenConnection> open = acceptor_->Connections();
-  std::erase_if(open, [](const auto& each) { return !each.tls; });
-  LOG(INFO) << "A CA was removed, so listener " << name_ << " closes its "
-            << open.size() << " TLS connections within " << kRevocationSeconds
-            << " s.";
-  for (size_t i = 0; i < open.size(); ++i) {
-    trust_loop_->After(absl::Seconds(kRevocationSeconds) * i / open.size(),
-                       [this, id = open[i].id] { acceptor_->Shut(id); });
-  }
-}
-
-void GrpcListener::RegisterMetrics(env::Registry* registry) const {
-  const env::Labels listener = {{"listener", name_}};
-  registry->AddGaugeFunction(
-      "barnabas_connections", "Open connections.", listener,
-      [this] { return static_cast<double>(facts().open); });
-  const auto refused = [this, registry](const std::string& reason,
-                                        std::function<int64_t()> count) {
-    registry->AddCounterFunction(
-        "barnabas_connections_refused_total",
-        "Connections that the listener refused or closed, by reason.",
-        {{"listener", name_}, {"reason", reason}},
-        [count = std::move(count)] { return static_cast<double>(count()); });
-  };
-  refused("over_limit", [this] { return facts().over_limit; });
-  refused("out_of_descriptors", [this] { return facts().out_of_descriptors; });
-  refused("wrong_preface", [this] { return facts().wrong_preface; });
-  refused("preface_timeout", [this] { return facts().preface_timeouts; });
-  refused("tls_handshake", [this] { return refusals_->count(); });
-  refused("offender", [this] { return offenders(); });
 }
 
 }  // namespace

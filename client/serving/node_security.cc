@@ -70,7 +70,8 @@ absl::Status NodeSecurity::OpenFolders(const v1::NodeListeners& listeners,
   node.purpose.uris = {tls::NodeUri(cluster_id_, node_id),
                        tls::NodeUri(cluster_id_, std::nullopt)};
   for (const v1::ListenerConfig* listener :
-       {&listeners.client(), &listeners.peer(), &listeners.external()}) {
+       {&listeners.client(), &listeners.peer(), &listeners.external(),
+        &listeners.kafka(), &listeners.kafka_external()}) {
     if (listener->advertised().empty()) continue;
     wanted[FolderOf(*listener)].purpose.hosts.push_back(
         HostOfAddress(listener->advertised()));

@@ -23,6 +23,7 @@ namespace {
 // Entries of the metadata log between two snapshots.
 constexpr int64_t kSnapshotBytes = 8 * kMiB;
 constexpr int32_t kNodeIdMax = 1000 * 1000;
+constexpr int32_t kKafkaPort = 9092;
 constexpr int32_t kVerbosityMax = 9;
 constexpr std::string_view kVariablePrefix = "BARNABAS_CFG_";
 
@@ -105,11 +106,12 @@ bool CheckTls(Config& config, Faults& faults) {
   const v1::NodeListeners& listeners = config.listeners();
   if (listeners.peer().has_tls() || listeners.http().has_tls()) {
     faults.Add(
-        "only \"listeners.client\" and \"listeners.external\" can have their "
-        "own \"tls\"");
+        "only the listeners for clients can have their own \"tls\", not "
+        "\"listeners.peer\" or \"listeners.http\"");
   }
   if (!config.has_tls() && !listeners.client().has_tls() &&
-      !listeners.external().has_tls())
+      !listeners.external().has_tls() && !listeners.kafka().has_tls() &&
+      !listeners.kafka_external().has_tls())
     return config.insecure();
   v1::NodeTls& tls = *config.mutable_tls();
   if (tls.folder().empty()) faults.Add("\"tls.folder\" is missing");
@@ -159,20 +161,18 @@ void CheckListener(const std::string& key, const std::string& address,
   }
 }
 
-// Fills an absent peer listener of a broker: the hosts of the client listener,
-// with a port that the kernel chooses. The default port of controllers could be
-// in use on the same host.
-void FollowClientListener(v1::NodeListeners& listeners) {
-  v1::ListenerConfig& peer = *listeners.mutable_peer();
-  if (!peer.bind().empty()) return;
-  const std::optional<HostPort> bind = ParseHostPort(listeners.client().bind());
-  const std::optional<HostPort> advertised =
-      ParseHostPort(listeners.client().advertised());
+// Fills a listener without `bind`: the hosts of the client listener, with
+// `port`.
+void FollowClientListener(const v1::ListenerConfig& client, int32_t port,
+                          v1::ListenerConfig& listener) {
+  if (!listener.bind().empty()) return;
+  const std::optional<HostPort> bind = ParseHostPort(client.bind());
+  const std::optional<HostPort> advertised = ParseHostPort(client.advertised());
   // The error is reported for the client listener.
   if (!bind.has_value() || !advertised.has_value()) return;
-  peer.set_bind(HostPort{bind->host, 0}.ToString());
-  if (peer.advertised().empty()) {
-    peer.set_advertised(HostPort{advertised->host, 0}.ToString());
+  listener.set_bind(HostPort{bind->host, port}.ToString());
+  if (listener.advertised().empty()) {
+    listener.set_advertised(HostPort{advertised->host, port}.ToString());
   }
 }
 
@@ -193,7 +193,8 @@ void CheckDistinctPorts(const v1::NodeListeners& listeners, Faults& faults) {
   std::set<std::string> seen;
   for (const v1::ListenerConfig* listener :
        {&listeners.client(), &listeners.peer(), &listeners.http(),
-        &listeners.external()}) {
+        &listeners.external(), &listeners.kafka(),
+        &listeners.kafka_external()}) {
     const std::optional<HostPort> bind = ParseHostPort(listener->bind());
     if (!bind.has_value() || bind->port == 0) continue;
     if (!seen.insert(listener->bind()).second) {
@@ -303,12 +304,25 @@ absl::StatusOr<v1::BrokerNodeConfig> ParseBrokerNode(const NodeFile& file) {
   v1::NodeListeners& listeners = *config.mutable_listeners();
   CheckListener("listeners.client", "127.0.0.1:9292", remote,
                 *listeners.mutable_client(), faults);
-  FollowClientListener(listeners);
+  // The kernel chooses the port, because that of controllers could be in use on
+  // the same host.
+  FollowClientListener(listeners.client(), 0, *listeners.mutable_peer());
   CheckListener("listeners.peer", "127.0.0.1:0", remote,
                 *listeners.mutable_peer(), faults);
   if (listeners.has_external()) {
     CheckListener("listeners.external", "", remote,
                   *listeners.mutable_external(), faults);
+  }
+  if (listeners.has_kafka()) {
+    FollowClientListener(listeners.client(), kKafkaPort,
+                         *listeners.mutable_kafka());
+    CheckListener("listeners.kafka",
+                  HostPort{"127.0.0.1", kKafkaPort}.ToString(), remote,
+                  *listeners.mutable_kafka(), faults);
+  }
+  if (listeners.has_kafka_external()) {
+    CheckListener("listeners.kafka_external", "", remote,
+                  *listeners.mutable_kafka_external(), faults);
   }
   CheckHttpListener(listeners.client(), *listeners.mutable_http(), faults);
   CheckDistinctPorts(listeners, faults);
@@ -340,6 +354,10 @@ absl::StatusOr<v1::ControllerNodeConfig> ParseControllerNode(
                 *listeners.mutable_peer(), faults);
   if (listeners.has_external())
     faults.Add("\"listeners.external\" is only for brokers");
+  if (listeners.has_kafka() || listeners.has_kafka_external())
+    faults.Add(
+        "\"listeners.kafka\" and \"listeners.kafka_external\" are only for "
+        "brokers");
   CheckHttpListener(listeners.peer(), *listeners.mutable_http(), faults);
   CheckDistinctPorts(listeners, faults);
   CheckLog(config.log(), faults);

@@ -159,8 +159,11 @@ class Decoder {
  private:
   // Negative for null.
   int64_t ReadLength(bool is_short) {
-    if (format_.flexible) return static_cast<int64_t>(in_.Varint()) - 1;
-    return is_short ? in_.Int<int16_t>() : in_.Int<int32_t>();
+    if (!format_.flexible)
+      return is_short ? in_.Int<int16_t>() : in_.Int<int32_t>();
+    const int64_t length = static_cast<int64_t>(in_.Varint()) - 1;
+    in_.Require(!is_short || length <= std::numeric_limits<int16_t>::max());
+    return length;
   }
 
   template <typename T>
@@ -240,7 +243,7 @@ class Encoder {
   explicit Encoder(Format format) : format_(format) {}
 
   // Appends the message. Returns false if a field is null although the version
-  // has no null there, or if a string is too long for its version.
+  // has no null there, or if a string has more than 32,767 bytes.
   template <typename Message>
   [[nodiscard]] bool Encode(const Message& message) {
     // Fields is not const, because the decoder uses it too.
@@ -272,9 +275,10 @@ class Encoder {
  private:
   // -1 for null.
   void WriteLength(int64_t length, bool is_short) {
+    if (is_short && length > std::numeric_limits<int16_t>::max())
+      refused_ = field_;
     if (format_.flexible) return out_.Varint(length + 1);
     if (!is_short) return out_.Int(static_cast<int32_t>(length));
-    if (length > std::numeric_limits<int16_t>::max()) refused_ = field_;
     out_.Int(static_cast<int16_t>(length));
   }
 

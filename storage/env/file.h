@@ -21,6 +21,7 @@
 #include <memory>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "absl/status/status.h"
@@ -45,6 +46,13 @@ class File {
                                                 char* buffer) const {
     return ReadAt(position, size, buffer);
   }
+
+  // Whether the first and the last byte of a range are in the page cache.
+  virtual bool IsCached(int64_t /*position*/, int64_t /*size*/) const {
+    return false;
+  }
+  // For sendfile; -1 if the file is not one of the operating system.
+  virtual int descriptor() const { return -1; }
 
   // Writes all `parts` in order, starting at `position`. After an error, any
   // prefix may have been written.
@@ -76,6 +84,30 @@ class File {
 
   // For messages.
   virtual const std::string& path() const = 0;
+};
+
+// While this object exists, reads of its thread do not wait for a disk. ReadAt
+// fails with OVERLOADED instead, and so do all later reads. The owner then
+// discards its results, and repeats the work on a thread that may wait.
+class CachedReadsOnly {
+ public:
+  CachedReadsOnly() : outer_(std::exchange(Current(), this)) {}
+  ~CachedReadsOnly() { Current() = outer_; }
+  CachedReadsOnly(const CachedReadsOnly&) = delete;
+  CachedReadsOnly& operator=(const CachedReadsOnly&) = delete;
+
+  bool missed() const { return missed_; }
+
+  // For implementations of File. Current is null if reads may wait.
+  static CachedReadsOnly*& Current() {
+    thread_local CachedReadsOnly* current = nullptr;
+    return current;
+  }
+  void Miss() { missed_ = true; }
+
+ private:
+  CachedReadsOnly* const outer_;
+  bool missed_ = false;
 };
 
 // A lock that is held during the lifetime of this object.

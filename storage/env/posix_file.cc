@@ -91,18 +91,40 @@ class PosixFile final : public File {
 
   absl::StatusOr<size_t> ReadAt(int64_t position, size_t size,
                                 char* buffer) const override {
+    CachedReadsOnly* const cached_only = CachedReadsOnly::Current();
     size_t done = 0;
     while (done < size) {
-      const ssize_t got = Uninterrupted([&] {
-        return pread(fd_.get(), buffer + done, size - done,
-                     position + static_cast<int64_t>(done));
-      });
+      const int64_t at = position + static_cast<int64_t>(done);
+      ssize_t got = 0;
+      if (cached_only != nullptr) {
+        got = cached_only->missed()
+                  ? -1
+                  : ReadCached(at, size - done, buffer + done);
+        if (got < 0) {
+          cached_only->Miss();
+          return MakeError(ErrorCode::kOverloaded,
+                           absl::StrCat(path_, " is not in the page cache"));
+        }
+      }
+      // Linux 5.9 and 5.10 may report the end of the file too early.
+      if (got == 0) {
+        got = Uninterrupted(
+            [&] { return pread(fd_.get(), buffer + done, size - done, at); });
+      }
       if (got < 0) return PosixError(errno, "read", path_);
       if (got == 0) break;
       done += static_cast<size_t>(got);
     }
     return done;
   }
+
+  bool IsCached(int64_t position, int64_t size) const override {
+    char byte = 0;
+    return ReadCached(position, 1, &byte) == 1 &&
+           ReadCached(position + size - 1, 1, &byte) == 1;
+  }
+
+  int descriptor() const override { return fd_.get(); }
 
   absl::StatusOr<size_t> ReadUncachedAt(int64_t position, size_t size,
                                         char* buffer) const override {
@@ -247,6 +269,12 @@ class PosixFile final : public File {
   const std::string& path() const override { return path_; }
 
  private:
+  // Also fails on file systems that cannot say whether they would wait.
+  ssize_t ReadCached(int64_t position, size_t size, char* buffer) const {
+    const iovec part{buffer, size};
+    return preadv2(fd_.get(), &part, 1, position, RWF_NOWAIT);
+  }
+
   const Descriptor fd_;
   const std::string path_;
   const std::shared_ptr<absl::Mutex> write_back_;

@@ -7,6 +7,8 @@
 #include <chrono>
 #include <utility>
 
+#include "storage/env/net/poller.h"
+
 namespace barnabas::env {
 namespace {
 
@@ -29,7 +31,8 @@ ThreadEventLoop::ThreadEventLoop(const Options& options)
     : clock_(options.clock),
       name_(options.name.substr(0, kThreadNameMax)),
       tasks_max_(options.tasks_max),
-      lag_(options.lag) {
+      lag_(options.lag),
+      poller_(options.poller) {
   CHECK(clock_ != nullptr) << "a loop needs a clock";
   thread_ = std::thread([this] { Run(); });
 }
@@ -83,7 +86,7 @@ void ThreadEventLoop::ReturnThread() {
   if (may_sleep) {
     sleep_.sleeping = true;
   } else {
-    wake_.notify_one();
+    WakeThread();
   }
 }
 
@@ -92,7 +95,7 @@ void ThreadEventLoop::Enqueue(Task task, bool counted) {
   queue_.push_back(Queued{std::move(task), counted});
   if (!sleep_.sleeping) return;
   sleep_.sleeping = false;
-  wake_.notify_one();
+  WakeThread();
 }
 
 TimerId ThreadEventLoop::After(absl::Duration delay, Task task) {
@@ -107,7 +110,7 @@ TimerId ThreadEventLoop::After(absl::Duration delay, Task task) {
   const TimerId id = timers_.Add(due, std::move(task));
   if (first && sleep_.sleeping) {
     sleep_.sleeping = false;
-    wake_.notify_one();
+    WakeThread();
   }
   return id;
 }
@@ -136,7 +139,7 @@ void ThreadEventLoop::Stop() {
     dropped.swap(queue_);
     std::swap(timers, timers_);
     sleep_.sleeping = false;
-    wake_.notify_one();
+    WakeThread();
   }
   if (thread_.joinable()) thread_.join();
 }
@@ -146,6 +149,8 @@ void ThreadEventLoop::Run() {
   CurrentLoop() = this;
   std::vector<Queued> round;
   while (!stopped_) {
+    Sleep();
+    if (poller_ != nullptr && !stopped_) poller_->Dispatch();
     TakeRound(&round);
     for (Queued& queued : round) {
       if (stopped_) break;
@@ -157,16 +162,29 @@ void ThreadEventLoop::Run() {
   }
 }
 
-void ThreadEventLoop::TakeRound(std::vector<Queued>* round) {
+void ThreadEventLoop::WakeThread() {
+  if (poller_ == nullptr || sleep_.held_up) return wake_.notify_one();
+  poller_->Wake();
+}
+
+void ThreadEventLoop::Sleep() {
   std::unique_lock lock(mutex_);
-  sleep_.held_up = false;
-  while (!stopped_ && queue_.empty()) {
+  bool polled = false;
+  bool ready = false;
+  while (!stopped_ && queue_.empty() && !ready) {
     sleep_.until = timers_.NextDue();
+    const bool forever = sleep_.until == absl::InfiniteDuration();
     const absl::Duration wait =
-        std::min(sleep_.until - clock_->Monotonic(), kSleepMax);
+        forever ? sleep_.until
+                : std::min(sleep_.until - clock_->Monotonic(), kSleepMax);
     if (wait <= absl::ZeroDuration()) break;
     sleep_.sleeping = true;
-    if (sleep_.until == absl::InfiniteDuration()) {
+    if (poller_ != nullptr) {
+      lock.unlock();
+      ready = poller_->Wait(wait);
+      polled = true;
+      lock.lock();
+    } else if (forever) {
       wake_.wait(lock);
     } else {
       wake_.wait_for(lock, absl::ToChronoNanoseconds(wait));
@@ -176,6 +194,13 @@ void ThreadEventLoop::TakeRound(std::vector<Queued>* round) {
     sleep_.held_up = false;
     sleep_.sleeping = false;
   }
+  lock.unlock();
+  // Tasks must not keep the sockets waiting.
+  if (poller_ != nullptr && !polled) poller_->Wait(absl::ZeroDuration());
+}
+
+void ThreadEventLoop::TakeRound(std::vector<Queued>* round) {
+  std::unique_lock lock(mutex_);
   if (queue_.empty()) return;
   round->swap(queue_);
   counted_ = 0;

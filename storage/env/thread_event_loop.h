@@ -4,7 +4,8 @@
 // them without the lock, and then runs the timers that are due. Posting to a
 // running loop costs a lock and a push; only a sleeping thread must be woken.
 // While it sleeps, the loop may run a task on the calling thread instead
-// (RunNow), because a thread switch costs more than most tasks.
+// (RunNow), because a thread switch costs more than most tasks. With a
+// Poller, the thread sleeps there, and reports ready sockets before each round.
 //
 // The constructor starts the thread. Stop and the destructor must not be called
 // on the loop itself (CHECK). Post returns false if `tasks_max` tasks wait, and
@@ -32,6 +33,8 @@
 
 namespace barnabas::env {
 
+class Poller;
+
 class ThreadEventLoop final : public EventLoop {
  public:
   struct Options {
@@ -42,6 +45,8 @@ class ThreadEventLoop final : public EventLoop {
     // Records how long the oldest task had waited at each turn of the loop, in
     // nanoseconds. May be null.
     Histogram* lag = nullptr;
+    // May be null. It must outlive the loop.
+    Poller* poller = nullptr;
   };
 
   explicit ThreadEventLoop(const Options& options);
@@ -84,7 +89,10 @@ class ThreadEventLoop final : public EventLoop {
 
   void Enqueue(Task task, bool counted) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   void Run();
-  // Waits for tasks and moves them from the queue to `round`.
+  // Waits until there is a task, a timer that is due, or a ready socket.
+  void Sleep();
+  void WakeThread() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  // Moves the tasks from the queue to `round`.
   void TakeRound(std::vector<Queued>* round);
   void RunDueTimers();
   // Lets the calling thread run tasks of the loop. Returns false if the loop's
@@ -96,6 +104,7 @@ class ThreadEventLoop final : public EventLoop {
   const std::string name_;
   const int32_t tasks_max_;
   Histogram* const lag_;
+  Poller* const poller_;
 
   // Not an absl::Mutex: its timed waits use wall time, so a clock that is set
   // back by an hour would delay timers by an hour. std::condition_variable uses

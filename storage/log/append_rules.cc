@@ -50,6 +50,19 @@ absl::Status CheckTimestampType(const record::BatchHeader& header,
                    "send batches with create time");
 }
 
+// `body` contains the bytes after the header.
+void UpdateChecksum(absl::Span<const std::string_view> body,
+                    record::BatchHeader* header) {
+  char bytes[record::kBatchHeaderBytes];
+  header->Write(bytes);
+  uint32_t crc = record::Crc32c(
+      std::string_view(bytes, sizeof(bytes)).substr(record::kCrcBegin));
+  for (const std::string_view part : body) {
+    crc = record::ExtendCrc32c(crc, part);
+  }
+  header->crc = crc;
+}
+
 }  // namespace
 
 RecordRules::RecordRules(const LogConfig& config, int64_t now_ms)
@@ -144,6 +157,26 @@ absl::Status CheckRecords(const record::BatchHeader& header,
       "the library that created the batch violates the format");
 }
 
+absl::Status RepairLargestTimestamp(std::string_view batch,
+                                    record::BatchHeader* header) {
+  if (header->max_timestamp_ms >= header->base_timestamp_ms ||
+      header->timestamp_type() == record::TimestampType::kLogAppendTime)
+    return absl::OkStatus();
+  record::RecordReader reader;
+  RETURN_IF_ERROR(
+      reader.OpenGradually(*header, {&batch, 1}, /*check_crc=*/false));
+  record::RecordView record;
+  int64_t largest_ms = -1;
+  while (true) {
+    ASSIGN_OR_RETURN(const bool more, reader.Next(&record));
+    if (!more) break;
+    largest_ms = std::max(largest_ms, record.timestamp_ms);
+  }
+  header->max_timestamp_ms = largest_ms;
+  UpdateChecksum({batch.substr(record::kBatchHeaderBytes)}, header);
+  return absl::OkStatus();
+}
+
 absl::Status CheckAppend(const record::BatchHeader& header,
                          const LogConfig& config) {
   const int64_t limit = std::min(
@@ -196,14 +229,7 @@ void StampAppendTime(absl::Span<const std::string_view> body, int64_t now_ms,
   header->attributes =
       static_cast<int16_t>(header->attributes | kAppendTimeBit);
   header->max_timestamp_ms = now_ms;
-  char bytes[record::kBatchHeaderBytes];
-  header->Write(bytes);
-  uint32_t crc = record::Crc32c(
-      std::string_view(bytes, sizeof(bytes)).substr(record::kCrcBegin));
-  for (const std::string_view part : body) {
-    crc = record::ExtendCrc32c(crc, part);
-  }
-  header->crc = crc;
+  UpdateChecksum(body, header);
 }
 
 }  // namespace barnabas::log

@@ -77,6 +77,12 @@ absl::Status CheckRecords(const record::BatchHeader& header,
                           absl::Span<const std::string_view> slices,
                           const LogConfig& config, int64_t now_ms);
 
+// Takes the largest timestamp from the records if the header has one below that
+// of the first record, and corrects the checksum. sarama before 1.45.1 sends
+// -1.
+absl::Status RepairLargestTimestamp(std::string_view batch,
+                                    record::BatchHeader* header);
+
 // Checks size and timestamp type with the header only.
 absl::Status CheckAppend(const record::BatchHeader& header,
                          const LogConfig& config);

@@ -66,6 +66,20 @@ absl::Status OutOfRange(Offset offset, const PartitionLog::Facts& facts) {
       OffsetRange{facts.log_start, facts.log_end});
 }
 
+ReadOutcome IntactPart(const ReadOutcome& read, Offset from) {
+  ReadOutcome intact{{}, from};
+  record::BatchReader batches(read.bytes);
+  while (true) {
+    const std::optional<record::BatchView> batch =
+        batches.Next().value_or(std::nullopt);
+    if (!batch.has_value() ||
+        record::BatchCrc({&batch->bytes, 1}) != batch->header.crc)
+      return intact;
+    intact = {read.bytes.substr(0, intact.bytes.size() + batch->bytes.size()),
+              batch->header.NextOffset()};
+  }
+}
+
 absl::StatusOr<Offset> LogReader::ReadableEnd(const PartitionLog::Facts& facts,
                                               Offset from,
                                               std::string_view directory) {
@@ -87,24 +101,64 @@ absl::StatusOr<ReadOutcome> LogReader::ReadBatches(
     absl::FunctionRef<char*(size_t)> allocate) const {
   end = std::min(end, snapshot_.end);
   if (from >= end) return ReadOutcome{{}, from};
-  std::optional<Place> place;
-  if (cursor != nullptr && cursor->next == from) place = PlaceAt(*cursor);
-  if (!place.has_value()) {
-    ASSIGN_OR_RETURN(place, PlaceOf(from));
-  }
+  ASSIGN_OR_RETURN(const Place place, PlaceOf(from, cursor));
   ASSIGN_OR_RETURN(const Filled filled,
-                   Fill(*place, from, end, bytes_max, allocate));
-  // Without a result, `from` may be inside of the batch.
-  if (cursor != nullptr && !filled.bytes.empty()) {
-    *cursor =
-        ReadCursor{filled.next, place->segment->base(),
-                   place->position + static_cast<int64_t>(filled.bytes.size()),
-                   snapshot_.era};
-  }
+                   Fill(place, from, end, bytes_max, allocate));
+  Advance(place, std::ssize(filled.bytes), filled.next, cursor);
   return ReadOutcome{filled.bytes, filled.next};
 }
 
-absl::StatusOr<LogReader::Place> LogReader::PlaceOf(Offset from) const {
+absl::StatusOr<RangeOutcome> LogReader::ReadRange(
+    Offset from, Offset end, const RangeLimits& limits, ReadCursor* cursor,
+    absl::FunctionRef<char*(size_t)> allocate) const {
+  end = std::min(end, snapshot_.end);
+  if (from >= end) return RangeOutcome{{{}, from}};
+  ASSIGN_OR_RETURN(const Place place, PlaceOf(from, cursor));
+  const Segment& segment = *place.segment;
+  const int64_t begin = place.position;
+  if (segment.size() - begin >= limits.range_bytes_min &&
+      segment.trusted().Contains(begin, begin + 1)) {
+    // After an error, the read below describes it.
+    const absl::StatusOr<Segment::Extent> extent =
+        segment.ExtentFrom(begin, end, limits.bytes_max);
+    const int64_t size = extent.ok() ? extent->size - begin : 0;
+    if (size >= limits.range_bytes_min &&
+        segment.trusted().Contains(begin, begin + size) &&
+        segment.file()->IsCached(begin, size)) {
+      Advance(place, size, extent->next, cursor);
+      return RangeOutcome{{{}, extent->next},
+                          FileRange{segment.file(), begin, size, nullptr}};
+    }
+  }
+  ASSIGN_OR_RETURN(
+      const Filled filled,
+      Fill(place, from, end,
+           std::min(limits.bytes_max, limits.copied_bytes_max), allocate));
+  const ReadOutcome intact = IntactPart({filled.bytes, filled.next}, from);
+  const int64_t size = std::ssize(intact.bytes);
+  if (size < std::ssize(filled.bytes)) {
+    segment.trusted().Clear();
+    if (size == 0)
+      return Damaged(segment, begin, "the checksum of the batch is wrong");
+  }
+  segment.trusted().AddChecked(begin, begin + size);
+  Advance(place, size, intact.next_offset, cursor);
+  return RangeOutcome{intact};
+}
+
+void LogReader::Advance(const Place& place, int64_t size, Offset next,
+                        ReadCursor* cursor) const {
+  // Without a result, the reader's offset may be inside of the batch.
+  if (cursor == nullptr || size == 0) return;
+  *cursor = ReadCursor{next, place.segment->base(), place.position + size,
+                       snapshot_.era};
+}
+
+absl::StatusOr<LogReader::Place> LogReader::PlaceOf(
+    Offset from, const ReadCursor* cursor) const {
+  if (cursor != nullptr && cursor->next == from) {
+    if (const std::optional<Place> place = PlaceAt(*cursor)) return *place;
+  }
   const SegmentList& segments = *snapshot_.segments;
   const size_t i = FindSegment(segments, from);
   ASSIGN_OR_RETURN(const int64_t position, segments[i]->Locate(from));
@@ -192,12 +246,15 @@ absl::StatusOr<CheckOutcome> LogReader::CheckBatches(
       }
       place = Place{&segment, *position};
     }
+    const int64_t begin = place->position;
     const absl::Status checked =
         CheckSegment(request, &*place, &batches, &outcome);
     if (!checked.ok()) {
+      segment.trusted().Clear();
       outcome.damage = Unreadable(segment, next, place->position, checked);
       break;
     }
+    segment.trusted().AddChecked(begin, place->position);
     if (cursor != nullptr) {
       *cursor =
           ReadCursor{next, segment.base(), place->position, snapshot_.era};

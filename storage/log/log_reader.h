@@ -5,7 +5,7 @@
 // the receiver checks checksums and records. The result contains complete
 // batches below `end`, in order. Their offsets and epochs, which no checksum
 // covers, agree with the neighbouring batches and the epoch history.
-// CheckBatches checks the checksums as well.
+// CheckBatches and ReadRange check the checksums as well.
 //
 // There can be any number of readers, also during appends. The owner's lock
 // prevents truncation during a read.
@@ -35,6 +35,10 @@ namespace barnabas::log {
 // Returns OFFSET_OUT_OF_RANGE with the range of the log.
 absl::Status OutOfRange(Offset offset, const PartitionLog::Facts& facts);
 
+// Returns the batches of `read` before the first one with a wrong checksum.
+// `from` is the offset at which it began.
+ReadOutcome IntactPart(const ReadOutcome& read, Offset from);
+
 class LogReader {
  public:
   // The part of the log that a reader may see: [start, end) of `segments`.
@@ -58,6 +62,11 @@ class LogReader {
   // Like PartitionLog::Read. `end` may be above the end of the snapshot.
   absl::StatusOr<ReadOutcome> ReadBatches(
       Offset from, Offset end, int64_t bytes_max, ReadCursor* cursor,
+      absl::FunctionRef<char*(size_t)> allocate) const;
+
+  // Like PartitionLog::ReadRange. The caller sets the truncations of a range.
+  absl::StatusOr<RangeOutcome> ReadRange(
+      Offset from, Offset end, const RangeLimits& limits, ReadCursor* cursor,
       absl::FunctionRef<char*(size_t)> allocate) const;
 
   // Like PartitionLog::Check.
@@ -84,7 +93,11 @@ class LogReader {
     Offset next;
   };
 
-  absl::StatusOr<Place> PlaceOf(Offset from) const;
+  // `cursor` may be null.
+  absl::StatusOr<Place> PlaceOf(Offset from, const ReadCursor* cursor) const;
+  // Moves `cursor` past the `size` bytes at `place`, which end before `next`.
+  void Advance(const Place& place, int64_t size, Offset next,
+               ReadCursor* cursor) const;
   std::optional<Place> PlaceAt(const ReadCursor& cursor) const;
   // Returns what is wrong with the offsets of the batch at `place`, which
   // should contain or follow offset `next`, or an empty text. `after` contains

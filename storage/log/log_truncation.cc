@@ -88,6 +88,7 @@ absl::Status SegmentedLog::CutTo(const Segment::Extent& extent) {
   absl::Status status;
   {
     absl::MutexLock cut_lock(&cut_mutex_);
+    ++*truncations_;
     status = RemoveFiles(segments, i + 1, segments.size());
     if (status.ok()) status = last->file()->Truncate(extent.size);
     segments.resize(i);

@@ -33,14 +33,13 @@ void OffsetIndex::CutTo(int64_t position) {
 }
 
 absl::StatusOr<std::optional<OffsetEntry>> OffsetIndex::Find(
-    Offset offset) const {
+    Offset offset, int64_t position) const {
+  const auto holds = [&](const char* stored) {
+    const OffsetEntry entry = Decode(stored, base_);
+    return entry.offset <= offset && entry.position <= position;
+  };
   char bytes[kEntryBytes];
-  ASSIGN_OR_RETURN(const bool found, entries_.FindLast(
-                                         [&](const char* entry) {
-                                           return Decode(entry, base_).offset <=
-                                                  offset;
-                                         },
-                                         bytes));
+  ASSIGN_OR_RETURN(const bool found, entries_.FindLast(holds, bytes));
   if (!found) return std::nullopt;
   return Decode(bytes, base_);
 }

@@ -43,8 +43,10 @@ class OffsetIndex {
   // Removes the entries at or above `position`.
   void CutTo(int64_t position);
 
-  // Returns the last entry with an offset up to `offset`.
-  absl::StatusOr<std::optional<OffsetEntry>> Find(Offset offset) const;
+  // Returns the last entry with an offset up to `offset`, and a position up to
+  // `position`.
+  absl::StatusOr<std::optional<OffsetEntry>> Find(
+      Offset offset, int64_t position = INT64_MAX) const;
   // Returns the last entry.
   absl::StatusOr<std::optional<OffsetEntry>> Last() const;
   // Whether offsets and positions of all entries in an active index increase

@@ -31,6 +31,7 @@
 #ifndef BARNABAS_STORAGE_LOG_PARTITION_LOG_H_
 #define BARNABAS_STORAGE_LOG_PARTITION_LOG_H_
 
+#include <atomic>
 #include <cstdint>
 #include <limits>
 #include <memory>
@@ -59,6 +60,9 @@ struct AppendInput {
   record::BatchHeader header;
   // The complete batch, including its header, in consecutive slices.
   absl::Span<const std::string_view> slices;
+  // An unknown producer may begin with any sequence, unless the log end is 0.
+  // Kafka's clients cannot recover when a log has forgotten them.
+  bool any_first_sequence = false;
 };
 
 struct AppendOutcome {
@@ -85,6 +89,38 @@ struct ReadOutcome {
   std::string_view bytes;
   // The offset at which to continue.
   Offset next_offset;
+
+  int64_t size() const { return std::ssize(bytes); }
+};
+
+// Complete batches in a file, which stays open as long as this object exists.
+struct FileRange {
+  std::shared_ptr<const env::File> file;
+  int64_t position = 0;
+  int64_t size = 0;
+  // How often the log was truncated, now and when the range was found.
+  std::shared_ptr<const std::atomic<int64_t>> truncations;
+  int64_t truncations_seen = 0;
+
+  // Whether the file still has these batches. Thread-safe.
+  bool IsIntact() const { return *truncations == truncations_seen; }
+};
+
+// The first batch is returned even if it exceeds the first two limits.
+struct RangeLimits {
+  int64_t bytes_max = 1;
+  // A further limit if the batches are read into memory.
+  int64_t copied_bytes_max = std::numeric_limits<int64_t>::max();
+  int64_t range_bytes_min = 1;
+};
+
+// The result of ReadRange: either `range` is set, or as after Read.
+struct RangeOutcome : ReadOutcome {
+  std::optional<FileRange> range = std::nullopt;
+
+  int64_t size() const {
+    return range.has_value() ? range->size : std::ssize(bytes);
+  }
 };
 
 struct CheckRequest {
@@ -186,6 +222,14 @@ class PartitionLog {
       Offset from, Offset end, int64_t bytes_max, ReadCursor* cursor,
       absl::FunctionRef<char*(size_t)> allocate) const = 0;
 
+  // Like Read, for receivers that do not check checksums. It returns the place
+  // of the batches instead of their bytes if they have at least
+  // `range_bytes_min`, are in the page cache, and were written or checked since
+  // the log was opened. It checks the checksums of all bytes that it returns.
+  virtual absl::StatusOr<RangeOutcome> ReadRange(
+      Offset from, Offset end, const RangeLimits& limits, ReadCursor* cursor,
+      absl::FunctionRef<char*(size_t)> allocate) const = 0;
+
   // Reads batches and checks their checksums, and their offsets, lengths and
   // epochs, which the checksums do not cover. It does not decode records. An
   // error says that nothing could be checked. `cursor` may be null.
@@ -242,6 +286,9 @@ class PartitionLog {
   // all known epochs are newer. Followers and readers use it to compare logs.
   virtual std::optional<std::pair<LeaderEpoch, Offset>> EndOfEpoch(
       LeaderEpoch epoch) const = 0;
+
+  // Returns the epoch that has written `offset`, if the log knows it.
+  virtual std::optional<LeaderEpoch> EpochAt(Offset offset) const = 0;
 
   struct LastProduced {
     ProducerEpoch epoch;

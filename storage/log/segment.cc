@@ -56,6 +56,7 @@ absl::Status Segment::Append(const record::BatchHeader& header,
                              int64_t reserve_bytes_max) {
   Reserve(header.SizeBytes(), reserve_bytes_max);
   RETURN_IF_ERROR(file_->WriteAt(size(), parts));
+  trusted_.AddWritten(size());
   Adopt(header, index_interval_bytes);
   return absl::OkStatus();
 }
@@ -184,6 +185,35 @@ absl::StatusOr<int64_t> Segment::WalkTo(Offset offset, int64_t position,
     return overlap(*step, before);
   }
   return step->position;
+}
+
+absl::StatusOr<Segment::Extent> Segment::ExtentFrom(int64_t position,
+                                                    Offset end,
+                                                    int64_t bytes_max) const {
+  // If an append comes between these two reads, `next` is above `end`.
+  const int64_t whole = size();
+  const Offset whole_next = next();
+  const int64_t limit = position + std::min(bytes_max, whole - position);
+  if (whole_next <= end && limit == whole)
+    return Extent{base_, whole, whole_next};
+  Extent extent{base_, position, kNoOffset};
+  int64_t begin = position;
+  const absl::StatusOr<std::optional<OffsetEntry>> hint =
+      index_.FindOffset(end.Plus(-1), limit);
+  if (hint.ok() && hint->has_value() && (*hint)->position > position) {
+    if (const std::optional<record::BatchHeader> header = HeaderOf(**hint)) {
+      begin = (*hint)->position;
+      extent = {base_, begin, header->base_offset};
+    }
+  }
+  BatchWalk walk(file_.get(), begin, whole, WalkDepth::kHeaders, kLookUpWindow);
+  while (true) {
+    ASSIGN_OR_RETURN(const std::optional<BatchWalk::Step> step, walk.Next());
+    if (!step.has_value() || step->header.NextOffset() > end ||
+        (step->End() > limit && step->position > position))
+      return extent;
+    extent = {base_, step->End(), step->header.NextOffset()};
+  }
 }
 
 std::optional<record::BatchHeader> Segment::HeaderOf(

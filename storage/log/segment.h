@@ -28,6 +28,7 @@
 #include "proto/types/offsets.h"
 #include "storage/env/file.h"
 #include "storage/log/segment_index.h"
+#include "storage/log/trusted_bytes.h"
 #include "storage/record/batch_header.h"
 
 namespace barnabas::log {
@@ -78,6 +79,11 @@ class Segment {
   // Returns the lowest offset above `damaged` at which a reader can continue,
   // at most next(). `position` is that of the damaged batch, if it is known.
   Offset ResumeAfter(Offset damaged, std::optional<int64_t> position) const;
+  // Returns the extent of the batches from `position` on that are below `end`
+  // and fit into `bytes_max`. It includes the first one even if that is larger.
+  // It reads only the last headers, so use it for trusted bytes.
+  absl::StatusOr<Extent> ExtentFrom(int64_t position, Offset end,
+                                    int64_t bytes_max) const;
   // Returns the header of the batch at `position`.
   absl::StatusOr<record::BatchHeader> HeaderAt(int64_t position) const;
 
@@ -87,6 +93,7 @@ class Segment {
   const std::shared_ptr<env::File>& file() const { return file_; }
   SegmentIndex& index() { return index_; }
   const SegmentIndex& index() const { return index_; }
+  TrustedBytes& trusted() const { return trusted_; }
   struct Age {
     // Largest timestamp of the first batch, unless it is earlier than
     // kWriteTimeMsMin.
@@ -129,6 +136,7 @@ class Segment {
   // What readers see.
   std::atomic<int64_t> size_ = 0;
   std::atomic<int64_t> next_;
+  mutable TrustedBytes trusted_;
 };
 
 // Creates or empties the files of an active segment. `state` is added to their

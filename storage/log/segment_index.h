@@ -74,10 +74,11 @@ class SegmentIndex {
   absl::StatusOr<std::vector<std::shared_ptr<env::File>>> Seal();
   IndexMark mark() const;
 
-  // Returns the last entry up to an offset, by default the very last one.
+  // Returns the last entry up to an offset and a position, by default the very
+  // last one.
   absl::StatusOr<std::optional<OffsetEntry>> FindOffset(
-      Offset offset = Offset(INT64_MAX)) const {
-    return offsets_.Find(offset);
+      Offset offset = Offset(INT64_MAX), int64_t position = INT64_MAX) const {
+    return offsets_.Find(offset, position);
   }
   absl::StatusOr<std::optional<TimeEntry>> FindTime(
       int64_t timestamp_ms = INT64_MAX) const {

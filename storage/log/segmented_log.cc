@@ -45,15 +45,18 @@ absl::StatusOr<AppendOutcome> SegmentedLog::AppendAsLeader(
       !header.IsControl();
   producers_.Expire(ProducerTimeMs(*options_.clock) -
                     config_.producer_expiration_ms);
+  const Facts before = facts();
+  // A log that never had records cannot have forgotten a producer.
+  const bool strict = options_.strict_sequences &&
+                      !(input.any_first_sequence && before.log_end > Offset(0));
   ASSIGN_OR_RETURN(const std::optional<ProducerBatch> repeated,
-                   producers_.Check(header, options_.strict_sequences));
+                   producers_.Check(header, strict));
   if (repeated.has_value()) {
     AppendOutcome outcome{repeated->FirstOffset(), repeated->last_offset.Next(),
                           true, std::nullopt};
     if (stamp) outcome.append_time_ms = repeated->timestamp_ms;
     return outcome;
   }
-  const Facts before = facts();
   if (epoch < before.last_epoch) {
     return MakeError(ErrorCode::kFencedLeaderEpoch,
                      absl::StrCat("the leader epoch ", epoch.value(),
@@ -176,6 +179,21 @@ absl::StatusOr<ReadOutcome> SegmentedLog::Read(
   ASSIGN_OR_RETURN(LogReader::Snapshot snapshot, published_.SnapshotFor(from));
   return LogReader(std::move(snapshot))
       .ReadBatches(from, end, bytes_max, cursor, allocate);
+}
+
+absl::StatusOr<RangeOutcome> SegmentedLog::ReadRange(
+    Offset from, Offset end, const RangeLimits& limits, ReadCursor* cursor,
+    absl::FunctionRef<char*(size_t)> allocate) const {
+  absl::ReaderMutexLock cut_lock(&cut_mutex_);
+  ASSIGN_OR_RETURN(LogReader::Snapshot snapshot, published_.SnapshotFor(from));
+  ASSIGN_OR_RETURN(RangeOutcome outcome,
+                   LogReader(std::move(snapshot))
+                       .ReadRange(from, end, limits, cursor, allocate));
+  if (outcome.range.has_value()) {
+    outcome.range->truncations = truncations_;
+    outcome.range->truncations_seen = *truncations_;
+  }
+  return outcome;
 }
 
 absl::StatusOr<CheckOutcome> SegmentedLog::Check(const CheckRequest& request,

@@ -9,6 +9,7 @@
 #define BARNABAS_STORAGE_LOG_SEGMENTED_LOG_H_
 
 #include <algorithm>
+#include <atomic>
 #include <cstdint>
 #include <memory>
 #include <optional>
@@ -44,6 +45,9 @@ class SegmentedLog : public PartitionLog, private LogMaintenance {
   absl::StatusOr<ReadOutcome> Read(
       Offset from, Offset end, int64_t bytes_max, ReadCursor* cursor,
       absl::FunctionRef<char*(size_t)> allocate) const override;
+  absl::StatusOr<RangeOutcome> ReadRange(
+      Offset from, Offset end, const RangeLimits& limits, ReadCursor* cursor,
+      absl::FunctionRef<char*(size_t)> allocate) const override;
   absl::StatusOr<CheckOutcome> Check(const CheckRequest& request,
                                      ReadCursor* cursor) const override;
   absl::Status CheckFiles() const override;
@@ -63,6 +67,9 @@ class SegmentedLog : public PartitionLog, private LogMaintenance {
   std::optional<std::pair<LeaderEpoch, Offset>> EndOfEpoch(
       LeaderEpoch epoch) const override {
     return published_.EndOfEpoch(epoch);
+  }
+  std::optional<LeaderEpoch> EpochAt(Offset offset) const override {
+    return published_.WholeSnapshot().epochs->EpochAt(offset);
   }
   std::optional<LastProduced> FindProducer(ProducerId id) const override;
   LogMaintenance& cleaning() override { return *this; }
@@ -123,6 +130,9 @@ class SegmentedLog : public PartitionLog, private LogMaintenance {
   // What readers see.
   PublishedLog published_;
   mutable absl::Mutex cut_mutex_;
+  // Rises before a file is shortened, with `cut_mutex_` held.
+  const std::shared_ptr<std::atomic<int64_t>> truncations_ =
+      std::make_shared<std::atomic<int64_t>>(0);
   // Held while compaction has renamed files of segments that are still
   // published. Taken after `cut_mutex_` and before the mutex of PublishedLog.
   mutable absl::Mutex swap_mutex_;

@@ -161,14 +161,12 @@ absl::Status CheckProduced(const BatchHeader& header, int64_t bytes_max) {
   const bool stamped = header.producer_id.value() >= 0 &&
                        header.producer_epoch.value() >= 0 &&
                        header.base_sequence >= 0;
-  const bool plain = header.producer_id == kNoProducer &&
-                     header.producer_epoch == kNoProducerEpoch &&
-                     header.base_sequence == -1;
-  if (!stamped && !plain) {
+  // Without a producer id, several of Kafka's clients send 0 in the other two.
+  if (header.HasProducer() && !stamped) {
     return Invalid(absl::StrCat("producer id ", header.producer_id.value(),
                                 ", epoch ", header.producer_epoch.value(),
                                 " and base sequence ", header.base_sequence,
-                                " must all be set or all be -1"));
+                                " must all be set, or the id must be -1"));
   }
   return absl::OkStatus();
 }

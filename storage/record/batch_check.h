@@ -29,7 +29,7 @@ absl::StatusOr<BatchHeader> CheckBatch(
 
 // Checks the additional rules for batches from clients: no control bit, no
 // transaction (UNSUPPORTED_FEATURE), no delete horizon, at least one record,
-// record_count == last_offset_delta + 1, a sequence if and only if there is a
+// record_count == last_offset_delta + 1, an epoch and a sequence if there is a
 // producer id, at most `bytes_max` bytes.
 absl::Status CheckProduced(const BatchHeader& header, int64_t bytes_max);
 

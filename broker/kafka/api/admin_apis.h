@@ -7,10 +7,7 @@
 #ifndef BARNABAS_BROKER_KAFKA_API_ADMIN_APIS_H_
 #define BARNABAS_BROKER_KAFKA_API_ADMIN_APIS_H_
 
-#include <vector>
-
 #include "broker/kafka/call.h"
-#include "broker/kafka/served_api.h"
 #include "proto/kafka/cluster_messages.h"
 #include "proto/kafka/config_messages.h"
 #include "proto/kafka/record_messages.h"
@@ -18,8 +15,6 @@
 #include "proto/kafka/topic_messages.h"
 
 namespace barnabas::broker {
-
-std::vector<ServedApi> AdminApis();
 
 void ServeCreateTopics(const KafkaCallPtr& call,
                        kafka::CreateTopicsRequest request);

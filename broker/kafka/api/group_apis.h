@@ -5,10 +5,7 @@
 #ifndef BARNABAS_BROKER_KAFKA_API_GROUP_APIS_H_
 #define BARNABAS_BROKER_KAFKA_API_GROUP_APIS_H_
 
-#include <vector>
-
 #include "broker/kafka/call.h"
-#include "broker/kafka/served_api.h"
 #include "proto/kafka/classic_group_messages.h"
 #include "proto/kafka/consumer_group_messages.h"
 #include "proto/kafka/discovery_messages.h"
@@ -39,9 +36,6 @@ void ServeListGroups(const KafkaCallPtr& call,
                      kafka::ListGroupsRequest request);
 void ServeDeleteGroups(const KafkaCallPtr& call,
                        kafka::DeleteGroupsRequest request);
-
-// The rows of these handlers in the table of APIs.
-std::vector<ServedApi> GroupApis();
 
 }  // namespace barnabas::broker
 

@@ -24,7 +24,7 @@ bool LooksLikeHttp1(std::string_view bytes) {
 
 Opening PeekOpening(int descriptor, std::string_view preface) {
   std::array<char, 64> buffer;
-  const size_t wanted = std::min(buffer.size(), preface.size());
+  const size_t wanted = std::clamp<size_t>(preface.size(), 1, buffer.size());
   const ssize_t got =
       recv(descriptor, buffer.data(), wanted, MSG_PEEK | MSG_DONTWAIT);
   if (got == 0) return Opening::kGone;
@@ -33,6 +33,8 @@ Opening PeekOpening(int descriptor, std::string_view preface) {
                                              : Opening::kGone;
   }
   const std::string_view bytes(buffer.data(), static_cast<size_t>(got));
+  if (preface.empty() && bytes.front() != kHandshakeRecord)
+    return Opening::kPreface;
   if (bytes == preface.substr(0, bytes.size())) {
     return bytes.size() == wanted ? Opening::kPreface : Opening::kTooFew;
   }

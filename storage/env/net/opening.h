@@ -14,7 +14,8 @@ inline constexpr int32_t kHandshakesPerSecondMax = 500;
 
 enum class Opening { kPreface, kTls, kTooFew, kHttp1, kOther, kGone };
 
-// `preface` has 1 to 64 bytes. Does not block.
+// `preface` has at most 64 bytes. An empty one matches all but TLS. Does not
+// block.
 Opening PeekOpening(int descriptor, std::string_view preface);
 
 }  // namespace barnabas::env

@@ -14,8 +14,8 @@ void RefusalLog::Add(const std::string& peer, const std::string& cause) {
   const std::string host = peer.substr(0, peer.rfind(':'));
   if (logged_.size() == kLinesMax || !logged_.insert(host + cause).second)
     return;
-  LOG(WARNING) << "Listener " << listener_ << " refused a connection from "
-               << peer << ": " << cause << ".";
+  LOG(WARNING) << "Listener " << listener_ << " " << action_ << " " << peer
+               << ": " << cause << ".";
 }
 
 }  // namespace barnabas::env

@@ -28,7 +28,10 @@ class RefusalLog {
  public:
   static constexpr size_t kLinesMax = 100;
 
-  explicit RefusalLog(std::string listener) : listener_(std::move(listener)) {}
+  // `action` stands between the listener and the address of the client.
+  explicit RefusalLog(std::string listener,
+                      std::string action = "refused a connection from")
+      : listener_(std::move(listener)), action_(std::move(action)) {}
 
   // `peer` is "host:port".
   void Add(const std::string& peer, const std::string& cause);
@@ -36,6 +39,7 @@ class RefusalLog {
 
  private:
   const std::string listener_;
+  const std::string action_;
   const SystemClock clock_;
 
   std::atomic<int64_t> count_ = 0;

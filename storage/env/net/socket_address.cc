@@ -126,13 +126,14 @@ bool NameDoesNotExist(const std::string& host) {
   return fault == EAI_NONAME;
 }
 
-absl::StatusOr<int> OpenListeningSocket(const std::string& host, int32_t port) {
+absl::StatusOr<int> OpenListeningSocket(const std::string& host, int32_t port,
+                                        bool listens) {
   ASSIGN_OR_RETURN(SocketAddress address, Resolve(host, port, true));
   const int descriptor = socket(address.storage.ss_family,
                                 SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
   if (descriptor < 0 && errno == EAFNOSUPPORT &&
       WithoutBrackets(host) == "::") {
-    return OpenListeningSocket("0.0.0.0", port);
+    return OpenListeningSocket("0.0.0.0", port, listens);
   }
   if (descriptor < 0) return BindFault(host, port, errno);
   if (address.storage.ss_family == AF_INET6) {
@@ -144,12 +145,18 @@ absl::StatusOr<int> OpenListeningSocket(const std::string& host, int32_t port) {
   const int on = 1;
   setsockopt(descriptor, SOL_SOCKET, SO_REUSEADDR, &on, sizeof(on));
   if (bind(descriptor, address.get(), address.size) != 0 ||
-      listen(descriptor, kBacklog) != 0) {
+      (listens && listen(descriptor, kBacklog) != 0)) {
     const int fault = errno;
     close(descriptor);
     return BindFault(host, port, fault);
   }
   return descriptor;
+}
+
+absl::Status Listen(int descriptor, const std::string& host) {
+  if (listen(descriptor, kBacklog) == 0) return absl::OkStatus();
+  const int fault = errno;
+  return BindFault(host, LocalAddress(descriptor).port(), fault);
 }
 
 SocketAddress LocalAddress(int descriptor) {

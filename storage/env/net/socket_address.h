@@ -40,8 +40,11 @@ absl::StatusOr<SocketAddress> Resolve(const std::string& host, int32_t port,
 bool NameDoesNotExist(const std::string& host);
 
 // Returns a listening, non-blocking socket, which the caller closes. The host
-// "::" accepts IPv4 too, and works on a kernel without IPv6.
-absl::StatusOr<int> OpenListeningSocket(const std::string& host, int32_t port);
+// "::" accepts IPv4 too, and works on a kernel without IPv6. Without
+// `listens`, the kernel refuses connections until Listen is called.
+absl::StatusOr<int> OpenListeningSocket(const std::string& host, int32_t port,
+                                        bool listens = true);
+absl::Status Listen(int descriptor, const std::string& host);
 
 // Returns the address of a socket and that of its peer. Empty if there is none.
 SocketAddress LocalAddress(int descriptor);

@@ -23,6 +23,7 @@
 #include <utility>
 
 #include "proto/types/status_macros.h"
+#include "storage/env/memory.h"
 #include "storage/env/net/connection_table.h"
 #include "storage/env/net/socket_address.h"
 #include "storage/env/system_clock.h"
@@ -65,6 +66,9 @@ class EpollAcceptor final : public TcpAcceptor {
   EpollAcceptor(const Options& options, int listening);
   ~EpollAcceptor() override;
 
+  absl::Status Listen() override {
+    return env::Listen(listening_, options_.host);
+  }
   void Start(Take take, Watch watch) override;
   void StopAccepting() override;
   int32_t port() const override { return port_; }
@@ -141,10 +145,6 @@ EpollAcceptor::EpollAcceptor(const Options& options, int listening)
   wake.events = EPOLLIN;
   wake.data.u64 = kWake;
   epoll_ctl(epoll_, EPOLL_CTL_ADD, wake_, &wake);
-  epoll_event listen{};
-  listen.events = EPOLLIN;
-  listen.data.u64 = kListen;
-  epoll_ctl(epoll_, EPOLL_CTL_ADD, listening_, &listen);
 }
 
 EpollAcceptor::~EpollAcceptor() {
@@ -159,6 +159,10 @@ EpollAcceptor::~EpollAcceptor() {
 
 void EpollAcceptor::Start(Take take, Watch watch) {
   CHECK(!thread_.joinable()) << "an acceptor starts once";
+  epoll_event listen{};
+  listen.events = EPOLLIN;
+  listen.data.u64 = kListen;
+  epoll_ctl(epoll_, EPOLL_CTL_ADD, listening_, &listen);
   owner_.take = std::move(take);
   owner_.watch = std::move(watch);
   thread_ = std::thread([this] { Run(); });
@@ -231,7 +235,9 @@ void EpollAcceptor::Round(absl::Duration now) {
   TrafficRound round;
   round.now = now;
   round.ended = connections_.TakeEnded();
-  for (ConnectionTable::Active& active : connections_.TakeActive()) {
+  std::vector<ConnectionTable::Active> actives = connections_.TakeActive();
+  if (owner_.watch == nullptr) return;
+  for (ConnectionTable::Active& active : actives) {
     tcp_info facts{};
     socklen_t size = sizeof(facts);
     if (getsockopt(active.descriptor, IPPROTO_TCP, TCP_INFO, &facts, &size) ==
@@ -327,9 +333,8 @@ void EpollAcceptor::Admit(int descriptor) {
   setsockopt(descriptor, IPPROTO_TCP, TCP_NODELAY, &on, sizeof(on));
   const uint64_t id = next_id_++;
   connections_.AddWaiting(id, descriptor, clock_.Monotonic());
-  // No preface to check. Reading zero bytes would look like the end of the
-  // stream.
-  if (options_.preface.empty()) return Hand(id, descriptor, /*tls=*/false);
+  if (options_.preface.empty() && !options_.tls)
+    return Hand(id, descriptor, /*tls=*/false);
   epoll_event event{};
   // Edge-triggered, so that an incomplete preface does not wake this thread
   // until more data arrives.
@@ -418,7 +423,7 @@ void EpollAcceptor::Hand(uint64_t id, int descriptor, bool tls) {
   // epoll always reports the end of both directions. Received data is reported
   // once per round, so that busy connections do not wake this thread all the
   // time.
-  event.events = EPOLLIN | EPOLLONESHOT;
+  if (owner_.watch != nullptr) event.events = EPOLLIN | EPOLLONESHOT;
   event.data.u64 = id;
   epoll_ctl(epoll_, EPOLL_CTL_ADD, duplicate, &event);
   owner_.take(descriptor, {id, peer, absl::ZeroDuration(), tls});
@@ -444,8 +449,9 @@ void EpollAcceptor::CloseListening() {
 
 absl::StatusOr<std::unique_ptr<TcpAcceptor>> TcpAcceptor::Bind(
     const Options& options) {
-  ASSIGN_OR_RETURN(const int listening,
-                   OpenListeningSocket(options.host, options.port));
+  ASSIGN_OR_RETURN(
+      const int listening,
+      OpenListeningSocket(options.host, options.port, options.listens));
   Options bounded = options;
   // Each connection needs two descriptors: its own and the duplicate.
   const int64_t limit = RaiseDescriptorLimit();
@@ -454,6 +460,40 @@ absl::StatusOr<std::unique_ptr<TcpAcceptor>> TcpAcceptor::Bind(
         bounded.connections_max, (limit - kDescriptorsKept) / 2));
   }
   return std::make_unique<EpollAcceptor>(bounded, listening);
+}
+
+void RegisterListenerMetrics(const std::string& name,
+                             const TcpAcceptor* acceptor,
+                             const RefusalLog* refusals,
+                             std::function<int64_t()> offenders,
+                             Registry* registry) {
+  const Labels listener = {{"listener", name}};
+  registry->AddGaugeFunction(
+      "barnabas_connections", "Open connections.", listener,
+      [acceptor] { return static_cast<double>(acceptor->facts().open); });
+  const auto refused = [&](const std::string& reason,
+                           std::function<int64_t()> count) {
+    registry->AddCounterFunction(
+        "barnabas_connections_refused_total",
+        "Connections that the listener refused or closed, by reason.",
+        {{"listener", name}, {"reason", reason}},
+        [count = std::move(count)] { return static_cast<double>(count()); });
+  };
+  refused("over_limit", [acceptor] { return acceptor->facts().over_limit; });
+  refused("out_of_descriptors",
+          [acceptor] { return acceptor->facts().out_of_descriptors; });
+  refused("wrong_preface",
+          [acceptor] { return acceptor->facts().wrong_preface; });
+  refused("preface_timeout",
+          [acceptor] { return acceptor->facts().preface_timeouts; });
+  refused("tls_handshake", [refusals] { return refusals->count(); });
+  refused("offender", std::move(offenders));
+}
+
+int32_t ConnectionsThatFit(int64_t connection_bytes, double share) {
+  const int64_t in_process = MemoryLimitBytes() / 4 / connection_bytes;
+  return static_cast<int32_t>(std::min<double>(
+      kConnectionsMax, static_cast<double>(in_process) * share));
 }
 
 int64_t RaiseDescriptorLimit() {

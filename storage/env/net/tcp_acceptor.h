@@ -26,6 +26,7 @@
 #define BARNABAS_STORAGE_ENV_NET_TCP_ACCEPTOR_H_
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <string>
 #include <vector>
@@ -34,6 +35,7 @@
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
 #include "proto/types/limits.h"
+#include "storage/env/metrics.h"
 #include "storage/env/net/opening.h"
 #include "storage/env/net/refusal_log.h"
 
@@ -95,7 +97,10 @@ class TcpAcceptor {
     std::string host;
     int32_t port = 0;
     int32_t connections_max = kConnectionsMax;
-    // The first bytes of the protocol.
+    // Without it, the kernel refuses connections until Listen is called.
+    bool listens = true;
+    // The first bytes of the protocol. If empty, all bytes but those of TLS are
+    // accepted, and only a listener with `tls` waits for them.
     std::string preface;
     absl::Duration preface_timeout = absl::Seconds(5);
     // Sent to a client that uses HTTP/1 before its connection is closed. May be
@@ -119,6 +124,9 @@ class TcpAcceptor {
 
   virtual ~TcpAcceptor() = default;
 
+  // See Options::listens. Call it before Start.
+  virtual absl::Status Listen() = 0;
+  // `watch` may be null.
   virtual void Start(Take take, Watch watch) = 0;
   // Closes the listening socket and the connections that have not been passed
   // on. The others continue and are still monitored.
@@ -131,6 +139,17 @@ class TcpAcceptor {
   // does not exist any more.
   virtual bool Shut(uint64_t connection) = 0;
 };
+
+// Registers barnabas_connections and the counters of refused connections. The
+// arguments must outlive the registry.
+void RegisterListenerMetrics(const std::string& name,
+                             const TcpAcceptor* acceptor,
+                             const RefusalLog* refusals,
+                             std::function<int64_t()> offenders,
+                             Registry* registry);
+
+// Returns how many connections fit into `share` of a quarter of the memory.
+int32_t ConnectionsThatFit(int64_t connection_bytes, double share);
 
 // Raises RLIMIT_NOFILE to the hard limit and returns the new limit.
 int64_t RaiseDescriptorLimit();

@@ -1,0 +1,42 @@
+// ApiVersions: lists the APIs and their versions.
+#include <algorithm>
+#include <string_view>
+
+#include "absl/strings/ascii.h"
+#include "broker/kafka/api/apis.h"
+#include "broker/kafka/api/record_apis.h"
+
+namespace barnabas::broker {
+namespace {
+
+// KIP-511: letters and digits, with dots and hyphens between them.
+bool IsSoftwareName(std::string_view name) {
+  return !name.empty() && absl::ascii_isalnum(name.front()) &&
+         absl::ascii_isalnum(name.back()) &&
+         std::all_of(name.begin(), name.end(), [](char each) {
+           return absl::ascii_isalnum(each) || each == '.' || each == '-';
+         });
+}
+
+}  // namespace
+
+void ServeApiVersions(const KafkaCallPtr& call,
+                      kafka::ApiVersionsRequest request) {
+  kafka::ApiVersionsResponse response;
+  if (call->version() >= 3 &&
+      !(IsSoftwareName(request.client_software_name) &&
+        IsSoftwareName(request.client_software_version))) {
+    response.error_code = call->Count(kafka::Error::kInvalidRequest);
+    return call->Reply(response);
+  }
+  for (const ServedApi& served : KafkaApis()) {
+    const kafka::Api& api = *served.api;
+    // librdkafka 2.0 compresses only if Produce is listed from version 0.
+    const bool produce = api.key == kafka::ProduceRequest::kApi.key;
+    response.api_keys.push_back(
+        {api.key, produce ? kafka::Version{0} : api.oldest, api.newest});
+  }
+  call->Reply(response);
+}
+
+}  // namespace barnabas::broker
