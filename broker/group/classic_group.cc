@@ -491,7 +491,8 @@ void ClassicGroup::OnDeadline(const Instant& now) {
   for (auto next = members_.begin(); next != members_.end();) {
     const auto& [id, member] = *next++;
     if (preparing) {
-      if (!member.waiting.has_value() && member.instance_id.empty())
+      if (!member.waiting.has_value() &&
+          (member.instance_id.empty() || member.doubtful))
         Extract(id, Error::kUnknownMemberId);
     } else if (!member.synced) {
       Remove(id, v1::REBALANCE_CAUSE_MEMBER_FENCED,

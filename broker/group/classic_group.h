@@ -68,7 +68,7 @@ struct ClassicMember {
   // It has sent SyncGroup in this generation.
   bool synced = true;
   // An earlier coordinator may have given its instance id to another member
-  // without storing that.
+  // without storing that. It is kept only if it joins in time.
   bool doubtful = false;
 };
 

@@ -157,7 +157,11 @@ GroupCore::KafkaAnswer GroupCore::Answer(const KafkaCalled& event, Group* group,
   const std::string id = request.member_id.empty()
                              ? NewMemberId(event.request->client_id)
                              : request.member_id;
+  const absl::Duration expires =
+      now_.monotonic +
+      absl::Milliseconds(metadata_.consumer_session_timeout_ms);
   if (request.member_epoch < 0) {
+    group->members().at(id).expires = expires;
     v1::LeaveGroup leave;
     leave.set_permanent(request.member_epoch == kLeavingMemberEpoch);
     Leave(*group, id, leave);
@@ -180,8 +184,7 @@ GroupCore::KafkaAnswer GroupCore::Answer(const KafkaCalled& event, Group* group,
   }
   Member& member = group->members().at(id);
   member.away = false;
-  member.expires =
-      now_.monotonic + absl::Milliseconds(member.value.session_timeout_ms);
+  member.expires = expires;
   // A client sends all fields after an error, and may have missed an answer.
   const bool full = subscribes && request.rebalance_timeout_ms != -1 &&
                     report.owned.has_value();

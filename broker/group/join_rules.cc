@@ -8,6 +8,7 @@
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "broker/group/assignor.h"
+#include "metadata/view/topic_ref.h"
 #include "proto/types/error.h"
 #include "proto/types/limits.h"
 #include "proto/types/status_macros.h"
@@ -87,10 +88,7 @@ absl::Status CheckAssignor(const std::string& name) {
 }
 
 bool IsTopicName(std::string_view name) {
-  return !name.empty() && name.size() <= kTopicNameLengthMax &&
-         std::all_of(name.begin(), name.end(), [](char c) {
-           return absl::ascii_isalnum(c) || c == '.' || c == '_' || c == '-';
-         });
+  return view::CheckTopicSyntax(name).ok();
 }
 
 absl::Status CheckGroupName(std::string_view name) {

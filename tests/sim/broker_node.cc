@@ -189,7 +189,8 @@ BrokerNode::Life::Life(BrokerNode* its_node,
              return node->store_;
            },
            // The cluster creates the topic before the first member starts.
-           .create_topic = [](const auto& done) { done(absl::OkStatus()); }}) {
+           .create_topic = [](const auto& done) { done(absl::OkStatus()); },
+           .consumer_session_timeout_ms = 3000}) {
   loop->SetClock(clock.get());
   partitions.SetClock(clock.get());
   SimMembership::Deps deps = world.membership;

@@ -117,7 +117,8 @@ Arrival GroupChecker::OnArrival(BrokerNode* broker, const std::string& name) {
           .epoch = state == nullptr ? kNoLeaderEpoch : state->leader_epoch,
           .answering = answering_[key.partition].epoch,
           .time_ms = clock_->WallMs(),
-          .batches = replay_.Find(name).batches};
+          .batches = replay_.Find(name).batches,
+          .group_epoch = replay_.Find(name).value.epoch};
 }
 
 Arrival GroupChecker::OnCall(BrokerNode* broker, const std::string& name,
@@ -126,6 +127,7 @@ Arrival GroupChecker::OnCall(BrokerNode* broker, const std::string& name,
   if (const auto* remove = std::get_if<v1::RemoveMemberRequest>(&request)) {
     GroupHistory::Member& member = HistoryOf(remove->member());
     member.removal_requested = member.unaware = true;
+    AddChange(arrival, "");
   }
   const auto* some = std::get_if<v1::DeleteOffsetsRequest>(&request);
   if (some != nullptr ||
@@ -165,6 +167,8 @@ void GroupChecker::OnResponse(const Arrival& arrival,
   if (arrival.deletion.has_value()) {
     history_.deletions[*arrival.deletion].end_ms = clock_->WallMs();
   }
+  if (arrival.change.has_value())
+    history_.changes[*arrival.change].end_ms = clock_->WallMs();
   if (!response.ok()) return;
   CheckCoordinator(arrival);
   if (arrival.deletion.has_value()) {
@@ -188,8 +192,7 @@ void GroupChecker::OnAnswer(const Arrival& arrival, const std::string& member,
                             const v1::JoinSessionRequest& request,
                             const v1::JoinSessionResponse& response) {
   CheckCoordinator(arrival);
-  int64_t& heard_ms = HistoryOf(member).heard_ms;
-  heard_ms = std::max(heard_ms, arrival.time_ms);
+  OnHeard(arrival, member);
   if (response.committed().number() != request.commit().number() ||
       response.heartbeat().number() != request.heartbeat().number()) {
     return replay_.Break(
@@ -267,9 +270,18 @@ void GroupChecker::CheckDescription(
     const Arrival& arrival, const v1::DescribeGroupResponse& description) {
   const ReplayedGroup& state = replay_.Find(arrival.group);
   if (state.batches != arrival.batches) return;
-  bool equal = description.group_epoch() == state.value.epoch.value() &&
-               description.members_size() == std::ssize(state.members);
+  // The log lacks the classic members during a rebalance.
+  const bool classic = arrival.group == kClassicGroup;
+  if (classic && !state.IsStableClassic()) return;
+  bool equal =
+      description.group_epoch() == state.value.epoch.value() &&
+      description.members_size() ==
+          std::ssize(state.members) + std::ssize(state.classic.members);
   for (const v1::GroupMember& member : description.members()) {
+    if (classic) {
+      equal = equal && state.Has(member.member_id());
+      continue;
+    }
     const auto found = state.members.find(member.member_id());
     equal = equal && found != state.members.end() &&
             member.member_epoch() == found->second.current.epoch.value() &&

@@ -37,6 +37,9 @@ struct Arrival {
   int64_t batches = 0;
   // The index in GroupHistory::deletions, if the request deletes offsets.
   std::optional<size_t> deletion;
+  // The same in GroupHistory::changes.
+  std::optional<size_t> change;
+  group::GroupEpoch group_epoch;
 };
 
 class GroupChecker {
@@ -67,6 +70,16 @@ class GroupChecker {
                     const v1::MemberAssignment& assignment);
   void OnFailed(const Arrival& join, const std::string& member,
                 const v1::Error& error);
+
+  // The requests of Kafka's clients, in kafka_member_checks.cc.
+  Arrival OnKafkaCall(BrokerNode* broker, const std::string& name,
+                      const group::KafkaRequest& request);
+  void OnKafkaResponse(const Arrival& arrival,
+                       const group::KafkaRequest& request,
+                       const absl::StatusOr<group::KafkaResponse>& response);
+  // G1: a member that sends ConsumerGroupHeartbeat reads these partitions.
+  void OnOwns(const std::string& name, const std::string& member,
+              const std::set<TopicPartition>& partitions);
 
   // G5: an application begins to read a partition at its last commit.
   void OnBegins(const std::string& name, const std::string& member,
@@ -105,6 +118,24 @@ class GroupChecker {
   // G7: the memory of the coordinator equals the replayed log.
   void CheckDescription(const Arrival& arrival,
                         const v1::DescribeGroupResponse& description);
+  void AddChange(Arrival& arrival, const std::string& instance_id);
+  void OnHeard(const Arrival& arrival, const std::string& member);
+  // G15.
+  void CheckInstance(const Arrival& arrival, const std::string& member,
+                     kafka::Error error);
+  // G7, G13.
+  void CheckAnswer(const Arrival& arrival,
+                   const kafka::JoinGroupRequest& request,
+                   const kafka::JoinGroupResponse& answer);
+  void CheckAnswer(const Arrival& arrival,
+                   const kafka::SyncGroupRequest& request,
+                   const kafka::SyncGroupResponse& answer);
+  void CheckAnswer(const Arrival& arrival,
+                   const kafka::HeartbeatRequest& request,
+                   const kafka::HeartbeatResponse& answer);
+  void CheckAnswer(const Arrival& arrival,
+                   const kafka::ConsumerGroupHeartbeatRequest& request,
+                   const kafka::ConsumerGroupHeartbeatResponse& answer);
 
   ControllerChecker* const checker_;
   const ReplicationChecker* const replication_;

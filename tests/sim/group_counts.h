@@ -24,6 +24,10 @@ class GroupCounts {
     kTakeover,
     kExpiredOffset,
     kRebuiltTable,
+    kGeneration,
+    kOldGenerationCommit,
+    kFencedInstance,
+    kHeartbeatAssignment,
     kEvents,
   };
 
@@ -36,9 +40,19 @@ class GroupCounts {
   }
   std::string Text() const {
     constexpr std::array<const char*, kEvents> kNames = {
-        "acknowledged offsets",    "reads",           "rebalances",
-        "coordinator moves",       "fenced commits",  "fenced members",
-        "replaced static members", "expired offsets", "rebuilt tables"};
+        "acknowledged offsets",
+        "reads",
+        "rebalances",
+        "coordinator moves",
+        "fenced commits",
+        "fenced members",
+        "replaced static members",
+        "expired offsets",
+        "rebuilt tables",
+        "classic generations",
+        "commits of old generations",
+        "fenced instances",
+        "assignments by heartbeat"};
     std::string text;
     for (int i = 0; i < kEvents; ++i) {
       absl::StrAppend(&text, i == 0 ? "" : ", ", counts_[i], " ", kNames[i]);

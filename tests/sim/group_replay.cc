@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
+#include "proto/kafka/consumer_protocol.h"
 #include "proto/types/status_macros.h"
 
 namespace barnabas::sim {
@@ -27,15 +28,36 @@ bool ReplayedGroup::Member::Subscribes(const std::string& topic) const {
 }
 
 bool ReplayedGroup::Subscribes(const std::string& topic) const {
+  for (const group::ClassicValue::Member& member : classic.members) {
+    const auto topics = kafka::DecodeConsumerBytes<kafka::ConsumerSubscription>(
+                            member.subscription)
+                            .value()
+                            .topics;
+    if (IsStableClassic() &&
+        std::count(topics.begin(), topics.end(), topic) > 0)
+      return true;
+  }
   return std::any_of(members.begin(), members.end(), [&](const auto& member) {
     return member.second.Subscribes(topic);
   });
 }
 
 bool ReplayedGroup::IsStable() const {
-  return std::all_of(members.begin(), members.end(), [](const auto& member) {
-    return member.second.current.state == MemberState::kStable;
+  if (!classic.members.empty()) return IsStableClassic();
+  return std::all_of(members.begin(), members.end(), [&](const auto& member) {
+    return member.second.current.state == MemberState::kStable &&
+           member.second.current.epoch == value.epoch;
   });
+}
+
+bool ReplayedGroup::IsStableClassic() const {
+  return !classic.members.empty() && classic.generation == value.epoch.value();
+}
+
+bool ReplayedGroup::Has(const std::string& member) const {
+  return members.contains(member) ||
+         std::any_of(classic.members.begin(), classic.members.end(),
+                     [&](const auto& each) { return each.id == member; });
 }
 
 int64_t ReplayedGroup::OffsetOf(const OffsetKey& key,
@@ -85,6 +107,7 @@ absl::Status GroupReplay::Replay(PartitionIndex index,
     RETURN_IF_ERROR(ReplayRecord(key, view.value));
   }
   for (const auto& [name, before] : changed) {
+    if (name == kClassicGroup) continue;
     CheckAssignments(name);
     CheckChange(name, before);
   }
@@ -95,7 +118,11 @@ absl::Status GroupReplay::ReplayRecord(const group::RecordKey& key,
                                        std::optional<std::string_view> bytes) {
   ReplayedGroup& state = groups_[key.group];
   if (!bytes.has_value()) {
-    if (key.type == RecordType::kGroup) state.value = {};
+    if (key.type == RecordType::kGroup) {
+      state.value = {};
+      state.generations.clear();
+    }
+    if (key.type == RecordType::kClassic) state.classic = {};
     if (key.type == RecordType::kMember) {
       state.members.erase(key.name);
       history_->members[key.name].removed = true;
@@ -118,9 +145,12 @@ absl::Status GroupReplay::ReplayRecord(const group::RecordKey& key,
     }
     case RecordType::kGroup: {
       const group::GroupEpoch before = state.value.epoch;
+      const bool was_stable = state.IsStableClassic();
       ASSIGN_OR_RETURN(state.value, DecodeValue<group::GroupValue>(*bytes));
       if (state.value.epoch < before) Break("G3", key.group, "its epoch falls");
       if (state.value.epoch > before) ++rebalances_;
+      if (state.value.epoch > before && was_stable)
+        CheckClassicRebalance(key.group);
       break;
     }
     case RecordType::kMember: {
@@ -146,7 +176,11 @@ absl::Status GroupReplay::ReplayRecord(const group::RecordKey& key,
       }
       break;
     }
-    case RecordType::kClassic:
+    case RecordType::kClassic: {
+      ASSIGN_OR_RETURN(auto value, DecodeValue<group::ClassicValue>(*bytes));
+      ReplayClassic(key.group, std::move(value));
+      break;
+    }
     case RecordType::kTargetEpoch:
       break;
   }
@@ -158,6 +192,7 @@ void GroupReplay::CheckCommit(const group::RecordKey& key,
   const ReplayedGroup& state = groups_[key.group];
   GroupHistory::Commit& commit = history_->commits.at(value.offset.value());
   commit.stored = true;
+  if (key.group == kClassicGroup) return CheckClassicCommit(key, commit);
   if (commit.member.empty() && state.members.empty()) return;
   const auto member = state.members.find(commit.member);
   if (member != state.members.end()) {
@@ -169,6 +204,14 @@ void GroupReplay::CheckCommit(const group::RecordKey& key,
         return;
       }
     }
+    const TopicPartition partition = {value.topic, key.partition};
+    const auto owns = [&](const auto& other) {
+      return other.second.current.assigned.contains(partition) ||
+             other.second.current.revoking.contains(partition);
+    };
+    if (member->second.value.uses_kafka && commit.epoch == current.epoch &&
+        std::none_of(state.members.begin(), state.members.end(), owns))
+      return;
   }
   Break(
       "G4", key.group,
@@ -176,6 +219,72 @@ void GroupReplay::CheckCommit(const group::RecordKey& key,
                    " is stored, but member \"", commit.member,
                    "\" has not owned the partition since epoch ",
                    commit.epoch.value()));
+}
+
+void GroupReplay::CheckClassicCommit(const group::RecordKey& key,
+                                     const GroupHistory::Commit& commit) {
+  const ReplayedGroup& state = groups_[key.group];
+  const group::GroupEpoch stored(state.classic.generation);
+  // During a rebalance, the log has neither the members nor the generation. The
+  // generation of the present epoch still waits for its assignments.
+  const bool valid =
+      commit.member.empty() ? !state.IsStableClassic()
+      : stored == state.value.epoch
+          ? commit.epoch == stored && state.Has(commit.member)
+          : stored <= commit.epoch && commit.epoch < state.value.epoch;
+  if (valid) return;
+  Break("G14", key.group,
+        absl::StrCat("a commit of member \"", commit.member,
+                     "\" in generation ", commit.epoch.value(),
+                     " is stored in epoch ", state.value.epoch.value(),
+                     ", after the assignments of generation ", stored.value()));
+}
+
+void GroupReplay::ReplayClassic(const std::string& name,
+                                group::ClassicValue value) {
+  ReplayedGroup& state = groups_[name];
+  if (value.generation < state.classic.generation ||
+      value.generation > state.value.epoch.value()) {
+    Break("G13", name,
+          absl::StrCat("generation ", value.generation, " follows generation ",
+                       state.classic.generation, " in epoch ",
+                       state.value.epoch.value()));
+  }
+  std::set<std::string> instances;
+  for (const group::ClassicValue::Member& member : value.members) {
+    auto& assignments = state.generations[value.generation].assignments;
+    if (assignments.try_emplace(member.id, member.assignment).first->second !=
+        member.assignment) {
+      Break("G13", name,
+            absl::StrCat(member.id, " has two assignments in generation ",
+                         value.generation));
+    }
+    if (member.instance_id.has_value() &&
+        !instances.insert(*member.instance_id).second) {
+      Break("G15", name,
+            "two members have the instance " + *member.instance_id);
+    }
+  }
+  state.classic = std::move(value);
+}
+
+void GroupReplay::CheckClassicRebalance(const std::string& name) {
+  ReplayedGroup& state = groups_[name];
+  for (const GroupHistory::Change& call : history_->changes) {
+    if (call.group == name && call.begin_ms <= written_ms_ &&
+        written_ms_ <= call.end_ms)
+      return;
+  }
+  for (const group::ClassicValue::Member& member : state.classic.members) {
+    const int64_t heard_ms =
+        std::max(history_->members[member.id].heard_ms, elected_ms_);
+    if (written_ms_ >= heard_ms + member.session_timeout_ms ||
+        !state.generations[state.classic.generation].synced.contains(member.id))
+      return;
+  }
+  Break("G12", name,
+        "it rebalances although no member has joined, left or been silent: " +
+            state.value.rebalances.back().reason());
 }
 
 void GroupReplay::CheckDeletion(const group::RecordKey& key) {
@@ -275,7 +384,7 @@ void GroupReplay::CheckAssignments(const std::string& name) {
         (reached && !std::includes(target.begin(), target.end(), held.begin(),
                                    held.end())) ||
         (current.state == MemberState::kStable &&
-         (!reached || held != target))) {
+         (reached ? held != target : !member.value.uses_kafka))) {
       return Break(
           "G3", name,
           absl::StrCat("epoch ", current.epoch.value(), " and the state of ",

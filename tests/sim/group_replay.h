@@ -2,8 +2,9 @@
 // __consumer_offsets.
 //
 // It shares only the decoding with the coordinator. Each batch must keep G1 to
-// G4, G10 and G12, judged by what clients have sent (GroupHistory). Violations
-// are reported to the ControllerChecker. Times are simulated milliseconds.
+// G4, G10, G12, G14 and G15, judged by what clients have sent (GroupHistory).
+// Violations are reported to the ControllerChecker. Times are simulated
+// milliseconds.
 #ifndef BARNABAS_TESTS_SIM_GROUP_REPLAY_H_
 #define BARNABAS_TESTS_SIM_GROUP_REPLAY_H_
 
@@ -25,6 +26,8 @@ namespace barnabas::sim {
 
 // The only pattern of the simulation. It matches all topics that members read.
 inline constexpr char kAllTopics[] = ".*";
+// The only group with classic members.
+inline constexpr char kClassicGroup[] = "d";
 
 // What the coordinators have received.
 struct GroupHistory {
@@ -47,6 +50,17 @@ struct GroupHistory {
     // It may be removed before its own timeouts tell it so.
     bool unaware = false;
     bool removed = false;
+    // For a classic member: the index in `changes` of the join that gave it its
+    // id.
+    std::optional<size_t> first_join;
+  };
+  // A call that may begin a rebalance of a classic group.
+  struct Change {
+    std::string group;
+    // Only for a join without a member id.
+    std::string instance_id;
+    int64_t begin_ms = 0;
+    int64_t end_ms = INT64_MAX;
   };
   // A call that deletes offsets; of all topics if `topic` is empty.
   struct Deletion {
@@ -60,6 +74,7 @@ struct GroupHistory {
   std::vector<Commit> commits;
   std::map<std::string, Member> members;
   std::vector<Deletion> deletions;
+  std::vector<Change> changes;
 };
 
 struct ReplayedGroup {
@@ -77,16 +92,29 @@ struct ReplayedGroup {
     // Absent after a deletion.
     std::optional<group::OffsetValue> value;
   };
+  struct Generation {
+    // What its leader was told.
+    std::string plan;
+    // By member id: all that were ever stored.
+    std::map<std::string, std::string> assignments;
+    // The members that got theirs.
+    std::set<std::string> synced;
+  };
   // Topic name and partition.
   using OffsetKey = std::pair<std::string, int32_t>;
 
   bool Subscribes(const std::string& topic) const;
   bool IsStable() const;
+  // Whether `classic` has the present members, and there are any.
+  bool IsStableClassic() const;
+  bool Has(const std::string& member) const;
   // The last committed offset in the topic with this id, or -1.
   int64_t OffsetOf(const OffsetKey& key, const std::string& topic_id) const;
 
   group::GroupValue value;
   std::map<std::string, Member> members;
+  group::ClassicValue classic;
+  std::map<int32_t, Generation> generations;
   // All values that each offset has had, oldest first.
   std::map<OffsetKey, std::vector<Version>> offsets;
   // The last time at which a member subscribed to each topic.
@@ -122,7 +150,7 @@ class GroupReplay {
   absl::Status Replay(PartitionIndex index, const record::BatchView& batch);
 
   Log& log(PartitionIndex index) { return logs_[index]; }
-  const ReplayedGroup& Find(const std::string& name) { return groups_[name]; }
+  ReplayedGroup& Find(const std::string& name) { return groups_[name]; }
   void Break(const char* invariant, const std::string& name,
              const std::string& what);
 
@@ -143,6 +171,11 @@ class GroupReplay {
                             std::optional<std::string_view> bytes);
   void CheckCommit(const group::RecordKey& key,
                    const group::OffsetValue& value);
+  void CheckClassicCommit(const group::RecordKey& key,
+                          const GroupHistory::Commit& commit);
+  void ReplayClassic(const std::string& name, group::ClassicValue value);
+  // G12: a stable classic group begins a rebalance.
+  void CheckClassicRebalance(const std::string& name);
   void CheckDeletion(const group::RecordKey& key);
   void CheckChange(const std::string& name, const Before& before);
   void CheckRemoval(const std::string& name, const std::string& id,

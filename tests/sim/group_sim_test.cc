@@ -24,6 +24,8 @@ TEST(GroupSimulationTest, InvariantsHoldAndGroupsBecomeStableForEverySeed) {
   // A simulation without activity would prove nothing.
   EXPECT_GT(total[GroupCounts::kCommit], 10 * kSeeds) << total.Text();
   EXPECT_GT(total[GroupCounts::kRebalance], kSeeds) << total.Text();
+  EXPECT_GT(total[GroupCounts::kGeneration], kSeeds) << total.Text();
+  EXPECT_GT(total[GroupCounts::kHeartbeatAssignment], kSeeds) << total.Text();
 }
 
 TEST(GroupSimulationTest, TheSameSeedGivesTheSameRun) {

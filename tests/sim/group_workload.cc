@@ -7,17 +7,19 @@
 
 #include "absl/strings/str_cat.h"
 #include "broker/coordinator/coordinator.h"
+#include "metadata/image/features.h"
 #include "proto/types/offsets_topic.h"
 
 namespace barnabas::sim {
 namespace {
 
 // "a" and "c" have the same coordinator. "c" never has members.
-constexpr const char* kGroups[] = {"a", "b", "c"};
+constexpr const char* kGroups[] = {"a", "b", "c", kClassicGroup};
 constexpr const char* kReadTopics[] = {"x", "y"};
 constexpr const char* kAssignors[] = {"uniform", "range", "round-robin"};
 constexpr int32_t kPartitionsMax = 5;
 constexpr int32_t kFirstMember = 301;
+constexpr int32_t kFirstKafkaMember = 401;
 constexpr int64_t kSubscriptions = 4;
 
 // The bits of `number` select topics. 0 is the pattern.
@@ -87,10 +89,43 @@ GroupWorkload::GroupWorkload(const Deps& deps)
         std::make_unique<SimMember>(shared, kFirstMember + i, options));
     members_.back()->Subscribe(SubscriptionOf(Draw(kSubscriptions)));
   }
+  if (image::ServesKafka(deps.cluster.checker->image()))
+    AddKafkaMembers(assignor);
+}
+
+void GroupWorkload::AddKafkaMembers(const char* assignor) {
+  const SimKafkaMember::Deps shared = {
+      deps_.scheduler,
+      deps_.cluster.links,
+      &deps_.cluster.checker->image(),
+      &checker_,
+      [this](const std::string& name) { return FindCoordinator(name); },
+      deps_.note};
+  const int64_t classic = 2 + Draw(3);
+  const int64_t count = classic + Draw(3);
+  for (int32_t i = 0; i < count; ++i) {
+    SimKafkaMember::Options options = {
+        .node = kFirstKafkaMember + i,
+        .group = i < classic ? kClassicGroup : kGroups[Draw(2)],
+        .instance_id = Draw(2) == 0 ? absl::StrCat("pod-", i) : "",
+        .assignor = assignor,
+        .rebalance_timeout_ms = static_cast<int32_t>(1000 + Draw(3000))};
+    if (i < classic) {
+      kafka_members_.push_back(std::make_unique<SimClassicMember>(
+          shared, std::move(options),
+          std::vector<std::string>(std::begin(kReadTopics),
+                                   std::end(kReadTopics))));
+    } else {
+      kafka_members_.push_back(
+          std::make_unique<SimHeartbeatMember>(shared, std::move(options)));
+    }
+    kafka_members_.back()->Subscribe(SubscriptionOf(Draw(kSubscriptions)));
+  }
 }
 
 void GroupWorkload::Step() {
   for (const auto& member : members_) OnMember(*member);
+  for (const auto& member : kafka_members_) OnMember(*member);
   for (const auto& broker : *deps_.cluster.brokers) {
     OnTable(*broker);
     OnCoordinator(*broker);
@@ -99,7 +134,8 @@ void GroupWorkload::Step() {
   OnCaller();
 }
 
-void GroupWorkload::OnMember(SimMember& member) {
+template <typename Member>
+void GroupWorkload::OnMember(Member& member) {
   Decisions& d = decisions_;
   const int32_t node = member.node();
   const bool variant = d.Chance(0.5);
@@ -127,7 +163,7 @@ void GroupWorkload::OnMember(SimMember& member) {
   }
   // An operator knows only the ids that the group lists.
   if (take(rates_.remove, "remove member") &&
-      checker_.replay().Find(member.group()).members.contains(member.id())) {
+      checker_.replay().Find(member.group()).Has(member.id())) {
     auto request = RequestFor<v1::RemoveMemberRequest>(member.group());
     request.set_member(member.id());
     Call(member.group(), request);
@@ -268,7 +304,7 @@ void GroupWorkload::OnCaller() {
   }
 }
 
-void GroupWorkload::Call(const std::string& name, group::Request request) {
+BrokerNode* GroupWorkload::FindCoordinator(const std::string& name) {
   const ReplicationChecker::Brokers& brokers = *deps_.cluster.brokers;
   const BrokerNode& asked = *brokers[Draw(brokers.size())];
   const image::PartitionState* state =
@@ -278,8 +314,12 @@ void GroupWorkload::Call(const std::string& name, group::Request request) {
       std::find_if(brokers.begin(), brokers.end(), [&](const auto& each) {
         return state != nullptr && each->id() == state->leader && each->up();
       });
-  if (leader == brokers.end()) return;
-  BrokerNode* const broker = leader->get();
+  return leader == brokers.end() ? nullptr : leader->get();
+}
+
+void GroupWorkload::Call(const std::string& name, group::Request request) {
+  BrokerNode* const broker = FindCoordinator(name);
+  if (broker == nullptr) return;
   const auto shared =
       std::make_shared<const group::Request>(std::move(request));
   broker->coordinator_loop().After(
@@ -305,11 +345,13 @@ void GroupWorkload::Call(const std::string& name, group::Request request) {
 }
 
 void GroupWorkload::Heal() {
-  for (const auto& member : members_) {
-    member->SetPaused(false);
-    member->Stall(absl::ZeroDuration());
-    member->Finish();
-  }
+  const auto heal = [](auto& member) {
+    member.SetPaused(false);
+    member.Stall(absl::ZeroDuration());
+    member.Finish();
+  };
+  for (const auto& member : members_) heal(*member);
+  for (const auto& member : kafka_members_) heal(*member);
   for (const auto& broker : *deps_.cluster.brokers) {
     broker->store().FailWith(absl::OkStatus());
     if (!broker->up()) continue;
@@ -324,13 +366,13 @@ bool GroupWorkload::IsStable(const std::string& name) {
   size_t running = 0;
   std::set<SimMember::Partitions::key_type> subscribed;
   std::multiset<SimMember::Partitions::key_type> owned;
-  for (const auto& member : members_) {
-    if (member->group() != name || !member->up()) continue;
-    if (!member->IsSettled() || !state.members.contains(member->id()))
-      return false;
+  bool settled = true;
+  // Returns whether the member runs in this group.
+  const auto add = [&](const auto& member) {
+    if (member.group() != name || !member.up()) return false;
+    settled = settled && member.IsSettled() && state.Has(member.id());
     ++running;
-    for (const auto& [key, partition] : member->owned()) owned.insert(key);
-    const auto& named = member->subscription().topics();
+    const auto& named = member.subscription().topics();
     for (const char* const topic_name : kReadTopics) {
       const image::TopicState* topic =
           deps_.cluster.checker->image().FindTopic(topic_name);
@@ -342,8 +384,19 @@ bool GroupWorkload::IsStable(const std::string& name) {
         subscribed.emplace(topic->id.ToString(), i);
       }
     }
+    return true;
+  };
+  for (const auto& member : members_) {
+    if (!add(*member)) continue;
+    for (const auto& [key, partition] : member->owned()) owned.insert(key);
   }
-  return state.IsStable() && state.members.size() == running &&
+  for (const auto& member : kafka_members_) {
+    if (!add(*member)) continue;
+    for (const TopicPartition& key : member->owned())
+      owned.emplace(key.topic.ToString(), key.partition.value());
+  }
+  return settled && state.IsStable() &&
+         state.members.size() + state.classic.members.size() == running &&
          std::equal(owned.begin(), owned.end(), subscribed.begin(),
                     subscribed.end());
 }

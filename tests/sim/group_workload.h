@@ -1,10 +1,11 @@
 // GroupWorkload: the consumer groups of a simulated cluster, with their faults.
 //
-// Members start, leave, crash, pause and change their subscriptions. Callers
-// without membership read, commit and delete offsets. Topics are created,
-// extended and deleted. Coordinators move, stall and are cut off, and their
-// tables fail, get lost, lose their newest writes or are replaced by old
-// copies. The seed selects the kinds of faults and their frequency.
+// Members of all three protocols start, leave, crash, pause and change their
+// subscriptions. Callers without membership read, commit and delete offsets.
+// Topics are created, extended and deleted. Coordinators move, stall and are
+// cut off, and their tables fail, get lost, lose their newest writes or are
+// replaced by old copies. The seed selects the kinds of faults and their
+// frequency.
 #ifndef BARNABAS_TESTS_SIM_GROUP_WORKLOAD_H_
 #define BARNABAS_TESTS_SIM_GROUP_WORKLOAD_H_
 
@@ -18,6 +19,7 @@
 
 #include "tests/sim/group_checker.h"
 #include "tests/sim/replication_faults.h"
+#include "tests/sim/sim_kafka_member.h"
 #include "tests/sim/sim_member.h"
 #include "tests/storage/offsets/memory_offset_store.h"
 
@@ -70,14 +72,17 @@ class GroupWorkload {
   int64_t Draw(uint64_t end) {
     return static_cast<int64_t>(deps_.scheduler->Draw() % end);
   }
-  void OnMember(SimMember& member);
+  void AddKafkaMembers(const char* assignor);
+  template <typename Member>
+  void OnMember(Member& member);
   void OnCoordinator(BrokerNode& broker);
   void OnTable(BrokerNode& broker);
   void OnTopic(int64_t number);
   void OnCaller();
   void Isolate(const BrokerNode& broker);
   void Submit(active::AdminRequest request);
-  // Calls the coordinator according to the metadata of a random broker.
+  // According to the metadata of a random broker. May return null.
+  BrokerNode* FindCoordinator(const std::string& name);
   void Call(const std::string& name, group::Request request);
   bool IsStable(const std::string& name);
 
@@ -87,6 +92,7 @@ class GroupWorkload {
   GroupChecker checker_;
   Rates rates_;
   std::vector<std::unique_ptr<SimMember>> members_;
+  std::vector<std::unique_ptr<SimKafkaMember>> kafka_members_;
   std::map<BrokerId, offsets::MemoryOffsetStore> backups_;
   // The groups whose offsets were read since all became stable.
   std::set<std::string> read_;

@@ -19,8 +19,9 @@ constexpr int32_t kFirstProducer = 201;
 constexpr absl::Duration kSetUpMax = absl::Seconds(60);
 constexpr absl::Duration kRecoveryMax = absl::Seconds(120);
 // From the recovery of the cluster until all groups are stable: a session and a
-// rebalance timeout of at most 6 s each, and some rounds of polls.
-constexpr absl::Duration kSettlingMax = absl::Seconds(20);
+// rebalance timeout of at most 6 s each, the timeout of a lost JoinGroup, and
+// some rounds of polls.
+constexpr absl::Duration kSettlingMax = absl::Seconds(25);
 // The most tasks during one wait. More mean a livelock.
 constexpr int64_t kStepsMax = 3'000'000;
 

@@ -103,6 +103,14 @@ constexpr Known kKnown[] = {
     GROUPS(kKeepsSessionTimeAfterMove),
     GROUPS(kExpiresSubscribedOffsets),
     GROUPS(kReleasesBeforeLastCommit),
+    GROUPS(kAcceptsOldGeneration),
+    GROUPS(kReusesGeneration),
+    GROUPS(kCommitsWhileCompleting),
+    GROUPS(kKeepsFencedInstance),
+    GROUPS(kForgetsStaticReplacement),
+    GROUPS(kWaitsForSilentMember),
+    GROUPS(kIgnoresInterruptedRebalance),
+    GROUPS(kReleasesOwnedPartitions),
 };
 #undef GROUPS
 #undef KNOWN

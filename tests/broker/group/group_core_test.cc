@@ -144,7 +144,7 @@ TEST_F(GroupCoreTest, G1AConsumerReplacesItsMemberButIsNotReplacedByIt) {
 TEST_F(GroupCoreTest, APatternFindsNewTopicsButNoInternalOnes) {
   QueueJoin(1, "a").mutable_subscription()->set_pattern(".*new");
   RunRounds();
-  for (const char* name : {"new", "__new", "newer"}) AddTopic(name, 1);
+  for (const char* name : {"new", "__barnabas_new", "newer"}) AddTopic(name, 1);
   RunRounds();
   EXPECT_EQ(Has(1), 5);
   EXPECT_EQ(got_[1].assignment.reason(), "topic new was created");
