@@ -6,6 +6,7 @@ a temporary folder.
 """
 
 import contextlib
+import errno
 import http.client
 import pathlib
 import re
@@ -49,15 +50,29 @@ def _certificate_flags(overlay):
     return [f'--cluster-id={cluster_id}', *(f'--host={host}' for host in hosts)]
 
 
-def _listens(port):
-    """Whether the port accepts IPv4, and IPv6 if this machine has it."""
+def _accepts(probe, address):
+    return probe.connect_ex(address) == 0
+
+
+def _is_bound(probe, address):
+    try:
+        probe.bind(address)
+    except OSError as error:
+        return error.errno == errno.EADDRINUSE
+    return False
+
+
+def _listens(name, port):
+    """Whether the port is used for IPv4, and IPv6 if this machine has it."""
+    # A Kafka listener accepts connections only once its broker is ready.
+    is_used = _is_bound if name.startswith('kafka') else _accepts
     hosts = {socket.AF_INET: '127.0.0.1'}
     addresses = pathlib.Path('/proc/net/if_inet6')
     if addresses.exists() and addresses.read_text():
         hosts[socket.AF_INET6] = '::1'
     for family, host in hosts.items():
-        with socket.socket(family) as connection:
-            if connection.connect_ex((host, port)) != 0:
+        with socket.socket(family) as probe:
+            if not is_used(probe, (host, port)):
                 return False
     return True
 
@@ -159,7 +174,7 @@ class _Pod:
                         f'the server does not start: {log.read_text()}')
                 time.sleep(0.02)
             for name, port in ports.items():
-                if not _listens(port):
+                if not _listens(name, port):
                     raise self._mistake('the server does not listen on the '
                                         f'port {name}, {port}.')
             for name, probe in probes_of(self.main).items():
