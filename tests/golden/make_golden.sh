@@ -4,6 +4,7 @@
 #
 #   make_golden.sh LIBS           the partitions in kafka/
 #   make_golden.sh LIBS groups    kafka_group_records.txt, kafka_classic_records.txt
+#   make_golden.sh LIBS protocol  kafka/protocol/messages.txt
 #
 # LIBS is a folder with Kafka's jars: org.apache.kafka:kafka_2.13:4.3.1 and
 # org.apache.kafka:kafka-tools:4.3.1 with all they depend on, and
@@ -112,6 +113,12 @@ consume() {
     --formatter-property null.literal=NULL > "$WORK/records/$1" 2> /dev/null
 }
 
+if [ "${2:-}" = protocol ]; then
+  kafka_ "$HERE/ProtocolMessages.java" > "$HERE/kafka/protocol/messages.txt"
+  rm -rf "$WORK"
+  exit
+fi
+
 cat > "$WORK/node.properties" << PROPERTIES
 process.roles=broker,controller
 node.id=1
@@ -158,8 +165,8 @@ start
 produce restart none 2 100
 for name in $TOPICS; do consume "$name"; done
 stop
-rm -rf "$HERE/kafka"
 for name in $TOPICS; do
+  rm -rf "$HERE/kafka/$name"
   keep "$name"
   python3 -B "$HERE/records_json.py" < "$WORK/records/$name" \
     > "$HERE/kafka/$name/records.json"
