@@ -88,12 +88,17 @@ void TopicCreation::NoteNames(const v1::CreateTopicsRequest& request) {
 }
 
 absl::Status TopicCreation::CheckName(const std::string& name) const {
-  RETURN_IF_ERROR(CheckTopicName(name, kafka_rules_));
+  const bool exists =
+      context_.image.FindTopic(std::string_view(name)) != nullptr;
+  // Kafka answers TOPIC_ALREADY_EXISTS also for an internal topic.
+  if (!exists || !kafka_rules_) {
+    RETURN_IF_ERROR(CheckTopicName(name, kafka_rules_));
+  }
   if (repeated_.count(name) != 0) {
     return MakeError(ErrorCode::kInvalidRequest,
                      "the call names it more than once", "name it once");
   }
-  if (context_.image.FindTopic(std::string_view(name)) != nullptr) {
+  if (exists) {
     return MakeError(ErrorCode::kTopicAlreadyExists,
                      "a topic of this name exists",
                      absl::StrCat("barnabas topic describe ", name));

@@ -5,6 +5,7 @@ tests show the rest: replicas, large requests, and what only Barnabas has.
 """
 
 import concurrent.futures
+import unittest
 
 from harness import dev_cluster
 from harness.commands import ask, run, wait_for
@@ -122,9 +123,15 @@ class AdminTest(dev_cluster.ClusterTest):
 
     def test_a_default_of_topics_cannot_be_set_for_one_broker(self):
         key = 'log.retention.ms'
-        self.assertEqual(INVALID_CONFIG,
+        self.assertEqual(INVALID_REQUEST,
                          self.change('101', (SET, key, '5'), kind=BROKER))
         self.assertEqual(0, self.change('101', (DELETE, key, None), kind=BROKER))
+
+    def test_a_message_size_above_the_limit_becomes_the_limit(self):
+        key = 'max.message.bytes'
+        self.create('roomy', [100], settings={key: str(100 * messages.MIB)})
+        self.assertEqual((str(32 * messages.MIB), OF_TOPIC),
+                         self.settings('roomy')[key])
 
     def test_a_minimum_above_the_replicas_accepts_records(self):
         topic = self.create('eager', [100, 101],
@@ -250,7 +257,7 @@ class AdminTest(dev_cluster.ClusterTest):
                     new_topic(text), new_topic('a', settings={text: '1'}),
                     new_topic('b', settings={'cleanup.policy': text}),
                     new_topic('c')]).topics))
-            self.assertEqual(UNKNOWN_TOPIC, self.change(text))
+            self.assertEqual(INVALID_TOPIC, self.change(text))
             self.assertEqual(INVALID_REQUEST, self.change(text, kind=BROKER))
             for operation in (SET, APPEND):
                 self.assertEqual(INVALID_CONFIG, self.change(
@@ -332,10 +339,10 @@ class AdminTest(dev_cluster.ClusterTest):
         self.assertEqual(BUILT_IN, self.settings('102', BROKER)[CATCH_UP][1])
 
 
-class LevelTest(dev_cluster.ClusterTest):
-    flags = '--brokers 3 --metadata-level 6'
-
+class LevelTest(unittest.TestCase):
     def test_new_settings_and_limits_wait_for_the_level(self):
+        self.enterContext(dev_cluster.running(
+            '--brokers 3 --metadata-level 6 --data "$HOME/level"'))
         upgrade = 'barnabas cluster features upgrade metadata'
         run('barnabas topic create old')
         commands = [f'barnabas topic create new -c retention.ms={LARGEST}',

@@ -34,12 +34,6 @@ absl::StatusOr<const image::TopicState*> FindAdminTopic(
   return FindTopic(call.caller(), image, reference);
 }
 
-void RunOnReadingLoop(const KafkaCallPtr& call, env::Task work) {
-  // The queue stays bounded, because a connection has only one such request.
-  const size_t turn = reinterpret_cast<uintptr_t>(call.get()) >> 6;
-  call->context().reading->At(turn)->PostAlways(std::move(work));
-}
-
 absl::Status RepeatedItemError() {
   return MakeError(ErrorCode::kInvalidRequest,
                    "the request names it more than once", "name it once");

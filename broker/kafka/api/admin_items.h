@@ -35,10 +35,6 @@ absl::StatusOr<const image::TopicState*> FindAdminTopic(
     const KafkaCall& call, const image::ClusterImage& image,
     const std::string& name);
 
-// Runs work whose time grows with the size of the cluster, so that it does not
-// delay the other connections of the network loop.
-void RunOnReadingLoop(const KafkaCallPtr& call, env::Task work);
-
 // The error of an item that occurs more than once in its request.
 absl::Status RepeatedItemError();
 

@@ -163,13 +163,11 @@ class AlterConfigsCall final
     const auto& [type, name, configs] = resource;
     if (occurrences_.at({type, name}) > 1) return RepeatedItemError();
     RETURN_IF_ERROR(CheckOperations(resource));
-    if (static_cast<ConfigResource>(type) == ConfigResource::kTopic) {
-      if (name.empty()) {
-        return MakeError(ErrorCode::kInvalidRequest, "the topic has no name",
-                         "defaults for all topics are set in the broker "
-                         "resource without a name");
-      }
-      RETURN_IF_ERROR(CheckTopicMayExist(name));
+    if (static_cast<ConfigResource>(type) == ConfigResource::kTopic &&
+        name.empty()) {
+      return MakeError(ErrorCode::kInvalidRequest, "the topic has no name",
+                       "defaults for all topics are set in the broker "
+                       "resource without a name");
     }
     ASSIGN_OR_RETURN(const std::optional<v1::ConfigScope> scope,
                      ScopeOfResource(type, name));
@@ -201,9 +199,14 @@ class AlterConfigsCall final
     auto& entry = response_.responses[index];
     entry.resource_type = request_.resources[index].resource_type;
     entry.resource_name = request_.resources[index].resource_name;
-    if (CodeOf(status) == ErrorCode::kNothingToChange) {
+    const ErrorCode code = CodeOf(status);
+    const bool of_broker = static_cast<ConfigResource>(entry.resource_type) ==
+                           ConfigResource::kBroker;
+    if (code == ErrorCode::kNothingToChange) {
       errors_.Set(absl::OkStatus(), entry);
-    } else if (CodeOf(status) == ErrorCode::kBrokerNotRegistered) {
+    } else if (of_broker && (code == ErrorCode::kBrokerNotRegistered ||
+                             code == ErrorCode::kInvalidSetting)) {
+      // Kafka uses INVALID_CONFIG only for other resources.
       errors_.Set(call_->Count(kafka::Error::kInvalidRequest), status, entry);
     } else {
       errors_.Set(status, entry);

@@ -117,6 +117,13 @@ class CreateTopicsCall final
     if (!asked.assignments.empty()) {
       RETURN_IF_ERROR(AddAssignments(asked, topic));
     }
+    if (asked.num_partitions > kPartitionsPerTopicMax) {
+      // Kafka answers POLICY_VIOLATION here, and not INVALID_PARTITIONS.
+      return MakeError(ErrorCode::kLimitExceeded,
+                       absl::StrCat("a topic has at most ",
+                                    kPartitionsPerTopicMax, " partitions"),
+                       "create it with fewer partitions");
+    }
     if (asked.num_partitions != -1) topic.set_partitions(asked.num_partitions);
     if (asked.replication_factor != -1) {
       topic.set_replication_factor(asked.replication_factor);

@@ -1,5 +1,6 @@
 // DeleteTopics, by name or from version 6 on by id.
 #include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -24,8 +25,13 @@ class DeleteTopicsCall final
     for (auto& [name, id] : request.topics) {
       topics.push_back({.name = std::move(name), .topic_id = id});
     }
-    repeated_ = RemoveRepeatedItems(topics, [](const auto& topic) {
-      return std::pair(topic.name, topic.topic_id);
+    // A request may name one topic both by its name and by its id.
+    const image::ClusterImage image = LocalImage();
+    repeated_ = RemoveRepeatedItems(topics, [&](const auto& asked) {
+      const image::TopicState* known =
+          asked.name.has_value() ? nullptr : image.FindTopic(asked.topic_id);
+      return known == nullptr ? std::pair(asked.name, asked.topic_id)
+                              : std::pair(std::optional(known->name), Uuid());
     });
   }
 

@@ -146,7 +146,9 @@ class ResourceDescription {
       if (name == "default.replication.factor") {
         value.value = absl::StrCat(replicas);
       }
-      Add(name, *setting, value, /*read_only=*/!own);
+      Add(name, *setting, value,
+          setting->home == image::ConfigScope::kCluster ||
+              IsDescribedAsReadOnly(*setting));
     }
   }
 
@@ -271,7 +273,9 @@ void AnswerDescribeConfigs(KafkaCall& call,
 
 void ServeDescribeConfigs(const KafkaCallPtr& call,
                           kafka::DescribeConfigsRequest request) {
-  RunOnReadingLoop(call, [call, request = std::move(request)] {
+  // The work grows with the size of the cluster, and would delay the other
+  // connections of the network loop.
+  call->reading_loop().PostAlways([call, request = std::move(request)] {
     AnswerDescribeConfigs(*call, request);
   });
 }

@@ -7,7 +7,6 @@
 
 #include "broker/access/log_dirs.h"
 #include "broker/kafka/api/admin_apis.h"
-#include "broker/kafka/api/admin_items.h"
 
 namespace barnabas::broker {
 namespace {
@@ -50,7 +49,9 @@ void AnswerDescribeLogDirs(KafkaCall& call,
 
 void ServeDescribeLogDirs(const KafkaCallPtr& call,
                           kafka::DescribeLogDirsRequest request) {
-  RunOnReadingLoop(call, [call, request = std::move(request)] {
+  // The work grows with the size of the cluster, and would delay the other
+  // connections of the network loop.
+  call->reading_loop().PostAlways([call, request = std::move(request)] {
     AnswerDescribeLogDirs(*call, request);
   });
 }

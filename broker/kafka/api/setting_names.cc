@@ -1,5 +1,6 @@
 #include "broker/kafka/api/setting_names.h"
 
+#include <limits>
 #include <set>
 #include <utility>
 
@@ -59,6 +60,11 @@ std::string PlainValueOf(const config::Setting& setting,
     return ToUtf8(absl::StrJoin(ElementsOfList(AsStd(text)), ","));
   }
   if (setting.kind != config::ValueKind::kText) absl::ConsumePrefix(&text, "+");
+  if (setting.key == "max.message.bytes") {
+    const int64_t bytes = config::ParseInteger(AsStd(text)).value_or(0);
+    if (bytes > setting.maximum && bytes <= std::numeric_limits<int32_t>::max())
+      return absl::StrCat(setting.maximum);
+  }
   const std::string lower = absl::AsciiStrToLower(text);
   return lower == "true" || lower == "false" ? lower : ToUtf8(AsStd(text));
 }

@@ -4,7 +4,7 @@
 //   |-----------------------|------------------------------------------------|
 //   | topic                 | those of the topic, under the same names       |
 //   | broker without a name | those of the cluster                           |
-//   | broker with an id     | those of that broker; the cluster's, read-only |
+//   | broker with an id     | its own; the cluster's can only be described   |
 //   | group, broker logger, | none                                           |
 //   | client metrics        |                                                |
 //
@@ -79,7 +79,8 @@ class SettingChanges {
   explicit SettingChanges(bool of_topic) : of_topic_(of_topic) {}
 
   // Accepts what Kafka accepts: spaces around values and elements of lists, and
-  // booleans in any case.
+  // booleans in any case. A max.message.bytes above our limit becomes that
+  // limit, because programs set large values to mean "as much as possible".
   void Set(std::string_view name, std::string_view value);
   // Does nothing if the setting has a change.
   void Reset(const config::Setting& setting);

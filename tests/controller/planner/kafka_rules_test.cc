@@ -140,6 +140,9 @@ TEST_F(KafkaRulesTest, InternalNamesStayReserved) {
                            "__share_group_state", "__barnabas_later"}) {
     EXPECT_EQ(CodeOf(Create(name)), ErrorCode::kInvalidTopicName) << name;
   }
+  builder_.Topic("__consumer_offsets", {{1}});
+  EXPECT_EQ(CodeOf(Create("__consumer_offsets")),
+            ErrorCode::kTopicAlreadyExists);
 }
 
 TEST_F(KafkaRulesTest, ATopicWithTwoUnderscoresIsOrdinaryWithoutTheFlag) {
