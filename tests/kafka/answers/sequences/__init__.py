@@ -1,0 +1,13 @@
+"""The sequences of requests. Importing this package registers all of them."""
+
+from kafka.answers.sequences import (  # noqa: F401
+    classic_groups,
+    cluster,
+    consumer_groups,
+    discovery,
+    fetching,
+    offsets,
+    producing,
+    settings,
+    topics,
+)

@@ -1,0 +1,81 @@
+"""Data directories, elections, reassignments, and the calls of security."""
+
+from kafka.answers.batches import batch
+from kafka.answers.script import BROKER_ID, sequence
+
+
+@sequence('DescribeLogDirs')
+def log_dirs(s):
+    topic = s.topic(partitions=2)
+    s.store(topic, 0, batch())
+    for label, topics in {
+            'two partitions': [{'topic': topic.name, 'partitions': [0, 1]}],
+            'unknown partition': [{'topic': topic.name, 'partitions': [0, 2]}],
+            'no partitions': [{'topic': topic.name}],
+            'unknown topic': [{'topic': s.name('missing'), 'partitions': [0]}],
+            'no topics': [],
+    }.items():
+        s.ask(label, 'DescribeLogDirs', topics=topics)
+    directory, = s.connection.call(
+        'DescribeLogDirs', s.version('DescribeLogDirs'), topics=None).results
+    s.note('all', [len(found.partitions) for found in directory.topics
+                   if found.name == topic.name])
+
+
+@sequence('ElectLeaders', alone=True)
+def elections(s):
+    topic = s.topic()
+    for kind in (0, 1):
+        s.ask(f'type {kind}', 'ElectLeaders', election_type=kind,
+              topic_partitions=[
+                  {'topic': topic.name, 'partitions': [0, 1, -1]},
+                  {'topic': s.name('missing'), 'partitions': [0]}])
+        everything = s.connection.call(
+            'ElectLeaders', s.version('ElectLeaders'), election_type=kind,
+            topic_partitions=None)
+        s.note(f'type {kind} for all', [everything.error_code, sum(
+            len(result.partition_result)
+            for result in everything.replica_election_results)])
+    s.ask('type 9', 'ElectLeaders', election_type=9,
+          topic_partitions=[{'topic': topic.name, 'partitions': [0]}])
+    s.ask('no topics', 'ElectLeaders')
+
+
+@sequence('AlterPartitionReassignments')
+def reassignments(s):
+    topic = s.topic()
+
+    def move(label, replicas, name=topic.name, index=0, **more):
+        s.ask(label, 'AlterPartitionReassignments', topics=[{
+            'name': name, 'partitions': [
+                {'partition_index': index, 'replicas': replicas}]}], **more)
+    move('no change', [BROKER_ID])
+    move('the same factor', [BROKER_ID], allow_replication_factor_change=False)
+    move('cancel', None)
+    move('no replicas', [])
+    move('unknown broker', [7])
+    move('negative broker', [-1])
+    move('a broker twice', [BROKER_ID] * 2)
+    move('unknown partition', [BROKER_ID], index=1)
+    move('unknown topic', [BROKER_ID], s.name('missing'))
+    move('cancel an unknown topic', None, s.name('missing'))
+    s.ask('no topics', 'AlterPartitionReassignments')
+    s.ask('list all', 'ListPartitionReassignments')
+    s.ask('list some', 'ListPartitionReassignments', topics=[
+        {'name': topic.name, 'partition_indexes': [0, 1]},
+        {'name': s.name('missing'), 'partition_indexes': [0]}])
+
+
+@sequence('DescribeAcls', 'CreateAcls', 'DeleteAcls', 'SaslHandshake')
+def security(s):
+    anything = {'resource_type_filter': 1, 'resource_name_filter': None,
+                'pattern_type_filter': 1, 'principal_filter': None,
+                'host_filter': None, 'operation': 1, 'permission_type': 1}
+    rule = {'resource_type': 2, 'resource_name': 't', 'principal': 'User:a',
+            'host': '*', 'operation': 3, 'permission_type': 3}
+    s.ask('describe', 'DescribeAcls', **anything)
+    s.ask('create', 'CreateAcls', creations=[rule, rule])
+    s.ask('create none', 'CreateAcls')
+    s.ask('delete', 'DeleteAcls', filters=[anything, anything])
+    s.ask('handshake', 'SaslHandshake', mechanism='PLAIN')
+    s.ask('after the handshake', 'DescribeCluster')
