@@ -480,26 +480,44 @@ bool ClassicGroup::Expire(absl::Duration until, const Instant& now) {
     expired = true;
   }
   if (deadline_ > until) return expired;
-  OnDeadline(now);
+  deadline_ = absl::InfiniteDuration();
+  if (state_ == State::kPreparing) {
+    RemoveMembersThatDidNotJoin();
+    EndJoins(now);
+  } else {
+    RemoveMembersThatDidNotSync(now);
+  }
   return true;
 }
 
-void ClassicGroup::OnDeadline(const Instant& now) {
-  const bool preparing = state_ == State::kPreparing;
+void ClassicGroup::RemoveMembersThatDidNotJoin() {
   const std::string timeout = absl::FormatDuration(RebalanceTimeout());
-  deadline_ = absl::InfiniteDuration();
+  std::vector<std::string> missing;
+  for (const auto& [id, member] : members_) {
+    if (!member.waiting.has_value() &&
+        (member.instance_id.empty() || member.doubtful))
+      missing.push_back(id);
+  }
+  if (missing.empty()) return;
+  for (const std::string& id : missing) Extract(id, Error::kUnknownMemberId);
+  v1::Rebalance& present = changes_.rebalance.has_value()
+                               ? *changes_.rebalance
+                               : group_->rebalances.back();
+  absl::StrAppend(present.mutable_reason(), "; member ", missing.front(),
+                  missing.size() == 1
+                      ? ""
+                      : absl::StrCat(" and ", missing.size() - 1, " more"),
+                  " did not join within ", timeout);
+}
+
+void ClassicGroup::RemoveMembersThatDidNotSync(const Instant& now) {
+  const std::string timeout = absl::FormatDuration(RebalanceTimeout());
   for (auto next = members_.begin(); next != members_.end();) {
     const auto& [id, member] = *next++;
-    if (preparing) {
-      if (!member.waiting.has_value() &&
-          (member.instance_id.empty() || member.doubtful))
-        Extract(id, Error::kUnknownMemberId);
-    } else if (!member.synced) {
-      Remove(id, v1::REBALANCE_CAUSE_MEMBER_FENCED,
-             "did not send SyncGroup within " + timeout, now);
-    }
+    if (member.synced) continue;
+    Remove(id, v1::REBALANCE_CAUSE_MEMBER_FENCED,
+           "did not send SyncGroup within " + timeout, now);
   }
-  if (preparing) EndJoins(now);
 }
 
 void ClassicGroup::ExtendTimeouts(absl::Duration by) {

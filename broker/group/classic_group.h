@@ -166,7 +166,8 @@ class ClassicGroup {
   // Ends the joins if no member is missing.
   void TryEndJoins(const Instant& now);
   void EndJoins(const Instant& now);
-  void OnDeadline(const Instant& now);
+  void RemoveMembersThatDidNotJoin();
+  void RemoveMembersThatDidNotSync(const Instant& now);
   // Returns false if the record would be too large.
   bool TryAssign(const kafka::SyncGroupRequest& request, const Instant& now);
   std::string ChooseProtocol() const;

@@ -214,6 +214,8 @@ TEST_F(ClassicGroupTest, AMemberThatWaitsDoesNotTimeOut) {
   EXPECT_EQ(joined.leader, joined.member_id);
   EXPECT_EQ(joined.members.size(), 2u);
   EXPECT_EQ(BeatAs(a_), Error::kUnknownMemberId);
+  EXPECT_THAT(Described().rebalances(2).reason(),
+              HasSubstr(a_ + " did not join within 5s"));
 }
 
 TEST_F(ClassicGroupTest, TheMembersVoteForAProtocolThatAllSupport) {
@@ -307,6 +309,10 @@ TEST_F(ClassicGroupTest, G15AReplacementThatWasNotStoredFencesNobody) {
   const auto joined = Ask<JoinAnswer>(JoinOf("", "pod"), 9);
   MoveCoordinator();
   EXPECT_EQ(BeatAs(joined.member_id, "pod"), Error::kUnknownMemberId);
+  // The next record must not contain the old id either.
+  const CallId leader = Send(JoinOf(a_), 9);
+  Pass(6);
+  EXPECT_EQ(AnswerTo<JoinAnswer>(leader).members.size(), 1u);
 }
 
 TEST_F(ClassicGroupTest, G12ANewCoordinatorContinuesAStableGroup) {
