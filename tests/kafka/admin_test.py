@@ -319,12 +319,10 @@ class AdminTest(dev_cluster.ClusterTest):
                                    for topic in answer.topics))
 
     def test_the_size_of_a_description_is_limited(self):
-        key = 'leader.replication.throttled.replicas'
-        self.create('long', [100], settings={
-            key: ','.join(f'{i}:100' for i in range(3500))})
-        results = self.call('DescribeConfigs', resources=[
-            resource('long', configuration_keys=[key])] * 5000).results
-        self.assertEqual([0, POLICY_VIOLATION], codes(results[::4999]))
+        results = self.call('DescribeConfigs',
+                            resources=[resource('100', BROKER)] * 1000).results
+        self.assertEqual([0, 0, POLICY_VIOLATION],
+                         codes(results[:2] + results[-1:]))
 
     def test_the_throttle_of_a_reassignment_limits_catching_up(self):
         keys = [f'{side}.replication.throttled.rate'

@@ -30,6 +30,9 @@ using DescribedConfig = kafka::DescribeConfigsResponse::Config;
 
 // The memory for one response. It is enough for about 20,000 topics.
 constexpr int64_t kDescribedBytesMax = 128 * kMiB;
+// A resource that the request repeats counts this many times, so that only a
+// large cluster can cause a large response.
+constexpr int64_t kRepeatedResourceWeight = 64;
 
 // The numbers are those of the protocol.
 enum class ConfigType : int8_t {
@@ -239,13 +242,12 @@ void AnswerDescribeConfigs(KafkaCall& call,
                            const kafka::DescribeConfigsRequest& request) {
   const image::ClusterImage image = call.context().table->image();
   const absl::Status too_large =
-      MakeError(ErrorCode::kLimitExceeded,
-                absl::StrCat("the response would need more than ",
-                             kDescribedBytesMax / kMiB, " MiB"),
-                "describe fewer resources in one request");
+      MakeError(ErrorCode::kLimitExceeded, "the response would be too large",
+                "name fewer resources in one request, and each one once");
   kafka::DescribeConfigsResponse response;
   ItemErrors errors(&call);
   int64_t bytes = 0;
+  std::set<std::pair<int8_t, std::string_view>> seen;
   for (const auto& resource : request.resources) {
     auto& result = response.results.emplace_back();
     result.resource_type = resource.resource_type;
@@ -257,8 +259,11 @@ void AnswerDescribeConfigs(KafkaCall& call,
     if (configs.ok()) {
       result.configs = *std::move(configs);
       result.configs.shrink_to_fit();
-      for (const DescribedConfig& each : result.configs)
-        bytes += MemoryOf(each);
+      const bool is_new =
+          seen.emplace(resource.resource_type, resource.resource_name).second;
+      for (const DescribedConfig& each : result.configs) {
+        bytes += MemoryOf(each) * (is_new ? 1 : kRepeatedResourceWeight);
+      }
     } else if (CodeOf(configs.status()) == ErrorCode::kBrokerNotRegistered) {
       errors.Set(call.Count(kafka::Error::kInvalidRequest), configs.status(),
                  result);
