@@ -9,6 +9,7 @@ import unittest
 
 from harness import dev_cluster
 from harness.commands import ask, run, wait_for
+
 from kafka.answers import messages, wire
 from kafka.answers.batches import batch
 from kafka.answers.messages import BROKER, TOPIC, Topic, new_topic, pairs
@@ -83,8 +84,8 @@ class AdminTest(dev_cluster.ClusterTest):
         return topic.partitions[0].error_code
 
     def moves(self):
-        return {topic.name: [(p.replicas, p.adding_replicas, p.removing_replicas)
-                             for p in topic.partitions]
+        return {topic.name: [(p.replicas, p.adding_replicas,
+                              p.removing_replicas) for p in topic.partitions]
                 for topic in self.call('ListPartitionReassignments').topics}
 
     def elect(self, name, unclean=False):
@@ -125,7 +126,8 @@ class AdminTest(dev_cluster.ClusterTest):
         key = 'log.retention.ms'
         self.assertEqual(INVALID_REQUEST,
                          self.change('101', (SET, key, '5'), kind=BROKER))
-        self.assertEqual(0, self.change('101', (DELETE, key, None), kind=BROKER))
+        self.assertEqual(
+            0, self.change('101', (DELETE, key, None), kind=BROKER))
 
     def test_a_message_size_above_the_limit_becomes_the_limit(self):
         key = 'max.message.bytes'
@@ -292,8 +294,8 @@ class AdminTest(dev_cluster.ClusterTest):
             for topic in answer.replica_election_results])
         answer = self.call('AlterPartitionReassignments', topics=[
             {'name': name, 'partitions': [{}]} for name in names])
-        self.assertEqual([[NO_REASSIGNMENT]] * len(names),
-                         [codes(topic.partitions) for topic in answer.responses])
+        self.assertEqual([[NO_REASSIGNMENT]] * len(names), [
+            codes(topic.partitions) for topic in answer.responses])
         self.assertEqual(done, codes(self.call(
             'DeleteTopics', timeout_ms=120_000,
             topics=[{'name': name} for name in names]).responses))
@@ -346,7 +348,7 @@ class LevelTest(unittest.TestCase):
         commands = [f'barnabas topic create new -c retention.ms={LARGEST}',
                     'barnabas config set topic/old flush.messages=1',
                     'barnabas config set topic/old compression.type=zstd',
-                    'barnabas config set cluster auto.create.topics.enable=false']
+                    'barnabas config set auto.create.topics.enable=false']
         for command in commands:
             refused = run(command, check=False)
             self.assertNotEqual(0, refused.returncode, command)
