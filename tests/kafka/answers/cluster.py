@@ -20,6 +20,8 @@ class WireTest(dev_cluster.ClusterTest):
 
     @classmethod
     def setUpClass(cls):
+        # The classes of a file have different clusters.
+        cls.addClassCleanup(run, 'barnabas dev purge --yes')
         super().setUpClass()
         cls.addresses = dev_cluster.kafka_addresses()
         # A busy machine must not fence a broker.

@@ -217,9 +217,10 @@ class Script:
         if field.name in ('cluster_id', 'log_dir') and value:
             return field.name
         if field.name in ('member_id', 'leader') and len(value) > 20:
-            # A generated id begins with the client id or the instance id.
-            owner = re.match('([a-z]+)-.{22}', value)
-            return self._word(owner[1] if owner else 'member', value)
+            # A generated id begins with the client id or the instance id,
+            # except in Kafka's groups of KIP-848.
+            owner = re.match('([a-z]+)-.{36}', value)
+            return self._word(owner[1] if owner else 'test', value)
         return self._text(value)
 
     def _array(self, field, elements, omit):

@@ -287,7 +287,7 @@ def pending_ids(s):
     a.begin_join()
     a.await_rebalance()
     b.leave('the pending id leaves')
-    a.answer('the rebalance has waited for it')
+    a.answer('the rebalance ends without it')
     b.try_join('the id is gone')
 
 

@@ -32,7 +32,7 @@ class Member:
         return {'group_id': self.s.name('g'), 'member_id': self.id,
                 'member_epoch': self.epoch, **more}
 
-    def _accept(self, answer):
+    def accept(self, answer):
         if answer.error_code == 0:
             self.epoch = answer.member_epoch
             if answer.assignment is not None:
@@ -49,7 +49,7 @@ class Member:
 
     def beat(self, label, **more):
         answer = self.probe(label, **more)
-        self._accept(answer)
+        self.accept(answer)
         return answer
 
     def join(self, label, **more):
@@ -63,7 +63,7 @@ class Member:
         """Sends heartbeats until the member has `count` partitions."""
         def has_them():
             had = _count(self.assigned)
-            self._accept(self.s.call(API, **self.fields(
+            self.accept(self.s.call(API, **self.fields(
                 topic_partitions=self.assigned, **more)))
             return had == _count(self.assigned) == count
         wait_for(f'{count} partitions', has_them)
@@ -222,8 +222,8 @@ def patterns(s):
     s.topic('p1x', 8)
     named = s.topic('q')
     a = Member(s, 'a', named, subscribed_topic_regex=s.name('p.'))
-    a.epoch = s.call(API, group_id=s.name('g'), member_id='a',
-                     **a.join_fields).member_epoch
+    # Kafka resolves the pattern after it has answered.
+    a.accept(s.call(API, **a.fields(**a.join_fields)))
     a.settle(3)
     describe(s, 'the pattern matches whole names')
     a.probe('invalid pattern', subscribed_topic_regex='[')

@@ -127,10 +127,11 @@ def metadata(s):
                                        'name': missing.name}],
                 'one id and one name': [{'topic_id': missing.id, 'name': None},
                                         {'name': topic.name}],
-                'neither id nor name': [{'name': None}],
         }.items():
             s.ask(label, 'Metadata', topics=topics,
                   allow_auto_topic_creation=False)
+        s.ask('neither id nor name', 'Metadata', topics=[{'name': None}],
+              omit=['brokers', 'cluster_id', 'controller_id'])
 
 
 @sequence('Metadata')

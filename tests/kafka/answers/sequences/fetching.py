@@ -84,8 +84,8 @@ def sizes_and_waits(s):
     timed('enough', (topic, 0, 5), (topic, 1, 5), wait_ms=20_000,
           min_bytes=2 * len(STORED[2]))
     timed('an error', end, (topic, 1, 9), wait_ms=20_000, min_bytes=1)
-    timed('an unknown partition', end, (topic, 9, 0), wait_ms=20_000,
-          min_bytes=1)
+    s.ask('an unknown partition', 'Fetch',
+          **fetch(end, (topic, 9, 0), max_wait_ms=100, min_bytes=1))
     timed('no topics', wait_ms=20_000, min_bytes=1)
     s.ask('negative wait', 'Fetch', **fetch(end, max_wait_ms=-1, min_bytes=1))
     reader = s.connect()

@@ -37,8 +37,10 @@ def commits(s):
     step('generation -2', (topic, 0, 13), generation=-2)
     step('offset -1', (topic, 0, -1), each={'committed_metadata': 'm'})
     step('offset -5', (topic, 0, -5))
-    for label, name in (('empty', ''), ('unusual', s.name('ä /\t*')),
-                        ('long', s.name('g' * 1000))):
+    for label, name in (('empty', ''), ('unusual', s.name('ä /:#')),
+                        ('control character in the', s.name('\1')),
+                        ('255 bytes of', s.name('g' * 246)),
+                        ('256 bytes of', s.name('g' * 247))):
         s.ask(f'{label} group id', 'OffsetCommit', **commit(name, first))
         s.ask(f'{label} group id: stored', 'OffsetFetch',
               **committed(name, (topic, 0)))
