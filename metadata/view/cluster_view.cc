@@ -62,6 +62,15 @@ v1::BrokerInfo Describe(const image::BrokerState& broker, const Count& count,
   return message;
 }
 
+// Adds the endpoints for Kafka's clients after the caller's own.
+void AddKafkaEndpoints(const image::BrokerState& broker, v1::BrokerInfo& to) {
+  for (const char* name :
+       {image::kKafkaListener, image::kKafkaExternalListener}) {
+    const image::BrokerEndpoint* endpoint = broker.FindEndpoint(name);
+    if (endpoint != nullptr) AddEndpoint(*endpoint, to);
+  }
+}
+
 }  // namespace
 
 std::vector<v1::BrokerInfo> DescribeBrokers(const image::ClusterImage& image,
@@ -81,6 +90,9 @@ v1::DescribeClusterResponse DescribeCluster(const image::ClusterImage& image,
   response.set_cluster_id(image.cluster_id().ToString());
   response.set_metadata_version(image.version().value());
   for (v1::BrokerInfo& broker : DescribeBrokers(image, options)) {
+    const image::BrokerState& state = *image.FindBroker(BrokerId(broker.id()));
+    // Otherwise all endpoints are there already.
+    if (state.FindEndpoint(options.listener)) AddKafkaEndpoints(state, broker);
     *response.add_brokers() = std::move(broker);
   }
   for (const image::VoterState& voter : image.voters()) {

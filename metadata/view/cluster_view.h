@@ -1,8 +1,9 @@
 // Describes brokers and controllers in the messages of discovery.proto.
 //
 // Endpoints are those of the listener type that the caller used; for a broker
-// that has no such listener, all endpoints are returned. Counting leaders and
-// replicas iterates over all partitions.
+// that has no such listener, all endpoints are returned. DescribeCluster also
+// returns the endpoints for Kafka's clients, after the caller's. Counting
+// leaders and replicas iterates over all partitions.
 #ifndef BARNABAS_METADATA_VIEW_CLUSTER_VIEW_H_
 #define BARNABAS_METADATA_VIEW_CLUSTER_VIEW_H_
 
