@@ -470,6 +470,19 @@ TEST_F(ClassicGroupTest, PendingIdsCountAsMembers) {
       Error::kNone);
 }
 
+TEST_F(ClassicGroupTest, OnlyActiveGroupsTakeMembersAtTheLimitOfGroups) {
+  auto request = JoinOf();
+  for (size_t i = 0; i < GroupCore::kActiveGroupsMax; ++i) {
+    request.group_id = std::to_string(i);
+    ASSERT_TRUE(answers_.at(Send(request, 4)).ok());
+  }
+  EXPECT_THAT(answers_.at(Send(JoinOf(), 4)),
+              support::HasErrorCode(ErrorCode::kOverloaded));
+  EXPECT_TRUE(answers_.at(Send(request, 4)).ok());
+  Pass(11);
+  EXPECT_TRUE(answers_.at(Send(JoinOf(), 4)).ok());
+}
+
 TEST_F(ClassicGroupTest, TooLargeAssignmentsBeginAnotherRebalance) {
   MakeCompleting();
   const CallId waiting = SyncAs(b_);
