@@ -51,10 +51,6 @@ class Cluster:
         found = self.client('leaders', self.bootstrap(), topic)['partitions']
         return sorted(found, key=lambda one: one['partition'])
 
-    def records(self, topic):
-        """The number of records in the topic, according to its leaders."""
-        return self.client('count', self.bootstrap(), topic)['records']
-
 
 def _addresses(ports):
     return ','.join('127.0.0.1:%d' % port for port in ports)
@@ -74,9 +70,8 @@ class Listener(Cluster):
     def __init__(self, folder, cluster):
         super().__init__(folder)
         self.cluster = cluster
-        if not machine.answers(self.ports()[0]):
-            raise machine.Trouble('the broker in %s has no Kafka listener' %
-                                  cluster.programs)
+        machine.wait_until(lambda: all(map(machine.answers, self.ports())), 5,
+                           'opening the Kafka listener of ' + cluster.programs)
 
     def ports(self):
         return [port + _LISTENER_PORT_OFFSET for port in self.cluster.ports()]

@@ -11,7 +11,9 @@ import functools
 import os
 import resource
 import socket
+import statistics
 import struct
+import time
 from collections.abc import Callable, Iterator
 
 import faults
@@ -29,7 +31,8 @@ FETCHED_PARTITIONS = 1000
 # At this rate each record causes one fetch, in the slower system as well.
 FETCHED_RATE = 100
 FETCHED_SECONDS = 1
-IDLE_CONNECTIONS = 2000
+IDLE_STEPS = 9
+IDLE_CONNECTIONS_PER_STEP = 250
 # Kafka gets so many seconds of small Produce requests, and of small fetches.
 WARM_SECONDS = 8
 # The beginning of a run with a constant rate is not measured.
@@ -52,8 +55,9 @@ class Load:
 class Side:
     """One of the two clusters, and the clients' work on it."""
 
-    def __init__(self, bench: Bench,
-                 cluster: kafka.Kafka | kafka.Listener) -> None:
+    def __init__(self, bench: Bench, cluster: kafka.Kafka | kafka.Listener,
+                 tls: bool = False) -> None:
+        self.tls = tls
         self.bench = bench
         self.cluster = cluster
         self.is_kafka = cluster is bench.kafka
@@ -71,29 +75,34 @@ class Side:
         topic = name or self.bench.topic()
         self.cluster.add_topic(topic, partitions, flush)
 
-        def is_served() -> bool:
-            # Brokers learn of the topic a moment after its creation.
-            with contextlib.suppress(machine.Trouble):
-                return self.cluster.records(topic) == 0
-            return False
-
         try:
-            machine.wait_until(is_served, 60, 'the leaders of ' + topic, 0.05)
+            self._await_leaders(topic)
             yield topic
         finally:
             self.cluster.delete(topic)
+
+    def _await_leaders(self, topic: str) -> None:
+        """Brokers learn of a topic a moment after its creation."""
+        limit = time.monotonic() + 30
+        while True:
+            try:
+                return self.check_stored(topic, 0)
+            except machine.Trouble:
+                if time.monotonic() > limit:
+                    raise
+            time.sleep(0.05)
 
     def settle(self, moved_bytes: int = 0) -> None:
         """Lets background work end, such as the JVM's compiler."""
         machine.await_quiet(self.processes.values())
         machine.touch_free_memory(3 * moved_bytes)
 
-    def librdkafka(self, work: str, *words: object, tls: bool = False,
+    def librdkafka(self, work: str, *words: object,
                    settings: tuple[str, ...] = (), **more: str) -> Figures:
         bootstrap = self.cluster.bootstrap()
         # librdkafka 2.0 would let the kernel hold back small requests.
         settings += ('socket.nagle.disable=true',)
-        if tls:
+        if self.tls:
             bootstrap, files = self.cluster.tls()
             settings += ('security.protocol=ssl',
                          f'ssl.ca.location={files}/ca.crt',
@@ -103,8 +112,12 @@ class Side:
             work, bootstrap, *words, SERVER_PIDS=self.server_pids,
             CLIENT_SETTINGS='\n'.join(settings), **more)
 
+    def stored(self, topic: str) -> float:
+        """The number of records in the topic, according to its leaders."""
+        return self.librdkafka('count', topic)['records']
+
     def check_stored(self, topic: str, sent: float) -> None:
-        stored = self.cluster.records(topic)
+        stored = self.stored(topic)
         if stored != sent:
             raise machine.Trouble(f'{self.cluster.name} stores {stored} '
                                   f'records, but {sent} were sent')
@@ -114,7 +127,7 @@ class Side:
         default_queue = ('queue.buffering.max.messages=100000',)
         self.settle(records * load.size * load.replicas)
         result = self.librdkafka(
-            'produce', topic, records, load.size, 'all', tls=load.tls,
+            'produce', topic, records, load.size, 'all',
             settings=() if load.flush else default_queue, CONNECT_FIRST='1')
         self.check_stored(topic, records)
         return _bulk_figures(result, records * load.size)
@@ -189,11 +202,11 @@ def _start_kafka(bench: Bench, nodes: int) -> None:
 def _sides(bench: Bench, brokers: int = 1, tls: bool = False) -> list[Side]:
     """Returns Barnabas and, if it was requested, Kafka. Rows share them."""
     name = 'tls' if tls else 'main' if brokers == 1 else 'replicated'
-    sides = [Side(bench, _listener(bench, name, brokers, tls))]
+    sides = [Side(bench, _listener(bench, name, brokers, tls), tls)]
     if bench.kafka:
         if bench.kafka.nodes != brokers or not bench.kafka.warm:
             _start_kafka(bench, brokers)
-        sides.append(Side(bench, bench.kafka))
+        sides.append(Side(bench, bench.kafka, tls))
     for side in sides:
         bench.say(f'{side.cluster.name} at {side.cluster.bootstrap()}: ' +
                   ', '.join(f'node {node} is process {pid}'
@@ -336,17 +349,17 @@ def idle_connections(bench: Bench) -> Samples:
             listener = _listener(bench, 'connections')
             broker = listener.cluster.broker()
 
-            def resident_mib_after(count: int) -> float:
-                for _ in range(count):
+            def growth_kib() -> float:
+                before = machine.resident_mib(broker)
+                for _ in range(IDLE_CONNECTIONS_PER_STEP):
                     stack.enter_context(
                         _open_idle_connection(listener.ports()[0]))
-                return machine.resident_mib(broker)
+                return (machine.resident_mib(broker) - before) * 1024
 
-            # The first connections load code and fill the pools of buffers.
-            before = resident_mib_after(50)
-            grown = resident_mib_after(IDLE_CONNECTIONS) - before
-        # A growth of zero would count as no figure.
-        return max(grown * 1024 / IDLE_CONNECTIONS, 0.001)
+            # In some steps the broker loads code or returns freed memory.
+            return statistics.median(
+                growth_kib() for _ in range(IDLE_STEPS)
+            ) / IDLE_CONNECTIONS_PER_STEP
 
     return bench.take_turns([('memory', measure)])
 
@@ -363,7 +376,7 @@ def failover(bench: Bench) -> Samples:
                 gaps = faults.run_rounds(system, faults.FAULTS[0], rounds, name)
             finally:
                 system.stop()
-            client, stored = system.client, side.cluster.records(topic)
+            client, stored = system.client, side.stored(topic)
         if len(gaps) < rounds or client.failed or stored < client.acked_in_all:
             raise machine.Trouble(
                 f'{side.cluster.name}: {len(gaps)} of {rounds} rounds ended; '
