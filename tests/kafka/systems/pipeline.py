@@ -87,7 +87,7 @@ def kill_broker():
                        admin.describe_topic(topic).partitions]
             expect(f'broker {VICTIM} leads a part of {topic}',
                    VICTIM in leaders, True)
-    say(output('barnabas', 'dev', 'kill', str(VICTIM)).strip())
+    say(run(f'barnabas dev kill {VICTIM}').stderr.strip())
 
 
 def check_changes(recipe):
@@ -128,7 +128,7 @@ def check(cache):
         output(*PSQL, transactions(1500, 1800))
         wait_for_totals(recipe, reader, totals)
 
-        say(output('barnabas', 'dev', 'resume', str(VICTIM)).strip())
+        say(run(f'barnabas dev resume {VICTIM}').stderr.strip())
         output(*PSQL, transactions(1800, LAST_ROW))
         wait_for_totals(recipe, reader, totals)
     check_changes(recipe)
