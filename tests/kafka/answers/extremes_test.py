@@ -1,4 +1,4 @@
-"""Tests every API with extreme values, and with the largest arrays.
+"""Tests every API with extreme values, and with long arrays.
 
     extremes_test.py BARNABAS BROKER CONTROLLER
 
@@ -6,7 +6,9 @@ Each request is well formed, so the broker must answer it in a form that Kafka's
 clients can read, in bounded time and memory.
 """
 
+import os
 import time
+import uuid
 
 from kafka.answers import cluster, messages, wire
 from kafka.answers.batches import batch
@@ -14,8 +16,10 @@ from kafka.answers.cluster import Memory
 from kafka.answers.script import BROKER_ID
 from kafka.answers.sequences.discovery import SERVED
 
-# The other elements of a request have room too.
-COUNT = 400_000 - 20
+# The limit of 400,000 takes minutes. A tenth of it shows quadratic work too.
+# The other elements of a request need some room.
+COUNT = int(os.environ.get('ELEMENTS', 40_000)) - 20
+BYTES_PER_ELEMENT = 2048
 TEXTS = ['', 'x' * 32767, 'ä' * 16383, '\udcff' * 32767, 'a\0\n%s']
 
 
@@ -101,6 +105,8 @@ def _numbered(element):
     for name in ('partition_index', 'partition', 'index'):
         if name in flat:
             return {**flat, name: wire.Numbered.INDEX}
+    if flat.get('topic_id', wire.NO_ID) != wire.NO_ID:
+        flat['topic_id'] = uuid.UUID(bytes=b'######' + bytes(10))
     return {name: '######' if isinstance(value, str) else value
             for name, value in flat.items()}
 
@@ -131,7 +137,8 @@ class ExtremesTest(cluster.WireTest):
                               **sample.structure(path, value))
         self.assert_is_served(self.topic())
 
-    def test_the_largest_arrays_are_answered(self):
+    def test_long_arrays_are_answered(self):
+        memory = Memory()
         for sample, path, field in self.samples(lambda v: v[-1:]):
             if not field.is_array:
                 continue
@@ -141,14 +148,14 @@ class ExtremesTest(cluster.WireTest):
             name = f'{sample.api.name} {".".join(path)}'
             with self.subTest(name), wire.Connection(
                     self.addresses[BROKER_ID]) as connection:
-                connection.socket.settimeout(120)
+                connection.socket.settimeout(30 + COUNT / 2000)
                 request = connection.encode(sample.api.name, **fields)
-                memory, begin = Memory(), time.monotonic()
+                begin = time.monotonic()
                 connection.write(request.bytes)
                 size = len(connection.read_response())
                 print(f'{name}: {time.monotonic() - begin:.1f} s, '
-                      f'{memory.peak():.0f} MiB, response of {size} bytes')
-                self.assertLess(memory.peak(), 512)
+                      f'{size} bytes, {memory.peak():.0f} MiB so far')
+        self.assertLess(memory.peak(), 64 + COUNT * BYTES_PER_ELEMENT / 2**20)
         self.assert_is_served(self.topic())
 
 

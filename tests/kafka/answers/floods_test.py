@@ -46,6 +46,15 @@ def write_until_blocked(connection, data):
     return False
 
 
+def zeros(mib, **header):
+    """Returns a small batch with one record, whose value has `mib` MiB."""
+    head = batches.record(value=b'')[1:-2] + wire.varint(2 * mib * MIB)
+    length = wire.varint(2 * (len(head) + mib * MIB + 1))
+    return batch(codec='gzip', **header, payload=(
+        gzip.compress(length + head) + gzip.compress(bytes(MIB)) * mib +
+        gzip.compress(b'\0')))
+
+
 class FloodsTest(cluster.WireTest):
 
     def setUp(self):
@@ -165,17 +174,17 @@ class FloodsTest(cluster.WireTest):
             connection.socket.close()
         wait_for('closed sockets', lambda: self.descriptors() < before - 10)
 
-    def test_a_batch_that_expands_to_500_mib(self):
-        size = 500 * MIB
-        head = batches.record(value=b'')[1:-2] + wire.varint(2 * size)
-        payload = (gzip.compress(wire.varint(2 * (len(head) + size + 1)) + head)
-                   + gzip.compress(bytes(MIB)) * 500 + gzip.compress(b'\0'))
-        # The broker must read the records, for their keys or their timestamps.
-        for settings, header in (({'cleanup.policy': 'compact'}, {}),
-                                 ({}, {'max_timestamp': -1})):
-            self.assertEqual('MESSAGE_TOO_LARGE', self.produce(
-                self.topic(1, settings),
-                batch(codec='gzip', payload=payload, **header)))
+    def test_a_batch_that_expands_beyond_256_mib_is_refused(self):
+        # The broker reads the records of this topic, for their keys.
+        topic = self.topic(1, {'cleanup.policy': 'compact'})
+        self.assertEqual('CORRUPT_MESSAGE', self.produce(topic, zeros(900)))
+        # A growing buffer is copied.
+        self.assertLess(self.memory.peak(), 2 * 256 + KEPT_MIB)
+
+    def test_batches_that_expand_do_not_stop_other_clients(self):
+        # The broker would read these records, for their largest timestamp.
+        rows = [(self.topic(), 0, zeros(200, max_timestamp=-1))] * 40
+        self.serve_during(lambda: self.call('Produce', **produce(*rows)))
         self.assertLess(self.memory.peak(), 2 * KEPT_MIB)
 
     def test_random_bytes_for_every_api(self):
