@@ -5,9 +5,7 @@
 
 import kafka.answers.sequences  # noqa: F401
 from harness import dev_cluster
-from harness.commands import run
-from kafka import installed
-from kafka.answers import recording, script, wire
+from kafka.answers import cluster, recording, script, wire
 from kafka.answers.sequences.discovery import SERVED
 
 
@@ -16,7 +14,7 @@ class AnswersTest(dev_cluster.ClusterTest):
     @classmethod
     def setUpClass(cls):
         super().setUpClass()
-        run('barnabas config set cluster group.initial.rebalance.delay.ms=0')
+        cluster.configure()
         answers, cls.asked = script.run(dev_cluster.kafka_bootstrap(),
                                         script.SEQUENCES)
         cls.differences = recording.differences(recording.load(), answers)
@@ -46,5 +44,4 @@ class AnswersTest(dev_cluster.ClusterTest):
 
 
 if __name__ == '__main__':
-    installed.skip_unless('java')
-    dev_cluster.main()
+    cluster.main()

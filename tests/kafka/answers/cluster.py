@@ -13,6 +13,12 @@ from kafka.answers.messages import Topic, partition_of
 from kafka.answers.script import BROKER_ID, wait_until_loaded
 
 
+def configure():
+    """Groups begin at once, and a busy machine does not fence a broker."""
+    run('barnabas config set cluster group.initial.rebalance.delay.ms=0 '
+        'broker.session.timeout.ms=60000')
+
+
 class WireTest(dev_cluster.ClusterTest):
     """Methods use the first broker, unless they are given another one."""
 
@@ -24,9 +30,7 @@ class WireTest(dev_cluster.ClusterTest):
         cls.addClassCleanup(run, 'barnabas dev purge --yes')
         super().setUpClass()
         cls.addresses = dev_cluster.kafka_addresses()
-        # A busy machine must not fence a broker.
-        run('barnabas config set cluster group.initial.rebalance.delay.ms=0 '
-            'broker.session.timeout.ms=60000')
+        configure()
         if len(cls.addresses) == 1:
             wait_until_loaded(cls.addresses[BROKER_ID])
 

@@ -2,7 +2,7 @@
 
     limits_test.py BARNABAS BROKER CONTROLLER
 
-tests/broker/kafka covers the time after which idle connections are closed.
+It leaves out the ten minutes after which an idle connection is closed.
 """
 
 import concurrent.futures
