@@ -19,8 +19,6 @@ MANUAL = pathlib.Path(__file__).resolve().parents[3] / 'docs'
 # A node looks for it only on its own loopback.
 _MISSING_IMAGE = 'localhost:1/barnabas:missing'
 _ROLES = ('controller', 'broker')
-# A port-forward does not always listen on ::1.
-_KCAT = ('kcat', '-X', 'broker.address.family=v4')
 
 
 def _free_port_prefix():
@@ -158,14 +156,14 @@ class Installation:
             self._namespace.forward(f'barnabas-broker-{index}',
                                     f'{self._kafka_prefix}{index}:9094')[0]
             for index in range(brokers)]
-        output = run(*_KCAT, '-b', f'localhost:{self._kafka_prefix}0', *flags,
+        output = run('kcat', '-b', f'localhost:{self._kafka_prefix}0', *flags,
                      stdin=stdin).stdout
         _close_used(forwards)
         return output
 
     def _use_with_kafka(self, brokers, *flags):
         service, port = self._namespace.forward('svc/barnabas', ':9092')
-        listed = json.loads(run(*_KCAT, '-b', f'localhost:{port}', '-L', '-J',
+        listed = json.loads(run('kcat', '-b', f'localhost:{port}', '-L', '-J',
                                 '-m', '120', *flags).stdout)['brokers']
         _close_used([service])
         assert {each['id']: each['name'] for each in listed} == {
