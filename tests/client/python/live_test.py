@@ -332,6 +332,7 @@ class LiveTest(unittest.TestCase):
                 list(consumer.records(timeout=PATIENCE_S))
 
     def test_a_classic_group_is_described_and_refuses_a_consumer(self):
+        self.fill(1)
         self.admin.commit_offsets(self.name, {(self.name, 0): 0})
         coordinator = self.admin.describe_group(self.name).coordinator
         kafka_connection.join_alone(dev_cluster.kafka_addresses()[coordinator],
