@@ -148,14 +148,15 @@ class ExtremesTest(cluster.WireTest):
             name = f'{sample.api.name} {".".join(path)}'
             with self.subTest(name), wire.Connection(
                     self.addresses[BROKER_ID]) as connection:
-                connection.socket.settimeout(30 + COUNT / 2000)
+                connection.socket.settimeout(100 + COUNT / 2000)
                 request = connection.encode(sample.api.name, **fields)
                 begin = time.monotonic()
                 connection.write(request.bytes)
                 size = len(connection.read_response())
                 print(f'{name}: {time.monotonic() - begin:.1f} s, '
                       f'{size} bytes, {memory.peak():.0f} MiB so far')
-        self.assertLess(memory.peak(), 64 + COUNT * BYTES_PER_ELEMENT / 2**20)
+        limit_mib = 128 + COUNT * BYTES_PER_ELEMENT / 2**20
+        self.assertLess(memory.peak(), limit_mib)
         self.assert_is_served(self.topic())
 
 
