@@ -41,6 +41,8 @@ TICKS_MAX = 6000
 LOAD = {TOPIC: (12, 100), COMPACTED: (3, 500), EXPIRING: (2, 2000)}
 KEYS = 50
 SEGMENT_BYTES = 64 << 10
+# Brokers refuse a batch that is larger than a segment.
+BATCH_BYTES = 16 << 10
 # More than a record needs beside its value, even in a batch of its own.
 OVERHEAD_BYTES = 200
 # With the default of 30 s, each broker that hangs would take that long.
@@ -64,13 +66,13 @@ class Client:
             'prefix': cluster.network.inside('callers'),
             'request_timeout_ms': REQUEST_TIMEOUT_MS}
         self.producer = cleanup.enter_context(
-            clients.Producer(name, **self._options))
+            clients.Producer(name, batch_bytes=BATCH_BYTES, **self._options))
         self.members = []
         # The offsets that the group has reached, by topic and partition.
         self.read = collections.Counter()
         self.committed = collections.Counter()
         # The longest times from sending to the acknowledgement and to the read.
-        self._delays_ms = collections.Counter()
+        self.delays_ms = collections.Counter()
         self._noted = collections.Counter()
         self._lock = threading.Lock()
 
@@ -104,16 +106,16 @@ class Client:
         return events
 
     def _note_delay(self, kind, sent_ms):
-        self._delays_ms[kind] = max(self._delays_ms[kind],
-                                    clients.now_ms() - sent_ms)
+        self.delays_ms[kind] = max(self.delays_ms[kind],
+                                   clients.now_ms() - sent_ms)
 
     def summary(self):
         places = [(event['topic'], event['partition'], event['offset'])
                   for member in self.members
                   for event in member.events('record')]
         return (f'{self.name} {self._protocol}: '
-                f'waits {self._delays_ms["stored"] / 1000:.1f} and '
-                f'{self._delays_ms["read"] / 1000:.1f} s, '
+                f'waits {self.delays_ms["stored"] / 1000:.1f} and '
+                f'{self.delays_ms["read"] / 1000:.1f} s, '
                 f'{len(places) - len(set(places))} repeated')
 
 
@@ -257,6 +259,7 @@ def run_clients(cluster, all_clients, load, inject_fault):
     load.await_progress()
     await_cleaning(cluster)
     for client in all_clients:
+        client.delays_ms.clear()
         client.join()
     inject_fault()
     load.wait_for('commits of the second member',

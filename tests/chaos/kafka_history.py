@@ -17,7 +17,7 @@ Place = tuple[str, int, int]
 COMPACTED = 'compacted'
 EXPIRING = 'expiring'
 # Retention keeps at least this many records of each partition of EXPIRING.
-RETAINED = 100
+RETAINED = 40
 
 
 class History:

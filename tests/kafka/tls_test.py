@@ -6,7 +6,7 @@ import signal
 import subprocess
 
 from harness import dev_cluster
-from harness.commands import ask, run, wait_for
+from harness.commands import run, wait_for
 
 from kafka import clients, installed
 from kafka.fixture import KafkaTest, numbered
@@ -33,8 +33,11 @@ class TlsTest(KafkaTest):
         cls.external = ','.join(addresses.values())
         for broker, address in addresses.items():
             cls.restart_with_external_listener(broker, address)
-        wait_for('a healthy cluster', lambda: run(
-            'barnabas cluster health', check=False).returncode == 0)
+        for address in addresses.values():
+            kcat = ['kcat', '-L', '-b', address, '-X', 'security.protocol=ssl',
+                    '-X', f'ssl.ca.location={user}/ca.crt']
+            wait_for(f'all brokers in the metadata of {address}',
+                     lambda kcat=kcat: '3 brokers' in run(kcat, False).stdout)
 
     @classmethod
     def restart_with_external_listener(cls, broker, address):
@@ -52,10 +55,6 @@ class TlsTest(KafkaTest):
             process = cls.enterClassContext(subprocess.Popen(
                 ['barnabas-broker', '--config', node_file], stderr=log))
         cls.addClassCleanup(process.kill)
-        wait_for(f'the new listener of broker {broker}', lambda: any(
-            each['id'] == broker and each['state'] == 'BROKER_STATE_RUNNING' and
-            'kafka_external' in [end['listener'] for end in each['endpoints']]
-            for each in ask('broker list')['brokers']))
 
     def check_both_ways(self, name, bootstrap, options):
         for client in clients.MAIN:

@@ -82,6 +82,7 @@ public final class Driver implements ConsumerRebalanceListener {
 
   private void produce() throws IOException {
     copy("compression", "compression.type");
+    copy("batch_bytes", "batch.size");
     copy("transactional_id", "transactional.id");
     try (var producer = new KafkaProducer<>(
         settings, new StringSerializer(), new StringSerializer())) {

@@ -15,6 +15,7 @@ SETTINGS = {
     'key': 'ssl.key.location',
     'request_timeout_ms': 'socket.timeout.ms',
     'compression': 'compression.type',
+    'batch_bytes': 'batch.size',
     'transactional_id': 'transactional.id',
     'group': 'group.id',
     'instance': 'group.instance.id',

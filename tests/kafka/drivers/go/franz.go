@@ -63,6 +63,9 @@ func franzProduce(o options) {
 			emitError(fmt.Errorf("data loss in %s[%d]", topic, partition))
 		}),
 	}
+	if o.BatchBytes != 0 {
+		settings = append(settings, kgo.ProducerBatchMaxBytes(o.BatchBytes))
+	}
 	if o.TransactionalID != "" {
 		settings = append(settings, kgo.TransactionalID(o.TransactionalID))
 	}

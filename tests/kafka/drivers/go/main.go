@@ -20,6 +20,7 @@ type options struct {
 	Group, Protocol, Instance, Rack string
 	Topics                          []string
 	TransactionalID                 string `json:"transactional_id"`
+	BatchBytes                      int32  `json:"batch_bytes"`
 	RequestTimeoutMs                int    `json:"request_timeout_ms"`
 	SessionTimeoutMs                int    `json:"session_timeout_ms"`
 	HeartbeatMs                     int    `json:"heartbeat_ms"`
