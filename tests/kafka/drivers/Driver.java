@@ -205,7 +205,8 @@ public final class Driver implements ConsumerRebalanceListener {
   }
 
   private static void printError(Exception error) {
-    OUTPUT.println(event("error").put("message", error.toString()));
+    String cause = error.getCause() == null ? "" : "; " + error.getCause();
+    OUTPUT.println(event("error").put("message", error + cause));
   }
 
   private static ObjectNode event(String kind) {

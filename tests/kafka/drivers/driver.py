@@ -60,11 +60,9 @@ def in_background(function):
 
 
 def librdkafka_settings():
-    import confluent_kafka
-
     def on_error(error):
         # The library recovers from other errors, such as lost connections.
-        if error.fatal() or error.code() == confluent_kafka.KafkaError._SSL:
+        if error.fatal() or 'SSL alert' in error.str():
             emit('error', message=str(error))
         else:
             print(error, file=sys.stderr)
