@@ -84,9 +84,9 @@ class RecordsTest(KafkaTest):
                     client, self.bootstrap, f'codecs-{client}', topics,
                     len(expected)))
 
-    def test_each_client_reads_past_batches_that_compaction_has_emptied(self):
-        topic = self.create_topic(
-            'emptied', 2, '-c cleanup.policy=compact -c delete.retention.ms=0')
+    def check_emptied_batches(self, topic, readers):
+        self.create_topic(
+            topic, 2, '-c cleanup.policy=compact -c delete.retention.ms=0')
         now = clients.now_ms()
         # Partition 0 then ends with empty batches, and 1 has no others.
         kept = self.produce_with_grpc([Record(topic, 'a', 'a', now)], '-p', '0')
@@ -104,7 +104,7 @@ class RecordsTest(KafkaTest):
 
         members = [self.enterContext(clients.Member(
             client, self.bootstrap, f'emptied-{client}', [topic]))
-            for client in clients.ALL]
+            for client in readers]
         for member in members:
             self.assertEqual(kept, member.await_records(1), member.name)
         for partition in '01':
@@ -114,6 +114,14 @@ class RecordsTest(KafkaTest):
             with self.subTest(member.name):
                 self.assertEqual(kept, member.await_records(3))
                 member.finish()
+
+    def test_clients_read_past_batches_that_compaction_has_emptied(self):
+        self.check_emptied_batches(
+            'emptied', [name for name in clients.ALL if name != 'kafka-go'])
+
+    def test_kafka_go_reads_past_batches_that_compaction_has_emptied(self):
+        # It panics if a response has several empty batches in a row.
+        self.check_emptied_batches('emptied-for-kafka-go', ['kafka-go'])
 
     def test_a_client_with_a_rack_reads_from_the_replica_there(self):
         racks = {broker['id']: broker['rack']
