@@ -17,6 +17,10 @@
 
 namespace barnabas::broker {
 
+// Everybody may do everything. The bits are Kafka's numbers of the operations
+// that exist on a topic (3 to 8, 10, 11).
+inline constexpr int32_t kAllTopicOperations = 0b1101'1111'1000;
+
 // Uses `id` if `name` is empty and `id` is not nil.
 absl::StatusOr<const image::TopicState*> FindKafkaTopic(
     const KafkaCall& call, const image::ClusterImage& image,

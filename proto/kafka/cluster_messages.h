@@ -1,5 +1,5 @@
-// The messages about data directories, leaders and moves of replicas. codec.h
-// explains how they are declared.
+// The messages about data directories, leaders, moves of replicas and the
+// controllers. codec.h explains how they are declared.
 #ifndef BARNABAS_PROTO_KAFKA_CLUSTER_MESSAGES_H_
 #define BARNABAS_PROTO_KAFKA_CLUSTER_MESSAGES_H_
 
@@ -10,6 +10,7 @@
 
 #include "proto/kafka/codec.h"
 #include "proto/kafka/error_code.h"
+#include "proto/types/uuid.h"
 
 namespace barnabas::kafka {
 
@@ -272,6 +273,172 @@ struct ListPartitionReassignmentsResponse {
     WIRE_FIELD(error_code);
     WIRE_FIELD(error_message);
     WIRE_FIELD(topics);
+  }
+};
+
+struct AlterReplicaLogDirsRequest {
+  static constexpr Api kApi{34, "AlterReplicaLogDirs", 1, 2, 2};
+
+  struct Topic {
+    std::string name = {};
+    std::vector<int32_t> partitions = {};
+
+    void Fields(auto& f) {
+      WIRE_FIELD(name);
+      WIRE_FIELD(partitions);
+    }
+  };
+
+  struct Directory {
+    std::string path = {};
+    std::vector<Topic> topics = {};
+
+    void Fields(auto& f) {
+      WIRE_FIELD(path);
+      WIRE_FIELD(topics);
+    }
+  };
+
+  std::vector<Directory> dirs = {};
+
+  void Fields(auto& f) { WIRE_FIELD(dirs); }
+};
+
+struct AlterReplicaLogDirsResponse {
+  struct Partition {
+    int32_t partition_index = 0;
+    Error error_code = Error::kNone;
+
+    void Fields(auto& f) {
+      WIRE_FIELD(partition_index);
+      WIRE_FIELD(error_code);
+    }
+  };
+
+  struct Topic {
+    std::string topic_name = {};
+    std::vector<Partition> partitions = {};
+
+    void Fields(auto& f) {
+      WIRE_FIELD(topic_name);
+      WIRE_FIELD(partitions);
+    }
+  };
+
+  int32_t throttle_time_ms = 0;
+  std::vector<Topic> results = {};
+
+  void Fields(auto& f) {
+    WIRE_FIELD(throttle_time_ms);
+    WIRE_FIELD(results);
+  }
+};
+
+struct DescribeQuorumRequest {
+  static constexpr Api kApi{55, "DescribeQuorum", 0, 2, 0};
+
+  struct Partition {
+    int32_t partition_index = 0;
+
+    void Fields(auto& f) { WIRE_FIELD(partition_index); }
+  };
+
+  struct Topic {
+    std::string topic_name = {};
+    std::vector<Partition> partitions = {};
+
+    void Fields(auto& f) {
+      WIRE_FIELD(topic_name);
+      WIRE_FIELD(partitions);
+    }
+  };
+
+  std::vector<Topic> topics = {};
+
+  void Fields(auto& f) { WIRE_FIELD(topics); }
+};
+
+struct DescribeQuorumResponse {
+  struct Replica {
+    int32_t replica_id = 0;
+    Uuid replica_directory_id = {};
+    int64_t log_end_offset = 0;
+    int64_t last_fetch_timestamp = -1;
+    int64_t last_caught_up_timestamp = -1;
+
+    void Fields(auto& f) {
+      WIRE_FIELD(replica_id);
+      WIRE_FIELD(replica_directory_id, Since(2));
+      WIRE_FIELD(log_end_offset);
+      WIRE_FIELD(last_fetch_timestamp, Since(1));
+      WIRE_FIELD(last_caught_up_timestamp, Since(1));
+    }
+  };
+
+  struct Partition {
+    int32_t partition_index = 0;
+    Error error_code = Error::kNone;
+    std::optional<std::string> error_message = "";
+    int32_t leader_id = 0;
+    int32_t leader_epoch = 0;
+    int64_t high_watermark = 0;
+    std::vector<Replica> current_voters = {};
+    std::vector<Replica> observers = {};
+
+    void Fields(auto& f) {
+      WIRE_FIELD(partition_index);
+      WIRE_FIELD(error_code);
+      WIRE_FIELD(error_message, Since(2));
+      WIRE_FIELD(leader_id);
+      WIRE_FIELD(leader_epoch);
+      WIRE_FIELD(high_watermark);
+      WIRE_FIELD(current_voters);
+      WIRE_FIELD(observers);
+    }
+  };
+
+  struct Topic {
+    std::string topic_name = {};
+    std::vector<Partition> partitions = {};
+
+    void Fields(auto& f) {
+      WIRE_FIELD(topic_name);
+      WIRE_FIELD(partitions);
+    }
+  };
+
+  struct Listener {
+    std::string name = {};
+    std::string host = {};
+    uint16_t port = 0;
+
+    void Fields(auto& f) {
+      WIRE_FIELD(name);
+      WIRE_FIELD(host);
+      WIRE_FIELD(port);
+    }
+  };
+
+  struct Node {
+    int32_t node_id = 0;
+    std::vector<Listener> listeners = {};
+
+    void Fields(auto& f) {
+      WIRE_FIELD(node_id);
+      WIRE_FIELD(listeners);
+    }
+  };
+
+  Error error_code = Error::kNone;
+  std::optional<std::string> error_message = "";
+  std::vector<Topic> topics = {};
+  std::vector<Node> nodes = {};
+
+  void Fields(auto& f) {
+    WIRE_FIELD(error_code);
+    WIRE_FIELD(error_message, Since(2));
+    WIRE_FIELD(topics);
+    WIRE_FIELD(nodes, Since(2));
   }
 };
 

@@ -196,6 +196,36 @@ struct IncrementalAlterConfigsRequest {
 
 using IncrementalAlterConfigsResponse = AlterConfigsResponse;
 
+struct ListConfigResourcesRequest {
+  static constexpr Api kApi{74, "ListConfigResources", 0, 1, 0};
+
+  std::vector<int8_t> resource_types = {};
+
+  void Fields(auto& f) { WIRE_FIELD(resource_types, Since(1)); }
+};
+
+struct ListConfigResourcesResponse {
+  struct Resource {
+    std::string resource_name = {};
+    int8_t resource_type = 16;
+
+    void Fields(auto& f) {
+      WIRE_FIELD(resource_name);
+      WIRE_FIELD(resource_type, Since(1));
+    }
+  };
+
+  int32_t throttle_time_ms = 0;
+  Error error_code = Error::kNone;
+  std::vector<Resource> config_resources = {};
+
+  void Fields(auto& f) {
+    WIRE_FIELD(throttle_time_ms);
+    WIRE_FIELD(error_code);
+    WIRE_FIELD(config_resources);
+  }
+};
+
 }  // namespace barnabas::kafka
 
 #endif  // BARNABAS_PROTO_KAFKA_CONFIG_MESSAGES_H_

@@ -55,6 +55,7 @@ enum class Error : int16_t {
   kTransactionalIdAuthorizationFailed = 53,
   kSecurityDisabled = 54,
   kKafkaStorageError = 56,
+  kLogDirNotFound = 57,
   kReassignmentInProgress = 60,
   kNonEmptyGroup = 68,
   kGroupIdNotFound = 69,

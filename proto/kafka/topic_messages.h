@@ -1,9 +1,10 @@
-// The messages that create, enlarge and delete topics. codec.h explains how
-// they are declared.
+// The messages that create, describe, enlarge and delete topics. codec.h
+// explains how they are declared.
 #ifndef BARNABAS_PROTO_KAFKA_TOPIC_MESSAGES_H_
 #define BARNABAS_PROTO_KAFKA_TOPIC_MESSAGES_H_
 
 #include <cstdint>
+#include <limits>
 #include <optional>
 #include <string>
 #include <vector>
@@ -212,6 +213,91 @@ struct CreatePartitionsResponse {
   void Fields(auto& f) {
     WIRE_FIELD(throttle_time_ms);
     WIRE_FIELD(results);
+  }
+};
+
+// The partition at which a description begins.
+struct PartitionCursor {
+  std::string topic_name = {};
+  int32_t partition_index = 0;
+
+  void Fields(auto& f) {
+    WIRE_FIELD(topic_name);
+    WIRE_FIELD(partition_index);
+  }
+};
+
+struct DescribeTopicPartitionsRequest {
+  static constexpr Api kApi{75, "DescribeTopicPartitions", 0, 0, 0};
+
+  struct Topic {
+    std::string name = {};
+
+    void Fields(auto& f) { WIRE_FIELD(name); }
+  };
+
+  std::vector<Topic> topics = {};
+  int32_t response_partition_limit = 2000;
+  std::optional<PartitionCursor> cursor = {};
+
+  void Fields(auto& f) {
+    WIRE_FIELD(topics);
+    WIRE_FIELD(response_partition_limit);
+    WIRE_FIELD(cursor);
+  }
+};
+
+struct DescribeTopicPartitionsResponse {
+  struct Partition {
+    Error error_code = Error::kNone;
+    int32_t partition_index = 0;
+    int32_t leader_id = 0;
+    int32_t leader_epoch = -1;
+    std::vector<int32_t> replica_nodes = {};
+    std::vector<int32_t> isr_nodes = {};
+    std::optional<std::vector<int32_t>> eligible_leader_replicas = {};
+    std::optional<std::vector<int32_t>> last_known_elr = {};
+    std::vector<int32_t> offline_replicas = {};
+
+    void Fields(auto& f) {
+      WIRE_FIELD(error_code);
+      WIRE_FIELD(partition_index);
+      WIRE_FIELD(leader_id);
+      WIRE_FIELD(leader_epoch);
+      WIRE_FIELD(replica_nodes);
+      WIRE_FIELD(isr_nodes);
+      WIRE_FIELD(eligible_leader_replicas);
+      WIRE_FIELD(last_known_elr);
+      WIRE_FIELD(offline_replicas);
+    }
+  };
+
+  struct Topic {
+    Error error_code = Error::kNone;
+    std::optional<std::string> name = "";
+    Uuid topic_id = {};
+    bool is_internal = false;
+    std::vector<Partition> partitions = {};
+    int32_t topic_authorized_operations = std::numeric_limits<int32_t>::min();
+
+    void Fields(auto& f) {
+      WIRE_FIELD(error_code);
+      WIRE_FIELD(name);
+      WIRE_FIELD(topic_id);
+      WIRE_FIELD(is_internal);
+      WIRE_FIELD(partitions);
+      WIRE_FIELD(topic_authorized_operations);
+    }
+  };
+
+  int32_t throttle_time_ms = 0;
+  std::vector<Topic> topics = {};
+  std::optional<PartitionCursor> next_cursor = {};
+
+  void Fields(auto& f) {
+    WIRE_FIELD(throttle_time_ms);
+    WIRE_FIELD(topics);
+    WIRE_FIELD(next_cursor);
   }
 };
 

@@ -18,7 +18,7 @@ OFFSET_OUT_OF_RANGE, UNKNOWN_TOPIC, NOT_LEADER, TIMED_OUT = 1, 3, 6, 7
 INVALID_TOPIC, INVALID_FACTOR, INVALID_CONFIG = 17, 38, 40
 INVALID_REQUEST, POLICY_VIOLATION = 42, 44
 PREFERRED_NOT_AVAILABLE, NO_ELIGIBLE_LEADER, ELECTION_NOT_NEEDED = 80, 83, 84
-NO_REASSIGNMENT = 85
+NO_REPLICA, NO_REASSIGNMENT = 9, 85
 SET, DELETE, APPEND, SUBTRACT = range(4)
 OF_TOPIC, OF_BROKER, OF_CLUSTER, BUILT_IN = 1, 2, 3, 5
 LARGEST = str(2**63 - 1)
@@ -185,6 +185,14 @@ class AdminTest(dev_cluster.ClusterTest):
         wait_for('the election', lambda: self.elect('lost', unclean=True) == 0)
         self.assertEqual(101, self.partition('lost').leader_id)
 
+    def test_a_replica_can_be_moved_only_to_its_directory(self):
+        self.create('placed', [100], [101])
+        directory, = self.call('DescribeLogDirs').results
+        topic, = self.call('AlterReplicaLogDirs', dirs=[{
+            'path': directory.log_dir,
+            'topics': [{'name': 'placed', 'partitions': [0, 1]}]}]).results
+        self.assertEqual([0, NO_REPLICA], codes(topic.partitions))
+
     def test_alter_configs_keeps_the_durability(self):
         run('barnabas config set cluster flush=os')
         self.addCleanup(self.change, '', (DELETE, 'flush', None), kind=BROKER)
@@ -242,6 +250,18 @@ class AdminTest(dev_cluster.ClusterTest):
         self.assertIn(self.elect('trimmed'), (0, ELECTION_NOT_NEEDED))
         wait_for('the new leader to have the start',
                  lambda: delete(0, 101) == (0, 2))
+
+    def test_eligible_and_offline_replicas_are_described(self):
+        self.store(self.create('eligible', [102, 100],
+                               settings={'min.insync.replicas': '2'}), 102)
+        self.kill(102, 'eligible')
+        topic, = self.call('DescribeTopicPartitions',
+                           topics=[{'name': 'eligible'}]).topics
+        shown, = topic.partitions
+        self.assertEqual(
+            (100, [100], [102], [102]),
+            (shown.leader_id, shown.isr_nodes, shown.eligible_leader_replicas,
+             shown.offline_replicas))
 
     def test_flush_is_described_as_read_only(self):
         self.create('mirrored', [100])
@@ -319,6 +339,34 @@ class AdminTest(dev_cluster.ClusterTest):
         # Messages would make the response much larger than the request.
         self.assertEqual(1000, sum(topic.error_message is not None
                                    for topic in answer.topics))
+
+    def test_the_pages_of_all_topics_have_each_partition_once(self):
+        self.create('paged', *[[100]] * 7)
+
+        def partitions(answer):
+            return [(topic.name, partition.partition_index)
+                    for topic in answer.topics
+                    for partition in topic.partitions]
+        expected = sorted(partitions(self.call('Metadata', topics=None)))
+        found, cursor = [], None
+        for _ in range(0, len(expected), 3):
+            page = self.call('DescribeTopicPartitions', cursor=cursor,
+                             response_partition_limit=3)
+            found += partitions(page)
+            cursor = page.next_cursor
+        self.assertEqual((expected, None), (found, cursor))
+
+    def test_the_quorum_is_that_of_the_controllers(self):
+        answer = self.call('DescribeQuorum', topics=[
+            {'topic_name': '__cluster_metadata', 'partitions': [{}]}])
+        log = answer.topics[0].partitions[0]
+        voter, = log.current_voters
+        self.assertEqual((1, 1), (log.leader_id, voter.replica_id))
+        self.assertGreaterEqual(voter.log_end_offset, log.high_watermark)
+        self.assertGreater(log.high_watermark, 0)
+        listener, = answer.nodes[0].listeners
+        self.assertIn(f'{listener.host}:{listener.port}',
+                      run('barnabas quorum describe').stdout)
 
     def test_the_size_of_a_description_is_limited(self):
         results = self.call('DescribeConfigs',

@@ -39,6 +39,14 @@ void ServeAlterPartitionReassignments(
     kafka::AlterPartitionReassignmentsRequest request);
 void ServeListPartitionReassignments(
     const KafkaCallPtr& call, kafka::ListPartitionReassignmentsRequest request);
+void ServeAlterReplicaLogDirs(const KafkaCallPtr& call,
+                              kafka::AlterReplicaLogDirsRequest request);
+void ServeDescribeQuorum(const KafkaCallPtr& call,
+                         kafka::DescribeQuorumRequest request);
+void ServeListConfigResources(const KafkaCallPtr& call,
+                              kafka::ListConfigResourcesRequest request);
+void ServeDescribeTopicPartitions(
+    const KafkaCallPtr& call, kafka::DescribeTopicPartitionsRequest request);
 void ServeSaslHandshake(const KafkaCallPtr& call,
                         kafka::SaslHandshakeRequest request);
 void ServeDescribeAcls(const KafkaCallPtr& call,

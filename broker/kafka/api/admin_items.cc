@@ -3,11 +3,8 @@
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
-#include "barnabas/v1/common.pb.h"
-#include "broker/access/topic_lookup.h"
 #include "metadata/view/topic_ref.h"
 #include "proto/types/error.h"
-#include "proto/types/status_macros.h"
 
 namespace barnabas::broker {
 
@@ -25,13 +22,11 @@ absl::Status CheckTopicMayExist(const std::string& name) {
                    "barnabas topic list");
 }
 
-absl::StatusOr<const image::TopicState*> FindAdminTopic(
-    const KafkaCall& call, const image::ClusterImage& image,
-    const std::string& name) {
-  RETURN_IF_ERROR(CheckTopicMayExist(name));
-  v1::TopicRef reference;
-  reference.set_name(name);
-  return FindTopic(call.caller(), image, reference);
+std::vector<int32_t> NumbersOfBrokers(const std::vector<BrokerId>& brokers) {
+  std::vector<int32_t> numbers;
+  numbers.reserve(brokers.size());
+  for (const BrokerId broker : brokers) numbers.push_back(broker.value());
+  return numbers;
 }
 
 absl::Status RepeatedItemError() {

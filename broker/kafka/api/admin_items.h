@@ -11,12 +11,11 @@
 #include <vector>
 
 #include "absl/status/status.h"
-#include "absl/status/statusor.h"
 #include "absl/time/time.h"
 #include "broker/kafka/call.h"
 #include "broker/kafka/errors.h"
-#include "metadata/image/cluster_image.h"
 #include "proto/kafka/error_code.h"
+#include "proto/types/ids.h"
 #include "proto/types/limits.h"
 
 namespace barnabas::broker {
@@ -30,10 +29,7 @@ absl::Duration AdminTimeoutOf(int32_t timeout_ms);
 // be stored in a protobuf message.
 absl::Status CheckTopicMayExist(const std::string& name);
 
-// Returns the topic, which is a part of `image`. `name` may contain any bytes.
-absl::StatusOr<const image::TopicState*> FindAdminTopic(
-    const KafkaCall& call, const image::ClusterImage& image,
-    const std::string& name);
+std::vector<int32_t> NumbersOfBrokers(const std::vector<BrokerId>& brokers);
 
 // The error of an item that occurs more than once in its request.
 absl::Status RepeatedItemError();

@@ -33,6 +33,7 @@ const std::vector<ServedApi>& KafkaApis() {
       RowOf<kafka::DeleteAclsRequest, ServeDeleteAcls>(),
       RowOf<kafka::DescribeConfigsRequest, ServeDescribeConfigs>(),
       RowOf<kafka::AlterConfigsRequest, ServeAlterConfigs>(),
+      RowOf<kafka::AlterReplicaLogDirsRequest, ServeAlterReplicaLogDirs>(),
       RowOf<kafka::DescribeLogDirsRequest, ServeDescribeLogDirs>(),
       RowOf<kafka::CreatePartitionsRequest, ServeCreatePartitions>(),
       RowOf<kafka::DeleteGroupsRequest, ServeDeleteGroups>(),
@@ -44,10 +45,14 @@ const std::vector<ServedApi>& KafkaApis() {
       RowOf<kafka::ListPartitionReassignmentsRequest,
             ServeListPartitionReassignments>(),
       RowOf<kafka::OffsetDeleteRequest, ServeOffsetDelete>(),
+      RowOf<kafka::DescribeQuorumRequest, ServeDescribeQuorum>(),
       RowOf<kafka::DescribeClusterRequest, ServeDescribeCluster>(),
       RowOf<kafka::ConsumerGroupHeartbeatRequest,
             ServeConsumerGroupHeartbeat>(),
       RowOf<kafka::ConsumerGroupDescribeRequest, ServeConsumerGroupDescribe>(),
+      RowOf<kafka::ListConfigResourcesRequest, ServeListConfigResources>(),
+      RowOf<kafka::DescribeTopicPartitionsRequest,
+            ServeDescribeTopicPartitions>(),
   };
   return apis;
 }

@@ -14,6 +14,7 @@
 #include "broker/access/topic_lookup.h"
 #include "broker/kafka/api/admin_apis.h"
 #include "broker/kafka/api/admin_items.h"
+#include "broker/kafka/partitions.h"
 #include "metadata/config/effective.h"
 #include "proto/types/error.h"
 #include "proto/types/status_macros.h"
@@ -52,7 +53,7 @@ class DeleteRecordsCall
   void StartTopic(const image::ClusterImage& image, const std::string& name,
                   const std::map<int32_t, int64_t>& offsets) {
     const absl::StatusOr<const image::TopicState*> topic =
-        FindAdminTopic(*call_, image, name);
+        FindKafkaTopic(*call_, image, name);
     response_.topics.push_back({.name = name});
     std::vector<Entry>& entries = response_.topics.back().partitions;
     entries.reserve(offsets.size());

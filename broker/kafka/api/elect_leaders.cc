@@ -14,6 +14,7 @@
 #include "barnabas/v1/cluster_admin.pb.h"
 #include "broker/kafka/api/admin_apis.h"
 #include "broker/kafka/api/forwarded_items.h"
+#include "broker/kafka/partitions.h"
 #include "proto/types/status_macros.h"
 
 namespace barnabas::broker {
@@ -93,7 +94,7 @@ class ElectLeadersCall final
     const image::ClusterImage image = LocalImage();
     const int32_t partition = items_[index].entry->partition_id;
     ASSIGN_OR_RETURN(const image::TopicState* topic,
-                     FindAdminTopic(*call_, image, *items_[index].topic));
+                     FindKafkaTopic(*call_, image, *items_[index].topic));
     const TopicPartition key{topic->id, PartitionIndex(partition)};
     if (partition < 0 || partition >= std::ssize(topic->partitions)) {
       return MakeError(

@@ -8,18 +8,9 @@
 #include <vector>
 
 #include "broker/kafka/api/admin_apis.h"
+#include "broker/kafka/api/admin_items.h"
 
 namespace barnabas::broker {
-namespace {
-
-std::vector<int32_t> NumbersOfBrokers(const std::vector<BrokerId>& brokers) {
-  std::vector<int32_t> numbers;
-  numbers.reserve(brokers.size());
-  for (const BrokerId broker : brokers) numbers.push_back(broker.value());
-  return numbers;
-}
-
-}  // namespace
 
 void ServeListPartitionReassignments(
     const KafkaCallPtr& call,

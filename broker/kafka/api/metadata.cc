@@ -26,8 +26,7 @@ namespace {
 // How long a response waits for new topics.
 constexpr absl::Duration kCreationPatience = absl::Seconds(2);
 // Everybody may do everything. The bits are Kafka's numbers of the operations
-// that exist on a topic (3 to 8, 10, 11) and on the cluster (5, 7 to 12).
-constexpr int32_t kAllTopicOperations = 0b1101'1111'1000;
+// that exist on the cluster (5, 7 to 12).
 constexpr int32_t kAllClusterOperations = 0b1'1111'1010'0000;
 constexpr int8_t kBrokerEndpoints = 1;
 constexpr int8_t kControllerEndpoints = 2;

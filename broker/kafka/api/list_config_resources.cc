@@ -1,0 +1,44 @@
+// ListConfigResources: the topics and brokers, which are the resources that
+// have settings. Version 0 asks only for the subscriptions to client metrics.
+#include <set>
+
+#include "broker/kafka/api/admin_apis.h"
+#include "broker/kafka/api/setting_names.h"
+
+namespace barnabas::broker {
+
+void ServeListConfigResources(const KafkaCallPtr& call,
+                              kafka::ListConfigResourcesRequest request) {
+  std::set<int8_t> types(request.resource_types.begin(),
+                         request.resource_types.end());
+  if (types.empty() && call->version() > 0) {
+    types = {static_cast<int8_t>(ConfigResource::kTopic),
+             static_cast<int8_t>(ConfigResource::kBroker)};
+  }
+  const image::ClusterImage image = call->context().table->image();
+  kafka::ListConfigResourcesResponse response;
+  for (const int8_t type : types) {
+    switch (static_cast<ConfigResource>(type)) {
+      case ConfigResource::kTopic:
+        image.ForEachTopic([&](const image::TopicState& topic) {
+          response.config_resources.push_back({topic.name, type});
+        });
+        continue;
+      case ConfigResource::kBroker:
+        image.ForEachBroker([&](const image::BrokerState& broker) {
+          response.config_resources.push_back({broker.id.ToString(), type});
+        });
+        continue;
+      case ConfigResource::kBrokerLogger:
+      case ConfigResource::kClientMetrics:
+      case ConfigResource::kGroup:
+        continue;
+    }
+    // Kafka gives this error for an unknown type.
+    return call->Reply(kafka::ListConfigResourcesResponse{
+        .error_code = call->Count(kafka::Error::kUnsupportedVersion)});
+  }
+  call->Reply(response);
+}
+
+}  // namespace barnabas::broker
