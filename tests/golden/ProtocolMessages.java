@@ -25,8 +25,8 @@ import org.apache.kafka.common.record.internal.MemoryRecords;
 
 public class ProtocolMessages {
   static final int[] KEYS = {0, 1, 2, 3, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17,
-      18, 19, 20, 21, 22, 23, 29, 30, 31, 32, 33, 35, 37, 42, 43, 44, 45, 46,
-      47, 60, 68, 69};
+      18, 19, 20, 21, 22, 23, 29, 30, 31, 32, 33, 34, 35, 37, 42, 43, 44, 45,
+      46, 47, 55, 60, 68, 69, 74, 75};
 
   enum Sample { DISTINCT, UNKNOWN_TAGS, DEFAULTS, NULL_VALUES, NULL_ARRAYS }
 
@@ -120,8 +120,9 @@ public class ProtocolMessages {
     if (type instanceof Schema schema) return structure(javaType, schema);
     int n = ++count;
     if (javaType == boolean.class) return new Value(flag = !flag);
-    if (javaType == byte.class) return new Value((byte) -n);
+    if (type == Type.INT8) return new Value((byte) -n);
     if (javaType == short.class) return new Value((short) (n << 8 | 0x80));
+    if (type == Type.UINT16) return new Value(n | 0x8000);
     if (javaType == int.class || javaType == Integer.class) {
       return new Value(-(n << 16));
     }

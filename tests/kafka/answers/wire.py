@@ -23,7 +23,7 @@ PATIENCE_S = 30
 NO_ID = uuid.UUID(int=0)
 _INTEGERS = {'bool': struct.Struct('?'), 'int8': struct.Struct('b'),
              'int16': struct.Struct('>h'), 'int32': struct.Struct('>i'),
-             'int64': struct.Struct('>q')}
+             'int64': struct.Struct('>q'), 'uint16': struct.Struct('>H')}
 
 
 class Closed(Exception):
@@ -165,6 +165,9 @@ class _Writer:
 
     def field(self, field, value):
         if not field.is_array:
+            if field.fields and field.nullable:
+                return (b'\xff' if value is None
+                        else b'\1' + self.single(field, value))
             return self.single(field, value)
         if value is None:
             return self.length(-1)

@@ -180,6 +180,10 @@ std::map<std::string, Subject> Subjects() {
       AlterPartitionReassignmentsResponse());
   add(ListPartitionReassignmentsRequest(),
       ListPartitionReassignmentsResponse());
+  add(AlterReplicaLogDirsRequest(), AlterReplicaLogDirsResponse());
+  add(DescribeQuorumRequest(), DescribeQuorumResponse());
+  add(ListConfigResourcesRequest(), ListConfigResourcesResponse());
+  add(DescribeTopicPartitionsRequest(), DescribeTopicPartitionsResponse());
   add(SaslHandshakeRequest(), SaslHandshakeResponse());
   add(DescribeAclsRequest(), DescribeAclsResponse());
   add(CreateAclsRequest(), CreateAclsResponse());

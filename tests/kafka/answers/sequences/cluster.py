@@ -22,6 +22,57 @@ def log_dirs(s):
                    if found.name == topic.name])
 
 
+@sequence('AlterReplicaLogDirs')
+def replica_directories(s):
+    topic = s.topic()
+    directory, = s.call('DescribeLogDirs').results
+    for label, path in {'its own': directory.log_dir, 'other': '/x'}.items():
+        s.ask(label, 'AlterReplicaLogDirs', dirs=[{'path': path, 'topics': [
+            {'name': topic.name, 'partitions': [0, 0, 1]},
+            {'name': s.name('missing'), 'partitions': [0]}]}])
+    s.ask('none', 'AlterReplicaLogDirs')
+
+
+@sequence('DescribeQuorum')
+def quorum(s):
+    for name, index in (('__cluster_metadata', 1), ('x', 0)):
+        s.ask(f'{name} {index}', 'DescribeQuorum', topics=[
+            {'topic_name': name, 'partitions': [{'partition_index': index}]}])
+    s.ask('none', 'DescribeQuorum')
+    s.ask('the metadata', 'DescribeQuorum',
+          omit=['leader_id', 'leader_epoch', 'high_watermark', 'nodes',
+                'replica_id', 'replica_directory_id', 'log_end_offset'],
+          topics=[{'topic_name': '__cluster_metadata', 'partitions': [{}]}])
+
+
+@sequence('ListConfigResources')
+def resources(s):
+    name = s.topic().name
+    for types in ([4, 4], [16], [9]):
+        s.ask(f'types {types}', 'ListConfigResources', resource_types=types)
+    for types in ([], [2]):
+        listed = s.connection.call(
+            'ListConfigResources', s.version('ListConfigResources'),
+            resource_types=types).config_resources
+        s.note(f'the topic in {types}', [
+            each.resource_type for each in listed
+            if each.resource_name == name])
+
+
+@sequence('DescribeTopicPartitions')
+def pages(s):
+    s.topic('b', partitions=2)
+    s.topic('c')
+    topics = [{'name': s.name(each)} for each in ('c', 'b', 'b', 'a', 'a b')]
+    for limit in (-1, 0, 1, 2, 3, 2**31 - 1):
+        s.ask(f'limit {limit}', 'DescribeTopicPartitions', topics=topics,
+              response_partition_limit=limit)
+    for suffix, index in (('b', 1), ('b', 7), ('b', -1), ('c', 0), ('d', 0)):
+        s.ask(f'from {suffix} {index}', 'DescribeTopicPartitions',
+              topics=topics[:2], cursor={'topic_name': s.name(suffix),
+                                         'partition_index': index})
+
+
 @sequence('ElectLeaders', alone=True)
 def elections(s):
     topic = s.topic()

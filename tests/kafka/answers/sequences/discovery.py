@@ -15,7 +15,8 @@ SERVED = '''
     DeleteGroups CreateTopics DeleteTopics CreatePartitions DescribeConfigs
     AlterConfigs IncrementalAlterConfigs DescribeLogDirs ElectLeaders
     AlterPartitionReassignments ListPartitionReassignments SaslHandshake
-    DescribeAcls CreateAcls DeleteAcls'''.split()
+    DescribeAcls CreateAcls DeleteAcls AlterReplicaLogDirs DescribeQuorum
+    ListConfigResources DescribeTopicPartitions'''.split()
 SOFTWARE = {'client_software_name': 'a-b.c', 'client_software_version': '1.0'}
 
 
