@@ -1,4 +1,5 @@
-// BrokerThreads: all threads of a broker except those of gRPC and of groups.
+// BrokerThreads: all threads of a broker except those of gRPC, of groups and of
+// Kafka's listeners.
 //
 // These are the loops for metadata, for the controller connection, for streams
 // between brokers, for partitions and for readers, and the workers for blocking

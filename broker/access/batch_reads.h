@@ -72,6 +72,8 @@ class BatchReads {
 
   std::vector<BatchRead>& reads() { return reads_; }
   int64_t bytes() const { return bytes_; }
+  // Whether kCopiedBytesMax has kept reads()[i] from being read.
+  bool IsPostponed(size_t i) const { return i >= done_ && copies_left_ <= 0; }
 
  private:
   bool IsDone() const;

@@ -115,6 +115,8 @@ void FetchState::Add(const kafka::FetchRequest& request) {
       if (std::exchange(fetched->request, requests_) != requests_ &&
           !incremental_)
         requested_.push_back(fetched.get());
+      if (is_new || (!incremental_ && !fetched->postponed))
+        fetched->turn = NextTurn();
       const std::optional<LeaderEpoch> epoch =
           LeaderEpochOfRequest(asked.current_leader_epoch);
       if (is_new || fetched->offset != Offset(asked.fetch_offset) ||

@@ -56,8 +56,11 @@ struct FetchedPartition {
 
   // The high watermark and the log start in the last response.
   std::pair<Offset, Offset> reported = {kNoOffset, kNoOffset};
-  // When the partition last gave records. The others come first.
+  // Partitions are read in this order: that of a full request, and then those
+  // last that have given records. A postponed one keeps its turn, because the
+  // client does not know the limit that has kept it from being read.
   uint64_t turn = 0;
+  bool postponed = false;
 
   // For FetchState: the last full request that had the partition; whether it is
   // in the list of changed ones; the number of its registration, or 0.

@@ -51,10 +51,17 @@ void HighWatermarkWaiters::Advance(Offset high_watermark) {
 }
 
 void HighWatermarkWaiters::Close() {
-  std::vector<Reader> woken;
   {
     absl::MutexLock lock(&mutex_);
     high_watermark_.reset();
+  }
+  WakeAll();
+}
+
+void HighWatermarkWaiters::WakeAll() {
+  std::vector<Reader> woken;
+  {
+    absl::MutexLock lock(&mutex_);
     readers_.WakeAll(
         [&woken](Reader reader) { woken.push_back(std::move(reader)); });
   }

@@ -5,7 +5,7 @@
 // high watermark is above the offset, or when the partition stops serving
 // reads. Readers thus need neither polling nor the partition's loop.
 //
-// Await and Cancel are thread-safe; Advance and Close are called on the
+// Await and Cancel are thread-safe; the other methods are called on the
 // partition's loop. Callbacks run on the thread that causes them, without the
 // lock. A callback that is cancelled at the same time may still run. A new
 // object is closed, so its callbacks run immediately. OVERLOADED if more than
@@ -40,6 +40,8 @@ class HighWatermarkWaiters {
 
   // Everything below `high_watermark` can be read.
   void Advance(Offset high_watermark);
+  // Runs all callbacks, because the log start has moved.
+  void WakeAll();
   // Runs all callbacks, and those added before the next Advance.
   void Close();
 

@@ -412,6 +412,7 @@ bool Partition::ApplyTrim(Offset limit) {
   LOG_IF(WARNING, !trimmed.ok()) << "Partition " << key_ << " (" << topic_
                                  << ") could not be trimmed to offset " << start
                                  << ", it will be tried again: " << trimmed;
+  readers_.WakeAll();
   return trimmed.ok();
 }
 
@@ -535,9 +536,17 @@ void Partition::OnSynced(const absl::Status& result) {
   }
 }
 
+absl::Status Partition::RunWork(LogWork work) {
+  const Offset start = now_->log->facts().log_start;
+  const absl::Status status =
+      work(now_->settings, high_watermark(), now_->log.get());
+  if (now_->log->facts().log_start != start) readers_.WakeAll();
+  return status;
+}
+
 absl::Status Partition::RunOnLog(LogWork work) {
   RETURN_IF_ERROR(CheckServed(*now_, std::nullopt));
-  return work(now_->settings, high_watermark(), now_->log.get());
+  return RunWork(work);
 }
 
 absl::Status Partition::RunOnReplica(LogWork work) {
@@ -549,7 +558,7 @@ absl::Status Partition::RunOnReplica(LogWork work) {
                      topic_, " is being truncated"),
         "try again in a moment");
   }
-  return work(now_->settings, high_watermark(), now_->log.get());
+  return RunWork(work);
 }
 
 void Partition::Yield(LeaderEpoch epoch, BrokerId successor) {

@@ -279,6 +279,7 @@ class Partition : public std::enable_shared_from_this<Partition>,
                                         ReadLog read) const;
 
   bool IsCutOff(const Published& now) const;
+  absl::Status RunWork(LogWork work);
   // Applies the recorded trim to the log of the leader, up to `limit`. Returns
   // whether the log start has moved.
   bool ApplyTrim(Offset limit);

@@ -43,6 +43,11 @@ LAYERS = [
           ('broker/access/', 'broker/partition/',
            'client/rpc/core', 'client/rpc/murmur2', 'metadata/', 'storage/') +
           _TYPES + _MESSAGES),
+    # Kafka's protocol, without gRPC.
+    Layer('broker/kafka/',
+          ('broker/kafka/', 'broker/access/', 'broker/coordinator/',
+           'broker/group/', 'broker/partition/', 'metadata/', 'storage/') +
+          _TYPES + _MESSAGES),
     # It calls other brokers with gRPC, but serves no call itself.
     Layer('broker/routing/',
           ('broker/', 'client/rpc/', 'metadata/', 'storage/') + _TYPES +

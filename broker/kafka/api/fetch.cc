@@ -194,6 +194,7 @@ void FetchCall::OnRead(const std::vector<FetchedPartition*>& readable,
     BatchRead& read = reads.reads()[i];
     const Partition::Positions& positions = fetched.positions;
     fetched.status = read.status;
+    fetched.postponed = reads.IsPostponed(i);
     // Waiting adds nothing to a read that a limit or a segment's end has ended.
     ending_ |= !read.status.ok() ||
                (reads.bytes() > 0 && read.next < positions.high_watermark);

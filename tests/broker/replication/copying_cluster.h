@@ -55,6 +55,8 @@ class CopyingCluster {
   support::SimScheduler* scheduler() { return &scheduler_; }
   const image::PartitionState& state() const;
   image::ClusterImage image() const { return builder_.image(); }
+  // Call ApplyMetadata after a change.
+  image::ImageBuilder& builder() { return builder_; }
   const TopicPartition& key() const { return key_; }
   std::shared_ptr<Partition> PartitionOn(int32_t broker) const;
   log::PartitionLog::Facts FactsOf(int32_t broker) const;

@@ -182,7 +182,7 @@ TEST(CheckProducedTest, RefusesTransactionalBatches) {
               HasErrorCode(ErrorCode::kUnsupportedFeature));
 }
 
-TEST(CheckProducedTest, NeedsASequenceIfAndOnlyIfThereIsAProducer) {
+TEST(CheckProducedTest, NeedsASequenceIfThereIsAProducer) {
   const auto refused = [](int64_t id, int16_t epoch, int32_t sequence) {
     EXPECT_THAT(Produced([&](BatchHeader* h) {
                   h->producer_id = ProducerId(id);
@@ -194,11 +194,17 @@ TEST(CheckProducedTest, NeedsASequenceIfAndOnlyIfThereIsAProducer) {
   };
   refused(5, 0, -1);
   refused(5, -1, 0);
-  refused(-1, 0, 0);
-  refused(-1, -1, 0);
-  refused(-1, 0, -1);
   refused(-2, 0, 0);
   refused(5, 0, -2);
+}
+
+TEST(CheckProducedTest, IgnoresEpochAndSequenceWithoutAProducer) {
+  // sarama and aiokafka send the first, and kafkajs sends both.
+  EXPECT_OK(Produced([](BatchHeader* h) { h->base_sequence = 0; }));
+  EXPECT_OK(Produced([](BatchHeader* h) {
+    h->base_sequence = 0;
+    h->producer_epoch = ProducerEpoch(0);
+  }));
 }
 
 TEST(CheckProducedTest, ChecksTheSizeOfTheWholeBatch) {

@@ -1,0 +1,289 @@
+// Fuzzes whole connections of Kafka's protocol, up to the logs and the groups.
+//
+// The input chooses the steps of two clients: a request of any API and version
+// with values from the input, the same with a changed byte, arbitrary bytes,
+// waiting, and the sizes of transfers. As long as a client has sent only
+// well-formed requests, it stays connected and gets one valid response to each,
+// in order. In the end no memory is held.
+#include <glog/logging.h>
+
+#include <array>
+#include <deque>
+#include <string>
+#include <string_view>
+#include <type_traits>
+#include <vector>
+
+#include "broker/kafka/api/admin_apis.h"
+#include "broker/kafka/api/group_apis.h"
+#include "broker/kafka/api/record_apis.h"
+#include "metadata/image/features.h"
+#include "proto/types/offsets_topic.h"
+#include "tests/broker/kafka/simulated_listener.h"
+#include "tests/fuzz/fuzz_input.h"
+#include "tests/support/batches.h"
+
+namespace barnabas::fuzz {
+namespace {
+
+constexpr int kStepsMax = 40;
+constexpr std::string_view kKnownTexts[] = {"t",
+                                            "g",
+                                            "",
+                                            "consumer",
+                                            "range",
+                                            "__consumer_offsets",
+                                            "retention.ms",
+                                            "cleanup.policy",
+                                            "1",
+                                            "\xff"};
+
+// Gives every field a value from the input. Small numbers and known names are
+// the most likely ones.
+class Filler {
+ public:
+  Filler(FuzzInput* input, kafka::Version version, std::string member)
+      : input_(input), version_(version), member_(std::move(member)) {}
+
+  template <typename T>
+  void operator()(const char*, T& value, const kafka::FieldRule& rule) {
+    if (!rule.Covers(version_)) return;
+    if constexpr (kafka::kIsOptional<T>) {
+      value.reset();
+      if (Byte() % 2 == 0 || version_ < rule.null_since) Fill(value.emplace());
+    } else {
+      Fill(value);
+    }
+  }
+
+ private:
+  uint8_t Byte() { return input_->Number<uint8_t>(); }
+
+  template <typename T>
+  void Fill(T& value) {
+    if constexpr (std::is_same_v<T, bool>) {
+      value = Byte() % 2 == 1;
+    } else if constexpr (std::is_integral_v<T>) {
+      constexpr int64_t kUsual[] = {0, 1, -1, 2, -2, 5000, 100'000};
+      const size_t choice = Byte() % (std::size(kUsual) + 1);
+      value = choice < std::size(kUsual) ? static_cast<T>(kUsual[choice])
+                                         : input_->Number<T>();
+    } else if constexpr (std::is_same_v<T, Uuid>) {
+      value = Byte() % 2 == 0 ? image::TestId(1 + Byte() % 3) : Uuid();
+    } else if constexpr (std::is_same_v<T, std::string>) {
+      value = Text();
+    } else if constexpr (std::is_same_v<T, kafka::Records>) {
+      value.bytes = batches_.emplace_back(Batch());
+    } else if constexpr (kafka::kIsVector<T>) {
+      value.resize((Byte() + 1) % 4);
+      for (auto& element : value) Fill(element);
+    } else {
+      value.Fields(*this);
+    }
+  }
+
+  std::string Text() {
+    const size_t choice = Byte() % (std::size(kKnownTexts) + 3);
+    if (choice < std::size(kKnownTexts))
+      return std::string(kKnownTexts[choice]);
+    if (choice == std::size(kKnownTexts)) return member_;
+    if (choice == std::size(kKnownTexts) + 1)
+      return std::string(INT16_MAX, static_cast<char>('a' + Byte()));
+    return std::string(input_->Text(40));
+  }
+
+  // A valid batch, perhaps with a changed byte under a valid checksum.
+  std::string Batch() {
+    record::BatchProducer producer;
+    if (Byte() % 2 == 1)
+      producer = {ProducerId(Byte() % 2), ProducerEpoch(Byte() % 2),
+                  Byte() % 4};
+    std::string batch = support::SimpleBatch(1 + Byte() % 3, 1000, producer);
+    if (const size_t at = Byte(); at > 0 && at < batch.size()) {
+      batch[at] = static_cast<char>(Byte());
+      support::Reseal(support::HeaderOf(batch), &batch);
+    }
+    return batch;
+  }
+
+  FuzzInput* const input_;
+  const kafka::Version version_;
+  const std::string member_;
+  std::deque<std::string> batches_;
+};
+
+struct Client;
+
+// A request that has no response yet.
+struct Expected {
+  const kafka::Api* api = nullptr;
+  kafka::Version version = 0;
+  int32_t correlation_id = 0;
+  bool (*decode)(Client& client, kafka::Version version,
+                 std::string_view bytes) = nullptr;
+};
+
+struct Client {
+  broker::SimulatedPeer* peer = nullptr;
+  std::deque<Expected> expected = {};
+  int32_t sent = 0;
+  // It has sent nothing that permits the broker to close the connection.
+  bool well_behaved = true;
+  // The last id that a group has given to it.
+  std::string member = {};
+};
+
+template <typename Request, typename Response>
+void SendRequest(FuzzInput& input, Client& client) {
+  constexpr const kafka::Api& kApi = Request::kApi;
+  const auto version = static_cast<kafka::Version>(
+      kApi.oldest + input.Number<uint8_t>() % (kApi.newest - kApi.oldest + 1));
+  Filler filler(&input, version, client.member);
+  Request request;
+  request.Fields(filler);
+  const std::string frame = broker::FrameOf(request, version, ++client.sent);
+  if (frame.empty()) Die("every generated request can be encoded");
+  client.peer->requests += frame;
+  if constexpr (std::is_same_v<Request, kafka::ProduceRequest>) {
+    if (request.acks == 0) client.well_behaved = false;
+  }
+  client.expected.push_back(
+      {&kApi, version, client.sent,
+       [](Client& receiver, kafka::Version format, std::string_view bytes) {
+         const auto response =
+             broker::ResponseOf<Response>(Request::kApi, format, bytes);
+         if constexpr (std::is_same_v<Response, kafka::JoinGroupResponse>) {
+           if (response.has_value()) receiver.member = response->member_id;
+         }
+         return response.has_value();
+       }});
+}
+
+#define SENDER(name) SendRequest<kafka::name##Request, kafka::name##Response>
+constexpr void (*kSenders[])(FuzzInput&, Client&) = {
+    SENDER(AlterConfigs),
+    SENDER(AlterPartitionReassignments),
+    SENDER(ApiVersions),
+    SENDER(ConsumerGroupDescribe),
+    SENDER(ConsumerGroupHeartbeat),
+    SENDER(CreateAcls),
+    SENDER(CreatePartitions),
+    SENDER(CreateTopics),
+    SENDER(DeleteAcls),
+    SENDER(DeleteGroups),
+    SENDER(DeleteRecords),
+    SENDER(DeleteTopics),
+    SENDER(DescribeAcls),
+    SENDER(DescribeCluster),
+    SENDER(DescribeConfigs),
+    SENDER(DescribeGroups),
+    SENDER(DescribeLogDirs),
+    SENDER(ElectLeaders),
+    SENDER(Fetch),
+    SENDER(FindCoordinator),
+    SENDER(Heartbeat),
+    SENDER(IncrementalAlterConfigs),
+    SENDER(InitProducerId),
+    SENDER(JoinGroup),
+    SENDER(LeaveGroup),
+    SENDER(ListGroups),
+    SENDER(ListOffsets),
+    SENDER(ListPartitionReassignments),
+    SENDER(Metadata),
+    SENDER(OffsetCommit),
+    SENDER(OffsetDelete),
+    SENDER(OffsetFetch),
+    SENDER(OffsetForLeaderEpoch),
+    SENDER(Produce),
+    SENDER(SaslHandshake),
+    SENDER(SyncGroup),
+};
+#undef SENDER
+
+void CheckResponses(Client& client) {
+  if (!client.well_behaved) return;
+  if (client.peer->closed)
+    Die("well-formed requests do not close a connection");
+  while (const std::optional<std::string> bytes = client.peer->TakeResponse()) {
+    if (client.expected.empty()) Die("every response has a request");
+    const Expected expected = client.expected.front();
+    client.expected.pop_front();
+    if (kafka::Reader(*bytes).Int<int32_t>() != expected.correlation_id)
+      Die("responses have the order of the requests");
+    if (!expected.decode(client, expected.version, *bytes))
+      Die("a response is well-formed");
+  }
+}
+
+void RunConnections(FuzzInput input) {
+  broker::CopyingCluster cluster(/*seed=*/1, /*brokers=*/1, {},
+                                 image::kKafkaLevel);
+  broker::SimulatedListener listener(&cluster, 1);
+  // The 50 partitions of the groups take most of the time of an input.
+  if (input.Number<uint8_t>() % 2 == 1) {
+    cluster.builder().Topic(kOffsetsTopic, std::vector<std::vector<int32_t>>(
+                                               kOffsetsPartitions, {1}));
+    listener.ApplyMetadata();
+  }
+  std::array<Client, 2> clients = {Client{&listener.Connect()},
+                                   Client{&listener.Connect()}};
+  for (int step = 0; step < kStepsMax && !input.Empty(); ++step) {
+    const auto choice = input.Number<uint8_t>();
+    Client& client = clients[choice / 128];
+    broker::SimulatedPeer& peer = *client.peer;
+    const size_t action = choice % 128 % (std::size(kSenders) + 5);
+    if (action < std::size(kSenders)) {
+      kSenders[action](input, client);
+    } else if (action == std::size(kSenders)) {
+      kSenders[input.Below(std::size(kSenders))](input, client);
+      peer.requests[input.Below(peer.requests.size())] = input.Number<char>();
+      client.well_behaved = false;
+    } else if (action == std::size(kSenders) + 1) {
+      peer.requests += input.Text(200);
+      client.well_behaved = false;
+    } else if (action == std::size(kSenders) + 2) {
+      listener.RunFor(absl::Milliseconds(2 * input.Number<uint8_t>()));
+    } else if (action == std::size(kSenders) + 3) {
+      peer.receive_max = 50 + input.Number<uint8_t>();
+      peer.room = input.Number<uint8_t>();
+    } else {
+      peer.ended = true;
+      client.well_behaved = false;
+    }
+    listener.Poll();
+    for (Client& each : clients) CheckResponses(each);
+  }
+  for (Client& client : clients) {
+    client.peer->room = SIZE_MAX;
+    // No other request waits for more than the 2 s of FindCoordinator.
+    for (int rounds = 0; client.well_behaved && !client.expected.empty();) {
+      const std::string_view api = client.expected.front().api->name;
+      const size_t open = client.expected.size();
+      listener.RunFor(absl::Milliseconds(rounds == 0 ? 20 : 1000));
+      CheckResponses(client);
+      if (client.expected.size() < open) {
+        rounds = 0;
+      } else if (api == "Fetch" || api == "JoinGroup" || api == "SyncGroup") {
+        break;
+      } else if (++rounds > 4) {
+        Die("every request is answered");
+      }
+    }
+  }
+  listener.OnLoop([&] {
+    for (Client& client : clients) client.peer->connection->Close();
+  });
+  if (listener.budget().held_bytes() != 0)
+    Die("closed connections hold no memory");
+  if (listener.forwarded_invalid())
+    Die("a controller can parse every forwarded request");
+}
+
+}  // namespace
+}  // namespace barnabas::fuzz
+
+extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
+  FLAGS_minloglevel = google::GLOG_FATAL;
+  barnabas::fuzz::RunConnections({data, size});
+  return 0;
+}
