@@ -5,6 +5,10 @@
 // connection calls ReadCached, and leaves the rest to ReadFromDisk on a reading
 // loop. Errors of a partition are in its BatchRead. Damage is confirmed and
 // reported, and gives the error of ReplicaFallback.
+//
+// Batches from which compaction has removed all records are left out, because
+// kafka-go fails on two in a row. If there are no others, the last one is
+// returned, so that the client moves past them.
 #ifndef BARNABAS_BROKER_ACCESS_BATCH_READS_H_
 #define BARNABAS_BROKER_ACCESS_BATCH_READS_H_
 
@@ -78,6 +82,8 @@ class BatchReads {
  private:
   bool IsDone() const;
   absl::Status Read(BatchRead& read);
+  // Reads once, from `read.next` on, and replaces the result.
+  absl::Status ReadOnce(BatchRead& read, int64_t bytes_max);
 
   const BrokerContext* const context_;
   const bool ranges_;

@@ -82,6 +82,9 @@ class KafkaCall {
 
   // Call these on the loop. The fetches of a connection share one state.
   FetchState& fetch_state();
+  // Lets the other connections of the loop have their turn, and then runs
+  // `rest`. No further request of this connection begins before that.
+  void Defer(env::Task rest);
   // `end` runs when a call that waits should be answered now: another request
   // waits behind it, the broker stops, or the connection is closed.
   void OnInterrupt(absl::AnyInvocable<void()> end);

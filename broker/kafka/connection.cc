@@ -94,7 +94,7 @@ void KafkaConnection::Advance(bool readable) {
 }
 
 bool KafkaConnection::TryBegin() {
-  if (draining_) return false;
+  if (draining_ || deferred_) return false;
   const std::optional<std::string_view> request = reader_.Peek();
   if (!request.has_value()) {
     const absl::Status size = reader_.CheckSize();
@@ -290,6 +290,16 @@ void KafkaConnection::OnInterrupt(uint64_t number,
   if (socket_ == nullptr) return end();
   if (number >= first_slot_) interrupt_ = std::move(end);
   if (draining_) Interrupt();
+}
+
+void KafkaConnection::Defer(env::Task rest) {
+  deferred_ = true;
+  loop_->PostAlways(
+      [self = shared_from_this(), rest = std::move(rest)]() mutable {
+        self->deferred_ = false;
+        if (self->socket_ != nullptr) rest();
+        self->Advance(/*readable=*/false);
+      });
 }
 
 void KafkaConnection::Interrupt() {

@@ -75,6 +75,7 @@ class KafkaConnection final
   // For KafkaCall.
   void Complete(Completion completion);
   void OnInterrupt(uint64_t number, absl::AnyInvocable<void()> end);
+  void Defer(env::Task rest);
   FetchState& fetch_state();
   KafkaServer& server() const { return *server_; }
   env::EventLoop& loop() const { return *loop_; }
@@ -124,6 +125,7 @@ class KafkaConnection final
   ResponseWriter writer_;
   env::Interest interest_;
   bool reserving_ = false;
+  bool deferred_ = false;
   bool draining_ = false;
   bool advance_posted_ = false;
   int64_t held_bytes_ = 0;

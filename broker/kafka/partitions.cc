@@ -43,8 +43,9 @@ const image::BrokerEndpoint* LiveEndpointOf(const KafkaCall& call,
 }
 
 std::optional<kafka::CurrentLeader> RedirectionOf(
-    const KafkaCall& call, kafka::Error error, const image::ClusterImage& image,
-    const image::TopicState* topic, int32_t partition,
+    const KafkaCall& call, kafka::Error error, const absl::Status& status,
+    const image::ClusterImage& image, const image::TopicState* topic,
+    int32_t partition,
     std::optional<std::vector<kafka::NodeEndpoint>>& endpoints) {
   if (topic == nullptr || (error != kafka::Error::kNotLeaderOrFollower &&
                            error != kafka::Error::kFencedLeaderEpoch))
@@ -52,7 +53,13 @@ std::optional<kafka::CurrentLeader> RedirectionOf(
   const image::PartitionState* const state =
       image.FindPartition({topic->id, PartitionIndex(partition)});
   if (state == nullptr) return std::nullopt;
-  const image::BrokerState* const leader = image.FindBroker(state->leader);
+  // A partition learns of a new leader before the image has it.
+  const LeaderHint hint =
+      LeaderOf(status).value_or(LeaderHint{.broker = state->leader,
+                                           .epoch = state->leader_epoch,
+                                           .endpoint = "",
+                                           .metadata_version = {}});
+  const image::BrokerState* const leader = image.FindBroker(hint.broker);
   const image::BrokerEndpoint* const address = LiveEndpointOf(call, leader);
   if (address == nullptr) return std::nullopt;
   const int32_t id = leader->id.value();
@@ -61,7 +68,7 @@ std::optional<kafka::CurrentLeader> RedirectionOf(
                    [id](const auto& each) { return each.node_id == id; })) {
     endpoints->push_back({id, address->host, address->port, RackOf(*leader)});
   }
-  return kafka::CurrentLeader{id, state->leader_epoch.value()};
+  return kafka::CurrentLeader{id, hint.epoch.value()};
 }
 
 }  // namespace barnabas::broker

@@ -46,10 +46,12 @@ inline std::optional<std::string> RackOf(const image::BrokerState& broker) {
 }
 
 // Returns the leader of a partition if `error` sends the client there, and adds
-// its address to `endpoints` (KIP-951). `topic` may be null.
+// its address to `endpoints` (KIP-951). `status` is the cause of the error.
+// `topic` may be null.
 std::optional<kafka::CurrentLeader> RedirectionOf(
-    const KafkaCall& call, kafka::Error error, const image::ClusterImage& image,
-    const image::TopicState* topic, int32_t partition,
+    const KafkaCall& call, kafka::Error error, const absl::Status& status,
+    const image::ClusterImage& image, const image::TopicState* topic,
+    int32_t partition,
     std::optional<std::vector<kafka::NodeEndpoint>>& endpoints);
 
 }  // namespace barnabas::broker

@@ -317,8 +317,8 @@ void FetchCall::Refuse(FetchedPartition& fetched,
   // Earlier versions cannot have the address of the leader.
   if (call_->version() >= 16)
     result.current_leader =
-        RedirectionOf(*call_, result.error_code, image, topic, fetched.index,
-                      response.node_endpoints);
+        RedirectionOf(*call_, result.error_code, fetched.status, image, topic,
+                      fetched.index, response.node_endpoints);
   // A repair replaces the object without a change of the metadata.
   FetchState::Unwatch(fetched);
   fetched.partition = nullptr;

@@ -25,12 +25,31 @@ namespace {
 
 constexpr kafka::Version kProduceWithZstd = 7;
 constexpr kafka::Version kProduceByTopicId = 13;
+// After this time, other connections have their turn. A check may decompress a
+// batch, and a small one can expand to kInflatedBytesMax.
+constexpr absl::Duration kProduceTurn = absl::Milliseconds(10);
 
 std::optional<v1::Acks> AcksOfRequest(int16_t acks) {
   if (acks == -1) return v1::ACKS_ALL;
   if (acks == 1) return v1::ACKS_LEADER;
   if (acks == 0) return v1::ACKS_NONE;
   return std::nullopt;
+}
+
+// Returns a response in which no partition has an offset yet.
+kafka::ProduceResponse ResponseFor(const kafka::ProduceRequest& request,
+                                   kafka::Error error = kafka::Error::kNone) {
+  kafka::ProduceResponse response;
+  response.responses.reserve(request.topic_data.size());
+  for (const kafka::ProduceRequest::Topic& sent : request.topic_data) {
+    response.responses.push_back({sent.name, sent.topic_id});
+    auto& results = response.responses.back().partition_responses;
+    results.reserve(sent.partition_data.size());
+    for (const auto& partition : sent.partition_data)
+      results.push_back(
+          {.index = partition.index, .error_code = error, .base_offset = -1});
+  }
+  return response;
 }
 
 // Collects the results of one request. It answers when it has all of them, or
@@ -100,7 +119,7 @@ class ProduceCall final : public ProduceSink,
                        result.topic->topic_id)
             .value_or(nullptr);
     partition.current_leader =
-        RedirectionOf(*call_, partition.error_code, image, topic,
+        RedirectionOf(*call_, partition.error_code, why, image, topic,
                       partition.index, response_.node_endpoints);
     if (call_->version() < 8 && !IsRetriable(CodeOf(why))) call_->Log(why);
     failure_.Update(why);
@@ -169,55 +188,87 @@ absl::StatusOr<RoutedBatch> RouteProduced(
   return routed;
 }
 
-}  // namespace
+// Checks the batches of a request, and then posts them.
+class ProduceChecks {
+ public:
+  ProduceChecks(KafkaCallPtr call, kafka::ProduceRequest request, v1::Acks acks)
+      : call_(std::move(call)),
+        keeper_(call_->TakeKeeper()),
+        request_(std::move(request)),
+        acks_(acks),
+        response_(ResponseFor(request_)) {}
 
-void ServeProduce(const KafkaCallPtr& call, kafka::ProduceRequest request) {
-  const image::ClusterImage image = call->context().table->image();
-  const std::shared_ptr<const void> keeper = call->TakeKeeper();
-  const std::optional<v1::Acks> acks = AcksOfRequest(request.acks);
-  kafka::ProduceResponse response;
-  std::vector<RoutedBatch> batches;
-  std::vector<std::pair<size_t, absl::Status>> refused;
-  size_t tickets = 0;
-  response.responses.reserve(request.topic_data.size());
-  for (kafka::ProduceRequest::Topic& sent : request.topic_data) {
-    const auto topic = FindKafkaTopic(*call, image, sent.name, sent.topic_id);
-    response.responses.push_back({std::move(sent.name), sent.topic_id});
-    auto& results = response.responses.back().partition_responses;
-    results.reserve(sent.partition_data.size());
-    for (const kafka::ProduceRequest::Partition& partition :
-         sent.partition_data) {
-      results.push_back({.index = partition.index, .base_offset = -1});
-      if (!acks.has_value()) {
-        results.back().error_code =
-            call->Count(kafka::Error::kInvalidRequiredAcks);
-        continue;
-      }
+  void Run() &&;
+
+ private:
+  void Post();
+
+  KafkaCallPtr call_;
+  std::shared_ptr<const void> keeper_;
+  kafka::ProduceRequest request_;
+  v1::Acks acks_;
+
+  kafka::ProduceResponse response_;
+  // The next partition, and its position among those of all topics.
+  size_t topic_ = 0;
+  size_t partition_ = 0;
+  size_t ticket_ = 0;
+  std::vector<RoutedBatch> batches_;
+  std::vector<std::pair<size_t, absl::Status>> refused_;
+};
+
+void ProduceChecks::Run() && {
+  const KafkaContext& context = call_->context();
+  const image::ClusterImage image = context.table->image();
+  const absl::Duration turn_end = context.clock->Monotonic() + kProduceTurn;
+  for (; topic_ < request_.topic_data.size(); ++topic_, partition_ = 0) {
+    const kafka::ProduceRequest::Topic& sent = request_.topic_data[topic_];
+    const auto topic = FindKafkaTopic(*call_, image, sent.name, sent.topic_id);
+    while (partition_ < sent.partition_data.size()) {
       absl::StatusOr<RoutedBatch> routed = RouteProduced(
-          *call, image, topic, partition, keeper, &results.back());
+          *call_, image, topic, sent.partition_data[partition_], keeper_,
+          &response_.responses[topic_].partition_responses[partition_]);
       if (routed.ok()) {
-        routed->batch.acks = *acks;
-        routed->batch.ticket = tickets;
-        batches.push_back(*std::move(routed));
+        routed->batch.acks = acks_;
+        routed->batch.ticket = ticket_;
+        batches_.push_back(*std::move(routed));
       } else {
-        refused.emplace_back(tickets, routed.status());
+        refused_.emplace_back(ticket_, routed.status());
       }
-      ++tickets;
+      ++partition_;
+      ++ticket_;
+      if (context.clock->Monotonic() < turn_end) continue;
+      KafkaCall& call = *call_;
+      return call.Defer(
+          [rest = std::move(*this)]() mutable { std::move(rest).Run(); });
     }
   }
-  if (!acks.has_value()) return call->Reply(response);
+  Post();
+}
+
+void ProduceChecks::Post() {
   const auto results = std::make_shared<ProduceCall>(
-      call, std::move(response), tickets, /*answered=*/acks != v1::ACKS_NONE);
-  for (const auto& [ticket, why] : refused) results->Answer(ticket, why);
-  if (batches.empty()) return results->OnResponsesEnd();
-  for (RoutedBatch& routed : batches) routed.batch.sink = results;
+      std::move(call_), std::move(response_), ticket_,
+      /*answered=*/acks_ != v1::ACKS_NONE);
+  for (const auto& [ticket, why] : refused_) results->Answer(ticket, why);
+  if (batches_.empty()) return results->OnResponsesEnd();
+  for (RoutedBatch& routed : batches_) routed.batch.sink = results;
   // The bytes are in the cache of this processor, so it appends them if it may.
-  PostBatches(std::move(batches), nullptr,
+  PostBatches(std::move(batches_), nullptr,
               /*at_once_bytes_max=*/std::numeric_limits<int64_t>::max());
   // Kafka applies the timeout only to the wait for replicas, so some clients
   // send none. PartitionAcks has a limit of its own.
-  if (acks == v1::ACKS_ALL && request.timeout_ms > 0)
-    results->LimitTime(absl::Milliseconds(request.timeout_ms));
+  if (acks_ == v1::ACKS_ALL && request_.timeout_ms > 0)
+    results->LimitTime(absl::Milliseconds(request_.timeout_ms));
+}
+
+}  // namespace
+
+void ServeProduce(const KafkaCallPtr& call, kafka::ProduceRequest request) {
+  if (const std::optional<v1::Acks> acks = AcksOfRequest(request.acks))
+    return ProduceChecks(call, std::move(request), *acks).Run();
+  call->Reply(
+      ResponseFor(request, call->Count(kafka::Error::kInvalidRequiredAcks)));
 }
 
 }  // namespace barnabas::broker

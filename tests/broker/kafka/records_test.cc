@@ -150,6 +150,25 @@ TEST_F(FetchTest, ReadsAFullRequestInItsOrderUnlessTheLimitOfCopiesIntervened) {
   EXPECT_TRUE(serves_u(1, INT32_MAX));
 }
 
+TEST_F(FetchTest, LeavesOutBatchesThatCompactionHasEmptied) {
+  cluster_.SetTopic("cleanup.policy", "compact");
+  listener_.RunFor(absl::Milliseconds(100));
+  for (int32_t sequence = 0; sequence < 4; ++sequence) {
+    Append(support::BatchOf({{1000, "key", "value", {}}}, record::Codec::kNone,
+                            {ProducerId(1), ProducerEpoch(0), sequence}));
+  }
+  cluster_.Compact(1);
+  const std::string stored = cluster_.BytesOf(1);
+  ASSERT_EQ(support::HeaderOf(stored).record_count, 0);
+  for (const int32_t bytes_max : {1, 1000}) {
+    kafka::FetchRequest request = FetchOf(0);
+    request.max_bytes = bytes_max;
+    Send(request);
+    EXPECT_EQ(OnlyPartitionOf(TakeFetch()).records->bytes,
+              stored.substr(3 * record::kBatchHeaderBytes));
+  }
+}
+
 TEST_F(FetchTest, DoesNotSendADamagedBatch) {
   Append(BatchWith(100));
   Append(BatchWith(100));
