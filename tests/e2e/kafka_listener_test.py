@@ -48,7 +48,7 @@ class KafkaListenerTest(unittest.TestCase):
                     102: f'127.0.0.1:{base + 33}'}
         self.assertEqual(expected, dev_cluster.kafka_addresses())
         self.assertEqual(','.join(expected.values()),
-                         ask('dev start')['kafka_bootstrap'])
+                         ask('dev start')['kafkaBootstrap'])
         listed = run('barnabas broker list').stdout
         for address in expected.values():
             self.assertTrue(is_served(address), address)
@@ -73,7 +73,7 @@ class KafkaListenerTest(unittest.TestCase):
         if run([*ISOLATED, 'true'], check=False).returncode != 0:
             self.skipTest('needs a network namespace')
         start = (f'barnabas dev start --data {self.data} '
-                 r"-o template='{kafka_bootstrap}\n'")
+                 r"-o template='{kafkaBootstrap}\n'")
         other = f'HOME={self.data}-other barnabas dev'
         done = run([*ISOLATED, f'''
             PATH=$PATH:/usr/sbin:/sbin ip link set lo up

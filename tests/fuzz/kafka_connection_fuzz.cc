@@ -197,6 +197,10 @@ constexpr void (*kSenders[])(FuzzInput&, Client&) = {
     SENDER(Produce),
     SENDER(SaslHandshake),
     SENDER(SyncGroup),
+    SENDER(AlterReplicaLogDirs),
+    SENDER(DescribeQuorum),
+    SENDER(DescribeTopicPartitions),
+    SENDER(ListConfigResources),
 };
 #undef SENDER
 

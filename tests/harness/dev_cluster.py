@@ -60,7 +60,7 @@ def nodes():
 
 def kafka_bootstrap():
     """Returns the Kafka addresses of all brokers, separated by commas."""
-    return ask('dev status')['kafka_bootstrap']
+    return ask('dev status')['kafkaBootstrap']
 
 
 def kafka_addresses():

@@ -144,7 +144,7 @@ Document DevStatusOf(const DevCluster& cluster) {
   tree.Add("clusterId", Tree::Text(cluster.cluster_id))
       .Add("data", Tree::Text(cluster.data))
       .Add("tls", Tree::Bool(cluster.tls))
-      .Add("kafka_bootstrap", Tree::Text(cluster.KafkaBootstrap()))
+      .Add("kafkaBootstrap", Tree::Text(cluster.KafkaBootstrap()))
       .Add("nodes", std::move(nodes));
   if (cluster.tls) {
     tree.Add("certificates", Tree::Text(CertificateRoot(cluster)));
