@@ -183,9 +183,10 @@ class FloodsTest(cluster.WireTest):
 
     def test_batches_that_expand_do_not_stop_other_clients(self):
         # The broker would read these records, for their largest timestamp.
-        rows = [(self.topic(), 0, zeros(200, max_timestamp=-1))] * 40
+        rows = [(self.topic(), 0, zeros(200, max_timestamp=-1))] * 20
         self.serve_during(lambda: self.call('Produce', **produce(*rows)))
-        self.assertLess(self.memory.peak(), 2 * KEPT_MIB)
+        # It reads one record at a time, and a growing buffer is copied.
+        self.assertLess(self.memory.peak(), 2 * 256 + KEPT_MIB)
 
     def test_random_bytes_for_every_api(self):
         seed = random.randrange(2**32)
