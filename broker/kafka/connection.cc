@@ -277,7 +277,8 @@ void KafkaConnection::Settle() {
     return Close();
   reader_.Trim(/*more_expected=*/!slots_.empty());
   interest_ = {.read = interest_.read || WantsInput(),
-               .write = writer_.unsent_bytes() > 0};
+               .write = writer_.unsent_bytes() > 0,
+               .read_bytes = reader_.AwaitedBytes()};
   socket_->SetInterest(interest_);
   const int64_t held =
       reader_.held_bytes() + open_bytes_ + writer_.held_bytes() +

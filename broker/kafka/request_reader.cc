@@ -18,6 +18,10 @@ constexpr int64_t kSizeBytes = 4;
 constexpr int64_t kRequestBytesMin = 10;
 // A buffer with less room is not worth another system call.
 constexpr size_t kRoomMin = 4 * kKiB;
+// A large request arrives in many packets, and waking for each costs more than
+// reading it.
+constexpr int64_t kAwaitedBytesMin = 32 * kKiB;
+constexpr int64_t kAwaitedBytesMax = 256 * kKiB;
 
 }  // namespace
 
@@ -88,6 +92,13 @@ void RequestReader::MoveToNewBuffer(size_t capacity) {
   begin_ = 0;
   capacity_ = capacity;
   buffer_ = std::move(buffer);
+}
+
+int32_t RequestReader::AwaitedBytes() const {
+  const int64_t missing = NextSize() - std::ssize(Unread());
+  return missing < kAwaitedBytesMin
+             ? 1
+             : static_cast<int32_t>(std::min(missing, kAwaitedBytesMax));
 }
 
 absl::StatusOr<bool> RequestReader::Receive(env::Socket& socket) {

@@ -46,6 +46,8 @@ class RequestReader {
            !Peek().has_value();
   }
 
+  // The number of bytes for which Receive is worth calling.
+  int32_t AwaitedBytes() const;
   // Receives once. Call it only while the next request is incomplete, has a
   // valid size and needs no reservation. Returns whether the buffer became
   // full.

@@ -1,5 +1,6 @@
 #include "storage/env/net/socket.h"
 
+#include <glog/logging.h>
 #include <linux/tcp.h>
 #include <netinet/in.h>
 #include <sys/sendfile.h>
@@ -42,7 +43,13 @@ class TcpSocket final : public Socket {
     return poller_->Add(descriptor_, events);
   }
   void SetInterest(Interest interest) override {
-    if (std::exchange(interest_, interest) != interest)
+    const Interest before = std::exchange(interest_, interest);
+    if (before.read_bytes != interest.read_bytes) {
+      PCHECK(setsockopt(descriptor_, SOL_SOCKET, SO_RCVLOWAT,
+                        &interest.read_bytes, sizeof(interest.read_bytes)) == 0)
+          << "the socket is open";
+    }
+    if (before.read != interest.read || before.write != interest.write)
       poller_->Change(descriptor_, interest);
   }
 

@@ -26,8 +26,9 @@ class Poller;
 struct Interest {
   bool read = true;
   bool write = false;
-
-  bool operator==(const Interest&) const = default;
+  // The owner knows that this many bytes will come, and need not be woken for
+  // fewer.
+  int32_t read_bytes = 1;
 };
 
 struct Readiness {

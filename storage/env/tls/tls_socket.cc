@@ -15,8 +15,9 @@ namespace {
 
 // The most that one TLS record contains.
 constexpr size_t kTlsRecordBytes = 16 * kKiB;
-// One system call reads several records.
-constexpr size_t kReadAheadBytes = 64 * kKiB;
+// One system call reads two records. OpenSSL moves all unread bytes for each
+// record, so a larger buffer is slower.
+constexpr size_t kReadAheadBytes = 33 * kKiB;
 
 class TlsSocket final : public env::Socket, private env::SocketEvents {
  public:
@@ -34,6 +35,9 @@ class TlsSocket final : public env::Socket, private env::SocketEvents {
   }
   void SetInterest(env::Interest interest) override {
     interest.write |= interest.read && read_needs_write_;
+    // OpenSSL may have read a part of these bytes already.
+    interest.read_bytes = std::max(
+        1, interest.read_bytes - static_cast<int32_t>(2 * kReadAheadBytes));
     tcp_->SetInterest(interest);
   }
 

@@ -49,6 +49,17 @@ TEST_F(ConnectionTest, ReadsRequestsOfAllSizesBackToBack) {
       << "an idle connection holds no buffer";
 }
 
+TEST_F(ConnectionTest, WaitsForNoMoreBytesThanARequestLacks) {
+  const std::string frame =
+      FrameOf(ProduceOf(BatchWith(600'000)), kVersion, ++sent_);
+  for (size_t at = 0; at < frame.size(); at += 10'000) {
+    peer_->requests += frame.substr(at, 10'000);
+    listener_.Poll();
+  }
+  EXPECT_EQ(TakeProduce().base_offset, 0);
+  EXPECT_EQ(peer_->interest.read_bytes, 1);
+}
+
 TEST_F(SyncedConnectionTest, AppendsWhileEarlierRequestsWaitForTheirSync) {
   cluster_.StallDisk(1, true);
   const std::string batch = support::SimpleBatch(1);

@@ -159,8 +159,7 @@ void SimulatedListener::Poll() {
     OnLoop([&] {
       for (const auto& peer : peers_) {
         const env::Readiness readiness{
-            .read =
-                peer->interest.read && (peer->ended || !peer->requests.empty()),
+            .read = peer->interest.read && peer->IsReadable(),
             .write = peer->interest.write && peer->room > 0};
         if (peer->closed || !(readiness.read || readiness.write)) continue;
         ready = true;
@@ -169,7 +168,7 @@ void SimulatedListener::Poll() {
     });
     // The tasks may have changed an interest.
     for (const auto& peer : peers_)
-      ready |= !peer->closed && peer->interest.read && !peer->requests.empty();
+      ready |= !peer->closed && peer->interest.read && peer->IsReadable();
   }
 }
 

@@ -72,6 +72,9 @@ struct SimulatedPeer {
   env::SocketEvents* events = nullptr;
   std::shared_ptr<KafkaConnection> connection;
 
+  bool IsReadable() const {
+    return ended || std::ssize(requests) >= interest.read_bytes;
+  }
   // Removes the next complete response and returns it without its size.
   std::optional<std::string> TakeResponse();
 };
