@@ -13,6 +13,7 @@
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
 #include "broker/kafka/buffer_budget.h"
+#include "broker/kafka/deleted_topics.h"
 #include "broker/kafka/listener.h"
 #include "storage/env/histogram.h"
 #include "storage/env/loop_watch.h"
@@ -27,9 +28,11 @@ class KafkaPlane {
   static absl::StatusOr<std::unique_ptr<KafkaPlane>> Start(
       const env::Clock* clock, size_t loops, env::Histogram* lag);
 
-  // Adds a listener, and returns its port. It sets the APIs, loops and budget
-  // of `options`. Call it before all other methods.
+  // Adds a listener, and returns its port. It adds what this object owns to
+  // `options`. Call it before all other methods.
   absl::StatusOr<int32_t> Bind(KafkaListener::Options options);
+  // The caller passes the changes of the metadata to it.
+  DeletedTopics* deleted_topics() { return &deleted_topics_; }
   void AddLoopsTo(env::LoopWatch* watch);
 
   // See KafkaListener. Stop closes the connections and stops the loops.
@@ -40,6 +43,7 @@ class KafkaPlane {
  private:
   KafkaPlane();
 
+  DeletedTopics deleted_topics_;
   BufferBudget budget_;
   std::vector<std::unique_ptr<env::Poller>> pollers_;
   std::vector<std::unique_ptr<env::ThreadEventLoop>> loops_;

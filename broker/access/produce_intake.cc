@@ -168,7 +168,6 @@ absl::StatusOr<RoutedBatch> ProduceIntake::RouteKafkaBatch(
   ASSIGN_OR_RETURN(routed.partition,
                    FindPartition(*table_, image, topic, partition));
   routed.batch.arrived = clock_->Monotonic();
-  routed.batch.any_first_sequence = true;
   // CheckBatch would report these as damage, and clients would send them again.
   const std::optional<record::BatchHeader> header =
       record::BatchHeader::Parse(bytes);

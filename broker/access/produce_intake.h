@@ -78,7 +78,7 @@ class ProduceIntake {
                                     Destination* destination);
 
   // The same for one batch of a Kafka client. `keeper` owns its memory. The
-  // result has `any_first_sequence`, and a correct largest timestamp.
+  // result has a correct largest timestamp.
   absl::StatusOr<RoutedBatch> RouteKafkaBatch(
       const image::ClusterImage& image, const image::TopicState& topic,
       int32_t partition, std::string_view bytes,

@@ -154,8 +154,8 @@ std::string Group::FindConsumer(const std::string& consumer_id) const {
 const TopicMatch& Group::Resolve(const MemberValue& member,
                                  const image::ClusterImage& image) {
   return resolved_
-      .try_emplace({member.topics, member.pattern}, member.topics,
-                   member.pattern, image)
+      .try_emplace({member.topics, member.pattern, member.uses_kafka},
+                   member.topics, member.pattern, member.uses_kafka, image)
       .first->second;
 }
 
@@ -224,7 +224,7 @@ absl::Status Group::CheckAdmission(const MemberValue& value,
   }
   const absl::Status pattern = Resolve(value, image).status();
   if (!pattern.ok()) {
-    resolved_.erase({value.topics, value.pattern});
+    resolved_.erase({value.topics, value.pattern, value.uses_kafka});
     return pattern;
   }
   // A member that adds no topic is accepted, even if topics have grown beyond

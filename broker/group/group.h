@@ -24,6 +24,7 @@
 #include <optional>
 #include <set>
 #include <string>
+#include <tuple>
 #include <utility>
 #include <vector>
 
@@ -138,7 +139,10 @@ class Group {
   void Delete();
 
  private:
-  using SubscriptionKey = std::pair<std::vector<std::string>, std::string>;
+  // Topics, pattern, and `uses_kafka`: only Kafka's patterns match internal
+  // topics.
+  using SubscriptionKey =
+      std::tuple<std::vector<std::string>, std::string, bool>;
 
   RecordKey KeyOf(RecordType type, const std::string& member = "") const;
   const TopicMatch& Resolve(const MemberValue& member,

@@ -7,9 +7,9 @@
 namespace barnabas::group {
 
 TopicMatch::TopicMatch(std::vector<std::string> names,
-                       const std::string& pattern,
+                       const std::string& pattern, bool internal,
                        const image::ClusterImage& image)
-    : names_(std::move(names)) {
+    : names_(std::move(names)), internal_(internal) {
   if (!pattern.empty()) {
     const auto compiled = CompileNameRegex(pattern, ErrorCode::kInvalidPattern);
     status_ = compiled.status();
@@ -26,10 +26,10 @@ void TopicMatch::OnTopicsChanged(const image::ClusterImage& image) {
   if (pattern_ == nullptr) return;
   image.ForEachTopic([&](const image::TopicState& topic) {
     // The name of a topic never changes.
-    const bool matches =
-        matched_.FindTopic(topic.id) != nullptr
-            ? before.contains(topic.id)
-            : !topic.IsInternal() && RE2::FullMatch(topic.name, *pattern_);
+    const bool matches = matched_.FindTopic(topic.id) != nullptr
+                             ? before.contains(topic.id)
+                             : (internal_ || !topic.IsInternal()) &&
+                                   RE2::FullMatch(topic.name, *pattern_);
     if (matches) topics_.insert(topic.id);
   });
   matched_ = image;

@@ -20,8 +20,9 @@ namespace barnabas::group {
 
 class TopicMatch {
  public:
+  // `internal` says whether the pattern may match internal topics.
   TopicMatch(std::vector<std::string> names, const std::string& pattern,
-             const image::ClusterImage& image);
+             bool internal, const image::ClusterImage& image);
 
   // INVALID_PATTERN, if the pattern is refused. It then matches nothing.
   const absl::Status& status() const { return status_; }
@@ -31,6 +32,7 @@ class TopicMatch {
 
  private:
   const std::vector<std::string> names_;
+  const bool internal_;
   absl::Status status_;
   std::shared_ptr<const re2::RE2> pattern_;
 

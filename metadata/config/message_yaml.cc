@@ -176,7 +176,9 @@ class YamlReader {
                  const std::string& name, Message& message) {
     if (field.is_repeated()) return ReadList(field, node, name, message);
     if (field.cpp_type() == FieldDescriptor::CPPTYPE_MESSAGE) {
-      // "key:" without a value is ignored.
+      // "key:" without a value is ignored, unless the key alone has a meaning.
+      if (node.IsNull() && field.name() == "kafka")
+        message.GetReflection()->MutableMessage(&message, &field);
       if (node.IsNull()) return;
       return ReadMap(
           node, name + ".",

@@ -113,8 +113,14 @@ bool CheckTls(Config& config, Faults& faults) {
       !listeners.external().has_tls() && !listeners.kafka().has_tls() &&
       !listeners.kafka_external().has_tls())
     return config.insecure();
+  const bool own_tls = config.has_tls();
   v1::NodeTls& tls = *config.mutable_tls();
-  if (tls.folder().empty()) faults.Add("\"tls.folder\" is missing");
+  if (tls.folder().empty())
+    faults.Add(absl::StrCat("\"tls.folder\" is missing",
+                            own_tls
+                                ? ""
+                                : ": a listener with its own \"tls\" needs "
+                                  "that of the node too, at the top level"));
   CheckPath("tls.folder", tls.folder(), faults);
   if (tls.mode().empty()) tls.set_mode("require");
   if (tls.client_certificates().empty()) tls.set_client_certificates("require");

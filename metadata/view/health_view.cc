@@ -234,10 +234,15 @@ void AddKafkaListener(const image::ClusterImage& image, const char* name,
                       Findings& findings) {
   std::set<int32_t> with;
   std::set<int32_t> without;
+  std::map<std::string, std::set<int32_t>> by_address;
   image.ForEachBroker([&](const image::BrokerState& broker) {
     // A fenced broker has its own finding, and may return with other listeners.
     if (broker.fenced) return;
-    (broker.FindEndpoint(name) ? with : without).insert(broker.id.value());
+    const image::BrokerEndpoint* const endpoint = broker.FindEndpoint(name);
+    (endpoint != nullptr ? with : without).insert(broker.id.value());
+    if (endpoint != nullptr)
+      by_address[absl::StrCat(endpoint->host, ":", endpoint->port)].insert(
+          broker.id.value());
   });
   if (with.empty()) return;
   const std::string subject = absl::StrCat("listener ", name);
@@ -259,6 +264,15 @@ void AddKafkaListener(const image::ClusterImage& image, const char* name,
                      without.size() == 1 ? "it leads" : "they lead"),
         absl::StrCat("add listeners.", name, " to the node file and restart ",
                      BrokersText(without)),
+        findings);
+  }
+  for (const auto& [address, brokers] : by_address) {
+    if (brokers.size() == 1) continue;
+    Add(v1::HEALTH_LEVEL_WARNING, v1::HEALTH_KIND_BROKER_ISOLATED, subject,
+        absl::StrCat("has the address ", address, " on ", BrokersText(brokers),
+                     ": Kafka clients must reach each broker separately"),
+        absl::StrCat("give each broker its own listeners.", name,
+                     ".advertised"),
         findings);
   }
 }

@@ -60,8 +60,7 @@ struct AppendInput {
   record::BatchHeader header;
   // The complete batch, including its header, in consecutive slices.
   absl::Span<const std::string_view> slices;
-  // An unknown producer may begin with any sequence, unless the log end is 0.
-  // Kafka's clients cannot recover when a log has forgotten them.
+  // An unknown producer may begin with any sequence.
   bool any_first_sequence = false;
 };
 

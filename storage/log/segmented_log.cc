@@ -46,9 +46,7 @@ absl::StatusOr<AppendOutcome> SegmentedLog::AppendAsLeader(
   producers_.Expire(ProducerTimeMs(*options_.clock) -
                     config_.producer_expiration_ms);
   const Facts before = facts();
-  // A log that never had records cannot have forgotten a producer.
-  const bool strict = options_.strict_sequences &&
-                      !(input.any_first_sequence && before.log_end > Offset(0));
+  const bool strict = options_.strict_sequences && !input.any_first_sequence;
   ASSIGN_OR_RETURN(const std::optional<ProducerBatch> repeated,
                    producers_.Check(header, strict));
   if (repeated.has_value()) {

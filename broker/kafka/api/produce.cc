@@ -181,10 +181,14 @@ absl::StatusOr<RoutedBatch> RouteProduced(
                      "zstd requires version 7 of Produce",
                      "upgrade the client, or use another codec");
   }
-  // The partition reports its errors itself, in the order of the batches.
-  if (const auto positions = routed.partition->Serve(std::nullopt);
-      positions.ok())
-    result->log_start_offset = positions->log_start.value();
+  ASSIGN_OR_RETURN(const Partition::Positions now,
+                   routed.partition->Serve(std::nullopt));
+  result->log_start_offset = now.log_start.value();
+  // Kafka's clients cannot recover when a log has forgotten them. A new log has
+  // forgotten nobody, so there the second batch must not overtake the first.
+  routed.batch.any_first_sequence =
+      now.log_end > Offset(0) ||
+      call.context().deleted_topics->Contains((*topic)->name);
   return routed;
 }
 

@@ -96,6 +96,14 @@ TEST_F(ConsumerHeartbeatTest, PartitionsThatAMemberNeverGotAreReleasedAtOnce) {
   EXPECT_EQ(Assigned(Answer(BeatOf("b", 2))).size(), 2u);
 }
 
+TEST_F(ConsumerHeartbeatTest, APatternMatchesInternalTopicsAsInKafka) {
+  AddTopic("__consumer_offsets", 2);
+  Beat beat = JoinBeat("a");
+  beat.subscribed_topic_names->clear();
+  beat.subscribed_topic_regex = "__cons.*";
+  EXPECT_EQ(Assigned(Answer(beat)), (Indexes{0, 1}));
+}
+
 TEST_F(ConsumerHeartbeatTest, AGrpcMemberSharesTheGroup) {
   Join(1, "grpc");
   Answer(JoinBeat("a"));

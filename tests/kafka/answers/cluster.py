@@ -41,10 +41,11 @@ class WireTest(dev_cluster.ClusterTest):
         with wire.Connection(self.addresses[broker]) as connection:
             return connection.call(*arguments, **fields)
 
-    def topic(self, partitions=1, settings=None, replicas=(BROKER_ID,)):
+    def topic(self, partitions=1, settings=None, replicas=(BROKER_ID,),
+              name=None):
         """Returns a new topic, once the first of `replicas` leads it."""
         created, = self.call('CreateTopics', topics=[messages.new_topic(
-            f'topic-{next(self._numbers)}', -1, -1,
+            name or f'topic-{next(self._numbers)}', -1, -1,
             {'retention.ms': '-1', **(settings or {})},
             assignments=[{'partition_index': i, 'broker_ids': replicas}
                          for i in range(partitions)])]).topics

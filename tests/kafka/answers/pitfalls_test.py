@@ -126,6 +126,15 @@ class OneBrokerTest(cluster.WireTest):
             self.produce(topic, batch(producer=(1, 0, number)))
             for number in (1, 0, 1)])
 
+    def test_a_producer_continues_in_a_topic_that_was_created_again(self):
+        # librdkafka ends for good after OUT_OF_ORDER_SEQUENCE_NUMBER.
+        name = self.topic().name
+        self.assertEqual('NONE', errors.of(self.call(
+            'DeleteTopics', 5, topic_names=[name],
+            timeout_ms=30_000).responses[0]))
+        self.assertEqual(
+            0, self.produce(self.topic(name=name), batch(producer=(1, 0, 7))))
+
     def test_an_overtaken_batch_is_not_reported_as_a_duplicate(self):
         # Java would tell its caller that the batch was stored.
         topic = self.topic()

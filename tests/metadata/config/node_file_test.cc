@@ -195,6 +195,30 @@ TEST(NodeFile, OnlyRequiredTlsReplacesInsecure) {
               HasSubstr("insecure: true"));
 }
 
+TEST(NodeFile, TheKafkaListenerIsOffUnlessItIsNamed) {
+  EXPECT_FALSE(Broker("")->listeners().has_kafka());
+  for (const std::string value : {" {}", ""}) {
+    ASSERT_OK_AND_ASSIGN(const v1::BrokerNodeConfig config,
+                         Broker("insecure: true\nlisteners:\n  client: {bind: "
+                                "0.0.0.0:1, advertised: b:1}\n  kafka:" +
+                                value + "\n"));
+    EXPECT_EQ(config.listeners().kafka().bind(), "0.0.0.0:9092");
+    EXPECT_EQ(config.listeners().kafka().advertised(), "b:9092");
+  }
+}
+
+TEST(NodeFile, TheKafkaListenerHasTheRulesOfTheClientListener) {
+  EXPECT_THAT(NodeFileError(Broker("", {"listeners.kafka.bind=10.0.0.1:9092"})),
+              HasSubstr("insecure: true"));
+  EXPECT_THAT(
+      NodeFileError(Broker("", {"listeners.kafka.bind=127.0.0.1:9292"})),
+      HasSubstr("two listeners bind"));
+  EXPECT_THAT(NodeFileError(Broker("", {"listeners.kafka.tls.folder=/tls"})),
+              HasSubstr("at the top level"));
+  EXPECT_THAT(NodeFileError(Controller("listeners: {kafka: {}}\n")),
+              HasSubstr("only for brokers"));
+}
+
 TEST(NodeFile, TlsSettingsAreNeverIgnored) {
   for (const char* setting :
        {"tls.mode=require", "listeners.client.tls.folder=/tls"}) {

@@ -70,6 +70,16 @@ TEST(HealthView, NamesTheBrokersThatLackAKafkaListener) {
   }
 }
 
+TEST(HealthView, NamesBrokersThatShareAKafkaAddress) {
+  ImageBuilder builder(image::kKafkaLevel);
+  BrokerWithListener(builder, 100, image::kKafkaListener);
+  BrokerWithListener(builder, 101, image::kKafkaListener);
+  const auto health = CheckHealth(builder.image(), {});
+  ASSERT_EQ(health.findings_size(), 1);
+  EXPECT_THAT(health.findings(0).message(),
+              HasSubstr("host:9002 on brokers 100, 101:"));
+}
+
 TEST(HealthView, IgnoresTheListenersOfFencedBrokers) {
   ImageBuilder builder(image::kKafkaLevel);
   BrokerWithListener(builder, 100, image::kKafkaListener);
