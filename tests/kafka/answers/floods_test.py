@@ -183,10 +183,19 @@ class FloodsTest(cluster.WireTest):
 
     def test_batches_that_expand_do_not_stop_other_clients(self):
         # The broker would read these records, for their largest timestamp.
-        rows = [(self.topic(), 0, zeros(200, max_timestamp=-1))] * 20
-        self.serve_during(lambda: self.call('Produce', **produce(*rows)))
+        rows = [(self.topic(), 0, zeros(100, max_timestamp=-1))] * 16
+        # Connections get the network loops in turn, and there are at most 8.
+        producer, *others = [self.connect() for _ in range(9)]
+        request, rounds = producer.send('Produce', **produce(*rows)), 0
+        while not producer.is_readable():
+            for other, asked in [(each, each.send('Metadata', topics=[]))
+                                 for each in others]:
+                other.receive(asked)
+            rounds += 1
+        producer.receive(request)
+        self.assertGreater(rounds, 4)
         # It reads one record at a time, and a growing buffer is copied.
-        self.assertLess(self.memory.peak(), 2 * 256 + KEPT_MIB)
+        self.assertLess(self.memory.peak(), 3 * 100 + KEPT_MIB)
 
     def test_random_bytes_for_every_api(self):
         seed = random.randrange(2**32)

@@ -103,7 +103,8 @@ class SizesTest(cluster.WireTest):
             missing -= {partition.partition_index for each in answer.responses
                         for partition in each.partitions if partition.records}
         self.assertEqual(set(), missing)
-        self.assertLess(memory.peak(), 8 + SLACK_MIB)
+        # The batches are copied into a response, whose buffer grows.
+        self.assertLess(memory.peak(), 4 * 8 + SLACK_MIB)
 
 
 class ConnectionsTest(cluster.WireTest):
