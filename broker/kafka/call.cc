@@ -34,6 +34,7 @@ KafkaCall::KafkaCall(std::shared_ptr<KafkaConnection> connection,
       header_(std::move(header)),
       keeper_(std::move(keeper)) {}
 
+// NOLINTNEXTLINE(bugprone-exception-escape): nothing here throws.
 KafkaCall::~KafkaCall() {
   // Only a broker that stops drops calls, so nothing is logged.
   if (!ended_) connection_->Complete({.number = number_, .close = ""});

@@ -25,7 +25,9 @@ struct ServedApi {
   void (*serve)(const KafkaCallPtr& call, kafka::Decoder& body) = nullptr;
 };
 
-template <typename Request, void (*kHandler)(const KafkaCallPtr&, Request)>
+// The handler takes the call and the request, by value if it keeps a part of
+// it.
+template <typename Request, auto kHandler>
 ServedApi RowOf(Overlap overlap = Overlap::kNone) {
   return {
       &Request::kApi, overlap,

@@ -96,8 +96,8 @@ class Filler {
   std::string Batch() {
     record::BatchProducer producer;
     if (Byte() % 2 == 1)
-      producer = {ProducerId(Byte() % 2), ProducerEpoch(Byte() % 2),
-                  Byte() % 4};
+      producer = {ProducerId(Byte() % 2),
+                  ProducerEpoch(static_cast<int16_t>(Byte() % 2)), Byte() % 4};
     std::string batch = support::SimpleBatch(1 + Byte() % 3, 1000, producer);
     if (const size_t at = Byte(); at > 0 && at < batch.size()) {
       batch[at] = static_cast<char>(Byte());

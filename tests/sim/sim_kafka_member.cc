@@ -200,9 +200,10 @@ SimClassicMember::SimClassicMember(const Deps& deps, Options options,
     : SimKafkaMember(deps, std::move(options)),
       all_topics_(std::move(topics)),
       cooperative_(Draw(2) == 0),
-      join_version_(Draw(2) == 0                   ? 9
-                    : options_.instance_id.empty() ? 3
-                                                   : 5),
+      join_version_(static_cast<kafka::Version>(Draw(2) == 0 ? 9
+                                                : options_.instance_id.empty()
+                                                    ? 3
+                                                    : 5)),
       session_timeout_ms_(static_cast<int32_t>(1000 + Draw(3000))) {}
 
 bool SimClassicMember::IsSettled() const {

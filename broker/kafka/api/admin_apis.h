@@ -40,13 +40,14 @@ void ServeAlterPartitionReassignments(
 void ServeListPartitionReassignments(
     const KafkaCallPtr& call, kafka::ListPartitionReassignmentsRequest request);
 void ServeAlterReplicaLogDirs(const KafkaCallPtr& call,
-                              kafka::AlterReplicaLogDirsRequest request);
+                              const kafka::AlterReplicaLogDirsRequest& request);
 void ServeDescribeQuorum(const KafkaCallPtr& call,
-                         kafka::DescribeQuorumRequest request);
+                         const kafka::DescribeQuorumRequest& request);
 void ServeListConfigResources(const KafkaCallPtr& call,
                               kafka::ListConfigResourcesRequest request);
 void ServeDescribeTopicPartitions(
-    const KafkaCallPtr& call, kafka::DescribeTopicPartitionsRequest request);
+    const KafkaCallPtr& call,
+    const kafka::DescribeTopicPartitionsRequest& request);
 void ServeSaslHandshake(const KafkaCallPtr& call,
                         kafka::SaslHandshakeRequest request);
 void ServeDescribeAcls(const KafkaCallPtr& call,

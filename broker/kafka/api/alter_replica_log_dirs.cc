@@ -9,8 +9,9 @@
 
 namespace barnabas::broker {
 
-void ServeAlterReplicaLogDirs(const KafkaCallPtr& call,
-                              kafka::AlterReplicaLogDirsRequest request) {
+void ServeAlterReplicaLogDirs(
+    const KafkaCallPtr& call,
+    const kafka::AlterReplicaLogDirsRequest& request) {
   // As in Kafka, the last directory counts if a partition is repeated.
   std::map<std::string, std::map<int32_t, bool>> names_own_directory;
   for (const auto& [path, topics] : request.dirs) {

@@ -21,7 +21,7 @@ bool IsSoftwareName(std::string_view name) {
 }  // namespace
 
 void ServeApiVersions(const KafkaCallPtr& call,
-                      kafka::ApiVersionsRequest request) {
+                      const kafka::ApiVersionsRequest& request) {
   kafka::ApiVersionsResponse response;
   if (call->version() >= 3 &&
       !(IsSoftwareName(request.client_software_name) &&

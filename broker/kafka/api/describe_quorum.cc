@@ -64,7 +64,7 @@ void RefuseOtherLogs(KafkaCall& call,
 }  // namespace
 
 void ServeDescribeQuorum(const KafkaCallPtr& call,
-                         kafka::DescribeQuorumRequest request) {
+                         const kafka::DescribeQuorumRequest& request) {
   const auto& topics = request.topics;
   if (topics.size() != 1 || topics[0].topic_name != kKafkaMetadataTopic ||
       topics[0].partitions.size() != 1 ||

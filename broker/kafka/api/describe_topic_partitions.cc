@@ -82,7 +82,8 @@ TopicPage PageOf(const KafkaCall& call, const image::ClusterImage& image,
 }  // namespace
 
 void ServeDescribeTopicPartitions(
-    const KafkaCallPtr& call, kafka::DescribeTopicPartitionsRequest request) {
+    const KafkaCallPtr& call,
+    const kafka::DescribeTopicPartitionsRequest& request) {
   const image::ClusterImage image = call->context().table->image();
   const kafka::PartitionCursor begin =
       request.cursor.value_or(kafka::PartitionCursor());

@@ -326,7 +326,7 @@ void FetchCall::Refuse(FetchedPartition& fetched,
 
 }  // namespace
 
-void ServeFetch(const KafkaCallPtr& call, kafka::FetchRequest request) {
+void ServeFetch(const KafkaCallPtr& call, const kafka::FetchRequest& request) {
   const kafka::Error error =
       call->fetch_state().Begin(request, call->version() >= kFetchByTopicId);
   if (error != kafka::Error::kNone)

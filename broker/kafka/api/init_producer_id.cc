@@ -7,7 +7,7 @@
 namespace barnabas::broker {
 
 void ServeInitProducerId(const KafkaCallPtr& call,
-                         kafka::InitProducerIdRequest request) {
+                         const kafka::InitProducerIdRequest& request) {
   const auto refuse = [call](kafka::Error error) {
     call->Reply(kafka::InitProducerIdResponse{.error_code = error,
                                               .producer_epoch = -1});

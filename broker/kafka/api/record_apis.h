@@ -11,18 +11,18 @@
 namespace barnabas::broker {
 
 void ServeApiVersions(const KafkaCallPtr& call,
-                      kafka::ApiVersionsRequest request);
+                      const kafka::ApiVersionsRequest& request);
 void ServeMetadata(const KafkaCallPtr& call, kafka::MetadataRequest request);
 void ServeDescribeCluster(const KafkaCallPtr& call,
                           kafka::DescribeClusterRequest request);
 void ServeProduce(const KafkaCallPtr& call, kafka::ProduceRequest request);
-void ServeFetch(const KafkaCallPtr& call, kafka::FetchRequest request);
+void ServeFetch(const KafkaCallPtr& call, const kafka::FetchRequest& request);
 void ServeListOffsets(const KafkaCallPtr& call,
                       kafka::ListOffsetsRequest request);
 void ServeOffsetForLeaderEpoch(const KafkaCallPtr& call,
                                kafka::OffsetForLeaderEpochRequest request);
 void ServeInitProducerId(const KafkaCallPtr& call,
-                         kafka::InitProducerIdRequest request);
+                         const kafka::InitProducerIdRequest& request);
 
 }  // namespace barnabas::broker
 

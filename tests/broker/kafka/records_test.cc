@@ -79,7 +79,7 @@ TEST_F(FetchTest, WaitsAtMostThirtySeconds) {
 TEST_F(FetchTest, WaitsForMinBytes) {
   const std::string batch = BatchWith(1000);
   kafka::FetchRequest request = FetchOf(0, /*wait_ms=*/10'000);
-  request.min_bytes = 5 * batch.size();
+  request.min_bytes = static_cast<int32_t>(5 * batch.size());
   Send(request);
   for (int i = 0; i < 5; ++i) {
     EXPECT_EQ(peer_->responses, "");
@@ -172,7 +172,7 @@ TEST_F(FetchTest, LeavesOutBatchesThatCompactionHasEmptied) {
 TEST_F(FetchTest, DoesNotSendADamagedBatch) {
   Append(BatchWith(100));
   Append(BatchWith(100));
-  const size_t size = BatchWith(100).size();
+  const int64_t size = std::ssize(BatchWith(100));
   cluster_.FilesOf(1)->FlipBits(
       "d/" + cluster_.key().ToString() + "/00000000000000000000.log",
       2 * size - 10, 1);

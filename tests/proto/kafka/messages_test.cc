@@ -42,6 +42,7 @@ struct FieldPrinter {
       return value.has_value() ? Print(*value, version) : "null";
     } else if constexpr (kIsVector<T>) {
       std::vector<std::string> elements;
+      elements.reserve(value.size());
       for (auto& element : value) elements.push_back(Print(element, version));
       return absl::StrCat("[", absl::StrJoin(elements, ","), "]");
     } else if constexpr (Structure<T>) {
