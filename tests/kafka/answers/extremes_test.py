@@ -143,8 +143,10 @@ class ExtremesTest(cluster.WireTest):
             if not field.is_array:
                 continue
             element = sample.element(field, path, path)
+            # There are too few numbers of eight bits.
             fields = sample.structure(
-                path, wire.Numbered(COUNT, _numbered(element)))
+                path, [element] * COUNT if field.type == 'int8'
+                else wire.Numbered(COUNT, _numbered(element)))
             name = f'{sample.api.name} {".".join(path)}'
             with self.subTest(name), wire.Connection(
                     self.addresses[BROKER_ID]) as connection:
