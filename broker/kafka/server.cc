@@ -7,6 +7,18 @@
 #include "absl/strings/str_cat.h"
 
 namespace barnabas::broker {
+namespace {
+
+env::Counter* ErrorCounterOf(env::Registry* registry, const kafka::Api& api,
+                             kafka::Error error) {
+  return registry->AddCounter(
+      "barnabas_kafka_errors_total",
+      "Errors in responses of Kafka's protocol, by API and Kafka's number.",
+      {{"api", std::string(api.name)},
+       {"code", absl::StrCat(static_cast<int>(error))}});
+}
+
+}  // namespace
 
 KafkaServer::KafkaServer(KafkaContext context,
                          const std::vector<ServedApi>& apis,
@@ -16,6 +28,9 @@ KafkaServer::KafkaServer(KafkaContext context,
       registry_(registry),
       closed_log_(context_.listener, "closed the connection of"),
       refused_log_(context_.listener, "refused a request from") {
+  // The metric exists before the first error, so that queries find it.
+  ErrorCounterOf(registry, *apis.front().api,
+                 kafka::Error::kUnknownServerError);
   for (const ServedApi& served : apis) {
     const auto key = static_cast<size_t>(served.api->key);
     rows_.resize(std::max(rows_.size(), key + 1));
@@ -33,13 +48,7 @@ const KafkaServer::Row* KafkaServer::Find(int16_t key) const {
 }
 
 void KafkaServer::CountError(const kafka::Api& api, kafka::Error error) const {
-  registry_
-      ->AddCounter(
-          "barnabas_kafka_errors_total",
-          "Errors in responses of Kafka's protocol, by API and Kafka's number.",
-          {{"api", std::string(api.name)},
-           {"code", absl::StrCat(static_cast<int>(error))}})
-      ->Increment();
+  ErrorCounterOf(registry_, api, error)->Increment();
 }
 
 }  // namespace barnabas::broker

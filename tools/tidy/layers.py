@@ -72,10 +72,11 @@ LAYERS = [
            'controller/quorum/format', 'controller/quorum/snapshot_codec') +
           _TYPES + _MESSAGES, grpc=True),
     # `dev start` writes node files according to the feature level.
+    # metadata/image/image is the target of features.
     Layer('tools/cli/dev/',
           ('tools/', 'client/', 'metadata/config/', 'metadata/image/features',
-           'storage/', 'controller/quorum/format') + _TYPES + _MESSAGES,
-          grpc=True),
+           'metadata/image/image', 'storage/', 'controller/quorum/format') +
+          _TYPES + _MESSAGES, grpc=True),
     # `quorum recover` computes an image, because no controller is active then.
     Layer('tools/cli/quorum/',
           ('tools/', 'client/', 'metadata/config/', 'metadata/image/',
