@@ -158,6 +158,7 @@ TEST_F(FetchTest, LeavesOutBatchesThatCompactionHasEmptied) {
                             {ProducerId(1), ProducerEpoch(0), sequence}));
   }
   cluster_.Compact(1);
+  listener_.RunFor(absl::Seconds(1));
   const std::string stored = cluster_.BytesOf(1);
   ASSERT_EQ(support::HeaderOf(stored).record_count, 0);
   for (const int32_t bytes_max : {1, 1000}) {
