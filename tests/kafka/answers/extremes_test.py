@@ -147,6 +147,9 @@ class ExtremesTest(cluster.WireTest):
             fields = sample.structure(
                 path, [element] * COUNT if field.type == 'int8'
                 else wire.Numbered(COUNT, _numbered(element)))
+            if sample.api.name == 'CreateTopics':
+                # Topics need memory, and a faster machine would create more.
+                fields['validate_only'] = True
             name = f'{sample.api.name} {".".join(path)}'
             with self.subTest(name), wire.Connection(
                     self.addresses[BROKER_ID]) as connection:
