@@ -25,7 +25,8 @@
 namespace barnabas::sim {
 
 // The only pattern of the simulation. It matches all topics that members read.
-inline constexpr char kAllTopics[] = ".*";
+// The patterns of Kafka's members would match internal topics too.
+inline constexpr char kAllTopics[] = "[^_].*";
 // The only group with classic members.
 inline constexpr char kClassicGroup[] = "d";
 
