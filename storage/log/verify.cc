@@ -78,6 +78,8 @@ class LogVerifier {
   LogFiles listing_;
   std::optional<DurablePoint> point_;
   EpochHistory epochs_;
+  // The same without the batches below the log start.
+  EpochHistory kept_epochs_;
   // The log was compacted, so epochs may be missing.
   bool compacted_ = false;
   // There may be gaps between offsets.
@@ -230,6 +232,8 @@ void LogVerifier::CheckBatch(const InspectedBatch& batch,
                         " follows epoch ", epochs_.last().value()));
   } else {
     epochs_.Assign(header.leader_epoch, header.base_offset);
+    if (header.NextOffset() > result_.log_start)
+      kept_epochs_.Assign(header.leader_epoch, header.base_offset);
   }
   ++result_.batches;
   result_.log_end = header.NextOffset();
@@ -314,7 +318,9 @@ void LogVerifier::CheckEpochs() {
   }
   // Epochs that began above the durable point may not be stored yet.
   const Offset end = point_.has_value() ? point_->end : result_.log_end;
-  EpochHistory expected = epochs_;
+  // After a compaction, the log start may lie in a gap. The batch before that
+  // gap then says nothing about the epoch at the start.
+  EpochHistory expected = compacted_ ? kept_epochs_ : epochs_;
   for (EpochHistory* const history : {&*stored, &expected}) {
     // The start first, because the durable point may not be above it.
     history->TruncateStart(result_.log_start);

@@ -394,6 +394,20 @@ TEST_F(CompactionPassTest, EpochsAreKeptWithoutTheirBatches) {
   EXPECT_TRUE(found.findings.empty()) << found.findings[0].what;
 }
 
+TEST_F(CompactionPassTest, AStartInAGapDoesNotContradictTheEpochs) {
+  // Of epoch 0 the first batch remains, and of epoch 1 the last one.
+  for (int i = 0; i < 6; ++i) {
+    const TestRecord record{clock_.WallMs(), i == 0 ? "first" : "k", "v", {}};
+    ASSERT_OK(AppendTo(log_.get(), support::BatchOf({record}), i / 3));
+  }
+  ASSERT_OK(CompactAll(log_.get()));
+  ASSERT_EQ(Contents(), (Lines{"0 first=v", "5 k=v"}));
+  ASSERT_OK(log_->AdvanceStart(Offset(4)));
+  ASSERT_OK(log_->Close());
+  ASSERT_OK_AND_ASSIGN(const Verification found, VerifyLog(&files_, "log"));
+  EXPECT_TRUE(found.findings.empty()) << found.findings[0].what;
+}
+
 TEST_F(CompactionPassTest, ACompactedLogCanBeOpenedWithoutADurablePoint) {
   for (int i = 0; i < 90; ++i) Put(absl::StrCat("k", i % 7), absl::StrCat(i));
   ASSERT_OK(CompactAll(log_.get()));
