@@ -25,6 +25,7 @@ absl::StatusOr<std::unique_ptr<KafkaListener>> KafkaListener::Bind(
   accept.host = options.host;
   accept.port = options.port;
   accept.listens = false;
+  accept.unpaced_on_loopback = true;
   accept.plaintext = options.plaintext;
   accept.tls = options.certificates != nullptr;
   accept.connections_max = env::ConnectionsThatFit(

@@ -307,6 +307,8 @@ absl::StatusOr<std::unique_ptr<Listener>> Listener::Start(
   accept.preface = kPreface;
   accept.preface_timeout = options.handshake_timeout;
   accept.http1_answer = kHttp1Answer;
+  accept.other_protocol =
+      "it does not use gRPC; Kafka's clients need the port of listeners.kafka";
   ASSIGN_OR_RETURN(std::unique_ptr<env::TcpAcceptor> acceptor,
                    env::TcpAcceptor::Bind(accept));
   auto listener = std::make_unique<GrpcListener>(options, std::move(acceptor),

@@ -88,6 +88,11 @@ int32_t SocketAddress::port() const {
   return 0;
 }
 
+bool SocketAddress::IsLoopback() const {
+  const std::string text = ToString();
+  return text.starts_with("127.") || text.starts_with("[::1]");
+}
+
 absl::StatusOr<SocketAddress> Resolve(const std::string& host, int32_t port,
                                       bool to_listen) {
   const std::string bare = WithoutBrackets(host);

@@ -29,6 +29,7 @@ struct SocketAddress {
   // For example "127.0.0.1:9292" or "[::1]:9292".
   std::string ToString() const;
   int32_t port() const;
+  bool IsLoopback() const;
 };
 
 // Returns the first address of `host`.

@@ -19,6 +19,7 @@
 #include <cerrno>
 #include <cstring>
 #include <set>
+#include <string_view>
 #include <thread>
 #include <utility>
 
@@ -109,6 +110,7 @@ class EpollAcceptor final : public TcpAcceptor {
   void CloseListening();
 
   const Options options_;
+  RefusalLog other_protocols_{options_.name};
   const int32_t port_;
 
   SystemClock clock_;
@@ -380,6 +382,9 @@ void EpollAcceptor::Look(uint64_t id, uint32_t events) {
       break;
     case Opening::kOther:
       ++counters_.wrong_preface;
+      if (!options_.other_protocol.empty())
+        other_protocols_.Add(PeerAddress(descriptor).ToString(),
+                             options_.other_protocol);
       break;
     case Opening::kGone:
       break;
@@ -452,6 +457,12 @@ absl::StatusOr<std::unique_ptr<TcpAcceptor>> TcpAcceptor::Bind(
   ASSIGN_OR_RETURN(
       const int listening,
       OpenListeningSocket(options.host, options.port, options.listens));
+  if (options.unpaced_on_loopback && LocalAddress(listening).IsLoopback()) {
+    // Connections inherit it. If the kernel refuses, its default works too.
+    constexpr std::string_view kReno = "reno";
+    setsockopt(listening, IPPROTO_TCP, TCP_CONGESTION, kReno.data(),
+               kReno.size());
+  }
   Options bounded = options;
   // Each connection needs two descriptors: its own and the duplicate.
   const int64_t limit = RaiseDescriptorLimit();

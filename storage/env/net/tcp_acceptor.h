@@ -106,6 +106,12 @@ class TcpAcceptor {
     // Sent to a client that uses HTTP/1 before its connection is closed. May be
     // empty.
     std::string http1_answer;
+    // Logged for a client that sends other first bytes. May be empty.
+    std::string other_protocol;
+    // A listener on a loopback address uses Reno as its congestion control.
+    // Loopback has no congestion, and the pacing of BBR costs more processor
+    // time than sendfile itself.
+    bool unpaced_on_loopback = false;
     absl::Duration watch_period = absl::Milliseconds(50);
     // The accepted protocols.
     bool plaintext = true;

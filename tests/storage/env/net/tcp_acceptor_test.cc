@@ -4,6 +4,7 @@
 #include <arpa/inet.h>
 #include <gtest/gtest.h>
 #include <netinet/in.h>
+#include <netinet/tcp.h>
 #include <poll.h>
 #include <sys/resource.h>
 #include <sys/socket.h>
@@ -115,6 +116,18 @@ class TcpAcceptorTest : public ::testing::Test {
   int rounds_wanted_ = 0;
   std::vector<int> callers_;
 };
+
+TEST_F(TcpAcceptorTest, ConnectionsOnLoopbackMayBeUnpaced) {
+  TcpAcceptor::Options options;
+  options.unpaced_on_loopback = true;
+  StartAcceptor(options);
+  Connect();
+  ASSERT_TRUE(AwaitTaken(1));
+  char name[16] = {};
+  socklen_t size = sizeof(name) - 1;
+  ASSERT_EQ(getsockopt(taken_[0], IPPROTO_TCP, TCP_CONGESTION, name, &size), 0);
+  EXPECT_STREQ(name, "reno");
+}
 
 TEST_F(TcpAcceptorTest, PassesConnectionsOnAtOnceWithoutAPreface) {
   StartAcceptor({});
