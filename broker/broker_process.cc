@@ -437,8 +437,6 @@ class RunningBroker final : public BrokerProcess {
           kafka_,
           KafkaPlane::Start(&clock_, threads_.partitions().size(), loop_lag_));
       kafka_->AddLoopsTo(&loop_watch_);
-      RETURN_IF_ERROR(
-          published_state_.metadata.Watch(kafka_->deleted_topics()).status());
     }
     KafkaListener::Options options;
     KafkaContext& context = options.context;

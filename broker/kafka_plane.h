@@ -13,7 +13,6 @@
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
 #include "broker/kafka/buffer_budget.h"
-#include "broker/kafka/deleted_topics.h"
 #include "broker/kafka/listener.h"
 #include "storage/env/histogram.h"
 #include "storage/env/loop_watch.h"
@@ -31,8 +30,6 @@ class KafkaPlane {
   // Adds a listener, and returns its port. It adds what this object owns to
   // `options`. Call it before all other methods.
   absl::StatusOr<int32_t> Bind(KafkaListener::Options options);
-  // The caller passes the changes of the metadata to it.
-  DeletedTopics* deleted_topics() { return &deleted_topics_; }
   void AddLoopsTo(env::LoopWatch* watch);
 
   // See KafkaListener. Stop closes the connections and stops the loops.
@@ -43,7 +40,6 @@ class KafkaPlane {
  private:
   KafkaPlane();
 
-  DeletedTopics deleted_topics_;
   BufferBudget budget_;
   std::vector<std::unique_ptr<env::Poller>> pollers_;
   std::vector<std::unique_ptr<env::ThreadEventLoop>> loops_;

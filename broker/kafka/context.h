@@ -16,7 +16,6 @@
 #include "absl/time/time.h"
 #include "broker/access/broker_context.h"
 #include "broker/coordinator/coordinator.h"
-#include "broker/kafka/deleted_topics.h"
 #include "metadata/access/caller.h"
 #include "storage/env/event_loop.h"
 
@@ -30,7 +29,6 @@ struct KafkaContext : BrokerContext {
       std::function<void(const absl::Status&)> done)>;
 
   std::string cluster_id = {};
-  const DeletedTopics* deleted_topics = nullptr;
   Forward read_at_controller = nullptr;
   Forward write_at_controller = nullptr;
   // ProducerIdBlock::Next.

@@ -95,6 +95,7 @@ void ActiveController::On(const SnapshotLoaded& event, const Instant& now,
 
 void ActiveController::On(const Committed& event, const Instant& now,
                           Effects& effects) {
+  deleted_topics_.Note(committed_, event.entry);
   const bool own = role_ == Role::kLeading && !pending_.empty() &&
                    pending_.front().offset == event.offset &&
                    term_ == event.term;
@@ -379,7 +380,10 @@ planner::PlanContext ActiveController::MakeContext(const Instant& now) {
       [this](const TopicPartition& key) {
         return elections_.LogsOf(latest_, key);
       },
-      latest_.totals().next_producer_id == first_producer_id_};
+      latest_.totals().next_producer_id == first_producer_id_,
+      [this](std::string_view topic) {
+        return deleted_topics_.FirstEpochOf(topic);
+      }};
 }
 
 absl::StatusOr<LogIndex> ActiveController::AppendRecords(Records records,

@@ -39,6 +39,7 @@
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
 #include "barnabas/internal/v1/cluster_record.pb.h"
+#include "controller/active/deleted_topics.h"
 #include "controller/active/effects.h"
 #include "controller/active/event.h"
 #include "controller/active/liveness.h"
@@ -169,6 +170,7 @@ class ActiveController {
   PendingYields yields_;
   PendingElections elections_;
   NodeClocks clocks_;
+  DeletedTopics deleted_topics_;
   // The wall-clock time of the last event.
   int64_t wall_ms_ = 0;
   // When leaders are balanced next.

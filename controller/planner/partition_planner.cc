@@ -135,12 +135,14 @@ internal::v1::ClusterRecord NewPartition(const image::ClusterImage& image,
                                          const TopicId& topic,
                                          PartitionIndex partition,
                                          const std::vector<BrokerId>& replicas,
-                                         int32_t in_sync_max, bool synced) {
+                                         int32_t in_sync_max, bool synced,
+                                         LeaderEpoch epoch) {
   internal::v1::ClusterRecord record;
   internal::v1::PartitionRecord* added = record.mutable_partition();
   added->set_topic_id(topic.ToString());
   added->set_partition(partition.value());
   added->set_leader(kNoBroker.value());
+  added->set_leader_epoch(epoch.value());
   for (BrokerId id : replicas) {
     added->add_replicas(id.value());
     if (!IsLive(image, id) || added->isr_size() >= in_sync_max) continue;

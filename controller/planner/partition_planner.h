@@ -47,7 +47,8 @@ internal::v1::ClusterRecord NewPartition(const image::ClusterImage& image,
                                          const TopicId& topic,
                                          PartitionIndex partition,
                                          const std::vector<BrokerId>& replicas,
-                                         int32_t in_sync_max, bool synced);
+                                         int32_t in_sync_max, bool synced,
+                                         LeaderEpoch epoch = LeaderEpoch(0));
 
 // What is known about the logs of a broker that has left.
 enum class LogState {

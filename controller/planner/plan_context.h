@@ -7,6 +7,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -57,6 +58,9 @@ struct PlanContext {
       nullptr;
   // The active controller has given out no producer ids in its term.
   bool first_producer_ids = false;
+  // Returns the leader epoch of new partitions of the topic with this name.
+  std::function<LeaderEpoch(std::string_view)> first_epoch_of =
+      [](std::string_view) { return LeaderEpoch(0); };
 };
 
 // Combines the records of a plan with the response that is valid once they are

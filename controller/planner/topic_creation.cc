@@ -243,9 +243,10 @@ absl::Status TopicCreation::AddWithAnyName(const v1::CreateTopic& topic,
   const bool synced = config::FlushModeOf(config::NewTopicConfigOf(
                           context_.image, settings)) == FlushMode::kDisk;
   for (size_t i = 0; i < assignment.size(); ++i) {
-    records_.push_back(NewPartition(
-        context_.image, id, PartitionIndex(static_cast<int32_t>(i)),
-        assignment[i], context_.in_sync_max, synced));
+    records_.push_back(NewPartition(context_.image, id,
+                                    PartitionIndex(static_cast<int32_t>(i)),
+                                    assignment[i], context_.in_sync_max, synced,
+                                    context_.first_epoch_of(topic.name())));
   }
   planned_.insert(topic.name());
   partitions_ += static_cast<int64_t>(assignment.size());

@@ -89,9 +89,9 @@ class PlannedPartitions {
         ElectionSettings(context_.image).SyncsBatches(topic->id);
     std::set<BrokerId> brokers;
     for (const std::vector<BrokerId>& replicas : assignment) {
-      records_.push_back(NewPartition(context_.image, topic->id,
-                                      PartitionIndex(next++), replicas,
-                                      context_.in_sync_max, synced));
+      records_.push_back(NewPartition(
+          context_.image, topic->id, PartitionIndex(next++), replicas,
+          context_.in_sync_max, synced, context_.first_epoch_of(topic->name)));
       brokers.insert(replicas.begin(), replicas.end());
     }
     partitions_ += more;

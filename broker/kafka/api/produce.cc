@@ -185,10 +185,10 @@ absl::StatusOr<RoutedBatch> RouteProduced(
                    routed.partition->Serve(std::nullopt));
   result->log_start_offset = now.log_start.value();
   // Kafka's clients cannot recover when a log has forgotten them. A new log has
-  // forgotten nobody, so there the second batch must not overtake the first.
+  // forgotten nobody, so there the second batch must not overtake the first. A
+  // topic that was created again begins above epoch 0.
   routed.batch.any_first_sequence =
-      now.log_end > Offset(0) ||
-      call.context().deleted_topics->Contains((*topic)->name);
+      now.log_end > Offset(0) || now.epoch > LeaderEpoch(0);
   return routed;
 }
 

@@ -134,7 +134,6 @@ KafkaContext SimulatedListener::MakeContext(int32_t broker) {
   context.next_producer_id = [this](auto done) {
     done(ProducerId(producer_ids_++));
   };
-  context.deleted_topics = &deleted_topics_;
   context.coordinator = coordinator_.get();
   context.coordinator_loop = &other_;
   return context;

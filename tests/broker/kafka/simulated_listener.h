@@ -116,7 +116,6 @@ class SimulatedListener {
   DiskGuard disk_;
   ProduceIntake intake_;
   ReplicaFallback fallback_;
-  DeletedTopics deleted_topics_;
   BufferBudget budget_{kHeldBytesMax, [] {}};
   std::unique_ptr<Coordinator> coordinator_;
   KafkaServer server_;

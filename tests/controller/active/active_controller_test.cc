@@ -102,6 +102,19 @@ TEST_F(ActiveControllerTest, AnswersComeWithTheCommitNotBefore) {
   EXPECT_NE(rig_.image().FindTopic("a"), nullptr);
 }
 
+TEST_F(ActiveControllerTest, ATopicThatIsCreatedAgainContinuesItsEpochs) {
+  LeadWith(1);
+  v1::DeleteTopicsRequest deletion;
+  deletion.add_topics()->set_name("a");
+  for (const int32_t epoch : {0, 1, 2}) {
+    ASSERT_OK(rig_.Call<v1::CreateTopicsResponse>(Create("a")));
+    EXPECT_EQ(Partition("a").leader_epoch, LeaderEpoch(epoch));
+    ASSERT_OK(rig_.Call<v1::DeleteTopicsResponse>(deletion));
+  }
+  ASSERT_OK(rig_.Call<v1::CreateTopicsResponse>(Create("b")));
+  EXPECT_EQ(Partition("b").leader_epoch, LeaderEpoch(0));
+}
+
 TEST_F(ActiveControllerTest, PlansSeeWhatIsNotCommittedYet) {
   LeadWith(1);
   rig_.Ask(Create("a"));

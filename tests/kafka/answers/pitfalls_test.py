@@ -134,6 +134,9 @@ class OneBrokerTest(cluster.WireTest):
             timeout_ms=30_000).responses[0]))
         self.assertEqual(
             0, self.produce(self.topic(name=name), batch(producer=(1, 0, 7))))
+        # It also ignores leaders with a lower epoch than it has seen.
+        topic, = self.call('Metadata', 9, topics=[{'name': name}]).topics
+        self.assertEqual(1, topic.partitions[0].leader_epoch)
 
     def test_an_overtaken_batch_is_not_reported_as_a_duplicate(self):
         # Java would tell its caller that the batch was stored.
