@@ -425,7 +425,9 @@ absl::Status RecoveryScan::RestoreEpochs() {
   // history.
   if (differing_bits == 1 && !may_be_outdated) plan_.epochs = std::move(stored);
   plan_.epochs.TruncateStart(plan_.log_start);
-  return absl::OkStatus();
+  // The next start looks these batches up, and must not be the first to find
+  // damage there.
+  return AsCorruptLog(EpochsMatch(plan_.epochs).status());
 }
 
 }  // namespace barnabas::log
