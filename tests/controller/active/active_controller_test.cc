@@ -105,7 +105,7 @@ TEST_F(ActiveControllerTest, AnswersComeWithTheCommitNotBefore) {
 TEST_F(ActiveControllerTest, ATopicThatIsCreatedAgainContinuesItsEpochs) {
   LeadWith(1);
   v1::DeleteTopicsRequest deletion;
-  deletion.add_topics()->set_name("a");
+  deletion.add_topics()->mutable_topic()->set_name("a");
   for (const int32_t epoch : {0, 1, 2}) {
     ASSERT_OK(rig_.Call<v1::CreateTopicsResponse>(Create("a")));
     EXPECT_EQ(Partition("a").leader_epoch, LeaderEpoch(epoch));
