@@ -49,6 +49,7 @@ void LeaderRole::Lead(std::shared_ptr<log::PartitionLog> log, const Term& term,
   if (state_.has_value() && state_->epoch() == term.epoch) {
     const PartitionEpoch before = state_->members().partition_epoch;
     state_->SetMembers(term.members, Now());
+    RecordFoundTrim();
     if (term.members.partition_epoch > before) ReconnectOthers();
     Advance();
     return;
@@ -67,6 +68,7 @@ void LeaderRole::Lead(std::shared_ptr<log::PartitionLog> log, const Term& term,
                   "the partition has a newer leader epoch", "compare again"));
   }
   followers_.clear();
+  found_trim_.reset();
   log_ = std::move(log);
   if (SEEDED_BUG(kNewLeaderTruncates) && !state_.has_value() &&
       !deps_.syncer->IsBusy()) {
@@ -509,6 +511,19 @@ void LeaderRole::AwaitLogStart(Offset log_start, LogSyncer::Done done) {
       {log_start, Now() + PartitionAcks::kWaitMax, std::move(done)});
   ReleaseStartWaiters();
   ArmTick();
+}
+
+void LeaderRole::OnStartInsideBatch(Offset log_start) {
+  found_trim_ = log_start;
+  RecordFoundTrim();
+}
+
+// Proposals keep their order, so the trim precedes the next in-sync replicas.
+void LeaderRole::RecordFoundTrim() {
+  const std::optional<Offset> recorded = state_->members().trimmed;
+  if (!found_trim_.has_value() || !recorded.has_value()) return;
+  if (*found_trim_ > *recorded) RecordTrim(*found_trim_);
+  found_trim_.reset();
 }
 
 // The leader has trimmed its log before, because the controllers may need the

@@ -134,6 +134,10 @@ class LeaderRole {
   // PartitionAcks::kWaitMax.
   void AwaitLogStart(Offset log_start, LogSyncer::Done done);
   void OnLogStartAdvanced();
+  // Only a trim lets a log start inside a batch. A new replica copies the whole
+  // batch, so the trim must be in the metadata before that replica joins. It is
+  // missing there if the partition had one replica or a level below 6.
+  void OnStartInsideBatch(Offset log_start);
 
   // See Partition::ConfirmLeadership. Call only while leading.
   void Confirm(LogSyncer::Done done);
@@ -190,6 +194,7 @@ class LeaderRole {
   // Publishes what has changed for readers and followers.
   void PublishMarks();
   void RecordTrim(Offset log_start);
+  void RecordFoundTrim();
   // Answers the callers whose result is known, and begins the next probe.
   void ContinueConfirmations();
   void FailConfirmations(const absl::Status& why);
@@ -220,6 +225,8 @@ class LeaderRole {
   // Batches that arrived during a handover.
   std::vector<ProducedBatch> held_;
   std::vector<StartWaiter> start_waiters_;
+  // From OnStartInsideBatch, until the metadata can record trims.
+  std::optional<Offset> found_trim_;
   // Oldest first.
   std::deque<Confirmation> confirmations_;
 };

@@ -219,17 +219,19 @@ absl::Status LeaderFeed::Compare(const internal::v1::ReplicaStart& start,
   answer->mutable_agreed()->set_session(start.session());
   answer->mutable_agreed()->set_high_watermark(now->high_watermark.value());
   answer->mutable_agreed()->set_log_start(now->log_start.value());
-  partition->loop()->PostAlways([partition, epoch, follower_id = *follower_,
-                                 self = shared_from_this(),
-                                 id = start.session()] {
-    // The leadership may have changed since the comparison, or the new leader
-    // may still change its log as a follower.
-    if (!partition->Serve(epoch).ok() || !partition->leader()->leading()) {
-      self->OnLeadershipEnded(id, NotLeading());
-      return;
-    }
-    partition->leader()->AddFollower(follower_id, self, id);
-  });
+  partition->loop()->PostAlways(
+      [partition, epoch, follower_id = *follower_, self = shared_from_this(),
+       id = start.session(), begin, log_start = now->log_start] {
+        // The leadership may have changed since the comparison, or the new
+        // leader may still change its log as a follower.
+        if (!partition->Serve(epoch).ok() || !partition->leader()->leading()) {
+          self->OnLeadershipEnded(id, NotLeading());
+          return;
+        }
+        if (begin < log_start)
+          partition->leader()->OnStartInsideBatch(log_start);
+        partition->leader()->AddFollower(follower_id, self, id);
+      });
   // The answer is sent before the first batches, because it is queued first.
   Queue(start.session(), session);
   return absl::OkStatus();

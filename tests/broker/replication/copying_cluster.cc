@@ -394,6 +394,12 @@ void CopyingCluster::Propose(int32_t broker,
       controller_delay_,
       [this, broker, proposal, done = std::move(done)]() mutable {
         const image::PartitionState& now = state();
+        if (proposal.log_start() > 0) {
+          Change([&](internal::v1::PartitionChangeRecord& change) {
+            change.set_log_start(proposal.log_start());
+          });
+          return done(absl::OkStatus(), false);
+        }
         if (now.leader_epoch.value() != proposal.leader_epoch() ||
             now.partition_epoch.value() != proposal.partition_epoch()) {
           return done(MakeError(ErrorCode::kVersionMismatch, "older"), false);

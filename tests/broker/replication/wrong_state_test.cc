@@ -105,6 +105,21 @@ TEST_F(WrongLeaderTest, AnEmptyReplicaTakesOverALogStartInsideABatch) {
   EXPECT_EQ(cluster_.FactsOf(3).log_start, Offset(12));
 }
 
+TEST_F(WrongLeaderTest, ANewReplicaThatRestartsBringsNoTrimmedRecordsBack) {
+  cluster_.Kill(3);
+  cluster_.RemoveLogOf(3);
+  cluster_.Trim(1, Offset(12));
+  cluster_.Start(3);
+  cluster_.RunFor(FollowerRole::kLogStartDelay / 2);
+  ASSERT_EQ(cluster_.FactsOf(3).log_start, Offset(10));
+  ASSERT_EQ(cluster_.FactsOf(3).log_end, Offset(20));
+  cluster_.Kill(3);
+  cluster_.Start(3);
+  cluster_.RunFor(absl::Seconds(3));
+  EXPECT_EQ(cluster_.state().log_start, Offset(12));
+  EXPECT_EQ(cluster_.FactsOf(3).log_start, Offset(12));
+}
+
 TEST_F(WrongLeaderTest, ALogThatWasEmptiedByATrimInsideABatchRejoins) {
   cluster_.Isolate(2, true);
   cluster_.Isolate(3, true);
