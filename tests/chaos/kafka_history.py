@@ -20,12 +20,31 @@ EXPIRING = 'expiring'
 RETAINED = 40
 
 
+def _with_offsets(producers):
+    """Gives each acknowledgement without an offset the next one that is free.
+
+    librdkafka reports none if the answer to a batch is lost and a later batch
+    is acknowledged. The comparison with the log shows whether the guess holds.
+    """
+    taken = {place for place, _ in itertools.chain(*producers.values())}
+    placed = {}
+    for name, acknowledged in producers.items():
+        placed[name], ends = [], collections.Counter()
+        for (*partition, given), record in acknowledged:
+            offset = given if given is not None else next(
+                free for free in itertools.count(ends[tuple(partition)])
+                if (*partition, free) not in taken)
+            ends[tuple(partition)] = offset + 1
+            placed[name].append(((*partition, offset), record))
+    return placed
+
+
 class History:
     """`producers` has the acknowledgements of each, in the order of sending."""
 
     def __init__(self, producers: dict[str, list[tuple[Place, Record]]]):
-        self._producers = producers
-        self.records = dict(itertools.chain(*producers.values()))
+        self._producers = _with_offsets(producers)
+        self.records = dict(itertools.chain(*self._producers.values()))
         self._places = {record: place for place, record in self.records.items()}
         self.ends = collections.Counter()
         newest = {}

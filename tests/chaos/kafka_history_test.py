@@ -51,6 +51,17 @@ class ProducerTest(unittest.TestCase):
             stored('t', offset, number) for number, offset in enumerate(offsets)
         ]}).producer_anomalies())
 
+    def test_an_acknowledgement_without_an_offset_must_be_in_the_log(self):
+        acknowledged = list(log_of('t', range(5)).items())
+        acknowledged[2] = ('t', 0, None), acknowledged[2][1]
+        history = History({'producer': acknowledged})
+        self.assertEqual(kinds(history.producer_anomalies()), [])
+        self.assertEqual(kinds(history.log_anomalies(log_of('t', range(5)))),
+                         [])
+        self.assertEqual(
+            kinds(history.log_anomalies(log_of('t', (0, 1, 3, 4)))),
+            ['lost record'])
+
     def test_consecutive_offsets_are_correct(self):
         self.assertEqual([], self.kinds(0, 1, 2))
 
