@@ -24,6 +24,9 @@ using ConsumerHeartbeat = kafka::ConsumerGroupHeartbeatRequest;
 constexpr int32_t kLeavingMemberEpoch = -1;
 constexpr int32_t kStableIntervalMs = 1000;
 constexpr int32_t kReconcilingIntervalMs = 100;
+// An unconfirmed assignment is repeated after this time. librdkafka does not
+// ask for it again when the answer has timed out.
+constexpr absl::Duration kAssignmentRepeat = absl::Seconds(1);
 constexpr char kJoinWithEpochZero[] =
     "give up all partitions, and join with epoch 0";
 
@@ -85,6 +88,15 @@ Report ReportOf(const ConsumerHeartbeat& request) {
       report.owned->insert({topic, PartitionIndex(index)});
   }
   return report;
+}
+
+bool HasConfirmed(const Member& member) {
+  const auto& assigned = member.current.assigned;
+  return std::equal(member.reported.begin(), member.reported.end(),
+                    assigned.begin(), assigned.end(),
+                    [](const TopicPartition& key, const auto& entry) {
+                      return key == entry.first;
+                    });
 }
 
 absl::Status UnknownKafkaMember(const Group& group, const std::string& id) {
@@ -188,6 +200,7 @@ GroupCore::KafkaAnswer GroupCore::Answer(const KafkaCalled& event, Group* group,
   // A client sends all fields after an error, and may have missed an answer.
   const bool full = subscribes && request.rebalance_timeout_ms != -1 &&
                     report.owned.has_value();
+  if (report.owned.has_value()) member.reported = *report.owned;
   heartbeats_.push_back({event.call, group, id, report.epoch, full});
   group->OnReport(id, std::move(report));
   return std::nullopt;
@@ -212,9 +225,14 @@ void GroupCore::AnswerHeartbeats() {
         .member_id = heartbeat.member,
         .member_epoch = member.current.epoch.value(),
         .heartbeat_interval_ms = interval->second};
+    std::optional<absl::Duration>& since = member.unconfirmed_since;
+    if (since.has_value() && HasConfirmed(member)) since.reset();
     if (std::exchange(member.outdated, false) || heartbeat.full ||
-        heartbeat.epoch != member.current.epoch)
+        heartbeat.epoch != member.current.epoch ||
+        (since.has_value() && now_.monotonic >= *since + kAssignmentRepeat)) {
       response.assignment = KafkaAssignmentOf(member);
+      since = now_.monotonic;
+    }
     replies_.kafka.emplace_back(heartbeat.call, std::move(response));
   }
 }

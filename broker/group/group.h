@@ -70,6 +70,10 @@ struct Member {
   bool away = false;
   // The member was not sent its present assignment yet.
   bool outdated = false;
+  // For Kafka's members: the partitions that it has last reported as its own,
+  // and when it was sent an assignment that it has not confirmed in this way.
+  std::set<TopicPartition> reported;
+  std::optional<absl::Duration> unconfirmed_since;
   // From OnReport until Settle, if the member has not reached its target.
   std::optional<Report> report;
 };

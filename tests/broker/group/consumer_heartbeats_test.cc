@@ -89,6 +89,21 @@ TEST_F(ConsumerHeartbeatTest, AMemberThatMissesAnswersIsNotFenced) {
   EXPECT_EQ(Refusal(BeatOf("b", 4)), ErrorCode::kUnknownMember);
 }
 
+TEST_F(ConsumerHeartbeatTest, AnAssignmentIsRepeatedUntilItIsConfirmed) {
+  Answer(JoinBeat("a"));
+  Answer(BeatOf("a", 1, all_));
+  Answer(JoinBeat("b"));
+  const Indexes kept = Assigned(Answer(BeatOf("a", 1)));
+  EXPECT_FALSE(Answer(BeatOf("a", 1)).assignment.has_value());
+  Pass(1);
+  EXPECT_EQ(Assigned(Answer(BeatOf("a", 1))), kept);
+  ASSERT_EQ(Answer(BeatOf("a", 1, kept)).member_epoch, 2);
+  const Indexes moved = Assigned(Answer(BeatOf("b", 2)));
+  Pass(1);
+  EXPECT_FALSE(Answer(BeatOf("a", 2)).assignment.has_value());
+  EXPECT_EQ(Assigned(Answer(BeatOf("b", 2))), moved);
+}
+
 TEST_F(ConsumerHeartbeatTest, PartitionsThatAMemberNeverGotAreReleasedAtOnce) {
   Answer(JoinBeat("a"));
   Answer(JoinBeat("b"));
