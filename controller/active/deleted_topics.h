@@ -14,8 +14,8 @@
 #include <string>
 #include <string_view>
 
+#include "barnabas/internal/v1/cluster_record.pb.h"
 #include "metadata/image/cluster_image.h"
-#include "proto/barnabas/internal/v1/cluster_record.pb.h"
 #include "proto/types/offsets.h"
 
 namespace barnabas::active {
