@@ -34,8 +34,10 @@ struct ProcStat {
 
 std::optional<ProcStat> ReadStat(int64_t pid) {
   std::ifstream in(absl::StrCat("/proc/", pid, "/stat"));
-  std::string text((std::istreambuf_iterator<char>(in)),
-                   std::istreambuf_iterator<char>());
+  // The read fails if the process ends after the open. Unlike the iterators of
+  // a stream, getline throws no exception then.
+  std::string text;
+  std::getline(in, text, '\0');
   // The name in parentheses may contain any character, so count the fields
   // after it.
   const size_t name_end = text.rfind(')');
