@@ -98,6 +98,7 @@ class EpollAcceptor final : public TcpAcceptor {
   void Wake();
   void Serve(const epoll_event& event);
   void AcceptSome();
+  void SetShedding(bool shedding);
   void ShedOne();
   void Admit(int descriptor);
   void Look(uint64_t id, uint32_t events);
@@ -279,11 +280,6 @@ void EpollAcceptor::AcceptSome() {
     const int descriptor =
         accept4(listening_, nullptr, nullptr, SOCK_NONBLOCK | SOCK_CLOEXEC);
     if (descriptor >= 0) {
-      if (shedding_) {
-        shedding_ = false;
-        LOG(INFO) << "Listener " << options_.name
-                  << " accepts connections again.";
-      }
       Admit(descriptor);
       continue;
     }
@@ -299,16 +295,21 @@ void EpollAcceptor::AcceptSome() {
   }
 }
 
+void EpollAcceptor::SetShedding(bool shedding) {
+  if (std::exchange(shedding_, shedding) == shedding) return;
+  LOG_IF(ERROR, shedding)
+      << "Listener " << options_.name
+      << " has no free file descriptors and refuses connections; "
+         "increase LimitNOFILE.";
+  LOG_IF(INFO, !shedding) << "Listener " << options_.name
+                          << " accepts connections again.";
+}
+
 // Accepts and closes a connection with the spare descriptor. Otherwise it would
 // stay in the kernel's queue, and the socket would remain ready and keep this
 // thread busy.
 void EpollAcceptor::ShedOne() {
-  if (!shedding_) {
-    shedding_ = true;
-    LOG(ERROR) << "Listener " << options_.name
-               << " has no free file descriptors and refuses connections; "
-                  "increase LimitNOFILE.";
-  }
+  SetShedding(true);
   if (spare_ < 0) {
     spare_ = OpenSpare();
     if (spare_ < 0) poll(nullptr, 0, kPauseMs);
@@ -416,6 +417,7 @@ void EpollAcceptor::BeginHandshakes(absl::Duration now) {
 
 void EpollAcceptor::Hand(uint64_t id, int descriptor, bool tls) {
   const int duplicate = fcntl(descriptor, F_DUPFD_CLOEXEC, 0);
+  SetShedding(duplicate < 0);
   if (duplicate < 0) {
     ++counters_.out_of_descriptors;
     connections_.Remove(id);

@@ -163,12 +163,23 @@ class FloodsTest(cluster.WireTest):
         pid = dev_cluster.pid_of(BROKER_ID)
         limits = resource.prlimit(pid, resource.RLIMIT_NOFILE)
         self.addCleanup(resource.prlimit, pid, resource.RLIMIT_NOFILE, limits)
-        resource.prlimit(pid, resource.RLIMIT_NOFILE,
-                         (self.descriptors() + 20, limits[1]))
+        # A connection takes two, so the last one lacks its first or its second.
+        base = self.descriptors()
+        for spare in (20, 21):
+            resource.prlimit(pid, resource.RLIMIT_NOFILE,
+                             (base + spare, limits[1]))
+            self.exhaust_descriptors()
+
+    def exhaust_descriptors(self):
+        def refusals():
+            return run(f'barnabas dev logs {BROKER_ID} -n 1000').stdout.count(
+                'has no free file descriptors')
+
+        earlier = refusals()
         connections = [self.connect() for _ in range(100)]
         self.assertTrue(connections[-1].ends())
         self.earlier.call('Metadata')
-        self.await_log('has no free file descriptors')
+        wait_for('a line in the log', lambda: refusals() > earlier)
         before = self.descriptors()
         for connection in connections:
             connection.socket.close()
