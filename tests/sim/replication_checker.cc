@@ -584,7 +584,7 @@ void ReplicationChecker::CheckVisible(const BrokerNode& broker,
                                       Offset end, Tracked& tracked) {
   // A log with flipped bits shows nothing, unless its records are new.
   if (broker.id() == tracked.wrong && tracked.flipped) {
-    from = std::max(from, tracked.committed_end);
+    from = std::max(log.facts().log_start, tracked.committed_end);
   }
   const std::optional<Records> records = ReadLog(log, from, end, tracked);
   if (!records.has_value()) return;
