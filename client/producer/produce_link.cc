@@ -111,7 +111,8 @@ void ProduceLink::Resolve(uint64_t frame) {
   if (frames.empty() || frame < frames.front().sequence) return;
   const uint64_t index = frame - frames.front().sequence;
   if (index >= frames.size() || frames[index].unresolved == 0) return;
-  --frames[index].unresolved;
+  if (--frames[index].unresolved == 0)
+    answer_time_ = Now() - frames[index].sent;
   while (!frames.empty() && frames.front().unresolved == 0) frames.pop_front();
 }
 

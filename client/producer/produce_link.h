@@ -85,6 +85,8 @@ class ProduceLink final : public rpc::ByteStreamEvents {
   int64_t Room() const;
   // Whether no frame is waiting for its result.
   bool IsIdle() const { return session_.frames.empty(); }
+  // How long the last frame with a result has waited for it.
+  absl::Duration answer_time() const { return answer_time_; }
   bool IsSilent() const { return Now() >= SilentAt(); }
   // Consecutive streams that ended without any useful message.
   int failures() const { return failures_; }
@@ -98,6 +100,12 @@ class ProduceLink final : public rpc::ByteStreamEvents {
   std::deque<ProducerPartition*> ready_partitions;
   // Partitions that wait until the link is idle, each once. Used by the sender.
   std::vector<ProducerPartition*> gathering_partitions;
+  // Since when they wait, and whether a timer limits this. Used by the sender.
+  absl::Duration gathering_since;
+  bool gathering_timer_armed = false;
+  // Batches that were opened before this time need not wait. Used by the
+  // sender.
+  absl::Duration released_at;
 
  private:
   enum class State { kClosed, kOpening, kReady, kLeaving };
@@ -149,6 +157,7 @@ class ProduceLink final : public rpc::ByteStreamEvents {
   State state_ = State::kClosed;
   Session session_;
   std::unique_ptr<rpc::ByteStream> stream_;
+  absl::Duration answer_time_;
   int failures_ = 0;
   absl::Duration closed_at_ = -absl::InfiniteDuration();
   env::TimerId open_timer_ = 0;

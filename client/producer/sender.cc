@@ -20,9 +20,10 @@ namespace {
 constexpr int64_t kFrameBytes = kMiB;
 // After this many streams ended by batches of a partition, these batches fail.
 constexpr int kFailedStreamsMax = 3;
-// The longest time for which records accumulate while earlier ones are in
-// flight.
-constexpr absl::Duration kGatherMax = absl::Milliseconds(5);
+// While earlier records are in flight, further ones accumulate for half the
+// time of a response, but within these limits.
+constexpr absl::Duration kGatherMin = absl::Milliseconds(5);
+constexpr absl::Duration kGatherMax = absl::Milliseconds(100);
 // A topic that brokers report as unknown for this time was deleted. A single
 // broker may be outdated.
 constexpr absl::Duration kDeletedAfter = absl::Seconds(5);
@@ -209,7 +210,41 @@ void Sender::ConsiderAt(ProducerPartition* partition, absl::Duration moment) {
 absl::Duration Sender::LingerOn(const ProduceLink& link) const {
   if (urgent_) return absl::ZeroDuration();
   const absl::Duration linger = deps_.options.linger;
-  return link.IsIdle() ? linger : std::max(linger, kGatherMax);
+  return link.IsIdle() ? linger : std::max(linger, Now() - link.released_at);
+}
+
+void Sender::Gather(ProducerPartition* partition) {
+  ProduceLink* const link = partition->link;
+  if (link->gathering_partitions.empty()) link->gathering_since = Now();
+  if (!std::exchange(partition->gathering, true)) {
+    link->gathering_partitions.push_back(partition);
+  }
+  if (!link->gathering_timer_armed) ArmGatherTimer(link);
+}
+
+// With a timer for each partition, each batch would get a frame of its own, and
+// the link would never be idle.
+void Sender::ArmGatherTimer(ProduceLink* link) {
+  const absl::Duration since = link->gathering_since;
+  const absl::Duration due =
+      since + std::clamp(link->answer_time() / 2, kGatherMin, kGatherMax);
+  link->gathering_timer_armed = true;
+  deps_.loop->After(due - Now(), [this, link, since] {
+    link->gathering_timer_armed = false;
+    if (stopped_ || link->gathering_partitions.empty()) return;
+    if (link->gathering_since != since) return ArmGatherTimer(link);
+    ReleaseGathered(link);
+    Pump(link);
+  });
+}
+
+void Sender::ReleaseGathered(ProduceLink* link) {
+  link->released_at = Now();
+  for (ProducerPartition* partition :
+       std::exchange(link->gathering_partitions, {})) {
+    partition->gathering = false;
+    Consider(partition, link);
+  }
 }
 
 void Sender::Consider(ProducerPartition* partition, const ProduceLink* pumped) {
@@ -267,9 +302,10 @@ Sender::Pick Sender::PickBatch(ProducerPartition* partition, int64_t bytes_max,
   if (taken.no_room) return Pick::kNoRoom;
   if (!taken.batch.has_value()) {
     if (taken.due == absl::InfiniteDuration()) return Pick::kNothing;
-    ConsiderAt(partition, taken.due);
-    if (!link->IsIdle() && !std::exchange(partition->gathering, true)) {
-      link->gathering_partitions.push_back(partition);
+    if (link->IsIdle()) {
+      ConsiderAt(partition, taken.due);
+    } else {
+      Gather(partition);
     }
     return Pick::kNothing;
   }
@@ -331,14 +367,7 @@ bool Sender::WriteFrame(ProduceLink* link, int64_t room) {
 }
 
 void Sender::OnLinkWritable(ProduceLink* link) {
-  if (link->IsIdle()) {
-    std::vector<ProducerPartition*> gathering;
-    gathering.swap(link->gathering_partitions);
-    for (ProducerPartition* partition : gathering) {
-      partition->gathering = false;
-      Consider(partition, link);
-    }
-  }
+  if (link->IsIdle()) ReleaseGathered(link);
   Pump(link);
 }
 
@@ -516,7 +545,10 @@ void Sender::OnLinkClosed(ProduceLink* link, const absl::Status& status) {
   view_.Refresh();
   unacknowledged_.erase(link);
   link->ready_partitions.clear();
-  link->gathering_partitions.clear();
+  // Some of them may have another leader by now.
+  const std::vector<ProducerPartition*> gathering =
+      std::exchange(link->gathering_partitions, {});
+  for (ProducerPartition* partition : gathering) partition->gathering = false;
   // Otherwise batches for which a broker ends the stream would cause this
   // repeatedly.
   const bool is_final = !status.ok() && !IsRetriable(CodeOf(status)) &&
@@ -535,6 +567,7 @@ void Sender::OnLinkClosed(ProduceLink* link, const absl::Status& status) {
     if (is_final) FailAll(partition, status);
     Consider(partition);
   }
+  for (ProducerPartition* partition : gathering) Consider(partition);
 }
 
 void Sender::Complete(PendingBatchPtr batch,

@@ -100,6 +100,11 @@ class Sender final : public ProduceLinkEvents {
   void ConsiderAt(ProducerPartition* partition, absl::Duration moment);
   // How long a batch may stay open before it is sent.
   absl::Duration LingerOn(const ProduceLink& link) const;
+  // Lets the partition wait for the link, together with the others.
+  void Gather(ProducerPartition* partition);
+  void ArmGatherTimer(ProduceLink* link);
+  // All partitions that wait for the link may send what they have.
+  void ReleaseGathered(ProduceLink* link);
 
   // Sends frames while the link has space and there are batches.
   void Pump(ProduceLink* link);

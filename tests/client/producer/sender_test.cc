@@ -4,6 +4,7 @@
 
 #include <gtest/gtest.h>
 
+#include <array>
 #include <atomic>
 #include <memory>
 #include <optional>
@@ -54,14 +55,14 @@ class Outcome {
 
 class SenderTest : public ::testing::Test {
  protected:
-  explicit SenderTest(int brokers = 1)
+  explicit SenderTest(int brokers = 1, int partitions = 1)
       : cluster_(brokers), memory_(1 << 20), topics_(TopicOptions()) {
     options_.client.bootstrap = {cluster_.Endpoint(0)};
     options_.client.backoff_first = absl::Milliseconds(2);
     options_.client.backoff_max = absl::Milliseconds(50);
     // Longer than any test.
     options_.delivery_timeout = absl::Hours(10);
-    cluster_.AddTopic("orders", 1);
+    cluster_.AddTopic("orders", partitions);
   }
 
   ~SenderTest() override {
@@ -99,8 +100,9 @@ class SenderTest : public ::testing::Test {
     ASSERT_TRUE(first.Get().ok()) << first.Get().status();
   }
 
-  void Send(const std::string& value, Outcome* outcome) {
-    ProducerPartition* const partition = *topics_.Choose(topic_, 0, {}, 100);
+  void Send(const std::string& value, Outcome* outcome, int32_t index = 0) {
+    ProducerPartition* const partition =
+        *topics_.Choose(topic_, index, {}, 100);
     const ProducerRecord record{.value = value};
     DeliveryCallback callback =
         [outcome](const absl::StatusOr<Delivery>& delivery) {
@@ -155,6 +157,29 @@ TEST_F(SenderTest, ARefusalDoesNotHideAnAttemptWithoutAnAnswer) {
       << error;
   EXPECT_EQ(cluster_.Values("orders", 0),
             (std::vector<std::string>{"first", "0"}));
+}
+
+class GatheringTest : public SenderTest {
+ protected:
+  GatheringTest() : SenderTest(1, 3) {}
+};
+
+TEST_F(GatheringTest, BatchesThatWaitForABusyLinkLeaveTogether) {
+  Start();
+  cluster_.SetFate([](const ProducedBatch& batch) {
+    return batch.count == 2 ? Fate{Fate::Kind::kSwallow, {}} : Fate();
+  });
+  std::array<Outcome, 3> outcomes;
+  Send("unanswered", &outcomes[0]);
+  loop_.PassUntil([this] { return counts_.batches_sent == 2; });
+  Send("early", &outcomes[1], 1);
+  loop_.Advance(absl::Milliseconds(3));
+  Send("late", &outcomes[2], 2);
+  EXPECT_EQ(counts_.batches_sent, 2);
+  loop_.PassUntil([this] { return counts_.batches_sent > 2; });
+  EXPECT_EQ(counts_.batches_sent, 4);
+  // Before the outcomes are destroyed.
+  loop_.Run([this] { sender_->Stop(absl::CancelledError("over")); });
 }
 
 class SilentLeaderTest : public SenderTest {
