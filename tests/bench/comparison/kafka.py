@@ -170,7 +170,8 @@ class Kafka(Cluster):
         if keys:
             words.append(str(keys))
         machine.touch_free_memory()
-        return self.client(*words)['records/s']
+        # As many as `barnabas bench produce` passes in one call.
+        return self.client(*words, PER_CALL='1' if keys else '16')['records/s']
 
     def consume(self, topic, count):
         """Records/s of the faster one of two clients."""

@@ -142,14 +142,16 @@ class Side:
                                   f'records of {load.size} bytes')
         return _bulk_figures(result, records * load.size)
 
-    def send_small_requests(self, seconds: float) -> Figures:
+    def send_small_requests(self, seconds: float, partitions: int = PARTITIONS,
+                            flush: str | None = 'os',
+                            connections: int = CONNECTIONS) -> Figures:
         # With one replica, acks=1 promises as much, and is cheaper for Kafka.
         acks = 1 if len(self.cluster.ports()) == 1 else -1
-        with self.topic() as topic:
+        with self.topic(partitions, flush) as topic:
             ports = [one['port'] for one in self.cluster.partitions(topic)]
             self.settle()
             result = machine.json_of(self.cluster.call(
-                'requests', topic, SMALL_RECORD, acks, CONNECTIONS, seconds,
+                'requests', topic, SMALL_RECORD, acks, connections, seconds,
                 *ports, SERVER_PIDS=self.server_pids), 'kafka_request_client')
             self.check_stored(topic, result['acked'])
         millions = result['requests'] / 1e6
@@ -199,7 +201,7 @@ def _start_kafka(bench: Bench, nodes: int) -> None:
     bench.kafka.warm = True
 
 
-def _sides(bench: Bench, brokers: int = 1, tls: bool = False) -> list[Side]:
+def sides_of(bench: Bench, brokers: int = 1, tls: bool = False) -> list[Side]:
     """Returns Barnabas and, if it was requested, Kafka. Rows share them."""
     name = 'tls' if tls else 'main' if brokers == 1 else 'replicated'
     sides = [Side(bench, _listener(bench, name, brokers, tls), tls)]
@@ -214,9 +216,9 @@ def _sides(bench: Bench, brokers: int = 1, tls: bool = False) -> list[Side]:
     return sides
 
 
-def _take_turns(bench: Bench, sides: list[Side],
-                measure: Callable[[Side], Figures],
-                warm_both: bool = False) -> Samples:
+def take_turns(bench: Bench, sides: list[Side],
+               measure: Callable[[Side], Figures],
+               warm_both: bool = False) -> Samples:
     """Kafka first gets a turn that does not count, to compile this work."""
     for side in sides:
         if side.is_kafka or warm_both:
@@ -232,11 +234,11 @@ def _take_turns(bench: Bench, sides: list[Side],
 
 
 @contextlib.contextmanager
-def _topics(sides: list[Side],
-            partitions: int = PARTITIONS) -> Iterator[dict[Side, str]]:
+def topics_on(sides: list[Side], partitions: int = PARTITIONS,
+              flush: str | None = 'os') -> Iterator[dict[Side, str]]:
     """Provides a topic on each side, for all rounds of a row."""
     with contextlib.ExitStack() as stack:
-        yield {side: stack.enter_context(side.topic(partitions))
+        yield {side: stack.enter_context(side.topic(partitions, flush))
                for side in sides}
 
 
@@ -245,11 +247,11 @@ def produce(bench: Bench, load: Load) -> Samples:
         with side.topic(flush=load.flush) as topic:
             return side.fill(topic, load)
 
-    return _take_turns(bench, _sides(bench, load.replicas, load.tls), measure)
+    return take_turns(bench, sides_of(bench, load.replicas, load.tls), measure)
 
 
 def produce_with_java(bench: Bench, load: Load) -> Samples:
-    sides = _sides(bench, load.replicas)
+    sides = sides_of(bench, load.replicas)
     records = bench.count(load.records)
     # The default of 16 KiB limits the client, whichever broker it uses.
     settings = 'batch.size=262144' if load.flush else ''
@@ -270,34 +272,34 @@ def produce_with_java(bench: Bench, load: Load) -> Samples:
         return {'rate': result['records/s']}
 
     try:
-        return _take_turns(bench, sides, measure, warm_both=True)
+        return take_turns(bench, sides, measure, warm_both=True)
     finally:
         java.end()
 
 
 def consume(bench: Bench, size: int, records: int) -> Samples:
-    sides, load = _sides(bench), Load(size, records)
-    with _topics(sides) as topics:
+    sides, load = sides_of(bench), Load(size, records)
+    with topics_on(sides) as topics:
         for side in sides:
             side.fill(topics[side], load)
         os.sync()
         # The first read brings back pages that the kernel has evicted.
-        return _take_turns(bench, sides,
-                           lambda side: side.fetch(topics[side], load),
-                           warm_both=True)
+        return take_turns(bench, sides,
+                          lambda side: side.fetch(topics[side], load),
+                          warm_both=True)
 
 
 def small_requests(bench: Bench) -> Samples:
     seconds = _scaled(bench, REQUEST_SECONDS)
-    return _take_turns(bench, _sides(bench),
-                       lambda side: side.send_small_requests(seconds))
+    return take_turns(bench, sides_of(bench),
+                      lambda side: side.send_small_requests(seconds))
 
 
 def _constant_rate(bench: Bench, partitions: int, rate: int, seconds: float,
                    linger_ms: float) -> Samples:
-    sides = _sides(bench)
-    with _topics(sides, partitions) as topics:
-        return _take_turns(bench, sides, lambda side: side.send_and_read(
+    sides = sides_of(bench)
+    with topics_on(sides, partitions) as topics:
+        return take_turns(bench, sides, lambda side: side.send_and_read(
             topics[side], rate, _scaled(bench, seconds), linger_ms))
 
 
@@ -312,12 +314,12 @@ def many_fetched(bench: Bench) -> Samples:
 
 
 def first_record(bench: Bench) -> Samples:
-    sides = _sides(bench)
-    with _topics(sides) as topics:
+    sides = sides_of(bench)
+    with topics_on(sides) as topics:
         for side in sides:
             side.fill(topics[side], Load(SMALL_RECORD, 1000))
         # The first group of a cluster also creates the offsets topic.
-        return _take_turns(bench, sides, lambda side: {
+        return take_turns(bench, sides, lambda side: {
             'first': side.librdkafka('consume', topics[side], 1)['first s']},
             warm_both=True)
 
@@ -367,7 +369,7 @@ def idle_connections(bench: Bench) -> Samples:
 def failover(bench: Bench) -> Samples:
     """Kafka gets one round, which takes longer than all rounds of Barnabas."""
     samples = {}
-    for side in _sides(bench, faults.REPLICAS):
+    for side in sides_of(bench, faults.REPLICAS):
         name, rounds = (('kafka gap', 1) if side.is_kafka else
                         ('gap', bench.round_count))
         with side.topic(faults.PARTITIONS, name=faults.TOPIC) as topic:

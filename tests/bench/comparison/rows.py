@@ -8,6 +8,7 @@ import dataclasses
 import fnmatch
 import typing
 
+import defaults
 import footprint
 import kafka_clients
 import latency
@@ -247,7 +248,46 @@ KAFKA_ROWS = (
          _beside('Kafka has one round', 'gap', 's'))),
 )
 
-ROWS = GRPC_ROWS + KAFKA_ROWS
+_SYNCS_FOR_P50 = {6: 5, 100: 8, 1000: 16}
+_DEFAULT_LATENCY = tuple(
+    _most(f'{count} partitions: {figure} ≤ {times * syncs} syncs',
+          times * syncs, f'ceiling {count}', f'{figure} {count}', 'ms')
+    for count, syncs in _SYNCS_FOR_P50.items()
+    for figure, times in (('p50', 1), ('p99', 5)))
+_BESIDE_KAFKA = tuple(
+    _beside(f'{count} partitions: {figure}', f'{figure} {count}', 'ms')
+    for count in defaults.PARTITION_COUNTS for figure in ('p50', 'p99'))
+
+# Three replicas with the default settings of each system.
+DEFAULT_ROWS = (
+    Row('default-latency', '5,000/s of 1 KiB, live consumer', defaults.latency,
+        (*_DEFAULT_LATENCY,
+         _most('CPU at 1,000 partitions ≤ 2 × at 6', 2, 'cpu 6', 'cpu 1000',
+               's'))),
+    Row('default-latency-os', 'the same with flush: os',
+        lambda bench: defaults.latency(bench, 'os'),
+        tuple(_told(f'info: {count} partitions: p50', f'p50 {count}', 'ms')
+              for count in defaults.PARTITION_COUNTS)),
+    Row('default-backlog', 'the same at 100 partitions, beside a reader of '
+        'old records', defaults.beside_backlog,
+        tuple(Aim(f'info: {figure}, against none', f'{figure} beside', 'ms',
+                  against=figure) for figure in ('p50', 'p99'))),
+    Row('default-rate', 'highest rate, 1 KiB with keys', defaults.highest_rate,
+        (_least('100 partitions ≥ 0.9 of 6', 0.9, 'rate 6', 'rate 100'),
+         _least('1,000 partitions ≥ 0.7 of 6', 0.7, 'rate 6', 'rate 1000'),
+         _least('6 partitions ≥ 1.5 × Kafka', 1.5, 'kafka rate 6', 'rate 6',
+                peer='kafka'),
+         _beside('100 partitions', 'rate 100', '/s'))),
+    Row('default-librdkafka', 'librdkafka: 5,000/s of 1 KiB, live consumer',
+        defaults.librdkafka_latency, _BESIDE_KAFKA),
+    Row('default-java', 'Java: the same', defaults.java_latency, _BESIDE_KAFKA),
+    Row('default-waiting', '200 producers that each wait for one record',
+        defaults.waiting_producers, (_beside('rate', 'rate', '/s'),)),
+    Row('live-cpu', 'librdkafka: live consumer at 100 MB/s, one broker',
+        defaults.live_consumer, (_share(_GIGABYTE, 0.5, 'cpu', 'ms'),)),
+)
+
+ROWS = GRPC_ROWS + KAFKA_ROWS + DEFAULT_ROWS
 NAMES = tuple(row.name for row in ROWS)
 
 

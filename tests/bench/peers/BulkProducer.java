@@ -5,6 +5,7 @@ import java.util.Arrays;
 import java.util.Properties;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.atomic.AtomicReference;
+import java.util.concurrent.locks.LockSupport;
 import org.apache.kafka.clients.producer.Callback;
 import org.apache.kafka.clients.producer.KafkaProducer;
 import org.apache.kafka.clients.producer.ProducerRecord;
@@ -17,7 +18,8 @@ import org.apache.kafka.common.serialization.ByteArraySerializer;
  *
  * <p>The answer is one JSON line. All runs share the JVM, so that only the first
  * ones pay for compiling the client. The program ends with its input, or when a
- * record fails.
+ * record fails. With the setting {@code rate=N}, it sends N records a second with
+ * 100,000 keys, and answers with the latency from when a record was due.
  */
 public final class BulkProducer {
   public static void main(String[] arguments) throws Exception {
@@ -34,6 +36,7 @@ public final class BulkProducer {
       String[] setting = words[i].split("=", 2);
       settings.put(setting[0], setting[1]);
     }
+    Object paced = settings.remove("rate");
     String topic = words[1];
     long count = Long.parseLong(words[2]);
     byte[] value = new byte[Integer.parseInt(words[3])];
@@ -56,6 +59,17 @@ public final class BulkProducer {
         producer.send(new ProducerRecord<>(topic, partition, null, value), callback);
       }
       producer.flush();
+      if (paced != null) {
+        double rate = Double.parseDouble(paced.toString());
+        double[] times = sendPaced(producer, topic, value, (int) count, rate, callback);
+        if (failure.get() != null) {
+          throw failure.get();
+        }
+        Arrays.sort(times);
+        return "{\"p50 ms\":" + times[times.length / 2]
+            + ",\"p99 ms\":" + times[(int) (times.length * 0.99)]
+            + ",\"acked\":" + acked.get() + "}";
+      }
       long begin = System.nanoTime();
       for (long i = partitions; i < count && failure.get() == null; i++) {
         producer.send(new ProducerRecord<>(topic, value), callback);
@@ -68,5 +82,33 @@ public final class BulkProducer {
       long rate = Math.round((count - partitions) / seconds);
       return "{\"records/s\":" + rate + ",\"acked\":" + acked.get() + "}";
     }
+  }
+
+  /** Returns the latency of each record in milliseconds. */
+  private static double[] sendPaced(
+      KafkaProducer<byte[], byte[]> producer,
+      String topic,
+      byte[] value,
+      int count,
+      double rate,
+      Callback callback) {
+    double[] times = new double[count];
+    long begin = System.nanoTime();
+    for (int i = 0; i < count; i++) {
+      int number = i;
+      long due = begin + Math.round(i * 1e9 / rate);
+      while (System.nanoTime() < due) {
+        LockSupport.parkNanos(due - System.nanoTime());
+      }
+      byte[] key = ("key-" + i % 100_000).getBytes(StandardCharsets.UTF_8);
+      producer.send(
+          new ProducerRecord<>(topic, key, value),
+          (metadata, error) -> {
+            times[number] = (System.nanoTime() - due) / 1e6;
+            callback.onCompletion(metadata, error);
+          });
+    }
+    producer.flush();
+    return times;
   }
 }

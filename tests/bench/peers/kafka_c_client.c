@@ -5,7 +5,12 @@
 //        (a delivery report for each record; KEYS: so many keys, hashed with
 //        murmur2; without it librdkafka chooses partitions; with CONNECT_FIRST
 //        in the environment, the first record of each partition is acknowledged
-//        before the time begins)
+//        before the time begins; PER_CALL records go into one call)
+//   kafka_c_client paced   BROKER TOPIC RATE SECONDS SIZE   (idempotent, with
+//        100,000 keys; prints percentiles of the time from when a record was
+//        due until it is acknowledged)
+//   kafka_c_client tail    BROKER TOPIC   (reads all partitions from their ends;
+//        answers each line of standard input with the number of records so far)
 //   kafka_c_client consume BROKER TOPIC COUNT   (in a new classic group)
 //   kafka_c_client fetch   BROKER TOPIC COUNT   (all partitions, no group)
 //   kafka_c_client e2e     BROKER TOPIC RATE SECONDS SIZE   (acks=1; sends to
@@ -123,6 +128,17 @@ static int64_t end_of(rd_kafka_t* k, const char* topic, int partition) {
   return end;
 }
 
+// Sends records without keys in one call. Returns how many the client has taken.
+static int produce_many(rd_kafka_topic_t* t, char* payload, int size, int count) {
+  rd_kafka_message_t m[count];
+  for (int i = 0; i < count; i++)
+    m[i] = (rd_kafka_message_t){.payload = payload, .len = size};
+  int taken = rd_kafka_produce_batch(t, RD_KAFKA_PARTITION_UA, 0, m, count);
+  for (int i = 0; i < count; i++)
+    if (m[i].err != RD_KAFKA_RESP_ERR__QUEUE_FULL) check(m[i].err, "produce");
+  return taken;
+}
+
 static int produce(rd_kafka_conf_t* c, const char* topic, long count, int size,
                    const char* acks, long keys) {
   set(c, "acks", acks);
@@ -139,7 +155,15 @@ static int produce(rd_kafka_conf_t* c, const char* topic, long count, int size,
       check(rd_kafka_last_error(), "produce");
   check(rd_kafka_flush(k, kTimeoutMs), "the first records");
   double cpu = server_cpu_seconds(), begin = now();
-  for (long i = early; i < count && !failed;) {
+  long i = early;
+  int per_call = getenv("PER_CALL") ? atoi(getenv("PER_CALL")) : 1;
+  for (long calls = 1; per_call > 1 && i < count && !failed; calls++) {
+    int wanted = count - i < per_call ? count - i : per_call;
+    int taken = produce_many(t, payload, size, wanted);
+    i += taken;
+    if (taken < wanted || calls % 64 == 0) rd_kafka_poll(k, taken < wanted);
+  }
+  while (i < count && !failed) {
     int key_size = keys ? snprintf(key, sizeof key, "key-%ld", i % keys) : 0;
     if (!rd_kafka_produce(t, RD_KAFKA_PARTITION_UA, 0, payload, size,
                           keys ? key : NULL, key_size, NULL)) {
@@ -239,6 +263,74 @@ static int fetch(rd_kafka_conf_t* c, const char* topic, long count) {
   int partitions = partitions_of(k, t);
   double cpu = server_cpu_seconds(), opened = now();
   return read_records(start_fetching(k, t, partitions, 0), count, opened, cpu);
+}
+
+static int tail(rd_kafka_conf_t* c, const char* topic) {
+  static rd_kafka_message_t* m[kBatch];
+  rd_kafka_t* k = open_client(RD_KAFKA_CONSUMER, c);
+  rd_kafka_topic_t* t = rd_kafka_topic_new(k, topic, NULL);
+  rd_kafka_queue_t* q = rd_kafka_queue_new(k);
+  for (int i = partitions_of(k, t); i-- > 0;)
+    if (rd_kafka_consume_start_queue(t, i, RD_KAFKA_OFFSET_END, q))
+      check(rd_kafka_last_error(), "starting to fetch");
+  for (long n = 0;;) {
+    ssize_t got = rd_kafka_consume_batch_queue(q, 20, m, kBatch);
+    for (ssize_t i = 0; i < got; i++) {
+      n += !m[i]->err;
+      rd_kafka_message_destroy(m[i]);
+    }
+    char line[64];
+    if (poll(&(struct pollfd){.events = POLLIN}, 1, 0) <= 0) continue;
+    if (read(0, line, sizeof line) <= 0) return 0;
+    printf("{\"records\":%ld}\n", n);
+    fflush(stdout);
+  }
+}
+
+// The record's element has the time at which it was due, and gets its latency.
+static void on_paced(rd_kafka_t* k, const rd_kafka_message_t* m, void* o) {
+  on_delivery(k, m, o);
+  double* time = m->_private;
+  if (time) *time = (now() - *time) * 1e3;
+}
+
+static int by_value(const void* a, const void* b) {
+  return (*(const double*)a > *(const double*)b) -
+         (*(const double*)a < *(const double*)b);
+}
+
+static int paced(rd_kafka_conf_t* c, const char* topic, double rate,
+                 double seconds, int size) {
+  set(c, "enable.idempotence", "true");
+  set(c, "partitioner", "murmur2_random");
+  set(c, "queue.buffering.max.messages", "1000000");
+  rd_kafka_conf_set_dr_msg_cb(c, on_paced);
+  rd_kafka_t* k = open_client(RD_KAFKA_PRODUCER, c);
+  rd_kafka_topic_t* t = rd_kafka_topic_new(k, topic, NULL);
+  char *payload = malloc(size), key[32];
+  memset(payload, 'x', size);
+  for (int i = partitions_of(k, t); i-- > 0;)
+    if (rd_kafka_produce(t, i, 0, payload, size, NULL, 0, NULL))
+      check(rd_kafka_last_error(), "produce");
+  check(rd_kafka_flush(k, kTimeoutMs), "the first records");
+  long count = (long)(rate * seconds);
+  double *times = calloc(count, sizeof *times), cpu = server_cpu_seconds();
+  double begin = now();
+  for (long i = 0; i < count && !failed; i++) {
+    times[i] = begin + i / rate;
+    do rd_kafka_poll(k, now() < times[i]);
+    while (now() < times[i]);
+    int key_size = snprintf(key, sizeof key, "key-%ld", i % 100000);
+    if (rd_kafka_produce(t, RD_KAFKA_PARTITION_UA, 0, payload, size, key,
+                         key_size, &times[i]))
+      check(rd_kafka_last_error(), "produce");
+  }
+  check(rd_kafka_flush(k, kTimeoutMs), "the last records");
+  qsort(times, count, sizeof *times, by_value);
+  printf("{\"p50 ms\":%.3f,\"p99 ms\":%.3f,\"acked\":%ld,\"cpu s\":%.6f}\n",
+         times[count / 2], times[count * 99 / 100], acked,
+         server_cpu_seconds() - cpu);
+  return failed > 0;
 }
 
 static void print_gaps(void) {
@@ -486,6 +578,9 @@ int main(int n, char** a) {
   if (!strcmp(a[1], "produce") && (n == 7 || n == 8))
     return produce(c, a[3], atol(a[4]), atoi(a[5]), a[6],
                    n == 8 ? atol(a[7]) : 0);
+  if (!strcmp(a[1], "paced") && n == 7)
+    return paced(c, a[3], atof(a[4]), atof(a[5]), atoi(a[6]));
+  if (!strcmp(a[1], "tail")) return tail(c, a[3]);
   if (!strcmp(a[1], "leaders")) return leaders(c, a[3]);
   if (!strcmp(a[1], "consume") && n == 5) return consume(c, a[3], atol(a[4]));
   if (!strcmp(a[1], "fetch") && n == 5) return fetch(c, a[3], atol(a[4]));
