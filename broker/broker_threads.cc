@@ -46,6 +46,7 @@ BrokerThreads::BrokerThreads(const env::Clock* clock, env::Histogram* lag)
       partitions_(clock, "partition", LoopCount(), lag),
       reading_(clock, "reader", LoopCount(), lag),
       workers_({.name = "worker", .threads = WorkerCount()}),
+      journal_({.name = "journal"}),
       cleaner_({.name = "cleaner"}),
       checker_({.name = "checker", .tasks_max = kChecksWaitingMax}) {}
 
@@ -75,6 +76,7 @@ void BrokerThreads::Stop() {
   partitions_.Stop();
   checker_.Stop();
   cleaner_.Stop();
+  journal_.Stop();
   workers_.Stop();
 }
 

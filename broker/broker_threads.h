@@ -34,6 +34,8 @@ class BrokerThreads {
   const DataLoops& partitions() const { return partitions_; }
   const DataLoops& reading() const { return reading_; }
   env::WorkerPool* workers() { return &workers_; }
+  // One thread for the rounds of the journal.
+  env::WorkerPool* journal() { return &journal_; }
   // For compaction, which must not delay syncs.
   env::WorkerPool* cleaner() { return &cleaner_; }
   // One thread that reads logs to check them.
@@ -53,6 +55,7 @@ class BrokerThreads {
   DataLoops partitions_;
   DataLoops reading_;
   env::ThreadPool workers_;
+  env::ThreadPool journal_;
   env::ThreadPool cleaner_;
   env::ThreadPool checker_;
 };

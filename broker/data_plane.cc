@@ -43,7 +43,8 @@ DataPlane::DataPlane(const Deps& deps)
               .network = deps.network,
               .reporter = deps.reporter,
               .files = deps.files,
-              .boot_id = env::ReadBootId()}),
+              .boot_id = env::ReadBootId(),
+              .journal_worker = deps.threads->journal()}),
       heartbeats_(
           {.self = deps.self,
            .table = &table_,

@@ -13,6 +13,7 @@
 #include "proto/types/limits.h"
 #include "proto/types/status_macros.h"
 #include "proto/types/units.h"
+#include "storage/env/task_group.h"
 #include "storage/log/append_rules.h"
 #include "storage/log/log_config.h"
 #include "storage/record/batch_builder.h"
@@ -242,6 +243,7 @@ void PostBatches(std::vector<RoutedBatch> batches,
   // Stable, so that the batches of a partition stay in order.
   if (batches.size() > 1)
     std::stable_sort(batches.begin(), batches.end(), by_loop);
+  const env::TaskGroup request;
   while (!batches.empty()) {
     env::EventLoop* loop = batches.back().partition->loop();
     auto begin = batches.end();
@@ -254,6 +256,7 @@ void PostBatches(std::vector<RoutedBatch> batches,
     batches.erase(begin, batches.end());
     const bool at_once = IsSmall(*post, at_once_bytes_max);
     env::Task produce = [post, end] {
+      const env::TaskGroup group;
       for (RoutedBatch& routed : *post) {
         routed.partition->Produce(std::move(routed.batch));
       }

@@ -1,6 +1,7 @@
 #include "broker/access/read_wait.h"
 
 #include "absl/status/status.h"
+#include "storage/env/task_group.h"
 
 namespace barnabas::broker {
 
@@ -24,9 +25,9 @@ void ReadWait::Register() {
     const auto woken = [self = shared_from_this(), i](bool may_read_here) {
       env::Task wake = [self, i] { self->Woken(i); };
       if (may_read_here) {
-        self->loop_->RunOrPost(std::move(wake));
+        env::TaskGroup::RunOrPost(self->loop_, std::move(wake));
       } else {
-        self->loop_->PostAlways(std::move(wake));
+        env::TaskGroup::PostAlways(self->loop_, std::move(wake));
       }
     };
     const absl::Status awaited =

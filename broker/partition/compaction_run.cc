@@ -83,7 +83,10 @@ void CompactionRun::AwaitDurable(Offset end, int tries) {
   const absl::StatusOr<Partition::Positions> now =
       partition_->Serve(std::nullopt);
   if (!now.ok()) return Finish(now.status());
-  if (now->durable_end >= end && now->high_watermark >= end) {
+  const auto log = partition_->Log();
+  if (!log.ok()) return Finish(log.status());
+  const Offset synced = (*log)->facts().synced_end;
+  if (synced >= end && now->high_watermark >= end) {
     goal_ = end;
     return BeginPass();
   }
@@ -92,7 +95,7 @@ void CompactionRun::AwaitDurable(Offset end, int tries) {
         ErrorCode::kRequestTimedOut,
         absl::StrCat("partition ", partition_->key().partition.value(), " of ",
                      partition_->topic(), " is durable up to offset ",
-                     now->durable_end.value(), ", not yet up to ", end.value()),
+                     synced.value(), ", not yet up to ", end.value()),
         "look at the disk, then compact again"));
   }
   partition_->loop()->After(kDurableRetry,

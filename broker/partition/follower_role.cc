@@ -298,7 +298,8 @@ void FollowerRole::Append(const CopiedBatches& batches) {
   if (deps_.disk != nullptr) deps_.disk->Wrote(batches.bytes);
   deps_.metrics->copied_bytes()->Add(batches.bytes);
   SetMarks(batches.high_watermark, batches.log_start);
-  Report();
+  // The leader counts only what is synced, and the end of the sync reports it.
+  if (!deps_.syncer->IsSyncingForAcks()) Report();
 }
 
 void FollowerRole::AppendHeld() {

@@ -176,7 +176,7 @@ void LeaderRole::Gather(ProducedBatch batch) {
   }
   // While a sync for waiting acknowledgements is in progress, collected records
   // belong to the next round in any case.
-  if (deps_.syncer->IsBusy() && config.flush == FlushMode::kDisk) return;
+  if (deps_.syncer->IsSyncingForAcks()) return;
   if (drain_posted_) return;
   drain_posted_ = true;
   deps_.loop->PostAlways([this, owner = owner_->Share()] {

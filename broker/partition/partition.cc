@@ -76,9 +76,11 @@ Partition::Partition(const Deps& deps, const TopicPartition& key,
       topic_(std::move(topic)),
       counters_(deps.metrics->ForTopic(topic_)),
       readers_(kReadersMax),
-      syncer_(
-          {.loop = deps.loop, .workers = deps.workers, .metrics = deps.metrics},
-          this),
+      syncer_({.loop = deps.loop,
+               .workers = deps.workers,
+               .metrics = deps.metrics,
+               .journal = deps.journal},
+              this),
       leader_({.key = key,
                .self = deps.self,
                .loop = deps.loop,
@@ -541,7 +543,14 @@ absl::Status Partition::RunWork(LogWork work) {
   const absl::Status status =
       work(now_->settings, high_watermark(), now_->log.get());
   if (now_->log->facts().log_start != start) readers_.WakeAll();
+  syncer_.CheckpointSealed();
   return status;
+}
+
+void Partition::Checkpoint(env::Task done) {
+  // Closing syncs the log.
+  if (closed_) return done();
+  syncer_.Checkpoint(std::move(done));
 }
 
 absl::Status Partition::RunOnLog(LogWork work) {

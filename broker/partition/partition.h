@@ -137,6 +137,8 @@ class Partition : public std::enable_shared_from_this<Partition>,
     const NodeContacts* contacts = nullptr;
     // What an earlier log of this replica knew to be committed.
     replica::CommitMark earlier_mark = {};
+    // May be null; see LogSyncer.
+    JournalSyncer* journal = nullptr;
   };
   struct Positions {
     Offset log_start;
@@ -205,6 +207,9 @@ class Partition : public std::enable_shared_from_this<Partition>,
   // Readers that wait for more records, on leaders and followers. They may be
   // woken at once while the log is not open or the partition has no leader.
   HighWatermarkWaiters* readers() { return &readers_; }
+
+  // Call on the loop. See LogSyncer::Checkpoint.
+  void Checkpoint(env::Task done);
 
   // Call on the loop. `log` is the open log or the reason why there is none.
   // `high_watermark` is the one from before the last stop.

@@ -5,6 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "proto/types/error.h"
+#include "storage/env/task_group.h"
 
 namespace barnabas::broker {
 namespace {
@@ -18,6 +19,13 @@ absl::Status PerhapsStored(const absl::Status& why) {
       "refresh metadata and send the batch again with the same sequence");
   const std::optional<LeaderHint> leader = LeaderOf(why);
   return leader.has_value() ? WithLeader(std::move(status), *leader) : status;
+}
+
+// The responses of other partitions in the group leave together with these.
+void EndResponses(std::shared_ptr<ProduceSink> sink) {
+  ProduceSink* const key = sink.get();
+  env::TaskGroup::AtEnd(key,
+                        [sink = std::move(sink)] { sink->OnResponsesEnd(); });
 }
 
 }  // namespace
@@ -64,11 +72,11 @@ void PartitionAcks::ReleaseQueue(Queue& queue, Offset position, Lookup stored) {
     ack.receipt.durability = where.durability;
     ack.receipt.replicas = where.replicas;
     NoteLatency(ack.acks, ack.arrived, now);
-    if (last != nullptr && last != ack.sink) last->OnResponsesEnd();
+    if (last != nullptr && last != ack.sink) EndResponses(std::move(last));
     ack.sink->Answer(ack.ticket, ack.receipt);
     last = std::move(ack.sink);
   });
-  if (last != nullptr) last->OnResponsesEnd();
+  if (last != nullptr) EndResponses(std::move(last));
 }
 
 void PartitionAcks::Refuse(const ProducedBatch& batch,

@@ -51,6 +51,8 @@ absl::Status LogMissing(const Partition& partition,
 internal::v1::LogReport::History HistoryOf(const PartitionTable::Deps& deps,
                                            const HighWatermarkFile* file) {
   using internal::v1::LogReport;
+  // Also in the same boot, because the directory may be a snapshot of a volume.
+  if (deps.directory->HasJournalDamage()) return LogReport::HISTORY_INCOMPLETE;
   if (deps.directory->clean_stop_epoch().has_value())
     return LogReport::HISTORY_CLEAN_STOP;
   const bool same_boot = file != nullptr && !deps.boot_id.empty() &&
@@ -130,6 +132,15 @@ PartitionTable::PartitionTable(Deps deps)
                  offline_.erase(key);
                },
            .on_unusable = std::bind_front(&PartitionTable::OnUnusable, this)}),
+      checkpointer_({.directory = deps_.directory,
+                     .control = deps_.control,
+                     .workers = deps_.workers,
+                     .find = std::bind_front(&PartitionTable::Find, this)}),
+      journal_({.journal = &deps_.directory->journal(),
+                .worker = deps_.journal_worker != nullptr ? deps_.journal_worker
+                                                          : deps_.workers,
+                .metrics = deps_.metrics,
+                .on_round = [this] { checkpointer_.OnRound(); }}),
       repair_({.self = deps_.self,
                .control = deps_.control,
                .reporter = deps_.reporter,
@@ -255,6 +266,9 @@ void PartitionTable::StartRound() {
   });
   if (!unknown_logs_moved_) MoveUnknownLogsAside(target);
   unknown_logs_moved_ = true;
+  if (image::HasJournals(target) || deps_.directory->journal().running()) {
+    checkpointer_.Enable(round);
+  }
   TopicSettings known;
   std::set<TopicPartition> affected =
       AffectedPartitions(image(), target, deps_.self);
@@ -329,6 +343,7 @@ void PartitionTable::RoundEnded(const image::ClusterImage& image) {
     OpenEmptied(key);
   }
   repair_.OnImage(image);
+  if (journal_damaged_) ClearJournalDamage(image);
   for (env::Task& done : ready) done();
   if (clock_changed_ && !next_.has_value()) next_ = image;
   if (next_.has_value() && !applying_) StartRound();
@@ -413,7 +428,8 @@ void PartitionTable::Adopt(const TopicPartition& key, const std::string& topic,
             .continue_log = continue_log,
             .clock = deps_.clock,
             .contacts = &contacts_,
-            .earlier_mark = mark},
+            .earlier_mark = mark,
+            .journal = &journal_},
         key, topic, settings);
     absl::MutexLock lock(&mutex_);
     partitions_.emplace(key, partition);
@@ -582,9 +598,26 @@ Leadership PartitionTable::LeadershipOf(const image::ClusterImage& image,
 std::string PartitionTable::BootIdToSave() const {
   absl::ReaderMutexLock lock(&mutex_);
   // A power cut counts until the elections after it have taken place.
-  const bool pending = history_ == internal::v1::LogReport::HISTORY_POWER_CUT &&
-                       !leaderless_.empty();
-  return pending ? "" : deps_.boot_id;
+  const bool cut = history_ == internal::v1::LogReport::HISTORY_POWER_CUT ||
+                   history_ == internal::v1::LogReport::HISTORY_INCOMPLETE;
+  return cut && !leaderless_.empty() ? "" : deps_.boot_id;
+}
+
+void PartitionTable::ClearJournalDamage(const image::ClusterImage& image) {
+  for (const TopicPartition& key : image.PartitionsOn(deps_.self)) {
+    const image::PartitionState& state = *image.FindPartition(key);
+    // An election would trust an eligible replica.
+    if (!state.HasLeader() ||
+        std::count(state.elr.begin(), state.elr.end(), deps_.self) > 0) {
+      return;
+    }
+  }
+  // If the workers are busy, the next round tries again.
+  journal_damaged_ = !deps_.workers->Run([directory = deps_.directory] {
+    const absl::Status cleared = directory->ClearJournalDamage();
+    LOG_IF(WARNING, !cleared.ok())
+        << "The next start will assume a damaged journal again: " << cleared;
+  });
 }
 
 void PartitionTable::Close(absl::AnyInvocable<void(bool complete)> done) {

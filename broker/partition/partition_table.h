@@ -35,10 +35,12 @@
 #include "absl/status/status.h"
 #include "absl/synchronization/mutex.h"
 #include "absl/time/time.h"
+#include "broker/partition/checkpointer.h"
 #include "broker/partition/clock_watch.h"
 #include "broker/partition/disk_guard.h"
 #include "broker/partition/high_watermark_file.h"
 #include "broker/partition/high_watermark_saver.h"
+#include "broker/partition/journal_syncer.h"
 #include "broker/partition/log_opener.h"
 #include "broker/partition/partition.h"
 #include "broker/partition/partition_settings.h"
@@ -102,6 +104,9 @@ class PartitionTable {
     env::FileSystem* files = nullptr;
     // Changes whenever the machine starts. May be empty.
     std::string boot_id = "";
+    // For the rounds of the journal, which must not wait for other work. May be
+    // null, to use `workers`.
+    env::WorkerPool* journal_worker = nullptr;
   };
 
   explicit PartitionTable(Deps deps);
@@ -181,6 +186,8 @@ class PartitionTable {
   void SetOffline(const TopicPartition& key, const absl::Status& why);
   void MoveUnknownLogsAside(const image::ClusterImage& image);
   std::string BootIdToSave() const;
+  // Once no election needs to know of it.
+  void ClearJournalDamage(const image::ClusterImage& image);
 
   const Deps deps_;
   // Null if there are no files.
@@ -192,6 +199,8 @@ class PartitionTable {
   HighWatermarkSaver saver_;
   RetentionTimer retention_;
   LogOpener opener_;
+  Checkpointer checkpointer_;
+  JournalSyncer journal_;
 
   mutable absl::Mutex mutex_;
   absl::flat_hash_map<TopicPartition, std::shared_ptr<Partition>> partitions_
@@ -204,6 +213,7 @@ class PartitionTable {
   // Accessed on the control loop only.
   bool applying_ = false;
   bool unknown_logs_moved_ = false;
+  bool journal_damaged_ = deps_.directory->HasJournalDamage();
   // The next round updates the settings of all partitions.
   bool clock_changed_ = false;
   std::optional<image::ClusterImage> next_;

@@ -59,7 +59,8 @@ ReplicationMetrics::ReplicationMetrics(env::Registry* registry)
           "does not have them.")),
       sync_nanoseconds_(registry->AddHistogram(
           "barnabas_storage_fsync_seconds",
-          "Duration of one sync round of one log.", env::Scale::Seconds())),
+          "Duration of one sync round of the journal or of one log.",
+          env::Scale::Seconds())),
       latency_none_(Latency(registry, "none")),
       latency_leader_(Latency(registry, "leader")),
       latency_all_(Latency(registry, "all")) {}

@@ -38,24 +38,48 @@ absl::StatusOr<CopiedBatches::Batch> CutBatch(rpc::SliceCursor* cursor) {
   return batch;
 }
 
-}  // namespace
-
-absl::StatusOr<CopiedBatches> ReadCopiedBatches(
-    const internal::v1::ReplicatedBatches& frame,
-    rpc::Received<rpc::PayloadView> payload) {
-  auto kept = std::make_shared<const rpc::Received<rpc::PayloadView>>(
-      std::move(payload));
+absl::StatusOr<CopiedBatches> ReadPart(
+    const internal::v1::ReplicatedPart& part, rpc::SliceCursor* rest,
+    const std::shared_ptr<const void>& keeper) {
+  if (part.bytes() < 0 || part.bytes() > static_cast<int64_t>(rest->left())) {
+    return MakeError(ErrorCode::kProtocolError,
+                     "the leader sent a part that is larger than its frame");
+  }
+  rpc::Pieces pieces;
+  rest->Take(static_cast<size_t>(part.bytes()), &pieces);
   CopiedBatches batches;
-  batches.begin = Offset(frame.begin());
-  batches.high_watermark = Offset(frame.high_watermark());
-  batches.log_start = Offset(frame.log_start());
-  batches.bytes = kept->view.payload_bytes;
-  rpc::SliceCursor cursor(kept->view.payload);
+  batches.begin = Offset(part.begin());
+  batches.high_watermark = Offset(part.high_watermark());
+  batches.log_start = Offset(part.log_start());
+  batches.bytes = part.bytes();
+  rpc::SliceCursor cursor(pieces);
   while (!cursor.AtEnd()) {
     ASSIGN_OR_RETURN(batches.batches.emplace_back(), CutBatch(&cursor));
   }
-  batches.keeper = std::move(kept);
+  batches.keeper = keeper;
   return batches;
+}
+
+}  // namespace
+
+std::vector<CopiedPart> ReadCopiedBatches(
+    const internal::v1::ReplicatedBatches& frame,
+    const rpc::PayloadView& payload,
+    const std::shared_ptr<const void>& keeper) {
+  rpc::SliceCursor rest(payload.payload);
+  std::vector<CopiedPart> parts;
+  parts.reserve(static_cast<size_t>(frame.parts_size()));
+  for (const internal::v1::ReplicatedPart& part : frame.parts()) {
+    parts.push_back({part.session(), ReadPart(part, &rest, keeper)});
+  }
+  if (!parts.empty()) return parts;
+  internal::v1::ReplicatedPart whole;
+  whole.set_begin(frame.begin());
+  whole.set_high_watermark(frame.high_watermark());
+  whole.set_log_start(frame.log_start());
+  whole.set_bytes(payload.payload_bytes);
+  parts.push_back({frame.session(), ReadPart(whole, &rest, keeper)});
+  return parts;
 }
 
 }  // namespace barnabas::broker

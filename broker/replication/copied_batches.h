@@ -4,10 +4,14 @@
 // checksum of each. The rules of the topic were checked by the leader and may
 // have changed since, so they are not checked again.
 //
-// Errors: PROTOCOL_ERROR if the frame does not consist of whole batches; those
-// of record::CheckBatch; BATCH_TOO_LARGE above kBatchBytesMax.
+// Errors of a part: PROTOCOL_ERROR if it does not consist of whole batches;
+// those of record::CheckBatch; BATCH_TOO_LARGE above kBatchBytesMax.
 #ifndef BARNABAS_BROKER_REPLICATION_COPIED_BATCHES_H_
 #define BARNABAS_BROKER_REPLICATION_COPIED_BATCHES_H_
+
+#include <cstdint>
+#include <memory>
+#include <vector>
 
 #include "absl/status/statusor.h"
 #include "barnabas/internal/v1/replication.pb.h"
@@ -16,10 +20,16 @@
 
 namespace barnabas::broker {
 
-// `frame` contains all fields except the payload.
-absl::StatusOr<CopiedBatches> ReadCopiedBatches(
+// The batches of one session, or why they cannot be used.
+struct CopiedPart {
+  uint32_t session = 0;
+  absl::StatusOr<CopiedBatches> batches;
+};
+
+// `frame` contains all fields except the payload. `keeper` owns its memory.
+std::vector<CopiedPart> ReadCopiedBatches(
     const internal::v1::ReplicatedBatches& frame,
-    rpc::Received<rpc::PayloadView> payload);
+    const rpc::PayloadView& payload, const std::shared_ptr<const void>& keeper);
 
 }  // namespace barnabas::broker
 

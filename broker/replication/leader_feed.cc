@@ -15,6 +15,7 @@
 #include "proto/types/seeded_bug.h"
 #include "proto/types/status_macros.h"
 #include "proto/types/uuid.h"
+#include "storage/env/task_group.h"
 #include "storage/record/batch_header.h"
 
 namespace barnabas::broker {
@@ -24,8 +25,17 @@ using internal::v1::FollowRequest;
 using internal::v1::FollowResponse;
 using internal::v1::ReplicaAnswer;
 
+// Smaller reads would leave most of a pooled buffer unused.
+constexpr size_t kPooledBytesMin = 8 * kKiB;
+
 void ReleaseBuffer(void* buffer) {
   delete static_cast<BufferPool::Buffer*>(buffer);
+}
+
+grpc::Slice Allocate(BufferPool* buffers, size_t size) {
+  if (size < kPooledBytesMin) return grpc::Slice(size);
+  BufferPool::Buffer* const buffer = buffers->Take(size).release();
+  return {buffer->bytes(), size, &ReleaseBuffer, buffer};
 }
 
 // Returns the base of the batch that contains `offset`, or `offset` in an empty
@@ -54,6 +64,7 @@ absl::Status OutOfOrder(std::string_view what) {
 
 absl::Status LeaderFeed::OnMessage(const grpc::ByteBuffer& message) {
   last_received_ = deps_.loop->clock().Monotonic();
+  const env::TaskGroup group;
   FollowRequest request;
   RETURN_IF_ERROR(rpc::ReadMessage(message, &request));
   if (request.has_open()) return OnOpen(request.open());
@@ -107,6 +118,7 @@ absl::Status LeaderFeed::OnOpen(const internal::v1::FollowOpen& open) {
   follower_ = replica::Member{BrokerId(open.follower_id()),
                               BrokerEpoch(open.follower_epoch())};
   credit_ = credit_max_ = open.credit_bytes();
+  takes_parts_ = open.takes_parts();
   FollowResponse response;
   response.mutable_ready();
   Send(response);
@@ -219,7 +231,8 @@ absl::Status LeaderFeed::Compare(const internal::v1::ReplicaStart& start,
   answer->mutable_agreed()->set_session(start.session());
   answer->mutable_agreed()->set_high_watermark(now->high_watermark.value());
   answer->mutable_agreed()->set_log_start(now->log_start.value());
-  partition->loop()->PostAlways(
+  env::TaskGroup::PostAlways(
+      partition->loop(),
       [partition, epoch, follower_id = *follower_, self = shared_from_this(),
        id = start.session(), begin, log_start = now->log_start] {
         // The leadership may have changed since the comparison, or the new
@@ -253,11 +266,12 @@ void LeaderFeed::OnPosition(const internal::v1::ReplicaPosition& position) {
       .probe = position.probe(),
       .checked_start = Offset(position.checked_start())};
   const std::shared_ptr<Partition> partition = found->second.partition;
-  partition->loop()->RunOrPost([partition, broker = follower_->broker,
-                                self = shared_from_this(),
-                                id = position.session(), ends] {
-    partition->leader()->OnFollowerEnds(broker, self.get(), id, ends);
-  });
+  env::TaskGroup::RunOrPost(
+      partition->loop(),
+      [partition, broker = follower_->broker, self = shared_from_this(),
+       id = position.session(), ends] {
+        partition->leader()->OnFollowerEnds(broker, self.get(), id, ends);
+      });
   if (!damaged) return;
   // The damage is in the frame after the end of the follower's log.
   const absl::Status verified =
@@ -273,10 +287,11 @@ void LeaderFeed::EndSession(uint32_t id, const absl::Status& error) {
   if (found == sessions_.end()) return;
   const std::shared_ptr<Partition> partition = found->second.partition;
   sessions_.erase(found);
-  partition->loop()->PostAlways([partition, broker = follower_->broker,
-                                 self = shared_from_this(), id, error] {
-    partition->leader()->RemoveFollower(broker, self.get(), id, error);
-  });
+  env::TaskGroup::PostAlways(
+      partition->loop(), [partition, broker = follower_->broker,
+                          self = shared_from_this(), id, error] {
+        partition->leader()->RemoveFollower(broker, self.get(), id, error);
+      });
 }
 
 void LeaderFeed::Close() {
@@ -308,7 +323,10 @@ void LeaderFeed::Notify(uint32_t session, Changes changes) {
     if (!changes.ended.ok()) all.ended = std::move(changes.ended);
     if (std::exchange(changes_posted_, true)) return;
   }
-  deps_.loop->PostAlways([self = shared_from_this()] { self->TakeChanges(); });
+  // The changes of other partitions in the group go into the same frame.
+  env::TaskGroup::AtEnd(this, [self = shared_from_this()] {
+    self->deps_.loop->RunOrPost([self] { self->TakeChanges(); });
+  });
 }
 
 void LeaderFeed::TakeChanges() {
@@ -408,6 +426,11 @@ size_t LeaderFeed::CountControlFrames() const {
 }
 
 void LeaderFeed::Pump() {
+  TakeTurns();
+  SendTurns();
+}
+
+void LeaderFeed::TakeTurns() {
   while (!closed_ && !(turns_.empty() && catching_up_.empty())) {
     if (!HasRoom()) {
       absl::MutexLock lock(&mutex_);
@@ -427,8 +450,11 @@ void LeaderFeed::Pump() {
     if (more.ok()) {
       found->second.catching_up = *more;
       if (*more) Queue(id, found->second);
+      if (*more || !takes_parts_ || payload_bytes_ >= kTurnBytesMax)
+        SendTurns();
       continue;
     }
+    SendTurns();
     FollowResponse response;
     ReplicaAnswer* answer = response.mutable_answers()->add_answers();
     answer->set_session(id);
@@ -445,18 +471,20 @@ absl::StatusOr<bool> LeaderFeed::ReadTurn(uint32_t id, Session& session) {
   // were deleted meanwhile. The follower does not need these.
   const Offset from = std::max(session.next, now.log_start);
   if (session.cursor.next != from) session.cursor = {.next = from};
-  std::unique_ptr<BufferPool::Buffer> buffer;
+  grpc::Slice memory;
   ASSIGN_OR_RETURN(const log::ReadOutcome read,
                    session.partition->ReadToEnd(
                        session.epoch, from, std::min(credit_, kTurnBytesMax),
                        &session.cursor, [&](size_t size) {
-                         buffer = deps_.buffers->Take(size);
-                         return buffer->bytes();
+                         memory = Allocate(deps_.buffers, size);
+                         return reinterpret_cast<char*>(
+                             const_cast<uint8_t*>(memory.begin()));
                        }));
   ASSIGN_OR_RETURN(const std::shared_ptr<const log::PartitionLog> log,
                    session.partition->Log());
   // What was read may lack tombstones that have just been removed.
-  const Offset floor = log->facts().tombstone_floor;
+  const log::PartitionLog::Facts facts = log->facts();
+  const Offset floor = facts.tombstone_floor;
   if (floor > session.tombstone_floor && session.next < floor) {
     return MakeError(ErrorCode::kFencedLeaderEpoch,
                      "compaction has removed tombstones that the follower has "
@@ -472,18 +500,37 @@ absl::StatusOr<bool> LeaderFeed::ReadTurn(uint32_t id, Session& session) {
   }
   session.high_watermark = now.high_watermark;
   session.log_start = now.log_start;
-  internal::v1::ReplicatedBatches frame;
-  frame.set_session(id);
-  frame.set_begin(session.next.value());
-  frame.set_high_watermark(session.high_watermark.value());
-  frame.set_log_start(session.log_start.value());
-  credit_ -= static_cast<int64_t>(read.bytes.size());
+  internal::v1::ReplicatedPart* const part = frame_.add_parts();
+  part->set_session(id);
+  part->set_begin(session.next.value());
+  part->set_high_watermark(session.high_watermark.value());
+  part->set_log_start(session.log_start.value());
+  part->set_bytes(read.size());
+  const auto skipped = static_cast<size_t>(
+      read.bytes.data() - reinterpret_cast<const char*>(memory.begin()));
+  payload_.push_back(memory.sub(skipped, skipped + read.bytes.size()));
+  payload_bytes_ += read.size();
+  credit_ -= read.size();
   session.next = read.next_offset;
-  const grpc::Slice slice(const_cast<char*>(read.bytes.data()),
-                          read.bytes.size(), &ReleaseBuffer, buffer.release());
-  SendFrame(rpc::WritePayloadFrame(frame, absl::MakeConstSpan(&slice, 1)),
-            /*data=*/true);
-  return true;
+  return session.next < facts.log_end;
+}
+
+void LeaderFeed::SendTurns() {
+  if (payload_.empty()) return;
+  // Every follower understands this form.
+  if (frame_.parts_size() == 1) {
+    const internal::v1::ReplicatedPart& part = frame_.parts(0);
+    frame_.set_session(part.session());
+    frame_.set_begin(part.begin());
+    frame_.set_high_watermark(part.high_watermark());
+    frame_.set_log_start(part.log_start());
+    frame_.clear_parts();
+  }
+  const grpc::ByteBuffer frame = rpc::WritePayloadFrame(frame_, payload_);
+  frame_.Clear();
+  payload_.clear();
+  payload_bytes_ = 0;
+  SendFrame(frame, /*data=*/true);
 }
 
 void LeaderFeed::ArmMarks() {

@@ -19,7 +19,8 @@
 // at most kTurnBytesMax, those of in-sync replicas first. The others may use
 // half of the credit, kCatchingUpMax partitions take turns at a time, and all
 // streams of the broker together stay below the rate of CatchUpLimit. So
-// replicas that come back do not slow down producers.
+// replicas that come back do not slow down producers. Small turns share a
+// frame.
 #ifndef BARNABAS_BROKER_REPLICATION_LEADER_FEED_H_
 #define BARNABAS_BROKER_REPLICATION_LEADER_FEED_H_
 
@@ -152,8 +153,11 @@ class LeaderFeed final : public FollowerStream,
   bool MayCatchUp(const Partition& partition);
   // Reads batches for queued sessions while there is credit and space.
   void Pump();
-  // Reads one turn. Returns whether there may be more.
+  void TakeTurns();
+  // Reads one turn into `frame_`. Returns whether there is more.
   absl::StatusOr<bool> ReadTurn(uint32_t id, Session& session);
+  // Sends the turns that were read.
+  void SendTurns();
   void ArmMarks();
   void SendMarks();
   void Send(const internal::v1::FollowResponse& response);
@@ -167,6 +171,11 @@ class LeaderFeed final : public FollowerStream,
   // Accessed on the loop only.
   std::optional<replica::Member> follower_;
   bool closed_ = false;
+  bool takes_parts_ = false;
+  // The turns that Pump has read and not sent.
+  internal::v1::ReplicatedBatches frame_;
+  std::vector<grpc::Slice> payload_;
+  int64_t payload_bytes_ = 0;
   int64_t credit_ = 0;
   int64_t credit_max_ = 0;
   absl::Duration last_received_;

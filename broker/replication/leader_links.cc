@@ -20,6 +20,7 @@
 #include "proto/types/error.h"
 #include "proto/types/error_proto.h"
 #include "proto/types/text.h"
+#include "storage/env/task_group.h"
 
 namespace barnabas::broker {
 namespace {
@@ -38,10 +39,10 @@ struct Receiver {
 
   template <typename Call>
   void Post(Call call) const {
-    loop->RunOrPost(
-        [weak = events, session = session, call = std::move(call)]() mutable {
-          if (const auto receiver = weak.lock()) call(*receiver, session);
-        });
+    env::TaskGroup::RunOrPost(loop, [weak = events, session = session,
+                                     call = std::move(call)]() mutable {
+      if (const auto receiver = weak.lock()) call(*receiver, session);
+    });
   }
 };
 
@@ -82,15 +83,15 @@ class Routes final : public rpc::ByteStreamTap,
  private:
   // Lives as long as the memory of received batches, whoever holds them.
   struct Credit {
-    Credit(std::shared_ptr<Routes> owner, int64_t size)
-        : routes(std::move(owner)), bytes(size) {}
+    Credit(std::shared_ptr<Routes> owner,
+           rpc::Received<rpc::PayloadView> received)
+        : routes(std::move(owner)), memory(std::move(received)) {}
     Credit(const Credit&) = delete;
     Credit& operator=(const Credit&) = delete;
-    ~Credit() { routes->Return(bytes); }
+    ~Credit() { routes->Return(memory.view.payload_bytes); }
 
     const std::shared_ptr<Routes> routes;
-    const int64_t bytes;
-    std::shared_ptr<const void> memory;
+    const rpc::Received<rpc::PayloadView> memory;
   };
 
   void Return(int64_t bytes) {
@@ -111,34 +112,32 @@ bool Routes::Take(grpc::ByteBuffer* message) {
   internal::v1::ReplicatedBatches frame;
   std::optional<rpc::Received<rpc::PayloadView>> payload =
       rpc::ReadPayloadFrame(*message, &frame);
-  std::optional<Receiver> receiver;
   {
     absl::MutexLock lock(&mutex_);
     received_ = true;
-    if (!payload.has_value()) return false;
-    const auto found = receivers_.find(frame.session());
-    if (found != receivers_.end()) receiver = found->second;
   }
-  auto credit =
-      std::make_shared<Credit>(shared_from_this(), payload->view.payload_bytes);
-  if (!receiver.has_value()) return true;
-  absl::StatusOr<CopiedBatches> batches =
-      ReadCopiedBatches(frame, *std::move(payload));
-  if (batches.ok()) {
-    credit->memory = std::move(batches->keeper);
-    batches->keeper = std::move(credit);
-    receiver->Post([batches = *std::move(batches)](CopyEvents& events,
-                                                   uint64_t session) mutable {
-      events.OnBatches(session, std::move(batches));
+  if (!payload.has_value()) return false;
+  const env::TaskGroup group;
+  const auto credit =
+      std::make_shared<Credit>(shared_from_this(), *std::move(payload));
+  for (CopiedPart& part :
+       ReadCopiedBatches(frame, credit->memory.view, credit)) {
+    const std::optional<Receiver> receiver = Find(part.session);
+    if (!receiver.has_value()) continue;
+    if (part.batches.ok()) {
+      receiver->Post([batches = *std::move(part.batches)](
+                         CopyEvents& events, uint64_t session) mutable {
+        events.OnBatches(session, std::move(batches));
+      });
+      continue;
+    }
+    receiver->Post([why = MakeError(ErrorCode::kCorruptRecord,
+                                    AsStd(part.batches.status().message()),
+                                    "the leader checks its log")](
+                       CopyEvents& events, uint64_t session) {
+      events.OnDisconnected(session, why);
     });
-    return true;
   }
-  receiver->Post([why = MakeError(ErrorCode::kCorruptRecord,
-                                  AsStd(batches.status().message()),
-                                  "the leader checks its log")](
-                     CopyEvents& events, uint64_t session) {
-    events.OnDisconnected(session, why);
-  });
   return true;
 }
 
@@ -147,6 +146,9 @@ bool Routes::Take(grpc::ByteBuffer* message) {
 // State that sessions refer to. They may outlive the LeaderLinks.
 struct LeaderLinks::Shared : std::enable_shared_from_this<Shared> {
   explicit Shared(Deps dependencies) : deps(std::move(dependencies)) {}
+
+  // Flushes the link to `leader`, if it exists.
+  void Flush(BrokerId leader);
 
   const Deps deps;
 
@@ -217,16 +219,18 @@ class LeaderLinks::Link final : public rpc::ByteStreamEvents {
   std::map<uint32_t, internal::v1::ReplicaPosition> positions_;
 };
 
+void LeaderLinks::Shared::Flush(BrokerId leader) {
+  const auto found = links.find(leader);
+  if (found != links.end()) found->second->Flush();
+}
+
 std::shared_ptr<Routes> LeaderLinks::Link::NewRoutes() const {
-  return std::make_shared<Routes>(
-      [weak = shared_->weak_from_this(), leader = leader_] {
-        const std::shared_ptr<Shared> shared = weak.lock();
-        if (shared == nullptr) return;
-        shared->deps.loop->PostAlways([shared, leader] {
-          const auto found = shared->links.find(leader);
-          if (found != shared->links.end()) found->second->Flush();
-        });
-      });
+  return std::make_shared<Routes>([weak = shared_->weak_from_this(),
+                                   leader = leader_] {
+    const std::shared_ptr<Shared> shared = weak.lock();
+    if (shared == nullptr) return;
+    shared->deps.loop->PostAlways([shared, leader] { shared->Flush(leader); });
+  });
 }
 
 void LeaderLinks::Link::Add(uint32_t id, const CopySource& source,
@@ -272,6 +276,7 @@ void LeaderLinks::Link::MaybeDial() {
   open->set_follower_epoch(shared_->epoch->value());
   open->set_leader_id(leader_.value());
   open->set_credit_bytes(kCreditBytes);
+  open->set_takes_parts(true);
   stream_->Write(rpc::WriteMessage(request));
   if (tick_ == 0) tick_ = loop().After(kHeartbeat, [this] { Tick(); });
 }
@@ -338,7 +343,12 @@ void LeaderLinks::Link::Report(uint32_t id, const replica::ReplicaEnds& ends,
   position.set_probe(ends.probe);
   position.set_checked_start(ends.checked_start.value());
   if (!error.ok()) *position.mutable_error() = ToProto(error);
-  Flush();
+  // The positions of other partitions in the group go into the same frame.
+  env::TaskGroup::AtEnd(this, [shared = shared_->shared_from_this(),
+                               leader = leader_] {
+    if (shared->deps.loop->IsOnLoop()) return shared->Flush(leader);
+    shared->deps.loop->RunOrPost([shared, leader] { shared->Flush(leader); });
+  });
 }
 
 void LeaderLinks::Link::Drop(uint32_t id) {
@@ -382,6 +392,7 @@ void LeaderLinks::Link::OnMessage(grpc::ByteBuffer message) {
   FollowResponse response;
   const absl::Status read = rpc::ReadMessage(message, &response);
   if (!read.ok()) return Break(read);
+  const env::TaskGroup group;
   switch (response.frame_case()) {
     case FollowResponse::kReady:
       return OnReady();
@@ -488,7 +499,8 @@ class LeaderLinks::Session final : public CopySession {
  private:
   template <typename Call>
   void OnLoop(Call call) {
-    shared_->deps.loop->RunOrPost(
+    env::TaskGroup::RunOrPost(
+        shared_->deps.loop.get(),
         [shared = shared_, call = std::move(call)]() mutable {
           if (!shared->stopped) call(*shared);
         });

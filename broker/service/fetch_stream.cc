@@ -10,6 +10,7 @@
 #include "proto/types/error.h"
 #include "proto/types/error_proto.h"
 #include "proto/types/status_macros.h"
+#include "storage/env/task_group.h"
 
 namespace barnabas::broker {
 namespace {
@@ -426,7 +427,9 @@ void FetchStream::SendFrame(grpc::ByteBuffer message) {
     Enqueue(std::move(message));
     full_ = full_ || !HasRoom();
   }
-  WriteNext();
+  // The frames of other partitions in the group leave in the same packet.
+  env::TaskGroup::AtEnd(this,
+                        [this, self = shared_from_this()] { WriteNext(); });
 }
 
 void FetchStream::OnDequeued(const Backlog&) {

@@ -32,6 +32,10 @@ bool IsIntact(const ReplicaLog* log) {
   return log->report->condition() == LogReport::CONDITION_INTACT;
 }
 
+bool MayLackSynced(const ReplicaLog& log) {
+  return log.report->history() == LogReport::HISTORY_INCOMPLETE;
+}
+
 // Whether `log` has the records below `mark`, or has deleted them.
 bool HasMark(const LogReport& log, const EpochEnd& mark, bool compacted) {
   if (log.log_end() < mark.end()) return false;
@@ -125,8 +129,9 @@ class Comparison {
   }
 
   bool MayLackUnsynced(const ReplicaLog& log) const {
-    return !state_.synced &&
-           log.report->history() == LogReport::HISTORY_POWER_CUT;
+    return MayLackSynced(log) ||
+           (!state_.synced &&
+            log.report->history() == LogReport::HISTORY_POWER_CUT);
   }
 
   bool IsTrusted(const ReplicaLog& log) const {
@@ -189,14 +194,15 @@ class Comparison {
     }
     // After a recovery, each committed record is on min.insync.replicas of the
     // replicas.
-    const bool covered =
-        state_.unproven && settings_.MinInSync(key_.topic, state_) > 1 &&
-        usable_.size() + 1 == state_.replicas.size() &&
-        std::all_of(usable_.begin(), usable_.end(),
-                    [this](const ReplicaLog* log) {
-                      return settings_.SyncsBatches(key_.topic) ||
-                             !MayLackUnsynced(*log);
-                    });
+    const bool covered = state_.unproven &&
+                         settings_.MinInSync(key_.topic, state_) > 1 &&
+                         usable_.size() + 1 == state_.replicas.size() &&
+                         std::all_of(usable_.begin(), usable_.end(),
+                                     [this](const ReplicaLog* log) {
+                                       return settings_.SyncsBatches(key_.topic)
+                                                  ? !MayLackSynced(*log)
+                                                  : !MayLackUnsynced(*log);
+                                     });
     if ((synced == 1 || covered) && absent_.size() == 1) {
       wait = std::min(wait, settings_.SessionTimeout());
     }
@@ -230,7 +236,7 @@ class Comparison {
         exact &= report.history() == LogReport::HISTORY_CLEAN_STOP &&
                  report.committed().end() > 0;
       } else {
-        exact &= IsComplete(log);
+        exact &= IsComplete(log) && !MayLackSynced(log);
       }
     }
     if (power_cut) return RecordLoss::CAUSE_POWER_CUT;

@@ -48,6 +48,10 @@ bool ComparesLogs(const ClusterImage& image) {
   return LevelOf(image, kMetadataFeature) >= kLogComparisonLevel;
 }
 
+bool HasJournals(const ClusterImage& image) {
+  return LevelOf(image, kMetadataFeature) >= kJournalLevel;
+}
+
 bool ServesKafka(const ClusterImage& image) {
   return LevelOf(image, kMetadataFeature) >= kKafkaLevel;
 }

@@ -17,6 +17,8 @@
 //                 records trims and losses of records
 //              7: no further records. Brokers serve Kafka's protocol, and know
 //                 its groups and all of its topic settings
+//              8: no further records. Brokers use a journal, which gives their
+//                 data directories format 2
 //
 // A feature has level 1 until it is raised, and a node that lists no features
 // supports level 1.
@@ -47,8 +49,10 @@ inline constexpr int32_t kGroupsLevel = 5;
 inline constexpr int32_t kLogComparisonLevel = 6;
 // The level that Kafka's protocol requires.
 inline constexpr int32_t kKafkaLevel = 7;
+// The level that the journals of brokers require.
+inline constexpr int32_t kJournalLevel = 8;
 // The level of new clusters, and the highest one.
-inline constexpr int32_t kReleasedLevel = 7;
+inline constexpr int32_t kReleasedLevel = 8;
 
 using FeatureRanges = std::vector<FeatureRange>;
 using FeatureRangeList =
@@ -68,6 +72,8 @@ bool Replicates(const ClusterImage& image);
 bool ComparesLogs(const ClusterImage& image);
 // Whether brokers may serve Kafka's protocol.
 bool ServesKafka(const ClusterImage& image);
+// Whether brokers may use a journal.
+bool HasJournals(const ClusterImage& image);
 // Returns UNSUPPORTED_FEATURE with the upgrade command if the feature
 // "metadata" is below `level`. `what` is the subject of the message.
 absl::Status RequireLevel(const ClusterImage& image, int32_t level,

@@ -66,6 +66,13 @@ enum class SeededBug {
   kResumesOpenHandover,
   kHidesDamage,
   kAcknowledgesWhileCutOff,
+  // The journal.
+  kSkipsJournalSync,
+  kBelievesFailedJournal,
+  kReleasesNewerBatches,
+  kOverwritesPinnedRounds,
+  kReplaysTruncatedBatches,
+  kReplaysWithoutSync,
   // Consumer groups.
   kAssignsBeforeRelease,
   kChecksCommitOnArrivalOnly,

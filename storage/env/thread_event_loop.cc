@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "storage/env/net/poller.h"
+#include "storage/env/task_group.h"
 
 namespace barnabas::env {
 namespace {
@@ -61,8 +62,12 @@ void ThreadEventLoop::PostAlways(Task task) {
 bool ThreadEventLoop::RunNow(Task& task) {
   if (!BorrowThread()) return false;
   const EventLoop* const before = std::exchange(CurrentLoop(), this);
-  task();
-  task = nullptr;
+  {
+    // A group of the caller would post after the loop has gone on.
+    const TaskGroup group;
+    task();
+    task = nullptr;
+  }
   CurrentLoop() = before;
   ReturnThread();
   return true;

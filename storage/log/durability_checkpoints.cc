@@ -23,7 +23,24 @@ DurabilityCheckpoints::DurabilityCheckpoints(env::FileSystem* files,
                                              int64_t round)
     : files_(files),
       directory_(std::move(directory)),
+      stored_round_(round),
       point_(files, directory_, round) {}
+
+absl::Status DurabilityCheckpoints::NoteStored(const absl::Status& written) {
+  if (written.ok()) stored_round_ = point_.round();
+  return written;
+}
+
+absl::Status DurabilityCheckpoints::RewritePoint(
+    std::optional<int64_t> journal_era) {
+  absl::MutexLock lock(&mutex_);
+  ASSIGN_OR_RETURN(const std::optional<DurablePoint> point,
+                   DurablePointFile::Read(files_, directory_));
+  // Nothing is replayed into a folder without this file.
+  if (!point.has_value()) return absl::OkStatus();
+  if (journal_era.has_value()) point_.SetEra(*journal_era);
+  return NoteStored(point_.WriteBoth(*point));
+}
 
 int64_t DurabilityCheckpoints::era() const {
   absl::MutexLock lock(&mutex_);
@@ -44,7 +61,7 @@ absl::StatusOr<bool> DurabilityCheckpoints::Record(
   }
   // An older point may refer to files that were replaced.
   if (!point.has_value() || PlaceOf(*point) < raised_) return recorded;
-  const absl::Status written = point_.Write(*point);
+  const absl::Status written = NoteStored(point_.Write(*point));
   // Without a free descriptor, nothing was changed. The next round writes a
   // newer point, and until then recovery only reads more.
   if (CodeOf(written) == ErrorCode::kLimitExceeded) return recorded;
@@ -57,7 +74,8 @@ absl::StatusOr<bool> DurabilityCheckpoints::Raise(int64_t era,
   absl::MutexLock lock(&mutex_);
   if (era != era_) return false;
   if (PlaceOf(point) < raised_) return true;
-  RETURN_IF_ERROR(point_.Write(point));
+  // With an older point, the journal would be replayed into replaced segments.
+  RETURN_IF_ERROR(NoteStored(point_.WriteBoth(point)));
   raised_ = PlaceOf(point);
   return true;
 }
@@ -82,13 +100,15 @@ absl::StatusOr<bool> DurabilityCheckpoints::RecordOffset(int64_t era,
 }
 
 absl::Status DurabilityCheckpoints::Replace(
-    const std::optional<DurablePoint>& point, const std::string& epochs) {
+    const std::optional<DurablePoint>& point, const std::string& epochs,
+    bool lowers) {
   absl::MutexLock lock(&mutex_);
   ++era_;
   // Data after the cut no longer exists, and files before it were not replaced.
   if (point.has_value()) raised_ = std::min(raised_, PlaceOf(*point));
   RETURN_IF_ERROR(ReplaceFile(files_, directory_, kEpochFileName, epochs));
-  return point.has_value() ? point_.Write(*point) : absl::OkStatus();
+  if (!point.has_value()) return absl::OkStatus();
+  return NoteStored(lowers ? point_.WriteBoth(*point) : point_.Write(*point));
 }
 
 }  // namespace barnabas::log

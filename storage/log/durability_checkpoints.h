@@ -16,6 +16,7 @@
 #ifndef BARNABAS_STORAGE_LOG_DURABILITY_CHECKPOINTS_H_
 #define BARNABAS_STORAGE_LOG_DURABILITY_CHECKPOINTS_H_
 
+#include <atomic>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -62,17 +63,30 @@ class DurabilityCheckpoints {
   absl::StatusOr<bool> RecordTombstoneFloor(int64_t era, Offset floor)
       ABSL_LOCKS_EXCLUDED(mutex_);
 
+  // The round of the point on disk. It does not wait for a sync.
+  int64_t stored_round() const { return stored_round_; }
+  // Writes the point of the file to both slots again, with `journal_era` if
+  // given (durable_point.h). After an error, the disk may have either era.
+  absl::Status RewritePoint(std::optional<int64_t> journal_era)
+      ABSL_LOCKS_EXCLUDED(mutex_);
+
   // Called by the writer before a truncation. Starts a new era and writes the
-  // given values.
+  // given values. If the point `lowers` the stored one, it gets both slots,
+  // because the other slot would describe removed data.
   absl::Status Replace(const std::optional<DurablePoint>& point,
-                       const std::string& epochs) ABSL_LOCKS_EXCLUDED(mutex_);
+                       const std::string& epochs, bool lowers = false)
+      ABSL_LOCKS_EXCLUDED(mutex_);
 
  private:
   absl::StatusOr<bool> RecordOffset(int64_t era, std::string_view name,
                                     Offset offset) ABSL_LOCKS_EXCLUDED(mutex_);
+  // Returns `written`, the result of a write of the point.
+  absl::Status NoteStored(const absl::Status& written)
+      ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
 
   env::FileSystem* const files_;
   const std::string directory_;
+  std::atomic<int64_t> stored_round_;
 
   mutable absl::Mutex mutex_;
   DurablePointFile point_ ABSL_GUARDED_BY(mutex_);

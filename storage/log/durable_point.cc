@@ -1,5 +1,6 @@
 #include "storage/log/durable_point.h"
 
+#include <algorithm>
 #include <array>
 #include <string_view>
 #include <utility>
@@ -72,16 +73,16 @@ std::optional<DurablePoint> Decode(std::string_view bytes) {
 }  // namespace
 
 absl::StatusOr<std::optional<DurablePoint>> DurablePointFile::Read(
-    env::FileSystem* files, const std::string& directory) {
+    env::FileSystem* files, const std::string& directory, bool* slot_lost) {
   const std::string path = JoinPath(directory, kDurablePointFileName);
   ASSIGN_OR_RETURN(const std::optional<std::string> contents,
                    ReadSmallFile(files, path));
   if (!contents.has_value()) return std::nullopt;
   std::optional<DurablePoint> best;
   for (const size_t at : {size_t{0}, static_cast<size_t>(kSlotDistance)}) {
-    if (at > contents->size()) continue;
-    const std::optional<DurablePoint> point =
-        Decode(std::string_view(*contents).substr(at));
+    const std::optional<DurablePoint> point = Decode(
+        std::string_view(*contents).substr(std::min(at, contents->size())));
+    if (!point.has_value() && slot_lost != nullptr) *slot_lost = true;
     if (point.has_value() && (!best || point->round > best->round)) {
       best = point;
     }
@@ -91,7 +92,7 @@ absl::StatusOr<std::optional<DurablePoint>> DurablePointFile::Read(
         ErrorCode::kCorruptLog,
         absl::StrCat(path, " at position 0: neither slot is valid"),
         "delete this file and restart the node, which then checks the whole "
-        "log");
+        "log; after a power cut, it may lack the records of the last minute");
   }
   return best;
 }
@@ -113,13 +114,22 @@ absl::Status DurablePointFile::Create(env::FileSystem* files,
 }
 
 absl::Status DurablePointFile::Write(DurablePoint point) {
+  ASSIGN_OR_RETURN(const std::unique_ptr<env::File> file,
+                   files_->Open(path_, env::OpenMode::kReadWrite));
   point.round = ++round_;
   const Slot slot = Encode(point);
   const std::string_view parts[] = {std::string_view(slot.data(), slot.size())};
-  ASSIGN_OR_RETURN(const std::unique_ptr<env::File> file,
-                   files_->Open(path_, env::OpenMode::kReadWrite));
   RETURN_IF_ERROR(file->WriteAt((point.round % 2) * kSlotDistance, parts));
   return file->Sync();
+}
+
+absl::Status DurablePointFile::WriteBoth(const DurablePoint& point) {
+  RETURN_IF_ERROR(Write(point));
+  return Write(point);
+}
+
+void DurablePointFile::SetEra(int64_t era) {
+  round_ += (era - EraOf(round_)) * (int64_t{1} << kRoundBits);
 }
 
 }  // namespace barnabas::log

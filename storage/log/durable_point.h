@@ -1,10 +1,10 @@
 // DurablePoint: the position up to which a log is known to be durable.
 //
 // It is stored in the file "durable-point". Each flush round also writes the
-// point of the round before. Damage at or below the point makes the log fail;
-// above it, recovery removes the invalid end of the log (S3). The point also
-// contains the state of the active segment's indexes, and recovery uses them
-// only if they match.
+// point of the round before or, beside a journal, its own. Damage at or below
+// the point makes the log fail; above it, recovery removes the invalid end of
+// the log (S3). The point also contains the state of the active segment's
+// indexes, and recovery uses them only if they match.
 //
 // The file has two slots, at 0 and 512, which are written in turn, so a torn
 // write leaves the previous one. A slot, big-endian:
@@ -19,6 +19,12 @@
 // The slot with the highest valid round counts. Without the file, the complete
 // log is checked. Errors: those of env::File; CORRUPT_LOG if neither slot is
 // valid.
+//
+// The high bits of the round are the era. A log gets a new one when it is
+// created, and before it removes batches that the journal has. An entry of the
+// journal names the round that was on disk when it was added. It is replayed
+// only into a folder with the same era and at least this round, so never after
+// a truncation, into another log, or into an older copy.
 #ifndef BARNABAS_STORAGE_LOG_DURABLE_POINT_H_
 #define BARNABAS_STORAGE_LOG_DURABLE_POINT_H_
 
@@ -34,6 +40,10 @@
 
 namespace barnabas::log {
 
+inline constexpr int kRoundBits = 40;
+inline constexpr int64_t kEras = int64_t{1} << 22;
+inline int64_t EraOf(int64_t round) { return round >> kRoundBits; }
+
 struct DurablePoint {
   int64_t round = 0;
   Offset end;
@@ -47,8 +57,11 @@ struct DurablePoint {
 class DurablePointFile {
  public:
   // Returns the point in `directory`, or nullopt if there is no file.
+  // `slot_lost` tells whether the other slot is invalid, and may have been
+  // newer.
   static absl::StatusOr<std::optional<DurablePoint>> Read(
-      env::FileSystem* files, const std::string& directory);
+      env::FileSystem* files, const std::string& directory,
+      bool* slot_lost = nullptr);
 
   // Creates the file atomically with `point` in both slots (S9).
   static absl::Status Create(env::FileSystem* files,
@@ -62,6 +75,11 @@ class DurablePointFile {
   // Writes `point` durably with the next round. The file is open only during
   // the call, because each log has one and file descriptors are limited.
   absl::Status Write(DurablePoint point);
+  // Writes it to both slots, so that damage cannot bring an older one back.
+  absl::Status WriteBoth(const DurablePoint& point);
+  // The next write begins `era`.
+  void SetEra(int64_t era);
+  int64_t round() const { return round_; }
 
  private:
   env::FileSystem* const files_;

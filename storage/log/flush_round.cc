@@ -24,8 +24,11 @@ absl::Status FlushRound::Run() {
     }
     RETURN_IF_ERROR(file->Sync());
   }
-  if (!work_.names_changed) return absl::OkStatus();
-  return work_.files->SyncDirectory(work_.directory);
+  if (work_.names_changed) {
+    RETURN_IF_ERROR(work_.files->SyncDirectory(work_.directory));
+  }
+  if (work_.before.has_value()) return absl::OkStatus();
+  return work_.marks->Record(work_.era, work_.point, std::nullopt).status();
 }
 
 }  // namespace barnabas::log

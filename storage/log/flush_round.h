@@ -1,10 +1,10 @@
 // FlushRound: one round of group commit.
 //
 // It syncs the files that were written since the last round and stores the
-// durable point of the round before. The log's writer creates and completes it;
-// Run is called once, on any thread. Run returns the error of the first failed
-// sync, after which the log has failed (S6). Everything that a round makes
-// durable was written before it began.
+// durable point of the round before, or its own. The log's writer creates and
+// completes it; Run is called once, on any thread. Run returns the error of the
+// first failed sync, after which the log has failed (S6). Everything that a
+// round makes durable was written before it began.
 #ifndef BARNABAS_STORAGE_LOG_FLUSH_ROUND_H_
 #define BARNABAS_STORAGE_LOG_FLUSH_ROUND_H_
 
@@ -38,7 +38,7 @@ class FlushRound : public FlushJob {
     env::FileSystem* files = nullptr;
     std::shared_ptr<DurabilityCheckpoints> marks;
     int64_t era = 0;
-    // The durable point of the round before.
+    // The durable point of the round before. Without it, `point` is stored.
     std::optional<DurablePoint> before;
     std::optional<std::string> epochs;
   };

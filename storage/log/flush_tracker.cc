@@ -31,9 +31,9 @@ void FlushTracker::Forget(const SegmentList& removed) {
 
 std::unique_ptr<FlushRound> FlushTracker::Start(
     const DurablePoint& end, std::shared_ptr<env::File> active,
-    const EpochHistory& epochs, bool background) {
+    const EpochHistory& epochs, Kind kind) {
   FlushRound::Work work;
-  work.background = background;
+  work.background = kind.background;
   work.point = end;
   work.bytes = unsynced_bytes_;
   for (DirtyFile& dirty : std::exchange(dirty_, {})) {
@@ -46,7 +46,7 @@ std::unique_ptr<FlushRound> FlushTracker::Start(
   work.files = files_;
   work.marks = marks_;
   work.era = marks_->era();
-  work.before = point_;
+  if (!kind.stores_own_point) work.before = point_;
   if (epochs_changed_) work.epochs = epochs.Format();
   epochs_changed_ = false;
   in_flight_ = true;

@@ -41,18 +41,22 @@ class FlushTracker {
   void NoteAppended(int64_t bytes) { unsynced_bytes_ += bytes; }
 
   bool in_flight() const { return in_flight_; }
-  int64_t unsynced_bytes() const { return unsynced_bytes_; }
   const DurablePoint& point() const { return point_; }
   DurabilityCheckpoints& marks() { return *marks_; }
   const std::shared_ptr<DurabilityCheckpoints>& shared_marks() const {
     return marks_;
   }
 
+  struct Kind {
+    // No acknowledgement waits for the round.
+    bool background = false;
+    // The next round may be far away, so this one stores its own point.
+    bool stores_own_point = false;
+  };
   // Starts the round that makes everything up to `end` durable.
   std::unique_ptr<FlushRound> Start(const DurablePoint& end,
                                     std::shared_ptr<env::File> active,
-                                    const EpochHistory& epochs,
-                                    bool background);
+                                    const EpochHistory& epochs, Kind kind);
   // Completes a successful round. A round from before a truncation changes
   // nothing.
   void Finish(const FlushRound& round);

@@ -58,6 +58,17 @@ std::string DescribeIdentity(const Identity& identity) {
                       " of cluster ", identity.cluster_id.ToString());
 }
 
+absl::Status StoreIdentity(env::FileSystem* files, const std::string& directory,
+                           const Identity& identity) {
+  return ReplaceFile(
+      files, directory, kFileName,
+      SealText({{kFormat, absl::StrCat(identity.format_version)},
+                {kClusterId, identity.cluster_id.ToString()},
+                {kNodeId, identity.node_id.ToString()},
+                {kRole, identity.role},
+                {kDirectoryId, identity.directory_id.ToString()}}));
+}
+
 }  // namespace
 
 absl::StatusOr<Identity> ReadIdentity(env::FileSystem* files,
@@ -75,11 +86,11 @@ absl::StatusOr<Identity> ReadIdentity(env::FileSystem* files,
   if (!format.has_value()) return Incomplete(path);
   // First, because the other lines may have a different meaning in other
   // versions.
-  if (*format != kDirectoryFormatVersion) {
+  if (*format != kDirectoryFormatVersion && *format != kJournalFormatVersion) {
     return MakeError(ErrorCode::kUnsupportedFormat,
                      absl::StrCat(directory, " has format ", *format,
-                                  ", this version supports format ",
-                                  kDirectoryFormatVersion),
+                                  ", this version supports up to format ",
+                                  kJournalFormatVersion),
                      "start the version that wrote it; nothing was changed");
   }
   const std::optional<Uuid> cluster = ParseUuid(ValueOf(lines, kClusterId));
@@ -92,7 +103,8 @@ absl::StatusOr<Identity> ReadIdentity(env::FileSystem* files,
 
 absl::Status WriteIdentity(env::FileSystem* files, const std::string& directory,
                            const Identity& identity) {
-  const absl::StatusOr<Identity> found = ReadIdentity(files, directory);
+  absl::StatusOr<Identity> found = ReadIdentity(files, directory);
+  if (found.ok()) found->format_version = identity.format_version;
   if (found.ok() && *found == identity) return absl::OkStatus();
   if (found.ok()) {
     return MakeError(ErrorCode::kWrongIdentity,
@@ -113,13 +125,14 @@ absl::Status WriteIdentity(env::FileSystem* files, const std::string& directory,
         absl::StrCat(directory, " is not empty: it contains ", name),
         "use an empty directory");
   }
-  return ReplaceFile(
-      files, directory, kFileName,
-      SealText({{kFormat, absl::StrCat(identity.format_version)},
-                {kClusterId, identity.cluster_id.ToString()},
-                {kNodeId, identity.node_id.ToString()},
-                {kRole, identity.role},
-                {kDirectoryId, identity.directory_id.ToString()}}));
+  return StoreIdentity(files, directory, identity);
+}
+
+absl::Status WriteJournalFormat(env::FileSystem* files,
+                                const std::string& directory,
+                                Identity identity) {
+  identity.format_version = kJournalFormatVersion;
+  return StoreIdentity(files, directory, identity);
 }
 
 absl::Status RequireIdentity(const Identity& found, NodeId node_id,

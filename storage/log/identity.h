@@ -1,8 +1,9 @@
 // Identity: the owner of a data directory, written by `storage format`.
 //
 // The file "identity" contains format version, cluster id, node id, role and
-// directory id as "key=value" lines with a checksum. It is written once,
-// atomically (S9); servers only read it.
+// directory id as "key=value" lines with a checksum. It is written
+// atomically (S9). A broker raises the format before it first uses its journal,
+// so that no program opens the directory without replaying that.
 //
 // The file "first-start" of a broker has the same form, with the one key
 // first_start_id. The broker writes it once, when it joins its cluster.
@@ -26,6 +27,8 @@
 namespace barnabas::log {
 
 inline constexpr int kDirectoryFormatVersion = 1;
+// The format of a directory with a journal.
+inline constexpr int kJournalFormatVersion = 2;
 inline constexpr std::string_view kFirstStartFileName = "first-start";
 
 struct Identity {
@@ -46,6 +49,11 @@ absl::StatusOr<Identity> ReadIdentity(env::FileSystem* files,
 // anything other than an interrupted format.
 absl::Status WriteIdentity(env::FileSystem* files, const std::string& directory,
                            const Identity& identity);
+
+// Gives the directory with `identity` the format kJournalFormatVersion.
+absl::Status WriteJournalFormat(env::FileSystem* files,
+                                const std::string& directory,
+                                Identity identity);
 
 // Returns WRONG_IDENTITY unless the directory belongs to this node, and to this
 // cluster if given.

@@ -19,6 +19,7 @@
 #include "storage/log/checkpoint_file.h"
 #include "storage/log/file_names.h"
 #include "storage/log/format.h"
+#include "storage/log/journal_replay.h"
 #include "storage/log/log_files.h"
 #include "storage/log/set_aside.h"
 #include "storage/log/spare_space.h"
@@ -42,6 +43,7 @@ bool IsOurs(std::string_view name) {
   return name == kIdentityName || name == kLockName || name == kCleanStopName ||
          name == kSetAsideName || name == kDeletedName ||
          name == kFirstStartFileName || name == SpareSpace::kFileName ||
+         name == kJournalFileName || name == kJournalDamageFileName ||
          name.ends_with(kTemporarySuffix);
 }
 
@@ -91,7 +93,10 @@ class DiskLogDirectory final : public LogDirectory {
       : options_(options),
         identity_(std::move(identity)),
         lock_(std::move(lock)),
-        spare_(options_.files, options_.path) {}
+        spare_(options_.files, options_.path),
+        replay_(options_.files, options_.clock, options_.path),
+        journal_({options_.files, options_.clock, options_.path, options_.seed,
+                  options_.journal_shape}) {}
 
   // Completes interrupted operations and removes the clean-stop marker.
   absl::Status Start();
@@ -105,6 +110,10 @@ class DiskLogDirectory final : public LogDirectory {
   absl::Status StoreFirstStartId(const Uuid& id) override {
     return WriteFirstStartId(options_.files, options_.path, id);
   }
+  Journal& journal() override { return journal_; }
+  absl::Status StartJournal() override;
+  bool HasJournalDamage() const override { return replay_.HasDamage(); }
+  absl::Status ClearJournalDamage() override { return replay_.ClearDamage(); }
   std::vector<TopicPartition> Present() const override;
   std::vector<std::string> Unknown() const override;
   absl::StatusOr<std::unique_ptr<PartitionLog>> OpenLog(
@@ -156,6 +165,8 @@ class DiskLogDirectory final : public LogDirectory {
   Uuid first_start_id_;
 
   SpareSpace spare_;
+  JournalReplay replay_;
+  Journal journal_;
 
   // Held while directories are renamed, but not while logs are created or
   // recovered.
@@ -184,7 +195,24 @@ absl::Status DiskLogDirectory::Start() {
     LOG(INFO) << "The data directory " << options_.path << " contains " << name
               << ", which does not belong to a partition and is not changed";
   }
+  if (identity_.format_version < kJournalFormatVersion) return absl::OkStatus();
+  RETURN_IF_ERROR(replay_.Run(clean_stop_epoch_.has_value()));
+  journal_.NoteOldEntries();
+  const absl::Status started = StartJournal();
+  LOG_IF(WARNING, !started.ok())
+      << "Each log syncs its own files until the journal can start: "
+      << started.message();
   return absl::OkStatus();
+}
+
+absl::Status DiskLogDirectory::StartJournal() {
+  RETURN_IF_ERROR(replay_.CheckFinished());
+  return journal_.Start([this] {
+    if (identity_.format_version == kJournalFormatVersion) {
+      return absl::OkStatus();
+    }
+    return WriteJournalFormat(options_.files, options_.path, identity_);
+  });
 }
 
 std::vector<TopicPartition> DiskLogDirectory::Present() const {
@@ -222,6 +250,7 @@ absl::StatusOr<std::unique_ptr<PartitionLog>> DiskLogDirectory::OpenLog(
   // delete a topic.
   RETURN_IF_ERROR(env::CheckSpareDescriptors());
   RETURN_IF_ERROR(PrepareDirectory(partition, topic_name));
+  RETURN_IF_ERROR(replay_.Complete(partition));
   PartitionLog::Options log;
   log.files = options_.files;
   log.clock = options_.clock;
@@ -230,6 +259,8 @@ absl::StatusOr<std::unique_ptr<PartitionLog>> DiskLogDirectory::OpenLog(
   log.clean = clean_stop_epoch_.has_value();
   log.seed = options_.seed ^ static_cast<uint64_t>(partition.partition.value());
   log.spare = &spare_;
+  log.journal = &journal_;
+  log.key = partition;
   return PartitionLog::Open(log);
 }
 
@@ -319,6 +350,8 @@ absl::StatusOr<std::string> DiskLogDirectory::MoveInto(
   RETURN_IF_ERROR(files->Rename(PathOf(name), target));
   RETURN_IF_ERROR(files->SyncDirectory(PathOf(folder)));
   RETURN_IF_ERROR(files->SyncDirectory(options_.path));
+  replay_.Forget(partition);
+  journal_.Forget(partition);
   return target;
 }
 
@@ -399,6 +432,11 @@ absl::Status DiskLogDirectory::Delete(const TopicPartition& partition) {
 }
 
 absl::Status DiskLogDirectory::MarkCleanStop(BrokerEpoch epoch) {
+  // After a clean stop, no log may depend on the journal.
+  RETURN_IF_ERROR(replay_.CheckFinished());
+  // The next start then reads nothing. The logs are synced in any case.
+  const absl::Status trimmed = journal_.Trim();
+  LOG_IF(WARNING, !trimmed.ok()) << "The journal was not trimmed: " << trimmed;
   return ReplaceFile(options_.files, options_.path, kCleanStopName,
                      SealText({{kBrokerEpochKey, epoch.ToString()}}));
 }

@@ -4,6 +4,7 @@
 // clean, and opens, creates, moves aside and deletes partition logs.
 //
 //   DIR/identity  DIR/first-start  DIR/lock  DIR/clean-stop
+//   DIR/journal  DIR/journal-damage   see journal.h and journal_replay.h
 //   DIR/spare-space   released to delete records on a full disk
 //   DIR/<topic id>-<partition>/{partition.metadata, *.log, *.index, ...}
 //   DIR/set-aside/...  unknown partitions and removed records
@@ -34,6 +35,7 @@
 #include "storage/env/clock.h"
 #include "storage/env/file.h"
 #include "storage/log/identity.h"
+#include "storage/log/journal.h"
 #include "storage/log/log_config.h"
 #include "storage/log/partition_log.h"
 
@@ -51,8 +53,11 @@ class LogDirectory {
     uint64_t seed = 0;
     // Names of other files of the owner in this directory.
     std::vector<std::string> owner_files = {};
+    // By default it depends on the size of the disk.
+    std::optional<JournalShape> journal_shape = std::nullopt;
   };
 
+  // If the directory has a journal, it is replayed and started.
   static absl::StatusOr<std::unique_ptr<LogDirectory>> Open(
       const Options& options);
 
@@ -69,6 +74,15 @@ class LogDirectory {
   virtual const Uuid& first_start_id() const = 0;
   // Stores that id durably.
   virtual absl::Status StoreFirstStartId(const Uuid& id) = 0;
+
+  virtual Journal& journal() = 0;
+  // Starts the journal unless it runs. The first time, this raises the format
+  // of the directory.
+  virtual absl::Status StartJournal() = 0;
+  // Whether a start has found the journal damaged or missing, until this is
+  // cleared. Any log may then lack durable batches.
+  virtual bool HasJournalDamage() const = 0;
+  virtual absl::Status ClearJournalDamage() = 0;
 
   // Partitions that have a directory here.
   virtual std::vector<TopicPartition> Present() const = 0;

@@ -9,6 +9,7 @@
 #include "absl/synchronization/mutex.h"
 #include "proto/types/error.h"
 #include "proto/types/status_macros.h"
+#include "storage/log/checkpoint_file.h"
 #include "storage/log/format.h"
 #include "storage/log/log_files.h"
 #include "storage/log/log_reader.h"
@@ -64,7 +65,22 @@ absl::Status SegmentedLog::TruncateSuffix(Offset offset) {
   return CutTo(Segment::Extent{segment.base(), position, header.base_offset});
 }
 
+absl::Status SegmentedLog::LeaveJournal() {
+  Journal* const journal = options_.journal;
+  if (journal == nullptr || !journal->MayHaveEntriesOf(options_.key)) {
+    return absl::OkStatus();
+  }
+  RETURN_IF_ERROR(SyncNow());
+  const absl::Status status = ledger_.marks().RewritePoint(journal->NewEra());
+  // While the era on disk is unknown, no entry may name one.
+  link_.SetSuspended(!status.ok());
+  if (!status.ok()) return IsTemporary(status) ? status : Fail(status);
+  journal->Forget(options_.key);
+  return absl::OkStatus();
+}
+
 absl::Status SegmentedLog::CutTo(const Segment::Extent& extent) {
+  RETURN_IF_ERROR(LeaveJournal());
   const int64_t now_ms = options_.clock->WallMs();
   SegmentList segments = Segments();
   const size_t i = FindSegment(segments, extent.base);
@@ -83,7 +99,7 @@ absl::Status SegmentedLog::CutTo(const Segment::Extent& extent) {
   RETURN_IF_ERROR(ledger_.marks().Replace(end.end < ledger_.point().end
                                               ? std::optional<DurablePoint>(end)
                                               : std::nullopt,
-                                          epochs.Format()));
+                                          epochs.Format(), /*lowers=*/true));
   RETURN_IF_ERROR(LowerCompactedEnds(end.end));
   absl::Status status;
   {
@@ -107,7 +123,7 @@ absl::Status SegmentedLog::CutTo(const Segment::Extent& extent) {
   if (!window.ok()) return Fail(window.status());
   producers_ = *std::move(window);
   Publish(std::move(segments), facts().log_start, end.end);
-  PublishDurable();
+  PublishAllSynced();
   return absl::OkStatus();
 }
 
@@ -142,7 +158,7 @@ absl::Status SegmentedLog::AdvanceStart(Offset offset) {
   if (offset <= before.log_start) return absl::OkStatus();
   if (offset > before.log_end) return RestartAt(offset);
   // L3: data must be durable before it can be deleted.
-  if (offset > before.durable_end) RETURN_IF_ERROR(SyncNow());
+  if (offset > before.synced_end) RETURN_IF_ERROR(SyncNow());
   // Before any file is deleted, so that deleted data does not return (S2).
   RETURN_IF_ERROR(RecordStart(offset));
   if (offset == before.log_end && active_->size() > 0) {
@@ -239,12 +255,14 @@ absl::Status SegmentedLog::Restart(Offset offset, Offset tombstone_floor) {
 }
 
 absl::Status SegmentedLog::RestartAt(Offset offset) {
+  RETURN_IF_ERROR(LeaveJournal());
   // The start must be in an existing segment, unless there is none.
   const bool lower = offset < facts().log_start;
   if (offset > facts().log_start) RETURN_IF_ERROR(RecordStart(offset));
   DurablePoint empty;
   empty.end = empty.segment_base = offset;
-  absl::Status status = ledger_.marks().Replace(empty, EpochHistory().Format());
+  absl::Status status =
+      ledger_.marks().Replace(empty, EpochHistory().Format(), /*lowers=*/true);
   // This cannot be undone, because the next start would drop data that is
   // appended now.
   if (!status.ok()) return Fail(status);
@@ -268,7 +286,7 @@ absl::Status SegmentedLog::RestartAt(Offset offset) {
   ledger_.NoteNamesChanged();
   status = ledger_.SyncAll(empty, (*segment)->file().get());
   if (!status.ok()) return Fail(status);
-  PublishDurable();
+  PublishAllSynced();
   return absl::OkStatus();
 }
 

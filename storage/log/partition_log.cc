@@ -1,8 +1,11 @@
 #include "storage/log/partition_log.h"
 
+#include <optional>
 #include <utility>
 
 #include "proto/types/status_macros.h"
+#include "storage/log/checkpoint_file.h"
+#include "storage/log/journal.h"
 #include "storage/log/recovery.h"
 #include "storage/log/segmented_log.h"
 
@@ -24,13 +27,25 @@ absl::Status MakeDirectory(env::FileSystem* files, const std::string& path) {
 absl::StatusOr<std::unique_ptr<PartitionLog>> PartitionLog::Open(
     const Options& options) {
   RETURN_IF_ERROR(MakeDirectory(options.files, options.directory));
+  Journal* const journal = options.journal;
   ASSIGN_OR_RETURN(
       RecoveredLog recovered,
-      Recover(RecoveryOptions{options.files, options.clock, options.directory,
-                              options.config.index_interval_bytes,
-                              options.clean, options.config.offset_gaps,
-                              options.config.compaction.enabled}));
-  return std::make_unique<SegmentedLog>(options, std::move(recovered));
+      Recover(RecoveryOptions{
+          options.files, options.clock, options.directory,
+          options.config.index_interval_bytes, options.clean,
+          options.config.offset_gaps, options.config.compaction.enabled,
+          journal == nullptr ? 0 : journal->NewEra() << kRoundBits}));
+  Options opened = options;
+  if (journal != nullptr && journal->has_old_entries()) {
+    // Recovery may have dropped batches that the journal still has.
+    RETURN_IF_ERROR(recovered.marks->RewritePoint(journal->NewEra()));
+  } else if (journal != nullptr && !options.clean && !recovered.is_new) {
+    // Entries name the round of the point, which may be in the page cache only.
+    const absl::Status stored = recovered.marks->RewritePoint(std::nullopt);
+    if (!IsTemporary(stored)) RETURN_IF_ERROR(stored);
+    if (!stored.ok()) opened.journal = nullptr;
+  }
+  return std::make_unique<SegmentedLog>(opened, std::move(recovered));
 }
 
 }  // namespace barnabas::log

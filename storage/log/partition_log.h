@@ -13,7 +13,8 @@
 // below durable_end exists, possibly more, but without gaps. To make data
 // durable, call StartFlush on the writer, FlushJob::Run on any thread (it
 // blocks), and FinishFlush on the writer. Batches appended meanwhile belong to
-// the next round (group commit).
+// the next round (group commit). With a journal (journal.h), a flush of small
+// batches syncs only the journal, and a later checkpoint the log's own files.
 //
 // Threads: one writer at a time calls Append*, StartFlush, FinishFlush,
 // Truncate*, AdvanceStart, SetConfig and Close; the caller ensures this. Read*,
@@ -45,6 +46,7 @@
 #include "absl/status/statusor.h"
 #include "absl/types/span.h"
 #include "proto/types/offsets.h"
+#include "proto/types/topic_partition.h"
 #include "storage/env/clock.h"
 #include "storage/env/file.h"
 #include "storage/log/log_config.h"
@@ -54,6 +56,8 @@
 #include "storage/record/batch_header.h"
 
 namespace barnabas::log {
+
+class Journal;
 
 // A batch to append, which has passed CheckBatch and CheckProduced.
 struct AppendInput {
@@ -148,9 +152,12 @@ struct CheckOutcome {
 class FlushJob {
  public:
   virtual ~FlushJob() = default;
-  // Syncs the data and stores the durable point of the round before. Blocks.
+  // Syncs the data and stores a durable point. Blocks.
   virtual absl::Status Run() = 0;
   virtual Offset end() const = 0;
+  // If set, Run equals Journal::Sync of this round, which the jobs of many logs
+  // can share. Its failure is none of the log: the next job syncs the log.
+  virtual std::optional<int64_t> journal_round() const { return std::nullopt; }
 };
 
 // The limits of retention; nullopt for no limit.
@@ -192,6 +199,10 @@ class PartitionLog {
     bool strict_sequences = true;
     // Used to delete records while the disk is full. May be null.
     SpareSpace* spare = nullptr;
+    // May be null. It must be replayed, and outlive the log.
+    Journal* journal = nullptr;
+    // The name of the log in the journal.
+    TopicPartition key = {};
   };
 
   // Opens a log, or creates it in an empty directory. An invalid end above the
@@ -251,9 +262,13 @@ class PartitionLog {
   virtual absl::StatusOr<std::optional<TimeMatch>> FindTime(
       LargestTime) const = 0;
 
-  // Returns nullptr if everything is durable or a round is running. Data that
-  // the round does not include belongs to the next one.
+  // Returns nullptr if everything is durable, or if the log's own files are
+  // needed and being synced. Data that the round does not include belongs to
+  // the next one.
   virtual std::unique_ptr<FlushJob> StartFlush() = 0;
+  // Like StartFlush, but syncs the log's own files, so that it no longer needs
+  // the journal. Flushes of the journal may run beside it.
+  virtual std::unique_ptr<FlushJob> StartCheckpoint() = 0;
   virtual void FinishFlush(const FlushJob& job, const absl::Status& result) = 0;
 
   // Removes everything from `offset` on. Only complete batches are removed, so
@@ -311,6 +326,11 @@ class PartitionLog {
     Offset log_start;
     Offset durable_end;
     Offset log_end;
+    // The log's own files are synced up to here; the journal has the rest of
+    // the durable batches.
+    Offset synced_end;
+    // The base of the active segment.
+    Offset sealed_end;
     LeaderEpoch last_epoch = kNoLeaderEpoch;
     // Compaction has removed tombstones below this offset, in this log or in
     // the one from which it was copied. A log that ended below it, and was

@@ -12,7 +12,9 @@ PublishedLog::PublishedLog(std::string directory, const RecoveredLog& recovered)
   segments_ = std::make_shared<const SegmentList>(recovered.segments);
   epochs_ = std::make_shared<const EpochHistory>(recovered.epochs);
   facts_.log_start = recovered.log_start;
-  facts_.log_end = facts_.durable_end = segments_->back()->next();
+  facts_.log_end = facts_.durable_end = facts_.synced_end =
+      segments_->back()->next();
+  facts_.sealed_end = segments_->back()->base();
   facts_.last_epoch = epochs_->last();
   facts_.size_bytes = SizeOf(*segments_);
   facts_.segments = static_cast<int32_t>(segments_->size());
@@ -78,6 +80,8 @@ void PublishedLog::Publish(SegmentList segments, Offset start, Offset end,
   facts_.log_start = start;
   facts_.log_end = end;
   facts_.durable_end = std::clamp(facts_.durable_end, start, end);
+  facts_.synced_end = std::clamp(facts_.synced_end, start, end);
+  facts_.sealed_end = segments.back()->base();
   facts_.size_bytes = SizeOf(segments);
   facts_.segments = static_cast<int32_t>(segments.size());
   facts_.producers = counts.producers;
@@ -86,9 +90,11 @@ void PublishedLog::Publish(SegmentList segments, Offset start, Offset end,
   segments_ = std::make_shared<const SegmentList>(std::move(segments));
 }
 
-void PublishedLog::SetDurable(Offset end, int64_t unsynced_bytes) {
+void PublishedLog::SetDurable(Offset end, Offset synced_end,
+                              int64_t unsynced_bytes) {
   absl::MutexLock lock(&mutex_);
   facts_.durable_end = end;
+  facts_.synced_end = synced_end;
   facts_.unsynced_bytes = unsynced_bytes;
 }
 

@@ -55,7 +55,7 @@ class PublishedLog {
   // Sets the segments, start and end of the log.
   void Publish(SegmentList segments, Offset start, Offset end,
                const Counts& counts) ABSL_LOCKS_EXCLUDED(mutex_);
-  void SetDurable(Offset end, int64_t unsynced_bytes)
+  void SetDurable(Offset end, Offset synced_end, int64_t unsynced_bytes)
       ABSL_LOCKS_EXCLUDED(mutex_);
   void SetFailed() ABSL_LOCKS_EXCLUDED(mutex_);
   void SetTombstoneFloor(Offset floor) ABSL_LOCKS_EXCLUDED(mutex_);

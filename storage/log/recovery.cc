@@ -265,8 +265,8 @@ absl::Status Recovery::BeginEmpty() {
 }
 
 absl::Status Recovery::RecordMarks() {
-  const int64_t round =
-      plan_.found_point.has_value() ? plan_.found_point->round : 0;
+  const int64_t round = plan_.found_point.has_value() ? plan_.found_point->round
+                                                      : options_.first_round;
   const Segment& last = *result_.segments.back();
   result_.point = DurablePoint{round, last.next(), last.base(), last.size(),
                                last.index().mark()};
@@ -277,6 +277,7 @@ absl::Status Recovery::RecordMarks() {
     // Already written. Writing it again would need another sync for each new
     // partition.
     point.reset();
+    result_.is_new = true;
   }
   result_.marks = std::make_shared<DurabilityCheckpoints>(
       files_, options_.directory, round);

@@ -49,6 +49,8 @@ struct RecoveredLog {
   std::vector<Offset> snapshots;
   // The durable point at the end of the log, as on disk.
   DurablePoint point;
+  // The folder had no point, and has got a durable one.
+  bool is_new = false;
   // The disk was too full to write the point and the epochs. The older ones on
   // disk are still valid, and the next flush writes new ones.
   bool checkpoints_outdated = false;
@@ -66,6 +68,8 @@ struct RecoveryOptions {
   // See LogConfig.
   bool offset_gaps = false;
   bool compacts = false;
+  // The round of the durable point if the log has none.
+  int64_t first_round = 0;
 };
 
 absl::StatusOr<RecoveredLog> Recover(const RecoveryOptions& options);

@@ -29,6 +29,7 @@ SegmentedLog::SegmentedLog(const Options& options, RecoveredLog recovered)
                  std::move(recovered.snapshots)),
       ledger_(options.files, options.directory, std::move(recovered.marks),
               recovered.point),
+      link_(options.journal, options.key, recovered.point.end),
       deleted_(options.files, options.directory),
       clean_end_(recovered.clean_end) {
   if (recovered.checkpoints_outdated) ledger_.NoteEpochsChanged();
@@ -107,8 +108,11 @@ absl::Status SegmentedLog::Write(const record::BatchHeader& header,
   parts_[0] = std::string_view(bytes, sizeof(bytes));
   // Reserved blocks make syncs faster, but reserving them may wait for the
   // disk. That is a gain only where acknowledgements wait for syncs.
+  const bool journaled = link_.Wants(header.SizeBytes());
+  const JournalEntry entry{options_.key, ledger_.marks().stored_round(),
+                           active_->base(), active_->size()};
   const int64_t reserve_bytes_max =
-      config_.flush == FlushMode::kDisk
+      config_.flush == FlushMode::kDisk && !journaled
           ? std::min(config_.segment_bytes, kSegmentBytesMax)
           : 0;
   const absl::Status status = active_->Append(
@@ -116,12 +120,14 @@ absl::Status SegmentedLog::Write(const record::BatchHeader& header,
   if (!status.ok()) return OnWriteFailed(status);
   producers_.Note(header, ProducerTimeMs(*options_.clock));
   ledger_.NoteAppended(header.SizeBytes());
+  link_.NoteWritten(header, journaled ? &entry : nullptr, parts_);
   snapshots_.NoteAppended(header.SizeBytes());
   if (published_.Append(header, Counts())) ledger_.NoteEpochsChanged();
   return absl::OkStatus();
 }
 
 absl::Status SegmentedLog::OnWriteFailed(const absl::Status& status) {
+  link_.NoteDirect();
   const absl::Status rolled_back = active_->RollBack();
   if (!rolled_back.ok()) return Fail(rolled_back);
   return IsTemporary(status) ? status : Fail(status);
@@ -153,6 +159,9 @@ absl::Status SegmentedLog::Roll(int64_t now_ms) {
   if (!status.ok()) {
     // Nothing was appended to it, so no data is lost.
     RemoveSegmentFiles(options_.files, options_.directory, end).IgnoreError();
+    // If its name returned after a power cut, it would end the log.
+    ledger_.NoteNamesChanged();
+    link_.NoteDirect();
     return IsTemporary(status) ? status : Fail(status);
   }
   SegmentList segments = Segments();
@@ -258,23 +267,46 @@ std::unique_ptr<FlushJob> SegmentedLog::StartFlush() {
   if (!shut_.ok()) {
     return std::make_unique<RefusedFlush>(shut_, before.log_end);
   }
-  if (ledger_.in_flight() || before.durable_end == before.log_end) {
-    return nullptr;
+  if (before.durable_end == before.log_end) return nullptr;
+  if (link_.IsJournaled()) return link_.StartFlush();
+  return StartRound(/*background=*/config_.flush == FlushMode::kOs);
+}
+
+std::unique_ptr<FlushJob> SegmentedLog::StartCheckpoint() {
+  if (!shut_.ok()) {
+    return std::make_unique<RefusedFlush>(shut_, facts().log_end);
   }
+  if (ledger_.point().end == active_->next()) return nullptr;
+  return StartRound(/*background=*/true);
+}
+
+std::unique_ptr<FlushJob> SegmentedLog::StartRound(bool background) {
+  if (ledger_.in_flight()) return nullptr;
   // An incomplete index only causes more work at the next start.
   active_->index().WritePending().IgnoreError();
   if (snapshots_.IsDue()) {
-    if (auto file = snapshots_.Take(producers_, before.log_end, Segments())) {
+    if (auto file = snapshots_.Take(producers_, active_->next(), Segments())) {
       ledger_.AddDirty({std::move(file)});
       ledger_.NoteNamesChanged();
     }
   }
-  return ledger_.Start(CurrentDurablePoint(), active_->file(),
-                       published_.epochs(), config_.flush == FlushMode::kOs);
+  link_.NoteSyncStarted();
+  const Journal* const journal = options_.journal;
+  return ledger_.Start(
+      CurrentDurablePoint(), active_->file(), published_.epochs(),
+      {.background = background,
+       .stores_own_point =
+           journal != nullptr &&
+           (journal->running() || journal->MayHaveEntriesOf(options_.key))});
 }
 
 void SegmentedLog::FinishFlush(const FlushJob& job,
                                const absl::Status& result) {
+  if (const auto* const flush = dynamic_cast<const JournalLink::Flush*>(&job)) {
+    if (!shut_.ok()) return;
+    link_.FinishFlush(*flush, result);
+    return PublishDurable();
+  }
   const auto* const round = dynamic_cast<const FlushRound*>(&job);
   if (round == nullptr) return;
   // The kernel may have dropped data that it could not write. A later sync that
@@ -285,6 +317,7 @@ void SegmentedLog::FinishFlush(const FlushJob& job,
     return;
   }
   ledger_.Finish(*round);
+  link_.NoteSyncFinished();
   PublishDurable();
 }
 
@@ -293,7 +326,7 @@ absl::Status SegmentedLog::SyncNow() {
   const absl::Status status =
       ledger_.SyncAll(CurrentDurablePoint(), active_->file().get());
   if (!status.ok()) return Fail(status);
-  PublishDurable();
+  PublishAllSynced();
   return absl::OkStatus();
 }
 
@@ -430,7 +463,7 @@ absl::Status SegmentedLog::Close() {
   if (status.ok())
     status = ledger_.marks().Replace(end, published_.epochs().Format());
   if (!status.ok()) return Fail(status);
-  PublishDurable();
+  PublishAllSynced();
   shut_ = MakeError(ErrorCode::kStorageError,
                     absl::StrCat(options_.directory, " is closed"));
   return absl::OkStatus();

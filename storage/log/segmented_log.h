@@ -25,6 +25,7 @@
 #include "absl/types/span.h"
 #include "storage/log/deleted_segments.h"
 #include "storage/log/flush_tracker.h"
+#include "storage/log/journal_link.h"
 #include "storage/log/log_maintenance.h"
 #include "storage/log/partition_log.h"
 #include "storage/log/producer_snapshots.h"
@@ -56,6 +57,7 @@ class SegmentedLog : public PartitionLog, private LogMaintenance {
   absl::StatusOr<std::optional<TimeMatch>> FindTime(
       LargestTime largest) const override;
   std::unique_ptr<FlushJob> StartFlush() override;
+  std::unique_ptr<FlushJob> StartCheckpoint() override;
   void FinishFlush(const FlushJob& job, const absl::Status& result) override;
   absl::Status TruncateSuffix(Offset offset) override;
   absl::Status AdvanceStart(Offset offset) override;
@@ -98,9 +100,13 @@ class SegmentedLog : public PartitionLog, private LogMaintenance {
   DurablePoint DurablePointAfterSealed() const;
   SegmentList Segments() const { return published_.segments(); }
   PublishedLog::Counts Counts() const {
-    return {ledger_.unsynced_bytes(), producers_.size()};
+    return {link_.undurable_bytes(), producers_.size()};
   }
+  // Starts a round that syncs the log's own files.
+  std::unique_ptr<FlushJob> StartRound(bool background);
   absl::Status SyncNow();
+  // Before batches are removed: no replay of the journal may restore them.
+  absl::Status LeaveJournal();
   // Truncates the log at the batch at `extent.size` of a segment.
   absl::Status CutTo(const Segment::Extent& extent);
   absl::Status RecordStart(Offset offset);
@@ -118,7 +124,13 @@ class SegmentedLog : public PartitionLog, private LogMaintenance {
   absl::Status LowerOffsetFile(std::string_view name, Offset end) const;
   void Publish(SegmentList segments, Offset start, Offset end);
   void PublishDurable() {
-    published_.SetDurable(ledger_.point().end, ledger_.unsynced_bytes());
+    published_.SetDurable(link_.durable_end(), ledger_.point().end,
+                          link_.undurable_bytes());
+  }
+  // After FlushTracker::SyncAll.
+  void PublishAllSynced() {
+    link_.NoteAllSynced(ledger_.point().end);
+    PublishDurable();
   }
   absl::Status RemoveFiles(const SegmentList& segments, size_t begin,
                            size_t end);
@@ -144,6 +156,7 @@ class SegmentedLog : public PartitionLog, private LogMaintenance {
   ProducerWindow producers_;
   ProducerSnapshots snapshots_;
   FlushTracker ledger_;
+  JournalLink link_;
   std::vector<std::string_view> parts_;
   DeletedSegments deleted_;
   Offset clean_end_;

@@ -1,10 +1,12 @@
 """Tests that receipts state correctly how many replicas have a record.
 
-    receipts_test.py BARNABAS BROKER CONTROLLER RECORDER [--rounds N] [--seed N]
+    receipts_test.py BARNABAS BROKER CONTROLLER RECORDER [--rounds N] \
+        [--partitions N] [--seed N]
 
 In each round, all nodes lose power at the same time, at a random moment. Each
 record that was acknowledged as synced on n replicas must then be found by
-`barnabas inspect` on n disks. In some rounds, one broker is dead before.
+`barnabas inspect` on n disks, after each broker has replayed its journal
+without any other node. In some rounds, one broker is dead before.
 """
 
 import argparse
@@ -18,7 +20,7 @@ import replicated_cluster
 from harness import machines
 from harness.machines import BROKERS, PATIENCE, say, wait_for
 from harness.namespaces import Trouble, run
-from replicated_cluster import ALL_NODES, PARTITIONS, TOPIC, running_cluster
+from replicated_cluster import ALL_NODES, TOPIC, running_cluster
 from replicated_faults import Faults
 
 # Records per second of each of the two producers.
@@ -26,6 +28,8 @@ RATE = 2000
 # The power fails after so many receipts.
 RECEIPTS_MIN = 500
 RECEIPTS_MAX = 6000
+# A log that syncs its own files reserves 1 MiB.
+DISK_BYTES_PER_PARTITION = 2 << 20
 # v1.Durability
 LEADER_DISK, REPLICAS_DISK = 2, 4
 # The least part of the receipts of a healthy cluster that state 3 replicas.
@@ -38,12 +42,12 @@ Receipt = collections.namedtuple(
 class Recorder:
     """The producers and the receipts that they got."""
 
-    def __init__(self, cluster, program):
+    def __init__(self, cluster, program, partitions):
         self.path = os.path.join(cluster.folder, 'receipts')
         with open(self.path, 'wb') as output:
             self.process = subprocess.Popen(
                 cluster.network.inside(
-                    'callers', program, TOPIC, str(PARTITIONS), str(RATE),
+                    'callers', program, TOPIC, str(partitions), str(RATE),
                     *[cluster.client(broker) for broker in BROKERS]),
                 stdin=subprocess.PIPE, stdout=output,
                 preexec_fn=machines.end_with_parent)
@@ -64,22 +68,39 @@ class Recorder:
         return receipts
 
 
+def replay_journal(cluster, broker):
+    """Runs the broker until it has emptied its journal. It finds no other node.
+    """
+    def header():
+        with open(os.path.join(cluster.data(broker), 'journal'), 'rb') as file:
+            return file.read(4096 + 64)[4096:]
+
+    before = header()
+    cluster.start(broker)
+    wait_for('the replay on broker %d' % broker, lambda: header() != before)
+    cluster.kill(broker)
+
+
 def stored_values(cluster, broker):
     """Returns the values on a disk by partition and offset."""
     values = {}
-    for name, path in cluster.log_files(broker).items():
-        partition = int(name.split('/')[0].rsplit('-', 1)[1])
+    paths = list(cluster.log_files(broker).values())
+    while paths:
         # It fails at a batch that was written only in part, after it has
         # printed those before.
-        done = run(cluster.barnabas, 'inspect', 'segment', path, '--records',
+        done = run(cluster.barnabas, 'inspect', 'segment', *paths, '--records',
                    '-o', 'json', check=False)
+        read = 0
         for batch in json.loads(done.stdout)['batches']:
+            read = paths.index(batch['file'], read)
+            partition = int(os.path.dirname(batch['file']).rsplit('-', 1)[1])
             for record in batch['records']:
                 values[partition, int(record['offset'])] = record['value']
+        paths = paths[read + 1:] if done.returncode else []
     return values
 
 
-def run_round(cluster, recorder_program, choice):
+def run_round(cluster, recorder_program, partitions, choice):
     """Returns the receipts and how many of them state too many replicas."""
     dead = choice.choice(BROKERS) if choice.random() < 0.3 else None
     if dead:
@@ -88,12 +109,14 @@ def run_round(cluster, recorder_program, choice):
         wait_for('broker %d is not in sync' % dead, lambda: (
             all(dead not in each['isr'] for each in cluster.partitions() or
                 [{'isr': [dead]}])))
-    recorder = Recorder(cluster, recorder_program)
+    recorder = Recorder(cluster, recorder_program, partitions)
     count = choice.randrange(RECEIPTS_MIN, RECEIPTS_MAX)
     wait_for('%d receipts' % count, lambda: recorder.count() >= count)
     living = [node for node in ALL_NODES if node != dead]
     Faults(cluster, 'all', living, choice).lose_power()
     receipts = recorder.finish()
+    for broker in BROKERS:
+        replay_journal(cluster, broker)
     disks = [stored_values(cluster, broker) for broker in BROKERS]
     wrong = []
     for receipt in receipts:
@@ -127,6 +150,7 @@ def main():
     parser = argparse.ArgumentParser(description=__doc__.split('\n')[0])
     parser.add_argument('programs', nargs=4)
     parser.add_argument('--rounds', type=int, default=2)
+    parser.add_argument('--partitions', type=int, default=50)
     parser.add_argument('--seed', type=int,
                         default=replicated_cluster.seed_of_commit())
     chosen = parser.parse_args()
@@ -138,8 +162,10 @@ def main():
     *programs, recorder = map(os.path.realpath, chosen.programs)
     with running_cluster(os.path.join(folder, 'receipts'),
                          programs) as cluster:
-        cluster.set_up_topic(flush='disk')
-        count = sum(run_round(cluster, recorder, choice)
+        cluster.disk_bytes += chosen.partitions * DISK_BYTES_PER_PARTITION
+        cluster.set_up()
+        cluster.create_topic(chosen.partitions, flush='disk')
+        count = sum(run_round(cluster, recorder, chosen.partitions, choice)
                     for _ in range(chosen.rounds))
     say('%d rounds, %d receipts, all true' % (chosen.rounds, count))
 

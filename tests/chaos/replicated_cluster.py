@@ -30,14 +30,15 @@ EXIT_NOT_HEALTHY = 7
 class Disk:
     """A file system that can lose everything that was not synced."""
 
-    def __init__(self, image, place):
+    def __init__(self, image, place, size=DISK_BYTES):
+        self.size = size
         self.image = image
         self.place = place
 
     def make(self):
         """Makes an empty file system and mounts it."""
         with open(self.image, 'wb') as file:
-            file.truncate(DISK_BYTES)
+            file.truncate(self.size)
         run('mkfs.ext4', '-q', '-F', '-m', '0', '-E',
             'lazy_itable_init=0,lazy_journal_init=0', self.image)
         self.mount()
@@ -88,6 +89,7 @@ class ReplicatedCluster(machines.Cluster):
     def __init__(self, network, folder, programs):
         super().__init__(network, folder, programs)
         self.disks = {}
+        self.disk_bytes = DISK_BYTES
         # Nodes that a fault affects. They are not asked about the cluster.
         self.away = set()
         # The library of tests/e2e/clock_offset.cc, if a test sets clocks.
@@ -113,7 +115,8 @@ class ReplicatedCluster(machines.Cluster):
         return variables
 
     def prepare(self, node):
-        self.disks[node] = Disk(self.place(node) + '.image', self.place(node))
+        self.disks[node] = Disk(self.place(node) + '.image', self.place(node),
+                                self.disk_bytes)
         self.disks[node].make()
 
     def set_up_topic(self, **settings):

@@ -153,7 +153,9 @@ TEST_F(SyncFailure, NothingIsAcknowledgedAfterItAndOthersGoOn) {
   FailingSyncs failing(*cluster_->broker(), LogFile(), StraceOutput());
   ASSERT_OK(failing.AwaitAttached());
 
-  const v1::ProduceResult refused = Produce("t", 0, "during");
+  // So large that the log syncs its own files.
+  const v1::ProduceResult refused =
+      Produce("t", 0, std::string(512 << 10, 'x'));
   EXPECT_EQ(refused.error().code(), v1::ERROR_CODE_REQUEST_TIMED_OUT)
       << "the batch may be in the log: " << refused.ShortDebugString();
   ASSERT_OK(failing.AwaitInjected());
@@ -180,6 +182,20 @@ TEST_F(SyncFailure, NothingIsAcknowledgedAfterItAndOthersGoOn) {
   EXPECT_EQ(values.back(), "after");
   EXPECT_EQ(after.base_offset(), static_cast<int64_t>(values.size()) - 1);
   EXPECT_EQ(ReadAll("t", 1), (std::vector<std::string>{"before", "during"}));
+}
+
+TEST_F(SyncFailure, LogsSyncTheirOwnFilesWhenTheJournalCannot) {
+  cluster_->CreateTopic("t", 1);
+  EXPECT_FALSE(Produce("t", 0, "before").has_error());
+  FailingSyncs failing(*cluster_->broker(),
+                       cluster_->broker_data() + "/journal", StraceOutput());
+  ASSERT_OK(failing.AwaitAttached());
+  EXPECT_FALSE(Produce("t", 0, "during").has_error());
+  ASSERT_OK(failing.AwaitInjected());
+  failing.End();
+  EXPECT_TRUE(absl::StrContains(e2e::ReadText(cluster_->broker_output()),
+                                "The journal stops"));
+  EXPECT_EQ(ReadAll("t", 0), (std::vector<std::string>{"before", "during"}));
 }
 
 TEST_F(SyncFailure, AControllerThatCannotSyncStopsAndNamesTheCause) {

@@ -26,6 +26,7 @@
 #include "proto/types/error.h"
 #include "storage/env/metrics.h"
 #include "storage/log/checkpoint_file.h"
+#include "storage/log/file_names.h"
 #include "storage/log/identity.h"
 #include "storage/log/log_directory.h"
 #include "tests/support/sim_event_loop.h"
@@ -345,6 +346,7 @@ void BrokerNode::ReplaceDisk() {
   files_ = std::make_unique<support::FaultFiles>();
   store_ = std::make_shared<offsets::MemoryOffsetStore>();
   copy_ = nullptr;
+  durable_ends_.clear();
   ++disks_;
   const absl::Status written = log::WriteIdentity(
       files_.get(), kDirectory,
@@ -356,21 +358,45 @@ void BrokerNode::ReplaceDisk() {
   files_->SyncDirectory("/").IgnoreError();
 }
 
+log::LogDirectory::Options BrokerNode::OptionsOn(
+    env::FileSystem* files, const env::Clock* clock) const {
+  return {.files = files,
+          .clock = clock,
+          .path = kDirectory,
+          .node_id = NodeId(id_.value()),
+          .role = "broker",
+          .cluster_id = world_.membership.cluster,
+          .seed = world_.scheduler->Draw(),
+          .owner_files = {broker::kHighWatermarksFileName},
+          .journal_shape = world_.journal_shape};
+}
+
+void BrokerNode::CheckDurableEnds() {
+  if (!world_.has_sound_files) return;
+  const std::unique_ptr<support::FaultFiles> copy = files_->Crash(0);
+  const auto directory =
+      log::LogDirectory::Open(OptionsOn(copy.get(), &machine_clock_));
+  for (const auto& [key, end] : durable_ends_) {
+    const auto log = directory.ok()
+                         ? (*directory)->OpenLog(key, "", {.offset_gaps = true})
+                         : directory.status();
+    if (log.ok() && (*log)->facts().log_end >= end) continue;
+    return world_.membership.checker->Break(absl::StrCat(
+        "S1: the log ", key.ToString(), " of broker ", id_.value(),
+        " was durable up to offset ", end.value(), "; after a power cut: ",
+        log.ok() ? (*log)->facts().log_end.ToString()
+                 : log.status().ToString()));
+  }
+}
+
 void BrokerNode::Start() {
   CHECK(!up()) << "one life at a time";
   ++lives_;
   stopped_cleanly_ = false;
   world_.note(absl::StrCat("broker ", id_.value(), " starts"));
   auto clock = std::make_unique<env::CorrectedClock>(&machine_clock_);
-  auto directory = log::LogDirectory::Open(
-      {.files = files_.get(),
-       .clock = clock.get(),
-       .path = kDirectory,
-       .node_id = NodeId(id_.value()),
-       .role = "broker",
-       .cluster_id = world_.membership.cluster,
-       .seed = world_.scheduler->Draw(),
-       .owner_files = {broker::kHighWatermarksFileName}});
+  auto directory =
+      log::LogDirectory::Open(OptionsOn(files_.get(), clock.get()));
   if (!directory.ok()) {
     return world_.membership.checker->Break(absl::StrCat(
         "S1: broker ", id_.value(),
@@ -391,6 +417,11 @@ int64_t BrokerNode::rebuilt_tables() const {
 void BrokerNode::End(bool silently) {
   rebuilt_tables_ = rebuilt_tables();
   truncated_records_ = truncated_records();
+  durable_ends_.clear();
+  for (const auto& partition : life_->table.All()) {
+    const auto log = partition->Log();
+    if (log.ok()) durable_ends_[partition->key()] = (*log)->facts().durable_end;
+  }
   if (!silently) life_->membership->Close();
   life_->loop->Stop();
   life_->partitions.Stop();
@@ -413,6 +444,7 @@ void BrokerNode::CutPower() {
   if (up()) End(/*silently=*/true);
   files_ = std::move(after);
   ++boots_;
+  CheckDurableEnds();
 }
 
 void BrokerNode::BeginStop() {
@@ -452,6 +484,7 @@ bool BrokerNode::HasRecords(const TopicPartition& key) {
 
 void BrokerNode::RemoveLog(const TopicPartition& key) {
   CHECK(!up()) << "the disk is in use";
+  durable_ends_.erase(key);
   const std::string folder = PathOf(key);
   const auto names = files_->List(folder);
   if (!names.ok()) return;
@@ -460,6 +493,13 @@ void BrokerNode::RemoveLog(const TopicPartition& key) {
   }
   files_->RemoveDirectory(folder).IgnoreError();
   files_->SyncDirectory(kDirectory).IgnoreError();
+}
+
+bool BrokerNode::RemoveJournal() {
+  CHECK(!up()) << "the disk is in use";
+  return files_->RemoveFile(log::JoinPath(kDirectory, log::kJournalFileName))
+             .ok() &&
+         files_->SyncDirectory(kDirectory).ok();
 }
 
 void BrokerNode::TakeCopy() { copy_ = files_->Crash(world_.scheduler->Draw()); }

@@ -10,6 +10,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -23,6 +24,7 @@
 #include "proto/types/topic_partition.h"
 #include "proto/types/uuid.h"
 #include "storage/env/corrected_clock.h"
+#include "storage/log/log_directory.h"
 #include "tests/sim/controller_node.h"
 #include "tests/sim/sim_follow_streams.h"
 #include "tests/sim/sim_links.h"
@@ -52,6 +54,10 @@ struct BrokerWorld {
   std::function<void(const internal::v1::AlterPartitionsRequest&)> on_proposed;
   // The longest time of a worker task, which determines the speed of the disk.
   absl::Duration disk_time_max;
+  // So small that the ring wraps and fills.
+  log::JournalShape journal_shape = {8 * kKiB, 64, kKiB};
+  // Whether only the broker changes its files, apart from the methods below.
+  bool has_sound_files = false;
   // Called with a description of each event.
   std::function<void(const std::string&)> note = [](const std::string&) {};
 };
@@ -91,6 +97,8 @@ class BrokerNode {
   void ReplaceDisk();
   // Removes the folder of a partition from a node that is down.
   void RemoveLog(const TopicPartition& key);
+  // Returns false if the node, which is down, has no journal.
+  bool RemoveJournal();
   // Whether a segment of the log on the disk has any bytes.
   bool HasRecords(const TopicPartition& key);
 
@@ -135,9 +143,15 @@ class BrokerNode {
   struct Life;
 
   void End(bool silently);
+  log::LogDirectory::Options OptionsOn(env::FileSystem* files,
+                                       const env::Clock* clock) const;
+  // S1: a start finds all that the last run has called durable.
+  void CheckDurableEnds();
 
   const BrokerWorld world_;
   const BrokerId id_;
+  // Of the logs that were open when the last run ended.
+  std::map<TopicPartition, Offset> durable_ends_;
 
   std::unique_ptr<support::FaultFiles> files_;
   std::shared_ptr<offsets::MemoryOffsetStore> store_;

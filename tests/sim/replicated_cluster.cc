@@ -164,7 +164,10 @@ ReplicatedCluster::ReplicatedCluster(const SimOptions& options, Clients clients)
   quorum_.SetDelayMax(absl::Milliseconds(1 + Draw(5)));
   links_.SetDelayMax(absl::Milliseconds(1 + Draw(Draw(4) == 0 ? 50 : 3)));
   // Clusters keep an older level until it is raised.
-  metadata_level_ = Draw(8) > 0 ? image::kReleasedLevel : image::kGroupsLevel;
+  const int64_t age = Draw(8);
+  metadata_level_ = age == 0   ? image::kGroupsLevel
+                    : age == 1 ? image::kKafkaLevel
+                               : image::kReleasedLevel;
   has_wrong_state_ = clients_ == Clients::kProducers &&
                      metadata_level_ >= image::kLogComparisonLevel &&
                      Draw(3) > 0;
@@ -236,7 +239,9 @@ void ReplicatedCluster::MakeBrokers() {
         if (wrong_state_ != nullptr) wrong_state_->OnProposed(request);
       };
   world.note = [this](const std::string& event) { Note(event); };
+  world.has_sound_files = !has_wrong_state_;
   for (const int32_t id : kBrokerIds) {
+    world.journal_shape.ring_bytes = 2 * kKiB << Draw(4);
     world.disk_time_max = absl::Milliseconds(1 + Draw(Draw(4) == 0 ? 60 : 5));
     brokers_.push_back(std::make_unique<BrokerNode>(world, BrokerId(id)));
     brokers_.back()->Start();

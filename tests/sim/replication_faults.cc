@@ -23,6 +23,7 @@ ReplicationFaults::ReplicationFaults(
   rates_.lost_disk = some(0.3);
   rates_.lost_log = some(0.6);
   rates_.full_disk = some(0.01 * deps.outages);
+  rates_.failed_journal = some(0.02 * deps.outages);
   rates_.controller = some(0.02 * deps.outages);
   rates_.cut = some(0.15 * deps.outages);
   rates_.trim = some(0.04);
@@ -113,6 +114,11 @@ void ReplicationFaults::OnBroker(BrokerNode& broker) {
   const bool full = d.Chance(rates_.full_disk);
   const int64_t room = d.Draw(0, 4096);
   if (d.Chance(0.1)) broker.files().plan()->SetCapacity(std::nullopt);
+  // Clients must not notice this.
+  if (d.Chance(rates_.failed_journal) && d.Take("fail the journal", id)) {
+    broker.files().plan()->Fail(
+        {.action = support::FileAction::kSync, .path_part = "/journal"});
+  }
   if (deps_.checker->IsLossPending()) return;
   if ((kill || power) && MayEndUncleanly(broker) &&
       d.Take(power ? "cut power" : "kill", id)) {

@@ -79,6 +79,7 @@ class ReplicationFaults {
     double lost_disk = 0;
     double lost_log = 0;
     double full_disk = 0;
+    double failed_journal = 0;
     double controller = 0;
     double cut = 0;
     double trim = 0;

@@ -40,6 +40,8 @@ struct Known {
   { SeededBug::name, #name, "replication" }
 #define WRONG_STATE(name) \
   { SeededBug::name, #name, "wrong-state" }
+#define JOURNAL(name) \
+  { SeededBug::name, #name, "journal" }
 #define GROUPS(name) \
   { SeededBug::name, #name, "groups" }
 constexpr Known kKnown[] = {
@@ -92,6 +94,12 @@ constexpr Known kKnown[] = {
     WRONG_STATE(kResumesOpenHandover),
     WRONG_STATE(kHidesDamage),
     WRONG_STATE(kAcknowledgesWhileCutOff),
+    JOURNAL(kSkipsJournalSync),
+    JOURNAL(kBelievesFailedJournal),
+    JOURNAL(kReleasesNewerBatches),
+    JOURNAL(kOverwritesPinnedRounds),
+    JOURNAL(kReplaysTruncatedBatches),
+    JOURNAL(kReplaysWithoutSync),
     GROUPS(kAssignsBeforeRelease),
     GROUPS(kChecksCommitOnArrivalOnly),
     GROUPS(kRepliesBeforeHighWatermark),
@@ -113,6 +121,7 @@ constexpr Known kKnown[] = {
     GROUPS(kReleasesOwnedPartitions),
 };
 #undef GROUPS
+#undef JOURNAL
 #undef KNOWN
 #undef REPLICATION
 #undef WRONG_STATE

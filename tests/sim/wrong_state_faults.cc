@@ -197,12 +197,15 @@ void WrongStateFaults::ChangeMachine(BrokerNode& broker) {
       !IsAmong(state.elr, broker.id()))
     return;
   const bool one = MayBeWrong(broker, partition, broker.stopped_cleanly());
-  if (old_disk &&
+  const bool all =
       std::all_of(deps_.partitions->begin(), deps_.partitions->end(),
                   [&](const SimPartition& each) {
                     return MayBeWrong(broker, each, false);
-                  }) &&
-      d.Take("restore an old disk", id)) {
+                  });
+  if (lost_files && all && choice % 3 == 0 &&
+      d.Take("remove the journal", id)) {
+    RemoveJournal(broker);
+  } else if (old_disk && all && d.Take("restore an old disk", id)) {
     ++counts_.old_copies;
     for (const SimPartition& each : *deps_.partitions) {
       deps_.checker->OnWrongLog(broker.id(), each.key);
@@ -220,6 +223,14 @@ void WrongStateFaults::ChangeMachine(BrokerNode& broker) {
     ++counts_.wrong_clocks;
     wrong_clock_ = &broker;
     broker.SetClockAhead(absl::Hours(choice % 2 == 0 ? 8 * 24 : -8 * 24));
+  }
+}
+
+void WrongStateFaults::RemoveJournal(BrokerNode& broker) {
+  if (!broker.RemoveJournal()) return;
+  ++counts_.lost_files;
+  for (const SimPartition& each : *deps_.partitions) {
+    deps_.checker->OnWrongLog(broker.id(), each.key);
   }
 }
 

@@ -92,6 +92,7 @@ class WrongStateFaults {
   // `convicts_itself`: the broker still has its exact high watermark.
   bool MayBeWrong(const BrokerNode& broker, const SimPartition& partition,
                   bool convicts_itself) const;
+  void RemoveJournal(BrokerNode& broker);
   void RemoveFiles(BrokerNode& broker, const TopicPartition& key,
                    int64_t choice);
   void FlipBit(BrokerNode& broker, const TopicPartition& key, int64_t choice);

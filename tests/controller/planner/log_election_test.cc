@@ -201,6 +201,23 @@ TEST_F(LogElectionTest, ASingleReplicaReportsAPowerCutButNoCrash) {
   EXPECT_EQ(after_.loss.cause, RecordLoss::CAUSE_POWER_CUT);
 }
 
+TEST_F(LogElectionTest, ALogWithADamagedJournalIsNotTrusted) {
+  Report(1, {{0, 70}}).set_history(LogReport::HISTORY_INCOMPLETE);
+  Report(3, {{0, 60}});
+  EXPECT_THAT(Elect(60), HasSubstr("only broker 2 is known to have"));
+  Report(2, {{0, 80}});
+  EXPECT_EQ(Elect(), "isr 2, led by 2");
+  EXPECT_EQ(after_.loss, image::RecordLoss());
+}
+
+TEST_F(LogElectionTest, ASingleReplicaWithADamagedJournalReportsALoss) {
+  state_.replicas = state_.isr;
+  state_.elr.clear();
+  Report(1, {{0, 70}}, {0, 70}).set_history(LogReport::HISTORY_INCOMPLETE);
+  EXPECT_EQ(Elect(), "isr 1, led by 1");
+  EXPECT_EQ(after_.loss.cause, RecordLoss::CAUSE_INCOMPLETE_LOGS);
+}
+
 TEST_F(LogElectionTest, AnIntactLogWinsOverADamagedOne) {
   LogReport& damaged = Report(1, {{4, 120}, {0, 100}}, {0, 100});
   damaged.set_condition(LogReport::CONDITION_DAMAGED);

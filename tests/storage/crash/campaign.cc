@@ -42,6 +42,8 @@ std::vector<RunOptions> Workloads(const Scale& scale) {
     options.seed = scale.first_seed + i;
     options.steps = Workload::DrawSteps(options.seed, scale.steps);
     all.push_back(options);
+    options.steps = Workload::DrawJournalSteps(options.seed, scale.steps);
+    all.push_back(options);
   }
   return all;
 }
@@ -117,7 +119,7 @@ std::optional<Failure> FailedOperations(const Scale& scale, Tally* tally) {
 std::optional<Failure> FullDisks(const Scale& scale, Tally* tally) {
   for (RunOptions options : Workloads(scale)) {
     std::erase_if(options.steps, [](char step) {
-      return std::string_view("wdun").find(step) != std::string_view::npos;
+      return std::string_view("wdunxK").find(step) != std::string_view::npos;
     });
     options.images_per_operation = scale.images;
     for (int64_t left = 3000; left < 20000; left += 131 * scale.fault_stride) {
@@ -175,6 +177,11 @@ const std::vector<std::string_view>& Scripts() {
       "aaaaaaaaaaaaaaaaaafTTAggggAfTggggafw",
       // Segments are closed by age.
       "agagfagagagfagfTagfkw",
+      // The ring of the journal wraps and fills, beside direct batches.
+      "aafjaaffaAaffcaaffCCCraaffaaffaAaffCCCraaffaaffaaffaaffaaffCCrKaaffw",
+      // The journal has batches that are truncated or trimmed, and those of a
+      // deleted partition.
+      "jaaaafftaaffTeaaffmaaffxaaaffbaaffKaaaffcttaaffCCxaaff",
   };
   return *scripts;
 }

@@ -136,6 +136,7 @@ Verdict CheckFlipped(const NodeModel& model, const Image& image,
   options.path = kDirectory;
   options.node_id = model.identity.node_id;
   options.role = model.identity.role;
+  options.journal_shape = kJournalShape;
   tally->CountCheck("S3");
   const auto directory = log::LogDirectory::Open(options);
   if (!directory.ok()) {

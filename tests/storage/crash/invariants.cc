@@ -265,6 +265,7 @@ Verdict CheckSmallFiles(const NodeModel& model, const Image& image) {
       if (!point.ok()) return Broken("S9", point.status());
       const auto synced = model.points.find(path);
       if (synced != model.points.end() && !image.synced_data_lost &&
+          log::EraOf((*point)->round) == log::EraOf(synced->second) &&
           (*point)->round < synced->second) {
         return Broken(
             "S3", absl::StrCat(path, " went back from round ", synced->second,
@@ -286,6 +287,7 @@ log::LogDirectory::Options OptionsFor(const NodeModel& model,
   options.node_id = model.identity.node_id;
   options.role = model.identity.role;
   options.cluster_id = model.identity.cluster_id;
+  options.journal_shape = kJournalShape;
   return options;
 }
 
@@ -352,6 +354,9 @@ Verdict Examination::OpenDirectory() {
   auto directory = log::LogDirectory::Open(OptionsFor(model_, image_));
   if (!directory.ok()) return Broken("S8", directory.status());
   directory_ = *std::move(directory);
+  if (directory_->HasJournalDamage()) {
+    return Broken("S3", "a torn end of the journal was taken for damage");
+  }
   return std::nullopt;
 }
 

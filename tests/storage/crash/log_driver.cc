@@ -33,6 +33,7 @@ void LogDriver::Attach(std::unique_ptr<log::PartitionLog> log) {
 
 void LogDriver::Drop() {
   job_.reset();
+  checkpoint_.reset();
   log_.reset();
 }
 
@@ -110,9 +111,21 @@ void LogDriver::StartFlush() {
 
 absl::Status LogDriver::RunFlush() {
   StartFlush();
-  if (job_ == nullptr) return absl::OkStatus();
+  return RunJob(std::move(job_));
+}
+
+void LogDriver::StartCheckpoint() {
+  if (checkpoint_ == nullptr) checkpoint_ = log_->StartCheckpoint();
+}
+
+absl::Status LogDriver::RunCheckpoint() {
+  StartCheckpoint();
+  return RunJob(std::move(checkpoint_));
+}
+
+absl::Status LogDriver::RunJob(std::unique_ptr<log::FlushJob> job) {
+  if (job == nullptr) return absl::OkStatus();
   const log::PartitionLog::Facts before = log_->facts();
-  const std::unique_ptr<log::FlushJob> job = std::move(job_);
   const absl::Status status = job->Run();
   log_->FinishFlush(*job, status);
   if (before.failed) {
@@ -172,6 +185,7 @@ absl::Status LogDriver::Retain() {
 
 absl::Status LogDriver::Close() {
   job_.reset();
+  checkpoint_.reset();
   const absl::Status status = log_->Close();
   if (status.ok()) model_->Done(log_->facts());
   return status;

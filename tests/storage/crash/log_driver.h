@@ -38,6 +38,8 @@ class LogDriver {
   absl::Status AppendLarge();
   void StartFlush();
   absl::Status RunFlush();
+  void StartCheckpoint();
+  absl::Status RunCheckpoint();
   absl::Status Truncate(int64_t records_max);
   absl::Status MoveStart();
   absl::Status BeginBeyondEnd();
@@ -50,6 +52,8 @@ class LogDriver {
   record::BatchProducer DrawProducer();
   absl::Status Store(std::string sent, std::vector<int64_t> times_ms,
                      const record::BatchProducer& producer);
+  // `job` may be null.
+  absl::Status RunJob(std::unique_ptr<log::FlushJob> job);
   absl::Status MoveStartTo(Offset start);
   // Records the result in the model.
   absl::Status Told(const absl::Status& status);
@@ -59,6 +63,7 @@ class LogDriver {
 
   std::unique_ptr<log::PartitionLog> log_;
   std::unique_ptr<log::FlushJob> job_;
+  std::unique_ptr<log::FlushJob> checkpoint_;
   int32_t epoch_ = 0;
   std::map<ProducerId, int32_t> sequences_;
   std::map<ProducerId, int16_t> producer_epochs_;

@@ -16,6 +16,7 @@
 #include "proto/types/ids.h"
 #include "proto/types/topic_partition.h"
 #include "storage/log/identity.h"
+#include "storage/log/journal_format.h"
 #include "storage/log/log_config.h"
 #include "tests/storage/crash/log_model.h"
 
@@ -24,6 +25,9 @@ namespace barnabas::crash {
 inline constexpr char kDirectory[] = "data";
 // A file that does not belong to Barnabas.
 inline constexpr char kUnrelatedFile[] = "data/notes";
+
+// So small that the ring wraps and fills, and that large batches are direct.
+inline constexpr log::JournalShape kJournalShape = {4096, 64, 1024};
 
 // Possible locations of a partition's directory.
 struct PossibleLocations {

@@ -26,7 +26,15 @@ log::LogDirectory::Options OptionsOf(const NodeModel& model,
   options.node_id = model.identity.node_id;
   options.role = model.identity.role;
   options.cluster_id = model.identity.cluster_id;
+  options.journal_shape = kJournalShape;
   return options;
+}
+
+std::string Draw(std::string_view weights, uint64_t seed, int count) {
+  std::mt19937_64 random(seed ^ 0x5eed);
+  std::string steps;
+  for (int i = 0; i < count; ++i) steps += weights[random() % weights.size()];
+  return steps;
 }
 
 }  // namespace
@@ -55,8 +63,9 @@ absl::Status Workload::Format() {
 }
 
 absl::Status Workload::OpenDirectory() {
-  ASSIGN_OR_RETURN(
-      directory_, log::LogDirectory::Open(OptionsOf(*model_, files_, &clock_)));
+  log::LogDirectory::Options options = OptionsOf(*model_, files_, &clock_);
+  options.seed = ++starts_;
+  ASSIGN_OR_RETURN(directory_, log::LogDirectory::Open(options));
   // It is permanently deleted before anything is written.
   model_->clean_stop.reset();
   ++model_->version;
@@ -111,7 +120,7 @@ absl::Status Workload::StopAndStart() {
   return absl::OkStatus();
 }
 
-absl::Status Workload::Remove(bool set_aside) {
+absl::Status Workload::Remove(bool set_aside, bool creates_again) {
   if (drivers_.size() < 2) return absl::OkStatus();
   auto chosen = drivers_.begin();
   std::advance(chosen, random_() % drivers_.size());
@@ -129,7 +138,9 @@ absl::Status Workload::Remove(bool set_aside) {
   }
   where.may_be_present = false;
   ++model_->version;
-  return absl::OkStatus();
+  if (!creates_again) return absl::OkStatus();
+  model_->logs[partition] = LogModel();
+  return OpenLog(partition, /*is_new=*/true);
 }
 
 void Workload::Abandon() {
@@ -204,21 +215,37 @@ absl::Status Workload::Step(char step) {
       return Remove(/*set_aside=*/false);
     case 'u':
       return Remove(/*set_aside=*/true);
+    case 'x':
+      return Remove(/*set_aside=*/false, /*creates_again=*/true);
+    case 'j':
+      return directory_->StartJournal();
+    case 'c':
+      driver->StartCheckpoint();
+      return absl::OkStatus();
+    case 'C':
+      return driver->RunCheckpoint();
+    case 'r':
+      return directory_->journal().Trim();
+    case 'K':
+      return Restart();
     default:
       LOG(FATAL) << "there is no step '" << step << "'";
   }
 }
 
 std::string Workload::DrawSteps(uint64_t seed, int count) {
-  static constexpr std::string_view kWeights =
+  return Draw(
       "aaaaaaaaaaaaaaaaaaaaaaAAAAAAAAAAAAffffffffffffffffsssstttTTmmmkkbwweeg"
-      "gnndu";
-  std::mt19937_64 random(seed ^ 0x5eed);
-  std::string steps;
-  for (int i = 0; i < count; ++i) {
-    steps += kWeights[random() % kWeights.size()];
-  }
-  return steps;
+      "gnndu",
+      seed, count);
+}
+
+std::string Workload::DrawJournalSteps(uint64_t seed, int count) {
+  return "j" + Draw(
+                   "aaaaaaaaaaaaaaaaaaaaaaaaAAAAAAAAffffffffffffffffffsssstttTT"
+                   "mmkkbweeg"
+                   "gnnduxxccccCCCCCCCCrrrrrjKK",
+                   seed, count);
 }
 
 }  // namespace barnabas::crash

@@ -11,6 +11,9 @@
 //   t truncate a little T truncate much             m move the log start
 //   b begin beyond end  k retention                 w clean stop and start
 //   n new partition     d delete one                u move one aside
+//   j start the journal c start a checkpoint        C finish it (or run one)
+//   r trim the journal  x delete a partition and create it again
+//   K kill the process and start it again
 #ifndef BARNABAS_TESTS_STORAGE_CRASH_WORKLOAD_H_
 #define BARNABAS_TESTS_STORAGE_CRASH_WORKLOAD_H_
 
@@ -51,6 +54,8 @@ class Workload {
 
   // Returns `count` random steps, mostly appends and flushes.
   static std::string DrawSteps(uint64_t seed, int count);
+  // The same with a journal.
+  static std::string DrawJournalSteps(uint64_t seed, int count);
 
  private:
   LogDriver* DrawDriver();
@@ -58,7 +63,7 @@ class Workload {
   absl::Status OpenLog(const TopicPartition& partition, bool is_new);
   absl::Status NewPartition();
   absl::Status StopAndStart();
-  absl::Status Remove(bool set_aside);
+  absl::Status Remove(bool set_aside, bool creates_again = false);
 
   // Constant after construction.
   env::FileSystem* const files_;
@@ -70,6 +75,7 @@ class Workload {
   std::unique_ptr<log::LogDirectory> directory_;
   std::map<TopicPartition, std::unique_ptr<LogDriver>> drivers_;
   uint64_t topics_ = 0;
+  uint64_t starts_ = 0;
   int64_t broker_epoch_ = 0;
 };
 

@@ -95,7 +95,8 @@ TEST_F(FlushRoundTest, OnlyLargeBackgroundRoundsWriteBackBeforeTheySync) {
     work_.bytes = bytes;
     const int64_t before = files_.plan()->CountOf(FileAction::kSync);
     EXPECT_OK(FlushRound(work_).Run());
-    return (files_.plan()->CountOf(FileAction::kSync) - before) /
+    // One more sync stores the point.
+    return (files_.plan()->CountOf(FileAction::kSync) - before - 1) /
            std::ssize(work_.dirty);
   };
   EXPECT_EQ(calls(true, 64 << 20), 2);

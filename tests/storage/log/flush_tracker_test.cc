@@ -27,7 +27,7 @@ class FlushTrackerTest : public testing::Test {
   }
   std::unique_ptr<FlushRound> Start(int64_t end) {
     return ledger_->Start(At(end), active_, EpochHistory(),
-                          /*background=*/false);
+                          FlushTracker::Kind());
   }
 
   support::FaultFiles files_;
@@ -46,7 +46,7 @@ TEST_F(FlushTrackerTest, ARoundTakesWhatWasAppendedBeforeIt) {
   ledger_->Finish(*round);
   EXPECT_FALSE(ledger_->in_flight());
   EXPECT_EQ(ledger_->point().end, Offset(5));
-  EXPECT_EQ(ledger_->unsynced_bytes(), 30);
+  EXPECT_EQ(Start(9)->work().bytes, 30);
 }
 
 TEST_F(FlushTrackerTest, TheNextRoundBringsThePointOfTheOneBefore) {

@@ -51,7 +51,7 @@ TEST(IdentityTest, OtherFormatsAndOwnersAreRefusedWithoutChanges) {
   FaultFiles files;
   ASSERT_OK(files.CreateDirectory("d"));
   ASSERT_OK(ReplaceFile(&files, "d", "identity",
-                        SealText({{"format", "2"}, {"what", "ever"}})));
+                        SealText({{"format", "3"}, {"what", "ever"}})));
   const int64_t changes = Changes(&files);
   EXPECT_THAT(ReadIdentity(&files, "d"),
               HasErrorCode(ErrorCode::kUnsupportedFormat));

@@ -64,7 +64,7 @@ TEST_F(PublishedLogTest, ReadersSeeTheEraAndTheRange) {
 
 TEST_F(PublishedLogTest, AFailedLogIsReadableUpToItsDurableEnd) {
   Append(5, 0);
-  log_->SetDurable(Offset(6), 10);
+  log_->SetDurable(Offset(6), Offset(6), 10);
   log_->SetFailed();
   ASSERT_OK_AND_ASSIGN(const auto snapshot, log_->SnapshotFor(Offset(4)));
   EXPECT_EQ(snapshot.end, Offset(6));
@@ -75,7 +75,7 @@ TEST_F(PublishedLogTest, AFailedLogIsReadableUpToItsDurableEnd) {
 TEST_F(PublishedLogTest, ATruncationKeepsTheDurableEndInTheLog) {
   Append(5, 0);
   Append(5, 1);
-  log_->SetDurable(Offset(13), 0);
+  log_->SetDurable(Offset(13), Offset(13), 0);
   EXPECT_TRUE(log_->CutEpochs(Offset(4), Offset(8)));
   EXPECT_FALSE(log_->CutEpochs(Offset(4), Offset(8)));
   log_->Publish(log_->segments(), Offset(4), Offset(8), {});

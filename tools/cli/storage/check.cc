@@ -9,7 +9,9 @@
 #include "proto/types/status_macros.h"
 #include "proto/types/topic_partition.h"
 #include "storage/env/posix_file.h"
+#include "storage/log/file_names.h"
 #include "storage/log/identity.h"
+#include "storage/log/journal_reader.h"
 #include "storage/log/verify.h"
 #include "tools/cli/frame/exit_code.h"
 #include "tools/cli/frame/session.h"
@@ -76,6 +78,21 @@ std::string KindText(log::FindingKind kind) {
       return "REBUILDABLE";
   }
   return "";
+}
+
+// Returns the damage in the journal of `directory`, or an empty text.
+absl::StatusOr<std::string> FindJournalDamage(env::FileSystem* files,
+                                              const std::string& directory) {
+  const std::string path = log::JoinPath(directory, log::kJournalFileName);
+  if (!files->Exists(path)) return "";
+  ASSIGN_OR_RETURN(const std::unique_ptr<env::File> file,
+                   files->Open(path, env::OpenMode::kRead));
+  const auto ignore = [](const auto&...) {};
+  ASSIGN_OR_RETURN(const std::string damage, log::ReadJournal(*file, ignore));
+  if (damage.empty()) return damage;
+  // A running broker may just have written that round.
+  ASSIGN_OR_RETURN(const std::string again, log::ReadJournal(*file, ignore));
+  return again == damage ? damage : "";
 }
 
 class Verifying {
@@ -159,6 +176,15 @@ absl::Status RunVerify(Session& session, const std::string& directory) {
     verifying.Add(folder, found);
   }
   RETURN_IF_ERROR(session.Print(verifying.Finish()));
+  ASSIGN_OR_RETURN(const std::string journal,
+                   FindJournalDamage(&files, directory));
+  if (verifying.unsound() == 0 && !journal.empty()) {
+    return WithExitCode(
+        MakeError(ErrorCode::kCorruptLog, journal,
+                  "check the disk; after a crash, the broker restores lost "
+                  "records from other replicas"),
+        static_cast<int>(ExitCode::kRefused));
+  }
   if (verifying.unsound() == 0) return absl::OkStatus();
   return WithExitCode(
       MakeError(ErrorCode::kCorruptLog,
