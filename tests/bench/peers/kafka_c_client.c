@@ -270,8 +270,9 @@ static int tail(rd_kafka_conf_t* c, const char* topic) {
   rd_kafka_t* k = open_client(RD_KAFKA_CONSUMER, c);
   rd_kafka_topic_t* t = rd_kafka_topic_new(k, topic, NULL);
   rd_kafka_queue_t* q = rd_kafka_queue_new(k);
+  // librdkafka would look up RD_KAFKA_OFFSET_END after the first answer.
   for (int i = partitions_of(k, t); i-- > 0;)
-    if (rd_kafka_consume_start_queue(t, i, RD_KAFKA_OFFSET_END, q))
+    if (rd_kafka_consume_start_queue(t, i, end_of(k, topic, i), q))
       check(rd_kafka_last_error(), "starting to fetch");
   for (long n = 0;;) {
     ssize_t got = rd_kafka_consume_batch_queue(q, 20, m, kBatch);
@@ -492,11 +493,6 @@ static void* e2e_send(void* unused) {
   }
   rd_kafka_flush(e2e_producer, 30000);
   return NULL;
-}
-
-static int by_value(const void* a, const void* b) {
-  double d = *(const double*)a - *(const double*)b;
-  return (d > 0) - (d < 0);
 }
 
 // Sends records with the time 0, until one has arrived and the consumer has
