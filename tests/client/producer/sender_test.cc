@@ -172,6 +172,8 @@ TEST_F(GatheringTest, BatchesThatWaitForABusyLinkLeaveTogether) {
   std::array<Outcome, 3> outcomes;
   Send("unanswered", &outcomes[0]);
   loop_.PassUntil([this] { return counts_.batches_sent == 2; });
+  // A batch that is as old as the last response would not wait.
+  loop_.Advance(absl::Milliseconds(1));
   Send("early", &outcomes[1], 1);
   loop_.Advance(absl::Milliseconds(3));
   Send("late", &outcomes[2], 2);
