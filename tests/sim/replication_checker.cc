@@ -588,6 +588,12 @@ void ReplicationChecker::CheckVisible(const BrokerNode& broker,
   }
   const std::optional<Records> records = ReadLog(log, from, end, tracked);
   if (!records.has_value()) return;
+  // The checksum covers neither the offset nor the length of a batch. A flipped
+  // bit there hides records, which another replica must show first.
+  if (IsFlipped(log, tracked) && !tracked.about.compacted &&
+      std::ssize(*records) < end.value() - from.value()) {
+    return;
+  }
   const auto mix = [this](int64_t value) {
     fingerprint_ = (fingerprint_ ^ static_cast<uint64_t>(value)) *
                    uint64_t{0x9E3779B97F4A7C15};
