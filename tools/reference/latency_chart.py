@@ -38,7 +38,7 @@ def render(page: str) -> str:
         f'<svg xmlns="http://www.w3.org/2000/svg" width="{_WIDTH}" '
         f'height="{_HEIGHT}" font-family="sans-serif" font-size="13">',
         f'<rect width="{_WIDTH}" height="{_HEIGHT}" fill="white"/>',
-        _text(12, 26, 'Median time to the acknowledgement; only Barnabas syncs',
+        _text(12, 26, 'Median time to the acknowledgement, default settings',
               ' font-weight="bold"')]
     for value in (10**power for power in range(decades + 1)):
         parts += [f'<path d="M{_LEFT} {y_of(value):.0f}H{right}" '
