@@ -376,10 +376,10 @@ void BrokerNode::CheckDurableEnds() {
   const std::unique_ptr<support::FaultFiles> copy = files_->Crash(0);
   const auto directory =
       log::LogDirectory::Open(OptionsOn(copy.get(), &machine_clock_));
-  for (const auto& [key, end] : durable_ends_) {
-    const auto log = directory.ok()
-                         ? (*directory)->OpenLog(key, "", {.offset_gaps = true})
-                         : directory.status();
+  for (const auto& [key, durable] : durable_ends_) {
+    const auto& [end, config] = durable;
+    const auto log = directory.ok() ? (*directory)->OpenLog(key, "", config)
+                                    : directory.status();
     if (log.ok() && (*log)->facts().log_end >= end) continue;
     return world_.membership.checker->Break(absl::StrCat(
         "S1: the log ", key.ToString(), " of broker ", id_.value(),
@@ -420,7 +420,9 @@ void BrokerNode::End(bool silently) {
   durable_ends_.clear();
   for (const auto& partition : life_->table.All()) {
     const auto log = partition->Log();
-    if (log.ok()) durable_ends_[partition->key()] = (*log)->facts().durable_end;
+    if (!log.ok()) continue;
+    durable_ends_[partition->key()] = {(*log)->facts().durable_end,
+                                       partition->settings().log};
   }
   if (!silently) life_->membership->Close();
   life_->loop->Stop();

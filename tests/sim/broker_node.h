@@ -150,8 +150,9 @@ class BrokerNode {
 
   const BrokerWorld world_;
   const BrokerId id_;
-  // Of the logs that were open when the last run ended.
-  std::map<TopicPartition, Offset> durable_ends_;
+  // Of the logs that were open when the last run ended. The settings tell
+  // recovery whether a log may end after a gap.
+  std::map<TopicPartition, std::pair<Offset, log::LogConfig>> durable_ends_;
 
   std::unique_ptr<support::FaultFiles> files_;
   std::shared_ptr<offsets::MemoryOffsetStore> store_;
