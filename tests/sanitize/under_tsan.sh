@@ -17,5 +17,7 @@ suppressions=$(mktemp "${TEST_TMPDIR:-/tmp}/tsan.XXXXXX")
     sed -nE 's,.*/(lib(absl_|grpc|gpr|protobuf|glog)[^/ ]*\.so).*,called_from_lib:\1,p' |
     sort -u
 } > "$suppressions"
-export TSAN_OPTIONS="halt_on_error=1 second_deadlock_stack=1 suppressions=$suppressions"
+# llvm-symbolizer does not start with the preloaded library.
+export TSAN_OPTIONS="halt_on_error=1 second_deadlock_stack=1 suppressions=$suppressions
+  external_symbolizer_path=$(command -v addr2line)"
 exec env LD_PRELOAD="$(readlink -f "$library")" "$@"

@@ -21,7 +21,8 @@ namespace {
 // A loop with one socket, which sends back what it receives.
 class PollerTest : public testing::Test, private SocketEvents {
  protected:
-  PollerTest() {
+  // Not in the constructor, because the loop calls OnReady at once.
+  void SetUp() override {
     int pair[2];
     EXPECT_EQ(socketpair(AF_UNIX, SOCK_STREAM, 0, pair), 0);
     client_ = pair[0];
@@ -30,7 +31,7 @@ class PollerTest : public testing::Test, private SocketEvents {
       EXPECT_OK(socket_->Start(this));
     });
   }
-  ~PollerTest() override {
+  void TearDown() override {
     OnLoop([&] { socket_ = nullptr; });
     close(client_);
   }
