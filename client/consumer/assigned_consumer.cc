@@ -25,8 +25,6 @@ namespace {
 // The default number of records per Poll: few enough to stay in a core's cache
 // until they are used, and enough to make the cost of a Poll negligible.
 constexpr int64_t kRecordsAtOnce = 2048;
-// How long other partitions wait for the one that should be read first.
-constexpr absl::Duration kFirstTurnPatience = absl::Milliseconds(500);
 
 absl::Status NotAssigned(const ConsumerPartition& partition) {
   return MakeError(ErrorCode::kInvalidRequest,
@@ -398,29 +396,36 @@ size_t AssignedConsumer::ReadPlace(const ConsumerPartition& partition,
 }
 
 void AssignedConsumer::BeginWith(std::deque<ConsumerPartition> order) {
-  first_ = std::move(order);
-  first_until_ = clock_.Monotonic() + kFirstTurnPatience;
-  loop_->After(kFirstTurnPatience, [weak = std::weak_ptr(fetcher_), this] {
-    // An event without a partition only makes Poll look again.
-    if (!weak.expired()) inbox_.Put(FetchEvent());
-  });
+  first_ = FirstTurn(std::move(order));
+}
+
+FirstTurn::Records AssignedConsumer::RecordsOf(
+    const ConsumerPartition& partition) const {
+  using Records = FirstTurn::Records;
+  const auto found = places_.find(partition);
+  if (found == places_.end()) return Records::kNone;
+  const Place& place = found->second;
+  if (!place.frames.empty() && !place.held) return Records::kReady;
+  if (place.paused || !place.stalled.ok()) return Records::kNone;
+  if (place.held) return Records::kHeld;
+  return IsAtEnd(place) ? Records::kNone : Records::kExpected;
 }
 
 bool AssignedConsumer::TryChooseFirst() {
-  for (; !first_.empty(); first_.pop_front()) {
-    const auto found = places_.find(first_.front());
-    if (found == places_.end()) continue;
-    const Place& place = found->second;
-    if (!place.frames.empty() && !place.held) {
-      turn_ = found->first;
-      turn_is_new_ = true;
-      first_.clear();
-      break;
-    }
-    const bool has_none = IsAtEnd(place) || place.paused || !place.stalled.ok();
-    if (!has_none && clock_.Monotonic() < first_until_) return false;
+  const FirstTurn::Choice choice = first_.Choose(
+      [this](const ConsumerPartition& each) { return RecordsOf(each); },
+      clock_.Monotonic());
+  if (choice.needs_timer) {
+    loop_->After(FirstTurn::kPatience, [weak = std::weak_ptr(fetcher_), this] {
+      // An event without a partition only makes Poll look again.
+      if (!weak.expired()) inbox_.Put(FetchEvent());
+    });
   }
-  return true;
+  if (choice.partition.has_value()) {
+    turn_ = *choice.partition;
+    turn_is_new_ = true;
+  }
+  return !choice.waits;
 }
 
 bool AssignedConsumer::IsAtEnd(const Place& place) {

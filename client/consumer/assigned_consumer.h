@@ -19,6 +19,7 @@
 #include "client/consumer/consumer.h"
 #include "client/consumer/fetch_inbox.h"
 #include "client/consumer/fetcher.h"
+#include "client/consumer/first_turn.h"
 #include "client/consumer/frame_cursor.h"
 
 namespace barnabas::client {
@@ -70,9 +71,9 @@ class AssignedConsumer : public Consumer {
   void Hold(const ConsumerPartition& partition, bool held) {
     places_.at(partition).held = held;
   }
-  // The next records are those of the first of `order` that has any. Poll waits
-  // a moment for its leader. Add the partitions in the same order, because a
-  // leader serves them in that order.
+  // The next records are those of the first of `order` that has any
+  // (first_turn.h). Add the partitions in the same order, because a leader
+  // serves them in that order.
   void BeginWith(std::deque<ConsumerPartition> order);
   // Like Position, but does not wait.
   std::optional<ReadPosition> KnownPosition(
@@ -122,6 +123,7 @@ class AssignedConsumer : public Consumer {
   // Sets turn_ as BeginWith demands. Returns false while Poll must wait for
   // that.
   bool TryChooseFirst();
+  FirstTurn::Records RecordsOf(const ConsumerPartition& partition) const;
   static bool IsAtEnd(const Place& place);
   void Collect(int64_t records_max, PollOutcome* outcome);
   // Reads the records of a frame of `place`, if there are any. Returns the
@@ -152,9 +154,7 @@ class AssignedConsumer : public Consumer {
   ConsumerPartition turn_;
   // Whether it has not had its turn yet.
   bool turn_is_new_ = false;
-  // The rest of the order of BeginWith, and the end of the wait.
-  std::deque<ConsumerPartition> first_;
-  absl::Duration first_until_;
+  FirstTurn first_;
   bool closed_ = false;
 };
 

@@ -127,7 +127,10 @@ class GroupCommandsTest(unittest.TestCase):
         self.assertNotIn('PARTITION', run('barnabas group describe $N').stdout)
 
     def test_short_runs_take_the_partitions_in_turn(self):
-        self.create(600, 6)
+        # With one leader, the order does not depend on which one is faster.
+        replicas = json.dumps([[101]] * 6)
+        self.create(600, 6, f'--replica-assignment <(echo "{replicas}")')
+        run('barnabas group seek $N -t $N --to start --yes')
         read = [self.consume('-n 5 -q -f "%p\\n"')[0] for _ in range(6)]
         self.assertEqual(sorted(read), list(range(6)))
 
