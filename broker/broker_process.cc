@@ -490,6 +490,7 @@ class RunningBroker final : public BrokerProcess {
                          .disk = data_->disk(),
                          .health = &published_state_.health,
                          .buffers = data_->context()->buffers,
+                         .cache = data_->cache(),
                          .clock = &clock_,
                          .listener = clients_.front().listener.get()},
                         &registry_);

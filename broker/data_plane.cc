@@ -44,7 +44,8 @@ DataPlane::DataPlane(const Deps& deps)
               .reporter = deps.reporter,
               .files = deps.files,
               .boot_id = env::ReadBootId(),
-              .journal_worker = deps.threads->journal()}),
+              .journal_worker = deps.threads->journal(),
+              .cache = &cache_}),
       heartbeats_(
           {.self = deps.self,
            .table = &table_,
@@ -133,6 +134,7 @@ void DataPlane::Trim() {
   // If the queue is full, the broker is busy, and the memory will be used again
   // soon.
   const bool taken = deps_.threads->workers()->Run([this] {
+    cache_.Clear();
     buffers_.Empty();
     env::TrimAllocator();
   });

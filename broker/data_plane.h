@@ -64,6 +64,7 @@ class DataPlane {
 
   PartitionTable* table() { return &table_; }
   const ServiceContext* context() const { return &context_; }
+  const BatchCache* cache() const { return &cache_; }
   // Completes the context. Groups are created later, since they use partitions.
   void SetGroups(GroupRouter* groups) { context_.groups = groups; }
   rpc::CallMetrics* calls() { return service_metrics_.calls(); }
@@ -91,6 +92,7 @@ class DataPlane {
   rpc::PeerMemoryUsage held_;
   DiskGuard disk_;
   ClockWatch clock_watch_;
+  BatchCache cache_{{}};
   PartitionTable table_;
   HeartbeatExchange heartbeats_;
   DiskWatch watch_;

@@ -140,6 +140,11 @@ void RegisterNodeMetrics(const NodeMetricsSource& source,
       "barnabas_memory_used_bytes", "Memory that a pool uses, in bytes.",
       {{"pool", "read_buffers"}},
       [buffers] { return static_cast<double>(buffers->pooled_bytes()); });
+  registry->AddGaugeFunction(
+      "barnabas_memory_used_bytes", "Memory that a pool uses, in bytes.",
+      {{"pool", "recent_batches"}}, [cache = source.cache] {
+        return static_cast<double>(cache->held_bytes());
+      });
   source.listener->RegisterMetrics(registry);
   env::RegisterProcessMetrics(*source.clock, registry);
 }

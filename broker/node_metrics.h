@@ -26,6 +26,7 @@ struct NodeMetricsSource {
   const DiskGuard* disk = nullptr;
   const rpc::HealthRegistry* health = nullptr;
   const BufferPool* buffers = nullptr;
+  const BatchCache* cache = nullptr;
   const env::Clock* clock = nullptr;
   const rpc::Listener* listener = nullptr;
 };

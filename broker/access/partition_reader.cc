@@ -168,6 +168,7 @@ void PartitionReader::Release() { run_.reset(); }
 void PartitionReader::Seek(Offset offset) {
   Release();
   next_ = offset;
+  live_ = false;
 }
 
 absl::StatusOr<log::ReadOutcome> PartitionReader::ReadLog(
@@ -187,9 +188,21 @@ absl::StatusOr<ReadResult> PartitionReader::ReadEncoded(const AnswerRoom& room,
                                                         BufferPool* buffers) {
   ReadResult read;
   if (AtEnd() || room.IsFull()) return read;
+  if (uses_cache_ && live_) {
+    read.cached = partition_->ReadRecent(next_, room.bytes);
+  }
+  if (!read.cached.empty()) {
+    read.bytes = read.cached.bytes;
+    if (read.bytes > room.bytes && !room.oversize) return ReadResult();
+    read.records = Distance(next_, read.cached.next);
+    next_ = read.cached.next;
+    return read;
+  }
+  const Offset end = partition_->high_watermark();
   const absl::StatusOr<log::ReadOutcome> stored =
       ReadLog(room.bytes, buffers, &read.buffer);
   if (!stored.ok()) return ConfirmDamage(*partition_, stored.status(), next_);
+  live_ = stored->next_offset >= end;
   const log::ReadOutcome outcome =
       check_encoded_ ? log::IntactPart(*stored, next_) : *stored;
   if (outcome.bytes.empty() && !stored->bytes.empty()) {

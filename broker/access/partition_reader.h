@@ -91,6 +91,8 @@ struct ReadResult {
   // copies.
   std::string_view encoded;
   std::unique_ptr<BufferPool::Buffer> buffer;
+  // Or these, after PartitionReader::UseCache.
+  CachedBatches cached;
 };
 
 class PartitionReader {
@@ -120,6 +122,9 @@ class PartitionReader {
   void Seek(Offset offset);
   // Encoded reads leave the checksums to the client from now on.
   void SkipChecksums() { check_encoded_ = false; }
+  // Encoded reads may return cached batches from now on, while the reader keeps
+  // up with the producers.
+  void UseCache() { uses_cache_ = true; }
 
   // Reads complete batches.
   absl::StatusOr<ReadResult> ReadEncoded(const AnswerRoom& room,
@@ -146,6 +151,9 @@ class PartitionReader {
   std::optional<Offset> until_;
   ReadFrom source_;
   bool check_encoded_ = true;
+  bool uses_cache_ = false;
+  // The last read of the log has reached the high watermark.
+  bool live_ = false;
   log::ReadCursor cursor_;
   std::unique_ptr<Run> run_;
 };

@@ -227,6 +227,7 @@ absl::Status ProduceIntake::TakeStructured(v1::ProduceBatch* envelope,
   const std::string_view view = *bytes_made;
   routed->batch.header = *record::BatchHeader::Parse(view);
   routed->batch.slices = {view};
+  routed->batch.keeper_bytes = static_cast<int64_t>(bytes_made->capacity());
   routed->batch.keeper = std::move(bytes_made);
   return absl::OkStatus();
 }

@@ -28,11 +28,12 @@ std::string DescribeClient(std::string_view client_id) {
 
 KafkaCall::KafkaCall(std::shared_ptr<KafkaConnection> connection,
                      uint64_t number, Header header,
-                     std::shared_ptr<const void> keeper)
+                     std::shared_ptr<const void> keeper, int64_t keeper_bytes)
     : connection_(std::move(connection)),
       number_(number),
       header_(std::move(header)),
-      keeper_(std::move(keeper)) {}
+      keeper_(std::move(keeper)),
+      keeper_bytes_(keeper_bytes) {}
 
 // NOLINTNEXTLINE(bugprone-exception-escape): nothing here throws.
 KafkaCall::~KafkaCall() {

@@ -41,7 +41,8 @@ class KafkaCall {
 
   // `number` counts the requests of the connection.
   KafkaCall(std::shared_ptr<KafkaConnection> connection, uint64_t number,
-            Header header, std::shared_ptr<const void> keeper);
+            Header header, std::shared_ptr<const void> keeper,
+            int64_t keeper_bytes = 0);
   ~KafkaCall();
   KafkaCall(const KafkaCall&) = delete;
   KafkaCall& operator=(const KafkaCall&) = delete;
@@ -57,6 +58,8 @@ class KafkaCall {
   env::EventLoop& reading_loop() const;
   // Returns the owner of the memory of the Records in the request, once.
   std::shared_ptr<const void> TakeKeeper() { return std::move(keeper_); }
+  // See ProducedBatch.
+  int64_t keeper_bytes() const { return keeper_bytes_; }
 
   // Returns Kafka's code for `status` in the response to this call, and counts
   // it. `by_id` says that the request has named the topic by its id.
@@ -98,6 +101,7 @@ class KafkaCall {
   const uint64_t number_;
   const Header header_;
   std::shared_ptr<const void> keeper_;
+  const int64_t keeper_bytes_;
   bool ended_ = false;
 };
 

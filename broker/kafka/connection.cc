@@ -168,11 +168,11 @@ void KafkaConnection::Begin(const KafkaServer::Row* row,
   }
   row->requests->Increment();
   kafka::Decoder body(request.substr(request.size() - in.bytes_left()), format);
-  row->serve(
-      std::make_shared<KafkaCall>(
-          shared_from_this(), number, std::move(header),
-          row->overlap == Overlap::kProduce ? reader_.keeper() : nullptr),
-      body);
+  row->serve(std::make_shared<KafkaCall>(
+                 shared_from_this(), number, std::move(header),
+                 row->overlap == Overlap::kProduce ? reader_.keeper() : nullptr,
+                 reader_.keeper_bytes()),
+             body);
 }
 
 bool KafkaConnection::WantsInput() const {

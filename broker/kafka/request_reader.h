@@ -32,6 +32,11 @@ class RequestReader {
   std::optional<std::string_view> Peek() const;
   // Owns the memory of that request.
   std::shared_ptr<const void> keeper() const { return buffer_; }
+  // The size of that memory. It is 0 if other requests may wait for the memory,
+  // which therefore must not be cached.
+  int64_t keeper_bytes() const {
+    return buffer_->reservation == nullptr ? held_bytes() : 0;
+  }
   void Pop();
 
   // PROTOCOL_ERROR if the next request has an invalid size. The message names

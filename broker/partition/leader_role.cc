@@ -70,6 +70,7 @@ void LeaderRole::Lead(std::shared_ptr<log::PartitionLog> log, const Term& term,
   followers_.clear();
   found_trim_.reset();
   log_ = std::move(log);
+  deps_.recent->BeginTerm();
   if (SEEDED_BUG(kNewLeaderTruncates) && !state_.has_value() &&
       !deps_.syncer->IsBusy()) {
     log_->TruncateSuffix(high_watermark).IgnoreError();
@@ -126,6 +127,7 @@ void LeaderRole::Resign(const absl::Status& why) {
     connection.stream->OnLeadershipEnded(connection.session, why);
   }
   followers_.clear();
+  deps_.recent->EndTerm();
   state_.reset();
   handover_.reset();
   RefuseHeld(why);
@@ -203,6 +205,9 @@ void LeaderRole::AppendOne(ProducedBatch batch) {
   if (!outcome.ok()) {
     acks_.Refuse(batch, outcome.status());
     return OnAppendFailed(outcome.status());
+  }
+  if (!outcome->duplicate) {
+    deps_.recent->Add(outcome->header, batch, !followers_.empty());
   }
   counters_.produced_records->Add(batch.header.record_count);
   counters_.produced_bytes->Add(batch.header.SizeBytes());

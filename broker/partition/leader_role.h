@@ -38,6 +38,7 @@
 #include "broker/partition/partition_acks.h"
 #include "broker/partition/partition_settings.h"
 #include "broker/partition/produced_batch.h"
+#include "broker/partition/recent_batches.h"
 #include "broker/partition/replica_network.h"
 #include "broker/partition/replication_metrics.h"
 #include "proto/types/offsets.h"
@@ -81,6 +82,7 @@ class LeaderRole {
     DiskGuard* disk = nullptr;
     // Null if brokers do not copy records.
     PartitionReporter* reporter = nullptr;
+    RecentBatches* recent = nullptr;
   };
   // What the metadata says about a partition that this broker leads.
   struct Term {

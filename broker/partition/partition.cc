@@ -3,6 +3,7 @@
 #include <glog/logging.h>
 
 #include <algorithm>
+#include <limits>
 #include <string_view>
 #include <utility>
 #include <vector>
@@ -87,7 +88,8 @@ Partition::Partition(const Deps& deps, const TopicPartition& key,
                .syncer = &syncer_,
                .metrics = deps.metrics,
                .disk = deps.disk,
-               .reporter = deps.reporter},
+               .reporter = deps.reporter,
+               .recent = &recent_},
               counters_, this),
       follower_({.loop = deps.loop,
                  .syncer = &syncer_,
@@ -298,6 +300,32 @@ absl::StatusOr<log::ReadOutcome> Partition::ReadToEnd(
     ReportBlockedFollower(outcome.status(), from);
   }
   return outcome;
+}
+
+CachedBatches Partition::ReadRecent(Offset from, int64_t bytes_max) const {
+  recent_.NoteLiveReader();
+  return ReadCache(std::nullopt, from, high_watermark(), bytes_max);
+}
+
+CachedBatches Partition::ReadRecentToEnd(LeaderEpoch epoch, Offset from,
+                                         int64_t bytes_max) const {
+  return ReadCache(epoch, from, Offset(std::numeric_limits<int64_t>::max()),
+                   bytes_max);
+}
+
+CachedBatches Partition::ReadCache(std::optional<LeaderEpoch> epoch,
+                                   Offset from, Offset end,
+                                   int64_t bytes_max) const {
+  CachedBatches read = recent_.Read(from, end, bytes_max);
+  if (read.empty()) return read;
+  // After the read, so that the batches are those of this epoch.
+  const std::shared_ptr<const Published> now = Snapshot();
+  if (!CheckServed(*now, epoch).ok()) return {};
+  const log::PartitionLog::Facts facts = now->log->facts();
+  if (facts.failed || from < facts.log_start) return {};
+  if (!epoch.has_value()) counters_.fetched_bytes->Add(read.bytes);
+  deps_.metrics->cached_bytes_sent()->Add(read.bytes);
+  return read;
 }
 
 absl::StatusOr<std::shared_ptr<const log::PartitionLog>> Partition::Log()

@@ -43,6 +43,7 @@
 #include "broker/partition/node_contacts.h"
 #include "broker/partition/partition_settings.h"
 #include "broker/partition/produced_batch.h"
+#include "broker/partition/recent_batches.h"
 #include "broker/partition/replica_network.h"
 #include "broker/partition/replication_metrics.h"
 #include "proto/types/error.h"
@@ -139,6 +140,8 @@ class Partition : public std::enable_shared_from_this<Partition>,
     replica::CommitMark earlier_mark = {};
     // May be null; see LogSyncer.
     JournalSyncer* journal = nullptr;
+    // May be null. All batches are then read from the log.
+    BatchCache* cache = nullptr;
   };
   struct Positions {
     Offset log_start;
@@ -177,6 +180,12 @@ class Partition : public std::enable_shared_from_this<Partition>,
   absl::StatusOr<log::ReadOutcome> ReadToEnd(
       LeaderEpoch epoch, Offset from, int64_t bytes_max,
       log::ReadCursor* cursor, absl::FunctionRef<char*(size_t)> allocate) const;
+  // Like Read and ReadToEnd, for readers that keep up with the producers. The
+  // result is empty if the batch at `from` is not in memory or must not be
+  // read. Read the log then, which also tells the error.
+  CachedBatches ReadRecent(Offset from, int64_t bytes_max) const;
+  CachedBatches ReadRecentToEnd(LeaderEpoch epoch, Offset from,
+                                int64_t bytes_max) const;
   // Whether the metadata that this broker has applied contains `broker` in the
   // in-sync replicas of a partition that it leads.
   bool IsInSync(BrokerId broker) const;
@@ -283,6 +292,8 @@ class Partition : public std::enable_shared_from_this<Partition>,
   absl::StatusOr<Outcome> ReadCommitted(Offset from, ReadFrom source,
                                         ReadLog read) const;
 
+  CachedBatches ReadCache(std::optional<LeaderEpoch> epoch, Offset from,
+                          Offset end, int64_t bytes_max) const;
   bool IsCutOff(const Published& now) const;
   absl::Status RunWork(LogWork work);
   // Applies the recorded trim to the log of the leader, up to `limit`. Returns
@@ -341,6 +352,7 @@ class Partition : public std::enable_shared_from_this<Partition>,
   // Where the damage begins that a follower has met last.
   mutable std::atomic<int64_t> damage_begin_{0};
   HighWatermarkWaiters readers_;
+  RecentBatches recent_{deps_.cache};
 
   // Accessed on the loop only. `now_` is the same object as `published_`, which
   // only the loop replaces.

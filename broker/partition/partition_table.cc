@@ -429,7 +429,8 @@ void PartitionTable::Adopt(const TopicPartition& key, const std::string& topic,
             .clock = deps_.clock,
             .contacts = &contacts_,
             .earlier_mark = mark,
-            .journal = &journal_},
+            .journal = &journal_,
+            .cache = deps_.cache},
         key, topic, settings);
     absl::MutexLock lock(&mutex_);
     partitions_.emplace(key, partition);

@@ -35,6 +35,7 @@
 #include "absl/status/status.h"
 #include "absl/synchronization/mutex.h"
 #include "absl/time/time.h"
+#include "broker/partition/batch_cache.h"
 #include "broker/partition/checkpointer.h"
 #include "broker/partition/clock_watch.h"
 #include "broker/partition/disk_guard.h"
@@ -107,6 +108,8 @@ class PartitionTable {
     // For the rounds of the journal, which must not wait for other work. May be
     // null, to use `workers`.
     env::WorkerPool* journal_worker = nullptr;
+    // May be null. All batches are then read from the logs.
+    BatchCache* cache = nullptr;
   };
 
   explicit PartitionTable(Deps deps);

@@ -57,6 +57,8 @@ struct ProducedBatch {
   record::BatchHeader header;
   absl::InlinedVector<std::string_view, 8> slices;
   std::shared_ptr<const void> keeper;
+  // The size of its memory, if the BatchCache may keep that; otherwise 0.
+  int64_t keeper_bytes = 0;
   // See log::AppendInput.
   bool any_first_sequence = false;
 

@@ -53,6 +53,10 @@ ReplicationMetrics::ReplicationMetrics(env::Registry* registry)
       copied_bytes_(
           registry->AddCounter("barnabas_replication_copied_bytes_total",
                                "Bytes of batches copied from leaders.")),
+      cached_bytes_sent_(registry->AddCounter(
+          "barnabas_batch_cache_sent_bytes_total",
+          "Bytes of recent batches that followers and consumers got from "
+          "memory, without a read of the log.")),
       truncated_records_(registry->AddCounter(
           "barnabas_replication_truncated_records_total",
           "Offsets that were removed from the end of logs because the leader "

@@ -40,6 +40,7 @@ class ReplicationMetrics {
   env::Counter* replaced_logs() const { return replaced_logs_; }
   env::Counter* isr_changes() const { return isr_changes_; }
   env::Counter* copied_bytes() const { return copied_bytes_; }
+  env::Counter* cached_bytes_sent() const { return cached_bytes_sent_; }
   env::Counter* truncated_records() const { return truncated_records_; }
   env::Histogram* sync_nanoseconds() const { return sync_nanoseconds_; }
   // Time from the arrival of a batch to the response.
@@ -55,6 +56,7 @@ class ReplicationMetrics {
   env::Counter* const replaced_logs_;
   env::Counter* const isr_changes_;
   env::Counter* const copied_bytes_;
+  env::Counter* const cached_bytes_sent_;
   env::Counter* const truncated_records_;
   env::Histogram* const sync_nanoseconds_;
   env::Histogram* const latency_none_;

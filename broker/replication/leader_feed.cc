@@ -464,22 +464,46 @@ void LeaderFeed::TakeTurns() {
   }
 }
 
+absl::StatusOr<LeaderFeed::Turn> LeaderFeed::ReadBatches(Session& session,
+                                                         Offset from,
+                                                         bool in_sync) const {
+  const int64_t bytes_max = std::min(credit_, kTurnBytesMax);
+  CachedBatches recent = in_sync ? session.partition->ReadRecentToEnd(
+                                       session.epoch, from, bytes_max)
+                                 : CachedBatches();
+  if (!recent.empty()) {
+    Turn turn{.bytes = recent.bytes, .next = recent.next};
+    for (auto& [bytes, keeper] : recent.pieces) {
+      turn.slices.push_back(rpc::SliceOf(bytes, std::move(keeper)));
+    }
+    return turn;
+  }
+  if (session.cursor.next != from) session.cursor = {.next = from};
+  grpc::Slice memory;
+  ASSIGN_OR_RETURN(
+      const log::ReadOutcome read,
+      session.partition->ReadToEnd(session.epoch, from, bytes_max,
+                                   &session.cursor, [&](size_t size) {
+                                     memory = Allocate(deps_.buffers, size);
+                                     return reinterpret_cast<char*>(
+                                         const_cast<uint8_t*>(memory.begin()));
+                                   }));
+  if (read.bytes.empty()) return Turn();
+  const auto skipped = static_cast<size_t>(
+      read.bytes.data() - reinterpret_cast<const char*>(memory.begin()));
+  return Turn{read.size(),
+              read.next_offset,
+              {memory.sub(skipped, skipped + read.bytes.size())}};
+}
+
 absl::StatusOr<bool> LeaderFeed::ReadTurn(uint32_t id, Session& session) {
   ASSIGN_OR_RETURN(const Partition::Positions now,
                    session.partition->Serve(session.epoch));
   // The log start may lie inside the next batch, or above it if the records
   // were deleted meanwhile. The follower does not need these.
   const Offset from = std::max(session.next, now.log_start);
-  if (session.cursor.next != from) session.cursor = {.next = from};
-  grpc::Slice memory;
-  ASSIGN_OR_RETURN(const log::ReadOutcome read,
-                   session.partition->ReadToEnd(
-                       session.epoch, from, std::min(credit_, kTurnBytesMax),
-                       &session.cursor, [&](size_t size) {
-                         memory = Allocate(deps_.buffers, size);
-                         return reinterpret_cast<char*>(
-                             const_cast<uint8_t*>(memory.begin()));
-                       }));
+  const bool in_sync = session.partition->IsInSync(follower_->broker);
+  ASSIGN_OR_RETURN(const Turn turn, ReadBatches(session, from, in_sync));
   ASSIGN_OR_RETURN(const std::shared_ptr<const log::PartitionLog> log,
                    session.partition->Log());
   // What was read may lack tombstones that have just been removed.
@@ -491,10 +515,9 @@ absl::StatusOr<bool> LeaderFeed::ReadTurn(uint32_t id, Session& session) {
                      "not copied",
                      "compare the logs again");
   }
-  if (read.bytes.empty()) return false;
-  if (deps_.limit != nullptr &&
-      !session.partition->IsInSync(follower_->broker)) {
-    deps_.limit->Spend(static_cast<int64_t>(read.bytes.size()),
+  if (turn.bytes == 0) return false;
+  if (deps_.limit != nullptr && !in_sync) {
+    deps_.limit->Spend(turn.bytes,
                        session.partition->settings().catch_up_bytes_per_second,
                        deps_.loop->clock().Monotonic());
   }
@@ -505,13 +528,11 @@ absl::StatusOr<bool> LeaderFeed::ReadTurn(uint32_t id, Session& session) {
   part->set_begin(session.next.value());
   part->set_high_watermark(session.high_watermark.value());
   part->set_log_start(session.log_start.value());
-  part->set_bytes(read.size());
-  const auto skipped = static_cast<size_t>(
-      read.bytes.data() - reinterpret_cast<const char*>(memory.begin()));
-  payload_.push_back(memory.sub(skipped, skipped + read.bytes.size()));
-  payload_bytes_ += read.size();
-  credit_ -= read.size();
-  session.next = read.next_offset;
+  part->set_bytes(turn.bytes);
+  payload_.insert(payload_.end(), turn.slices.begin(), turn.slices.end());
+  payload_bytes_ += turn.bytes;
+  credit_ -= turn.bytes;
+  session.next = turn.next;
   return session.next < facts.log_end;
 }
 

@@ -124,6 +124,11 @@ class LeaderFeed final : public FollowerStream,
     // The probe to send with the next marks, or 0.
     uint64_t probe = 0;
   };
+  struct Turn {
+    int64_t bytes = 0;
+    Offset next;
+    std::vector<grpc::Slice> slices = {};
+  };
   struct Changes {
     bool grew = false;
     bool marked = false;
@@ -154,6 +159,9 @@ class LeaderFeed final : public FollowerStream,
   // Reads batches for queued sessions while there is credit and space.
   void Pump();
   void TakeTurns();
+  // A follower that is in sync gets recent batches from memory.
+  absl::StatusOr<Turn> ReadBatches(Session& session, Offset from,
+                                   bool in_sync) const;
   // Reads one turn into `frame_`. Returns whether there is more.
   absl::StatusOr<bool> ReadTurn(uint32_t id, Session& session);
   // Sends the turns that were read.

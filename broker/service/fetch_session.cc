@@ -83,6 +83,7 @@ absl::StatusOr<std::unique_ptr<FetchSession>> FetchSession::Open(
   RETURN_IF_ERROR(context.fallback->CheckStart(partition, *from));
   PartitionReader reader(std::move(partition), *from, *until, source);
   if (add.client_checks()) reader.SkipChecksums();
+  reader.UseCache();
   return std::make_unique<FetchSession>(add.session(), std::move(reader));
 }
 
@@ -124,6 +125,9 @@ absl::Status FetchSession::ReadOn(const ServiceContext& context, v1::Lane lane,
     }
     if (!std::exchange(has_frame_, true)) frame_begin_ = from;
     frame_bytes_ += read.bytes;
+    for (auto& [bytes, keeper] : read.cached.pieces) {
+      encoded_.push_back(rpc::SliceOf(bytes, std::move(keeper)));
+    }
     if (!read.encoded.empty()) encoded_.push_back(ToSlice(std::move(read)));
   }
   if (!has_frame_) return absl::OkStatus();

@@ -133,6 +133,9 @@ absl::Status ProduceStream::TakeFrame(std::shared_ptr<Received> received,
   std::vector<RoutedBatch> routed;
   routed.reserve(count);
   for (int32_t i = 0; i < count; ++i) TakeBatch(received, i, &routed);
+  for (RoutedBatch& each : routed) {
+    if (each.batch.keeper == received) each.batch.keeper_bytes = bytes;
+  }
   PostBatches(std::move(routed),
               [self = std::static_pointer_cast<ProduceStream>(
                    shared_from_this())] { self->OnPosted(); });

@@ -49,9 +49,9 @@ int64_t BytesOf(absl::Span<const grpc::Slice> slices) {
 
 void DropString(void* text) { delete static_cast<std::string*>(text); }
 
-using SharedString = std::shared_ptr<const std::string>;
+using Keeper = std::shared_ptr<const void>;
 
-void DropShared(void* text) { delete static_cast<SharedString*>(text); }
+void DropShared(void* text) { delete static_cast<Keeper*>(text); }
 
 }  // namespace
 
@@ -124,11 +124,16 @@ grpc::Slice SliceOf(std::string bytes) {
 }
 
 grpc::Slice SliceOf(std::shared_ptr<const std::string> bytes) {
-  auto* owned = new SharedString(std::move(bytes));
+  const std::string_view all = *bytes;
+  return SliceOf(all, std::move(bytes));
+}
+
+grpc::Slice SliceOf(std::string_view bytes,
+                    std::shared_ptr<const void> keeper) {
   // The slices are not const, but gRPC does not write to slices that are being
   // sent.
-  char* data = const_cast<char*>((*owned)->data());
-  return grpc::Slice(data, (*owned)->size(), &DropShared, owned);
+  return grpc::Slice(const_cast<char*>(bytes.data()), bytes.size(), &DropShared,
+                     new Keeper(std::move(keeper)));
 }
 
 absl::Status ReadMessage(const grpc::ByteBuffer& buffer,

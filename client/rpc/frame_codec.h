@@ -69,6 +69,8 @@ std::optional<Received<PayloadView>> ReadPayloadFrame(
 grpc::Slice SliceOf(std::string bytes);
 // Returns a slice that shares `bytes`, which must not change meanwhile.
 grpc::Slice SliceOf(std::shared_ptr<const std::string> bytes);
+// `keeper` owns the memory of `bytes`.
+grpc::Slice SliceOf(std::string_view bytes, std::shared_ptr<const void> keeper);
 
 // Serializes and parses all other messages of a raw stream.
 template <typename Message>

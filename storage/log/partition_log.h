@@ -75,6 +75,8 @@ struct AppendOutcome {
   bool duplicate = false;
   // The time set by the leader, if the topic uses append time.
   std::optional<int64_t> append_time_ms;
+  // As it is stored. Not set for a duplicate.
+  record::BatchHeader header = {};
 };
 
 // The position of a sequential reader. Opaque; it saves an index lookup.

@@ -71,7 +71,7 @@ absl::StatusOr<AppendOutcome> SegmentedLog::AppendAsLeader(
   header.leader_epoch = epoch;
   RETURN_IF_ERROR(Write(header, now_ms));
   AppendOutcome outcome{header.base_offset, header.NextOffset(), false,
-                        std::nullopt};
+                        std::nullopt, header};
   if (stamp) outcome.append_time_ms = now_ms;
   return outcome;
 }

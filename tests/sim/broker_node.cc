@@ -100,6 +100,8 @@ struct BrokerNode::Life final : SimMembership::Owner {
   broker::ControllerChoice controllers;
   IsrReporter reporter;
   broker::LeaderLinks links;
+  // So small that followers also meet its limits.
+  broker::BatchCache cache{{.bytes_max = 2 * kKiB, .batch_bytes_min = 80}};
   broker::PartitionTable table;
   broker::HeartbeatExchange exchange;
   broker::Coordinator coordinator;
@@ -169,7 +171,8 @@ BrokerNode::Life::Life(BrokerNode* its_node,
              .network = &links,
              .reporter = &reporter,
              .files = node->files_.get(),
-             .boot_id = absl::StrCat(node->boots_)}),
+             .boot_id = absl::StrCat(node->boots_),
+             .cache = &cache}),
       exchange({.self = node->id_,
                 .table = &table,
                 .clock = &clock_watch,

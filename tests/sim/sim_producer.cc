@@ -171,6 +171,7 @@ void SimProducer::Send(client::PendingBatchPtr batch) {
   produced.header = *record::BatchHeader::Parse(*batch->bytes);
   produced.slices = {*batch->bytes};
   produced.keeper = batch->bytes;
+  produced.keeper_bytes = std::ssize(*batch->bytes);
   window_.OnSent(std::move(batch), frames_);
   connection_->Write(std::move(produced));
 }

@@ -235,6 +235,7 @@ void ProduceChecks::Run() && {
       if (routed.ok()) {
         routed->batch.acks = acks_;
         routed->batch.ticket = ticket_;
+        routed->batch.keeper_bytes = call_->keeper_bytes();
         batches_.push_back(*std::move(routed));
       } else {
         refused_.emplace_back(ticket_, routed.status());

@@ -32,8 +32,10 @@ class StoredPartition {
     PartitionSettings settings;
     settings.log.message_bytes_max = 32 * kMiB;
     partition_ = std::make_shared<Partition>(
-        Partition::Deps{
-            .loop = &loop_, .workers = &workers_, .metrics = &metrics_},
+        Partition::Deps{.loop = &loop_,
+                        .workers = &workers_,
+                        .metrics = &metrics_,
+                        .cache = &cache_},
         TopicPartition{Uuid::FromRandom(1, 2), PartitionIndex(0)}, "t",
         settings);
     Leadership leadership;
@@ -50,6 +52,7 @@ class StoredPartition {
 
   const std::shared_ptr<Partition>& partition() const { return partition_; }
   env::EventLoop* loop() { return &loop_; }
+  const BatchCache& cache() const { return cache_; }
 
   // Appends one batch and waits until it can be read.
   void Store(std::string bytes) {
@@ -59,6 +62,7 @@ class StoredPartition {
     batch.header = support::HeaderOf(*kept);
     batch.slices = {*kept};
     batch.keeper = kept;
+    batch.keeper_bytes = std::ssize(*kept);
     partition_->Produce(std::move(batch));
     scheduler_.RunReady();
   }
@@ -79,6 +83,7 @@ class StoredPartition {
   support::SimWorkerPool workers_;
   env::Registry registry_;
   ReplicationMetrics metrics_;
+  BatchCache cache_{{.batch_bytes_min = 0}};
   std::shared_ptr<Partition> partition_;
 };
 
