@@ -126,6 +126,10 @@ void RegisterNodeMetrics(const NodeMetricsSource& source,
         if (!space.ok()) return 0.0;
         return static_cast<double>(space->total_bytes - space->free_bytes);
       });
+  registry->AddGaugeFunction(
+      "barnabas_storage_journal_running",
+      "1 while the journal runs; 0 while each log syncs its own files.", dir,
+      [directory] { return directory->journal().running() ? 1 : 0; });
   const DiskGuard* disk = source.disk;
   registry->AddGaugeFunction(
       "barnabas_storage_reserve_bytes",

@@ -8,7 +8,7 @@ namespace barnabas::broker {
 namespace {
 
 constexpr absl::Duration kCheckpointTick = absl::Seconds(1);
-constexpr absl::Duration kJournalStartRetry = absl::Seconds(5);
+constexpr absl::Duration kTendingInterval = absl::Seconds(5);
 constexpr absl::Duration kCheckpointPause = absl::Milliseconds(4);
 constexpr absl::Duration kBusyWorkersRetry = absl::Milliseconds(20);
 // The part of the ring at which a pass begins, and at which it leaves no pauses
@@ -21,40 +21,48 @@ constexpr int kUrgentCheckpoints = 3;
 
 void Checkpointer::Enable(std::shared_ptr<void> started) {
   if (std::exchange(enabled_, true)) return;
-  StartJournal(std::move(started));
+  TendJournal(std::move(started));
   ArmTick();
 }
 
 void Checkpointer::ArmTick() {
   deps_.control->After(kCheckpointTick, [this] {
     if (!passing_) asked_ = false;
-    StartJournal(nullptr);
+    TendJournal(nullptr);
     BeginPassIfDue();
     ArmTick();
   });
 }
 
-void Checkpointer::StartJournal(std::shared_ptr<void> started) {
+void Checkpointer::TendJournal(std::shared_ptr<void> started) {
   const absl::Duration now = deps_.control->clock().Monotonic();
-  if (deps_.directory->journal().running() || starting_ ||
-      (started == nullptr && now < next_start_)) {
+  if (tending_ || (started == nullptr && now < next_tending_)) return;
+  tending_ = true;
+  next_tending_ = now + kTendingInterval;
+  env::RunOnWorker(deps_.control, deps_.workers, kBusyWorkersRetry,
+                   [this, started = std::move(started)] {
+                     StartOrCheckJournal();
+                     deps_.control->PostAlways([this] { tending_ = false; });
+                   });
+}
+
+void Checkpointer::StartOrCheckJournal() const {
+  log::Journal& journal = deps_.directory->journal();
+  if (journal.running()) {
+    const absl::Status checked = journal.CheckFile();
+    // If it has stopped, it has logged why.
+    LOG_IF(WARNING, !checked.ok() && journal.running())
+        << "The file of the journal was not checked: " << checked.message();
     return;
   }
-  starting_ = true;
-  next_start_ = now + kJournalStartRetry;
-  env::RunOnWorker(
-      deps_.control, deps_.workers, kBusyWorkersRetry,
-      [this, started = std::move(started)] {
-        const absl::Status status = deps_.directory->StartJournal();
-        if (status.ok()) {
-          LOG(INFO) << "The journal runs";
-        } else {
-          LOG_EVERY_N(WARNING, 12)
-              << "Each log syncs its own files until the journal can start: "
-              << status.message();
-        }
-        deps_.control->PostAlways([this] { starting_ = false; });
-      });
+  const absl::Status status = deps_.directory->StartJournal();
+  if (status.ok()) {
+    LOG(INFO) << "The journal runs";
+  } else {
+    LOG_EVERY_N(WARNING, 12)
+        << "Each log syncs its own files until the journal can start: "
+        << status.message();
+  }
 }
 
 void Checkpointer::OnRound() {

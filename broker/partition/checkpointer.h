@@ -1,7 +1,8 @@
 // Checkpointer: keeps the journal running and its ring free.
 //
-// It starts the journal, also after a failure. In a pass, it lets the logs that
-// pin the ring sync their own files, oldest pin first, and then trims the ring.
+// It starts the journal, also after a failure or when its file is gone. In a
+// pass, it lets the logs that pin the ring sync their own files, oldest pin
+// first, and then trims the ring.
 // A pass is due when the ring fills, or when a pin is old. It leaves pauses
 // between the logs unless the ring is nearly full, so that the journal's own
 // syncs find the disk free.
@@ -47,7 +48,9 @@ class Checkpointer {
 
  private:
   void ArmTick();
-  void StartJournal(std::shared_ptr<void> started);
+  void TendJournal(std::shared_ptr<void> started);
+  // Runs on a worker.
+  void StartOrCheckJournal() const;
   void BeginPassIfDue();
   void ContinuePass();
   void EndPass();
@@ -55,8 +58,8 @@ class Checkpointer {
   const Deps deps_;
 
   bool enabled_ = false;
-  bool starting_ = false;
-  absl::Duration next_start_;
+  bool tending_ = false;
+  absl::Duration next_tending_;
   // OnRound has asked for a pass. If that frees too little, for example because
   // a log has failed, it stays set until the next tick.
   std::atomic<bool> asked_ = false;

@@ -148,6 +148,7 @@ PartitionTable::PartitionTable(Deps deps)
                .copy_again = [this](const UnusableLog& log) {
                  return CopyAgain(log);
                }}) {
+  if (journal_damaged_) deps_.metrics->corruptions()->Increment();
   if (high_watermarks_ != nullptr) earlier_marks_ = high_watermarks_->marks();
 }
 

@@ -40,7 +40,8 @@ ReplicationMetrics::ReplicationMetrics(env::Registry* registry)
       produce_errors_(AddProduceErrors(registry)),
       corruptions_(
           registry->AddCounter("barnabas_storage_corruptions_total",
-                               "Reads that met damaged bytes on disk.")),
+                               "Reads that met damaged bytes on disk, and "
+                               "starts with a damaged or missing journal.")),
       damaged_logs_(registry->AddGauge(
           "barnabas_storage_damaged_logs",
           "Damaged or missing logs that cannot be copied again yet.")),

@@ -131,7 +131,8 @@ std::string CauseText(image::RecordLoss::Cause cause) {
   if (cause == internal::v1::RecordLoss::CAUSE_UNCLEAN_ELECTION) {
     return "the leader was not in sync when it was elected";
   }
-  return "the last in-sync replica came back with an older log, or without one";
+  return "the last in-sync replica came back with an older log, or without "
+         "one, or with a damaged journal";
 }
 
 void AddTopic(const image::ClusterImage& image, const image::TopicState& topic,

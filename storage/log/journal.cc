@@ -43,13 +43,16 @@ absl::Status Journal::Start(absl::FunctionRef<absl::Status()> announce) {
     first.round = open_place_.round + 1;
   }
   RETURN_IF_ERROR(OpenFile());
-  header_.salt = SplitMix64(RunSeed(options_) ^ SplitMix64(header_.salt));
+  header_.salt = SplitMix64(RunSeed(options_) ^ SplitMix64(header_.salt) ^
+                            header_.previous_salt);
   RETURN_IF_ERROR(WriteHeaders(first));
   old_entries_ = false;
   if (file_bytes_ > header_.shape.FileBytesMax()) {
     RETURN_IF_ERROR(file_->Truncate(header_.shape.FileBytesMax()));
     file_bytes_ = header_.shape.FileBytesMax();
   }
+  RETURN_IF_ERROR(
+      WriteJournalSalt(options_.files, options_.directory, header_.salt));
   RETURN_IF_ERROR(announce());
   absl::MutexLock lock(&mutex_);
   shape_ = header_.shape;
@@ -71,20 +74,27 @@ absl::Status Journal::OpenFile() {
   const JournalShape shape =
       options_.shape.value_or(JournalShape::ForDisk(space.total_bytes));
   const std::string path = JoinPath(options_.directory, kJournalFileName);
+  // A run that was killed may have left the names unsynced.
+  RETURN_IF_ERROR(files->SyncDirectory(options_.directory));
+  ASSIGN_OR_RETURN(const std::optional<uint64_t> recorded,
+                   ReadJournalSalt(files, options_.directory));
+  const uint64_t previous_salt = recorded.value_or(0);
   if (!files->Exists(path)) {
-    std::string slot = JournalHeader{.shape = shape, .first = {}}.Encode();
+    std::string slot =
+        JournalHeader{
+            .shape = shape, .first = {}, .previous_salt = previous_salt}
+            .Encode();
     slot.resize(kJournalSlotDistance);
     RETURN_IF_ERROR(
         ReplaceFile(files, options_.directory, kJournalFileName, slot + slot));
   }
-  // A run that was killed may have left the name unsynced.
-  RETURN_IF_ERROR(files->SyncDirectory(options_.directory));
   ASSIGN_OR_RETURN(file_, files->Open(path, env::OpenMode::kReadWrite));
   ASSIGN_OR_RETURN(file_bytes_, file_->Size());
   ASSIGN_OR_RETURN(const std::optional<JournalHeader> found,
                    ReadJournalHeader(*file_));
   if (found.has_value()) header_ = *found;
   header_.shape = shape;
+  header_.previous_salt = previous_salt;
   return absl::OkStatus();
 }
 
@@ -148,7 +158,7 @@ absl::Status Journal::WriteRound(const JournalPlace& place) {
   const JournalShape& shape = header_.shape;
   const int64_t size = std::ssize(sealed_);
   RoundHeader{header_.salt, place.round,
-              size - static_cast<int64_t>(kRoundHeaderBytes)}
+              size - static_cast<int64_t>(kRoundHeaderBytes), file_bytes_}
       .Seal(sealed_.data());
   const int64_t at = shape.InFile(place.position);
   int64_t padded = shape.Padded(size);
@@ -161,6 +171,27 @@ absl::Status Journal::WriteRound(const JournalPlace& place) {
   const std::string_view parts[] = {sealed_};
   RETURN_IF_ERROR(file_->WriteAt(at, parts));
   return SEEDED_BUG(kSkipsJournalSync) ? absl::OkStatus() : file_->Sync();
+}
+
+absl::Status Journal::CheckFile() {
+  absl::MutexLock io_lock(&io_mutex_);
+  if (!running()) return absl::OkStatus();
+  const std::string path = JoinPath(options_.directory, kJournalFileName);
+  std::optional<JournalHeader> found;
+  if (options_.files->Exists(path)) {
+    ASSIGN_OR_RETURN(const std::unique_ptr<env::File> file,
+                     options_.files->Open(path, env::OpenMode::kRead));
+    ASSIGN_OR_RETURN(found, ReadJournalHeader(*file));
+    ASSIGN_OR_RETURN(const int64_t size, file->Size());
+    if (size != file_bytes_) found.reset();
+  }
+  if (found.has_value() && found->Encode() == header_.Encode()) {
+    return absl::OkStatus();
+  }
+  return StopOn(MakeError(
+      ErrorCode::kStorageError,
+      absl::StrCat(path, " was removed or changed while the broker ran"),
+      "find out which program changes files in the data directory"));
 }
 
 absl::Status Journal::StopOn(const absl::Status& status) {

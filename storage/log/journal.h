@@ -13,8 +13,8 @@
 // The journal is never needed to make progress. While it is not started, is
 // full or has failed, Add refuses batches, and logs sync their own files.
 //
-// All methods are thread-safe. Start, Sync and Trim block, and run one at a
-// time. Errors: those of env::FileSystem.
+// All methods are thread-safe. Start, Sync, Trim and CheckFile block, and run
+// one at a time. Errors: those of env::FileSystem.
 #ifndef BARNABAS_STORAGE_LOG_JOURNAL_H_
 #define BARNABAS_STORAGE_LOG_JOURNAL_H_
 
@@ -99,6 +99,8 @@ class Journal {
       ABSL_LOCKS_EXCLUDED(mutex_);
   // Lets the journal begin at the oldest pin. Does nothing if it begins there.
   absl::Status Trim() ABSL_LOCKS_EXCLUDED(io_mutex_, mutex_);
+  // Stops the journal if the next start would not find its file.
+  absl::Status CheckFile() ABSL_LOCKS_EXCLUDED(io_mutex_, mutex_);
 
  private:
   absl::Status OpenFile() ABSL_EXCLUSIVE_LOCKS_REQUIRED(io_mutex_);

@@ -65,6 +65,7 @@ std::string JournalHeader::Encode() const {
   StoreBigEndian(static_cast<int32_t>(shape.round_bytes_max), to + 36);
   StoreBigEndian(first.position, to + 40);
   StoreBigEndian(first.round, to + 48);
+  StoreBigEndian(previous_salt, to + 56);
   StoreChecksum(to, bytes.size());
   return bytes;
 }
@@ -77,13 +78,15 @@ std::optional<JournalHeader> JournalHeader::Decode(std::string_view bytes) {
       !HasChecksum(bytes.substr(0, kJournalHeaderBytes))) {
     return std::nullopt;
   }
-  const JournalHeader header{.generation = LoadBigEndian<int64_t>(from + 8),
-                             .salt = LoadBigEndian<uint64_t>(from + 16),
-                             .shape = {LoadBigEndian<int64_t>(from + 24),
-                                       LoadBigEndian<int32_t>(from + 32),
-                                       LoadBigEndian<int32_t>(from + 36)},
-                             .first = {LoadBigEndian<int64_t>(from + 40),
-                                       LoadBigEndian<int64_t>(from + 48)}};
+  const JournalHeader header{
+      .generation = LoadBigEndian<int64_t>(from + 8),
+      .salt = LoadBigEndian<uint64_t>(from + 16),
+      .shape = {LoadBigEndian<int64_t>(from + 24),
+                LoadBigEndian<int32_t>(from + 32),
+                LoadBigEndian<int32_t>(from + 36)},
+      .first = {LoadBigEndian<int64_t>(from + 40),
+                LoadBigEndian<int64_t>(from + 48)},
+      .previous_salt = LoadBigEndian<uint64_t>(from + 56)};
   if (!header.shape.IsValid() || header.first.position < 0) return std::nullopt;
   return header;
 }
@@ -94,6 +97,7 @@ void RoundHeader::Seal(char* round) const {
   StoreBigEndian(salt, round + 8);
   StoreBigEndian(number, round + 16);
   StoreBigEndian(static_cast<int32_t>(entry_bytes), round + 24);
+  StoreBigEndian(static_cast<int32_t>(file_bytes), round + 28);
   StoreChecksum(round, kRoundHeaderBytes + static_cast<size_t>(entry_bytes));
 }
 
@@ -104,9 +108,9 @@ std::optional<RoundHeader> RoundHeader::Decode(std::string_view bytes) {
       LoadBigEndian<uint32_t>(from) != kRoundMagic) {
     return std::nullopt;
   }
-  return RoundHeader{LoadBigEndian<uint64_t>(from + 8),
-                     LoadBigEndian<int64_t>(from + 16),
-                     LoadBigEndian<uint32_t>(from + 24)};
+  return RoundHeader{
+      LoadBigEndian<uint64_t>(from + 8), LoadBigEndian<int64_t>(from + 16),
+      LoadBigEndian<uint32_t>(from + 24), LoadBigEndian<uint32_t>(from + 28)};
 }
 
 bool RoundHeader::IsIntact(std::string_view round) {

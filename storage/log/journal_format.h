@@ -4,14 +4,15 @@
 //
 // Header:                               Round, at a multiple of the block size:
 //    0 u32 "BJH1"                          0 u32 "BJR1"
-//    4 u32 CRC-32C of [8,56)               4 u32 CRC-32C from 8 to the end
+//    4 u32 CRC-32C of [8,64)               4 u32 CRC-32C from 8 to the end
 //    8 i64 generation                      8 u64 salt of the header
 //   16 u64 salt                           16 i64 number
 //   24 i64 bytes of the ring              24 i32 bytes of the entries
-//   32 i32 bytes of a block               28 entries
-//   36 i32 most bytes of a round
-//   40 i64 position of the first round  Entry:
-//   48 i64 its number                      0 topic id, 16 i32 partition
+//   32 i32 bytes of a block               28 i32 synced size of the file
+//   36 i32 most bytes of a round          32 entries
+//   40 i64 position of the first round
+//   48 i64 its number                   Entry:
+//   56 u64 previous salt                   0 topic id, 16 i32 partition
 //                                         20 i64 round of the durable point
 //                                         28 i64 base of the segment
 //                                         36 i32 position in the segment
@@ -21,6 +22,11 @@
 // each start, and the numbers of rounds rise by one, so earlier contents of the
 // file are never taken for a round. A round may reach past the end of the ring;
 // the next one then begins at its start.
+//
+// The file "journal-salt" has the line salt=<number> and a checksum. It tells
+// the present journal from one of an earlier start or of another broker. It is
+// written after the headers and before the first round, and equals the previous
+// salt until then.
 #ifndef BARNABAS_STORAGE_LOG_JOURNAL_FORMAT_H_
 #define BARNABAS_STORAGE_LOG_JOURNAL_FORMAT_H_
 
@@ -37,9 +43,10 @@
 namespace barnabas::log {
 
 inline constexpr std::string_view kJournalFileName = "journal";
+inline constexpr std::string_view kJournalSaltFileName = "journal-salt";
 inline constexpr int64_t kJournalSlotDistance = 4 * kKiB;
-inline constexpr size_t kJournalHeaderBytes = 56;
-inline constexpr size_t kRoundHeaderBytes = 28;
+inline constexpr size_t kJournalHeaderBytes = 64;
+inline constexpr size_t kRoundHeaderBytes = 32;
 inline constexpr size_t kJournalEntryBytes = 40;
 
 // A round: its position, which keeps rising when the ring wraps, and its
@@ -77,6 +84,7 @@ struct JournalHeader {
   uint64_t salt = 0;
   JournalShape shape;
   JournalPlace first;
+  uint64_t previous_salt = 0;
 
   std::string Encode() const;
   static std::optional<JournalHeader> Decode(std::string_view bytes);
@@ -86,6 +94,8 @@ struct RoundHeader {
   uint64_t salt = 0;
   int64_t number = 0;
   int64_t entry_bytes = 0;
+  // Before this round. A shorter file was cut.
+  int64_t file_bytes = 0;
 
   // Fills the first kRoundHeaderBytes of `round`, which has the entries.
   void Seal(char* round) const;

@@ -2,12 +2,18 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <memory>
 
+#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "proto/types/status_macros.h"
+#include "storage/log/checkpoint_file.h"
+#include "storage/log/file_names.h"
 
 namespace barnabas::log {
 namespace {
+
+constexpr char kSaltKey[] = "salt";
 
 class RoundReader {
  public:
@@ -99,31 +105,69 @@ absl::StatusOr<std::optional<JournalHeader>> ReadJournalHeader(
   return best;
 }
 
-absl::StatusOr<std::string> ReadJournal(const env::File& file,
-                                        JournalVisitor visit) {
-  ASSIGN_OR_RETURN(const std::optional<JournalHeader> header,
-                   ReadJournalHeader(file));
-  if (!header.has_value()) {
-    return absl::StrCat(file.path(), " at position 0: neither header is valid");
+absl::StatusOr<std::optional<uint64_t>> ReadJournalSalt(
+    env::FileSystem* files, const std::string& directory) {
+  const std::string path = JoinPath(directory, kJournalSaltFileName);
+  ASSIGN_OR_RETURN(const std::optional<std::string> text,
+                   ReadSmallFile(files, path));
+  const absl::StatusOr<KeyValues> lines = OpenText(text.value_or(""), path);
+  uint64_t salt = 0;
+  if (!lines.ok() ||
+      !absl::SimpleAtoi(ValueOf(*lines, kSaltKey).value_or(""), &salt)) {
+    return std::nullopt;
   }
-  RoundReader reader(file, *header);
+  return salt;
+}
+
+absl::Status WriteJournalSalt(env::FileSystem* files,
+                              const std::string& directory, uint64_t salt) {
+  return ReplaceFile(files, directory, kJournalSaltFileName,
+                     SealText({{kSaltKey, absl::StrCat(salt)}}));
+}
+
+absl::StatusOr<std::string> ReadJournal(env::FileSystem* files,
+                                        const std::string& directory,
+                                        JournalVisitor visit) {
+  const std::string path = JoinPath(directory, kJournalFileName);
+  if (!files->Exists(path)) return absl::StrCat(path, " is missing");
+  ASSIGN_OR_RETURN(const std::optional<uint64_t> salt,
+                   ReadJournalSalt(files, directory));
+  ASSIGN_OR_RETURN(const std::unique_ptr<env::File> file,
+                   files->Open(path, env::OpenMode::kRead));
+  ASSIGN_OR_RETURN(const std::optional<JournalHeader> header,
+                   ReadJournalHeader(*file));
+  if (!header.has_value()) {
+    return absl::StrCat(path, " at position 0: neither header is valid");
+  }
+  if (salt.has_value() && salt != header->salt &&
+      salt != header->previous_salt) {
+    return absl::StrCat(path,
+                        " belongs to an earlier start or to another broker");
+  }
+  RoundReader reader(*file, *header);
+  int64_t synced_bytes = 0;
   std::string damage;
   JournalPlace next = header->first;
   while (true) {
     ASSIGN_OR_RETURN(const std::optional<JournalPlace> found,
                      reader.Find(next));
-    if (!found.has_value()) return damage;
+    if (!found.has_value()) break;
+    synced_bytes = RoundHeader::Decode(reader.round())->file_bytes;
     const bool follows = found->round == next.round;
     const bool whole =
         VisitEntries(reader.round().substr(kRoundHeaderBytes), visit);
     if ((!follows || !whole) && damage.empty()) {
-      damage = absl::StrCat(file.path(), " at position ",
+      damage = absl::StrCat(path, " at position ",
                             header->shape.InFile(next.position), ": round ",
                             next.round, " is damaged, although it was synced");
     }
     next = {header->shape.After(found->position, std::ssize(reader.round())),
             found->round + 1};
   }
+  ASSIGN_OR_RETURN(const int64_t size, file->Size());
+  if (!damage.empty() || size >= synced_bytes) return damage;
+  return absl::StrCat(path, " has ", size, " bytes, although ", synced_bytes,
+                      " were synced");
 }
 
 }  // namespace barnabas::log

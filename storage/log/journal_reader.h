@@ -4,7 +4,7 @@
 // is therefore the torn end, unless a later round follows: then it is damaged,
 // and reading continues there. The search covers twice the largest round.
 //
-// Errors: those of env::File.
+// Errors: those of env::FileSystem.
 #ifndef BARNABAS_STORAGE_LOG_JOURNAL_READER_H_
 #define BARNABAS_STORAGE_LOG_JOURNAL_READER_H_
 
@@ -24,11 +24,20 @@ namespace barnabas::log {
 absl::StatusOr<std::optional<JournalHeader>> ReadJournalHeader(
     const env::File& file);
 
+// The file "journal-salt". Returns nullopt if it is missing or damaged.
+absl::StatusOr<std::optional<uint64_t>> ReadJournalSalt(
+    env::FileSystem* files, const std::string& directory);
+absl::Status WriteJournalSalt(env::FileSystem* files,
+                              const std::string& directory, uint64_t salt);
+
 using JournalVisitor = absl::FunctionRef<void(
     const JournalEntry&, const record::BatchHeader&, std::string_view batch)>;
 
-// Returns a description of the first damage, or an empty text.
-absl::StatusOr<std::string> ReadJournal(const env::File& file,
+// Reads the journal of a data directory. Returns a description of the first
+// damage, or an empty text. A missing file is damage. So is a file of another
+// broker or of an earlier start, whose entries are not visited.
+absl::StatusOr<std::string> ReadJournal(env::FileSystem* files,
+                                        const std::string& directory,
                                         JournalVisitor visit);
 
 }  // namespace barnabas::log

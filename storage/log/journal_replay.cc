@@ -34,18 +34,19 @@ class LogRedo {
     Stop(Begin());
   }
 
+  bool Applies(const JournalEntry& entry,
+               const record::BatchHeader& header) const {
+    return !ended_ && header.NextOffset() > kept_from_ &&
+           (EraOf(entry.point_round) == EraOf(round_) ||
+            SEEDED_BUG(kReplaysTruncatedBatches)) &&
+           entry.point_round <= round_ + (round_may_be_newer_ ? 1 : 0) &&
+           std::pair(entry.segment_base, entry.position) >= durable_;
+  }
+
   void Add(const JournalEntry& entry, const record::BatchHeader& header,
            std::string_view batch) {
-    if (ended_ || header.NextOffset() <= kept_from_) return;
-    if (EraOf(entry.point_round) != EraOf(round_) &&
-        !SEEDED_BUG(kReplaysTruncatedBatches)) {
-      return;
-    }
+    if (!Applies(entry, header)) return;
     const std::pair place(entry.segment_base, entry.position);
-    if (entry.point_round > round_ + (round_may_be_newer_ ? 1 : 0) ||
-        place < durable_) {
-      return;
-    }
     if (place != std::pair(base_, position_ + std::ssize(bytes_))) {
       Write(/*sync=*/entry.segment_base != base_);
       base_ = entry.segment_base;
@@ -137,28 +138,54 @@ class LogRedo {
   absl::Status status_;
 };
 
+LogRedo& RedoOf(std::map<TopicPartition, LogRedo>& logs, env::FileSystem* files,
+                const std::string& directory, const TopicPartition& key) {
+  const auto found = logs.find(key);
+  if (found != logs.end()) return found->second;
+  return logs.try_emplace(key, files, JoinPath(directory, key.ToString()))
+      .first->second;
+}
+
 }  // namespace
+
+absl::StatusOr<JournalSummary> SummarizeJournal(env::FileSystem* files,
+                                                const std::string& directory) {
+  JournalSummary summary;
+  std::map<TopicPartition, LogRedo> logs;
+  const auto visit = [&](const JournalEntry& entry,
+                         const record::BatchHeader& header, std::string_view) {
+    if (RedoOf(logs, files, directory, entry.key).Applies(entry, header)) {
+      summary.ends[entry.key] = header.NextOffset();
+    }
+  };
+  ASSIGN_OR_RETURN(summary.damage, ReadJournal(files, directory, visit));
+  if (summary.damage.empty()) return summary;
+  // A running broker may just have written that round.
+  ASSIGN_OR_RETURN(const std::string again,
+                   ReadJournal(files, directory, [](const auto&...) {}));
+  if (again != summary.damage) summary.damage.clear();
+  return summary;
+}
 
 absl::Status JournalReplay::Run(bool clean) {
   absl::MutexLock lock(&mutex_);
   const absl::StatusOr<std::string> damage = Replay(/*only_pending=*/false);
   if (!damage.ok()) {
     return WithHint(damage.status(),
-                    "check the disk and start again; if the journal cannot be "
-                    "read, delete it, and other replicas repair the logs");
+                    "correct the owner and mode of the file, or check the "
+                    "disk; deleting it loses the last records of partitions "
+                    "that have no other replica");
   }
   if (damage->empty() || clean) return absl::OkStatus();
   LOG(ERROR) << *damage << ". Logs may lack "
-             << "acknowledged records; other replicas restore them";
+             << "acknowledged records. Other replicas restore them; for a "
+             << "partition without one, barnabas cluster health reports a loss";
   unrecorded_ = *damage;
   return absl::OkStatus();
 }
 
 absl::StatusOr<std::string> JournalReplay::Replay(bool only_pending) {
   const std::string path = JoinPath(directory_, kJournalFileName);
-  if (!files_->Exists(path)) return absl::StrCat(path, " is missing");
-  ASSIGN_OR_RETURN(const std::unique_ptr<env::File> file,
-                   files_->Open(path, env::OpenMode::kRead));
   std::map<TopicPartition, LogRedo> logs;
   int64_t collected = 0;
   const std::map<TopicPartition, absl::Status>& pending = pending_;
@@ -166,19 +193,13 @@ absl::StatusOr<std::string> JournalReplay::Replay(bool only_pending) {
                          const record::BatchHeader& header,
                          std::string_view batch) {
     if (only_pending && !pending.contains(entry.key)) return;
-    auto redo = logs.find(entry.key);
-    if (redo == logs.end()) {
-      redo = logs.try_emplace(entry.key, files_,
-                              JoinPath(directory_, entry.key.ToString()))
-                 .first;
-    }
-    redo->second.Add(entry, header, batch);
+    RedoOf(logs, files_, directory_, entry.key).Add(entry, header, batch);
     collected += std::ssize(batch);
     if (collected < kCollectedBytesMax) return;
     for (auto& [key, each] : logs) each.Write(/*sync=*/false);
     collected = 0;
   };
-  ASSIGN_OR_RETURN(std::string damage, ReadJournal(*file, visit));
+  ASSIGN_OR_RETURN(std::string damage, ReadJournal(files_, directory_, visit));
   pending_.clear();
   int64_t written = 0;
   for (auto& [key, redo] : logs) {
@@ -217,11 +238,24 @@ absl::Status JournalReplay::CheckFinished() {
     RETURN_IF_ERROR(ReplaceFile(files_, directory_, kJournalDamageFileName,
                                 unrecorded_ + "\n"));
     unrecorded_.clear();
+    must_keep_file_ = true;
   }
-  if (pending_.empty()) return absl::OkStatus();
+  if (pending_.empty()) return KeepDamagedFile();
   return WithContext(pending_.begin()->second,
                      absl::StrCat("the journal is not replayed for ",
                                   pending_.begin()->first.ToString()));
+}
+
+absl::Status JournalReplay::KeepDamagedFile() {
+  const std::string path = JoinPath(directory_, kJournalFileName);
+  if (must_keep_file_ && files_->Exists(path)) {
+    const std::string kept = JoinPath(directory_, kDamagedJournalFileName);
+    RETURN_IF_ERROR(files_->Rename(path, kept));
+    LOG(WARNING) << "The damaged journal is kept as " << kept
+                 << "; delete it when no records are missing";
+  }
+  must_keep_file_ = false;
+  return absl::OkStatus();
 }
 
 bool JournalReplay::HasDamage() const {

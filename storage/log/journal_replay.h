@@ -12,7 +12,8 @@
 // A log that cannot be written stays pending, and the journal must be kept
 // until it is replayed or removed. A damaged or missing journal leaves the file
 // "journal-damage", which stays until the broker has compared its logs with
-// those of other replicas. All methods are thread-safe.
+// those of other replicas. The damaged file is kept as "journal.damaged". All
+// methods are thread-safe.
 #ifndef BARNABAS_STORAGE_LOG_JOURNAL_REPLAY_H_
 #define BARNABAS_STORAGE_LOG_JOURNAL_REPLAY_H_
 
@@ -26,6 +27,7 @@
 #include "absl/status/statusor.h"
 #include "absl/synchronization/mutex.h"
 #include "absl/time/time.h"
+#include "proto/types/offsets.h"
 #include "proto/types/topic_partition.h"
 #include "storage/env/clock.h"
 #include "storage/env/file.h"
@@ -33,6 +35,18 @@
 namespace barnabas::log {
 
 inline constexpr std::string_view kJournalDamageFileName = "journal-damage";
+inline constexpr std::string_view kDamagedJournalFileName = "journal.damaged";
+
+struct JournalSummary {
+  // See ReadJournal.
+  std::string damage;
+  // For each log, the end of the last batch that a replay would write.
+  std::map<TopicPartition, Offset> ends;
+};
+
+// Changes nothing, and may run beside a broker.
+absl::StatusOr<JournalSummary> SummarizeJournal(env::FileSystem* files,
+                                                const std::string& directory);
 
 class JournalReplay {
  public:
@@ -57,6 +71,7 @@ class JournalReplay {
   // Replays all logs, or only the pending ones. Returns the damage.
   absl::StatusOr<std::string> Replay(bool only_pending)
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  absl::Status KeepDamagedFile() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
 
   env::FileSystem* const files_;
   const env::Clock* const clock_;
@@ -67,6 +82,7 @@ class JournalReplay {
   absl::Duration retry_at_ ABSL_GUARDED_BY(mutex_) = -absl::InfiniteDuration();
   // Damage that is not in the file yet.
   std::string unrecorded_ ABSL_GUARDED_BY(mutex_);
+  bool must_keep_file_ ABSL_GUARDED_BY(mutex_) = false;
 };
 
 }  // namespace barnabas::log

@@ -44,6 +44,7 @@ bool IsOurs(std::string_view name) {
          name == kSetAsideName || name == kDeletedName ||
          name == kFirstStartFileName || name == SpareSpace::kFileName ||
          name == kJournalFileName || name == kJournalDamageFileName ||
+         name == kJournalSaltFileName || name == kDamagedJournalFileName ||
          name.ends_with(kTemporarySuffix);
 }
 
@@ -442,6 +443,15 @@ absl::Status DiskLogDirectory::MarkCleanStop(BrokerEpoch epoch) {
 }
 
 }  // namespace
+
+absl::StatusOr<bool> NeedsJournal(env::FileSystem* files,
+                                  const std::string& directory) {
+  ASSIGN_OR_RETURN(const Identity identity, ReadIdentity(files, directory));
+  ASSIGN_OR_RETURN(const std::optional<BrokerEpoch> clean_stop,
+                   ReadCleanStop(files, directory));
+  return identity.format_version >= kJournalFormatVersion &&
+         !clean_stop.has_value();
+}
 
 absl::StatusOr<std::unique_ptr<LogDirectory>> LogDirectory::Open(
     const Options& options) {

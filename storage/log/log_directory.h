@@ -127,6 +127,10 @@ class LogDirectory {
   virtual absl::Status MarkCleanStop(BrokerEpoch epoch) = 0;
 };
 
+// Whether the logs of a data directory may be incomplete without its journal.
+absl::StatusOr<bool> NeedsJournal(env::FileSystem* files,
+                                  const std::string& directory);
+
 }  // namespace barnabas::log
 
 #endif  // BARNABAS_STORAGE_LOG_LOG_DIRECTORY_H_

@@ -29,6 +29,8 @@ enum class FindingKind {
   kTail,
   // An index or small file that the next start rebuilds.
   kRebuildable,
+  // Batches that only the journal has. The next start writes them to the log.
+  kUnreplayed,
 };
 
 struct Finding {

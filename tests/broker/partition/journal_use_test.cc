@@ -179,6 +179,16 @@ TEST_F(JournalUseTest, ProducersDoNotNoticeAFailureAndTheJournalReturns) {
   EXPECT_EQ(ProduceToAll(), 1);
 }
 
+TEST_F(JournalUseTest, AJournalThatIsDeletedInUseIsReplaced) {
+  Create(image::kJournalLevel);
+  ProduceToAll();
+  ASSERT_OK(files_.RemoveFile("d/journal"));
+  scheduler_.RunFor(absl::Seconds(15));
+  EXPECT_EQ(ProduceToAll(), 1);
+  Start();
+  EXPECT_EQ(process_->metrics.corruptions()->value(), 0);
+}
+
 TEST_F(JournalUseTest, ALostJournalIsReportedUntilEveryPartitionHasALeader) {
   Create(image::kJournalLevel);
   ASSERT_OK(files_.RemoveFile("d/journal"));
@@ -188,6 +198,7 @@ TEST_F(JournalUseTest, ALostJournalIsReportedUntilEveryPartitionHasALeader) {
     const std::vector<LogReport> reports = process_->table->LogReports();
     ASSERT_EQ(reports.size(), 1u);
     EXPECT_EQ(reports[0].history(), LogReport::HISTORY_INCOMPLETE);
+    EXPECT_EQ(process_->metrics.corruptions()->value(), 1);
   }
   SetFirstLeader(BrokerId(100));
   Apply();

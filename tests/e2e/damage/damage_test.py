@@ -3,6 +3,7 @@
 import base64
 import json
 import pathlib
+import shutil
 import signal
 import struct
 import subprocess
@@ -137,6 +138,22 @@ class DamageTest(unittest.TestCase):
     def stored(self):
         done = run(f'barnabas topic offsets {self.topic} --output json')
         return int(json.loads(done.stdout)['partitions'][0]['highWatermark'])
+
+    def test_verify_tells_what_a_copy_needs_from_its_journal(self):
+        self.create([100])
+        run(f'seq 3 | barnabas produce {self.topic}')
+        data, copy = self.data_of(100), pathlib.Path.home() / 'copy'
+        shutil.copytree(data / self.folder, copy / self.folder)
+        for name in ('identity', 'journal', 'journal-salt'):
+            shutil.copy(data / name, copy)
+        # A power cut may leave the segment empty.
+        (copy / self.folder / f'{0:020}.log').write_bytes(b'')
+        self.assertRegex(run(f'barnabas storage verify {copy}').stdout,
+                         'UNREPLAYED .* offsets 0 to 2')
+        (copy / 'journal').unlink()
+        done = run(f'barnabas storage verify {copy}', check=False)
+        self.assertNotEqual(0, done.returncode)
+        self.assertIn('journal is missing', done.stderr)
 
     def test_a_group_gets_every_record_under_load(self):
         self.create()

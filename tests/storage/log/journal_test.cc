@@ -12,6 +12,7 @@
 
 #include "storage/log/checkpoint_file.h"
 #include "storage/log/journal_link.h"
+#include "storage/log/journal_replay.h"
 #include "storage/log/log_directory.h"
 #include "tests/storage/log/log_fixture.h"
 #include "tests/support/batches.h"
@@ -302,6 +303,59 @@ TEST_F(JournalTest, AMissingJournalIsDamageUnlessTheStopWasClean) {
   ASSERT_OK(files_->RemoveFile("d/journal"));
   Start();
   EXPECT_TRUE(directory_->HasJournalDamage());
+}
+
+TEST_F(JournalTest, AJournalOfAnEarlierStartIsKeptAndOverwritesNothing) {
+  Store(0, 5);
+  CutPower();
+  ASSERT_OK(files_->Rename("d/journal", "saved"));
+  Start();
+  ASSERT_OK(directory_->ClearJournalDamage());
+  Store(0, 2, /*epoch=*/1);
+  Kill();
+  ASSERT_OK(files_->Rename("saved", "d/journal"));
+  Start();
+  EXPECT_EQ(End(0), 2);
+  EXPECT_EQ(Log(0)->facts().last_epoch, LeaderEpoch(1));
+  EXPECT_TRUE(directory_->HasJournalDamage());
+  EXPECT_TRUE(files_->Exists("d/journal.damaged"));
+  EXPECT_TRUE(directory_->Unknown().empty());
+}
+
+TEST_F(JournalTest, AStartThatCannotRecordItsSaltLeavesNoDamage) {
+  Store(0, 2);
+  for (int start = 0; start < 2; ++start) {
+    CutPower();
+    files_->plan()->Fail(
+        {.action = FileAction::kWrite, .path_part = "salt", .error = ENOSPC});
+    Start();
+    EXPECT_FALSE(directory_->journal().running());
+    EXPECT_FALSE(directory_->HasJournalDamage());
+    EXPECT_EQ(End(0), 2);
+  }
+}
+
+TEST_F(JournalTest, AShortenedJournalIsDamage) {
+  Store(0, 5);
+  CutPower();
+  ASSERT_OK(files_->Open("d/journal", env::OpenMode::kReadWrite)
+                .value()
+                ->Truncate(InRound(3)));
+  Start();
+  EXPECT_EQ(End(0), 3);
+  EXPECT_TRUE(directory_->HasJournalDamage());
+}
+
+TEST_F(JournalTest, TheSummaryHasTheEndsThatAReplayWouldRestore) {
+  Store(0, 3);
+  Store(1, 2);
+  ASSERT_OK(Log(1)->TruncateSuffix(Offset(0)));
+  CutPower();
+  ASSERT_OK_AND_ASSIGN(const JournalSummary summary,
+                       SummarizeJournal(files_.get(), "d"));
+  EXPECT_EQ(summary.damage, "");
+  EXPECT_THAT(summary.ends,
+              testing::ElementsAre(testing::Pair(Key(0), Offset(3))));
 }
 
 TEST_F(JournalTest, ALogThatCannotBeReplayedWaitsAndTheOthersGoOn) {

@@ -11,7 +11,9 @@
 #include "storage/env/posix_file.h"
 #include "storage/log/file_names.h"
 #include "storage/log/identity.h"
-#include "storage/log/journal_reader.h"
+#include "storage/log/journal_format.h"
+#include "storage/log/journal_replay.h"
+#include "storage/log/log_directory.h"
 #include "storage/log/verify.h"
 #include "tools/cli/frame/exit_code.h"
 #include "tools/cli/frame/session.h"
@@ -76,23 +78,33 @@ std::string KindText(log::FindingKind kind) {
       return "TAIL";
     case log::FindingKind::kRebuildable:
       return "REBUILDABLE";
+    case log::FindingKind::kUnreplayed:
+      return "UNREPLAYED";
   }
   return "";
 }
 
-// Returns the damage in the journal of `directory`, or an empty text.
-absl::StatusOr<std::string> FindJournalDamage(env::FileSystem* files,
-                                              const std::string& directory) {
-  const std::string path = log::JoinPath(directory, log::kJournalFileName);
-  if (!files->Exists(path)) return "";
-  ASSIGN_OR_RETURN(const std::unique_ptr<env::File> file,
-                   files->Open(path, env::OpenMode::kRead));
-  const auto ignore = [](const auto&...) {};
-  ASSIGN_OR_RETURN(const std::string damage, log::ReadJournal(*file, ignore));
-  if (damage.empty()) return damage;
-  // A running broker may just have written that round.
-  ASSIGN_OR_RETURN(const std::string again, log::ReadJournal(*file, ignore));
-  return again == damage ? damage : "";
+// The result is empty if the logs do not depend on a journal.
+absl::StatusOr<log::JournalSummary> VerifyJournal(
+    env::FileSystem* files, const std::string& directory) {
+  if (!files->Exists(directory + "/identity")) return log::JournalSummary();
+  ASSIGN_OR_RETURN(const bool needed, log::NeedsJournal(files, directory));
+  if (!needed) return log::JournalSummary();
+  return log::SummarizeJournal(files, directory);
+}
+
+void AddUnreplayed(const log::JournalSummary& journal,
+                   const std::string& directory, const std::string& folder,
+                   log::Verification* found) {
+  const std::optional<TopicPartition> key = TopicPartition::Parse(folder);
+  const auto end = key ? journal.ends.find(*key) : journal.ends.end();
+  if (end == journal.ends.end() || end->second <= found->log_end) return;
+  found->findings.push_back(
+      {log::FindingKind::kUnreplayed,
+       log::JoinPath(directory, log::kJournalFileName), 0,
+       absl::StrCat("only the journal has the offsets ", found->log_end.value(),
+                    " to ", end->second.value() - 1,
+                    "; the next start writes them to the log")});
 }
 
 class Verifying {
@@ -164,6 +176,9 @@ absl::Status RunVerify(Session& session, const std::string& directory) {
   ASSIGN_OR_RETURN(std::vector<std::string> folders,
                    LogFolders(&files, directory));
   const bool whole = !folders.empty() || files.Exists(directory + "/identity");
+  // Before the logs, which a running broker extends.
+  const absl::StatusOr<log::JournalSummary> journal =
+      VerifyJournal(&files, directory);
   Verifying verifying;
   if (!whole) {
     ASSIGN_OR_RETURN(const log::Verification found,
@@ -171,18 +186,19 @@ absl::Status RunVerify(Session& session, const std::string& directory) {
     verifying.Add(directory, found);
   }
   for (const std::string& folder : folders) {
-    ASSIGN_OR_RETURN(const log::Verification found,
+    ASSIGN_OR_RETURN(log::Verification found,
                      log::VerifyLog(&files, directory + "/" + folder));
+    if (journal.ok()) AddUnreplayed(*journal, directory, folder, &found);
     verifying.Add(folder, found);
   }
   RETURN_IF_ERROR(session.Print(verifying.Finish()));
-  ASSIGN_OR_RETURN(const std::string journal,
-                   FindJournalDamage(&files, directory));
-  if (verifying.unsound() == 0 && !journal.empty()) {
+  RETURN_IF_ERROR(journal.status());
+  if (verifying.unsound() == 0 && !journal->damage.empty()) {
     return WithExitCode(
-        MakeError(ErrorCode::kCorruptLog, journal,
-                  "check the disk; after a crash, the broker restores lost "
-                  "records from other replicas"),
+        MakeError(ErrorCode::kCorruptLog, journal->damage,
+                  "before the next start, restore the journal that belongs to "
+                  "this directory; otherwise only other replicas have its "
+                  "last records"),
         static_cast<int>(ExitCode::kRefused));
   }
   if (verifying.unsound() == 0) return absl::OkStatus();
