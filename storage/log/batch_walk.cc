@@ -51,8 +51,8 @@ absl::StatusOr<std::string_view> BatchWalk::View(int64_t position,
                           buffer_position_ + static_cast<int64_t>(buffer_size_);
   if (!inside) {
     if (buffer_.size() < window_) buffer_.resize(window_);
-    const size_t wanted =
-        static_cast<size_t>(std::min<int64_t>(buffer_.size(), end_ - position));
+    const size_t wanted = static_cast<size_t>(
+        std::min<int64_t>(skips_ ? size : buffer_.size(), end_ - position));
     buffer_size_ = 0;
     ASSIGN_OR_RETURN(buffer_size_,
                      file_->ReadAt(position, wanted, buffer_.data()));
@@ -97,6 +97,8 @@ absl::StatusOr<std::optional<BatchWalk::Step>> BatchWalk::Next() {
   }
   const Step step{*header, position_};
   position_ = step.End();
+  skips_ = depth_ == WalkDepth::kHeaders &&
+           header->SizeBytes() >= static_cast<int64_t>(window_);
   return step;
 }
 

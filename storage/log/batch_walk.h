@@ -70,6 +70,9 @@ class BatchWalk {
   std::string buffer_;
   int64_t buffer_position_ = 0;
   size_t buffer_size_ = 0;
+  // The last batch was larger than the window, so a window would probably have
+  // only one header.
+  bool skips_ = false;
 };
 
 }  // namespace barnabas::log

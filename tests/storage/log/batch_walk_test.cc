@@ -53,6 +53,23 @@ class BatchWalkTest : public testing::Test {
   std::string bytes_;
 };
 
+// A change behind a header is seen only if that part was not read ahead.
+TEST_F(BatchWalkTest, AfterALargeBatchOnlyTheNextHeaderIsRead) {
+  const std::string large = Stored(SimpleBatch(100), Offset(0), LeaderEpoch(0));
+  const std::string small = Stored(SimpleBatch(1), Offset(100), LeaderEpoch(0));
+  Write(large + small + small);
+  ASSERT_GT(large.size(), 2 * small.size());
+  BatchWalk walk(file_.get(), 0, std::ssize(bytes_), WalkDepth::kHeaders,
+                 2 * small.size());
+  ASSERT_OK(walk.Next());
+  ASSERT_OK(walk.Next());
+  const std::string changed =
+      Stored(SimpleBatch(1), Offset(101), LeaderEpoch(0));
+  const std::string_view parts[] = {changed};
+  ASSERT_OK(file_->WriteAt(std::ssize(large + small), parts));
+  EXPECT_EQ(walk.Next().value()->header.base_offset, Offset(101));
+}
+
 TEST_F(BatchWalkTest, VisitsEveryBatchWithAnyBufferSize) {
   Write(Three());
   for (const size_t window : {size_t{1}, size_t{100}, size_t{1000000}}) {
