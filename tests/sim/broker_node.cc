@@ -349,7 +349,7 @@ void BrokerNode::ReplaceDisk() {
   files_ = std::make_unique<support::FaultFiles>();
   store_ = std::make_shared<offsets::MemoryOffsetStore>();
   copy_ = nullptr;
-  durable_ends_.clear();
+  last_logs_.clear();
   ++disks_;
   const absl::Status written = log::WriteIdentity(
       files_.get(), kDirectory,
@@ -374,21 +374,25 @@ log::LogDirectory::Options BrokerNode::OptionsOn(
           .journal_shape = world_.journal_shape};
 }
 
-void BrokerNode::CheckDurableEnds() {
+void BrokerNode::CheckLastLogs() {
   if (!world_.has_sound_files) return;
   const std::unique_ptr<support::FaultFiles> copy = files_->Crash(0);
   const auto directory =
       log::LogDirectory::Open(OptionsOn(copy.get(), &machine_clock_));
-  for (const auto& [key, durable] : durable_ends_) {
-    const auto& [end, config] = durable;
-    const auto log = directory.ok() ? (*directory)->OpenLog(key, "", config)
-                                    : directory.status();
-    if (log.ok() && (*log)->facts().log_end >= end) continue;
-    return world_.membership.checker->Break(absl::StrCat(
-        "S1: the log ", key.ToString(), " of broker ", id_.value(),
-        " was durable up to offset ", end.value(), "; after a power cut: ",
-        log.ok() ? (*log)->facts().log_end.ToString()
-                 : log.status().ToString()));
+  for (const auto& [key, last] : last_logs_) {
+    const auto log = directory.ok()
+                         ? (*directory)->OpenLog(key, "", last.config)
+                         : directory.status();
+    const Offset end = log.ok() ? (*log)->facts().log_end : kNoOffset;
+    const bool lost = end < last.facts.durable_end;
+    // A log may have failed in the middle of a truncation.
+    if (!lost && (end <= last.facts.log_end || last.facts.failed)) continue;
+    return world_.membership.checker->Break(
+        absl::StrCat(lost ? "S1" : "S2", ": the log ", key.ToString(),
+                     " of broker ", id_.value(), " ended at offset ",
+                     last.facts.log_end.value(), " and was durable up to ",
+                     last.facts.durable_end.value(), "; after a power cut: ",
+                     log.ok() ? end.ToString() : log.status().ToString()));
   }
 }
 
@@ -420,12 +424,11 @@ int64_t BrokerNode::rebuilt_tables() const {
 void BrokerNode::End(bool silently) {
   rebuilt_tables_ = rebuilt_tables();
   truncated_records_ = truncated_records();
-  durable_ends_.clear();
+  last_logs_.clear();
   for (const auto& partition : life_->table.All()) {
     const auto log = partition->Log();
     if (!log.ok()) continue;
-    durable_ends_[partition->key()] = {(*log)->facts().durable_end,
-                                       partition->settings().log};
+    last_logs_[partition->key()] = {(*log)->facts(), partition->settings().log};
   }
   if (!silently) life_->membership->Close();
   life_->loop->Stop();
@@ -449,7 +452,7 @@ void BrokerNode::CutPower() {
   if (up()) End(/*silently=*/true);
   files_ = std::move(after);
   ++boots_;
-  CheckDurableEnds();
+  CheckLastLogs();
 }
 
 void BrokerNode::BeginStop() {
@@ -489,7 +492,7 @@ bool BrokerNode::HasRecords(const TopicPartition& key) {
 
 void BrokerNode::RemoveLog(const TopicPartition& key) {
   CHECK(!up()) << "the disk is in use";
-  durable_ends_.erase(key);
+  last_logs_.erase(key);
   const std::string folder = PathOf(key);
   const auto names = files_->List(folder);
   if (!names.ok()) return;

@@ -145,14 +145,19 @@ class BrokerNode {
   void End(bool silently);
   log::LogDirectory::Options OptionsOn(env::FileSystem* files,
                                        const env::Clock* clock) const;
-  // S1: a start finds all that the last run has called durable.
-  void CheckDurableEnds();
+  // S1 and S2: a start finds all that the last run has called durable, and
+  // nothing that it has removed.
+  void CheckLastLogs();
 
   const BrokerWorld world_;
   const BrokerId id_;
-  // Of the logs that were open when the last run ended. The settings tell
-  // recovery whether a log may end after a gap.
-  std::map<TopicPartition, std::pair<Offset, log::LogConfig>> durable_ends_;
+  // The logs that were open when the last run ended.
+  struct LastLog {
+    log::PartitionLog::Facts facts;
+    // It tells recovery whether the log may end after a gap.
+    log::LogConfig config;
+  };
+  std::map<TopicPartition, LastLog> last_logs_;
 
   std::unique_ptr<support::FaultFiles> files_;
   std::shared_ptr<offsets::MemoryOffsetStore> store_;
