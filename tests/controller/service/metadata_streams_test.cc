@@ -189,10 +189,15 @@ TEST_F(MetadataStreamsTest, AWatchGoesOnFromTheVersionInForce) {
   ASSERT_OK(CreateTopic("a"));
   v1::WatchMetadataRequest request;
   request.set_after_version(Describe().metadata_version());
+  request.set_heartbeat_ms(1);
   Watch watch(NewChannel(), request);
+  // This heartbeat shows that the watch has arrived before the next change.
+  v1::WatchMetadataResponse step = watch.Read();
+  ASSERT_FALSE(step.snapshot());
   ASSERT_OK(CreateTopic("b"));
-  const v1::WatchMetadataResponse step = watch.Read();
+  while (step.topics().empty() && !HasFailure()) step = watch.Read();
   EXPECT_FALSE(step.snapshot());
+  ASSERT_EQ(step.topics_size(), 1);
   EXPECT_EQ(step.topics(0).name(), "b");
 }
 
