@@ -32,6 +32,7 @@ class BufferPool {
     Buffer& operator=(const Buffer&) = delete;
 
     char* bytes() { return memory_.get(); }
+    size_t capacity() const { return capacity_; }
 
    private:
     const std::shared_ptr<Storage> storage_;

@@ -35,7 +35,8 @@ class RequestReader {
   // The size of that memory. It is 0 if other requests may wait for the memory,
   // which therefore must not be cached.
   int64_t keeper_bytes() const {
-    return buffer_->reservation == nullptr ? held_bytes() : 0;
+    if (buffer_->reservation != nullptr) return 0;
+    return static_cast<int64_t>(buffer_->memory->capacity());
   }
   void Pop();
 

@@ -25,6 +25,10 @@ int32_t IndexOf(uint64_t ticket) {
   return static_cast<int32_t>(ticket & ((1 << kIndexBits) - 1));
 }
 
+// A message lies in gRPC's read buffers, and keeps all of them. Their size is
+// not known, so this estimate limits the number of cached messages too.
+constexpr int64_t kSurroundingBytes = 256 * kKiB;
+
 v1::Acks AcksOr(v1::Acks acks, v1::Acks otherwise) {
   return acks == v1::ACKS_UNSPECIFIED ? otherwise : acks;
 }
@@ -134,7 +138,8 @@ absl::Status ProduceStream::TakeFrame(std::shared_ptr<Received> received,
   routed.reserve(count);
   for (int32_t i = 0; i < count; ++i) TakeBatch(received, i, &routed);
   for (RoutedBatch& each : routed) {
-    if (each.batch.keeper == received) each.batch.keeper_bytes = bytes;
+    if (each.batch.keeper != received) continue;
+    each.batch.keeper_bytes = bytes + kSurroundingBytes;
   }
   PostBatches(std::move(routed),
               [self = std::static_pointer_cast<ProduceStream>(

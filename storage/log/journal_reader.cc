@@ -139,20 +139,29 @@ absl::StatusOr<std::string> ReadJournal(env::FileSystem* files,
   if (!header.has_value()) {
     return absl::StrCat(path, " at position 0: neither header is valid");
   }
-  if (salt.has_value() && salt != header->salt &&
-      salt != header->previous_salt) {
-    return absl::StrCat(path,
-                        " belongs to an earlier start or to another broker");
-  }
   RoundReader reader(*file, *header);
-  int64_t synced_bytes = 0;
+  if (salt.has_value() && salt != header->salt) {
+    ASSIGN_OR_RETURN(const std::optional<JournalPlace> round,
+                     reader.Find(header->first));
+    // The broker ended between its writes of the headers and of the salt.
+    if (salt == header->previous_salt && header->first.position == 0 &&
+        !round.has_value()) {
+      return "";
+    }
+    return absl::StrCat(path, " belongs to another start or another broker");
+  }
+  // Trimmed rounds were synced too.
+  int64_t synced_bytes =
+      2 * kJournalSlotDistance +
+      std::min(header->first.position, header->shape.ring_bytes);
   std::string damage;
   JournalPlace next = header->first;
   while (true) {
     ASSIGN_OR_RETURN(const std::optional<JournalPlace> found,
                      reader.Find(next));
     if (!found.has_value()) break;
-    synced_bytes = RoundHeader::Decode(reader.round())->file_bytes;
+    synced_bytes =
+        std::max(synced_bytes, RoundHeader::Decode(reader.round())->file_bytes);
     const bool follows = found->round == next.round;
     const bool whole =
         VisitEntries(reader.round().substr(kRoundHeaderBytes), visit);

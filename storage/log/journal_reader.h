@@ -35,7 +35,7 @@ using JournalVisitor = absl::FunctionRef<void(
 
 // Reads the journal of a data directory. Returns a description of the first
 // damage, or an empty text. A missing file is damage. So is a file of another
-// broker or of an earlier start, whose entries are not visited.
+// broker or of another start, whose entries are not visited.
 absl::StatusOr<std::string> ReadJournal(env::FileSystem* files,
                                         const std::string& directory,
                                         JournalVisitor visit);

@@ -181,6 +181,7 @@ absl::Status JournalReplay::Run(bool clean) {
              << "acknowledged records. Other replicas restore them; for a "
              << "partition without one, barnabas cluster health reports a loss";
   unrecorded_ = *damage;
+  must_keep_file_ = true;
   return absl::OkStatus();
 }
 
@@ -221,6 +222,7 @@ absl::Status JournalReplay::Complete(const TopicPartition& key) {
   if (clock_->Monotonic() >= retry_at_) {
     ASSIGN_OR_RETURN(const std::string damage, Replay(/*only_pending=*/true));
     if (!damage.empty()) unrecorded_ = damage;
+    must_keep_file_ |= !damage.empty();
     retry_at_ = clock_->Monotonic() + kReplayRetry;
   }
   const auto found = pending_.find(key);
@@ -238,7 +240,6 @@ absl::Status JournalReplay::CheckFinished() {
     RETURN_IF_ERROR(ReplaceFile(files_, directory_, kJournalDamageFileName,
                                 unrecorded_ + "\n"));
     unrecorded_.clear();
-    must_keep_file_ = true;
   }
   if (pending_.empty()) return KeepDamagedFile();
   return WithContext(pending_.begin()->second,

@@ -346,6 +346,44 @@ TEST_F(JournalTest, AShortenedJournalIsDamage) {
   EXPECT_TRUE(directory_->HasJournalDamage());
 }
 
+TEST_F(JournalTest, AJournalThatEndsBeforeItsFirstRoundIsDamage) {
+  Store(0, 5);
+  Checkpoint(0);
+  ASSERT_OK(directory_->journal().Trim());
+  Store(0, 1);
+  CutPower();
+  ASSERT_OK(files_->Open("d/journal", env::OpenMode::kReadWrite)
+                .value()
+                ->Truncate(InRound(3)));
+  Start();
+  EXPECT_TRUE(directory_->HasJournalDamage());
+}
+
+TEST_F(JournalTest, AJournalOfTheNextStartIsDamage) {
+  const std::string salt =
+      ReadSmallFile(files_.get(), "d/journal-salt").value().value();
+  Kill();
+  Start();
+  Store(0, 1);
+  Kill();
+  ASSERT_OK(ReplaceFile(files_.get(), "d", "journal-salt", salt));
+  Start();
+  EXPECT_TRUE(directory_->HasJournalDamage());
+}
+
+TEST_F(JournalTest, ADamagedJournalIsKeptAlsoAfterAFullDisk) {
+  Store(0, 3);
+  CutPower();
+  files_->FlipBits("d/journal", InRound(1), 1);
+  files_->plan()->Fail({.action = FileAction::kWrite,
+                        .path_part = "journal-damage",
+                        .error = ENOSPC});
+  Start();
+  ASSERT_OK(directory_->ClearJournalDamage());
+  ASSERT_OK(directory_->StartJournal());
+  EXPECT_TRUE(files_->Exists("d/journal.damaged"));
+}
+
 TEST_F(JournalTest, TheSummaryHasTheEndsThatAReplayWouldRestore) {
   Store(0, 3);
   Store(1, 2);
