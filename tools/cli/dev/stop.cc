@@ -63,6 +63,8 @@ struct KillFlags {
   bool pause = false;
 };
 
+constexpr int kPauseLooksMax = 500;
+
 absl::Status RunKill(Session& session, const KillFlags& flags) {
   ASSIGN_OR_RETURN(DevCluster cluster,
                    LoadRunning(session.world().environment));
@@ -75,8 +77,14 @@ absl::Status RunKill(Session& session, const KillFlags& flags) {
         static_cast<int>(ExitCode::kConflict));
   }
   // Until the process has ended, `dev resume` would find its ports and its data
-  // directory in use.
-  while (!flags.pause && StateOf(*node) != ProcessState::kDead) {
+  // directory in use. Until it has stopped, it may still answer.
+  const auto is_done = [&](int looks) {
+    const ProcessState state = StateOf(*node);
+    if (!flags.pause) return state == ProcessState::kDead;
+    // Under a debugger, it never counts as paused.
+    return state != ProcessState::kRunning || looks == kPauseLooksMax;
+  };
+  for (int looks = 0; !is_done(looks); ++looks) {
     if (session.interrupt().WaitFor(absl::Milliseconds(10))) {
       return SilentExit(static_cast<int>(ExitCode::kInterrupted));
     }
