@@ -2,11 +2,12 @@
 
 import os
 import pwd
+import re
 import shutil
 import urllib.request
 
 from harness import dev_cluster
-from harness.commands import run
+from harness.commands import run, wait_for
 
 # tools/setup stores promtool in its cache.
 PROMTOOL = shutil.which('promtool') or (
@@ -27,12 +28,15 @@ class MetricsTest(dev_cluster.ClusterTest):
         run('barnabas topic describe nosuch', check=False)
 
     def check(self, port, *lines):
-        url = f'http://localhost:{port}/metrics'
-        with urllib.request.urlopen(url) as reply:
-            text = reply.read().decode()
-        run([PROMTOOL, 'check', 'metrics'], feed=text)
+        def scrape():
+            url = f'http://localhost:{port}/metrics'
+            with urllib.request.urlopen(url) as reply:
+                return reply.read().decode()
+        # A stream counts when it has ended, which may be after its client.
         for line in lines:
-            self.assertRegex(text, '(?m)^' + line)
+            wait_for(line,
+                     lambda line=line: re.search('(?m)^' + line, scrape()))
+        run([PROMTOOL, 'check', 'metrics'], feed=scrape())
 
     def test_broker(self):
         self.check(

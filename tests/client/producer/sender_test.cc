@@ -63,6 +63,13 @@ class SenderTest : public ::testing::Test {
     // Longer than any test.
     options_.delivery_timeout = absl::Hours(10);
     cluster_.AddTopic("orders", partitions);
+    // The stepped time may run far ahead of the broker. Only an overdue answer
+    // can then show that a leader has failed.
+    options_.client.request_timeout = absl::Hours(5);
+    cluster_.Change([](ScriptedState* state) {
+      state->mutex.AssertHeld();
+      state->heartbeat_ms = absl::ToInt64Milliseconds(absl::Hours(5));
+    });
   }
 
   ~SenderTest() override {
@@ -186,14 +193,7 @@ TEST_F(GatheringTest, BatchesThatWaitForABusyLinkLeaveTogether) {
 
 class SilentLeaderTest : public SenderTest {
  protected:
-  SilentLeaderTest() : SenderTest(3) {
-    // Only an overdue answer can show that the leader has failed.
-    options_.client.request_timeout = absl::Hours(5);
-    cluster_.Change([](ScriptedState* state) {
-      state->mutex.AssertHeld();
-      state->heartbeat_ms = absl::ToInt64Milliseconds(absl::Hours(5));
-    });
-  }
+  SilentLeaderTest() : SenderTest(3) {}
 };
 
 TEST_F(SilentLeaderTest, ItsBatchesGoToTheNextLeader) {

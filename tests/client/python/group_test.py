@@ -115,11 +115,19 @@ class GroupTest(ScriptedCase):
         self.assertIsNone(second.result())
 
     def test_no_record_begins_after_a_session_timeout_of_silence(self):
-        consumer = self.consumer(
-            [{'ready': {'heartbeat_ms': 1000}}, ASSIGNED, records(2, 0, 1)],
-            [READY, records(1, 7)], session_timeout=1)
+        taken = threading.Event()
+        self.addCleanup(taken.set)
+
+        def first(_):
+            yield from ({'ready': {'heartbeat_ms': 1000}}, ASSIGNED,
+                        records(2, 0, 1))
+            while not taken.wait(0.1):
+                yield {'heartbeat': {}}
+        consumer = self.consumer(first, [READY, records(1, 7)],
+                                 session_timeout=1)
         loop = iter(consumer)
         next(loop)
+        taken.set()
         stream = consumer._slot.get().connection.stream
         wait_for('silence', lambda: stream.readable_until() < time.monotonic())
         self.assertEqual(7, next(loop).offset)

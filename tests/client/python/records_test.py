@@ -91,8 +91,13 @@ class ReaderTest(LiveCase):
 
     def test_partitions_of_one_leader_take_turns(self):
         self.fill(30, 6, size=100_000)
-        self.assertEqual(set(range(6)), {
-            each.partition for each in self.reader().records(limit=100)})
+        leaders = [each.leader for each in
+                   self.admin.describe_topic(self.name).partitions]
+        order = [each.partition for each in self.reader(end='end')]
+        self.assertEqual(set(range(6)), set(order))
+        for leader in set(leaders):
+            own = [number for number in order if leaders[number] == leader]
+            self.assertEqual(set(own), set(own[:len(own) // 2]))
 
     def test_it_waits_for_new_records_with_asyncio(self):
         self.fill(1)
@@ -121,8 +126,7 @@ class ReaderTest(LiveCase):
         self.assertEqual(7, next(iter(reader)).offset)
 
     def test_it_reports_an_unknown_or_replaced_topic(self):
-        self.assertRaises(barnabas.NotFoundError, self.reader,
-                          reconnect_timeout=0.1)
+        self.assertRaises(barnabas.NotFoundError, self.reader)
         self.fill(1)
         reader = self.reader()
         list(reader.records(limit=1))

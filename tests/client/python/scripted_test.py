@@ -194,13 +194,13 @@ class ProducerTest(ScriptedCase):
         self.assertEqual(''.join(values),
                          ''.join(each for *_, each in self.broker.attempts))
 
+    @unittest.mock.patch('barnabas._sender.NOT_FOUND_S', 0.1)
     def test_tasks_share_the_failure_to_find_a_topic(self):
         self.broker.DescribeTopics = unittest.mock.Mock(return_value={
             'topics': [refusal(ErrorCode.UNKNOWN_TOPIC)]})
 
         async def main():
-            async with barnabas.AsyncProducer(self.broker.address,
-                                              send_timeout=0.1) as producer:
+            async with barnabas.AsyncProducer(self.broker.address) as producer:
                 return await asyncio.gather(
                     *[producer.send('t', '') for _ in range(100)],
                     return_exceptions=True)
@@ -269,9 +269,10 @@ class ProducerTest(ScriptedCase):
         delivery.result(PATIENCE_S)
         self.assertEqual([(0, 0, 'a')] * 2, self.broker.attempts)
 
+    @unittest.mock.patch('barnabas._sender.NOT_FOUND_S', 0.1)
     def test_a_broker_that_lags_does_not_bring_back_a_deleted_topic(self):
         self.broker.topic = {'id': 'new', 'partitions': [{'leader': 1}]}
-        producer = self.producer(send_timeout=0.1)
+        producer = self.producer()
         producer.send('t', 'a')
         self.broker.topic = {'id': 'old', 'partitions': [{'leader': 1}] * 2}
         self.broker.metadata_version -= 1

@@ -53,19 +53,18 @@ TEST(SignalsDeathTest, OnlyALaterSignalEndsTheProcessAtOnce) {
   EXPECT_EXIT(
       {
         BlockSignals();
-        absl::Notification told;
-        const auto watch = StopSignal::Watch([&](int) { told.Notify(); });
-        kill(getpid(), SIGTERM);
-        told.WaitForNotification();
-        // The exit code tells which of the two has ended the process.
+        // Both are read at once, SIGINT first. The exit code tells whether
+        // SIGTERM or a later signal has ended the process.
         kill(getpid(), SIGINT);
+        kill(getpid(), SIGTERM);
+        const auto watch = StopSignal::Watch([](int) {});
         absl::Notification never;
         for (int i = 0; i < 10; ++i) {
           never.WaitForNotificationWithTimeout(2 * kRepeatedSignalTime);
-          kill(getpid(), SIGTERM);
+          kill(getpid(), SIGINT);
         }
       },
-      ::testing::ExitedWithCode(128 + SIGTERM), "Second signal");
+      ::testing::ExitedWithCode(128 + SIGINT), "Second signal");
 }
 
 }  // namespace
