@@ -43,7 +43,9 @@ DataPlane::DataPlane(const Deps& deps)
               .network = deps.network,
               .reporter = deps.reporter,
               .files = deps.files,
-              .boot_id = env::ReadBootId()}),
+              .boot_id = env::ReadBootId(),
+              .journal_worker = deps.threads->journal(),
+              .cache = &cache_}),
       heartbeats_(
           {.self = deps.self,
            .table = &table_,
@@ -132,6 +134,7 @@ void DataPlane::Trim() {
   // If the queue is full, the broker is busy, and the memory will be used again
   // soon.
   const bool taken = deps_.threads->workers()->Run([this] {
+    cache_.Clear();
     buffers_.Empty();
     env::TrimAllocator();
   });

@@ -126,6 +126,10 @@ void RegisterNodeMetrics(const NodeMetricsSource& source,
         if (!space.ok()) return 0.0;
         return static_cast<double>(space->total_bytes - space->free_bytes);
       });
+  registry->AddGaugeFunction(
+      "barnabas_storage_journal_running",
+      "1 while the journal runs; 0 while each log syncs its own files.", dir,
+      [directory] { return directory->journal().running() ? 1 : 0; });
   const DiskGuard* disk = source.disk;
   registry->AddGaugeFunction(
       "barnabas_storage_reserve_bytes",
@@ -140,6 +144,11 @@ void RegisterNodeMetrics(const NodeMetricsSource& source,
       "barnabas_memory_used_bytes", "Memory that a pool uses, in bytes.",
       {{"pool", "read_buffers"}},
       [buffers] { return static_cast<double>(buffers->pooled_bytes()); });
+  registry->AddGaugeFunction(
+      "barnabas_memory_used_bytes", "Memory that a pool uses, in bytes.",
+      {{"pool", "recent_batches"}}, [cache = source.cache] {
+        return static_cast<double>(cache->held_bytes());
+      });
   source.listener->RegisterMetrics(registry);
   env::RegisterProcessMetrics(*source.clock, registry);
 }

@@ -3,6 +3,7 @@
 #include <glog/logging.h>
 
 #include <algorithm>
+#include <limits>
 #include <string_view>
 #include <utility>
 #include <vector>
@@ -76,16 +77,19 @@ Partition::Partition(const Deps& deps, const TopicPartition& key,
       topic_(std::move(topic)),
       counters_(deps.metrics->ForTopic(topic_)),
       readers_(kReadersMax),
-      syncer_(
-          {.loop = deps.loop, .workers = deps.workers, .metrics = deps.metrics},
-          this),
+      syncer_({.loop = deps.loop,
+               .workers = deps.workers,
+               .metrics = deps.metrics,
+               .journal = deps.journal},
+              this),
       leader_({.key = key,
                .self = deps.self,
                .loop = deps.loop,
                .syncer = &syncer_,
                .metrics = deps.metrics,
                .disk = deps.disk,
-               .reporter = deps.reporter},
+               .reporter = deps.reporter,
+               .recent = &recent_},
               counters_, this),
       follower_({.loop = deps.loop,
                  .syncer = &syncer_,
@@ -296,6 +300,32 @@ absl::StatusOr<log::ReadOutcome> Partition::ReadToEnd(
     ReportBlockedFollower(outcome.status(), from);
   }
   return outcome;
+}
+
+CachedBatches Partition::ReadRecent(Offset from, int64_t bytes_max) const {
+  recent_.NoteLiveReader();
+  return ReadCache(std::nullopt, from, high_watermark(), bytes_max);
+}
+
+CachedBatches Partition::ReadRecentToEnd(LeaderEpoch epoch, Offset from,
+                                         int64_t bytes_max) const {
+  return ReadCache(epoch, from, Offset(std::numeric_limits<int64_t>::max()),
+                   bytes_max);
+}
+
+CachedBatches Partition::ReadCache(std::optional<LeaderEpoch> epoch,
+                                   Offset from, Offset end,
+                                   int64_t bytes_max) const {
+  CachedBatches read = recent_.Read(from, end, bytes_max);
+  if (read.empty()) return read;
+  // After the read, so that the batches are those of this epoch.
+  const std::shared_ptr<const Published> now = Snapshot();
+  if (!CheckServed(*now, epoch).ok()) return {};
+  const log::PartitionLog::Facts facts = now->log->facts();
+  if (facts.failed || from < facts.log_start) return {};
+  if (!epoch.has_value()) counters_.fetched_bytes->Add(read.bytes);
+  deps_.metrics->cached_bytes_sent()->Add(read.bytes);
+  return read;
 }
 
 absl::StatusOr<std::shared_ptr<const log::PartitionLog>> Partition::Log()
@@ -541,7 +571,14 @@ absl::Status Partition::RunWork(LogWork work) {
   const absl::Status status =
       work(now_->settings, high_watermark(), now_->log.get());
   if (now_->log->facts().log_start != start) readers_.WakeAll();
+  syncer_.CheckpointSealed();
   return status;
+}
+
+void Partition::Checkpoint(env::Task done) {
+  // Closing syncs the log.
+  if (closed_) return done();
+  syncer_.Checkpoint(std::move(done));
 }
 
 absl::Status Partition::RunOnLog(LogWork work) {

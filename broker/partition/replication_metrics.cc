@@ -40,7 +40,8 @@ ReplicationMetrics::ReplicationMetrics(env::Registry* registry)
       produce_errors_(AddProduceErrors(registry)),
       corruptions_(
           registry->AddCounter("barnabas_storage_corruptions_total",
-                               "Reads that met damaged bytes on disk.")),
+                               "Reads that met damaged bytes on disk, and "
+                               "starts with a damaged or missing journal.")),
       damaged_logs_(registry->AddGauge(
           "barnabas_storage_damaged_logs",
           "Damaged or missing logs that cannot be copied again yet.")),
@@ -53,13 +54,18 @@ ReplicationMetrics::ReplicationMetrics(env::Registry* registry)
       copied_bytes_(
           registry->AddCounter("barnabas_replication_copied_bytes_total",
                                "Bytes of batches copied from leaders.")),
+      cached_bytes_sent_(registry->AddCounter(
+          "barnabas_batch_cache_sent_bytes_total",
+          "Bytes of recent batches that followers and consumers got from "
+          "memory, without a read of the log.")),
       truncated_records_(registry->AddCounter(
           "barnabas_replication_truncated_records_total",
           "Offsets that were removed from the end of logs because the leader "
           "does not have them.")),
       sync_nanoseconds_(registry->AddHistogram(
           "barnabas_storage_fsync_seconds",
-          "Duration of one sync round of one log.", env::Scale::Seconds())),
+          "Duration of one sync round of the journal or of one log.",
+          env::Scale::Seconds())),
       latency_none_(Latency(registry, "none")),
       latency_leader_(Latency(registry, "leader")),
       latency_all_(Latency(registry, "all")) {}

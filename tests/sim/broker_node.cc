@@ -26,6 +26,7 @@
 #include "proto/types/error.h"
 #include "storage/env/metrics.h"
 #include "storage/log/checkpoint_file.h"
+#include "storage/log/file_names.h"
 #include "storage/log/identity.h"
 #include "storage/log/log_directory.h"
 #include "tests/support/sim_event_loop.h"
@@ -99,6 +100,8 @@ struct BrokerNode::Life final : SimMembership::Owner {
   broker::ControllerChoice controllers;
   IsrReporter reporter;
   broker::LeaderLinks links;
+  // So small that followers also meet its limits.
+  broker::BatchCache cache{{.bytes_max = 2 * kKiB, .batch_bytes_min = 80}};
   broker::PartitionTable table;
   broker::HeartbeatExchange exchange;
   broker::Coordinator coordinator;
@@ -168,7 +171,8 @@ BrokerNode::Life::Life(BrokerNode* its_node,
              .network = &links,
              .reporter = &reporter,
              .files = node->files_.get(),
-             .boot_id = absl::StrCat(node->boots_)}),
+             .boot_id = absl::StrCat(node->boots_),
+             .cache = &cache}),
       exchange({.self = node->id_,
                 .table = &table,
                 .clock = &clock_watch,
@@ -345,6 +349,7 @@ void BrokerNode::ReplaceDisk() {
   files_ = std::make_unique<support::FaultFiles>();
   store_ = std::make_shared<offsets::MemoryOffsetStore>();
   copy_ = nullptr;
+  last_logs_.clear();
   ++disks_;
   const absl::Status written = log::WriteIdentity(
       files_.get(), kDirectory,
@@ -356,21 +361,49 @@ void BrokerNode::ReplaceDisk() {
   files_->SyncDirectory("/").IgnoreError();
 }
 
+log::LogDirectory::Options BrokerNode::OptionsOn(
+    env::FileSystem* files, const env::Clock* clock) const {
+  return {.files = files,
+          .clock = clock,
+          .path = kDirectory,
+          .node_id = NodeId(id_.value()),
+          .role = "broker",
+          .cluster_id = world_.membership.cluster,
+          .seed = world_.scheduler->Draw(),
+          .owner_files = {broker::kHighWatermarksFileName},
+          .journal_shape = world_.journal_shape};
+}
+
+void BrokerNode::CheckLastLogs() {
+  if (!world_.has_sound_files) return;
+  const std::unique_ptr<support::FaultFiles> copy = files_->Crash(0);
+  const auto directory =
+      log::LogDirectory::Open(OptionsOn(copy.get(), &machine_clock_));
+  for (const auto& [key, last] : last_logs_) {
+    const auto log = directory.ok()
+                         ? (*directory)->OpenLog(key, "", last.config)
+                         : directory.status();
+    const Offset end = log.ok() ? (*log)->facts().log_end : kNoOffset;
+    const bool lost = end < last.facts.durable_end;
+    // A log may have failed in the middle of a truncation.
+    if (!lost && (end <= last.facts.log_end || last.facts.failed)) continue;
+    return world_.membership.checker->Break(
+        absl::StrCat(lost ? "S1" : "S2", ": the log ", key.ToString(),
+                     " of broker ", id_.value(), " ended at offset ",
+                     last.facts.log_end.value(), " and was durable up to ",
+                     last.facts.durable_end.value(), "; after a power cut: ",
+                     log.ok() ? end.ToString() : log.status().ToString()));
+  }
+}
+
 void BrokerNode::Start() {
   CHECK(!up()) << "one life at a time";
   ++lives_;
   stopped_cleanly_ = false;
   world_.note(absl::StrCat("broker ", id_.value(), " starts"));
   auto clock = std::make_unique<env::CorrectedClock>(&machine_clock_);
-  auto directory = log::LogDirectory::Open(
-      {.files = files_.get(),
-       .clock = clock.get(),
-       .path = kDirectory,
-       .node_id = NodeId(id_.value()),
-       .role = "broker",
-       .cluster_id = world_.membership.cluster,
-       .seed = world_.scheduler->Draw(),
-       .owner_files = {broker::kHighWatermarksFileName}});
+  auto directory =
+      log::LogDirectory::Open(OptionsOn(files_.get(), clock.get()));
   if (!directory.ok()) {
     return world_.membership.checker->Break(absl::StrCat(
         "S1: broker ", id_.value(),
@@ -391,6 +424,12 @@ int64_t BrokerNode::rebuilt_tables() const {
 void BrokerNode::End(bool silently) {
   rebuilt_tables_ = rebuilt_tables();
   truncated_records_ = truncated_records();
+  last_logs_.clear();
+  for (const auto& partition : life_->table.All()) {
+    const auto log = partition->Log();
+    if (!log.ok()) continue;
+    last_logs_[partition->key()] = {(*log)->facts(), partition->settings().log};
+  }
   if (!silently) life_->membership->Close();
   life_->loop->Stop();
   life_->partitions.Stop();
@@ -413,6 +452,7 @@ void BrokerNode::CutPower() {
   if (up()) End(/*silently=*/true);
   files_ = std::move(after);
   ++boots_;
+  CheckLastLogs();
 }
 
 void BrokerNode::BeginStop() {
@@ -452,6 +492,7 @@ bool BrokerNode::HasRecords(const TopicPartition& key) {
 
 void BrokerNode::RemoveLog(const TopicPartition& key) {
   CHECK(!up()) << "the disk is in use";
+  last_logs_.erase(key);
   const std::string folder = PathOf(key);
   const auto names = files_->List(folder);
   if (!names.ok()) return;
@@ -460,6 +501,13 @@ void BrokerNode::RemoveLog(const TopicPartition& key) {
   }
   files_->RemoveDirectory(folder).IgnoreError();
   files_->SyncDirectory(kDirectory).IgnoreError();
+}
+
+bool BrokerNode::RemoveJournal() {
+  CHECK(!up()) << "the disk is in use";
+  return files_->RemoveFile(log::JoinPath(kDirectory, log::kJournalFileName))
+             .ok() &&
+         files_->SyncDirectory(kDirectory).ok();
 }
 
 void BrokerNode::TakeCopy() { copy_ = files_->Crash(world_.scheduler->Draw()); }
