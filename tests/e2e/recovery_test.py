@@ -241,7 +241,10 @@ class RecoveryTest(unittest.TestCase):
             run(f'barnabas config set cluster num.partitions={value} '
                 f'{self.direct}')
         saved.write_bytes(older)
-        start(self.brokers)
+        # Alone, the broker with the older file would be accepted after 2 s.
+        start(self.brokers[1:])
+        self.check_outdated(self.brokers[1:])
+        start([first])
         self.check_outdated(self.brokers)
         self.check_finding(self.direct)
         self.assertIn(ADVICE, run(f'barnabas topic create no {self.direct}',
