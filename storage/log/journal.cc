@@ -51,6 +51,10 @@ absl::Status Journal::Start(absl::FunctionRef<absl::Status()> announce) {
     RETURN_IF_ERROR(file_->Truncate(header_.shape.FileBytesMax()));
     file_bytes_ = header_.shape.FileBytesMax();
   }
+  // Rounds record this size as synced, and an earlier sync may have failed.
+  const std::string_view last_byte[] = {std::string_view("\0", 1)};
+  RETURN_IF_ERROR(file_->WriteAt(file_bytes_ - 1, last_byte));
+  RETURN_IF_ERROR(file_->Sync());
   RETURN_IF_ERROR(
       WriteJournalSalt(options_.files, options_.directory, header_.salt));
   RETURN_IF_ERROR(announce());
@@ -89,7 +93,8 @@ absl::Status Journal::OpenFile() {
         ReplaceFile(files, options_.directory, kJournalFileName, slot + slot));
   }
   ASSIGN_OR_RETURN(file_, files->Open(path, env::OpenMode::kReadWrite));
-  ASSIGN_OR_RETURN(file_bytes_, file_->Size());
+  ASSIGN_OR_RETURN(const int64_t size, file_->Size());
+  file_bytes_ = std::max(size, 2 * kJournalSlotDistance);
   ASSIGN_OR_RETURN(const std::optional<JournalHeader> found,
                    ReadJournalHeader(*file_));
   if (found.has_value()) header_ = *found;

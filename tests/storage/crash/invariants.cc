@@ -10,7 +10,9 @@
 #include "proto/types/error.h"
 #include "storage/log/checkpoint_file.h"
 #include "storage/log/durable_point.h"
+#include "storage/log/file_names.h"
 #include "storage/log/format.h"
+#include "storage/log/journal_replay.h"
 #include "storage/log/log_directory.h"
 #include "storage/log/verify.h"
 #include "tests/storage/log/log_fixture.h"
@@ -355,7 +357,10 @@ Verdict Examination::OpenDirectory() {
   if (!directory.ok()) return Broken("S8", directory.status());
   directory_ = *std::move(directory);
   if (directory_->HasJournalDamage()) {
-    return Broken("S3", "a torn end of the journal was taken for damage");
+    const auto why = log::ReadSmallFile(
+        image_.files, log::JoinPath(kDirectory, log::kJournalDamageFileName));
+    return Broken("S3", "a torn end of the journal was taken for damage: " +
+                            why.value_or(std::nullopt).value_or(""));
   }
   return std::nullopt;
 }
