@@ -261,8 +261,10 @@ absl::Status SegmentedLog::RestartAt(Offset offset) {
   if (offset > facts().log_start) RETURN_IF_ERROR(RecordStart(offset));
   DurablePoint empty;
   empty.end = empty.segment_base = offset;
-  absl::Status status =
-      ledger_.marks().Replace(empty, EpochHistory().Format(), /*lowers=*/true);
+  absl::Status status = Free([&] {
+    return ledger_.marks().Replace(empty, EpochHistory().Format(),
+                                   /*lowers=*/true);
+  });
   // This cannot be undone, because the next start would drop data that is
   // appended now.
   if (!status.ok()) return Fail(status);

@@ -119,7 +119,7 @@ std::optional<Failure> FailedOperations(const Scale& scale, Tally* tally) {
 std::optional<Failure> FullDisks(const Scale& scale, Tally* tally) {
   for (RunOptions options : Workloads(scale)) {
     std::erase_if(options.steps, [](char step) {
-      return std::string_view("wdunxK").find(step) != std::string_view::npos;
+      return std::string_view("bwdunxK").find(step) != std::string_view::npos;
     });
     options.images_per_operation = scale.images;
     for (int64_t left = 3000; left < 20000; left += 131 * scale.fault_stride) {

@@ -304,6 +304,17 @@ TEST_F(FullDiskTest, ALogIsTrimmedAndItsFilesAreRemovedAtOnce) {
   EXPECT_NE(log_->cleaning().TakeDeleted(), nullptr) << "producers need space";
 }
 
+TEST_F(FullDiskTest, ALogBeginsAgainBeyondItsEnd) {
+  // The space suffices for the new start, but not for the epochs.
+  files_.plan()->SetCapacity(std::nullopt);
+  files_.plan()->Fail({.action = support::FileAction::kWrite,
+                       .path_part = "leader-epoch",
+                       .error = ENOSPC});
+  ASSERT_OK(log_->AdvanceStart(Offset(1000)));
+  EXPECT_FALSE(log_->facts().failed);
+  EXPECT_EQ(log_->facts().log_end, Offset(1000));
+}
+
 TEST_F(FullDiskTest, APartitionIsDeleted) {
   log_.reset();
   files_.plan()->Fail({.action = support::FileAction::kCreateDirectory,
