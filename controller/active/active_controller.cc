@@ -47,6 +47,7 @@ ActiveController::ActiveController(const Options& options)
 Effects ActiveController::Step(const Event& event, const Instant& now) {
   Effects effects;
   CompensateStall(now);
+  if (std::exchange(resumes_, false)) liveness_.RestartTimeouts(now.monotonic);
   wall_ms_ = now.wall_ms;
   std::visit([&](const auto& happened) { On(happened, now, effects); }, event);
   reported_deadline_ = std::nullopt;

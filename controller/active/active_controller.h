@@ -92,8 +92,11 @@ class ActiveController {
   absl::Status CheckReady() const;
   Role role() const { return role_; }
   // While it is suspended, no session expires and no leader is elected or
-  // moved.
-  void SetSuspended(bool suspended) { suspended_ = suspended; }
+  // moved. Afterwards each broker gets a whole session timeout.
+  void SetSuspended(bool suspended) {
+    resumes_ = resumes_ || (suspended_ && !suspended);
+    suspended_ = suspended;
+  }
   // Whether this controller leads or knows the leader.
   bool ready() const { return role_ == Role::kLeading || leader_.has_value(); }
   const image::ClusterImage& committed() const { return committed_; }
@@ -157,6 +160,7 @@ class ActiveController {
 
   Role role_ = Role::kStandby;
   bool suspended_ = false;
+  bool resumes_ = false;
   Term term_{0};
   // The leader, if known to a standby.
   std::optional<NodeId> leader_;

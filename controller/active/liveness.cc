@@ -93,6 +93,10 @@ void Liveness::ExtendSessions(absl::Duration lost, absl::Duration grace,
   }
 }
 
+void Liveness::RestartTimeouts(absl::Duration now) {
+  for (auto& [broker, life] : brokers_) life.last_contact = now;
+}
+
 const BrokerLiveness* Liveness::Find(BrokerId broker) const {
   const auto found = brokers_.find(broker);
   return found == brokers_.end() ? nullptr : &found->second;

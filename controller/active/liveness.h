@@ -70,6 +70,7 @@ class Liveness {
   // machine would never fence a broker.
   void ExtendSessions(absl::Duration lost, absl::Duration grace,
                       absl::Duration now);
+  void RestartTimeouts(absl::Duration now);
 
   const BrokerLiveness* Find(BrokerId broker) const;
   const BrokerLiveness* FindSession(SessionId session) const;

@@ -16,17 +16,19 @@
 namespace barnabas::controller {
 namespace {
 
-absl::Status MetadataOutdated(const std::string& node) {
+std::string NameOf(NodeId node, bool broker) {
+  return absl::StrCat(broker ? "broker " : "controller ", node.value());
+}
+
+absl::Status MetadataOutdated(const std::map<NodeId, bool>& witnesses) {
+  const std::string node =
+      NameOf(witnesses.begin()->first, witnesses.begin()->second);
   return MakeError(
       ErrorCode::kVersionMismatch,
       absl::StrCat("the controllers lack metadata that ", node,
                    " has: they were restored from older copies or lost their "
                    "disks, and they accept no brokers and no changes"),
       "start all controllers and brokers, then: barnabas quorum recover");
-}
-
-std::string NameOf(NodeId node, bool broker) {
-  return absl::StrCat(broker ? "broker " : "controller ", node.value());
 }
 
 absl::Status OtherHistory(NodeId node, bool broker) {
@@ -54,35 +56,47 @@ void HistoryGuard::Start() {
   });
 }
 
-void HistoryGuard::SettleDoubts() {
-  if (doubted_.empty()) return;
-  const absl::Duration now = deps_.loop->clock().Monotonic();
-  const int64_t brokers = deps_.driver->image().totals().brokers;
+bool HistoryGuard::MostBrokersRunWithout(const Nodes& doubted) const {
   const int64_t running = std::count_if(
-      running_from_.begin(), running_from_.end(), [this](const auto& each) {
+      running_from_.begin(), running_from_.end(), [&](const auto& each) {
         return each.second <= doubted_since_ &&
-               !doubted_.contains(NodeId(each.first.value()));
+               !doubted.contains(NodeId(each.first.value()));
       });
+  return 2 * running > deps_.driver->image().totals().brokers;
+}
+
+void HistoryGuard::Refuse(Nodes nodes) {
+  for (const auto& [node, broker] : nodes) {
+    const absl::Status why = OtherHistory(node, broker);
+    LOG(ERROR) << why.message() << "; " << HintOf(why);
+  }
+  refused_.merge(nodes);
+}
+
+void HistoryGuard::SettleDoubts() {
+  if (!witnesses_.empty() &&
+      deps_.driver->suspension() == MetadataOutdated(witnesses_) &&
+      MostBrokersRunWithout(witnesses_)) {
+    LOG(WARNING) << "The metadata is not outdated: most brokers run with it";
+    deps_.driver->Suspend(absl::OkStatus());
+    Refuse(std::exchange(witnesses_, {}));
+  }
+  if (doubted_.empty()) return;
+  if (MostBrokersRunWithout(doubted_)) {
+    return Refuse(std::exchange(doubted_, {}));
+  }
   const int64_t differing =
       std::count_if(doubted_.begin(), doubted_.end(),
                     [](const auto& each) { return each.second; });
-  if (2 * running > brokers) {
-    for (const auto& [node, broker] : doubted_) {
-      const absl::Status why = OtherHistory(node, broker);
-      LOG(ERROR) << why.message() << "; " << HintOf(why);
-    }
-    refused_.merge(doubted_);
-  } else if (2 * differing >= brokers ||
-             now - doubted_since_ >= kSecondBrokerWait) {
-    const absl::Status outdated = MetadataOutdated(
-        NameOf(doubted_.begin()->first, doubted_.begin()->second));
-    LOG(ERROR) << "The metadata is outdated: " << outdated.message()
-               << "; to repair it, " << HintOf(outdated);
-    deps_.driver->Suspend(outdated);
-  } else {
+  if (2 * differing < deps_.driver->image().totals().brokers &&
+      deps_.loop->clock().Monotonic() - doubted_since_ < kSecondBrokerWait) {
     return;
   }
-  doubted_.clear();
+  witnesses_ = std::exchange(doubted_, {});
+  const absl::Status outdated = MetadataOutdated(witnesses_);
+  LOG(ERROR) << "The metadata is outdated: " << outdated.message()
+             << "; to repair it, " << HintOf(outdated);
+  deps_.driver->Suspend(outdated);
 }
 
 absl::Status HistoryGuard::Require(NodeId node, bool broker,
@@ -158,12 +172,16 @@ absl::Status HistoryGuard::CheckRegistration(
         const image::BrokerState* const known = now.FindBroker(id);
         return known == nullptr || known->epoch.value() >= epoch;
       }));
-  RETURN_IF_ERROR(deps_.driver->CheckNotSuspended());
-  if (agreeing_.size() < 2) agreeing_.insert(id);
   const image::BrokerState* const known = image.FindBroker(id);
   // A broker that continues to run has its position in memory.
   const bool starts = known == nullptr ||
                       known->incarnation.ToString() != broker.incarnation_id();
+  if (!starts) {
+    running_from_.try_emplace(id, -absl::InfiniteDuration());
+    SettleDoubts();
+  }
+  RETURN_IF_ERROR(deps_.driver->CheckNotSuspended());
+  if (agreeing_.size() < 2) agreeing_.insert(id);
   if (starts && !doubted_.empty()) {
     return MakeError(
         ErrorCode::kControllerNotAvailable,
@@ -176,8 +194,7 @@ absl::Status HistoryGuard::CheckRegistration(
   refused_.erase(NodeId(id.value()));
   if (running_from_.size() < kBrokersMax) {
     running_from_.try_emplace(
-        id, starts ? deps_.loop->clock().Monotonic() + kSecondBrokerWait
-                   : -absl::InfiniteDuration());
+        id, deps_.loop->clock().Monotonic() + kSecondBrokerWait);
   }
   return absl::OkStatus();
 }

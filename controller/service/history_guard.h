@@ -10,7 +10,8 @@
 //
 // If most brokers already run with this metadata, the fault is that of the
 // node that has other metadata, and only that node is refused. Running
-// brokers get kSecondBrokerWait to show this to a new active controller.
+// brokers get kSecondBrokerWait to show this to a new active controller. If
+// they show it later, the suspension ends.
 //
 // The position of one broker may be missing or too old. Therefore a broker with
 // partitions registers only after a second broker has called this controller,
@@ -75,6 +76,8 @@ class HistoryGuard {
 
  private:
   using Condition = std::function<bool(const image::ClusterImage&)>;
+  // The value is true for brokers.
+  using Nodes = std::map<NodeId, bool>;
 
   // Returns OK if the image meets the condition. Otherwise the active
   // controller finds out whether `node` has shown that it is outdated.
@@ -82,6 +85,8 @@ class HistoryGuard {
   // Decides whether the doubted nodes or the controllers are wrong, if that
   // is known by now.
   void SettleDoubts();
+  bool MostBrokersRunWithout(const Nodes& doubted) const;
+  void Refuse(Nodes nodes);
   absl::Status AwaitSecondBroker(BrokerId id);
 
   const Deps deps_;
@@ -92,10 +97,11 @@ class HistoryGuard {
   std::optional<absl::Duration> waiting_since_;
   // From when on each admitted broker counts as running with this metadata.
   std::map<BrokerId, absl::Duration> running_from_;
-  // Nodes with metadata that this controller lacks, before and after it is
-  // known that they are the wrong ones. The value is true for brokers.
-  std::map<NodeId, bool> doubted_;
-  std::map<NodeId, bool> refused_;
+  // Nodes with metadata that this controller lacks: while the cause is unknown,
+  // after they have caused a suspension, and if they are the wrong ones.
+  Nodes doubted_;
+  Nodes witnesses_;
+  Nodes refused_;
   absl::Duration doubted_since_;
   bool confirming_ = false;
   int64_t logged_recovery_ = 0;

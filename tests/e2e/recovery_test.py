@@ -344,6 +344,9 @@ class RecoveryTest(unittest.TestCase):
         wait_for('the leader refuses it', lambda: any(
             'controller 1 is refused' in node.log.read_text()
             for node in added))
+        # A broker may still be connected to the wrong controller.
+        for node in self.brokers:
+            node.wait_until('ready')
         self.assertIn('quorum replace 1', run(
             'barnabas quorum recover --yes', check=False).stderr)
         stop([first])

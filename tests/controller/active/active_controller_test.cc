@@ -292,6 +292,17 @@ TEST_F(ActiveControllerTest, ASilentBrokerIsFencedAfterItsSession) {
   EXPECT_FALSE(Broker(other).fenced);
 }
 
+TEST_F(ActiveControllerTest, SessionsGetAWholeTimeoutAfterASuspension) {
+  LeadWith(2);
+  rig_.Suspend(true);
+  Live(10000, {101});
+  rig_.Suspend(false);
+  Live(2500, {101});
+  EXPECT_FALSE(Broker(100).fenced);
+  Live(1500, {101});
+  EXPECT_TRUE(Broker(100).fenced);
+}
+
 TEST_F(ActiveControllerTest, TheSessionTimeoutIsASettingOfTheCluster) {
   LeadWith(1);
   v1::AlterConfigRequest config;

@@ -68,6 +68,7 @@ class Rig {
   const image::ClusterImage& image() const { return controller_->committed(); }
   const std::string& Fault() const { return fault_; }
 
+  void Suspend(bool suspended) { controller_->SetSuspended(suspended); }
   // Makes the controller lead in the next term.
   void Lead();
   // Ends the leadership. `kept` of the uncommitted entries survive in the log.

@@ -3,6 +3,7 @@
 
 #include <gtest/gtest.h>
 
+#include "absl/time/clock.h"
 #include "metadata/image/history.h"
 #include "tests/controller/controller_fixture.h"
 #include "tests/support/matchers.h"
@@ -30,10 +31,10 @@ class HistoryGuardTest : public ControllerFixture {
   // Repeats the attempt while the controller confirms its leadership.
   template <typename Attempt>
   absl::Status Finally(Attempt attempt) {
+    const absl::Time deadline = absl::Now() + absl::Minutes(1);
     absl::Status status = attempt();
-    for (int i = 0;
-         i < 1000 && CodeOf(status) == ErrorCode::kControllerNotAvailable;
-         ++i) {
+    while (CodeOf(status) == ErrorCode::kControllerNotAvailable &&
+           absl::Now() < deadline) {
       status = attempt();
     }
     return status;
@@ -82,6 +83,27 @@ TEST_F(HistoryGuardTest, ACleanStopMarkerShowsALostRegistration) {
   again.set_previous_epoch(500);
   EXPECT_THAT(Finally([&] { return Register(again); }),
               HasErrorCode(ErrorCode::kVersionMismatch));
+}
+
+TEST_F(HistoryGuardTest, RunningBrokersThatCallLateEndASuspension) {
+  for (const int32_t id : {100, 101, 102}) {
+    ASSERT_OK(Register(PlayedBroker::Registration(id, 1)));
+  }
+  StopController();
+  StartController();
+  auto wrong = PlayedBroker::Registration(102, 1);
+  wrong.mutable_origin()->mutable_position()->set_version(500);
+  ASSERT_THAT(Finally([&] { return Register(wrong); }),
+              HasErrorCode(ErrorCode::kVersionMismatch));
+  EXPECT_THAT(Register(PlayedBroker::Registration(100, 1)),
+              HasErrorCode(ErrorCode::kVersionMismatch));
+  // A broker that starts may have been restored too.
+  EXPECT_THAT(Register(PlayedBroker::Registration(101, 2)),
+              HasErrorCode(ErrorCode::kVersionMismatch));
+  EXPECT_OK(Register(PlayedBroker::Registration(101, 1)));
+  EXPECT_OK(Register(PlayedBroker::Registration(100, 1)));
+  EXPECT_THAT(std::string(Register(wrong).message()),
+              testing::HasSubstr("broker 102 is refused"));
 }
 
 TEST_F(HistoryGuardTest, AfterARestartOneBrokerWaitsForASecondOne) {
