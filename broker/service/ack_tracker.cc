@@ -8,6 +8,7 @@
 #include "absl/strings/str_cat.h"
 #include "proto/types/error.h"
 #include "proto/types/error_proto.h"
+#include "proto/types/limits.h"
 
 namespace barnabas::broker {
 namespace {
@@ -30,7 +31,9 @@ absl::Status AckTracker::Open(uint64_t sequence, int64_t bytes,
                      "number the frames of a stream 1, 2, 3 and so on");
   }
   // A single frame may exceed the credit. Otherwise it could never be sent.
-  if (outstanding_bytes_ > 0 && outstanding_bytes_ + bytes > credit_bytes_) {
+  // Earlier C++ clients do not count the envelopes of their next frame.
+  const int64_t allowed = credit_bytes_ + batches * kBatchEnvelopeBytesMax;
+  if (outstanding_bytes_ > 0 && outstanding_bytes_ + bytes > allowed) {
     return MakeError(ErrorCode::kCreditExceeded,
                      absl::StrCat("frame ", sequence,
                                   " increases the unacknowledged bytes to ",

@@ -334,7 +334,8 @@ bool Sender::WriteFrame(ProduceLink* link, int64_t room) {
       continue;
     }
     PendingBatchPtr batch;
-    const int64_t bytes_max = picked.empty() ? room : frame_bytes - bytes;
+    const int64_t bytes_max =
+        (picked.empty() ? room : frame_bytes - bytes) - kBatchEnvelopeBytesMax;
     const Pick pick = PickBatch(partition, bytes_max, &batch);
     if (pick == Pick::kNothing) continue;
     partition->ready = true;
@@ -348,7 +349,8 @@ bool Sender::WriteFrame(ProduceLink* link, int64_t room) {
     outgoing.envelope.set_partition(partition->index);
     outgoing.encoded.push_back(
         rpc::SliceOf(std::shared_ptr<const std::string>(batch->bytes)));
-    bytes += static_cast<int64_t>(batch->bytes->size());
+    bytes +=
+        static_cast<int64_t>(batch->bytes->size()) + kBatchEnvelopeBytesMax;
     picked.emplace_back(partition, std::move(batch));
   }
   if (picked.empty()) return false;

@@ -53,6 +53,9 @@ inline constexpr int32_t kBatchesPerProducer = 5;
 inline constexpr int32_t kSessionsPerStreamMax = 10 * 1000;
 // Unacknowledged bytes of one produce stream.
 inline constexpr int64_t kProduceCreditBytes = 16 * kMiB;
+// What an encoded batch adds to its produce frame at most, if it names its
+// topic by id. This includes the fields of the frame itself.
+inline constexpr int64_t kBatchEnvelopeBytesMax = 80;
 // Largest credit of a fetch stream.
 inline constexpr int64_t kFetchCreditBytesMax = 256 * kMiB;
 // Tasks in the queue of an event loop.

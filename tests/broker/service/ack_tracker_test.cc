@@ -104,7 +104,14 @@ TEST(AckTracker, SequencesAndCreditAreEnforced) {
   EXPECT_EQ(CodeOf(ledger.Open(2, 1, 1)), ErrorCode::kCreditExceeded);
   ledger.Store(1, 0, At(0, 1));
   EXPECT_TRUE(ledger.Open(2, 1000, 1).ok());
-  EXPECT_EQ(CodeOf(ledger.Open(3, 1, 1)), ErrorCode::kCreditExceeded);
+  EXPECT_EQ(CodeOf(ledger.Open(3, 100, 1)), ErrorCode::kCreditExceeded);
+}
+
+TEST(AckTracker, TheEnvelopesOfTheLastFrameMayExceedTheCredit) {
+  AckTracker ledger(10000);
+  ASSERT_TRUE(ledger.Open(1, 5000, 1).ok());
+  EXPECT_TRUE(ledger.Open(2, 5000 + 50 * 35, 50).ok());
+  EXPECT_EQ(CodeOf(ledger.Open(3, 100, 1)), ErrorCode::kCreditExceeded);
 }
 
 TEST(AckTracker, CountsPendingResponses) {

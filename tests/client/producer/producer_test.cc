@@ -148,6 +148,30 @@ TEST(ProducerTest, RecordsArriveWithLittleCredit) {
   ExpectAllStored(&cluster, producer.get(), 1000, 1000);
 }
 
+TEST(ProducerTest, FramesWithManyPartitionsStayWithinTheCredit) {
+  constexpr int32_t kPartitions = 300;
+  constexpr int64_t kCredit = 4000;
+  ScriptedCluster cluster;
+  cluster.AddTopic("orders", kPartitions);
+  cluster.Change([](ScriptedState* state) {
+    state->mutex.AssertHeld();
+    state->credit_bytes = kCredit;
+    state->keeps_credit = true;
+  });
+  const auto producer = Make(OptionsFor(cluster));
+  ASSERT_TRUE(producer->SendFuture(Record("first")).get().ok());
+  for (int32_t i = 0; i < 3 * kPartitions; ++i) {
+    ProducerRecord record = Record("next");
+    record.partition = i % kPartitions;
+    ASSERT_TRUE(producer->Send(record).ok());
+  }
+  ASSERT_TRUE(producer->Flush(kPatience).ok());
+  cluster.Change([&](ScriptedState* state) {
+    state->mutex.AssertHeld();
+    EXPECT_LE(state->credit_used_max, kCredit);
+  });
+}
+
 TEST(ProducerTest, SendWaitsForMemoryAndThenFails) {
   ScriptedCluster cluster;
   cluster.AddTopic("orders", 1);

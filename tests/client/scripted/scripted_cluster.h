@@ -81,6 +81,10 @@ struct ScriptedState {
   int64_t produced ABSL_GUARDED_BY(mutex) = 0;
   int64_t refused ABSL_GUARDED_BY(mutex) = 0;
   int64_t credit_bytes ABSL_GUARDED_BY(mutex) = 16 * 1024 * 1024;
+  // Whether the credit of the first frame of a produce stream is not returned.
+  bool keeps_credit ABSL_GUARDED_BY(mutex) = false;
+  // The most credit that a frame has used, with the credit that was kept.
+  int64_t credit_used_max ABSL_GUARDED_BY(mutex) = 0;
   int64_t heartbeat_ms ABSL_GUARDED_BY(mutex) = 100;
   bool silent ABSL_GUARDED_BY(mutex) = false;
   // Brokers that accept connections and requests but do nothing, like a process

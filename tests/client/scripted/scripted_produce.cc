@@ -95,10 +95,20 @@ class ProduceTalk {
       }
     }
     v1::ProduceStreamResponse credit;
-    credit.mutable_credit()->set_bytes(bytes);
+    credit.mutable_credit()->set_bytes(CreditFor(bytes));
     answers.push_back(credit);
     for (const v1::ProduceStreamResponse& answer : answers) Say(answer);
     return grpc::Status::OK;
+  }
+
+  // Returns the credit that the client gets back for a frame.
+  int64_t CreditFor(int64_t bytes) {
+    absl::MutexLock lock(&self_.state->mutex);
+    self_.state->credit_used_max =
+        std::max(self_.state->credit_used_max, kept_bytes_ + bytes);
+    if (!self_.state->keeps_credit || sequence_ > 1) return bytes;
+    kept_bytes_ = bytes;
+    return 0;
   }
 
   // Returns false to end the stream.
@@ -205,6 +215,7 @@ class ProduceTalk {
   LiveStream live_;
   v1::Acks acks_ = v1::ACKS_ALL;
   uint64_t sequence_ = 0;
+  int64_t kept_bytes_ = 0;
 };
 
 }  // namespace
