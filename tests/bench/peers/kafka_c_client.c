@@ -271,9 +271,14 @@ static int tail(rd_kafka_conf_t* c, const char* topic) {
   rd_kafka_topic_t* t = rd_kafka_topic_new(k, topic, NULL);
   rd_kafka_queue_t* q = rd_kafka_queue_new(k);
   // librdkafka would look up RD_KAFKA_OFFSET_END after the first answer.
-  for (int i = partitions_of(k, t); i-- > 0;)
-    if (rd_kafka_consume_start_queue(t, i, end_of(k, topic, i), q))
+  // All lookups come first, because Kafka answers none while a fetch waits.
+  int partitions = partitions_of(k, t);
+  int64_t* ends = calloc(partitions, sizeof *ends);
+  for (int i = 0; i < partitions; i++) ends[i] = end_of(k, topic, i);
+  for (int i = 0; i < partitions; i++)
+    if (rd_kafka_consume_start_queue(t, i, ends[i], q))
       check(rd_kafka_last_error(), "starting to fetch");
+  free(ends);
   for (long n = 0;;) {
     ssize_t got = rd_kafka_consume_batch_queue(q, 20, m, kBatch);
     for (ssize_t i = 0; i < got; i++) {
