@@ -121,6 +121,25 @@ TEST_F(MembershipTest, ReleasesAfterTheLastCommitOfThePartitionIsAnswered) {
   EXPECT_EQ(Sent(), "released");
 }
 
+TEST_F(MembershipTest, ARevocationFromBeforeTheRemovalIsReportedAsALoss) {
+  Join();
+  now_ += absl::Seconds(20);
+  Assign({0});
+  EXPECT_EQ(Change(), "");
+  Break(ErrorCode::kUnknownMember);
+  EXPECT_EQ(Change(), "lost 0 1");
+}
+
+TEST_F(MembershipTest, ALateRevocationWaitsUntilTheMembershipIsConfirmed) {
+  Join();
+  now_ += absl::Seconds(20);
+  Assign({0});
+  Sent();
+  EXPECT_EQ(Change(), "");
+  AnswerHeartbeat();
+  EXPECT_EQ(Change(), "revoked 1");
+}
+
 TEST_F(MembershipTest, ReleasesAtOnceWhatTheApplicationNeverGot) {
   Join();
   Assign({0, 1, 2});
