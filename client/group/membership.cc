@@ -331,7 +331,7 @@ bool Membership::OnPoll(absl::Duration now) {
 std::optional<AssignmentChange> Membership::NextChange(absl::Duration now) {
   if (lost_.has_value()) return std::exchange(lost_, std::nullopt);
   if (!changed_ || !revoking_.empty()) return std::nullopt;
-  // Revoked partitions still belong to the member, which is unknown now.
+  // A member that may have been removed must not report a revocation.
   // release_until_ does not count here, because only a release renews it.
   if (now >= std::min(session_until_, reconnect_until_)) return std::nullopt;
   AssignmentChange change{AssignmentChange::Kind::kRevoked, {}, reason_};
