@@ -33,6 +33,7 @@
 #include "broker/replication/isr_reporter.h"
 #include "broker/replication/leader_links.h"
 #include "broker/replication/replication_service.h"
+#include "broker/service/transactions_service.h"
 #include "client/rpc/byte_stream.h"
 #include "client/rpc/channel_pool.h"
 #include "client/rpc/unary_call.h"
@@ -163,8 +164,12 @@ class RunningBroker final : public BrokerProcess {
         .controller_channels = &connections_.controller_channels,
         .controllers = &connections_.controllers,
         .tls = security_->to_clients(),
-        .loop_watch = &loop_watch_});
-    data_->SetGroups(groups_->router());
+        .loop_watch = &loop_watch_,
+        .peer_channels = &connections_.peer_channels});
+    data_->SetCoordinator(groups_->router(),
+                          groups_->router()->coordinator().transactions(),
+                          groups_->writer());
+    transaction_peer_ = MakeTransactionPeerService(data_->context());
     RETURN_IF_ERROR(groups_->Start());
     membership_ = std::make_unique<Membership>(
         config_, incarnation,
@@ -281,6 +286,7 @@ class RunningBroker final : public BrokerProcess {
     threads_.Stop();
     for (ClientServer& each : clients_) each.services.reset();
     replication_.reset();
+    transaction_peer_.reset();
     // Closes RocksDB.
     groups_.reset();
     if (saved_ != nullptr) saved_->Stop();
@@ -359,7 +365,9 @@ class RunningBroker final : public BrokerProcess {
     options.host = peer.host;
     options.port = peer.port;
     options.services = {{internal::v1::Replication::service_full_name(),
-                         replication_.get(), /*nodes_only=*/true}};
+                         replication_.get(), /*nodes_only=*/true},
+                        {kTransactionPeerService, transaction_peer_.get(),
+                         /*nodes_only=*/true}};
     options.security = security_->ForListener(config_.listeners().peer());
     // Only nodes connect here.
     options.security.client_certificates = true;
@@ -556,6 +564,7 @@ class RunningBroker final : public BrokerProcess {
   Relay relay_{BrokerId(config_.node().id()), &clock_, security_->to_clients(),
                &loop_watch_};
   std::unique_ptr<ReplicationService> replication_;
+  std::unique_ptr<grpc::Service> transaction_peer_;
   // The client listener is the first in both.
   std::list<ClientServer> clients_;
   std::vector<image::BrokerEndpoint> endpoints_;

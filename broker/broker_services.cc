@@ -2,6 +2,7 @@
 
 #include "broker/access/log_dirs.h"
 #include "broker/service/groups_service.h"
+#include "broker/service/transactions_service.h"
 
 namespace barnabas::broker {
 
@@ -9,6 +10,7 @@ BrokerServices::BrokerServices(const Deps& deps)
     : producer_(deps.context, deps.ids),
       consumer_(deps.context, deps.relay),
       groups_(MakeGroupsService(deps.context)),
+      transactions_(MakeTransactionsService(deps.context, deps.relay)),
       discovery_(deps.context, deps.board, deps.cluster_id, deps.disk),
       topic_admin_(deps.context, deps.forwarder),
       config_admin_(deps.context, deps.forwarder),
@@ -25,6 +27,7 @@ std::vector<rpc::ServedService> BrokerServices::All() {
       {v1::Producer::service_full_name(), &producer_},
       {v1::Consumer::service_full_name(), &consumer_},
       {kGroupsService, groups_.get()},
+      {kTransactionsService, transactions_.get()},
       {v1::Discovery::service_full_name(), &discovery_},
       {v1::TopicAdmin::service_full_name(), &topic_admin_},
       {v1::ConfigAdmin::service_full_name(), &config_admin_},
@@ -38,6 +41,7 @@ std::vector<std::string> BrokerServices::Names() {
   return {v1::Producer::service_full_name(),
           v1::Consumer::service_full_name(),
           kGroupsService,
+          kTransactionsService,
           v1::Discovery::service_full_name(),
           v1::TopicAdmin::service_full_name(),
           v1::ConfigAdmin::service_full_name(),

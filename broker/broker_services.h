@@ -49,6 +49,7 @@ class BrokerServices {
   ProducerService producer_;
   ConsumerService consumer_;
   const std::unique_ptr<grpc::Service> groups_;
+  const std::unique_ptr<grpc::Service> transactions_;
   DiscoveryService discovery_;
   TopicAdminService topic_admin_;
   ConfigAdminService config_admin_;

@@ -66,7 +66,13 @@ class DataPlane {
   const ServiceContext* context() const { return &context_; }
   const BatchCache* cache() const { return &cache_; }
   // Completes the context. Groups are created later, since they use partitions.
-  void SetGroups(GroupRouter* groups) { context_.groups = groups; }
+  void SetCoordinator(GroupRouter* groups, TransactionCalls* transactions,
+                      TransactionWriter* writer) {
+    context_.groups = groups;
+    context_.transactions = transactions;
+    context_.writer = writer;
+    table_.SetTransactions(transactions);
+  }
   rpc::CallMetrics* calls() { return service_metrics_.calls(); }
   DiskGuard* disk() { return &disk_; }
   HeartbeatExchange* heartbeats() { return &heartbeats_; }

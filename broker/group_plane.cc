@@ -14,21 +14,22 @@ GroupPlane::GroupPlane(const Deps& deps)
           std::make_shared<env::ThreadEventLoop>(env::ThreadEventLoop::Options{
               .clock = deps.context->clock, .name = "groups"})),
       worker_({.name = "offsets"}),
-      coordinator_({.self = deps.context->self,
-                    .loop = loop_.get(),
-                    .worker = &worker_,
-                    .partitions = deps.context->table,
-                    .registry = deps.registry,
-                    .clock = deps.clock,
-                    .open =
-                        [this](bool discard) {
-                          return offsets::OpenRocksOffsetStore(
-                              deps_.context->data_dir + "/" +
-                                  offsets::kDirectoryName,
-                              discard);
-                        },
-                    .create_topic =
-                        [this](auto done) { CreateTopic(std::move(done)); }}),
+      peers_(loop_, deps.peer_channels),
+      coordinator_(
+          {.self = deps.context->self,
+           .loop = loop_.get(),
+           .worker = &worker_,
+           .partitions = deps.context->table,
+           .registry = deps.registry,
+           .clock = deps.clock,
+           .open =
+               [this](bool discard) {
+                 return offsets::OpenRocksOffsetStore(
+                     deps_.context->data_dir + "/" + offsets::kDirectoryName,
+                     discard);
+               },
+           .create_topic = std::bind_front(&GroupPlane::CreateTopic, this),
+           .network = &peers_}),
       router_(loop_, &coordinator_, deps.context->table, deps.tls),
       lag_(deps.context) {}
 
@@ -39,7 +40,10 @@ absl::Status GroupPlane::Start() {
 }
 
 void GroupPlane::EndCalls() {
-  loop_->PostAlways([this] { router_.Stop(); });
+  loop_->PostAlways([this] {
+    router_.Stop();
+    peers_.Stop();
+  });
 }
 
 void GroupPlane::Stop() {
@@ -50,16 +54,21 @@ void GroupPlane::Stop() {
 
 void GroupPlane::OnChange(const image::ClusterImage& image,
                           const image::ImageChanges&) {
-  if (image.FindTopic(kOffsetsTopic) == nullptr) return;
+  if (image.FindTopic(kOffsetsTopic) == nullptr &&
+      image.FindTopic(kTransactionsTopic) == nullptr)
+    return;
   loop_->PostAlways([this] { coordinator_.OnMetadataChanged(); });
 }
 
-void GroupPlane::CreateTopic(std::function<void(const absl::Status&)> done) {
+void GroupPlane::CreateTopic(const char* name,
+                             std::function<void(const absl::Status&)> done) {
+  internal::v1::CreateOffsetsTopicRequest request;
+  request.set_name(name);
   const std::string endpoint = deps_.controllers->Current();
   const auto stub = internal::v1::Controller::NewStub(
       deps_.controller_channels->Get(endpoint));
   rpc::CallUnary<internal::v1::CreateOffsetsTopicResponse>(
-      {.timeout = absl::Seconds(3)}, internal::v1::CreateOffsetsTopicRequest(),
+      {.timeout = absl::Seconds(3)}, request,
       [&](auto... arguments) {
         stub->async()->CreateOffsetsTopic(arguments...);
       },

@@ -1,4 +1,5 @@
-// GroupPlane: the consumer groups of a broker, with their two threads.
+// GroupPlane: the consumer groups and transactions of a broker, with their two
+// threads.
 //
 // It connects the Coordinator to RocksDB, the controllers and the metadata.
 // BrokerProcess creates it after the partitions, and stops it before their logs
@@ -16,6 +17,8 @@
 #include "broker/partition/clock_watch.h"
 #include "broker/routing/group_router.h"
 #include "broker/routing/lag_reporter.h"
+#include "broker/routing/peer_calls.h"
+#include "broker/routing/transaction_writer.h"
 #include "broker/service/service_context.h"
 #include "client/rpc/channel_pool.h"
 #include "storage/env/loop_watch.h"
@@ -38,11 +41,14 @@ class GroupPlane final : private MetadataWatcher {
     // For the client listeners of other brokers; null for plaintext.
     std::shared_ptr<rpc::ChannelTls> tls;
     env::LoopWatch* loop_watch = nullptr;
+    // For the peer listeners of other brokers.
+    rpc::ChannelPool* peer_channels = nullptr;
   };
 
   explicit GroupPlane(const Deps& deps);
 
   GroupRouter* router() { return &router_; }
+  TransactionWriter* writer() { return &writer_; }
   const LagReporter& lag() const { return lag_; }
 
   absl::Status Start();
@@ -53,11 +59,14 @@ class GroupPlane final : private MetadataWatcher {
  private:
   void OnChange(const image::ClusterImage& image,
                 const image::ImageChanges& changes) override;
-  void CreateTopic(std::function<void(const absl::Status&)> done);
+  void CreateTopic(const char* name,
+                   std::function<void(const absl::Status&)> done);
 
   const Deps deps_;
   const std::shared_ptr<env::ThreadEventLoop> loop_;
   env::ThreadPool worker_;
+  PeerCalls peers_;
+  TransactionWriter writer_;
   Coordinator coordinator_;
   GroupRouter router_;
   LagReporter lag_;

@@ -33,6 +33,7 @@ absl::StatusOr<std::unique_ptr<KafkaPlane>> KafkaPlane::Start(
 absl::StatusOr<int32_t> KafkaPlane::Bind(KafkaListener::Options options) {
   options.apis = KafkaApis();
   options.budget = &budget_;
+  options.context.connections = connections_;
   for (size_t i = 0; i < loops_.size(); ++i)
     options.loops.push_back({loops_[i].get(), pollers_[i].get()});
   ASSIGN_OR_RETURN(std::unique_ptr<KafkaListener> listener,

@@ -6,6 +6,7 @@
 #ifndef BARNABAS_BROKER_KAFKA_PLANE_H_
 #define BARNABAS_BROKER_KAFKA_PLANE_H_
 
+#include <atomic>
 #include <memory>
 #include <vector>
 
@@ -41,6 +42,8 @@ class KafkaPlane {
   KafkaPlane();
 
   BufferBudget budget_;
+  const std::shared_ptr<std::atomic<uint64_t>> connections_ =
+      std::make_shared<std::atomic<uint64_t>>(0);
   std::vector<std::unique_ptr<env::Poller>> pollers_;
   std::vector<std::unique_ptr<env::ThreadEventLoop>> loops_;
   std::vector<std::unique_ptr<KafkaListener>> listeners_;

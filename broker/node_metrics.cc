@@ -13,6 +13,7 @@ struct PartitionCounts {
   double led = 0;
   double offline = 0;
   double segments = 0;
+  double unstable = 0;
 };
 
 PartitionCounts Count(const PartitionTable& table) {
@@ -25,7 +26,11 @@ PartitionCounts Count(const PartitionTable& table) {
     }
     counts.segments += (*log)->facts().segments;
     if ((*log)->facts().failed) ++counts.offline;
-    if (partition->Serve(std::nullopt).ok()) ++counts.led;
+    const auto positions = partition->Serve(std::nullopt);
+    if (!positions.ok()) continue;
+    ++counts.led;
+    counts.unstable += static_cast<double>(
+        Distance(positions->stable_end, positions->high_watermark));
   }
   return counts;
 }
@@ -81,6 +86,11 @@ void RegisterPartitions(const PartitionTable* table, env::Registry* registry) {
   registry->AddGaugeFunction("barnabas_offline_partitions",
                              "Partitions of this broker that cannot be served.",
                              {}, [table] { return Count(*table).offline; });
+  registry->AddGaugeFunction(
+      "barnabas_unstable_offsets",
+      "Offsets from the last stable offset to the high watermark, in all "
+      "partitions that this broker leads.",
+      {}, [table] { return Count(*table).unstable; });
   registry->AddGaugeFunction("barnabas_storage_segments",
                              "Segments of the logs of this broker.", {},
                              [table] { return Count(*table).segments; });

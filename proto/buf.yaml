@@ -11,6 +11,16 @@ lint:
     # Protos of other projects, whose names do not follow these rules.
     - google
     - grpc
+  ignore_only:
+    # Transactions.Process has the messages of Consumer.Consume, so that one
+    # client can use both.
+    RPC_REQUEST_RESPONSE_UNIQUE:
+      - barnabas/v1/consumer.proto
+      - barnabas/v1/transactions.proto
+    RPC_REQUEST_STANDARD_NAME:
+      - barnabas/v1/transactions.proto
+    RPC_RESPONSE_STANDARD_NAME:
+      - barnabas/v1/transactions.proto
 breaking:
   use:
     - FILE

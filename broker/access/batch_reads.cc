@@ -63,8 +63,8 @@ void BatchReads::ReadFromDisk() {
 absl::Status BatchReads::Read(BatchRead& read) {
   const int64_t bytes_max = std::min(read.bytes_max, bytes_left_);
   if (bytes_ > 0 && bytes_max <= 0) return absl::OkStatus();
-  BatchRead result{read.partition, read.source, read.from, read.bytes_max,
-                   read.cursor};
+  BatchRead result{read.partition, read.source, read.from,
+                   read.bytes_max, read.cursor, read.isolation};
   for (Offset before = kNoOffset;
        result.next > before && copies_left_ > 0 && HasNoRecords(result);) {
     before = result.next;
@@ -97,14 +97,16 @@ absl::Status BatchReads::ReadOnce(BatchRead& read, int64_t bytes_max) {
       .copied_bytes_max = copies_left_,
       .range_bytes_min =
           ranges ? kRangeBytesMin : std::numeric_limits<int64_t>::max()};
-  ASSIGN_OR_RETURN(log::RangeOutcome outcome,
-                   read.partition->ReadRange(read.next, limits, &read.cursor,
-                                             allocate, read.source));
+  ASSIGN_OR_RETURN(
+      log::RangeOutcome outcome,
+      read.partition->ReadRange(read.next, limits, &read.cursor, allocate,
+                                read.source, read.isolation));
   if (outcome.size() == 0) return absl::OkStatus();
   const int64_t size = outcome.range.has_value()
                            ? outcome.size()
                            : RemoveEmptyBatches(memory, outcome.bytes.size());
   read.next = outcome.next_offset;
+  read.aborted = std::move(outcome.aborted);
   if (!few_bytes.empty()) few_bytes.resize(size);
   read.records = {std::move(outcome.range), std::move(buffer),
                   few_bytes.empty() ? size : 0};

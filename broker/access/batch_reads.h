@@ -43,6 +43,7 @@ struct BatchRead {
   int64_t bytes_max = 0;
   // It moves only if there is a result.
   log::ReadCursor cursor;
+  Isolation isolation = Isolation::kUncommitted;
 
   // The result is in `few_bytes` if it is small, and otherwise in `records`. It
   // is empty if the next batch exceeds a limit.
@@ -50,6 +51,7 @@ struct BatchRead {
   std::string few_bytes = {};
   OutgoingRecords records = {};
   Offset next = from;
+  log::AbortedList aborted = {};
 
   int64_t size() const { return std::ssize(few_bytes) + records.size; }
 };

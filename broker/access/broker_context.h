@@ -26,6 +26,8 @@ inline constexpr char kExternalListener[] = "external";
 
 class GroupRouter;
 class LeaderConnections;
+class TransactionCalls;
+class TransactionWriter;
 
 struct BrokerContext {
   BrokerId self;
@@ -43,6 +45,8 @@ struct BrokerContext {
   const DiskGuard* disk = nullptr;
   std::string data_dir;
   GroupRouter* groups = nullptr;
+  TransactionCalls* transactions = nullptr;
+  TransactionWriter* writer = nullptr;
   LeaderConnections* leaders = nullptr;
   // The listener on which the services answer.
   std::string listener = kClientListener;

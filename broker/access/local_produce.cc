@@ -79,6 +79,7 @@ void ProduceLocally(const BrokerContext& context, const access::Caller& caller,
   const auto kept = std::make_shared<v1::ProduceRequest>(std::move(request));
   const auto results =
       std::make_shared<ProduceResults>(kept->batches_size(), std::move(done));
+  const auto transaction = TransactionOf(kept->transactional_id());
   std::vector<RoutedBatch> routed;
   for (int32_t index = 0; index < kept->batches_size(); ++index) {
     IncomingBatch incoming{.envelope = kept->mutable_batches(index),
@@ -95,6 +96,7 @@ void ProduceLocally(const BrokerContext& context, const access::Caller& caller,
     }
     batch->batch.sink = results;
     batch->batch.ticket = index;
+    batch->batch.transaction = transaction;
     batch->batch.acks =
         kept->acks() == v1::ACKS_UNSPECIFIED ? v1::ACKS_ALL : kept->acks();
     routed.push_back(*std::move(batch));

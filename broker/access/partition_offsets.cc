@@ -17,6 +17,9 @@ absl::Status DescribeOffsets(const Partition& partition,
   offsets->set_durable_end(now.durable_end.value());
   offsets->set_leader_epoch(now.epoch.value());
   offsets->set_size_bytes(now.size_bytes);
+  offsets->set_last_stable_offset(now.stable_end.value());
+  if (now.held_by.has_value())
+    offsets->set_blocking_producer_id(now.held_by->value());
   return absl::OkStatus();
 }
 

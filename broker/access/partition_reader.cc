@@ -3,6 +3,7 @@
 #include <google/protobuf/io/coded_stream.h>
 
 #include <algorithm>
+#include <cstring>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -23,6 +24,25 @@ absl::StatusOr<Offset> AtTime(const Partition& partition, int64_t timestamp_ms,
                    FindTime(partition, timestamp_ms));
   if (!match.has_value()) return high_watermark;
   return std::min(match->offset, high_watermark);
+}
+
+// Copies the other batches to `buffer`, in which `batches` is.
+std::string_view RemoveAborted(const log::AbortedList& list, char* buffer,
+                               std::string_view batches) {
+  const log::AbortedBatches aborted(list);
+  size_t kept = 0;
+  while (!batches.empty()) {
+    // The log has checked the headers.
+    const record::BatchHeader header = *record::BatchHeader::Parse(batches);
+    const auto size = static_cast<size_t>(header.SizeBytes());
+    if (!aborted.Contains(header)) {
+      if (buffer + kept != batches.data())
+        std::memmove(buffer + kept, batches.data(), size);
+      kept += size;
+    }
+    batches.remove_prefix(size);
+  }
+  return {buffer, kept};
 }
 
 bool HasValidChecksum(const record::BatchView& batch) {
@@ -83,7 +103,7 @@ absl::Status CheckEndKnown(const Partition& partition,
 absl::StatusOr<Offset> ResolvePosition(const Partition& partition,
                                        const v1::Position& position,
                                        const v1::Position& otherwise,
-                                       ReadFrom source) {
+                                       ReadFrom source, Isolation isolation) {
   const v1::Position& wanted =
       position.at_case() == v1::Position::AT_NOT_SET ? otherwise : position;
   // Only the leader knows the end.
@@ -92,20 +112,21 @@ absl::StatusOr<Offset> ResolvePosition(const Partition& partition,
   ASSIGN_OR_RETURN(
       const Partition::Positions now,
       partition.Serve(std::nullopt, needs_end ? ReadFrom::kLeader : source));
+  const Offset end = now.EndFor(isolation);
   switch (wanted.at_case()) {
     case v1::Position::kStart:
       return now.log_start;
     case v1::Position::kEnd:
       RETURN_IF_ERROR(CheckEndKnown(partition, now));
-      return now.high_watermark;
+      return end;
     case v1::Position::kTimestampMs:
       RETURN_IF_ERROR(CheckEndKnown(partition, now));
-      return AtTime(partition, wanted.timestamp_ms(), now.high_watermark);
+      return AtTime(partition, wanted.timestamp_ms(), end);
     case v1::Position::kLast: {
       RETURN_IF_ERROR(CheckEndKnown(partition, now));
       const int64_t last = std::max<int64_t>(0, wanted.last());
-      const int64_t held = Distance(now.log_start, now.high_watermark);
-      return now.high_watermark.Plus(-std::min(last, held));
+      const int64_t held = Distance(now.log_start, end);
+      return end.Plus(-std::min(last, held));
     }
     case v1::Position::kOffset:
       break;
@@ -130,10 +151,13 @@ absl::StatusOr<Offset> ResolvePosition(const Partition& partition,
 }
 
 absl::StatusOr<std::optional<Offset>> ResolveStop(const Partition& partition,
-                                                  const v1::Position& until) {
+                                                  const v1::Position& until,
+                                                  Isolation isolation) {
   if (until.at_case() == v1::Position::AT_NOT_SET) return std::nullopt;
   if (until.has_offset()) return Offset(until.offset());
-  ASSIGN_OR_RETURN(const Offset stop, ResolvePosition(partition, until, until));
+  ASSIGN_OR_RETURN(
+      const Offset stop,
+      ResolvePosition(partition, until, until, ReadFrom::kLeader, isolation));
   return stop;
 }
 
@@ -141,8 +165,11 @@ absl::StatusOr<std::optional<Offset>> ResolveStop(const Partition& partition,
 struct PartitionReader::Run {
   std::unique_ptr<BufferPool::Buffer> buffer;
   record::BatchReader batches{{}};
+  log::AbortedBatches aborted;
   // The batch whose records are returned.
   std::optional<record::BatchView> batch;
+  // It is a control batch, or aborted.
+  bool skipped = false;
   record::RecordReader decoder;
   // The record that did not fit in the last response. It is returned next.
   bool held = false;
@@ -151,11 +178,12 @@ struct PartitionReader::Run {
 
 PartitionReader::PartitionReader(std::shared_ptr<Partition> partition,
                                  Offset from, std::optional<Offset> until,
-                                 ReadFrom source)
+                                 ReadFrom source, Isolation isolation)
     : partition_(std::move(partition)),
       next_(from),
       until_(until),
-      source_(source) {
+      source_(source),
+      isolation_(isolation) {
   cursor_.next = from;
 }
 PartitionReader::PartitionReader(PartitionReader&&) noexcept = default;
@@ -181,7 +209,7 @@ absl::StatusOr<log::ReadOutcome> PartitionReader::ReadLog(
         *buffer = buffers->Take(size);
         return (*buffer)->bytes();
       },
-      source_);
+      source_, isolation_);
 }
 
 absl::StatusOr<ReadResult> PartitionReader::ReadEncoded(const AnswerRoom& room,
@@ -189,7 +217,7 @@ absl::StatusOr<ReadResult> PartitionReader::ReadEncoded(const AnswerRoom& room,
   ReadResult read;
   if (AtEnd() || room.IsFull()) return read;
   if (uses_cache_ && live_) {
-    read.cached = partition_->ReadRecent(next_, room.bytes);
+    read.cached = partition_->ReadRecent(next_, room.bytes, isolation_);
   }
   if (!read.cached.empty()) {
     read.bytes = read.cached.bytes;
@@ -203,8 +231,11 @@ absl::StatusOr<ReadResult> PartitionReader::ReadEncoded(const AnswerRoom& room,
       ReadLog(room.bytes, buffers, &read.buffer);
   if (!stored.ok()) return ConfirmDamage(*partition_, stored.status(), next_);
   live_ = stored->next_offset >= end;
+  // The client cannot check the batches that are left out.
+  const bool filters =
+      isolation_ == Isolation::kCommitted && !stored->aborted.empty();
   const log::ReadOutcome outcome =
-      check_encoded_ ? log::IntactPart(*stored, next_) : *stored;
+      check_encoded_ || filters ? log::IntactPart(*stored, next_) : *stored;
   if (outcome.bytes.empty() && !stored->bytes.empty()) {
     RETURN_IF_ERROR(VerifyBatchesAt(*partition_, next_, /*bytes_max=*/1));
     return MakeError(
@@ -217,8 +248,10 @@ absl::StatusOr<ReadResult> PartitionReader::ReadEncoded(const AnswerRoom& room,
   if (bytes == 0 || (bytes > room.bytes && !room.oversize)) return ReadResult();
   read.records = Distance(next_, outcome.next_offset);
   next_ = outcome.next_offset;
-  read.bytes = bytes;
-  read.encoded = outcome.bytes;
+  read.encoded = filters ? RemoveAborted(stored->aborted, read.buffer->bytes(),
+                                         outcome.bytes)
+                         : outcome.bytes;
+  read.bytes = std::ssize(read.encoded);
   return read;
 }
 
@@ -245,6 +278,8 @@ absl::StatusOr<ReadResult> PartitionReader::ReadStructured(
       if (!outcome.ok()) return result(outcome.status());
       if (outcome->bytes.empty()) break;
       run->batches = record::BatchReader(outcome->bytes);
+      if (isolation_ == Isolation::kCommitted)
+        run->aborted = log::AbortedBatches(outcome->aborted);
       run_ = std::move(run);
     }
     const absl::StatusOr<bool> full = GiveOut(room, &read, records);
@@ -267,7 +302,9 @@ absl::StatusOr<bool> PartitionReader::GiveOut(const AnswerRoom& room,
     if (!run.batch.has_value()) {
       ASSIGN_OR_RETURN(run.batch, run.batches.Next());
       if (!run.batch.has_value()) return false;
-      if (!run.batch->header.IsControl()) {
+      run.skipped = run.batch->header.IsControl() ||
+                    run.aborted.Contains(run.batch->header);
+      if (!run.skipped) {
         RETURN_IF_ERROR(run.decoder.OpenGradually(
             run.batch->header, absl::MakeConstSpan(&run.batch->bytes, 1),
             /*check_crc=*/true));
@@ -279,7 +316,7 @@ absl::StatusOr<bool> PartitionReader::GiveOut(const AnswerRoom& room,
                          "read it again");
       }
     }
-    while (!run.batch->header.IsControl()) {
+    while (!run.skipped) {
       if (!run.held) {
         ASSIGN_OR_RETURN(const bool more, run.decoder.Next(&run.record));
         if (!more) break;

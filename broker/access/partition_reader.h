@@ -8,6 +8,9 @@
 // response continues from there. The memory of a reader is therefore limited by
 // the largest batch, not by its decompressed size.
 //
+// With Isolation::kCommitted it leaves out aborted batches, so it may advance
+// without returning a record.
+//
 // Use it on one thread at a time. Reads may access the disk, so they run
 // neither on gRPC's threads nor on the loops of partitions.
 //
@@ -40,6 +43,11 @@
 
 namespace barnabas::broker {
 
+inline Isolation IsolationOf(v1::Isolation isolation) {
+  return isolation == v1::ISOLATION_READ_UNCOMMITTED ? Isolation::kUncommitted
+                                                     : Isolation::kCommitted;
+}
+
 // Copies a record into its structured form.
 void FillRecord(const record::RecordView& view, v1::Record* record);
 // Returns the bytes that a record adds to a response.
@@ -58,15 +66,16 @@ absl::StatusOr<std::optional<log::PartitionLog::TimeMatch>> FindTime(
 // used, and if that is empty too, the start of the log. A replica that does not
 // lead knows only the start and offsets; for other positions, and offsets above
 // its log, it returns NOT_LEADER.
-absl::StatusOr<Offset> ResolvePosition(const Partition& partition,
-                                       const v1::Position& position,
-                                       const v1::Position& otherwise,
-                                       ReadFrom source = ReadFrom::kLeader);
+absl::StatusOr<Offset> ResolvePosition(
+    const Partition& partition, const v1::Position& position,
+    const v1::Position& otherwise, ReadFrom source = ReadFrom::kLeader,
+    Isolation isolation = Isolation::kUncommitted);
 
 // Returns the present stop offset for `until`, or nullopt if it is empty. The
 // offset may be above the end of the log.
-absl::StatusOr<std::optional<Offset>> ResolveStop(const Partition& partition,
-                                                  const v1::Position& until);
+absl::StatusOr<std::optional<Offset>> ResolveStop(
+    const Partition& partition, const v1::Position& until,
+    Isolation isolation = Isolation::kUncommitted);
 
 // The space left in a response.
 struct AnswerRoom {
@@ -99,7 +108,8 @@ class PartitionReader {
  public:
   PartitionReader(std::shared_ptr<Partition> partition, Offset from,
                   std::optional<Offset> until,
-                  ReadFrom source = ReadFrom::kLeader);
+                  ReadFrom source = ReadFrom::kLeader,
+                  Isolation isolation = Isolation::kCommitted);
   PartitionReader(PartitionReader&&) noexcept;
   PartitionReader& operator=(PartitionReader&&) noexcept;
   ~PartitionReader();
@@ -110,6 +120,7 @@ class PartitionReader {
     return partition_->Serve(std::nullopt, source_);
   }
   Offset next() const { return next_; }
+  Isolation isolation() const { return isolation_; }
   // Whether the stop position was reached.
   bool AtEnd() const { return until_.has_value() && next_ >= *until_; }
   // Whether there are batches in memory whose records were not all returned
@@ -150,6 +161,7 @@ class PartitionReader {
   Offset next_;
   std::optional<Offset> until_;
   ReadFrom source_;
+  Isolation isolation_;
   bool check_encoded_ = true;
   bool uses_cache_ = false;
   // The last read of the log has reached the high watermark.
@@ -179,6 +191,12 @@ absl::StatusOr<ReadResult> FillAnswer(v1::Lane lane, const AnswerRoom& room,
   answer->set_high_watermark(
       (advanced ? std::max(before.high_watermark, reader->next())
                 : before.high_watermark)
+          .value());
+  answer->set_last_stable_offset(
+      (advanced && (reader->isolation() == Isolation::kCommitted ||
+                    before.stable_end == before.high_watermark)
+           ? std::max(before.stable_end, reader->next())
+           : before.stable_end)
           .value());
   answer->set_log_start(before.log_start.value());
   answer->set_leader_epoch(before.epoch.value());

@@ -11,6 +11,7 @@
 #include "proto/types/error.h"
 #include "proto/types/offsets_topic.h"
 #include "proto/types/status_macros.h"
+#include "proto/types/transactions.h"
 
 namespace barnabas::broker {
 namespace {
@@ -80,6 +81,14 @@ void TrimPartition(const std::shared_ptr<Partition>& partition,
             "topic ", kOffsetsTopic,
             " cannot be trimmed, because groups would lose their offsets"),
         "barnabas group delete GROUP"));
+  }
+  if (partition->topic() == kTransactionsTopic) {
+    return done(
+        MakeError(ErrorCode::kInvalidRequest,
+                  absl::StrCat("topic ", kTransactionsTopic,
+                               " cannot be trimmed, because transactions would "
+                               "lose their decisions"),
+                  "idle ids expire after transactional.id.expiration.ms"));
   }
   const absl::StatusOr<Offset> target = TrimTargetOf(*partition, request.to());
   if (!target.ok()) return done(target.status());

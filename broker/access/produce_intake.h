@@ -32,6 +32,7 @@
 #include "broker/partition/partition_table.h"
 #include "broker/partition/produced_batch.h"
 #include "metadata/access/caller.h"
+#include "proto/types/limits.h"
 #include "proto/types/units.h"
 #include "storage/env/clock.h"
 
@@ -50,6 +51,15 @@ struct RoutedBatch {
   std::shared_ptr<Partition> partition;
   ProducedBatch batch;
 };
+
+// Returns null for an empty id.
+inline std::shared_ptr<const BatchTransaction> TransactionOf(
+    const std::string& id, bool adds = true) {
+  if (id.empty()) return nullptr;
+  // A longer id is refused all the same.
+  return std::make_shared<BatchTransaction>(
+      BatchTransaction{id.substr(0, kTransactionalIdBytesMax + 1), adds});
+}
 
 // The intended partition of a batch, as far as it was found.
 struct Destination {

@@ -7,10 +7,10 @@ namespace barnabas::broker {
 
 std::shared_ptr<ReadWait> ReadWait::Begin(env::EventLoop* loop,
                                           std::vector<Place> places,
-                                          env::Task wake) {
+                                          env::Task wake, Isolation isolation) {
   std::shared_ptr<ReadWait> wait(
       new ReadWait(loop, std::move(places), std::move(wake)));
-  wait->Register();
+  wait->Register(isolation);
   return wait;
 }
 
@@ -18,7 +18,7 @@ ReadWait::ReadWait(env::EventLoop* loop, std::vector<Place> places,
                    env::Task wake)
     : loop_(loop), places_(std::move(places)), wake_(std::move(wake)) {}
 
-void ReadWait::Register() {
+void ReadWait::Register(Isolation isolation) {
   for (size_t i = 0; i < places_.size(); ++i) {
     const auto& [partition, offset] = places_[i];
     // The registrations own this object, so its address remains unique.
@@ -31,7 +31,7 @@ void ReadWait::Register() {
       }
     };
     const absl::Status awaited =
-        partition->readers()->Await(id(), offset, woken);
+        partition->readers()->Await(id(), offset, woken, isolation);
     if (!awaited.ok()) woken(/*may_read_here=*/false);
   }
 }

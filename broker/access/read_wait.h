@@ -24,16 +24,16 @@ class ReadWait : public std::enable_shared_from_this<ReadWait> {
   using Place = std::pair<std::shared_ptr<Partition>, Offset>;
 
   // Keep the result. Destroying it does not cancel.
-  static std::shared_ptr<ReadWait> Begin(env::EventLoop* loop,
-                                         std::vector<Place> places,
-                                         env::Task wake);
+  static std::shared_ptr<ReadWait> Begin(
+      env::EventLoop* loop, std::vector<Place> places, env::Task wake,
+      Isolation isolation = Isolation::kUncommitted);
 
   void Cancel();
 
  private:
   ReadWait(env::EventLoop* loop, std::vector<Place> places, env::Task wake);
 
-  void Register();
+  void Register(Isolation isolation);
   void Woken(size_t place);
   // Ends all registrations except that of the partition that has called.
   void Forget(size_t woken);

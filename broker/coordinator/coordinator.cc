@@ -1,5 +1,7 @@
 #include "broker/coordinator/coordinator.h"
 
+#include <algorithm>
+
 #include "absl/strings/str_cat.h"
 #include "broker/access/topic_lookup.h"
 #include "broker/group/join_rules.h"
@@ -10,12 +12,14 @@
 #include "proto/types/limits.h"
 #include "proto/types/offsets_topic.h"
 #include "proto/types/status_macros.h"
+#include "proto/types/units.h"
 
 namespace barnabas::broker {
 
 Coordinator::Coordinator(Deps deps)
     : deps_(std::move(deps)),
       counters_(deps_.registry),
+      transaction_metrics_(deps_.registry),
       session_count_(
           deps_.registry->AddGauge("barnabas_group_sessions",
                                    "Members of consumer groups that are "
@@ -24,12 +28,29 @@ Coordinator::Coordinator(Deps deps)
                 .worker = deps_.worker,
                 .open = deps_.open,
                 .on_change =
-                    [this](PartitionIndex index) {
-                      const auto shard = shards_.find(index);
-                      if (shard != shards_.end())
-                        shard->second->OnTableChanged();
+                    [this](PartitionIndex table) {
+                      groups_.OnTableChanged(table);
+                      transactions_.OnTableChanged(table);
                     },
-                .registry = deps_.registry}) {
+                .registry = deps_.registry}),
+      router_({deps_.self, deps_.loop, deps_.partitions, deps_.network,
+               std::bind_front(&Coordinator::Serve, this)}),
+      groups_({kGroupState, deps_.self, deps_.partitions, deps_.create_topic,
+               [this](const auto& partition, LeaderEpoch epoch) {
+                 return std::make_shared<Shard>(
+                     Shard::Deps{deps_.self, deps_.loop, &applier_, &metadata_,
+                                 &counters_, deps_.clock, &router_},
+                     partition, epoch);
+               }}),
+      transactions_(
+          {kTransactionState, deps_.self, deps_.partitions, deps_.create_topic,
+           [this](const auto& partition, LeaderEpoch epoch) {
+             return std::make_shared<TransactionShard>(
+                 TransactionShard::Deps{
+                     deps_.self, deps_.loop, &applier_, &transaction_metadata_,
+                     &transaction_metrics_, deps_.clock, &router_},
+                 partition, epoch);
+           }}) {
   if (deps_.consumer_session_timeout_ms.has_value())
     metadata_.consumer_session_timeout_ms = *deps_.consumer_session_timeout_ms;
 }
@@ -38,8 +59,9 @@ void Coordinator::OnMetadataChanged() {
   const image::ClusterImage image = deps_.partitions->image();
   if (image.version() == metadata_.image.version()) return;
   metadata_.image = image;
-  topic_ = metadata_.image.FindTopic(kOffsetsTopic);
-  if (topic_ == nullptr) return;
+  groups_.SetImage(image);
+  transactions_.SetImage(image);
+  if (!groups_.exists() && !transactions_.exists()) return;
   std::vector<std::pair<TopicId, size_t>> sizes;
   image.ForEachTopic([&](const image::TopicState& topic) {
     sizes.emplace_back(topic.id, topic.partitions.size());
@@ -50,32 +72,16 @@ void Coordinator::OnMetadataChanged() {
   metadata_.retention_ms = settings.offsets_retention_ms();
   metadata_.initial_rebalance_delay =
       absl::Milliseconds(settings.group_initial_rebalance_delay_ms());
+  transaction_metadata_ = {image, settings.transaction_max_timeout_ms(),
+                           settings.transactional_id_expiration_ms()};
   UpdateShards();
   if (!std::exchange(ticking_, true)) Tick();
 }
 
 void Coordinator::UpdateShards() {
   std::vector<std::shared_ptr<Partition>> hosted;
-  for (int32_t i = 0; i < std::ssize(topic_->partitions); ++i) {
-    const PartitionIndex index(i);
-    const image::PartitionState& state = topic_->partitions[i];
-    const auto partition = deps_.partitions->Find({topic_->id, index});
-    if (partition != nullptr) hosted.push_back(partition);
-    // The image decides, not the partition, which may be ahead of it. A shard
-    // thus knows every topic that an earlier coordinator knew.
-    const bool leads = partition != nullptr && state.leader == deps_.self;
-    if (const auto old = shards_.find(index); old != shards_.end()) {
-      if (leads && old->second->Leads(partition.get(), state.leader_epoch))
-        continue;
-      shards_.extract(old).mapped()->Stop(NotCoordinatedHere(index));
-    }
-    if (!leads) continue;
-    const Shard::Deps deps = {deps_.self, deps_.loop, &applier_,
-                              &metadata_, &counters_, deps_.clock};
-    shards_[index] =
-        std::make_shared<Shard>(deps, partition, state.leader_epoch);
-    shards_[index]->Tick();
-  }
+  groups_.Update(&hosted);
+  transactions_.Update(&hosted);
   applier_.SetPartitions(hosted);
 }
 
@@ -83,54 +89,21 @@ void Coordinator::Tick() {
   OnMetadataChanged();
   // A partition that is copied again is replaced without a new image.
   UpdateShards();
-  for (const auto& [index, shard] : shards_) {
-    shard->Tick();
-    shard->EndOverdueCalls();
-  }
+  groups_.Tick();
+  transactions_.Tick();
+  const int64_t now_ms = deps_.loop->clock().WallMs();
+  int64_t oldest_ms = now_ms;
+  transactions_.ForEach<TransactionShard>([&](const TransactionShard& shard) {
+    oldest_ms = std::min(oldest_ms, shard.OldestStartMs().value_or(now_ms));
+  });
+  transaction_metrics_.oldest_age->Set((now_ms - oldest_ms) / kSecondMs);
   deps_.loop->After(group::GroupCore::kTick, [this] { Tick(); });
 }
 
-absl::Status Coordinator::NotCoordinatedHere(PartitionIndex index) const {
-  const Leadership leadership = deps_.partitions->LeadershipOf(
-      metadata_.image, topic_->partitions[index.value()]);
-  if (leadership.leading) {
-    return CoordinatorNotAvailable(MakeError(ErrorCode::kLeaderNotAvailable,
-                                             "it begins a new leader epoch",
-                                             "try again in a moment"));
-  }
-  if (leadership.leader.broker == kNoBroker)
-    return CoordinatorNotAvailable(
-        NotLedHere(leadership, index, kOffsetsTopic));
-  return WithLeader(
-      MakeError(ErrorCode::kNotCoordinator,
-                absl::StrCat("broker ", leadership.leader.broker.value(),
-                             " coordinates the group"),
-                "go to the broker that the detail names"),
-      leadership.leader);
-}
-
-absl::Status Coordinator::CreateTopic() {
-  RETURN_IF_ERROR(CheckGroupsSupported(metadata_.image));
-  if (!std::exchange(creating_, true)) {
-    deps_.create_topic([this](const absl::Status& result) {
-      creating_ = false;
-      creation_ =
-          WithContext(result, absl::StrCat("cannot create ", kOffsetsTopic));
-    });
-  }
-  if (!creation_.ok()) return CoordinatorNotAvailable(creation_);
-  return CoordinatorNotAvailable(
-      MakeError(ErrorCode::kUnknownTopic,
-                absl::StrCat("the topic ", kOffsetsTopic, " is being created"),
-                "try again in a moment"));
-}
-
 absl::StatusOr<std::shared_ptr<Shard>> Coordinator::Find(PartitionIndex index) {
-  if (topic_ == nullptr) return CreateTopic();
-  const auto shard = shards_.find(index);
-  if (shard == shards_.end()) return NotCoordinatedHere(index);
-  RETURN_IF_ERROR(shard->second->CheckAvailable());
-  return shard->second;
+  ASSIGN_OR_RETURN(std::shared_ptr<Shard> shard, groups_.Find<Shard>(index));
+  RETURN_IF_ERROR(shard->CheckAvailable());
+  return shard;
 }
 
 void Coordinator::Join(const access::Caller& caller, group::SessionId session,
@@ -150,10 +123,7 @@ void Coordinator::Join(const access::Caller& caller, group::SessionId session,
                        " members, which is the limit"),
           "add brokers, or stop members");
     }
-    if (topic_ == nullptr) return CreateTopic();
-    return Find(
-        OffsetsPartitionOf(frame->join().group(),
-                           static_cast<int32_t>(topic_->partitions.size())));
+    return Find(groups_.PartitionOf(frame->join().group()));
   }();
   if (!shard.ok()) {
     v1::JoinSessionResponse failure;
@@ -193,34 +163,72 @@ void Coordinator::Call(PartitionIndex index,
                        KafkaCallDone done) {
   const absl::Status ready = EnsureTopic();
   if (!ready.ok()) return done(ready);
-  const auto shard = shards_.find(index);
-  if (shard == shards_.end()) return done(NotCoordinatedHere(index));
-  shard->second->Call(std::move(request), std::move(done));
+  const auto shard = groups_.Find<Shard>(index);
+  if (!shard.ok()) return done(shard.status());
+  (*shard)->Call(std::move(request), std::move(done));
+}
+
+void Coordinator::Serve(std::shared_ptr<const transaction::Call> call,
+                        TransactionDone done) {
+  OnMetadataChanged();
+  absl::Status ready = CheckSupported(metadata_.image, kTransactionState);
+  // The caller has newer metadata.
+  if (call->has_mark() && !ready.ok()) ready = CoordinatorNotAvailable(ready);
+  if (call->has_stage())
+    ready.Update(group::CheckGroupName(call->stage().request().group()));
+  if (!ready.ok()) return done(ready);
+  const CallTarget target = TargetOf(metadata_.image, *call);
+  if (target.internal == nullptr) return AppendMarker(*call, done);
+  if (!ended_.ok()) return done(ended_);
+  const auto pass = [&](const auto& shard) {
+    if (!shard.ok()) return done(shard.status());
+    (*shard)->Call(std::move(call), std::move(done));
+  };
+  if (target.internal == &kGroupState)
+    return pass(groups_.Find<Shard>(target.partition));
+  pass(transactions_.Find<TransactionShard>(target.partition));
+}
+
+void Coordinator::AppendMarker(const transaction::Call& call,
+                               const TransactionDone& done) const {
+  const internal::v1::MarkCall& mark = call.mark();
+  const std::shared_ptr<Partition> partition = deps_.partitions->Find(
+      transaction::Participant::From(mark.participant()).partition);
+  if (partition == nullptr)
+    return done(MakeError(
+        ErrorCode::kLeaderNotAvailable,
+        "this broker does not have the partition of the marker", "try again"));
+  const record::Marker marker{
+      ProducerId(call.producer().producer_id()),
+      ProducerEpoch(static_cast<int16_t>(mark.marker_epoch())),
+      TransactionNumber(mark.number()), mark.commit()};
+  ProducedBatch batch = MarkerBatch(
+      marker,
+      {.epoch = ProducerEpoch(static_cast<int16_t>(call.producer().epoch()))},
+      deps_.loop->clock(),
+      [loop = deps_.loop, done](const absl::StatusOr<ProduceReceipt>& receipt) {
+        loop->PostAlways([done, status = receipt.status()] {
+          if (!status.ok()) return done(status);
+          done(transaction::Answer());
+        });
+      });
+  partition->loop()->PostAlways(
+      [partition, batch = std::move(batch)]() mutable {
+        partition->Produce(std::move(batch));
+      });
 }
 
 void Coordinator::EndKafkaCalls() {
   ended_ = MakeError(ErrorCode::kNotCoordinator, "this broker is stopping",
                      "look for the coordinator again");
-  for (const auto& [index, shard] : shards_) shard->EndKafkaCalls(ended_);
+  groups_.ForEach<Shard>([this](Shard& shard) { shard.EndKafkaCalls(ended_); });
+  router_.Stop();
 }
 
-absl::Status Coordinator::EnsureTopic() {
+absl::Status Coordinator::EnsureTopic(const InternalTopic& topic) {
   RETURN_IF_ERROR(ended_);
   OnMetadataChanged();
-  return topic_ == nullptr ? CreateTopic() : absl::OkStatus();
-}
-
-absl::Status CheckGroupsSupported(const image::ClusterImage& image) {
-  RETURN_IF_ERROR(CheckStarted(image));
-  const int32_t level = image::LevelOf(image, image::kMetadataFeature);
-  if (level >= image::kGroupsLevel) return absl::OkStatus();
-  return MakeError(
-      ErrorCode::kUnsupportedFeature,
-      absl::StrCat("consumer groups need level ", image::kGroupsLevel,
-                   " of the feature \"metadata\"; the cluster has level ",
-                   level),
-      "upgrade all nodes, then run `barnabas cluster features upgrade "
-      "metadata`");
+  return (&topic == &kGroupState ? groups_ : transactions_).EnsureTopic();
 }
 
 }  // namespace barnabas::broker

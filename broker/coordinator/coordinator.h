@@ -1,15 +1,17 @@
-// Coordinator: the consumer groups that this broker coordinates.
+// Coordinator: the consumer groups and the transactions that this broker
+// coordinates.
 //
-// It keeps a Shard for each partition of __consumer_offsets that the broker
-// leads, and passes sessions and calls to the shard of their group. Until that
-// topic exists, it has no timer and opens no table.
+// It keeps a shard for each partition of __consumer_offsets and of
+// __transaction_state that the broker leads, and passes sessions and calls to
+// them. Until one of these topics exists, it has no timer and opens no table.
 //
 // All methods must be called on `loop`. Callbacks run there as well, perhaps
 // immediately, and must not call the coordinator. The loop and the worker must
 // stop before the coordinator is destroyed.
 //
 // Errors: NOT_COORDINATOR with the coordinator; COORDINATOR_NOT_AVAILABLE;
-// UNSUPPORTED_FEATURE below metadata level 5; OVERLOADED; those of GroupCore.
+// UNSUPPORTED_FEATURE below the level of the topic; OVERLOADED; those of the
+// cores.
 #ifndef BARNABAS_BROKER_COORDINATOR_COORDINATOR_H_
 #define BARNABAS_BROKER_COORDINATOR_COORDINATOR_H_
 
@@ -24,6 +26,9 @@
 #include "absl/status/statusor.h"
 #include "broker/coordinator/offset_applier.h"
 #include "broker/coordinator/shard.h"
+#include "broker/coordinator/shard_set.h"
+#include "broker/coordinator/transaction_router.h"
+#include "broker/coordinator/transaction_shard.h"
 #include "broker/group/group_core.h"
 #include "broker/partition/clock_watch.h"
 #include "broker/partition/partition_table.h"
@@ -32,9 +37,6 @@
 #include "storage/env/metrics.h"
 
 namespace barnabas::broker {
-
-// Fails while the broker starts, and below metadata level 5.
-absl::Status CheckGroupsSupported(const image::ClusterImage& image);
 
 class Coordinator {
  public:
@@ -51,11 +53,11 @@ class Coordinator {
     std::function<absl::StatusOr<std::shared_ptr<offsets::OffsetStore>>(
         bool discard)>
         open;
-    // Asks a controller to create __consumer_offsets, and passes the result to
-    // its argument, on `loop`.
-    std::function<void(std::function<void(const absl::Status&)>)> create_topic;
+    CreateInternalTopic create_topic;
     // Simulations shorten the session of ConsumerGroupHeartbeat.
     std::optional<int32_t> consumer_session_timeout_ms = {};
+    // May be null if there are no other brokers.
+    PeerNetwork* network = nullptr;
   };
 
   explicit Coordinator(Deps deps);
@@ -76,11 +78,17 @@ class Coordinator {
   void Call(PartitionIndex index,
             std::shared_ptr<const group::KafkaRequest> request,
             KafkaCallDone done);
-  // Present and later calls of Kafka's clients fail, because the broker stops.
+  // Answers a call of a transaction, if this broker is its receiver. The marker
+  // for a partition is one of them.
+  void Serve(std::shared_ptr<const transaction::Call> call,
+             TransactionDone done);
+  // Takes such calls to any broker.
+  TransactionCalls* transactions() { return &router_; }
+  // Present and later calls of Kafka's clients and of transactions fail,
+  // because the broker stops.
   void EndKafkaCalls();
-  // Begins to create __consumer_offsets if it is missing, and fails until it
-  // exists.
-  absl::Status EnsureTopic();
+  // Begins to create the topic if it is missing, and fails until it exists.
+  absl::Status EnsureTopic(const InternalTopic& topic = kGroupState);
 
   OffsetApplier& applier() { return applier_; }
 
@@ -89,27 +97,26 @@ class Coordinator {
   void Tick();
   // Returns the shard if it accepts requests.
   absl::StatusOr<std::shared_ptr<Shard>> Find(PartitionIndex index);
-  absl::Status CreateTopic();
-  absl::Status NotCoordinatedHere(PartitionIndex index) const;
+  void AppendMarker(const transaction::Call& call,
+                    const TransactionDone& done) const;
 
   const Deps deps_;
   const GroupCounters counters_;
+  const TransactionMetrics transaction_metrics_;
   env::Gauge* const session_count_;
 
   OffsetApplier applier_;
+  TransactionRouter router_;
   group::GroupCore::Metadata metadata_;
-  // __consumer_offsets in the image of `metadata_`, or null.
-  const image::TopicState* topic_ = nullptr;
+  transaction::TransactionCore::Metadata transaction_metadata_;
   // The number of partitions of every topic, to detect changes.
   std::vector<std::pair<TopicId, size_t>> topic_sizes_;
-  std::map<PartitionIndex, std::shared_ptr<Shard>> shards_;
+  ShardSet groups_;
+  ShardSet transactions_;
   std::map<group::SessionId, std::weak_ptr<Shard>> sessions_;
   bool ticking_ = false;
-  bool creating_ = false;
   // The error of Kafka's calls after EndKafkaCalls.
   absl::Status ended_;
-  // The result of the last attempt to create the topic.
-  absl::Status creation_;
 };
 
 }  // namespace barnabas::broker

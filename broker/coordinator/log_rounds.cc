@@ -10,24 +10,18 @@
 namespace barnabas::broker {
 namespace {
 
-// Passes the end of one stored batch to a callback.
-class ReceiptSink final : public ProduceSink {
- public:
-  explicit ReceiptSink(std::function<void(absl::StatusOr<Offset>)> done)
-      : done_(std::move(done)) {}
-
-  void Answer(uint64_t,
-              const absl::StatusOr<ProduceReceipt>& receipt) override {
-    if (!receipt.ok()) return done_(receipt.status());
-    done_(receipt->end_offset);
-  }
-  void OnResponsesEnd() override {}
-
- private:
-  const std::function<void(absl::StatusOr<Offset>)> done_;
-};
+constexpr int64_t kRetryMs = 25;
 
 }  // namespace
+
+absl::Status CoordinatorNotAvailable(const absl::Status& cause) {
+  return WithRetryAfter(
+      MakeError(
+          ErrorCode::kCoordinatorNotAvailable,
+          absl::StrCat("the coordinator is not available: ", cause.message()),
+          HintOf(cause)),
+      kRetryMs);
+}
 
 absl::Status NotApplied(const Partition& partition) {
   return MakeError(
@@ -44,6 +38,25 @@ LogRounds::LogRounds(env::EventLoop* loop, OffsetApplier* applier,
       applier_(applier),
       partition_(std::move(partition)),
       epoch_(epoch) {}
+
+table::StoredRecords LogRounds::Stored() const {
+  const PartitionIndex number = TableOf(*partition_);
+  return {.get =
+              [applier = applier_, number](std::string_view key) {
+                return applier->store()->Get(number, key);
+              },
+          .scan =
+              [applier = applier_, number](std::string_view prefix,
+                                           std::string_view from,
+                                           table::StoredRecords::Visit visit) {
+                return applier->store()->Scan(number, prefix, from, visit);
+              }};
+}
+
+absl::Status LogRounds::WhyStopped(const absl::Status& error) const {
+  const absl::Status store = applier_->health();
+  return store.ok() ? error : CoordinatorNotAvailable(store);
+}
 
 void LogRounds::Tick() {
   if (state_ != State::kStopped) return ScheduleRound();
@@ -83,7 +96,7 @@ void LogRounds::OnPartitionDone(State asked_in,
   awaited_ = *end;
   if (state_ == State::kStopped) {
     state_ = State::kStarting;
-    applier_->Recheck(index());
+    applier_->Recheck(TableOf(*partition_));
   } else {
     state_ = State::kApplying;
     if (SEEDED_BUG(kRepliesBeforeHighWatermark)) return EndRound();
@@ -92,7 +105,7 @@ void LogRounds::OnPartitionDone(State asked_in,
 }
 
 void LogRounds::OnTableChanged() {
-  const std::optional<Offset> applied = applier_->applied(index());
+  const std::optional<Offset> applied = applier_->applied(TableOf(*partition_));
   if (!applied.has_value()) {
     if (state_ != State::kStopped && state_ != State::kStarting)
       OnFailed(NotApplied(*partition_));
@@ -128,7 +141,8 @@ void LogRounds::BeginRound() {
     return;
   }
   state_ = State::kStoring;
-  batches_ = std::move(**plan);
+  batches_.assign(std::make_move_iterator((*plan)->begin()),
+                  std::make_move_iterator((*plan)->end()));
   if (!batches_.empty()) return AppendNextBatch();
   if (SEEDED_BUG(kReadsWithoutConfirmation)) return EndRound();
   AskPartition([epoch = epoch_, end = awaited_](Partition& partition,
@@ -144,7 +158,7 @@ void LogRounds::BeginRound() {
 void LogRounds::AppendNextBatch() {
   const int64_t now_ms = loop_->clock().WallMs();
   record::BatchBuilder builder;
-  for (const Record& record : batches_.front())
+  for (const table::Record& record : batches_.front())
     builder.Append(now_ms, record.key, record.value);
   batches_.pop_front();
   const auto bytes = std::make_shared<const std::string>(builder.Finish());
@@ -157,7 +171,11 @@ void LogRounds::AppendNextBatch() {
   batch.keeper = bytes;
   AskPartition([batch = std::move(batch)](Partition& partition,
                                           PartitionDone done) mutable {
-    batch.sink = std::make_shared<ReceiptSink>(std::move(done));
+    batch.sink = std::make_shared<CallbackSink>(
+        [done = std::move(done)](const auto& receipt) {
+          if (!receipt.ok()) return done(receipt.status());
+          done(receipt->end_offset);
+        });
     partition.Produce(std::move(batch));
   });
 }

@@ -28,25 +28,21 @@
 #include "absl/status/statusor.h"
 #include "broker/coordinator/offset_applier.h"
 #include "broker/partition/partition.h"
+#include "broker/table/round_table.h"
 #include "storage/env/event_loop.h"
 
 namespace barnabas::broker {
 
 // The error while the table of a partition is behind its log.
 absl::Status NotApplied(const Partition& partition);
+// Returns COORDINATOR_NOT_AVAILABLE with the message and hint of `cause`.
+absl::Status CoordinatorNotAvailable(const absl::Status& cause);
 
 class LogRounds : public std::enable_shared_from_this<LogRounds> {
  public:
-  struct Record {
-    std::string key;
-    // Absent if the record deletes the key.
-    std::optional<std::string> value;
-  };
-  // Records that are stored together or not at all.
-  using Batch = std::vector<Record>;
+  using Batch = table::Batch;
 
-  // `loop` and `applier` outlive the object. The applier is that of the
-  // partition's topic.
+  // `loop` and `applier` outlive the object.
   LogRounds(env::EventLoop* loop, OffsetApplier* applier,
             std::shared_ptr<Partition> partition, LeaderEpoch epoch);
   virtual ~LogRounds() = default;
@@ -57,6 +53,10 @@ class LogRounds : public std::enable_shared_from_this<LogRounds> {
   // Call it first, and then at regular intervals.
   void Tick();
   void OnTableChanged();
+  // Ends all calls with `error`, because the broker no longer leads.
+  virtual void Stop(const absl::Status& error) = 0;
+  // Call it at regular intervals.
+  virtual void EndOverdueCalls() = 0;
 
  protected:
   // The table has applied the log, so the state can be read from it.
@@ -65,7 +65,7 @@ class LogRounds : public std::enable_shared_from_this<LogRounds> {
   virtual bool HasEvents() const = 0;
   // Returns the batches of the next round, or nullopt if there is nothing to
   // store or to answer. Errors of both are those of reading the table.
-  virtual absl::StatusOr<std::optional<std::deque<Batch>>> Plan() = 0;
+  virtual absl::StatusOr<std::optional<std::vector<Batch>>> Plan() = 0;
   // The round is stored and applied. Returns the task that sends its replies.
   virtual absl::StatusOr<env::Task> Complete() = 0;
   // A step has failed. The derived class discards its state and calls Halt.
@@ -78,6 +78,13 @@ class LogRounds : public std::enable_shared_from_this<LogRounds> {
 
   const Partition& partition() const { return *partition_; }
   PartitionIndex index() const { return partition_->key().partition; }
+  // Reads the table of the partition.
+  table::StoredRecords Stored() const;
+  table::Instant Now() const {
+    return {loop_->clock().Monotonic(), loop_->clock().WallMs()};
+  }
+  // Returns `error`, or the failure of the store if there is one.
+  absl::Status WhyStopped(const absl::Status& error) const;
 
  private:
   enum class State { kStopped, kStarting, kIdle, kStoring, kApplying };

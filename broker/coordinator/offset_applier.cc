@@ -12,6 +12,7 @@
 #include "broker/partition/partition.h"
 #include "proto/types/backoff.h"
 #include "proto/types/error.h"
+#include "proto/types/internal_topics.h"
 #include "proto/types/seeded_bug.h"
 #include "proto/types/status_macros.h"
 #include "proto/types/units.h"
@@ -99,6 +100,12 @@ void HandToAnotherReplica(const std::shared_ptr<Partition>& partition) {
 }
 
 }  // namespace
+
+PartitionIndex TableOf(const Partition& partition) {
+  const InternalTopic* const topic = FindInternalTopic(partition.topic());
+  return partition.key().partition.Plus(topic == nullptr ? 0
+                                                         : topic->first_table);
+}
 
 // The state of one hosted partition. Only `tables_` owns it.
 struct OffsetApplier::Table {
@@ -214,7 +221,7 @@ void OffsetApplier::SetPartitions(
     const std::vector<std::shared_ptr<Partition>>& partitions) {
   std::set<PartitionIndex> hosted;
   for (const std::shared_ptr<Partition>& partition : partitions) {
-    const PartitionIndex index = partition->key().partition;
+    const PartitionIndex index = TableOf(*partition);
     hosted.insert(index);
     const auto table = tables_.find(index);
     if (table == tables_.end() || table->second->partition != partition ||
@@ -256,7 +263,7 @@ std::optional<Offset> OffsetApplier::applied(PartitionIndex partition) const {
 }
 
 void OffsetApplier::Reset(std::shared_ptr<Partition> partition) {
-  const PartitionIndex index = partition->key().partition;
+  const PartitionIndex index = TableOf(*partition);
   std::shared_ptr<Table>& table = tables_[index];
   if (table != nullptr && table->applied.has_value()) {
     deps_.loop->PostAlways(IfAlive([this, index] { deps_.on_change(index); }));
@@ -369,8 +376,8 @@ void OffsetApplier::FinishStep(const Step& step) {
   const std::shared_ptr<Table> table = step.table.lock();
   if (table == nullptr) return;
   if (!step.mismatch.empty()) {
-    LOG(WARNING) << "The table of partition " << step.index << " of "
-                 << step.partition->topic() << " ends at offset "
+    LOG(WARNING) << "The table of partition " << step.partition->key().partition
+                 << " of " << step.partition->topic() << " ends at offset "
                  << step.position->end << " and is rebuilt, because "
                  << step.mismatch;
     rebuilds_->Increment();
@@ -383,7 +390,8 @@ void OffsetApplier::FinishStep(const Step& step) {
     // A log that is not open has reported the reason itself.
     if (step.partition->Log().ok()) {
       LOG_IF(ERROR, table->failures == 0)
-          << "Partition " << step.index << " of " << step.partition->topic()
+          << "Partition " << step.partition->key().partition << " of "
+          << step.partition->topic()
           << " cannot be applied to its table: " << step.log_status;
       if (CodeOf(step.log_status) == ErrorCode::kCorruptRecord) {
         step.partition->ReportUnusable(step.log_status, /*damaged=*/true);
@@ -394,7 +402,8 @@ void OffsetApplier::FinishStep(const Step& step) {
     return RetryLater(table);
   }
   if (!std::exchange(table->compared, true) && !existed && step.advanced) {
-    LOG(INFO) << "Partition " << step.index << " of " << step.partition->topic()
+    LOG(INFO) << "Partition " << step.partition->key().partition << " of "
+              << step.partition->topic()
               << " has no table, which is built from the log";
     rebuilds_->Increment();
   }

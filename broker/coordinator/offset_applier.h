@@ -1,5 +1,6 @@
-// OffsetApplier: applies the committed records of an internal topic, such as
-// __consumer_offsets, to an OffsetStore, on leaders and followers.
+// OffsetApplier: applies the committed records of the internal topics to an
+// OffsetStore, on leaders and followers. Each partition has a table there, and
+// the methods name it by the number that TableOf returns.
 //
 // The high watermark of a partition wakes it. It works in rounds on the worker,
 // one round at a time. A round applies a limited number of whole batches to
@@ -36,6 +37,8 @@ namespace barnabas::broker {
 
 class Partition;
 
+PartitionIndex TableOf(const Partition& partition);
+
 class OffsetApplier {
  public:
   struct Deps {
@@ -54,8 +57,8 @@ class OffsetApplier {
   explicit OffsetApplier(Deps deps);
   ~OffsetApplier();
 
-  // Sets the replicas of the topic on this broker, whether their logs are open
-  // or not. The tables of all other partitions are removed. Call it
+  // Sets the replicas of these topics on this broker, whether their logs are
+  // open or not. The tables of all other partitions are removed. Call it
   // periodically too, because a truncation does not wake the applier.
   void SetPartitions(const std::vector<std::shared_ptr<Partition>>& partitions);
   // Compares the table with the log again. applied() is absent until then.

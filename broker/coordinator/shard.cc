@@ -14,32 +14,6 @@
 #include "proto/types/status_macros.h"
 
 namespace barnabas::broker {
-namespace {
-
-constexpr int64_t kRetryMs = 25;
-
-group::StoredRecords RecordsOf(OffsetApplier* applier, PartitionIndex index) {
-  return {.get =
-              [=](std::string_view key) {
-                return applier->store()->Get(index, key);
-              },
-          .scan =
-              [=](std::string_view prefix, std::string_view from,
-                  group::StoredRecords::Visit visit) {
-                return applier->store()->Scan(index, prefix, from, visit);
-              }};
-}
-
-}  // namespace
-
-absl::Status CoordinatorNotAvailable(const absl::Status& cause) {
-  return WithRetryAfter(
-      MakeError(ErrorCode::kCoordinatorNotAvailable,
-                absl::StrCat("the coordinator of the group is not available: ",
-                             cause.message()),
-                HintOf(cause)),
-      kRetryMs);
-}
 
 GroupCounters::GroupCounters(env::Registry* registry)
     : committed(
@@ -68,16 +42,11 @@ Shard::Shard(const Deps& deps, const std::shared_ptr<Partition>& partition,
                            static_cast<uint64_t>(index().value()))),
       error_(CoordinatorNotAvailable(NotApplied(*partition))) {}
 
-group::Instant Shard::Now() const {
-  return {deps_.loop->clock().Monotonic(), deps_.loop->clock().WallMs()};
-}
-
 absl::Status Shard::CheckAvailable() const {
-  if (!core_.has_value()) {
-    const absl::Status table = deps_.applier->health();
-    return table.ok() ? error_ : CoordinatorNotAvailable(table);
-  }
-  if (calls_.size() + kafka_calls_.size() < kCallsMax) return absl::OkStatus();
+  if (!core_.has_value()) return WhyStopped(error_);
+  if (calls_.size() + kafka_calls_.size() + transaction_calls_.size() <
+      kCallsMax)
+    return absl::OkStatus();
   return MakeError(
       ErrorCode::kOverloaded,
       absl::StrCat(kCallsMax, " calls already wait for the coordinator"),
@@ -117,6 +86,55 @@ void Shard::Call(std::shared_ptr<const group::KafkaRequest> request,
   Enqueue(group::GroupCore::KafkaCalled{last_call_, std::move(request)});
 }
 
+void Shard::Call(std::shared_ptr<const transaction::Call> call,
+                 TransactionDone done) {
+  const absl::Status available = CheckAvailable();
+  if (!available.ok()) return done(available);
+  const group::CallId id = ++last_call_;
+  transaction_calls_[id] = std::move(done);
+  const int64_t producer = call->producer().producer_id();
+  if (call->has_mark()) {
+    const TransactionNumber number(call->mark().number());
+    for (auto each = admitting_.lower_bound({producer, 0});
+         each != admitting_.end() && each->first.first == producer; ++each) {
+      auto& [name, marked] = each->second;
+      if (name == call->mark().participant().group() && IsLater(number, marked))
+        marked = number;
+    }
+    return Enqueue(
+        group::GroupCore::TransactionCalled{id, std::move(call), number});
+  }
+  const std::string& name = call->stage().request().group();
+  admitting_[{producer, id}] = {name, kNoTransaction};
+  transaction::Call admit;
+  admit.set_transactional_id(call->transactional_id());
+  *admit.mutable_producer() = call->producer();
+  admit.mutable_admit()->add_participants()->set_group(name);
+  admit.mutable_admit()->set_add(call->stage().add());
+  deps_.transactions->Call(
+      std::move(admit), TransactionGate::kAdmissionPatience,
+      [this, weak = weak_from_this(), id, call](const auto& answer) {
+        if (const auto self = weak.lock()) OnAdmitted(id, call, answer);
+      });
+}
+
+void Shard::OnAdmitted(group::CallId id,
+                       const std::shared_ptr<const transaction::Call>& call,
+                       const absl::StatusOr<transaction::Answer>& answer) {
+  const auto admission =
+      admitting_.extract({call->producer().producer_id(), id});
+  if (admission.empty()) return;
+  if (!answer.ok())
+    return transaction_calls_.extract(id).mapped()(answer.status());
+  const TransactionNumber number(answer->transaction_number());
+  if (IsLater(number, admission.mapped().second))
+    return Enqueue(group::GroupCore::TransactionCalled{id, call, number});
+  transaction_calls_.extract(id).mapped()(MakeError(
+      ErrorCode::kInvalidProducerEpoch,
+      "the transaction has ended before its offsets could be stored",
+      "abort the transaction, which tells whether the producer may continue"));
+}
+
 void Shard::EndOverdueCalls() {
   while (!early_calls_.empty() &&
          early_calls_.front().deadline <= Now().monotonic) {
@@ -131,29 +149,19 @@ void Shard::Enqueue(group::GroupCore::Event event) {
 }
 
 void Shard::Start() {
-  core_.emplace(deps_.self, RecordsOf(deps_.applier, index()),
+  core_.emplace(deps_.self, Stored(),
                 SplitMix64(identity_ + static_cast<uint64_t>(Now().wall_ms)) +
                     last_call_);
   for (EarlyCall& call : std::exchange(early_calls_, {}))
     Call(std::move(call.request), std::move(call.done));
 }
 
-absl::StatusOr<std::optional<std::deque<LogRounds::Batch>>> Shard::Plan() {
+absl::StatusOr<std::optional<std::vector<LogRounds::Batch>>> Shard::Plan() {
   group::GroupCore::Metadata metadata = *deps_.metadata;
   // After the wall clock was set, all offsets may look old.
   if (deps_.clock != nullptr && !deps_.clock->MayDeleteByAge())
     metadata.retention_ms.reset();
-  ASSIGN_OR_RETURN(auto plan, core_->Plan(metadata, Now()));
-  if (!plan.has_value()) return std::nullopt;
-  std::deque<Batch> batches;
-  for (group::Batch& planned : *plan) {
-    Batch& batch = batches.emplace_back();
-    batch.reserve(planned.size());
-    for (group::Record& record : planned) {
-      batch.push_back({std::move(record.key), std::move(record.value)});
-    }
-  }
-  return batches;
+  return core_->Plan(metadata, Now());
 }
 
 absl::StatusOr<env::Task> Shard::Complete() {
@@ -171,6 +179,8 @@ void Shard::Reply(group::GroupCore::Replies* replies) {
   }
   for (auto& [id, response] : replies->responses)
     calls_.extract(id).mapped()(std::move(response));
+  for (auto& [id, answer] : replies->transactions)
+    transaction_calls_.extract(id).mapped()(std::move(answer));
   for (auto& [id, response] : replies->kafka) {
     // EndKafkaCalls may have answered it.
     if (auto call = kafka_calls_.extract(id))
@@ -232,6 +242,8 @@ void Shard::Interrupt(const absl::Status& error) {
           ? error
           : CoordinatorNotAvailable(error);
   for (auto& [id, done] : std::exchange(calls_, {})) done(in_doubt);
+  admitting_.clear();
+  for (auto& [id, done] : std::exchange(transaction_calls_, {})) done(in_doubt);
   // Kafka's clients treat both codes alike.
   for (auto& [id, done] : std::exchange(kafka_calls_, {})) done(error);
 }

@@ -27,6 +27,7 @@
 #include "broker/group/group_core.h"
 #include "broker/partition/clock_watch.h"
 #include "broker/partition/partition.h"
+#include "broker/partition/transaction_calls.h"
 #include "storage/env/event_loop.h"
 #include "storage/env/metrics.h"
 
@@ -37,9 +38,6 @@ using SendToMember = std::function<void(const v1::JoinSessionResponse&)>;
 using GroupCallDone = absl::AnyInvocable<void(absl::StatusOr<group::Response>)>;
 using KafkaCallDone =
     absl::AnyInvocable<void(absl::StatusOr<group::KafkaResponse>)>;
-
-// Returns COORDINATOR_NOT_AVAILABLE with the message and hint of `cause`.
-absl::Status CoordinatorNotAvailable(const absl::Status& cause);
 
 struct GroupCounters {
   explicit GroupCounters(env::Registry* registry);
@@ -65,6 +63,7 @@ class Shard final : public LogRounds {
     const GroupCounters* counters = nullptr;
     // May be null.
     ClockWatch* clock = nullptr;
+    TransactionCalls* transactions = nullptr;
   };
 
   Shard(const Deps& deps, const std::shared_ptr<Partition>& partition,
@@ -81,11 +80,13 @@ class Shard final : public LogRounds {
   // It checks the availability itself.
   void Call(std::shared_ptr<const group::KafkaRequest> request,
             KafkaCallDone done);
-  // Call it at regular intervals.
-  void EndOverdueCalls();
+  // Takes a `stage` or a `mark`, and checks the availability itself.
+  void Call(std::shared_ptr<const transaction::Call> call,
+            TransactionDone done);
+  void EndOverdueCalls() override;
 
   // Ends all sessions and calls with `error`.
-  void Stop(const absl::Status& error);
+  void Stop(const absl::Status& error) override;
   void EndKafkaCalls(const absl::Status& error);
 
  private:
@@ -97,13 +98,15 @@ class Shard final : public LogRounds {
 
   void Start() override;
   bool HasEvents() const override { return core_->HasEvents(); }
-  absl::StatusOr<std::optional<std::deque<Batch>>> Plan() override;
+  absl::StatusOr<std::optional<std::vector<Batch>>> Plan() override;
   absl::StatusOr<env::Task> Complete() override;
   void OnFailed(const absl::Status& cause) override;
 
   // Like Stop, but the calls that wait for the start remain.
   void Interrupt(const absl::Status& error);
-  group::Instant Now() const;
+  void OnAdmitted(group::CallId id,
+                  const std::shared_ptr<const transaction::Call>& call,
+                  const absl::StatusOr<transaction::Answer>& answer);
   void Enqueue(group::GroupCore::Event event);
   void Reply(group::GroupCore::Replies* replies);
   void Report(const group::GroupCore::Replies& replies) const;
@@ -118,6 +121,13 @@ class Shard final : public LogRounds {
   std::map<group::SessionId, SendToMember> sessions_;
   std::map<group::CallId, GroupCallDone> calls_;
   std::map<group::CallId, KafkaCallDone> kafka_calls_;
+  std::map<group::CallId, TransactionDone> transaction_calls_;
+  // The offsets that wait for the coordinator of their transaction, by
+  // producer: their group, and the number of a marker that has arrived
+  // meanwhile.
+  std::map<std::pair<int64_t, group::CallId>,
+           std::pair<std::string, TransactionNumber>>
+      admitting_;
   std::deque<EarlyCall> early_calls_;
   group::CallId last_call_ = 0;
 };

@@ -42,7 +42,7 @@
 #include "absl/time/time.h"
 #include "barnabas/v1/groups.pb.h"
 #include "broker/group/group_records.h"
-#include "broker/group/instant.h"
+#include "broker/group/group_table.h"
 #include "broker/group/kafka_request.h"
 
 namespace barnabas::group {
@@ -134,6 +134,11 @@ class ClassicGroup {
   kafka::Error Heartbeat(const KafkaSender& sender, const Instant& now);
   // Whether a member may commit (G14). It also counts as a heartbeat.
   kafka::Error CheckCommit(const KafkaSender& sender, const Instant& now);
+  // The same for the offsets of a transaction. REBALANCE_IN_PROGRESS would be
+  // fatal there, and the next assignment waits for staged offsets anyway.
+  kafka::Error CheckStaging(const KafkaSender& sender) const {
+    return CheckGeneration(sender);
+  }
   // Without a member id, it removes the member with the instance id.
   kafka::Error Leave(const KafkaSender& sender, const std::string& reason,
                      const Instant& now);

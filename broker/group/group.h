@@ -34,7 +34,6 @@
 #include "broker/group/classic_group.h"
 #include "broker/group/group_records.h"
 #include "broker/group/group_table.h"
-#include "broker/group/instant.h"
 #include "broker/group/topic_match.h"
 #include "metadata/image/cluster_image.h"
 

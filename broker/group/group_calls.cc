@@ -100,6 +100,7 @@ absl::StatusOr<Response> GroupCore::Answer(
 
 absl::StatusOr<Response> GroupCore::Answer(
     const v1::GetOffsetsRequest& request) {
+  if (request.require_stable()) RETURN_IF_ERROR(CheckStable(request));
   v1::GetOffsetsResponse response;
   for (auto& offset : OffsetsOf(Use(request.group())).Read(request.topics())) {
     *response.add_offsets() = std::move(offset);
@@ -131,6 +132,13 @@ absl::StatusOr<Response> GroupCore::Answer(
     const v1::DeleteGroupRequest& request) {
   ASSIGN_OR_RETURN(Group* const group, UseExisting(request.group()));
   RETURN_IF_ERROR(CheckEmpty(*group));
+  if (staged_.Has(group->name())) {
+    return MakeError(
+        ErrorCode::kGroupNotEmpty,
+        absl::StrCat("an unfinished transaction has offsets of group ",
+                     group->name()),
+        "wait until it ends; `barnabas txn list --open` shows it");
+  }
   v1::DeleteGroupResponse response;
   response.set_deleted_offsets(OffsetsOf(*group).DeleteAll());
   group->Delete();

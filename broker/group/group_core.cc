@@ -74,6 +74,7 @@ absl::StatusOr<std::optional<std::vector<Batch>>> GroupCore::Plan(
       metadata.topics_version != metadata_.topics_version;
   metadata_ = metadata;
   now_ = now;
+  if (!std::exchange(staged_loaded_, true)) staged_.Load();
   if (topics_changed) {
     for (auto& [name, group] : groups_)
       Use(name).OnTopicsChanged(metadata_.image);
@@ -89,7 +90,7 @@ absl::StatusOr<std::optional<std::vector<Batch>>> GroupCore::Plan(
   RETURN_IF_ERROR(table_.status());
   if (table_.bytes() > 0 || !replies_.frames.empty() ||
       !replies_.responses.empty() || !replies_.kafka.empty() ||
-      !heartbeats_.empty())
+      !replies_.transactions.empty() || !heartbeats_.empty())
     return table_.TakeBatches();
   EndRound();
   return std::nullopt;
@@ -119,11 +120,14 @@ void GroupCore::HandleQueue() {
 
 absl::StatusOr<GroupCore::Replies> GroupCore::Complete() {
   // The table now has the commits of this round, after which new owners begin.
+  staged_.EndRound();
   for (const std::string& name : used_) {
     Group& group = groups_.at(name);
     for (auto& [id, member] : group.members()) {
-      if (member.session == 0 || !std::exchange(member.outdated, false))
+      if (member.session == 0 || !member.outdated ||
+          AwaitsTransaction(group, member))
         continue;
+      member.outdated = false;
       v1::MemberAssignment* sent = Send(member.session).mutable_assignment();
       *sent = AssignmentOf(group, member, OffsetsOf(group));
       sent->set_number(++sessions_.at(member.session).assignments);
@@ -164,6 +168,14 @@ absl::StatusOr<GroupOffsets::List<v1::RefusedOffset>> GroupCore::Commit(
   ASSIGN_OR_RETURN(
       auto refused,
       OffsetsOf(group).Commit(offsets, committer, negative, now_.wall_ms));
+  if (staged_.Has(group.name())) {
+    std::set<StagedOffsets::Place> places;
+    for (const v1::GroupOffset& offset : offsets)
+      places.emplace(offset.topic(), offset.partition());
+    for (const v1::RefusedOffset& offset : refused)
+      places.erase({offset.topic(), offset.partition()});
+    staged_.OnCommitted(group.name(), places);
+  }
   replies_.committed_offsets += offsets.size() - refused.size();
   replies_.refused_offsets += refused.size();
   return refused;
@@ -229,7 +241,7 @@ void GroupCore::Sweep() {
       replies_.expired_offsets.emplace_back(group.name(), expired);
     // The last rebalance of an empty group is the one that made it empty.
     const std::vector<v1::Rebalance>& rebalances = group.value().rebalances;
-    if (kept == 0 && group.idle() &&
+    if (kept == 0 && group.idle() && !staged_.Has(group.name()) &&
         (rebalances.empty() || rebalances.back().time_ms() <= oldest_ms)) {
       group.Delete();
     }

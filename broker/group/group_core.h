@@ -35,6 +35,7 @@
 #include "broker/group/group_offsets.h"
 #include "broker/group/group_table.h"
 #include "broker/group/kafka_request.h"
+#include "broker/group/staged_offsets.h"
 #include "metadata/image/cluster_image.h"
 
 namespace barnabas::group {
@@ -85,7 +86,15 @@ class GroupCore {
     CallId call = 0;
     std::shared_ptr<const KafkaRequest> request;
   };
-  using Event = std::variant<Joined, Received, Closed, Called, KafkaCalled>;
+  // A `mark`, or a `stage` that the coordinator of its transaction has admitted
+  // with `number`.
+  struct TransactionCalled {
+    CallId call = 0;
+    std::shared_ptr<const internal::v1::TransactionCall> request;
+    TransactionNumber number;
+  };
+  using Event = std::variant<Joined, Received, Closed, Called, KafkaCalled,
+                             TransactionCalled>;
 
   struct Metadata {
     // It must be at least as new as the image of any earlier coordinator.
@@ -106,6 +115,9 @@ class GroupCore {
     std::vector<std::pair<SessionId, v1::JoinSessionResponse>> frames;
     std::vector<std::pair<CallId, absl::StatusOr<Response>>> responses;
     std::vector<std::pair<CallId, absl::StatusOr<KafkaResponse>>> kafka;
+    std::vector<
+        std::pair<CallId, absl::StatusOr<internal::v1::TransactionAnswer>>>
+        transactions;
     // For the log and for metrics, by group.
     std::vector<std::pair<std::string, v1::Rebalance>> rebalances;
     std::vector<std::pair<std::string, int32_t>> expired_offsets;
@@ -119,6 +131,7 @@ class GroupCore {
 
   void Enqueue(Event event, const Instant& now);
   bool HasEvents() const { return !queue_.empty(); }
+  const StagedOffsets& staged() const { return staged_; }
 
   // Returns the batches to append in order, or nullopt if there are neither
   // records nor replies; no round begins then. Errors are those of the table.
@@ -224,6 +237,14 @@ class GroupCore {
   KafkaAnswer Answer(const KafkaCalled& event, Group* group,
                      const kafka::LeaveGroupRequest& request);
 
+  // The offsets of transactions, in transaction_calls.cc.
+  void On(const TransactionCalled& event);
+  absl::StatusOr<internal::v1::TransactionAnswer> Stage(
+      const TransactionCalled& event);
+  absl::Status CheckStable(const v1::GetOffsetsRequest& request) const;
+  // Whether a transaction of somebody else has offsets of its partitions.
+  bool AwaitsTransaction(const Group& group, const Member& member) const;
+
   // Those of KIP-848, in consumer_heartbeats.cc.
   KafkaAnswer Answer(const KafkaCalled& event, Group* group,
                      const kafka::ConsumerGroupHeartbeatRequest& request);
@@ -232,6 +253,8 @@ class GroupCore {
   const BrokerId self_;
 
   GroupTable table_;
+  StagedOffsets staged_{&table_};
+  bool staged_loaded_ = false;
   uint64_t seed_;
   std::deque<Queued> queue_;
   std::map<std::string, Group> groups_;

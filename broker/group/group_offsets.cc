@@ -81,6 +81,15 @@ absl::Status CheckOffset(
   return absl::OkStatus();
 }
 
+v1::RefusedOffset RefusalOf(const v1::GroupOffset& offset,
+                            const absl::Status& why) {
+  v1::RefusedOffset refusal;
+  refusal.set_topic(offset.topic());
+  refusal.set_partition(offset.partition());
+  *refusal.mutable_error() = ToProto(why);
+  return refusal;
+}
+
 v1::GroupOffset MessageOf(const RecordKey& key, const OffsetValue& value) {
   v1::GroupOffset offset;
   offset.set_topic(key.name);
@@ -120,30 +129,47 @@ absl::StatusOr<GroupOffsets::List<v1::RefusedOffset>> GroupOffsets::Commit(
       topic = image_->FindTopic(offset.topic());
     const absl::Status checked =
         CheckOffset(*group_, offset, topic, committer, negative);
-    if (!checked.ok()) {
-      v1::RefusedOffset* refusal = refused.Add();
-      refusal->set_topic(offset.topic());
-      refusal->set_partition(offset.partition());
-      *refusal->mutable_error() = ToProto(checked);
-      continue;
+    if (checked.ok()) {
+      table_->PermitSplit();
+      Store(offset, topic->id, now_ms);
+    } else {
+      *refused.Add() = RefusalOf(offset, checked);
     }
-    if (offset.offset() < 0) {
-      group_->Create();
-      DeleteKey(KeyOf(topic->name, offset.partition()));
-      continue;
-    }
-    OffsetValue value;
-    value.offset = Offset(offset.offset());
-    if (offset.has_leader_epoch() && offset.leader_epoch() >= 0)
-      value.leader_epoch = LeaderEpoch(offset.leader_epoch());
-    value.metadata = offset.metadata();
-    value.commit_time_ms = now_ms;
-    value.topic = topic->id;
-    table_->PermitSplit();
-    group_->Create();
-    table_->Put(KeyOf(topic->name, offset.partition()), value);
   }
   return refused;
+}
+
+std::vector<v1::GroupOffset> GroupOffsets::Check(
+    const List<v1::GroupOffset>& offsets,
+    const std::optional<Committer>& committer, Negative negative,
+    List<v1::RefusedOffset>* refused) const {
+  std::vector<v1::GroupOffset> passed;
+  for (const v1::GroupOffset& offset : offsets) {
+    const image::TopicState* topic = image_->FindTopic(offset.topic());
+    const absl::Status checked =
+        CheckOffset(*group_, offset, topic, committer, negative);
+    if (checked.ok()) {
+      passed.emplace_back(offset).set_topic_id(topic->id.ToString());
+    } else {
+      *refused->Add() = RefusalOf(offset, checked);
+    }
+  }
+  return passed;
+}
+
+void GroupOffsets::Store(const v1::GroupOffset& offset, TopicId topic,
+                         int64_t now_ms) {
+  group_->Create();
+  const RecordKey key = KeyOf(offset.topic(), offset.partition());
+  if (offset.offset() < 0) return table_->Delete(key);
+  OffsetValue value;
+  value.offset = Offset(offset.offset());
+  if (offset.has_leader_epoch() && offset.leader_epoch() >= 0)
+    value.leader_epoch = LeaderEpoch(offset.leader_epoch());
+  value.metadata = offset.metadata();
+  value.commit_time_ms = now_ms;
+  value.topic = topic;
+  table_->Put(key, value);
 }
 
 std::optional<OffsetValue> GroupOffsets::Find(const std::string& topic,

@@ -45,6 +45,15 @@ class GroupOffsets {
       const std::optional<Committer>& committer, Negative negative,
       int64_t now_ms);
 
+  // Checks offsets as Commit does, but stores none. Returns those that pass,
+  // with their topic ids, and adds the others to `refused`.
+  std::vector<v1::GroupOffset> Check(const List<v1::GroupOffset>& offsets,
+                                     const std::optional<Committer>& committer,
+                                     Negative negative,
+                                     List<v1::RefusedOffset>* refused) const;
+  // Commits an offset that has passed Check.
+  void Store(const v1::GroupOffset& offset, TopicId topic, int64_t now_ms);
+
   std::optional<OffsetValue> Find(const std::string& topic,
                                   const TopicPartition& key);
   // All offsets if `topics` is empty. Ordered by topic and partition.

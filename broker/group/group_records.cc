@@ -53,6 +53,7 @@ std::optional<bool> HasName(RecordType type) {
       return false;
     case RecordType::kOffset:
     case RecordType::kMember:
+    case RecordType::kStaged:
     case RecordType::kTarget:
     case RecordType::kCurrent:
       return true;

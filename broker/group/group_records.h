@@ -45,12 +45,15 @@ enum class RecordType : int16_t {
   kTargetEpoch = 6,
   kTarget = 7,
   kCurrent = 8,
+  // Our own. The value is a StagedOffsetsValue of transaction_state.proto.
+  kStaged = 10000,
 };
 
 struct RecordKey {
   RecordType type = RecordType::kOffset;
   std::string group;
-  // The topic of kOffset; the member id of kMember, kTarget and kCurrent.
+  // The topic of kOffset; the member id of kMember, kTarget and kCurrent; the
+  // producer id of kStaged, in decimal digits.
   std::string name;
   // Only for kOffset.
   PartitionIndex partition;

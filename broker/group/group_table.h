@@ -1,75 +1,43 @@
-// GroupTable: reads the stored records of one partition of __consumer_offsets,
-// and collects the records that the present round adds.
-//
-// Reads do not see the collected records. After a read has failed, status()
-// keeps the error, and the caller must discard all results of the round.
+// GroupTable: the table of one partition of __consumer_offsets, with the keys
+// and values of groups.
 #ifndef BARNABAS_BROKER_GROUP_GROUP_TABLE_H_
 #define BARNABAS_BROKER_GROUP_GROUP_TABLE_H_
 
-#include <cstdint>
-#include <functional>
 #include <optional>
 #include <string>
 #include <string_view>
-#include <utility>
-#include <vector>
 
 #include "absl/functional/function_ref.h"
-#include "absl/status/status.h"
-#include "absl/status/statusor.h"
 #include "broker/group/group_records.h"
+#include "broker/table/round_table.h"
 
 namespace barnabas::group {
 
-struct Record {
-  std::string key;
-  // Absent if the record deletes the key.
-  std::optional<std::string> value;
-};
-// Records that are stored together or not at all.
-using Batch = std::vector<Record>;
+using table::Batch;
+using table::Instant;
+using table::Record;
+using table::StoredRecords;
 
-// The applied records: the last value of each key.
-struct StoredRecords {
-  // Returns false to end the scan.
-  using Visit =
-      absl::FunctionRef<bool(std::string_view key, std::string_view value)>;
-
-  std::function<absl::StatusOr<std::optional<std::string>>(
-      std::string_view key)>
-      get;
-  // Visits the keys with `prefix` that are not below `from`, in order.
-  std::function<absl::Status(std::string_view prefix, std::string_view from,
-                             Visit)>
-      scan;
-};
-
-class GroupTable {
+class GroupTable : public table::RoundTable {
  public:
-  // A batch ends at the first permitted point after this size.
-  static constexpr int64_t kBatchBytes = int64_t{8} << 20;
-
-  explicit GroupTable(StoredRecords stored) : stored_(std::move(stored)) {}
-
-  const absl::Status& status() const { return status_; }
+  using RoundTable::RoundTable;
 
   template <typename Value>
   std::optional<Value> Get(const RecordKey& key) {
-    const auto bytes = Checked(stored_.get(EncodeKey(key)));
-    if (!bytes.has_value() || !bytes->has_value()) return std::nullopt;
-    return Checked(DecodeValue<Value>(**bytes));
+    const std::optional<std::string> bytes = Read(EncodeKey(key));
+    if (!bytes.has_value()) return std::nullopt;
+    return Checked(DecodeValue<Value>(*bytes));
   }
 
   template <typename Value>
   void ForEach(std::string_view prefix,
                absl::FunctionRef<void(const RecordKey&, Value&)> visit) {
-    status_.Update(stored_.scan(
-        prefix, "", [&](std::string_view key, std::string_view bytes) {
-          const auto decoded = Checked(DecodeKey(key));
-          auto value = Checked(DecodeValue<Value>(bytes));
-          if (decoded.has_value() && value.has_value()) visit(*decoded, *value);
-          return status_.ok();
-        }));
+    Scan(prefix, "", [&](std::string_view key, std::string_view bytes) {
+      const auto decoded = Checked(DecodeKey(key));
+      auto value = Checked(DecodeValue<Value>(bytes));
+      if (decoded.has_value() && value.has_value()) visit(*decoded, *value);
+      return status().ok();
+    });
   }
 
   // Visits the names of groups in the order of their keys, beginning after
@@ -77,12 +45,11 @@ class GroupTable {
   void ForEachGroup(const std::string& after,
                     absl::FunctionRef<bool(const std::string&)> visit) {
     const std::string from = KeyPrefix(RecordType::kGroup, after) + '\0';
-    status_.Update(stored_.scan(KeyPrefix(RecordType::kGroup), from,
-                                [&](std::string_view key, std::string_view) {
-                                  const auto decoded = Checked(DecodeKey(key));
-                                  return decoded.has_value() &&
-                                         visit(decoded->group);
-                                }));
+    Scan(KeyPrefix(RecordType::kGroup), from,
+         [&](std::string_view key, std::string_view) {
+           const auto decoded = Checked(DecodeKey(key));
+           return decoded.has_value() && visit(decoded->group);
+         });
   }
 
   template <typename Value>
@@ -90,42 +57,6 @@ class GroupTable {
     Add({EncodeKey(key), EncodeValue(value)});
   }
   void Delete(const RecordKey& key) { Add({EncodeKey(key), std::nullopt}); }
-  // The records so far are valid without those that follow.
-  void PermitSplit() { split_ = bytes_ - batch_begin_ >= kBatchBytes; }
-
-  // The size of the collected records.
-  int64_t bytes() const { return bytes_; }
-  std::vector<Batch> TakeBatches() {
-    bytes_ = 0;
-    return std::exchange(batches_, {});
-  }
-
- private:
-  template <typename Value>
-  std::optional<Value> Checked(absl::StatusOr<Value> result) {
-    if (result.ok()) return std::make_optional(*std::move(result));
-    status_.Update(result.status());
-    return std::nullopt;
-  }
-
-  void Add(Record record) {
-    if (std::exchange(split_, false) || batches_.empty()) {
-      batches_.emplace_back();
-      batch_begin_ = bytes_;
-    }
-    bytes_ += std::ssize(record.key);
-    if (record.value.has_value()) bytes_ += std::ssize(*record.value);
-    batches_.back().push_back(std::move(record));
-  }
-
-  const StoredRecords stored_;
-
-  absl::Status status_;
-  std::vector<Batch> batches_;
-  int64_t bytes_ = 0;
-  // The value of `bytes_` when the last batch began.
-  int64_t batch_begin_ = 0;
-  bool split_ = false;
 };
 
 }  // namespace barnabas::group

@@ -102,7 +102,9 @@ GroupCore::KafkaAnswer GroupCore::Answer(const KafkaCalled&, Group* group,
     if (member->away || GroupEpoch(sender.epoch) != member->current.epoch)
       return KafkaOffsets{Error::kStaleMemberEpoch};
   }
-  return KafkaOffsets{.offsets = OffsetsOf(*group).Read(request.topics)};
+  KafkaOffsets result{.offsets = OffsetsOf(*group).Read(request.topics)};
+  if (request.require_stable) result.unstable = staged_.Unstable(group->name());
+  return result;
 }
 
 GroupCore::KafkaAnswer GroupCore::Answer(

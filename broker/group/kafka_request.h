@@ -7,7 +7,9 @@
 
 #include <cstdint>
 #include <optional>
+#include <set>
 #include <string>
+#include <utility>
 #include <variant>
 #include <vector>
 
@@ -54,11 +56,14 @@ struct KafkaOffsetLookup {
   KafkaSender sender = {};
   // All topics if empty.
   google::protobuf::RepeatedPtrField<v1::PartitionList> topics = {};
+  bool require_stable = false;
 };
 struct KafkaOffsets {
   kafka::Error error_code = kafka::Error::kNone;
   // Ordered by topic and partition.
   std::vector<v1::GroupOffset> offsets = {};
+  // With `require_stable`: the topics and partitions with staged offsets.
+  std::set<std::pair<std::string, int32_t>> unstable = {};
 };
 
 // One group of DescribeGroups, ConsumerGroupDescribe and DeleteGroups.

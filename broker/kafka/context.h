@@ -7,7 +7,9 @@
 
 #include <google/protobuf/message.h>
 
+#include <atomic>
 #include <functional>
+#include <memory>
 #include <string>
 
 #include "absl/functional/any_invocable.h"
@@ -37,6 +39,9 @@ struct KafkaContext : BrokerContext {
   // Use the coordinator only on its loop.
   Coordinator* coordinator = nullptr;
   env::EventLoop* coordinator_loop = nullptr;
+  // The number of the newest connection. All listeners share it.
+  std::shared_ptr<std::atomic<uint64_t>> connections =
+      std::make_shared<std::atomic<uint64_t>>(0);
 };
 
 }  // namespace barnabas::broker

@@ -26,11 +26,12 @@ ApiKind KindOfApi(const kafka::Api& api) {
   if (name == "Produce") return ApiKind::kProduce;
   if (name == "Fetch") return ApiKind::kFetch;
   if (name == "ListOffsets" || name == "OffsetForLeaderEpoch" ||
-      name == "DeleteRecords")
+      name == "DeleteRecords" || name == "DescribeProducers")
     return ApiKind::kLookup;
   if (name == "InitProducerId") return ApiKind::kProducerId;
   if (name == "FindCoordinator") return ApiKind::kFindCoordinator;
-  if (name == "Heartbeat" || name.starts_with("Offset") ||
+  if (name == "Heartbeat" || name.find("Txn") != name.npos ||
+      name.ends_with("Transactions") || name.starts_with("Offset") ||
       name.find("Group") != name.npos)
     return ApiKind::kGroup;
   return ApiKind::kAdmin;
@@ -138,20 +139,22 @@ kafka::Error KafkaErrorOf(ErrorCode code, const kafka::Api& api,
     case ErrorCode::kInvalidReplicaAssignment:
       return Error::kInvalidReplicaAssignment;
     case ErrorCode::kInvalidSetting:
-      return Error::kInvalidConfig;
+      return kind == ApiKind::kProducerId ? Error::kInvalidTransactionTimeout
+                                          : Error::kInvalidConfig;
     case ErrorCode::kPreferredLeaderNotAvailable:
       return Error::kPreferredLeaderNotAvailable;
     case ErrorCode::kLimitExceeded:
-      return api.name == "OffsetCommit" ? Error::kOffsetMetadataTooLarge
-                                        : Error::kPolicyViolation;
+      return api.name.ends_with("OffsetCommit") ? Error::kOffsetMetadataTooLarge
+                                                : Error::kPolicyViolation;
     case ErrorCode::kNothingToChange:
       return api.name == "ElectLeaders" ? Error::kElectionNotNeeded
                                         : Error::kNoReassignmentInProgress;
     case ErrorCode::kInvalidRequest:
       return Error::kInvalidRequest;
-    // For Produce, the feature is a transaction.
+    // For a producer, the feature is a transaction. librdkafka would repeat the
+    // request after UNSUPPORTED_VERSION.
     case ErrorCode::kUnsupportedFeature:
-      return kind == ApiKind::kProduce
+      return kind == ApiKind::kProduce || kind == ApiKind::kProducerId
                  ? Error::kTransactionalIdAuthorizationFailed
                  : Error::kUnsupportedVersion;
     case ErrorCode::kUnauthenticated:
@@ -187,6 +190,26 @@ kafka::Error KafkaErrorOf(ErrorCode code, const kafka::Api& api,
     case ErrorCode::kInconsistentGroupProtocol:
       return Error::kInconsistentGroupProtocol;
 
+    // After an aborted batch, clients abort, which tells whether they may go
+    // on.
+    case ErrorCode::kProducerFenced:
+    case ErrorCode::kTransactionAborted: {
+      const bool known = kind != ApiKind::kProduce &&
+                         api.name != "TxnOffsetCommit" &&
+                         version >= (kind == ApiKind::kProducerId ? 4 : 2);
+      return known ? Error::kProducerFenced : Error::kInvalidProducerEpoch;
+    }
+    case ErrorCode::kTransactionBusy:
+      return api.name == "TxnOffsetCommit" ? Error::kCoordinatorLoadInProgress
+                                           : Error::kConcurrentTransactions;
+    case ErrorCode::kUnstableOffset:
+      return Error::kUnstableOffsetCommit;
+    case ErrorCode::kInvalidTransactionState:
+      return Error::kInvalidTxnState;
+    case ErrorCode::kUnknownTransaction:
+      return api.name == "DescribeTransactions"
+                 ? Error::kTransactionalIdNotFound
+                 : Error::kInvalidProducerIdMapping;
     case ErrorCode::kInternal:
     case ErrorCode::kIneligibleReplica:
     case ErrorCode::kVersionMismatch:

@@ -60,7 +60,11 @@ kafka::Error FetchState::Begin(const kafka::FetchRequest& request, bool by_id) {
   requested_.clear();
   if (!incremental_) ++requests_;
   // The rack decides which replica serves.
-  if (rack_ != request.rack_id) {
+  const Isolation isolation = request.isolation_level != 0
+                                  ? Isolation::kCommitted
+                                  : Isolation::kUncommitted;
+  if (std::exchange(isolation_, isolation) != isolation ||
+      rack_ != request.rack_id) {
     rack_ = request.rack_id;
     image_version_ = LogIndex(-1);
   }
@@ -202,8 +206,8 @@ void FetchState::Watch(FetchedPartition& fetched) {
   };
   // With too many readers, this one looks again soon.
   if (!fetched.partition->readers()
-           ->Await(WaiterIdOf(fetched), fetched.positions.high_watermark,
-                   on_change)
+           ->Await(WaiterIdOf(fetched), fetched.positions.EndFor(isolation_),
+                   on_change, isolation_)
            .ok())
     on_change(false);
 }
@@ -218,8 +222,9 @@ void FetchState::Rest() {
     each->changed = each->registration == 0 || !each->status.ok() ||
                     each->preferred_replica != kNoBroker ||
                     each->offset < each->positions.high_watermark ||
-                    each->reported != std::pair(each->positions.high_watermark,
-                                                each->positions.log_start);
+                    each->reported != std::array{each->positions.high_watermark,
+                                                 each->positions.stable_end,
+                                                 each->positions.log_start};
     return !each->changed;
   });
 }

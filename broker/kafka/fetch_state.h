@@ -10,6 +10,7 @@
 #ifndef BARNABAS_BROKER_KAFKA_FETCH_STATE_H_
 #define BARNABAS_BROKER_KAFKA_FETCH_STATE_H_
 
+#include <array>
 #include <cstdint>
 #include <map>
 #include <memory>
@@ -55,7 +56,7 @@ struct FetchedPartition {
   std::optional<int64_t> size_at_offset;
 
   // The high watermark and the log start in the last response.
-  std::pair<Offset, Offset> reported = {kNoOffset, kNoOffset};
+  std::array<Offset, 3> reported = {kNoOffset, kNoOffset, kNoOffset};
   // Partitions are read in this order: that of a full request, and then those
   // last that have given records. A postponed one keeps its turn, because the
   // client does not know the limit that has kept it from being read.
@@ -144,6 +145,7 @@ class FetchState : public std::enable_shared_from_this<FetchState> {
   bool session_by_id_ = false;
   bool incremental_ = false;
   std::string rack_;
+  Isolation isolation_ = Isolation::kUncommitted;
 
   std::map<TopicKey, FetchedTopic> topics_;
   size_t partition_count_ = 0;

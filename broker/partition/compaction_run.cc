@@ -109,7 +109,7 @@ void CompactionRun::BeginPass() {
       [this](const PartitionSettings&, Offset high_watermark,
              log::PartitionLog* log) {
         log::CompactionRequest request;
-        request.limit = high_watermark;
+        request.limit = log->StableEnd(high_watermark).end;
         request.memory_bytes_max = options_.memory_bytes_max;
         request.secret = options_.secret;
         request.keep_tombstones = options_.keep_tombstones;
@@ -186,7 +186,9 @@ void CompactionRun::Finish(const absl::Status& status) {
       [this](const PartitionSettings&, Offset high_watermark,
              log::PartitionLog* log) {
         result_.dirty_bytes_after =
-            log->cleaning().PreviewCompaction(high_watermark).dirty_bytes;
+            log->cleaning()
+                .PreviewCompaction(log->StableEnd(high_watermark).end)
+                .dirty_bytes;
         return absl::OkStatus();
       });
   // A removed partition needs no compaction.

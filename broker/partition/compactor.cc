@@ -112,8 +112,8 @@ Compactor::Candidate Compactor::Assess(std::shared_ptr<Partition> partition) {
   const absl::Status judged = partition->RunOnReplica(
       [&](const PartitionSettings& settings, Offset high_watermark,
           log::PartitionLog* log) {
-        const log::CompactionRange range =
-            log->cleaning().PreviewCompaction(high_watermark);
+        const log::CompactionRange range = log->cleaning().PreviewCompaction(
+            log->StableEnd(high_watermark).end);
         candidate.dirty_ratio = range.DirtyRatio();
         candidate.due = log::IsDue(range, settings.log.compaction,
                                    partition->loop()->clock().WallMs());

@@ -14,12 +14,13 @@ constexpr int64_t kFewRecords = 64;
 
 }  // namespace
 
-absl::Status HighWatermarkWaiters::Await(uint64_t id, Offset offset,
-                                         Wake wake) {
+absl::Status HighWatermarkWaiters::Await(uint64_t id, Offset offset, Wake wake,
+                                         Isolation isolation) {
   {
     absl::MutexLock lock(&mutex_);
-    if (high_watermark_.has_value() && *high_watermark_ <= offset) {
-      if (readers_.Add(id, offset, {offset, std::move(wake)}))
+    Queue& queue = isolation == Isolation::kCommitted ? stable_ : all_;
+    if (queue.end.has_value() && *queue.end <= offset) {
+      if (queue.readers.Add(id, offset, {offset, std::move(wake)}))
         return absl::OkStatus();
       return MakeError(ErrorCode::kOverloaded,
                        "too many readers wait at this partition",
@@ -32,17 +33,21 @@ absl::Status HighWatermarkWaiters::Await(uint64_t id, Offset offset,
 
 void HighWatermarkWaiters::Cancel(uint64_t id) {
   absl::MutexLock lock(&mutex_);
-  readers_.Remove(id);
+  all_.readers.Remove(id);
+  stable_.readers.Remove(id);
 }
 
-void HighWatermarkWaiters::Advance(Offset high_watermark) {
+void HighWatermarkWaiters::Advance(Offset high_watermark, Offset stable_end) {
   std::vector<Reader> woken;
   {
     absl::MutexLock lock(&mutex_);
-    high_watermark_ = high_watermark;
-    readers_.Wake(high_watermark, [&woken](Reader reader) {
-      woken.push_back(std::move(reader));
-    });
+    all_.end = high_watermark;
+    stable_.end = stable_end;
+    for (Queue* const queue : {&all_, &stable_}) {
+      queue->readers.Wake(*queue->end, [&woken](Reader reader) {
+        woken.push_back(std::move(reader));
+      });
+    }
   }
   for (Reader& reader : woken) {
     reader.wake(woken.size() == 1 &&
@@ -53,7 +58,7 @@ void HighWatermarkWaiters::Advance(Offset high_watermark) {
 void HighWatermarkWaiters::Close() {
   {
     absl::MutexLock lock(&mutex_);
-    high_watermark_.reset();
+    all_.end = stable_.end = std::nullopt;
   }
   WakeAll();
 }
@@ -62,8 +67,10 @@ void HighWatermarkWaiters::WakeAll() {
   std::vector<Reader> woken;
   {
     absl::MutexLock lock(&mutex_);
-    readers_.WakeAll(
-        [&woken](Reader reader) { woken.push_back(std::move(reader)); });
+    for (Queue* const queue : {&all_, &stable_}) {
+      queue->readers.WakeAll(
+          [&woken](Reader reader) { woken.push_back(std::move(reader)); });
+    }
   }
   for (Reader& reader : woken) reader.wake(/*may_read_here=*/false);
 }

@@ -2,8 +2,9 @@
 // partition.
 //
 // A reader registers an offset and a callback. The callback runs once when the
-// high watermark is above the offset, or when the partition stops serving
-// reads. Readers thus need neither polling nor the partition's loop.
+// high watermark, or the last stable offset, is above the offset, or when the
+// partition stops serving reads. Readers thus need neither polling nor the
+// partition's loop.
 //
 // Await and Cancel are thread-safe; the other methods are called on the
 // partition's loop. Callbacks run on the thread that causes them, without the
@@ -23,6 +24,7 @@
 #include "absl/synchronization/mutex.h"
 #include "broker/partition/core/waiters.h"
 #include "proto/types/offsets.h"
+#include "proto/types/transactions.h"
 
 namespace barnabas::broker {
 
@@ -32,14 +34,20 @@ class HighWatermarkWaiters {
   // read. It may then read on the thread that calls it.
   using Wake = absl::AnyInvocable<void(bool may_read_here)>;
 
-  explicit HighWatermarkWaiters(size_t readers_max) : readers_(readers_max) {}
+  explicit HighWatermarkWaiters(size_t readers_max)
+      : all_{.readers = replica::ReadWaiters<Reader>(readers_max)},
+        stable_{.readers = replica::ReadWaiters<Reader>(readers_max)} {}
 
   // `id` is chosen by the reader, for Cancel. May call `wake` immediately.
-  absl::Status Await(uint64_t id, Offset offset, Wake wake);
+  absl::Status Await(uint64_t id, Offset offset, Wake wake,
+                     Isolation isolation = Isolation::kUncommitted);
   void Cancel(uint64_t id);
 
   // Everything below `high_watermark` can be read.
-  void Advance(Offset high_watermark);
+  void Advance(Offset high_watermark, Offset stable_end);
+  void Advance(Offset high_watermark) {
+    Advance(high_watermark, high_watermark);
+  }
   // Runs all callbacks, because the log start has moved.
   void WakeAll();
   // Runs all callbacks, and those added before the next Advance.
@@ -51,10 +59,16 @@ class HighWatermarkWaiters {
     Wake wake;
   };
 
+  struct Queue {
+    // Not set while closed.
+    std::optional<Offset> end = std::nullopt;
+    replica::ReadWaiters<Reader> readers;
+  };
+
   absl::Mutex mutex_;
-  // Not set while closed.
-  std::optional<Offset> high_watermark_ ABSL_GUARDED_BY(mutex_);
-  replica::ReadWaiters<Reader> readers_ ABSL_GUARDED_BY(mutex_);
+  // Those that wait for the high watermark, and for the last stable offset.
+  Queue all_ ABSL_GUARDED_BY(mutex_);
+  Queue stable_ ABSL_GUARDED_BY(mutex_);
 };
 
 }  // namespace barnabas::broker

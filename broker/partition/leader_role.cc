@@ -71,6 +71,7 @@ void LeaderRole::Lead(std::shared_ptr<log::PartitionLog> log, const Term& term,
   found_trim_.reset();
   log_ = std::move(log);
   deps_.recent->BeginTerm();
+  deps_.gate->BeginTerm(log_.get(), term.epoch);
   if (SEEDED_BUG(kNewLeaderTruncates) && !state_.has_value() &&
       !deps_.syncer->IsBusy()) {
     log_->TruncateSuffix(high_watermark).IgnoreError();
@@ -128,6 +129,7 @@ void LeaderRole::Resign(const absl::Status& why) {
   }
   followers_.clear();
   deps_.recent->EndTerm();
+  deps_.gate->EndTerm(why);
   state_.reset();
   handover_.reset();
   RefuseHeld(why);
@@ -161,7 +163,21 @@ void LeaderRole::Produce(ProducedBatch batch) {
   }
   // Keeps the order of a sender: the collected records came first.
   DrainGathered();
+  if (batch.header.InTransaction() && !PassGate(&batch)) return;
   AppendOne(std::move(batch));
+}
+
+bool LeaderRole::PassGate(ProducedBatch* batch) {
+  const TransactionGate::Verdict verdict = deps_.gate->Check(batch);
+  if (verdict == TransactionGate::Verdict::kRepeated) {
+    const Offset end = SEEDED_BUG(kAcknowledgesUncommittedMarker)
+                           ? state_->high_watermark()
+                           : log_->facts().log_end;
+    acks_.Add(*batch, {end, end}, state_->epoch(),
+              {end, end, /*duplicate=*/true, std::nullopt});
+    Advance();
+  }
+  return verdict == TransactionGate::Verdict::kAppend;
 }
 
 void LeaderRole::Gather(ProducedBatch batch) {
@@ -494,7 +510,7 @@ void LeaderRole::EndHandover() {
   const absl::Status accepts =
       deps_.disk == nullptr ? absl::OkStatus() : deps_.disk->Check();
   for (ProducedBatch& batch : std::exchange(held_, {})) {
-    if (accepts.ok()) {
+    if (accepts.ok() || batch.header.IsMarker()) {
       Produce(std::move(batch));
     } else {
       acks_.Refuse(batch, accepts);

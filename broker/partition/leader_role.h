@@ -41,6 +41,7 @@
 #include "broker/partition/recent_batches.h"
 #include "broker/partition/replica_network.h"
 #include "broker/partition/replication_metrics.h"
+#include "broker/partition/transaction_gate.h"
 #include "proto/types/offsets.h"
 #include "proto/types/topic_partition.h"
 #include "storage/env/event_loop.h"
@@ -83,6 +84,7 @@ class LeaderRole {
     // Null if brokers do not copy records.
     PartitionReporter* reporter = nullptr;
     RecentBatches* recent = nullptr;
+    TransactionGate* gate = nullptr;
   };
   // What the metadata says about a partition that this broker leads.
   struct Term {
@@ -178,6 +180,8 @@ class LeaderRole {
   };
 
   void Gather(ProducedBatch batch);
+  // Returns whether a batch of a transaction may be appended now.
+  bool PassGate(ProducedBatch* batch);
   void AppendOne(ProducedBatch batch);
   void AppendGathered(const GatheredBatch& gathered);
   void OnAppendFailed(const absl::Status& why);

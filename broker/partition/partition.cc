@@ -89,7 +89,8 @@ Partition::Partition(const Deps& deps, const TopicPartition& key,
                .metrics = deps.metrics,
                .disk = deps.disk,
                .reporter = deps.reporter,
-               .recent = &recent_},
+               .recent = &recent_,
+               .gate = &gate_},
               counters_, this),
       follower_({.loop = deps.loop,
                  .syncer = &syncer_,
@@ -148,6 +149,8 @@ absl::StatusOr<Partition::Positions> Partition::Serve(
   RETURN_IF_ERROR(CheckServed(*now, epoch, from));
   const int64_t visible = visible_.load(std::memory_order_acquire);
   const log::PartitionLog::Facts facts = now->log->facts();
+  const log::PartitionLog::Stable stable =
+      now->log->StableEnd(Offset(visible >> 1));
   return Positions{
       .log_start = facts.log_start,
       .high_watermark = Offset(visible >> 1),
@@ -156,6 +159,11 @@ absl::StatusOr<Partition::Positions> Partition::Serve(
       .epoch = now->leadership.epoch,
       .size_bytes = facts.size_bytes,
       .end_known = (visible & 1) != 0,
+      // A trim may remove the first records of an open transaction.
+      .stable_end = stable.held_by.has_value()
+                        ? std::max(stable.end, facts.log_start)
+                        : stable.end,
+      .held_by = stable.held_by,
   };
 }
 
@@ -234,10 +242,15 @@ void Partition::ReportBlockedFollower(const absl::Status& why,
 
 template <typename Outcome, typename ReadLog>
 absl::StatusOr<Outcome> Partition::ReadCommitted(Offset from, ReadFrom source,
+                                                 Isolation isolation,
                                                  ReadLog read) const {
   const std::shared_ptr<const Published> now = Snapshot();
   RETURN_IF_ERROR(CheckServed(*now, std::nullopt, source));
-  const Offset end = high_watermark();
+  Offset end = high_watermark();
+  if (isolation == Isolation::kCommitted) {
+    const Offset stable = now->log->StableEnd(end).end;
+    if (stable < end) end = std::max(stable, now->log->facts().log_start);
+  }
   // A reader may be above the high watermark if it was sent the log end, but
   // not above the log end. The log checks both limits.
   if (from >= end) {
@@ -268,18 +281,20 @@ absl::StatusOr<Outcome> Partition::ReadCommitted(Offset from, ReadFrom source,
 
 absl::StatusOr<log::ReadOutcome> Partition::Read(
     Offset from, int64_t bytes_max, log::ReadCursor* cursor,
-    absl::FunctionRef<char*(size_t)> allocate, ReadFrom source) const {
+    absl::FunctionRef<char*(size_t)> allocate, ReadFrom source,
+    Isolation isolation) const {
   return ReadCommitted<log::ReadOutcome>(
-      from, source, [&](const log::PartitionLog& log, Offset end) {
+      from, source, isolation, [&](const log::PartitionLog& log, Offset end) {
         return log.Read(from, end, bytes_max, cursor, allocate);
       });
 }
 
 absl::StatusOr<log::RangeOutcome> Partition::ReadRange(
     Offset from, const log::RangeLimits& limits, log::ReadCursor* cursor,
-    absl::FunctionRef<char*(size_t)> allocate, ReadFrom source) const {
+    absl::FunctionRef<char*(size_t)> allocate, ReadFrom source,
+    Isolation isolation) const {
   return ReadCommitted<log::RangeOutcome>(
-      from, source, [&](const log::PartitionLog& log, Offset end) {
+      from, source, isolation, [&](const log::PartitionLog& log, Offset end) {
         return log.ReadRange(from, end, limits, cursor, allocate);
       });
 }
@@ -302,9 +317,18 @@ absl::StatusOr<log::ReadOutcome> Partition::ReadToEnd(
   return outcome;
 }
 
-CachedBatches Partition::ReadRecent(Offset from, int64_t bytes_max) const {
+CachedBatches Partition::ReadRecent(Offset from, int64_t bytes_max,
+                                    Isolation isolation) const {
   recent_.NoteLiveReader();
-  return ReadCache(std::nullopt, from, high_watermark(), bytes_max);
+  Offset end = high_watermark();
+  if (isolation == Isolation::kCommitted) {
+    const std::shared_ptr<const Published> now = Snapshot();
+    if (now->log == nullptr) return {};
+    end = now->log->StableEnd(end).end;
+    // Only a read of the log tells which batches are aborted.
+    if (from < now->log->facts().aborts_end) return {};
+  }
+  return ReadCache(std::nullopt, from, end, bytes_max);
 }
 
 CachedBatches Partition::ReadRecentToEnd(LeaderEpoch epoch, Offset from,
@@ -428,7 +452,7 @@ void Partition::ApplyLeadership() {
                       .leader = leadership.leader.broker,
                       .endpoint = leadership.copy_from},
                      high_watermark());
-    if (begins) readers_.Advance(high_watermark());
+    if (begins) WakeReaders(high_watermark());
     follower_.FollowLogStart();
   } else {
     follower_.Stop();
@@ -525,9 +549,21 @@ absl::Status Partition::CheckProduce(const ProducedBatch& batch) const {
 }
 
 void Partition::Produce(ProducedBatch batch) {
+  if (batch.header.InTransaction()) {
+    batch.acks = v1::ACKS_ALL;
+  } else if (batch.transaction != nullptr) {
+    return leader_.Refuse(
+        batch,
+        MakeError(
+            ErrorCode::kInvalidTransactionState,
+            "the request names a transactional id, but the batch is not from a "
+            "transactional producer",
+            "give the batch the producer id and epoch from InitProducer"));
+  }
   absl::Status checked = CheckProduce(batch);
-  // If the disk is full, a replica with free space takes over.
-  if (checked.ok() && deps_.disk != nullptr) {
+  // If the disk is full, a replica with free space takes over. Markers may use
+  // the reserve, because readers wait for them.
+  if (checked.ok() && deps_.disk != nullptr && !batch.header.IsMarker()) {
     const absl::Status space = deps_.disk->Check();
     if (!space.ok() && !leader_.YieldToAny()) checked = space;
   }
@@ -538,17 +574,30 @@ void Partition::Produce(ProducedBatch batch) {
   }
 }
 
+void Partition::OnOrphanAborted(ProducerId producer, Offset first) {
+  deps_.metrics->orphans_aborted()->Increment();
+  LOG(ERROR) << "Partition " << key_ << " (" << topic_
+             << ") aborts the transaction of producer " << producer
+             << " from offset " << first
+             << " on, because its coordinator does not know it. The partition "
+                "or the coordinator has lost committed records";
+}
+
+void Partition::WakeReaders(Offset high_watermark) {
+  readers_.Advance(high_watermark, now_->log->StableEnd(high_watermark).end);
+}
+
 void Partition::Publish(Offset high_watermark, bool end_known) {
   SetVisible(high_watermark, end_known);
   // Before acknowledgements are written, so that readers start at the same
   // time.
-  readers_.Advance(high_watermark);
+  WakeReaders(high_watermark);
 }
 
 void Partition::PublishFollowed(Offset high_watermark) {
   SetVisible(high_watermark, /*end_known=*/true);
   // Readers of any replica.
-  readers_.Advance(high_watermark);
+  WakeReaders(high_watermark);
 }
 
 void Partition::OnSynced(const absl::Status& result) {

@@ -111,7 +111,8 @@ using LogWork = absl::FunctionRef<absl::Status(
 class Partition : public std::enable_shared_from_this<Partition>,
                   private LeaderRole::Owner,
                   private FollowerRole::Owner,
-                  private LogSyncer::Owner {
+                  private LogSyncer::Owner,
+                  private TransactionGate::Owner {
  public:
   struct Deps {
     BrokerId self;
@@ -142,6 +143,8 @@ class Partition : public std::enable_shared_from_this<Partition>,
     JournalSyncer* journal = nullptr;
     // May be null. All batches are then read from the log.
     BatchCache* cache = nullptr;
+    // May be null. Batches of transactions are then refused.
+    TransactionCalls* transactions = nullptr;
   };
   struct Positions {
     Offset log_start;
@@ -153,6 +156,14 @@ class Partition : public std::enable_shared_from_this<Partition>,
     // False after a change of the leader until the high watermark includes
     // everything that earlier leaders have committed (KIP-207).
     bool end_known = true;
+    // The last stable offset, and the producer whose transaction holds it back.
+    Offset stable_end = high_watermark;
+    std::optional<ProducerId> held_by = std::nullopt;
+
+    // Where reading ends.
+    Offset EndFor(Isolation isolation) const {
+      return isolation == Isolation::kCommitted ? stable_end : high_watermark;
+    }
   };
 
   Partition(const Deps& deps, const TopicPartition& key, std::string topic,
@@ -166,15 +177,18 @@ class Partition : public std::enable_shared_from_this<Partition>,
   absl::StatusOr<Positions> Serve(std::optional<LeaderEpoch> epoch,
                                   ReadFrom from = ReadFrom::kLeader) const;
   PartitionSettings settings() const;
-  // Reads complete batches below the high watermark; see PartitionLog::Read.
+  // Reads complete batches below the high watermark, or the last stable offset;
+  // see PartitionLog::Read. The result includes aborted batches.
   absl::StatusOr<log::ReadOutcome> Read(
       Offset from, int64_t bytes_max, log::ReadCursor* cursor,
       absl::FunctionRef<char*(size_t)> allocate,
-      ReadFrom source = ReadFrom::kLeader) const;
+      ReadFrom source = ReadFrom::kLeader,
+      Isolation isolation = Isolation::kUncommitted) const;
   // The same with PartitionLog::ReadRange.
   absl::StatusOr<log::RangeOutcome> ReadRange(
       Offset from, const log::RangeLimits& limits, log::ReadCursor* cursor,
-      absl::FunctionRef<char*(size_t)> allocate, ReadFrom source) const;
+      absl::FunctionRef<char*(size_t)> allocate, ReadFrom source,
+      Isolation isolation = Isolation::kUncommitted) const;
   // Reads complete batches up to the log end, for followers.
   // FENCED_LEADER_EPOCH or NOT_LEADER if this broker does not lead in `epoch`.
   absl::StatusOr<log::ReadOutcome> ReadToEnd(
@@ -183,7 +197,8 @@ class Partition : public std::enable_shared_from_this<Partition>,
   // Like Read and ReadToEnd, for readers that keep up with the producers. The
   // result is empty if the batch at `from` is not in memory or must not be
   // read. Read the log then, which also tells the error.
-  CachedBatches ReadRecent(Offset from, int64_t bytes_max) const;
+  CachedBatches ReadRecent(Offset from, int64_t bytes_max,
+                           Isolation isolation = Isolation::kUncommitted) const;
   CachedBatches ReadRecentToEnd(LeaderEpoch epoch, Offset from,
                                 int64_t bytes_max) const;
   // Whether the metadata that this broker has applied contains `broker` in the
@@ -230,7 +245,7 @@ class Partition : public std::enable_shared_from_this<Partition>,
   bool BeginReopening();
   void Lead(const Leadership& leadership);
   void Configure(const PartitionSettings& settings);
-  void Produce(ProducedBatch batch);
+  void Produce(ProducedBatch batch) override;
   // Deletes the records below the recorded trim, and those that the leader has
   // deleted and that have expired here too. Call it periodically.
   void FollowLogStart();
@@ -240,7 +255,7 @@ class Partition : public std::enable_shared_from_this<Partition>,
   // Errors: those of Serve, also when leadership ends meanwhile;
   // NOT_ENOUGH_REPLICAS; OVERLOADED; REQUEST_TIMED_OUT after
   // LeaderRole::kConfirmationMax.
-  void ConfirmLeadership(LeaderEpoch epoch, LogSyncer::Done done);
+  void ConfirmLeadership(LeaderEpoch epoch, LogSyncer::Done done) override;
   // Runs `work` as the log's writer. Returns the errors of Serve.
   absl::Status RunOnLog(LogWork work);
   // The same on every replica, for work that each one does by itself.
@@ -287,9 +302,10 @@ class Partition : public std::enable_shared_from_this<Partition>,
                            std::optional<LeaderEpoch> epoch,
                            ReadFrom from = ReadFrom::kLeader) const;
 
-  // Calls `read(log, high watermark)` if there are records for a client.
+  // Calls `read(log, end)` if there are records for a client.
   template <typename Outcome, typename ReadLog>
   absl::StatusOr<Outcome> ReadCommitted(Offset from, ReadFrom source,
+                                        Isolation isolation,
                                         ReadLog read) const;
 
   CachedBatches ReadCache(std::optional<LeaderEpoch> epoch, Offset from,
@@ -332,6 +348,11 @@ class Partition : public std::enable_shared_from_this<Partition>,
     ReportUnusable(why, /*damaged=*/false);
   }
   void PublishFollowed(Offset high_watermark) override;
+  void Refuse(const ProducedBatch& batch, const absl::Status& why) override {
+    leader_.Refuse(batch, why);
+  }
+  void OnOrphanAborted(ProducerId producer, Offset first) override;
+  void WakeReaders(Offset high_watermark);
   void OnSynced(const absl::Status& result) override;
 
   void CloseLog();
@@ -358,6 +379,7 @@ class Partition : public std::enable_shared_from_this<Partition>,
   // only the loop replaces.
   std::shared_ptr<const Published> now_;
   LogSyncer syncer_;
+  TransactionGate gate_{key_, deps_.loop, deps_.transactions, this};
   LeaderRole leader_;
   FollowerRole follower_;
   // The log is being opened, and Open will be called.

@@ -13,8 +13,8 @@
 #include "metadata/config/effective.h"
 #include "metadata/image/features.h"
 #include "proto/types/error.h"
+#include "proto/types/internal_topics.h"
 #include "proto/types/limits.h"
-#include "proto/types/offsets_topic.h"
 #include "proto/types/seeded_bug.h"
 #include "proto/types/status_macros.h"
 #include "proto/types/text.h"
@@ -421,7 +421,7 @@ void PartitionTable::Adopt(const TopicPartition& key, const std::string& topic,
             .workers = deps_.workers,
             .metrics = deps_.metrics,
             // Groups may use the reserve, so that consumers go on.
-            .disk = topic == kOffsetsTopic ? nullptr : deps_.disk,
+            .disk = FindInternalTopic(topic) != nullptr ? nullptr : deps_.disk,
             .network = deps_.network,
             .reporter = deps_.reporter,
             .on_unusable = std::bind_front(&PartitionTable::OnUnusable, this),
@@ -431,7 +431,8 @@ void PartitionTable::Adopt(const TopicPartition& key, const std::string& topic,
             .contacts = &contacts_,
             .earlier_mark = mark,
             .journal = &journal_,
-            .cache = deps_.cache},
+            .cache = deps_.cache,
+            .transactions = transactions_},
         key, topic, settings);
     absl::MutexLock lock(&mutex_);
     partitions_.emplace(key, partition);

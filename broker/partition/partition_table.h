@@ -113,6 +113,9 @@ class PartitionTable {
   };
 
   explicit PartitionTable(Deps deps);
+  // Call it before the first Apply. The coordinator is created later than the
+  // table, because it uses partitions.
+  void SetTransactions(TransactionCalls* calls) { transactions_ = calls; }
 
   // Applies `image`, then calls `done` on the control loop.
   void Apply(image::ClusterImage image, env::Task done);
@@ -193,6 +196,7 @@ class PartitionTable {
   void ClearJournalDamage(const image::ClusterImage& image);
 
   const Deps deps_;
+  TransactionCalls* transactions_ = nullptr;
   // Null if there are no files.
   const std::unique_ptr<HighWatermarkFile> high_watermarks_;
   // How the broker has stopped before this run.

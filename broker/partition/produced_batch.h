@@ -8,8 +8,10 @@
 #define BARNABAS_BROKER_PARTITION_PRODUCED_BATCH_H_
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
+#include <string>
 #include <string_view>
 
 #include "absl/container/inlined_vector.h"
@@ -18,6 +20,7 @@
 #include "barnabas/v1/common.pb.h"
 #include "barnabas/v1/record.pb.h"
 #include "proto/types/offsets.h"
+#include "proto/types/transactions.h"
 #include "storage/record/batch_header.h"
 
 namespace barnabas::broker {
@@ -45,6 +48,38 @@ class ProduceSink {
   virtual void OnResponsesEnd() = 0;
 };
 
+// Passes the result of one batch to a callback.
+class CallbackSink final : public ProduceSink {
+ public:
+  using Done = std::function<void(const absl::StatusOr<ProduceReceipt>&)>;
+
+  explicit CallbackSink(Done done) : done_(std::move(done)) {}
+
+  void Answer(uint64_t,
+              const absl::StatusOr<ProduceReceipt>& receipt) override {
+    done_(receipt);
+  }
+  void OnResponsesEnd() override {}
+
+ private:
+  const Done done_;
+};
+
+// The transaction of a batch.
+struct BatchTransaction {
+  std::string id = {};
+  // The batch adds its partition to the transaction. Kafka's old clients do
+  // that themselves.
+  bool adds = true;
+
+  // For markers: their number, and the epoch of the transaction's batches.
+  TransactionNumber number = kNoTransaction;
+  ProducerEpoch epoch = kNoProducerEpoch;
+  // Set if the marker aborts the transaction that begins here, because its
+  // coordinator does not know it.
+  std::optional<Offset> orphan = std::nullopt;
+};
+
 struct ProducedBatch {
   std::shared_ptr<ProduceSink> sink;
   uint64_t ticket = 0;
@@ -61,6 +96,8 @@ struct ProducedBatch {
   int64_t keeper_bytes = 0;
   // See log::AppendInput.
   bool any_first_sequence = false;
+  // Null unless the request has named a transactional id.
+  std::shared_ptr<const BatchTransaction> transaction;
 
   // Structured records without a producer id, to be merged with others.
   std::unique_ptr<v1::RecordBatch> records;

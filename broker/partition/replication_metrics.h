@@ -36,6 +36,7 @@ class ReplicationMetrics {
   env::Counter* stored() const { return stored_; }
   env::Counter* refused() const { return refused_; }
   env::Counter* corruptions() const { return corruptions_; }
+  env::Counter* orphans_aborted() const { return orphans_aborted_; }
   env::Gauge* damaged_logs() const { return damaged_logs_; }
   env::Counter* replaced_logs() const { return replaced_logs_; }
   env::Counter* isr_changes() const { return isr_changes_; }
@@ -51,6 +52,7 @@ class ReplicationMetrics {
   env::Counter* const stored_;
   env::Counter* const refused_;
   const std::map<ErrorCode, env::Counter*> produce_errors_;
+  env::Counter* const orphans_aborted_;
   env::Counter* const corruptions_;
   env::Gauge* const damaged_logs_;
   env::Counter* const replaced_logs_;

@@ -28,7 +28,8 @@ absl::StatusOr<log::RetentionOutcome> ApplyRetention(
   const absl::Status rolled =
       log->cleaning().RollActive(log::RollWhen::kIfAged).status();
   if (!rolled.ok() && CodeOf(rolled) != ErrorCode::kDiskFull) return rolled;
-  return log->AdvanceStart(KeptBy(settings, now_ms), high_watermark);
+  return log->AdvanceStart(KeptBy(settings, now_ms),
+                           log->StableEnd(high_watermark).end);
 }
 
 std::string Explain(const log::RetentionOutcome& outcome,

@@ -65,6 +65,7 @@ void FrameWindow::AddOffset(const client::CommitOffset& offset) {
 void FrameWindow::AddToCommit(const client::CommitOffset& offset) {
   next_.empty = false;
   next_.offsets[offset.partition] = offset;
+  ++offsets_added_;
 }
 
 absl::Status FrameWindow::OnRelease(uint64_t sequence) {

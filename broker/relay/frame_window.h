@@ -80,6 +80,8 @@ class FrameWindow {
   size_t outstanding() const { return frames_.size(); }
   size_t waiting_confirmations() const { return next_.confirmations.size(); }
   bool IsCommitting() const { return running_.has_value(); }
+  // Rises with each offset that is added to a commit.
+  uint64_t offsets_added() const { return offsets_added_; }
   // The result of the last commit.
   const absl::Status& last_error() const { return last_error_; }
 
@@ -120,6 +122,7 @@ class FrameWindow {
   std::map<client::ConsumerPartition, Chosen> chosen_;
   std::deque<Frame> frames_;
   uint64_t last_done_ = 0;
+  uint64_t offsets_added_ = 0;
   // The last frame before the partitions were lost, and the reason.
   uint64_t last_lost_ = 0;
   absl::Status loss_;

@@ -38,7 +38,8 @@ void Relay::Stop() {
 }
 
 absl::StatusOr<std::shared_ptr<RelayedConsumer>> Relay::Add(
-    const access::Caller& caller, std::shared_ptr<RelayClient> client) {
+    const access::Caller& caller, std::shared_ptr<RelayClient> client,
+    WriteOutputs write) {
   absl::MutexLock lock(&mutex_);
   if (endpoint_.empty()) {
     return MakeError(ErrorCode::kBrokerNotAvailable,
@@ -64,10 +65,12 @@ absl::StatusOr<std::shared_ptr<RelayedConsumer>> Relay::Add(
     channels = std::make_shared<rpc::ChannelPool>("barnabas-relay", tls_);
   }
   auto consumer = std::make_shared<RelayedConsumer>(RelayedConsumer::Deps{
-      self_, caller, endpoint_, loop, channels, std::move(client), [this, key] {
+      self_, caller, endpoint_, loop, channels, std::move(client),
+      [this, key] {
         absl::MutexLock ended(&mutex_);
         consumers_.erase(key);
-      }});
+      },
+      std::move(write)});
   consumers_[key] = consumer;
   return consumer;
 }

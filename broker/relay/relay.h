@@ -7,6 +7,7 @@
 #define BARNABAS_BROKER_RELAY_RELAY_H_
 
 #include <cstddef>
+#include <functional>
 #include <map>
 #include <memory>
 #include <string>
@@ -15,6 +16,7 @@
 #include "absl/base/thread_annotations.h"
 #include "absl/status/statusor.h"
 #include "absl/synchronization/mutex.h"
+#include "barnabas/v1/transactions.pb.h"
 #include "client/rpc/channel_pool.h"
 #include "metadata/access/caller.h"
 #include "proto/types/ids.h"
@@ -25,6 +27,11 @@ namespace barnabas::broker {
 
 class RelayClient;
 class RelayedConsumer;
+
+// Commits outputs and offsets in one transaction. The callback may run on any
+// thread.
+using WriteOutputs =
+    std::function<void(v1::WriteRequest, std::function<void(absl::Status)>)>;
 
 class Relay {
  public:
@@ -44,9 +51,10 @@ class Relay {
 
   // Returns the consumer for a new stream; it exists until the stream ends.
   // OVERLOADED at kRelayedConsumersMax, BROKER_NOT_AVAILABLE before Start and
-  // after Stop.
+  // after Stop. `write` is set for a Process stream.
   absl::StatusOr<std::shared_ptr<RelayedConsumer>> Add(
-      const access::Caller& caller, std::shared_ptr<RelayClient> client);
+      const access::Caller& caller, std::shared_ptr<RelayClient> client,
+      WriteOutputs write = nullptr);
 
  private:
   const BrokerId self_;

@@ -36,6 +36,8 @@ constexpr int64_t kFrameBytesMax = 3 * kMiB;
 constexpr size_t kPartitionsPerFrameMax = 10 * 1000;
 // At this number of waiting frames or confirmations, their source pauses.
 constexpr size_t kBacklogMax = 1024;
+// The same for the outputs that wait for a commit.
+constexpr int64_t kOutputBytesMax = 8 * kMiB;
 
 template <typename Number>
 Number Limited(Number wanted, Number by_default, Number most) {
@@ -93,6 +95,8 @@ client::GroupConsumerOptions OptionsOf(const v1::ConsumeOpen& open,
   options.consumer.client.client_name = open.client_name();
   options.consumer.prefetch_bytes = kPrefetchBytes;
   options.consumer.frame_bytes = kPrefetchBytes / 4;
+  options.consumer.read_uncommitted =
+      open.isolation() == v1::ISOLATION_READ_UNCOMMITTED;
   options.group = open.group();
   options.instance_id = open.instance_id();
   options.consumer_id = open.consumer_id();
@@ -170,17 +174,19 @@ absl::Status RelayedConsumer::TakeRequest(const v1::ConsumeRequest& request) {
                      kPartitionsPerGroupMax),
         "name each partition once");
   }
+  if (deps_.write != nullptr &&
+      (request.open().manual_commit() || request.has_release() ||
+       request.has_control())) {
+    return MakeError(
+        ErrorCode::kProtocolError,
+        "a Process stream has no `manual_commit`, `release` or `control`",
+        "answer each frame with `done`, or use Consumer.Consume");
+  }
   switch (request.frame_case()) {
     case v1::ConsumeRequest::kOpen:
       return Open(request.open());
-    case v1::ConsumeRequest::kDone: {
-      const size_t before = window_.outstanding();
-      RETURN_IF_ERROR(window_.OnDone(request.done()));
-      if (window_.outstanding() < before || request.done().has_next_offset()) {
-        owed_since_ = Now();
-      }
-      break;
-    }
+    case v1::ConsumeRequest::kDone:
+      return TakeDone(request.done());
     case v1::ConsumeRequest::kRelease:
       return window_.OnRelease(request.release().sequence());
     case v1::ConsumeRequest::kCommit:
@@ -202,6 +208,30 @@ absl::Status RelayedConsumer::TakeRequest(const v1::ConsumeRequest& request) {
   return absl::OkStatus();
 }
 
+absl::Status RelayedConsumer::TakeDone(const v1::ConsumeDone& done) {
+  if (!done.outputs().empty() && deps_.write == nullptr) {
+    return MakeError(ErrorCode::kProtocolError,
+                     "a `done` of a Consume stream has outputs",
+                     "call Transactions.Process");
+  }
+  const size_t before = window_.outstanding();
+  const uint64_t added = window_.offsets_added();
+  RETURN_IF_ERROR(window_.OnDone(done));
+  if (window_.outstanding() < before || done.has_next_offset())
+    owed_since_ = Now();
+  if (done.outputs().empty()) return absl::OkStatus();
+  // Nothing would keep the outputs from being stored again.
+  if (window_.offsets_added() == added) {
+    return MakeError(
+        ErrorCode::kProtocolError,
+        "a `done` has outputs, but reports no new record",
+        "send outputs with the `done` of the records that they result from");
+  }
+  outputs_.mutable_batches()->MergeFrom(done.outputs());
+  output_bytes_ += static_cast<int64_t>(done.ByteSizeLong());
+  return absl::OkStatus();
+}
+
 absl::Status RelayedConsumer::Open(const v1::ConsumeOpen& open) {
   ASSIGN_OR_RETURN(open_, ApplyLimits(open));
   const client::GroupConsumerOptions options =
@@ -219,7 +249,7 @@ absl::Status RelayedConsumer::Open(const v1::ConsumeOpen& open) {
   response.mutable_ready()->set_broker_id(deps_.self.value());
   response.mutable_ready()->set_heartbeat_ms(
       absl::ToInt64Milliseconds(SilenceMax()));
-  response.mutable_ready()->set_has_controls(true);
+  response.mutable_ready()->set_has_controls(deps_.write == nullptr);
   Send(response);
   return absl::OkStatus();
 }
@@ -343,7 +373,8 @@ void RelayedConsumer::Advance() {
     }
     if (leave_sent_ && reader_->HasLeft()) return End();
   } else if (needs_request_ && !deps_.client->IsFull() &&
-             window_.waiting_confirmations() < kBacklogMax) {
+             window_.waiting_confirmations() < kBacklogMax &&
+             output_bytes_ < kOutputBytesMax) {
     needs_request_ = false;
     deps_.client->ReadRequest();
   }
@@ -403,8 +434,10 @@ void RelayedConsumer::AdvanceCommits() {
   for (const client::CommitOutcome& outcome : reader_->TakeCommitOutcomes()) {
     if (outcome.number == commit_) Confirm(outcome.status);
   }
+  if (abandoned_) return;
   std::optional<FrameWindow::Commit> commit = window_.TryBeginCommit();
   if (!commit.has_value()) return;
+  if (!outputs_.batches().empty()) return CommitOutputs(*std::move(commit));
   const absl::StatusOr<uint64_t> number =
       reader_->Commit(std::move(commit->offsets));
   commit_ = number.value_or(0);
@@ -412,7 +445,51 @@ void RelayedConsumer::AdvanceCommits() {
   if (commit->releases) reader_->Release();
 }
 
+void RelayedConsumer::CommitOutputs(FrameWindow::Commit commit) {
+  commit_ = 0;
+  output_bytes_ = 0;
+  v1::WriteRequest request = std::exchange(outputs_, {});
+  request.set_group(open_.group());
+  request.set_member_id(reader_->membership()->member_id());
+  request.set_member_epoch(reader_->membership()->member_epoch());
+  for (const client::CommitOffset& offset : commit.offsets) {
+    v1::GroupOffset* const added = request.add_offsets();
+    added->set_topic(offset.partition.topic);
+    added->set_partition(offset.partition.partition);
+    added->set_offset(offset.offset);
+    if (offset.leader_epoch >= 0) added->set_leader_epoch(offset.leader_epoch);
+  }
+  deps_.write(std::move(request),
+              [weak = weak_from_this(),
+               releases = commit.releases](const absl::Status& status) {
+                const std::shared_ptr<RelayedConsumer> self = weak.lock();
+                if (self == nullptr) return;
+                self->Post([consumer = self.get(), releases, status] {
+                  consumer->Confirm(status);
+                  if (releases && !consumer->abandoned_)
+                    consumer->reader_->Release();
+                });
+              });
+}
+
+void RelayedConsumer::Abandon(const absl::Status& why) {
+  abandoned_ = true;
+  // Another stream would fail on the same outputs.
+  const ErrorCode code = CodeOf(why);
+  const bool passes =
+      IsRetriable(code) || code == ErrorCode::kTransactionAborted ||
+      code == ErrorCode::kStaleMemberEpoch || code == ErrorCode::kUnknownMember;
+  Leave(!passes || code == ErrorCode::kUnknownTopic ||
+                code == ErrorCode::kUnknownPartition
+            ? why
+            : MakeError(
+                  ErrorCode::kSessionExpired,
+                  absl::StrCat("the stream cannot commit: ", why.message()),
+                  "open a new stream, which begins at the committed offsets"));
+}
+
 void RelayedConsumer::Confirm(const absl::Status& status) {
+  if (!status.ok() && deps_.write != nullptr) Abandon(status);
   for (v1::ConsumeCommitted& confirmation : window_.OnCommitted(status)) {
     v1::ConsumeResponse response;
     *response.mutable_committed() = std::move(confirmation);
@@ -433,6 +510,12 @@ absl::Status RelayedConsumer::Deliver() {
     const std::optional<client::GroupReader::Change> change =
         reader_->NextChange();
     if (!change.has_value()) break;
+    if (change->kind == ChangeKind::kLost && deps_.write != nullptr) {
+      Abandon(MakeError(ErrorCode::kStaleMemberEpoch,
+                        absl::StrCat("the member has lost its partitions: ",
+                                     change->reason)));
+      return status_;
+    }
     QueueChange(*change);
   }
   // The group may have refused the member for good.
@@ -565,6 +648,7 @@ void RelayedConsumer::SendRecords(Unsent* unsent) {
   fetched->set_topic(source.topic());
   fetched->set_partition(source.partition());
   fetched->set_high_watermark(source.high_watermark());
+  fetched->set_last_stable_offset(source.last_stable_offset());
   fetched->set_log_start(source.log_start());
   fetched->set_leader_epoch(source.leader_epoch());
   auto* list = fetched->mutable_structured()->mutable_records();

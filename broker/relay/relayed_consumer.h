@@ -4,6 +4,10 @@
 // client has answered with `done`. The public methods are thread-safe and post
 // to the loop, on which everything else runs. Nothing blocks.
 //
+// In a Process stream, offsets with outputs are committed by a transaction.
+// After a failed commit or a loss of partitions, the stream ends and commits no
+// more.
+//
 //   phase       event                                        next phase
 //   kOpening    `open`                                       kReading
 //   kOpening    any other event                              kEnded
@@ -27,6 +31,7 @@
 #include "absl/status/statusor.h"
 #include "barnabas/v1/consumer.pb.h"
 #include "broker/relay/frame_window.h"
+#include "broker/relay/relay.h"
 #include "client/group/group_reader.h"
 #include "metadata/access/caller.h"
 
@@ -60,6 +65,8 @@ class RelayedConsumer : public std::enable_shared_from_this<RelayedConsumer> {
     std::shared_ptr<RelayClient> client;
     // Called on the loop in kEnded. The owner keeps the consumer until then.
     std::function<void()> on_ended;
+    // Null in a Consume stream.
+    WriteOutputs write = nullptr;
   };
 
   explicit RelayedConsumer(Deps deps);
@@ -95,6 +102,7 @@ class RelayedConsumer : public std::enable_shared_from_this<RelayedConsumer> {
   void Post(env::Task task);
   absl::Status TakeRequest(const v1::ConsumeRequest& request);
   absl::Status Open(const v1::ConsumeOpen& open);
+  absl::Status TakeDone(const v1::ConsumeDone& done);
   absl::Status TakeCommit(const v1::ConsumeCommit& commit);
   absl::Status TakeControl(const v1::ConsumeControl& control);
   absl::Status Control(const v1::ConsumeControl& control,
@@ -109,6 +117,9 @@ class RelayedConsumer : public std::enable_shared_from_this<RelayedConsumer> {
   absl::Duration SilenceMax() const;
   void CheckTimeouts();
   void AdvanceCommits();
+  void CommitOutputs(FrameWindow::Commit commit);
+  // Ends a Process stream whose later offsets must not be committed.
+  void Abandon(const absl::Status& why);
   void Confirm(const absl::Status& status);
   absl::Status Deliver();
   void QueueChange(const client::GroupReader::Change& change);
@@ -134,6 +145,10 @@ class RelayedConsumer : public std::enable_shared_from_this<RelayedConsumer> {
   FrameWindow window_;
   // The number of the window's commit that is under way.
   uint64_t commit_ = 0;
+  // The outputs that belong to the next commit.
+  v1::WriteRequest outputs_;
+  int64_t output_bytes_ = 0;
+  bool abandoned_ = false;
   bool needs_request_ = false;
   bool leave_sent_ = false;
   bool held_ = false;

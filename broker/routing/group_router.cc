@@ -49,7 +49,7 @@ void GroupRouter::Begin(Routed routed) {
     const image::ClusterImage image = partitions_->image();
     if (std::holds_alternative<v1::ListGroupsRequest>(*call->request) &&
         image.FindTopic(kOffsetsTopic) == nullptr &&
-        CheckGroupsSupported(image).ok()) {
+        CheckSupported(image, kGroupState).ok()) {
       return Finish(call, call->empty);
     }
     Watch(call);

@@ -126,6 +126,10 @@ class RangeLookup : public std::enable_shared_from_this<RangeLookup> {
       auto& range = ranges_[query][found.partition()];
       range = LogRange{found.log_start(), found.high_watermark(),
                        found.high_watermark()};
+      if (found.has_last_stable_offset())
+        range->stable_end = found.last_stable_offset();
+      if (found.has_blocking_producer_id())
+        range->blocking_producer = found.blocking_producer_id();
       if (found.has_error()) range = FromProto(found.error());
     }
     if (!query.time_ms.has_value()) return Continue(id);
@@ -185,6 +189,9 @@ void SetLag(const absl::StatusOr<LogRange>& range,
   }
   partition.set_log_start(range->log_start);
   partition.set_high_watermark(range->high_watermark);
+  partition.set_last_stable_offset(range->stable_end);
+  if (range->blocking_producer.has_value())
+    partition.set_blocking_producer_id(*range->blocking_producer);
   const int64_t next = std::max(partition.committed_offset(), range->log_start);
   partition.set_lag(std::max<int64_t>(0, range->high_watermark - next));
 }

@@ -36,6 +36,9 @@ struct LogRange {
   int64_t high_watermark = 0;
   // The first offset at or after the time, or the high watermark.
   int64_t at_time = 0;
+  // As in PartitionOffsets.
+  int64_t stable_end = high_watermark;
+  std::optional<int64_t> blocking_producer = std::nullopt;
 };
 
 // Both by partition.

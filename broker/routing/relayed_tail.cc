@@ -76,6 +76,7 @@ void RelayedTail::StartPoll(BrokerId leader, std::vector<int32_t> partitions) {
   v1::PollRequest request;
   request.mutable_topic()->set_id(deps_.topic_id.ToString());
   request.set_lane(deps_.lane);
+  request.set_isolation(deps_.isolation);
   request.set_wait_ms(kTailWaitMs);
   for (const int32_t partition : poll.partitions) {
     Cursor& cursor = cursors_.at(partition);

@@ -40,6 +40,7 @@ class RelayedTail : public std::enable_shared_from_this<RelayedTail> {
     v1::Lane lane = v1::LANE_STRUCTURED;
     // Called on the loop when Next may return a message.
     std::function<void()> on_news;
+    v1::Isolation isolation = v1::ISOLATION_UNSPECIFIED;
   };
 
   explicit RelayedTail(Deps deps) : deps_(std::move(deps)) {}

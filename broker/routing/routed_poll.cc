@@ -161,6 +161,7 @@ class RoutedPoll : public std::enable_shared_from_this<RoutedPoll> {
     request.mutable_topic()->set_id(topic_id_.ToString());
     if (!request_.positions_only()) request.set_lane(request_.lane());
     request.set_positions_only(request_.positions_only());
+    request.set_isolation(request_.isolation());
     request.set_bytes_max(bytes_left_);
     if (request_.records_max() > 0)
       request.set_records_max(static_cast<int32_t>(records_left_));
@@ -226,6 +227,8 @@ class RoutedPoll : public std::enable_shared_from_this<RoutedPoll> {
   // Adds the records of `part` that fit. The first one always does.
   void Add(v1::FetchedPartition* part, v1::FetchedPartition* entry) {
     entry->set_high_watermark(part->high_watermark());
+    if (part->has_last_stable_offset())
+      entry->set_last_stable_offset(part->last_stable_offset());
     entry->set_log_start(part->log_start());
     entry->set_leader_epoch(part->leader_epoch());
     const int64_t before = entry->next_offset();

@@ -165,6 +165,7 @@ class RoutedProduce final
                                 absl::Duration time_left) override {
     v1::ProduceRequest request;
     request.set_acks(request_.acks());
+    request.set_transactional_id(request_.transactional_id());
     request.set_timeout_ms(absl::ToInt64Milliseconds(time_left));
     for (const size_t index : items) {
       const Delivery& delivery = deliveries_[index];

@@ -19,6 +19,7 @@ void TailPositions::Ask(bool ends, Found found) {
   v1::PollRequest request;
   request.mutable_topic()->set_id(deps_.topic_id.ToString());
   request.set_positions_only(true);
+  request.set_isolation(deps_.isolation);
   for (const auto& [partition, begin] : pending_) {
     v1::PollPartition* asked = request.add_partitions();
     asked->set_partition(partition);

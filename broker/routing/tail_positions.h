@@ -42,6 +42,7 @@ class TailPositions : public std::enable_shared_from_this<TailPositions> {
     v1::Position until;
     // Called after each attempt with the partitions that are decided.
     std::function<void(const Found&)> on_found;
+    v1::Isolation isolation = v1::ISOLATION_UNSPECIFIED;
   };
 
   TailPositions(Deps deps, Begins begins)

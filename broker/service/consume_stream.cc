@@ -21,18 +21,17 @@ constexpr absl::Duration kClosePatience = absl::Seconds(30);
 
 class ConsumeStream final : public RawStream, public RelayClient {
  public:
-  ConsumeStream(const ServiceContext* context,
+  ConsumeStream(const ServiceContext* context, rpc::CallSeries* calls,
                 grpc::CallbackServerContext* call)
-      : RawStream(context->streams, context->held,
-                  context->metrics->consume_streams(), call),
+      : RawStream(context->streams, context->held, calls, call),
         timers_(context->reading->At(0)) {}
 
-  void Start(Relay* relay, const access::Caller& caller) {
+  void Start(Relay* relay, const access::Caller& caller, WriteOutputs write) {
     absl::Status refusal;
     {
       // A relay that stops may call Close at once, which must wait for Begin.
       absl::MutexLock lock(&start_mutex_);
-      const auto added = relay->Add(caller, Self());
+      const auto added = relay->Add(caller, Self(), std::move(write));
       refusal = added.status();
       if (added.ok()) consumer_ = *added;
       Begin();
@@ -112,8 +111,15 @@ class ConsumeStream final : public RawStream, public RelayClient {
 grpc::ServerBidiReactor<grpc::ByteBuffer, grpc::ByteBuffer>* StartConsume(
     const ServiceContext* context, Relay* relay,
     grpc::CallbackServerContext* call) {
-  const auto stream = std::make_shared<ConsumeStream>(context, call);
-  stream->Start(relay, CallerOf(*context, *call));
+  return StartProcess(context, relay, context->metrics->consume_streams(), call,
+                      nullptr);
+}
+
+grpc::ServerBidiReactor<grpc::ByteBuffer, grpc::ByteBuffer>* StartProcess(
+    const ServiceContext* context, Relay* relay, rpc::CallSeries* calls,
+    grpc::CallbackServerContext* call, WriteOutputs write) {
+  const auto stream = std::make_shared<ConsumeStream>(context, calls, call);
+  stream->Start(relay, CallerOf(*context, *call), std::move(write));
   return stream.get();
 }
 

@@ -17,6 +17,11 @@ grpc::ServerBidiReactor<grpc::ByteBuffer, grpc::ByteBuffer>* StartConsume(
     const ServiceContext* context, Relay* relay,
     grpc::CallbackServerContext* call);
 
+// The same for Transactions.Process. `calls` counts the call.
+grpc::ServerBidiReactor<grpc::ByteBuffer, grpc::ByteBuffer>* StartProcess(
+    const ServiceContext* context, Relay* relay, rpc::CallSeries* calls,
+    grpc::CallbackServerContext* call, WriteOutputs write);
+
 }  // namespace barnabas::broker
 
 #endif  // BARNABAS_BROKER_SERVICE_CONSUME_STREAM_H_

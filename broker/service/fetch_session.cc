@@ -75,13 +75,15 @@ absl::StatusOr<std::unique_ptr<FetchSession>> FetchSession::Open(
                                       Offset(add.begin().offset())));
   }
   const absl::StatusOr<Offset> from =
-      ResolvePosition(*partition, add.begin(), v1::Position(), source);
+      ResolvePosition(*partition, add.begin(), v1::Position(), source,
+                      IsolationOf(add.isolation()));
   RETURN_IF_ERROR(for_reader(from.status()));
   const absl::StatusOr<std::optional<Offset>> until =
-      ResolveStop(*partition, add.until());
+      ResolveStop(*partition, add.until(), IsolationOf(add.isolation()));
   RETURN_IF_ERROR(for_reader(until.status()));
   RETURN_IF_ERROR(context.fallback->CheckStart(partition, *from));
-  PartitionReader reader(std::move(partition), *from, *until, source);
+  PartitionReader reader(std::move(partition), *from, *until, source,
+                         IsolationOf(add.isolation()));
   if (add.client_checks()) reader.SkipChecksums();
   reader.UseCache();
   return std::make_unique<FetchSession>(add.session(), std::move(reader));
@@ -99,6 +101,7 @@ v1::SessionAdded FetchSession::Describe() const {
   if (!now.ok()) return added;
   added.set_log_start(now->log_start.value());
   added.set_high_watermark(now->high_watermark.value());
+  added.set_last_stable_offset(now->stable_end.value());
   added.set_leader_epoch(now->epoch.value());
   return added;
 }
@@ -119,14 +122,23 @@ absl::Status FetchSession::ReadOn(const ServiceContext& context, v1::Lane lane,
                    {.bytes = bytes_max - frame_bytes_, .oversize = !has_frame_},
                    context.buffers, &reader, frame));
     if (reader.next() == from) {
-      frame_full_ = has_frame_ && !reader.AtEnd() &&
-                    reader.next().value() < frame->high_watermark();
+      frame_full_ =
+          has_frame_ && !reader.AtEnd() &&
+          reader.next().value() < (reader.isolation() == Isolation::kCommitted
+                                       ? frame->last_stable_offset()
+                                       : frame->high_watermark());
       break;
     }
     if (!std::exchange(has_frame_, true)) frame_begin_ = from;
     frame_bytes_ += read.bytes;
     for (auto& [bytes, keeper] : read.cached.pieces) {
       encoded_.push_back(rpc::SliceOf(bytes, std::move(keeper)));
+    }
+    // A frame goes out also if all its batches are aborted, so that a long run
+    // of them does not occupy the loop.
+    if (read.bytes == 0) {
+      frame_full_ = true;
+      break;
     }
     if (!read.encoded.empty()) encoded_.push_back(ToSlice(std::move(read)));
   }

@@ -222,7 +222,8 @@ absl::Status FetchStream::Seek(const v1::Position& position,
   ++session->generation;
   ASSIGN_OR_RETURN(
       const Offset offset,
-      ResolvePosition(*session->reader.partition(), position, v1::Position()));
+      ResolvePosition(*session->reader.partition(), position, v1::Position(),
+                      ReadFrom::kLeader, session->reader.isolation()));
   RemoveFromQueue(session);
   session->reader.Seek(offset);
   session->paused = false;
@@ -368,7 +369,8 @@ void FetchStream::Await(FetchSession* session) {
         found->second->waiting.reset();
         self->Queue(found->second.get());
         self->Pump();
-      });
+      },
+      session->reader.isolation());
 }
 
 void FetchStream::FailSession(uint32_t id, const absl::Status& why) {

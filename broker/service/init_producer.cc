@@ -4,15 +4,22 @@
 
 #include "client/rpc/status_bridge.h"
 #include "proto/types/error.h"
+#include "proto/types/status_macros.h"
+#include "proto/types/units.h"
 
 namespace barnabas::broker {
 namespace {
 
 absl::Status Check(const v1::InitProducerRequest& request) {
   if (!request.transactional_id().empty()) {
-    return MakeError(ErrorCode::kUnsupportedFeature,
-                     "transactions are not supported yet",
-                     "leave transactional_id empty");
+    RETURN_IF_ERROR(
+        transaction::CheckTransactionalId(request.transactional_id()));
+  } else if (request.transaction_timeout_ms() != 0 ||
+             IsTransactionalProducer(ProducerId(request.producer_id()))) {
+    return MakeError(ErrorCode::kInvalidRequest,
+                     "the request is that of a transactional producer, but has "
+                     "no transactional id",
+                     "set transactional_id");
   }
   const bool sane =
       request.has_producer_id() == request.has_producer_epoch() &&
@@ -28,7 +35,8 @@ absl::Status Check(const v1::InitProducerRequest& request) {
 
 }  // namespace
 
-void StartInitProducer(ProducerIdBlock* ids,
+void StartInitProducer(ProducerIdBlock* ids, TransactionCalls* transactions,
+                       absl::Duration timeout,
                        const v1::InitProducerRequest& request,
                        v1::InitProducerResponse* response,
                        grpc::ServerUnaryReactor* reactor) {
@@ -36,6 +44,24 @@ void StartInitProducer(ProducerIdBlock* ids,
   if (!checked.ok()) {
     reactor->Finish(rpc::ToGrpc(checked));
     return;
+  }
+  if (!request.transactional_id().empty()) {
+    transaction::Call call;
+    call.set_transactional_id(request.transactional_id());
+    if (request.has_producer_id())
+      *call.mutable_producer() = transaction::IncarnationOf(
+          request.producer_id(), request.producer_epoch());
+    call.mutable_init()->set_timeout_ms(request.transaction_timeout_ms() == 0
+                                            ? kMinuteMs
+                                            : request.transaction_timeout_ms());
+    return transactions->Call(
+        std::move(call), timeout, [response, reactor](const auto& answer) {
+          if (answer.ok()) {
+            response->set_producer_id(answer->producer().producer_id());
+            response->set_producer_epoch(answer->producer().epoch());
+          }
+          reactor->Finish(rpc::ToGrpc(answer.status()));
+        });
   }
   if (request.has_producer_id() && request.producer_epoch() < INT16_MAX) {
     response->set_producer_id(request.producer_id());

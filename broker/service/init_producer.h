@@ -11,11 +11,13 @@
 
 #include "barnabas/v1/producer.pb.h"
 #include "broker/cluster/producer_id_block.h"
+#include "broker/partition/transaction_calls.h"
 
 namespace barnabas::broker {
 
 // Sets `response` and finishes `reactor`.
-void StartInitProducer(ProducerIdBlock* ids,
+void StartInitProducer(ProducerIdBlock* ids, TransactionCalls* transactions,
+                       absl::Duration timeout,
                        const v1::InitProducerRequest& request,
                        v1::InitProducerResponse* response,
                        grpc::ServerUnaryReactor* reactor);

@@ -46,8 +46,10 @@ class PartitionPoll : public std::enable_shared_from_this<PartitionPoll> {
     places.reserve(places_.size());
     for (const Place& place : places_)
       places.emplace_back(place.reader->partition(), place.reader->next());
-    wait_ = ReadWait::Begin(loop_, std::move(places),
-                            [self = shared_from_this()] { self->Again(); });
+    wait_ = ReadWait::Begin(
+        loop_, std::move(places),
+        [self = shared_from_this()] { self->Again(); },
+        IsolationOf(request_.isolation()));
     timer_ = loop_->After(wait, [self = shared_from_this()] { self->Again(); });
   }
 
@@ -82,12 +84,14 @@ class PartitionPoll : public std::enable_shared_from_this<PartitionPoll> {
       return;
     }
     const absl::StatusOr<Offset> offset =
-        ResolvePosition(**found, asked.begin(), asked.begin());
+        ResolvePosition(**found, asked.begin(), asked.begin(),
+                        ReadFrom::kLeader, IsolationOf(request_.isolation()));
     if (!offset.ok()) {
       place.error = context_->fallback->ForReader(*found, offset.status());
       return;
     }
-    place.reader.emplace(*found, *offset, std::nullopt);
+    place.reader.emplace(*found, *offset, std::nullopt, ReadFrom::kLeader,
+                         IsolationOf(request_.isolation()));
   }
 
   // Fills the response. Returns true if there are records or errors.
@@ -101,6 +105,8 @@ class PartitionPoll : public std::enable_shared_from_this<PartitionPoll> {
       v1::FetchedPartition* part = response_.add_partitions();
       part->set_topic(topic_);
       part->set_partition(place.partition);
+      const Offset from =
+          place.reader.has_value() ? place.reader->next() : Offset(0);
       // First an equal share for each partition, so that one partition cannot
       // exclude the others.
       if (place.error.ok()) {
@@ -111,7 +117,8 @@ class PartitionPoll : public std::enable_shared_from_this<PartitionPoll> {
       }
       if (!place.error.ok())
         *part->mutable_error() = ToProto(ForCaller(*context_, place.error));
-      something |= !place.error.ok();
+      // It may have passed markers and aborted records.
+      something |= !place.error.ok() || place.reader->next() != from;
     }
     // Then the rest for partitions with more records.
     for (size_t i = 0; places_.size() > 1 && i < places_.size(); ++i) {

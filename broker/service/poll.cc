@@ -43,6 +43,7 @@ class PollCall : public grpc::ServerUnaryReactor,
     if (request_.group().empty()) return Start({});
     v1::GetOffsetsRequest read;
     read.set_group(request_.group());
+    read.set_require_stable(true);
     read.add_topics()->set_topic(topic_);
     context_->groups->Call<v1::GetOffsetsResponse>(
         caller_, read, deadline,

@@ -107,6 +107,7 @@ absl::Status ProduceStream::Take(std::shared_ptr<Received> received,
 absl::Status ProduceStream::TakeOpen(const v1::ProduceOpen& open) {
   opened_ = true;
   open_ = open;
+  transaction_ = TransactionOf(open.transactional_id());
   open_.set_acks(AcksOr(open.acks(), v1::ACKS_ALL));
   {
     absl::MutexLock lock(&mutex_);
@@ -171,6 +172,7 @@ void ProduceStream::TakeBatch(const std::shared_ptr<Received>& received,
       std::static_pointer_cast<ProduceStream>(shared_from_this());
   result->batch.ticket = ticket;
   result->batch.acks = frame.acks();
+  result->batch.transaction = transaction_;
   routed->push_back(*std::move(result));
 }
 

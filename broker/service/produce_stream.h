@@ -93,6 +93,7 @@ class ProduceStream final : public RawStream, public ProduceSink {
 
   // Accessed on the reading thread only.
   v1::ProduceOpen open_;
+  std::shared_ptr<const BatchTransaction> transaction_;
   bool opened_ = false;
 
   absl::Mutex mutex_;

@@ -73,7 +73,10 @@ grpc::ServerUnaryReactor* ProducerService::InitProducer(
     const v1::InitProducerRequest* request,
     v1::InitProducerResponse* response) {
   grpc::ServerUnaryReactor* reactor = context->DefaultReactor();
-  StartInitProducer(ids_, *request, response, reactor);
+  StartInitProducer(ids_, context_->transactions,
+                    DeadlineOf(*context_, *context, absl::Seconds(10)) -
+                        context_->clock->Monotonic(),
+                    *request, response, reactor);
   return reactor;
 }
 

@@ -1,13 +1,15 @@
 #include "broker/service/service_metrics.h"
 
 #include "barnabas/internal/v1/replication.grpc.pb.h"
+#include "broker/service/transactions_service.h"
 
 namespace barnabas::broker {
 namespace {
 
-// Adds the service on the peer listener.
-std::vector<std::string> WithReplication(std::vector<std::string> services) {
+// Adds the services on the peer listener.
+std::vector<std::string> WithPeerServices(std::vector<std::string> services) {
   services.push_back(internal::v1::Replication::service_full_name());
+  services.push_back(kTransactionPeerService);
   return services;
 }
 
@@ -15,7 +17,7 @@ std::vector<std::string> WithReplication(std::vector<std::string> services) {
 
 ServiceMetrics::ServiceMetrics(const std::vector<std::string>& services,
                                env::Registry* registry, const env::Clock* clock)
-    : calls_(WithReplication(services), registry, clock),
+    : calls_(WithPeerServices(services), registry, clock),
       produce_streams_(calls_.Own("/barnabas.v1.Producer/ProduceStream")),
       consume_streams_(calls_.Own("/barnabas.v1.Consumer/Consume")),
       fetch_streams_(calls_.Own("/barnabas.v1.Consumer/FetchStream")),

@@ -110,9 +110,9 @@ class TailCall : public grpc::ServerWriteReactor<v1::TailResponse>,
     if (ending_.over) return;
     absl::StatusOr<TailPositions::Begins> begins = FindBegins();
     if (!begins.ok()) return Stop(begins.status());
-    relayed_ = std::make_shared<RelayedTail>(
-        RelayedTail::Deps{context_, caller_, loop_, local_, topic_, topic_id_,
-                          request_.lane(), [this] { ContinueReading(); }});
+    relayed_ = std::make_shared<RelayedTail>(RelayedTail::Deps{
+        context_, caller_, loop_, local_, topic_, topic_id_, request_.lane(),
+        [this] { ContinueReading(); }, request_.isolation()});
     LocalPoll poll = local_;
     if (relays_) {
       poll = [this](const v1::PollRequest& request, auto done) {
@@ -121,9 +121,9 @@ class TailCall : public grpc::ServerWriteReactor<v1::TailResponse>,
       };
     }
     positions_ = std::make_shared<TailPositions>(
-        TailPositions::Deps{loop_, std::move(poll), relays_, topic_id_,
-                            request_.until(),
-                            [this](const auto& found) { Open(found); }},
+        TailPositions::Deps{
+            loop_, std::move(poll), relays_, topic_id_, request_.until(),
+            [this](const auto& found) { Open(found); }, request_.isolation()},
         *std::move(begins));
     positions_->Start();
   }
@@ -170,7 +170,9 @@ class TailCall : public grpc::ServerWriteReactor<v1::TailResponse>,
         // On a follower, its first read passes it to `relayed_`.
         std::optional<Offset> until;
         if (range->until.has_value()) until = Offset(*range->until);
-        readers_.emplace_back(std::move(replica), Offset(range->begin), until);
+        readers_.emplace_back(std::move(replica), Offset(range->begin), until,
+                              ReadFrom::kLeader,
+                              IsolationOf(request_.isolation()));
       } else if (relays_) {
         relayed_->Add(partition, range->begin, range->until);
       } else {
@@ -313,11 +315,13 @@ class TailCall : public grpc::ServerWriteReactor<v1::TailResponse>,
     for (const PartitionReader& reader : readers_) {
       places.emplace_back(reader.partition(), reader.next());
     }
-    waiting_ =
-        ReadWait::Begin(loop_, std::move(places), [self = shared_from_this()] {
+    waiting_ = ReadWait::Begin(
+        loop_, std::move(places),
+        [self = shared_from_this()] {
           self->waiting_.reset();
           self->ContinueReading();
-        });
+        },
+        IsolationOf(request_.isolation()));
   }
 
   void ArmHeartbeat() {

@@ -69,6 +69,9 @@ absl::StatusOr<v1::DescribeTopicResponse> TopicAdminService::Describe(
     detail.set_high_watermark(positions->high_watermark.value());
     detail.set_log_end(positions->log_end.value());
     detail.set_size_bytes(positions->size_bytes);
+    detail.set_last_stable_offset(positions->stable_end.value());
+    if (positions->held_by.has_value())
+      detail.set_blocking_producer_id(positions->held_by->value());
   }
   return described;
 }

@@ -59,6 +59,11 @@ class FrameRecords final : public ConsumedRecords {
   int64_t high_watermark() const override {
     return frame_->view.message.fetch().high_watermark();
   }
+  int64_t last_stable_offset() const override {
+    const v1::FetchFrame& frame = frame_->view.message.fetch();
+    return frame.has_last_stable_offset() ? frame.last_stable_offset()
+                                          : frame.high_watermark();
+  }
   absl::Span<const record::RecordView> records() const override {
     return chunk_.records;
   }

@@ -43,6 +43,8 @@ class ConsumedRecords {
   virtual int64_t high_watermark() const = 0;
   virtual absl::Span<const record::RecordView> records() const = 0;
   virtual int64_t log_start() const { return 0; }
+  // The first offset of the oldest open transaction, or the high watermark.
+  virtual int64_t last_stable_offset() const { return high_watermark(); }
 };
 
 struct PartitionTrouble {

@@ -46,6 +46,8 @@ struct ConsumerOptions {
   bool report_truncation = false;
   // Called in this order.
   std::vector<ConsumerInterceptor> interceptors;
+  // Also returns the records of open and of aborted transactions.
+  bool read_uncommitted = false;
 };
 
 struct ConsumerPartition {

@@ -40,6 +40,7 @@ FetchLink::~FetchLink() {
 
 uint32_t FetchLink::Add(v1::AddSession add, FetchRoute route,
                         int64_t credit_bytes) {
+  route.read_uncommitted = add.isolation() == v1::ISOLATION_READ_UNCOMMITTED;
   const uint32_t session = next_session_++;
   add.set_session(session);
   v1::FetchStreamRequest request;

@@ -48,7 +48,7 @@ void FetchRoutes::TakeAdded(const v1::SessionAdded& added) {
   event.partition = route.partition;
   event.token = route.token;
   event.started_at = added.next_offset();
-  event.high_watermark = route.from_leader ? added.high_watermark() : -1;
+  event.high_watermark = route.from_leader ? route.EndIn(added) : -1;
   event.end_known = route.from_leader && progress.IsSettled(added);
   inbox_->Put(std::move(event));
 }
@@ -76,7 +76,7 @@ void FetchRoutes::TakeFrame(rpc::Received<rpc::FetchResponseView> received) {
   event.partition = route.partition;
   event.token = route.token;
   if (route.from_leader) {
-    event.high_watermark = frame.high_watermark();
+    event.high_watermark = route.EndIn(frame);
   } else {
     event.end_known = false;
   }

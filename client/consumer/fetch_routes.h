@@ -47,6 +47,15 @@ struct FetchRoute {
   std::shared_ptr<FetchProgress> progress;
   // Whether the leader sends them, not another replica.
   bool from_leader = true;
+  bool read_uncommitted = false;
+
+  // Where reading ends at present, according to a frame or a SessionAdded.
+  template <typename Message>
+  int64_t EndIn(const Message& message) const {
+    return read_uncommitted || !message.has_last_stable_offset()
+               ? message.high_watermark()
+               : message.last_stable_offset();
+  }
 };
 
 class FetchRoutes final : public rpc::ByteStreamTap {

@@ -273,6 +273,8 @@ void Fetcher::Consider(Track* track) {
   track->at_replica = leader == nullptr || *leader != *endpoint;
   add.set_any_replica(track->at_replica);
   add.set_client_checks(!track->suspect);
+  if (deps_.options.read_uncommitted)
+    add.set_isolation(v1::ISOLATION_READ_UNCOMMITTED);
   const int32_t last_epoch = track->progress->last_epoch.load();
   if (last_epoch >= 0) add.set_last_epoch(last_epoch);
   const int64_t next = track->progress->next_offset.load();
@@ -389,9 +391,12 @@ void Fetcher::OnLeaderOffset(const ConsumerPartition& partition,
   // The session has ended, or its end is already known.
   if (track.check_at == absl::InfiniteDuration()) return;
   const int64_t next = track.progress->next_offset.load();
+  const int64_t end = !answer.ok()                     ? -1
+                      : deps_.options.read_uncommitted ? answer->high_watermark
+                                                       : answer->stable_end;
   if (track.at_replica) {
     if (!answer.ok() || next != track.checked_offset) return;
-    if (answer->high_watermark > next) return ReturnToLeader(&track);
+    if (end > next) return ReturnToLeader(&track);
   } else {
     if (!answer.ok() || answer->high_watermark < next ||
         answer->leader_epoch < track.epoch) {
@@ -406,7 +411,7 @@ void Fetcher::OnLeaderOffset(const ConsumerPartition& partition,
   FetchEvent event;
   event.partition = track.partition;
   event.token = track.token;
-  event.high_watermark = answer->high_watermark;
+  event.high_watermark = end;
   event.end_known = true;
   deps_.inbox->Put(std::move(event));
 }

@@ -83,8 +83,10 @@ void LeaderOffsets::OnResponse(
       if (offsets.has_error()) {
         found->second = FromProto(offsets.error());
       } else {
-        found->second =
-            LeaderOffset{offsets.high_watermark(), offsets.leader_epoch()};
+        found->second = LeaderOffset{
+            offsets.high_watermark(), offsets.leader_epoch(),
+            offsets.has_last_stable_offset() ? offsets.last_stable_offset()
+                                             : offsets.high_watermark()};
       }
     }
   }

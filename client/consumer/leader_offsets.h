@@ -29,6 +29,7 @@ namespace barnabas::client {
 struct LeaderOffset {
   int64_t high_watermark = 0;
   int32_t leader_epoch = -1;
+  int64_t stable_end = high_watermark;
 };
 
 class LeaderOffsets {

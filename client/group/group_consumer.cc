@@ -72,6 +72,7 @@ class BlockingGroupConsumer final : public GroupConsumer {
   absl::StatusOr<std::optional<CommitOffset>> Committed(
       const ConsumerPartition& partition) override;
 
+  absl::StatusOr<v1::AddOffsetsRequest> Offsets() override;
   absl::Status Seek(const ConsumerPartition& partition, StartAt to) override {
     return IsClosed() ? Closed() : reader_->consumer().Seek(partition, to);
   }
@@ -314,11 +315,35 @@ absl::Status BlockingGroupConsumer::Unanswered(absl::Duration timeout) const {
       absl::StrCat("barnabas group describe ", options_.group));
 }
 
+absl::StatusOr<v1::AddOffsetsRequest> BlockingGroupConsumer::Offsets() {
+  if (IsClosed()) return Closed();
+  if (options_.auto_commit) {
+    return MakeError(
+        ErrorCode::kInvalidRequest,
+        "the consumer commits its offsets by itself, outside of transactions",
+        "set auto_commit to false");
+  }
+  v1::AddOffsetsRequest request;
+  request.set_group(options_.group);
+  request.set_member_id(reader_->membership()->member_id());
+  request.set_member_epoch(reader_->membership()->member_epoch());
+  for (const CommitOffset& position : reader_->Uncommitted()) {
+    v1::GroupOffset* const offset = request.add_offsets();
+    offset->set_topic(position.partition.topic);
+    offset->set_partition(position.partition.partition);
+    offset->set_offset(position.offset);
+    if (position.leader_epoch >= 0)
+      offset->set_leader_epoch(position.leader_epoch);
+  }
+  return request;
+}
+
 absl::StatusOr<std::optional<CommitOffset>> BlockingGroupConsumer::Committed(
     const ConsumerPartition& partition) {
   if (IsClosed()) return Closed();
   v1::GetOffsetsRequest request;
   request.set_group(options_.group);
+  request.set_require_stable(true);
   v1::PartitionList* wanted = request.add_topics();
   wanted->set_topic(ToUtf8(partition.topic));
   wanted->add_partitions(partition.partition);
@@ -406,6 +431,23 @@ absl::StatusOr<std::unique_ptr<GroupConsumer>> GroupConsumer::Create(
       std::make_unique<BlockingGroupConsumer>(options, std::move(channels));
   RETURN_IF_ERROR(consumer->WaitForContact());
   return consumer;
+}
+
+absl::StatusOr<v1::AddOffsetsRequest> GroupConsumer::Offsets() {
+  return MakeError(ErrorCode::kUnsupportedFeature,
+                   "this implementation of GroupConsumer has no transactions",
+                   "use GroupConsumer::Create");
+}
+
+absl::Status GroupConsumer::Rewind() {
+  for (const ConsumerPartition& partition : Assignment()) {
+    ASSIGN_OR_RETURN(const std::optional<CommitOffset> committed,
+                     Committed(partition));
+    // Without one, the partition has returned no record yet.
+    if (committed.has_value())
+      RETURN_IF_ERROR(Seek(partition, StartAt::Offset(committed->offset)));
+  }
+  return absl::OkStatus();
 }
 
 }  // namespace barnabas::client

@@ -31,6 +31,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
+#include "barnabas/v1/transactions.pb.h"
 #include "client/consumer/consumer.h"
 #include "client/group/group_options.h"
 
@@ -70,9 +71,16 @@ class GroupConsumer {
   virtual absl::Status CommitAsync(CommitCallback done) = 0;
   virtual absl::Status CommitAsync(std::vector<CommitOffset> offsets,
                                    CommitCallback done) = 0;
-  // Asks the coordinator for the group's offset in any partition.
+  // Asks the coordinator for the group's offset in any partition. It waits for
+  // transactions that may change the offset.
   virtual absl::StatusOr<std::optional<CommitOffset>> Committed(
       const ConsumerPartition& partition) = 0;
+
+  // The positions after all records that Poll has returned, for
+  // Producer::AddOffsets. Automatic commits must be off.
+  virtual absl::StatusOr<v1::AddOffsetsRequest> Offsets();
+  // Continues at the committed offsets. Call it after an aborted transaction.
+  absl::Status Rewind();
 
   // As in Consumer, for the partitions of Assignment().
   virtual absl::Status Seek(const ConsumerPartition& partition, StartAt to) = 0;

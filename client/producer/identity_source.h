@@ -42,6 +42,8 @@ class IdentitySource {
 
   // Requests an identity newer than `stale`. current() changes later.
   void Renew(const ProducerIdentity& stale);
+  // A transactional producer gets its identities from its coordinator instead.
+  void Set(const ProducerIdentity& identity) { current_ = identity; }
 
  private:
   struct LifetimeToken {

@@ -63,6 +63,7 @@ void ProduceLink::Start() {
   v1::ProduceOpen* open = request.mutable_open();
   open->set_client_name(deps_->options.client_name);
   open->set_acks(deps_->acks);
+  open->set_transactional_id(deps_->transactional_id);
   Send(rpc::WriteMessage(request), 0);
   stream_->AllowDirectEvents(deps_->direct_events);
   ArmWatch();

@@ -66,6 +66,7 @@ struct ProduceLinkDeps {
   ProduceLinkEvents* events = nullptr;
   // See ByteStream::AllowDirectEvents.
   bool direct_events = false;
+  std::string transactional_id = {};
 };
 
 class ProduceLink final : public rpc::ByteStreamEvents {

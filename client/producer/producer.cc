@@ -13,6 +13,7 @@
 #include "client/producer/memory_budget.h"
 #include "client/producer/sender.h"
 #include "client/producer/topic_table.h"
+#include "client/producer/transaction_session.h"
 #include "proto/types/error.h"
 #include "proto/types/limits.h"
 #include "proto/types/status_macros.h"
@@ -49,6 +50,12 @@ absl::Status CheckCallbacks(size_t records, size_t callbacks) {
 absl::Status Closed() {
   return MakeError(ErrorCode::kInvalidRequest, "the producer is closed",
                    "make another one");
+}
+
+absl::Status NotTransactional() {
+  return MakeError(ErrorCode::kInvalidRequest,
+                   "the producer has no transactional id",
+                   "set ProducerOptions::transactional_id");
 }
 
 absl::Status Overloaded(int64_t limit) {
@@ -94,10 +101,17 @@ class StreamProducer final : public Producer {
   absl::Status SendBatch(std::string_view topic, int32_t partition,
                          std::string batch, DeliveryCallback callback) override;
   absl::Status Flush(absl::Duration timeout) override;
+  absl::Status AddOffsets(const v1::AddOffsetsRequest& offsets) override;
+  absl::Status Commit(bool await_visible) override;
+  absl::Status Abort() override;
   absl::Status Close(absl::Duration timeout) override;
   Facts facts() const override;
 
  private:
+  // Waits for all results, and runs `end`, which ends the transaction.
+  absl::Status EndTransaction(absl::FunctionRef<absl::Status()> end);
+  // Gives the sender the identity for the next transaction.
+  void BeginTransaction();
   TopicTable::Options TopicOptions();
   absl::Status Accept(const ProducerRecord& record,
                       DeliveryCallback&& callback) {
@@ -140,6 +154,10 @@ class StreamProducer final : public Producer {
   // Accessed on the loop only.
   std::unique_ptr<Sender> sender_;
 
+  // Null without a transactional id.
+  std::unique_ptr<TransactionSession> transaction_;
+  // The counts when the transaction began.
+  Facts before_transaction_;
   std::atomic<bool> closed_ = false;
   absl::Mutex close_mutex_;
   bool ended_ ABSL_GUARDED_BY(close_mutex_) = false;
@@ -178,6 +196,11 @@ absl::Status StreamProducer::Start(std::shared_ptr<rpc::ChannelPool> channels) {
     sender_ = std::make_unique<Sender>(std::move(deps));
     sender_->Start();
   });
+  if (!options_.transactional_id.empty()) {
+    transaction_ = std::make_unique<TransactionSession>(options_);
+    RETURN_IF_ERROR(transaction_->Init());
+    BeginTransaction();
+  }
   return contact_.Wait(
       std::min(options_.max_block, options_.client.request_timeout), clock_);
 }
@@ -292,6 +315,7 @@ SendOutcome StreamProducer::SendMany(absl::Span<const ProducerRecord> records,
 
 absl::Status StreamProducer::Accept(const RecordRun& run) {
   if (closed_.load(std::memory_order_relaxed)) return Closed();
+  if (transaction_ != nullptr) RETURN_IF_ERROR(transaction_->CheckSending());
   const ProducerRecord& record = run.records.front();
   const int64_t bytes = run.bytes;
   if (bytes > options_.max_request_bytes) {
@@ -318,6 +342,7 @@ absl::Status StreamProducer::SendBatch(std::string_view topic,
                                        int32_t partition, std::string batch,
                                        DeliveryCallback callback) {
   if (closed_.load(std::memory_order_relaxed)) return Closed();
+  if (transaction_ != nullptr) RETURN_IF_ERROR(transaction_->CheckSending());
   const std::string_view slices[] = {std::string_view(batch)};
   ASSIGN_OR_RETURN(const record::BatchHeader header,
                    record::CheckBatch(slices));
@@ -354,6 +379,46 @@ absl::Status StreamProducer::Flush(absl::Duration timeout) {
   return status;
 }
 
+void StreamProducer::BeginTransaction() {
+  before_transaction_ = facts();
+  RunOnLoop(loop_.get(),
+            [this] { sender_->SetIdentity(transaction_->identity()); });
+}
+
+absl::Status StreamProducer::AddOffsets(const v1::AddOffsetsRequest& offsets) {
+  if (closed_) return Closed();
+  return transaction_ == nullptr ? NotTransactional()
+                                 : transaction_->AddOffsets(offsets);
+}
+
+absl::Status StreamProducer::EndTransaction(
+    absl::FunctionRef<absl::Status()> end) {
+  if (transaction_ == nullptr) return NotTransactional();
+  if (closed_) return Closed();
+  if (loop_->IsOnLoop())
+    return MakeError(ErrorCode::kInvalidRequest,
+                     "a callback must not end a transaction");
+  // Each record has its result after delivery_timeout.
+  transaction_->OnFailure(Flush(absl::InfiniteDuration()));
+  if (ledger_.failed() > before_transaction_.records_failed) {
+    transaction_->OnFailure(
+        MakeError(ErrorCode::kInvalidRecord,
+                  "a record has failed, as an earlier Flush has reported"));
+  }
+  const ProducerIdentity ended = transaction_->identity();
+  const absl::Status status = end();
+  if (transaction_->identity() != ended) BeginTransaction();
+  return status;
+}
+
+absl::Status StreamProducer::Commit(bool await_visible) {
+  return EndTransaction([&] { return transaction_->Commit(await_visible); });
+}
+
+absl::Status StreamProducer::Abort() {
+  return EndTransaction([&] { return transaction_->Abort(); });
+}
+
 absl::Status StreamProducer::Close(absl::Duration timeout) {
   if (loop_->IsOnLoop()) {
     return MakeError(ErrorCode::kInvalidRequest,
@@ -372,6 +437,12 @@ absl::Status StreamProducer::Close(absl::Duration timeout) {
   // Records that Stop failed also count as errors.
   const absl::Status rest = ledger_.Wait(absl::ZeroDuration());
   if (status.ok()) status = rest;
+  // Readers would otherwise wait for its timeout.
+  if (transaction_ != nullptr && timeout > absl::ZeroDuration() &&
+      transaction_->CheckSending().ok() &&
+      (transaction_->has_offsets() ||
+       topics_.accepted() > before_transaction_.records_accepted))
+    status.Update(transaction_->Abort());
   // After this, no task uses the sender any more.
   loop_->Stop();
   sender_.reset();
@@ -399,6 +470,13 @@ absl::Status Check(const ProducerOptions& options) {
   if (options.max_request_bytes <= 0 ||
       options.max_request_bytes > kBatchBytesMax) {
     return wrong("max_request_bytes must lie between 1 and 32 MiB");
+  }
+  if (!options.transactional_id.empty() &&
+      (!options.idempotence || options.acks != Acks::kAll ||
+       options.transaction_timeout <= absl::ZeroDuration())) {
+    return wrong(
+        "a transactional producer needs idempotence, Acks::kAll and a "
+        "transaction_timeout above zero");
   }
   if (options.buffer_memory < options.max_request_bytes) {
     return wrong("buffer_memory must be at least max_request_bytes");
@@ -428,6 +506,12 @@ absl::StatusOr<std::unique_ptr<Producer>> Producer::Create(
   }
   return producer;
 }
+
+absl::Status Producer::AddOffsets(const v1::AddOffsetsRequest&) {
+  return NotTransactional();
+}
+absl::Status Producer::Commit(bool) { return NotTransactional(); }
+absl::Status Producer::Abort() { return NotTransactional(); }
 
 SendOutcome Producer::SendMany(absl::Span<const ProducerRecord> records,
                                absl::Span<DeliveryCallback> callbacks) {

@@ -41,6 +41,10 @@
 #include "client/producer/producer_record.h"
 #include "storage/record/record.h"
 
+namespace barnabas::v1 {
+class AddOffsetsRequest;
+}  // namespace barnabas::v1
+
 namespace barnabas::client {
 
 // The result of Producer::SendMany.
@@ -87,6 +91,21 @@ class Producer {
   // Waits until all accepted records have a result. Returns the first error
   // since the last Flush.
   virtual absl::Status Flush(absl::Duration timeout) = 0;
+
+  // The methods of transactions need ProducerOptions::transactional_id. The
+  // first record or offset begins a transaction. No thread may send while
+  // Commit or Abort runs. After PRODUCER_FENCED, close the producer.
+  //
+  // Adds the result of GroupConsumer::Offsets to the transaction.
+  virtual absl::Status AddOffsets(const v1::AddOffsetsRequest& offsets);
+  // Flushes and commits. If a record or an offset has failed, or the broker has
+  // aborted the transaction, it returns TRANSACTION_ABORTED, and the next one
+  // may begin. After REQUEST_TIMED_OUT the outcome is unknown: call it again,
+  // because Send fails until then. With `await_visible`, it also waits up to 5
+  // s until readers get the records.
+  virtual absl::Status Commit(bool await_visible = false);
+  // Flushes and aborts. Close does this too with an open transaction.
+  virtual absl::Status Abort();
 
   // Flushes and closes the producer. Later calls fail. Can be called
   // repeatedly.

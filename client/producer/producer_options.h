@@ -68,6 +68,11 @@ struct ProducerOptions {
       partitioner;
   // Called in this order.
   std::vector<ProducerInterceptor> interceptors;
+  // Makes all records part of transactions; see Producer::Commit. Create fences
+  // earlier producers with this id.
+  std::string transactional_id;
+  // The broker aborts a transaction that is open for longer.
+  absl::Duration transaction_timeout = absl::Minutes(1);
 };
 
 }  // namespace barnabas::client

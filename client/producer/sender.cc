@@ -96,7 +96,8 @@ Sender::Sender(Deps deps)
       links_({deps_.options.client, AcksOf(deps_.options.acks), deps_.channels,
               deps_.loop, deps_.seed, this,
               // Compressing a frame would occupy gRPC's thread for too long.
-              deps_.options.compression == record::Codec::kNone},
+              deps_.options.compression == record::Codec::kNone,
+              deps_.options.transactional_id},
              &view_.table()),
       identities_({deps_.options.client, deps_.channels, deps_.loop, deps_.seed,
                    [this](int failures) { return view_.AnyEndpoint(failures); },
@@ -110,7 +111,7 @@ bool Sender::Idempotent() const {
 
 void Sender::Start() {
   view_.Refresh();
-  if (Idempotent()) identities_.Renew({});
+  if (Idempotent() && !Transactional()) identities_.Renew({});
   ArmSweep();
 }
 
@@ -159,6 +160,26 @@ void Sender::WatchTopic(const std::string& topic) {
   if (known != nullptr && (!known->status.ok() || known->partitions.empty())) {
     view_.Refresh();
   }
+}
+
+void Sender::SetIdentity(const ProducerIdentity& identity) {
+  identities_.Set(identity);
+  OnIdentityAttempt();
+}
+
+void Sender::FailTransaction(ProducerPartition* partition) {
+  if (stopped_ || !partition->window.NeedsRestart() ||
+      partition->window.identity() != identities_.current())
+    return;
+  FailAll(
+      partition,
+      MakeError(
+          ErrorCode::kTransactionAborted,
+          "the transaction has ended, for example by its timeout, or an "
+          "earlier record of it has failed",
+          "end the transaction and repeat it; raise its timeout if it takes "
+          "that long"));
+  RunCallbacks();
 }
 
 void Sender::OnIdentityAttempt() {
@@ -254,6 +275,9 @@ void Sender::Consider(ProducerPartition* partition, const ProduceLink* pumped) {
     if (current.IsNone()) return AwaitLeaderOrId(partition);
     if (partition->window.NeedsRestart()) {
       if (partition->window.identity() == current) {
+        if (Transactional())
+          return deps_.loop->PostAlways(
+              [this, partition] { FailTransaction(partition); });
         identities_.Renew(current);
         return AwaitLeaderOrId(partition);
       }

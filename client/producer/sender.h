@@ -72,6 +72,8 @@ class Sender final : public ProduceLinkEvents {
   void WatchTopic(const std::string& topic);
   // If true, batches are sent without lingering.
   void SetUrgent(bool urgent);
+  // The next transaction begins. No batch may be unanswered.
+  void SetIdentity(const ProducerIdentity& identity);
   // Fails all remaining batches and ends the streams.
   void Stop(const absl::Status& why);
 
@@ -131,6 +133,10 @@ class Sender final : public ProduceLinkEvents {
   void ArmSweep();
   // Fails expired batches.
   void Sweep();
+  // Fails the batches of a partition that has lost its sequence in a
+  // transaction. Another epoch would tear the transaction.
+  void FailTransaction(ProducerPartition* partition);
+  bool Transactional() const { return !deps_.options.transactional_id.empty(); }
   bool Idempotent() const;
   absl::Duration Now() const { return deps_.loop->clock().Monotonic(); }
 

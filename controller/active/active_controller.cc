@@ -19,7 +19,7 @@
 #include "metadata/image/features.h"
 #include "proto/types/error.h"
 #include "proto/types/host_port.h"
-#include "proto/types/offsets_topic.h"
+#include "proto/types/internal_topics.h"
 #include "proto/types/seeded_bug.h"
 
 namespace barnabas::active {
@@ -545,7 +545,12 @@ void ActiveController::BalanceLeaders(const Instant& now) {
 
 void ActiveController::MaintainOffsetsTopic(const Instant& now,
                                             Effects& effects) {
-  if (latest_.FindTopic(std::string_view(kOffsetsTopic)) == nullptr) return;
+  if (std::none_of(std::begin(kInternalTopics), std::end(kInternalTopics),
+                   [this](const InternalTopic& topic) {
+                     return latest_.FindTopic(std::string_view(topic.name)) !=
+                            nullptr;
+                   }))
+    return;
   absl::StatusOr<Records> records =
       planner::PlanOffsetsReplicas(MakeContext(now));
   const absl::Status status =

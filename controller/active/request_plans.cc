@@ -78,8 +78,9 @@ struct Planner {
   auto operator()(const v1::ReassignPartitionsRequest& request) const {
     return planner::PlanReassignment(context, request);
   }
-  auto operator()(const internal::v1::CreateOffsetsTopicRequest&) const {
-    return planner::PlanOffsetsTopic(context);
+  auto operator()(
+      const internal::v1::CreateOffsetsTopicRequest& request) const {
+    return planner::PlanOffsetsTopic(context, request.name());
   }
 
   const planner::PlanContext& context;

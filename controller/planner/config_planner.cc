@@ -21,8 +21,8 @@
 #include "metadata/view/setting_scope.h"
 #include "proto/types/error.h"
 #include "proto/types/error_proto.h"
+#include "proto/types/internal_topics.h"
 #include "proto/types/limits.h"
-#include "proto/types/offsets_topic.h"
 #include "proto/types/status_macros.h"
 
 namespace barnabas::planner {
@@ -107,7 +107,8 @@ absl::StatusOr<LogIndex> PlanItem(const PlanContext& context, const Item& item,
                            ? found != current.end() && found->second == *value
                            : found == current.end();
     if (holds) continue;
-    if (scope.topic != nullptr && scope.topic->name == kOffsetsTopic) {
+    if (scope.topic != nullptr &&
+        FindInternalTopic(scope.topic->name) != nullptr) {
       RETURN_IF_ERROR(CheckOffsetsSetting(key));
     }
     internal::v1::ConfigRecord* record =

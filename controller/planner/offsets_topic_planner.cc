@@ -14,7 +14,7 @@
 #include "metadata/config/effective.h"
 #include "metadata/image/features.h"
 #include "proto/types/error.h"
-#include "proto/types/offsets_topic.h"
+#include "proto/types/internal_topics.h"
 #include "proto/types/status_macros.h"
 
 namespace barnabas::planner {
@@ -46,9 +46,10 @@ std::optional<std::string> MinInSyncFor(const image::ClusterImage& image,
 }
 
 v1::CreateTopic DescribeTopic(const image::ClusterImage& image,
-                              int32_t partitions, int32_t replicas) {
+                              const char* name, int32_t partitions,
+                              int32_t replicas) {
   v1::CreateTopic topic;
-  topic.set_name(kOffsetsTopic);
+  topic.set_name(name);
   topic.set_partitions(partitions);
   topic.set_replication_factor(replicas);
   const auto add = [&topic](const char* key, const char* value) {
@@ -62,35 +63,9 @@ v1::CreateTopic DescribeTopic(const image::ClusterImage& image,
   return topic;
 }
 
-}  // namespace
-
-absl::StatusOr<command::Planned<internal::v1::CreateOffsetsTopicResponse>>
-PlanOffsetsTopic(const PlanContext& context) {
-  const int32_t level = image::LevelOf(context.image, image::kMetadataFeature);
-  if (level < image::kGroupsLevel) {
-    return MakeError(
-        ErrorCode::kUnsupportedFeature,
-        absl::StrCat("consumer groups need level ", image::kGroupsLevel,
-                     " of feature \"", image::kMetadataFeature,
-                     "\", the cluster is at ", level),
-        "barnabas cluster features upgrade metadata");
-  }
-  TopicCreation creation(context);
-  if (context.image.FindTopic(std::string_view(kOffsetsTopic)) == nullptr) {
-    v1::TopicResult result;
-    RETURN_IF_ERROR(creation.AddWithAnyName(
-        DescribeTopic(
-            context.image, context.offsets_partitions,
-            std::clamp(image::LiveBrokerCount(context.image), 1, kReplicas)),
-        result));
-  }
-  return FinishPlan(context, /*validate_only=*/false, creation.TakeRecords(),
-                    internal::v1::CreateOffsetsTopicResponse());
-}
-
-absl::StatusOr<Records> PlanOffsetsReplicas(const PlanContext& context) {
-  const image::TopicState* const topic =
-      context.image.FindTopic(std::string_view(kOffsetsTopic));
+absl::StatusOr<Records> PlanReplicasOf(const PlanContext& context,
+                                       std::string_view name) {
+  const image::TopicState* const topic = context.image.FindTopic(name);
   if (topic == nullptr) return Records();
   int64_t fewest = kReplicas;
   for (const image::PartitionState& partition : topic->partitions) {
@@ -112,6 +87,48 @@ absl::StatusOr<Records> PlanOffsetsReplicas(const PlanContext& context) {
   }
   if (fewest == kReplicas) return Records();
   return PlanMoreReplicas(context, *topic, kReplicas);
+}
+
+}  // namespace
+
+absl::StatusOr<command::Planned<internal::v1::CreateOffsetsTopicResponse>>
+PlanOffsetsTopic(const PlanContext& context, const std::string& name) {
+  const InternalTopic* const wanted =
+      name.empty() ? &kGroupState : FindInternalTopic(name);
+  if (wanted == nullptr) {
+    return MakeError(ErrorCode::kInvalidRequest,
+                     "the controller does not know this internal topic",
+                     "upgrade the controllers");
+  }
+  const int32_t level = image::LevelOf(context.image, image::kMetadataFeature);
+  if (level < wanted->level) {
+    return MakeError(
+        ErrorCode::kUnsupportedFeature,
+        absl::StrCat(wanted->content, " need level ", wanted->level,
+                     " of feature \"", image::kMetadataFeature,
+                     "\", the cluster is at ", level),
+        "barnabas cluster features upgrade metadata");
+  }
+  TopicCreation creation(context);
+  if (context.image.FindTopic(std::string_view(wanted->name)) == nullptr) {
+    v1::TopicResult result;
+    RETURN_IF_ERROR(creation.AddWithAnyName(
+        DescribeTopic(
+            context.image, wanted->name,
+            std::min(wanted->partitions, context.offsets_partitions),
+            std::clamp(image::LiveBrokerCount(context.image), 1, kReplicas)),
+        result));
+  }
+  return FinishPlan(context, /*validate_only=*/false, creation.TakeRecords(),
+                    internal::v1::CreateOffsetsTopicResponse());
+}
+
+absl::StatusOr<Records> PlanOffsetsReplicas(const PlanContext& context) {
+  for (const InternalTopic& topic : kInternalTopics) {
+    ASSIGN_OR_RETURN(Records records, PlanReplicasOf(context, topic.name));
+    if (!records.empty()) return records;
+  }
+  return Records();
 }
 
 absl::Status CheckOffsetsSetting(const std::string& key) {

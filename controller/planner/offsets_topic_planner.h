@@ -1,4 +1,4 @@
-// Plans the topic __consumer_offsets: its creation, replicas and settings.
+// Plans the internal topics: their creation, replicas and settings.
 //
 // Each partition has 3 replicas, or one on every live broker that is not
 // draining if there are fewer. min.insync.replicas is 2 with 3 replicas and
@@ -19,10 +19,11 @@
 
 namespace barnabas::planner {
 
-// Has no records if the topic exists. Errors: UNSUPPORTED_FEATURE below level 5
-// of the feature "metadata", BROKER_NOT_AVAILABLE, LIMIT_EXCEEDED.
+// An empty `name` means __consumer_offsets. Has no records if the topic exists.
+// Errors: UNSUPPORTED_FEATURE below the level of the topic, INVALID_REQUEST,
+// BROKER_NOT_AVAILABLE, LIMIT_EXCEEDED.
 absl::StatusOr<command::Planned<internal::v1::CreateOffsetsTopicResponse>>
-PlanOffsetsTopic(const PlanContext& context);
+PlanOffsetsTopic(const PlanContext& context, const std::string& name = "");
 
 // Returns the next step towards the replicas and the minimum described above,
 // or no records. It is cheap enough for every heartbeat.

@@ -6,6 +6,7 @@
 #ifndef BARNABAS_METADATA_ACCESS_CALLER_H_
 #define BARNABAS_METADATA_ACCESS_CALLER_H_
 
+#include <cstdint>
 #include <string>
 
 namespace barnabas::access {
@@ -17,6 +18,8 @@ struct Caller {
   std::string host = {};
   // The common name of the certificate. Empty for an anonymous caller.
   std::string principal = {};
+  // A broker numbers the connections of Kafka's clients from 1. Otherwise 0.
+  uint64_t connection = 0;
 };
 
 }  // namespace barnabas::access

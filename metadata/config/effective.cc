@@ -9,7 +9,7 @@
 #include "metadata/config/quantity.h"
 #include "metadata/config/validate.h"
 #include "metadata/image/features.h"
-#include "proto/types/offsets_topic.h"
+#include "proto/types/internal_topics.h"
 #include "proto/types/text.h"
 
 namespace barnabas::config {
@@ -202,7 +202,8 @@ bool IsMinInSyncSet(const image::ClusterImage& image,
                topic.id.ToString())
           .origin;
   return origin == v1::ORIGIN_TOPIC ||
-         (origin == v1::ORIGIN_CLUSTER && topic.name != kOffsetsTopic);
+         (origin == v1::ORIGIN_CLUSTER &&
+          FindInternalTopic(topic.name) == nullptr);
 }
 
 EffectiveTopicConfig EffectiveTopicConfigOf(const image::ClusterImage& image,

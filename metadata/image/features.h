@@ -19,6 +19,8 @@
 //                 its groups and all of its topic settings
 //              8: no further records. Brokers use a journal, which gives their
 //                 data directories format 2
+//              9: no further records. Brokers coordinate transactions, and
+//                 their logs may have markers
 //
 // A feature has level 1 until it is raised, and a node that lists no features
 // supports level 1.
@@ -51,8 +53,10 @@ inline constexpr int32_t kLogComparisonLevel = 6;
 inline constexpr int32_t kKafkaLevel = 7;
 // The level that the journals of brokers require.
 inline constexpr int32_t kJournalLevel = 8;
+// The level that transactions require.
+inline constexpr int32_t kTransactionsLevel = 9;
 // The level of new clusters, and the highest one.
-inline constexpr int32_t kReleasedLevel = 8;
+inline constexpr int32_t kReleasedLevel = 9;
 
 using FeatureRanges = std::vector<FeatureRange>;
 using FeatureRangeList =

@@ -207,6 +207,22 @@ constexpr ErrorAttributes kTable[] = {
     {ErrorCode::kInconsistentGroupProtocol, "INCONSISTENT_GROUP_PROTOCOL",
      absl::StatusCode::kFailedPrecondition, ErrorScope::kStream,
      RetryClass::kNever},
+    {ErrorCode::kProducerFenced, "PRODUCER_FENCED",
+     absl::StatusCode::kFailedPrecondition, ErrorScope::kCall,
+     RetryClass::kNever},
+    {ErrorCode::kTransactionAborted, "TRANSACTION_ABORTED",
+     absl::StatusCode::kAborted, ErrorScope::kCall, RetryClass::kNever},
+    {ErrorCode::kTransactionBusy, "TRANSACTION_BUSY",
+     absl::StatusCode::kUnavailable, ErrorScope::kCall,
+     RetryClass::kAfterDelay},
+    {ErrorCode::kUnstableOffset, "UNSTABLE_OFFSET",
+     absl::StatusCode::kUnavailable, ErrorScope::kCall,
+     RetryClass::kAfterDelay},
+    {ErrorCode::kInvalidTransactionState, "INVALID_TRANSACTION_STATE",
+     absl::StatusCode::kFailedPrecondition, ErrorScope::kCall,
+     RetryClass::kNever},
+    {ErrorCode::kUnknownTransaction, "UNKNOWN_TRANSACTION",
+     absl::StatusCode::kNotFound, ErrorScope::kCall, RetryClass::kNever},
 };
 
 }  // namespace

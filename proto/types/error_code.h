@@ -98,6 +98,12 @@ enum class ErrorCode : int32_t {
   kUnknownGroup = 101,
   kMemberReplaced = 102,
   kInconsistentGroupProtocol = 103,
+  kProducerFenced = 110,
+  kTransactionAborted = 111,
+  kTransactionBusy = 112,
+  kUnstableOffset = 113,
+  kInvalidTransactionState = 114,
+  kUnknownTransaction = 115,
 };
 
 // What an error affects.

@@ -79,6 +79,16 @@ inline constexpr int32_t kGroupSessionsMax = 10 * 1000;
 inline constexpr int32_t kRelayedConsumersMax = 1000;
 // Calls that one broker has passed to other leaders.
 inline constexpr int32_t kRelayedCallsMax = 16 * 1024;
+inline constexpr int32_t kTransactionalIdBytesMax = 255;
+// The partitions and groups of one transaction.
+inline constexpr int32_t kParticipantsMax = 20 * 1000;
+// Transactions of one id that are open or lack markers.
+inline constexpr int32_t kUnfinishedPerIdMax = 4;
+// The same in one partition of __transaction_state.
+inline constexpr int32_t kUnfinishedPerShardMax = 10 * 1000;
+// Open transactions in one partition. Their producers are never evicted.
+inline constexpr int32_t kOpenTransactionsMax = kProducersPerPartitionMax / 2;
+
 // A request of Kafka's protocol, and the elements of all of its arrays.
 inline constexpr int64_t kKafkaRequestBytesMax = 100 * kMiB;
 inline constexpr int32_t kKafkaElementsMax = 400 * 1000;

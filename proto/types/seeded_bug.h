@@ -94,6 +94,22 @@ enum class SeededBug {
   kWaitsForSilentMember,
   kIgnoresInterruptedRebalance,
   kReleasesOwnedPartitions,
+  // Transactions.
+  kMarksBeforeDecisionIsStored,
+  kRegistersInMemoryOnly,
+  kAppliesRepeatedMarker,
+  kAdmitsBeforeEarlierMarker,
+  kAcknowledgesUncommittedMarker,
+  kEndsOnEarlierConnection,
+  kKeepsAdmissionAfterMarker,
+  kGivesFencedProducerNewEpoch,
+  kForgetsOutcome,
+  kForgetsMarkersAfterMove,
+  kNeverInquires,
+  kStableBeforeMarkerIsCommitted,
+  kReadsMissingIndexAsEmpty,
+  kKeepsAbortsAfterTruncation,
+  kLearnsAbortedKeys,
   // Clients.
   kReportsDoubtAsFailure,
 };

@@ -4,7 +4,9 @@
 #include <limits>
 #include <utility>
 
+#include "proto/types/seeded_bug.h"
 #include "proto/types/status_macros.h"
+#include "storage/record/marker.h"
 
 namespace barnabas::log {
 namespace {
@@ -19,11 +21,14 @@ int64_t SaturatingSum(int64_t a, int64_t b) {
 
 CompactionFilter::CompactionFilter(Options options)
     : options_(std::move(options)),
+      aborted_(options_.aborted),
       keys_(options_.memory_bytes_max),
       keys_end_(options_.end) {}
 
 absl::StatusOr<bool> CompactionFilter::Learn(const record::BatchView& batch) {
-  if (batch.header.IsControl()) return true;
+  if (batch.header.IsControl() ||
+      (aborted_.Contains(batch.header) && !SEEDED_BUG(kLearnsAbortedKeys)))
+    return true;
   RETURN_IF_ERROR(reader_.Open(batch, /*check_crc=*/false));
   record::RecordView record;
   while (true) {
@@ -41,7 +46,8 @@ absl::StatusOr<bool> CompactionFilter::Learn(const record::BatchView& batch) {
 bool CompactionFilter::ShouldKeep(const record::RecordView& record,
                                   const record::BatchHeader& header) {
   if (record.offset >= keys_end_) return true;
-  if (record.offset < options_.log_start) return false;
+  if (record.offset < options_.log_start || aborted_.Contains(header))
+    return false;
   if (!record.key.has_value()) {
     ++counts_.keyless_removed;
     return false;
@@ -60,9 +66,33 @@ bool CompactionFilter::ShouldKeep(const record::RecordView& record,
   return false;
 }
 
+absl::StatusOr<bool> CompactionFilter::ShouldKeepMarker(
+    const record::BatchView& batch, bool last) {
+  const record::BatchHeader& header = batch.header;
+  if (with_batches_.erase(header.producer_id) > 0 || last ||
+      options_.keep_tombstones ||
+      header.base_offset >= options_.tombstones_end.value_or(keys_end_) ||
+      SaturatingSum(std::max<int64_t>(header.max_timestamp_ms, 0),
+                    options_.delete_retention_ms) > options_.now_ms)
+    return true;
+  ASSIGN_OR_RETURN(const record::Marker marker,
+                   record::ReadMarker(header, {batch.bytes}));
+  const auto known = options_.last_markers.find(marker.producer);
+  if (known != options_.last_markers.end() && known->second == marker.number)
+    return true;
+  // A replica that has missed the marker must be copied again.
+  tombstone_floor_ = std::max(tombstone_floor_, header.NextOffset());
+  if (!marker.commit) expired_aborts_.insert(header.base_offset);
+  return false;
+}
+
 absl::StatusOr<std::optional<record::BatchView>> CompactionFilter::Apply(
     const record::BatchView& batch, bool last) {
   const record::BatchHeader& header = batch.header;
+  if (header.base_offset < keys_end_ && header.IsMarker()) {
+    ASSIGN_OR_RETURN(const bool stays, ShouldKeepMarker(batch, last));
+    if (!stays) return std::nullopt;
+  }
   if (header.base_offset >= keys_end_ || header.IsControl()) {
     counts_.records_kept += header.record_count;
     return batch;
@@ -86,6 +116,7 @@ absl::StatusOr<std::optional<record::BatchView>> CompactionFilter::Apply(
       !options_.remembered.contains(header.LastOffset())) {
     return std::nullopt;
   }
+  if (header.InTransaction()) with_batches_.insert(header.producer_id);
   return record::BatchView{outcome.header, outcome.bytes};
 }
 

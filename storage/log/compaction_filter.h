@@ -3,9 +3,12 @@
 // Learn first records the last offset of each key in the dirty part. Apply then
 // returns the replacement for each batch of the whole range. A record stays if
 // no later record with its key was learned, and if it is not a tombstone whose
-// delete horizon has passed. Records without a key are removed. Control batches
-// stay. Records of a transaction are treated like all others, because consumers
-// read them as soon as they are stored.
+// delete horizon has passed. Records without a key are removed.
+//
+// The keys of aborted records are not learned, and these records are removed. A
+// marker stays while a batch of its transaction does, and while it is the last
+// one of a producer in the window. Then it expires like a tombstone (T15).
+// Other control batches stay.
 //
 // Memory is limited by KeyMap. When it is full, keys_end() is the offset that
 // was reached, and records from there on stay.
@@ -18,13 +21,17 @@
 #define BARNABAS_STORAGE_LOG_COMPACTION_FILTER_H_
 
 #include <cstdint>
+#include <map>
 #include <optional>
+#include <set>
 #include <string_view>
+#include <utility>
 
 #include "absl/container/flat_hash_set.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "proto/types/offsets.h"
+#include "storage/log/aborted_index.h"
 #include "storage/log/key_hash.h"
 #include "storage/log/key_map.h"
 #include "storage/record/batch_filter.h"
@@ -58,6 +65,10 @@ class CompactionFilter {
     std::optional<Offset> tombstones_end;
     // Last offsets of the batches that the producer window remembers.
     absl::flat_hash_set<Offset> remembered;
+    // The transactions that are aborted in the range.
+    AbortedList aborted;
+    // The number in the last marker of each producer in the window.
+    std::map<ProducerId, TransactionNumber> last_markers;
   };
 
   explicit CompactionFilter(Options options);
@@ -77,12 +88,22 @@ class CompactionFilter {
   const CompactionCounts& counts() const { return counts_; }
   // The offset after the last removed tombstone; 0 if there is none.
   Offset tombstone_floor() const { return tombstone_floor_; }
+  // The offsets of the abort markers that were removed since the last call.
+  std::set<Offset> TakeExpiredAborts() {
+    return std::exchange(expired_aborts_, {});
+  }
 
  private:
+  absl::StatusOr<bool> ShouldKeepMarker(const record::BatchView& batch,
+                                        bool last);
   bool ShouldKeep(const record::RecordView& record,
                   const record::BatchHeader& header);
 
   const Options options_;
+  const AbortedBatches aborted_;
+  // The producers whose present transaction has a batch that stays.
+  std::set<ProducerId> with_batches_;
+  std::set<Offset> expired_aborts_;
   KeyMap keys_;
   Offset keys_end_;
   record::RecordReader reader_;

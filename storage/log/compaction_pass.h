@@ -20,6 +20,7 @@
 #include <cstdint>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -82,6 +83,9 @@ class CompactionPass : public CompactionJob {
   absl::StatusOr<SegmentList> Swap(const SegmentList& all);
   // Returns the segments that the last Swap replaced. Their files are renamed.
   SegmentList TakeReplaced() { return std::exchange(replaced_, {}); }
+  // The offsets of the written group, and of the abort markers that it lacks.
+  OffsetRange group() const { return {output_->base(), output_->next()}; }
+  std::set<Offset> TakeExpiredAborts() { return filter_.TakeExpiredAborts(); }
   // Removes incomplete files.
   void Abandon();
 

@@ -5,6 +5,7 @@
 //   00000000000000000000.log        batches, Kafka's format
 //   00000000000000000000.index      8 bytes per entry, Kafka's format
 //   00000000000000000000.timeindex  12 bytes per entry, Kafka's format
+//   00000000000000000000.txnindex   34 bytes per entry, Kafka's format
 //   00000000000000000042.snapshot   producers at offset 42, Kafka's format
 //   00000000000000000042.cut        bytes removed by recovery at offset 42
 //   leader-epoch-checkpoint         text, Kafka's format
@@ -25,6 +26,7 @@ inline constexpr std::string_view kLogSuffix = ".log";
 inline constexpr std::string_view kOffsetIndexSuffix = ".index";
 inline constexpr std::string_view kTimeIndexSuffix = ".timeindex";
 inline constexpr std::string_view kSnapshotSuffix = ".snapshot";
+inline constexpr std::string_view kAbortedIndexSuffix = ".txnindex";
 // A deleted segment. Removed at the next start.
 inline constexpr std::string_view kDeletedSuffix = ".deleted";
 // Bytes that recovery removed from the end.

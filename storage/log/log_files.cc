@@ -30,6 +30,8 @@ absl::StatusOr<LogFiles> ListLogFiles(env::FileSystem* files,
       indexes.emplace_back(*offsets, name);
     } else if (const auto times = ParseFileName(name, kTimeIndexSuffix)) {
       indexes.emplace_back(*times, name);
+    } else if (const auto aborts = ParseFileName(name, kAbortedIndexSuffix)) {
+      indexes.emplace_back(*aborts, name);
     } else if (const auto swap = ParseFileName(name, kSwapLogSuffix)) {
       found.swaps.push_back(*swap);
     } else if (name.ends_with(kDeletedSuffix) ||
@@ -58,8 +60,8 @@ absl::Status RemoveSegmentFiles(env::FileSystem* files,
                                 const std::string& directory, Offset base) {
   // The .log file last. Without it, the other files are removed at the next
   // start; with it, the indexes are rebuilt.
-  for (const std::string_view suffix :
-       {kOffsetIndexSuffix, kTimeIndexSuffix, kLogSuffix}) {
+  for (const std::string_view suffix : {kOffsetIndexSuffix, kTimeIndexSuffix,
+                                        kAbortedIndexSuffix, kLogSuffix}) {
     RETURN_IF_ERROR(
         RemoveIfPresent(files, JoinPath(directory, FileName(base, suffix))));
   }

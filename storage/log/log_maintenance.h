@@ -39,7 +39,7 @@
 namespace barnabas::log {
 
 struct CompactionRequest {
-  // Records at or above stay unchanged (the high watermark).
+  // Records at or above stay unchanged (the last stable offset).
   Offset limit;
   // Memory for the keys of the dirty part.
   int64_t memory_bytes_max = 128 * kMiB;

@@ -50,6 +50,8 @@ class LogReader {
     int64_t era = 0;
     std::shared_ptr<const EpochHistory> epochs =
         std::make_shared<const EpochHistory>();
+    // May be null.
+    std::shared_ptr<const AbortedIndex> aborted = nullptr;
   };
 
   // Returns the end of the readable part. `from` must be in it.

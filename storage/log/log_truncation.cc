@@ -118,10 +118,17 @@ absl::Status SegmentedLog::CutTo(const Segment::Extent& extent) {
   ledger_.NoteNamesChanged();
   if (status.ok()) status = ledger_.SyncAll(end, last->file().get());
   if (!status.ok()) return Fail(status);
-  absl::StatusOr<ProducerWindow> window =
-      snapshots_.Restore(segments, ProducerTimeMs(*options_.clock));
-  if (!window.ok()) return Fail(window.status());
-  producers_ = *std::move(window);
+  absl::StatusOr<RestoredProducers> restored = snapshots_.Restore(
+      segments, facts().tombstone_floor, ProducerTimeMs(*options_.clock));
+  if (!restored.ok()) return Fail(restored.status());
+  status = aborted_files_.KeepBelow(segments, end.end);
+  if (!status.ok()) return Fail(status);
+  // The file of the last segment may be gone.
+  indexed_end_ = std::min({indexed_end_, restored->indexed_end, extent.base});
+  producers_ = std::move(restored->window);
+  published_.SetTransactions(producers_, restored->closed,
+                             std::move(restored->aborted));
+  if (StoreAborted(segments, {indexed_end_, end.end})) indexed_end_ = end.end;
   Publish(std::move(segments), facts().log_start, end.end);
   PublishAllSynced();
   return absl::OkStatus();
@@ -181,7 +188,13 @@ absl::Status SegmentedLog::AdvanceStart(Offset offset) {
   if (published_.CutEpochs(offset, before.log_end)) {
     ledger_.NoteEpochsChanged();
   }
-  Publish(std::move(segments), offset, before.log_end);
+  const bool indexed = gone > 0 && producers_.first_abort().has_value();
+  Publish(std::move(segments), offset, before.log_end,
+          !indexed ? nullptr
+                   : published_.aborted()->Without(
+                         [first](const AbortedTransaction& each) {
+                           return each.marker < first;
+                         }));
   if (gone == 0) return absl::OkStatus();
   ledger_.Forget(removed);
   ledger_.NoteNamesChanged();
@@ -190,6 +203,8 @@ absl::Status SegmentedLog::AdvanceStart(Offset offset) {
     RETURN_IF_ERROR(
         deleted_.Add(segment, now_ms, config_.file_delete_delay_ms));
   }
+  if (indexed)
+    RETURN_IF_ERROR(aborted_files_.Remove(removed, {Offset(0), first}));
   return snapshots_.RemoveBelow(first);
 }
 
@@ -282,6 +297,8 @@ absl::Status SegmentedLog::RestartAt(Offset offset) {
       options_.files, options_.directory, offset, options_.clock->WallMs());
   if (!segment.ok()) return Fail(segment.status());
   producers_.Clear();
+  indexed_end_ = offset;
+  published_.SetTransactions(producers_, {}, {});
   published_.SetEpochs(EpochHistory());
   published_.EndEra();
   Publish(SegmentList{*segment}, offset, offset);

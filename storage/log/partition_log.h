@@ -49,8 +49,10 @@
 #include "proto/types/topic_partition.h"
 #include "storage/env/clock.h"
 #include "storage/env/file.h"
+#include "storage/log/aborted_index.h"
 #include "storage/log/log_config.h"
 #include "storage/log/log_maintenance.h"
+#include "storage/log/producer_window.h"
 #include "storage/log/recovery_report.h"
 #include "storage/log/spare_space.h"
 #include "storage/record/batch_header.h"
@@ -94,6 +96,8 @@ struct ReadOutcome {
   std::string_view bytes;
   // The offset at which to continue.
   Offset next_offset;
+  // The aborted transactions that may have batches in the result.
+  AbortedList aborted = {};
 
   int64_t size() const { return std::ssize(bytes); }
 };
@@ -314,6 +318,21 @@ class PartitionLog {
   // Returns the last record of a producer, or nullopt if the log does not know
   // the producer. Only the writer may call it.
   virtual std::optional<LastProduced> FindProducer(ProducerId id) const = 0;
+  // The same with all that is known, or null. Valid until the next change.
+  virtual const ProducerEntry* FindEntry(ProducerId id) const = 0;
+  // Only the writer may use it.
+  virtual const ProducerWindow& producers() const = 0;
+
+  struct Stable {
+    Offset end;
+    // The producer whose transaction begins at `end`, if one does.
+    std::optional<ProducerId> held_by = std::nullopt;
+  };
+  // Returns the last stable offset: the first offset of the oldest transaction
+  // without a marker below `high_watermark`, or else that (T5). It may be below
+  // the log start. The log forgets the transactions that have ended below
+  // `high_watermark`, so pass only committed positions. Thread-safe.
+  virtual Stable StableEnd(Offset high_watermark) const = 0;
 
   // Compaction and other maintenance.
   virtual LogMaintenance& cleaning() = 0;
@@ -342,6 +361,8 @@ class PartitionLog {
     int64_t unsynced_bytes = 0;
     int32_t segments = 0;
     int32_t producers = 0;
+    // No abort marker is at or above this offset.
+    Offset aborts_end = Offset(0);
     bool failed = false;
   };
   virtual Facts facts() const = 0;

@@ -6,13 +6,59 @@
 #include <string_view>
 #include <utility>
 
+#include "absl/strings/str_cat.h"
+#include "proto/types/error.h"
+#include "proto/types/seeded_bug.h"
 #include "proto/types/status_macros.h"
+#include "storage/log/aborted_files.h"
 #include "storage/log/checkpoint_file.h"
 #include "storage/log/file_names.h"
 #include "storage/log/format.h"
 #include "storage/log/producer_snapshot_codec.h"
 
 namespace barnabas::log {
+
+namespace {
+
+// A marker has 78 bytes.
+constexpr int64_t kMarkerBytesMax = 1024;
+
+absl::StatusOr<record::Marker> MarkerAt(const Segment& segment,
+                                        const BatchWalk::Step& step) {
+  std::string bytes(std::min(step.header.SizeBytes(), kMarkerBytesMax), '\0');
+  ASSIGN_OR_RETURN(
+      const size_t got,
+      segment.file()->ReadAt(step.position, bytes.size(), bytes.data()));
+  if (static_cast<int64_t>(got) != step.header.SizeBytes()) {
+    return MakeError(
+        ErrorCode::kCorruptRecord,
+        absl::StrCat(segment.file()->path(), " at position ", step.position,
+                     ": a marker has the wrong size"),
+        "barnabas storage verify DIR");
+  }
+  return record::ReadMarker(step.header, {std::string_view(bytes)});
+}
+
+std::optional<ProducerSnapshot> ReadUsableSnapshot(const ProducerSource& source,
+                                                   Offset offset) {
+  if (offset > source.trusted) return std::nullopt;
+  const absl::StatusOr<std::optional<std::string>> bytes = ReadSmallFile(
+      source.files,
+      JoinPath(source.directory, FileName(offset, kSnapshotSuffix)));
+  if (!bytes.ok() || !bytes->has_value()) return std::nullopt;
+  std::optional<ProducerSnapshot> snapshot = DecodeSnapshot(**bytes);
+  // The file has the name of another offset.
+  if (snapshot.has_value() && snapshot->offset.value_or(offset) != offset)
+    return std::nullopt;
+  // An open transaction would never end if its marker was removed.
+  if (snapshot.has_value() && offset < source.tombstone_floor &&
+      std::any_of(snapshot->entries.begin(), snapshot->entries.end(),
+                  [](const ProducerEntry& each) { return each.IsOpen(); }))
+    return std::nullopt;
+  return snapshot;
+}
+
+}  // namespace
 
 absl::StatusOr<RestoredProducers> RestoreProducers(const ProducerSource& source,
                                                    const SegmentList& segments,
@@ -22,27 +68,48 @@ absl::StatusOr<RestoredProducers> RestoreProducers(const ProducerSource& source,
   Offset from = segments.empty() ? source.trusted : segments.front()->base();
   std::vector<Offset> newest_first = source.snapshots;
   std::sort(newest_first.begin(), newest_first.end(), std::greater<>());
-  for (const Offset snapshot : newest_first) {
-    restored.skipped_snapshots.push_back(snapshot);
-    if (snapshot > source.trusted) continue;
-    absl::StatusOr<std::optional<std::string>> bytes = ReadSmallFile(
-        source.files,
-        JoinPath(source.directory, FileName(snapshot, kSnapshotSuffix)));
-    if (!bytes.ok() || !bytes->has_value()) continue;
-    const std::optional<std::vector<ProducerEntry>> entries =
-        DecodeProducers(**bytes);
-    if (!entries.has_value()) continue;
-    window.Restore(*entries, now_ms);
+  std::optional<AbortedFile> index;
+  for (const Offset offset : newest_first) {
+    restored.skipped_snapshots.push_back(offset);
+    const std::optional<ProducerSnapshot> snapshot =
+        ReadUsableSnapshot(source, offset);
+    if (!snapshot.has_value()) continue;
+    if (snapshot->first_abort.has_value() && offset > from) {
+      if (!index.has_value())
+        index = AbortedFiles(source.files, source.directory)
+                    .Load(segments, *snapshot->first_abort);
+      if (index->end < offset) continue;
+      restored.aborted = std::move(index->entries);
+      std::erase_if(restored.aborted, [offset](const AbortedTransaction& each) {
+        return each.marker >= offset &&
+               !SEEDED_BUG(kKeepsAbortsAfterTruncation);
+      });
+    }
+    window.Restore(snapshot->entries, now_ms);
+    window.SetFirstAbort(snapshot->first_abort);
     restored.skipped_snapshots.pop_back();
-    from = snapshot;
+    from = offset;
     break;
   }
+  restored.indexed_end = from;
   if (segments.empty()) return restored;
-  RETURN_IF_ERROR(
-      WalkHeaders(segments, from, [&](const record::BatchHeader& header) {
+  RETURN_IF_ERROR(WalkBatches(
+      segments, from,
+      [&](const Segment& segment, const BatchWalk::Step& step) -> absl::Status {
         // The first batch may begin before `from` and is then part of the
         // snapshot.
-        if (header.base_offset >= from) window.Note(header, now_ms);
+        if (step.header.base_offset < from) return absl::OkStatus();
+        std::optional<record::Marker> marker;
+        if (step.header.IsMarker()) {
+          ASSIGN_OR_RETURN(marker, MarkerAt(segment, step));
+        }
+        const TransactionChange change =
+            window.Note(step.header, now_ms, marker);
+        if (change.closed.has_value())
+          restored.closed.push_back({*change.closed, step.header.base_offset});
+        if (change.aborted.has_value())
+          restored.aborted.push_back(*change.aborted);
+        return absl::OkStatus();
       }));
   return restored;
 }
@@ -54,7 +121,8 @@ absl::StatusOr<std::shared_ptr<env::File>> WriteSnapshot(
       std::shared_ptr<env::File> file,
       files->Open(JoinPath(directory, FileName(offset, kSnapshotSuffix)),
                   env::OpenMode::kTruncate));
-  const std::string bytes = EncodeProducers(window.Entries());
+  const std::string bytes =
+      EncodeProducers(window.Entries(), offset, window.first_abort());
   const std::string_view parts[] = {bytes};
   RETURN_IF_ERROR(file->WriteAt(0, parts));
   return file;

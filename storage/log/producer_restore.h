@@ -2,8 +2,9 @@
 //
 // It uses the latest valid snapshot at or below `trusted` and all batches after
 // it, or all batches if there is no snapshot. The result depends only on the
-// batches of the log (I5). Damaged snapshots are skipped and reported. Errors:
-// those of BatchWalk and the files.
+// batches of the log (I5). Damaged snapshots are skipped and reported, and so
+// are those for which the index of aborted transactions is not complete.
+// Errors: those of BatchWalk and the files.
 #ifndef BARNABAS_STORAGE_LOG_PRODUCER_RESTORE_H_
 #define BARNABAS_STORAGE_LOG_PRODUCER_RESTORE_H_
 
@@ -28,12 +29,20 @@ struct ProducerSource {
   std::vector<Offset> snapshots;
   // Snapshots above this offset are not used.
   Offset trusted;
+  // Compaction may have removed markers below this offset.
+  Offset tombstone_floor = Offset(0);
 };
 
 struct RestoredProducers {
   ProducerWindow window;
   // Skipped snapshots that are newer than the one used.
   std::vector<Offset> skipped_snapshots;
+  AbortedList aborted;
+  // The files of that index are known to be right below this offset.
+  Offset indexed_end;
+  // The transactions that have ended after the snapshot: first offset and
+  // marker, in the order of the markers.
+  std::vector<OffsetRange> closed;
 };
 
 absl::StatusOr<RestoredProducers> RestoreProducers(const ProducerSource& source,

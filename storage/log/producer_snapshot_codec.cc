@@ -1,9 +1,11 @@
 #include "storage/log/producer_snapshot_codec.h"
 
+#include <algorithm>
 #include <cstdint>
 
 #include "absl/container/flat_hash_map.h"
 #include "proto/types/limits.h"
+#include "proto/types/transactions.h"
 #include "storage/record/byte_order.h"
 #include "storage/record/crc32c.h"
 
@@ -14,6 +16,7 @@ constexpr int16_t kVersion = 1;
 constexpr size_t kCrcPosition = 2;
 constexpr size_t kBodyPosition = 6;
 constexpr uint32_t kWindowMagic = 0x4257494e;  // "BWIN"
+constexpr uint32_t kAbortsMagic = 0x4254584e;  // "BTXN"
 
 class Writer {
  public:
@@ -141,7 +144,9 @@ void PutWindow(const std::vector<ProducerEntry>& entries, Writer* writer) {
 
 }  // namespace
 
-std::string EncodeProducers(const std::vector<ProducerEntry>& entries) {
+std::string EncodeProducers(const std::vector<ProducerEntry>& entries,
+                            std::optional<Offset> offset,
+                            std::optional<Offset> first_abort) {
   Writer writer;
   writer.Put(kVersion);
   writer.Put(uint32_t{0});
@@ -159,6 +164,16 @@ std::string EncodeProducers(const std::vector<ProducerEntry>& entries) {
     writer.Put(entry.transaction_first_offset);
   }
   PutWindow(entries, &writer);
+  if (offset.has_value() &&
+      (first_abort.has_value() || std::any_of(entries.begin(), entries.end(),
+                                              [](const ProducerEntry& each) {
+                                                return IsTransactionalProducer(
+                                                    each.id);
+                                              }))) {
+    writer.Put(kAbortsMagic);
+    writer.Put(offset->value());
+    writer.Put(first_abort.value_or(Offset(-1)).value());
+  }
   std::string bytes = std::move(writer.out());
   record::StoreBigEndian(
       record::Crc32c(std::string_view(bytes).substr(kBodyPosition)),
@@ -166,8 +181,7 @@ std::string EncodeProducers(const std::vector<ProducerEntry>& entries) {
   return bytes;
 }
 
-std::optional<std::vector<ProducerEntry>> DecodeProducers(
-    std::string_view bytes) {
+std::optional<ProducerSnapshot> DecodeSnapshot(std::string_view bytes) {
   Reader reader(bytes);
   int16_t version = 0;
   uint32_t crc = 0;
@@ -181,10 +195,24 @@ std::optional<std::vector<ProducerEntry>> DecodeProducers(
   for (ProducerEntry& entry : entries) {
     if (!TakeEntry(&reader, &entry)) return std::nullopt;
   }
-  if (!reader.Empty() && (!TakeWindow(&reader, &entries) || !reader.Empty())) {
+  if (!reader.Empty() && !TakeWindow(&reader, &entries)) return std::nullopt;
+  if (reader.Empty()) return ProducerSnapshot{std::move(entries)};
+  uint32_t magic = 0;
+  int64_t offset = 0;
+  int64_t first_abort = 0;
+  if (!reader.Take(&magic) || magic != kAbortsMagic || !reader.Take(&offset) ||
+      !reader.Take(&first_abort) || !reader.Empty())
     return std::nullopt;
-  }
-  return entries;
+  ProducerSnapshot snapshot{std::move(entries), Offset(offset)};
+  if (first_abort >= 0) snapshot.first_abort = Offset(first_abort);
+  return snapshot;
+}
+
+std::optional<std::vector<ProducerEntry>> DecodeProducers(
+    std::string_view bytes) {
+  std::optional<ProducerSnapshot> snapshot = DecodeSnapshot(bytes);
+  if (!snapshot.has_value()) return std::nullopt;
+  return std::move(snapshot->entries);
 }
 
 }  // namespace barnabas::log

@@ -15,6 +15,11 @@
 //     i64 producer id, i32 n, n times its batches, oldest first: i32 last
 //     sequence, i64 last offset, i32 offset delta, i64 timestamp
 //
+// A third part follows if there is a transactional producer or was an abort:
+//
+//   u32 "BTXN", i64 offset of the snapshot, i64 that of the first abort marker
+//   or -1
+//
 // Decode returns nullopt for damaged bytes; the state is then rebuilt from an
 // older snapshot or from the log. A file written by Kafka has only the first
 // part and gives one batch per producer.
@@ -30,7 +35,18 @@
 
 namespace barnabas::log {
 
-std::string EncodeProducers(const std::vector<ProducerEntry>& entries);
+struct ProducerSnapshot {
+  std::vector<ProducerEntry> entries;
+  // Both are in the third part.
+  std::optional<Offset> offset = std::nullopt;
+  std::optional<Offset> first_abort = std::nullopt;
+};
+
+std::string EncodeProducers(const std::vector<ProducerEntry>& entries,
+                            std::optional<Offset> offset = std::nullopt,
+                            std::optional<Offset> first_abort = std::nullopt);
+std::optional<ProducerSnapshot> DecodeSnapshot(std::string_view bytes);
+// Returns only the entries.
 std::optional<std::vector<ProducerEntry>> DecodeProducers(
     std::string_view bytes);
 

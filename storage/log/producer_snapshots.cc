@@ -61,13 +61,11 @@ std::shared_ptr<env::File> ProducerSnapshots::Take(
   return *std::move(file);
 }
 
-absl::StatusOr<ProducerWindow> ProducerSnapshots::Restore(
-    const SegmentList& segments, int64_t now_ms) const {
-  const ProducerSource source{files_, directory_, offsets_,
-                              segments.back()->next()};
-  ASSIGN_OR_RETURN(RestoredProducers restored,
-                   RestoreProducers(source, segments, now_ms));
-  return std::move(restored.window);
+absl::StatusOr<RestoredProducers> ProducerSnapshots::Restore(
+    const SegmentList& segments, Offset tombstone_floor, int64_t now_ms) const {
+  return RestoreProducers(
+      {files_, directory_, offsets_, segments.back()->next(), tombstone_floor},
+      segments, now_ms);
 }
 
 absl::Status ProducerSnapshots::RemoveBelow(Offset offset) {

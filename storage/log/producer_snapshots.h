@@ -16,6 +16,7 @@
 #include "absl/status/statusor.h"
 #include "proto/types/offsets.h"
 #include "storage/env/file.h"
+#include "storage/log/producer_restore.h"
 #include "storage/log/producer_window.h"
 #include "storage/log/segment_list.h"
 
@@ -37,8 +38,9 @@ class ProducerSnapshots {
                                   const SegmentList& segments);
 
   // Returns the producer state at the end of `segments`.
-  absl::StatusOr<ProducerWindow> Restore(const SegmentList& segments,
-                                         int64_t now_ms) const;
+  absl::StatusOr<RestoredProducers> Restore(const SegmentList& segments,
+                                            Offset tombstone_floor,
+                                            int64_t now_ms) const;
 
   // Remove the snapshots below or above `offset`.
   absl::Status RemoveBelow(Offset offset);

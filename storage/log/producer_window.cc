@@ -96,7 +96,10 @@ absl::StatusOr<std::optional<ProducerBatch>> ProducerWindow::Check(
         "stop this producer, or start again with a new epoch");
   }
   if (header.producer_epoch > entry.epoch || entry.Last() == nullptr) {
-    if (header.base_sequence == 0) return std::nullopt;
+    // A marker alone says nothing about the sequences of its epoch.
+    const bool unknown = !strict && header.producer_epoch == entry.epoch &&
+                         header.InTransaction();
+    if (header.base_sequence == 0 || unknown) return std::nullopt;
     return OutOfOrder(header, 0);
   }
   const int32_t expected =
@@ -105,13 +108,14 @@ absl::StatusOr<std::optional<ProducerBatch>> ProducerWindow::Check(
   return CheckOldSequence(entry, header, expected);
 }
 
-void ProducerWindow::Note(const record::BatchHeader& header, int64_t now_ms) {
-  if (!header.HasProducer()) return;
+TransactionChange ProducerWindow::Note(
+    const record::BatchHeader& header, int64_t now_ms,
+    const std::optional<record::Marker>& marker) {
+  if (!header.HasProducer()) return {};
   const auto found = by_id_.find(header.producer_id);
-  if (found != by_id_.end() &&
-      header.producer_epoch < found->second->entry.epoch) {
-    return;
-  }
+  const bool outdated = found != by_id_.end() &&
+                        header.producer_epoch < found->second->entry.epoch;
+  if (outdated && !header.InTransaction()) return {};
   ProducerEntry* const entry = Touch(header.producer_id, now_ms);
   if (header.producer_epoch > entry->epoch) {
     entry->epoch = header.producer_epoch;
@@ -119,9 +123,34 @@ void ProducerWindow::Note(const record::BatchHeader& header, int64_t now_ms) {
   }
   entry->timestamp_ms = header.max_timestamp_ms;
   // Transaction markers have no sequence.
-  if (header.IsControl() || header.base_sequence < 0) return;
-  entry->Push(ProducerBatch{header.LastSequence(), header.LastOffset(),
-                            header.last_offset_delta, header.max_timestamp_ms});
+  if (!outdated && !header.IsControl() && header.base_sequence >= 0) {
+    entry->Push(ProducerBatch{header.LastSequence(), header.LastOffset(),
+                              header.last_offset_delta,
+                              header.max_timestamp_ms});
+  }
+  if (!header.InTransaction()) return {};
+  return NoteTransaction(header, marker, entry);
+}
+
+TransactionChange ProducerWindow::NoteTransaction(
+    const record::BatchHeader& header,
+    const std::optional<record::Marker>& marker, ProducerEntry* entry) {
+  if (!marker.has_value()) {
+    if (entry->IsOpen()) return {};
+    entry->transaction_first_offset = header.base_offset.value();
+    open_[header.base_offset] = entry->id;
+    return {.opened = true};
+  }
+  entry->coordinator_epoch = marker->number.value();
+  if (!entry->IsOpen()) return {};
+  const Offset first(std::exchange(entry->transaction_first_offset, -1));
+  open_.erase(first);
+  if (marker->commit) return {.closed = first};
+  first_abort_ = first_abort_.value_or(header.base_offset);
+  return {.closed = first,
+          .aborted = AbortedTransaction{
+              entry->id, first, header.base_offset,
+              open_.empty() ? header.NextOffset() : open_.begin()->first}};
 }
 
 ProducerEntry* ProducerWindow::Touch(ProducerId id, int64_t now_ms) {
@@ -132,8 +161,14 @@ ProducerEntry* ProducerWindow::Touch(ProducerId id, int64_t now_ms) {
     return &found->second->entry;
   }
   if (by_id_.size() >= kProducersPerPartitionMax) {
-    by_id_.erase(recency_.front().entry.id);
-    recency_.pop_front();
+    const auto idle = std::find_if(
+        recency_.begin(), recency_.end(),
+        [](const ActiveProducer& each) { return !each.entry.IsOpen(); });
+    // Leaders keep the open transactions below half of the limit.
+    if (idle != recency_.end()) {
+      by_id_.erase(idle->entry.id);
+      recency_.erase(idle);
+    }
   }
   ProducerEntry entry;
   entry.id = id;
@@ -144,21 +179,29 @@ ProducerEntry* ProducerWindow::Touch(ProducerId id, int64_t now_ms) {
 }
 
 void ProducerWindow::Expire(int64_t before_ms) {
-  while (!recency_.empty() && recency_.front().heard_ms < before_ms) {
-    by_id_.erase(recency_.front().entry.id);
-    recency_.pop_front();
+  for (auto each = recency_.begin();
+       each != recency_.end() && each->heard_ms < before_ms;) {
+    if (each->entry.IsOpen()) {
+      ++each;
+    } else {
+      by_id_.erase(each->entry.id);
+      each = recency_.erase(each);
+    }
   }
 }
 
 void ProducerWindow::Clear() {
   by_id_.clear();
   recency_.clear();
+  open_.clear();
+  first_abort_.reset();
 }
 
 const ProducerEntry* ProducerWindow::Find(ProducerId id,
                                           int64_t since_ms) const {
   const auto found = by_id_.find(id);
-  if (found == by_id_.end() || found->second->heard_ms < since_ms) {
+  if (found == by_id_.end() ||
+      (found->second->heard_ms < since_ms && !found->second->entry.IsOpen())) {
     return nullptr;
   }
   return &found->second->entry;
@@ -176,6 +219,8 @@ void ProducerWindow::Restore(const std::vector<ProducerEntry>& entries,
   Clear();
   for (const ProducerEntry& entry : entries) {
     *Touch(entry.id, now_ms) = entry;
+    if (entry.IsOpen())
+      open_[Offset(entry.transaction_first_offset)] = entry.id;
   }
 }
 

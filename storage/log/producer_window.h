@@ -14,7 +14,8 @@
 // There are at most kProducersPerPartitionMax producers; the least recently
 // active is removed first, and Expire removes idle ones. Activity is measured
 // with this process's clock, because timestamps of records can be years old. It
-// uses no clock or I/O itself, and the owner provides the locking.
+// uses no clock or I/O itself, and the owner provides the locking. A producer
+// with an open transaction is never removed.
 //
 // Within an epoch, sequences increase without gaps (I2), and a repetition of
 // any of the last five batches gets the original offsets (I3).
@@ -24,6 +25,7 @@
 #include <array>
 #include <cstdint>
 #include <list>
+#include <map>
 #include <optional>
 #include <vector>
 
@@ -33,7 +35,9 @@
 #include "proto/types/limits.h"
 #include "proto/types/offsets.h"
 #include "storage/env/clock.h"
+#include "storage/log/aborted_index.h"
 #include "storage/record/batch_header.h"
+#include "storage/record/marker.h"
 
 namespace barnabas::log {
 
@@ -58,8 +62,12 @@ struct ProducerEntry {
   int32_t count = 0;
   // Timestamp of the last batch, for the snapshot.
   int64_t timestamp_ms = -1;
+  // The number in the last marker, and the first offset of the open
+  // transaction, or -1. Kafka's snapshot has these two fields.
   int32_t coordinator_epoch = -1;
   int64_t transaction_first_offset = -1;
+
+  bool IsOpen() const { return transaction_first_offset >= 0; }
 
   const ProducerBatch* Last() const {
     return count == 0 ? nullptr : &batches[static_cast<size_t>(count) - 1];
@@ -73,6 +81,15 @@ struct ProducerEntry {
 inline int64_t ProducerTimeMs(const env::Clock& clock) {
   return absl::ToInt64Milliseconds(clock.Monotonic());
 }
+
+// How a batch changes the transactions of a log.
+struct TransactionChange {
+  // The batch is the first one of a transaction.
+  bool opened = false;
+  // The batch is the marker of the transaction that began here.
+  std::optional<Offset> closed = std::nullopt;
+  std::optional<AbortedTransaction> aborted = std::nullopt;
+};
 
 class ProducerWindow {
  public:
@@ -89,8 +106,10 @@ class ProducerWindow {
       const record::BatchHeader& header, bool strict) const;
 
   // Adds a batch of the log, with its final offsets. Ignores batches without a
-  // producer or with an older epoch.
-  void Note(const record::BatchHeader& header, int64_t now_ms);
+  // producer or with an older epoch. `marker` is the content of a marker.
+  TransactionChange Note(
+      const record::BatchHeader& header, int64_t now_ms,
+      const std::optional<record::Marker>& marker = std::nullopt);
 
   // Removes producers that were last active before `before_ms`.
   void Expire(int64_t before_ms);
@@ -106,6 +125,12 @@ class ProducerWindow {
 
   int32_t size() const { return static_cast<int32_t>(by_id_.size()); }
 
+  // The producers of the open transactions, by first offset.
+  const std::map<Offset, ProducerId>& open() const { return open_; }
+  // The offset of the first marker that has aborted records, if there is one.
+  std::optional<Offset> first_abort() const { return first_abort_; }
+  void SetFirstAbort(std::optional<Offset> offset) { first_abort_ = offset; }
+
  private:
   struct ActiveProducer {
     ProducerEntry entry;
@@ -113,6 +138,9 @@ class ProducerWindow {
   };
   using Recency = std::list<ActiveProducer>;
 
+  TransactionChange NoteTransaction(const record::BatchHeader& header,
+                                    const std::optional<record::Marker>& marker,
+                                    ProducerEntry* entry);
   // Returns the entry of a producer and makes it the most recent one. Creates
   // it if necessary.
   ProducerEntry* Touch(ProducerId id, int64_t now_ms);
@@ -120,6 +148,8 @@ class ProducerWindow {
   // Least recent first.
   Recency recency_;
   absl::flat_hash_map<ProducerId, Recency::iterator> by_id_;
+  std::map<Offset, ProducerId> open_;
+  std::optional<Offset> first_abort_;
 };
 
 }  // namespace barnabas::log

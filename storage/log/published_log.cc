@@ -2,12 +2,14 @@
 
 #include <algorithm>
 
+#include "proto/types/seeded_bug.h"
 #include "proto/types/status_macros.h"
 
 namespace barnabas::log {
 
 PublishedLog::PublishedLog(std::string directory, const RecoveredLog& recovered)
     : directory_(std::move(directory)) {
+  SetTransactions(recovered.producers, recovered.closed, recovered.aborted);
   absl::MutexLock lock(&mutex_);
   segments_ = std::make_shared<const SegmentList>(recovered.segments);
   epochs_ = std::make_shared<const EpochHistory>(recovered.epochs);
@@ -48,7 +50,10 @@ absl::StatusOr<LogReader::Snapshot> PublishedLog::SnapshotFor(
   absl::MutexLock lock(&mutex_);
   ASSIGN_OR_RETURN(const Offset end,
                    LogReader::ReadableEnd(facts_, from, directory_));
-  return LogReader::Snapshot{segments_, facts_.log_start, end, era_, epochs_};
+  return LogReader::Snapshot{
+      segments_, facts_.log_start,
+      end,       era_,
+      epochs_,   facts_.aborts_end > from ? aborted_ : nullptr};
 }
 
 LogReader::Snapshot PublishedLog::WholeSnapshot() const {
@@ -58,8 +63,19 @@ LogReader::Snapshot PublishedLog::WholeSnapshot() const {
 }
 
 bool PublishedLog::Append(const record::BatchHeader& header,
-                          const Counts& counts) {
+                          const Counts& counts,
+                          const TransactionChange& change) {
   absl::MutexLock lock(&mutex_);
+  if (change.opened) {
+    unstable_[header.base_offset] = header.producer_id;
+    has_unstable_ = true;
+  }
+  if (change.closed.has_value())
+    closed_.push_back({*change.closed, header.base_offset});
+  if (change.aborted.has_value()) {
+    aborted_->Add(*change.aborted);
+    facts_.aborts_end = header.NextOffset();
+  }
   const bool news = header.leader_epoch > facts_.last_epoch;
   if (news) {
     auto epochs = std::make_shared<EpochHistory>(*epochs_);
@@ -75,8 +91,10 @@ bool PublishedLog::Append(const record::BatchHeader& header,
 }
 
 void PublishedLog::Publish(SegmentList segments, Offset start, Offset end,
-                           const Counts& counts) {
+                           const Counts& counts,
+                           std::shared_ptr<AbortedIndex> aborted) {
   absl::MutexLock lock(&mutex_);
+  if (aborted != nullptr) aborted_.swap(aborted);
   facts_.log_start = start;
   facts_.log_end = end;
   facts_.durable_end = std::clamp(facts_.durable_end, start, end);
@@ -88,6 +106,38 @@ void PublishedLog::Publish(SegmentList segments, Offset start, Offset end,
   facts_.last_epoch = epochs_->last();
   facts_.unsynced_bytes = counts.unsynced_bytes;
   segments_ = std::make_shared<const SegmentList>(std::move(segments));
+}
+
+void PublishedLog::SetTransactions(const ProducerWindow& window,
+                                   const std::vector<OffsetRange>& closed,
+                                   AbortedList aborted) {
+  absl::MutexLock lock(&mutex_);
+  facts_.aborts_end =
+      aborted.empty() ? Offset(0) : aborted.back().marker.Next();
+  aborted_ = std::make_shared<AbortedIndex>(std::move(aborted));
+  unstable_ = {window.open().begin(), window.open().end()};
+  closed_.assign(closed.begin(), closed.end());
+  for (const OffsetRange& each : closed) unstable_[each.begin] = std::nullopt;
+  has_unstable_ = !unstable_.empty();
+}
+
+std::shared_ptr<const AbortedIndex> PublishedLog::aborted() const {
+  absl::MutexLock lock(&mutex_);
+  return aborted_;
+}
+
+PartitionLog::Stable PublishedLog::StableEnd(Offset high_watermark) const {
+  if (!has_unstable_) return {high_watermark};
+  absl::MutexLock lock(&mutex_);
+  while (!closed_.empty() && (closed_.front().end < high_watermark ||
+                              SEEDED_BUG(kStableBeforeMarkerIsCommitted))) {
+    unstable_.erase(closed_.front().begin);
+    closed_.pop_front();
+  }
+  has_unstable_ = !unstable_.empty();
+  if (unstable_.empty() || unstable_.begin()->first >= high_watermark)
+    return {high_watermark};
+  return {unstable_.begin()->first, unstable_.begin()->second};
 }
 
 void PublishedLog::SetDurable(Offset end, Offset synced_end,

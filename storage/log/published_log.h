@@ -8,11 +8,15 @@
 #ifndef BARNABAS_STORAGE_LOG_PUBLISHED_LOG_H_
 #define BARNABAS_STORAGE_LOG_PUBLISHED_LOG_H_
 
+#include <atomic>
 #include <cstdint>
+#include <list>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "absl/base/thread_annotations.h"
 #include "absl/status/statusor.h"
@@ -50,11 +54,22 @@ class PublishedLog {
     int32_t producers = 0;
   };
   // A batch was appended. Returns whether it began an epoch.
-  bool Append(const record::BatchHeader& header, const Counts& counts)
-      ABSL_LOCKS_EXCLUDED(mutex_);
-  // Sets the segments, start and end of the log.
+  bool Append(const record::BatchHeader& header, const Counts& counts,
+              const TransactionChange& change = {}) ABSL_LOCKS_EXCLUDED(mutex_);
+  // Sets the segments, start and end of the log, and `aborted` unless it is
+  // null.
   void Publish(SegmentList segments, Offset start, Offset end,
-               const Counts& counts) ABSL_LOCKS_EXCLUDED(mutex_);
+               const Counts& counts,
+               std::shared_ptr<AbortedIndex> aborted = nullptr)
+      ABSL_LOCKS_EXCLUDED(mutex_);
+  // Replaces the transactions; see RestoredProducers.
+  void SetTransactions(const ProducerWindow& window,
+                       const std::vector<OffsetRange>& closed,
+                       AbortedList aborted) ABSL_LOCKS_EXCLUDED(mutex_);
+  std::shared_ptr<const AbortedIndex> aborted() const
+      ABSL_LOCKS_EXCLUDED(mutex_);
+  PartitionLog::Stable StableEnd(Offset high_watermark) const
+      ABSL_LOCKS_EXCLUDED(mutex_);
   void SetDurable(Offset end, Offset synced_end, int64_t unsynced_bytes)
       ABSL_LOCKS_EXCLUDED(mutex_);
   void SetFailed() ABSL_LOCKS_EXCLUDED(mutex_);
@@ -73,6 +88,15 @@ class PublishedLog {
   std::shared_ptr<const EpochHistory> epochs_ ABSL_GUARDED_BY(mutex_);
   Facts facts_ ABSL_GUARDED_BY(mutex_);
   int64_t era_ ABSL_GUARDED_BY(mutex_) = 0;
+  // Its lock is taken after `mutex_`.
+  std::shared_ptr<AbortedIndex> aborted_ ABSL_GUARDED_BY(mutex_);
+  // By first offset, the transactions without a marker below the last high
+  // watermark. Those with a marker are in `closed_` too.
+  mutable std::map<Offset, std::optional<ProducerId>> unstable_
+      ABSL_GUARDED_BY(mutex_);
+  mutable std::list<OffsetRange> closed_ ABSL_GUARDED_BY(mutex_);
+  // Whether `unstable_` has entries. Saves most logs the lock.
+  mutable std::atomic<bool> has_unstable_ = false;
 };
 
 }  // namespace barnabas::log

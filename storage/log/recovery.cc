@@ -12,6 +12,7 @@
 #include "proto/types/status_macros.h"
 #include "proto/types/text.h"
 #include "proto/types/units.h"
+#include "storage/log/aborted_files.h"
 #include "storage/log/checkpoint_file.h"
 #include "storage/log/cut_file.h"
 #include "storage/log/file_names.h"
@@ -74,6 +75,8 @@ absl::StatusOr<RecoveredLog> Recovery::Run() {
     RETURN_IF_ERROR(SealAllButLast());
   }
   RETURN_IF_ERROR(RemoveLeftovers());
+  RETURN_IF_ERROR(AbortedFiles(files_, options_.directory)
+                      .KeepBelow(plan_.segments, result_.indexed_end));
   if (plan_.segments.empty() || plan_.end() < plan_.log_start) {
     RETURN_IF_ERROR(BeginEmpty());
   }
@@ -120,8 +123,11 @@ Offset Recovery::FindTombstoneFloor() const {
 }
 
 absl::Status Recovery::RestoreWindow() {
-  const ProducerSource source{files_, options_.directory,
-                              plan_.listing.snapshots, plan_.trusted_end};
+  const absl::StatusOr<std::optional<Offset>> floor =
+      ReadOffsetFile(files_, options_.directory, kTombstoneFloorFileName);
+  const ProducerSource source{
+      files_, options_.directory, plan_.listing.snapshots, plan_.trusted_end,
+      floor.ok() ? floor->value_or(Offset(0)) : plan_.trusted_end};
   absl::StatusOr<RestoredProducers> restored =
       RestoreProducers(source, plan_.segments, ProducerTimeMs(*options_.clock));
   if (CodeOf(restored.status()) == ErrorCode::kCorruptRecord) {
@@ -130,6 +136,9 @@ absl::Status Recovery::RestoreWindow() {
   }
   RETURN_IF_ERROR(restored.status());
   result_.producers = std::move(restored->window);
+  result_.aborted = std::move(restored->aborted);
+  result_.indexed_end = restored->indexed_end;
+  result_.closed = std::move(restored->closed);
   useless_snapshots_ = std::move(restored->skipped_snapshots);
   if (options_.clean) return absl::OkStatus();
   // A snapshot at the durable point may be newer than the last sync. No later
@@ -255,6 +264,9 @@ absl::Status Recovery::BeginEmpty() {
   plan_.segments.clear();
   plan_.epochs = EpochHistory();
   result_.producers.Clear();
+  result_.aborted.clear();
+  result_.closed.clear();
+  result_.indexed_end = plan_.log_start;
   ASSIGN_OR_RETURN(
       std::shared_ptr<Segment> segment,
       CreateSegment(files_, options_.directory, plan_.log_start, NowMs()));

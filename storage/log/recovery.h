@@ -41,6 +41,10 @@ struct RecoveredLog {
   SegmentList segments;
   EpochHistory epochs;
   ProducerWindow producers;
+  // See RestoredProducers.
+  AbortedList aborted;
+  Offset indexed_end;
+  std::vector<OffsetRange> closed;
   // The log is compacted below this offset; the log start if not known.
   Offset clean_end;
   // See PartitionLog::Facts.

@@ -36,6 +36,17 @@ int64_t SizeOf(const SegmentList& segments) {
 absl::Status WalkHeaders(
     const SegmentList& segments, Offset from,
     absl::FunctionRef<void(const record::BatchHeader&)> visit) {
+  return WalkBatches(segments, from,
+                     [&](const Segment&, const BatchWalk::Step& step) {
+                       visit(step.header);
+                       return absl::OkStatus();
+                     });
+}
+
+absl::Status WalkBatches(
+    const SegmentList& segments, Offset from,
+    absl::FunctionRef<absl::Status(const Segment&, const BatchWalk::Step&)>
+        visit) {
   for (size_t i = FindSegment(segments, from); i < segments.size(); ++i) {
     const Segment& segment = *segments[i];
     int64_t position = 0;
@@ -47,7 +58,7 @@ absl::Status WalkHeaders(
     while (true) {
       ASSIGN_OR_RETURN(const std::optional<BatchWalk::Step> step, walk.Next());
       if (!step.has_value()) break;
-      visit(step->header);
+      RETURN_IF_ERROR(visit(segment, *step));
     }
   }
   return absl::OkStatus();

@@ -15,6 +15,7 @@
 #include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
 #include "proto/types/offsets.h"
+#include "storage/log/batch_walk.h"
 #include "storage/log/segment.h"
 #include "storage/record/batch_header.h"
 
@@ -32,6 +33,12 @@ int64_t SizeOf(const SegmentList& segments);
 absl::Status WalkHeaders(
     const SegmentList& segments, Offset from,
     absl::FunctionRef<void(const record::BatchHeader&)> visit);
+
+// The same with the place of each batch. An error of `visit` ends the walk.
+absl::Status WalkBatches(
+    const SegmentList& segments, Offset from,
+    absl::FunctionRef<absl::Status(const Segment&, const BatchWalk::Step&)>
+        visit);
 
 }  // namespace barnabas::log
 

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <limits>
+#include <set>
 #include <string>
 
 #include "absl/strings/str_cat.h"
@@ -27,6 +28,8 @@ SegmentedLog::SegmentedLog(const Options& options, RecoveredLog recovered)
       producers_(std::move(recovered.producers)),
       snapshots_(options.files, options.directory,
                  std::move(recovered.snapshots)),
+      aborted_files_(options.files, options.directory),
+      indexed_end_(recovered.indexed_end),
       ledger_(options.files, options.directory, std::move(recovered.marks),
               recovered.point),
       link_(options.journal, options.key, recovered.point.end),
@@ -69,7 +72,7 @@ absl::StatusOr<AppendOutcome> SegmentedLog::AppendAsLeader(
   }
   header.base_offset = before.log_end;
   header.leader_epoch = epoch;
-  RETURN_IF_ERROR(Write(header, now_ms));
+  RETURN_IF_ERROR(Write(input, header, now_ms));
   AppendOutcome outcome{header.base_offset, header.NextOffset(), false,
                         std::nullopt, header};
   if (stamp) outcome.append_time_ms = now_ms;
@@ -82,7 +85,7 @@ absl::Status SegmentedLog::AppendAsFollower(const AppendInput& input) {
   RETURN_IF_ERROR(CheckFollows(input.header, before.log_end, before.last_epoch,
                                config_.offset_gaps));
   GatherParts(input.slices);
-  return Write(input.header, options_.clock->WallMs());
+  return Write(input, input.header, options_.clock->WallMs());
 }
 
 void SegmentedLog::GatherParts(absl::Span<const std::string_view> slices) {
@@ -94,8 +97,13 @@ void SegmentedLog::GatherParts(absl::Span<const std::string_view> slices) {
   }
 }
 
-absl::Status SegmentedLog::Write(const record::BatchHeader& header,
+absl::Status SegmentedLog::Write(const AppendInput& input,
+                                 const record::BatchHeader& header,
                                  int64_t now_ms) {
+  std::optional<record::Marker> marker;
+  if (header.IsMarker()) {
+    ASSIGN_OR_RETURN(marker, record::ReadMarker(input.header, input.slices));
+  }
   if (active_->size() > 0 &&
       MustRoll(*active_, header, config_, options_.seed, now_ms)) {
     RETURN_IF_ERROR(Roll(now_ms));
@@ -118,11 +126,12 @@ absl::Status SegmentedLog::Write(const record::BatchHeader& header,
   const absl::Status status = active_->Append(
       header, parts_, config_.index_interval_bytes, reserve_bytes_max);
   if (!status.ok()) return OnWriteFailed(status);
-  producers_.Note(header, ProducerTimeMs(*options_.clock));
+  const TransactionChange change =
+      producers_.Note(header, ProducerTimeMs(*options_.clock), marker);
   ledger_.NoteAppended(header.SizeBytes());
   link_.NoteWritten(header, journaled ? &entry : nullptr, parts_);
   snapshots_.NoteAppended(header.SizeBytes());
-  if (published_.Append(header, Counts())) ledger_.NoteEpochsChanged();
+  if (published_.Append(header, Counts(), change)) ledger_.NoteEpochsChanged();
   return absl::OkStatus();
 }
 
@@ -167,16 +176,41 @@ absl::Status SegmentedLog::Roll(int64_t now_ms) {
   SegmentList segments = Segments();
   segments.push_back(*std::move(next));
   ledger_.NoteNamesChanged();
-  if (auto file = snapshots_.Take(producers_, end, segments)) {
-    ledger_.AddDirty({std::move(file)});
-  }
+  TakeSnapshot(end, segments);
   Publish(std::move(segments), facts().log_start, end);
   return absl::OkStatus();
 }
 
-void SegmentedLog::Publish(SegmentList segments, Offset start, Offset end) {
+bool SegmentedLog::StoreAborted(const SegmentList& segments,
+                                OffsetRange range) {
+  if (!producers_.first_abort().has_value()) return true;
+  range.begin = std::max(range.begin, *producers_.first_abort());
+  auto written = aborted_files_.Store(*published_.aborted(), segments, range);
+  if (!written.ok()) {
+    LOG(WARNING) << "Cannot write the index of aborted transactions of "
+                 << options_.directory
+                 << "; the next start reads more of the log: "
+                 << written.status().message();
+    return false;
+  }
+  ledger_.AddDirty(*std::move(written));
+  ledger_.NoteNamesChanged();
+  return true;
+}
+
+bool SegmentedLog::TakeSnapshot(Offset end, const SegmentList& segments) {
+  if (StoreAborted(segments, {indexed_end_, end})) indexed_end_ = end;
+  std::shared_ptr<env::File> file = snapshots_.Take(producers_, end, segments);
+  if (file == nullptr) return false;
+  ledger_.AddDirty({std::move(file)});
+  return true;
+}
+
+void SegmentedLog::Publish(SegmentList segments, Offset start, Offset end,
+                           std::shared_ptr<AbortedIndex> aborted) {
   active_ = segments.back();
-  published_.Publish(std::move(segments), start, end, Counts());
+  published_.Publish(std::move(segments), start, end, Counts(),
+                     std::move(aborted));
 }
 
 absl::StatusOr<ReadOutcome> SegmentedLog::Read(
@@ -184,8 +218,13 @@ absl::StatusOr<ReadOutcome> SegmentedLog::Read(
     absl::FunctionRef<char*(size_t)> allocate) const {
   absl::ReaderMutexLock cut_lock(&cut_mutex_);
   ASSIGN_OR_RETURN(LogReader::Snapshot snapshot, published_.SnapshotFor(from));
-  return LogReader(std::move(snapshot))
-      .ReadBatches(from, end, bytes_max, cursor, allocate);
+  const auto aborted = std::move(snapshot.aborted);
+  ASSIGN_OR_RETURN(ReadOutcome outcome,
+                   LogReader(std::move(snapshot))
+                       .ReadBatches(from, end, bytes_max, cursor, allocate));
+  if (aborted != nullptr)
+    outcome.aborted = aborted->Overlapping({from, outcome.next_offset});
+  return outcome;
 }
 
 absl::StatusOr<RangeOutcome> SegmentedLog::ReadRange(
@@ -193,9 +232,12 @@ absl::StatusOr<RangeOutcome> SegmentedLog::ReadRange(
     absl::FunctionRef<char*(size_t)> allocate) const {
   absl::ReaderMutexLock cut_lock(&cut_mutex_);
   ASSIGN_OR_RETURN(LogReader::Snapshot snapshot, published_.SnapshotFor(from));
+  const auto aborted = std::move(snapshot.aborted);
   ASSIGN_OR_RETURN(RangeOutcome outcome,
                    LogReader(std::move(snapshot))
                        .ReadRange(from, end, limits, cursor, allocate));
+  if (aborted != nullptr)
+    outcome.aborted = aborted->Overlapping({from, outcome.next_offset});
   if (outcome.range.has_value()) {
     outcome.range->truncations = truncations_;
     outcome.range->truncations_seen = *truncations_;
@@ -284,12 +326,8 @@ std::unique_ptr<FlushJob> SegmentedLog::StartRound(bool background) {
   if (ledger_.in_flight()) return nullptr;
   // An incomplete index only causes more work at the next start.
   active_->index().WritePending().IgnoreError();
-  if (snapshots_.IsDue()) {
-    if (auto file = snapshots_.Take(producers_, active_->next(), Segments())) {
-      ledger_.AddDirty({std::move(file)});
-      ledger_.NoteNamesChanged();
-    }
-  }
+  if (snapshots_.IsDue() && TakeSnapshot(active_->next(), Segments()))
+    ledger_.NoteNamesChanged();
   link_.NoteSyncStarted();
   const Journal* const journal = options_.journal;
   return ledger_.Start(
@@ -389,8 +427,13 @@ absl::StatusOr<std::unique_ptr<CompactionJob>> SegmentedLog::StartCompaction(
   work.filter.secret = request.secret;
   work.filter.keep_tombstones = request.keep_tombstones;
   work.filter.tombstones_end = request.tombstones_end;
+  work.filter.aborted = published_.aborted()->Overlapping(
+      {work.segments.front()->base(), range.end});
   work.tombstone_floor = facts().tombstone_floor;
   for (const ProducerEntry& producer : producers_.Entries()) {
+    if (IsTransactionalProducer(producer.id))
+      work.filter.last_markers[producer.id] =
+          TransactionNumber(producer.coordinator_epoch);
     for (int32_t i = 0; i < producer.count; ++i) {
       work.filter.remembered.insert(
           producer.batches[static_cast<size_t>(i)].last_offset);
@@ -421,6 +464,16 @@ absl::StatusOr<bool> SegmentedLog::AdvanceCompaction(CompactionJob* job,
   }
   if (pass->over()) clean_end_ = pass->report().clean_end;
   if (!pass->awaits_swap()) return pass->over();
+  const OffsetRange group = pass->group();
+  const std::set<Offset> expired = pass->TakeExpiredAborts();
+  absl::Status unindexed;
+  if (producers_.first_abort().has_value())
+    unindexed = aborted_files_.Remove(segments, group);
+  // An entry without its marker would hide the producer's later records from
+  // Kafka's clients.
+  if (unindexed.ok() && !expired.empty())
+    unindexed = options_.files->SyncDirectory(options_.directory);
+  if (!unindexed.ok()) return Fail(unindexed);
   absl::MutexLock swap_lock(&swap_mutex_);
   absl::StatusOr<SegmentList> after = pass->Swap(segments);
   if (!after.ok()) return Fail(after.status());
@@ -428,7 +481,14 @@ absl::StatusOr<bool> SegmentedLog::AdvanceCompaction(CompactionJob* job,
   // Before readers see the segments without the tombstones.
   published_.SetTombstoneFloor(pass->tombstone_floor());
   const Facts now = facts();
-  Publish(*std::move(after), now.log_start, now.log_end);
+  Publish(*after, now.log_start, now.log_end,
+          expired.empty() ? nullptr
+                          : published_.aborted()->Without(
+                                [&](const AbortedTransaction& each) {
+                                  return expired.contains(each.marker);
+                                }));
+  if (!StoreAborted(*after, group))
+    indexed_end_ = std::min(indexed_end_, group.begin);
   ledger_.NoteNamesChanged();
   const SegmentList replaced = pass->TakeReplaced();
   ledger_.Forget(replaced);
@@ -437,11 +497,15 @@ absl::StatusOr<bool> SegmentedLog::AdvanceCompaction(CompactionJob* job,
   return false;
 }
 
+const ProducerEntry* SegmentedLog::FindEntry(ProducerId id) const {
+  // The next append removes expired producers.
+  return producers_.Find(
+      id, ProducerTimeMs(*options_.clock) - config_.producer_expiration_ms);
+}
+
 std::optional<PartitionLog::LastProduced> SegmentedLog::FindProducer(
     ProducerId id) const {
-  // The next append removes expired producers.
-  const ProducerEntry* const producer = producers_.Find(
-      id, ProducerTimeMs(*options_.clock) - config_.producer_expiration_ms);
+  const ProducerEntry* const producer = FindEntry(id);
   if (producer == nullptr || producer->Last() == nullptr) return std::nullopt;
   return LastProduced{producer->epoch, producer->Last()->last_sequence,
                       producer->Last()->last_offset};
@@ -455,9 +519,7 @@ absl::Status SegmentedLog::Close() {
       active_->Seal();
   if (!sealed.ok()) return Fail(sealed.status());
   ledger_.AddDirty(*std::move(sealed));
-  if (auto file = snapshots_.Take(producers_, end.end, Segments())) {
-    ledger_.AddDirty({std::move(file)});
-  }
+  TakeSnapshot(end.end, Segments());
   ledger_.NoteNamesChanged();
   absl::Status status = ledger_.SyncAll(end, active_->file().get());
   if (status.ok())

@@ -23,6 +23,7 @@
 #include "absl/status/statusor.h"
 #include "absl/synchronization/mutex.h"
 #include "absl/types/span.h"
+#include "storage/log/aborted_files.h"
 #include "storage/log/deleted_segments.h"
 #include "storage/log/flush_tracker.h"
 #include "storage/log/journal_link.h"
@@ -74,6 +75,11 @@ class SegmentedLog : public PartitionLog, private LogMaintenance {
     return published_.WholeSnapshot().epochs->EpochAt(offset);
   }
   std::optional<LastProduced> FindProducer(ProducerId id) const override;
+  const ProducerEntry* FindEntry(ProducerId id) const override;
+  const ProducerWindow& producers() const override { return producers_; }
+  Stable StableEnd(Offset high_watermark) const override {
+    return published_.StableEnd(high_watermark);
+  }
   LogMaintenance& cleaning() override { return *this; }
   void SetConfig(const LogConfig& config) override { config_ = config; }
   absl::Status Close() override;
@@ -89,7 +95,13 @@ class SegmentedLog : public PartitionLog, private LogMaintenance {
   absl::StatusOr<Offset> RollActive(RollWhen when) override;
   absl::AnyInvocable<void()> TakeDeleted() override;
 
-  absl::Status Write(const record::BatchHeader& header, int64_t now_ms);
+  // `input` has the batch as it arrived, and `header` as it is stored.
+  absl::Status Write(const AppendInput& input,
+                     const record::BatchHeader& header, int64_t now_ms);
+  // Writes a producer snapshot at `end`, and the index files that it needs.
+  // Returns whether there is a new snapshot.
+  bool TakeSnapshot(Offset end, const SegmentList& segments);
+  bool StoreAborted(const SegmentList& segments, OffsetRange range);
   // Sets parts_ to the space for the header and the rest of `slices`.
   void GatherParts(absl::Span<const std::string_view> slices);
   absl::Status Roll(int64_t now_ms);
@@ -122,7 +134,8 @@ class SegmentedLog : public PartitionLog, private LogMaintenance {
   // compacted.
   absl::Status LowerCompactedEnds(Offset end);
   absl::Status LowerOffsetFile(std::string_view name, Offset end) const;
-  void Publish(SegmentList segments, Offset start, Offset end);
+  void Publish(SegmentList segments, Offset start, Offset end,
+               std::shared_ptr<AbortedIndex> aborted = nullptr);
   void PublishDurable() {
     published_.SetDurable(link_.durable_end(), ledger_.point().end,
                           link_.undurable_bytes());
@@ -155,6 +168,9 @@ class SegmentedLog : public PartitionLog, private LogMaintenance {
   std::shared_ptr<Segment> active_;
   ProducerWindow producers_;
   ProducerSnapshots snapshots_;
+  const AbortedFiles aborted_files_;
+  // These files are complete below this offset.
+  Offset indexed_end_;
   FlushTracker ledger_;
   JournalLink link_;
   std::vector<std::string_view> parts_;

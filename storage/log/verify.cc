@@ -11,6 +11,7 @@
 #include "proto/types/status_macros.h"
 #include "proto/types/text.h"
 #include "proto/types/topic_partition.h"
+#include "storage/log/aborted_files.h"
 #include "storage/log/checkpoint_file.h"
 #include "storage/log/durable_point.h"
 #include "storage/log/epoch_history.h"
@@ -346,6 +347,11 @@ void LogVerifier::CheckSnapshots() {
     if (!bytes.ok() || !DecodeProducers(**bytes).has_value()) {
       Report(FindingKind::kRebuildable, path, 0, "it is damaged");
     }
+  }
+  for (const Offset base : listing_.segments) {
+    const std::string path = Path(base, kAbortedIndexSuffix);
+    if (files_->Exists(path) && !ReadAbortedFile(files_, path).has_value())
+      Report(FindingKind::kRebuildable, path, 0, "it is damaged");
   }
 }
 

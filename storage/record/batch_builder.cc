@@ -190,6 +190,8 @@ std::string BatchBuilder::Finish(const Producer& producer) {
   header.length = static_cast<int32_t>(batch.size() - kBatchOverheadBytes);
   header.leader_epoch = kNoLeaderEpoch;
   header.attributes = static_cast<int16_t>(codec_);
+  if (IsTransactionalProducer(producer.id))
+    header.attributes |= kTransactionalBit;
   header.last_offset_delta = record_count_ - 1;
   header.base_timestamp_ms = base_timestamp_ms_;
   header.max_timestamp_ms = max_timestamp_ms_;
@@ -213,6 +215,8 @@ void BatchBuilder::Reset() {
 void Restamp(std::string* batch, const BatchBuilder::Producer& producer) {
   std::optional<BatchHeader> header = BatchHeader::Parse(*batch);
   CHECK(header.has_value()) << "Restamp needs a finished batch";
+  if (IsTransactionalProducer(producer.id))
+    header->attributes |= kTransactionalBit;
   header->producer_id = producer.id;
   header->producer_epoch = producer.epoch;
   header->base_sequence = producer.base_sequence;

@@ -24,7 +24,8 @@
 
 namespace barnabas::record {
 
-// The producer of a batch and its position in the producer's sequence.
+// The producer of a batch and its position in the producer's sequence. The id
+// of a transactional producer also sets the transactional bit.
 struct BatchProducer {
   ProducerId id = kNoProducer;
   ProducerEpoch epoch = kNoProducerEpoch;

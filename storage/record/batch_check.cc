@@ -140,13 +140,17 @@ absl::Status CheckProduced(const BatchHeader& header, int64_t bytes_max) {
   if (header.HasDeleteHorizon()) {
     return Invalid("clients may not set a delete horizon");
   }
-  // If it were stored, every consumer would read it, even if the transaction is
-  // aborted later.
-  if (header.IsTransactional()) {
-    return MakeError(ErrorCode::kUnsupportedFeature,
-                     "batch refused: it belongs to a transaction, which this "
-                     "version does not support",
-                     "configure the producer without a transactional id");
+  // A batch with only one of the two signs would be read although its
+  // transaction is aborted.
+  if (header.IsTransactional() != IsTransactionalProducer(header.producer_id)) {
+    return MakeError(ErrorCode::kInvalidRecord,
+                     header.IsTransactional()
+                         ? "batch refused: it has the transactional bit, but "
+                           "not the id of a transactional producer"
+                         : "batch refused: it has the id of a transactional "
+                           "producer, but is not part of a transaction",
+                     "use the same transactional id to initialise the producer "
+                     "and to produce");
   }
   if ((header.attributes & ~kKnownAttributes) != 0) {
     return Invalid(absl::StrCat("attributes are ", header.attributes,

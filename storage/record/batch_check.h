@@ -27,10 +27,10 @@ namespace barnabas::record {
 absl::StatusOr<BatchHeader> CheckBatch(
     absl::Span<const std::string_view> slices);
 
-// Checks the additional rules for batches from clients: no control bit, no
-// transaction (UNSUPPORTED_FEATURE), no delete horizon, at least one record,
-// record_count == last_offset_delta + 1, an epoch and a sequence if there is a
-// producer id, at most `bytes_max` bytes.
+// Checks the additional rules for batches from clients: no control bit, the
+// transactional bit exactly with such a producer id, no delete horizon, at
+// least one record, record_count == last_offset_delta + 1, an epoch and a
+// sequence if there is a producer id, at most `bytes_max` bytes.
 absl::Status CheckProduced(const BatchHeader& header, int64_t bytes_max);
 
 // Decompresses one contiguous batch and checks every record: offset deltas

@@ -25,6 +25,7 @@
 
 #include "proto/types/ids.h"
 #include "proto/types/offsets.h"
+#include "proto/types/transactions.h"
 
 namespace barnabas::record {
 
@@ -83,6 +84,12 @@ struct BatchHeader {
   bool IsControl() const { return (attributes & (1 << 5)) != 0; }
   bool HasDeleteHorizon() const { return (attributes & (1 << 6)) != 0; }
   bool HasProducer() const { return producer_id != kNoProducer; }
+  // Whether the batch is a part or the marker of a transaction. Early versions
+  // stored batches with the transactional bit, but never issued such ids (T16).
+  bool InTransaction() const {
+    return IsTransactional() && IsTransactionalProducer(producer_id);
+  }
+  bool IsMarker() const { return IsControl() && InTransaction(); }
   // base_sequence + last_offset_delta, where 0 follows 2^31 - 1.
   int32_t LastSequence() const;
 

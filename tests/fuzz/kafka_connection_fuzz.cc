@@ -18,6 +18,7 @@
 #include "broker/kafka/api/group_apis.h"
 #include "broker/kafka/api/record_apis.h"
 #include "metadata/image/features.h"
+#include "proto/kafka/transaction_messages.h"
 #include "proto/types/offsets_topic.h"
 #include "tests/broker/kafka/simulated_listener.h"
 #include "tests/fuzz/fuzz_input.h"
@@ -202,6 +203,17 @@ constexpr void (*kSenders[])(FuzzInput&, Client&) = {
     SENDER(DescribeTopicPartitions),
     SENDER(ListConfigResources),
 };
+// Their actions follow all others, so that the corpus keeps its meaning.
+constexpr void (*kTransactionSenders[])(FuzzInput&, Client&) = {
+    SENDER(AddPartitionsToTxn),
+    SENDER(AddOffsetsToTxn),
+    SENDER(EndTxn),
+    SENDER(WriteTxnMarkers),
+    SENDER(TxnOffsetCommit),
+    SENDER(DescribeProducers),
+    SENDER(DescribeTransactions),
+    SENDER(ListTransactions),
+};
 #undef SENDER
 
 void CheckResponses(Client& client) {
@@ -235,8 +247,12 @@ void RunConnections(FuzzInput input) {
     const auto choice = input.Number<uint8_t>();
     Client& client = clients[choice / 128];
     broker::SimulatedPeer& peer = *client.peer;
-    const size_t action = choice % 128 % (std::size(kSenders) + 5);
-    if (action < std::size(kSenders)) {
+    constexpr size_t kOthers = std::size(kSenders) + 5;
+    const size_t action =
+        choice % 128 % (kOthers + std::size(kTransactionSenders));
+    if (action >= kOthers) {
+      kTransactionSenders[action - kOthers](input, client);
+    } else if (action < std::size(kSenders)) {
       kSenders[action](input, client);
     } else if (action == std::size(kSenders)) {
       kSenders[input.Below(std::size(kSenders))](input, client);

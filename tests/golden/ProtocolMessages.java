@@ -25,8 +25,8 @@ import org.apache.kafka.common.record.internal.MemoryRecords;
 
 public class ProtocolMessages {
   static final int[] KEYS = {0, 1, 2, 3, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17,
-      18, 19, 20, 21, 22, 23, 29, 30, 31, 32, 33, 34, 35, 37, 42, 43, 44, 45,
-      46, 47, 55, 60, 68, 69, 74, 75};
+      18, 19, 20, 21, 22, 23, 24, 25, 26, 27, 28, 29, 30, 31, 32, 33, 34, 35,
+      37, 42, 43, 44, 45, 46, 47, 55, 60, 61, 65, 66, 68, 69, 74, 75};
 
   enum Sample { DISTINCT, UNKNOWN_TAGS, DEFAULTS, NULL_VALUES, NULL_ARRAYS }
 
@@ -126,7 +126,9 @@ public class ProtocolMessages {
     if (javaType == int.class || javaType == Integer.class) {
       return new Value(-(n << 16));
     }
-    if (javaType == long.class) return new Value((long) n << 32 | 0x80);
+    if (javaType == long.class || javaType == Long.class) {
+      return new Value((long) n << 32 | 0x80);
+    }
     if (javaType == Uuid.class) return new Value(new Uuid(n, -n));
     String text = "v" + n;
     if (javaType == String.class) return new Value(text);
@@ -165,8 +167,10 @@ public class ProtocolMessages {
     for (int key : KEYS) {
       var api = ApiKeys.forId(key);
       var type = api.messageType;
-      for (short version = api.oldestVersion();
-          version <= api.latestVersion(false); version++) {
+      // The later versions of this request are for Kafka's own brokers.
+      int newest =
+          api == ApiKeys.ADD_PARTITIONS_TO_TXN ? 3 : api.latestVersion(false);
+      for (short version = api.oldestVersion(); version <= newest; version++) {
         print(type.newRequest(), type.requestSchemas()[version], api.id,
             version);
         print(type.newResponse(), type.responseSchemas()[version], api.id,

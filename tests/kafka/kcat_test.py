@@ -64,13 +64,11 @@ class KcatTest(KafkaTest):
             self.assertCountEqual([record.value for record in records],
                                   read().split())
 
-    def test_a_transaction_fails_with_the_reason(self):
-        done = self.kcat('-P', '-t', self.create_topic('transaction'), '-m',
-                         '60', '-X', 'transactional.id=id', feed='value\n',
-                         check=False)
-        self.assertEqual(1, done.returncode)
-        self.assertRegex(done.stderr, '(?i)transactions.* not supported|'
-                                      'not support transactions')
+    def test_a_transaction_is_committed(self):
+        topic = self.create_topic('transaction')
+        self.kcat('-P', '-t', topic, '-m', '60', '-X', 'transactional.id=id',
+                  feed='value\n')
+        self.assertEqual('value\n', self.kcat('-C', '-t', topic, '-c1').stdout)
 
 
 if __name__ == '__main__':

@@ -149,16 +149,6 @@ class RecordsTest(KafkaTest):
                 self.assertEqual([follower], [
                     broker for broker in racks if has_served(broker, topic)])
 
-    def test_a_transactional_producer_fails_without_retries(self):
-        # Java and franz-go print their own text for the error code.
-        for client, text in (
-                ('java', 'TransactionalIdAuthorizationException'),
-                ('librdkafka', 'TRANSACTIONAL_ID_AUTHORIZATION_FAILED'),
-                ('franz-go', 'TRANSACTIONAL_ID_AUTHORIZATION_FAILED')):
-            with self.subTest(client), clients.Producer(
-                    client, self.bootstrap, transactional_id='id') as producer:
-                self.assertIn(text, producer.first_error())
-
 
 if __name__ == '__main__':
     installed.skip_unless('go', 'java', 'node')

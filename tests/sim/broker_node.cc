@@ -29,6 +29,7 @@
 #include "storage/log/file_names.h"
 #include "storage/log/identity.h"
 #include "storage/log/log_directory.h"
+#include "tests/sim/sim_peer_calls.h"
 #include "tests/support/sim_event_loop.h"
 
 namespace barnabas::sim {
@@ -104,6 +105,7 @@ struct BrokerNode::Life final : SimMembership::Owner {
   broker::BatchCache cache{{.bytes_max = 2 * kKiB, .batch_bytes_min = 80}};
   broker::PartitionTable table;
   broker::HeartbeatExchange exchange;
+  SimPeerCalls peers;
   broker::Coordinator coordinator;
   broker::StartupImageGate gate;
   std::shared_ptr<SimMembership> membership;
@@ -181,6 +183,7 @@ BrokerNode::Life::Life(BrokerNode* its_node,
                       const absl::Duration now = clock->Monotonic();
                       return now - stalled_since.value_or(now);
                     }}),
+      peers(&world, node->id_, &groups),
       coordinator(
           {.self = node->id_,
            .loop = &groups,
@@ -193,8 +196,11 @@ BrokerNode::Life::Life(BrokerNode* its_node,
              return node->store_;
            },
            // The cluster creates the topic before the first member starts.
-           .create_topic = [](const auto& done) { done(absl::OkStatus()); },
-           .consumer_session_timeout_ms = 3000}) {
+           .create_topic = [](const char*,
+                              const auto& done) { done(absl::OkStatus()); },
+           .consumer_session_timeout_ms = 3000,
+           .network = &peers}) {
+  table.SetTransactions(coordinator.transactions());
   loop->SetClock(clock.get());
   partitions.SetClock(clock.get());
   SimMembership::Deps deps = world.membership;

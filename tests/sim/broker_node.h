@@ -40,6 +40,8 @@ class Coordinator;
 
 namespace barnabas::sim {
 
+class BrokerNode;
+
 // All must outlive the node.
 struct BrokerWorld {
   support::SimScheduler* scheduler = nullptr;
@@ -50,6 +52,7 @@ struct BrokerWorld {
   // Returns the controller with this address.
   std::function<ControllerNode*(const std::string& endpoint)> controller_at;
   std::vector<std::string> controller_endpoints;
+  std::function<BrokerNode*(BrokerId)> broker_at;
   // Called when leaders propose changes to a controller.
   std::function<void(const internal::v1::AlterPartitionsRequest&)> on_proposed;
   // The longest time of a worker task, which determines the speed of the disk.

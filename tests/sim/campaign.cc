@@ -2,11 +2,12 @@
 //
 //   campaign WHAT SEEDS TWICE EVENTS
 //
-// WHAT is raft, controllers, replication or groups. It runs SEEDS seeds of
-// EVENTS events each, and repeats the first TWICE of them, which must give the
-// same run. It prints a report for every seed that violates an invariant, and a
-// summary. With Bazel's test sharding, each shard runs a part of the seeds. The
-// exit code is 1 after a violation, or if too little happened in the runs.
+// WHAT is raft, controllers, replication, groups or transactions. It runs SEEDS
+// seeds of EVENTS events each, and repeats the first TWICE of them, which must
+// give the same run. It prints a report for every seed that violates an
+// invariant, and a summary. With Bazel's test sharding, each shard runs a part
+// of the seeds. The exit code is 1 after a violation, or if too little happened
+// in the runs.
 #include <glog/logging.h>
 
 #include <cstdint>
@@ -26,7 +27,8 @@ namespace barnabas::sim {
 namespace {
 
 constexpr char kUsage[] =
-    "campaign raft|controllers|replication|groups SEEDS TWICE EVENTS\n";
+    "campaign raft|controllers|replication|groups|transactions SEEDS TWICE "
+    "EVENTS\n";
 
 int64_t NumberOf(const char* variable, int64_t otherwise) {
   const char* const text = std::getenv(variable);
@@ -109,9 +111,13 @@ int Run(const std::string& what, uint64_t seeds, uint64_t twice,
   } else if (what == "controllers") {
     total =
         Campaign<ControllerCluster>(seeds, twice, events).Run(shard, shards);
-  } else if (what == "replication" || what == "groups") {
+  } else if (what == "replication" || what == "groups" ||
+             what == "transactions") {
     total =
-        what == "groups"
+        what == "transactions"
+            ? Campaign<TransactionCluster>(seeds, twice, events)
+                  .Run(shard, shards)
+        : what == "groups"
             ? Campaign<GroupCluster>(seeds, twice, events).Run(shard, shards)
             : Campaign<ReplicatedCluster>(seeds, twice, events)
                   .Run(shard, shards);

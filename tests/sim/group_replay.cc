@@ -182,6 +182,7 @@ absl::Status GroupReplay::ReplayRecord(const group::RecordKey& key,
       break;
     }
     case RecordType::kTargetEpoch:
+    case RecordType::kStaged:
       break;
   }
   return absl::OkStatus();

@@ -9,6 +9,7 @@
 #include "metadata/image/features.h"
 #include "proto/types/offsets_topic.h"
 #include "tests/sim/group_workload.h"
+#include "tests/sim/transaction_workload.h"
 
 namespace barnabas::sim {
 namespace {
@@ -112,17 +113,22 @@ void ReplicationOutcome::Add(const ReplicationOutcome& other) {
   wrong_state.isolated_brokers += other.wrong_state.isolated_brokers;
   refused_leaders += other.refused_leaders;
   waited_in_vain += other.waited_in_vain;
+  if (other.transactions.has_value()) {
+    if (!transactions.has_value()) transactions.emplace();
+    transactions->Add(*other.transactions);
+  }
   if (!other.groups.has_value()) return;
   if (!groups.has_value()) groups.emplace();
   groups->Add(*other.groups);
 }
 
 std::string ReplicationOutcome::Text() const {
-  if (groups.has_value()) {
-    return absl::StrCat(events, " events, ", groups->Text(), ", ", elections,
-                        " elections, ", faults.crashes, " crashes, ",
-                        faults.cut_links, " cut links, ", faults.lost_disks,
-                        " lost disks");
+  if (groups.has_value() || transactions.has_value()) {
+    return absl::StrCat(
+        events, " events, ",
+        groups.has_value() ? groups->Text() : transactions->Text(), ", ",
+        elections, " elections, ", faults.crashes, " crashes, ",
+        faults.cut_links, " cut links, ", faults.lost_disks, " lost disks");
   }
   return absl::StrCat(
       events, " events, ", commits, " commits, ", terms, " terms, ", stored,
@@ -147,7 +153,9 @@ bool ReplicationOutcome::IsBusy() const {
       wrong_state.flipped_bits > 0 && wrong_state.wrong_clocks > 0 &&
       wrong_state.stalled_disks > 0 && wrong_state.wrong_controllers > 0 &&
       wrong_state.isolated_brokers > 0 && refused_leaders > 0;
-  return (groups.has_value() ? groups->HasAll() : stored > 0 && wrong) &&
+  return (groups.has_value()         ? groups->HasAll()
+          : transactions.has_value() ? transactions->HasAll()
+                                     : stored > 0 && wrong) &&
          elections > 0 && isr_changes > 0 && truncated_records > 0 &&
          full_copies > 0 && faults.crashes > 0 && faults.cut_links > 0;
 }
@@ -168,6 +176,8 @@ ReplicatedCluster::ReplicatedCluster(const SimOptions& options, Clients clients)
   metadata_level_ = age == 0   ? image::kGroupsLevel
                     : age == 1 ? image::kKafkaLevel
                                : image::kReleasedLevel;
+  if (clients_ == Clients::kTransactions)
+    metadata_level_ = image::kReleasedLevel;
   has_wrong_state_ = clients_ == Clients::kProducers &&
                      metadata_level_ >= image::kLogComparisonLevel &&
                      Draw(3) > 0;
@@ -239,6 +249,11 @@ void ReplicatedCluster::MakeBrokers() {
         if (wrong_state_ != nullptr) wrong_state_->OnProposed(request);
       };
   world.note = [this](const std::string& event) { Note(event); };
+  world.broker_at = [this](BrokerId id) {
+    return std::find_if(brokers_.begin(), brokers_.end(),
+                        [id](const auto& each) { return each->id() == id; })
+        ->get();
+  };
   world.has_sound_files = !has_wrong_state_;
   for (const int32_t id : kBrokerIds) {
     world.journal_shape.ring_bytes = 2 * kKiB << Draw(4);
@@ -296,10 +311,14 @@ bool ReplicatedCluster::SetUp() {
       absl::StrCat(absl::ToInt64Milliseconds(WrongStateFaults::kStallTimeout)),
       change->mutable_settings());
   if (clients_ == Clients::kProducers) return Submit(config) && CreateTopics();
+  if (clients_ == Clients::kTransactions)
+    return Submit(config) && CreateTransactionTopics() &&
+           CreateInternalTopic(kOffsetsTopic) &&
+           CreateInternalTopic(kTransactionsTopic);
   retention_ms_ = 1000 + Draw(5000);
   AddSetting("offsets.retention.ms", absl::StrCat(retention_ms_),
              change->mutable_settings());
-  return Submit(config) && CreateOffsetsTopic();
+  return Submit(config) && CreateInternalTopic(kOffsetsTopic);
 }
 
 bool ReplicatedCluster::Submit(const active::AdminRequest& request) {
@@ -316,24 +335,68 @@ bool ReplicatedCluster::Submit(const active::AdminRequest& request) {
   return false;
 }
 
-bool ReplicatedCluster::CreateOffsetsTopic() {
+bool ReplicatedCluster::CreateInternalTopic(const char* name) {
+  internal::v1::CreateOffsetsTopicRequest creation;
+  creation.set_name(name);
   v1::AlterTopicsRequest request;
   v1::AlterTopic* const alter = request.add_topics();
-  alter->set_name(kOffsetsTopic);
+  alter->set_name(name);
   AddSetting("segment.ms", "2000", alter->mutable_settings());
   AddSetting("delete.retention.ms", "100", alter->mutable_settings());
-  if (!Submit(internal::v1::CreateOffsetsTopicRequest()) || !Submit(request))
-    return false;
-  const TopicId id = checker_.image().FindTopic(kOffsetsTopic)->id;
+  if (!Submit(creation) || !Submit(request)) return false;
+  const TopicId id = checker_.image().FindTopic(name)->id;
   for (int32_t i = 0; i < kSimOffsetsPartitions; ++i) {
     partitions_.push_back({.key = {id, PartitionIndex(i)},
-                           .name = absl::StrCat("offsets-", i),
+                           .name = absl::StrCat(name, "-", i),
                            .min_in_sync = 2,
                            .compacted = true,
                            .internal = true});
     checker_.Add(partitions_.back());
   }
   return true;
+}
+
+bool ReplicatedCluster::CreateTransactionTopics() {
+  for (const std::string name : {"debits", "credits", "balances"}) {
+    const bool compacted = name == "balances";
+    v1::CreateTopicsRequest request;
+    v1::CreateTopic* const create = request.add_topics();
+    create->set_name(name);
+    create->set_partitions(1);
+    create->set_replication_factor(3);
+    AddSetting("min.insync.replicas", "2", create->mutable_settings());
+    AddSetting("segment.ms", "1000", create->mutable_settings());
+    if (compacted) {
+      AddSetting("cleanup.policy", "compact", create->mutable_settings());
+      AddSetting("delete.retention.ms", "100", create->mutable_settings());
+    }
+    if (!Submit(request) || checker_.image().FindTopic(name) == nullptr)
+      return false;
+    partitions_.push_back(
+        {.key = {checker_.image().FindTopic(name)->id, PartitionIndex(0)},
+         .name = name,
+         .min_in_sync = 2,
+         .compacted = compacted,
+         .internal = true});
+    checker_.Add(partitions_.back());
+  }
+  return true;
+}
+
+void ReplicatedCluster::CheckTransactionsSettle() {
+  // Late requests arrive meanwhile.
+  const auto pass = [this](absl::Duration time) {
+    RunUntil([] { return false; }, time);
+  };
+  pass(absl::Seconds(1));
+  std::string missing;
+  for (int i = 0; i < 150 && controller_checker_.broken().empty(); ++i) {
+    missing = transactions_->Settle();
+    if (missing.empty()) return;
+    pass(absl::Milliseconds(200));
+  }
+  if (controller_checker_.broken().empty())
+    controller_checker_.Break(absl::StrCat("T6: ", missing, Describe()));
 }
 
 void ReplicatedCluster::MakeGroups(const ReplicationFaults::Deps& cluster) {
@@ -613,6 +676,13 @@ ReplicationOutcome ReplicatedCluster::Run(int64_t events) {
     // Fewer and longer outages, because the timeouts of members take seconds.
     cluster.outages = 0.25;
     step_ms_max = 200;
+  } else if (clients_ == Clients::kTransactions) {
+    transactions_ = std::make_unique<TransactionWorkload>(
+        SimTransactionalProducer::Deps{&scheduler_, &loop_, &links_, &brokers_},
+        std::vector(partitions_.begin(), partitions_.begin() + 3), &decisions_,
+        &controller_checker_);
+    cluster.outages = 0.5;
+    step_ms_max = 150;
   } else {
     MakeProducers();
   }
@@ -636,8 +706,9 @@ ReplicationOutcome ReplicatedCluster::Run(int64_t events) {
              absl::Milliseconds(decisions_.Draw(1, step_ms_max)));
     faults.Step();
     if (wrong_state_ != nullptr) wrong_state_->Step();
-    if (groups_ == nullptr) continue;
-    groups_->Step();
+    if (groups_ != nullptr) groups_->Step();
+    if (transactions_ != nullptr) transactions_->Step();
+    if (clients_ == Clients::kProducers) continue;
     for (const auto& broker : brokers_) {
       DeleteTopicsLostBy(*broker, LeaderAmong(controllers_));
     }
@@ -648,6 +719,7 @@ ReplicationOutcome ReplicatedCluster::Run(int64_t events) {
     if (wrong_state_ != nullptr) wrong_state_->Heal();
     for (const auto& producer : producers_) producer->Finish();
     if (groups_ != nullptr) groups_->Heal();
+    if (transactions_ != nullptr) transactions_->Heal();
     CheckLiveness();
     CheckRepaired();
     if (wrong_state_ != nullptr && wrong_state_->has_wrong_clock()) {
@@ -656,6 +728,10 @@ ReplicationOutcome ReplicatedCluster::Run(int64_t events) {
       CheckLiveness();
     }
     if (groups_ != nullptr) CheckGroupsSettle();
+    if (transactions_ != nullptr) {
+      CheckTransactionsSettle();
+      CheckLiveness();
+    }
   }
   if (controller_checker_.broken().empty()) {
     checker_.CheckHealed({.planned_only = faults.planned_only(),
@@ -675,6 +751,7 @@ ReplicationOutcome ReplicatedCluster::Run(int64_t events) {
     outcome_.fingerprint ^= groups_->checker().fingerprint();
     outcome_.groups = groups_->checker().Counts();
   }
+  if (transactions_ != nullptr) outcome_.transactions = transactions_->counts();
   outcome_.commits = controller_checker_.commits();
   outcome_.terms = controller_checker_.terms();
   outcome_.stored = history_.stored();

@@ -1,6 +1,6 @@
 // ReplicatedCluster: simulates a whole cluster from one seed: controllers,
-// brokers that copy partitions from each other, and producers or consumer
-// groups.
+// brokers that copy partitions from each other, and producers, consumer
+// groups or transactions.
 //
 // After the setup, a phase with faults checks safety, and a phase without
 // faults checks that all partitions recover and all records have an answer. Run
@@ -29,6 +29,7 @@
 #include "tests/sim/sim_links.h"
 #include "tests/sim/sim_network.h"
 #include "tests/sim/sim_producer.h"
+#include "tests/sim/transaction_checker.h"
 #include "tests/sim/wrong_state_faults.h"
 #include "tests/support/sim_event_loop.h"
 #include "tests/support/sim_scheduler.h"
@@ -36,6 +37,7 @@
 namespace barnabas::sim {
 
 class GroupWorkload;
+class TransactionWorkload;
 
 struct ReplicationOutcome : SimReport {
   uint64_t fingerprint = 0;
@@ -55,6 +57,7 @@ struct ReplicationOutcome : SimReport {
   int64_t waited_in_vain = 0;
   // Only in runs with groups.
   std::optional<GroupCounts> groups;
+  std::optional<TransactionCounts> transactions;
 
   // Adds the counts of another run.
   void Add(const ReplicationOutcome& other);
@@ -66,7 +69,7 @@ struct ReplicationOutcome : SimReport {
 
 class ReplicatedCluster {
  public:
-  enum class Clients { kProducers, kGroups };
+  enum class Clients { kProducers, kGroups, kTransactions };
 
   explicit ReplicatedCluster(const SimOptions& options,
                              Clients clients = Clients::kProducers);
@@ -82,7 +85,8 @@ class ReplicatedCluster {
   // Waits for the brokers and creates the topics.
   bool SetUp();
   bool CreateTopics();
-  bool CreateOffsetsTopic();
+  bool CreateInternalTopic(const char* name);
+  bool CreateTransactionTopics();
   // Repeats the request until a controller has accepted it.
   bool Submit(const active::AdminRequest& request);
   void MakeProducers();
@@ -97,6 +101,8 @@ class ReplicatedCluster {
   void CheckRepaired();
   // G12: all groups become stable.
   void CheckGroupsSettle();
+  // T6: all transactions end.
+  void CheckTransactionsSettle();
   bool HasRecovered();
   bool IsInSync(const SimPartition& partition);
   // The leader according to the metadata of a random broker.
@@ -128,7 +134,14 @@ class ReplicatedCluster {
   bool has_wrong_state_ = false;
   int64_t retention_ms_ = 0;
   std::unique_ptr<GroupWorkload> groups_;
+  std::unique_ptr<TransactionWorkload> transactions_;
   ReplicationOutcome outcome_;
+};
+
+class TransactionCluster : public ReplicatedCluster {
+ public:
+  explicit TransactionCluster(const SimOptions& options)
+      : ReplicatedCluster(options, Clients::kTransactions) {}
 };
 
 class GroupCluster : public ReplicatedCluster {

@@ -44,6 +44,8 @@ struct Known {
   { SeededBug::name, #name, "journal" }
 #define GROUPS(name) \
   { SeededBug::name, #name, "groups" }
+#define TRANSACTIONS(name) \
+  { SeededBug::name, #name, "transactions" }
 constexpr Known kKnown[] = {
     KNOWN(kVotesTwice),
     KNOWN(kVotesForShorterLog),
@@ -119,11 +121,27 @@ constexpr Known kKnown[] = {
     GROUPS(kWaitsForSilentMember),
     GROUPS(kIgnoresInterruptedRebalance),
     GROUPS(kReleasesOwnedPartitions),
+    TRANSACTIONS(kMarksBeforeDecisionIsStored),
+    TRANSACTIONS(kRegistersInMemoryOnly),
+    TRANSACTIONS(kAppliesRepeatedMarker),
+    TRANSACTIONS(kAdmitsBeforeEarlierMarker),
+    TRANSACTIONS(kAcknowledgesUncommittedMarker),
+    TRANSACTIONS(kEndsOnEarlierConnection),
+    TRANSACTIONS(kKeepsAdmissionAfterMarker),
+    TRANSACTIONS(kGivesFencedProducerNewEpoch),
+    TRANSACTIONS(kForgetsOutcome),
+    TRANSACTIONS(kForgetsMarkersAfterMove),
+    TRANSACTIONS(kNeverInquires),
+    TRANSACTIONS(kStableBeforeMarkerIsCommitted),
+    TRANSACTIONS(kReadsMissingIndexAsEmpty),
+    TRANSACTIONS(kKeepsAbortsAfterTruncation),
+    TRANSACTIONS(kLearnsAbortedKeys),
 };
 #undef GROUPS
 #undef JOURNAL
 #undef KNOWN
 #undef REPLICATION
+#undef TRANSACTIONS
 #undef WRONG_STATE
 
 constexpr int64_t kRaftEvents = 4000;
@@ -142,6 +160,11 @@ bool Hunt(const Known& known, uint64_t first, uint64_t seeds, bool verbose) {
   uint64_t needed = 0;
   for (uint64_t seed = first; needed < seeds && broken.empty(); ++seed) {
     ++needed;
+    if (known.area == "transactions") {
+      where = "transactions";
+      broken = TransactionCluster(seed).Run(kClusterEvents).broken;
+      continue;
+    }
     if (known.area == "groups") {
       where = "groups";
       broken = GroupCluster(seed).Run(kClusterEvents).broken;

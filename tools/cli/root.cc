@@ -21,6 +21,7 @@
 #include "tools/cli/security/commands.h"
 #include "tools/cli/storage/commands.h"
 #include "tools/cli/topic/commands.h"
+#include "tools/cli/txn/commands.h"
 
 namespace barnabas::cli {
 
@@ -28,14 +29,14 @@ Command RootCommand() {
   Command root{.name = "barnabas",
                .summary = "Event streaming over gRPC: the command line"};
   root.details = "Start with: barnabas dev start";
-  root.children = {DevCommands(),     ContextCommands(),  TopicCommands(),
-                   ProduceCommand(),  ConsumeCommand(),   GroupCommands(),
-                   ConfigCommands(),  BrokerCommands(),   PartitionCommands(),
-                   ClusterCommands(), QuorumCommands(),   InspectCommands(),
-                   StorageCommands(), SecurityCommands(), BenchCommands(),
-                   HealthCommand(),   RpcCommand(),       CompletionCommand(),
-                   CompleteCommand(), ManCommand(),       HelpCommand(),
-                   VersionCommand()};
+  root.children = {DevCommands(),       ContextCommands(), TopicCommands(),
+                   ProduceCommand(),    ConsumeCommand(),  GroupCommands(),
+                   TxnCommands(),       ConfigCommands(),  BrokerCommands(),
+                   PartitionCommands(), ClusterCommands(), QuorumCommands(),
+                   InspectCommands(),   StorageCommands(), SecurityCommands(),
+                   BenchCommands(),     HealthCommand(),   RpcCommand(),
+                   CompletionCommand(), CompleteCommand(), ManCommand(),
+                   HelpCommand(),       VersionCommand()};
   for (Command& unsupported : UnsupportedCommands()) {
     root.children.push_back(std::move(unsupported));
   }

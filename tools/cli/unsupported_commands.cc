@@ -34,11 +34,6 @@ Command Refused(const UnsupportedCommand& definition) {
 // Commands for data and the cluster.
 std::vector<UnsupportedCommand> UnsupportedDataCommands() {
   return {
-      {"txn",
-       "Transactions",
-       "idempotent producers, which are the default",
-       {},
-       {"list", "describe", "producers", "abort"}},
       {"quota",
        "Quotas",
        "limit the rates in the clients",

@@ -40,13 +40,14 @@ LAYERS = [
            'storage/') + _TYPES + _MESSAGES, grpc=True),
     # Independent of the protocol. client/rpc/core is the target of murmur2.
     Layer('broker/access/',
-          ('broker/access/', 'broker/partition/',
+          ('broker/access/', 'broker/partition/', 'broker/transaction/',
            'client/rpc/core', 'client/rpc/murmur2', 'metadata/', 'storage/') +
           _TYPES + _MESSAGES),
     # Kafka's protocol, without gRPC.
     Layer('broker/kafka/',
           ('broker/kafka/', 'broker/access/', 'broker/coordinator/',
-           'broker/group/', 'broker/partition/', 'metadata/', 'storage/') +
+           'broker/group/', 'broker/partition/', 'broker/transaction/',
+           'metadata/', 'storage/') +
           _TYPES + _MESSAGES),
     # It calls other brokers with gRPC, but serves no call itself.
     Layer('broker/routing/',
@@ -59,7 +60,12 @@ LAYERS = [
     Layer('broker/partition/core/',
           ('broker/partition/core/', 'metadata/') + _TYPES + _MESSAGES),
     Layer('broker/group/',
-          ('broker/group/', 'metadata/') + _TYPES + _MESSAGES),
+          ('broker/group/', 'broker/table/', 'metadata/') + _TYPES +
+          _MESSAGES),
+    Layer('broker/transaction/',
+          ('broker/transaction/', 'broker/table/', 'metadata/') + _TYPES +
+          _MESSAGES),
+    Layer('broker/table/', ('broker/table/',) + _TYPES),
     Layer('controller/',
           ('controller/', 'client/rpc/', 'client/serving/', 'metadata/',
            'storage/') + _TYPES + _MESSAGES, grpc=True),
@@ -88,6 +94,7 @@ LAYERS = [
 ]
 
 PURE_FOLDERS = ('metadata/', 'broker/partition/core/', 'broker/group/',
+                'broker/table/', 'broker/transaction/',
                 'controller/planner/')
 
 # Headers that pure functions do not need.

@@ -5,6 +5,8 @@
 #include "absl/strings/ascii.h"
 #include "broker/kafka/api/apis.h"
 #include "broker/kafka/api/record_apis.h"
+#include "broker/kafka/context.h"
+#include "metadata/image/features.h"
 
 namespace barnabas::broker {
 namespace {
@@ -35,6 +37,14 @@ void ServeApiVersions(const KafkaCallPtr& call,
     const bool produce = api.key == kafka::ProduceRequest::kApi.key;
     response.api_keys.push_back(
         {api.key, produce ? kafka::Version{0} : api.oldest, api.newest});
+  }
+  // With this feature, clients get a new epoch for each transaction (KIP-890).
+  const image::ClusterImage image = call->context().table->image();
+  if (call->version() >= 3 && image::LevelOf(image, image::kMetadataFeature) >=
+                                  image::kTransactionsLevel) {
+    response.supported_features = {{"transaction.version", 1, 2}};
+    response.finalized_features = {{"transaction.version", 2, 2}};
+    response.finalized_features_epoch = image.version().value();
   }
   call->Reply(response);
 }

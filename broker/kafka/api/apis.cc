@@ -3,6 +3,7 @@
 #include "broker/kafka/api/admin_apis.h"
 #include "broker/kafka/api/group_apis.h"
 #include "broker/kafka/api/record_apis.h"
+#include "broker/kafka/api/transaction_apis.h"
 
 namespace barnabas::broker {
 
@@ -28,6 +29,11 @@ const std::vector<ServedApi>& KafkaApis() {
       RowOf<kafka::DeleteRecordsRequest, ServeDeleteRecords>(),
       RowOf<kafka::InitProducerIdRequest, ServeInitProducerId>(),
       RowOf<kafka::OffsetForLeaderEpochRequest, ServeOffsetForLeaderEpoch>(),
+      RowOf<kafka::AddPartitionsToTxnRequest, ServeAddPartitionsToTxn>(),
+      RowOf<kafka::AddOffsetsToTxnRequest, ServeAddOffsetsToTxn>(),
+      RowOf<kafka::EndTxnRequest, ServeEndTxn>(),
+      RowOf<kafka::WriteTxnMarkersRequest, ServeWriteTxnMarkers>(),
+      RowOf<kafka::TxnOffsetCommitRequest, ServeTxnOffsetCommit>(),
       RowOf<kafka::DescribeAclsRequest, ServeDescribeAcls>(),
       RowOf<kafka::CreateAclsRequest, ServeCreateAcls>(),
       RowOf<kafka::DeleteAclsRequest, ServeDeleteAcls>(),
@@ -47,6 +53,9 @@ const std::vector<ServedApi>& KafkaApis() {
       RowOf<kafka::OffsetDeleteRequest, ServeOffsetDelete>(),
       RowOf<kafka::DescribeQuorumRequest, ServeDescribeQuorum>(),
       RowOf<kafka::DescribeClusterRequest, ServeDescribeCluster>(),
+      RowOf<kafka::DescribeProducersRequest, ServeDescribeProducers>(),
+      RowOf<kafka::DescribeTransactionsRequest, ServeDescribeTransactions>(),
+      RowOf<kafka::ListTransactionsRequest, ServeListTransactions>(),
       RowOf<kafka::ConsumerGroupHeartbeatRequest,
             ServeConsumerGroupHeartbeat>(),
       RowOf<kafka::ConsumerGroupDescribeRequest, ServeConsumerGroupDescribe>(),

@@ -1,8 +1,8 @@
 // Fetch: returns the batches of partitions, and waits for them if necessary.
 //
 // A fetch is answered when it has `min_bytes`, when a partition has an error,
-// after `max_wait_ms`, or when it is interrupted. There are no transactions, so
-// the last stable offset is the high watermark.
+// after `max_wait_ms`, or when it is interrupted. With `read_committed` it ends
+// at the last stable offset, and lists the aborted transactions for the client.
 #include <algorithm>
 #include <memory>
 #include <utility>
@@ -39,7 +39,8 @@ class FetchCall : public std::enable_shared_from_this<FetchCall> {
             std::clamp<int64_t>(request.max_bytes, 0, kFetchResponseBytesMax)),
         bytes_min_(std::min<int64_t>(request.min_bytes,
                                      std::max<int64_t>(bytes_max_, 1))),
-        read_committed_(request.isolation_level != 0),
+        isolation_(request.isolation_level != 0 ? Isolation::kCommitted
+                                                : Isolation::kUncommitted),
         ending_(wait_ <= absl::ZeroDuration() || bytes_min_ <= 0 ||
                 (!state_->incremental() && state_->requested().empty())) {}
 
@@ -68,7 +69,7 @@ class FetchCall : public std::enable_shared_from_this<FetchCall> {
   const absl::Duration wait_;
   const int64_t bytes_max_;
   const int64_t bytes_min_;
-  const bool read_committed_;
+  const Isolation isolation_;
 
   // The next round answers, however little it finds.
   bool ending_;
@@ -143,7 +144,7 @@ void FetchCall::Run() {
     fetched->status = Examine(image, *fetched);
     if (!fetched->status.ok() || fetched->preferred_replica != kNoBroker) {
       ending_ = true;
-    } else if (fetched->offset < fetched->positions.high_watermark) {
+    } else if (fetched->offset < fetched->positions.EndFor(isolation_)) {
       readable.push_back(fetched);
       // Retention makes a log smaller.
       const int64_t bytes =
@@ -167,7 +168,7 @@ void FetchCall::Read(std::vector<FetchedPartition*> readable) {
   wanted.reserve(readable.size());
   for (const FetchedPartition* const each : readable)
     wanted.push_back({each->partition, each->source, each->offset,
-                      each->bytes_max, each->cursor});
+                      each->bytes_max, each->cursor, isolation_});
   BatchReads reads(&call_->context(), std::move(wanted), bytes_max_,
                    state_->sends_files());
   if (reads.ReadCached()) return OnRead(readable, reads);
@@ -197,8 +198,12 @@ void FetchCall::OnRead(const std::vector<FetchedPartition*>& readable,
     fetched.postponed = reads.IsPostponed(i);
     // Waiting adds nothing to a read that a limit or a segment's end has ended.
     ending_ |= !read.status.ok() ||
-               (reads.bytes() > 0 && read.next < positions.high_watermark);
+               (reads.bytes() > 0 && read.next < positions.EndFor(isolation_));
     // The partition may have grown since it was examined.
+    if (isolation_ == Isolation::kCommitted ||
+        positions.stable_end == positions.high_watermark)
+      fetched.positions.stable_end = std::max(
+          positions.stable_end, read.size() > 0 ? read.next : Offset(0));
     fetched.positions.high_watermark =
         std::max(positions.high_watermark,
                  std::min(read.next, fetched.partition->high_watermark()));
@@ -261,21 +266,28 @@ void FetchCall::Respond(
         .aborted_transactions = std::nullopt};
     if (!fetched->status.ok()) Refuse(*fetched, result, response);
     const auto read = fetched->changed ? reads.find(fetched) : reads.end();
-    const std::pair<Offset, Offset> positions(fetched->positions.high_watermark,
-                                              fetched->positions.log_start);
+    const Partition::Positions& now = fetched->positions;
+    const std::array positions = {now.high_watermark, now.stable_end,
+                                  now.log_start};
     const bool news = std::exchange(fetched->reported, positions) != positions;
     if (result.error_code != kafka::Error::kNone) {
-      fetched->reported = {kNoOffset, kNoOffset};
+      fetched->reported.fill(kNoOffset);
     } else {
-      result.high_watermark = result.last_stable_offset =
-          positions.first.value();
-      result.log_start_offset = positions.second.value();
+      result.high_watermark = now.high_watermark.value();
+      result.last_stable_offset = now.stable_end.value();
+      result.log_start_offset = now.log_start.value();
       result.preferred_read_replica = fetched->preferred_replica == kNoBroker
                                           ? -1
                                           : fetched->preferred_replica.value();
-      if (read_committed_) result.aborted_transactions.emplace();
+      if (isolation_ == Isolation::kCommitted)
+        result.aborted_transactions.emplace();
       if (read != reads.end()) {
         BatchRead& batches = *read->second;
+        for (const log::AbortedTransaction& aborted : batches.aborted) {
+          if (isolation_ == Isolation::kCommitted)
+            result.aborted_transactions->push_back(
+                {aborted.producer.value(), aborted.first.value()});
+        }
         result.records = {batches.few_bytes,
                           static_cast<size_t>(batches.records.size)};
         if (batches.records.size > 0)
@@ -284,7 +296,7 @@ void FetchCall::Respond(
         fetched->turn = state_->NextTurn();
       } else if (fetched->preferred_replica == kNoBroker) {
         if (fetched->changed && fetched->status.ok() &&
-            fetched->offset >= positions.first)
+            fetched->offset >= now.EndFor(isolation_))
           state_->Watch(*fetched);
         if (state_->incremental() && !news) continue;
       }

@@ -1,6 +1,7 @@
-// FindCoordinator: the broker that coordinates each of some groups.
+// FindCoordinator: the broker that coordinates each of some groups or
+// transactional ids.
 //
-// The first such call in a cluster creates __consumer_offsets, and waits for
+// The first such call in a cluster creates the internal topic, and waits for
 // it.
 #include <optional>
 #include <string>
@@ -45,7 +46,7 @@ FoundCoordinator CoordinatorOf(const KafkaContext& context,
   if (endpoint == nullptr) {
     return NoCoordinator(
         kafka::Error::kCoordinatorNotAvailable,
-        absl::StrCat("partition ", index, " of ", kOffsetsTopic,
+        absl::StrCat("partition ", index, " of ", topic.name,
                      " has no leader with the listener ", context.listener));
   }
   return {.node_id = broker->id.value(),
@@ -82,11 +83,11 @@ void RefuseAllKeys(KafkaCall& call, const std::vector<std::string>& keys,
   });
 }
 
-// Returns false if __consumer_offsets does not exist.
-bool TryFindCoordinators(KafkaCall& call,
+// Returns false if the topic does not exist.
+bool TryFindCoordinators(KafkaCall& call, const InternalTopic& internal,
                          const std::vector<std::string>& keys) {
   const image::ClusterImage image = call.context().table->image();
-  const image::TopicState* topic = image.FindTopic(kOffsetsTopic);
+  const image::TopicState* topic = image.FindTopic(internal.name);
   if (topic == nullptr) return false;
   ReplyWithCoordinators(call, keys, [&](const std::string& name) {
     return CoordinatorOf(call.context(), image, *topic, name);
@@ -95,11 +96,12 @@ bool TryFindCoordinators(KafkaCall& call,
 }
 
 // Runs on the loop of the coordinator.
-void AwaitOffsetsTopic(const KafkaCallPtr& call, std::vector<std::string> keys,
-                       absl::Duration deadline) {
+void AwaitInternalTopic(const KafkaCallPtr& call, const InternalTopic& internal,
+                        std::vector<std::string> keys,
+                        absl::Duration deadline) {
   const KafkaContext& context = call->context();
-  const absl::Status created = context.coordinator->EnsureTopic();
-  if (TryFindCoordinators(*call, keys)) return;
+  const absl::Status created = context.coordinator->EnsureTopic(internal);
+  if (TryFindCoordinators(*call, internal, keys)) return;
   // A stopping broker returns NOT_COORDINATOR.
   if (context.clock->Monotonic() >= deadline ||
       CodeOf(created) != ErrorCode::kCoordinatorNotAvailable) {
@@ -107,8 +109,9 @@ void AwaitOffsetsTopic(const KafkaCallPtr& call, std::vector<std::string> keys,
                          KafkaMessageOf(created));
   }
   context.coordinator_loop->After(
-      kOffsetsTopicPause, [call, keys = std::move(keys), deadline]() mutable {
-        AwaitOffsetsTopic(call, std::move(keys), deadline);
+      kOffsetsTopicPause,
+      [call, &internal, keys = std::move(keys), deadline]() mutable {
+        AwaitInternalTopic(call, internal, std::move(keys), deadline);
       });
 }
 
@@ -118,25 +121,28 @@ void ServeFindCoordinator(const KafkaCallPtr& call,
                           kafka::FindCoordinatorRequest request) {
   std::vector<std::string> keys = std::move(request.coordinator_keys);
   if (call->version() < kSeveralKeysSince) keys = {std::move(request.key)};
-  if (request.key_type == kTransactionKeyType) {
+  const bool transactions = request.key_type == kTransactionKeyType;
+  const InternalTopic& internal =
+      transactions ? kTransactionState : kGroupState;
+  const absl::Status supported =
+      CheckSupported(call->context().table->image(), internal);
+  if (transactions && CodeOf(supported) == ErrorCode::kUnsupportedFeature) {
     // librdkafka would repeat the lookup after UNSUPPORTED_VERSION.
     return RefuseAllKeys(*call, keys,
                          kafka::Error::kTransactionalIdAuthorizationFailed,
-                         "Barnabas does not support transactions; next: remove "
-                         "transactional.id");
+                         KafkaMessageOf(supported));
   }
-  if (request.key_type != kGroupKeyType) {
+  if (request.key_type != kGroupKeyType && !transactions) {
     return RefuseAllKeys(*call, keys, kafka::Error::kInvalidRequest,
-                         "Barnabas has coordinators only for groups, and does "
-                         "not support share groups");
+                         "Barnabas does not support share groups");
   }
-  if (TryFindCoordinators(*call, keys)) return;
+  if (TryFindCoordinators(*call, internal, keys)) return;
   const absl::Duration deadline =
       call->context().clock->Monotonic() + kOffsetsTopicPatience;
   // Each connection has at most one such call.
   call->context().coordinator_loop->PostAlways(
-      [call, keys = std::move(keys), deadline]() mutable {
-        AwaitOffsetsTopic(call, std::move(keys), deadline);
+      [call, &internal, keys = std::move(keys), deadline]() mutable {
+        AwaitInternalTopic(call, internal, std::move(keys), deadline);
       });
 }
 

@@ -1,7 +1,10 @@
-// InitProducerId: gives an idempotent producer a new id.
+// InitProducerId: gives an idempotent producer a new id, and a transactional
+// one a new epoch.
 //
-// A client raises its epoch by itself, and logs accept a higher epoch.
+// An idempotent client raises its epoch by itself, and logs accept a higher
+// epoch.
 #include "broker/kafka/api/record_apis.h"
+#include "broker/kafka/api/transaction_apis.h"
 #include "proto/types/error.h"
 
 namespace barnabas::broker {
@@ -16,11 +19,25 @@ void ServeInitProducerId(const KafkaCallPtr& call,
       request.transactional_id == "")
     return refuse(call->Count(kafka::Error::kInvalidRequest));
   if (request.transactional_id.has_value()) {
-    call->Log(MakeError(ErrorCode::kUnsupportedFeature,
-                        "transactions are not supported",
-                        "configure the producer without transactional.id"));
-    return refuse(
-        call->Count(kafka::Error::kTransactionalIdAuthorizationFailed));
+    const absl::Status valid =
+        transaction::CheckTransactionalId(*request.transactional_id);
+    if (!valid.ok()) {
+      call->Log(valid);
+      return refuse(call->ErrorOf(valid));
+    }
+    transaction::Call init =
+        ProducerCall(*call, *request.transactional_id, request.producer_id,
+                     request.producer_epoch, /*old_client=*/false);
+    if (request.producer_id == -1) init.clear_producer();
+    init.mutable_init()->set_timeout_ms(request.transaction_timeout_ms);
+    return CallTransactionCoordinator(
+        call, std::move(init), [call, refuse](const auto& answer) {
+          if (!answer.ok()) return refuse(call->ErrorOf(answer.status()));
+          call->Reply(kafka::InitProducerIdResponse{
+              .producer_id = answer->producer().producer_id(),
+              .producer_epoch =
+                  static_cast<int16_t>(answer->producer().epoch())});
+        });
   }
   call->context().next_producer_id(
       [call, refuse](absl::StatusOr<ProducerId> id) {

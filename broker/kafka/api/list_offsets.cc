@@ -37,6 +37,7 @@ bool SearchesLog(const kafka::ListOffsetsRequest::Partition& asked) {
 absl::Status FindListedOffset(const KafkaCall& call,
                               const std::shared_ptr<Partition>& partition,
                               const kafka::ListOffsetsRequest::Partition& asked,
+                              Isolation isolation,
                               kafka::ListOffsetsResponse::Partition* result) {
   ASSIGN_OR_RETURN(
       const Partition::Positions now,
@@ -55,7 +56,8 @@ absl::Status FindListedOffset(const KafkaCall& call,
                              : std::nullopt;
     ASSIGN_OR_RETURN(const auto match,
                      FindCommittedTime(call.context(), partition, time));
-    if (match.has_value()) {
+    if (match.has_value() && (match->offset < now.EndFor(isolation) ||
+                              now.EndFor(isolation) == now.high_watermark)) {
       *result = {asked.partition_index, kafka::Error::kNone,
                  match->timestamp_ms, match->offset.value(),
                  match->epoch.value()};
@@ -70,7 +72,7 @@ absl::Status FindListedOffset(const KafkaCall& call,
         call.Count(call.version() >= 5 ? kafka::Error::kOffsetNotAvailable
                                        : kafka::Error::kLeaderNotAvailable);
   } else if (asked.timestamp == kLatestOffset) {
-    result->offset = now.high_watermark.value();
+    result->offset = now.EndFor(isolation).value();
     result->leader_epoch = now.epoch.value();
   }
   return absl::OkStatus();
@@ -103,7 +105,11 @@ void ReplyWithOffsets(KafkaCall& call,
         const auto partition =
             FindKafkaPartition(call, image, topic, asked.partition_index);
         const absl::Status status =
-            partition.ok() ? FindListedOffset(call, *partition, asked, &result)
+            partition.ok() ? FindListedOffset(call, *partition, asked,
+                                              request.isolation_level != 0
+                                                  ? Isolation::kCommitted
+                                                  : Isolation::kUncommitted,
+                                              &result)
                            : partition.status();
         if (!status.ok()) result.error_code = call.ErrorOf(status);
       }

@@ -1,11 +1,15 @@
-// OffsetCommit: stores the positions of a group.
+// OffsetCommit and TxnOffsetCommit: store the positions of a group, at once or
+// with a transaction.
 #include <map>
 #include <string>
+#include <type_traits>
 #include <utility>
 #include <vector>
 
+#include "broker/group/join_rules.h"
 #include "broker/kafka/api/coordinator_call.h"
 #include "broker/kafka/api/group_apis.h"
+#include "broker/kafka/api/transaction_apis.h"
 #include "proto/types/error_proto.h"
 #include "proto/types/text.h"
 
@@ -13,8 +17,9 @@ namespace barnabas::broker {
 namespace {
 
 // Gives the result of the coordinator to the partitions without an error.
+template <typename Response>
 void AddCommitResult(const KafkaCall& call, const group::KafkaCommitted& result,
-                     kafka::OffsetCommitResponse& response) {
+                     Response& response) {
   std::map<std::pair<std::string, int32_t>, kafka::Error> refused;
   for (const v1::RefusedOffset& offset : result.refused) {
     refused[{offset.topic(), offset.partition()}] =
@@ -29,43 +34,44 @@ void AddCommitResult(const KafkaCall& call, const group::KafkaCommitted& result,
       // The topic was deleted and created again since this broker looked.
       if (error == kafka::Error::kInconsistentTopicId)
         error = kafka::Error::kUnknownTopicId;
+      // Producers know only this code for a member that has lost a partition.
+      if (std::is_same_v<Response, kafka::TxnOffsetCommitResponse> &&
+          error == kafka::Error::kStaleMemberEpoch)
+        error = kafka::Error::kIllegalGeneration;
     }
   }
 }
 
-}  // namespace
-
-void ServeOffsetCommit(const KafkaCallPtr& call,
-                       kafka::OffsetCommitRequest request) {
-  constexpr kafka::Version kTopicIdsSince = 10;
-  const bool by_id = call->version() >= kTopicIdsSince;
-  const image::ClusterImage image = call->context().table->image();
-  group::KafkaCommit commit = {
-      .group_id = std::move(request.group_id),
-      .sender = {std::move(request.member_id),
-                 request.group_instance_id.value_or(""),
-                 request.generation_id_or_member_epoch}};
-  kafka::OffsetCommitResponse response;
-  for (auto& named : request.topics) {
-    const image::TopicState* topic =
-        by_id ? image.FindTopic(named.topic_id) : image.FindTopic(named.name);
+// Returns the offsets of known partitions, and adds all partitions to
+// `response`.
+template <typename Request, typename Response>
+google::protobuf::RepeatedPtrField<v1::GroupOffset> OffsetsIn(
+    const KafkaCall& call, const Request& request, bool by_id,
+    Response& response) {
+  const image::ClusterImage image = call.context().table->image();
+  google::protobuf::RepeatedPtrField<v1::GroupOffset> offsets;
+  for (const auto& named : request.topics) {
+    const image::TopicState* topic = image.FindTopic(named.name);
     auto& answer = response.topics.emplace_back();
-    answer.name = topic == nullptr ? std::move(named.name) : topic->name;
-    answer.topic_id = named.topic_id;
+    if constexpr (requires { named.topic_id; }) {
+      if (by_id) topic = image.FindTopic(named.topic_id);
+      answer.topic_id = named.topic_id;
+    }
+    answer.name = topic == nullptr ? named.name : topic->name;
     for (const auto& partition : named.partitions) {
       const int32_t index = partition.partition_index;
       auto& [echoed, error] = answer.partitions.emplace_back();
       echoed = index;
       if (topic == nullptr || index < 0 ||
           index >= std::ssize(topic->partitions)) {
-        error = call->Count(topic == nullptr && by_id
-                                ? kafka::Error::kUnknownTopicId
-                                : kafka::Error::kUnknownTopicOrPartition);
+        error = call.Count(topic == nullptr && by_id
+                               ? kafka::Error::kUnknownTopicId
+                               : kafka::Error::kUnknownTopicOrPartition);
         continue;
       }
       // The coordinator refuses the commit anyway.
-      if (commit.offsets.size() > kPartitionsPerGroupMax) continue;
-      v1::GroupOffset* offset = commit.offsets.Add();
+      if (offsets.size() > kPartitionsPerGroupMax) continue;
+      v1::GroupOffset* offset = offsets.Add();
       offset->set_topic(topic->name);
       if (by_id) offset->set_topic_id(topic->id.ToString());
       offset->set_partition(index);
@@ -77,12 +83,68 @@ void ServeOffsetCommit(const KafkaCallPtr& call,
               0, kCommitMetadataBytesMax + 1)));
     }
   }
+  return offsets;
+}
+
+}  // namespace
+
+void ServeOffsetCommit(const KafkaCallPtr& call,
+                       kafka::OffsetCommitRequest request) {
+  constexpr kafka::Version kTopicIdsSince = 10;
+  const bool by_id = call->version() >= kTopicIdsSince;
+  group::KafkaCommit commit = {
+      .group_id = std::move(request.group_id),
+      .sender = {std::move(request.member_id),
+                 request.group_instance_id.value_or(""),
+                 request.generation_id_or_member_epoch}};
+  kafka::OffsetCommitResponse response;
+  commit.offsets = OffsetsIn(*call, request, by_id, response);
   if (commit.offsets.empty()) return call->Reply(response);
   CallCoordinator<group::KafkaCommitted>(
       call, std::move(commit),
       [call, response = std::move(response)](
           const group::KafkaCommitted& result) mutable {
         AddCommitResult(*call, result, response);
+        call->Reply(response);
+      });
+}
+
+void ServeTxnOffsetCommit(const KafkaCallPtr& call,
+                          const kafka::TxnOffsetCommitRequest& request) {
+  constexpr kafka::Version kAddsGroupSince = 5;
+  const bool adds = call->version() >= kAddsGroupSince;
+  transaction::Call staging =
+      ProducerCall(*call, request.transactional_id, request.producer_id,
+                   request.producer_epoch, /*old_client=*/!adds);
+  internal::v1::StageCall* const stage = staging.mutable_stage();
+  stage->set_kafka(true);
+  stage->set_add(adds);
+  stage->set_instance_id(ToUtf8(request.group_instance_id.value_or("")));
+  stage->mutable_request()->set_member_id(ToUtf8(request.member_id));
+  stage->mutable_request()->set_member_epoch(request.generation_id);
+  kafka::TxnOffsetCommitResponse response;
+  *stage->mutable_request()->mutable_offsets() =
+      OffsetsIn(*call, request, /*by_id=*/false, response);
+  if (!group::CheckGroupName(request.group_id).ok()) {
+    AddCommitResult(*call, {call->Count(kafka::Error::kInvalidGroupId)},
+                    response);
+    return call->Reply(response);
+  }
+  if (stage->request().offsets().empty()) return call->Reply(response);
+  stage->mutable_request()->set_group(request.group_id);
+  CallTransactionCoordinator(
+      call, std::move(staging),
+      [call, response = std::move(response)](const auto& answer) mutable {
+        // A live client repeats the request on a new connection.
+        if (CodeOf(answer.status()) == ErrorCode::kSessionExpired)
+          return call->Close(std::string(answer.status().message()));
+        AddCommitResult(
+            *call,
+            answer.ok() ? group::KafkaCommitted{static_cast<kafka::Error>(
+                                                    answer->kafka_error()),
+                                                answer->refused()}
+                        : group::KafkaCommitted{call->ErrorOf(answer.status())},
+            response);
         call->Reply(response);
       });
 }

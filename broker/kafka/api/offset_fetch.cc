@@ -33,11 +33,13 @@ void AddTopicNames(const image::ClusterImage& image, AskedOffsets& asked) {
   }
 }
 
-group::KafkaOffsetLookup LookupOf(const AskedOffsets& asked) {
+group::KafkaOffsetLookup LookupOf(const AskedOffsets& asked,
+                                  bool require_stable) {
   group::KafkaOffsetLookup lookup = {
       .group_id = asked.group_id,
       .sender = {.member_id = asked.member_id.value_or(""),
-                 .epoch = asked.member_epoch}};
+                 .epoch = asked.member_epoch},
+      .require_stable = require_stable};
   if (!asked.topics.has_value()) return lookup;
   for (const auto& named : *asked.topics) {
     if (!group::IsTopicName(named.name)) continue;
@@ -107,6 +109,17 @@ FetchedOffsets::Group AnswerTo(const KafkaCall& call, const AskedOffsets& asked,
     answer.topics = asked.topics.has_value() ? NamedOffsets(call, asked, result)
                                              : AllOffsets(result.offsets);
   }
+  for (FetchedOffsets::Topic& topic : answer.topics) {
+    for (FetchedOffsets::Partition& partition : topic.partitions) {
+      if (result.unstable.empty() ||
+          !result.unstable.contains({topic.name, partition.partition_index}))
+        continue;
+      partition = {
+          .partition_index = partition.partition_index,
+          .committed_offset = -1,
+          .error_code = call.Count(kafka::Error::kUnstableOffsetCommit)};
+    }
+  }
   return answer;
 }
 
@@ -133,7 +146,8 @@ void ServeOffsetFetch(const KafkaCallPtr& call,
   CallCoordinator(
       call,
       {.parts = asked->size(),
-       .make = [asked](size_t i) { return PartFor(LookupOf((*asked)[i])); },
+       .make = [asked, stable = request.require_stable](
+                   size_t i) { return PartFor(LookupOf((*asked)[i], stable)); },
        .take =
            [=](size_t i, absl::StatusOr<group::KafkaResponse> result) {
              response->groups[i] =

@@ -24,6 +24,7 @@ namespace barnabas::broker {
 namespace {
 
 constexpr kafka::Version kProduceWithZstd = 7;
+constexpr kafka::Version kProduceAddsPartition = 12;
 constexpr kafka::Version kProduceByTopicId = 13;
 // After this time, other connections have their turn. A check may decompress a
 // batch, and a small one can expand to kInflatedBytesMax.
@@ -200,6 +201,8 @@ class ProduceChecks {
         keeper_(call_->TakeKeeper()),
         request_(std::move(request)),
         acks_(acks),
+        transaction_(TransactionOf(request_.transactional_id.value_or(""),
+                                   call_->version() >= kProduceAddsPartition)),
         response_(ResponseFor(request_)) {}
 
   void Run() &&;
@@ -211,6 +214,7 @@ class ProduceChecks {
   std::shared_ptr<const void> keeper_;
   kafka::ProduceRequest request_;
   v1::Acks acks_;
+  std::shared_ptr<const BatchTransaction> transaction_;
 
   kafka::ProduceResponse response_;
   // The next partition, and its position among those of all topics.
@@ -234,6 +238,8 @@ void ProduceChecks::Run() && {
           &response_.responses[topic_].partition_responses[partition_]);
       if (routed.ok()) {
         routed->batch.acks = acks_;
+        if (routed->batch.header.InTransaction())
+          routed->batch.transaction = transaction_;
         routed->batch.ticket = ticket_;
         routed->batch.keeper_bytes = call_->keeper_bytes();
         batches_.push_back(*std::move(routed));

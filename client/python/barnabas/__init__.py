@@ -29,10 +29,12 @@ from ._errors import (
 from ._member import OffsetReset, Rebalance
 from ._offsets import OffsetRange
 from ._partitions import TopicPartition, partition_for_key
+from ._processor import Processor
 from ._producer import AsyncProducer, Producer
 from ._reader import AsyncReader, Reader
 from ._records import Record
 from ._tls import Tls
+from ._transaction import Transaction
 
 __version__ = '0.1.0'
 
@@ -46,6 +48,7 @@ __all__ = [
     'Consumer', 'Delivery', 'DeserializationError', 'Error', 'ErrorCode',
     'Group', 'Member', 'NotFoundError', 'OffsetChange', 'OffsetRange',
     'OffsetReset', 'OutcomeUnknownError', 'Partition', 'PartitionLag',
-    'Producer', 'Reader', 'Rebalance', 'Receipt', 'Record', 'Tls', 'TlsError',
-    'Topic', 'TopicPartition', 'UnavailableError', 'partition_for_key',
+    'Processor', 'Producer', 'Reader', 'Rebalance', 'Receipt', 'Record', 'Tls',
+    'TlsError', 'Topic', 'TopicPartition', 'Transaction', 'UnavailableError',
+    'partition_for_key',
 ]

@@ -72,6 +72,12 @@ def optional(message: Message, field: str) -> Any:
     return getattr(message, field) if message.HasField(field) else None
 
 
+def readable_end(partition: Message) -> int:
+    """Returns the last stable offset; older brokers have only the other one."""
+    stable: int | None = optional(partition, 'last_stable_offset')
+    return partition.high_watermark if stable is None else stable
+
+
 def encode_position(position: Position) -> dict[str, int]:
     if isinstance(position, datetime.datetime):
         return {'timestamp_ms': round(position.timestamp() * 1000)}

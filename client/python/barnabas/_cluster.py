@@ -170,6 +170,8 @@ class Cluster:
               timeout: float | None = None) -> Any:
         """Starts 'Service/Method'. Returns a future, or a response stream."""
         name = method.split('/')[1]
+        if name == 'Process':
+            name = 'Consume'
         request_class = message_class(name + 'Request')
         path = '/barnabas.v1.' + method
         parse = message_class(name + 'Response').FromString

@@ -1,4 +1,4 @@
-"""ConsumeStream: one call of Consumer.Consume, and the thread that reads it."""
+"""ConsumeStream: one call of Consume or Process, and its reading thread."""
 
 import collections
 import dataclasses
@@ -69,8 +69,9 @@ class ConsumeStream:
 
     def __init__(self, cluster: Cluster, monitor: Monitor, opening: Message,
                  on_urgent: Callable[[], None], delay: float,
-                 deadline: float) -> None:
+                 deadline: float, method: str = 'Consumer/Consume') -> None:
         self._cluster = cluster
+        self._method = method
         self._monitor = monitor
         self._open = opening.open
         self._on_urgent = on_urgent
@@ -189,7 +190,7 @@ class ConsumeStream:
                 self._address = address
                 self._heard_at = time.monotonic()
                 self._call = self._cluster.start(
-                    address, 'Consumer/Consume', iter(self._requests.get, None))
+                    address, self._method, iter(self._requests.get, None))
             for response in self._call:
                 with self._monitor:
                     self._on_response(response)

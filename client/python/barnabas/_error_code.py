@@ -85,6 +85,12 @@ class ErrorCode(enum.IntEnum):
     UNKNOWN_GROUP = 101
     MEMBER_REPLACED = 102
     INCONSISTENT_GROUP_PROTOCOL = 103
+    PRODUCER_FENCED = 110
+    TRANSACTION_ABORTED = 111
+    TRANSACTION_BUSY = 112
+    UNSTABLE_OFFSET = 113
+    INVALID_TRANSACTION_STATE = 114
+    UNKNOWN_TRANSACTION = 115
 
 
 # After these errors, the same request may succeed later or on another broker.
@@ -114,4 +120,6 @@ RETRIABLE = frozenset({
     ErrorCode.COORDINATOR_NOT_AVAILABLE,
     ErrorCode.UNRELEASED_INSTANCE_ID,
     ErrorCode.MEMBER_REPLACED,
+    ErrorCode.TRANSACTION_BUSY,
+    ErrorCode.UNSTABLE_OFFSET,
 })

@@ -6,7 +6,13 @@ from collections.abc import Sequence
 from typing import Any, NamedTuple
 
 from . import _errors
-from ._api import ROUTING_ANY_BROKER, Message, Position, encode_position
+from ._api import (
+    ROUTING_ANY_BROKER,
+    Message,
+    Position,
+    encode_position,
+    readable_end,
+)
 from ._cluster import Cluster, backoff
 from ._errors import NotFoundError, UnavailableError
 
@@ -17,7 +23,8 @@ NOT_FOUND_S = 2
 class OffsetRange(NamedTuple):
     """The offsets of a partition that can be read."""
     begin: int
-    # One above the offset of the last record.
+    # One above the offset of the last record, or where the oldest open
+    # transaction begins.
     end: int
 
 
@@ -56,7 +63,7 @@ def list_ranges(cluster: Cluster, topic: str, partitions: Sequence[int],
                 timeout: float) -> dict[int, OffsetRange]:
     found = _look_up(cluster, 'Consumer/ListOffsets', topic, partitions,
                      timeout)
-    return {partition: OffsetRange(each.log_start, each.high_watermark)
+    return {partition: OffsetRange(each.log_start, readable_end(each))
             for partition, each in found.items()}
 
 

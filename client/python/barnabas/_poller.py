@@ -15,7 +15,7 @@ from collections.abc import Iterable
 from typing import Any
 
 from . import _errors, _offsets
-from ._api import Message, Position, optional
+from ._api import Message, Position, optional, readable_end
 from ._cluster import LOG, OVERDUE_S, Cluster, answer_of, backoff
 from ._error_code import ErrorCode
 from ._errors import Error, NotFoundError, UnavailableError
@@ -307,7 +307,7 @@ class Poller(Source):
             return
         partition.failures = 0
         partition.caught_up = (age < CHECK_S and
-                               fetched.next_offset >= fetched.high_watermark)
+                               fetched.next_offset >= readable_end(fetched))
         partition.offset = int(min(fetched.next_offset, partition.end))
         records = fetched.structured.records
         if records and records[0].offset < partition.end:

@@ -7,7 +7,7 @@ of the Sender take it. It enters a coroutine only if it has to wait.
 import asyncio
 import dataclasses
 import time
-from collections.abc import Callable, Iterable, Mapping, Sequence
+from collections.abc import Callable, Sequence
 from typing import Any, ClassVar, NamedTuple
 
 from . import _errors
@@ -17,14 +17,14 @@ from ._cluster import LOG, Cluster
 from ._error_code import ErrorCode
 from ._errors import BufferFullError, Error
 from ._monitor import blocking, run
+from ._outputs import Headers, Value, header_fields, to_bytes
 from ._process import EngineSlot
 from ._record_batch import BatchEncoder, Compression
 from ._sender import Sender, SenderOptions
 from ._tls import Tls
+from ._transaction import Transaction, Writer
 from ._wire import KEY, RECORD, VALUE, encode_timestamp
 
-Value = bytes | str | None
-Headers = Mapping[str, Value] | Iterable[tuple[str, Value]]
 Serializer = Callable[[Any], Value]
 
 _RECORD_BYTES_MAX = 32 << 20
@@ -40,26 +40,9 @@ def _time_left(began: float, timeout: float | None) -> float | None:
     return None if timeout is None else began + timeout - time.monotonic()
 
 
-def _to_bytes(name: str, value: object) -> bytes | None:
-    if value is None or isinstance(value, bytes):
-        return value
-    if isinstance(value, str):
-        return value.encode()
-    if isinstance(value, bytearray | memoryview):
-        return bytes(value)
-    raise TypeError(f'the {name} has the type {type(value).__name__}; '
-                    'serialize it to bytes or str')
-
-
 def _encode_headers(headers: Headers) -> bytes:
-    encoded = []
-    for name, content in (headers.items() if isinstance(headers, Mapping)
-                          else headers):
-        if not isinstance(name, str):
-            raise TypeError(f'the header name {name!r} must be a str')
-        encoded.append({'name': name,
-                        'value': _to_bytes('header value', content)})
-    return message_class('Record')(headers=encoded).SerializeToString()
+    return message_class('Record')(
+        headers=header_fields(headers)).SerializeToString()
 
 
 class _Waiting(NamedTuple):
@@ -127,7 +110,9 @@ class ProducerCore:
             lines.clear()
             sender = Sender(Cluster(bootstrap, tls), options, for_asyncio)
             return sender, sender.release
-        self._slot = EngineSlot(create)
+        # No function refers to `self`, so that a dropped producer is released.
+        slot = self._slot = EngineSlot(create)
+        self._writer = Writer(lambda: slot.get().cluster)
 
     def _send(self, topic: str, value: Any, key: Any = None,
               partition: int | None = None, headers: Headers = (),
@@ -154,7 +139,7 @@ class ProducerCore:
             if self._key_serializer is not None:
                 key = self._key_serializer(key)
             if type(key) is not bytes:
-                key = _to_bytes('key', key)
+                key = to_bytes('key', key)
             if key is not None:
                 length = len(key)
                 size += length
@@ -167,7 +152,7 @@ class ProducerCore:
         if self._value_serializer is not None and value is not None:
             value = self._value_serializer(value)
         if type(value) is not bytes:
-            value = _to_bytes('value', value)
+            value = to_bytes('value', value)
         if value is not None:
             length = len(value)
             size += length
@@ -200,6 +185,17 @@ class ProducerCore:
         if self._FOR_ASYNCIO:
             raise _MustWait(waiting)
         return run(self._wait_and_append(waiting, time.monotonic(), {}))
+
+    def transaction(self, transactional_id: str | None = None,
+                    sequence: int | None = None, *,
+                    timeout: float = 60) -> Transaction:
+        """Returns a block whose records are committed together or not at all.
+
+        With an id and a sequence, a program that was restarted can repeat a
+        transaction, and it is committed once.
+        """
+        return Transaction(self._writer, transactional_id, sequence, timeout,
+                           (self._key_serializer, self._value_serializer))
 
     def _advance_clock(self, now: float) -> bytes:
         now_ms = int(now * 1000)

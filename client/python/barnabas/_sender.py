@@ -77,7 +77,7 @@ class Sender:
 
     def __init__(self, cluster: Cluster, options: SenderOptions,
                  for_asyncio: bool) -> None:
-        self._cluster = cluster
+        self._cluster = self.cluster = cluster
         self._options = options
         self.monitor = Monitor(for_asyncio)
         self.buffer = SendBuffer(

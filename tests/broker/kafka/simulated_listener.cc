@@ -89,7 +89,7 @@ SimulatedListener::SimulatedListener(CopyingCluster* cluster, int32_t broker)
                 return std::make_shared<offsets::MemoryOffsetStore>();
               },
           .create_topic =
-              [this](const auto& done) {
+              [this](const char*, const auto& done) {
                 other_.PostAlways([done] {
                   done(MakeError(ErrorCode::kControllerNotAvailable,
                                  "no controller runs"));

@@ -76,7 +76,7 @@ TEST(Features, WhoUnderstandsTooLittleIsNamed) {
   EXPECT_THAT(
       PlanFeatures(bare, Raise("metadata", 2, std::nullopt)).error().message(),
       HasSubstr("controller 1 is not reached"));
-  EXPECT_THAT(PlanFeatures(bare, Raise("metadata", 9)).error().message(),
+  EXPECT_THAT(PlanFeatures(bare, Raise("metadata", 99)).error().message(),
               HasSubstr("the highest level of this release is"));
   EXPECT_EQ(PlanFeatures(bare, Raise("other", 2)).error().code(),
             v1::ERROR_CODE_INVALID_REQUEST);

@@ -15,6 +15,7 @@ REPLACED = 'b1 barnabas_storage_replaced_logs_total'
 CHANGED = 'b1 barnabas_storage_verify_failures_total'
 FINDINGS = 'c1 barnabas_health_findings{kind="%s"}'
 STARTED = 'b1 process_start_time_seconds'
+OLDEST = 'b1 barnabas_transaction_oldest_age_seconds'
 REFUSED = 'b1 barnabas_connections_refused_total{reason="%s"}'
 
 
@@ -149,6 +150,8 @@ CASES = {
     'FileDescriptorsLow': [
         ('81%', 15, descriptors(81)), ('79%', None, descriptors(79))],
     'GroupLagUnknown': nonzero('barnabas_group_lag_failures', 15),
+    'TransactionOld': [
+        ('901 s', 1, {OLDEST: 901}), ('899 s', None, {OLDEST: 899})],
 }
 
 

@@ -25,6 +25,7 @@
 #include "proto/kafka/record_messages.h"
 #include "proto/kafka/security_messages.h"
 #include "proto/kafka/topic_messages.h"
+#include "proto/kafka/transaction_messages.h"
 
 namespace barnabas::kafka {
 namespace {
@@ -160,6 +161,14 @@ std::map<std::string, Subject> Subjects() {
   add(OffsetCommitRequest(), OffsetCommitResponse());
   add(OffsetFetchRequest(), OffsetFetchResponse());
   add(OffsetDeleteRequest(), OffsetDeleteResponse());
+  add(AddPartitionsToTxnRequest(), AddPartitionsToTxnResponse());
+  add(AddOffsetsToTxnRequest(), AddOffsetsToTxnResponse());
+  add(EndTxnRequest(), EndTxnResponse());
+  add(WriteTxnMarkersRequest(), WriteTxnMarkersResponse());
+  add(TxnOffsetCommitRequest(), TxnOffsetCommitResponse());
+  add(DescribeProducersRequest(), DescribeProducersResponse());
+  add(DescribeTransactionsRequest(), DescribeTransactionsResponse());
+  add(ListTransactionsRequest(), ListTransactionsResponse());
   add(JoinGroupRequest(), JoinGroupResponse());
   add(SyncGroupRequest(), SyncGroupResponse());
   add(HeartbeatRequest(), HeartbeatResponse());

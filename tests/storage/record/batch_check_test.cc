@@ -172,14 +172,14 @@ TEST(CheckProducedTest, RefusesBatchesThatOnlyBrokersWrite) {
   refused([](BatchHeader* h) { h->record_count = 2; });
 }
 
-TEST(CheckProducedTest, RefusesTransactionalBatches) {
+TEST(CheckProducedTest, RefusesATransactionOfAnOrdinaryProducer) {
   EXPECT_THAT(Produced([](BatchHeader* h) {
                 h->attributes = 1 << 4;
                 h->producer_id = ProducerId(5);
                 h->producer_epoch = ProducerEpoch(0);
                 h->base_sequence = 0;
               }),
-              HasErrorCode(ErrorCode::kUnsupportedFeature));
+              HasErrorCode(ErrorCode::kInvalidRecord));
 }
 
 TEST(CheckProducedTest, NeedsASequenceIfThereIsAProducer) {

@@ -34,13 +34,13 @@ class ManTest(programs.ProgramTest):
         self.assertEqual(set(pages), set(
             re.findall(r'^\.BR (\S+)', ''.join(pages.values()), re.M)))
         self.assertIn('barnabas-security-certs-issue-node', pages)
-        self.assertNotIn('barnabas-txn', pages)
+        self.assertNotIn('barnabas-quota', pages)
 
     def test_flags_and_examples_can_be_copied(self):
         page = rendered('barnabas-produce')
         self.assertIn(r"printf 'a:1\nb:2\n' | barnabas produce orders -K", page)
         self.assertIn('-K, --key-delimiter DELIM', page)
-        self.assertNotIn('--transactional-id', page)
+        self.assertIn('--transactional-id ID', page)
         self.assertIn('--cacert FILE', rendered('barnabas'))
 
 

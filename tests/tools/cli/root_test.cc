@@ -140,7 +140,7 @@ TEST_F(RootTest, EveryFlagOfEveryCommandHasHelpOrIsRefused) {
 TEST_F(RootTest, AFlagWithHiddenNamesOnlyIsAcceptedAndNotShown) {
   EXPECT_EQ(Run({"storage", "format", "--help"}).out.find("metadata-level"),
             std::string::npos);
-  const Ran ran = Run({"storage", "format", "/none", "--metadata-level", "9"});
+  const Ran ran = Run({"storage", "format", "/none", "--metadata-level", "99"});
   EXPECT_EQ(ran.code, 2);
   EXPECT_NE(ran.err.find("--metadata-level"), std::string::npos) << ran.err;
 }

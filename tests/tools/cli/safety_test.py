@@ -32,7 +32,7 @@ CHANGES = {
     'security certs issue user': 'a user --ca ca',
     'storage format': f'disk --node-id 7 --cluster-id {programs.CLUSTER_ID}',
     'topic alter': 't -p 5 -c flush=os', 'topic create': 'new',
-    'topic delete': 't', 'topic trim': 't -o 3',
+    'topic delete': 't', 'topic trim': 't -o 3', 'txn abort': 'id',
 }
 
 

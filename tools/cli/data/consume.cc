@@ -35,6 +35,7 @@ struct Flags {
   // As entered. They are parsed when the present time is known.
   std::vector<std::string> offsets;
   bool from_beginning = false;
+  bool read_committed = false;
   int64_t count = 0;
   std::string format;
   bool meta_only = false;
@@ -270,6 +271,10 @@ absl::Status Consume(Session& session, Flags flags) {
   options.follow_topics = FollowsTopics(flags.wish);
   options.rack = flags.rack;
   options.report_truncation = true;
+  if (flags.read_committed && flags.wish.read_uncommitted)
+    return UsageError(
+        "--read-committed and --read-uncommitted exclude each other");
+  options.read_uncommitted = flags.wish.read_uncommitted;
   if (!flags.member.group.empty()) {
     return ConsumeAsMember(session, flags.member, flags.wish, options, printer,
                            flags.count);
@@ -304,7 +309,6 @@ void AddLaterFlags(std::vector<Flag>* table) {
                          const char* instead) {
     table->push_back({.names = names, .value = value, .refused = instead});
   };
-  later("--read-committed", "", "omit it: transactions are not supported yet");
   later("--filter", "EXPR",
         "pipe -f json into jq, or -f '%k\\t%v\\n' into awk");
 }
@@ -350,6 +354,14 @@ void AddFlags(Flags* flags, std::vector<Flag>* table) {
                     .set = SetSwitch(&flags->wish.skip_damaged)});
   AddMemberFlags(&flags->member, table);
   AddLaterFlags(table);
+  table->push_back({.names = "--read-committed",
+                    .help = "Stop before open transactions, and leave out "
+                            "aborted ones (the default).",
+                    .set = SetSwitch(&flags->read_committed)});
+  table->push_back(
+      {.names = "--read-uncommitted",
+       .help = "Also read the records of open and of aborted transactions.",
+       .set = SetSwitch(&flags->wish.read_uncommitted)});
 }
 
 }  // namespace

@@ -142,6 +142,13 @@ absl::StatusOr<std::vector<PlannedPartition>> PlanConsume(
     if (until.has_value() || from.kind == OffsetPoint::Kind::kAfterStart) {
       ASSIGN_OR_RETURN(ends, EndsOf(admin, topic, indexes));
     }
+    // The ends of this reader. An offset in an open transaction is a valid
+    // start.
+    Ends readable = ends;
+    for (auto& [index, end] : readable) {
+      if (!wish.read_uncommitted && end.has_last_stable_offset())
+        end.set_high_watermark(end.last_stable_offset());
+    }
     std::vector<PlannedPartition> of_topic;
     for (const int32_t index : indexes) {
       const auto end = ends.find(index);
@@ -160,7 +167,8 @@ absl::StatusOr<std::vector<PlannedPartition>> PlanConsume(
     if (until.has_value()) {
       std::vector<PlannedPartition*> pointers;
       for (PlannedPartition& one : of_topic) pointers.push_back(&one);
-      RETURN_IF_ERROR(SetUntil(admin, topic, *until, ends, indexes, pointers));
+      RETURN_IF_ERROR(
+          SetUntil(admin, topic, *until, readable, indexes, pointers));
     }
     planned.insert(planned.end(), of_topic.begin(), of_topic.end());
   }

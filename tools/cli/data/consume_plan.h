@@ -24,6 +24,7 @@ struct ConsumeSelection {
   OffsetSpec offsets = {};
   // Stop at the present end of the logs.
   bool until_end = false;
+  bool read_uncommitted = false;
   // Continue after damaged records that no replica has.
   bool skip_damaged = false;
 };

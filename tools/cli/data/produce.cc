@@ -51,6 +51,8 @@ struct ProduceFlags {
   std::string acks = "all";
   std::string idempotent = "true";
   double rate = 0;
+  std::string transactional_id;
+  std::optional<absl::Duration> transaction_timeout;
 };
 
 absl::StatusOr<client::ProducerOptions> OptionsOf(const Session& session,
@@ -65,6 +67,20 @@ absl::StatusOr<client::ProducerOptions> OptionsOf(const Session& session,
   options.compression =
       record::CodecOf(flags.codec).value_or(record::Codec::kNone);
   options.max_request_bytes = kBatchBytesMax;
+  options.transactional_id = flags.transactional_id;
+  if (!flags.transactional_id.empty() && !options.idempotence)
+    return UsageError(
+        "--transactional-id needs --acks all and --idempotent true",
+        "omit these two flags");
+  if (flags.transaction_timeout.has_value()) {
+    if (flags.transactional_id.empty())
+      return UsageError("--transaction-timeout is for transactions",
+                        "add --transactional-id ID");
+    if (*flags.transaction_timeout <= absl::ZeroDuration())
+      return UsageError("--transaction-timeout must be above 0",
+                        "pass a time such as 1m");
+    options.transaction_timeout = *flags.transaction_timeout;
+  }
   if (session.flags().timeout.has_value()) {
     options.delivery_timeout = *session.flags().timeout;
     options.max_block = *session.flags().timeout;
@@ -155,6 +171,7 @@ class RunProduce {
       producer_.Close(absl::ZeroDuration()).IgnoreError();
       return unreachable_;
     }
+    if (!flags_.transactional_id.empty()) return EndTransaction(so_far);
     const absl::Status closed = producer_.Close(
         session_.flags().timeout.value_or(absl::Minutes(2)) + kClosePatience);
     session_.PrintLine(report_.Line(session_.clock().Monotonic() - begin_,
@@ -167,6 +184,30 @@ class RunProduce {
   }
 
  private:
+  // Commits only if the whole input was read and stored.
+  absl::Status EndTransaction(absl::Status so_far) {
+    // The report has the errors of the records.
+    producer_.Flush(absl::InfiniteDuration()).IgnoreError();
+    so_far.Update(report_.Verdict());
+    const int signal = session_.interrupt().signal();
+    if (so_far.ok() && signal == 0) {
+      RETURN_IF_ERROR(producer_.Commit(/*await_visible=*/true));
+      session_.PrintLine(absl::StrCat(
+          report_.Line(session_.clock().Monotonic() - begin_, true),
+          "; committed"));
+      return absl::OkStatus();
+    }
+    const absl::Status aborted = producer_.Abort();
+    if (CodeOf(aborted) == ErrorCode::kProducerFenced)
+      return WithContext(aborted, "nothing is committed");
+    session_.PrintLine(
+        aborted.ok() ? "the transaction is aborted; nothing is committed"
+                     : absl::StrCat("nothing is committed, but readers wait "
+                                    "for the timeout of the transaction: ",
+                                    aborted.message()));
+    return so_far.ok() ? SilentExit(128 + signal) : so_far;
+  }
+
   // Sends all complete records. A record that cannot be read or sent is
   // reported, and the others are sent.
   absl::Status Send(RecordInput* input) {
@@ -415,9 +456,16 @@ void AddSendFlags(ProduceFlags* flags, std::vector<Flag>* table) {
            "Print each acknowledged record in this format, as consume -f does.",
        .set = SetText(&flags->echo.format),
        .may_be_empty = true});
-  table->push_back({.names = "--transactional-id",
-                    .value = "ID",
-                    .refused = "omit it: produce is idempotent by default"});
+  table->push_back(
+      {.names = "--transactional-id",
+       .value = "ID",
+       .help = "Commit all of the input or nothing, in one transaction.",
+       .set = SetName(&flags->transactional_id)});
+  table->push_back(
+      {.names = "--transaction-timeout",
+       .value = "TIME",
+       .help = "The transaction is aborted if it takes longer; default 1m.",
+       .set = SetDuration(&flags->transaction_timeout)});
 }
 
 }  // namespace
@@ -436,6 +484,7 @@ Command ProduceCommand() {
       "record.\n"
       "Refused records are reported with file and line; the others are "
       "stored.\n"
+      "With --transactional-id, one refused record aborts them all.\n"
       "\n"
       "Examples: printf 'a:1\\nb:2\\n' | barnabas produce orders -K :\n"
       "          barnabas produce customers customers.csv -f csv --key-column "

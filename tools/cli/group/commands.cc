@@ -20,6 +20,7 @@
 #include "tools/cli/frame/outcomes.h"
 #include "tools/cli/frame/values.h"
 #include "tools/cli/output/units.h"
+#include "tools/cli/txn/commands.h"
 
 namespace barnabas::cli {
 namespace {
@@ -260,6 +261,17 @@ void AddLagRows(const v1::DescribeGroupResponse& group, Table* table) {
   }
 }
 
+void NameTransactionsOf(Session& session,
+                        const v1::DescribeGroupResponse& group) {
+  std::vector<HeldPartition> held;
+  for (const v1::PartitionLag& one : group.partitions()) {
+    if (one.has_blocking_producer_id())
+      held.push_back({one.topic(), one.partition(), one.last_stable_offset(),
+                      one.blocking_producer_id()});
+  }
+  NameBlockingTransactions(session, held);
+}
+
 // The lag of a group: the sum of the partitions whose lag is known.
 struct TotalLag {
   int64_t known = 0;
@@ -290,6 +302,7 @@ absl::Status Describe(Session& session, const Flags& flags) {
       const auto group,
       Described(*admin, flags.group, all || flags.summary || flags.partitions));
   const TotalLag lag = TotalLagOf(group);
+  NameTransactionsOf(session, group);
   const bool has_lag = ReadsPartitions(group) || !group.partitions().empty();
   Document document{TreeOf(group), "", {}};
   if (all || flags.summary) {
@@ -352,6 +365,7 @@ absl::Status Lag(Session& session, const Flags& flags) {
       partitions.items.push_back(TreeOf(one).Add("group", Tree::Text(name)));
     }
     const TotalLag lag = TotalLagOf(group);
+    NameTransactionsOf(session, group);
     totals.items.push_back(
         Tree::Object()
             .Add("group", Tree::Text(name))

@@ -53,8 +53,10 @@ constexpr char kKafka[] =
       cluster features, cluster features upgrade f N
   kafka-cluster.sh cluster-id, unregister --id N
       cluster id, broker decommission N
-  kafka-transactions.sh, kafka-acls.sh
-    * txn, security acl
+  kafka-transactions.sh list, describe, abort
+      txn list, txn describe ID, txn abort ID
+  kafka-acls.sh
+    * security acl
   kafka-broker-api-versions.sh
       version
   kafka-producer-perf-test.sh --num-records --record-size --throughput -1
@@ -88,8 +90,8 @@ To read records, produce needs text between the fields, or lengths before them:
 '%K %V %k%v\n'. Times of ten digits are read as seconds.
 A header's '%', ',', '=' and control bytes are written as %NN.
 
-Offsets of consume -o: start, end, N, -N (N records before the end), +N (N
-records after the start), @TIME, s@MS and e@MS (start and stop), N:M, @MS:@MS,
+Offsets of consume -o: start, end, N, -N (N offsets before the end), +N (N
+offsets after the start), @TIME, s@MS and e@MS (start and stop), N:M, @MS:@MS,
 :end. TIME: ms or s since 1970, 2024-05-01, 2024-05-01 12:00:00, -1h, -PT1H.
 
 All commands print and read dates and times in UTC. A time may have another

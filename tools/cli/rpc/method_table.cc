@@ -14,6 +14,7 @@
 #include "barnabas/v1/producer.grpc.pb.h"
 #include "barnabas/v1/quorum_admin.grpc.pb.h"
 #include "barnabas/v1/topic_admin.grpc.pb.h"
+#include "barnabas/v1/transactions.grpc.pb.h"
 #include "grpc/health/v1/health.grpc.pb.h"
 #include "proto/types/nearest.h"
 #include "tools/cli/frame/exit_code.h"
@@ -35,6 +36,7 @@ std::vector<const MethodDescriptor*> Gather() {
         v1::ClusterAdmin::service_full_name(),
         v1::QuorumAdmin::service_full_name(), v1::Producer::service_full_name(),
         v1::Consumer::service_full_name(), v1::Groups::service_full_name(),
+        v1::Transactions::service_full_name(),
         v1::NodeAdmin::service_full_name(),
         grpc::health::v1::Health::service_full_name()}) {
     const ServiceDescriptor* service =

@@ -14,6 +14,7 @@
 #include "tools/cli/topic/commands.h"
 #include "tools/cli/topic/partition_table.h"
 #include "tools/cli/topic/topic_names.h"
+#include "tools/cli/txn/commands.h"
 
 namespace barnabas::cli {
 namespace {
@@ -186,6 +187,15 @@ absl::Status Show(Session& session, const Flags& flags,
     }
     document.tree.Add("topics", std::move(list));
   }
+  std::vector<HeldPartition> held;
+  for (const DescribedTopic& topic : topics) {
+    for (const v1::PartitionDetail& one : topic.topic.partitions()) {
+      if (one.has_blocking_producer_id())
+        held.push_back({topic.topic.name(), one.partition().partition(),
+                        one.last_stable_offset(), one.blocking_producer_id()});
+    }
+  }
+  NameBlockingTransactions(session, held);
   return session.Print(document);
 }
 

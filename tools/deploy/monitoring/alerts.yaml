@@ -377,3 +377,16 @@ groups:
           runbook: |-
             1. `barnabas cluster health` shows partitions without a leader, and `barnabas group lag GROUP` repeats the lookup.
             2. Check that each broker reaches the advertised client addresses of the others.
+      - alert: BarnabasTransactionOld
+        expr: |-
+          (barnabas_transaction_oldest_age_seconds{job="barnabas"}) > 900
+        for: 1m
+        labels:
+          severity: ticket
+        annotations:
+          summary: "A transaction has been unfinished for more than 15 minutes."
+          description: "Oldest unfinished transaction: {{ $value | humanizeDuration }} (cluster {{ $labels.barnabas_cluster }}, instance {{ $labels.instance }}). What users notice: Readers of its partitions get no later records, also of other producers."
+          runbook: |-
+            1. `barnabas txn list --open` names it, and `barnabas txn describe ID` its partitions.
+            2. If it is OPEN and its producer will not return, run `barnabas txn abort ID`. This discards its records, also those of a Flink checkpoint that is still to be restored.
+            3. If it is COMMITTING or ABORTING, a partition cannot store its marker. `barnabas cluster health` names the cause.

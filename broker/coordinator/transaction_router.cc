@@ -1,0 +1,184 @@
+#include "broker/coordinator/transaction_router.h"
+
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "broker/coordinator/log_rounds.h"
+#include "proto/types/error.h"
+#include "proto/types/host_port.h"
+
+namespace barnabas::broker {
+namespace {
+
+constexpr absl::Duration kRouterTick = absl::Milliseconds(20);
+// Longer than a coordinator waits for markers.
+constexpr absl::Duration kAttemptTimeout = absl::Seconds(7);
+
+const image::PartitionState* StateOf(const CallTarget& target) {
+  const int32_t index = target.partition.value();
+  if (target.topic == nullptr || index < 0 ||
+      index >= std::ssize(target.topic->partitions))
+    return nullptr;
+  return &target.topic->partitions[index];
+}
+
+}  // namespace
+
+CallTarget TargetOf(const image::ClusterImage& image,
+                    const transaction::Call& call) {
+  const internal::v1::Participant& participant = call.mark().participant();
+  if (call.has_mark() && participant.group().empty()) {
+    const TopicPartition key =
+        transaction::Participant::From(participant).partition;
+    return {nullptr, image.FindTopic(key.topic), key.partition};
+  }
+  const InternalTopic& internal =
+      call.has_mark() || call.has_stage() ? kGroupState : kTransactionState;
+  const image::TopicState* const topic = image.FindTopic(internal.name);
+  const std::string& name = call.has_mark()    ? participant.group()
+                            : call.has_stage() ? call.stage().request().group()
+                                               : call.transactional_id();
+  if (call.has_list())
+    return {&internal, topic, PartitionIndex(call.list().partition())};
+  if (name.empty())
+    return {&internal, topic,
+            CoordinatorOfProducer(ProducerId(call.producer().producer_id()))};
+  return {&internal, topic,
+          OffsetsPartitionOf(
+              name, topic == nullptr
+                        ? internal.partitions
+                        : static_cast<int32_t>(topic->partitions.size()))};
+}
+
+void TransactionRouter::Call(transaction::Call call, absl::Duration timeout,
+                             TransactionDone done) {
+  Routed routed{std::make_shared<transaction::Call>(std::move(call)),
+                deps_.loop->clock().Monotonic() + timeout, std::move(done)};
+  deps_.loop->PostAlways([this, routed = std::move(routed)]() mutable {
+    const uint64_t id = ++last_number_;
+    calls_[id] = std::move(routed);
+    if (stopped_) return GiveUp(id);
+    if (!std::exchange(ticking_, true))
+      deps_.loop->After(kRouterTick, [this] { Tick(); });
+    Attempt(id);
+  });
+}
+
+void TransactionRouter::Attempt(uint64_t id) {
+  Routed& routed = calls_.at(id);
+  const uint64_t attempt = routed.attempt = ++last_number_;
+  routed.attempted_at = deps_.loop->clock().Monotonic();
+  const TransactionDone done =
+      [this, id, attempt](absl::StatusOr<transaction::Answer> result) {
+        OnResult(id, attempt, std::move(result));
+      };
+  const image::ClusterImage image = deps_.partitions->image();
+  const CallTarget target = TargetOf(image, *routed.call);
+  // The coordinator knew the topic, so it was deleted.
+  if (target.internal == nullptr && target.topic == nullptr)
+    return done(transaction::Answer());
+  const image::PartitionState* const state = StateOf(target);
+  routed.broker = state == nullptr || state->leader == kNoBroker
+                      ? deps_.self
+                      : state->leader;
+  if (routed.broker == deps_.self) return deps_.serve(routed.call, done);
+  const image::BrokerState* const broker = image.FindBroker(routed.broker);
+  const image::BrokerEndpoint* const peer =
+      broker == nullptr ? nullptr : broker->FindEndpoint("peer");
+  if (peer == nullptr || deps_.network == nullptr) {
+    return done(MakeError(ErrorCode::kBrokerNotAvailable,
+                          absl::StrCat("broker ", routed.broker.value(),
+                                       " has no listener for other brokers"),
+                          "`barnabas cluster health`"));
+  }
+  transaction::Call call = *routed.call;
+  call.set_number(attempt);
+  deps_.network->Send(routed.broker, JoinHostPort(peer->host, peer->port),
+                      std::move(call), done);
+}
+
+void TransactionRouter::OnResult(uint64_t id, uint64_t attempt,
+                                 absl::StatusOr<transaction::Answer> result) {
+  const auto found = calls_.find(id);
+  if (found == calls_.end() || found->second.attempt != attempt) return;
+  Routed& routed = found->second;
+  const ErrorCode code = CodeOf(result.status());
+  if (!absl::IsUnavailable(result.status()) &&
+      code != ErrorCode::kRequestTimedOut &&
+      code != ErrorCode::kNotCoordinator && code != ErrorCode::kOverloaded &&
+      (result.ok() || !routed.call->has_mark())) {
+    return calls_.extract(found).mapped().done(std::move(result));
+  }
+  routed.attempt = 0;
+  routed.error = result.status();
+  routed.in_doubt |=
+      code != ErrorCode::kNotCoordinator && code != ErrorCode::kTransactionBusy;
+}
+
+void TransactionRouter::Abandon(Routed& routed) {
+  if (routed.attempt == 0) return;
+  if (routed.broker != deps_.self)
+    deps_.network->Forget(routed.broker, routed.attempt);
+  routed.attempt = 0;
+  routed.in_doubt = true;
+  routed.error = MakeError(
+      ErrorCode::kRequestTimedOut,
+      absl::StrCat("broker ", routed.broker.value(), " did not answer in time"),
+      "`barnabas cluster health`");
+}
+
+void TransactionRouter::GiveUp(uint64_t id) {
+  Routed routed = std::move(calls_.extract(id).mapped());
+  Abandon(routed);
+  if (stopped_)
+    routed.error =
+        MakeError(ErrorCode::kShuttingDown, "the called broker is stopping",
+                  "call another broker");
+  if (routed.in_doubt && routed.call->has_end()) {
+    return routed.done(MakeError(
+        ErrorCode::kRequestTimedOut,
+        absl::StrCat("it is not known whether the transaction has ended: ",
+                     routed.error.message()),
+        "repeat the call"));
+  }
+  const ErrorCode code = CodeOf(routed.error);
+  const bool plain = routed.call->has_mark() ||
+                     code == ErrorCode::kTransactionBusy ||
+                     code == ErrorCode::kCoordinatorNotAvailable;
+  routed.done(plain ? routed.error : CoordinatorNotAvailable(routed.error));
+}
+
+void TransactionRouter::Tick() {
+  const absl::Duration now = deps_.loop->clock().Monotonic();
+  const image::ClusterImage image = deps_.partitions->image();
+  std::vector<uint64_t> due;
+  for (auto& [id, routed] : calls_) {
+    // A broker that hangs keeps its connections open.
+    if (routed.attempt != 0 && routed.broker != deps_.self &&
+        now - routed.attempted_at >= kRouterTick) {
+      const image::PartitionState* const state =
+          StateOf(TargetOf(image, *routed.call));
+      if (state == nullptr || state->leader != routed.broker ||
+          now - routed.attempted_at >= kAttemptTimeout)
+        Abandon(routed);
+    }
+    if (routed.attempt == 0 || now >= routed.deadline) due.push_back(id);
+  }
+  for (const uint64_t id : due) {
+    if (!calls_.contains(id)) continue;
+    if (now >= calls_.at(id).deadline) {
+      GiveUp(id);
+    } else {
+      Attempt(id);
+    }
+  }
+  ticking_ = !calls_.empty();
+  if (ticking_) deps_.loop->After(kRouterTick, [this] { Tick(); });
+}
+
+void TransactionRouter::Stop() {
+  stopped_ = true;
+  while (!calls_.empty()) GiveUp(calls_.begin()->first);
+}
+
+}  // namespace barnabas::broker

@@ -1,0 +1,256 @@
+#include "broker/partition/transaction_gate.h"
+
+#include <algorithm>
+#include <string>
+
+#include "absl/strings/str_cat.h"
+#include "proto/types/error.h"
+#include "proto/types/limits.h"
+#include "proto/types/seeded_bug.h"
+
+namespace barnabas::broker {
+namespace {
+
+TransactionNumber LastMarkerOf(const log::ProducerEntry* entry) {
+  return entry == nullptr ? kNoTransaction
+                          : TransactionNumber(entry->coordinator_epoch);
+}
+
+}  // namespace
+
+ProducedBatch MarkerBatch(const record::Marker& marker,
+                          BatchTransaction transaction, const env::Clock& clock,
+                          CallbackSink::Done done) {
+  const auto bytes = std::make_shared<const std::string>(
+      record::BuildMarker(marker, clock.WallMs()));
+  ProducedBatch batch;
+  batch.sink = std::make_shared<CallbackSink>(std::move(done));
+  batch.arrived = clock.Monotonic();
+  batch.header = *record::BatchHeader::Parse(*bytes);
+  batch.slices = {*bytes};
+  batch.keeper = bytes;
+  transaction.number = marker.number;
+  batch.transaction =
+      std::make_shared<BatchTransaction>(std::move(transaction));
+  return batch;
+}
+
+void TransactionGate::BeginTerm(const log::PartitionLog* log,
+                                LeaderEpoch epoch) {
+  if (log_ != nullptr)
+    EndTerm(MakeError(ErrorCode::kLeaderNotAvailable,
+                      "the partition has a newer leader epoch", "try again"));
+  log_ = log;
+  epoch_ = epoch;
+  if (calls_ == nullptr || log_->producers().open().empty()) return;
+  Inquire(log_->facts().log_end);
+  ArmInquiry();
+}
+
+void TransactionGate::EndTerm(const absl::Status& why) {
+  log_ = nullptr;
+  ++term_;
+  inquiry_armed_ = false;
+  for (const auto& [key, admission] : std::exchange(admissions_, {})) {
+    for (const ProducedBatch& batch : admission.held)
+      owner_->Refuse(batch, why);
+  }
+}
+
+TransactionGate::Verdict TransactionGate::CheckMarker(
+    const ProducedBatch& batch) {
+  const BatchTransaction& marker = *batch.transaction;
+  const ProducerId producer = batch.header.producer_id;
+  const log::ProducerEntry* const entry = log_->FindEntry(producer);
+  if (marker.orphan.has_value()) {
+    if (entry == nullptr ||
+        entry->transaction_first_offset != marker.orphan->value())
+      return Verdict::kRepeated;
+    owner_->OnOrphanAborted(producer, *marker.orphan);
+  } else if (!SEEDED_BUG(kAppliesRepeatedMarker)) {
+    if (!IsLater(marker.number, LastMarkerOf(entry))) return Verdict::kRepeated;
+    // The window may have forgotten the last marker, and then got these
+    // batches.
+    if (entry != nullptr && entry->epoch > marker.epoch)
+      return Verdict::kRepeated;
+  }
+  const auto begin = admissions_.lower_bound({producer, kNoProducerEpoch});
+  for (auto each = begin;
+       each != admissions_.end() && each->first.first == producer; ++each) {
+    const std::optional<TransactionNumber> admitted = each->second.number;
+    if (!marker.orphan.has_value() && admitted.has_value() &&
+        IsLater(*admitted, marker.number) &&
+        !SEEDED_BUG(kAppliesRepeatedMarker))
+      return Verdict::kRepeated;
+  }
+  for (auto each = begin; each != admissions_.end() &&
+                          each->first.first == producer &&
+                          !SEEDED_BUG(kKeepsAdmissionAfterMarker);) {
+    each->second.marked = marker.number;
+    each =
+        each->second.held.empty() ? admissions_.erase(each) : std::next(each);
+  }
+  return Verdict::kAppend;
+}
+
+absl::Status TransactionGate::CheckBatch(const ProducedBatch& batch) const {
+  const record::BatchHeader& header = batch.header;
+  const log::ProducerEntry* const entry = log_->FindEntry(header.producer_id);
+  // First, because clients recover only from this error (KAFKA-19690).
+  if (entry != nullptr && entry->epoch > header.producer_epoch) {
+    return MakeError(
+        ErrorCode::kInvalidProducerEpoch,
+        absl::StrCat("the transaction of producer ", header.producer_id.value(),
+                     " with epoch ", header.producer_epoch.value(),
+                     " has ended"),
+        "abort the transaction, which tells whether the producer may continue");
+  }
+  if (batch.transaction == nullptr || calls_ == nullptr) {
+    return MakeError(ErrorCode::kInvalidTransactionState,
+                     "the batch belongs to a transaction, but the request "
+                     "names no transactional id",
+                     "set the transactional id in the request");
+  }
+  if ((entry == nullptr || !entry->IsOpen()) &&
+      log_->producers().open().size() >= kOpenTransactionsMax) {
+    return MakeError(ErrorCode::kNotEnoughReplicas,
+                     absl::StrCat("the partition has ", kOpenTransactionsMax,
+                                  " open transactions, which is the limit"),
+                     "try again when some have ended");
+  }
+  return absl::OkStatus();
+}
+
+TransactionGate::Verdict TransactionGate::Check(ProducedBatch* batch) {
+  if (batch->header.IsControl()) return CheckMarker(*batch);
+  const absl::Status checked = CheckBatch(*batch);
+  if (!checked.ok()) {
+    owner_->Refuse(*batch, checked);
+    return Verdict::kTaken;
+  }
+  ArmInquiry();
+  const Key key(batch->header.producer_id, batch->header.producer_epoch);
+  Admission& admission = admissions_[key];
+  admission.used = true;
+  admission.lowest_sequence =
+      std::min(admission.lowest_sequence, batch->header.base_sequence);
+  if (admission.number.has_value()) {
+    // A client that gets a new epoch for each transaction begins with 0.
+    if (batch->transaction->adds ||
+        batch->header.base_sequence > admission.lowest_sequence)
+      batch->any_first_sequence = false;
+    return Verdict::kAppend;
+  }
+  if (admission.held.empty()) {
+    transaction::Call call;
+    call.set_transactional_id(batch->transaction->id);
+    *call.mutable_producer() =
+        transaction::IncarnationOf(key.first.value(), key.second.value());
+    *call.mutable_admit()->add_participants() =
+        transaction::Participant{key_}.ToMessage();
+    call.mutable_admit()->set_add(batch->transaction->adds);
+    Ask(std::move(call),
+        [this, key](const auto& answer) { OnAdmitted(key, answer); });
+  }
+  admission.held.push_back(std::move(*batch));
+  return Verdict::kTaken;
+}
+
+void TransactionGate::OnAdmitted(
+    const Key& key, const absl::StatusOr<transaction::Answer>& answer) {
+  Admission& admission = admissions_.at(key);
+  std::vector<ProducedBatch> held = std::exchange(admission.held, {});
+  absl::Status refusal = answer.status();
+  if (answer.ok()) {
+    const TransactionNumber number(answer->transaction_number());
+    if (IsLater(number, admission.marked) &&
+        IsLater(number, LastMarkerOf(log_->FindEntry(key.first)))) {
+      admission.number = number;
+    } else {
+      refusal = MakeError(
+          ErrorCode::kInvalidProducerEpoch,
+          "the transaction has ended before the batch could be appended",
+          "abort the transaction, which tells whether the producer may "
+          "continue");
+    }
+  } else if (IsRetriable(CodeOf(refusal))) {
+    // All clients repeat a batch after this code, and know that it is not
+    // stored.
+    refusal =
+        MakeError(ErrorCode::kNotEnoughReplicas,
+                  absl::StrCat("the partition could not join the transaction: ",
+                               refusal.message()),
+                  HintOf(refusal));
+  }
+  for (ProducedBatch& batch : held) {
+    if (refusal.ok()) {
+      owner_->Produce(std::move(batch));
+    } else {
+      owner_->Refuse(batch, refusal);
+    }
+  }
+}
+
+void TransactionGate::Ask(transaction::Call call, TransactionDone done) {
+  calls_->Call(
+      std::move(call), kAdmissionPatience,
+      [this, loop = loop_, weak = std::weak_ptr(owner_->Share()), term = term_,
+       done = std::move(done)](absl::StatusOr<transaction::Answer> answer) {
+        loop->PostAlways([this, weak, term, done, answer = std::move(answer)] {
+          const std::shared_ptr<void> owner = weak.lock();
+          if (owner != nullptr && term == term_) done(answer);
+        });
+      });
+}
+
+void TransactionGate::ArmInquiry() {
+  if (std::exchange(inquiry_armed_, true)) return;
+  loop_->After(kInquiryInterval, [this, weak = std::weak_ptr(owner_->Share()),
+                                  term = term_, end = log_->facts().log_end] {
+    const std::shared_ptr<void> owner = weak.lock();
+    if (owner == nullptr || term != term_) return;
+    inquiry_armed_ = false;
+    // A later batch asks again.
+    for (auto each = admissions_.begin(); each != admissions_.end();) {
+      const bool idle =
+          !std::exchange(each->second.used, false) && each->second.held.empty();
+      each = idle ? admissions_.erase(each) : std::next(each);
+    }
+    Inquire(end);
+    if (!admissions_.empty() || !log_->producers().open().empty()) ArmInquiry();
+  });
+}
+
+void TransactionGate::Inquire(Offset end) {
+  if (SEEDED_BUG(kNeverInquires)) return;
+  for (const auto& open : log_->producers().open()) {
+    if (open.first >= end) break;
+    transaction::Call call;
+    call.mutable_producer()->set_producer_id(open.second.value());
+    *call.mutable_inquire() = transaction::Participant{key_}.ToMessage();
+    Ask(std::move(call), [this, open](const auto& answer) {
+      if (answer.ok() && !answer->found()) AbortOrphan(open.second, open.first);
+    });
+  }
+}
+
+void TransactionGate::AbortOrphan(ProducerId producer, Offset first) {
+  // The marker has usually arrived meanwhile, here or at a newer leader.
+  if (!log_->producers().open().contains(first)) return;
+  owner_->ConfirmLeadership(epoch_, [this, producer, first, term = term_](
+                                        const absl::Status& confirmed) {
+    if (!confirmed.ok()) return;
+    // Not at once, because the leader is in the middle of its confirmations.
+    loop_->PostAlways([this, owner = owner_->Share(), producer, first, term] {
+      const log::ProducerEntry* const entry =
+          term == term_ ? log_->FindEntry(producer) : nullptr;
+      if (entry == nullptr) return;
+      // After a failure, the next inquiry tries again.
+      owner_->Produce(MarkerBatch(
+          {producer, entry->epoch, LastMarkerOf(entry), /*commit=*/false},
+          {.orphan = first}, loop_->clock(), [](const auto&) {}));
+    });
+  });
+}
+
+}  // namespace barnabas::broker

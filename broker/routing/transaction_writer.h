@@ -1,0 +1,49 @@
+// TransactionWriter: carries out Transactions.Write, for a client without a
+// library.
+//
+// A write takes three replicated steps. The first gives the id a new epoch,
+// which aborts an earlier attempt, and registers all participants. The second
+// stores the batches and the offsets side by side, and the third the decision.
+// Writes without an id use the ids `__relay-<broker>-<slot>`. Thread-safe.
+#ifndef BARNABAS_BROKER_ROUTING_TRANSACTION_WRITER_H_
+#define BARNABAS_BROKER_ROUTING_TRANSACTION_WRITER_H_
+
+#include <cstdint>
+#include <deque>
+
+#include "absl/base/thread_annotations.h"
+#include "absl/status/statusor.h"
+#include "absl/synchronization/mutex.h"
+#include "absl/time/time.h"
+#include "barnabas/v1/transactions.pb.h"
+#include "broker/access/broker_context.h"
+#include "broker/routing/result_callback.h"
+#include "metadata/access/caller.h"
+
+namespace barnabas::broker {
+
+class TransactionWriter {
+ public:
+  // The timeout of its transactions.
+  static constexpr absl::Duration kTimeout = absl::Seconds(10);
+  // Writes without an id that run at the same time.
+  static constexpr int32_t kSlotsMax = 4096;
+
+  // `done` runs once, on any thread.
+  void Write(const BrokerContext* context, const access::Caller& caller,
+             v1::WriteRequest request, absl::Duration deadline,
+             ResultCallback<v1::WriteResponse> done);
+
+ private:
+  absl::StatusOr<int32_t> TakeSlot();
+
+  // No other lock is taken while this one is held.
+  absl::Mutex mutex_;
+  // A slot is used again as late as possible, when its markers are stored.
+  std::deque<int32_t> free_slots_ ABSL_GUARDED_BY(mutex_);
+  int32_t slots_ ABSL_GUARDED_BY(mutex_) = 0;
+};
+
+}  // namespace barnabas::broker
+
+#endif  // BARNABAS_BROKER_ROUTING_TRANSACTION_WRITER_H_

@@ -1,0 +1,69 @@
+#include "broker/transaction/transaction_records.h"
+
+#include <algorithm>
+
+#include "absl/strings/str_cat.h"
+#include "proto/kafka/wire.h"
+#include "proto/types/error.h"
+#include "proto/types/limits.h"
+#include "proto/types/text.h"
+
+namespace barnabas::transaction {
+namespace {
+
+constexpr int16_t kIdType = 10000;
+constexpr int16_t kTransactionType = 10001;
+constexpr int16_t kSerialType = 10002;
+
+std::string KeyOfType(int16_t type) {
+  kafka::Writer key;
+  key.Int(type);
+  return key.Take();
+}
+
+}  // namespace
+
+std::string IdKey(std::string_view id) { return KeyOfType(kIdType).append(id); }
+
+std::string TransactionKey(std::string_view id, TransactionNumber number) {
+  return (TransactionKeyPrefix() +
+          static_cast<char>(number.value() % kUnfinishedPerIdMax))
+      .append(id);
+}
+
+std::string TransactionKeyPrefix() { return KeyOfType(kTransactionType); }
+
+std::string SerialKey() { return KeyOfType(kSerialType); }
+
+std::string_view IdInKey(std::string_view key) {
+  return key.substr(std::min<size_t>(
+      key.size(), key.starts_with(TransactionKeyPrefix()) ? 3 : 2));
+}
+
+absl::Status CheckTransactionalId(std::string_view id) {
+  if (!id.empty() && id.size() <= kTransactionalIdBytesMax && IsUtf8(id))
+    return absl::OkStatus();
+  return MakeError(ErrorCode::kInvalidRequest,
+                   absl::StrCat("the transactional id has ", id.size(),
+                                " bytes; it must be UTF-8 text of 1 to ",
+                                kTransactionalIdBytesMax, " bytes"),
+                   "choose another id");
+}
+
+Participant Participant::From(const internal::v1::Participant& message) {
+  if (!message.group().empty()) return {.group = message.group()};
+  return {{Uuid::Parse(message.topic_id()).value_or(Uuid()),
+           PartitionIndex(message.partition())}};
+}
+
+internal::v1::Participant Participant::ToMessage() const {
+  internal::v1::Participant message;
+  if (group.empty()) {
+    message.set_topic_id(partition.topic.ToString());
+    message.set_partition(partition.partition.value());
+  }
+  message.set_group(group);
+  return message;
+}
+
+}  // namespace barnabas::transaction

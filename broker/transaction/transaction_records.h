@@ -1,0 +1,68 @@
+// The records of __transaction_state, and the messages that the coordinator
+// uses.
+//
+// A key begins with its type, a big-endian i16 that Kafka's tools skip. The
+// values are messages of transaction_state.proto.
+//
+//   type   rest of the key                  value
+//   10000  the id                           TransactionalIdValue
+//   10001  u8 number mod 4, then the id     TransactionValue
+//   10002  nothing                          ProducerSerialValue
+//
+// The keys of transactions are used again, so that tombstones do not grow with
+// the rate of transactions.
+#ifndef BARNABAS_BROKER_TRANSACTION_TRANSACTION_RECORDS_H_
+#define BARNABAS_BROKER_TRANSACTION_TRANSACTION_RECORDS_H_
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+
+#include "absl/status/status.h"
+#include "barnabas/internal/v1/transaction_state.pb.h"
+#include "proto/types/topic_partition.h"
+#include "proto/types/transactions.h"
+
+namespace barnabas::transaction {
+
+using Call = internal::v1::TransactionCall;
+using Answer = internal::v1::TransactionAnswer;
+using internal::v1::Incarnation;
+
+std::string IdKey(std::string_view id);
+std::string TransactionKey(std::string_view id, TransactionNumber number);
+// The bytes with which all keys of transactions begin.
+std::string TransactionKeyPrefix();
+std::string SerialKey();
+std::string_view IdInKey(std::string_view key);
+
+// INVALID_REQUEST unless the id has 1 to 255 bytes of UTF-8.
+absl::Status CheckTransactionalId(std::string_view id);
+
+inline Incarnation IncarnationOf(int64_t producer_id, int32_t epoch) {
+  Incarnation producer;
+  producer.set_producer_id(producer_id);
+  producer.set_epoch(epoch);
+  return producer;
+}
+inline bool IsSame(const Incarnation& a, const Incarnation& b) {
+  return a.producer_id() == b.producer_id() && a.epoch() == b.epoch();
+}
+
+// A group if `group` is not empty, and otherwise a partition.
+struct Participant {
+  TopicPartition partition = {};
+  std::string group = {};
+
+  static Participant From(const internal::v1::Participant& message);
+  internal::v1::Participant ToMessage() const;
+
+  bool operator<(const Participant& other) const {
+    return partition == other.partition ? group < other.group
+                                        : partition < other.partition;
+  }
+};
+
+}  // namespace barnabas::transaction
+
+#endif  // BARNABAS_BROKER_TRANSACTION_TRANSACTION_RECORDS_H_

@@ -1,0 +1,69 @@
+#include "client/admin/transaction_admin.h"
+
+#include <memory>
+
+#include "barnabas/v1/producer.grpc.pb.h"
+#include "barnabas/v1/transactions.grpc.pb.h"
+#include "proto/types/status_macros.h"
+
+namespace barnabas::client {
+namespace {
+
+template <typename Service, typename Request, typename Response>
+absl::StatusOr<Response> CallRepeatedly(
+    NodeCaller& caller,
+    grpc::Status (Service::*method)(grpc::ClientContext*, const Request&,
+                                    Response*),
+    const Request& request) {
+  Response response;
+  RETURN_IF_ERROR(
+      caller.CallAndReport(CallKind::kRead, request,
+                           [&](const std::shared_ptr<grpc::Channel>& channel,
+                               grpc::ClientContext* context) {
+                             Service stub(channel);
+                             return (stub.*method)(context, request, &response);
+                           }));
+  return response;
+}
+
+}  // namespace
+
+TransactionAdmin::TransactionAdmin(const ClientOptions& options)
+    : caller_(options, BootstrapOf(options)) {}
+
+absl::StatusOr<v1::InitProducerResponse> TransactionAdmin::InitProducer(
+    const v1::InitProducerRequest& request) {
+  return CallRepeatedly(caller_, &v1::Producer::Stub::InitProducer, request);
+}
+
+absl::StatusOr<v1::AddOffsetsResponse> TransactionAdmin::AddOffsets(
+    const v1::AddOffsetsRequest& request) {
+  return CallRepeatedly(caller_, &v1::Transactions::Stub::AddOffsets, request);
+}
+
+absl::StatusOr<v1::EndTransactionResponse> TransactionAdmin::EndTransaction(
+    const v1::EndTransactionRequest& request) {
+  return CallRepeatedly(caller_, &v1::Transactions::Stub::EndTransaction,
+                        request);
+}
+
+absl::StatusOr<v1::ListTransactionsResponse> TransactionAdmin::ListTransactions(
+    const v1::ListTransactionsRequest& request) {
+  return CallRepeatedly(caller_, &v1::Transactions::Stub::ListTransactions,
+                        request);
+}
+
+absl::StatusOr<v1::DescribeTransactionResponse>
+TransactionAdmin::DescribeTransaction(
+    const v1::DescribeTransactionRequest& request) {
+  return CallRepeatedly(caller_, &v1::Transactions::Stub::DescribeTransaction,
+                        request);
+}
+
+absl::StatusOr<v1::AbortTransactionResponse> TransactionAdmin::AbortTransaction(
+    const v1::AbortTransactionRequest& request) {
+  return CallRepeatedly(caller_, &v1::Transactions::Stub::AbortTransaction,
+                        request);
+}
+
+}  // namespace barnabas::client

@@ -1,0 +1,200 @@
+"""Processor: reads as a member of a group, and writes exactly once."""
+
+import time
+import uuid
+from collections.abc import Callable, Iterator, Sequence
+from typing import Any
+
+from . import _errors
+from ._api import (
+    Message,
+    Position,
+    check_positive,
+    encode_position,
+    message_class,
+)
+from ._cluster import LOG, Cluster, backoff
+from ._consume_stream import ConsumeStream
+from ._error_code import ErrorCode
+from ._errors import CommitError, Error, UnavailableError
+from ._monitor import Monitor
+from ._outputs import Headers, Outputs
+from ._records import Cursor, Deserializer, Record
+from ._tls import Tls
+
+_CHECK_S = 0.2
+# A slow loop reports its progress at this interval, also within a frame.
+_REPORT_S = 0.1
+_CLOSE_S = 15.0
+
+
+class Processor:
+    """Commits what `send` adds together with the record that the loop holds.
+
+    A record counts as handled when the loop asks for the next one. After a
+    failure, records may come again, but their earlier outputs are then not
+    committed. One thread at a time may use it.
+    """
+
+    def __init__(self, bootstrap: str | Sequence[str],
+                 topics: str | Sequence[str], *, group: str,
+                 begin: Position = 'start',
+                 key_deserializer: Deserializer | None = None,
+                 value_deserializer: Deserializer | None = None,
+                 key_serializer: Callable[[Any], Any] | None = None,
+                 value_serializer: Callable[[Any], Any] | None = None,
+                 idle_timeout: float | None = None,
+                 reconnect_timeout: float = 120,
+                 tls: Tls | None = None) -> None:
+        check_positive(idle_timeout=idle_timeout,
+                       reconnect_timeout=reconnect_timeout)
+        self._opening = message_class('ConsumeRequest')(open={
+            'group': group, 'begin': encode_position(begin),
+            'topics': [topics] if isinstance(topics, str) else topics,
+            'consumer_id': str(uuid.uuid4()), 'client_name': 'barnabas-python'})
+        self._deserializers = key_deserializer, value_deserializer
+        self._serializers = key_serializer, value_serializer
+        self._idle_timeout = idle_timeout
+        self._reconnect_timeout = reconnect_timeout
+        self._cluster = Cluster(bootstrap, tls)
+        self._monitor = Monitor(for_asyncio=False)
+        self._stream: ConsumeStream | None = None
+        self._closed = False
+        # The outputs of the record that the loop holds, if it holds one.
+        self._held: Outputs | None = None
+        # What is handled but not reported: outputs, and the fields of `done`.
+        self._batches: list[dict[str, Any]] = []
+        self._done: dict[str, int] = {}
+
+    def send(self, topic: str, value: Any, key: Any = None,
+             partition: int | None = None, headers: Headers = (),
+             timestamp_ms: int | None = None) -> None:
+        if self._held is None:
+            raise Error(ErrorCode.INVALID_TRANSACTION_STATE,
+                        'an output must belong to a record',
+                        'call send within `for record in processor`')
+        self._held.add(topic, value, key, partition, headers, timestamp_ms)
+
+    def __iter__(self) -> Iterator[Record]:
+        while found := self._await_frame():
+            stream, response = found
+            try:
+                if response.HasField('records'):
+                    yield from self._records(stream, response)
+            except BaseException:
+                # The next loop begins at the record that was not handled.
+                if not self._closed:
+                    self._leave()
+                raise
+            if self._closed:
+                return
+            self._done = {'sequence': response.sequence}
+            self._report(stream)
+            with self._monitor:
+                stream.frames.popleft()
+                stream.changes.clear()
+
+    def _records(self, stream: ConsumeStream,
+                 response: Message) -> Iterator[Record]:
+        if error := _errors.from_item(response.records):
+            raise error
+        cursor = Cursor(response.records)
+        report_at = time.monotonic() + _REPORT_S
+        while cursor.handled < cursor.count and not stream.error:
+            end = cursor.deserialize(cursor.count, *self._deserializers)
+            for record in cursor.records(end):
+                outputs = self._held = Outputs(self._serializers)
+                try:
+                    yield record
+                finally:
+                    self._held = None
+                if stream.error or self._closed:
+                    return
+                cursor.handled += 1
+                self._batches += outputs.batches
+                self._done = {'sequence': response.sequence,
+                              'next_offset': record.offset + 1}
+                if time.monotonic() >= report_at:
+                    self._report(stream)
+                    report_at = time.monotonic() + _REPORT_S
+
+    def _report(self, stream: ConsumeStream) -> None:
+        done, batches = self._done, self._batches
+        self._done, self._batches = {}, []
+        if done and not stream.error:
+            stream.send(done={**done, 'outputs': batches})
+
+    def _await_frame(self) -> tuple[ConsumeStream, Message] | None:
+        """Returns None after `idle_timeout`."""
+        if self._closed:
+            raise _errors.closed()
+        self._monitor.check_process()
+        idle_since = failing_since = time.monotonic()
+        failures = 0
+        with self._monitor:
+            while True:
+                now = time.monotonic()
+                stream = self._stream = self._stream or ConsumeStream(
+                    self._cluster, self._monitor, self._opening, lambda: None,
+                    backoff(failures) if failures else 0,
+                    failing_since + self._reconnect_timeout,
+                    'Transactions/Process')
+                stream.end_if_silent()
+                if error := stream.error:
+                    self._stream, self._done, self._batches = None, {}, []
+                    failures += 1
+                    if (not isinstance(error, UnavailableError) or
+                            now - failing_since >= self._reconnect_timeout):
+                        raise error
+                    LOG.info('The processor begins again at the committed '
+                             'offsets: %s', error)
+                    continue
+                if stream.frames:
+                    return stream, stream.frames[0].response
+                if stream.joined:
+                    failing_since = now
+                if not stream.joined or now < stream.delayed_until:
+                    idle_since = now
+                if self._idle_timeout and now - idle_since > self._idle_timeout:
+                    return None
+                self._monitor.wait(_CHECK_S)
+
+    def _leave(self) -> Error | None:
+        """Commits what is handled. Returns the cause if that is not certain."""
+        stream, self._stream = self._stream, None
+        if stream is None:
+            return None
+        self._report(stream)
+        error = None
+        if stream.joined:
+            request = stream.confirm()
+            with self._monitor:
+                self._monitor.wait_for(
+                    lambda: request.answered or stream.error, _CLOSE_S)
+            error = request.error if request.answered else (
+                stream.error or _errors.no_answer('the broker', 'too slow'))
+        stream.leave()
+        stream.end(_errors.closed())
+        return error
+
+    def close(self) -> None:
+        """Raises CommitError if the last records may come again."""
+        if self._closed:
+            return
+        self._closed = True
+        error = self._leave()
+        self._cluster.close()
+        if error:
+            raise CommitError(error.code, error.message,
+                              'run the processor again; no output is doubled')
+
+    def __enter__(self) -> 'Processor':
+        return self
+
+    def __exit__(self, kind: object, raised: BaseException | None,
+                 traceback: object) -> None:
+        try:
+            self.close()
+        except CommitError:
+            if raised is None:
+                raise

@@ -1,0 +1,249 @@
+// Tests of transactions in a log: the last stable offset and the aborted
+// transactions, after restarts, damage, truncation and compaction.
+
+#include "storage/log/aborted_index.h"
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include <algorithm>
+#include <map>
+#include <memory>
+#include <random>
+#include <string>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "storage/log/checkpoint_file.h"
+#include "storage/log/partition_log.h"
+#include "storage/record/marker.h"
+#include "tests/storage/log/compaction_model.h"
+#include "tests/storage/log/log_fixture.h"
+#include "tests/support/matchers.h"
+
+namespace barnabas::log {
+namespace {
+
+using testing::ElementsAre;
+using testing::IsEmpty;
+
+class LogTransactionsTest : public testing::Test {
+ protected:
+  void SetUp() override {
+    ASSERT_OK(files_.CreateDirectory("log"));
+    Reopen(false);
+  }
+
+  void Reopen(bool clean) {
+    if (log_ != nullptr) ASSERT_OK(clean ? log_->Close() : Flush(log_.get()));
+    log_.reset();
+    PartitionLog::Options options = OptionsOn(&files_, &clock_);
+    options.config.compaction.delete_retention_ms = 1000;
+    options.clean = clean;
+    ASSERT_OK_AND_ASSIGN(log_, PartitionLog::Open(options));
+  }
+
+  static ProducerId Id(int producer) {
+    return TransactionalProducerId(producer, PartitionIndex(0));
+  }
+  Offset End() const { return log_->facts().log_end; }
+  Offset Stable() const { return log_->StableEnd(End()).end; }
+
+  void Put(int producer, const std::string& key, const std::string& value) {
+    ASSERT_OK(AppendTo(
+        log_.get(),
+        support::BatchOf({{clock_.WallMs(), key, value, {}}},
+                         record::Codec::kNone,
+                         {Id(producer), ProducerEpoch(epochs_[producer]),
+                          sequences_[producer]++})));
+  }
+  void Mark(int producer, bool commit) {
+    const int16_t epoch = ++epochs_[producer];
+    sequences_[producer] = 0;
+    ASSERT_OK(AppendTo(log_.get(),
+                       record::BuildMarker({Id(producer), ProducerEpoch(epoch),
+                                            TransactionNumber(epoch), commit},
+                                           clock_.WallMs())));
+  }
+
+  // The values that a reader of committed records gets, in small reads.
+  std::vector<std::string> Committed() {
+    std::vector<std::string> values;
+    std::string memory;
+    const Offset end = Stable();
+    for (Offset at = log_->facts().log_start; at < end;) {
+      const ReadOutcome read =
+          ReadFrom(*log_, at, 300, &memory, nullptr, end).value();
+      const AbortedBatches aborted(read.aborted);
+      record::BatchReader reader(read.bytes);
+      while (const auto batch = reader.Next().value()) {
+        if (batch->header.IsControl() || aborted.Contains(batch->header))
+          continue;
+        const auto records = support::ReadRecords(batch->bytes).value();
+        for (const auto& record : records) values.push_back(*record.value);
+      }
+      at = read.next_offset;
+    }
+    return values;
+  }
+
+  std::vector<std::string> IndexFiles() {
+    std::vector<std::string> names = files_.List("log").value();
+    std::erase_if(names,
+                  [](auto& name) { return !name.ends_with("txnindex"); });
+    return names;
+  }
+
+  support::FaultFiles files_;
+  support::FakeClock clock_;
+  std::unique_ptr<PartitionLog> log_;
+  std::map<int, int16_t> epochs_;
+  std::map<int, int32_t> sequences_;
+};
+
+TEST_F(LogTransactionsTest, OnlyACommittedMarkerMovesTheStableOffset) {
+  Put(1, "a", "aborted");
+  Put(2, "a", "committed");
+  Mark(2, true);
+  EXPECT_EQ(Stable(), Offset(0));
+  EXPECT_EQ(log_->StableEnd(End()).held_by, Id(1));
+  Mark(1, false);
+  EXPECT_EQ(log_->StableEnd(Offset(3)).end, Offset(0));
+  EXPECT_EQ(Stable(), Offset(4));
+  EXPECT_THAT(Committed(), ElementsAre("committed"));
+}
+
+TEST_F(LogTransactionsTest, ATruncatedAbortDoesNotHideALaterCommit) {
+  Put(1, "a", "value");
+  Mark(1, false);
+  Reopen(true);
+  ASSERT_OK(log_->TruncateSuffix(Offset(1)));
+  EXPECT_EQ(Stable(), Offset(0));
+  --epochs_[1];
+  Mark(1, true);
+  EXPECT_THAT(Committed(), ElementsAre("value"));
+  Reopen(false);
+  EXPECT_THAT(Committed(), ElementsAre("value"));
+}
+
+TEST_F(LogTransactionsTest, AnAbortedValueDoesNotReplaceACommittedOne) {
+  Put(1, "a", "committed");
+  Mark(1, true);
+  for (int i = 0; i < 30; ++i) {
+    Put(1, "a", "aborted");
+    Mark(1, false);
+  }
+  for (int pass = 0; pass < 3; ++pass) {
+    Put(2, "b", "aborted");
+    Mark(2, false);
+    ASSERT_OK(CompactAll(log_.get()));
+    EXPECT_THAT(Committed(), ElementsAre("committed"));
+    Reopen(pass == 1);
+    EXPECT_THAT(Committed(), ElementsAre("committed"));
+    clock_.Advance(absl::Seconds(2));
+  }
+  EXPECT_LT(ReadAll(*log_)->size(), 12);
+}
+
+TEST_F(LogTransactionsTest, RestartsAndLostIndexesChangeNothingForReaders) {
+  std::mt19937_64 random(1);
+  // The offsets of the records of open and of committed transactions.
+  std::map<int, std::vector<Offset>> open;
+  std::map<Offset, std::string> committed;
+  int removed = 0;
+  for (int step = 1; step <= 1200; ++step) {
+    const int producer = 1 + static_cast<int>(random() % 3);
+    if (random() % 3 != 0) {
+      open[producer].push_back(End());
+      Put(producer, "key", absl::StrCat(End().value()));
+    } else {
+      const bool commit = random() % 2 == 0;
+      for (const Offset offset : open[producer])
+        if (commit) committed[offset] = absl::StrCat(offset.value());
+      open.erase(producer);
+      Mark(producer, commit);
+    }
+    if (step % 40 != 0) continue;
+    const std::vector<std::string> names = IndexFiles();
+    if (!names.empty() && step % 120 == 0) {
+      ASSERT_OK(files_.RemoveFile("log/" + names[random() % names.size()]));
+      ++removed;
+    }
+    Reopen(random() % 2 == 0);
+    Offset stable = End();
+    for (const auto& [id, offsets] : open)
+      stable = std::min(stable, offsets[0]);
+    ASSERT_EQ(Stable(), stable) << step;
+    std::vector<std::string> expected;
+    for (const auto& [offset, value] : committed)
+      if (offset < stable) expected.push_back(value);
+    ASSERT_EQ(Committed(), expected) << step;
+  }
+  EXPECT_GT(removed, 5);
+}
+
+TEST_F(LogTransactionsTest, AFileWithTheNameOfAnotherOffsetIsNotUsed) {
+  for (int i = 0; i < 60; ++i) {
+    Put(1, "a", absl::StrCat(i));
+    Put(1, "b", std::string(i, 'x'));
+    Mark(1, i % 3 != 0);
+  }
+  Reopen(true);
+  const std::vector<std::string> expected = Committed();
+  const std::vector<std::string> all = files_.List("log").value();
+  for (const std::string_view suffix : {".snapshot", ".txnindex"}) {
+    std::vector<std::string> names = all;
+    std::erase_if(names, [&](auto& name) { return !name.ends_with(suffix); });
+    std::sort(names.begin(), names.end());
+    ASSERT_GE(names.size(), 2) << suffix;
+    ASSERT_OK(log_->Close());
+    log_.reset();
+    // An earlier snapshot gets the last name, and a later index the first one.
+    const bool earlier = suffix == ".snapshot";
+    const std::string bytes =
+        **ReadSmallFile(&files_, "log/" + names[earlier ? 0 : 1]);
+    ASSERT_OK_AND_ASSIGN(
+        const auto file,
+        files_.Open("log/" + (earlier ? names.back() : names[0]),
+                    env::OpenMode::kTruncate));
+    ASSERT_OK(file->WriteAt(0, {std::string_view(bytes)}));
+    Reopen(true);
+    EXPECT_EQ(Committed(), expected) << suffix;
+  }
+}
+
+TEST_F(LogTransactionsTest, TheBitAloneMakesNoTransaction) {
+  std::string batch = support::BatchOf({{clock_.WallMs(), "a", "old", {}}},
+                                       record::Codec::kNone,
+                                       {ProducerId(5), ProducerEpoch(0), 0});
+  record::BatchHeader header = support::HeaderOf(batch);
+  header.attributes |= 1 << 4;
+  support::Reseal(header, &batch);
+  ASSERT_OK(
+      FollowTo(log_.get(), support::Stored(batch, Offset(0), LeaderEpoch(0))));
+  Reopen(false);
+  EXPECT_THAT(Committed(), ElementsAre("old"));
+}
+
+TEST_F(LogTransactionsTest, ALogWithoutAbortsHasNoIndexFiles) {
+  Put(1, "a", "value");
+  Mark(1, true);
+  Reopen(true);
+  EXPECT_THAT(IndexFiles(), IsEmpty());
+}
+
+TEST(AbortedFileTest, EveryFlippedBitAndEveryCutIsDetected) {
+  const AbortedFile file{{{ProducerId(7), Offset(1), Offset(5), Offset(6)}},
+                         Offset(9)};
+  const std::string bytes = EncodeAborted(file);
+  ASSERT_EQ(DecodeAborted(bytes).value().entries, file.entries);
+  for (size_t i = 0; i < bytes.size(); ++i) {
+    std::string damaged = bytes;
+    damaged[i] ^= 4;
+    EXPECT_FALSE(DecodeAborted(damaged).has_value()) << i;
+    EXPECT_FALSE(DecodeAborted(bytes.substr(0, i)).has_value()) << i;
+  }
+}
+
+}  // namespace
+}  // namespace barnabas::log
