@@ -39,6 +39,7 @@ CHANGES = {
 def setUpModule():
     programs.start_cluster()
     run('barnabas topic create t -c retention.ms=-1; seq 5 | barnabas produce t'
+        '; : | barnabas produce t --transactional-id id'
         '; barnabas consume t -g g -e; echo t,0,1 > offsets.csv; '
         f'barnabas context create spare; {programs.CERTS} init ca')
 
