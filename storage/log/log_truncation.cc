@@ -280,6 +280,11 @@ absl::Status SegmentedLog::RestartAt(Offset offset) {
     return ledger_.marks().Replace(empty, EpochHistory().Format(),
                                    /*lowers=*/true);
   });
+  // For a new log, the old and the new files say the same.
+  if (CodeOf(status) == ErrorCode::kDiskFull && offset == Offset(0) &&
+      facts().log_end == offset &&
+      published_.epochs().Format() == EpochHistory().Format())
+    return status;
   // This cannot be undone, because the next start would drop data that is
   // appended now.
   if (!status.ok()) return Fail(status);
