@@ -326,6 +326,15 @@ void LeaderState::OnProposalRefused(PartitionEpoch proposed, bool in_doubt,
     open_->in_doubt = true;
   } else {
     open_.reset();
+    // A follower whose disk hangs stays level with the high watermark that it
+    // holds back, so MayJoin would never give up on it.
+    for (auto& [broker, follower] : followers_) {
+      if (IsInSync(broker) || !IsBehind(&follower) ||
+          now - follower.joining_since.value_or(now) <= kJoiningMax)
+        continue;
+      follower.joining_since.reset();
+      follower.pause_until = now + kJoiningPause;
+    }
   }
   propose_after_ = now + kRefusedPause;
   Advance();

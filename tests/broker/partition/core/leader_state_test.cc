@@ -291,6 +291,22 @@ TEST_F(LeaderStateTest, ARefusedProposalIsRepeatedAfterAPause) {
   EXPECT_EQ(Proposed(), (Brokers{kLeader, kSecond}));
 }
 
+TEST_F(LeaderStateTest, ARefusedFollowerThatDoesNotSyncStopsToCount) {
+  Lead({kLeader});
+  Connect(kSecond);
+  Report(kSecond, 100, 100);
+  for (int attempt = 0; attempt < 2; ++attempt) {
+    EXPECT_EQ(Proposed(), (Brokers{kLeader, kSecond}));
+    Own(110, 110);
+    Report(kSecond, 110, 100);
+    EXPECT_EQ(HighWatermark(), 100);
+    state_->OnProposalRefused(PartitionEpoch(0), /*in_doubt=*/false, now_);
+    now_ += 2 * LeaderState::kJoiningMax;
+  }
+  EXPECT_EQ(HighWatermark(), 110);
+  EXPECT_EQ(Proposed(), Brokers());
+}
+
 TEST_F(LeaderStateTest, ALateRefusalDoesNotConcernTheNextProposal) {
   Lead({kLeader, kThird});
   Connect(kSecond);
