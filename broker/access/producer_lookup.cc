@@ -6,6 +6,7 @@
 #include "absl/time/time.h"
 #include "broker/access/read_wait.h"
 #include "proto/types/error.h"
+#include "proto/types/status_macros.h"
 
 namespace barnabas::broker {
 namespace {
@@ -71,6 +72,18 @@ void FindCommittedProducer(std::shared_ptr<Partition> partition, ProducerId id,
     wait->Cancel();
     Confirm(lookup);
   });
+}
+
+absl::StatusOr<std::vector<log::ProducerEntry>> ProducersOf(
+    Partition& partition) {
+  RETURN_IF_ERROR(partition.Serve(std::nullopt).status());
+  std::vector<log::ProducerEntry> entries;
+  RETURN_IF_ERROR(partition.RunOnReplica(
+      [&](const PartitionSettings&, Offset, log::PartitionLog* log) {
+        entries = log->producers().Entries();
+        return absl::OkStatus();
+      }));
+  return entries;
 }
 
 }  // namespace barnabas::broker

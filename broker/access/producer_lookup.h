@@ -13,6 +13,7 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <vector>
 
 #include "absl/status/statusor.h"
 #include "broker/partition/partition.h"
@@ -29,6 +30,11 @@ using FoundProducer =
 // stops.
 void FindCommittedProducer(std::shared_ptr<Partition> partition, ProducerId id,
                            std::function<void(const FoundProducer&)> done);
+
+// Returns all producers that the leader knows, without waiting for anything.
+// Call it on the partition's loop.
+absl::StatusOr<std::vector<log::ProducerEntry>> ProducersOf(
+    Partition& partition);
 
 }  // namespace barnabas::broker
 

@@ -34,12 +34,14 @@ Coordinator::Coordinator(Deps deps)
                     },
                 .registry = deps_.registry}),
       router_({deps_.self, deps_.loop, deps_.partitions, deps_.network,
-               std::bind_front(&Coordinator::Serve, this)}),
+               std::bind_front(&Coordinator::Serve, this),
+               deps_.inquiry_interval}),
       groups_({kGroupState, deps_.self, deps_.partitions, deps_.create_topic,
                [this](const auto& partition, LeaderEpoch epoch) {
                  return std::make_shared<Shard>(
                      Shard::Deps{deps_.self, deps_.loop, &applier_, &metadata_,
-                                 &counters_, deps_.clock, &router_},
+                                 &counters_, deps_.clock, &router_,
+                                 &deps_.partitions->orphans()},
                      partition, epoch);
                }}),
       transactions_(
@@ -96,7 +98,8 @@ void Coordinator::Tick() {
   transactions_.ForEach<TransactionShard>([&](const TransactionShard& shard) {
     oldest_ms = std::min(oldest_ms, shard.OldestStartMs().value_or(now_ms));
   });
-  transaction_metrics_.oldest_age->Set((now_ms - oldest_ms) / kSecondMs);
+  const int64_t oldest_seconds = (now_ms - oldest_ms) / kSecondMs;
+  transaction_metrics_.oldest_age->Set(static_cast<double>(oldest_seconds));
   deps_.loop->After(group::GroupCore::kTick, [this] { Tick(); });
 }
 

@@ -58,6 +58,8 @@ class Coordinator {
     std::optional<int32_t> consumer_session_timeout_ms = {};
     // May be null if there are no other brokers.
     PeerNetwork* network = nullptr;
+    // See TransactionCalls. Simulations shorten it.
+    absl::Duration inquiry_interval = absl::Seconds(10);
   };
 
   explicit Coordinator(Deps deps);

@@ -10,6 +10,7 @@
 #include "proto/types/error.h"
 #include "proto/types/error_proto.h"
 #include "proto/types/offsets_topic.h"
+#include "proto/types/seeded_bug.h"
 #include "proto/types/split_mix.h"
 #include "proto/types/status_macros.h"
 
@@ -141,6 +142,46 @@ void Shard::EndOverdueCalls() {
     early_calls_.front().done(CheckAvailable());
     early_calls_.pop_front();
   }
+  if (core_.has_value() && !SEEDED_BUG(kNeverInquires) &&
+      Now().monotonic - inquired_at_ >= deps_.transactions->inquiry_interval())
+    Inquire();
+}
+
+void Shard::Inquire() {
+  inquired_at_ = Now().monotonic;
+  const std::set<StagedBy> earlier = std::exchange(staged_at_inquiry_, {});
+  for (const auto& [name, producers] : core_->staged().groups()) {
+    for (const auto& [producer, offsets] : producers) {
+      const StagedBy staged(name, producer, offsets.number);
+      staged_at_inquiry_.insert(staged);
+      if (!earlier.contains(staged)) continue;
+      transaction::Call call;
+      call.mutable_producer()->set_producer_id(producer.value());
+      call.mutable_inquire()->set_group(name);
+      deps_.transactions->Call(
+          std::move(call), TransactionGate::kAdmissionPatience,
+          [this, weak = weak_from_this(), staged](const auto& answer) {
+            if (!weak.expired() && answer.ok() && !answer->found())
+              DiscardOrphan(staged);
+          });
+    }
+  }
+}
+
+// The marker has usually arrived meanwhile, and this one then changes nothing.
+// After a failure, the next inquiry tries again.
+void Shard::DiscardOrphan(const StagedBy& staged) {
+  const auto& [name, producer, number] = staged;
+  const auto marker = std::make_shared<transaction::Call>();
+  marker->mutable_producer()->set_producer_id(producer.value());
+  marker->mutable_mark()->mutable_participant()->set_group(name);
+  marker->mutable_mark()->set_number(number.value());
+  Call(marker, [orphans = deps_.orphans,
+                orphan = AbortedOrphans::Orphan{"group " + name, producer,
+                                                Now().monotonic}](
+                   const absl::StatusOr<transaction::Answer>& answer) {
+    if (answer.ok() && answer->found()) orphans->Add(orphan);
+  });
 }
 
 void Shard::Enqueue(group::GroupCore::Event event) {

@@ -18,13 +18,16 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
+#include <tuple>
 
 #include "absl/functional/any_invocable.h"
 #include "absl/status/statusor.h"
 #include "broker/coordinator/log_rounds.h"
 #include "broker/coordinator/offset_applier.h"
 #include "broker/group/group_core.h"
+#include "broker/partition/aborted_orphans.h"
 #include "broker/partition/clock_watch.h"
 #include "broker/partition/partition.h"
 #include "broker/partition/transaction_calls.h"
@@ -64,6 +67,7 @@ class Shard final : public LogRounds {
     // May be null.
     ClockWatch* clock = nullptr;
     TransactionCalls* transactions = nullptr;
+    AbortedOrphans* orphans = nullptr;
   };
 
   Shard(const Deps& deps, const std::shared_ptr<Partition>& partition,
@@ -96,6 +100,9 @@ class Shard final : public LogRounds {
     absl::Duration deadline;
   };
 
+  // A group, a producer, and the number of its transaction.
+  using StagedBy = std::tuple<std::string, ProducerId, TransactionNumber>;
+
   void Start() override;
   bool HasEvents() const override { return core_->HasEvents(); }
   absl::StatusOr<std::optional<std::vector<Batch>>> Plan() override;
@@ -107,6 +114,10 @@ class Shard final : public LogRounds {
   void OnAdmitted(group::CallId id,
                   const std::shared_ptr<const transaction::Call>& call,
                   const absl::StatusOr<transaction::Answer>& answer);
+  // Asks about the transactions that had staged offsets at the last inquiry
+  // too, and discards the offsets of those that no coordinator knows (T6).
+  void Inquire();
+  void DiscardOrphan(const StagedBy& staged);
   void Enqueue(group::GroupCore::Event event);
   void Reply(group::GroupCore::Replies* replies);
   void Report(const group::GroupCore::Replies& replies) const;
@@ -128,6 +139,8 @@ class Shard final : public LogRounds {
   std::map<std::pair<int64_t, group::CallId>,
            std::pair<std::string, TransactionNumber>>
       admitting_;
+  absl::Duration inquired_at_;
+  std::set<StagedBy> staged_at_inquiry_;
   std::deque<EarlyCall> early_calls_;
   group::CallId last_call_ = 0;
 };

@@ -59,12 +59,16 @@ class TransactionRouter final : public TransactionCalls {
     std::function<void(std::shared_ptr<const transaction::Call>,
                        TransactionDone)>
         serve;
+    absl::Duration inquiry_interval;
   };
 
   explicit TransactionRouter(Deps deps) : deps_(std::move(deps)) {}
 
   void Call(transaction::Call call, absl::Duration timeout,
             TransactionDone done) override;
+  absl::Duration inquiry_interval() const override {
+    return deps_.inquiry_interval;
+  }
   // Present and later calls fail.
   void Stop();
 

@@ -95,6 +95,11 @@ absl::StatusOr<Response> GroupCore::Answer(
   v1::DescribeGroupResponse response =
       Describe(*group, OffsetsOf(*group), request.include_lag());
   response.set_coordinator_id(self_.value());
+  if (const auto staged = staged_.groups().find(request.group());
+      staged != staged_.groups().end()) {
+    for (const auto& [producer, offsets] : staged->second)
+      response.add_staging_producer_ids(producer.value());
+  }
   return response;
 }
 

@@ -14,6 +14,7 @@
 #include "proto/types/error.h"
 #include "proto/types/error_proto.h"
 #include "proto/types/limits.h"
+#include "proto/types/seeded_bug.h"
 #include "proto/types/status_macros.h"
 
 namespace barnabas::group {
@@ -64,6 +65,7 @@ absl::StatusOr<StagingMember> CheckStaging(
   }
   const auto member = group.members().find(request.member_id());
   if (member == group.members().end()) {
+    if (SEEDED_BUG(kStagesForRemovedMember)) return StagingMember();
     return MakeError(
         ErrorCode::kUnknownMember,
         absl::StrCat("the member was removed from group ", group.name()),
@@ -85,10 +87,15 @@ void GroupCore::On(const TransactionCalled& event) {
   const internal::v1::MarkCall& mark = event.request->mark();
   // Its members may wait for the end of the transaction.
   Group& group = Use(mark.participant().group());
+  const ProducerId producer(event.request->producer().producer_id());
+  const TransactionNumber number(mark.number());
+  const StagedOffsets::Staged* const staged =
+      staged_.Find(group.name(), producer);
+  internal::v1::TransactionAnswer answer;
+  answer.set_found(staged != nullptr && staged->number == number);
   table_.PermitSplit();
-  for (const v1::GroupOffset& offset : staged_.End(
-           group.name(), ProducerId(event.request->producer().producer_id()),
-           TransactionNumber(mark.number()), mark.commit())) {
+  for (const v1::GroupOffset& offset :
+       staged_.End(group.name(), producer, number, mark.commit())) {
     const image::TopicState* const topic =
         metadata_.image.FindTopic(offset.topic());
     if (topic == nullptr || Uuid::Parse(offset.topic_id()) != topic->id)
@@ -96,8 +103,7 @@ void GroupCore::On(const TransactionCalled& event) {
     OffsetsOf(group).Store(offset, topic->id, now_.wall_ms);
     ++replies_.committed_offsets;
   }
-  replies_.transactions.emplace_back(event.call,
-                                     internal::v1::TransactionAnswer());
+  replies_.transactions.emplace_back(event.call, std::move(answer));
 }
 
 absl::StatusOr<internal::v1::TransactionAnswer> GroupCore::Stage(
@@ -186,6 +192,7 @@ absl::Status GroupCore::CheckStable(
 // The member would begin before a commit that is on its way (T9).
 bool GroupCore::AwaitsTransaction(const Group& group,
                                   const Member& member) const {
+  if (SEEDED_BUG(kAssignsWithStagedOffset)) return false;
   for (const auto& [name, partition] :
        staged_.Unstable(group.name(), member.session)) {
     const image::TopicState* const topic = metadata_.image.FindTopic(name);

@@ -258,6 +258,7 @@ int64_t BackgroundCheck::CheckSlice(const Settings& settings) {
     over = !range.has_value();
   }
   if (over || log.next >= pass_->end) {
+    RepairAbortedFiles(partition);
     checked_logs_->Increment();
     log.checked_ms = std::exchange(log.began_ms, 0);
     pass_.reset();

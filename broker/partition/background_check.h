@@ -3,7 +3,8 @@
 // It finds damage in records that nobody reads, while other replicas still have
 // them. It checks one log at a time, in slices, from the disk and not through
 // the page cache (batch_verification.h). Once a minute it also checks that the
-// files of all segments exist.
+// files of all segments exist. At the end of a log, it repairs the index of
+// aborted transactions.
 //
 // A log is due one interval after its last complete check began, and a new log
 // one interval after its creation. The file "verified" in the partition's

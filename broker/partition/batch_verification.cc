@@ -1,5 +1,7 @@
 #include "broker/partition/batch_verification.h"
 
+#include <glog/logging.h>
+
 #include <memory>
 
 #include "absl/strings/cord.h"
@@ -60,6 +62,27 @@ absl::Status VerifySegmentFiles(const Partition& partition) {
     RETURN_IF_ERROR(ReportDamageOf(partition, *log, checked));
   }
   return checked;
+}
+
+void RepairAbortedFiles(const std::shared_ptr<Partition>& partition) {
+  const auto stored = partition->Log();
+  const std::optional<Offset> from =
+      stored.ok() ? (*stored)->CheckAbortedFiles() : std::nullopt;
+  if (!from.has_value()) return;
+  LOG(WARNING) << "The index of aborted transactions of partition "
+               << partition->key() << " (" << partition->topic()
+               << ") is missing or damaged from offset " << *from
+               << " on, and is written again";
+  partition->loop()->PostAlways([partition, from] {
+    // A log that is opened again checks these files itself.
+    partition
+        ->RunOnReplica(
+            [from](const PartitionSettings&, Offset, log::PartitionLog* log) {
+              log->cleaning().RewriteAbortedFiles(*from);
+              return absl::OkStatus();
+            })
+        .IgnoreError();
+  });
 }
 
 absl::Status ConfirmDamage(const Partition& partition,

@@ -11,6 +11,7 @@
 #define BARNABAS_BROKER_PARTITION_BATCH_VERIFICATION_H_
 
 #include <cstdint>
+#include <memory>
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
@@ -36,6 +37,10 @@ absl::StatusOr<log::CheckOutcome> VerifyBatches(
 // Checks that the files of all segments exist. Reports and returns CORRUPT_LOG
 // if one does not. Other errors: those of Partition::Log and of the disk.
 absl::Status VerifySegmentFiles(const Partition& partition);
+
+// Checks the index files of aborted transactions. The partition's loop writes
+// those again that are missing or damaged, because it has them in memory.
+void RepairAbortedFiles(const std::shared_ptr<Partition>& partition);
 
 // If `error` is CORRUPT_RECORD, returns the error of VerifyBatchesAt. Returns
 // `error` if it is another one, or if the batches are intact.

@@ -140,6 +140,7 @@ void HeartbeatExchange::Fill(internal::v1::BrokerHeartbeat& heartbeat) {
   internal::v1::BrokerFaults& faults = *heartbeat.mutable_faults();
   AddOffline(faults);
   AddTroubles(faults);
+  deps_.table->orphans().AddFinding(deps_.clock->Monotonic(), faults);
   faults.set_disk_full(deps_.disk != nullptr && deps_.disk->facts().full);
   const absl::Duration stall = DiskStall();
   faults.set_disk_stalled_ms(absl::ToInt64Milliseconds(stall));

@@ -575,12 +575,10 @@ void Partition::Produce(ProducedBatch batch) {
 }
 
 void Partition::OnOrphanAborted(ProducerId producer, Offset first) {
-  deps_.metrics->orphans_aborted()->Increment();
-  LOG(ERROR) << "Partition " << key_ << " (" << topic_
-             << ") aborts the transaction of producer " << producer
-             << " from offset " << first
-             << " on, because its coordinator does not know it. The partition "
-                "or the coordinator has lost committed records";
+  deps_.metrics->orphans().Add(
+      {absl::StrCat("partition ", key_.partition.value(), " of ", topic_,
+                    " from offset ", first.value(), " on"),
+       producer, deps_.loop->clock().Monotonic()});
 }
 
 void Partition::WakeReaders(Offset high_watermark) {

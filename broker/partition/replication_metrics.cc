@@ -38,10 +38,7 @@ ReplicationMetrics::ReplicationMetrics(env::Registry* registry)
           "Batches that producers sent, by what became of them.",
           {{"result", "refused"}})),
       produce_errors_(AddProduceErrors(registry)),
-      orphans_aborted_(
-          registry->AddCounter("barnabas_transaction_orphans_total",
-                               "Open transactions that a leader has aborted "
-                               "because their coordinator did not know them.")),
+      orphans_(registry),
       corruptions_(
           registry->AddCounter("barnabas_storage_corruptions_total",
                                "Reads that met damaged bytes on disk, and "

@@ -10,6 +10,7 @@
 #include <string>
 
 #include "barnabas/v1/common.pb.h"
+#include "broker/partition/aborted_orphans.h"
 #include "proto/types/error_code.h"
 #include "storage/env/histogram.h"
 #include "storage/env/metrics.h"
@@ -36,7 +37,7 @@ class ReplicationMetrics {
   env::Counter* stored() const { return stored_; }
   env::Counter* refused() const { return refused_; }
   env::Counter* corruptions() const { return corruptions_; }
-  env::Counter* orphans_aborted() const { return orphans_aborted_; }
+  AbortedOrphans& orphans() { return orphans_; }
   env::Gauge* damaged_logs() const { return damaged_logs_; }
   env::Counter* replaced_logs() const { return replaced_logs_; }
   env::Counter* isr_changes() const { return isr_changes_; }
@@ -52,7 +53,7 @@ class ReplicationMetrics {
   env::Counter* const stored_;
   env::Counter* const refused_;
   const std::map<ErrorCode, env::Counter*> produce_errors_;
-  env::Counter* const orphans_aborted_;
+  AbortedOrphans orphans_;
   env::Counter* const corruptions_;
   env::Gauge* const damaged_logs_;
   env::Counter* const replaced_logs_;

@@ -23,6 +23,8 @@ class TransactionCalls {
   // once on the coordinator's loop, unless that has stopped.
   virtual void Call(transaction::Call call, absl::Duration timeout,
                     TransactionDone done) = 0;
+  // How often a participant asks the coordinator about an open transaction.
+  virtual absl::Duration inquiry_interval() const = 0;
 };
 
 }  // namespace barnabas::broker

@@ -198,27 +198,34 @@ void TransactionGate::Ask(transaction::Call call, TransactionDone done) {
        done = std::move(done)](absl::StatusOr<transaction::Answer> answer) {
         loop->PostAlways([this, weak, term, done, answer = std::move(answer)] {
           const std::shared_ptr<void> owner = weak.lock();
-          if (owner != nullptr && term == term_) done(answer);
+          if (owner == nullptr || term != term_) return;
+          // This broker may be cut off from the others. Without appends, only a
+          // probe shows that, so that another replica can take over.
+          if (IsRetriable(CodeOf(answer.status())))
+            owner_->ConfirmLeadership(epoch_, [](const absl::Status&) {});
+          if (term == term_) done(answer);
         });
       });
 }
 
 void TransactionGate::ArmInquiry() {
   if (std::exchange(inquiry_armed_, true)) return;
-  loop_->After(kInquiryInterval, [this, weak = std::weak_ptr(owner_->Share()),
-                                  term = term_, end = log_->facts().log_end] {
-    const std::shared_ptr<void> owner = weak.lock();
-    if (owner == nullptr || term != term_) return;
-    inquiry_armed_ = false;
-    // A later batch asks again.
-    for (auto each = admissions_.begin(); each != admissions_.end();) {
-      const bool idle =
-          !std::exchange(each->second.used, false) && each->second.held.empty();
-      each = idle ? admissions_.erase(each) : std::next(each);
-    }
-    Inquire(end);
-    if (!admissions_.empty() || !log_->producers().open().empty()) ArmInquiry();
-  });
+  loop_->After(
+      calls_->inquiry_interval(), [this, weak = std::weak_ptr(owner_->Share()),
+                                   term = term_, end = log_->facts().log_end] {
+        const std::shared_ptr<void> owner = weak.lock();
+        if (owner == nullptr || term != term_) return;
+        inquiry_armed_ = false;
+        // A later batch asks again.
+        for (auto each = admissions_.begin(); each != admissions_.end();) {
+          const bool idle = !std::exchange(each->second.used, false) &&
+                            each->second.held.empty();
+          each = idle ? admissions_.erase(each) : std::next(each);
+        }
+        Inquire(end);
+        if (!admissions_.empty() || !log_->producers().open().empty())
+          ArmInquiry();
+      });
 }
 
 void TransactionGate::Inquire(Offset end) {
@@ -237,8 +244,8 @@ void TransactionGate::Inquire(Offset end) {
 void TransactionGate::AbortOrphan(ProducerId producer, Offset first) {
   // The marker has usually arrived meanwhile, here or at a newer leader.
   if (!log_->producers().open().contains(first)) return;
-  owner_->ConfirmLeadership(epoch_, [this, producer, first, term = term_](
-                                        const absl::Status& confirmed) {
+  const auto abort = [this, producer, first,
+                      term = term_](const absl::Status& confirmed) {
     if (!confirmed.ok()) return;
     // Not at once, because the leader is in the middle of its confirmations.
     loop_->PostAlways([this, owner = owner_->Share(), producer, first, term] {
@@ -250,7 +257,9 @@ void TransactionGate::AbortOrphan(ProducerId producer, Offset first) {
           {producer, entry->epoch, LastMarkerOf(entry), /*commit=*/false},
           {.orphan = first}, loop_->clock(), [](const auto&) {}));
     });
-  });
+  };
+  if (SEEDED_BUG(kAbortsWithoutConfirmation)) return abort(absl::OkStatus());
+  owner_->ConfirmLeadership(epoch_, abort);
 }
 
 }  // namespace barnabas::broker

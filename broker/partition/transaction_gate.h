@@ -8,7 +8,7 @@
 // appended again (T13).
 //
 // The gate asks the coordinator about each open transaction when the broker
-// begins to lead, and then every kInquiryInterval. It aborts one that the
+// begins to lead, and then at intervals. It aborts one that the
 // coordinator does not know (T6). This happens only after a committed marker
 // was lost.
 //
@@ -41,7 +41,6 @@ ProducedBatch MarkerBatch(const record::Marker& marker,
 
 class TransactionGate {
  public:
-  static constexpr absl::Duration kInquiryInterval = absl::Seconds(10);
   static constexpr absl::Duration kAdmissionPatience = absl::Seconds(6);
 
   // The partition to which the gate belongs.

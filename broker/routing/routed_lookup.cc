@@ -67,18 +67,17 @@ class RoutedLookup final : public TypedRoutedCall<Request, Response> {
   const ResultCallback<Response> done_;
 };
 
-class RoutedProducerLookup final
-    : public TypedRoutedCall<v1::DescribeProducerRequest,
-                             v1::DescribeProducerResponse> {
+template <typename Request, typename Response>
+class RoutedProducerLookup final : public TypedRoutedCall<Request, Response> {
  public:
-  using Request = v1::DescribeProducerRequest;
-  using Response = v1::DescribeProducerResponse;
+  using Indexes = RoutedCall::Indexes;
 
-  RoutedProducerLookup(const BrokerContext* context, const Item& item,
-                       absl::Duration deadline,
+  RoutedProducerLookup(const BrokerContext* context,
+                       const RoutedCall::Item& item, absl::Duration deadline,
                        LocalCall<Request, Response> local, Request request,
                        ResultCallback<Response> done)
-      : TypedRoutedCall(context, {item}, deadline, std::move(local)),
+      : TypedRoutedCall<Request, Response>(context, {item}, deadline,
+                                           std::move(local)),
         request_(std::move(request)),
         done_(std::move(done)) {}
 
@@ -86,7 +85,8 @@ class RoutedProducerLookup final
   Request RequestFor(const Indexes&, absl::Duration) override {
     return request_;
   }
-  Outcome TakeResponse(const Indexes&, Response& response, bool) override {
+  RoutedCall::Outcome TakeResponse(const Indexes&, Response& response,
+                                   bool) override {
     response_ = std::move(response);
     return {.results = {absl::OkStatus()}};
   }
@@ -148,21 +148,33 @@ template void RouteLookup(
     LocalCall<v1::OffsetsForTimesRequest, v1::OffsetsForTimesResponse>,
     ResultCallback<v1::OffsetsForTimesResponse>);
 
-void RouteDescribeProducer(
-    const BrokerContext* context, const access::Caller& caller,
-    const v1::DescribeProducerRequest& request, absl::Duration deadline,
-    LocalCall<v1::DescribeProducerRequest, v1::DescribeProducerResponse> local,
-    ResultCallback<v1::DescribeProducerResponse> done) {
+template <typename Request, typename Response>
+void RouteProducerLookup(const BrokerContext* context,
+                         const access::Caller& caller, const Request& request,
+                         absl::Duration deadline,
+                         LocalCall<Request, Response> local,
+                         ResultCallback<Response> done) {
   const image::ClusterImage image = context->table->image();
   const auto topic = FindTopic(caller, image, request.topic());
   if (!topic.ok() || !IsRelayed(request.routing())) {
     local(request, std::move(done));
     return;
   }
-  std::make_shared<RoutedProducerLookup>(
+  std::make_shared<RoutedProducerLookup<Request, Response>>(
       context, ReadItem(**topic, request.partition()), deadline,
       std::move(local), WithTopicId(request, **topic), std::move(done))
       ->Start();
 }
+
+template void RouteProducerLookup(
+    const BrokerContext*, const access::Caller&,
+    const v1::DescribeProducerRequest&, absl::Duration,
+    LocalCall<v1::DescribeProducerRequest, v1::DescribeProducerResponse>,
+    ResultCallback<v1::DescribeProducerResponse>);
+template void RouteProducerLookup(
+    const BrokerContext*, const access::Caller&,
+    const v1::ListProducersRequest&, absl::Duration,
+    LocalCall<v1::ListProducersRequest, v1::ListProducersResponse>,
+    ResultCallback<v1::ListProducersResponse>);
 
 }  // namespace barnabas::broker

@@ -1,5 +1,5 @@
 // Carries out lookups at the leaders of their partitions: ListOffsets,
-// OffsetsForTimes and DescribeProducer.
+// OffsetsForTimes, DescribeProducer and ListProducers.
 //
 // `local` answers for the partitions that this broker leads. `done` runs once,
 // on any thread. The error of a partition is in its entry, if the response has
@@ -23,11 +23,13 @@ void RouteLookup(const BrokerContext* context, const access::Caller& caller,
                  LocalCall<Request, Response> local,
                  ResultCallback<Response> done);
 
-void RouteDescribeProducer(
-    const BrokerContext* context, const access::Caller& caller,
-    const v1::DescribeProducerRequest& request, absl::Duration deadline,
-    LocalCall<v1::DescribeProducerRequest, v1::DescribeProducerResponse> local,
-    ResultCallback<v1::DescribeProducerResponse> done);
+// For DescribeProducerRequest and ListProducersRequest.
+template <typename Request, typename Response>
+void RouteProducerLookup(const BrokerContext* context,
+                         const access::Caller& caller, const Request& request,
+                         absl::Duration deadline,
+                         LocalCall<Request, Response> local,
+                         ResultCallback<Response> done);
 
 }  // namespace barnabas::broker
 

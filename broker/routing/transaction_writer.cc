@@ -51,6 +51,8 @@ class RunningWrite : public std::enable_shared_from_this<RunningWrite> {
     const image::ClusterImage image = context_->table->image();
     absl::Status valid =
         transaction::CheckTransactionalId(request_.transactional_id());
+    if (has_sequence)
+      valid.Update(transaction::CheckNotReserved(request_.transactional_id()));
     if (!request_.offsets().empty())
       valid.Update(group::CheckGroupName(request_.group()));
     for (v1::ProduceBatch& batch : *request_.mutable_batches()) {
@@ -309,7 +311,7 @@ void TransactionWriter::Write(const BrokerContext* context,
     const absl::StatusOr<int32_t> slot = TakeSlot();
     if (!slot.ok()) return done(slot.status());
     request.set_transactional_id(
-        absl::StrCat("__relay-", context->self.value(), "-", *slot));
+        absl::StrCat(kRelayIdPrefix, context->self.value(), "-", *slot));
     done = [this, slot = *slot, done = std::move(done)](
                absl::StatusOr<v1::WriteResponse> response) {
       {

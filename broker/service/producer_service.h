@@ -17,7 +17,8 @@ using RawProducer = v1::Producer::WithCallbackMethod_InitProducer<
     v1::Producer::WithCallbackMethod_Produce<
         v1::Producer::WithRawCallbackMethod_ProduceStream<
             v1::Producer::WithCallbackMethod_DescribeProducer<
-                v1::Producer::Service>>>>;
+                v1::Producer::WithCallbackMethod_ListProducers<
+                    v1::Producer::Service>>>>>;
 
 class ProducerService final : public RawProducer {
  public:
@@ -37,6 +38,10 @@ class ProducerService final : public RawProducer {
       grpc::CallbackServerContext* context,
       const v1::DescribeProducerRequest* request,
       v1::DescribeProducerResponse* response) override;
+  grpc::ServerUnaryReactor* ListProducers(
+      grpc::CallbackServerContext* context,
+      const v1::ListProducersRequest* request,
+      v1::ListProducersResponse* response) override;
 
  private:
   const ServiceContext* const context_;

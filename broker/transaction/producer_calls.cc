@@ -161,6 +161,7 @@ absl::Status TransactionCore::CheckJoining(
 
 absl::StatusOr<TransactionCore::Reply> TransactionCore::Init(Producer& producer,
                                                              const Call& call) {
+  if (!call.init().has_write()) RETURN_IF_ERROR(CheckNotReserved(producer.id));
   const int32_t timeout_ms = call.init().timeout_ms();
   if (timeout_ms <= 0 || timeout_ms > metadata_.timeout_ms_max) {
     return MakeError(

@@ -50,6 +50,14 @@ absl::Status CheckTransactionalId(std::string_view id) {
                    "choose another id");
 }
 
+absl::Status CheckNotReserved(std::string_view id) {
+  if (!id.starts_with(kRelayIdPrefix)) return absl::OkStatus();
+  return MakeError(ErrorCode::kInvalidRequest,
+                   absl::StrCat("transactional ids that begin with ",
+                                kRelayIdPrefix, " belong to brokers"),
+                   "choose another id");
+}
+
 Participant Participant::From(const internal::v1::Participant& message) {
   if (!message.group().empty()) return {.group = message.group()};
   return {{Uuid::Parse(message.topic_id()).value_or(Uuid()),

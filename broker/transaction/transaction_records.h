@@ -38,6 +38,8 @@ std::string_view IdInKey(std::string_view key);
 
 // INVALID_REQUEST unless the id has 1 to 255 bytes of UTF-8.
 absl::Status CheckTransactionalId(std::string_view id);
+// INVALID_REQUEST if it is one of the ids of brokers.
+absl::Status CheckNotReserved(std::string_view id);
 
 inline Incarnation IncarnationOf(int64_t producer_id, int32_t epoch) {
   Incarnation producer;

@@ -36,6 +36,11 @@ absl::StatusOr<v1::InitProducerResponse> TransactionAdmin::InitProducer(
   return CallRepeatedly(caller_, &v1::Producer::Stub::InitProducer, request);
 }
 
+absl::StatusOr<v1::ListProducersResponse> TransactionAdmin::ListProducers(
+    const v1::ListProducersRequest& request) {
+  return CallRepeatedly(caller_, &v1::Producer::Stub::ListProducers, request);
+}
+
 absl::StatusOr<v1::AddOffsetsResponse> TransactionAdmin::AddOffsets(
     const v1::AddOffsetsRequest& request) {
   return CallRepeatedly(caller_, &v1::Transactions::Stub::AddOffsets, request);

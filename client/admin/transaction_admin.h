@@ -20,6 +20,8 @@ class TransactionAdmin {
 
   absl::StatusOr<v1::InitProducerResponse> InitProducer(
       const v1::InitProducerRequest& request);
+  absl::StatusOr<v1::ListProducersResponse> ListProducers(
+      const v1::ListProducersRequest& request);
   absl::StatusOr<v1::AddOffsetsResponse> AddOffsets(
       const v1::AddOffsetsRequest& request);
   absl::StatusOr<v1::EndTransactionResponse> EndTransaction(

@@ -84,7 +84,9 @@ absl::Status TransactionSession::Commit(bool await_visible) {
   return MakeError(
       ErrorCode::kTransactionAborted,
       absl::StrCat("the transaction is aborted: ", cause.message()),
-      "send its records again in the next one");
+      IsRetriable(CodeOf(cause)) || HintOf(cause).empty()
+          ? "send its records again in the next one"
+          : HintOf(cause));
 }
 
 absl::Status TransactionSession::Abort() {

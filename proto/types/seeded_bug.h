@@ -110,6 +110,13 @@ enum class SeededBug {
   kReadsMissingIndexAsEmpty,
   kKeepsAbortsAfterTruncation,
   kLearnsAbortedKeys,
+  kAbortsWithoutConfirmation,
+  kEvictsOpenProducer,
+  kRemovesMarkerWithoutFloor,
+  kOpensTransactionForOldBatch,
+  kAssignsWithStagedOffset,
+  kLetsEarlierStagedOffsetWin,
+  kStagesForRemovedMember,
   // Clients.
   kReportsDoubtAsFailure,
 };

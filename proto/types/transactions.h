@@ -15,6 +15,8 @@ namespace barnabas {
 
 inline constexpr char kTransactionsTopic[] = "__transaction_state";
 inline constexpr int32_t kTransactionPartitions = 50;
+// The transactional ids that brokers use for Write and Process begin with it.
+inline constexpr char kRelayIdPrefix[] = "__relay-";
 
 inline constexpr int64_t kTransactionalProducersBegin = int64_t{1} << 52;
 inline constexpr int64_t kProducerSerialsMax =

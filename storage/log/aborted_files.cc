@@ -42,6 +42,7 @@ AbortedFile AbortedFiles::Load(const SegmentList& segments,
       continue;
     }
     if (!file.has_value() || file->end < all.end) break;
+    if (file->owner.value_or(OwnerOf(directory_)) != OwnerOf(directory_)) break;
     // It is the file of an earlier or of a later segment.
     if ((!file->entries.empty() &&
          file->entries.front().marker < segment->base()) ||
@@ -85,8 +86,8 @@ absl::StatusOr<std::vector<std::shared_ptr<env::File>>> AbortedFiles::Store(
     if (segment->next() <= range.begin || segment->base() >= range.end)
       continue;
     const Offset end = std::min(segment->next(), range.end);
-    const std::string bytes =
-        EncodeAborted({index.EndedIn({segment->base(), end}), end});
+    const std::string bytes = EncodeAborted(
+        {index.EndedIn({segment->base(), end}), end, OwnerOf(directory_)});
     ASSIGN_OR_RETURN(std::shared_ptr<env::File> file,
                      files_->Open(PathOf(*segment), env::OpenMode::kTruncate));
     const std::string_view parts[] = {bytes};

@@ -74,8 +74,10 @@ bool AbortedBatches::Contains(const record::BatchHeader& header) const {
 }
 
 std::string EncodeAborted(const AbortedFile& file) {
-  std::string bytes(
-      file.entries.size() * kAbortedEntryBytes + kAbortedTrailerBytes, '\0');
+  std::string bytes(file.entries.size() * kAbortedEntryBytes +
+                        kAbortedTrailerBytes +
+                        (file.owner.has_value() ? sizeof(uint32_t) : 0),
+                    '\0');
   char* at = bytes.data();
   for (const AbortedTransaction& entry : file.entries) {
     record::StoreBigEndian(entry.producer.value(), at + 2);
@@ -85,23 +87,28 @@ std::string EncodeAborted(const AbortedFile& file) {
     at += kAbortedEntryBytes;
   }
   record::StoreBigEndian(file.end.value(), at);
+  if (file.owner.has_value()) record::StoreBigEndian(*file.owner, at + 8);
+  const size_t checked = bytes.size() - 4;
   record::StoreBigEndian(
-      record::Crc32c(std::string_view(bytes.data(), bytes.size() - 4)), at + 8);
+      record::Crc32c(std::string_view(bytes.data(), checked)),
+      bytes.data() + checked);
   return bytes;
 }
 
 std::optional<AbortedFile> DecodeAborted(std::string_view bytes) {
-  if (bytes.size() % kAbortedEntryBytes != kAbortedTrailerBytes)
-    return std::nullopt;
-  const char* const trailer =
-      bytes.data() + bytes.size() - kAbortedTrailerBytes;
-  if (record::LoadBigEndian<uint32_t>(trailer + 8) !=
+  const size_t trailer_bytes = bytes.size() % kAbortedEntryBytes;
+  const bool has_owner =
+      trailer_bytes == kAbortedTrailerBytes + sizeof(uint32_t);
+  if (!has_owner && trailer_bytes != kAbortedTrailerBytes) return std::nullopt;
+  const char* const trailer = bytes.data() + bytes.size() - trailer_bytes;
+  if (record::LoadBigEndian<uint32_t>(trailer + trailer_bytes - 4) !=
       record::Crc32c(bytes.substr(0, bytes.size() - 4)))
     return std::nullopt;
   const auto load = [](const char* at) {
     return record::LoadBigEndian<int64_t>(at);
   };
   AbortedFile file{{}, Offset(load(trailer))};
+  if (has_owner) file.owner = record::LoadBigEndian<uint32_t>(trailer + 8);
   for (const char* at = bytes.data(); at < trailer; at += kAbortedEntryBytes) {
     file.entries.push_back({ProducerId(load(at + 2)), Offset(load(at + 10)),
                             Offset(load(at + 18)), Offset(load(at + 26))});

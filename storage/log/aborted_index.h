@@ -6,11 +6,14 @@
 //
 // The file `.txnindex` of a segment has the entries whose markers are in that
 // segment. Integers are big-endian. The entries have Kafka's format, and
-// Kafka's reader skips the last 12 bytes:
+// Kafka's reader skips the last 16 bytes:
 //
 //   per entry: i16 version = 0, i64 producer id, i64 first offset,
 //              i64 offset of the marker, i64 last stable offset
-//   i64 offset up to which the file is complete, u32 CRC-32C of all before
+//   i64 offset up to which the file is complete, u32 OwnerOf its directory,
+//   u32 CRC-32C of all before
+//
+// Format 1 lacks the owner.
 #ifndef BARNABAS_STORAGE_LOG_ABORTED_INDEX_H_
 #define BARNABAS_STORAGE_LOG_ABORTED_INDEX_H_
 
@@ -83,6 +86,7 @@ class AbortedBatches {
 struct AbortedFile {
   AbortedList entries;
   Offset end;
+  std::optional<uint32_t> owner = std::nullopt;
 };
 
 std::string EncodeAborted(const AbortedFile& file);

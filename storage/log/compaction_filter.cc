@@ -81,7 +81,8 @@ absl::StatusOr<bool> CompactionFilter::ShouldKeepMarker(
   if (known != options_.last_markers.end() && known->second == marker.number)
     return true;
   // A replica that has missed the marker must be copied again.
-  tombstone_floor_ = std::max(tombstone_floor_, header.NextOffset());
+  if (!SEEDED_BUG(kRemovesMarkerWithoutFloor))
+    tombstone_floor_ = std::max(tombstone_floor_, header.NextOffset());
   if (!marker.commit) expired_aborts_.insert(header.base_offset);
   return false;
 }

@@ -8,6 +8,7 @@
 #include "absl/strings/str_format.h"
 #include "proto/types/text.h"
 #include "storage/log/format.h"
+#include "storage/record/crc32c.h"
 
 namespace barnabas::log {
 
@@ -33,6 +34,11 @@ std::optional<Offset> ParseFileName(std::string_view name,
     return std::nullopt;
   }
   return Offset(value);
+}
+
+uint32_t OwnerOf(std::string_view directory) {
+  while (directory.ends_with('/')) directory.remove_suffix(1);
+  return record::Crc32c(directory.substr(directory.rfind('/') + 1));
 }
 
 std::string JoinPath(std::string_view directory, std::string_view name) {

@@ -3,6 +3,7 @@
 #ifndef BARNABAS_STORAGE_LOG_FILE_NAMES_H_
 #define BARNABAS_STORAGE_LOG_FILE_NAMES_H_
 
+#include <cstdint>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -23,6 +24,11 @@ std::optional<Offset> ParseFileName(std::string_view name,
 
 // Returns "directory/name".
 std::string JoinPath(std::string_view directory, std::string_view name);
+
+// Returns a checksum of the last part of the path, which names the partition.
+// Files about transactions contain it, so that those of another log are
+// recognised.
+uint32_t OwnerOf(std::string_view directory);
 
 }  // namespace barnabas::log
 

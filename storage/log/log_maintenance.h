@@ -97,6 +97,10 @@ class LogMaintenance {
   // which all segments are closed; they can be compacted when they are durable.
   virtual absl::StatusOr<Offset> RollActive(RollWhen when) = 0;
 
+  // Writes the `.txnindex` files from this offset on again, from memory. Call
+  // on the writer.
+  virtual void RewriteAbortedFiles(Offset from) = 0;
+
   // Returns a task, for any thread, that removes the files of segments deleted
   // file_delete_delay_ms ago, or null. Call on the writer.
   virtual absl::AnyInvocable<void()> TakeDeleted() = 0;

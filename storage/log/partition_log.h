@@ -254,6 +254,9 @@ class PartitionLog {
   // Returns CORRUPT_LOG if the file of a segment is no longer in the directory.
   // The log can read such a segment only until it is closed.
   virtual absl::Status CheckFiles() const = 0;
+  // Reads the `.txnindex` of each closed segment. Returns the offset from which
+  // one is missing or damaged; see LogMaintenance::RewriteAbortedFiles.
+  virtual std::optional<Offset> CheckAbortedFiles() const = 0;
 
   struct TimeMatch {
     Offset offset;
@@ -363,6 +366,8 @@ class PartitionLog {
     int32_t producers = 0;
     // No abort marker is at or above this offset.
     Offset aborts_end = Offset(0);
+    // From here on, each closed segment has a `.txnindex`.
+    std::optional<Offset> first_abort = std::nullopt;
     bool failed = false;
   };
   virtual Facts facts() const = 0;

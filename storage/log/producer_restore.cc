@@ -8,7 +8,6 @@
 
 #include "absl/strings/str_cat.h"
 #include "proto/types/error.h"
-#include "proto/types/seeded_bug.h"
 #include "proto/types/status_macros.h"
 #include "storage/log/aborted_files.h"
 #include "storage/log/checkpoint_file.h"
@@ -47,8 +46,10 @@ std::optional<ProducerSnapshot> ReadUsableSnapshot(const ProducerSource& source,
       JoinPath(source.directory, FileName(offset, kSnapshotSuffix)));
   if (!bytes.ok() || !bytes->has_value()) return std::nullopt;
   std::optional<ProducerSnapshot> snapshot = DecodeSnapshot(**bytes);
-  // The file has the name of another offset.
-  if (snapshot.has_value() && snapshot->offset.value_or(offset) != offset)
+  // It is the file of another offset or of another log.
+  const uint32_t owner = OwnerOf(source.directory);
+  if (snapshot.has_value() && (snapshot->offset.value_or(offset) != offset ||
+                               snapshot->owner.value_or(owner) != owner))
     return std::nullopt;
   // An open transaction would never end if its marker was removed.
   if (snapshot.has_value() && offset < source.tombstone_floor &&
@@ -81,8 +82,7 @@ absl::StatusOr<RestoredProducers> RestoreProducers(const ProducerSource& source,
       if (index->end < offset) continue;
       restored.aborted = std::move(index->entries);
       std::erase_if(restored.aborted, [offset](const AbortedTransaction& each) {
-        return each.marker >= offset &&
-               !SEEDED_BUG(kKeepsAbortsAfterTruncation);
+        return each.marker >= offset;
       });
     }
     window.Restore(snapshot->entries, now_ms);
@@ -121,8 +121,8 @@ absl::StatusOr<std::shared_ptr<env::File>> WriteSnapshot(
       std::shared_ptr<env::File> file,
       files->Open(JoinPath(directory, FileName(offset, kSnapshotSuffix)),
                   env::OpenMode::kTruncate));
-  const std::string bytes =
-      EncodeProducers(window.Entries(), offset, window.first_abort());
+  const std::string bytes = EncodeProducers(
+      window.Entries(), offset, window.first_abort(), OwnerOf(directory));
   const std::string_view parts[] = {bytes};
   RETURN_IF_ERROR(file->WriteAt(0, parts));
   return file;

@@ -146,7 +146,8 @@ void PutWindow(const std::vector<ProducerEntry>& entries, Writer* writer) {
 
 std::string EncodeProducers(const std::vector<ProducerEntry>& entries,
                             std::optional<Offset> offset,
-                            std::optional<Offset> first_abort) {
+                            std::optional<Offset> first_abort,
+                            std::optional<uint32_t> owner) {
   Writer writer;
   writer.Put(kVersion);
   writer.Put(uint32_t{0});
@@ -173,6 +174,7 @@ std::string EncodeProducers(const std::vector<ProducerEntry>& entries,
     writer.Put(kAbortsMagic);
     writer.Put(offset->value());
     writer.Put(first_abort.value_or(Offset(-1)).value());
+    if (owner.has_value()) writer.Put(*owner);
   }
   std::string bytes = std::move(writer.out());
   record::StoreBigEndian(
@@ -201,10 +203,12 @@ std::optional<ProducerSnapshot> DecodeSnapshot(std::string_view bytes) {
   int64_t offset = 0;
   int64_t first_abort = 0;
   if (!reader.Take(&magic) || magic != kAbortsMagic || !reader.Take(&offset) ||
-      !reader.Take(&first_abort) || !reader.Empty())
+      !reader.Take(&first_abort))
     return std::nullopt;
   ProducerSnapshot snapshot{std::move(entries), Offset(offset)};
   if (first_abort >= 0) snapshot.first_abort = Offset(first_abort);
+  if (uint32_t owner = 0; reader.Take(&owner)) snapshot.owner = owner;
+  if (!reader.Empty()) return std::nullopt;
   return snapshot;
 }
 

@@ -18,7 +18,7 @@
 // A third part follows if there is a transactional producer or was an abort:
 //
 //   u32 "BTXN", i64 offset of the snapshot, i64 that of the first abort marker
-//   or -1
+//   or -1, u32 OwnerOf its directory; format 1 lacks the owner
 //
 // Decode returns nullopt for damaged bytes; the state is then rebuilt from an
 // older snapshot or from the log. A file written by Kafka has only the first
@@ -26,6 +26,7 @@
 #ifndef BARNABAS_STORAGE_LOG_PRODUCER_SNAPSHOT_CODEC_H_
 #define BARNABAS_STORAGE_LOG_PRODUCER_SNAPSHOT_CODEC_H_
 
+#include <cstdint>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -37,14 +38,16 @@ namespace barnabas::log {
 
 struct ProducerSnapshot {
   std::vector<ProducerEntry> entries;
-  // Both are in the third part.
+  // These are in the third part.
   std::optional<Offset> offset = std::nullopt;
   std::optional<Offset> first_abort = std::nullopt;
+  std::optional<uint32_t> owner = std::nullopt;
 };
 
 std::string EncodeProducers(const std::vector<ProducerEntry>& entries,
                             std::optional<Offset> offset = std::nullopt,
-                            std::optional<Offset> first_abort = std::nullopt);
+                            std::optional<Offset> first_abort = std::nullopt,
+                            std::optional<uint32_t> owner = std::nullopt);
 std::optional<ProducerSnapshot> DecodeSnapshot(std::string_view bytes);
 // Returns only the entries.
 std::optional<std::vector<ProducerEntry>> DecodeProducers(

@@ -5,6 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "proto/types/error.h"
+#include "proto/types/seeded_bug.h"
 
 namespace barnabas::log {
 namespace {
@@ -128,7 +129,9 @@ TransactionChange ProducerWindow::Note(
                               header.last_offset_delta,
                               header.max_timestamp_ms});
   }
-  if (!header.InTransaction()) return {};
+  if (!header.InTransaction() &&
+      !(header.IsTransactional() && SEEDED_BUG(kOpensTransactionForOldBatch)))
+    return {};
   return NoteTransaction(header, marker, entry);
 }
 
@@ -181,7 +184,7 @@ ProducerEntry* ProducerWindow::Touch(ProducerId id, int64_t now_ms) {
 void ProducerWindow::Expire(int64_t before_ms) {
   for (auto each = recency_.begin();
        each != recency_.end() && each->heard_ms < before_ms;) {
-    if (each->entry.IsOpen()) {
+    if (each->entry.IsOpen() && !SEEDED_BUG(kEvictsOpenProducer)) {
       ++each;
     } else {
       by_id_.erase(each->entry.id);

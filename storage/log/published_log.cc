@@ -75,6 +75,7 @@ bool PublishedLog::Append(const record::BatchHeader& header,
   if (change.aborted.has_value()) {
     aborted_->Add(*change.aborted);
     facts_.aborts_end = header.NextOffset();
+    facts_.first_abort = facts_.first_abort.value_or(header.base_offset);
   }
   const bool news = header.leader_epoch > facts_.last_epoch;
   if (news) {
@@ -114,6 +115,7 @@ void PublishedLog::SetTransactions(const ProducerWindow& window,
   absl::MutexLock lock(&mutex_);
   facts_.aborts_end =
       aborted.empty() ? Offset(0) : aborted.back().marker.Next();
+  facts_.first_abort = window.first_abort();
   aborted_ = std::make_shared<AbortedIndex>(std::move(aborted));
   unstable_ = {window.open().begin(), window.open().end()};
   closed_.assign(closed.begin(), closed.end());

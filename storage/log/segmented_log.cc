@@ -198,6 +198,22 @@ bool SegmentedLog::StoreAborted(const SegmentList& segments,
   return true;
 }
 
+std::optional<Offset> SegmentedLog::CheckAbortedFiles() const {
+  const std::optional<Offset> first = facts().first_abort;
+  if (!first.has_value()) return std::nullopt;
+  const SegmentList segments = Segments();
+  const Offset end = aborted_files_.Load(segments, *first).end;
+  if (end >= segments.back()->base()) return std::nullopt;
+  return end;
+}
+
+void SegmentedLog::RewriteAbortedFiles(Offset from) {
+  if (!shut_.ok()) return;
+  const OffsetRange range{std::min(from, indexed_end_),
+                          std::max(indexed_end_, facts().sealed_end)};
+  indexed_end_ = StoreAborted(Segments(), range) ? range.end : range.begin;
+}
+
 bool SegmentedLog::TakeSnapshot(Offset end, const SegmentList& segments) {
   if (StoreAborted(segments, {indexed_end_, end})) indexed_end_ = end;
   std::shared_ptr<env::File> file = snapshots_.Take(producers_, end, segments);

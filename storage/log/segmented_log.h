@@ -53,6 +53,7 @@ class SegmentedLog : public PartitionLog, private LogMaintenance {
   absl::StatusOr<CheckOutcome> Check(const CheckRequest& request,
                                      ReadCursor* cursor) const override;
   absl::Status CheckFiles() const override;
+  std::optional<Offset> CheckAbortedFiles() const override;
   absl::StatusOr<std::optional<TimeMatch>> FindTime(
       int64_t timestamp_ms) const override;
   absl::StatusOr<std::optional<TimeMatch>> FindTime(
@@ -93,6 +94,7 @@ class SegmentedLog : public PartitionLog, private LogMaintenance {
   absl::StatusOr<bool> AdvanceCompaction(CompactionJob* job,
                                          const absl::Status& ran) override;
   absl::StatusOr<Offset> RollActive(RollWhen when) override;
+  void RewriteAbortedFiles(Offset from) override;
   absl::AnyInvocable<void()> TakeDeleted() override;
 
   // `input` has the batch as it arrived, and `header` as it is stored.

@@ -64,6 +64,8 @@ class LogVerifier {
   void CheckTimeEntries(const InspectedBatch* batch);
   void CheckEpochs();
   void CheckSnapshots();
+  void CheckAbortedFiles();
+  void CheckOwner(const std::string& path, std::optional<uint32_t> owner);
   void Report(FindingKind kind, std::string_view file, int64_t position,
               std::string_view what);
   // Damage below the durable point, an incomplete tail above it.
@@ -148,6 +150,7 @@ absl::StatusOr<Verification> LogVerifier::Run() {
   }
   CheckEpochs();
   CheckSnapshots();
+  CheckAbortedFiles();
   return std::move(result_);
 }
 
@@ -344,14 +347,43 @@ void LogVerifier::CheckSnapshots() {
         ReadSmallFile(files_, path);
     // A running node has deleted it in the meantime.
     if (bytes.ok() && !bytes->has_value()) continue;
-    if (!bytes.ok() || !DecodeProducers(**bytes).has_value()) {
+    const std::optional<ProducerSnapshot> snapshot =
+        bytes.ok() ? DecodeSnapshot(**bytes) : std::nullopt;
+    if (!snapshot.has_value()) {
       Report(FindingKind::kRebuildable, path, 0, "it is damaged");
+    } else if (snapshot->offset.value_or(offset) != offset) {
+      Report(FindingKind::kRebuildable, path, 0,
+             absl::StrCat("it is the snapshot of offset ",
+                          snapshot->offset->value()));
+    } else {
+      CheckOwner(path, snapshot->owner);
     }
   }
-  for (const Offset base : listing_.segments) {
-    const std::string path = Path(base, kAbortedIndexSuffix);
-    if (files_->Exists(path) && !ReadAbortedFile(files_, path).has_value())
+}
+
+void LogVerifier::CheckOwner(const std::string& path,
+                             std::optional<uint32_t> owner) {
+  if (owner.has_value() && *owner != OwnerOf(directory_))
+    Report(FindingKind::kRebuildable, path, 0,
+           "it was written in a folder with another name");
+}
+
+void LogVerifier::CheckAbortedFiles() {
+  const std::vector<Offset>& bases = listing_.segments;
+  for (size_t i = 0; i < bases.size(); ++i) {
+    const std::string path = Path(bases[i], kAbortedIndexSuffix);
+    if (!files_->Exists(path)) continue;
+    const std::optional<AbortedFile> file = ReadAbortedFile(files_, path);
+    if (!file.has_value()) {
       Report(FindingKind::kRebuildable, path, 0, "it is damaged");
+    } else if (file->end < bases[i] ||
+               (i + 1 < bases.size() && file->end > bases[i + 1])) {
+      Report(FindingKind::kRebuildable, path, 0,
+             absl::StrCat("it belongs to the segment that has offset ",
+                          file->end.value() - 1));
+    } else {
+      CheckOwner(path, file->owner);
+    }
   }
 }
 

@@ -63,6 +63,11 @@ class TransactionsTest(KafkaTest):
                       run(f'barnabas topic describe {topic} -p 2>&1').stdout)
         self.assertRegex(run('barnabas txn describe forgotten').stdout,
                          r'(?s)OPEN.*topic +blocked +0')
+        [open_one] = ask(f'txn producers {topic} --open')['producers']
+        self.assertEqual('0', open_one['transactionOffset'])
+        self.assertIn('forgotten', output('barnabas', 'txn', 'describe',
+                                          open_one['producerId']))
+        self.assertEqual(2, len(ask(f'txn producers {topic}')['producers']))
         run('barnabas txn abort forgotten --dry-run')
         self.assertEqual([], self.read(topic))
         self.assertTrue(ask('txn abort forgotten --yes')['aborted'])
@@ -92,6 +97,44 @@ class TransactionsTest(KafkaTest):
         self.assertNotEqual(0, done.returncode)
         self.assert_committed(topic, '')
 
+    def test_produce_aborts_when_its_terminal_closes(self):
+        topic = self.create_topic('hangup', 1)
+        with subprocess.Popen(
+                ['barnabas', 'produce', topic, '--transactional-id', 'hangup',
+                 '--transaction-timeout', '30m', '--output-format', r'%v\n'],
+                stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True,
+                preexec_fn=lambda: signal.signal(signal.SIGHUP, signal.SIG_DFL)
+                ) as producer:
+            print('a', file=producer.stdin, flush=True)
+            wait_for('the record',
+                     lambda: self.read(topic, '--read-uncommitted'))
+            producer.send_signal(signal.SIGHUP)
+            self.assertNotEqual(0, producer.wait(PATIENCE_S))
+            self.assertEqual('', producer.stdout.read())
+        self.assert_committed(topic, '')
+        self.assertEqual('b\n', run(
+            f'barnabas produce {topic} --transactional-id hangup '
+            r"--output-format '%v\n'", feed='b\n').stdout)
+
+    def test_unusable_ids_and_timeouts_are_refused(self):
+        topic = self.create_topic('refused')
+        for flags, cause in (('__relay-100-0', 'belong to brokers'),
+                             ('a --transaction-timeout 0', 'timeout'),
+                             ('a --transaction-timeout 2h', 'max.timeout.ms')):
+            done = run(f'barnabas produce {topic} --transactional-id {flags}',
+                       feed='a\n', check=False)
+            self.assertNotEqual(0, done.returncode)
+            self.assertIn(cause, done.stderr)
+        self.assert_committed(topic, '')
+
+    def test_the_benchmark_commits_what_it_reports(self):
+        topic = self.create_topic('bench')
+        result = ask(f'bench txn {topic} --transactions 7 --clients 2')
+        self.assertEqual(7, int(result['records']))
+        wait_for('the records', lambda: len(
+            run(f"barnabas consume {topic} -o start -e -f '%o\\n'"
+                ).stdout.split()) == 70)
+
     def test_offsets_are_committed_with_the_transaction(self):
         topic = self.create_topic('offsets')
         consumer = confluent_kafka.Consumer({
@@ -103,6 +146,10 @@ class TransactionsTest(KafkaTest):
             producer.send_offsets_to_transaction(
                 [confluent_kafka.TopicPartition(topic, 0, offset)],
                 consumer.consumer_group_metadata(), PATIENCE_S)
+            if offset == 2:
+                self.assertIn(
+                    'members of offsets wait for the transaction of offsets',
+                    run('barnabas group lag offsets').stderr)
             end(PATIENCE_S)
             [stored] = consumer.committed(
                 [confluent_kafka.TopicPartition(topic, 0)], PATIENCE_S)

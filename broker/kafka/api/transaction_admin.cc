@@ -13,6 +13,7 @@
 
 #include "absl/status/status.h"
 #include "absl/time/time.h"
+#include "broker/access/producer_lookup.h"
 #include "broker/coordinator/coordinator.h"
 #include "broker/kafka/api/coordinator_call.h"
 #include "broker/kafka/api/transaction_apis.h"
@@ -20,6 +21,7 @@
 #include "broker/kafka/partitions.h"
 #include "proto/types/error.h"
 #include "proto/types/name_regex.h"
+#include "proto/types/status_macros.h"
 
 namespace barnabas::broker {
 namespace {
@@ -194,15 +196,14 @@ void ServeDescribeProducers(const KafkaCallPtr& call,
     for (auto& result : named.partitions) {
       const auto partition =
           FindKafkaPartition(*call, image, topic, result.partition_index);
-      const auto describe = [described, &result](const PartitionSettings&,
-                                                 Offset,
-                                                 log::PartitionLog* log) {
-        if ((*described += static_cast<size_t>(log->producers().size())) >
-            kDescribedProducersMax)
+      const auto describe = [described,
+                             &result](Partition& led) -> absl::Status {
+        ASSIGN_OR_RETURN(const auto entries, ProducersOf(led));
+        if ((*described += entries.size()) > kDescribedProducersMax)
           return MakeError(ErrorCode::kLimitExceeded,
                            "the response would have too many producers",
                            "name fewer partitions");
-        for (const log::ProducerEntry& entry : log->producers().Entries()) {
+        for (const log::ProducerEntry& entry : entries) {
           result.active_producers.push_back(
               {entry.id.value(), entry.epoch.value(),
                entry.Last() == nullptr ? -1 : entry.Last()->last_sequence,
@@ -216,8 +217,7 @@ void ServeDescribeProducers(const KafkaCallPtr& call,
           !(*partition)
                ->loop()
                ->Post([reply, &result, describe, led = *partition] {
-                 absl::Status read = led->Serve(std::nullopt).status();
-                 if (read.ok()) read = led->RunOnReplica(describe);
+                 const absl::Status read = describe(*led);
                  if (!read.ok()) result.error_code = reply->call->ErrorOf(read);
                }))
         status = MakeError(ErrorCode::kOverloaded, "the broker is overloaded",

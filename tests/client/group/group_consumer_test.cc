@@ -137,6 +137,28 @@ TEST_F(GroupConsumerTest, ListenerCommitsBeforeThePartitionMoves) {
   EXPECT_EQ(second->Committed(moved).value().value().metadata, "note");
 }
 
+TEST_F(GroupConsumerTest, OffsetsOfATransactionCountOnlyAfterItsCommit) {
+  Produce(0, 3);
+  options_.auto_commit = false;
+  GroupConsumer* member = Join();
+  ProducerOptions options{.client = client_};
+  options.transactional_id = name_;
+  ASSERT_OK_AND_ASSIGN(const auto producer, Producer::Create(options));
+  for (const bool commit : {false, true}) {
+    ASSERT_TRUE(ReadUntil(count_ + 3));
+    ASSERT_OK_AND_ASSIGN(const v1::AddOffsetsRequest offsets,
+                         member->Offsets());
+    ASSERT_OK(producer->AddOffsets(offsets));
+    EXPECT_EQ(CommittedOffset(0), 0);
+    ASSERT_OK(commit ? producer->Commit(true) : producer->Abort());
+    ASSERT_OK(member->Rewind());
+  }
+  EXPECT_EQ(CommittedOffset(0), 3);
+  Produce(0, 1);
+  ASSERT_TRUE(ReadUntil(7));
+  EXPECT_THAT(seen_[0], ElementsAre(0, 1, 2, 0, 1, 2, 3));
+}
+
 TEST_F(GroupConsumerTest, ExplicitCommitOfThePositionGetsItsLeaderEpoch) {
   Produce(0, 1);
   GroupConsumer* member = Join();

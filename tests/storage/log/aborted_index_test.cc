@@ -15,7 +15,11 @@
 
 #include "absl/strings/str_cat.h"
 #include "storage/log/checkpoint_file.h"
+#include "storage/log/file_names.h"
+#include "storage/log/format.h"
 #include "storage/log/partition_log.h"
+#include "storage/log/producer_snapshot_codec.h"
+#include "storage/log/verify.h"
 #include "storage/record/marker.h"
 #include "tests/storage/log/compaction_model.h"
 #include "tests/storage/log/log_fixture.h"
@@ -85,6 +89,15 @@ class LogTransactionsTest : public testing::Test {
       at = read.next_offset;
     }
     return values;
+  }
+
+  // Closes the log first.
+  void ReplaceFile(const std::string& name, std::string_view bytes) {
+    if (log_ != nullptr) ASSERT_OK(log_->Close());
+    log_.reset();
+    ASSERT_OK_AND_ASSIGN(const auto file,
+                         files_.Open("log/" + name, env::OpenMode::kTruncate));
+    ASSERT_OK(file->WriteAt(0, {bytes}));
   }
 
   std::vector<std::string> IndexFiles() {
@@ -196,20 +209,71 @@ TEST_F(LogTransactionsTest, AFileWithTheNameOfAnotherOffsetIsNotUsed) {
     std::erase_if(names, [&](auto& name) { return !name.ends_with(suffix); });
     std::sort(names.begin(), names.end());
     ASSERT_GE(names.size(), 2) << suffix;
-    ASSERT_OK(log_->Close());
-    log_.reset();
     // An earlier snapshot gets the last name, and a later index the first one.
     const bool earlier = suffix == ".snapshot";
     const std::string bytes =
         **ReadSmallFile(&files_, "log/" + names[earlier ? 0 : 1]);
-    ASSERT_OK_AND_ASSIGN(
-        const auto file,
-        files_.Open("log/" + (earlier ? names.back() : names[0]),
-                    env::OpenMode::kTruncate));
-    ASSERT_OK(file->WriteAt(0, {std::string_view(bytes)}));
+    ReplaceFile(earlier ? names.back() : names[0], bytes);
+    EXPECT_THAT(VerifyLog(&files_, "log").value().findings,
+                testing::Contains(testing::Field(
+                    &Finding::file, testing::EndsWith(std::string(suffix)))));
     Reopen(true);
     EXPECT_EQ(Committed(), expected) << suffix;
   }
+}
+
+TEST_F(LogTransactionsTest, TheFilesOfAnotherLogAreNotUsed) {
+  Put(1, "a", "aborted");
+  Mark(1, false);
+  Put(1, "a", "committed");
+  Mark(1, true);
+  Reopen(true);
+  const uint32_t other = OwnerOf("other");
+  const std::string index = FileName(Offset(0), kAbortedIndexSuffix);
+  for (const auto& [name, bytes] : std::map<std::string, std::string>{
+           {index, EncodeAborted({{}, End(), other})},
+           {FileName(End(), kSnapshotSuffix),
+            EncodeProducers({}, End(), End(), other)}}) {
+    ReplaceFile(name, bytes);
+    EXPECT_THAT(VerifyLog(&files_, "log").value().findings, testing::SizeIs(1));
+    Reopen(true);
+    EXPECT_THAT(Committed(), ElementsAre("committed")) << name;
+  }
+}
+
+TEST_F(LogTransactionsTest, FilesWithoutAnOwnerAreUsed) {
+  Put(1, "a", "aborted");
+  Mark(1, false);
+  Reopen(true);
+  const std::string index = FileName(Offset(0), kAbortedIndexSuffix);
+  AbortedFile file = *DecodeAborted(**ReadSmallFile(&files_, "log/" + index));
+  file.owner.reset();
+  ReplaceFile(index, EncodeAborted(file));
+  const std::string name = FileName(file.end, kSnapshotSuffix);
+  const ProducerSnapshot snapshot =
+      *DecodeSnapshot(**ReadSmallFile(&files_, "log/" + name));
+  ReplaceFile(name, EncodeProducers(snapshot.entries, snapshot.offset,
+                                    snapshot.first_abort));
+  EXPECT_THAT(VerifyLog(&files_, "log").value().findings, IsEmpty());
+  Reopen(true);
+  EXPECT_THAT(Committed(), IsEmpty());
+}
+
+TEST_F(LogTransactionsTest, ALostIndexIsWrittenAgainWhileTheLogIsOpen) {
+  for (int i = 0; i < 60; ++i) {
+    Put(1, "a", std::string(i, 'x'));
+    Mark(1, i % 3 != 0);
+  }
+  Reopen(true);
+  EXPECT_EQ(log_->CheckAbortedFiles(), std::nullopt);
+  const std::vector<std::string> names = IndexFiles();
+  const std::string path =
+      "log/" + *std::min_element(names.begin(), names.end());
+  const std::string bytes = **ReadSmallFile(&files_, path);
+  ASSERT_OK(files_.RemoveFile(path));
+  log_->cleaning().RewriteAbortedFiles(log_->CheckAbortedFiles().value());
+  EXPECT_EQ(log_->CheckAbortedFiles(), std::nullopt);
+  EXPECT_EQ(**ReadSmallFile(&files_, path), bytes);
 }
 
 TEST_F(LogTransactionsTest, TheBitAloneMakesNoTransaction) {
@@ -233,8 +297,8 @@ TEST_F(LogTransactionsTest, ALogWithoutAbortsHasNoIndexFiles) {
 }
 
 TEST(AbortedFileTest, EveryFlippedBitAndEveryCutIsDetected) {
-  const AbortedFile file{{{ProducerId(7), Offset(1), Offset(5), Offset(6)}},
-                         Offset(9)};
+  const AbortedFile file{
+      {{ProducerId(7), Offset(1), Offset(5), Offset(6)}}, Offset(9), 3};
   const std::string bytes = EncodeAborted(file);
   ASSERT_EQ(DecodeAborted(bytes).value().entries, file.entries);
   for (size_t i = 0; i < bytes.size(); ++i) {

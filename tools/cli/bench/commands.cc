@@ -9,9 +9,9 @@ Command BenchCommands() {
   bench.details =
       "Example: barnabas bench produce speed --create --partitions 6 "
       "--flush os\n  --acks leader --records 10000000 --ceiling";
-  bench.children = {BenchProduce(),      BenchConsume(), BenchE2e(),
-                    BenchCommit(),       BenchCrowd(),   BenchCeiling(),
-                    BenchCeilingServer()};
+  bench.children = {BenchProduce(), BenchConsume(),      BenchE2e(),
+                    BenchCommit(),  BenchTransactions(), BenchCrowd(),
+                    BenchCeiling(), BenchCeilingServer()};
   return bench;
 }
 

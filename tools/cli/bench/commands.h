@@ -17,6 +17,7 @@ Command BenchProduce();
 Command BenchConsume();
 Command BenchE2e();
 Command BenchCommit();
+Command BenchTransactions();
 Command BenchCrowd();
 // The server of the ceiling. Not shown in the help.
 Command BenchCeilingServer();

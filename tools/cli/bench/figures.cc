@@ -158,6 +158,12 @@ std::string LineOf(const Figures& figures) {
       figures.work == "commit"
           ? absl::StrFormat("%d offsets committed, %.1f offsets/sec",
                             figures.records, figures.RecordsPerSecond())
+      : figures.work == "txn"
+          ? absl::StrFormat(
+                "%d transactions committed, %.1f transactions/sec (%.2f "
+                "MB/sec)",
+                figures.records, figures.RecordsPerSecond(),
+                figures.MegabytesPerSecond())
           : absl::StrFormat("%d records %s, %.1f records/sec (%.2f MB/sec)",
                             figures.records, VerbOf(figures),
                             figures.RecordsPerSecond(),

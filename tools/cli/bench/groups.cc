@@ -6,7 +6,6 @@
 #include <map>
 #include <memory>
 #include <set>
-#include <thread>
 #include <utility>
 #include <vector>
 
@@ -21,6 +20,7 @@
 #include "tools/cli/bench/commands.h"
 #include "tools/cli/bench/results.h"
 #include "tools/cli/bench/rounds.h"
+#include "tools/cli/bench/run_threads.h"
 #include "tools/cli/bench/topic_flags.h"
 #include "tools/cli/bench/watch.h"
 #include "tools/cli/frame/connect.h"
@@ -33,20 +33,6 @@ namespace {
 constexpr absl::Duration kMemberPollStep = absl::Milliseconds(200);
 // With --verify, a member is replaced at this interval, on average.
 constexpr absl::Duration kRejoinInterval = absl::Seconds(2);
-
-// Runs `work` on `count` threads and returns the first error.
-absl::Status RunThreads(size_t count,
-                        const std::function<absl::Status(size_t)>& work) {
-  std::vector<absl::Status> results(count);
-  std::vector<std::thread> threads;
-  threads.reserve(count);
-  for (size_t i = 0; i < count; ++i) {
-    threads.emplace_back([&, i] { results[i] = work(i); });
-  }
-  for (std::thread& thread : threads) thread.join();
-  for (const absl::Status& result : results) RETURN_IF_ERROR(result);
-  return absl::OkStatus();
-}
 
 // Returns the committed offsets in a topic by partition.
 absl::StatusOr<std::map<int32_t, int64_t>> StoredOffsets(

@@ -192,6 +192,8 @@ class RunProduce {
     const int signal = session_.interrupt().signal();
     if (so_far.ok() && signal == 0) {
       RETURN_IF_ERROR(producer_.Commit(/*await_visible=*/true));
+      absl::MutexLock lock(&print_);
+      session_.out().Write(uncommitted_output_);
       session_.PrintLine(absl::StrCat(
           report_.Line(session_.clock().Monotonic() - begin_, true),
           "; committed"));
@@ -297,7 +299,11 @@ class RunProduce {
     std::string text;
     printed_->Print(*record, &text);
     absl::MutexLock lock(&print_);
-    session_.out().Write(text);
+    if (flags_.transactional_id.empty()) {
+      session_.out().Write(text);
+    } else {
+      uncommitted_output_ += text;
+    }
   }
 
   Session& session_;
@@ -319,6 +325,8 @@ class RunProduce {
   // Notices already printed, because several files may cause the same one.
   std::set<std::string> notices_;
   absl::Mutex print_;
+  // The records of a transaction are printed after its commit.
+  std::string uncommitted_output_ ABSL_GUARDED_BY(print_);
 };
 
 absl::Status FeedAll(std::deque<InputSource>* sources, RunProduce* run) {
@@ -350,6 +358,8 @@ absl::Status Produce(Session& session, const ProduceFlags& flags) {
   ASSIGN_OR_RETURN(const std::unique_ptr<client::Producer> producer,
                    client::Producer::Create(options));
   session.interrupt().Arm();
+  // Otherwise readers wait for the timeout of the transaction.
+  if (!flags.transactional_id.empty()) session.interrupt().ArmForHangup();
   RunProduce run(&session, &flags, producer.get(), std::move(printed));
   return run.Finish(FeedAll(&sources, &run));
 }

@@ -55,6 +55,14 @@ void Interrupt::Arm() {
   CHECK_EQ(sigaction(SIGTERM, &action, nullptr), 0);
 }
 
+void Interrupt::ArmForHangup() {
+  struct sigaction action {};
+  CHECK_EQ(sigaction(SIGHUP, nullptr, &action), 0);
+  if (action.sa_handler == SIG_IGN) return;
+  action.sa_handler = OnSignal;
+  CHECK_EQ(sigaction(SIGHUP, &action, nullptr), 0);
+}
+
 bool Interrupt::Raised() const { return raised_signal != 0; }
 
 int Interrupt::signal() const { return raised_signal; }

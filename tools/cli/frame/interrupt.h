@@ -19,6 +19,8 @@ class Interrupt {
 
   // There is one per process.
   void Arm();
+  // After Arm: handles SIGHUP in the same way, unless nohup has disabled it.
+  void ArmForHangup();
   bool Raised() const;
   // Number of the signal, or 0.
   int signal() const;

@@ -20,7 +20,7 @@
 #include "tools/cli/frame/outcomes.h"
 #include "tools/cli/frame/values.h"
 #include "tools/cli/output/units.h"
-#include "tools/cli/txn/commands.h"
+#include "tools/cli/txn/lookup.h"
 
 namespace barnabas::cli {
 namespace {
@@ -270,6 +270,7 @@ void NameTransactionsOf(Session& session,
                       one.blocking_producer_id()});
   }
   NameBlockingTransactions(session, held);
+  NameStagingTransactions(session, group);
 }
 
 // The lag of a group: the sum of the partitions whose lag is known.

@@ -5,8 +5,10 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
+#include "proto/types/error.h"
 #include "proto/types/status_macros.h"
 #include "storage/env/posix_file.h"
+#include "storage/log/aborted_files.h"
 #include "storage/log/inspect.h"
 #include "tools/cli/frame/exit_code.h"
 #include "tools/cli/frame/session.h"
@@ -58,15 +60,49 @@ absl::StatusOr<Document> TimeEntries(const std::string& file) {
   return Document{std::move(tree), "entries", {{"", std::move(table)}}};
 }
 
-absl::Status RunIndex(Session& session, const std::string& file) {
-  const bool times = absl::EndsWith(file, ".timeindex");
-  if (!times && !absl::EndsWith(file, ".index")) {
-    return UsageError(
-        absl::StrCat(file, " is not an .index or .timeindex file"),
-        "barnabas inspect segment FILE.log");
+absl::StatusOr<Document> AbortedEntries(const std::string& file) {
+  env::PosixFileSystem files;
+  RETURN_IF_ERROR(files.Open(file, env::OpenMode::kRead).status());
+  const std::optional<log::AbortedFile> read =
+      log::ReadAbortedFile(&files, file);
+  if (!read.has_value()) {
+    return MakeError(
+        ErrorCode::kCorruptRecord,
+        absl::StrCat(file, " is damaged, or was not written by Barnabas"),
+        "the broker rebuilds it from the log at its next start");
   }
-  ASSIGN_OR_RETURN(const Document document,
-                   times ? TimeEntries(file) : OffsetEntries(file));
+  Table table{
+      {{"PRODUCER", true}, {"FIRST", true}, {"MARKER", true}, {"STABLE", true}},
+      {}};
+  Tree list = Tree::List();
+  for (const log::AbortedTransaction& entry : read->entries) {
+    const std::vector<std::string>& row = table.rows.emplace_back(
+        std::vector{entry.producer.ToString(), entry.first.ToString(),
+                    entry.marker.ToString(), entry.stable.ToString()});
+    Tree item = Tree::Object();
+    item.Add("producerId", Tree::Text(row[0]))
+        .Add("firstOffset", Tree::Text(row[1]))
+        .Add("markerOffset", Tree::Text(row[2]))
+        .Add("lastStableOffset", Tree::Text(row[3]));
+    list.items.push_back(std::move(item));
+  }
+  Tree tree = Tree::Object();
+  tree.Add("entries", std::move(list))
+      .Add("endOffset", Tree::Text(read->end.ToString()));
+  return Document{std::move(tree), "entries", {{"", std::move(table)}}};
+}
+
+absl::StatusOr<Document> EntriesOfIndex(const std::string& file) {
+  if (absl::EndsWith(file, ".index")) return OffsetEntries(file);
+  if (absl::EndsWith(file, ".timeindex")) return TimeEntries(file);
+  if (absl::EndsWith(file, ".txnindex")) return AbortedEntries(file);
+  return UsageError(
+      absl::StrCat(file, " is not an .index, .timeindex or .txnindex file"),
+      "barnabas inspect segment FILE.log");
+}
+
+absl::Status RunIndex(Session& session, const std::string& file) {
+  ASSIGN_OR_RETURN(const Document document, EntriesOfIndex(file));
   return session.Print(document);
 }
 
@@ -76,7 +112,7 @@ Command InspectIndex() {
   auto file = std::make_shared<std::string>();
   Command command{
       .name = "index",
-      .summary = "Show the entries of an .index or .timeindex file"};
+      .summary = "Show the entries of an .index, .timeindex or .txnindex file"};
   command.arguments = {{.name = "FILE",
                         .help = "The index file.",
                         .set = SetText(file.get()),

@@ -14,7 +14,7 @@
 #include "tools/cli/topic/commands.h"
 #include "tools/cli/topic/partition_table.h"
 #include "tools/cli/topic/topic_names.h"
-#include "tools/cli/txn/commands.h"
+#include "tools/cli/txn/lookup.h"
 
 namespace barnabas::cli {
 namespace {

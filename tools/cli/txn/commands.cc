@@ -1,12 +1,12 @@
 #include "tools/cli/txn/commands.h"
 
-#include <algorithm>
-#include <map>
 #include <memory>
+#include <optional>
 #include <utility>
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/strip.h"
@@ -14,39 +14,24 @@
 #include "proto/types/error.h"
 #include "proto/types/error_proto.h"
 #include "proto/types/status_macros.h"
+#include "proto/types/transactions.h"
+#include "tools/cli/data/topic_check.h"
 #include "tools/cli/frame/connect.h"
 #include "tools/cli/frame/values.h"
+#include "tools/cli/txn/lookup.h"
 
 namespace barnabas::cli {
 namespace {
 
 // Limits the number of pages, in case a server repeats them.
 constexpr int kTxnPagesMax = 10'000;
-constexpr size_t kNamedTransactionsMax = 10;
 
 struct TxnFlags {
   std::string id;
+  std::string topic;
+  std::optional<int32_t> partition;
   bool open = false;
 };
-
-absl::StatusOr<std::unique_ptr<client::TransactionAdmin>> ConnectTransactions(
-    const Session& session) {
-  ASSIGN_OR_RETURN(const client::ClientOptions options,
-                   ClientOptionsFor(session));
-  return std::make_unique<client::TransactionAdmin>(options);
-}
-
-std::string MsText(int64_t ms) {
-  return absl::FormatDuration(
-      absl::Milliseconds(ms < 1000 ? ms : ms / 1000 * 1000));
-}
-
-std::string AgeText(const Session& session,
-                    const v1::TransactionSummary& summary) {
-  if (!summary.has_start_time_ms()) return "";
-  return MsText(
-      std::max<int64_t>(0, session.clock().WallMs() - summary.start_time_ms()));
-}
 
 Table SummaryTable() {
   return {{{"ID"},
@@ -94,9 +79,24 @@ absl::Status DescribeTransaction(Session& session, const TxnFlags& flags) {
   ASSIGN_OR_RETURN(const auto admin, ConnectTransactions(session));
   v1::DescribeTransactionRequest request;
   request.set_transactional_id(flags.id);
-  ASSIGN_OR_RETURN(const auto described, admin->DescribeTransaction(request));
+  auto found = admin->DescribeTransaction(request);
+  // `txn producers` shows only the ids of producers.
+  if (int64_t producer = 0;
+      CodeOf(found.status()) == ErrorCode::kUnknownTransaction &&
+      absl::SimpleAtoi(flags.id, &producer) &&
+      IsTransactionalProducer(ProducerId(producer))) {
+    request.set_producer_id(producer);
+    found = admin->DescribeTransaction(request);
+  }
+  ASSIGN_OR_RETURN(const auto described, std::move(found));
   Document document{TreeOf(described), "", {{"Transaction", SummaryTable()}}};
-  AddSummary(session, described.transaction(), &document.sections[0].table);
+  Table& summary = document.sections[0].table;
+  AddSummary(session, described.transaction(), &summary);
+  if (described.transaction().has_last_sequence()) {
+    summary.columns.push_back({"LAST-SEQUENCE", true});
+    summary.rows[0].push_back(
+        absl::StrCat(described.transaction().last_sequence()));
+  }
   Table participants{{{"KIND"}, {"NAME"}, {"PARTITIONS"}}, {}};
   for (const v1::PartitionList& list : described.partitions())
     participants.rows.push_back(
@@ -106,6 +106,55 @@ absl::Status DescribeTransaction(Session& session, const TxnFlags& flags) {
   if (!participants.rows.empty())
     document.sections.push_back({"Without a marker", std::move(participants)});
   return session.Print(document);
+}
+
+absl::Status ListProducers(Session& session, const TxnFlags& flags) {
+  std::vector<int32_t> partitions = {flags.partition.value_or(0)};
+  if (!flags.partition.has_value()) {
+    ASSIGN_OR_RETURN(const std::shared_ptr<client::Admin> topics,
+                     Connect(session));
+    ASSIGN_OR_RETURN(partitions, PartitionsOf(*topics, flags.topic));
+  }
+  ASSIGN_OR_RETURN(const auto admin, ConnectTransactions(session));
+  Table table{{{"PARTITION", true},
+               {"PRODUCER", true},
+               {"EPOCH", true},
+               {"LAST-SEQUENCE", true},
+               {"LAST-OFFSET", true},
+               {"OPEN-FROM", true}},
+              {}};
+  Tree list = Tree::List();
+  const auto shown = [](bool known, int64_t number) {
+    return known ? absl::StrCat(number) : "";
+  };
+  absl::Status complete;
+  for (const int32_t partition : partitions) {
+    v1::ListProducersRequest request;
+    request.mutable_topic()->set_name(flags.topic);
+    request.set_partition(partition);
+    const auto response = admin->ListProducers(request);
+    // Each further partition of a failed broker would take as long.
+    complete =
+        WithContext(response.status(), absl::StrCat("partition ", partition));
+    if (!complete.ok()) break;
+    for (const v1::ActiveProducer& one : response->producers()) {
+      if (flags.open && !one.has_transaction_offset()) continue;
+      table.rows.push_back(
+          {absl::StrCat(partition), absl::StrCat(one.producer_id()),
+           absl::StrCat(one.producer_epoch()),
+           shown(one.has_last_sequence(), one.last_sequence()),
+           shown(one.has_last_offset(), one.last_offset()),
+           shown(one.has_transaction_offset(), one.transaction_offset())});
+      list.items.push_back(TreeOf(one));
+      list.items.back().Add("partition", Tree::Number(partition));
+    }
+  }
+  if (!complete.ok() && table.rows.empty()) return complete;
+  Tree tree = Tree::Object();
+  tree.Add("producers", std::move(list));
+  RETURN_IF_ERROR(
+      session.Print({std::move(tree), "producers", {{"", std::move(table)}}}));
+  return complete;
 }
 
 absl::Status AbortTransaction(Session& session, const TxnFlags& flags) {
@@ -162,6 +211,28 @@ Command TxnCommands() {
     return DescribeTransaction(session, *flags);
   };
 
+  Command producers{
+      .name = "producers",
+      .summary = "List the producers that the partitions of a topic know"};
+  producers.details =
+      "OPEN-FROM is the first offset of an open transaction. `txn describe` "
+      "takes its\nPRODUCER in place of an id.\n"
+      "Example: barnabas txn producers orders --open";
+  producers.arguments = {{.name = "TOPIC",
+                          .help = "The topic.",
+                          .set = SetName(&flags->topic),
+                          .completes = CompletionKind::kTopic}};
+  producers.flags = {{.names = "-p,--partition",
+                      .value = "N",
+                      .help = "Only this partition.",
+                      .set = SetInteger(&flags->partition, 0, INT32_MAX)},
+                     {.names = "--open",
+                      .help = "Only producers with an open transaction.",
+                      .set = SetSwitch(&flags->open)}};
+  producers.run = [flags](Session& session) {
+    return ListProducers(session, *flags);
+  };
+
   Command abort{.name = "abort",
                 .summary = "Abort an open transaction, as its timeout would"};
   abort.writes = Writes{.dry_run = true, .columns = {"ID", "RESULT"}};
@@ -173,46 +244,9 @@ Command TxnCommands() {
 
   Command txn{.name = "txn", .summary = "Show and abort transactions"};
   txn.details = "To write in one: barnabas produce TOPIC --transactional-id ID";
-  txn.children = {std::move(list), std::move(describe), std::move(abort)};
+  txn.children = {std::move(list), std::move(describe), std::move(producers),
+                  std::move(abort)};
   return txn;
-}
-
-void NameBlockingTransactions(Session& session,
-                              const std::vector<HeldPartition>& held) {
-  std::map<int64_t, std::vector<const HeldPartition*>> by_producer;
-  for (const HeldPartition& each : held) {
-    if (by_producer.size() < kNamedTransactionsMax ||
-        by_producer.contains(each.producer_id))
-      by_producer[each.producer_id].push_back(&each);
-  }
-  if (by_producer.empty()) return;
-  const auto admin = ConnectTransactions(session);
-  for (const auto& [producer, partitions] : by_producer) {
-    v1::DescribeTransactionRequest request;
-    request.set_producer_id(producer);
-    const auto described =
-        admin.ok() ? (*admin)->DescribeTransaction(request) : admin.status();
-    // It has ended meanwhile.
-    if (CodeOf(described.status()) == ErrorCode::kUnknownTransaction) continue;
-    const HeldPartition& first = *partitions.front();
-    const std::string where = absl::StrCat(
-        "readers of ", first.topic, "[", first.partition, "] wait at offset ",
-        first.stable_end,
-        partitions.size() > 1
-            ? absl::StrCat(", as do those of ", partitions.size() - 1, " more,")
-            : "",
-        " for the transaction of ");
-    if (!described.ok()) {
-      session.PrintLine(absl::StrCat(where, "producer ", producer, ": ",
-                                     described.status().message()));
-      return;
-    }
-    const v1::TransactionSummary& summary = described->transaction();
-    session.PrintLine(absl::StrCat(where, summary.transactional_id(),
-                                   "; it began ", AgeText(session, summary),
-                                   " ago, and its timeout is ",
-                                   MsText(summary.timeout_ms())));
-  }
 }
 
 }  // namespace barnabas::cli
