@@ -39,16 +39,33 @@ constexpr std::string_view kKnownTexts[] = {"t",
                                             "1",
                                             "\xff"};
 
+// What the broker has last given to a client.
+struct Known {
+  std::string member;
+  int64_t producer_id = 0;
+  int16_t epoch = 0;
+};
+
 // Gives every field a value from the input. Small numbers and known names are
 // the most likely ones.
 class Filler {
  public:
-  Filler(FuzzInput* input, kafka::Version version, std::string member)
-      : input_(input), version_(version), member_(std::move(member)) {}
+  Filler(FuzzInput* input, kafka::Version version, Known known)
+      : input_(input), version_(version), known_(std::move(known)) {}
 
   template <typename T>
-  void operator()(const char*, T& value, const kafka::FieldRule& rule) {
+  void operator()(std::string_view name, T& value,
+                  const kafka::FieldRule& rule) {
     if (!rule.Covers(version_)) return;
+    // Otherwise no request would get past the coordinator of a transaction.
+    if constexpr (std::is_integral_v<T>) {
+      const bool id = name.ends_with("producer_id");
+      if (IsTransactional() && (id || name.ends_with("producer_epoch")) &&
+          Byte() % 4 != 3) {
+        value = static_cast<T>(id ? known_.producer_id : known_.epoch);
+        return;
+      }
+    }
     if constexpr (kafka::kIsOptional<T>) {
       value.reset();
       if (Byte() % 2 == 0 || version_ < rule.null_since) Fill(value.emplace());
@@ -59,6 +76,9 @@ class Filler {
 
  private:
   uint8_t Byte() { return input_->Number<uint8_t>(); }
+  bool IsTransactional() const {
+    return IsTransactionalProducer(ProducerId(known_.producer_id));
+  }
 
   template <typename T>
   void Fill(T& value) {
@@ -87,7 +107,7 @@ class Filler {
     const size_t choice = Byte() % (std::size(kKnownTexts) + 3);
     if (choice < std::size(kKnownTexts))
       return std::string(kKnownTexts[choice]);
-    if (choice == std::size(kKnownTexts)) return member_;
+    if (choice == std::size(kKnownTexts)) return known_.member;
     if (choice == std::size(kKnownTexts) + 1)
       return std::string(INT16_MAX, static_cast<char>('a' + Byte()));
     return std::string(input_->Text(40));
@@ -99,6 +119,9 @@ class Filler {
     if (Byte() % 2 == 1)
       producer = {ProducerId(Byte() % 2),
                   ProducerEpoch(static_cast<int16_t>(Byte() % 2)), Byte() % 4};
+    if (IsTransactional() && Byte() % 4 != 3)
+      producer = {ProducerId(known_.producer_id), ProducerEpoch(known_.epoch),
+                  Byte() % 2};
     std::string batch = support::SimpleBatch(1 + Byte() % 3, 1000, producer);
     if (const size_t at = Byte(); at > 0 && at < batch.size()) {
       batch[at] = static_cast<char>(Byte());
@@ -109,7 +132,7 @@ class Filler {
 
   FuzzInput* const input_;
   const kafka::Version version_;
-  const std::string member_;
+  const Known known_;
   std::deque<std::string> batches_;
 };
 
@@ -130,8 +153,7 @@ struct Client {
   int32_t sent = 0;
   // It has sent nothing that permits the broker to close the connection.
   bool well_behaved = true;
-  // The last id that a group has given to it.
-  std::string member = {};
+  Known known = {};
 };
 
 template <typename Request, typename Response>
@@ -139,7 +161,7 @@ void SendRequest(FuzzInput& input, Client& client) {
   constexpr const kafka::Api& kApi = Request::kApi;
   const auto version = static_cast<kafka::Version>(
       kApi.oldest + input.Number<uint8_t>() % (kApi.newest - kApi.oldest + 1));
-  Filler filler(&input, version, client.member);
+  Filler filler(&input, version, client.known);
   Request request;
   request.Fields(filler);
   const std::string frame = broker::FrameOf(request, version, ++client.sent);
@@ -154,7 +176,13 @@ void SendRequest(FuzzInput& input, Client& client) {
          const auto response =
              broker::ResponseOf<Response>(Request::kApi, format, bytes);
          if constexpr (std::is_same_v<Response, kafka::JoinGroupResponse>) {
-           if (response.has_value()) receiver.member = response->member_id;
+           if (response.has_value())
+             receiver.known.member = response->member_id;
+         }
+         if constexpr (requires { response->producer_epoch; }) {
+           if (response.has_value() && response->producer_id >= 0)
+             receiver.known = {receiver.known.member, response->producer_id,
+                               response->producer_epoch};
          }
          return response.has_value();
        }});
@@ -232,11 +260,20 @@ void CheckResponses(Client& client) {
 }
 
 void RunConnections(FuzzInput input) {
-  broker::CopyingCluster cluster(/*seed=*/1, /*brokers=*/1, {},
-                                 image::kKafkaLevel);
+  const auto setup = input.Number<uint8_t>();
+  broker::CopyingCluster cluster(
+      /*seed=*/1, /*brokers=*/1, {},
+      setup % 8 >= 4 ? image::kTransactionsLevel : image::kKafkaLevel);
   broker::SimulatedListener listener(&cluster, 1);
   // The 50 partitions of the groups take most of the time of an input.
-  if (input.Number<uint8_t>() % 2 == 1) {
+  if (setup % 2 == 1) {
+    if (setup % 8 >= 4) {
+      // Unlike "t", its partition knows the coordinator.
+      cluster.builder().Topic("g", {{1}});
+      cluster.builder().Topic(
+          kTransactionsTopic,
+          std::vector<std::vector<int32_t>>(kTransactionPartitions, {1}));
+    }
     cluster.builder().Topic(kOffsetsTopic, std::vector<std::vector<int32_t>>(
                                                kOffsetsPartitions, {1}));
     listener.ApplyMetadata();
@@ -275,7 +312,7 @@ void RunConnections(FuzzInput input) {
   }
   for (Client& client : clients) {
     client.peer->room = SIZE_MAX;
-    // No other request waits for more than the 2 s of FindCoordinator.
+    // No other request waits for more than the 10 s of WriteTxnMarkers.
     for (int rounds = 0; client.well_behaved && !client.expected.empty();) {
       const std::string_view api = client.expected.front().api->name;
       const size_t open = client.expected.size();
@@ -285,7 +322,7 @@ void RunConnections(FuzzInput input) {
         rounds = 0;
       } else if (api == "Fetch" || api == "JoinGroup" || api == "SyncGroup") {
         break;
-      } else if (++rounds > 4) {
+      } else if (++rounds > 12) {
         Die("every request is answered");
       }
     }

@@ -190,6 +190,7 @@ BrokerNode::Life::Life(BrokerNode* its_node,
            .worker = &table_worker,
            .partitions = &table,
            .registry = &registry,
+           .clock = &clock_watch,
            .open =
                [this](bool discard) -> std::shared_ptr<offsets::OffsetStore> {
              if (discard) node->store() = offsets::MemoryOffsetStore();
@@ -199,10 +200,12 @@ BrokerNode::Life::Life(BrokerNode* its_node,
            .create_topic = [](const char*,
                               const auto& done) { done(absl::OkStatus()); },
            .consumer_session_timeout_ms = 3000,
-           .network = &peers}) {
+           .network = &peers,
+           .inquiry_interval = absl::Milliseconds(300)}) {
   table.SetTransactions(coordinator.transactions());
   loop->SetClock(clock.get());
   partitions.SetClock(clock.get());
+  groups.SetClock(clock.get());
   SimMembership::Deps deps = world.membership;
   deps.loop = loop.get();
   membership = std::make_shared<SimMembership>(

@@ -20,6 +20,7 @@
 #include "broker/partition/partition.h"
 #include "broker/partition/partition_table.h"
 #include "broker/partition/produced_batch.h"
+#include "broker/transaction/transaction_records.h"
 #include "proto/types/ids.h"
 #include "proto/types/topic_partition.h"
 #include "proto/types/uuid.h"
@@ -53,6 +54,8 @@ struct BrokerWorld {
   std::function<ControllerNode*(const std::string& endpoint)> controller_at;
   std::vector<std::string> controller_endpoints;
   std::function<BrokerNode*(BrokerId)> broker_at;
+  // Called when a broker acknowledges a marker of another one.
+  std::function<void(BrokerNode&, const transaction::Call&)> on_marked;
   // Called when leaders propose changes to a controller.
   std::function<void(const internal::v1::AlterPartitionsRequest&)> on_proposed;
   // The longest time of a worker task, which determines the speed of the disk.

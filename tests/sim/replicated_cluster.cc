@@ -16,8 +16,6 @@ namespace {
 
 constexpr int kControllers = 3;
 constexpr int32_t kBrokerIds[] = {101, 102, 103};
-constexpr int32_t kFirstProducer = 201;
-constexpr absl::Duration kSetUpMax = absl::Seconds(60);
 constexpr absl::Duration kRecoveryMax = absl::Seconds(120);
 // From the recovery of the cluster until all groups are stable: a session and a
 // rebalance timeout of at most 6 s each, the timeout of a lost JoinGroup, and
@@ -25,24 +23,6 @@ constexpr absl::Duration kRecoveryMax = absl::Seconds(120);
 constexpr absl::Duration kSettlingMax = absl::Seconds(25);
 // The most tasks during one wait. More mean a livelock.
 constexpr int64_t kStepsMax = 3'000'000;
-
-// The topics of the cluster, each with one partition.
-struct Topic {
-  const char* name;
-  int32_t replicas;
-  int32_t min_in_sync;
-  // Whether faults change this minimum.
-  bool min_varies;
-  FlushMode flush;
-  bool compacted;
-};
-constexpr Topic kTopics[] = {
-    {"disk", 3, 2, true, FlushMode::kDisk, false},
-    // In half of the runs, kDisk, because more faults are then permitted.
-    {"os", 3, 2, false, FlushMode::kOs, false},
-    {"pair", 2, 1, false, FlushMode::kDisk, false},
-    {"keys", 3, 2, false, FlushMode::kDisk, true},
-};
 
 std::string EndpointOf(const quorum::Voter& voter) {
   return absl::StrCat(voter.host, ":", voter.port);
@@ -58,13 +38,6 @@ std::string TextOf(const image::PartitionState& state) {
   absl::StrAppend(&text, state.synced ? " synced" : "", " trimmed ",
                   state.log_start.value(), " loss ", state.loss.epoch.value());
   return text;
-}
-
-void AddSetting(const std::string& key, const std::string& value,
-                google::protobuf::RepeatedPtrField<v1::SettingValue>* to) {
-  v1::SettingValue* const setting = to->Add();
-  setting->set_key(key);
-  setting->set_value(value);
 }
 
 // The topics that groups read have one replica. The controllers refuse a broker
@@ -128,7 +101,8 @@ std::string ReplicationOutcome::Text() const {
         events, " events, ",
         groups.has_value() ? groups->Text() : transactions->Text(), ", ",
         elections, " elections, ", faults.crashes, " crashes, ",
-        faults.cut_links, " cut links, ", faults.lost_disks, " lost disks");
+        faults.cut_links, " cut links, ", faults.lost_disks, " lost disks",
+        groups.has_value() ? "" : ", " + WrongStateText());
   }
   return absl::StrCat(
       events, " events, ", commits, " commits, ", terms, " terms, ", stored,
@@ -138,11 +112,15 @@ std::string ReplicationOutcome::Text() const {
       " crashes, ", faults.cut_links, " cut links, ", faults.clean_stops,
       " clean stops, ", faults.lost_disks, " lost disks, ", faults.lost_logs,
       " lost logs, ", faults.full_disks, " full disks, ", faults.trims,
-      " trims, ", faults.moves, " moves, ", wrong_state.old_copies,
-      " old copies, ", wrong_state.lost_files, " losses of files, ",
-      wrong_state.flipped_bits, " flipped bits, ", wrong_state.wrong_clocks,
-      " wrong clocks, ", wrong_state.stalled_disks, " stalled disks, ",
-      wrong_state.wrong_controllers, " wrong controllers, ",
+      " trims, ", faults.moves, " moves, ", WrongStateText());
+}
+
+std::string ReplicationOutcome::WrongStateText() const {
+  return absl::StrCat(
+      wrong_state.old_copies, " old copies, ", wrong_state.lost_files,
+      " losses of files, ", wrong_state.flipped_bits, " flipped bits, ",
+      wrong_state.wrong_clocks, " wrong clocks, ", wrong_state.stalled_disks,
+      " stalled disks, ", wrong_state.wrong_controllers, " wrong controllers, ",
       wrong_state.isolated_brokers, " isolated brokers, ", refused_leaders,
       " refused leaders, ", waited_in_vain, " elections that waited in vain");
 }
@@ -152,10 +130,11 @@ bool ReplicationOutcome::IsBusy() const {
       wrong_state.old_copies > 0 && wrong_state.lost_files > 0 &&
       wrong_state.flipped_bits > 0 && wrong_state.wrong_clocks > 0 &&
       wrong_state.stalled_disks > 0 && wrong_state.wrong_controllers > 0 &&
-      wrong_state.isolated_brokers > 0 && refused_leaders > 0;
-  return (groups.has_value()         ? groups->HasAll()
-          : transactions.has_value() ? transactions->HasAll()
-                                     : stored > 0 && wrong) &&
+      wrong_state.isolated_brokers > 0;
+  return (groups.has_value() ? groups->HasAll()
+          : transactions.has_value()
+              ? transactions->HasAll() && wrong
+              : stored > 0 && wrong && refused_leaders > 0) &&
          elections > 0 && isr_changes > 0 && truncated_records > 0 &&
          full_copies > 0 && faults.crashes > 0 && faults.cut_links > 0;
 }
@@ -178,9 +157,9 @@ ReplicatedCluster::ReplicatedCluster(const SimOptions& options, Clients clients)
                                : image::kReleasedLevel;
   if (clients_ == Clients::kTransactions)
     metadata_level_ = image::kReleasedLevel;
-  has_wrong_state_ = clients_ == Clients::kProducers &&
+  has_wrong_state_ = clients_ != Clients::kGroups &&
                      metadata_level_ >= image::kLogComparisonLevel &&
-                     Draw(3) > 0;
+                     Draw(3) > (clients_ == Clients::kProducers ? 0 : 1);
   MakeControllers();
   MakeBrokers();
 }
@@ -254,6 +233,10 @@ void ReplicatedCluster::MakeBrokers() {
                         [id](const auto& each) { return each->id() == id; })
         ->get();
   };
+  world.on_marked = [this](BrokerNode& broker, const transaction::Call& call) {
+    if (transactions_ != nullptr)
+      transactions_->checker().OnMarked(broker, call);
+  };
   world.has_sound_files = !has_wrong_state_;
   for (const int32_t id : kBrokerIds) {
     world.journal_shape.ring_bytes = 2 * kKiB << Draw(4);
@@ -283,106 +266,6 @@ bool ReplicatedCluster::RunUntil(const std::function<bool()>& done,
          controller_checker_.broken().empty();
 }
 
-bool ReplicatedCluster::SetUp() {
-  const auto is_ready = [this] {
-    const image::ClusterImage& image = checker_.image();
-    return std::all_of(brokers_.begin(), brokers_.end(), [&](const auto& each) {
-      const image::BrokerState* broker = image.FindBroker(each->id());
-      return broker != nullptr && broker->IsEligible();
-    });
-  };
-  if (!RunUntil(is_ready, kSetUpMax)) return false;
-  v1::AlterConfigRequest config;
-  v1::AlterConfig* const change = config.add_changes();
-  change->mutable_scope()->set_kind(v1::SCOPE_KIND_CLUSTER);
-  AddSetting("replica.lag.time.max.ms", "2000", change->mutable_settings());
-  AddSetting("broker.session.timeout.ms",
-             absl::StrCat(
-                 absl::ToInt64Milliseconds(WrongStateFaults::kSessionTimeout)),
-             change->mutable_settings());
-  // After a short wait, followers must refuse a leader with a wrong log.
-  const int64_t wait_ms = has_wrong_state_ && Draw(2) == 0 ? Draw(500) : 30000;
-  AddSetting("leader.election.wait.ms", absl::StrCat(wait_ms),
-             change->mutable_settings());
-  checker_.SetElectionWait(
-      std::min(absl::Milliseconds(wait_ms), WrongStateFaults::kSessionTimeout));
-  AddSetting(
-      "disk.stall.timeout.ms",
-      absl::StrCat(absl::ToInt64Milliseconds(WrongStateFaults::kStallTimeout)),
-      change->mutable_settings());
-  if (clients_ == Clients::kProducers) return Submit(config) && CreateTopics();
-  if (clients_ == Clients::kTransactions)
-    return Submit(config) && CreateTransactionTopics() &&
-           CreateInternalTopic(kOffsetsTopic) &&
-           CreateInternalTopic(kTransactionsTopic);
-  retention_ms_ = 1000 + Draw(5000);
-  AddSetting("offsets.retention.ms", absl::StrCat(retention_ms_),
-             change->mutable_settings());
-  return Submit(config) && CreateInternalTopic(kOffsetsTopic);
-}
-
-bool ReplicatedCluster::Submit(const active::AdminRequest& request) {
-  const auto accepted = std::make_shared<bool>(false);
-  // The leader may change meanwhile.
-  for (int attempt = 0; attempt < 10; ++attempt) {
-    if (ControllerNode* const leader = LeaderAmong(controllers_)) {
-      leader->driver().Submit(request, [accepted](const auto& response) {
-        *accepted |= response.ok();
-      });
-    }
-    if (RunUntil([&] { return *accepted; }, absl::Seconds(5))) return true;
-  }
-  return false;
-}
-
-bool ReplicatedCluster::CreateInternalTopic(const char* name) {
-  internal::v1::CreateOffsetsTopicRequest creation;
-  creation.set_name(name);
-  v1::AlterTopicsRequest request;
-  v1::AlterTopic* const alter = request.add_topics();
-  alter->set_name(name);
-  AddSetting("segment.ms", "2000", alter->mutable_settings());
-  AddSetting("delete.retention.ms", "100", alter->mutable_settings());
-  if (!Submit(creation) || !Submit(request)) return false;
-  const TopicId id = checker_.image().FindTopic(name)->id;
-  for (int32_t i = 0; i < kSimOffsetsPartitions; ++i) {
-    partitions_.push_back({.key = {id, PartitionIndex(i)},
-                           .name = absl::StrCat(name, "-", i),
-                           .min_in_sync = 2,
-                           .compacted = true,
-                           .internal = true});
-    checker_.Add(partitions_.back());
-  }
-  return true;
-}
-
-bool ReplicatedCluster::CreateTransactionTopics() {
-  for (const std::string name : {"debits", "credits", "balances"}) {
-    const bool compacted = name == "balances";
-    v1::CreateTopicsRequest request;
-    v1::CreateTopic* const create = request.add_topics();
-    create->set_name(name);
-    create->set_partitions(1);
-    create->set_replication_factor(3);
-    AddSetting("min.insync.replicas", "2", create->mutable_settings());
-    AddSetting("segment.ms", "1000", create->mutable_settings());
-    if (compacted) {
-      AddSetting("cleanup.policy", "compact", create->mutable_settings());
-      AddSetting("delete.retention.ms", "100", create->mutable_settings());
-    }
-    if (!Submit(request) || checker_.image().FindTopic(name) == nullptr)
-      return false;
-    partitions_.push_back(
-        {.key = {checker_.image().FindTopic(name)->id, PartitionIndex(0)},
-         .name = name,
-         .min_in_sync = 2,
-         .compacted = compacted,
-         .internal = true});
-    checker_.Add(partitions_.back());
-  }
-  return true;
-}
-
 void ReplicatedCluster::CheckTransactionsSettle() {
   // Late requests arrive meanwhile.
   const auto pass = [this](absl::Duration time) {
@@ -394,101 +277,11 @@ void ReplicatedCluster::CheckTransactionsSettle() {
     missing = transactions_->Settle();
     if (missing.empty()) return;
     pass(absl::Milliseconds(200));
+    // A broker may have ended its stop.
+    CheckLiveness();
   }
   if (controller_checker_.broken().empty())
     controller_checker_.Break(absl::StrCat("T6: ", missing, Describe()));
-}
-
-void ReplicatedCluster::MakeGroups(const ReplicationFaults::Deps& cluster) {
-  GroupWorkload::Deps deps{.cluster = cluster,
-                           .scheduler = &scheduler_,
-                           .violations = &controller_checker_,
-                           .retention_ms = retention_ms_};
-  if (decisions_.trace()) {
-    deps.note = [this](const std::string& event) { Note(event); };
-  }
-  groups_ = std::make_unique<GroupWorkload>(deps);
-}
-
-bool ReplicatedCluster::CreateTopics() {
-  const bool syncs_all = Draw(2) == 0;
-  const auto flush_of = [syncs_all](const Topic& topic) {
-    return syncs_all ? FlushMode::kDisk : topic.flush;
-  };
-  std::vector<Topic> topics(std::begin(kTopics), std::end(kTopics));
-  // An older copy of a whole disk needs a second replica of every partition.
-  if (has_wrong_state_ && Draw(3) > 0) {
-    for (Topic& topic : topics) {
-      topic.min_in_sync = 2;
-      topic.min_varies = false;
-    }
-  }
-  v1::CreateTopicsRequest request;
-  for (const Topic& topic : topics) {
-    v1::CreateTopic* const create = request.add_topics();
-    create->set_name(topic.name);
-    create->set_partitions(1);
-    create->set_replication_factor(topic.replicas);
-    auto* const settings = create->mutable_settings();
-    AddSetting("min.insync.replicas", absl::StrCat(topic.min_in_sync),
-               settings);
-    AddSetting("flush", flush_of(topic) == FlushMode::kDisk ? "disk" : "os",
-               settings);
-    AddSetting("segment.ms", "3000", settings);
-    if (!topic.compacted) continue;
-    AddSetting("cleanup.policy", "compact", settings);
-    AddSetting("delete.retention.ms", "100", settings);
-  }
-  if (!Submit(request)) return false;
-  for (const Topic& topic : topics) {
-    const image::TopicState* state = checker_.image().FindTopic(topic.name);
-    if (state == nullptr) return false;
-    partitions_.push_back(
-        {.key = {state->id, PartitionIndex(0)},
-         .name = topic.name,
-         .replicas = static_cast<size_t>(topic.replicas),
-         .min_in_sync = topic.min_varies ? 1 : topic.min_in_sync,
-         .min_varies = topic.min_varies,
-         .flush = flush_of(topic),
-         .compacted = topic.compacted});
-    checker_.Add(partitions_.back());
-  }
-  return true;
-}
-
-void ReplicatedCluster::MakeProducers() {
-  const SimProducer::Deps deps{
-      .scheduler = &scheduler_,
-      .loop = &loop_,
-      .links = &links_,
-      .find_leader =
-          [this](const TopicPartition& key) { return FindLeader(key); },
-      .on_receipt =
-          [this](const TopicPartition& key, v1::Acks acks, int32_t records,
-                 const broker::ProduceReceipt& receipt) {
-            checker_.OnReceipt(key, acks, records, receipt);
-            if (wrong_state_ != nullptr)
-              wrong_state_->OnReceipt(key, acks, receipt);
-          },
-      .history = &history_};
-  int32_t id = kFirstProducer;
-  const auto add = [&](const SimPartition& partition, v1::Acks acks) {
-    SimProducer::Options options;
-    options.id = id++;
-    options.partition = partition.key;
-    options.acks = acks;
-    options.keys = partition.compacted ? 5 : 0;
-    // With fewer records, the same number of events covers a longer time.
-    options.pause_max =
-        absl::Milliseconds(10 + Draw(100)) * (has_wrong_state_ ? 6 : 1);
-    options.delivery_timeout = absl::Seconds(1 + Draw(12));
-    producers_.push_back(std::make_unique<SimProducer>(options, deps));
-    producers_.back()->Start();
-  };
-  for (const SimPartition& partition : partitions_) {
-    add(partition, v1::ACKS_ALL);
-    if (!partition.compacted) add(partition, v1::ACKS_LEADER);
-  }
 }
 
 SimProducer::Leader ReplicatedCluster::FindLeader(const TopicPartition& key) {
@@ -680,8 +473,9 @@ ReplicationOutcome ReplicatedCluster::Run(int64_t events) {
     transactions_ = std::make_unique<TransactionWorkload>(
         SimTransactionalProducer::Deps{&scheduler_, &loop_, &links_, &brokers_},
         std::vector(partitions_.begin(), partitions_.begin() + 3), &decisions_,
-        &controller_checker_);
+        &checker_, &controller_checker_);
     cluster.outages = 0.5;
+    cluster.deposes_unnoticed = true;
     step_ms_max = 150;
   } else {
     MakeProducers();
@@ -708,7 +502,7 @@ ReplicationOutcome ReplicatedCluster::Run(int64_t events) {
     if (wrong_state_ != nullptr) wrong_state_->Step();
     if (groups_ != nullptr) groups_->Step();
     if (transactions_ != nullptr) transactions_->Step();
-    if (clients_ == Clients::kProducers) continue;
+    if (clients_ != Clients::kGroups) continue;
     for (const auto& broker : brokers_) {
       DeleteTopicsLostBy(*broker, LeaderAmong(controllers_));
     }

@@ -63,6 +63,7 @@ struct ReplicationOutcome : SimReport {
   void Add(const ReplicationOutcome& other);
   // The counts as text.
   std::string Text() const;
+  std::string WrongStateText() const;
   // Whether everything that the simulation must cover has occurred.
   bool IsBusy() const;
 };

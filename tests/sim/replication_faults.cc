@@ -80,6 +80,7 @@ void ReplicationFaults::Step() {
   for (const auto& broker : *deps_.brokers) OnBroker(*broker);
   for (const auto& controller : *deps_.controllers) OnController(*controller);
   OnLinks();
+  if (deps_.deposes_unnoticed && !planned_only_) DeposeUnnoticed();
   for (const SimPartition& partition : *deps_.partitions) {
     OnPartition(partition);
   }
@@ -189,6 +190,24 @@ void ReplicationFaults::OnController(ControllerNode& controller) {
   } else if (crash && d.Take("crash controller", id)) {
     ++counts_.crashes;
     controller.Crash();
+  }
+}
+
+void ReplicationFaults::DeposeUnnoticed() {
+  Decisions& d = *deps_.decisions;
+  const int32_t id =
+      (*deps_.brokers)[d.Draw(0, std::ssize(*deps_.brokers))]->id().value();
+  if (d.Chance(0.005) && deposed_steps_ == 0 &&
+      d.Take("cut from all controllers", id)) {
+    deposed_ = id;
+    deposed_steps_ = 40;
+  }
+  if (deposed_steps_ == 0) return;
+  if (--deposed_steps_ == 0) return deps_.links->Heal();
+  if (deps_.checker->IsLossPending()) return;
+  for (const auto& controller : *deps_.controllers) {
+    deps_.links->Cut(deposed_, controller->self().id.value());
+    deps_.links->Cut(controller->self().id.value(), deposed_);
   }
 }
 

@@ -54,6 +54,8 @@ class ReplicationFaults {
     // Called when a broker is about to start; false keeps it down. May be null.
     // If it is set, all brokers are down more often.
     std::function<bool(BrokerNode&)> before_start = nullptr;
+    // Whether a broker may lose its links to all controllers for long.
+    bool deposes_unnoticed = false;
   };
 
   // `draw` returns a random number in [0, end).
@@ -94,6 +96,7 @@ class ReplicationFaults {
   void OnStoppedBroker(BrokerNode& broker);
   void OnController(ControllerNode& controller);
   void OnLinks();
+  void DeposeUnnoticed();
   void OnPartition(const SimPartition& partition);
   void FillDisk(BrokerNode& broker, int64_t room);
   void Trim(const SimPartition& partition, int64_t part);
@@ -111,6 +114,9 @@ class ReplicationFaults {
   const Deps deps_;
 
   Rates rates_;
+  // The broker that reaches no controller, and for how many more steps.
+  int32_t deposed_ = 0;
+  int64_t deposed_steps_ = 0;
   bool planned_only_ = false;
   Counts counts_;
 };

@@ -1,7 +1,8 @@
 // Tests the simulator: the invariants must detect each of a list of known bugs.
 //
-//   seeded_bugs [SEEDS [NAME|quorum|replication|wrong-state|groups [FIRST]]]
+//   seeded_bugs [SEEDS [NAME|AREA [FIRST]]]
 //
+// AREA is quorum, replication, wrong-state, journal, groups or transactions.
 // It enables one bug at a time and runs seeds until an invariant is violated,
 // at most SEEDS: of Raft alone and of complete controllers, or, for bugs of the
 // replication and of groups, of whole clusters. The seeds begin at FIRST, or 1.
@@ -136,6 +137,13 @@ constexpr Known kKnown[] = {
     TRANSACTIONS(kReadsMissingIndexAsEmpty),
     TRANSACTIONS(kKeepsAbortsAfterTruncation),
     TRANSACTIONS(kLearnsAbortedKeys),
+    TRANSACTIONS(kAbortsWithoutConfirmation),
+    TRANSACTIONS(kEvictsOpenProducer),
+    TRANSACTIONS(kRemovesMarkerWithoutFloor),
+    TRANSACTIONS(kOpensTransactionForOldBatch),
+    TRANSACTIONS(kAssignsWithStagedOffset),
+    TRANSACTIONS(kLetsEarlierStagedOffsetWin),
+    TRANSACTIONS(kStagesForRemovedMember),
 };
 #undef GROUPS
 #undef JOURNAL

@@ -27,6 +27,9 @@ void SimPeerCalls::Send(BrokerId broker, const std::string&,
                     });
       };
   if (world_->links->IsCut(self_.value(), broker.value())) return;
+  if (call.has_mark() &&
+      call.transactional_id().starts_with(kIdWithLostMarkers))
+    return reply(transaction::Answer());
   BrokerNode* const node = world_->broker_at(broker);
   if (!node->up())
     return reply(
@@ -37,9 +40,15 @@ void SimPeerCalls::Send(BrokerId broker, const std::string&,
     const absl::Duration delay =
         late ? absl::Milliseconds(world_->scheduler->Draw() % 1000)
              : world_->links->DrawDelay();
-    node->coordinator_loop().After(delay, [node, shared, reply] {
-      node->coordinator().Serve(shared, reply);
-    });
+    node->coordinator_loop().After(
+        delay, [world = world_, node, shared, reply] {
+          node->coordinator().Serve(
+              shared, [=](absl::StatusOr<transaction::Answer> answer) {
+                if (answer.ok() && shared->has_mark())
+                  world->on_marked(*node, *shared);
+                reply(std::move(answer));
+              });
+        });
   };
   deliver(world_->scheduler->Draw() % 20 == 0);
   if (world_->scheduler->Draw() % 5 == 0) deliver(/*late=*/true);

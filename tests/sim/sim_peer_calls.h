@@ -2,7 +2,8 @@
 // others.
 //
 // It loses calls and answers on cut links. It delays some calls for seconds,
-// and delivers some twice.
+// and delivers some twice. It acknowledges the markers of some ids without
+// delivering them, as a participant does that loses committed records later.
 #ifndef BARNABAS_TESTS_SIM_SIM_PEER_CALLS_H_
 #define BARNABAS_TESTS_SIM_SIM_PEER_CALLS_H_
 
@@ -15,6 +16,9 @@
 #include "tests/sim/broker_node.h"
 
 namespace barnabas::sim {
+
+// The beginning of these ids.
+inline constexpr char kIdWithLostMarkers[] = "lost-";
 
 class SimPeerCalls final : public broker::PeerNetwork {
  public:

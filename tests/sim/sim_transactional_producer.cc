@@ -7,6 +7,7 @@
 #include "broker/coordinator/coordinator.h"
 #include "proto/types/error.h"
 #include "storage/record/batch_builder.h"
+#include "tests/sim/controller_node.h"
 
 namespace barnabas::sim {
 namespace {
@@ -35,7 +36,7 @@ void SimTransactionalProducer::Request(const FindLeader& find,
   const uint64_t attempt = ++attempt_;
   const auto again = [=, this](bool reconnects) {
     if (attempt != attempt_) return;
-    if (reconnects) connection_ = ++*deps_.connections;
+    if (reconnects) connection_ = ++deps_.shared->connections;
     Request(find, deliver, done);
   };
   Later(kTransactionRequestTimeout, [again] { again(/*reconnects=*/true); });
@@ -80,7 +81,7 @@ void SimTransactionalProducer::Call(transaction::Call call, const Reply& done) {
                    ? kNoBroker
                    : LeaderIn(image, {target.topic->id, target.partition});
       },
-      [call, id = id_, connections = deps_.connections,
+      [call, id = id_, connections = &deps_.shared->connections,
        old_client = old_client_](BrokerNode& node, uint64_t connection,
                                  const Reply& reply) {
         const auto sent = std::make_shared<transaction::Call>(call);
@@ -99,7 +100,7 @@ void SimTransactionalProducer::Call(transaction::Call call, const Reply& done) {
 }
 
 void SimTransactionalProducer::Start() {
-  connection_ = ++*deps_.connections;
+  connection_ = ++deps_.shared->connections;
   Init(/*resumes=*/false);
 }
 
@@ -117,13 +118,75 @@ void SimTransactionalProducer::Init(bool resumes) {
     }
     producer_ = result->producer();
     sequences_.clear();
-    Begin();
+    if (id_->kind == Kind::kOrphan)
+      deps_.checker->ExpectOrphans(ProducerId(producer_.producer_id()));
+    id_->kind == Kind::kMember ? Join() : Begin();
   });
 }
 
+void SimTransactionalProducer::OnCoordinatorOf(
+    const std::string& group, const std::function<void(BrokerNode&)>& work) {
+  for (const auto& node : *deps_.brokers) {
+    const image::TopicState* const topic =
+        node->up() ? node->image().FindTopic(kOffsetsTopic) : nullptr;
+    if (topic != nullptr &&
+        LeaderIn(node->image(),
+                 {topic->id, OffsetsPartitionOf(
+                                 group, kSimOffsetsPartitions)}) == node->id())
+      return node->coordinator_loop().PostAlways(
+          [node = node.get(), work] { work(*node); });
+  }
+}
+
+void SimTransactionalProducer::Join() {
+  const uint64_t session = ++deps_.shared->connections;
+  member_id_ = absl::StrCat("worker/", session);
+  const auto frame = std::make_shared<v1::JoinSessionRequest>();
+  v1::JoinGroup* const join = frame->mutable_join();
+  join->set_group(kSimWorkers);
+  join->set_member_id(member_id_);
+  join->set_consumer_id("worker");
+  join->set_replace(true);
+  join->set_session_timeout_ms(1000 + static_cast<int32_t>(Draw(3000)));
+  join->mutable_subscription()->add_topics(deps_.partitions->front().name);
+  OnCoordinatorOf(kSimWorkers, [this, weak = weak_from_this(), session,
+                                frame](BrokerNode& node) {
+    node.coordinator().Join(
+        {}, session, frame,
+        [this, weak](const v1::JoinSessionResponse& response) {
+          if (weak.expired() || response.assignment().partitions().empty())
+            return;
+          Later(deps_.links->DrawDelay(),
+                [this, response] { OnAssigned(response.assignment()); });
+        });
+  });
+  Later(absl::Seconds(1), [this] {
+    if (!position_.has_value()) End();
+  });
+}
+
+void SimTransactionalProducer::OnAssigned(
+    const v1::MemberAssignment& assignment) {
+  member_epoch_ = std::max(member_epoch_, assignment.member_epoch());
+  deps_.shared->owner_epoch =
+      std::max(deps_.shared->owner_epoch, member_epoch_);
+  if (position_.has_value()) return;
+  position_ = assignment.partitions(0).committed_offset();
+  deps_.checker->CheckPosition(*position_);
+  Begin();
+}
+
 void SimTransactionalProducer::Begin() {
+  const SentTransaction* const earlier = transaction_;
   transaction_ = &deps_.checker->Begin(id_->name);
+  is_stray_ = old_client_ && !is_stray_ && earlier != nullptr &&
+              earlier->committed == false && Draw(3) == 0;
+  if (is_stray_) {
+    transaction_->records.push_back({earlier->records[0].partition, "0"});
+    return Produce(0);
+  }
   transaction_->of_zombie = id_->init_answered > init_;
+  transaction_->input = position_;
   transaction::Call call;
   call.mutable_admit()->set_add(true);
   for (int64_t left = 1 + Draw(3); left > 0; --left) {
@@ -178,22 +241,62 @@ void SimTransactionalProducer::Produce(size_t index) {
 }
 
 void SimTransactionalProducer::AddOffset() {
-  const bool commit = Draw(3) > 0;
-  if (old_client_ || Draw(2) == 0) return Finish(commit);
+  const bool commit = Draw(3) > 0 && id_->kind != Kind::kOrphan && !is_stray_;
+  const bool member = position_.has_value();
+  if (old_client_ || (!member && Draw(2) == 0)) return Finish(commit);
   transaction_->has_offset = true;
   transaction::Call call;
   call.mutable_stage()->set_add(true);
-  call.mutable_stage()->mutable_request()->set_group(id_->name);
-  v1::GroupOffset* const offset =
-      call.mutable_stage()->mutable_request()->add_offsets();
+  v1::AddOffsetsRequest* const request =
+      call.mutable_stage()->mutable_request();
+  request->set_group(member ? kSimWorkers : id_->name);
+  request->set_member_id(member_id_);
+  request->set_member_epoch(member_epoch_);
+  v1::GroupOffset* const offset = request->add_offsets();
   offset->set_topic(deps_.partitions->front().name);
-  offset->set_offset(transaction_->number);
-  Call(call, [this, commit](const Result& result) {
-    result.ok() ? Finish(commit) : OnFailed(result.status());
+  offset->set_offset(member ? *position_ + 1 : 2 * transaction_->number);
+  const bool replaced = member && deps_.shared->owner_epoch > member_epoch_;
+  Call(call, [=, this, before = attempt_,
+              epoch = member_epoch_](const Result& result) {
+    if (!result.ok()) return OnFailed(result.status());
+    // A higher epoch may also be its own.
+    if (replaced && epoch == member_epoch_)
+      deps_.checker->Break(absl::StrCat(
+          "G4: ", member_id_,
+          " stages an offset after another member has got the partition"));
+    // A repeated request might arrive after the plain commit.
+    if (!member && attempt_ == before + 2 && Draw(3) == 0) CommitPlainly();
+    Later(absl::Milliseconds(Draw(20)), [this, commit] { Finish(commit); });
   });
 }
 
-void SimTransactionalProducer::OnFailed(const absl::Status&) {
+void SimTransactionalProducer::CommitPlainly() {
+  v1::CommitOffsetsRequest request;
+  request.set_group(id_->name);
+  v1::GroupOffset* const offset = request.add_offsets();
+  offset->set_topic(deps_.partitions->front().name);
+  offset->set_offset(2 * transaction_->number + 1);
+  OnCoordinatorOf(id_->name, [request, id = id_, init = init_,
+                              checker = deps_.checker](BrokerNode& node) {
+    // A successor may have committed a higher one.
+    if (id->inits_arrived != init) return;
+    node.coordinator().Call(
+        OffsetsPartitionOf(id->name, kSimOffsetsPartitions),
+        std::make_shared<const group::Request>(request),
+        [request, checker](const absl::StatusOr<group::Response>& response) {
+          if (response.ok() &&
+              std::get<v1::CommitOffsetsResponse>(*response).refused().empty())
+            checker->OnPlainCommit(request.group(),
+                                   request.offsets(0).offset());
+        });
+  });
+}
+
+void SimTransactionalProducer::OnFailed(const absl::Status& why) {
+  if (CodeOf(why) == ErrorCode::kUnknownMember) {
+    ++deps_.checker->counts().refused_members;
+    is_last_ = true;
+  }
   deps_.checker->OnOutcome(*transaction_, /*committed=*/false, "T2");
   // An old client raises its epoch, so that a delayed batch is refused.
   old_client_ ? Init(/*resumes=*/true) : Finish(/*commit=*/false);
@@ -222,10 +325,22 @@ void SimTransactionalProducer::OnFinished(bool commit, const Result& result) {
           absl::StrCat("T8: ", id_->name,
                        " has no successor, but cannot end its transaction: ",
                        result.status().message()));
-    return Init(/*resumes=*/true);
+    return is_last_ || position_.has_value() ? End() : Init(/*resumes=*/true);
   }
   deps_.checker->OnOutcome(*transaction_, commit, "T8");
+  if (commit && id_->kind == Kind::kNew && Draw(15) == 0) {
+    // The answer is lost, and the process pauses. A successor may start.
+    id_->paused = true;
+    return Later(absl::Milliseconds(Draw(300)), [this] {
+      id_->paused = false;
+      Finish(/*commit=*/true);
+    });
+  }
+  if (is_last_) return End();
+  if (commit && position_.has_value()) ++*position_;
   if (!old_client_) {
+    if (result->producer().producer_id() != producer_.producer_id())
+      ++deps_.checker->counts().renewed_ids;
     producer_ = result->producer();
     sequences_.clear();
   }

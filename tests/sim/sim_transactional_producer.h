@@ -5,6 +5,10 @@
 // keeps its epoch and adds its partitions itself, as Kafka's clients before 4.0
 // do. It repeats a request after a timeout, on a new connection, and some
 // requests arrive seconds late.
+//
+// A member is a new client that handles the inputs of kSimWorkers, one in each
+// transaction. It replaces the earlier member, which continues until its
+// offsets are refused.
 #ifndef BARNABAS_TESTS_SIM_SIM_TRANSACTIONAL_PRODUCER_H_
 #define BARNABAS_TESTS_SIM_SIM_TRANSACTIONAL_PRODUCER_H_
 
@@ -22,16 +26,32 @@
 
 namespace barnabas::sim {
 
+inline constexpr char kSimWorkers[] = "workers";
+
 class SimTransactionalProducer
     : public std::enable_shared_from_this<SimTransactionalProducer> {
  public:
+  // With kOrphan, it aborts one transaction and ends.
+  enum class Kind { kNew, kOld, kMember, kOrphan };
+
   // What the producers with one id share.
   struct Id {
     std::string name;
+    Kind kind = Kind::kNew;
     // The calls of InitProducer that have arrived, and the last one of them
     // that was answered.
     int64_t inits_arrived = 0;
     int64_t init_answered = 0;
+    // A producer pauses before it repeats its commit.
+    bool paused = false;
+  };
+
+  // What all producers share.
+  struct Shared {
+    // The number of the newest connection of any client.
+    uint64_t connections = 0;
+    // The newest epoch in which a member has got the input.
+    int32_t owner_epoch = 0;
   };
 
   // All must outlive the producer.
@@ -42,12 +62,11 @@ class SimTransactionalProducer
     const std::vector<std::unique_ptr<BrokerNode>>* brokers = nullptr;
     const std::vector<SimPartition>* partitions = nullptr;
     TransactionChecker* checker = nullptr;
-    // The number of the newest connection of any client.
-    uint64_t* connections = nullptr;
+    Shared* shared = nullptr;
   };
 
-  SimTransactionalProducer(const Deps& deps, Id* id, bool old_client)
-      : deps_(deps), id_(id), old_client_(old_client) {}
+  SimTransactionalProducer(const Deps& deps, Id* id)
+      : deps_(deps), id_(id), old_client_(id->kind == Kind::kOld) {}
 
   void Start();
   // The process dies. Its requests may still arrive.
@@ -68,12 +87,19 @@ class SimTransactionalProducer
   // Repeats a request until it succeeds or fails for good.
   void Request(const FindLeader& find, const Deliver& deliver,
                const Reply& done);
+  // Runs `work` at once on the broker that seems to coordinate `group`.
+  void OnCoordinatorOf(const std::string& group,
+                       const std::function<void(BrokerNode&)>& work);
   void Call(transaction::Call call, const Reply& done);
 
   void Init(bool resumes);
+  void Join();
+  void OnAssigned(const v1::MemberAssignment& assignment);
   void Begin();
   void Produce(size_t index);
   void AddOffset();
+  // Commits a higher offset than the staged one, outside of the transaction.
+  void CommitPlainly();
   void Finish(bool commit);
   void OnFinished(bool commit, const Result& result);
   void OnFailed(const absl::Status& why);
@@ -83,6 +109,10 @@ class SimTransactionalProducer
   const bool old_client_;
 
   bool ended_ = false;
+  // It ends after the present transaction.
+  bool is_last_ = id_->kind == Kind::kOrphan;
+  // After an abort, a faulty client sends a batch without adding its partition.
+  bool is_stray_ = false;
   uint64_t connection_ = 0;
   uint64_t attempt_ = 0;
   // Its own place among the arrived calls of InitProducer.
@@ -90,6 +120,10 @@ class SimTransactionalProducer
   transaction::Incarnation producer_;
   std::map<TopicPartition, int32_t> sequences_;
   SentTransaction* transaction_ = nullptr;
+  // Of a member.
+  std::string member_id_;
+  int32_t member_epoch_ = 0;
+  std::optional<int64_t> position_;
 };
 
 }  // namespace barnabas::sim

@@ -337,7 +337,7 @@ std::set<std::pair<int, std::string>> WrongStateFaults::Problems(
   for (const SimPartition& partition : *deps_.partitions) {
     if (!image.FindPartition(partition.key)->HasLeader()) {
       problems.emplace(v1::HEALTH_KIND_PARTITION_UNAVAILABLE,
-                       "topic " + partition.name);
+                       "topic " + image.FindTopic(partition.key.topic)->name);
     }
   }
   // The other controllers send their time on streams that are not simulated.

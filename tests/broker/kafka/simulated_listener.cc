@@ -95,7 +95,9 @@ SimulatedListener::SimulatedListener(CopyingCluster* cluster, int32_t broker)
                                  "no controller runs"));
                 });
               }})),
-      server_(MakeContext(broker), KafkaApis(), &budget_, &registry_) {}
+      server_(MakeContext(broker), KafkaApis(), &budget_, &registry_) {
+  cluster->TableOf(broker).SetTransactions(coordinator_->transactions());
+}
 
 SimulatedListener::~SimulatedListener() {
   OnLoop([this] {

@@ -44,6 +44,10 @@ std::vector<RunOptions> Workloads(const Scale& scale) {
     all.push_back(options);
     options.steps = Workload::DrawJournalSteps(options.seed, scale.steps);
     all.push_back(options);
+    // Two of each four seeds, to save time.
+    if (i % 4 >= 2) continue;
+    options.steps = Workload::DrawTransactionSteps(options.seed, scale.steps);
+    all.push_back(options);
   }
   return all;
 }
@@ -182,6 +186,8 @@ const std::vector<std::string_view>& Scripts() {
       // The journal has batches that are truncated or trimmed, and those of a
       // deleted partition.
       "jaaaafftaaffTeaaffmaaffxaaaffbaaffKaaaffcttaaffCCxaaff",
+      // Transactions span segments, and their markers are truncated.
+      "ooooOOOOffggooooggoOoOOOffttooOOggooOOffTKooOOmmkw",
   };
   return *scripts;
 }

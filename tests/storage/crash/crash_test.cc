@@ -60,7 +60,7 @@ TEST_F(CrashTest, EveryKindOfImageAndEveryInvariantWasTried) {
         << NameOf(static_cast<ImageKind>(kind));
   }
   for (const char* const name : {"S1", "S2", "S3", "S4", "S5", "S6", "S7", "S8",
-                                 "S9", "S10", "S11", "P8", "I5", "C6"}) {
+                                 "S9", "S10", "S11", "P8", "I5", "C6", "T15"}) {
     EXPECT_GT(tally_.checks(name), 0) << name;
   }
 }

@@ -15,6 +15,7 @@
 #include "storage/log/journal_replay.h"
 #include "storage/log/log_directory.h"
 #include "storage/log/verify.h"
+#include "storage/record/marker.h"
 #include "tests/storage/log/log_fixture.h"
 
 namespace barnabas::crash {
@@ -173,7 +174,7 @@ Verdict CheckProducers(const LogModel& model, PartitionLog* log) {
         batches.back()->header.producer_epoch != batch->header.producer_epoch) {
       batches.clear();
     }
-    batches.push_back(batch);
+    if (!batch->header.IsControl()) batches.push_back(batch);
   }
   for (const auto& [id, batches] : by_producer) {
     const size_t first = batches.size() > kBatchesRemembered
@@ -191,6 +192,45 @@ Verdict CheckProducers(const LogModel& model, PartitionLog* log) {
     }
   }
   return std::nullopt;
+}
+
+Verdict CheckTransactions(const LogModel& model, const PartitionLog& log) {
+  const PartitionLog::Facts facts = log.facts();
+  const std::vector<const ModelBatch*> batches = model.Expected(facts);
+  // From the end, so that each batch finds the next marker of its producer.
+  std::map<ProducerId, bool> commits;
+  Offset stable = facts.log_end;
+  std::string memory;
+  for (auto each = batches.rbegin(); each != batches.rend(); ++each) {
+    const record::BatchHeader& header = (*each)->header;
+    if (!header.InTransaction()) continue;
+    if (header.IsControl()) {
+      commits[header.producer_id] =
+          record::ReadMarker(header, {(*each)->stored})->commit;
+      continue;
+    }
+    const auto commit = commits.find(header.producer_id);
+    if (commit == commits.end()) stable = header.base_offset;
+    const auto read = log::ReadFrom(
+        log, std::max(header.base_offset, facts.log_start), 1, &memory);
+    if (!read.ok()) return Broken("T15", read.status());
+    const bool aborted = commit != commits.end() && !commit->second;
+    if (log::AbortedBatches(read->aborted).Contains(header) != aborted) {
+      return Broken(
+          "T15", absl::StrCat("the batch at ", header.base_offset.value(),
+                              aborted ? " is not" : " is", " known as aborted",
+                              Describe(log)));
+    }
+  }
+  const PartitionLog::Stable found = log.StableEnd(facts.log_end);
+  if (found.end == stable) return std::nullopt;
+  // The first batches of an open transaction may have been removed.
+  if (found.held_by.has_value() && found.end < facts.log_start &&
+      !commits.contains(*found.held_by))
+    return std::nullopt;
+  return Broken("T15",
+                absl::StrCat("the last stable offset is ", found.end.value(),
+                             ", not ", stable.value(), Describe(log)));
 }
 
 Verdict CheckCutIsKept(const PartitionLog& log, env::FileSystem* files) {
@@ -217,6 +257,8 @@ Verdict CheckLog(const LogModel& model, PartitionLog* log, Tally* tally) {
   if (Verdict wrong = CheckTimes(model, *log)) return wrong;
   tally->CountCheck("P8");
   if (Verdict wrong = CheckEpochs(model, *log)) return wrong;
+  tally->CountCheck("T15");
+  if (Verdict wrong = CheckTransactions(model, *log)) return wrong;
   tally->CountCheck("I5");
   return CheckProducers(model, log);
 }
@@ -227,6 +269,8 @@ Verdict CheckLive(const LogModel& model, const PartitionLog& log,
   tally->CountCheck("S5");
   if (Verdict wrong = CheckLookUps(model, log)) return wrong;
   if (Verdict wrong = CheckTimes(model, log)) return wrong;
+  tally->CountCheck("T15");
+  if (Verdict wrong = CheckTransactions(model, log)) return wrong;
   tally->CountCheck("P8");
   return CheckEpochs(model, log);
 }

@@ -46,6 +46,8 @@ Verdict CheckTimes(const LogModel& model, const log::PartitionLog& log);
 // Checks that epochs and producers match the batches (P8, I5).
 Verdict CheckEpochs(const LogModel& model, const log::PartitionLog& log);
 Verdict CheckProducers(const LogModel& model, log::PartitionLog* log);
+// Checks that the open and the aborted transactions match the batches (T15).
+Verdict CheckTransactions(const LogModel& model, const log::PartitionLog& log);
 // Checks that removed bytes were kept in a file (S3).
 Verdict CheckCutIsKept(const log::PartitionLog& log, env::FileSystem* files);
 

@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include "storage/record/marker.h"
 #include "tests/storage/log/log_fixture.h"
 #include "tests/support/batches.h"
 #include "tests/support/fake_clock.h"
@@ -38,9 +39,17 @@ void LogDriver::Drop() {
 }
 
 record::BatchProducer LogDriver::DrawProducer() {
+  if (Draw(2) == 0) return {};
+  return NextBatchOf(ProducerId(1 + Draw(kProducers)));
+}
+
+ProducerId LogDriver::DrawTransactionalId() {
+  return TransactionalProducerId(Draw(2), PartitionIndex(0));
+}
+
+record::BatchProducer LogDriver::NextBatchOf(ProducerId id) {
   record::BatchProducer producer;
-  if (Draw(2) == 0) return producer;
-  producer.id = ProducerId(1 + Draw(kProducers));
+  producer.id = id;
   const auto [sequence, fresh] = sequences_.try_emplace(producer.id, 0);
   if (fresh) ++producer_epochs_[producer.id];
   producer.epoch = ProducerEpoch(producer_epochs_[producer.id]);
@@ -48,8 +57,22 @@ record::BatchProducer LogDriver::DrawProducer() {
   return producer;
 }
 
-absl::Status LogDriver::Append() {
-  const record::BatchProducer producer = DrawProducer();
+absl::Status LogDriver::Append() { return AppendFrom(DrawProducer()); }
+
+absl::Status LogDriver::AppendInTransaction() {
+  return AppendFrom(NextBatchOf(DrawTransactionalId()));
+}
+
+absl::Status LogDriver::EndTransaction() {
+  const record::BatchProducer producer = NextBatchOf(DrawTransactionalId());
+  const record::Marker marker{producer.id, producer.epoch,
+                              TransactionNumber(++markers_),
+                              /*commit=*/Draw(2) == 0};
+  return Store(record::BuildMarker(marker, support::FakeClock::kBeginMs),
+               {support::FakeClock::kBeginMs}, {});
+}
+
+absl::Status LogDriver::AppendFrom(const record::BatchProducer& producer) {
   const int count = static_cast<int>(1 + Draw(5));
   const int64_t time_ms = support::FakeClock::kBeginMs + Draw(500);
   std::vector<int64_t> times_ms;

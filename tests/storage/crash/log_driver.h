@@ -36,6 +36,9 @@ class LogDriver {
   absl::Status Append();
   // Appends a batch of up to some kilobytes with any codec.
   absl::Status AppendLarge();
+  // Appends a batch of a transaction, or a marker.
+  absl::Status AppendInTransaction();
+  absl::Status EndTransaction();
   void StartFlush();
   absl::Status RunFlush();
   void StartCheckpoint();
@@ -50,6 +53,9 @@ class LogDriver {
  private:
   int64_t Draw(int64_t below);
   record::BatchProducer DrawProducer();
+  ProducerId DrawTransactionalId();
+  record::BatchProducer NextBatchOf(ProducerId id);
+  absl::Status AppendFrom(const record::BatchProducer& producer);
   absl::Status Store(std::string sent, std::vector<int64_t> times_ms,
                      const record::BatchProducer& producer);
   // `job` may be null.
@@ -65,6 +71,7 @@ class LogDriver {
   std::unique_ptr<log::FlushJob> job_;
   std::unique_ptr<log::FlushJob> checkpoint_;
   int32_t epoch_ = 0;
+  int32_t markers_ = 0;
   std::map<ProducerId, int32_t> sequences_;
   std::map<ProducerId, int16_t> producer_epochs_;
 };

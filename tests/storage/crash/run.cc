@@ -93,7 +93,7 @@ void Run::LookOn() {
 }
 
 bool Run::LastStepWasALogs() const {
-  return steps_done_ > 0 && std::string_view("aAsfegtTmbkjcCr")
+  return steps_done_ > 0 && std::string_view("aAoOsfegtTmbkjcCr")
                                     .find(options_.steps[steps_done_ - 1]) !=
                                 std::string_view::npos;
 }

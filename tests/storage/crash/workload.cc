@@ -186,6 +186,10 @@ absl::Status Workload::Step(char step) {
       return driver->Append();
     case 'A':
       return driver->AppendLarge();
+    case 'o':
+      return driver->AppendInTransaction();
+    case 'O':
+      return driver->EndTransaction();
     case 'e':
       driver->NextEpoch();
       return absl::OkStatus();
@@ -246,6 +250,13 @@ std::string Workload::DrawJournalSteps(uint64_t seed, int count) {
                    "mmkkbweeg"
                    "gnnduxxccccCCCCCCCCrrrrrjKK",
                    seed, count);
+}
+
+std::string Workload::DrawTransactionSteps(uint64_t seed, int count) {
+  const std::string steps =
+      "ooooooooooooooOOOOOOOOOOAAAAAAffffffffsstttTmkweggK";
+  if (seed % 2 == 0) return Draw(steps, seed, count);
+  return "j" + Draw(steps + "ccCCCrr", seed, count);
 }
 
 }  // namespace barnabas::crash

@@ -14,6 +14,7 @@
 //   j start the journal c start a checkpoint        C finish it (or run one)
 //   r trim the journal  x delete a partition and create it again
 //   K kill the process and start it again
+//   o append in a transaction                       O commit or abort one
 #ifndef BARNABAS_TESTS_STORAGE_CRASH_WORKLOAD_H_
 #define BARNABAS_TESTS_STORAGE_CRASH_WORKLOAD_H_
 
@@ -56,6 +57,8 @@ class Workload {
   static std::string DrawSteps(uint64_t seed, int count);
   // The same with a journal.
   static std::string DrawJournalSteps(uint64_t seed, int count);
+  // The same with transactions, and with a journal for odd seeds.
+  static std::string DrawTransactionSteps(uint64_t seed, int count);
 
  private:
   LogDriver* DrawDriver();
