@@ -52,6 +52,8 @@ class Cluster:
         self.processes = {}
         # The listeners that only brokers have. A test may add `kafka`.
         self.broker_ports = {'client': 9292}
+        # By broker, if a test needs them.
+        self.racks = {}
         self.cluster_id = self.random_id()
 
     def prepare(self, node):
@@ -113,6 +115,8 @@ class Cluster:
         text = ['node:', '  id: %d' % node]
         text.append('  data_dir: "%s"' % self.data(node) if node < 100 else
                     '  data_dirs: ["%s"]' % self.data(node))
+        if node in self.racks:
+            text.append('  rack: "%s"' % self.racks[node])
         text += ['cluster:', '  id: "%s"' % self.cluster_id,
                  '  controllers: [%s]' % ', '.join(
                      '"%d@%s"' % (each, self.peer(each))

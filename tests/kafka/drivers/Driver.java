@@ -20,7 +20,9 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Properties;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
+import java.util.stream.IntStream;
 import org.apache.kafka.clients.consumer.CommitFailedException;
 import org.apache.kafka.clients.consumer.ConsumerRebalanceListener;
 import org.apache.kafka.clients.consumer.ConsumerRecord;
@@ -29,6 +31,7 @@ import org.apache.kafka.clients.consumer.KafkaConsumer;
 import org.apache.kafka.clients.consumer.OffsetAndMetadata;
 import org.apache.kafka.clients.producer.KafkaProducer;
 import org.apache.kafka.clients.producer.ProducerRecord;
+import org.apache.kafka.common.KafkaException;
 import org.apache.kafka.common.TopicPartition;
 import org.apache.kafka.common.errors.RebalanceInProgressException;
 import org.apache.kafka.common.errors.TimeoutException;
@@ -54,6 +57,8 @@ public final class Driver implements ConsumerRebalanceListener {
       Driver driver = new Driver(options);
       if (options.has("group")) {
         driver.consume();
+      } else if (options.has("transactional_id")) {
+        driver.transact();
       } else {
         driver.produce();
       }
@@ -83,12 +88,8 @@ public final class Driver implements ConsumerRebalanceListener {
   private void produce() throws IOException {
     copy("compression", "compression.type");
     copy("batch_bytes", "batch.size");
-    copy("transactional_id", "transactional.id");
     try (var producer = new KafkaProducer<>(
         settings, new StringSerializer(), new StringSerializer())) {
-      if (options.has("transactional_id")) {
-        producer.initTransactions();
-      }
       int count = 0;
       for (String line; (line = input.readLine()) != null; ) {
         int index = count++;
@@ -118,11 +119,117 @@ public final class Driver implements ConsumerRebalanceListener {
     return record;
   }
 
+  private void transact() throws IOException {
+    Properties reading = new Properties();
+    reading.putAll(settings);
+    reading.put("group.id", options.get("transactional_id").textValue());
+    reading.put("enable.auto.commit", "false");
+    reading.put("isolation.level", "read_committed");
+    copy("transactional_id", "transactional.id");
+    copy("transaction_timeout_ms", "transaction.timeout.ms");
+    new Transactions(
+        new KafkaProducer<>(
+            settings, new StringSerializer(), new StringSerializer()),
+        new KafkaConsumer<>(
+            reading, new StringDeserializer(), new StringDeserializer()),
+        options.get("input_topic").textValue()).run(input);
+  }
+
+  private static final class Transactions {
+    private final KafkaProducer<String, String> producer;
+    private final KafkaConsumer<String, String> consumer;
+    private final String inputTopic;
+    private volatile boolean failed;
+
+    Transactions(KafkaProducer<String, String> producer,
+        KafkaConsumer<String, String> consumer, String inputTopic) {
+      this.producer = producer;
+      this.consumer = consumer;
+      this.inputTopic = inputTopic;
+    }
+
+    void run(BufferedReader input) throws IOException {
+      producer.initTransactions();
+      done(true);
+      for (String line; (line = input.readLine()) != null; ) {
+        String[] words = line.split(" ");
+        switch (words[0]) {
+          case "begin" -> {
+            failed = false;
+            producer.beginTransaction();
+          }
+          case "send" -> attempt(() -> send(words));
+          case "flush" -> done(attempt(() -> flush(words)) && !failed);
+          case "fetch" -> done(fetch(Integer.parseInt(words[1])));
+          default -> done(end(words[0].equals("commit")));
+        }
+      }
+    }
+
+    private static void done(Object result) {
+      OUTPUT.println(event("done").set("result", JSON.valueToTree(result)));
+    }
+
+    private boolean attempt(Runnable step) {
+      try {
+        step.run();
+        return true;
+      } catch (KafkaException error) {
+        error.printStackTrace();
+        failed = true;
+        return false;
+      }
+    }
+
+    private void send(String[] words) {
+      var record = new ProducerRecord<>(
+          words[1], Integer.valueOf(words[2]), words[3], words[4]);
+      producer.send(record, (stored, error) -> {
+        if (error != null) {
+          failed = true;
+        } else {
+          OUTPUT.println(event("stored").put("value", words[4])
+              .put("offset", stored.offset()));
+        }
+      });
+    }
+
+    private void flush(String[] words) {
+      var offsets = new HashMap<TopicPartition, OffsetAndMetadata>();
+      for (int i = 1; i < words.length; i++) {
+        offsets.put(new TopicPartition(inputTopic, i - 1),
+            new OffsetAndMetadata(Long.parseLong(words[i])));
+      }
+      producer.sendOffsetsToTransaction(offsets, consumer.groupMetadata());
+      producer.flush();
+    }
+
+    private boolean end(boolean commit) {
+      if (commit && attempt(producer::commitTransaction)) {
+        return true;
+      }
+      // It fails if the commit may have taken effect.
+      producer.abortTransaction();
+      return false;
+    }
+
+    private List<Long> fetch(int count) {
+      var partitions = IntStream.range(0, count)
+          .mapToObj(number -> new TopicPartition(inputTopic, number)).toList();
+      var offsets = consumer.committed(Set.copyOf(partitions));
+      return partitions.stream().map(offsets::get)
+          .map(found -> found == null ? 0 : found.offset()).toList();
+    }
+  }
+
   private void consume() {
     copy("group", "group.id");
     copy("instance", "group.instance.id");
     copy("rack", "client.rack");
     settings.put("auto.offset.reset", "earliest");
+    if (options.has("read_committed")) {
+      settings.put("isolation.level", "read_committed");
+    }
     settings.put("enable.auto.commit", "false");
     String protocol = options.get("protocol").textValue();
     if (protocol.equals("consumer")) {

@@ -1,6 +1,7 @@
 """The drivers of librdkafka and aiokafka. README.md describes their use."""
 
 import asyncio
+import faulthandler
 import json
 import sys
 import threading
@@ -17,11 +18,14 @@ SETTINGS = {
     'compression': 'compression.type',
     'batch_bytes': 'batch.size',
     'transactional_id': 'transactional.id',
+    'transaction_timeout_ms': 'transaction.timeout.ms',
     'group': 'group.id',
     'instance': 'group.instance.id',
     'rack': 'client.rack',
 }
 POLL_S = 0.2
+TRANSACTION_STEP_S = 15
+TRANSACTION_ATTEMPTS = 4
 
 
 def emit(kind, **fields):
@@ -83,8 +87,6 @@ def librdkafka_produce():
     producer = confluent_kafka.Producer({
         **librdkafka_settings(), 'enable.idempotence': True,
         'partitioner': 'murmur2_random'})
-    if 'transactional_id' in OPTIONS:
-        producer.init_transactions()
 
     def send(index, line):
         def on_delivery(error, message):
@@ -105,6 +107,96 @@ def librdkafka_produce():
     while sender.is_alive():
         producer.poll(POLL_S)
     producer.flush()
+
+
+class LibrdkafkaTransactions:
+    """Each public method is a command, and returns its result."""
+
+    def __init__(self):
+        import confluent_kafka
+        self._kafka = confluent_kafka
+        settings = librdkafka_settings()
+        # It must be below the timeout of transactions.
+        settings.pop('socket.timeout.ms', None)
+        self._producer = confluent_kafka.Producer(settings)
+        self._consumer = confluent_kafka.Consumer({
+            'bootstrap.servers': OPTIONS['bootstrap'],
+            'group.id': OPTIONS['transactional_id']})
+        self._failed = False
+        self._attempt(self._producer.init_transactions)
+
+    def _attempt(self, step, *arguments):
+        """Returns False if the transaction must be aborted."""
+        for _ in range(TRANSACTION_ATTEMPTS):
+            # After the failure of a coordinator, send_offsets_to_transaction
+            # may hang (librdkafka's issues 5456 and 5511).
+            faulthandler.dump_traceback_later(2 * TRANSACTION_STEP_S, exit=True)
+            try:
+                step(*arguments, TRANSACTION_STEP_S)
+                return True
+            except self._kafka.KafkaException as failure:
+                print(failure, file=sys.stderr)
+                if failure.args[0].txn_requires_abort():
+                    return False
+                if not failure.args[0].retriable():
+                    raise
+            finally:
+                faulthandler.cancel_dump_traceback_later()
+        raise TimeoutError(step.__name__)
+
+    def begin(self):
+        self._failed = False
+        self._producer.begin_transaction()
+
+    def send(self, topic, partition, key, value):
+        def on_delivery(error, message):
+            if error:
+                self._failed = True
+            elif message.offset() is not None:
+                emit('stored', value=value, offset=message.offset())
+
+        try:
+            self._producer.produce(topic, value, key, partition=int(partition),
+                                   on_delivery=on_delivery)
+        except self._kafka.KafkaException as failure:
+            print(failure, file=sys.stderr)
+            self._failed = True
+
+    def flush(self, *offsets):
+        if self._failed or not self._attempt(
+                self._producer.send_offsets_to_transaction,
+                [self._kafka.TopicPartition(OPTIONS['input_topic'], number,
+                                            int(offset))
+                 for number, offset in enumerate(offsets)],
+                self._consumer.consumer_group_metadata()):
+            return False
+        return self._producer.flush(TRANSACTION_STEP_S) == 0 and (
+            not self._failed)
+
+    def commit(self):
+        return self._attempt(self._producer.commit_transaction) or self.abort()
+
+    def abort(self):
+        self._attempt(self._producer.abort_transaction)
+        return False
+
+    def fetch(self, count):
+        found = self._consumer.committed([
+            self._kafka.TopicPartition(OPTIONS['input_topic'], number)
+            for number in range(int(count))], TRANSACTION_STEP_S)
+        for each in found:
+            if each.error:
+                raise self._kafka.KafkaException(each.error)
+        return [max(each.offset, 0) for each in found]
+
+
+def librdkafka_transact():
+    transactions = LibrdkafkaTransactions()
+    emit('done', result=True)
+    for command, *arguments in map(str.split, sys.stdin):
+        result = getattr(transactions, command)(*arguments)
+        if result is not None:
+            emit('done', result=result)
 
 
 def librdkafka_commit(consumer, positions):
@@ -130,6 +222,8 @@ def librdkafka_consume():
 
     settings = {**librdkafka_settings(), 'auto.offset.reset': 'earliest',
                 'enable.auto.commit': False, 'check.crcs': True}
+    if 'read_committed' in OPTIONS:
+        settings['isolation.level'] = 'read_committed'
     if OPTIONS['protocol'] == 'consumer':
         settings['group.protocol'] = 'consumer'
     else:
@@ -207,6 +301,8 @@ def main():
         asyncio.run(aiokafka_consume() if consumes else aiokafka_produce())
     elif consumes:
         librdkafka_consume()
+    elif 'transactional_id' in OPTIONS:
+        librdkafka_transact()
     else:
         librdkafka_produce()
 

@@ -66,14 +66,8 @@ func franzProduce(o options) {
 	if o.BatchBytes != 0 {
 		settings = append(settings, kgo.ProducerBatchMaxBytes(o.BatchBytes))
 	}
-	if o.TransactionalID != "" {
-		settings = append(settings, kgo.TransactionalID(o.TransactionalID))
-	}
 	client := franzClient(o, settings...)
 	defer client.Close()
-	if o.TransactionalID != "" {
-		check(client.BeginTransaction())
-	}
 	forEachInput(func(index int, r record) {
 		sent := &kgo.Record{Topic: r.Topic, Key: toBytes(r.Key),
 			Value: toBytes(r.Value), Timestamp: time.UnixMilli(r.TimestampMs)}
@@ -167,6 +161,9 @@ func franzConsume(o options) {
 		settings = append(settings, kgo.Balancers(kgo.RangeBalancer()))
 	case "consumer":
 		settings = append(settings, kgo.ServerSideBalancer())
+	}
+	if o.ReadCommitted {
+		settings = append(settings, kgo.FetchIsolationLevel(kgo.ReadCommitted()))
 	}
 	if o.Instance != "" {
 		settings = append(settings, kgo.InstanceID(o.Instance))

@@ -20,6 +20,9 @@ type options struct {
 	Group, Protocol, Instance, Rack string
 	Topics                          []string
 	TransactionalID                 string `json:"transactional_id"`
+	TransactionTimeoutMs            int    `json:"transaction_timeout_ms"`
+	InputTopic                      string `json:"input_topic"`
+	ReadCommitted                   bool   `json:"read_committed"`
 	BatchBytes                      int32  `json:"batch_bytes"`
 	RequestTimeoutMs                int    `json:"request_timeout_ms"`
 	SessionTimeoutMs                int    `json:"session_timeout_ms"`
@@ -127,7 +130,9 @@ func main() {
 		"sarama":   {saramaProduce, saramaConsume},
 		"kafka-go": {kafkaGoProduce, kafkaGoConsume},
 	}[o.Client]
-	if o.Group == "" {
+	if o.TransactionalID != "" {
+		franzTransact(o)
+	} else if o.Group == "" {
 		driver.produce(o)
 	} else {
 		driver.consume(o)
