@@ -75,6 +75,11 @@ class Recipe:
         process.terminate()
         process.wait(PATIENCE_S)
 
+    def kill(self, process):
+        del self._servers[process]
+        process.kill()
+        process.wait(PATIENCE_S)
+
     def wait(self, what, observe, wanted=True):
         """Waits until `observe` returns `wanted`, while all servers run."""
         end = time.monotonic() + PATIENCE_S

@@ -17,9 +17,13 @@ _JARS = {
     'streams': ['org.apache.kafka:kafka-streams:4.3.1', _LOGGER],
     'connect': ['org.apache.kafka:connect-runtime:4.3.1',
                 'org.apache.kafka:connect-mirror:4.3.1', _LOGGER],
+    'file-connector': ['org.apache.kafka:connect-file:4.3.1'],
     'debezium': ['io.debezium:debezium-connector-postgres:3.7.1.Final'],
     'flink': [*(f'org.apache.flink:flink-{part}:2.2.1' for part in _FLINK),
               'org.apache.flink:flink-connector-kafka:5.0.0-2.2', _LOGGER],
+    'flink-1': ['org.apache.flink:flink-clients:1.20.5',
+                'org.apache.flink:flink-connector-base:1.20.5',
+                'org.apache.flink:flink-connector-kafka:3.4.0-1.20', _LOGGER],
 }
 # Maven has the jars of Kafka and Flink, but not their scripts. This table has
 # the folder of jars and the arguments of `java` for each script.
