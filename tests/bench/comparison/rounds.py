@@ -28,6 +28,8 @@ class Bench:
         self.ceiling = ceiling
         self.topics = 0
         self.clusters = {}
+        # The processes of clusters that have already run transactions.
+        self.warmed = set()
 
     def say(self, text):
         say(text)

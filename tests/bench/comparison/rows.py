@@ -15,6 +15,7 @@ import latency
 import processor
 import replicated
 import throughput
+import transactions
 from verdict import AT_LEAST, AT_MOST, Aim
 
 
@@ -287,7 +288,39 @@ DEFAULT_ROWS = (
         defaults.live_consumer, (_share(_GIGABYTE, 0.5, 'cpu', 'ms'),)),
 )
 
-ROWS = GRPC_ROWS + KAFKA_ROWS + DEFAULT_ROWS
+
+def _commits(*arguments):
+    return lambda bench: transactions.commits(bench, *arguments)
+
+
+# Three brokers and three replicas. The row that kills brokers comes last.
+TRANSACTION_ROWS = (
+    Row('txn-java', 'Java: transactions of 10 records in 3 partitions',
+        _commits('java', 1), (_rate(3),)),
+    Row('txn-librdkafka', 'librdkafka: the same', _commits('librdkafka', 1),
+        (_rate(3),)),
+    Row('txn-java-disk', 'Java: the same, and only Barnabas syncs the records',
+        _commits('java', 1, 'disk'), (_rate(2),)),
+    Row('txn-librdkafka-disk', 'librdkafka: the same',
+        _commits('librdkafka', 1, 'disk'), (_rate(2),)),
+    Row('txn-java-32', 'Java: 32 producers', _commits('java', 32), (_rate(1),)),
+    Row('txn-librdkafka-32', 'librdkafka: 32 producers',
+        _commits('librdkafka', 32), (_rate(1),)),
+    Row('txn-native', 'bench txn', transactions.native,
+        (_told('info: one producer', 'rate 1', '/s'),
+         _told('info: 32 producers', 'rate 32', '/s'))),
+    Row('txn-bulk', 'librdkafka: 1 KiB, a commit every 100 ms',
+        lambda bench: transactions.bulk(bench, 1024, 300000), (_rate(1.2),)),
+    Row('txn-read', 'librdkafka: read_committed 1 KiB, a tenth aborted',
+        lambda bench: transactions.read_committed(bench, 1024, 500000),
+        (_rate(1),)),
+    Row('txn-streams', 'Streams copies 100 B with exactly_once_v2',
+        lambda bench: transactions.streams(bench, 100, 500000), (_rate(1),)),
+    Row('txn-failover', 'Java: kill -9 of the coordinator of a million ids',
+        transactions.failover, (_share('gap', 0.1, 'gap', 's'),)),
+)
+
+ROWS = GRPC_ROWS + KAFKA_ROWS + DEFAULT_ROWS + TRANSACTION_ROWS
 NAMES = tuple(row.name for row in ROWS)
 
 
