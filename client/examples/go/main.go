@@ -1,5 +1,5 @@
-// Produces the lines of standard input, reads a whole topic, or consumes as a
-// member of a group. One address is enough, and brokers may fail meanwhile.
+// Produces, reads and consumes, also in transactions. One address is enough,
+// and brokers may fail meanwhile.
 package main
 
 import (
@@ -13,6 +13,7 @@ import (
 	"log"
 	"net/url"
 	"os"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -55,8 +56,8 @@ func connect() {
 // retry calls attempt until it succeeds, each time with a new connection.
 func retry(attempt func() error) {
 	for err := attempt(); err != nil; err = attempt() {
-		code := status.Code(err)
-		if failures++; failures > 150 || code != codes.Unavailable && code != codes.DeadlineExceeded {
+		temporary := []codes.Code{codes.Unavailable, codes.DeadlineExceeded, codes.Aborted}
+		if failures++; failures > 150 || !slices.Contains(temporary, status.Code(err)) {
 			log.Fatal(err)
 		}
 		log.Print("trying again: ", err)
@@ -108,6 +109,18 @@ func murmur2(key []byte) uint32 {
 	return hash ^ hash>>15
 }
 
+func keyed(line []byte) *pb.Record {
+	key, value, found := bytes.Cut(bytes.Clone(line), []byte(":"))
+	if !found {
+		log.Fatal("a line is not KEY:VALUE")
+	}
+	return &pb.Record{Key: key, Value: value}
+}
+
+func structured(records ...*pb.Record) *pb.ProduceBatch_Structured {
+	return &pb.ProduceBatch_Structured{Structured: &pb.RecordBatch{Records: records}}
+}
+
 // produce sends each line to the given partition. If that is negative, a line
 // is KEY:VALUE, and goes to the partition of its key.
 func produce(topic *pb.TopicRef, given int32) {
@@ -134,10 +147,7 @@ func produce(topic *pb.TopicRef, given int32) {
 	for lines.Scan() {
 		record, partition := &pb.Record{Value: lines.Bytes()}, given
 		if given < 0 {
-			var found bool
-			if record.Key, record.Value, found = bytes.Cut(lines.Bytes(), []byte(":")); !found {
-				log.Fatal("a line is not KEY:VALUE")
-			}
+			record = keyed(lines.Bytes())
 			partition = int32(murmur2(record.Key) & 0x7fffffff % partitions)
 		}
 		// A repeated request has the same sequence, so the line is stored once.
@@ -145,7 +155,7 @@ func produce(topic *pb.TopicRef, given int32) {
 			Topic:     topic,
 			Partition: &partition,
 			Producer:  &pb.ProducerState{ProducerId: id.ProducerId, ProducerEpoch: id.ProducerEpoch, BaseSequence: sequences[partition]},
-			Payload:   &pb.ProduceBatch_Structured{Structured: &pb.RecordBatch{Records: []*pb.Record{record}}},
+			Payload:   structured(record),
 		}}}
 		retry(func() error {
 			response, err := pb.NewProducerClient(broker).Produce(ctx, request, grpc.Trailer(&trailer))
@@ -157,6 +167,24 @@ func produce(topic *pb.TopicRef, given int32) {
 		sequences[partition] = (sequences[partition] + 1) & 0x7fffffff
 	}
 	check(lines.Err())
+}
+
+// write commits all lines or none. The same id and sequence again store nothing.
+func write(topic *pb.TopicRef, id string, sequence int64) {
+	var records []*pb.Record
+	lines := bufio.NewScanner(os.Stdin)
+	lines.Buffer(nil, 32<<20)
+	for lines.Scan() {
+		records = append(records, keyed(lines.Bytes()))
+	}
+	check(lines.Err())
+	request := &pb.WriteRequest{TransactionalId: id, Sequence: sequence,
+		Batches: []*pb.ProduceBatch{{Topic: topic, Payload: structured(records...)}}}
+	retry(func() error {
+		var trailer metadata.MD
+		_, err := pb.NewTransactionsClient(broker).Write(context.Background(), request, grpc.Trailer(&trailer))
+		return callError(err, trailer)
+	})
 }
 
 // handle prints the records of one partition.
@@ -210,10 +238,15 @@ func read(topic *pb.TopicRef, next map[int32]int64) error {
 	}
 }
 
-func consume(open *pb.ConsumeOpen) error {
+// consume prints records. With an output topic, it also copies each there exactly once.
+func consume(open *pb.ConsumeOpen, output string) error {
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
-	stream, err := pb.NewConsumerClient(broker).Consume(ctx)
+	call := pb.NewConsumerClient(broker).Consume
+	if output != "" {
+		call = pb.NewTransactionsClient(broker).Process
+	}
+	stream, err := call(ctx)
 	if err != nil {
 		return err
 	}
@@ -228,14 +261,23 @@ func consume(open *pb.ConsumeOpen) error {
 		}
 		if err == nil && frame.Sequence > 0 { // Commits the frame and asks for more.
 			failures = 0
-			err = stream.Send(&pb.ConsumeRequest{Frame: &pb.ConsumeRequest_Done{Done: &pb.ConsumeDone{Sequence: frame.Sequence}}})
+			done := &pb.ConsumeDone{Sequence: frame.Sequence}
+			var copies []*pb.Record
+			for _, record := range frame.GetRecords().GetStructured().GetRecords() {
+				copies = append(copies, &pb.Record{Key: record.Key, Value: record.Value})
+			}
+			if output != "" && copies != nil {
+				done.Outputs = []*pb.ProduceBatch{{Topic: &pb.TopicRef{Name: output}, Payload: structured(copies...)}}
+			}
+			err = stream.Send(&pb.ConsumeRequest{Frame: &pb.ConsumeRequest_Done{Done: done}})
 		}
 	}
 	return err
 }
 
 func main() {
-	const usage = "usage: BROKER,... produce TOPIC [PARTITION] | read TOPIC | consume TOPIC GROUP"
+	const usage = "usage: BROKER,... produce TOPIC [PARTITION] | read TOPIC | consume TOPIC GROUP | " +
+		"write TOPIC ID SEQUENCE | process TOPIC GROUP OUTPUT"
 	if len(os.Args) < 4 {
 		log.Fatal(usage)
 	}
@@ -252,10 +294,15 @@ func main() {
 	case verb == "read" && len(rest) == 0:
 		next := map[int32]int64{}
 		retry(func() error { return read(topic, next) })
-	case verb == "consume" && len(rest) == 1:
+	case verb == "write" && len(rest) == 2:
+		sequence, err := strconv.ParseInt(rest[1], 10, 64)
+		check(err)
+		write(topic, rest[0], sequence)
+	case verb == "consume" && len(rest) == 1, verb == "process" && len(rest) == 2:
+		output := strings.Join(rest[1:], "")
 		// With the same id, a new stream replaces the member of the earlier one at once.
 		open := &pb.ConsumeOpen{Group: rest[0], Topics: []string{topic.Name}, ConsumerId: rand.Text()}
-		retry(func() error { return consume(open) })
+		retry(func() error { return consume(open, output) })
 	default:
 		log.Fatal(usage)
 	}

@@ -7,6 +7,8 @@ import barnabas.v1.DiscoveryOuterClass.DescribeTopicsRequest;
 import barnabas.v1.ErrorOuterClass;
 import barnabas.v1.ProducerGrpc;
 import barnabas.v1.ProducerOuterClass.*;
+import barnabas.v1.TransactionsGrpc;
+import barnabas.v1.TransactionsOuterClass.WriteRequest;
 import com.google.protobuf.ByteString;
 import io.grpc.*;
 import java.io.*;
@@ -18,8 +20,8 @@ import java.util.*;
 import java.util.concurrent.*;
 
 /**
- * Produces the lines of standard input, reads a whole topic, or consumes as a member of a group.
- * One address is enough, and brokers may fail meanwhile.
+ * Produces, reads and consumes, also in transactions. One address is enough, and brokers may fail
+ * meanwhile.
  */
 public final class Example {
   private final Writer output =
@@ -50,7 +52,8 @@ public final class Example {
       try {
         return attempt.call();
       } catch (StatusException e) {
-        var temporary = Set.of(Status.Code.UNAVAILABLE, Status.Code.DEADLINE_EXCEEDED);
+        var temporary =
+            Set.of(Status.Code.UNAVAILABLE, Status.Code.DEADLINE_EXCEEDED, Status.Code.ABORTED);
         // grpc-java reports a connection that closes during a write as UNKNOWN.
         var closed = e.getCause() instanceof java.nio.channels.ClosedChannelException;
         if (++failures > 150 || !(closed || temporary.contains(e.getStatus().getCode()))) {
@@ -144,6 +147,20 @@ public final class Example {
     }
   }
 
+  /** Commits all lines or none. The same id and sequence again store nothing. */
+  private void write(TopicRef topic, String id, long sequence) throws Exception {
+    var request = WriteRequest.newBuilder().setTransactionalId(id).setSequence(sequence);
+    var batch = request.addBatchesBuilder().setTopic(topic).getStructuredBuilder();
+    var lines = new BufferedReader(new InputStreamReader(System.in, StandardCharsets.UTF_8));
+    for (String line; (line = lines.readLine()) != null; ) {
+      var parts = line.split(":", 2);
+      if (parts.length < 2) throw new IOException("a line is not KEY:VALUE");
+      batch.addRecordsBuilder()
+          .setKey(ByteString.copyFromUtf8(parts[0])).setValue(ByteString.copyFromUtf8(parts[1]));
+    }
+    retry(() -> TransactionsGrpc.newBlockingV2Stub(broker).write(request.build()));
+  }
+
   /** Prints the records of one partition. */
   private void handle(FetchedPartition fetched) throws IOException, StatusException {
     if (fetched.hasError()) throw itemError(fetched.getError());
@@ -172,15 +189,26 @@ public final class Example {
     return null;
   }
 
-  private Void consume(ConsumeOpen open) throws Exception {
-    var stream = ConsumerGrpc.newBlockingV2Stub(broker).consume();
+  /** Prints records. If `copies` is not null, also copies each to that topic exactly once. */
+  private Void consume(ConsumeOpen open, String copies) throws Exception {
+    var stream = copies == null ? ConsumerGrpc.newBlockingV2Stub(broker).consume()
+        : TransactionsGrpc.newBlockingV2Stub(broker).process();
     stream.write(ConsumeRequest.newBuilder().setOpen(open).build());
     for (ConsumeResponse frame; (frame = stream.read()) != null; ) {
       if (frame.hasRecords()) handle(frame.getRecords());
       if (frame.getSequence() > 0) { // Commits the frame and asks for more.
         failures = 0;
-        stream.write(ConsumeRequest.newBuilder()
-            .setDone(ConsumeDone.newBuilder().setSequence(frame.getSequence())).build());
+        var done = ConsumeDone.newBuilder().setSequence(frame.getSequence());
+        var records = frame.getRecords().getStructured().getRecordsList();
+        if (copies != null && !records.isEmpty()) {
+          var batch = done.addOutputsBuilder().setTopic(TopicRef.newBuilder().setName(copies));
+          for (var record : records) {
+            var copy = batch.getStructuredBuilder().addRecordsBuilder();
+            if (record.hasKey()) copy.setKey(record.getKey());
+            if (record.hasValue()) copy.setValue(record.getValue());
+          }
+        }
+        stream.write(ConsumeRequest.newBuilder().setDone(done).build());
       }
     }
     throw new IOException("the broker ended the stream");
@@ -188,9 +216,11 @@ public final class Example {
 
   public static void main(String[] args) throws Exception {
     if (!(args.length == 3 && args[1].matches("produce|read")
-        || args.length == 4 && (args[1] + " " + args[3]).matches("produce \\d{1,9}|consume .+"))) {
+        || args.length == 4 && (args[1] + " " + args[3]).matches("produce \\d{1,9}|consume .+")
+        || args.length == 5 && (args[1] + " " + args[4]).matches("write \\d{1,18}|process .+"))) {
       System.err.println(
-          "usage: BROKER,... produce TOPIC [PARTITION] | read TOPIC | consume TOPIC GROUP");
+          "usage: BROKER,... produce TOPIC [PARTITION] | read TOPIC | consume TOPIC GROUP | "
+              + "write TOPIC ID SEQUENCE | process TOPIC GROUP OUTPUT");
       System.exit(1);
     }
     var example = new Example(args[0]);
@@ -200,11 +230,13 @@ public final class Example {
     } else if (args[1].equals("read")) {
       var next = new HashMap<Integer, Long>();
       example.retry(() -> example.read(topic, next));
+    } else if (args[1].equals("write")) {
+      example.write(topic, args[3], Long.parseLong(args[4]));
     } else {
       // With the same id, a new stream replaces the member of the earlier one at once.
       var open = ConsumeOpen.newBuilder().setGroup(args[3]).addTopics(args[2])
           .setConsumerId(UUID.randomUUID().toString()).build();
-      example.retry(() -> example.consume(open));
+      example.retry(() -> example.consume(open, args.length == 5 ? args[4] : null));
     }
   }
 }

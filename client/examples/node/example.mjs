@@ -1,5 +1,5 @@
-// Produces the lines of standard input, reads a whole topic, or consumes as a
-// member of a group. One address is enough, and brokers may fail meanwhile.
+// Produces, reads and consumes, also in transactions. One address is enough,
+// and brokers may fail meanwhile.
 import { randomUUID } from 'node:crypto';
 import { createInterface } from 'node:readline';
 import { setTimeout } from 'node:timers/promises';
@@ -8,8 +8,8 @@ import { promisify } from 'node:util';
 import grpc from '@grpc/grpc-js';
 import { loadSync } from '@grpc/proto-loader';
 
-const { Consumer, Discovery, Producer } = grpc.loadPackageDefinition(loadSync(
-  ['barnabas/v1/consumer.proto', 'barnabas/v1/discovery.proto', 'barnabas/v1/producer.proto'], {
+const { Consumer, Discovery, Producer, Transactions } = grpc.loadPackageDefinition(loadSync(
+  ['barnabas/v1/discovery.proto', 'barnabas/v1/transactions.proto'], {
     includeDirs: [fileURLToPath(new URL('../../../proto', import.meta.url))],
     longs: String, enums: String, defaults: true,
   })).barnabas.v1;
@@ -17,7 +17,7 @@ const { Consumer, Discovery, Producer } = grpc.loadPackageDefinition(loadSync(
 const [list = '', verb, name, ...rest] = process.argv.slice(2);
 const addresses = list.split(',');
 const topic = { name };
-let channel, consumer, discovery, producer;
+let channel, consumer, discovery, producer, transactions;
 let failures; // Since the last success.
 
 // Uses the next address. Behind a load balancer, a new connection to the same
@@ -29,7 +29,7 @@ function connect() {
     'grpc.max_receive_message_length': 33 << 20,
     'grpc.use_local_subchannel_pool': 1, // Does not reuse the earlier connection.
   });
-  [consumer, discovery, producer] = [Consumer, Discovery, Producer].map(
+  [consumer, discovery, producer, transactions] = [Consumer, Discovery, Producer, Transactions].map(
     (Service) => new Service(addresses[0], credentials, { channelOverride: channel }));
   addresses.push(addresses.shift());
 }
@@ -37,8 +37,9 @@ function connect() {
 // grpc-js reports some broken connections as CANCELLED. The names are those to
 // which error.proto gives the first two statuses.
 const temporary = [grpc.status.UNAVAILABLE, grpc.status.DEADLINE_EXCEEDED, grpc.status.CANCELLED,
-  'NOT_LEADER', 'UNKNOWN_LEADER_EPOCH', 'LEADER_NOT_AVAILABLE', 'NOT_ENOUGH_REPLICAS',
-  'STORAGE_ERROR', 'REQUEST_TIMED_OUT', 'BROKER_NOT_AVAILABLE', 'SHUTTING_DOWN'];
+  grpc.status.ABORTED, 'NOT_LEADER', 'UNKNOWN_LEADER_EPOCH', 'LEADER_NOT_AVAILABLE',
+  'NOT_ENOUGH_REPLICAS', 'STORAGE_ERROR', 'REQUEST_TIMED_OUT', 'BROKER_NOT_AVAILABLE',
+  'SHUTTING_DOWN'];
 
 // Calls `attempt` until it succeeds, each time with a new connection.
 async function retry(attempt) {
@@ -84,6 +85,13 @@ function murmur2(key) {
   return hash ^ hash >>> 15;
 }
 
+function keyed(line) {
+  const bytes = Buffer.from(line);
+  const colon = bytes.indexOf(':');
+  if (colon < 0) throw new Error('a line is not KEY:VALUE');
+  return { key: bytes.subarray(0, colon), value: bytes.subarray(colon + 1) };
+}
+
 // Sends each line to the given partition. Without one, a line is KEY:VALUE, and
 // goes to the partition of its key.
 async function produce(given) {
@@ -95,12 +103,7 @@ async function produce(given) {
   const id = await retry(() => call(producer, 'initProducer', {}));
   const sequences = new Map(); // The next one of each partition.
   for await (const line of createInterface({ input: process.stdin })) {
-    let record = { value: Buffer.from(line) };
-    if (given === undefined) {
-      const colon = record.value.indexOf(':');
-      if (colon < 0) throw new Error('a line is not KEY:VALUE');
-      record = { key: record.value.subarray(0, colon), value: record.value.subarray(colon + 1) };
-    }
+    const record = given === undefined ? keyed(line) : { value: Buffer.from(line) };
     const partition = given ?? (murmur2(record.key) & 0x7fffffff) % partitions;
     // A repeated request has the same sequence, so the line is stored once.
     const baseSequence = sequences.get(partition) ?? 0;
@@ -109,6 +112,14 @@ async function produce(given) {
     await retry(async () => check((await call(producer, 'produce', { batches })).results[0]));
     sequences.set(partition, (baseSequence + 1) & 0x7fffffff);
   }
+}
+
+// Commits all lines or none. The same id and sequence again store nothing.
+async function write(transactionalId, sequence) {
+  const records = [];
+  for await (const line of createInterface({ input: process.stdin })) records.push(keyed(line));
+  const batches = [{ topic, structured: { records } }];
+  await retry(() => call(transactions, 'write', { transactionalId, sequence, batches }));
 }
 
 const print = promisify(process.stdout.write).bind(process.stdout);
@@ -133,21 +144,27 @@ async function read(next) {
   }
 }
 
-async function consume(open) {
-  const stream = consumer.consume();
+// Prints records. With an output topic, also copies each there exactly once.
+async function consume(open, output) {
+  const stream = output ? transactions.process() : consumer.consume();
   stream.write({ open });
   for await (const { sequence, records } of stream) {
     if (records) await handle(records);
     if (sequence !== '0') { // Commits the frame and asks for more.
       failures = 0;
-      stream.write({ done: { sequence } });
+      const copies = (records?.structured?.records ?? []).map(({ key, value }) => ({ key, value }));
+      const outputs = output && copies.length > 0
+        ? [{ topic: { name: output }, structured: { records: copies } }] : [];
+      stream.write({ done: { sequence, outputs } });
     }
   }
   throw new Error('the broker ended the stream');
 }
 
-if (!name || !/^(produce( \d{1,9})?|read|consume .+)$/.test([verb, ...rest].join(' ')) || rest[1]) {
-  console.error('usage: BROKER,... produce TOPIC [PARTITION] | read TOPIC | consume TOPIC GROUP');
+const forms = /^(produce( \d{1,9})?|read|consume \S+|write \S+ \d{1,18}|process \S+ \S+)$/;
+if (!name || !forms.test([verb, ...rest.map(encodeURIComponent)].join(' '))) {
+  console.error('usage: BROKER,... produce TOPIC [PARTITION] | read TOPIC | consume TOPIC GROUP |',
+    'write TOPIC ID SEQUENCE | process TOPIC GROUP OUTPUT');
   process.exit(1);
 }
 connect();
@@ -156,8 +173,10 @@ if (verb === 'produce') {
 } else if (verb === 'read') {
   const next = new Map();
   await retry(() => read(next));
+} else if (verb === 'write') {
+  await write(...rest);
 } else {
   // With the same id, a new stream replaces the member of the earlier one at once.
   const open = { group: rest[0], topics: [name], consumerId: randomUUID() };
-  await retry(() => consume(open));
+  await retry(() => consume(open, rest[1]));
 }

@@ -1,4 +1,4 @@
-"""Produces lines, reads a whole topic, or consumes as a member of a group.
+"""Produces, reads and consumes, also in transactions.
 
 One address is enough, and brokers may fail meanwhile.
 """
@@ -8,6 +8,13 @@ import sys
 import barnabas
 
 
+def keyed(line: bytes) -> tuple[bytes, bytes]:
+    key, colon, value = line.partition(b':')
+    if not colon:
+        sys.exit('a line is not KEY:VALUE')
+    return key, value
+
+
 def produce(brokers: list[str], topic: str, partition: int | None) -> None:
     """Sends each line to the partition. Without one, a line is KEY:VALUE."""
     # The end of `with` waits for all records, and raises if one has failed.
@@ -15,10 +22,17 @@ def produce(brokers: list[str], topic: str, partition: int | None) -> None:
         for line in sys.stdin.buffer:
             key, value = None, line.removesuffix(b'\n')
             if partition is None:
-                key, colon, value = value.partition(b':')
-                if not colon:
-                    sys.exit('a line is not KEY:VALUE')
+                key, value = keyed(value)
             producer.send(topic, value, key=key, partition=partition)
+
+
+def write(brokers: list[str], topic: str, name: str, sequence: int) -> None:
+    """Commits all lines or none. The same name and sequence store nothing."""
+    with (barnabas.Producer(brokers) as producer,
+          producer.transaction(name, sequence) as transaction):
+        for line in sys.stdin.buffer:
+            key, value = keyed(line.removesuffix(b'\n'))
+            transaction.send(topic, value, key=key)
 
 
 def handle(record: barnabas.Record) -> None:
@@ -40,6 +54,14 @@ def consume(brokers: list[str], topic: str, group: str) -> None:
             handle(record)
 
 
+def process(brokers: list[str], topic: str, group: str, output: str) -> None:
+    """Prints records, and copies each to `output` exactly once."""
+    with barnabas.Processor(brokers, topic, group=group) as processor:
+        for record in processor:
+            handle(record)
+            processor.send(output, record.value, key=record.key)
+
+
 def main() -> None:
     match sys.argv[1:]:
         case [brokers, 'produce', topic]:
@@ -50,9 +72,14 @@ def main() -> None:
             read(brokers.split(','), topic)
         case [brokers, 'consume', topic, group]:
             consume(brokers.split(','), topic, group)
+        case [brokers, 'write', topic, name, sequence] if sequence.isdecimal():
+            write(brokers.split(','), topic, name, int(sequence))
+        case [brokers, 'process', topic, group, output]:
+            process(brokers.split(','), topic, group, output)
         case _:
             sys.exit('usage: BROKER,... produce TOPIC [PARTITION] | '
-                     'read TOPIC | consume TOPIC GROUP')
+                     'read TOPIC | consume TOPIC GROUP | '
+                     'write TOPIC ID SEQUENCE | process TOPIC GROUP OUTPUT')
 
 
 if __name__ == '__main__':

@@ -232,6 +232,36 @@ class ConformanceTest(unittest.TestCase):
             self.assertEqual(by_partition(self.sent),
                              split_output(output.stdout.splitlines()))
 
+    def test_transactions_take_effect_once_while_processes_die(self):
+        run(f'barnabas topic create inputs copies -p {PARTITIONS} -r 3')
+        sent = []
+
+        def write(sequence):
+            lines = [f'{key}:{sequence}' for key in KEYS]
+            sent.extend(lines)
+            for _ in range(2):
+                self.tools.run(self.command(f'write inputs job {sequence}'),
+                               feed='\n'.join(lines))
+
+        def copies():
+            return sorted(run(r'barnabas consume copies -o start -e '
+                              r'-f "%k:%v\n"').stdout.splitlines())
+
+        refused = self.tools.run(self.command('write inputs job 0'), False,
+                                 'a:b\nno key\n')
+        self.assertIn('a line is not KEY:VALUE', refused.stderr)
+        write(0)
+        with self.start('process inputs copier copies') as program:
+            wait_for('the first record', lambda: program.lines)
+        with self.start('process inputs copier copies') as program:
+            self.programs = [program]
+            broker = self.admin.describe_topic('copies').partitions[0].leader
+            run(f'barnabas dev kill {broker}')
+            write(1)
+            self.wait_for('the copies', lambda: set(sent) <= set(copies()))
+        run(f'barnabas dev resume {broker}')
+        self.assertEqual(sorted(sent), copies())
+
     def test_a_list_of_addresses_and_a_given_partition_work(self):
         run('barnabas topic create plain -p 3')
         with Balancer([]) as closing:

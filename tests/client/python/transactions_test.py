@@ -2,9 +2,11 @@
 
 import asyncio
 import collections
+import itertools
+import json
 import os
+import random
 import signal
-import sys
 import unittest
 
 import barnabas
@@ -14,15 +16,9 @@ from harness.commands import ask, run
 from live_cluster import Program, stored_values, wait_for
 
 BROKERS = {}
-# Each transfer has two outputs. The program prints what it has handled.
-BANK = """
-import sys, barnabas
-with barnabas.Processor(sys.argv[1], 'transfers', group='bank') as processor:
-    for record in processor:
-        processor.send('debits', record.value, key=record.value)
-        processor.send('credits', record.value, key=record.value)
-        print(record.value.decode(), flush=True)
-"""
+# How often the bank and a broker are killed.
+KILLS = int(os.environ.get('BANK_KILLS', '3'))
+ACCOUNTS = ('alice', 'bob', 'carol', 'dave', 'erin')
 # Makes a program die while it handles one record.
 CRASH = """
 import builtins, os, signal
@@ -83,14 +79,6 @@ class TransactionsTest(unittest.TestCase):
             transaction.send(self.name, '10')
         self.assertEqual(['7', '8'], committed_values(self.name))
 
-    def test_the_programs_of_the_manual(self):
-        write, process = live_cluster.programs_of('docs/transactions.md',
-                                                  self.address)
-        run(write)
-        self.assertEqual(['+10', '-10'], committed_values('bookings'))
-        run(process)
-        self.assertEqual(['+10', '-10'], committed_values('receipts'))
-
     def test_each_recipe_keeps_its_guarantee_when_it_is_killed(self):
         for topic in ('jobs', 'results'):
             self.admin.create_topic(topic, 1)
@@ -116,34 +104,48 @@ class TransactionsTest(unittest.TestCase):
         asyncio.run(write())
         self.assertEqual(['a'], committed_values(self.name))
 
-    def test_each_transfer_takes_effect_once_while_processes_are_killed(self):
-        for topic in ('transfers', 'debits', 'credits'):
-            self.admin.create_topic(topic, 3)
-        sent = []
+    def test_the_bank_of_the_manual_while_processes_are_killed(self):
+        setup, bank = live_cluster.programs_of('docs/transactions.md',
+                                               self.address)
+        run(setup)
+        self.assertEqual(['+10', '-10'], committed_values('bookings'))
+        expected = [('alice', -10), ('bob', 10)]
+        # It must not end by itself while a broker starts.
+        lasting = [*bank[:2], bank[2].replace('timeout=3', 'timeout=None')]
 
-        def transfer(count):
-            for number in range(len(sent), len(sent) + count):
-                sent.append(str(number))
-                self.producer.send('transfers', sent[-1], key=sent[-1])
+        def transfer_until_handled(program):
+            transfers = []
+            for amount in range(len(expected), len(expected) + 1000):
+                source, target = random.sample(ACCOUNTS, 2)
+                transfers.append(
+                    {'from': source, 'to': target, 'amount': amount})
+                expected.extend([(source, -amount), (target, amount)])
+                self.producer.send('transfers', json.dumps(transfers[-1]),
+                                   key=source)
             self.producer.flush()
+            program.wait_for_lines([str(one) for one in transfers[:10]])
 
-        bank = [sys.executable, '-c', BANK, self.address]
-        for broker in BROKERS:
-            with Program(bank) as program:
-                transfer(1000)
-                program.wait_for_lines(sent[-1000:-990])
+        for broker in itertools.islice(itertools.cycle(BROKERS), KILLS):
+            with Program(lasting) as program:
+                transfer_until_handled(program)
                 pid = dev_cluster.pid_of(broker)
                 os.kill(pid, signal.SIGKILL)
                 wait_for('the end', lambda pid=pid: dev_cluster.ended(pid))
                 run('barnabas dev start')
-                transfer(1000)
-                program.wait_for_lines(sent[-1000:-990])
-        with Program(bank):
+                transfer_until_handled(program)
+        with Program(lasting):
             wait_for('all transfers',
-                     lambda: set(stored_values('credits')) == set(sent))
-        for topic in ('debits', 'credits'):
-            self.assertEqual(collections.Counter(sent),
-                             collections.Counter(committed_values(topic)))
+                     lambda: len(stored_values('bookings')) >= len(expected))
+        run(bank)
+        committed_values('bookings')
+        with barnabas.Reader(self.address, 'bookings', end='end') as reader:
+            booked = [(one.key.decode(), int(one.value)) for one in reader]
+        total = sum(amount for _, amount in booked)
+        print(f'{KILLS} kills of the bank and of a broker: {len(booked)} '
+              f'bookings with the total {total}')
+        self.assertEqual(0, total)
+        self.assertEqual(collections.Counter(expected),
+                         collections.Counter(booked))
 
 
 if __name__ == '__main__':
