@@ -11,6 +11,7 @@ a clean stop, and contents.txt, what the programs that wrote them showed of it.
 """
 
 import difflib
+import glob
 import json
 import os
 import shutil
@@ -20,6 +21,7 @@ import tarfile
 import checks
 from harness import commands
 from harness.commands import output
+from kafka.answers import batches
 
 CODECS = ('none', 'gzip', 'snappy', 'lz4', 'zstd')
 TOPIC = 'orders'
@@ -76,16 +78,41 @@ def write(folder, data):
             entry.name) in LEFT_OUT else entry)
 
 
-def check(folder, home, stopped_cleanly):
+def set_transactional_bit(data):
+    """Commit 8ccb8d7 stored this bit of a client's batch, without an effect."""
+    changed = 0
+    for path in glob.glob(glob.escape(data) + '/broker-*/data/*/*.log'):
+        with open(path, 'r+b') as file:
+            stored = batches.split(file.read())
+            file.seek(0)
+            for batch in stored:
+                header = batch._replace(
+                    attributes=batch.attributes | batches.TRANSACTIONAL,
+                    crc=None)
+                file.write(batches.batch(
+                    payload=batch.bytes[batches.HEADER_BYTES:],
+                    **header._asdict()))
+                changed += batch.producer_id >= 0
+    assert changed > 0, 'no batch has a producer id'
+
+
+def check(folder, home, stopped_cleanly, transactional):
     """Whether the contents are the same; prints the difference."""
     data = os.path.join(home, 'data')
     shutil.rmtree(data, ignore_errors=True)
     with tarfile.open(os.path.join(folder, 'data.tar.gz')) as archive:
         archive.extractall(home)
+    if transactional:
+        set_transactional_bit(data)
     if not stopped_cleanly:
         for parent, _, names in os.walk(data):
             if 'clean-stop' in names:
                 os.remove(os.path.join(parent, 'clean-stop'))
+    if transactional and not stopped_cleanly:
+        # Recovery must then find the state of producers in the batches.
+        for path in glob.glob(
+                glob.escape(data) + '/broker-*/data/*/*.snapshot'):
+            os.remove(path)
     with open(os.path.join(folder, 'contents.txt'), encoding='utf-8') as file:
         wanted = file.read().splitlines()
     with checks.cluster(data):
@@ -100,8 +127,9 @@ def check(folder, home, stopped_cleanly):
     for line in difflib.unified_diff(wanted, found, 'written', 'read',
                                      lineterm=''):
         print(line)
-    print('%d lines, as after a %s' % (
-        len(found), 'clean stop' if stopped_cleanly else 'crash'))
+    print('%d lines, as after a %s%s' % (
+        len(found), 'clean stop' if stopped_cleanly else 'crash',
+        ', with the transactional bit' if transactional else ''))
     return bool(wanted) and wanted == found
 
 
@@ -111,7 +139,8 @@ def main():
     if action == 'write':
         write(folder, os.path.join(home, 'data'))
         return 0
-    same = [check(folder, home, stopped_cleanly)
+    same = [check(folder, home, stopped_cleanly, transactional)
+            for transactional in (False, True)
             for stopped_cleanly in (True, False)]
     return 0 if all(same) else 1
 
