@@ -127,7 +127,7 @@ absl::StatusOr<Response> GroupCore::Answer(
     const v1::DeleteOffsetsRequest& request) {
   ASSIGN_OR_RETURN(Group* const group, UseExisting(request.group()));
   ASSIGN_OR_RETURN(const int32_t deleted,
-                   OffsetsOf(*group).Delete(request.topics()));
+                   DeleteOffsets(*group, request.topics()));
   v1::DeleteOffsetsResponse response;
   response.set_deleted(deleted);
   return response;

@@ -181,6 +181,27 @@ absl::StatusOr<GroupOffsets::List<v1::RefusedOffset>> GroupCore::Commit(
   return refused;
 }
 
+absl::StatusOr<int32_t> GroupCore::DeleteOffsets(
+    Group& group, const GroupOffsets::List<v1::PartitionList>& topics) {
+  ASSIGN_OR_RETURN(const int32_t deleted, OffsetsOf(group).Delete(topics));
+  if (!staged_.Has(group.name())) return deleted;
+  // The commit of an earlier staged offset would undo the deletion.
+  std::set<StagedOffsets::Place> kept = staged_.Unstable(group.name());
+  std::set<StagedOffsets::Place> places;
+  for (const v1::PartitionList& list : topics) {
+    auto next = kept.lower_bound({list.topic(), 0});
+    if (next == kept.end() || next->first != list.topic()) continue;
+    if (list.partitions().empty()) {
+      while (next != kept.end() && next->first == list.topic())
+        places.insert(kept.extract(next++));
+    }
+    for (const int32_t partition : list.partitions())
+      places.insert(kept.extract({list.topic(), partition}));
+  }
+  staged_.OnCommitted(group.name(), places);
+  return deleted;
+}
+
 void GroupCore::ExtendTimeouts(absl::Duration by) {
   for (auto& [name, group] : groups_) {
     for (auto& [id, member] : group.members()) {

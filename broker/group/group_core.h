@@ -182,6 +182,9 @@ class GroupCore {
       Group& group, const GroupOffsets::List<v1::GroupOffset>& offsets,
       const std::optional<GroupOffsets::Committer>& committer,
       GroupOffsets::Negative negative = GroupOffsets::Negative::kIsRefused);
+  // Also removes the staged offsets of these partitions.
+  absl::StatusOr<int32_t> DeleteOffsets(
+      Group& group, const GroupOffsets::List<v1::PartitionList>& topics);
 
   // The sessions of members, in member_sessions.cc.
   void On(const Joined& event);

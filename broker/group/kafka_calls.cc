@@ -140,7 +140,7 @@ GroupCore::KafkaAnswer GroupCore::Answer(
     deleted.Add(std::move(list));
   }
   if (!deleted.empty())
-    RETURN_IF_ERROR(OffsetsOf(*group).Delete(deleted).status());
+    RETURN_IF_ERROR(DeleteOffsets(*group, deleted).status());
   return response;
 }
 

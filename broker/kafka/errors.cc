@@ -204,8 +204,13 @@ kafka::Error KafkaErrorOf(ErrorCode code, const kafka::Api& api,
                                            : Error::kConcurrentTransactions;
     case ErrorCode::kUnstableOffset:
       return Error::kUnstableOffsetCommit;
-    case ErrorCode::kInvalidTransactionState:
-      return Error::kInvalidTxnState;
+    // INVALID_TXN_STATE ends a producer. Clients that know the other code abort
+    // and continue (KIP-890).
+    case ErrorCode::kInvalidTransactionState: {
+      const bool known = (kind == ApiKind::kProduce && version >= 11) ||
+                         (api.name == "TxnOffsetCommit" && version >= 4);
+      return known ? Error::kTransactionAbortable : Error::kInvalidTxnState;
+    }
     case ErrorCode::kUnknownTransaction:
       return api.name == "DescribeTransactions"
                  ? Error::kTransactionalIdNotFound

@@ -91,6 +91,7 @@ enum class Error : int16_t {
   kStaleMemberEpoch = 113,
   kMismatchedEndpointType = 114,
   kUnsupportedEndpointType = 115,
+  kTransactionAbortable = 120,
   kInvalidRegularExpression = 128,
   kRebootstrapRequired = 129,
 };

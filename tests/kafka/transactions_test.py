@@ -158,6 +158,23 @@ class TransactionsTest(KafkaTest):
         producer.abort_transaction(PATIENCE_S)
         self.assert_committed(topic, 'a')
 
+    def test_a_commit_does_not_restore_deleted_offsets(self):
+        deleted, kept = map(self.create_topic, ('deleted', 'kept'))
+        consumer = confluent_kafka.Consumer({
+            'bootstrap.servers': self.bootstrap, 'group.id': 'deleting'})
+        self.addCleanup(consumer.close)
+        producer = self.begin('deleting', kept, 'a')
+        offsets = [confluent_kafka.TopicPartition(topic, 0, 1)
+                   for topic in (deleted, kept)]
+        consumer.commit(offsets=offsets[:1], asynchronous=False)
+        producer.send_offsets_to_transaction(
+            offsets, consumer.consumer_group_metadata(), PATIENCE_S)
+        run(f'barnabas group offsets delete deleting {deleted} --yes')
+        producer.commit_transaction(PATIENCE_S)
+        self.assertEqual(
+            [confluent_kafka.OFFSET_INVALID, 1],
+            [each.offset for each in consumer.committed(offsets, PATIENCE_S)])
+
     def test_transactions_outlive_the_loss_of_all_brokers(self):
         topic = self.create_topic('restart')
         producer = self.begin('restart', topic, 'abc')

@@ -235,18 +235,32 @@ void ServeWriteTxnMarkers(const KafkaCallPtr& call,
   const auto reply =
       std::make_shared<LateReply<kafka::WriteTxnMarkersResponse>>(call);
   reply->response.markers.resize(request.markers.size());
+  const image::ClusterImage image = call->context().table->image();
   for (size_t i = 0; i < request.markers.size(); ++i) {
     const auto& marker = request.markers[i];
     auto& result = reply->response.markers[i];
     result.producer_id = marker.producer_id;
+    bool names_partition = false;
     for (const auto& named : marker.topics) {
+      const auto topic = FindKafkaTopic(*call, image, named.name);
       result.topics.push_back({named.name});
-      for (const int32_t index : named.partition_indexes)
-        result.topics.back().partitions.push_back({index});
+      for (const int32_t index : named.partition_indexes) {
+        const bool known = topic.ok() && index >= 0 &&
+                           index < std::ssize((*topic)->partitions);
+        result.topics.back().partitions.push_back(
+            {index, known
+                        ? kafka::Error::kNone
+                        : call->Count(kafka::Error::kUnknownTopicOrPartition)});
+        names_partition |= known;
+      }
     }
+    if (!names_partition) continue;
     const auto refuse = [reply, &result](kafka::Error error) {
       for (auto& topic : result.topics) {
-        for (auto& partition : topic.partitions) partition.error_code = error;
+        for (auto& partition : topic.partitions) {
+          if (partition.error_code == kafka::Error::kNone)
+            partition.error_code = error;
+        }
       }
     };
     if (marker.transaction_result || i >= kItemsPerCallMax ||

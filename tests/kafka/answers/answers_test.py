@@ -41,6 +41,10 @@ class AnswersTest(dev_cluster.ClusterTest):
         served = {(name, version) for name in SERVED
                   for version in wire.api(name).versions}
         self.assertEqual(set(), served - self.asked)
+        with wire.Connection(dev_cluster.kafka_bootstrap()) as connection:
+            listed = connection.call('ApiVersions', 0).api_keys
+        self.assertEqual({api.api_key for api in listed},
+                         {wire.api(name).key for name in SERVED})
 
 
 if __name__ == '__main__':

@@ -40,9 +40,13 @@ class Sample:
             'replicas': BROKER_ID, 'count': 2, 'replica_id': -1,
             'configs.name': 'retention.ms', 'value': '-1',
             'allow_auto_topic_creation': False,
+            'transactional_id': group, 'v3_and_below_transactional_id': group,
+            'transaction_timeout_ms': 60_000,
             'client_software_name': 'a', 'client_software_version': '1'}
         if api == 'ConsumerGroupHeartbeat':
             self._values['member_id'] = 'm'
+        if api == 'Produce':
+            self._values['transactional_id'] = None
         if api == 'CreateTopics':
             self._values['name'] = group
         if api == 'DeleteTopics':
@@ -138,7 +142,8 @@ class ExtremesTest(cluster.WireTest):
         self.assert_is_served(self.topic())
 
     def test_long_arrays_are_answered(self):
-        memory = Memory()
+        limit_mib = 128 + COUNT * BYTES_PER_ELEMENT / 2**20
+        total = Memory()
         for sample, path, field in self.samples(lambda v: v[-1:]):
             if not field.is_array:
                 continue
@@ -155,13 +160,14 @@ class ExtremesTest(cluster.WireTest):
                     self.addresses[BROKER_ID]) as connection:
                 connection.socket.settimeout(100 + COUNT / 2000)
                 request = connection.encode(sample.api.name, **fields)
-                begin = time.monotonic()
+                begin, memory = time.monotonic(), Memory()
                 connection.write(request.bytes)
                 size = len(connection.read_response())
                 print(f'{name}: {time.monotonic() - begin:.1f} s, '
-                      f'{size} bytes, {memory.peak():.0f} MiB so far')
-        limit_mib = 128 + COUNT * BYTES_PER_ELEMENT / 2**20
-        self.assertLess(memory.peak(), limit_mib)
+                      f'{size} bytes, {memory.peak():.0f} MiB')
+                self.assertLess(memory.peak(), limit_mib)
+        # Each thread keeps some of the memory that it has freed.
+        self.assertLess(total.now(), 2 * limit_mib)
         self.assert_is_served(self.topic())
 
 

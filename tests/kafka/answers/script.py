@@ -29,7 +29,8 @@ _TEXTS = {'error_message', 'batch_index_error_message', 'documentation'}
 # The first of these fields that a structure has identifies it in an array.
 _KEYS = ('name', 'topic', 'topic_name', 'topic_id', 'partition_index', 'index',
          'partition', 'partition_id', 'group_id', 'member_id', 'key', 'api_key',
-         'resource_name', 'node_id', 'broker_id', 'batch_index')
+         'resource_name', 'node_id', 'broker_id', 'batch_index',
+         'transactional_id', 'producer_id')
 _DAY_MS = 86_400_000
 # Requests after which a broker's view of the metadata may be behind, and the
 # field of their results.
@@ -193,12 +194,16 @@ class Script:
                  (batch.base_timestamp, batch.max_timestamp)]
         times = [f'T{value - batches.TIME:+}'
                  if value != 'now' and value > 0 else value for value in times]
+        records = batch.bytes[batches.HEADER_BYTES:]
+        if batch.attributes & batches.CONTROL:
+            # A marker ends with a number that only its coordinator defines.
+            records = records[:-5]
         return ' '.join(map(str, [
             f'{batch.base_offset}+{batch.last_offset_delta}',
             f'epoch={batch.leader_epoch}', f'attributes={batch.attributes}',
             *times, self._number('producer_id', batch.producer_id),
             batch.producer_epoch, batch.sequence,
-            f'{zlib.crc32(batch.bytes[batches.HEADER_BYTES:]):x}',
+            f'{zlib.crc32(records):x}',
             *([] if batches.is_intact(batch) else ['damaged'])]))
 
     def _value(self, field, value, omit):

@@ -123,6 +123,9 @@ def api(name):
     versions = _versions(message['validVersions'])
     if message.get('latestVersionUnstable'):
         versions = versions[:-1]
+    if name == 'AddPartitionsToTxn':
+        # Only Kafka's brokers send the later versions.
+        versions = versions[:4]
     return Api(name, message['apiKey'], versions,
                _versions(message['flexibleVersions']), *layouts[::-1])
 

@@ -10,4 +10,5 @@ from kafka.answers.sequences import (  # noqa: F401
     producing,
     settings,
     topics,
+    transactions,
 )

@@ -16,7 +16,9 @@ SERVED = '''
     AlterConfigs IncrementalAlterConfigs DescribeLogDirs ElectLeaders
     AlterPartitionReassignments ListPartitionReassignments SaslHandshake
     DescribeAcls CreateAcls DeleteAcls AlterReplicaLogDirs DescribeQuorum
-    ListConfigResources DescribeTopicPartitions'''.split()
+    ListConfigResources DescribeTopicPartitions AddPartitionsToTxn
+    AddOffsetsToTxn EndTxn WriteTxnMarkers TxnOffsetCommit DescribeProducers
+    DescribeTransactions ListTransactions'''.split()
 SOFTWARE = {'client_software_name': 'a-b.c', 'client_software_version': '1.0'}
 
 
@@ -50,7 +52,9 @@ def unsupported_versions(s):
     s.ask('the connection stays', 'DescribeCluster')
     for name in SERVED[1:]:
         versions = wire.api(name).versions
-        for version in (versions[0] - 1, versions[-1] + 1):
+        # Kafka has two more versions of this request for its own brokers.
+        above = 3 if name == 'AddPartitionsToTxn' else 1
+        for version in (versions[0] - 1, versions[-1] + above):
             s.note(f'{name} {version}', _outcome(
                 s, s.connection.encode(name, version).bytes))
 
