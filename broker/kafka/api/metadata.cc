@@ -97,6 +97,15 @@ void ReplyWithMetadata(KafkaCall& call, const kafka::MetadataRequest& request,
     response.brokers.push_back(
         {broker.id.value(), address->host, address->port, RackOf(broker)});
   });
+  // All brokers are fenced while a cluster stops. After an empty list,
+  // librdkafka forgets every address and may never connect again.
+  if (listed.empty()) {
+    image.ForEachBroker([&](const image::BrokerState& broker) {
+      if (const auto* address = broker.FindEndpoint(call.context().listener))
+        response.brokers.push_back(
+            {broker.id.value(), address->host, address->port, RackOf(broker)});
+    });
+  }
   std::set<TopicId> described;
   const auto describe = [&](const image::TopicState& topic) {
     if (!described.insert(topic.id).second) return;

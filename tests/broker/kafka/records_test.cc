@@ -9,6 +9,7 @@ namespace barnabas::broker {
 namespace {
 
 using FetchTest = ListenerTest;
+using MetadataTest = ListenerTest;
 using ProduceTest = ListenerTest;
 
 class ReplicatedFetchTest : public ListenerTest {
@@ -58,6 +59,27 @@ class FetchSessionTest : public ListenerTest {
 kafka::FetchResponse::Partition OnlyPartitionOf(
     const kafka::FetchResponse& response) {
   return response.responses.at(0).partitions.at(0);
+}
+
+TEST_F(MetadataTest, ListsFencedBrokersOnlyIfThereAreNoOthers) {
+  const auto listed = [this] {
+    listener_.ApplyMetadata();
+    Send(kafka::MetadataRequest());
+    return Take<kafka::MetadataResponse, kafka::MetadataRequest>()
+        .brokers.size();
+  };
+  cluster_.builder().FencedBroker(2);
+  EXPECT_EQ(listed(), 1);
+  image::ImageBuilder::Records records(2);
+  records[0].mutable_remove_topic()->set_topic_id(
+      cluster_.image().FindTopic("t")->id.ToString());
+  auto* const change = records[1].mutable_broker_change();
+  change->set_broker_id(1);
+  change->set_broker_epoch(
+      cluster_.image().FindBroker(BrokerId(1))->epoch.value());
+  change->set_fenced(true);
+  cluster_.builder().Append(records);
+  EXPECT_EQ(listed(), 2);
 }
 
 TEST_F(FetchTest, WaitsForRecords) {
