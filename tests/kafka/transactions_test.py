@@ -116,10 +116,21 @@ class TransactionsTest(KafkaTest):
             f'barnabas produce {topic} --transactional-id hangup '
             r"--output-format '%v\n'", feed='b\n').stdout)
 
+    def test_produce_aborts_when_its_output_closes(self):
+        topic = self.create_topic('closed-pipe', 1)
+        done = run(['bash', '-c', (
+            f'seq 100000 | barnabas produce {topic} --transactional-id pipe '
+            '--transaction-timeout 30m -T | head -1; exit ${PIPESTATUS[1]}')],
+            check=False)
+        self.assertNotEqual(0, done.returncode)
+        self.assertIn('the transaction is aborted', done.stderr)
+        self.assert_committed(topic, '')
+
     def test_unusable_ids_and_timeouts_are_refused(self):
         topic = self.create_topic('refused')
         for flags, cause in (('__relay-100-0', 'belong to brokers'),
                              ('a --transaction-timeout 0', 'timeout'),
+                             ('a --transaction-timeout 50d', 'any cluster'),
                              ('a --transaction-timeout 2h', 'max.timeout.ms')):
             done = run(f'barnabas produce {topic} --transactional-id {flags}',
                        feed='a\n', check=False)

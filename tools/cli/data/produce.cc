@@ -1,4 +1,5 @@
 #include <atomic>
+#include <csignal>
 #include <deque>
 #include <memory>
 #include <set>
@@ -79,6 +80,10 @@ absl::StatusOr<client::ProducerOptions> OptionsOf(const Session& session,
     if (*flags.transaction_timeout <= absl::ZeroDuration())
       return UsageError("--transaction-timeout must be above 0",
                         "pass a time such as 1m");
+    if (*flags.transaction_timeout > absl::Milliseconds(INT32_MAX))
+      return UsageError(
+          "--transaction-timeout is above the limit of any cluster",
+          "pass at most transaction.max.timeout.ms, by default 1h");
     options.transaction_timeout = *flags.transaction_timeout;
   }
   if (session.flags().timeout.has_value()) {
@@ -203,10 +208,11 @@ class RunProduce {
     if (CodeOf(aborted) == ErrorCode::kProducerFenced)
       return WithContext(aborted, "nothing is committed");
     session_.PrintLine(
-        aborted.ok() ? "the transaction is aborted; nothing is committed"
-                     : absl::StrCat("nothing is committed, but readers wait "
-                                    "for the timeout of the transaction: ",
-                                    aborted.message()));
+        aborted.ok() || CodeOf(aborted) == ErrorCode::kUnknownTransaction
+            ? "the transaction is aborted; nothing is committed"
+            : absl::StrCat("nothing is committed, but readers wait "
+                           "for the timeout of the transaction: ",
+                           aborted.message()));
     return so_far.ok() ? SilentExit(128 + signal) : so_far;
   }
 
@@ -262,7 +268,7 @@ class RunProduce {
       record.headers.emplace_back(name, value);
     }
     if (flags_.echo.tee) {
-      session_.out().Write(absl::StrCat(record.value.value_or(""), "\n"));
+      RETURN_IF_ERROR(Echo(absl::StrCat(record.value.value_or(""), "\n")));
     }
     client::ProducerRecord out;
     out.topic = flags_.topic;
@@ -286,6 +292,19 @@ class RunProduce {
           if (!abandoned_) report_.Take(delivery, place);
           if (delivery.ok()) PrintDelivered(kept.get(), *delivery);
         });
+  }
+
+  absl::Status Echo(std::string_view line) {
+    if (flags_.transactional_id.empty()) {
+      session_.out().Write(line);
+      return absl::OkStatus();
+    }
+    // At a closed pipe, Write would end the process with its transaction open.
+    while (!line.empty() && !session_.interrupt().Raised()) {
+      ASSIGN_OR_RETURN(const size_t written, session_.out().WriteSome(line));
+      line.remove_prefix(written);
+    }
+    return absl::OkStatus();
   }
 
   void PrintDelivered(FormatRecord* record, const client::Delivery& delivery) {
@@ -359,7 +378,10 @@ absl::Status Produce(Session& session, const ProduceFlags& flags) {
                    client::Producer::Create(options));
   session.interrupt().Arm();
   // Otherwise readers wait for the timeout of the transaction.
-  if (!flags.transactional_id.empty()) session.interrupt().ArmForHangup();
+  if (!flags.transactional_id.empty()) {
+    session.interrupt().ArmForHangup();
+    std::signal(SIGPIPE, SIG_IGN);
+  }
   RunProduce run(&session, &flags, producer.get(), std::move(printed));
   return run.Finish(FeedAll(&sources, &run));
 }
