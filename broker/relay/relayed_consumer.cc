@@ -175,12 +175,10 @@ absl::Status RelayedConsumer::TakeRequest(const v1::ConsumeRequest& request) {
         "name each partition once");
   }
   if (deps_.write != nullptr &&
-      (request.open().manual_commit() || request.has_release() ||
-       request.has_control())) {
-    return MakeError(
-        ErrorCode::kProtocolError,
-        "a Process stream has no `manual_commit`, `release` or `control`",
-        "answer each frame with `done`, or use Consumer.Consume");
+      (request.open().manual_commit() || request.has_control())) {
+    return MakeError(ErrorCode::kProtocolError,
+                     "a Process stream has no `manual_commit` or `control`",
+                     "answer each frame with `done`, or use Consumer.Consume");
   }
   switch (request.frame_case()) {
     case v1::ConsumeRequest::kOpen:
@@ -249,7 +247,7 @@ absl::Status RelayedConsumer::Open(const v1::ConsumeOpen& open) {
   response.mutable_ready()->set_broker_id(deps_.self.value());
   response.mutable_ready()->set_heartbeat_ms(
       absl::ToInt64Milliseconds(SilenceMax()));
-  response.mutable_ready()->set_has_controls(deps_.write == nullptr);
+  response.mutable_ready()->set_has_controls(true);
   Send(response);
   return absl::OkStatus();
 }

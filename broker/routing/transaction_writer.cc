@@ -20,13 +20,23 @@
 #include "proto/types/error_proto.h"
 #include "proto/types/limits.h"
 #include "proto/types/status_macros.h"
+#include "storage/record/batch_builder.h"
+#include "storage/record/varint.h"
 
 namespace barnabas::broker {
 namespace {
 
 constexpr absl::Duration kAbortPatience = absl::Seconds(2);
-// More than a record adds to a batch beside the bytes of its message.
-constexpr int64_t kRecordExtraBytes = 32;
+// Of one Produce with several batches. It may be relayed in one message.
+constexpr size_t kWriteStepBytesMax = kMessageBytesMax / 2;
+
+// At least what the leader counts for the record. The message takes as many
+// bytes as key, value and headers take in a batch, except for the header count.
+int64_t EncodedBytesMax(const v1::Record& record) {
+  return static_cast<int64_t>(
+      record.ByteSizeLong() + record::kVarint32BytesMax +
+      record::BatchBuilder::RecordBytesMax(std::nullopt, std::nullopt, {}));
+}
 
 // The batches of one partition, in order.
 struct PartitionOutput {
@@ -55,6 +65,13 @@ class RunningWrite : public std::enable_shared_from_this<RunningWrite> {
       valid.Update(transaction::CheckNotReserved(request_.transactional_id()));
     if (!request_.offsets().empty())
       valid.Update(group::CheckGroupName(request_.group()));
+    // For a member the failure passes, because it loses a deleted topic.
+    for (const v1::GroupOffset& offset : request_.offsets()) {
+      if (!valid.ok() || !request_.member_id().empty()) break;
+      v1::TopicRef topic;
+      topic.set_name(offset.topic());
+      valid = FindTopic(caller_, image, topic).status();
+    }
     for (v1::ProduceBatch& batch : *request_.mutable_batches()) {
       if (valid.ok()) valid = AddBatch(image, batch);
     }
@@ -126,8 +143,7 @@ class RunningWrite : public std::enable_shared_from_this<RunningWrite> {
       bytes_max = std::min(config.message_bytes_max, config.segment_bytes);
     }
     PartitionOutput& output = outputs_[{topic.id, PartitionIndex(partition)}];
-    const int64_t bytes =
-        static_cast<int64_t>(record.ByteSizeLong()) + kRecordExtraBytes;
+    const int64_t bytes = EncodedBytesMax(record);
     if (output.batches.empty() || output.last_batch_bytes + bytes > bytes_max) {
       v1::ProduceBatch& batch = output.batches.emplace_back();
       batch.mutable_topic()->set_id(topic.id.ToString());
@@ -190,9 +206,12 @@ class RunningWrite : public std::enable_shared_from_this<RunningWrite> {
     produce_.Clear();
     produce_.set_transactional_id(request_.transactional_id());
     std::vector<PartitionOutput*> sent;
+    size_t bytes = 0;
     for (auto& [key, output] : outputs_) {
       if (output.batches.empty() || sent.size() == kBatchesPerFrameMax)
         continue;
+      bytes += output.batches.front().ByteSizeLong();
+      if (bytes > kWriteStepBytesMax && !sent.empty()) break;
       v1::ProduceBatch* const batch = produce_.add_batches();
       *batch = std::move(output.batches.front());
       output.batches.pop_front();

@@ -141,6 +141,28 @@ class ConsumeStream:
                 frame.finished |= frame.partition in request.skipped
         return request
 
+    def has_change(self) -> bool:
+        """Only with `release` can a change overtake the frames before it."""
+        return bool(self.changes) and (
+            self.has_controls or self.changes[0] is self.frames[0])
+
+    def finish_change(self) -> None:
+        """Gives up the partitions that the oldest change revokes.
+
+        Their handled records must be reported. The others are skipped.
+        """
+        with self._monitor:
+            frame = self.changes.popleft()
+            revoked = {TopicPartition(each.topic, each.partition)
+                       for each in frame.response.assignment.revoked}
+            for earlier in self.frames:
+                if earlier is frame:
+                    break
+                earlier.finished |= earlier.partition in revoked
+            if revoked and self.has_controls:
+                self.send(release={'sequence': frame.response.sequence})
+            frame.finished = True
+
     def half_close(self) -> None:
         self._requests.put(None)
 

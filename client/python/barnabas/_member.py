@@ -138,13 +138,13 @@ class Member(Source):
         if stream.error:
             await self._on_stream_ended(stream, stream.error)
             return Step.WAITING
-        if self._has_change(stream):
+        if stream.has_change():
             await self._on_change(stream, stream.changes[0])
         elif self.paused != self._paused_at_broker:
             await self._send_pauses(stream)
         elif not self._may_read(stream):
             await self._wait(stream, lambda: (
-                self._may_read(stream) or self._has_change(stream)), CHECK_S)
+                self._may_read(stream) or stream.has_change()), CHECK_S)
             return Step.WAITING
         elif not stream.frames:
             delayed = time.monotonic() < stream.delayed_until
@@ -160,10 +160,6 @@ class Member(Source):
         else:
             await self._begin_frame(stream, stream.frames[0])
         return Step.WORKED
-
-    def _has_change(self, stream: ConsumeStream) -> bool:
-        return bool(stream.changes) and (
-            stream.has_controls or stream.changes[0] is stream.frames[0])
 
     def _may_read(self, stream: ConsumeStream) -> bool:
         # A control may have crossed a revocation. The `done` of the frames that
@@ -266,16 +262,7 @@ class Member(Source):
                            message.reason)
         await self._report()
         await self._rebalance(change)
-        revoked = set(change.revoked)
-        with self.monitor:
-            for earlier in stream.frames:
-                if earlier is frame:
-                    break
-                earlier.finished |= earlier.partition in revoked
-            if revoked and stream.has_controls:
-                stream.send(release={'sequence': frame.response.sequence})
-            frame.finished = True
-            stream.changes.popleft()
+        stream.finish_change()
         self._drop_cursor_if_skipped()
 
     def _drop_cursor_if_skipped(self) -> None:

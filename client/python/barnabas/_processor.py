@@ -1,22 +1,17 @@
 """Processor: reads as a member of a group, and writes exactly once."""
 
+import math
 import time
 import uuid
 from collections.abc import Callable, Iterator, Sequence
 from typing import Any
 
 from . import _errors
-from ._api import (
-    Message,
-    Position,
-    check_positive,
-    encode_position,
-    message_class,
-)
+from ._api import Position, check_positive, encode_position, message_class
 from ._cluster import LOG, Cluster, backoff
-from ._consume_stream import ConsumeStream
+from ._consume_stream import ConsumeStream, Frame
 from ._error_code import ErrorCode
-from ._errors import CommitError, Error, UnavailableError
+from ._errors import CommitError, DeserializationError, Error, UnavailableError
 from ._monitor import Monitor
 from ._outputs import Headers, Outputs
 from ._records import Cursor, Deserializer, Record
@@ -25,6 +20,8 @@ from ._tls import Tls
 _CHECK_S = 0.2
 # A slow loop reports its progress at this interval, also within a frame.
 _REPORT_S = 0.1
+# The outputs of several records share a report up to this size.
+_REPORT_BYTES = 2 << 20
 _CLOSE_S = 15.0
 
 
@@ -44,13 +41,16 @@ class Processor:
                  key_serializer: Callable[[Any], Any] | None = None,
                  value_serializer: Callable[[Any], Any] | None = None,
                  idle_timeout: float | None = None,
+                 handling_timeout: float = 300,
                  reconnect_timeout: float = 120,
                  tls: Tls | None = None) -> None:
         check_positive(idle_timeout=idle_timeout,
+                       handling_timeout=handling_timeout,
                        reconnect_timeout=reconnect_timeout)
         self._opening = message_class('ConsumeRequest')(open={
             'group': group, 'begin': encode_position(begin),
             'topics': [topics] if isinstance(topics, str) else topics,
+            'done_timeout_ms': math.ceil(handling_timeout * 1000),
             'consumer_id': str(uuid.uuid4()), 'client_name': 'barnabas-python'})
         self._deserializers = key_deserializer, value_deserializer
         self._serializers = key_serializer, value_serializer
@@ -64,6 +64,7 @@ class Processor:
         self._held: Outputs | None = None
         # What is handled but not reported: outputs, and the fields of `done`.
         self._batches: list[dict[str, Any]] = []
+        self._size = 0
         self._done: dict[str, int] = {}
 
     def send(self, topic: str, value: Any, key: Any = None,
@@ -77,10 +78,11 @@ class Processor:
 
     def __iter__(self) -> Iterator[Record]:
         while found := self._await_frame():
-            stream, response = found
+            stream, frame = found
             try:
-                if response.HasField('records'):
-                    yield from self._records(stream, response)
+                self._follow_changes(stream)
+                if frame.response.HasField('records') and not frame.finished:
+                    yield from self._records(stream, frame)
             except BaseException:
                 # The next loop begins at the record that was not handled.
                 if not self._closed:
@@ -88,21 +90,32 @@ class Processor:
                 raise
             if self._closed:
                 return
-            self._done = {'sequence': response.sequence}
+            self._done = {'sequence': frame.response.sequence}
             self._report(stream)
             with self._monitor:
                 stream.frames.popleft()
-                stream.changes.clear()
 
-    def _records(self, stream: ConsumeStream,
-                 response: Message) -> Iterator[Record]:
+    def _follow_changes(self, stream: ConsumeStream) -> None:
+        while stream.has_change():
+            self._report(stream)
+            stream.finish_change()
+
+    def _deserialize(self, cursor: Cursor) -> int:
+        try:
+            return cursor.deserialize(cursor.count, *self._deserializers)
+        except DeserializationError as error:
+            error.hint = ('to skip such records, deserialize them in the loop, '
+                          'or move the group with `barnabas group seek`')
+            raise
+
+    def _records(self, stream: ConsumeStream, frame: Frame) -> Iterator[Record]:
+        response = frame.response
         if error := _errors.from_item(response.records):
             raise error
         cursor = Cursor(response.records)
         report_at = time.monotonic() + _REPORT_S
         while cursor.handled < cursor.count and not stream.error:
-            end = cursor.deserialize(cursor.count, *self._deserializers)
-            for record in cursor.records(end):
+            for record in cursor.records(self._deserialize(cursor)):
                 outputs = self._held = Outputs(self._serializers)
                 try:
                     yield record
@@ -110,21 +123,31 @@ class Processor:
                     self._held = None
                 if stream.error or self._closed:
                     return
+                if self._size + outputs.size > _REPORT_BYTES:
+                    self._report(stream)
+                    outputs.check_size(
+                        f'the outputs for offset {record.offset} of '
+                        f'{record.topic}/{record.partition}',
+                        'send less for one record')
                 cursor.handled += 1
+                self._size += outputs.size
                 self._batches += outputs.batches
                 self._done = {'sequence': response.sequence,
                               'next_offset': record.offset + 1}
                 if time.monotonic() >= report_at:
                     self._report(stream)
                     report_at = time.monotonic() + _REPORT_S
+                self._follow_changes(stream)
+                if frame.finished:
+                    return
 
     def _report(self, stream: ConsumeStream) -> None:
         done, batches = self._done, self._batches
-        self._done, self._batches = {}, []
+        self._done, self._batches, self._size = {}, [], 0
         if done and not stream.error:
             stream.send(done={**done, 'outputs': batches})
 
-    def _await_frame(self) -> tuple[ConsumeStream, Message] | None:
+    def _await_frame(self) -> tuple[ConsumeStream, Frame] | None:
         """Returns None after `idle_timeout`."""
         if self._closed:
             raise _errors.closed()
@@ -146,11 +169,11 @@ class Processor:
                     if (not isinstance(error, UnavailableError) or
                             now - failing_since >= self._reconnect_timeout):
                         raise error
-                    LOG.info('The processor begins again at the committed '
-                             'offsets: %s', error)
+                    LOG.warning('The processor begins again at the committed '
+                                'offsets: %s', error.message)
                     continue
                 if stream.frames:
-                    return stream, stream.frames[0].response
+                    return stream, stream.frames[0]
                 if stream.joined:
                     failing_since = now
                 if not stream.joined or now < stream.delayed_until:

@@ -112,6 +112,8 @@ class Transaction:
                  traceback: object) -> None:
         outputs, self._outputs = self._outputs, None
         if raised is None and outputs is not None:
+            outputs.check_size('the records of the transaction',
+                               'use several transactions')
             self.duplicate = self._writer.write(
                 outputs.batches, *self._identity, self._timeout).duplicate
 

@@ -2,11 +2,13 @@
 
 import asyncio
 import collections
+import concurrent.futures
 import itertools
 import json
 import os
 import random
 import signal
+import threading
 import unittest
 
 import barnabas
@@ -68,6 +70,81 @@ class TransactionsTest(unittest.TestCase):
             transaction.send(self.name, 'fits')
             transaction.send('small', os.urandom(2000))
         self.assertEqual([], committed_values(self.name))
+
+    def test_many_records_are_split_into_batches_that_fit(self):
+        run('barnabas topic create narrow -p 1 -c max.message.bytes=20000')
+        sent = []
+        with self.producer.transaction() as transaction:
+            for size, headers in ((1, []), (300, []), (1, [('', None)] * 70),
+                                  (70, [('n' * 70, 'v' * 70)] * 3)):
+                for _ in range(600):
+                    sent.append('x' * size)
+                    transaction.send('narrow', sent[-1], headers=headers)
+        self.assertEqual(sorted(sent), committed_values('narrow'))
+
+    def test_a_block_above_the_limit_is_refused(self):
+        with (self.assertRaisesRegex(barnabas.Error, 'MESSAGE_TOO_LARGE'),
+              self.producer.transaction(timeout=5) as transaction):
+            for _ in range(34):
+                transaction.send(self.name, bytes(1 << 20))
+
+    def test_an_offset_of_an_unknown_topic_is_refused_for_good(self):
+        done = run(['barnabas', 'rpc', 'Transactions/Write', '-d', json.dumps({
+            'group': 'g', 'offsets': [{'topic': 'absent'}]})], check=False)
+        self.assertIn('UNKNOWN_TOPIC', done.stderr)
+
+    def processor(self, **options):
+        return barnabas.Processor(self.address, self.name, group=self.name,
+                                  **options)
+
+    def test_only_the_outputs_of_one_record_must_fit_into_a_message(self):
+        run('barnabas topic create large -p 1 -r 1 -c flush=os')
+        run(f'barnabas produce {self.name} -p 0', feed='1\n' * 40 + '40\n')
+        value = b'x' * 900_000
+        with (self.assertRaisesRegex(barnabas.Error, 'TOO_LARGE.*offset 40'),
+              self.processor() as processor):
+            for record in itertools.islice(processor, 200):
+                for _ in range(int(record.value)):
+                    processor.send('large', value)
+        self.assertEqual(40, len(committed_values('large')))
+
+    def test_a_slow_processor_gives_up_records_that_it_has_received(self):
+        self.admin.create_topic('copies', 1)
+        values = [f'{number:04}' for number in range(1200)]
+        for number, value in enumerate(values):
+            self.producer.send(self.name, value, partition=number % 3)
+        self.producer.flush()
+        first, second = threading.Event(), threading.Event()
+
+        def copy(has_record):
+            with self.processor(idle_timeout=10) as processor:
+                for record in processor:
+                    has_record.set()
+                    # The first one is slow until the second one has a record.
+                    second.wait(0.2)
+                    processor.send('copies', record.value)
+
+        with concurrent.futures.ThreadPoolExecutor() as pool:
+            members = [pool.submit(copy, first)]
+            self.assertTrue(first.wait(live_cluster.PATIENCE_S))
+            members.append(pool.submit(copy, second))
+            moved = second.wait(30)
+            second.set()
+            for member in members:
+                member.result()
+        self.assertTrue(moved)
+        self.assertEqual(values, committed_values('copies'))
+
+    def test_a_record_that_takes_too_long_comes_again_with_a_warning(self):
+        run(f'barnabas produce {self.name}', feed='a\n')
+        with (self.assertLogs('barnabas', 'WARNING') as logs,
+              self.processor(handling_timeout=2) as processor):
+            records = iter(processor)
+            held = next(records)
+            wait_for('its removal', lambda: not ask(
+                f'group describe {self.name}').get('members'))
+            self.assertEqual(held, next(records))
+        self.assertIn('2000 ms', ''.join(logs.output))
 
     def test_a_repeated_sequence_is_committed_once(self):
         for sequence, duplicate in ((7, False), (7, True), (8, False)):
