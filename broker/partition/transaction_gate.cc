@@ -149,8 +149,18 @@ TransactionGate::Verdict TransactionGate::Check(ProducedBatch* batch) {
     *call.mutable_admit()->add_participants() =
         transaction::Participant{key_}.ToMessage();
     call.mutable_admit()->set_add(batch->transaction->adds);
-    Ask(std::move(call),
-        [this, key](const auto& answer) { OnAdmitted(key, answer); });
+    const bool known = log_->FindEntry(key.first) != nullptr;
+    Ask(std::move(call), [this, key, known](const auto& answer) {
+      if (!answer.ok() || !known || log_->FindEntry(key.first) != nullptr)
+        return OnAdmitted(key, answer);
+      // A held batch may repeat one of an earlier transaction, and the log
+      // would no longer notice that (I1). A client sends only new batches
+      // again.
+      OnAdmitted(
+          key, MakeError(ErrorCode::kNotEnoughReplicas,
+                         "it has forgotten the producer while the batch waited",
+                         "send the batch again"));
+    });
   }
   admission.held.push_back(std::move(*batch));
   return Verdict::kTaken;

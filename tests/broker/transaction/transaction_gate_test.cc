@@ -35,7 +35,8 @@ class TransactionGateTest : public testing::Test,
   }
   absl::Duration inquiry_interval() const override { return absl::Hours(1); }
 
-  void SendFirstBatch() {
+  // The log knows the producer, and the coordinator answers after `wait`.
+  void SendFirstBatch(absl::Duration wait = absl::ZeroDuration()) {
     support::FaultFiles files;
     support::FakeClock clock;
     ASSERT_OK(files.CreateDirectory("log"));
@@ -49,7 +50,15 @@ class TransactionGateTest : public testing::Test,
     batch.header.producer_id = TransactionalProducerId(1, PartitionIndex(0));
     batch.transaction =
         std::make_shared<BatchTransaction>(BatchTransaction{"id", true});
+    const ProducedBatch marker =
+        MarkerBatch({batch.header.producer_id, ProducerEpoch(0),
+                     TransactionNumber(0), /*commit=*/true},
+                    {}, clock, nullptr);
+    ASSERT_OK(
+        log->AppendAsLeader({marker.header, marker.slices}, LeaderEpoch(0)));
+    batch.header.producer_epoch = ProducerEpoch(0);
     EXPECT_EQ(gate.Check(&batch), TransactionGate::Verdict::kTaken);
+    clock.Advance(wait);
     scheduler.RunReady();
   }
 
@@ -66,6 +75,14 @@ TEST_F(TransactionGateTest, AnAdmittedBatchNeedsNoProbe) {
   SendFirstBatch();
   EXPECT_EQ(produced_, 1);
   EXPECT_EQ(probes_, 0);
+}
+
+TEST_F(TransactionGateTest, ABatchIsRefusedIfItsProducerExpiresWhileItWaits) {
+  answer_ = transaction::Answer();
+  answer_->set_transaction_number(1);
+  SendFirstBatch(absl::Hours(25));
+  EXPECT_EQ(produced_, 0);
+  EXPECT_EQ(CodeOf(refusal_), ErrorCode::kNotEnoughReplicas);
 }
 
 TEST_F(TransactionGateTest, ALeaderThatReachesNoCoordinatorProbesItsFollowers) {
