@@ -5,16 +5,19 @@
 #ifndef BARNABAS_BROKER_ACCESS_BROKER_CONTEXT_H_
 #define BARNABAS_BROKER_ACCESS_BROKER_CONTEXT_H_
 
+#include <memory>
 #include <string>
 
 #include "broker/access/buffer_pool.h"
 #include "broker/access/produce_intake.h"
+#include "broker/access/quota_buckets.h"
 #include "broker/access/replica_fallback.h"
 #include "broker/partition/background_check.h"
 #include "broker/partition/compactor.h"
 #include "broker/partition/data_loops.h"
 #include "broker/partition/disk_guard.h"
 #include "broker/partition/partition_table.h"
+#include "metadata/access/authorizer.h"
 #include "metadata/access/caller.h"
 #include "proto/types/ids.h"
 #include "storage/env/clock.h"
@@ -23,7 +26,9 @@ namespace barnabas::broker {
 
 inline constexpr char kClientListener[] = "client";
 inline constexpr char kExternalListener[] = "external";
+inline constexpr char kPeerListener[] = "peer";
 
+class Authenticator;
 class GroupRouter;
 class LeaderConnections;
 class TransactionCalls;
@@ -50,6 +55,15 @@ struct BrokerContext {
   LeaderConnections* leaders = nullptr;
   // The listener on which the services answer.
   std::string listener = kClientListener;
+  std::shared_ptr<QuotaBuckets> quotas = std::make_shared<QuotaBuckets>();
+  // May be null in tests.
+  access::Recorder* recorder = nullptr;
+  // Null without the section `authentication`, and on the peer listener.
+  Authenticator* authenticator = nullptr;
+  // From the node file: whether callers need no credential, and whether the
+  // user of a certificate is its common name.
+  bool anonymous = true;
+  bool common_name = false;
 };
 
 }  // namespace barnabas::broker

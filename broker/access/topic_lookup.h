@@ -5,9 +5,10 @@
 // Thread-safe.
 //
 // Errors: BROKER_NOT_AVAILABLE while the broker starts; INVALID_REQUEST, also
-// for a reference without name and id; UNKNOWN_TOPIC; INCONSISTENT_TOPIC_ID;
-// LIMIT_EXCEEDED for a call with more partitions than a topic can have;
-// UNKNOWN_PARTITION; NOT_LEADER or LEADER_NOT_AVAILABLE with the leader.
+// for a reference without name and id; TOPIC_PERMISSION_DENIED; UNKNOWN_TOPIC;
+// INCONSISTENT_TOPIC_ID; LIMIT_EXCEEDED for a call with more partitions than a
+// topic can have; UNKNOWN_PARTITION; NOT_LEADER or LEADER_NOT_AVAILABLE with
+// the leader.
 #ifndef BARNABAS_BROKER_ACCESS_TOPIC_LOOKUP_H_
 #define BARNABAS_BROKER_ACCESS_TOPIC_LOOKUP_H_
 
@@ -21,6 +22,7 @@
 #include "barnabas/v1/common.pb.h"
 #include "broker/partition/partition.h"
 #include "broker/partition/partition_table.h"
+#include "metadata/access/authorizer.h"
 #include "metadata/access/caller.h"
 #include "metadata/image/cluster_image.h"
 
@@ -30,10 +32,20 @@ namespace barnabas::broker {
 // claim that topics do not exist.
 absl::Status CheckStarted(const image::ClusterImage& image);
 
-// Returns the topic, which is a part of `image`.
+// Checks a right. An empty image has no rules yet, so it allows nothing.
+absl::Status Authorize(const access::Caller& caller, v1::Operation operation,
+                       const image::ClusterImage& image,
+                       const access::Resource& resource);
+// Checks WRITE on a transactional id, unless it is empty. The ids of the relay
+// need no rule, but only brokers may use them.
+absl::Status AuthorizeTransaction(const access::Caller& caller,
+                                  const image::ClusterImage& image,
+                                  const std::string& id);
+
+// Checks the right, and returns the topic, which is a part of `image`.
 absl::StatusOr<const image::TopicState*> FindTopic(
-    const access::Caller& caller, const image::ClusterImage& image,
-    const v1::TopicRef& topic);
+    const access::Caller& caller, v1::Operation operation,
+    const image::ClusterImage& image, const v1::TopicRef& topic);
 
 // Returns the partitions in a request, or all if it names none.
 absl::StatusOr<std::vector<int32_t>> NamedPartitions(

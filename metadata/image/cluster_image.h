@@ -26,6 +26,10 @@
 #include "proto/types/topic_partition.h"
 #include "proto/types/uuid.h"
 
+namespace barnabas::access {
+struct Rules;
+}  // namespace barnabas::access
+
 namespace barnabas::image {
 
 // A voter of the controller quorum.
@@ -60,6 +64,8 @@ class ClusterImage {
   // The controller that leads the quorum, and its term.
   NodeId active_controller() const;
   Term term() const;
+  // Valid as long as this image.
+  const access::Rules& rules() const;
 
   const TopicState* FindTopic(std::string_view name) const;
   const TopicState* FindTopic(const TopicId& id) const;

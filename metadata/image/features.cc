@@ -48,6 +48,10 @@ bool ComparesLogs(const ClusterImage& image) {
   return LevelOf(image, kMetadataFeature) >= kLogComparisonLevel;
 }
 
+bool HasAccessRules(const ClusterImage& image) {
+  return LevelOf(image, kMetadataFeature) >= kAccessLevel;
+}
+
 bool HasJournals(const ClusterImage& image) {
   return LevelOf(image, kMetadataFeature) >= kJournalLevel;
 }

@@ -21,6 +21,8 @@
 //                 data directories format 2
 //              9: no further records. Brokers coordinate transactions, and
 //                 their logs may have markers
+//             10: access rules, users, roles and quotas. Brokers call each
+//                 other only on their peer listeners
 //
 // A feature has level 1 until it is raised, and a node that lists no features
 // supports level 1.
@@ -55,8 +57,10 @@ inline constexpr int32_t kKafkaLevel = 7;
 inline constexpr int32_t kJournalLevel = 8;
 // The level that transactions require.
 inline constexpr int32_t kTransactionsLevel = 9;
+// The level that access rules, passwords, tokens and quotas require.
+inline constexpr int32_t kAccessLevel = 10;
 // The level of new clusters, and the highest one.
-inline constexpr int32_t kReleasedLevel = 9;
+inline constexpr int32_t kReleasedLevel = 10;
 
 using FeatureRanges = std::vector<FeatureRange>;
 using FeatureRangeList =
@@ -78,6 +82,8 @@ bool ComparesLogs(const ClusterImage& image);
 bool ServesKafka(const ClusterImage& image);
 // Whether brokers may use a journal.
 bool HasJournals(const ClusterImage& image);
+// Whether brokers pass calls to the peer listeners of other brokers.
+bool HasAccessRules(const ClusterImage& image);
 // Returns UNSUPPORTED_FEATURE with the upgrade command if the feature
 // "metadata" is below `level`. `what` is the subject of the message.
 absl::Status RequireLevel(const ClusterImage& image, int32_t level,

@@ -37,6 +37,8 @@ struct ImageChanges {
   bool producer_ids = false;
   // Feature levels.
   bool features = false;
+  // The access rules may have changed.
+  bool rules = false;
 
   bool operator==(const ImageChanges&) const = default;
   // Whether only offset and time differ.

@@ -91,6 +91,7 @@ ImageChanges ChangesBetween(const ClusterImage& before,
   changes.producer_ids =
       before.totals().next_producer_id != after.totals().next_producer_id;
   changes.features = before.parts()->features != after.parts()->features;
+  changes.rules = &before.rules() != &after.rules();
   return changes;
 }
 

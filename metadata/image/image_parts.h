@@ -16,6 +16,7 @@
 #include <string>
 #include <vector>
 
+#include "metadata/access/rules.h"
 #include "metadata/image/broker_state.h"
 #include "metadata/image/cluster_image.h"
 #include "metadata/image/persistent_map.h"
@@ -91,6 +92,7 @@ struct ImageParts {
   PersistentMap<BrokerId, BrokerLink> brokers;
   PersistentMap<HostedKey, HostedLink> hosted;
   PersistentMap<SettingsKey, SettingsState> settings;
+  std::shared_ptr<const access::Rules> rules = access::NoRules();
 };
 
 // Offset of the last change to the settings of the cluster or a broker, -1 if

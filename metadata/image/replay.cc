@@ -9,6 +9,8 @@
 
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
+#include "metadata/access/principal.h"
+#include "metadata/access/rules.h"
 #include "metadata/image/broker_state.h"
 #include "metadata/image/features.h"
 #include "metadata/image/history.h"
@@ -364,13 +366,44 @@ absl::Status Replay(const internal::v1::ProducerIdsRecord& record,
   return absl::OkStatus();
 }
 
+absl::Status ReplayAccess(const ClusterRecord& record, LogIndex offset,
+                          DeltaState& state) {
+  const auto level = state.next().features.find(kMetadataFeature);
+  const auto rules = std::make_shared<access::Rules>(*state.next().rules);
+  absl::Status applied = rules->Apply(record, offset.value());
+  if (level == state.next().features.end() || level->second < kAccessLevel)
+    applied = MakeError(ErrorCode::kCorruptLog,
+                        "the feature level permits no access rules");
+  if (!applied.ok())
+    return MakeError(ErrorCode::kCorruptLog, AsStd(applied.message()),
+                     "keep the data directory and report this log");
+  state.next().rules = rules;
+  state.changes().rules = true;
+  return absl::OkStatus();
+}
+
+absl::Status ReplayAdministrators(
+    const internal::v1::BootstrapRecord& bootstrap, LogIndex offset,
+    DeltaState& state) {
+  if (bootstrap.administrators().empty()) return absl::OkStatus();
+  ClusterRecord record;
+  record.mutable_role_member()->set_role(access::kAdminRole);
+  for (const std::string& member : bootstrap.administrators()) {
+    record.mutable_role_member()->set_member(member);
+    RETURN_IF_ERROR(ReplayAccess(record, offset, state));
+  }
+  record.mutable_authorization()->set_mode(v1::AUTHORIZATION_MODE_ON);
+  return ReplayAccess(record, offset, state);
+}
+
 }  // namespace
 
 absl::Status ReplayRecord(const ClusterRecord& record, LogIndex offset,
                           DeltaState& state) {
   switch (record.kind_case()) {
     case ClusterRecord::kBootstrap:
-      return Replay(record.bootstrap(), offset, state);
+      RETURN_IF_ERROR(Replay(record.bootstrap(), offset, state));
+      return ReplayAdministrators(record.bootstrap(), offset, state);
     case ClusterRecord::kRegisterBroker:
       return Replay(record.register_broker(), offset, state);
     case ClusterRecord::kBrokerChange:
@@ -399,6 +432,12 @@ absl::Status ReplayRecord(const ClusterRecord& record, LogIndex offset,
       return Replay(record.voters(), offset, state);
     case ClusterRecord::kFeatureLevel:
       return Replay(record.feature_level(), offset, state);
+    case ClusterRecord::kAcl:
+    case ClusterRecord::kScramCredential:
+    case ClusterRecord::kRoleMember:
+    case ClusterRecord::kQuota:
+    case ClusterRecord::kAuthorization:
+      return ReplayAccess(record, offset, state);
     case ClusterRecord::KIND_NOT_SET:
       break;
   }

@@ -166,6 +166,8 @@ std::vector<CommittedEntry> SnapshotOf(const ClusterImage& image) {
   const ImageParts& parts = *image.parts();
   Entries entries;
   AddIdentity(image, entries);
+  image.rules().WriteRecords(
+      [&](int64_t offset) { return entries.Add(LogIndex(offset)); });
   image.ForEachBroker(
       [&](const BrokerState& broker) { AddBroker(broker, entries); });
   image.ForEachTopic(

@@ -84,6 +84,8 @@ class File {
 
   // For messages.
   virtual const std::string& path() const = 0;
+  // Lets only the owner read and write the file.
+  virtual absl::Status MakePrivate() { return absl::OkStatus(); }
 };
 
 // While this object exists, reads of its thread do not wait for a disk. ReadAt

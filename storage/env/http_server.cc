@@ -219,7 +219,13 @@ HttpReply HttpConnection::Route() {
     refuse_("it has no certificate, and one is required for " + path_);
     return ErrorReply(kForbidden, path_ + " requires a client certificate");
   }
-  return route->second();
+  HttpReply reply = route->second();
+  if (options_.filter != nullptr && options_.restricted.contains(path_)) {
+    reply.body = options_.filter(
+        tls_ ? options_.tls->UserName(stream_, options_.common_name) : "",
+        PeerAddress(descriptor_).ToString(), std::move(reply.body));
+  }
+  return reply;
 }
 
 void HttpConnection::Reply(const HttpReply& reply) {

@@ -48,6 +48,11 @@ class HttpTls {
       std::function<void(const std::string& cause)> failed) = 0;
   // Whether the client may read the restricted paths.
   virtual bool Permits(bufferevent* stream) const = 0;
+  // See tls::UserNameOf.
+  virtual std::string UserName(bufferevent* /*stream*/,
+                               bool /*common_name*/) const {
+    return "";
+  }
   virtual void EndOutput(bufferevent* stream) const = 0;
 };
 
@@ -68,6 +73,12 @@ class HttpServer {
     std::shared_ptr<HttpTls> tls = nullptr;
     // The paths for which HttpTls::Permits is asked.
     std::set<std::string> restricted = {"/metrics"};
+    // If set, it returns the part of a restricted body that the client may see.
+    // `user` is from HttpTls::UserName, and `peer` is "host:port".
+    std::function<std::string(const std::string& user, const std::string& peer,
+                              std::string body)>
+        filter = nullptr;
+    bool common_name = false;
   };
 
   static absl::StatusOr<std::unique_ptr<HttpServer>> Start(

@@ -220,6 +220,11 @@ class PosixFile final : public File {
     return absl::OkStatus();
   }
 
+  absl::Status MakePrivate() override {
+    if (fchmod(fd_.get(), S_IRUSR | S_IWUSR) == 0) return absl::OkStatus();
+    return PosixError(errno, "chmod", path_);
+  }
+
   absl::Status Truncate(int64_t size) override {
     const PendingWrites::Guard pending(pending_.get());
     if (size < written_back_) written_back_ = 0;

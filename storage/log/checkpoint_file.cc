@@ -35,12 +35,14 @@ bool IsTemporary(const absl::Status& status) {
 }
 
 absl::Status ReplaceFile(env::FileSystem* files, const std::string& directory,
-                         std::string_view name, std::string_view contents) {
+                         std::string_view name, std::string_view contents,
+                         bool secret) {
   const std::string path = JoinPath(directory, name);
   const std::string temporary = absl::StrCat(path, AsAbsl(kTemporarySuffix));
   {
     ASSIGN_OR_RETURN(std::unique_ptr<env::File> file,
                      files->Open(temporary, env::OpenMode::kTruncate));
+    if (secret) RETURN_IF_ERROR(file->MakePrivate());
     const std::string_view parts[] = {contents};
     RETURN_IF_ERROR(file->WriteAt(0, parts));
     // Sync before the rename, so that the name never refers to missing data.

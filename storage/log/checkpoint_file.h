@@ -23,9 +23,11 @@
 namespace barnabas::log {
 
 // Replaces `directory`/`name` with `contents` durably. The next call overwrites
-// the temporary file of an interrupted one.
+// the temporary file of an interrupted one. Only its owner may read a `secret`
+// file.
 absl::Status ReplaceFile(env::FileSystem* files, const std::string& directory,
-                         std::string_view name, std::string_view contents);
+                         std::string_view name, std::string_view contents,
+                         bool secret = false);
 
 // Returns whether an error is temporary: a full disk, or no free file
 // descriptor. Any other write error may mean lost data (S6).

@@ -54,8 +54,8 @@ absl::StatusOr<std::string> ReadMetadataFile(env::FileSystem* files,
 absl::Status WriteMetadataFile(env::FileSystem* files,
                                const std::string& directory,
                                const std::string& image) {
-  return ReplaceFile(files, directory, kMetadataFileName,
-                     SealOf(image) + image);
+  return ReplaceFile(files, directory, kMetadataFileName, SealOf(image) + image,
+                     /*secret=*/true);
 }
 
 }  // namespace barnabas::log

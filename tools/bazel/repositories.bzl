@@ -155,6 +155,12 @@ def barnabas_repositories():
 
     _declare(
         system_library,
+        name = "com_github_cisco_cjose",
+        targets = {":cjose": "cjose jansson"},
+    )
+
+    _declare(
+        system_library,
         name = "openssl",
         targets = {":ssl": "libssl libcrypto"},
     )

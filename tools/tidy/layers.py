@@ -35,6 +35,13 @@ LAYERS = [
     Layer('storage/', ('storage/',) + _TYPES),
     Layer('storage/env/', ('storage/env/',) + _TYPES),
     Layer('client/', ('client/',) + _RECORD + _TYPES + _MESSAGES, grpc=True),
+    # Both servers check their callers here.
+    Layer('client/serving/access/',
+          ('metadata/access/',) + _CALLS + _RECORD + _TYPES + _MESSAGES,
+          grpc=True),
+    Layer('broker/authentication/',
+          ('broker/authentication/', 'metadata/access/', 'storage/env/') +
+          _TYPES + _MESSAGES),
     Layer('broker/',
           ('broker/', 'client/rpc/', 'client/serving/', 'metadata/',
            'storage/') + _TYPES + _MESSAGES, grpc=True),
@@ -45,7 +52,8 @@ LAYERS = [
           _TYPES + _MESSAGES),
     # Kafka's protocol, without gRPC.
     Layer('broker/kafka/',
-          ('broker/kafka/', 'broker/access/', 'broker/coordinator/',
+          ('broker/kafka/', 'broker/access/',
+           'broker/authentication/', 'broker/coordinator/',
            'broker/group/', 'broker/partition/', 'broker/transaction/',
            'metadata/', 'storage/') +
           _TYPES + _MESSAGES),
@@ -74,7 +82,8 @@ LAYERS = [
     Layer('tests/', _ALL, grpc=True),
     Layer('tools/', tuple(p for p in _ALL if p != 'tests/'), grpc=True),
     Layer('tools/cli/',
-          ('tools/', 'client/', 'metadata/config/', 'storage/',
+          ('tools/',
+           'metadata/access/', 'client/', 'metadata/config/', 'storage/',
            'controller/quorum/format', 'controller/quorum/snapshot_codec') +
           _TYPES + _MESSAGES, grpc=True),
     # `dev start` writes node files according to the feature level.

@@ -72,8 +72,8 @@ class Socket {
 
   // Whether a TLS handshake is not complete yet.
   virtual bool InHandshake() const { return false; }
-  // The common name in the peer's certificate, or an empty text.
-  virtual std::string Principal() const { return ""; }
+  // tls::UserNameOf the peer's certificate, or an empty text.
+  virtual std::string Principal(bool /*common_name*/) const { return ""; }
 };
 
 // Takes ownership of a connected, non-blocking descriptor. The process must

@@ -51,6 +51,11 @@ std::string ValidityText(absl::Time time);
 // Returns all certificates of a file; at least one.
 absl::StatusOr<std::vector<Certificate>> DescribeAll(const PemFile& file);
 
+// The name of the user: the subject (RFC 2253), or else the first URI, or else
+// nothing. With `common_name` it is the only common name, unless that contains
+// ':' or '=' like the names of tokens and subjects.
+absl::StatusOr<std::string> UserNameOf(const PemFile& file, bool common_name);
+
 // "barnabas://CLUSTER_ID/node/101", or without the number for any node.
 std::string NodeUri(const std::string& cluster_id, std::optional<int32_t> node);
 

@@ -32,6 +32,12 @@ class OpenSslHttp final : public env::HttpTls {
                nullptr;
   }
 
+  std::string UserName(bufferevent* stream, bool common_name) const override {
+    return UserNameOf(
+        SSL_get0_peer_certificate(bufferevent_openssl_get_ssl(stream)),
+        common_name);
+  }
+
   void EndOutput(bufferevent* stream) const override {
     SSL_shutdown(bufferevent_openssl_get_ssl(stream));
     // The client may have left already.

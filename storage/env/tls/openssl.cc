@@ -3,6 +3,7 @@
 #include <arpa/inet.h>
 #include <glog/logging.h>
 
+#include <algorithm>
 #include <ctime>
 
 #include "absl/strings/escaping.h"
@@ -175,6 +176,25 @@ std::string TakeOpenSslError() {
   const char* reason = ERR_reason_error_string(ERR_get_error());
   ERR_clear_error();
   return reason == nullptr ? "unknown reason" : reason;
+}
+
+std::string UserNameOf(X509* certificate, bool common_name) {
+  if (certificate == nullptr) return "";
+  const X509_NAME* const subject = X509_get_subject_name(certificate);
+  const int index = X509_NAME_get_index_by_NID(subject, NID_commonName, -1);
+  if (common_name && index >= 0 &&
+      X509_NAME_get_index_by_NID(subject, NID_commonName, index) < 0) {
+    unsigned char* text = nullptr;
+    const int size = ASN1_STRING_to_UTF8(
+        &text, X509_NAME_ENTRY_get_data(X509_NAME_get_entry(subject, index)));
+    std::string name(text, text + std::max(size, 0));
+    OPENSSL_free(text);
+    if (!name.empty() && name.find_first_of(":=") == name.npos) return name;
+  }
+  if (X509_NAME_entry_count(subject) > 0) return NameText(subject);
+  const std::vector<std::string> uris = Describe(certificate).uris;
+  // Without a scheme, it could be the name of a user with a password.
+  return uris.empty() || uris[0].find(':') == std::string::npos ? "" : uris[0];
 }
 
 }  // namespace barnabas::tls

@@ -107,16 +107,9 @@ class TlsSocket final : public env::Socket, private env::SocketEvents {
   bool InHandshake() const override {
     return SSL_is_init_finished(connection_.get()) == 0;
   }
-  std::string Principal() const override {
-    const X509* const certificate =
-        SSL_get0_peer_certificate(connection_.get());
-    std::array<char, 256> name{};
-    const int size = certificate == nullptr
-                         ? 0
-                         : X509_NAME_get_text_by_NID(
-                               X509_get_subject_name(certificate),
-                               NID_commonName, name.data(), name.size());
-    return std::string(name.data(), std::max(size, 0));
+  std::string Principal(bool common_name) const override {
+    return UserNameOf(SSL_get0_peer_certificate(connection_.get()),
+                      common_name);
   }
 
  private:
