@@ -16,8 +16,8 @@ _PROTOS = _HERE.parent.parent / 'proto'
 # Each file stands after those that it imports.
 _FILES = ['google/rpc/code.proto', 'google/rpc/status.proto'] + [
     f'barnabas/v1/{name}.proto' for name in (
-        'common', 'error', 'record', 'discovery', 'producer', 'consumer',
-        'groups', 'topic_admin', 'transactions')]
+        'access', 'common', 'error', 'record', 'discovery', 'producer',
+        'consumer', 'groups', 'security', 'topic_admin', 'transactions')]
 _CODE = re.compile(r'ERROR_CODE_(\w+) = (\d+) \[[^]]*retry: RETRY_CLASS_(\w+)')
 _TEMPLATE = '''\
 """The codes of error.proto. Written by generate.py; do not edit."""

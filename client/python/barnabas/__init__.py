@@ -17,15 +17,18 @@ from ._consumer import AsyncConsumer, Consumer
 from ._error_code import ErrorCode
 from ._errors import (
     AlreadyExistsError,
+    AuthenticationError,
     BufferFullError,
     CommitError,
     DeserializationError,
     Error,
     NotFoundError,
     OutcomeUnknownError,
+    PermissionDeniedError,
     TlsError,
     UnavailableError,
 )
+from ._login import Password, TokenFile
 from ._member import OffsetReset, Rebalance
 from ._offsets import OffsetRange
 from ._partitions import TopicPartition, partition_for_key
@@ -33,6 +36,16 @@ from ._processor import Processor
 from ._producer import AsyncProducer, Producer
 from ._reader import AsyncReader, Reader
 from ._records import Record
+from ._security import (
+    DEFAULT,
+    AccessStatus,
+    Acl,
+    Caller,
+    Decision,
+    Denial,
+    NodeDenials,
+    Quota,
+)
 from ._tls import Tls
 from ._transaction import Transaction
 
@@ -43,12 +56,14 @@ __version__ = '0.1.0'
 __path__ = pkgutil.extend_path(__path__, __name__)
 
 __all__ = [
-    'Admin', 'AlreadyExistsError', 'AsyncAdmin', 'AsyncConsumer',
-    'AsyncProducer', 'AsyncReader', 'BufferFullError', 'CommitError',
-    'Consumer', 'Delivery', 'DeserializationError', 'Error', 'ErrorCode',
-    'Group', 'Member', 'NotFoundError', 'OffsetChange', 'OffsetRange',
-    'OffsetReset', 'OutcomeUnknownError', 'Partition', 'PartitionLag',
-    'Processor', 'Producer', 'Reader', 'Rebalance', 'Receipt', 'Record', 'Tls',
-    'TlsError', 'Topic', 'TopicPartition', 'Transaction', 'UnavailableError',
-    'partition_for_key',
+    'DEFAULT', 'AccessStatus', 'Acl', 'Admin', 'AlreadyExistsError',
+    'AsyncAdmin', 'AsyncConsumer', 'AsyncProducer', 'AsyncReader',
+    'AuthenticationError', 'BufferFullError', 'Caller', 'CommitError',
+    'Consumer', 'Decision', 'Delivery', 'Denial', 'DeserializationError',
+    'Error', 'ErrorCode', 'Group', 'Member', 'NodeDenials', 'NotFoundError',
+    'OffsetChange', 'OffsetRange', 'OffsetReset', 'OutcomeUnknownError',
+    'Partition', 'PartitionLag', 'Password', 'PermissionDeniedError',
+    'Processor', 'Producer', 'Quota', 'Reader', 'Rebalance', 'Receipt',
+    'Record', 'Tls', 'TlsError', 'TokenFile', 'Topic', 'TopicPartition',
+    'Transaction', 'UnavailableError', 'partition_for_key',
 ]

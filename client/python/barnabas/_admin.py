@@ -1,18 +1,38 @@
-"""Admin and AsyncAdmin: topics, groups and committed offsets."""
+"""Admin and AsyncAdmin: topics, groups, offsets, access rules and quotas."""
 
 import asyncio
+import contextlib
 import dataclasses
 import functools
 from collections.abc import Callable, Coroutine, Iterable, Mapping, Sequence
 from typing import Any, Concatenate, ParamSpec, TypeVar
 
-from . import _errors, _offsets
-from ._api import Message, Position, check_positive, encode_position, optional
+from . import _errors, _offsets, _security
+from ._api import (
+    Message,
+    Position,
+    check_positive,
+    encode_position,
+    enum_number,
+    enum_word,
+    optional,
+)
 from ._cluster import Cluster
-from ._errors import Error
+from ._errors import Error, PermissionDeniedError
+from ._login import Credential
 from ._offsets import OffsetRange
 from ._partitions import TopicPartition
 from ._process import EngineSlot
+from ._security import (
+    AccessStatus,
+    Acl,
+    Caller,
+    Decision,
+    Default,
+    Mode,
+    NodeDenials,
+    Quota,
+)
 from ._tls import Tls
 
 _P = ParamSpec('_P')
@@ -110,12 +130,16 @@ class Admin:
     """
 
     def __init__(self, bootstrap: str | Sequence[str], *,
-                 timeout: float = 30, tls: Tls | None = None) -> None:
+                 timeout: float = 30, tls: Tls | None = None,
+                 credentials: Credential | None = None,
+                 allow_plaintext: bool = False,
+                 client_name: str = 'python') -> None:
         check_positive(timeout=timeout)
         self._timeout = timeout
 
         def create() -> tuple[Cluster, Callable[[], None]]:
-            cluster = Cluster(bootstrap, tls)
+            cluster = Cluster(bootstrap, tls, credentials, allow_plaintext,
+                              client_name)
             return cluster, cluster.close
         self._slot = EngineSlot(create)
 
@@ -146,7 +170,9 @@ class Admin:
     def _change_group(self, method: str, group: str, **fields: Any) -> Message:
         # A change that finds no coordinator cannot be told from one whose
         # coordinator failed. So a read, which can be retried, waits for one.
-        self._read('Groups/GetOffsets', group=group)
+        # Only a refusal of the change names the right that is needed.
+        with contextlib.suppress(PermissionDeniedError):
+            self._read('Groups/GetOffsets', group=group)
         return self._change('Groups/' + method, group=group, **fields)
 
     def create_topic(self, name: str, partitions: int | None = None, *,
@@ -288,6 +314,155 @@ class Admin:
         """`member` is a member id or an instance id."""
         self._change_group('RemoveMember', group, member=member)
 
+    # Identity, access rules and quotas.
+
+    def _change_access(self, method: str, **fields: Any) -> Message:
+        """Returns the results of all items, or raises the first error."""
+        results = self._change('Security/' + method, **fields).results
+        for index, result in enumerate(results):
+            if not (error := _errors.from_item(result)):
+                continue
+            if error.code in _errors.IN_DOUBT:
+                raise _errors.outcome_unknown(error, 'the change')
+            if len(results) == 1:
+                raise error
+            failed = sum(each.HasField('error') for each in results)
+            raise type(error)(
+                error.code, f'{failed} of {len(results)} items were refused; '
+                f'at index {index}: {error.message}', error.hint)
+        return results
+
+    def who_am_i(self) -> Caller:
+        found = self._read('Security/WhoAmI')
+        return Caller(found.principal, list(found.groups), list(found.roles),
+                      found.host, optional(found, 'expiry_time_ms'))
+
+    def check_access(self, operation: str, resource_type: str, name: str = '',
+                     *, principal: str = '', groups: Sequence[str] = (),
+                     host: str = '') -> Decision:
+        """Returns what the mode 'on' decides, by default for the caller."""
+        found = self._read(
+            'Security/CheckAccess', principal=principal, host=host, name=name,
+            groups=[groups] if isinstance(groups, str) else groups,
+            operation=enum_number('Operation', operation),
+            resource_type=enum_number('ResourceType', resource_type))
+        acl = _security.decode_acl(found.acl) if found.HasField('acl') else None
+        return Decision(found.allowed, found.reason, acl, found.hint)
+
+    def describe_access(self) -> AccessStatus:
+        found = self._read('Security/DescribeAccess')
+        return AccessStatus(enum_word('AuthorizationMode', found.mode),
+                            list(found.administrators), list(found.grantors),
+                            found.acl_count, found.user_count)
+
+    def set_authorization(self, mode: Mode, *, force: bool = False) -> None:
+        """`force` permits 'on' although a peer listener accepts plaintext."""
+        self._change('Security/SetAuthorization', force=force,
+                     mode=enum_number('AuthorizationMode', mode))
+
+    def create_acls(self, acls: Iterable[Acl]) -> int:
+        """Returns the number of rules that are new."""
+        items = [_security.encode_acl(acl) for acl in acls]
+        return sum(each.changed for each in self._change_access(
+            'CreateAcls', acls=items)) if items else 0
+
+    def list_acls(self, *, principal: str | None = None,
+                  resource_type: str | None = None,
+                  name: str | None = None) -> list[Acl]:
+        """`name` selects the rules that apply to it, also by prefix or '*'."""
+        wanted: dict[str, Any] = {'principal': principal}
+        if resource_type is not None:
+            wanted['resource_type'] = enum_number('ResourceType', resource_type)
+        if name is not None:
+            wanted.update(name=name, pattern='PATTERN_TYPE_MATCH')
+        acls: list[Message] = []
+        while True:
+            page = self._read('Security/DescribeAccess', acls=wanted,
+                              after=acls[-1] if acls else None)
+            acls += page.acls
+            if not page.more:
+                return [_security.decode_acl(acl) for acl in acls]
+
+    def delete_acls(self, acls: Iterable[Acl]) -> int:
+        """Deletes exactly these rules. Returns how many have existed."""
+        items = [_security.encode_acl(acl) for acl in acls]
+        return sum(len(each.acls) for each in self._change_access(
+            'DeleteAcls', filters=items)) if items else 0
+
+    def _store_password(self, password: str, **change: Any) -> None:
+        # The error of protobuf would show the value.
+        if not isinstance(password, str):
+            raise TypeError('pass the password as str')
+        self._change_access('AlterUsers', has_secret=True,
+                            changes=[{'password': password, **change}])
+
+    def create_user(self, name: str, password: str, *,
+                    iterations: int | None = None) -> None:
+        self._store_password(password, name=name, iterations=iterations,
+                             must_exist=False)
+
+    def set_password(self, name: str, password: str, *,
+                     iterations: int | None = None) -> None:
+        self._store_password(password, name=name, iterations=iterations,
+                             must_exist=True)
+
+    def list_users(self) -> list[str]:
+        found = self._read('Security/DescribeAccess', include_users=True)
+        return [user.name for user in found.users]
+
+    def delete_user(self, name: str) -> None:
+        """Ends the sessions of the user. Its ACLs and roles remain."""
+        self._change_access('AlterUsers', changes=[
+            {'name': name, 'remove': True, 'must_exist': True}])
+
+    def add_role_member(self, role: str, principal: str) -> None:
+        self._change_access('AlterRoles', changes=[
+            {'role': role, 'member': principal}])
+
+    def remove_role_member(self, role: str, principal: str) -> None:
+        self._change_access('AlterRoles', changes=[
+            {'role': role, 'member': principal, 'remove': True}])
+
+    def list_roles(self) -> dict[str, list[str]]:
+        """Returns the members of each role."""
+        roles: dict[str, list[str]] = {}
+        for each in self._read('Security/DescribeAccess',
+                               include_roles=True).roles:
+            roles.setdefault(each.role, []).append(each.member)
+        return roles
+
+    def list_denials(self) -> dict[int, NodeDenials]:
+        """Returns the counts of the active controller and each broker, by id.
+
+        A broker must answer at its advertised address, or has an `error`.
+        """
+        cluster, method = self._slot.get(), 'Security/ListDenials'
+        found = self._read(method, of_controller=True)
+        nodes = {found.node_id: _security.decode_denials(found)}
+        for broker, address in cluster.brokers.items():
+            try:
+                found = cluster.call_at(address, method, self._timeout)
+                if found.node_id != broker:
+                    raise _errors.no_answer(
+                        f'broker {broker}', f'{address} leads to another node')
+                nodes[broker] = _security.decode_denials(found)
+            except Error as error:
+                nodes[broker] = NodeDenials([], None, 0, error)
+        return nodes
+
+    def set_quota(self, limits: Mapping[str, float | None], *,
+                  user: str | Default | None = None,
+                  client_id: str | Default | None = None) -> None:
+        """Changes limits such as 'producer_byte_rate'. None removes one."""
+        self._change_access('AlterQuotas', changes=[{
+            'entity': _security.encode_entity(user, client_id),
+            'values': [{'key': key, 'value': value}
+                       for key, value in limits.items()]}])
+
+    def list_quotas(self) -> list[Quota]:
+        return [_security.decode_quota(each)
+                for each in self._read('Security/DescribeQuotas').quotas]
+
 
 def _in_thread(
     method: Callable[Concatenate[Admin, _P], _T],
@@ -303,8 +478,13 @@ class AsyncAdmin:
     """Admin for asyncio. A change may take effect although it is cancelled."""
 
     def __init__(self, bootstrap: str | Sequence[str], *,
-                 timeout: float = 30, tls: Tls | None = None) -> None:
-        self._admin = Admin(bootstrap, timeout=timeout, tls=tls)
+                 timeout: float = 30, tls: Tls | None = None,
+                 credentials: Credential | None = None,
+                 allow_plaintext: bool = False,
+                 client_name: str = 'python') -> None:
+        self._admin = Admin(
+            bootstrap, timeout=timeout, tls=tls, credentials=credentials,
+            allow_plaintext=allow_plaintext, client_name=client_name)
 
     async def __aenter__(self) -> 'AsyncAdmin':
         return self
@@ -330,3 +510,20 @@ class AsyncAdmin:
     delete_offsets = _in_thread(Admin.delete_offsets)
     delete_group = _in_thread(Admin.delete_group)
     remove_member = _in_thread(Admin.remove_member)
+    who_am_i = _in_thread(Admin.who_am_i)
+    check_access = _in_thread(Admin.check_access)
+    describe_access = _in_thread(Admin.describe_access)
+    set_authorization = _in_thread(Admin.set_authorization)
+    create_acls = _in_thread(Admin.create_acls)
+    list_acls = _in_thread(Admin.list_acls)
+    delete_acls = _in_thread(Admin.delete_acls)
+    create_user = _in_thread(Admin.create_user)
+    set_password = _in_thread(Admin.set_password)
+    list_users = _in_thread(Admin.list_users)
+    delete_user = _in_thread(Admin.delete_user)
+    add_role_member = _in_thread(Admin.add_role_member)
+    remove_role_member = _in_thread(Admin.remove_role_member)
+    list_roles = _in_thread(Admin.list_roles)
+    list_denials = _in_thread(Admin.list_denials)
+    set_quota = _in_thread(Admin.set_quota)
+    list_quotas = _in_thread(Admin.list_quotas)

@@ -72,6 +72,28 @@ def optional(message: Message, field: str) -> Any:
     return getattr(message, field) if message.HasField(field) else None
 
 
+@functools.cache
+def _enum_words(name: str) -> dict[int, str]:
+    zero, *values = _POOL.FindEnumTypeByName('barnabas.v1.' + name).values
+    prefix = zero.name.removesuffix('UNSPECIFIED')
+    return {each.number: each.name.removeprefix(prefix).lower()
+            for each in values}
+
+
+def enum_word(name: str, number: int) -> str:
+    """Returns, for example, 'read' for OPERATION_READ."""
+    return _enum_words(name).get(number, 'unknown')
+
+
+def enum_number(name: str, word: str) -> int:
+    words = _enum_words(name)
+    for number, known in words.items():
+        if word in (known, known.replace('_', '-')):
+            return number
+    raise ValueError(f'{word!r} is not known; pass one of ' +
+                     ', '.join(words.values()))
+
+
 def readable_end(partition: Message) -> int:
     """Returns the last stable offset; older brokers have only the other one."""
     stable: int | None = optional(partition, 'last_stable_offset')

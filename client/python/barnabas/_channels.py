@@ -1,8 +1,10 @@
 """Channels: one gRPC channel for each address, with the newest credentials."""
 
 import contextlib
+import string
 import threading
 import time
+import urllib.parse
 import weakref
 from collections.abc import Callable, Collection
 from typing import Any
@@ -28,8 +30,12 @@ _CHANNEL_OPTIONS = [
 class Channels:
     """Thread-safe. A channel with old credentials finishes its calls."""
 
-    def __init__(self, credentials: Credentials | None) -> None:
+    def __init__(self, credentials: Credentials | None,
+                 client_name: str) -> None:
         self._credentials = credentials
+        # A header takes only printable ASCII.
+        agent = urllib.parse.quote(client_name, string.punctuation + ' ')
+        self._options = [*_CHANNEL_OPTIONS, ('grpc.primary_user_agent', agent)]
         self._lock = threading.Lock()
         self._closed = False
         self._current: dict[str, grpc.Channel] = {}
@@ -102,8 +108,8 @@ class Channels:
         _grpc_runtime.prepare(self)
         target = 'dns:///' + address
         if not self._credentials:
-            return grpc.insecure_channel(target, _CHANNEL_OPTIONS)
+            return grpc.insecure_channel(target, self._options)
         name = self._credentials.server_name
         override = [('grpc.ssl_target_name_override', name)] if name else []
         return grpc.secure_channel(target, self._credentials.for_grpc,
-                                   [*_CHANNEL_OPTIONS, *override])
+                                   [*self._options, *override])

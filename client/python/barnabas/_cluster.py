@@ -7,6 +7,7 @@ node at its address has identified itself. Until then, any broker relays.
 
 import dataclasses
 import functools
+import ipaddress
 import logging
 import queue
 import random
@@ -29,7 +30,8 @@ from ._channels import Channels
 from ._diagnosis import diagnose
 from ._error_code import ErrorCode
 from ._errors import Error, TlsError, UnavailableError
-from ._tls import Credentials, Tls
+from ._login import Credential, Login
+from ._tls import Credentials, Tls, tls_error
 
 LOG = logging.getLogger('barnabas')
 
@@ -49,6 +51,7 @@ OVERDUE_S = 2.0
 _CAUSES_MAX = 3
 _ROLE_BROKER = 2
 _BROKER_RUNNING = 1
+_LOGIN_ERRORS = (ErrorCode.UNAUTHENTICATED, ErrorCode.CREDENTIALS_EXPIRED)
 
 
 def backoff(failures: int) -> float:
@@ -67,15 +70,12 @@ def _parse_addresses(bootstrap: str | Sequence[str]) -> list[str]:
     return addresses
 
 
-def answer_of(call: Any, address: str, wait: float) -> Message:
-    """Returns the response of a call, or raises. It cancels a late call."""
+def _is_loopback(address: str) -> bool:
+    host = address.rpartition(':')[0].strip('[]')
     try:
-        return call.result(wait)
-    except grpc.RpcError as failure:
-        raise _errors.from_call(failure, address) from None
-    except (grpc.FutureTimeoutError, grpc.FutureCancelledError):
-        call.cancel()
-        raise _errors.no_answer(address, 'the client gave up') from None
+        return ipaddress.ip_address(host).is_loopback
+    except ValueError:
+        return host.lower() == 'localhost'
 
 
 class Route(NamedTuple):
@@ -100,8 +100,15 @@ class Cluster:
     """Thread-safe. Calls block until their deadline, or until `close`."""
 
     def __init__(self, bootstrap: str | Sequence[str],
-                 tls: Tls | None = None) -> None:
+                 tls: Tls | None = None, credentials: Credential | None = None,
+                 allow_plaintext: bool = False,
+                 client_name: str = 'python') -> None:
         self._bootstrap = _parse_addresses(bootstrap)
+        self._secrets_anywhere = tls is not None or allow_plaintext
+        self.login = Login(credentials)
+        if self.login.given:
+            for address in self._bootstrap:
+                self._check_private(address)
         self._closed = threading.Event()
         self._lock = threading.Lock()
         self.id = ''
@@ -114,7 +121,16 @@ class Cluster:
         # The addresses that `check_routes` asks.
         self._unchecked: set[str] = set()
         self._credentials = None if tls is None else Credentials(tls)
-        self._channels = Channels(self._credentials)
+        self._channels = Channels(self._credentials, client_name)
+
+    def _is_private(self, address: str) -> bool:
+        return self._secrets_anywhere or _is_loopback(address)
+
+    def _check_private(self, address: str) -> None:
+        if not self._is_private(address):
+            raise tls_error(
+                f'a password or token would go to {address} in plaintext',
+                'pass tls=barnabas.Tls(...), or allow_plaintext=True')
 
     def close(self) -> None:
         self._closed.set()
@@ -168,7 +184,12 @@ class Cluster:
     def start(self, address: str, method: str,
               request: dict[str, Any] | bytes | Iterator[Message],
               timeout: float | None = None) -> Any:
-        """Starts 'Service/Method'. Returns a future, or a response stream."""
+        """Starts 'Service/Method'. Returns a future, or a response stream.
+
+        It does not block, so the caller refreshes `login` before.
+        """
+        if headers := self.login.headers:
+            self._check_private(address)
         name = method.split('/')[1]
         if name == 'Process':
             name = 'Consume'
@@ -179,20 +200,41 @@ class Cluster:
             request = request_class(**request).SerializeToString()
         if isinstance(request, bytes):
             return self._channels.start(address, lambda channel: (
-                channel.unary_unary(path, None, parse).future(request,
-                                                              timeout)))
+                channel.unary_unary(path, None, parse).future(
+                    request, timeout, metadata=headers)))
         return self._channels.start(address, lambda channel: (
             channel.stream_stream(path, request_class.SerializeToString,
-                                  parse)(request)))
+                                  parse)(request, metadata=headers)))
+
+    def answer_of(self, call: Any, address: str, wait: float) -> Message:
+        """Returns the response of a call, or raises. It cancels a late call."""
+        try:
+            return call.result(wait)
+        except grpc.RpcError as failure:
+            raise self.on_error(_errors.from_call(failure, address)) from None
+        except (grpc.FutureTimeoutError, grpc.FutureCancelledError):
+            call.cancel()
+            raise _errors.no_answer(address, 'the client gave up') from None
+
+    def on_error(self, error: Error) -> Error:
+        """Notices a refused credential. Returns the error to report."""
+        if error.code in _LOGIN_ERRORS:
+            self.login.on_refused()
+            if not self.login.given:
+                return type(error)(
+                    error.code, error.message, 'pass credentials='
+                    'barnabas.Password(...) or barnabas.TokenFile(...)')
+        return error
 
     def call_at(self, address: str, method: str, timeout: float,
                 **fields: Any) -> Message:
         """Makes one attempt."""
-        return answer_of(self.start(address, method, fields, timeout), address,
-                         timeout + OVERDUE_S)
+        self.login.refresh()
+        return self.answer_of(self.start(address, method, fields, timeout),
+                              address, timeout + OVERDUE_S)
 
     def call(self, method: str, timeout: float, *, repeatable: bool = True,
-             **fields: Any) -> Message:
+             has_secret: bool = False, **fields: Any) -> Message:
         """Calls any broker, and retries after temporary errors.
 
         A call that is not repeatable is retried only if it had no effect.
@@ -201,6 +243,8 @@ class Cluster:
         failures = 0
         while True:
             address = self.find_broker(deadline)
+            if has_secret:
+                self._check_private(address)
             left = max(deadline - time.monotonic(), 0.1)
             if repeatable:
                 left = min(left, 2 * _SILENCE_S * (failures + 1))
@@ -210,7 +254,7 @@ class Cluster:
                 if not repeatable and error.code in _errors.IN_DOUBT:
                     raise _errors.outcome_unknown(error, 'the change') from None
                 failures += 1
-                delay = backoff(failures)
+                delay = max(backoff(failures), error.retry_after)
                 if (not isinstance(error, UnavailableError) or
                         time.monotonic() + delay >= deadline):
                     raise
@@ -225,15 +269,18 @@ class Cluster:
         first_contact = time.monotonic() + _FIRST_CONTACT_S
         rounds = 0
         while True:
+            self.login.refresh()
             causes: dict[str, str] = {}
+            # The answer of a broker that runs, but does not serve this caller.
+            rejection: Error | None = None
             # The addresses that failed before their time was over.
             refused: list[str] = []
             timeout = min(max(deadline - time.monotonic(), _SILENCE_S),
                           _SILENCE_S * 2 ** min(rounds, 3))
             for address, call in self._ask_in_turn(timeout):
                 try:
-                    self._learn_brokers(address, answer_of(call, address, 0),
-                                        timeout)
+                    self._learn_brokers(
+                        address, self.answer_of(call, address, 0), timeout)
                     return address
                 except Error as error:
                     # Anything may listen at an advertised address.
@@ -242,6 +289,8 @@ class Cluster:
                             not isinstance(error, UnavailableError)):
                         raise
                     causes[address] = error.message
+                    if error.code in (*_LOGIN_ERRORS, ErrorCode.QUOTA_EXCEEDED):
+                        rejection = error
                     if call.code() == grpc.StatusCode.UNAVAILABLE:
                         refused.append(address)
                 self.avoid(address)
@@ -257,7 +306,7 @@ class Cluster:
                     raise next(iter(errors.values()))
                 causes.update((at, errors[at].message) for at in errors)
             if late:
-                raise UnavailableError(
+                raise rejection or UnavailableError(
                     ErrorCode.BROKER_NOT_AVAILABLE,
                     'no broker is available: ' +
                     '; '.join(list(causes.values())[:_CAUSES_MAX]),
@@ -340,7 +389,9 @@ class Cluster:
         running = node.role == _ROLE_BROKER and any(
             broker.id == node.node_id and broker.state == _BROKER_RUNNING
             for broker in cluster.brokers)
-        known = [*self._bootstrap, *brokers.values()]
+        # Brokers that must not get the credential are reached by relay.
+        known = [at for at in (*self._bootstrap, *brokers.values())
+                 if not self.login.given or self._is_private(at)]
         with self._lock:
             self.id, self.brokers = node.cluster_id, brokers
             self._nodes = {at: self._nodes.get(at) or _Node()

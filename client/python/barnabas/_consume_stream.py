@@ -1,8 +1,12 @@
-"""ConsumeStream: one call of Consume or Process, and its reading thread."""
+"""ConsumeStream: one call of Consume or Process, and its threads.
+
+One thread reads. Another renews the token, also while the application is busy.
+"""
 
 import collections
 import dataclasses
 import queue
+import threading
 import time
 from collections.abc import Callable, Collection
 from typing import Any
@@ -13,7 +17,7 @@ from . import _errors
 from ._api import Message, message_class
 from ._cluster import LOG, Cluster
 from ._error_code import ErrorCode
-from ._errors import Error, UnavailableError
+from ._errors import Error, PermissionDeniedError, UnavailableError
 from ._monitor import Monitor
 from ._partitions import TopicPartition
 from ._process import start_thread
@@ -29,6 +33,8 @@ _LEAVE_S = 10
 # How long a `delay` holds, and how often it is logged.
 _DELAY_S = 3.0
 _DELAY_LOG_S = 30.0
+# How soon the stream notices a token that another thread has got.
+_RENEW_S = 0.5
 
 
 def needs_controls(feature: str) -> Error:
@@ -104,6 +110,9 @@ class ConsumeStream:
         self._last_done: dict[str, Any] = {}
         # Why the stream has ended.
         self.error: Error | None = None
+        self._ended = threading.Event()
+        # The last token that the broker has got for this stream.
+        self._token = ''
 
         self.thread = start_thread('consumer',
                                    lambda: self._run(delay, deadline))
@@ -193,13 +202,31 @@ class ConsumeStream:
             if self.error:
                 return
             self._cluster.avoid(self._address)
-            self.error = error
+            self.error = self._with_grant(self._cluster.on_error(error))
+            self._ended.set()
             if self._call:
                 self._call.cancel()
             # Ends gRPC's thread that waits for requests.
             self.half_close()
             self._on_urgent()
             self._monitor.notify_all()
+
+    def _with_grant(self, error: Error) -> Error:
+        # On the command line, a final * would select other groups too.
+        if not self._open.topics or self._open.group.endswith('*'):
+            return error
+        names = [('topic', name) for name in self._open.topics]
+        return _errors.granted_by(
+            error, '--consumer', [*names, ('group', self._open.group)],
+            refused='read|describe')
+
+    def _renew(self) -> None:
+        login = self._cluster.login
+        while not self._ended.wait(min(max(login.due_in(), 0.05), _RENEW_S)):
+            login.refresh()
+            if login.token != self._token:
+                self._token = login.token
+                self.send(renew={'token': self._token})
 
     def _run(self, delay: float, deadline: float) -> None:
         try:
@@ -211,6 +238,7 @@ class ConsumeStream:
                     return
                 self._address = address
                 self._heard_at = time.monotonic()
+                self._token = self._cluster.login.token
                 self._call = self._cluster.start(
                     address, self._method, iter(self._requests.get, None))
             for response in self._call:
@@ -235,7 +263,10 @@ class ConsumeStream:
                 for each in self._cluster.call_at(
                         address, 'Discovery/DescribeTopics', _READY_S / 3,
                         topics=[{'name': name} for name in topics]).topics:
-                    if error := _errors.from_item(each):
+                    error = _errors.from_item(each)
+                    if isinstance(error, PermissionDeniedError):
+                        self.end(error)
+                    elif error:
                         LOG.warning('The consumer waits for a topic: %s', error)
             if pattern and not self._cluster.call_at(
                     address, 'TopicAdmin/ListTopics', _READY_S / 3,
@@ -282,6 +313,8 @@ class ConsumeStream:
         if self._open.manual_commit and not ready.has_controls:
             raise needs_controls('manual commits')
         self.ready, self.has_controls = True, ready.has_controls
+        if self._token:
+            start_thread('token', self._renew)
         # Older brokers send heartbeats regardless of the session timeout.
         self._silence_max = min(
             _HEARTBEATS * ready.heartbeat_ms,

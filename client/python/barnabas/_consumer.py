@@ -12,6 +12,7 @@ from ._api import (
 )
 from ._cluster import LOG, Cluster
 from ._errors import CommitError
+from ._login import Credential
 from ._loops import AsyncLoops, BlockingLoops, Iterating
 from ._member import Member, MemberOptions, OffsetReset, OnPartitions, Rebalance
 from ._monitor import blocking, run
@@ -40,7 +41,9 @@ class _ConsumerCore(Iterating[Member]):
                  records_max: int = 500, session_timeout: float = 15,
                  handling_timeout: float = 300,
                  reconnect_timeout: float = 300,
-                 tls: Tls | None = None) -> None:
+                 tls: Tls | None = None,
+                 credentials: Credential | None = None,
+                 allow_plaintext: bool = False) -> None:
         """Joins in the first loop. docs/python-reading.md has the options."""
         check_positive(records_max=records_max, session_timeout=session_timeout,
                        handling_timeout=handling_timeout,
@@ -71,7 +74,9 @@ class _ConsumerCore(Iterating[Member]):
             on_revoked=on_revoked, on_lost=on_lost, on_reset=on_reset)
 
         def create() -> tuple[Member, Callable[[], None]]:
-            member = Member(Cluster(bootstrap, tls), options, for_asyncio)
+            cluster = Cluster(bootstrap, tls, credentials, allow_plaintext,
+                              client_name)
+            member = Member(cluster, options, for_asyncio)
             return member, member.connection.release
         super().__init__(create, records_max, key_deserializer,
                          value_deserializer)

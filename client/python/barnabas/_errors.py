@@ -1,5 +1,8 @@
 """The exceptions of the package, and their conversion from the API's errors."""
 
+import re
+import shlex
+from collections.abc import Iterable
 from typing import Any
 
 import grpc
@@ -10,6 +13,9 @@ from ._error_code import RETRIABLE, ErrorCode
 
 class Error(Exception):
     """`code` is for programs. `message` and the next step `hint` are text."""
+
+    # The seconds to wait after QUOTA_EXCEEDED.
+    retry_after = 0.0
 
     def __init__(self, code: ErrorCode, message: str, hint: str = '') -> None:
         super().__init__(code, message, hint)
@@ -23,11 +29,11 @@ class Error(Exception):
 
 
 class NotFoundError(Error):
-    """The topic, partition, group or member does not exist."""
+    """The topic, partition, group, member or user does not exist."""
 
 
 class AlreadyExistsError(Error):
-    """The topic exists already."""
+    """The topic or user exists already."""
 
 
 class UnavailableError(Error):
@@ -56,6 +62,14 @@ class TlsError(Error):
     """The TLS files are unusable, or the settings do not fit the cluster."""
 
 
+class AuthenticationError(Error):
+    """The password or token is missing, unusable or not accepted."""
+
+
+class PermissionDeniedError(Error):
+    """The caller lacks a right. `hint` has the command that grants it."""
+
+
 _CLASSES: dict[ErrorCode, type[Error]] = {
     **dict.fromkeys(RETRIABLE, UnavailableError),
     ErrorCode.UNKNOWN_TOPIC: NotFoundError,
@@ -63,7 +77,14 @@ _CLASSES: dict[ErrorCode, type[Error]] = {
     ErrorCode.UNKNOWN_GROUP: NotFoundError,
     ErrorCode.UNKNOWN_MEMBER: NotFoundError,
     ErrorCode.TOPIC_ALREADY_EXISTS: AlreadyExistsError,
+    ErrorCode.UNKNOWN_USER: NotFoundError,
+    ErrorCode.USER_ALREADY_EXISTS: AlreadyExistsError,
+    ErrorCode.UNAUTHENTICATED: AuthenticationError,
+    ErrorCode.PERMISSION_DENIED: PermissionDeniedError,
+    ErrorCode.TOPIC_PERMISSION_DENIED: PermissionDeniedError,
 }
+_GRANT = re.compile(
+    r'(.*barnabas security acl create --allow .+?) --operation (\S+ --.+)')
 
 # A request that fails with one of these codes may have taken effect.
 IN_DOUBT = frozenset({
@@ -76,7 +97,36 @@ def from_message(error: Message) -> Error:
         code = ErrorCode(error.code)
     except ValueError:
         code = ErrorCode.UNSPECIFIED
-    return _CLASSES.get(code, Error)(code, error.message, error.hint)
+    result = _CLASSES.get(code, Error)(code, error.message, error.hint)
+    if code == ErrorCode.QUOTA_EXCEEDED:
+        result.retry_after = error.retry_after_ms / 1000
+    return result
+
+
+def granted_by(error: Error, right: str, names: Iterable[tuple[str, str]],
+               refused: str = '') -> Error:
+    """Returns a refusal with the command that allows the client's whole task.
+
+    The broker names only the right that it has checked first, often `describe`.
+    Its hint stays if a deny has decided, or if its flags after `--operation` do
+    not begin with the pattern `refused`.
+    """
+    found = _GRANT.fullmatch(error.hint)
+    if not (isinstance(error, PermissionDeniedError) and found and
+            re.match(refused, found[2])):
+        return error
+    flags = [f'--{kind}{"=" if name[:1] == "-" else " "}{shlex.quote(name)}'
+             for kind, name in names]
+    return PermissionDeniedError(error.code, error.message,
+                                 ' '.join([found[1], right, *flags]))
+
+
+def for_producer(error: Error, topic: str) -> Error:
+    return granted_by(error, '--producer', [('topic', topic)])
+
+
+def for_reader(error: Error, topic: str) -> Error:
+    return granted_by(error, '--operation read', [('topic', topic)])
 
 
 def from_item(item: Message) -> Error | None:

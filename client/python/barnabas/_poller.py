@@ -16,9 +16,14 @@ from typing import Any
 
 from . import _errors, _offsets
 from ._api import Message, Position, optional, readable_end
-from ._cluster import LOG, OVERDUE_S, Cluster, answer_of, backoff
+from ._cluster import LOG, OVERDUE_S, Cluster, backoff
 from ._error_code import ErrorCode
-from ._errors import Error, NotFoundError, UnavailableError
+from ._errors import (
+    Error,
+    NotFoundError,
+    PermissionDeniedError,
+    UnavailableError,
+)
 from ._loops import CHECK_S, Source, Step
 
 # How long a leader waits for new records, and how much longer it may take.
@@ -91,8 +96,12 @@ class Poller(Source):
             for number, offset in parent.positions().items()}
 
     async def open(self) -> None:
-        if not self._partitions:
+        if self._partitions:
+            return
+        try:
             self._partitions = await self.monitor.call(self._find_partitions)
+        except PermissionDeniedError as error:
+            raise _errors.for_reader(error, self._options.topic) from None
 
     def _find_partitions(self) -> dict[int, _Partition]:
         options = self._options
@@ -150,6 +159,8 @@ class Poller(Source):
 
     async def step(self, wait: float) -> Step:
         await self.open()
+        if self.cluster.login.due_in() <= 0:
+            await self.monitor.call(self.cluster.login.refresh)
         if time.monotonic() >= self._refresh_at:
             self._on_described(await self.monitor.call(self._describe))
         self.check_at = time.monotonic() + CHECK_S
@@ -165,7 +176,7 @@ class Poller(Source):
         for partition in self._partitions.values():
             if partition.error:
                 error, partition.error = partition.error, None
-                raise error
+                raise _errors.for_reader(error, self._options.topic)
         if self._arrived:
             self._begin_next()
             return Step.WORKED
@@ -288,7 +299,7 @@ class Poller(Source):
             asked = {number: each for number, each in self._wanted().items()
                      if poll.offsets.get(number) == each.offset}
             try:
-                answer = answer_of(poll.future, poll.address, 0)
+                answer = self.cluster.answer_of(poll.future, poll.address, 0)
             except Error as error:
                 for partition in asked.values():
                     self._on_failure(partition, error)
@@ -328,7 +339,8 @@ class Poller(Source):
             partition.failing_since = now
         partition.failures += 1
         partition.caught_up = False
-        partition.retry_at = now + backoff(partition.failures)
+        partition.retry_at = now + max(backoff(partition.failures),
+                                       error.retry_after)
         self._refresh_at = min(self._refresh_at, partition.retry_at)
         if now - partition.failing_since >= patience:
             partition.error, partition.failures = error, 0

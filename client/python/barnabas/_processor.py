@@ -12,6 +12,7 @@ from ._cluster import LOG, Cluster, backoff
 from ._consume_stream import ConsumeStream, Frame
 from ._error_code import ErrorCode
 from ._errors import CommitError, DeserializationError, Error, UnavailableError
+from ._login import Credential
 from ._monitor import Monitor
 from ._outputs import Headers, Outputs
 from ._records import Cursor, Deserializer, Record
@@ -43,7 +44,10 @@ class Processor:
                  idle_timeout: float | None = None,
                  handling_timeout: float = 300,
                  reconnect_timeout: float = 120,
-                 tls: Tls | None = None) -> None:
+                 tls: Tls | None = None,
+                 credentials: Credential | None = None,
+                 allow_plaintext: bool = False,
+                 client_name: str = 'barnabas-python') -> None:
         check_positive(idle_timeout=idle_timeout,
                        handling_timeout=handling_timeout,
                        reconnect_timeout=reconnect_timeout)
@@ -51,12 +55,13 @@ class Processor:
             'group': group, 'begin': encode_position(begin),
             'topics': [topics] if isinstance(topics, str) else topics,
             'done_timeout_ms': math.ceil(handling_timeout * 1000),
-            'consumer_id': str(uuid.uuid4()), 'client_name': 'barnabas-python'})
+            'consumer_id': str(uuid.uuid4()), 'client_name': client_name})
         self._deserializers = key_deserializer, value_deserializer
         self._serializers = key_serializer, value_serializer
         self._idle_timeout = idle_timeout
         self._reconnect_timeout = reconnect_timeout
-        self._cluster = Cluster(bootstrap, tls)
+        self._cluster = Cluster(bootstrap, tls, credentials, allow_plaintext,
+                                client_name)
         self._monitor = Monitor(for_asyncio=False)
         self._stream: ConsumeStream | None = None
         self._closed = False

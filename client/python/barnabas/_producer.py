@@ -16,6 +16,7 @@ from ._batch import RECORD_MEMORY, Delivery, OnDelivery
 from ._cluster import LOG, Cluster
 from ._error_code import ErrorCode
 from ._errors import BufferFullError, Error
+from ._login import Credential
 from ._monitor import blocking, run
 from ._outputs import Headers, Value, header_fields, to_bytes
 from ._process import EngineSlot
@@ -81,7 +82,10 @@ class ProducerCore:
                  compression: Compression | None = None,
                  key_serializer: Serializer | None = None,
                  value_serializer: Serializer | None = None,
-                 tls: Tls | None = None) -> None:
+                 tls: Tls | None = None,
+                 credentials: Credential | None = None,
+                 allow_plaintext: bool = False,
+                 client_name: str = 'python') -> None:
         """Connects on first use. docs/python-producing.md has the options."""
         check_positive(
             linger=linger or None, batch_bytes=batch_bytes,
@@ -108,7 +112,9 @@ class ProducerCore:
         def create() -> tuple[Sender, Callable[[], None]]:
             # The tasks of a parent process do not run in its child.
             lines.clear()
-            sender = Sender(Cluster(bootstrap, tls), options, for_asyncio)
+            cluster = Cluster(bootstrap, tls, credentials, allow_plaintext,
+                              client_name)
+            sender = Sender(cluster, options, for_asyncio)
             return sender, sender.release
         # No function refers to `self`, so that a dropped producer is released.
         slot = self._slot = EngineSlot(create)

@@ -5,6 +5,7 @@ from collections.abc import Callable, Iterable, Sequence
 from . import _offsets
 from ._api import Position, check_positive, encode_position
 from ._cluster import Cluster
+from ._login import Credential
 from ._loops import AsyncLoops, BlockingLoops, Iterating
 from ._monitor import blocking, run
 from ._offsets import OffsetRange
@@ -21,7 +22,10 @@ class _ReaderCore(Iterating[Poller]):
                  key_deserializer: Deserializer | None = None,
                  value_deserializer: Deserializer | None = None,
                  records_max: int = 500, reconnect_timeout: float = 300,
-                 tls: Tls | None = None) -> None:
+                 tls: Tls | None = None,
+                 credentials: Credential | None = None,
+                 allow_plaintext: bool = False,
+                 client_name: str = 'python') -> None:
         """Finds `begin` and `end` in `with`, or else on first use."""
         check_positive(reconnect_timeout=reconnect_timeout)
         if not isinstance(topic, str):
@@ -40,7 +44,9 @@ class _ReaderCore(Iterating[Poller]):
 
         def create() -> tuple[Poller, Callable[[], None]]:
             nonlocal last
-            poller = Poller(Cluster(bootstrap, tls), options, for_asyncio)
+            cluster = Cluster(bootstrap, tls, credentials, allow_plaintext,
+                              client_name)
+            poller = Poller(cluster, options, for_asyncio)
             if last:
                 poller.inherit(last)
             last = poller

@@ -122,7 +122,7 @@ class SendQueue:
             self.needs_identity = out_of_sequence
             self._last_error = error
             self.failures += 1
-            self.retry_at = now + backoff(self.failures)
+            self.retry_at = now + max(backoff(self.failures), error.retry_after)
         elif batch.in_doubt:
             self.fail_first(error)
         elif refused and not self.gapless:
@@ -167,6 +167,7 @@ class SendQueue:
                 f'within {timeout} s: {error.message}', error.hint))
 
     def fail_first(self, error: Error) -> None:
+        error = _errors.for_producer(error, self.topic)
         if self.batches[0].in_doubt or self.in_flight:
             error = _errors.outcome_unknown(error, 'the record')
             self.needs_identity = True

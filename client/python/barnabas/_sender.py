@@ -22,9 +22,14 @@ from ._api import (
     message_class,
 )
 from ._callbacks import DeliveryCallbacks
-from ._cluster import LOG, OVERDUE_S, Cluster, Route, answer_of, backoff
+from ._cluster import LOG, OVERDUE_S, Cluster, Route, backoff
 from ._error_code import ErrorCode
-from ._errors import Error, NotFoundError
+from ._errors import (
+    AuthenticationError,
+    Error,
+    NotFoundError,
+    PermissionDeniedError,
+)
 from ._monitor import Monitor
 from ._offsets import NOT_FOUND_S
 from ._record_batch import BatchEncoder
@@ -183,6 +188,7 @@ class Sender:
         # A log handler may use this producer, so the lock is not held.
         if warning:
             LOG.warning('%s', warning)
+        self._cluster.login.refresh()
         self._cluster.check_routes()
         for call in due:
             self._start(call)
@@ -251,7 +257,8 @@ class Sender:
     def _finish(self, call: _Call, now: float) -> None:
         """A queue is no longer in flight if its topic was created again."""
         try:
-            results = answer_of(call.future, call.route.address, 0).results
+            results = self._cluster.answer_of(call.future, call.route.address,
+                                              0).results
         except Error as error:
             for queue in call.queues:
                 if queue.in_flight:
@@ -324,12 +331,24 @@ class Sender:
             if self._wants_identity:
                 self._renew_identity()
             self._metadata_error = None
+        except (AuthenticationError, PermissionDeniedError) as error:
+            self._fail_waiting(error)
         except Error as error:
             # Records report it if they expire.
             self._metadata_error = error
         with self.monitor:
             self.monitor.notify_all()
         self._cluster.pause(_REFRESH_GAP_S)
+
+    def _fail_waiting(self, error: Error) -> None:
+        """Fails the records that cannot be sent without the refused call."""
+        with self.monitor:
+            self._wants_identity = False
+            for queue in self.buffer.active:
+                if not queue.in_flight and (queue.needs_identity or
+                                            queue.leader is None):
+                    while queue.batches:
+                        queue.fail_first(error)
 
     def _renew_identity(self) -> None:
         new = self._cluster.call(
@@ -350,6 +369,8 @@ class Sender:
         failures = 0
         while True:
             error = self._describe_topics([name], timeout)
+            if isinstance(error, PermissionDeniedError):
+                raise _errors.for_producer(error, name)
             if not error:
                 count = len(topics[name].queues)
                 if partition < count:

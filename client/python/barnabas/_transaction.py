@@ -12,7 +12,12 @@ from . import _errors
 from ._api import Message, check_positive
 from ._cluster import Cluster, backoff
 from ._error_code import ErrorCode
-from ._errors import Error, OutcomeUnknownError, UnavailableError
+from ._errors import (
+    Error,
+    OutcomeUnknownError,
+    PermissionDeniedError,
+    UnavailableError,
+)
 from ._outputs import Headers, Outputs, Serializers
 
 # A broker needs at most 10 s for a write.
@@ -39,8 +44,13 @@ class Writer:
             name, last = f'python-{uuid.uuid4()}', 0
         # After an error the id is not used again, so that an attempt that is
         # still on its way cannot be taken for the next write.
-        response = self._repeat(timeout, transactional_id=name,
-                                sequence=last + 1, batches=batches)
+        try:
+            response = self._repeat(timeout, transactional_id=name,
+                                    sequence=last + 1, batches=batches)
+        except PermissionDeniedError as error:
+            raise _errors.granted_by(
+                error, '--operation write', [('transactional-id', 'python-*')],
+                refused='write --transactional-id') from None
         with self._lock:
             self._idle.append((os.getpid(), name, last + 1))
         return response
@@ -60,7 +70,7 @@ class Writer:
             except Error as error:
                 in_doubt |= bool(address) and error.code in _errors.IN_DOUBT
                 failures += 1
-                delay = backoff(failures)
+                delay = max(backoff(failures), error.retry_after)
                 passes = (isinstance(error, UnavailableError) or
                           error.code == ErrorCode.TRANSACTION_ABORTED)
                 if passes and time.monotonic() + delay < deadline:

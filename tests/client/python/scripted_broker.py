@@ -57,6 +57,8 @@ class ScriptedBroker(grpc.GenericRpcHandler):
         self.topic = {'partitions': [{'leader': 1}]}
         # The `open` frame of each Consume stream.
         self.openings = []
+        # The headers of each call.
+        self.headers = []
         self.server = grpc.server(concurrent.futures.ThreadPoolExecutor(8),
                                   handlers=[self])
         self.port = self.server.add_insecure_port('127.0.0.1:0')
@@ -64,6 +66,7 @@ class ScriptedBroker(grpc.GenericRpcHandler):
         self.server.start()
 
     def service(self, details):
+        self.headers.append(dict(details.invocation_metadata))
         name = details.method.split('/')[-1]
         if not hasattr(self, name):
             return None

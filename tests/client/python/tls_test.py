@@ -71,7 +71,7 @@ class TlsTest(unittest.TestCase):
         with Consumer(self.address, 'orders', group='a',
                       tls=self.tls) as consumer:
             self.assertEqual(b'one', next(iter(consumer)).value)
-        [program] = code_blocks(GUIDE, 'py')
+        program = code_blocks(GUIDE, 'py')[0]
         self.assertIn(b'orders', subprocess.check_output([
             sys.executable, '-c',
             program.replace('localhost:9292', self.address)]))
