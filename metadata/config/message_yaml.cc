@@ -24,6 +24,8 @@ using google::protobuf::FieldDescriptor;
 using google::protobuf::Message;
 using google::protobuf::Reflection;
 
+// With aliases, a short text could repeat a large map very often.
+constexpr size_t kMapsInListMax = 32;
 constexpr char kNullRemark[] = "; in YAML, ~ and null mean no value";
 
 // The position of an error, and the list to which it is added.
@@ -130,8 +132,10 @@ void SetScalar(const FieldDescriptor& field, const std::string& name,
 // Traverses a YAML tree and fills the message.
 class YamlReader {
  public:
-  YamlReader(std::string_view file, std::vector<std::string>& faults)
-      : file_(file), faults_(faults) {}
+  // Without `lines`, errors name only `file`.
+  YamlReader(std::string_view file, std::vector<std::string>& faults,
+             bool lines = true)
+      : file_(file), lines_(lines), faults_(faults) {}
 
   void ReadMap(const YAML::Node& node, const std::string& path,
                Message& message) {
@@ -163,12 +167,41 @@ class YamlReader {
     }
   }
 
+  void ReadList(const FieldDescriptor& field, const YAML::Node& node,
+                const std::string& name, Message& message) {
+    const bool maps = field.cpp_type() == FieldDescriptor::CPPTYPE_MESSAGE;
+    if (!node.IsSequence()) {
+      At(node).Fault(absl::StrCat("\"", name, "\" must be a list: ",
+                                  maps ? "[{key: value}]" : "[a, b]"));
+      return;
+    }
+    if (maps && node.size() > kMapsInListMax) {
+      return At(node).Fault(absl::StrCat("\"", name, "\" has more than ",
+                                         kMapsInListMax, " items"));
+    }
+    for (const YAML::Node& item : node) {
+      if (maps) {
+        const Reflection* reflection = message.GetReflection();
+        const int index = reflection->FieldSize(message, &field);
+        ReadMap(item, absl::StrCat(name, "[", index, "]."),
+                *reflection->AddMessage(&message, &field));
+      } else if (item.IsScalar()) {
+        SetScalar(field, name, item.Scalar(), message, At(item));
+      } else {
+        At(item).Fault(absl::StrCat("\"", name,
+                                    "\" must be a list of single values",
+                                    item.IsNull() ? kNullRemark : ""));
+      }
+    }
+  }
+
  private:
   static std::string Name(const std::string& path) {
     return path.substr(0, path.size() - 1);
   }
 
   Place At(const YAML::Node& node) {
+    if (!lines_) return Place(file_, faults_);
     return Place(absl::StrCat(file_, ":", node.Mark().line + 1), faults_);
   }
 
@@ -177,7 +210,8 @@ class YamlReader {
     if (field.is_repeated()) return ReadList(field, node, name, message);
     if (field.cpp_type() == FieldDescriptor::CPPTYPE_MESSAGE) {
       // "key:" without a value is ignored, unless the key alone has a meaning.
-      if (node.IsNull() && field.name() == "kafka")
+      if (node.IsNull() &&
+          (field.name() == "kafka" || field.name() == "authentication"))
         message.GetReflection()->MutableMessage(&message, &field);
       if (node.IsNull()) return;
       return ReadMap(
@@ -192,24 +226,8 @@ class YamlReader {
     SetScalar(field, name, node.Scalar(), message, At(node));
   }
 
-  void ReadList(const FieldDescriptor& field, const YAML::Node& node,
-                const std::string& name, Message& message) {
-    if (!node.IsSequence()) {
-      At(node).Fault(absl::StrCat("\"", name, "\" must be a list: [a, b]"));
-      return;
-    }
-    for (const YAML::Node& item : node) {
-      if (item.IsScalar()) {
-        SetScalar(field, name, item.Scalar(), message, At(item));
-      } else {
-        At(item).Fault(absl::StrCat("\"", name,
-                                    "\" must be a list of single values",
-                                    item.IsNull() ? kNullRemark : ""));
-      }
-    }
-  }
-
   const std::string file_;
+  const bool lines_;
   std::vector<std::string>& faults_;
 };
 
@@ -236,7 +254,8 @@ bool MergeYaml(std::string_view file, std::string_view text,
 void MergeOverride(std::string_view assignment,
                    google::protobuf::Message& message,
                    std::vector<std::string>& faults) {
-  const Place place(absl::StrCat("--set ", AsAbsl(assignment)), faults);
+  const std::string where = absl::StrCat("--set ", AsAbsl(assignment));
+  const Place place(where, faults);
   const size_t equals = assignment.find('=');
   if (equals == std::string_view::npos) {
     return place.Fault("write it as key=value");
@@ -266,6 +285,13 @@ void MergeOverride(std::string_view assignment,
     return SetScalar(*field, name, value, *owner, place);
   }
   owner->GetReflection()->ClearField(owner, field);
+  if (field->cpp_type() == FieldDescriptor::CPPTYPE_MESSAGE && !value.empty()) {
+    const absl::StatusOr<YAML::Node> list = LoadYamlDocument(value);
+    if (!list.ok())
+      return place.Fault(absl::StrCat("line ", list.status().message()));
+    return YamlReader(where, faults, /*lines=*/false)
+        .ReadList(*field, *list, name, *owner);
+  }
   const std::vector<std::string> items = absl::StrSplit(value, ',');
   for (const std::string& item : items) {
     if (!item.empty()) SetScalar(*field, name, item, *owner, place);

@@ -26,7 +26,8 @@ bool MergeYaml(std::string_view file, std::string_view text,
                std::vector<std::string>& faults);
 
 // Sets one field, for example "listeners.client.bind=0.0.0.0:9292". For a list,
-// the value contains all items, separated by commas.
+// the value contains all items, separated by commas. A list of maps is
+// written in YAML: "[{a: 1}, {a: 2}]".
 void MergeOverride(std::string_view assignment,
                    google::protobuf::Message& message,
                    std::vector<std::string>& faults);

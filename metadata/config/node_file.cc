@@ -11,6 +11,7 @@
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_replace.h"
 #include "metadata/config/address.h"
+#include "metadata/config/authentication.h"
 #include "metadata/config/message_yaml.h"
 #include "proto/types/error.h"
 #include "proto/types/text.h"
@@ -128,6 +129,8 @@ bool CheckTls(Config& config, Faults& faults) {
                  faults);
   CheckTlsChoice("tls.client_certificates", tls.client_certificates(),
                  {"require", "optional"}, faults);
+  CheckTlsChoice("tls.principal", tls.principal(), {"subject", "common_name"},
+                 faults);
   return config.insecure() || tls.mode() == "require";
 }
 
@@ -236,10 +239,36 @@ std::set<int32_t> CheckCluster(const v1::NodeCluster& cluster, Faults& faults) {
 
 void CheckLog(const v1::NodeLog& log, Faults& faults) {
   CheckPath("log.directory", log.directory(), faults);
+  CheckPath("log.audit_file", log.audit_file(), faults);
   if (log.verbosity() < 0 || log.verbosity() > kVerbosityMax) {
     faults.Add(absl::StrCat("\"log.verbosity\" is ", log.verbosity(),
                             ", not in 0…", kVerbosityMax));
   }
+}
+
+void CheckAuthentication(const v1::NodeAuthentication& section,
+                         Faults& faults) {
+  for (const std::string& fault : AuthenticationFaults(section))
+    faults.Add(fault);
+  for (int i = 0; i < section.issuers_size(); ++i) {
+    const v1::TokenIssuer& issuer = section.issuers(i);
+    CheckPath(KeyOfIssuer(i, "keys_file"), issuer.keys_file(), faults);
+    CheckPath(KeyOfIssuer(i, "ca_file"), issuer.ca_file(), faults);
+    CheckPath(KeyOfIssuer(i, "bearer_file"), issuer.bearer_file(), faults);
+  }
+}
+
+// The HTTP listener takes no passwords or tokens, so it keeps its default.
+void MakeCertificatesOptional(v1::NodeListeners& listeners) {
+  const auto change = [](v1::ListenerConfig* listener) {
+    if (listener->tls().client_certificates().empty())
+      listener->mutable_tls()->set_client_certificates("optional");
+  };
+  change(listeners.mutable_client());
+  if (listeners.has_external()) change(listeners.mutable_external());
+  if (listeners.has_kafka()) change(listeners.mutable_kafka());
+  if (listeners.has_kafka_external())
+    change(listeners.mutable_kafka_external());
 }
 
 void CheckSnapshots(v1::ControllerSnapshots& snapshots, Faults& faults) {
@@ -265,7 +294,11 @@ NodeClusterAccess AccessOf(const NodeFile& file, Faults& faults) {
   if (!Merge(file, config, faults)) return {};
   CheckCluster(config.cluster(), faults);
   CheckTls(config, faults);
-  return {config.cluster(), config.tls()};
+  // A tool may run on a host whose name does not give the id.
+  Faults of_id(file.name);
+  CheckNodeId(file.host_name, *config.mutable_node(), of_id);
+  return {config.cluster(), config.tls(),
+          of_id.list().empty() ? config.node().id() : 0};
 }
 
 }  // namespace
@@ -288,6 +321,11 @@ absl::StatusOr<v1::BrokerNodeConfig> ParseBrokerNode(const NodeFile& file) {
   Faults faults(file.name);
   if (!Merge(file, config, faults)) return faults.Finish("barnabas-broker");
   CheckNodeId(file.host_name, *config.mutable_node(), faults);
+  if (config.has_authentication()) {
+    CheckAuthentication(config.authentication(), faults);
+    if (config.has_tls() && config.tls().client_certificates().empty())
+      MakeCertificatesOptional(*config.mutable_listeners());
+  }
   const bool remote = CheckTls(config, faults);
   if (config.node().data_dirs_size() != 1 ||
       config.node().data_dirs(0).empty()) {

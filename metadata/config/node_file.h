@@ -11,6 +11,7 @@
 #ifndef BARNABAS_METADATA_CONFIG_NODE_FILE_H_
 #define BARNABAS_METADATA_CONFIG_NODE_FILE_H_
 
+#include <cstdint>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -40,6 +41,8 @@ absl::StatusOr<v1::ControllerNodeConfig> ParseControllerNode(
 struct NodeClusterAccess {
   v1::NodeCluster cluster;
   v1::NodeTls tls;
+  // 0 if the file and the host name do not give a valid one.
+  int32_t node_id = 0;
 };
 // Takes the file of a broker or a controller, and validates only these parts.
 absl::StatusOr<NodeClusterAccess> ParseNodeCluster(const NodeFile& file);
