@@ -2,10 +2,13 @@
 
 #include <glog/logging.h>
 
+#include <algorithm>
+
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "broker/kafka/connection.h"
 #include "broker/kafka/errors.h"
+#include "broker/kafka/request_charge.h"
 #include "proto/kafka/discovery_messages.h"
 #include "proto/types/error.h"
 #include "proto/types/text.h"
@@ -16,6 +19,9 @@ namespace {
 
 constexpr size_t kLoggedNameBytesMax = 100;
 constexpr size_t kLoggedMessageBytesMax = 1000;
+// A client pauses for the time in a response, also if the quota is raised
+// meanwhile. The connection waits for the rest of a longer debt.
+constexpr absl::Duration kThrottleTimeMax = absl::Minutes(1);
 
 }  // namespace
 
@@ -44,9 +50,6 @@ KafkaCall::~KafkaCall() {
 const KafkaContext& KafkaCall::context() const {
   return connection_->server().context();
 }
-const access::Caller& KafkaCall::caller() const {
-  return connection_->caller();
-}
 env::EventLoop& KafkaCall::loop() const { return connection_->loop(); }
 env::EventLoop& KafkaCall::reading_loop() const {
   return *context().reading->At(std::hash<std::string>()(connection_->peer()));
@@ -61,8 +64,7 @@ void KafkaCall::OnInterrupt(absl::AnyInvocable<void()> end) {
 
 kafka::Error KafkaCall::ErrorOf(const absl::Status& status, bool by_id) const {
   if (status.ok()) return kafka::Error::kNone;
-  const kafka::Error error =
-      KafkaErrorOf(CodeOf(status), api(), version(), by_id);
+  const kafka::Error error = KafkaErrorOf(status, api(), version(), by_id);
   if (error == kafka::Error::kUnknownServerError) Log(status);
   return Count(error);
 }
@@ -80,6 +82,17 @@ void KafkaCall::Log(const absl::Status& status) const {
       connection_->peer(),
       absl::StrCat(AsAbsl(api().name), " of ", DescribeClient(client_id()),
                    ": ", absl::Utf8SafeCHexEscape(message)));
+}
+
+void KafkaCall::ChargeFetched(int64_t bytes) {
+  if (header_.quota_use != QuotaUse::kNone)
+    Charge(context(), caller(), access::QuotaKind::kConsumerBytes, bytes);
+}
+
+int32_t KafkaCall::ThrottleTimeMs() const {
+  if (header_.quota_use == QuotaUse::kNone) return 0;
+  return static_cast<int32_t>(absl::ToInt64Milliseconds(std::min(
+      DebtOf(context(), caller(), header_.quota_use), kThrottleTimeMax)));
 }
 
 kafka::Encoder KafkaCall::BeginResponse() const {

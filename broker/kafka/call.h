@@ -29,6 +29,10 @@ class FetchState;
 class KafkaConnection;
 struct OutgoingRecords;
 
+// What a request uses of its caller's quotas. Produced and fetched bytes count
+// in addition to the request.
+enum class QuotaUse { kNone, kRequest, kProducedBytes, kFetchedBytes };
+
 class KafkaCall {
  public:
   struct Header {
@@ -37,6 +41,9 @@ class KafkaCall {
     int32_t correlation_id = 0;
     // Valid UTF-8.
     std::string client_id = {};
+    std::shared_ptr<const access::Caller> caller = nullptr;
+    // kNone while the cluster has no quota.
+    QuotaUse quota_use = QuotaUse::kNone;
   };
 
   // `number` counts the requests of the connection.
@@ -48,7 +55,8 @@ class KafkaCall {
   KafkaCall& operator=(const KafkaCall&) = delete;
 
   const KafkaContext& context() const;
-  const access::Caller& caller() const;
+  // It does not change during the call.
+  const access::Caller& caller() const { return *header_.caller; }
   const kafka::Api& api() const { return *header_.api; }
   kafka::Version version() const { return header_.version; }
   const std::string& client_id() const { return header_.client_id; }
@@ -70,13 +78,23 @@ class KafkaCall {
   // number of such lines is limited.
   void Log(const absl::Status& status) const;
 
-  // `records` has one element for each Records::inserted in the response.
+  // Charges the records of a response to the caller. Call it before Reply.
+  void ChargeFetched(int64_t bytes);
+
+  // Sets `throttle_time_ms`. `records` has one element for each
+  // Records::inserted in the response.
   template <typename Response>
   void Reply(const Response& response,
              std::vector<OutgoingRecords>* records = nullptr) {
     kafka::Encoder encoder = BeginResponse();
-    const bool encoded = encoder.Encode(response);
-    Send(encoder, encoded, records);
+    if constexpr (requires { response.throttle_time_ms; }) {
+      if (const int32_t time_ms = ThrottleTimeMs(); time_ms > 0) {
+        Response throttled = response;
+        throttled.throttle_time_ms = time_ms;
+        return Send(encoder, encoder.Encode(throttled), records);
+      }
+    }
+    Send(encoder, encoder.Encode(response), records);
   }
   // Ends a call that has no response.
   void Skip();
@@ -85,6 +103,8 @@ class KafkaCall {
 
   // Call these on the loop. The fetches of a connection share one state.
   FetchState& fetch_state();
+  // For SASL, which changes the state of the connection.
+  KafkaConnection& connection() const { return *connection_; }
   // Lets the other connections of the loop have their turn, and then runs
   // `rest`. No further request of this connection begins before that.
   void Defer(env::Task rest);
@@ -93,6 +113,7 @@ class KafkaCall {
   void OnInterrupt(absl::AnyInvocable<void()> end);
 
  private:
+  int32_t ThrottleTimeMs() const;
   kafka::Encoder BeginResponse() const;
   void Send(kafka::Encoder& encoder, bool encoded,
             std::vector<OutgoingRecords>* records);

@@ -1,9 +1,12 @@
 #include "broker/kafka/connection.h"
 
+#include <glog/logging.h>
+
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
 #include "broker/kafka/call.h"
+#include "broker/kafka/errors.h"
 #include "broker/kafka/fetch_state.h"
 #include "proto/kafka/discovery_messages.h"
 #include "proto/kafka/wire.h"
@@ -19,10 +22,19 @@ constexpr int64_t kUnsentBytesMax = kMiB;
 constexpr int kRequestsPerTurn = 64;
 constexpr int kReceivesPerTurn = 4;
 
-std::string HostOfSocketPeer(const std::string& peer) {
-  const std::string host = peer.substr(0, peer.rfind(':'));
-  return host.starts_with('[') ? host.substr(1, host.size() - 2) : host;
-}
+// The fields that the header of a request has in all versions.
+struct RequestHeader {
+  explicit RequestHeader(kafka::Reader& in)
+      : key(in.Int<int16_t>()),
+        version(in.Int<kafka::Version>()),
+        correlation_id(in.Int<int32_t>()),
+        client_id(in.Bytes(std::max<int16_t>(in.Int<int16_t>(), 0))) {}
+
+  int16_t key;
+  kafka::Version version;
+  int32_t correlation_id;
+  std::string_view client_id;
+};
 
 }  // namespace
 
@@ -33,11 +45,10 @@ KafkaConnection::KafkaConnection(KafkaServer* server, env::EventLoop* loop,
     : server_(server),
       loop_(loop),
       peer_(std::move(peer)),
-      caller_{server->context().listener, HostOfSocketPeer(peer_), "",
-              ++*server->context().connections},
       socket_(std::move(socket)),
       on_closed_(std::move(on_closed)),
-      reader_(server->context().buffers) {}
+      reader_(server->context().buffers),
+      login_(&server->context(), peer_) {}
 
 KafkaConnection::~KafkaConnection() = default;
 
@@ -95,52 +106,112 @@ void KafkaConnection::Advance(bool readable) {
 }
 
 bool KafkaConnection::TryBegin() {
-  if (draining_ || deferred_) return false;
+  if (draining_ || deferred_ || sasl_reply_ != nullptr || quota_timer_ != 0)
+    return false;
+  Identify();
+  using Input = RequestReader::Input;
+  const bool bare = login_.ExpectsBareMessage();
+  reader_.Expect(bare                  ? Input::kBareSaslMessage
+                 : login_.IsAccepted() ? Input::kRequest
+                                       : Input::kLoginRequest);
   const std::optional<std::string_view> request = reader_.Peek();
   if (!request.has_value()) {
     const absl::Status size = reader_.CheckSize();
     if (!size.ok()) {
-      draining_ = true;
-      slots_.push_back({0, Completion{.close = std::string(size.message())}});
-      Interrupt();
+      EndAfterResponses(std::string(size.message()));
     } else if (const int64_t bytes = reader_.NeededReservation();
                bytes > 0 && !reserving_) {
-      Reserve(bytes);
+      // A request that waits for a quota must not keep memory from others.
+      if (TryAdmit(reader_.PeekLarge(), bytes)) Reserve(bytes);
     }
     return false;
   }
   if (writer_.unsent_bytes() > kUnsentBytesMax) return false;
   const KafkaServer::Row* const row =
-      server_->Find(kafka::Reader(*request).Int<int16_t>());
+      bare ? nullptr : server_->Find(kafka::Reader(*request).Int<int16_t>());
   if (!slots_.empty()) {
     if (row != last_row_) Interrupt();
     if (row == nullptr || last_row_ == nullptr ||
-        row->overlap == Overlap::kNone || row->overlap != last_row_->overlap ||
+        row->traits.overlap == Overlap::kNone ||
+        row->traits.overlap != last_row_->traits.overlap ||
         slots_.size() >= kOpenRequestsMax ||
         open_bytes_ + std::ssize(*request) > kOpenRequestBytesMax)
       return false;
   }
-  Begin(row, *request);
+  if (bare) {
+    BeginBareSasl(*request);
+  } else {
+    if (!TryAdmit(*request, std::ssize(*request))) return false;
+    Begin(row, *request);
+  }
   reader_.Pop();
   return true;
 }
 
-void KafkaConnection::Begin(const KafkaServer::Row* row,
-                            std::string_view request) {
-  const uint64_t number = first_slot_ + slots_.size();
-  if (number == 0) caller_.principal = socket_->Principal();
-  slots_.push_back({.request_bytes = std::ssize(request)});
-  open_bytes_ += std::ssize(request);
+void KafkaConnection::Identify() {
+  if (identified_) return;
+  // A request proves that the first handshake is over, also if the socket
+  // reports another one, such as an update of its keys.
+  if (socket_->InHandshake() && !reader_.Peek().has_value() &&
+      reader_.NeededReservation() == 0)
+    return;
+  identified_ = true;
+  login_.SetCertificate(socket_->Principal(server_->context().common_name));
+}
+
+bool KafkaConnection::TryAdmit(std::string_view head, int64_t bytes) {
+  if (!charge_.has_value()) {
+    kafka::Reader in(head);
+    const RequestHeader header(in);
+    const KafkaServer::Row* const row = server_->Find(header.key);
+    // Begin refuses it, unless the rest of the header arrives before.
+    if (row == nullptr || !in.valid()) return true;
+    CHECK(identified_) << "a client is identified before its request";
+    const image::ClusterImage image = server_->context().table->image();
+    const absl::Status admitted = login_.Admit(*row, image.rules());
+    if (!admitted.ok()) {
+      EndAfterResponses(absl::StrCat(AsAbsl(row->api->name), " of ",
+                                     DescribeClient(header.client_id), ": ",
+                                     *KafkaMessageOf(admitted)));
+      return false;
+    }
+    charge_.emplace(
+        &server_->context(), login_.CallerOf(*row, header.client_id),
+        image.rules().quotas.empty() ? QuotaUse::kNone : row->traits.quota_use,
+        bytes);
+  }
+  const absl::Duration wait = charge_->Wait();
+  if (wait == absl::ZeroDuration()) return true;
+  quota_timer_ = loop_->After(absl::Ceil(wait, absl::Microseconds(1)),
+                              [self = shared_from_this()] {
+                                self->quota_timer_ = 0;
+                                self->Advance(/*readable=*/false);
+                              });
+  return false;
+}
+
+uint64_t KafkaConnection::AddSlot(const KafkaServer::Row* row, int64_t bytes) {
+  slots_.push_back({.request_bytes = bytes});
+  open_bytes_ += bytes;
   last_row_ = row;
   idle_seconds_ = arrival_seconds_ = 0;
+  return first_slot_ + slots_.size() - 1;
+}
 
+void KafkaConnection::Begin(const KafkaServer::Row* row,
+                            std::string_view request) {
+  const uint64_t number = AddSlot(row, std::ssize(request));
   kafka::Reader in(request);
-  const auto key = in.Int<int16_t>();
-  const auto version = in.Int<kafka::Version>();
+  const auto [key, version, correlation_id, client_id] = RequestHeader(in);
   KafkaCall::Header header{.api = row == nullptr ? nullptr : row->api,
                            .version = version,
-                           .correlation_id = in.Int<int32_t>()};
-  header.client_id = ToUtf8(in.Bytes(std::max<int16_t>(in.Int<int16_t>(), 0)));
+                           .correlation_id = correlation_id,
+                           .client_id = ToUtf8(client_id)};
+  if (charge_.has_value()) {
+    header.caller = charge_->caller();
+    header.quota_use = charge_->use();
+    charge_.reset();
+  }
   const bool served = row != nullptr && version >= row->api->oldest &&
                       version <= row->api->newest;
   if (!served && key == kafka::ApiVersionsRequest::kApi.key) {
@@ -169,11 +240,60 @@ void KafkaConnection::Begin(const KafkaServer::Row* row,
   }
   row->requests->Increment();
   kafka::Decoder body(request.substr(request.size() - in.bytes_left()), format);
-  row->serve(std::make_shared<KafkaCall>(
-                 shared_from_this(), number, std::move(header),
-                 row->overlap == Overlap::kProduce ? reader_.keeper() : nullptr,
-                 reader_.keeper_bytes()),
-             body);
+  row->serve(
+      std::make_shared<KafkaCall>(
+          shared_from_this(), number, std::move(header),
+          row->traits.overlap == Overlap::kProduce ? reader_.keeper() : nullptr,
+          reader_.keeper_bytes()),
+      body);
+}
+
+void KafkaConnection::BeginBareSasl(std::string_view message) {
+  const uint64_t number = AddSlot(nullptr, std::ssize(message));
+  ContinueLogin(std::string(message),
+                [this, number](const absl::StatusOr<std::string>& reply) {
+                  // This form has no place for an error.
+                  if (!reply.ok())
+                    return Complete({.number = number,
+                                     .close = KafkaMessageOf(reply.status())});
+                  kafka::Writer out;
+                  out.Int(static_cast<int32_t>(reply->size()));
+                  out.Bytes(*reply);
+                  Complete({number, {out.Take()}});
+                });
+}
+
+void KafkaConnection::ContinueLogin(std::string message, SaslReply reply) {
+  sasl_reply_ = std::move(reply);
+  login_.exchange()->Continue(
+      std::move(message),
+      [weak = weak_from_this()](absl::StatusOr<SaslExchange::Step> step) {
+        const std::shared_ptr<KafkaConnection> self = weak.lock();
+        if (self == nullptr) return;
+        self->loop_->PostAlways([self, step = std::move(step)]() mutable {
+          self->OnSaslStep(std::move(step));
+        });
+      });
+}
+
+void KafkaConnection::OnSaslStep(absl::StatusOr<SaslExchange::Step> step) {
+  const access::Identity before = login_.identity();
+  // A login is recorded also if its client has not waited for the result.
+  const absl::StatusOr<std::string> reply = login_.OnStep(std::move(step));
+  if (socket_ == nullptr) return;
+  if (!reply.ok()) EndAfterResponses();
+  if (login_.IsAccepted()) login_seconds_ = 0;
+  // A fetch session keeps the partitions that the previous groups could read.
+  if (fetch_state_ != nullptr && login_.identity() != before)
+    std::exchange(fetch_state_, nullptr)->Close();
+  std::exchange(sasl_reply_, nullptr)(reply);
+  Advance(/*readable=*/false);
+}
+
+void KafkaConnection::EndAfterResponses(std::string reason) {
+  draining_ = true;
+  slots_.push_back({0, Completion{.close = std::move(reason)}});
+  Interrupt();
 }
 
 bool KafkaConnection::WantsInput() const {
@@ -318,10 +438,17 @@ FetchState& KafkaConnection::fetch_state() {
 void KafkaConnection::Tick() {
   if (socket_ == nullptr) return;
   const bool unread = writer_.unsent_bytes() > 0;
-  idle_seconds_ = slots_.empty() && !unread ? idle_seconds_ + 1 : 0;
+  idle_seconds_ =
+      slots_.empty() && !unread && quota_timer_ == 0 ? idle_seconds_ + 1 : 0;
   arrival_seconds_ = reader_.IsReadingLarge() ? arrival_seconds_ + 1 : 0;
   unread_seconds_ = unread ? unread_seconds_ + 1 : 0;
-  if (arrival_seconds_ > kArrivalSecondsMax) {
+  Identify();
+  login_seconds_ = login_.IsAccepted() ? 0 : login_seconds_ + 1;
+  if (const absl::Status valid = login_.CheckNotRevoked(); !valid.ok()) {
+    Close(absl::StrCat(login_.identity().principal, ": ", valid.message()));
+  } else if (login_seconds_ > kLoginSecondsMax) {
+    Close(absl::StrCat("it did not log in within ", kLoginSecondsMax, " s"));
+  } else if (arrival_seconds_ > kArrivalSecondsMax) {
     Close(absl::StrCat("a large request did not arrive within ",
                        kArrivalSecondsMax, " s"));
   } else if (unread_seconds_ > kUnreadSecondsMax) {
@@ -349,6 +476,9 @@ void KafkaConnection::Close(std::string_view reason) {
   socket_ = nullptr;
   if (fetch_state_ != nullptr) std::exchange(fetch_state_, nullptr)->Close();
   Interrupt();
+  sasl_reply_ = nullptr;
+  if (quota_timer_ != 0) loop_->Cancel(quota_timer_);
+  if (charge_.has_value()) charge_->Refund();
   slots_.clear();
   reader_.Clear();
   writer_.Clear();

@@ -2,12 +2,13 @@
 //
 // It reads requests, passes them to their handlers, and sends the responses in
 // the order of the requests. A request begins when all earlier ones have been
-// answered, unless they may overlap (served_api.h). While a request waits, the
-// connection reads no further one.
+// answered, unless they may overlap (served_api.h), and when its quotas permit
+// it (request_charge.h). While a request waits, the connection reads no further
+// one.
 //
-// A malformed request, or one of an API or version that is not served, closes
-// the connection after the earlier responses. The limits below close it at
-// once.
+// A malformed request, one of an API or version that is not served, or one
+// without a valid credential (login.h) closes the connection after the earlier
+// responses. The limits below and a revoked credential close it at once.
 //
 // Complete and the accessors are thread-safe. Everything else runs on the loop.
 #ifndef BARNABAS_BROKER_KAFKA_CONNECTION_H_
@@ -25,11 +26,13 @@
 
 #include "absl/base/thread_annotations.h"
 #include "absl/functional/any_invocable.h"
+#include "absl/status/statusor.h"
 #include "absl/synchronization/mutex.h"
+#include "broker/kafka/login.h"
+#include "broker/kafka/request_charge.h"
 #include "broker/kafka/request_reader.h"
 #include "broker/kafka/response_writer.h"
 #include "broker/kafka/server.h"
-#include "metadata/access/caller.h"
 #include "storage/env/event_loop.h"
 #include "storage/env/net/socket.h"
 
@@ -42,10 +45,12 @@ class KafkaConnection final
   // Requests without a response. There may always be one.
   static constexpr size_t kOpenRequestsMax = 256;
   static constexpr int64_t kOpenRequestBytesMax = 16 * kMiB;
-  // The time without an open request, for a TLS handshake, for a large request
-  // to arrive, and in which the client reads nothing of a response.
+  // The time without an open request, for a TLS handshake, for a login, for a
+  // large request to arrive, and in which the client reads nothing of a
+  // response.
   static constexpr int kIdleSecondsMax = 600;
   static constexpr int kHandshakeSecondsMax = 10;
+  static constexpr int kLoginSecondsMax = 10;
   static constexpr int kArrivalSecondsMax = 30;
   static constexpr int kUnreadSecondsMax = 60;
 
@@ -79,8 +84,17 @@ class KafkaConnection final
   FetchState& fetch_state();
   KafkaServer& server() const { return *server_; }
   env::EventLoop& loop() const { return *loop_; }
-  const access::Caller& caller() const { return caller_; }
   const std::string& peer() const { return peer_; }
+
+  // For the handlers of SASL, on the loop.
+  using SaslReply =
+      absl::AnyInvocable<void(const absl::StatusOr<std::string>&)>;
+  KafkaLogin& login() { return login_; }
+  // Passes a message to the exchange. `reply` runs on the loop, unless the
+  // connection is closed before. After an error, no further request begins.
+  void ContinueLogin(std::string message, SaslReply reply);
+  // Begins no further request, and closes after the responses to the open ones.
+  void EndAfterResponses(std::string reason = "");
 
  private:
   // A request whose response is not in the writer yet.
@@ -96,7 +110,16 @@ class KafkaConnection final
   void PostAdvance();
   // Returns whether the next request has begun.
   bool TryBegin();
+  // Checks the credential of the next request and charges it, once. Returns
+  // whether it may go on. `head` is its beginning, and `bytes` its size.
+  bool TryAdmit(std::string_view head, int64_t bytes);
+  // Returns the number of the request.
+  uint64_t AddSlot(const KafkaServer::Row* row, int64_t bytes);
   void Begin(const KafkaServer::Row* row, std::string_view request);
+  void BeginBareSasl(std::string_view message);
+  void OnSaslStep(absl::StatusOr<SaslExchange::Step> step);
+  // Passes the certificate to the login, once it is known.
+  void Identify();
   bool WantsInput() const;
   // Returns whether the socket may have more bytes.
   bool Receive();
@@ -115,8 +138,6 @@ class KafkaConnection final
   KafkaServer* const server_;
   env::EventLoop* const loop_;
   const std::string peer_;
-  // It does not change after the first request has begun.
-  access::Caller caller_;
 
   // Null after Close.
   std::unique_ptr<env::Socket> socket_;
@@ -130,6 +151,15 @@ class KafkaConnection final
   bool advance_posted_ = false;
   int64_t held_bytes_ = 0;
 
+  // Who the client is. `sasl_reply_` is set while a message is being verified.
+  KafkaLogin login_;
+  bool identified_ = false;
+  SaslReply sasl_reply_;
+
+  // The next request once it is admitted, and the timer of its wait, or 0.
+  std::optional<RequestCharge> charge_;
+  env::TimerId quota_timer_ = 0;
+
   // The open requests, the number of the first one, and what the last one is.
   std::deque<Slot> slots_;
   uint64_t first_slot_ = 0;
@@ -138,11 +168,12 @@ class KafkaConnection final
   absl::AnyInvocable<void()> interrupt_;
   std::shared_ptr<FetchState> fetch_state_;
 
-  // Seconds since the last request, the beginning of a large one, and the last
-  // progress of a response.
+  // Seconds since the last request, the beginning of a large one, the last
+  // progress of a response, and the beginning of a login.
   int idle_seconds_ = 0;
   int arrival_seconds_ = 0;
   int unread_seconds_ = 0;
+  int login_seconds_ = 0;
 
   absl::Mutex mutex_;
   std::vector<Completion> completed_ ABSL_GUARDED_BY(mutex_);

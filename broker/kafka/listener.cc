@@ -31,8 +31,9 @@ absl::StatusOr<std::unique_ptr<KafkaListener>> KafkaListener::Bind(
   accept.connections_max = env::ConnectionsThatFit(
       accept.tls ? kIdleTlsConnectionBytes : kIdleConnectionBytes,
       options.connection_memory_share);
-  // A plaintext client may connect long before its first request.
-  if (options.plaintext)
+  // A plaintext client may connect long before its first request, unless it
+  // must log in.
+  if (options.plaintext && options.context.anonymous)
     accept.preface_timeout = absl::Seconds(KafkaConnection::kIdleSecondsMax);
   accept.refusals = std::make_shared<env::RefusalLog>(accept.name);
   ASSIGN_OR_RETURN(std::unique_ptr<env::TcpAcceptor> acceptor,

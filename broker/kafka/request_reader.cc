@@ -36,9 +36,19 @@ int64_t RequestReader::NextSize() const {
   return kSizeBytes + record::LoadBigEndian<uint32_t>(unread.data());
 }
 
+bool RequestReader::IsValidSize(int64_t size) const {
+  return size >= (input_ == Input::kBareSaslMessage ? 0 : kRequestBytesMin) &&
+         size <= (input_ == Input::kRequest ? kKafkaRequestBytesMax
+                                            : kLoginBytesMax);
+}
+
+std::string_view RequestReader::PeekLarge() const {
+  return Unread().substr(kSizeBytes);
+}
+
 std::optional<std::string_view> RequestReader::Peek() const {
   const int64_t size = NextSize();
-  if (size < kSizeBytes + kRequestBytesMin || std::ssize(Unread()) < size)
+  if (!IsValidSize(size - kSizeBytes) || std::ssize(Unread()) < size)
     return std::nullopt;
   return Unread().substr(kSizeBytes, size - kSizeBytes);
 }
@@ -50,8 +60,7 @@ void RequestReader::Pop() {
 
 absl::Status RequestReader::CheckSize() const {
   const int64_t size = NextSize() - kSizeBytes;
-  if (size < 0 || (size >= kRequestBytesMin && size <= kKafkaRequestBytesMax))
-    return absl::OkStatus();
+  if (size < 0 || IsValidSize(size)) return absl::OkStatus();
   const std::string_view bytes = Unread();
   const auto refuse = [](std::string_view cause) {
     return MakeError(ErrorCode::kProtocolError, cause);
@@ -67,6 +76,10 @@ absl::Status RequestReader::CheckSize() const {
           "it uses HTTP, and this port is for Kafka's protocol; probes and "
           "metrics are on listeners.http");
   }
+  if (input_ != Input::kRequest && size > kLoginBytesMax)
+    return refuse(absl::StrCat("it announced a request of ", size,
+                               " bytes before it has logged in; the limit is ",
+                               kLoginBytesMax));
   return refuse(absl::StrCat("it announced a request of ", size,
                              " bytes; a request has ", kRequestBytesMin, " to ",
                              kKafkaRequestBytesMax));

@@ -26,7 +26,14 @@ class RequestReader {
  public:
   static constexpr size_t kBufferBytes = 64 * kKiB;
 
+  static constexpr int64_t kLoginBytesMax = 64 * kKiB;
+
+  // What the client may send next. The last two have at most kLoginBytesMax.
+  enum class Input { kRequest, kLoginRequest, kBareSaslMessage };
+
   explicit RequestReader(BufferPool* pool) : pool_(pool) {}
+
+  void Expect(Input input) { input_ = input; }
 
   // Returns the next request without its size, if it is complete.
   std::optional<std::string_view> Peek() const;
@@ -45,6 +52,8 @@ class RequestReader {
   absl::Status CheckSize() const;
   // The bytes that the next request must reserve before Receive, or 0.
   int64_t NeededReservation() const;
+  // Returns what has arrived of such a request, without its size.
+  std::string_view PeekLarge() const;
   void SetReservation(BufferBudget::Reservation reservation);
   // Whether a request that has a reservation is arriving.
   bool IsReadingLarge() const {
@@ -76,10 +85,12 @@ class RequestReader {
   std::string_view Unread() const;
   // With the four bytes of the size; 0 before these have arrived.
   int64_t NextSize() const;
+  bool IsValidSize(int64_t size) const;
   void MoveToNewBuffer(size_t capacity);
 
   BufferPool* const pool_;
 
+  Input input_ = Input::kRequest;
   std::shared_ptr<Buffer> buffer_;
   size_t capacity_ = 0;
   // The unread bytes are [begin_, end_).

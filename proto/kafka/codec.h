@@ -10,7 +10,7 @@
 //   }
 //
 // | member                      | on the wire                                |
-// | bool, integers, enums, Uuid | the same, big-endian                       |
+// | bool, numbers, enums, Uuid  | the same, big-endian                       |
 // | std::string                 | a string, or bytes with the rule AsBytes() |
 // | std::vector                 | an array                                   |
 // | Records                     | bytes, which are not copied when decoded   |
@@ -22,6 +22,7 @@
 #define BARNABAS_PROTO_KAFKA_CODEC_H_
 
 #include <algorithm>
+#include <bit>
 #include <cstddef>
 #include <cstdint>
 #include <limits>
@@ -186,6 +187,8 @@ class Decoder {
       value = static_cast<T>(in_.Int<std::underlying_type_t<T>>());
     } else if constexpr (std::is_integral_v<T>) {
       value = in_.Int<T>();
+    } else if constexpr (std::is_same_v<T, double>) {
+      value = std::bit_cast<double>(in_.Int<uint64_t>());
     } else if constexpr (std::is_same_v<T, Uuid>) {
       value = in_.Id();
     } else if constexpr (kHasLength<T>) {
@@ -302,6 +305,8 @@ class Encoder {
       out_.Int(static_cast<std::underlying_type_t<T>>(value));
     } else if constexpr (std::is_integral_v<T>) {
       out_.Int(value);
+    } else if constexpr (std::is_same_v<T, double>) {
+      out_.Int(std::bit_cast<uint64_t>(value));
     } else if constexpr (std::is_same_v<T, Uuid>) {
       out_.Id(value);
     } else if constexpr (std::is_same_v<T, std::string>) {

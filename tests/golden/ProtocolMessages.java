@@ -26,7 +26,8 @@ import org.apache.kafka.common.record.internal.MemoryRecords;
 public class ProtocolMessages {
   static final int[] KEYS = {0, 1, 2, 3, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17,
       18, 19, 20, 21, 22, 23, 24, 25, 26, 27, 28, 29, 30, 31, 32, 33, 34, 35,
-      37, 42, 43, 44, 45, 46, 47, 55, 60, 61, 65, 66, 68, 69, 74, 75};
+      36, 37, 42, 43, 44, 45, 46, 47, 48, 49, 50, 51, 55, 60, 61, 65, 66, 68,
+      69, 74, 75};
 
   enum Sample { DISTINCT, UNKNOWN_TAGS, DEFAULTS, NULL_VALUES, NULL_ARRAYS }
 
@@ -129,6 +130,7 @@ public class ProtocolMessages {
     if (javaType == long.class || javaType == Long.class) {
       return new Value((long) n << 32 | 0x80);
     }
+    if (javaType == double.class) return new Value(n + 0.1);
     if (javaType == Uuid.class) return new Value(new Uuid(n, -n));
     String text = "v" + n;
     if (javaType == String.class) return new Value(text);

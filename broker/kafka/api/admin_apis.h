@@ -1,9 +1,8 @@
-// The handlers of Kafka's requests on topics, settings and the cluster.
+// The handlers of Kafka's requests on topics, settings, the cluster and access.
 //
 // Changes become the requests of the gRPC API and go to the active controller
-// (forwarded_items.h). Descriptions come from the image of this broker. Each
-// handler is in the file that has the name of its API. The exceptions are
-// IncrementalAlterConfigs in alter_configs.cc, and the ACL calls in acls.cc.
+// (forwarded_items.h). Most descriptions come from the image of this broker.
+// README.md names the file of each handler.
 #ifndef BARNABAS_BROKER_KAFKA_API_ADMIN_APIS_H_
 #define BARNABAS_BROKER_KAFKA_API_ADMIN_APIS_H_
 
@@ -49,13 +48,24 @@ void ServeDescribeTopicPartitions(
     const KafkaCallPtr& call,
     const kafka::DescribeTopicPartitionsRequest& request);
 void ServeSaslHandshake(const KafkaCallPtr& call,
-                        kafka::SaslHandshakeRequest request);
+                        const kafka::SaslHandshakeRequest& request);
+void ServeSaslAuthenticate(const KafkaCallPtr& call,
+                           kafka::SaslAuthenticateRequest request);
 void ServeDescribeAcls(const KafkaCallPtr& call,
-                       kafka::DescribeAclsRequest request);
+                       const kafka::DescribeAclsRequest& request);
 void ServeCreateAcls(const KafkaCallPtr& call,
                      kafka::CreateAclsRequest request);
 void ServeDeleteAcls(const KafkaCallPtr& call,
                      kafka::DeleteAclsRequest request);
+void ServeDescribeClientQuotas(const KafkaCallPtr& call,
+                               kafka::DescribeClientQuotasRequest request);
+void ServeAlterClientQuotas(const KafkaCallPtr& call,
+                            kafka::AlterClientQuotasRequest request);
+void ServeDescribeUserScramCredentials(
+    const KafkaCallPtr& call,
+    kafka::DescribeUserScramCredentialsRequest request);
+void ServeAlterUserScramCredentials(
+    const KafkaCallPtr& call, kafka::AlterUserScramCredentialsRequest request);
 
 }  // namespace barnabas::broker
 

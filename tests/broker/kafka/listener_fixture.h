@@ -21,10 +21,12 @@ class ListenerTest : public testing::Test {
   // The last versions that name topics.
   static constexpr kafka::Version kVersion = 12;
 
-  explicit ListenerTest(int32_t brokers = 1, const std::string& flush = "os")
+  explicit ListenerTest(int32_t brokers = 1, const std::string& flush = "os",
+                        int32_t level = image::kKafkaLevel,
+                        bool anonymous = true)
       : cluster_(/*seed=*/1, brokers,
-                 {{"flush", flush}, {"max.message.bytes", "33554432"}},
-                 image::kKafkaLevel) {}
+                 {{"flush", flush}, {"max.message.bytes", "33554432"}}, level),
+        listener_(&cluster_, 1, anonymous) {}
 
   template <typename Request>
   void Send(const Request& request, kafka::Version version = kVersion) {
@@ -87,7 +89,7 @@ class ListenerTest : public testing::Test {
   }
 
   CopyingCluster cluster_;
-  SimulatedListener listener_{&cluster_, 1};
+  SimulatedListener listener_;
   SimulatedPeer* peer_ = &listener_.Connect();
   int32_t sent_ = 0;
   int32_t taken_ = 0;

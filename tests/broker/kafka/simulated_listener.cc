@@ -68,7 +68,8 @@ std::optional<std::string> SimulatedPeer::TakeResponse() {
   return response;
 }
 
-SimulatedListener::SimulatedListener(CopyingCluster* cluster, int32_t broker)
+SimulatedListener::SimulatedListener(CopyingCluster* cluster, int32_t broker,
+                                     bool anonymous)
     : cluster_(cluster),
       network_(cluster->scheduler()),
       other_(cluster->scheduler()),
@@ -95,7 +96,8 @@ SimulatedListener::SimulatedListener(CopyingCluster* cluster, int32_t broker)
                                  "no controller runs"));
                 });
               }})),
-      server_(MakeContext(broker), KafkaApis(), &budget_, &registry_) {
+      server_(MakeContext(broker, anonymous), KafkaApis(), &budget_,
+              &registry_) {
   cluster->TableOf(broker).SetTransactions(coordinator_->transactions());
 }
 
@@ -112,7 +114,7 @@ SimulatedListener::~SimulatedListener() {
   network_.Stop();
 }
 
-KafkaContext SimulatedListener::MakeContext(int32_t broker) {
+KafkaContext SimulatedListener::MakeContext(int32_t broker, bool anonymous) {
   KafkaContext context{{.self = BrokerId(broker),
                         .clock = cluster_->scheduler()->clock(),
                         .table = &cluster_->TableOf(broker),
@@ -121,7 +123,8 @@ KafkaContext SimulatedListener::MakeContext(int32_t broker) {
                         .buffers = &buffers_,
                         .fallback = &fallback_,
                         .disk = &disk_,
-                        .data_dir = "d"}};
+                        .data_dir = "d",
+                        .anonymous = anonymous}};
   context.read_at_controller = context.write_at_controller =
       [this](const access::Caller&, const google::protobuf::Message& request,
              google::protobuf::Message*, absl::Duration, const auto& done) {

@@ -83,7 +83,8 @@ class SimulatedListener {
  public:
   static constexpr int64_t kHeldBytesMax = 1024 * kMiB;
 
-  SimulatedListener(CopyingCluster* cluster, int32_t broker);
+  SimulatedListener(CopyingCluster* cluster, int32_t broker,
+                    bool anonymous = true);
   ~SimulatedListener();
 
   // The peer exists as long as this object.
@@ -103,7 +104,7 @@ class SimulatedListener {
   bool forwarded_invalid() const { return forwarded_invalid_; }
 
  private:
-  KafkaContext MakeContext(int32_t broker);
+  KafkaContext MakeContext(int32_t broker, bool anonymous);
 
   CopyingCluster* const cluster_;
 

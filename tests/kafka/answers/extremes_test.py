@@ -45,6 +45,9 @@ class Sample:
             'client_software_name': 'a', 'client_software_version': '1'}
         if api == 'ConsumerGroupHeartbeat':
             self._values['member_id'] = 'm'
+        if api.endswith('ClientQuotas'):
+            self._values |= {'entity_type': 'user', 'entity_name': group,
+                             'key': 'producer_byte_rate', 'value': 1}
         if api == 'Produce':
             self._values['transactional_id'] = None
         if api == 'CreateTopics':
@@ -93,6 +96,8 @@ def _extremes(field):
         return TEXTS
     if field.type in ('bytes', 'records'):
         return [b'', b'\xff' * 100, b'\0\0\x7f\xff\xff\xff']
+    if field.type == 'float64':
+        return [float('nan'), float('inf'), -1, 1e-300, 1e300]
     if field.type.startswith('int'):
         limit = 2**(int(field.type[3:]) - 1)
         return [-limit, -1, limit - 1]

@@ -158,10 +158,14 @@ class Script:
                 'Produce', **messages.produce((topic, partition, batch))))
             assert answer.error_code == 0, answer
 
+    def await_metadata(self):
+        """Waits until the broker knows all earlier changes."""
+        self._barrier.pass_on(self.connection)
+
     def _follow(self, api, fields, response):
         if api in _CHANGES and not fields.get('validate_only') and any(
                 result.error_code == 0 for result in response[_CHANGES[api]]):
-            self._barrier.pass_on(self.connection)
+            self.await_metadata()
 
     def _word(self, kind, value):
         """Numbers the values of a kind in the order of their appearance."""

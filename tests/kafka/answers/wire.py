@@ -21,9 +21,10 @@ from kafka import installed
 
 PATIENCE_S = 30
 NO_ID = uuid.UUID(int=0)
-_INTEGERS = {'bool': struct.Struct('?'), 'int8': struct.Struct('b'),
-             'int16': struct.Struct('>h'), 'int32': struct.Struct('>i'),
-             'int64': struct.Struct('>q'), 'uint16': struct.Struct('>H')}
+_NUMBERS = {'bool': struct.Struct('?'), 'int8': struct.Struct('b'),
+            'int16': struct.Struct('>h'), 'int32': struct.Struct('>i'),
+            'int64': struct.Struct('>q'), 'uint16': struct.Struct('>H'),
+            'float64': struct.Struct('>d')}
 
 
 class Closed(Exception):
@@ -91,7 +92,7 @@ def _default(kind, text):
         return []
     if kind == 'bool':
         return text == 'true'
-    if kind in _INTEGERS:
+    if kind in _NUMBERS:
         return int(text or '0', 0)
     return {'string': text, 'bytes': b'', 'uuid': NO_ID}.get(kind)
 
@@ -151,11 +152,11 @@ class _Writer:
     def length(self, length, kind='int32'):
         if self.flexible:
             return varint(length + 1)
-        return _INTEGERS[kind].pack(length)
+        return _NUMBERS[kind].pack(length)
 
     def single(self, field, value):
-        if field.type in _INTEGERS:
-            return _INTEGERS[field.type].pack(value)
+        if field.type in _NUMBERS:
+            return _NUMBERS[field.type].pack(value)
         if field.type == 'uuid':
             return value.bytes
         if field.fields:
@@ -212,7 +213,7 @@ class _Reader:
         return data
 
     def integer(self, kind):
-        return _INTEGERS[kind].unpack(self.bytes(_INTEGERS[kind].size))[0]
+        return _NUMBERS[kind].unpack(self.bytes(_NUMBERS[kind].size))[0]
 
     def varint(self):
         byte, = self.bytes(1)
@@ -224,7 +225,7 @@ class _Reader:
         return length
 
     def single(self, field):
-        if field.type in _INTEGERS:
+        if field.type in _NUMBERS:
             return self.integer(field.type)
         if field.type == 'uuid':
             return uuid.UUID(bytes=self.bytes(16))

@@ -83,6 +83,29 @@ public final class Driver implements ConsumerRebalanceListener {
       settings.put("ssl.keystore.certificate.chain", readFile("certificate"));
       settings.put("ssl.keystore.key", readFile("key"));
     }
+    if (options.has("mechanism")) {
+      useSasl(options.get("mechanism").textValue());
+    }
+  }
+
+  private void useSasl(String mechanism) {
+    settings.put("security.protocol", "SASL_SSL");
+    settings.put("sasl.mechanism", mechanism);
+    String prefix = "org.apache.kafka.common.security.";
+    String module = switch (mechanism) {
+      case "PLAIN" -> "plain.PlainLoginModule";
+      case "OAUTHBEARER" -> "oauthbearer.OAuthBearerLoginModule";
+      default -> "scram.ScramLoginModule";
+    };
+    settings.put("sasl.jaas.config", prefix + module + " required username="
+        + options.get("user") + " password=" + options.get("password") + ";");
+    if (mechanism.equals("OAUTHBEARER")) {
+      String url = "file:" + options.get("password").textValue();
+      System.setProperty("org.apache.kafka.sasl.oauthbearer.allowed.urls", url);
+      settings.put("sasl.oauthbearer.token.endpoint.url", url);
+      settings.put("sasl.login.callback.handler.class",
+          prefix + "oauthbearer.OAuthBearerLoginCallbackHandler");
+    }
   }
 
   private void produce() throws IOException {

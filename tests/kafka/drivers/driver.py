@@ -3,6 +3,7 @@
 import asyncio
 import faulthandler
 import json
+import pathlib
 import sys
 import threading
 import time
@@ -14,6 +15,9 @@ SETTINGS = {
     'ca': 'ssl.ca.location',
     'certificate': 'ssl.certificate.location',
     'key': 'ssl.key.location',
+    'mechanism': 'sasl.mechanism',
+    'user': 'sasl.username',
+    'password': 'sasl.password',
     'request_timeout_ms': 'socket.timeout.ms',
     'compression': 'compression.type',
     'batch_bytes': 'batch.size',
@@ -66,7 +70,8 @@ def in_background(function):
 def librdkafka_settings():
     def on_error(error):
         # The library recovers from other errors, such as lost connections.
-        if error.fatal() or 'SSL alert' in error.str():
+        if error.fatal() or 'SSL alert' in error.str() or (
+                'SASL authentication error' in error.str()):
             emit('error', message=str(error))
         else:
             print(error, file=sys.stderr)
@@ -76,8 +81,13 @@ def librdkafka_settings():
     if 'request_timeout_ms' in OPTIONS:
         settings['socket.connection.setup.timeout.ms'] = OPTIONS[
             'request_timeout_ms']
-    return {**settings, 'error_cb': on_error,
-            'security.protocol': 'ssl' if 'ca' in OPTIONS else 'plaintext'}
+    if 'ca' in OPTIONS:
+        settings['security.protocol'] = (
+            'sasl_ssl' if 'mechanism' in OPTIONS else 'ssl')
+    if OPTIONS.get('mechanism') == 'OAUTHBEARER':
+        token = pathlib.Path(OPTIONS['password'])
+        settings['oauth_cb'] = lambda _: (token.read_text(), time.time() + 3600)
+    return {**settings, 'error_cb': on_error}
 
 
 def librdkafka_produce():

@@ -60,6 +60,8 @@ struct FieldPrinter {
       return std::string(value.bytes);
     } else if constexpr (std::is_same_v<T, std::string>) {
       return value;
+    } else if constexpr (std::is_same_v<T, double>) {
+      return absl::StrCat(value);
     } else {
       return absl::StrCat(static_cast<int64_t>(value));
     }
@@ -198,6 +200,12 @@ std::map<std::string, Subject> Subjects() {
   add(DescribeAclsRequest(), DescribeAclsResponse());
   add(CreateAclsRequest(), CreateAclsResponse());
   add(DeleteAclsRequest(), DeleteAclsResponse());
+  add(SaslAuthenticateRequest(), SaslAuthenticateResponse());
+  add(DescribeClientQuotasRequest(), DescribeClientQuotasResponse());
+  add(AlterClientQuotasRequest(), AlterClientQuotasResponse());
+  add(DescribeUserScramCredentialsRequest(),
+      DescribeUserScramCredentialsResponse());
+  add(AlterUserScramCredentialsRequest(), AlterUserScramCredentialsResponse());
   return subjects;
 }
 

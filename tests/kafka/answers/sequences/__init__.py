@@ -8,6 +8,7 @@ from kafka.answers.sequences import (  # noqa: F401
     fetching,
     offsets,
     producing,
+    security,
     settings,
     topics,
     transactions,

@@ -1,4 +1,4 @@
-"""Data directories, elections, reassignments, and the calls of security."""
+"""Data directories, elections and reassignments."""
 
 from kafka.answers.batches import batch
 from kafka.answers.script import BROKER_ID, sequence
@@ -115,18 +115,3 @@ def reassignments(s):
     s.ask('list some', 'ListPartitionReassignments', topics=[
         {'name': topic.name, 'partition_indexes': [0, 1]},
         {'name': s.name('missing'), 'partition_indexes': [0]}])
-
-
-@sequence('DescribeAcls', 'CreateAcls', 'DeleteAcls', 'SaslHandshake')
-def security(s):
-    anything = {'resource_type_filter': 1, 'resource_name_filter': None,
-                'pattern_type_filter': 1, 'principal_filter': None,
-                'host_filter': None, 'operation': 1, 'permission_type': 1}
-    rule = {'resource_type': 2, 'resource_name': 't', 'principal': 'User:a',
-            'host': '*', 'operation': 3, 'permission_type': 3}
-    s.ask('describe', 'DescribeAcls', **anything)
-    s.ask('create', 'CreateAcls', creations=[rule, rule])
-    s.ask('create none', 'CreateAcls')
-    s.ask('delete', 'DeleteAcls', filters=[anything, anything])
-    s.ask('handshake', 'SaslHandshake', mechanism='PLAIN')
-    s.ask('after the handshake', 'DescribeCluster')

@@ -18,7 +18,9 @@ SERVED = '''
     DescribeAcls CreateAcls DeleteAcls AlterReplicaLogDirs DescribeQuorum
     ListConfigResources DescribeTopicPartitions AddPartitionsToTxn
     AddOffsetsToTxn EndTxn WriteTxnMarkers TxnOffsetCommit DescribeProducers
-    DescribeTransactions ListTransactions'''.split()
+    DescribeTransactions ListTransactions SaslAuthenticate DescribeClientQuotas
+    AlterClientQuotas DescribeUserScramCredentials
+    AlterUserScramCredentials'''.split()
 SOFTWARE = {'client_software_name': 'a-b.c', 'client_software_version': '1.0'}
 
 

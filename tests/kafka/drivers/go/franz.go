@@ -12,6 +12,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+	"github.com/twmb/franz-go/pkg/sasl"
+	"github.com/twmb/franz-go/pkg/sasl/oauth"
+	"github.com/twmb/franz-go/pkg/sasl/plain"
+	"github.com/twmb/franz-go/pkg/sasl/scram"
 )
 
 func milliseconds(count int) time.Duration {
@@ -31,11 +35,29 @@ func tlsSettings(o options) *tls.Config {
 	return settings
 }
 
+func franzMechanism(o options) sasl.Mechanism {
+	switch o.Mechanism {
+	case "PLAIN":
+		return plain.Auth{User: o.User, Pass: o.Password}.AsMechanism()
+	case "SCRAM-SHA-256":
+		return scram.Auth{User: o.User, Pass: o.Password}.AsSha256Mechanism()
+	case "SCRAM-SHA-512":
+		return scram.Auth{User: o.User, Pass: o.Password}.AsSha512Mechanism()
+	}
+	return oauth.Oauth(func(context.Context) (oauth.Auth, error) {
+		token, err := os.ReadFile(o.Password)
+		return oauth.Auth{Token: string(token)}, err
+	})
+}
+
 func franzClient(o options, settings ...kgo.Opt) *kgo.Client {
 	settings = append(settings, kgo.SeedBrokers(o.brokers()...),
 		kgo.WithLogger(kgo.BasicLogger(os.Stderr, kgo.LogLevelWarn, nil)))
 	if o.CA != "" {
 		settings = append(settings, kgo.DialTLSConfig(tlsSettings(o)))
+	}
+	if o.Mechanism != "" {
+		settings = append(settings, kgo.SASL(franzMechanism(o)))
 	}
 	if o.RequestTimeoutMs != 0 {
 		// The client waits for the sum of the two timeouts.

@@ -17,6 +17,7 @@ import (
 type options struct {
 	Client, Bootstrap, Compression  string
 	CA, Certificate, Key            string
+	Mechanism, User, Password       string
 	Group, Protocol, Instance, Rack string
 	Topics                          []string
 	TransactionalID                 string `json:"transactional_id"`
