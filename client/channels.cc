@@ -2,14 +2,16 @@
 
 #include <utility>
 
+#include "client/credentials.h"
 #include "client/rpc/channel_tls.h"
 #include "proto/types/error.h"
 #include "proto/types/status_macros.h"
 #include "storage/env/system_clock.h"
 
 namespace barnabas::client {
+namespace {
 
-absl::StatusOr<std::shared_ptr<rpc::ChannelPool>> OpenChannels(
+absl::StatusOr<std::shared_ptr<rpc::ChannelPool>> OpenConnections(
     const ClientOptions& options) {
   const TlsOptions& wanted = options.tls;
   if (!wanted.used())
@@ -31,6 +33,17 @@ absl::StatusOr<std::shared_ptr<rpc::ChannelPool>> OpenChannels(
       options.client_name,
       std::make_shared<rpc::ChannelTls>(rpc::ChannelTls::Owner::kClient,
                                         std::move(source), wanted.server_name));
+}
+
+}  // namespace
+
+absl::StatusOr<std::shared_ptr<rpc::ChannelPool>> OpenChannels(
+    const ClientOptions& options) {
+  ASSIGN_OR_RETURN(auto header, HeaderSourceOf(options));
+  ASSIGN_OR_RETURN(auto connections, OpenConnections(options));
+  if (header == nullptr) return connections;
+  return rpc::ChannelPool::WithHeader(std::move(connections),
+                                      std::move(header));
 }
 
 }  // namespace barnabas::client

@@ -1,6 +1,6 @@
 // Makes the channels of a client from its options.
 //
-// Errors: UNAUTHENTICATED if the files of its TLS options cannot be used.
+// Errors: UNAUTHENTICATED if its TLS files or credentials cannot be used.
 #ifndef BARNABAS_CLIENT_CHANNELS_H_
 #define BARNABAS_CLIENT_CHANNELS_H_
 

@@ -4,14 +4,18 @@
 #ifndef BARNABAS_CLIENT_CLIENT_OPTIONS_H_
 #define BARNABAS_CLIENT_CLIENT_OPTIONS_H_
 
+#include <cstdint>
 #include <functional>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include "absl/status/status.h"
+#include "absl/status/statusor.h"
 #include "absl/strings/ascii.h"
 #include "absl/time/time.h"
+#include "proto/types/error.h"
 
 namespace barnabas::client {
 
@@ -42,6 +46,25 @@ struct TlsOptions {
   bool used() const { return *this != TlsOptions{}; }
 };
 
+// How the client proves its identity. Set at most one of `user`, `token_file`,
+// `token` and `node_id`. Without any, the certificate is the identity.
+struct Credentials {
+  std::string user = {};
+  std::string password = {};
+  // A file with a token. It is read for each call and each new stream. While it
+  // is missing or empty, the client sends the last token.
+  std::string token_file = {};
+  // Returns a token for each call and each new stream. It runs on the threads
+  // of the client, so it must be thread-safe and should keep its token. The
+  // client retries after an Unavailable or DeadlineExceeded error of it.
+  std::function<absl::StatusOr<std::string>()> token = {};
+  // Permits sending a password or a token without TLS outside loopback.
+  bool allow_plaintext = false;
+  // Calls as this node. Only peer listeners accept that, and with TLS only from
+  // the certificate of a node.
+  std::optional<int32_t> node_id = {};
+};
+
 struct ClientOptions {
   // "host:port" of any brokers, or controllers for admin calls.
   // "localhost:9292" if empty.
@@ -59,7 +82,15 @@ struct ClientOptions {
   // May be empty.
   std::function<void(const AdminCall&)> on_admin_call;
   TlsOptions tls = {};
+  Credentials credentials = {};
 };
+
+// Whether the identity is not accepted or lacks a right. Clients do not retry
+// after such an error.
+inline bool IsAccessRefusal(const absl::Status& status) {
+  if (!absl::IsUnauthenticated(status)) return absl::IsPermissionDenied(status);
+  return CodeOf(status) != ErrorCode::kCredentialsExpired;
+}
 
 // Returns the endpoints in `options` without surrounding spaces and empty
 // entries, or the default.

@@ -122,6 +122,13 @@ std::optional<BackoffRange> ClusterView::OnRefused(
   return delay;
 }
 
+absl::Status ClusterView::AccessRefusalOf(const std::string& topic) const {
+  const KnownTopic* known = table_.Find(topic);
+  const absl::Status& status =
+      last_status_.ok() && known != nullptr ? known->status : last_status_;
+  return IsAccessRefusal(status) ? status : absl::OkStatus();
+}
+
 void ClusterView::Begin() {
   wanted_ = false;
   began_ = deps_.loop->clock().Monotonic();
@@ -145,7 +152,8 @@ void ClusterView::AskNext() {
   auto stub =
       std::make_shared<v1::Discovery::Stub>(deps_.channels->Get(endpoint));
   rpc::CallUnary<v1::DescribeClusterResponse>(
-      {std::min(kCallTimeout, deps_.options.request_timeout), false},
+      {std::min(kCallTimeout, deps_.options.request_timeout), false,
+       deps_.channels->HeaderFor(endpoint)},
       v1::DescribeClusterRequest(),
       [stub](auto... arguments) {
         stub->async()->DescribeCluster(arguments...);
@@ -182,7 +190,8 @@ void ClusterView::AskTopics(uint64_t inquiry, int64_t version,
   auto stub =
       std::make_shared<v1::Discovery::Stub>(deps_.channels->Get(endpoint));
   rpc::CallUnary<v1::DescribeTopicsResponse>(
-      {std::min(kCallTimeout, deps_.options.request_timeout), false},
+      {std::min(kCallTimeout, deps_.options.request_timeout), false,
+       deps_.channels->HeaderFor(endpoint)},
       std::move(request),
       [stub](auto... arguments) {
         stub->async()->DescribeTopics(arguments...);

@@ -66,6 +66,9 @@ class ClusterView {
                                         const std::string& endpoint,
                                         const absl::Status& refusal);
   const absl::Status& last_status() const { return last_status_; }
+  // Returns the error if a node has refused, in the last round, the client's
+  // identity, or the right to describe `topic`. Otherwise OK.
+  absl::Status AccessRefusalOf(const std::string& topic) const;
   // Returns a node for other calls, a different one after each failed round and
   // for each number of `failures`.
   std::string AnyEndpoint(int failures = 0) const;

@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "client/client_options.h"
 #include "proto/types/error.h"
 
 namespace barnabas::client {
@@ -16,7 +17,8 @@ absl::Status FirstContactWaiter::Wait(absl::Duration timeout,
                                       const env::Clock& clock) {
   const absl::Duration until = clock.Monotonic() + timeout;
   absl::MutexLock lock(&mutex_);
-  while (!status_.has_value() || !status_->ok()) {
+  while (!status_.has_value() ||
+         !(status_->ok() || IsAccessRefusal(*status_))) {
     const absl::Duration left = until - clock.Monotonic();
     if (left <= absl::ZeroDuration()) break;
     signal_.WaitWithTimeout(&mutex_, left);

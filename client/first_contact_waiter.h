@@ -2,8 +2,9 @@
 // connection.
 //
 // The loop reports each attempt to reach the cluster, and the creating thread
-// waits for the first successful one. After the timeout, Wait returns the last
-// error, or BROKER_NOT_AVAILABLE if there was no attempt. Thread-safe.
+// waits for the first success or refusal of access. After the timeout, Wait
+// returns the last error, or BROKER_NOT_AVAILABLE if there was no attempt.
+// Thread-safe.
 #ifndef BARNABAS_CLIENT_FIRST_CONTACT_WAITER_H_
 #define BARNABAS_CLIENT_FIRST_CONTACT_WAITER_H_
 

@@ -6,6 +6,8 @@
 #include <utility>
 
 #include "barnabas/v1/discovery.grpc.pb.h"
+#include "client/rpc/status_bridge.h"
+#include "proto/types/error.h"
 
 namespace barnabas::client {
 namespace {
@@ -34,7 +36,8 @@ class MetadataWatch::Call final
         stub_(v1::Discovery::NewStub(std::move(channel))),
         watch_(watch) {}
 
-  void Begin(v1::WatchMetadataRequest request) {
+  void Begin(v1::WatchMetadataRequest request, const rpc::CallHeader& header) {
+    header.AddTo(&context_);
     self_ = shared_from_this();
     request_ = std::move(request);
     stub_->async()->WatchMetadata(&context_, &request_, this);
@@ -59,8 +62,10 @@ class MetadataWatch::Call final
   }
 
   void OnDone(const grpc::Status& status) override {
-    loop_->PostAlways([self = std::move(self_)] {
-      if (self->watch_ != nullptr) self->watch_->Ended(self.get());
+    const bool expired =
+        CodeOf(rpc::FromGrpc(status)) == ErrorCode::kCredentialsExpired;
+    loop_->PostAlways([self = std::move(self_), expired] {
+      if (self->watch_ != nullptr) self->watch_->Ended(self.get(), expired);
     });
   }
 
@@ -80,6 +85,10 @@ void MetadataWatch::Follow(const std::string& endpoint,
   if (call_ != nullptr && topics == topics_) return;
   Stop();
   if (topics.empty()) return;
+  const absl::StatusOr<rpc::CallHeader> header =
+      deps_.channels->HeaderFor(endpoint);
+  // The next round reports the error, or opens the stream.
+  if (!header.ok()) return deps_.on_change();
   topics_ = topics;
   v1::WatchMetadataRequest request;
   request.set_after_version(version);
@@ -89,7 +98,7 @@ void MetadataWatch::Follow(const std::string& endpoint,
   has_heartbeats_ = false;
   call_ =
       std::make_shared<Call>(this, deps_.loop, deps_.channels->Get(endpoint));
-  call_->Begin(std::move(request));
+  call_->Begin(std::move(request), *header);
 }
 
 void MetadataWatch::Stop() {
@@ -112,10 +121,11 @@ void MetadataWatch::OnMessageReceived(const Call* call, bool is_heartbeat) {
   if (!is_heartbeat) deps_.on_change();
 }
 
-void MetadataWatch::Ended(const Call* call) {
+void MetadataWatch::Ended(const Call* call, bool expired) {
   if (call != call_.get()) return;
   Stop();
-  if (deps_.loop->clock().Monotonic() - opened_ >= kLived) deps_.on_change();
+  if (expired || deps_.loop->clock().Monotonic() - opened_ >= kLived)
+    deps_.on_change();
 }
 
 }  // namespace barnabas::client

@@ -56,7 +56,7 @@ class MetadataWatch {
   class Call;
 
   void OnMessageReceived(const Call* call, bool is_heartbeat);
-  void Ended(const Call* call);
+  void Ended(const Call* call, bool expired);
 
   const Deps deps_;
   std::set<std::string> topics_;

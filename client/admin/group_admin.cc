@@ -16,16 +16,6 @@ template <typename Request, typename Response>
 using Method = grpc::Status (Stub::*)(grpc::ClientContext*, const Request&,
                                       Response*);
 
-bool MayHaveTakenEffect(const grpc::Status& status) {
-  // A status without details comes from gRPC, not from a broker.
-  if (status.error_details().empty()) {
-    return status.error_code() == grpc::StatusCode::UNAVAILABLE ||
-           status.error_code() == grpc::StatusCode::CANCELLED ||
-           status.error_code() == grpc::StatusCode::DEADLINE_EXCEEDED;
-  }
-  return CodeOf(rpc::FromGrpc(status)) == ErrorCode::kCoordinatorNotAvailable;
-}
-
 class AnyBrokerGroups final : public GroupAdmin {
  public:
   explicit AnyBrokerGroups(const ClientOptions& options)

@@ -7,11 +7,14 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
 #include "absl/synchronization/notification.h"
+#include "client/admin/call_token.h"
 #include "client/channels.h"
+#include "client/credentials.h"
 #include "client/rpc/status_bridge.h"
 #include "client/rpc/unary_call.h"
 #include "proto/types/backoff.h"
 #include "proto/types/error.h"
+#include "proto/types/status_macros.h"
 #include "storage/env/random.h"
 
 namespace barnabas::client {
@@ -19,6 +22,8 @@ namespace {
 
 // How long to try if no node can be reached.
 constexpr absl::Duration kUnreachableFor = absl::Seconds(2);
+// How long to wait for the renewal of an expired token.
+constexpr absl::Duration kRenewalFor = absl::Seconds(2);
 // Timeout of an attempt to connect.
 constexpr absl::Duration kConnectFor = absl::Seconds(1);
 // Most nodes from hints that are kept.
@@ -31,7 +36,15 @@ bool MayPass(ErrorCode code) {
          code == ErrorCode::kCoordinatorNotAvailable ||
          code == ErrorCode::kControllerNotAvailable ||
          code == ErrorCode::kBrokerNotAvailable ||
-         code == ErrorCode::kShuttingDown || code == ErrorCode::kOverloaded;
+         code == ErrorCode::kShuttingDown || code == ErrorCode::kOverloaded ||
+         code == ErrorCode::kQuotaExceeded ||
+         code == ErrorCode::kCredentialsExpired;
+}
+
+// Whether the token has expired, and no newer one can be expected.
+bool StaysExpired(const absl::Status& status, absl::Duration waited) {
+  return CodeOf(status) == ErrorCode::kCredentialsExpired &&
+         (waited >= kRenewalFor || CallToken::Current() != nullptr);
 }
 
 // Whether gRPC created the status, not a node.
@@ -66,6 +79,15 @@ absl::Status Unreachable(const std::string& endpoint) {
 
 }  // namespace
 
+bool MayHaveTakenEffect(const grpc::Status& status) {
+  if (IsForeign(status)) {
+    return status.error_code() == grpc::StatusCode::UNAVAILABLE ||
+           status.error_code() == grpc::StatusCode::CANCELLED ||
+           status.error_code() == grpc::StatusCode::DEADLINE_EXCEEDED;
+  }
+  return CodeOf(rpc::FromGrpc(status)) == ErrorCode::kCoordinatorNotAvailable;
+}
+
 NodeCaller::NodeCaller(const ClientOptions& options,
                        std::vector<std::string> endpoints)
     : options_(options),
@@ -82,6 +104,10 @@ absl::Status NodeCaller::TryOnce(const std::string& endpoint, CallKind kind,
                                  absl::Duration timeout,
                                  const Attempt& attempt) {
   if (!channels_.ok()) return channels_.status();
+  const std::string* const token = CallToken::Current();
+  ASSIGN_OR_RETURN(const rpc::CallHeader header,
+                   token != nullptr ? TokenHeader(options_, endpoint, *token)
+                                    : (*channels_)->HeaderFor(endpoint));
   const std::shared_ptr<grpc::Channel> channel = (*channels_)->Get(endpoint);
   // Connect separately, so that a failed call was certainly sent.
   if (!channel->WaitForConnected(
@@ -89,7 +115,7 @@ absl::Status NodeCaller::TryOnce(const std::string& endpoint, CallKind kind,
     return Unreachable(endpoint);
   }
   grpc::ClientContext context;
-  rpc::SetUp({timeout, /*wait_for_ready=*/false}, &context);
+  rpc::SetUp({timeout, /*wait_for_ready=*/false, header}, &context);
   const grpc::Status status = attempt(channel, &context);
   if (status.ok()) return absl::OkStatus();
   const bool lost = status.error_code() == grpc::StatusCode::UNAVAILABLE ||
@@ -213,7 +239,7 @@ absl::Status NodeCaller::Call(CallKind kind, const Attempt& attempt,
         unreachable && !others_remain && !any_silent && no_coordinator.ok()
             ? std::min(kUnreachableFor, options_.request_timeout)
             : options_.request_timeout;
-    if (spent + wait >= patience) return cause;
+    if (spent + wait >= patience || StaysExpired(status, spent)) return cause;
     SelectNextNode(endpoint, status);
     // The next node has not refused anything yet.
     if (!unreachable || !others_remain) Pause(wait);
@@ -244,8 +270,25 @@ absl::Status NodeCaller::CallAt(const std::string& endpoint, CallKind kind,
 absl::Status NodeCaller::CallAt(const std::string& endpoint, CallKind kind,
                                 const Attempt& attempt,
                                 absl::Duration timeout) {
-  return TryOnce(endpoint, kind, std::min(timeout, options_.request_timeout),
-                 attempt);
+  const absl::Duration begin = clock_.Monotonic();
+  absl::Duration left = options_.request_timeout;
+  for (int attempts = 0;; ++attempts) {
+    absl::Status status =
+        TryOnce(endpoint, kind, std::min(timeout, left), attempt);
+    const ErrorCode code = CodeOf(status);
+    if (code != ErrorCode::kQuotaExceeded &&
+        code != ErrorCode::kCredentialsExpired)
+      return status;
+    const absl::Duration wait =
+        std::max(BackoffDelay({options_.backoff_first, options_.backoff_max},
+                              attempts, seed_),
+                 absl::Milliseconds(RetryAfterOf(status).value_or(0)));
+    const absl::Duration spent = clock_.Monotonic() - begin;
+    left = options_.request_timeout - spent - wait;
+    if (left <= absl::ZeroDuration() || StaysExpired(status, spent))
+      return status;
+    Pause(wait);
+  }
 }
 
 }  // namespace barnabas::client

@@ -36,6 +36,9 @@ namespace barnabas::client {
 
 enum class CallKind { kRead, kWrite };
 
+// Whether a call to a coordinator may have taken effect despite its status.
+bool MayHaveTakenEffect(const grpc::Status& status);
+
 class NodeCaller {
  public:
   // Makes the call and returns gRPC's status. May be called several times.
@@ -55,7 +58,7 @@ class NodeCaller {
   // The same, but a node may be silent only for `silence_max` at first.
   absl::Status Call(CallKind kind, const Attempt& attempt,
                     absl::Duration silence_max);
-  // The same on one node, without retries.
+  // The same on one node. Retries only for a quota or an expired token.
   absl::Status CallAt(const std::string& endpoint, CallKind kind,
                       const Attempt& attempt);
   // The same, but waits at most for `timeout`.
@@ -75,7 +78,7 @@ class NodeCaller {
   void SelectNextNode(const std::string& endpoint, const absl::Status& status);
 
   const ClientOptions options_;
-  // With unusable TLS files, every call returns this error.
+  // With unusable TLS files or credentials, every call returns this error.
   const absl::StatusOr<std::shared_ptr<rpc::ChannelPool>> channels_;
   const env::SystemClock clock_;
   const uint64_t seed_;

@@ -2,8 +2,10 @@
 
 #include <memory>
 
+#include "absl/strings/str_cat.h"
 #include "barnabas/v1/producer.grpc.pb.h"
 #include "barnabas/v1/transactions.grpc.pb.h"
+#include "proto/types/error.h"
 #include "proto/types/status_macros.h"
 
 namespace barnabas::client {
@@ -14,15 +16,28 @@ absl::StatusOr<Response> CallRepeatedly(
     NodeCaller& caller,
     grpc::Status (Service::*method)(grpc::ClientContext*, const Request&,
                                     Response*),
-    const Request& request) {
+    const Request& request, CallKind kind = CallKind::kRead) {
   Response response;
-  RETURN_IF_ERROR(
-      caller.CallAndReport(CallKind::kRead, request,
-                           [&](const std::shared_ptr<grpc::Channel>& channel,
-                               grpc::ClientContext* context) {
-                             Service stub(channel);
-                             return (stub.*method)(context, request, &response);
-                           }));
+  bool in_doubt = false;
+  // These writes are safe to repeat, so they are retried like reads.
+  const absl::Status status = caller.CallAndReport(
+      CallKind::kRead, request,
+      [&](const std::shared_ptr<grpc::Channel>& channel,
+          grpc::ClientContext* context) {
+        Service stub(channel);
+        grpc::Status result = (stub.*method)(context, request, &response);
+        in_doubt = in_doubt || MayHaveTakenEffect(result);
+        return result;
+      });
+  if (kind == CallKind::kWrite && in_doubt && IsAccessRefusal(status)) {
+    return MakeError(
+        ErrorCode::kRequestTimedOut,
+        absl::StrCat(
+            status.message(),
+            "; an earlier attempt got no answer, so it may have taken effect"),
+        HintOf(status));
+  }
+  RETURN_IF_ERROR(status);
   return response;
 }
 
@@ -43,13 +58,14 @@ absl::StatusOr<v1::ListProducersResponse> TransactionAdmin::ListProducers(
 
 absl::StatusOr<v1::AddOffsetsResponse> TransactionAdmin::AddOffsets(
     const v1::AddOffsetsRequest& request) {
-  return CallRepeatedly(caller_, &v1::Transactions::Stub::AddOffsets, request);
+  return CallRepeatedly(caller_, &v1::Transactions::Stub::AddOffsets, request,
+                        CallKind::kWrite);
 }
 
 absl::StatusOr<v1::EndTransactionResponse> TransactionAdmin::EndTransaction(
     const v1::EndTransactionRequest& request) {
   return CallRepeatedly(caller_, &v1::Transactions::Stub::EndTransaction,
-                        request);
+                        request, CallKind::kWrite);
 }
 
 absl::StatusOr<v1::ListTransactionsResponse> TransactionAdmin::ListTransactions(
@@ -68,7 +84,7 @@ TransactionAdmin::DescribeTransaction(
 absl::StatusOr<v1::AbortTransactionResponse> TransactionAdmin::AbortTransaction(
     const v1::AbortTransactionRequest& request) {
   return CallRepeatedly(caller_, &v1::Transactions::Stub::AbortTransaction,
-                        request);
+                        request, CallKind::kWrite);
 }
 
 }  // namespace barnabas::client

@@ -116,9 +116,9 @@ AssignedConsumer::AssignedConsumer(const ConsumerOptions& options, Deps deps)
       clock_(loop_->clock()),
       inbox_(std::move(deps.on_news)) {
   RunOnLoop(loop_.get(), [&] {
-    fetcher_ = std::make_shared<Fetcher>(
-        Fetcher::Deps{options_, std::move(deps.channels), loop_,
-                      env::RandomSeed(), &inbox_, std::move(deps.on_contact)});
+    fetcher_ = std::make_shared<Fetcher>(Fetcher::Deps{
+        options_, std::move(deps.channels), loop_, env::RandomSeed(), &inbox_,
+        std::move(deps.on_contact), std::move(deps.awaits_right)});
     fetcher_->Start();
   });
 }

@@ -40,6 +40,8 @@ class AssignedConsumer : public Consumer {
     // Called on any thread when Poll may return something new. It must neither
     // block nor call the consumer.
     std::function<void()> on_news;
+    // See Fetcher::Deps.
+    std::function<bool(const std::string&)> awaits_right = {};
   };
   struct ReadPosition {
     int64_t offset = 0;

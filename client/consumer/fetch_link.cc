@@ -97,7 +97,7 @@ void FetchLink::Start() {
   failure_ = absl::OkStatus();
   heartbeat_ = absl::InfiniteDuration();
   last_heard_ = Now();
-  stream_ = rpc::ByteStream::Open(deps_->channels->Get(endpoint_), kMethod,
+  stream_ = rpc::ByteStream::Open(*deps_->channels, endpoint_, kMethod,
                                   deps_->loop, this, routes_);
   v1::FetchStreamRequest request;
   v1::FetchOpen* open = request.mutable_open();

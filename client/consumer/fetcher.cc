@@ -88,9 +88,27 @@ void Fetcher::OnViewRound() {
             [](const Track* left, const Track* right) {
               return left->token < right->token;
             });
-  for (Track* track : tracks) Consider(track);
+  for (Track* track : tracks) {
+    StopIfUnauthorized(track);
+    Consider(track);
+  }
   MoveSessions();
   if (deps_.options.follow_topics) ReportUnassigned();
+}
+
+bool Fetcher::AwaitsRight(const Track& track,
+                          const absl::Status& status) const {
+  return CodeOf(status) == ErrorCode::kTopicPermissionDenied &&
+         deps_.awaits_right != nullptr &&
+         deps_.awaits_right(track.partition.topic);
+}
+
+void Fetcher::StopIfUnauthorized(Track* track) {
+  if (stopped_ || track->stopped || track->link != nullptr) return;
+  const absl::Status refusal = view_.AccessRefusalOf(track->partition.topic);
+  if (refusal.ok() || AwaitsRight(*track, refusal)) return;
+  track->stopped = true;
+  Notify(*track, refusal);
 }
 
 const std::string* Fetcher::TargetOf(const Track& track) const {
@@ -426,7 +444,7 @@ void Fetcher::OnFetchFailure(FetchLink* link,
   DropSession(track);
   const bool awaits_id =
       track->id_given && CodeOf(status) == ErrorCode::kInconsistentTopicId;
-  if (!MayRetry(CodeOf(status)) && !awaits_id) {
+  if (!MayRetry(CodeOf(status)) && !awaits_id && !AwaitsRight(*track, status)) {
     track->stopped = true;
     return Notify(*track, status);
   }
@@ -459,7 +477,7 @@ void Fetcher::OnFetchClosed(FetchLink* link, const absl::Status& status) {
   for (auto& [partition, track] : tracks_) {
     if (track.link != link) continue;
     sessions_.erase({link, track.session});
-    if (track.at_replica) {
+    if (track.at_replica && CodeOf(status) != ErrorCode::kCredentialsExpired) {
       AvoidReplicas(&track);
     } else {
       lost.push_back(&track);

@@ -58,6 +58,8 @@ class Fetcher final : public FetchLinkEvents {
     FetchInbox* inbox = nullptr;
     // Called after each attempt to reach the cluster.
     std::function<void(const absl::Status&)> on_contact;
+    // Whether to retry after TOPIC_PERMISSION_DENIED for a topic. May be empty.
+    std::function<bool(const std::string&)> awaits_right = {};
   };
 
   explicit Fetcher(Deps deps);
@@ -131,6 +133,9 @@ class Fetcher final : public FetchLinkEvents {
   // Returns whether the topic and partition exist. Reports it to the caller if
   // they do not for some time.
   bool PartitionExists(Track* track);
+  bool AwaitsRight(const Track& track, const absl::Status& status) const;
+  // Stops a partition without a session if its metadata is refused.
+  void StopIfUnauthorized(Track* track);
   void DropSession(Track* track);
   // The session of `track` is over.
   static void ForgetSession(Track* track);

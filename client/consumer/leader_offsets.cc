@@ -53,7 +53,9 @@ void LeaderOffsets::AskLeader(const std::string& endpoint,
   auto stub =
       std::make_shared<v1::Consumer::Stub>(deps_.channels->Get(endpoint));
   rpc::CallUnary<v1::ListOffsetsResponse>(
-      {kCallTimeout, /*wait_for_ready=*/false}, std::move(request),
+      {kCallTimeout, /*wait_for_ready=*/false,
+       deps_.channels->HeaderFor(endpoint)},
+      std::move(request),
       [stub](auto... arguments) { stub->async()->ListOffsets(arguments...); },
       [alive = alive_, loop = deps_.loop, stub, topic,
        partitions = std::move(partitions)](

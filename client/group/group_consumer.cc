@@ -356,7 +356,8 @@ absl::StatusOr<std::optional<CommitOffset>> BlockingGroupConsumer::Committed(
     });
     v1::Groups::Stub stub(channels_->Get(endpoint));
     const auto response = rpc::CallAndWait<v1::GetOffsetsResponse>(
-        {.timeout = std::min(kAttemptTimeout, until - clock_.Monotonic())},
+        {.timeout = std::min(kAttemptTimeout, until - clock_.Monotonic()),
+         .header = channels_->HeaderFor(endpoint)},
         request,
         [&stub](auto&&... arguments) { return stub.GetOffsets(arguments...); });
     if (response.ok()) {

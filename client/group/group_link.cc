@@ -70,7 +70,7 @@ void GroupLink::Advance() {
   }
   if (effects.open_stream) {
     endpoint_ = ChooseEndpoint(effects.coordinator);
-    stream_ = rpc::ByteStream::Open(deps_.channels->Get(endpoint_),
+    stream_ = rpc::ByteStream::Open(*deps_.channels, endpoint_,
                                     "/barnabas.v1.Groups/JoinSession",
                                     deps_.loop, this);
   }

@@ -98,7 +98,11 @@ GroupReader::GroupReader(const GroupConsumerOptions& options,
                    link_->OnViewRound();
                    if (deps_.on_contact != nullptr) deps_.on_contact(status);
                  },
-                 deps_.on_news}),
+                 deps_.on_news,
+                 // The group revokes a topic that only the pattern has matched.
+                 [this](const std::string& topic) {
+                   return !membership()->NamesTopic(topic);
+                 }}),
       link_(std::make_shared<GroupLink>(
           options, GroupLink::Deps{deps_.channels, deps_.loop, consumer_.view(),
                                    env::RandomSeed(), deps_.on_news})) {}

@@ -41,6 +41,16 @@ absl::Status NotAnswered() {
                    "the coordinator has not answered yet", "keep polling");
 }
 
+// A refusal of access does not tell what an earlier attempt has done.
+absl::Status CommitError(const absl::Status& why, bool in_doubt) {
+  if (!in_doubt || !IsAccessRefusal(why)) return why;
+  return MakeError(ErrorCode::kRequestTimedOut,
+                   absl::StrCat(why.message(),
+                                "; an attempt to commit got no answer, so the "
+                                "offsets may have been stored"),
+                   HintOf(why));
+}
+
 }  // namespace
 
 Membership::Membership(const GroupConsumerOptions& options, uint64_t seed)
@@ -138,7 +148,18 @@ void Membership::OnCommitted(const v1::MemberCommitted& committed,
   std::set<ConsumerPartition> refused;
   for (const v1::RefusedOffset& offset : committed.refused()) {
     refused.insert({offset.topic(), offset.partition()});
-    outcome.status.Update(FromProto(offset.error()));
+    absl::Status why =
+        CommitError(FromProto(offset.error()), commits_.front().in_doubt);
+    // The member continues without a topic that only its pattern has matched.
+    if (CodeOf(why) == ErrorCode::kTopicPermissionDenied &&
+        !NamesTopic(offset.topic())) {
+      why = MakeError(
+          ErrorCode::kStaleMemberEpoch,
+          absl::StrCat("the partitions of ", offset.topic(),
+                       " no longer belong to this member: ", why.message()),
+          HintOf(why));
+    }
+    outcome.status.Update(why);
   }
   PendingCommit& commit = commits_.front();
   for (int i = 0; i < commit.request.offsets_size(); ++i) {
@@ -174,6 +195,7 @@ void Membership::OnStreamEnded(const absl::Status& status, absl::Duration now) {
                                            "the coordinator ended the session")
                                : status;
   const ErrorCode code = CodeOf(why);
+  for (size_t i = 0; i < stream_.commits_sent; ++i) commits_[i].in_doubt = true;
   const bool followed_hint = hint_.has_value();
   hint_ = LeaderOf(why);
   if (hint_.has_value() && hint_->broker == kNoBroker) hint_.reset();
@@ -194,8 +216,9 @@ void Membership::OnStreamEnded(const absl::Status& status, absl::Duration now) {
     return Abort(why);
   if (state_ == State::kJoined) {
     reconnect_until_ = now + absl::Milliseconds(ready_.reconnect_timeout_ms());
-    // Often only the connection has failed.
-    if (code == ErrorCode::kBrokerNotAvailable) {
+    // Often only the connection or the token has failed.
+    if (code == ErrorCode::kBrokerNotAvailable ||
+        code == ErrorCode::kCredentialsExpired) {
       hint_ = LeaderHint{.broker = BrokerId(ready_.coordinator_id())};
     }
   }
@@ -432,7 +455,8 @@ void Membership::Lose(const absl::Status& why) {
 void Membership::Reset(State next, const absl::Status& why) {
   Lose(why);
   for (const PendingCommit& commit : std::exchange(commits_, {})) {
-    outcomes_.push_back({commit.request.number(), why, {}});
+    outcomes_.push_back(
+        {commit.request.number(), CommitError(why, commit.in_doubt), {}});
   }
   if (HasStream()) close_stream_ = true;
   state_ = next;
@@ -454,6 +478,11 @@ bool Membership::MayRead(absl::Duration now) const {
   return !lost_.has_value() && !leave_.has_value() &&
          now < std::min({session_until_, release_until_, reconnect_until_,
                          poll_until_});
+}
+
+bool Membership::NamesTopic(const std::string& topic) const {
+  const auto& topics = join_.subscription().topics();
+  return std::find(topics.begin(), topics.end(), topic) != topics.end();
 }
 
 bool Membership::HasStream() const {

@@ -117,12 +117,17 @@ class Membership {
   int32_t member_epoch() const { return join_.member_epoch(); }
   int32_t coordinator_id() const { return ready_.coordinator_id(); }
 
+  // Whether the subscription has the topic by its name.
+  bool NamesTopic(const std::string& topic) const;
+
  private:
   using Partitions = std::map<ConsumerPartition, v1::AssignedPartition>;
 
   struct PendingCommit {
     v1::MemberCommit request;
     std::vector<CommitOffset> offsets;
+    // It was sent on a stream that ended without an answer.
+    bool in_doubt = false;
   };
   struct PendingHeartbeat {
     absl::Duration sent_at;

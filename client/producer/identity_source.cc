@@ -40,12 +40,13 @@ void IdentitySource::Ask() {
     request.set_producer_id(current_.id.value());
     request.set_producer_epoch(current_.epoch.value());
   }
-  auto stub = std::make_shared<v1::Producer::Stub>(
-      deps_.channels->Get(deps_.endpoint(failures_)));
+  const std::string endpoint = deps_.endpoint(failures_);
+  auto stub =
+      std::make_shared<v1::Producer::Stub>(deps_.channels->Get(endpoint));
   rpc::CallUnary<v1::InitProducerResponse>(
       {std::min(BackoffDelay(kAttemptTimeout, failures_, deps_.seed),
                 deps_.options.request_timeout),
-       false},
+       false, deps_.channels->HeaderFor(endpoint)},
       std::move(request),
       [stub](auto... arguments) { stub->async()->InitProducer(arguments...); },
       [alive = alive_, loop = deps_.loop,

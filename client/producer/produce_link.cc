@@ -57,7 +57,7 @@ void ProduceLink::Start() {
   session_ = Session();
   session_.last_heard = Now();
   session_.last_answer = Now();
-  stream_ = rpc::ByteStream::Open(deps_->channels->Get(endpoint_), kMethod,
+  stream_ = rpc::ByteStream::Open(*deps_->channels, endpoint_, kMethod,
                                   deps_->loop, this);
   v1::ProduceStreamRequest request;
   v1::ProduceOpen* open = request.mutable_open();
@@ -131,6 +131,8 @@ void ProduceLink::OnMessage(grpc::ByteBuffer message) {
     case v1::ProduceStreamResponse::kFailure:
       ReturnCredit(response.failure().returned_bytes());
       deps_->events->OnLinkRefused(this, response.failure());
+      // No acknowledgement follows that would use the returned credit.
+      if (IsIdle()) deps_->events->OnLinkWritable(this);
       return;
     case v1::ProduceStreamResponse::kCredit:
       ReturnCredit(response.credit().bytes());
@@ -174,6 +176,8 @@ void ProduceLink::OnReady(const v1::ProduceReady& ready) {
 void ProduceLink::OnAck(const v1::ProduceAck& ack) {
   failures_ = 0;
   ReturnCredit(ack.returned_bytes());
+  if (ack.throttled_ms() > 0)
+    session_.throttled_until = Now() + absl::Milliseconds(ack.throttled_ms());
   for (const v1::PartitionAck& partition : ack.partitions()) {
     deps_->events->OnLinkStored(this, partition);
   }
@@ -220,7 +224,8 @@ absl::Duration ProduceLink::SilentAt() const {
       break;
   }
   if (session_.frames.empty()) return absl::InfiniteDuration();
-  return std::max(session_.last_answer, session_.frames.front().sent) +
+  return std::max({session_.last_answer, session_.frames.front().sent,
+                   session_.throttled_until}) +
          kAnswerTimeout;
 }
 
@@ -255,7 +260,8 @@ void ProduceLink::Watch() {
   }
   const absl::Duration answer_by = deps_->options.request_timeout;
   if (!session_.frames.empty() &&
-      now - session_.frames.front().sent > answer_by) {
+      now - std::max(session_.frames.front().sent, session_.throttled_until) >
+          answer_by) {
     return GiveUp(MakeError(
         ErrorCode::kSessionExpired,
         absl::StrCat("broker ", endpoint_, " left a frame unanswered for ",

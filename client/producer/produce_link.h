@@ -84,6 +84,8 @@ class ProduceLink final : public rpc::ByteStreamEvents {
   const std::string& endpoint() const { return endpoint_; }
   // Largest size of the next frame; 0 if none may be sent.
   int64_t Room() const;
+  // The whole credit of the stream.
+  int64_t credit_bytes() const { return session_.credit_total; }
   // Whether no frame is waiting for its result.
   bool IsIdle() const { return session_.frames.empty(); }
   // How long the last frame with a result has waited for it.
@@ -125,6 +127,8 @@ class ProduceLink final : public rpc::ByteStreamEvents {
     // Time of the last message except heartbeats.
     absl::Duration last_answer;
     absl::Duration last_written;
+    // After a frame has waited for a quota, the next ones may wait as long.
+    absl::Duration throttled_until = -absl::InfiniteDuration();
     // After GoAway: the time at which to end the stream.
     absl::Duration leave_by = absl::InfiniteDuration();
     // Frames without a result, oldest first.

@@ -117,10 +117,14 @@ void Sender::Start() {
 
 void Sender::OnViewRound() {
   std::vector<ProducerPartition*> added;
+  deps_.topics->SetRefusal(IsAccessRefusal(view_.last_status())
+                               ? view_.last_status()
+                               : absl::OkStatus());
   deps_.topics->Update(view_.table(), &added);
   partitions_.insert(partitions_.end(), added.begin(), added.end());
   ReportFirstContact();
   FailDeleted();
+  FailUnauthorized();
   ConsiderWaiting();
   LeaveSilentLeaders();
 }
@@ -154,6 +158,19 @@ void Sender::FailDeleted() {
   }
 }
 
+void Sender::FailUnauthorized() {
+  for (ProducerPartition* partition : partitions_) {
+    // On a working stream, the leader decides.
+    if (partition->window.IsInFlight() ||
+        (!partition->waiting && partition->refused.ok()))
+      continue;
+    const absl::Status why = IsAccessRefusal(identities_.last_status())
+                                 ? identities_.last_status()
+                                 : view_.AccessRefusalOf(partition->topic);
+    if (!why.ok()) FailAll(partition, why);
+  }
+}
+
 void Sender::WatchTopic(const std::string& topic) {
   view_.Watch(topic);
   const KnownTopic* known = view_.table().Find(topic);
@@ -184,6 +201,7 @@ void Sender::FailTransaction(ProducerPartition* partition) {
 
 void Sender::OnIdentityAttempt() {
   ReportFirstContact();
+  if (!identities_.last_status().ok()) FailUnauthorized();
   ConsiderWaiting();
 }
 
@@ -344,7 +362,10 @@ bool Sender::WriteFrame(ProduceLink* link, int64_t room) {
   std::vector<rpc::OutgoingBatch> batches;
   std::vector<std::pair<ProducerPartition*, PendingBatchPtr>> picked;
   const absl::Duration now = Now();
-  const int64_t frame_bytes = std::min(room, kFrameBytes);
+  // Under a quota, the credit is small, and a larger frame would cause a long
+  // wait.
+  const int64_t frame_bytes =
+      std::min({room, kFrameBytes, link->credit_bytes()});
   int64_t bytes = 0;
   for (size_t turns = link->ready_partitions.size();
        turns > 0 && bytes < frame_bytes &&
@@ -577,8 +598,9 @@ void Sender::OnLinkClosed(ProduceLink* link, const absl::Status& status) {
   for (ProducerPartition* partition : gathering) partition->gathering = false;
   // Otherwise batches for which a broker ends the stream would cause this
   // repeatedly.
-  const bool is_final = !status.ok() && !IsRetriable(CodeOf(status)) &&
-                        link->failures() >= kFailedStreamsMax;
+  const bool is_final = IsAccessRefusal(status) ||
+                        (!status.ok() && !IsRetriable(CodeOf(status)) &&
+                         link->failures() >= kFailedStreamsMax);
   const std::vector<ProducerPartition*> touched = links_.PartitionsOn(link);
   for (ProducerPartition* partition : touched) {
     partition->ready = false;

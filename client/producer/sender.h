@@ -130,6 +130,9 @@ class Sender final : public ProduceLinkEvents {
   void FailAll(ProducerPartition* partition, const absl::Status& why);
   // Fails the batches of deleted topics.
   void FailDeleted();
+  // Fails the batches that wait for a leader or a producer id, if the client
+  // has been refused access to it.
+  void FailUnauthorized();
   void ArmSweep();
   // Fails expired batches.
   void Sweep();

@@ -169,6 +169,7 @@ absl::Status TopicTable::Judge(const Topic& topic,
   if (shut_) {
     return MakeError(ErrorCode::kInvalidRequest, "the producer is closed");
   }
+  if (!refusal_.ok()) return refusal_;
   const absl::Status status = topic.status();
   if (CodeOf(status) == ErrorCode::kUnknownTopic && waited < kUnknownGrace) {
     return absl::OkStatus();
@@ -235,6 +236,12 @@ void TopicTable::Update(const ClusterTable& cluster,
     const KnownTopic* known = cluster.Find(name);
     if (known != nullptr) topic->Update(*known, shut_, added);
   }
+  changed_.SignalAll();
+}
+
+void TopicTable::SetRefusal(const absl::Status& refusal) {
+  absl::MutexLock lock(&mutex_);
+  refusal_ = refusal;
   changed_.SignalAll();
 }
 

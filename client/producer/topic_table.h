@@ -109,6 +109,8 @@ class TopicTable {
   // `added`.
   void Update(const ClusterTable& cluster,
               std::vector<ProducerPartition*>* added);
+  // Unless `refusal` is OK, calls that need metadata fail with it.
+  void SetRefusal(const absl::Status& refusal);
   // Makes waiting calls fail and closes the queues.
   void Shut();
 
@@ -131,6 +133,7 @@ class TopicTable {
   absl::flat_hash_map<std::string, std::unique_ptr<Topic>> topics_
       ABSL_GUARDED_BY(mutex_);
   bool shut_ ABSL_GUARDED_BY(mutex_) = false;
+  absl::Status refusal_ ABSL_GUARDED_BY(mutex_);
 };
 
 }  // namespace barnabas::client

@@ -56,7 +56,8 @@ absl::Status TransactionSession::End(bool commit, bool await_visible) {
   request.set_await_visible(await_visible);
   const absl::StatusOr<v1::EndTransactionResponse> response =
       admin_.EndTransaction(request);
-  if (!response.ok() && IsRetriable(CodeOf(response.status()))) {
+  if ((!response.ok() && IsRetriable(CodeOf(response.status()))) ||
+      (in_doubt_ && IsAccessRefusal(response.status()))) {
     in_doubt_ = true;
     return MakeError(
         ErrorCode::kRequestTimedOut,

@@ -11,6 +11,7 @@
 
 #include "absl/base/thread_annotations.h"
 #include "absl/synchronization/mutex.h"
+#include "client/rpc/channel_pool.h"
 #include "client/rpc/status_bridge.h"
 
 namespace barnabas::rpc {
@@ -49,7 +50,15 @@ class Reactor final
         loop_side_(std::move(loop_side)),
         tap_(std::move(tap)) {}
 
-  void Start(const std::string& method, std::shared_ptr<Reactor> self) {
+  void Start(const std::string& method,
+             const absl::StatusOr<CallHeader>& header,
+             std::shared_ptr<Reactor> self) {
+    header_status_ = header.status();
+    if (header.ok()) {
+      header->AddTo(&context_);
+    } else {
+      context_.TryCancel();
+    }
     self_ = std::move(self);
     stub_.PrepareBidiStreamingCall(&context_, method, grpc::StubOptions(),
                                    this);
@@ -99,9 +108,10 @@ class Reactor final
   }
 
   void OnDone(const grpc::Status& status) override {
-    loop_->PostAlways([side = loop_side_, status] {
-      if (side->events != nullptr)
-        side->events->OnClosed(ClosingStatus(status));
+    loop_->PostAlways([side = loop_side_, why = header_status_.ok()
+                                                    ? ClosingStatus(status)
+                                                    : header_status_] {
+      if (side->events != nullptr) side->events->OnClosed(why);
     });
     // May destroy this object.
     const std::shared_ptr<Reactor> self = std::move(self_);
@@ -142,6 +152,7 @@ class Reactor final
   const std::shared_ptr<LoopSide> loop_side_;
   const std::shared_ptr<ByteStreamTap> tap_;
   grpc::ClientContext context_;
+  absl::Status header_status_;
   std::shared_ptr<Reactor> self_;
   grpc::ByteBuffer incoming_;
   std::atomic<bool> direct_ = false;
@@ -182,19 +193,36 @@ class ReactorStream final : public ByteStream {
   const std::shared_ptr<LoopSide> loop_side_;
 };
 
-}  // namespace
-
-std::unique_ptr<ByteStream> ByteStream::Open(
-    std::shared_ptr<grpc::Channel> channel, const std::string& method,
+std::unique_ptr<ByteStream> StartStream(
+    std::shared_ptr<grpc::Channel> channel,
+    const absl::StatusOr<CallHeader>& header, const std::string& method,
     std::shared_ptr<env::EventLoop> loop, ByteStreamEvents* events,
     std::shared_ptr<ByteStreamTap> tap) {
   auto loop_side = std::make_shared<LoopSide>();
   loop_side->events = events;
   auto reactor = std::make_shared<Reactor>(std::move(channel), std::move(loop),
                                            loop_side, std::move(tap));
-  reactor->Start(method, reactor);
+  reactor->Start(method, header, reactor);
   return std::make_unique<ReactorStream>(std::move(reactor),
                                          std::move(loop_side));
+}
+
+}  // namespace
+
+std::unique_ptr<ByteStream> ByteStream::Open(
+    std::shared_ptr<grpc::Channel> channel, const std::string& method,
+    std::shared_ptr<env::EventLoop> loop, ByteStreamEvents* events,
+    std::shared_ptr<ByteStreamTap> tap) {
+  return StartStream(std::move(channel), CallHeader(), method, std::move(loop),
+                     events, std::move(tap));
+}
+
+std::unique_ptr<ByteStream> ByteStream::Open(
+    ChannelPool& channels, const std::string& endpoint,
+    const std::string& method, std::shared_ptr<env::EventLoop> loop,
+    ByteStreamEvents* events, std::shared_ptr<ByteStreamTap> tap) {
+  return StartStream(channels.Get(endpoint), channels.HeaderFor(endpoint),
+                     method, std::move(loop), events, std::move(tap));
 }
 
 }  // namespace barnabas::rpc

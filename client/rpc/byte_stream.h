@@ -21,6 +21,8 @@
 
 namespace barnabas::rpc {
 
+class ChannelPool;
+
 class ByteStreamEvents {
  public:
   virtual ~ByteStreamEvents() = default;
@@ -51,6 +53,12 @@ class ByteStream {
       std::shared_ptr<grpc::Channel> channel, const std::string& method,
       std::shared_ptr<env::EventLoop> loop, ByteStreamEvents* events,
       std::shared_ptr<ByteStreamTap> tap = nullptr);
+  // Opens a stream with the header of the pool. If there is an error instead,
+  // the stream sends nothing and closes with that error.
+  static std::unique_ptr<ByteStream> Open(
+      ChannelPool& channels, const std::string& endpoint,
+      const std::string& method, std::shared_ptr<env::EventLoop> loop,
+      ByteStreamEvents* events, std::shared_ptr<ByteStreamTap> tap = nullptr);
 
   // Cancels the stream unless it has ended. There are no events after this.
   virtual ~ByteStream() = default;

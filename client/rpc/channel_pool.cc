@@ -1,5 +1,6 @@
 #include "client/rpc/channel_pool.h"
 
+#include <grpcpp/client_context.h>
 #include <grpcpp/create_channel.h>
 #include <grpcpp/security/credentials.h>
 #include <grpcpp/support/channel_arguments.h>
@@ -61,12 +62,38 @@ std::string AsInCertificates(const std::string& endpoint) {
 
 }  // namespace
 
+void CallHeader::AddTo(grpc::ClientContext* context) const {
+  if (!name.empty()) context->AddMetadata(name, value);
+}
+
+std::shared_ptr<ChannelPool> ChannelPool::WithHeader(
+    std::shared_ptr<ChannelPool> connections, std::string name,
+    std::string value) {
+  return WithHeader(std::move(connections),
+                    [header = CallHeader{std::move(name), std::move(value)}](
+                        const std::string&) { return header; });
+}
+
+std::shared_ptr<ChannelPool> ChannelPool::WithHeader(
+    std::shared_ptr<ChannelPool> connections, HeaderSource source) {
+  auto pool = std::make_shared<ChannelPool>(connections->agent_);
+  pool->connections_ = std::move(connections);
+  pool->header_ = std::move(source);
+  return pool;
+}
+
+absl::StatusOr<CallHeader> ChannelPool::HeaderFor(
+    const std::string& endpoint) const {
+  return header_ == nullptr ? CallHeader() : header_(endpoint);
+}
+
 ChannelPool::ChannelPool(std::string agent, std::shared_ptr<ChannelTls> tls)
     : agent_(std::move(agent)), tls_(std::move(tls)) {
   StartCallbackThreads();
 }
 
 std::shared_ptr<grpc::Channel> ChannelPool::Get(const std::string& endpoint) {
+  if (connections_ != nullptr) return connections_->Get(endpoint);
   absl::MutexLock lock(&mutex_);
   Entry& entry = channels_[endpoint];
   const grpc_connectivity_state state =
@@ -94,6 +121,7 @@ std::shared_ptr<grpc::Channel> ChannelPool::Get(const std::string& endpoint) {
 }
 
 void ChannelPool::Forget(const std::string& endpoint) {
+  if (connections_ != nullptr) return connections_->Forget(endpoint);
   std::shared_ptr<grpc::Channel> dropped;
   absl::MutexLock lock(&mutex_);
   const auto found = channels_.find(endpoint);

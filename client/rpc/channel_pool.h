@@ -16,11 +16,13 @@
 
 #include <grpcpp/channel.h>
 
+#include <functional>
 #include <memory>
 #include <string>
 
 #include "absl/base/thread_annotations.h"
 #include "absl/container/flat_hash_map.h"
+#include "absl/status/statusor.h"
 #include "absl/synchronization/mutex.h"
 
 namespace barnabas::tls {
@@ -31,14 +33,37 @@ namespace barnabas::rpc {
 
 class ChannelTls;
 
+// The header that says who calls. There is none if the name is empty.
+struct CallHeader {
+  std::string name;
+  std::string value;
+
+  void AddTo(grpc::ClientContext* context) const;
+};
+
 class ChannelPool {
  public:
+  // Returns the header of a call to an endpoint. Must be thread-safe.
+  using HeaderSource =
+      std::function<absl::StatusOr<CallHeader>(const std::string& endpoint)>;
+
+  // Both return a pool that shares the connections, and whose HeaderFor returns
+  // this header. All calls of the client library send it.
+  static std::shared_ptr<ChannelPool> WithHeader(
+      std::shared_ptr<ChannelPool> connections, std::string name,
+      std::string value);
+  static std::shared_ptr<ChannelPool> WithHeader(
+      std::shared_ptr<ChannelPool> connections, HeaderSource source);
+
   // `agent` is the first part of the user agent, for example "barnabas-cpp".
   // Without `tls`, the channels use plaintext.
   explicit ChannelPool(std::string agent,
                        std::shared_ptr<ChannelTls> tls = nullptr);
 
   std::shared_ptr<grpc::Channel> Get(const std::string& endpoint);
+  // A channel does not add the header itself. After an error, the call must not
+  // be made.
+  absl::StatusOr<CallHeader> HeaderFor(const std::string& endpoint) const;
 
   // Removes the channel of an endpoint that left the cluster. Calls in progress
   // are not affected.
@@ -52,6 +77,9 @@ class ChannelPool {
 
   const std::string agent_;
   const std::shared_ptr<ChannelTls> tls_;
+  // Set only by WithHeader.
+  std::shared_ptr<ChannelPool> connections_;
+  HeaderSource header_;
 
   absl::Mutex mutex_;
   absl::flat_hash_map<std::string, Entry> channels_ ABSL_GUARDED_BY(mutex_);

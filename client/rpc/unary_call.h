@@ -27,6 +27,7 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
+#include "client/rpc/channel_pool.h"
 #include "client/rpc/status_bridge.h"
 
 namespace barnabas::rpc {
@@ -34,15 +35,24 @@ namespace barnabas::rpc {
 struct UnaryOptions {
   absl::Duration timeout = absl::Seconds(30);
   bool wait_for_ready = false;
+  // From ChannelPool::HeaderFor. An error is the result of the call; CallUnary
+  // reports it before it returns.
+  absl::StatusOr<CallHeader> header = CallHeader();
 };
 
-// Sets the deadline of `context`.
+// Sets the deadline and the header of `context`.
 inline void SetUp(const UnaryOptions& options, grpc::ClientContext* context) {
   const int64_t ms =
       std::max<int64_t>(1, absl::ToInt64Milliseconds(options.timeout));
   // A time span, to which gRPC adds its monotonic time.
   context->set_deadline(gpr_time_from_millis(ms, GPR_TIMESPAN));
   context->set_wait_for_ready(options.wait_for_ready);
+  if (options.header.ok()) {
+    options.header->AddTo(context);
+  } else {
+    // Without its header, the call would have another identity.
+    context->TryCancel();
+  }
 }
 
 // Returns the method that takes `request`, for example
@@ -72,6 +82,7 @@ void CallUnary(const UnaryOptions& options, Request request, Start start,
     Response response;
     absl::AnyInvocable<void(absl::StatusOr<Response>)> done;
   };
+  if (!options.header.ok()) return done(options.header.status());
   auto* call = new Call;
   call->request = std::move(request);
   call->done = std::move(done);
@@ -93,6 +104,7 @@ void CallUnary(const UnaryOptions& options, Request request, Start start,
 template <typename Response, typename Request, typename Start>
 absl::StatusOr<Response> CallAndWait(const UnaryOptions& options,
                                      const Request& request, Start start) {
+  if (!options.header.ok()) return options.header.status();
   grpc::ClientContext context;
   SetUp(options, &context);
   Response response;

@@ -41,12 +41,25 @@ func check(err error) {
 	}
 }
 
+// token is sent with each call, unless it is empty.
+type token string
+
+func (token) RequireTransportSecurity() bool { return false }
+
+func (t token) GetRequestMetadata(context.Context, ...string) (map[string]string, error) {
+	if t == "" {
+		return nil, nil
+	}
+	return map[string]string{"authorization": "Bearer " + string(t)}, nil
+}
+
 // connect uses the next address. Behind a load balancer, a new connection to
 // the same address reaches another broker.
 func connect() {
 	var err error
 	broker, err = grpc.NewClient("passthrough:///"+addresses[0],
 		grpc.WithTransportCredentials(insecure.NewCredentials()),
+		grpc.WithPerRPCCredentials(token(os.Getenv("BARNABAS_TOKEN"))),
 		grpc.WithKeepaliveParams(keepalive.ClientParameters{Time: 10 * time.Second}), // Detects a silent broker.
 		grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(33<<20)))
 	check(err)

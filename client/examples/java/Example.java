@@ -40,7 +40,14 @@ public final class Example {
    * another broker.
    */
   private void connect() {
+    var headers = new Metadata();
+    var token = System.getenv().getOrDefault("BARNABAS_TOKEN", "");
+    if (!token.isEmpty()) {
+      headers.put(
+          Metadata.Key.of("authorization", Metadata.ASCII_STRING_MARSHALLER), "Bearer " + token);
+    }
     broker = Grpc.newChannelBuilder(addresses.get(0), InsecureChannelCredentials.create())
+        .intercept(io.grpc.stub.MetadataUtils.newAttachHeadersInterceptor(headers))
         .keepAliveTime(10, TimeUnit.SECONDS) // Detects a silent broker.
         .maxInboundMessageSize(33 << 20).build();
     Collections.rotate(addresses, -1);

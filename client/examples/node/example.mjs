@@ -20,6 +20,12 @@ const topic = { name };
 let channel, consumer, discovery, producer, transactions;
 let failures; // Since the last success.
 
+const token = process.env.BARNABAS_TOKEN;
+function addToken(call) {
+  if (token) call.metadata.set('authorization', `Bearer ${token}`);
+  return call;
+}
+
 // Uses the next address. Behind a load balancer, a new connection to the same
 // address reaches another broker.
 function connect() {
@@ -30,7 +36,8 @@ function connect() {
     'grpc.use_local_subchannel_pool': 1, // Does not reuse the earlier connection.
   });
   [consumer, discovery, producer, transactions] = [Consumer, Discovery, Producer, Transactions].map(
-    (Service) => new Service(addresses[0], credentials, { channelOverride: channel }));
+    (Service) => new Service(addresses[0], credentials,
+      { channelOverride: channel, callInvocationTransformer: addToken }));
   addresses.push(addresses.shift());
 }
 

@@ -3,9 +3,13 @@
 One address is enough, and brokers may fail meanwhile.
 """
 
+import os
 import sys
 
 import barnabas
+
+TOKEN = os.environ.get('BARNABAS_TOKEN', '')
+LOGIN = (lambda: TOKEN) if TOKEN else None
 
 
 def keyed(line: bytes) -> tuple[bytes, bytes]:
@@ -18,7 +22,7 @@ def keyed(line: bytes) -> tuple[bytes, bytes]:
 def produce(brokers: list[str], topic: str, partition: int | None) -> None:
     """Sends each line to the partition. Without one, a line is KEY:VALUE."""
     # The end of `with` waits for all records, and raises if one has failed.
-    with barnabas.Producer(brokers) as producer:
+    with barnabas.Producer(brokers, credentials=LOGIN) as producer:
         for line in sys.stdin.buffer:
             key, value = None, line.removesuffix(b'\n')
             if partition is None:
@@ -28,7 +32,7 @@ def produce(brokers: list[str], topic: str, partition: int | None) -> None:
 
 def write(brokers: list[str], topic: str, name: str, sequence: int) -> None:
     """Commits all lines or none. The same name and sequence store nothing."""
-    with (barnabas.Producer(brokers) as producer,
+    with (barnabas.Producer(brokers, credentials=LOGIN) as producer,
           producer.transaction(name, sequence) as transaction):
         for line in sys.stdin.buffer:
             key, value = keyed(line.removesuffix(b'\n'))
@@ -43,20 +47,23 @@ def handle(record: barnabas.Record) -> None:
 
 
 def read(brokers: list[str], topic: str) -> None:
-    with barnabas.Reader(brokers, topic, begin='start', end='end') as reader:
+    with barnabas.Reader(brokers, topic, begin='start', end='end',
+                         credentials=LOGIN) as reader:
         for record in reader:
             handle(record)
 
 
 def consume(brokers: list[str], topic: str, group: str) -> None:
-    with barnabas.Consumer(brokers, topic, group=group) as consumer:
+    with barnabas.Consumer(brokers, topic, group=group,
+                           credentials=LOGIN) as consumer:
         for record in consumer:
             handle(record)
 
 
 def process(brokers: list[str], topic: str, group: str, output: str) -> None:
     """Prints records, and copies each to `output` exactly once."""
-    with barnabas.Processor(brokers, topic, group=group) as processor:
+    with barnabas.Processor(brokers, topic, group=group,
+                            credentials=LOGIN) as processor:
         for record in processor:
             handle(record)
             processor.send(output, record.value, key=record.key)

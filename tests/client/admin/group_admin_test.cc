@@ -14,6 +14,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "barnabas/v1/groups.grpc.pb.h"
+#include "client/admin/call_token.h"
 #include "client/rpc/status_bridge.h"
 #include "proto/types/error.h"
 
@@ -32,9 +33,12 @@ class FailingBroker final : public v1::Groups::Service {
     server_ = builder.BuildAndStart();
   }
 
-  grpc::Status ResetOffsets(grpc::ServerContext*,
+  grpc::Status ResetOffsets(grpc::ServerContext* context,
                             const v1::ResetOffsetsRequest*,
                             v1::ResetOffsetsResponse*) override {
+    for (const auto& [name, value] : context->client_metadata()) {
+      if (name == "authorization" && value == "Bearer single") ++with_token;
+    }
     const size_t call = calls++;
     return call < failures_.size() ? failures_[call] : grpc::Status::OK;
   }
@@ -51,6 +55,7 @@ class FailingBroker final : public v1::Groups::Service {
   }
 
   std::atomic<size_t> calls = 0;
+  std::atomic<size_t> with_token = 0;
   // A second bootstrap address, if not empty.
   std::string other_endpoint;
 
@@ -111,6 +116,23 @@ TEST(GroupAdminTest, ADeadBrokerDoesNotEndTheWaitForACoordinator) {
   broker.other_endpoint = absl::StrCat("127.0.0.1:", ntohs(address.sin_port));
   EXPECT_EQ(broker.Reset(/*shift=*/false), absl::OkStatus());
   close(dead);
+}
+
+TEST(GroupAdminTest, AQuotaAndAnExpiredTokenAreRetriedButNoRefusal) {
+  FailingBroker broker({Failure(ErrorCode::kCredentialsExpired),
+                        Failure(ErrorCode::kQuotaExceeded),
+                        Failure(ErrorCode::kUnauthenticated)});
+  EXPECT_EQ(CodeOf(broker.Reset(/*shift=*/true)), ErrorCode::kUnauthenticated);
+}
+
+TEST(GroupAdminTest, ACallTokenIsSentOnlyInItsScope) {
+  FailingBroker broker({});
+  {
+    const CallToken token("single");
+    EXPECT_EQ(broker.Reset(/*shift=*/true), absl::OkStatus());
+  }
+  EXPECT_EQ(broker.Reset(/*shift=*/true), absl::OkStatus());
+  EXPECT_EQ(broker.with_token, 1);
 }
 
 }  // namespace

@@ -279,6 +279,11 @@ class ConformanceTest(unittest.TestCase):
             self.assertRegex(done.stderr,
                              r'UNKNOWN_TOPIC: .*absent.*; hint: .*barnabas to')
 
+    def test_the_token_reaches_the_broker(self):
+        done = self.tools.run(
+            'BARNABAS_TOKEN=wrong ' + self.command('read absent'), False)
+        self.assertIn('UNAUTHENTICATED', done.stderr)
+
     def test_linters_pass_and_earlier_programs_compile(self):
         for command in CHECKS[LANGUAGE]:
             self.tools.run(command)

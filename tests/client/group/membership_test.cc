@@ -347,5 +347,20 @@ TEST_F(MembershipTest, LeavingEndsWithoutACoordinator) {
   EXPECT_EQ(member_.state(), State::kIdle);
 }
 
+TEST_F(MembershipTest, ARefusedJoinLeavesAnUnansweredCommitUnknown) {
+  Join();
+  Commit(0);
+  EXPECT_EQ(Sent(), "commit1");
+  Break(ErrorCode::kCredentialsExpired);
+  Commit(1);
+  EXPECT_EQ(Sent(1), "join");
+  EXPECT_EQ(Change(), "");
+  Break(ErrorCode::kPermissionDenied);
+  const auto outcomes = member_.TakeCommitOutcomes();
+  ASSERT_EQ(outcomes.size(), 2);
+  EXPECT_EQ(CodeOf(outcomes[0].status), ErrorCode::kRequestTimedOut);
+  EXPECT_EQ(CodeOf(outcomes[1].status), ErrorCode::kPermissionDenied);
+}
+
 }  // namespace
 }  // namespace barnabas::client

@@ -136,5 +136,36 @@ TEST(ProducerFailureTest, ARepeatedResponseIsIgnored) {
   ExpectAllStored(&cluster, producer.get(), 300);
 }
 
+TEST(ProducerFailureTest, ADeniedRetryOfAnUnansweredBatchIsUnknown) {
+  ScriptedCluster cluster;
+  cluster.AddTopic("orders", 1);
+  cluster.SetFate([](const ProducedBatch& batch) {
+    return Fate{batch.count == 1 ? Fate::Kind::kTearAfter : Fate::Kind::kRefuse,
+                ErrorCode::kTopicPermissionDenied};
+  });
+  const auto producer = Make(OptionsFor(cluster));
+  EXPECT_EQ(CodeOf(producer->SendFuture(Record("0")).get().status()),
+            ErrorCode::kRequestTimedOut);
+  EXPECT_EQ(CodeOf(producer->SendFuture(Record("1")).get().status()),
+            ErrorCode::kTopicPermissionDenied);
+  cluster.SetFate([](const ProducedBatch&) { return Fate(); });
+  EXPECT_TRUE(producer->SendFuture(Record("1")).get().ok());
+  EXPECT_EQ(cluster.Values("orders", 0), Numbers(2));
+}
+
+TEST(ProducerFailureTest, NoStreamOpensWithoutItsToken) {
+  ScriptedCluster cluster(2);
+  cluster.AddTopic("orders", 2);
+  std::atomic<bool> available = true;
+  ProducerOptions options = OptionsFor(cluster);
+  options.client.credentials.token = [&] { return available ? "t" : ""; };
+  const auto producer = Make(options);
+  ASSERT_TRUE(producer->SendFuture(Record("0")).get().ok());
+  available = false;
+  EXPECT_EQ(CodeOf(producer->SendFuture(Record("1", 1)).get().status()),
+            ErrorCode::kUnauthenticated);
+  EXPECT_EQ(Produced(&cluster), 1);
+}
+
 }  // namespace
 }  // namespace barnabas::client
