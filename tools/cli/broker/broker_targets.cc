@@ -62,7 +62,9 @@ std::vector<BrokerLogDirs> AskLogDirs(Session& session,
     if (first->ok()) *first = failed;
   }
   if (!first->ok() && targets.size() > 1) {
-    *first = SilentExit(static_cast<int>(ExitCode::kRefused));
+    *first = SilentExit(static_cast<int>(client::IsAccessRefusal(*first)
+                                             ? ExitCode::kNotAllowed
+                                             : ExitCode::kRefused));
   }
   return answers;
 }

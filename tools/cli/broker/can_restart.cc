@@ -124,6 +124,8 @@ absl::Status RunCanRestart(Session& session, const CanRestartFlags& flags) {
     using Answer = RestartWait::Answer;
     answer = AskOnce(*admin, question.broker, flags.local);
     // The error is returned below.
+    if (!flags.wait.stop_hook && client::IsAccessRefusal(answer.status()))
+      return Answer::kYes;
     if (!answer.ok()) return retries ? Answer::kNotYet : Answer::kYes;
     if (answer->can_restart()) return Answer::kYes;
     return answer->permanent() ? Answer::kNever : Answer::kNotYet;
@@ -162,7 +164,8 @@ Command BrokerCanRestart() {
                         .set = SetInteger(&flags->broker, 1, 1000000),
                         .completes = CompletionKind::kBroker}};
   command.run = [flags](Session& session) {
-    return RunCanRestart(session, *flags);
+    return RunCanRestart(session,
+                         flags->local ? WithNodeFile(session, *flags) : *flags);
   };
   return command;
 }

@@ -39,8 +39,29 @@ absl::StatusOr<std::string> Scalar(const std::string& path,
   return node.Scalar();
 }
 
-const TlsField* FindTlsField(const std::string& key) {
-  for (const TlsField& field : kTlsFields) {
+absl::StatusOr<bool> ReadSwitch(const std::string& path,
+                                const YAML::Node& node) {
+  ASSIGN_OR_RETURN(const std::string text, Scalar(path, node));
+  if (const std::optional<bool> word = config::ParseYamlBool(text))
+    return *word;
+  bool value = false;
+  if (absl::SimpleAtob(text, &value)) return value;
+  return Malformed(path, node.Mark(), "true or false expected");
+}
+
+absl::StatusOr<std::string> ReadField(const std::string& path,
+                                      const std::string& home,
+                                      const YAML::Node& node, bool is_path) {
+  ASSIGN_OR_RETURN(std::string text, Scalar(path, node));
+  if (!is_path || text.empty()) return text;
+  if (text.starts_with("~/") && !home.empty()) text.replace(0, 1, home);
+  // A path that was edited must not depend on the working directory.
+  return (fs::absolute(path).parent_path() / text).string();
+}
+
+template <typename Field, size_t kCount>
+const Field* FindField(const Field (&fields)[kCount], const std::string& key) {
+  for (const Field& field : fields) {
     if (key == field.key) return &field;
   }
   return nullptr;
@@ -69,22 +90,16 @@ absl::StatusOr<NamedContext> ReadOne(const std::string& path,
     if (key == "description") {
       ASSIGN_OR_RETURN(context.description, Scalar(path, field.second));
     } else if (key == "tls") {
-      ASSIGN_OR_RETURN(const std::string text, Scalar(path, field.second));
-      if (const std::optional<bool> word = config::ParseYamlBool(text)) {
-        context.tls.enabled = *word;
-      } else if (!absl::SimpleAtob(text, &context.tls.enabled)) {
-        return Malformed(path, field.second.Mark(), "true or false expected");
-      }
-    } else if (const TlsField* tls = FindTlsField(key)) {
-      ASSIGN_OR_RETURN(std::string text, Scalar(path, field.second));
-      if (tls->is_path && text.starts_with("~/") && !home.empty()) {
-        text.replace(0, 1, home);
-      }
-      // A path that was edited must not depend on the working directory.
-      if (tls->is_path && !text.empty()) {
-        text = fs::absolute(path).parent_path() / text;
-      }
-      context.tls.*tls->member = std::move(text);
+      ASSIGN_OR_RETURN(context.tls.enabled, ReadSwitch(path, field.second));
+    } else if (key == "allow_plaintext") {
+      ASSIGN_OR_RETURN(context.login.allow_plaintext,
+                       ReadSwitch(path, field.second));
+    } else if (const TlsField* tls = FindField(kTlsFields, key)) {
+      ASSIGN_OR_RETURN(context.tls.*tls->member,
+                       ReadField(path, home, field.second, tls->is_path));
+    } else if (const LoginField* login = FindField(kLoginFields, key)) {
+      ASSIGN_OR_RETURN(context.login.*login->member,
+                       ReadField(path, home, field.second, login->is_path));
     } else if (key == "bootstrap" && field.second.IsScalar()) {
       context.bootstrap = absl::StrSplit(
           field.second.Scalar(), absl::ByAnyChar(", "), absl::SkipEmpty());
@@ -213,6 +228,12 @@ absl::Status SaveContexts(const std::string& path, const Contexts& contexts) {
       const std::string& value = context.tls.*field.member;
       if (!value.empty()) one.Add(field.key, Tree::Text(value));
     }
+    for (const LoginField& field : kLoginFields) {
+      const std::string& value = context.login.*field.member;
+      if (!value.empty()) one.Add(field.key, Tree::Text(value));
+    }
+    if (context.login.allow_plaintext)
+      one.Add("allow_plaintext", Tree::Bool(true));
     named.Add(name, std::move(one));
   }
   Tree root = Tree::Object();

@@ -1,9 +1,9 @@
 // ContextStore: the clusters that a user has given a name.
 //
 // They are in contexts.yaml in $XDG_CONFIG_HOME/barnabas or ~/.config/barnabas:
-// names, bootstrap lists, paths of TLS files, the current and the previous
-// context. The file contains no secrets. It is replaced atomically; if two
-// processes write it, the last one wins.
+// names, bootstrap lists, users, paths of TLS, password and token files, the
+// current and the previous context. The file contains no secrets. It is
+// replaced atomically; if two processes write it, the last one wins.
 //
 // Errors: INVALID_REQUEST (exit 2) with line and column for a malformed file;
 // NotFound (exit 4) for an unknown name; DIRECTORY_UNUSABLE if it cannot be
@@ -20,6 +20,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "client/client_options.h"
+#include "tools/cli/frame/login_settings.h"
 
 namespace barnabas::cli {
 
@@ -27,6 +28,7 @@ struct NamedContext {
   std::vector<std::string> bootstrap;
   std::string description;
   client::TlsOptions tls;
+  LoginSettings login = {};
 };
 
 // A text among the TLS options, with its names in the file and in JSON.

@@ -2,6 +2,7 @@
 #include <memory>
 #include <utility>
 
+#include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "absl/strings/str_join.h"
@@ -30,6 +31,10 @@ Tree TreeOfContext(const std::string& name, const NamedContext& context,
   for (const TlsField& field : kTlsFields) {
     tree.Add(field.json_name, Tree::Text(context.tls.*field.member));
   }
+  for (const LoginField& field : kLoginFields) {
+    tree.Add(field.json_name, Tree::Text(context.login.*field.member));
+  }
+  tree.Add("allowPlaintext", Tree::Bool(context.login.allow_plaintext));
   return tree;
 }
 
@@ -73,6 +78,16 @@ absl::Status RunShow(Session& session, std::string name) {
       const std::string& value = context.tls.*field.member;
       table.rows[0].push_back(value.empty() ? "-" : value);
     }
+  }
+  for (const LoginField& field : kLoginFields) {
+    const std::string& value = context.login.*field.member;
+    if (value.empty()) continue;
+    table.columns.push_back({absl::AsciiStrToUpper(field.flag)});
+    table.rows[0].push_back(value);
+  }
+  if (context.login.allow_plaintext) {
+    table.columns.push_back({"ALLOW-PLAINTEXT"});
+    table.rows[0].push_back("yes");
   }
   return session.Print({TreeOfContext(name, context, name == contexts.current),
                         "",

@@ -14,6 +14,7 @@
 #include "tools/cli/context/context_store.h"
 #include "tools/cli/frame/connect.h"
 #include "tools/cli/frame/exit_code.h"
+#include "tools/cli/frame/login.h"
 #include "tools/cli/frame/session.h"
 #include "tools/cli/frame/values.h"
 
@@ -48,25 +49,45 @@ struct CreateFlags {
   bool use = false;
 };
 
+absl::StatusOr<std::string> StoredPath(const char* flag,
+                                       const std::string& path) {
+  if (path.empty()) return path;
+  std::error_code error;
+  // The message omits the value, which may be a secret.
+  if (!std::filesystem::is_regular_file(path, error)) {
+    return UsageError(absl::StrCat("--", flag, " does not name a file"),
+                      "check the path; a context stores only paths");
+  }
+  // Links are kept, because a renewal may change their targets.
+  return std::filesystem::absolute(path).string();
+}
+
 absl::StatusOr<client::TlsOptions> WithAbsolutePaths(client::TlsOptions tls) {
   RETURN_IF_ERROR(CheckTlsPair(tls));
   for (const TlsField& field : kTlsFields) {
-    std::string& path = tls.*field.member;
-    if (!field.is_path || path.empty()) continue;
-    std::error_code error;
-    // The message omits the value, which may be the content of a key.
-    if (!std::filesystem::is_regular_file(path, error)) {
-      return UsageError(absl::StrCat("--", field.key, " does not name a file"),
-                        "check the path; a context stores only paths");
-    }
-    // Links are kept, because a renewal may change their targets.
-    path = std::filesystem::absolute(path);
+    if (!field.is_path) continue;
+    ASSIGN_OR_RETURN(tls.*field.member,
+                     StoredPath(field.key, tls.*field.member));
   }
   return tls;
 }
 
+absl::StatusOr<LoginSettings> WithAbsolutePaths(LoginSettings login) {
+  RETURN_IF_ERROR(CheckLogin(login));
+  for (const LoginField& field : kLoginFields) {
+    if (!field.is_path) continue;
+    ASSIGN_OR_RETURN(login.*field.member,
+                     StoredPath(field.flag, login.*field.member));
+  }
+  return login;
+}
+
 absl::Status RunCreate(Session& session, const CreateFlags& flags) {
   RETURN_IF_ERROR(CheckContextName(flags.name));
+  if (!session.flags().node_file.empty()) {
+    return UsageError("a context cannot keep --node-file",
+                      "give that flag to each command");
+  }
   return Change(session, [&](Contexts* contexts) -> absl::Status {
     if (contexts->named.contains(flags.name)) {
       if (session.flags().writes.if_not_exists) {
@@ -85,6 +106,7 @@ absl::Status RunCreate(Session& session, const CreateFlags& flags) {
     if (context.bootstrap.empty()) context.bootstrap = {kDefaultEndpoint};
     context.description = flags.description;
     ASSIGN_OR_RETURN(context.tls, WithAbsolutePaths(session.flags().tls));
+    ASSIGN_OR_RETURN(context.login, WithAbsolutePaths(session.flags().login));
     if (flags.use || contexts->current.empty()) {
       RETURN_IF_ERROR(contexts->Use(flags.name));
     }
@@ -152,7 +174,8 @@ Command ContextCreate() {
                   .aliases = {"add"},
                   .summary = "Create a context for the cluster at -b"};
   command.details =
-      "The context also keeps the TLS flags, with absolute paths.\n\n"
+      "The context also keeps the flags of TLS, passwords and tokens,\n"
+      "with absolute paths.\n\n"
       "Example: barnabas context create prod -b b1.example.org:9292 \\\n"
       "           --cacert ca.crt --cert tls.crt --key tls.key";
   command.writes = Writes{.dry_run = true, .if_not_exists = true};

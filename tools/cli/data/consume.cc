@@ -9,6 +9,7 @@
 #include "absl/strings/str_cat.h"
 #include "proto/types/error.h"
 #include "proto/types/status_macros.h"
+#include "tools/cli/data/access_hint.h"
 #include "tools/cli/data/commands.h"
 #include "tools/cli/data/consume_plan.h"
 #include "tools/cli/data/corrupt_batch.h"
@@ -396,7 +397,14 @@ Command ConsumeCommand() {
              .applies = [flags] { return !flags->member.group.empty(); },
              .instead_of_dry_run =
                  "a member always commits; omit -g to read without committing"};
-  command.run = [flags](Session& session) { return Consume(session, *flags); };
+  command.run = [flags](Session& session) {
+    // An ACL cannot express a pattern.
+    return WithConsumerHint(Consume(session, *flags),
+                            session.flags().regex
+                                ? std::vector<std::string>{"NAME"}
+                                : flags->wish.topics,
+                            flags->member.group);
+  };
   return command;
 }
 

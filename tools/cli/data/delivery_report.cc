@@ -6,6 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "barnabas/v1/common.pb.h"
+#include "client/client_options.h"
 #include "proto/types/error.h"
 #include "tools/cli/frame/exit_code.h"
 #include "tools/cli/output/units.h"
@@ -58,6 +59,7 @@ std::string DeliveryReport::PlaceText(int64_t place) const {
 
 void DeliveryReport::Refuse(const absl::Status& status, int64_t place) {
   ++failed_;
+  if (client::IsAccessRefusal(status)) unauthorized_ = true;
   const bool unknown = IsUnknownOutcome(status);
   const bool named_unknown = IsUnknownOutcome(failure_);
   if (failure_.ok() || (unknown && !named_unknown) ||

@@ -12,6 +12,7 @@
 #ifndef BARNABAS_TOOLS_CLI_DATA_DELIVERY_REPORT_H_
 #define BARNABAS_TOOLS_CLI_DATA_DELIVERY_REPORT_H_
 
+#include <atomic>
 #include <cstdint>
 #include <functional>
 #include <map>
@@ -44,6 +45,8 @@ class DeliveryReport {
   std::string Line(absl::Duration took, bool acknowledged) const;
   absl::Status Verdict() const;
   int64_t delivered() const;
+  // Whether a record has failed because access was refused.
+  bool unauthorized() const { return unauthorized_; }
 
  private:
   struct Range {
@@ -63,6 +66,7 @@ class DeliveryReport {
 
   const std::string topic_;
   const std::function<void(std::string_view)> print_;
+  std::atomic<bool> unauthorized_ = false;
   mutable absl::Mutex mutex_;
   std::map<int32_t, Range> ranges_ ABSL_GUARDED_BY(mutex_);
   // By the first position.

@@ -12,6 +12,7 @@
 #include "proto/types/limits.h"
 #include "proto/types/status_macros.h"
 #include "storage/record/compression.h"
+#include "tools/cli/data/access_hint.h"
 #include "tools/cli/data/commands.h"
 #include "tools/cli/data/delivery_report.h"
 #include "tools/cli/data/input_source.h"
@@ -226,6 +227,8 @@ class RunProduce {
       absl::Status status = record.status();
       if (record.ok()) {
         if (!record->has_value()) break;
+        // All further records would be refused too.
+        if (report_.unauthorized()) return report_.Verdict();
         status = SendOne(&**record, place);
         if (!status.ok() && !ConcernsRecord(status)) return status;
       }
@@ -243,7 +246,8 @@ class RunProduce {
   // producer itself would retry for minutes.
   absl::Status CheckFirstRecords() {
     if (sent_ == 0 || std::exchange(checked_, true)) return absl::OkStatus();
-    if (producer_.Flush(kDiagnosisDelay).ok() || report_.delivered() > 0) {
+    if (producer_.Flush(kDiagnosisDelay).ok() || report_.delivered() > 0 ||
+        report_.unauthorized()) {
       return absl::OkStatus();
     }
     ASSIGN_OR_RETURN(const auto options, ClientOptionsFor(session_));
@@ -538,7 +542,10 @@ Command ProduceCommand() {
        .max = -1,
        .set = AddText(&flags->files),
        .completes = CompletionKind::kFile}};
-  command.run = [flags](Session& session) { return Produce(session, *flags); };
+  command.run = [flags](Session& session) {
+    return WithProducerHint(Produce(session, *flags), flags->topic,
+                            flags->transactional_id);
+  };
   return command;
 }
 

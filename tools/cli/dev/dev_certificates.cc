@@ -80,6 +80,15 @@ absl::StatusOr<tls::CertifiedKey> PrepareCa(const DevCluster& cluster,
   return ca;
 }
 
+client::TlsOptions TlsOfFolder(const std::string& folder) {
+  client::TlsOptions options;
+  options.enabled = true;
+  options.ca_file = folder + "/ca.crt";
+  options.certificate_file = folder + "/tls.crt";
+  options.key_file = folder + "/tls.key";
+  return options;
+}
+
 }  // namespace
 
 std::string CertificateRoot(const DevCluster& cluster) {
@@ -92,12 +101,16 @@ std::string CertificateFolder(const DevCluster& cluster, const DevNode& node) {
 
 client::TlsOptions ClientTlsOf(const DevCluster& cluster) {
   if (!cluster.tls) return {};
-  const std::string folder = CertificateRoot(cluster) + "/user";
-  client::TlsOptions options;
-  options.enabled = true;
-  options.ca_file = folder + "/ca.crt";
-  options.certificate_file = folder + "/tls.crt";
-  options.key_file = folder + "/tls.key";
+  return TlsOfFolder(CertificateRoot(cluster) + "/user");
+}
+
+client::ClientOptions PeerOptionsOf(const DevCluster& cluster,
+                                    const DevNode& node) {
+  client::ClientOptions options;
+  options.client_name = "barnabas-dev";
+  options.bootstrap = {absl::StrCat("localhost:", cluster.PeerPort(node))};
+  options.credentials.node_id = node.id;
+  if (cluster.tls) options.tls = TlsOfFolder(CertificateFolder(cluster, node));
   return options;
 }
 

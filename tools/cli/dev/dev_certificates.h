@@ -20,6 +20,11 @@ std::string CertificateFolder(const DevCluster& cluster, const DevNode& node);
 // The options of the cluster's clients. Empty if it uses plaintext.
 client::TlsOptions ClientTlsOf(const DevCluster& cluster);
 
+// The options for calls to the peer listener of `node`, as that node. No access
+// rule applies to them.
+client::ClientOptions PeerOptionsOf(const DevCluster& cluster,
+                                    const DevNode& node);
+
 // Creates the certificates that are missing or unusable, or end within 30 days.
 // Running nodes notice that. Does nothing if the cluster uses plaintext.
 absl::Status PrepareCertificates(Session& session, const DevCluster& cluster);

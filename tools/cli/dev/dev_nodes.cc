@@ -94,6 +94,11 @@ std::string NodeFileText(const DevCluster& cluster, const DevNode& node) {
     absl::StrAppend(&text, "tls: {folder: ",
                     JsonQuoted(CertificateFolder(cluster, node)), "}\n");
   }
+  // With --tls alone, every client needs a certificate.
+  if (!node.controller && cluster.access && (cluster.secure || !cluster.tls)) {
+    absl::StrAppend(&text, "authentication: {passwords: true",
+                    cluster.secure ? "" : ", anonymous: true", "}\n");
+  }
   absl::StrAppend(&text, "listeners:\n");
   if (!node.controller) {
     absl::StrAppend(&text, Listener("client", cluster.ClientPort(node)));
@@ -268,19 +273,25 @@ bool TakesPart(const DevCluster& cluster, const DevNode& node) {
 }
 
 // Returns an error if the node reports that the controllers have lost metadata.
-absl::Status CheckNotOutdated(const client::ClientOptions& options,
-                              const std::string& endpoint) {
+absl::Status CheckNotOutdated(const DevCluster& cluster, const DevNode& node) {
+  const client::ClientOptions options = PeerOptionsOf(cluster, node);
   ASSIGN_OR_RETURN(const std::shared_ptr<rpc::ChannelPool> channels,
                    client::OpenChannels(options));
-  internal::v1::Recovery::Stub stub(channels->Get(endpoint));
-  const auto answer = rpc::CallAndWait<internal::v1::DescribeMetadataResponse>(
-      {.timeout = options.request_timeout},
-      internal::v1::DescribeMetadataRequest(),
-      [&](auto... arguments) { return stub.DescribeMetadata(arguments...); });
+  const auto ask = [&](const std::string& endpoint) {
+    internal::v1::Recovery::Stub stub(channels->Get(endpoint));
+    return rpc::CallAndWait<internal::v1::DescribeMetadataResponse>(
+        {.timeout = absl::Seconds(1)}, internal::v1::DescribeMetadataRequest(),
+        [&](auto... arguments) { return stub.DescribeMetadata(arguments...); });
+  };
+  auto answer = ask(options.bootstrap.front());
+  // Earlier brokers answer only on the client listener.
+  if (!answer.ok()) answer = ask(HealthEndpoint(cluster, node));
   if (!answer.ok() || answer->outdated().empty()) return absl::OkStatus();
   return MakeError(ErrorCode::kVersionMismatch,
                    "the nodes are running, but " + answer->outdated(),
-                   "barnabas quorum recover");
+                   cluster.secure ? "barnabas quorum recover --config " +
+                                        NodeFileOf(cluster, node)
+                                  : "barnabas quorum recover");
 }
 
 absl::Status EndedEarly(const DevCluster& cluster, const DevNode& node) {
@@ -406,10 +417,12 @@ absl::Status StartNode(const Session& session, const DevCluster& cluster,
 absl::Status AwaitReady(Session& session, const DevCluster& cluster,
                         const DevNode& node, absl::Duration patience) {
   const std::string endpoint = HealthEndpoint(cluster, node);
-  client::ClientOptions options;
+  client::ClientOptions options = PeerOptionsOf(cluster, node);
   options.request_timeout = absl::Seconds(1);
-  options.client_name = "barnabas-dev";
-  options.tls = ClientTlsOf(cluster);
+  if (!node.controller) {
+    options.tls = ClientTlsOf(cluster);
+    options.credentials = {};
+  }
   ASSIGN_OR_RETURN(const std::unique_ptr<client::NodeClient> health,
                    client::NodeClient::Create(options, endpoint));
   options.bootstrap = {endpoint};
@@ -432,7 +445,7 @@ absl::Status AwaitReady(Session& session, const DevCluster& cluster,
     }
     if (answer.ok() && session.clock().Monotonic() > diagnosis_due) {
       diagnosis_due = session.clock().Monotonic() + kDiagnosisPeriod;
-      const absl::Status current = CheckNotOutdated(options, endpoint);
+      const absl::Status current = CheckNotOutdated(cluster, node);
       // The repair needs the brokers, so they are started too.
       if (!current.ok()) return node.controller ? absl::OkStatus() : current;
     }

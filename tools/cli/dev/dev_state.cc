@@ -159,6 +159,8 @@ absl::StatusOr<std::optional<DevCluster>> LoadCluster(const std::string& data) {
   cluster.metadata_level =
       static_cast<int32_t>(NumberOf(*tree, "metadataLevel"));
   cluster.tls = TextOf(*tree, "tls") == "true";
+  cluster.secure = cluster.tls && TextOf(*tree, "secure") == "true";
+  cluster.access = TextOf(*tree, "access") == "true";
   cluster.chosen_kafka_port =
       static_cast<int32_t>(NumberOf(*tree, "kafkaPort"));
   const Tree* nodes = tree->Find("nodes");
@@ -203,6 +205,8 @@ absl::Status SaveCluster(const DevCluster& cluster) {
       .Add("racks", Tree::Number(cluster.racks))
       .Add("metadataLevel", Tree::Number(cluster.metadata_level))
       .Add("tls", Tree::Bool(cluster.tls))
+      .Add("secure", Tree::Bool(cluster.secure))
+      .Add("access", Tree::Bool(cluster.access))
       .Add("kafkaPort", Tree::Number(cluster.chosen_kafka_port))
       .Add("nodes", std::move(nodes));
   return WriteText(cluster.data + kClusterFile, ToJson(tree, true) + "\n");

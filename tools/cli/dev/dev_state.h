@@ -64,6 +64,12 @@ struct DevCluster {
   int32_t metadata_level = 0;
   // Whether all listeners require TLS and client certificates.
   bool tls = false;
+  // Whether the certificate of the context is an administrator, and brokers
+  // take a password instead of a certificate. It implies `tls`.
+  bool secure = false;
+  // Whether the feature level permits passwords and access rules. Earlier
+  // brokers refuse a node file with the section "authentication".
+  bool access = false;
   // Whether brokers get a Kafka listener when they start. It is false until the
   // feature level permits one, because earlier brokers refuse such a node file.
   bool kafka = false;

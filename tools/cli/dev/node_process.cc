@@ -67,7 +67,7 @@ std::optional<ProcStat> StatOf(const DevNode& node) {
 }
 
 bool IsProgram(const fs::path& path) {
-  return access(path.c_str(), X_OK) == 0 && !fs::is_directory(path);
+  return ::access(path.c_str(), X_OK) == 0 && !fs::is_directory(path);
 }
 
 absl::Status CannotStart(const std::string& program, int error) {

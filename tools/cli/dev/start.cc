@@ -18,6 +18,7 @@
 #include "tools/cli/dev/commands.h"
 #include "tools/cli/dev/dev_certificates.h"
 #include "tools/cli/dev/dev_nodes.h"
+#include "tools/cli/dev/dev_security.h"
 #include "tools/cli/dev/dev_state.h"
 #include "tools/cli/dev/node_process.h"
 #include "tools/cli/frame/exit_code.h"
@@ -45,6 +46,7 @@ struct StartFlags {
   std::optional<int32_t> metadata_level;
   bool tls = false;
   bool no_tls = false;
+  bool secure = false;
 };
 
 int64_t Count(const DevCluster& cluster, bool controllers) {
@@ -83,6 +85,8 @@ DevCluster NewCluster(const std::string& data, const StartFlags& flags) {
   cluster.metadata_level = flags.metadata_level.value_or(0);
   cluster.kafka = flags.metadata_level.value_or(image::kReleasedLevel) >=
                   image::kKafkaLevel;
+  cluster.access = flags.metadata_level.value_or(image::kReleasedLevel) >=
+                   image::kAccessLevel;
   for (int64_t i = 0; i < flags.brokers.value_or(1); ++i) {
     AddNode(&cluster, /*controller=*/false);
   }
@@ -154,30 +158,53 @@ absl::StatusOr<DevCluster> WantedCluster(Session& session,
   return *std::move(found);
 }
 
-// Applies --tls or --no-tls. Without them, a cluster keeps its protocol.
+// Applies --tls, --secure or --no-tls. Without them, a cluster keeps its
+// protocol.
 absl::Status ChooseProtocol(const Session& session, const StartFlags& flags,
                             DevCluster* cluster) {
   client::TlsOptions global = session.flags().tls;
-  const bool tls = std::exchange(global.enabled, false) || flags.tls;
+  const bool tls =
+      std::exchange(global.enabled, false) || flags.tls || flags.secure;
   if (global.used()) {
     return UsageError("a local cluster creates its own certificates",
                       "barnabas dev start --tls");
   }
+  if (session.flags().login.used() || !session.flags().node_file.empty()) {
+    return UsageError(
+        "a local cluster starts without a password, token or node file",
+        "barnabas dev start, and then barnabas security user create NAME");
+  }
+  if (flags.no_tls && (flags.secure || cluster->secure)) {
+    return UsageError(
+        "a cluster with --secure needs TLS, because its administrator has a "
+        "certificate",
+        "leave out --no-tls, or choose another --data");
+  }
+  if (flags.secure && cluster->metadata_level > 0 && !cluster->access) {
+    return UsageError(
+        absl::StrCat("--secure requires level ", image::kAccessLevel,
+                     " of the feature \"metadata\""),
+        "start a cluster without --metadata-level");
+  }
   if (tls && flags.no_tls) {
     return UsageError("--tls and --no-tls exclude each other");
   }
-  const bool changes = cluster->tls ? flags.no_tls : tls;
+  const bool secures = flags.secure && !cluster->secure;
+  const bool changes = secures || (cluster->tls ? flags.no_tls : tls);
   if (!changes) return absl::OkStatus();
   for (const DevNode& node : cluster->nodes) {
     if (StateOf(node) == ProcessState::kDead) continue;
     return WithExitCode(
         MakeError(ErrorCode::kInvalidRequest,
                   absl::StrCat("the local cluster is running ",
-                               cluster->tls ? "with" : "without", " TLS"),
+                               secures        ? "without --secure"
+                               : cluster->tls ? "with TLS"
+                                              : "without TLS"),
                   "barnabas dev stop, and then repeat this command"),
         static_cast<int>(ExitCode::kConflict));
   }
   cluster->tls = tls;
+  cluster->secure = flags.secure;
   return absl::OkStatus();
 }
 
@@ -209,6 +236,7 @@ absl::Status SelectContext(Session& session, const DevCluster& cluster) {
   NamedContext& context = contexts.named[kContext];
   context.bootstrap = cluster.Bootstrap();
   context.tls = ClientTlsOf(cluster);
+  context.login = {};
   context.description = "the local cluster of `barnabas dev`";
   if (contexts.current != kContext) {
     RETURN_IF_ERROR(contexts.Use(kContext));
@@ -293,6 +321,8 @@ absl::StatusOr<int32_t> RaiseFeatures(Session& session,
   options.client_name = "barnabas-cli";
   options.bootstrap = cluster.Bootstrap();
   options.tls = ClientTlsOf(cluster);
+  // Access rules may refuse the user of the context.
+  if (cluster.access) options = PeerOptionsOf(cluster, cluster.nodes.front());
   ASSIGN_OR_RETURN(const std::shared_ptr<client::Admin> admin,
                    session.world().dialing.admin(options));
   ASSIGN_OR_RETURN(const v1::DescribeFeaturesResponse present,
@@ -329,10 +359,10 @@ bool HasRunningBroker(const DevCluster& cluster) {
   });
 }
 
-// Restarts the brokers of a cluster that has no Kafka listeners, if `level`
-// permits them. Brokers that ran before this command (`in_use`) are left
-// unchanged.
-absl::Status AddKafkaListeners(Session& session, int32_t level, bool in_use,
+// Restarts the brokers of a cluster that has no Kafka listeners or passwords,
+// if `level` permits them. Brokers that ran before this command (`in_use`) are
+// left unchanged.
+absl::Status AddBrokerFeatures(Session& session, int32_t level, bool in_use,
                                DevCluster* cluster) {
   if (level < image::kKafkaLevel) {
     session.PrintLine(absl::StrCat("  no Kafka listener: it requires level ",
@@ -341,11 +371,13 @@ absl::Status AddKafkaListeners(Session& session, int32_t level, bool in_use,
                                    "\", and the cluster has level ", level));
     return absl::OkStatus();
   }
+  cluster->access = level >= image::kAccessLevel;
+  if (cluster->kafka && !cluster->access) return absl::OkStatus();
   if (in_use) {
-    session.PrintLine(
-        "  no Kafka listener until the brokers restart: barnabas dev stop; "
-        "barnabas dev start");
-    return absl::OkStatus();
+    session.PrintLine(absl::StrCat(
+        "  no ", cluster->kafka ? "passwords" : "Kafka listener",
+        " until the brokers restart: barnabas dev stop; barnabas dev start"));
+    return SaveCluster(*cluster);
   }
   RETURN_IF_ERROR(EndNodes(session, cluster, /*controllers=*/false));
   cluster->kafka = true;
@@ -364,10 +396,12 @@ absl::Status RunStart(Session& session, const StartFlags& flags) {
   const bool in_use = HasRunningBroker(cluster);
   RETURN_IF_ERROR(StartNodes(session, &cluster));
   ASSIGN_OR_RETURN(const int32_t level, RaiseFeatures(session, cluster));
-  if (!cluster.kafka) {
-    RETURN_IF_ERROR(AddKafkaListeners(session, level, in_use, &cluster));
+  if (!cluster.kafka || !cluster.access) {
+    RETURN_IF_ERROR(AddBrokerFeatures(session, level, in_use, &cluster));
   }
   Announce(session, cluster, session.clock().Monotonic() - begin);
+  if (cluster.secure)
+    RETURN_IF_ERROR(SecureCluster(session, cluster, flags.secure));
   return session.Print({.tree = DevStatusOf(cluster).tree});
 }
 
@@ -436,6 +470,11 @@ Command DevStart() {
        .help = "Create certificates, and require TLS and client certificates. "
                "Later starts keep this.",
        .set = SetSwitch(&flags->tls)},
+      {.names = "--secure",
+       .help =
+           "Use TLS, accept certificates and passwords, and turn authorization "
+           "on; the context is an administrator. Later starts keep this.",
+       .set = SetSwitch(&flags->secure)},
       {.names = "--no-tls",
        .help = "Return to plaintext.",
        .set = SetSwitch(&flags->no_tls)},

@@ -144,6 +144,7 @@ Document DevStatusOf(const DevCluster& cluster) {
   tree.Add("clusterId", Tree::Text(cluster.cluster_id))
       .Add("data", Tree::Text(cluster.data))
       .Add("tls", Tree::Bool(cluster.tls))
+      .Add("secure", Tree::Bool(cluster.secure))
       .Add("kafkaBootstrap", Tree::Text(cluster.KafkaBootstrap()))
       .Add("nodes", std::move(nodes));
   if (cluster.tls) {

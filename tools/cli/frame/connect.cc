@@ -8,12 +8,15 @@
 #include "absl/strings/str_join.h"
 #include "client/admin/group_admin.h"
 #include "client/admin/raw_client.h"
+#include "client/admin/security_admin.h"
 #include "proto/types/status_macros.h"
 #include "storage/env/tls/certificate.h"
 #include "tools/cli/context/context_store.h"
 #include "tools/cli/frame/diagnosis.h"
 #include "tools/cli/frame/error_text.h"
 #include "tools/cli/frame/exit_code.h"
+#include "tools/cli/frame/login.h"
+#include "tools/cli/frame/node_access.h"
 
 namespace barnabas::cli {
 namespace {
@@ -35,6 +38,17 @@ absl::StatusOr<NamedContext> VariablesOf(const Environment& environment) {
   tls.certificate_file = environment("BARNABAS_CERT").value_or("");
   tls.key_file = environment("BARNABAS_KEY").value_or("");
   tls.server_name = environment("BARNABAS_SERVER_NAME").value_or("");
+  for (const LoginField& field : kLoginFields) {
+    variables.login.*field.member = environment(field.variable).value_or("");
+  }
+  const std::string plaintext =
+      environment("BARNABAS_ALLOW_PLAINTEXT").value_or("");
+  if (!plaintext.empty() &&
+      !absl::SimpleAtob(plaintext, &variables.login.allow_plaintext)) {
+    return UsageError(
+        absl::StrCat("BARNABAS_ALLOW_PLAINTEXT is \"", plaintext, "\""),
+        "set it to true or false");
+  }
   return variables;
 }
 
@@ -80,8 +94,12 @@ absl::Status Explained(const Session& session, absl::Status failure) {
   return options.ok() ? explain(*options, failure) : failure;
 }
 
-absl::StatusOr<client::ClientOptions> ClientOptionsFor(const Session& session) {
+namespace {
+
+absl::StatusOr<client::ClientOptions> ResolveOptions(const Session& session) {
   const GlobalFlags& flags = session.flags();
+  if (!flags.node_file.empty()) return OptionsOfNodeFile(session);
+  LoginSettings login = flags.login;
   client::ClientOptions options;
   options.client_name = "barnabas-cli";
   options.bootstrap = flags.bootstrap;
@@ -90,23 +108,24 @@ absl::StatusOr<client::ClientOptions> ClientOptionsFor(const Session& session) {
     ASSIGN_OR_RETURN(const NamedContext variables,
                      VariablesOf(session.world().environment));
     FillMissing(variables, &options);
+    login = WithDefaults(login, variables.login);
   }
   if (!flags.context.empty() || options.bootstrap.empty()) {
     ASSIGN_OR_RETURN(const NamedContext context, ContextOf(session));
     FillMissing(context, &options);
+    login = WithDefaults(login, context.login);
   }
   if (options.bootstrap.empty()) options.bootstrap = {kDefaultEndpoint};
   ASSIGN_OR_RETURN(options.bootstrap,
                    ParseEndpoints(absl::StrJoin(options.bootstrap, ",")));
   RETURN_IF_ERROR(CheckTlsPair(options.tls));
+  ASSIGN_OR_RETURN(options.credentials, CredentialsOf(login));
   session.WarnOnce(tls::KeyModeWarning(options.tls.key_file));
   if (session.flags().timeout.has_value()) {
     options.request_timeout = *session.flags().timeout;
   }
   return options;
 }
-
-namespace {
 
 // Applies -v and --trace.
 client::ClientOptions Traced(Session& session, client::ClientOptions options) {
@@ -124,6 +143,10 @@ client::ClientOptions Traced(Session& session, client::ClientOptions options) {
 }
 
 }  // namespace
+
+absl::StatusOr<client::ClientOptions> ClientOptionsFor(const Session& session) {
+  return session.ResolveOptionsOnce([&] { return ResolveOptions(session); });
+}
 
 absl::StatusOr<std::shared_ptr<client::Admin>> Connect(Session& session) {
   ASSIGN_OR_RETURN(const client::ClientOptions options,
@@ -157,6 +180,13 @@ absl::StatusOr<std::unique_ptr<client::GroupAdmin>> ConnectGroups(
   ASSIGN_OR_RETURN(const client::ClientOptions options,
                    ClientOptionsFor(session));
   return client::GroupAdmin::Create(Traced(session, options));
+}
+
+absl::StatusOr<std::unique_ptr<client::SecurityAdmin>> ConnectSecurityAdmin(
+    Session& session) {
+  ASSIGN_OR_RETURN(const client::ClientOptions options,
+                   ClientOptionsFor(session));
+  return client::SecurityAdmin::Create(Traced(session, options));
 }
 
 Dialing RealDialing() {

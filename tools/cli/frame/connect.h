@@ -1,11 +1,12 @@
 // Creates a client from flags, environment and contexts.
 //
 // The address comes from the flag, BARNABAS_BOOTSTRAP, the context, or is
-// localhost:9292, in this order. Each TLS setting comes from its flag, its
-// variable or the context. The selected context applies only if it provides the
-// address. --context always applies, and the variables then do not. --trace
+// localhost:9292, in this order. Each TLS or login setting comes from its flag,
+// its variable or the context. The selected context applies only if it provides
+// the address. --context always applies, and the variables then do not. --trace
 // prints each call. Errors are usage errors for invalid addresses and contexts;
-// no connection is made yet.
+// no connection is made yet. --node-file replaces the variables and the context
+// (node_access.h).
 #ifndef BARNABAS_TOOLS_CLI_FRAME_CONNECT_H_
 #define BARNABAS_TOOLS_CLI_FRAME_CONNECT_H_
 
@@ -19,6 +20,7 @@
 
 namespace barnabas::client {
 class GroupAdmin;
+class SecurityAdmin;
 }  // namespace barnabas::client
 
 namespace barnabas::cli {
@@ -38,6 +40,9 @@ absl::StatusOr<std::shared_ptr<client::NodeClient>> ConnectNode(
     Session& session, const std::string& endpoint);
 
 absl::StatusOr<std::unique_ptr<client::GroupAdmin>> ConnectGroups(
+    Session& session);
+
+absl::StatusOr<std::unique_ptr<client::SecurityAdmin>> ConnectSecurityAdmin(
     Session& session);
 
 // Returns the cause if `failure` is a failure to connect (diagnosis.h).

@@ -15,15 +15,10 @@
 namespace barnabas::cli {
 namespace {
 
-constexpr char kNoPasswords[] = "use a client certificate: barnabas help tls";
 constexpr int kRetriesMax = 1000;
 
 Flag Switch(const std::string& names, const std::string& help, bool* target) {
   return {.names = names, .help = help, .set = SetSwitch(target)};
-}
-
-Flag Refused(const std::string& names, const std::string& value) {
-  return {.names = names, .value = value, .refused = kNoPasswords};
 }
 
 void AddConnectionFlags(GlobalFlags* flags, std::vector<Flag>* table) {
@@ -90,6 +85,37 @@ void AddTlsFlags(client::TlsOptions* tls, std::vector<Flag>* table) {
                     .help = "The name that the certificates of all nodes must "
                             "have; default: the host of each address.",
                     .set = SetText(&tls->server_name)});
+}
+
+void AddLoginFlags(GlobalFlags* flags, std::vector<Flag>* table) {
+  LoginSettings* login = &flags->login;
+  table->push_back(
+      {.names = "--user",
+       .value = "NAME",
+       .help = "Log in as this user; default: BARNABAS_USER, or the context.",
+       .set = SetText(&login->user)});
+  table->push_back({.names = "--password-file",
+                    .value = "FILE",
+                    .help = "The password of --user; default: "
+                            "BARNABAS_PASSWORD_FILE, or the context.",
+                    .set = SetText(&login->password_file),
+                    .completes = CompletionKind::kFile});
+  table->push_back({.names = "--token-file",
+                    .value = "FILE",
+                    .help = "Log in with this token; default: "
+                            "BARNABAS_TOKEN_FILE, or the context.",
+                    .set = SetText(&login->token_file),
+                    .completes = CompletionKind::kFile});
+  table->push_back(
+      Switch("--allow-plaintext",
+             "Send the password or token also without TLS outside loopback.",
+             &login->allow_plaintext));
+  table->push_back({.names = "--node-file",
+                    .value = "FILE",
+                    .help = "Call the peer listeners as the node of this file, "
+                            "which has all rights.",
+                    .set = SetText(&flags->node_file),
+                    .completes = CompletionKind::kFile});
 }
 
 void AddShapeFlags(GlobalFlags* flags, std::vector<Flag>* table) {
@@ -206,14 +232,12 @@ std::vector<Flag> GlobalFlagTable(GlobalFlags* flags) {
   std::vector<Flag> table;
   AddConnectionFlags(flags, &table);
   AddTlsFlags(&flags->tls, &table);
+  AddLoginFlags(flags, &table);
   AddShapeFlags(flags, &table);
   AddWriteFlags(flags, &table);
   AddMessageFlags(flags, &table);
   table.push_back(Switch("--version", "Same as: barnabas version --client.",
                          &flags->version));
-  for (const char* name : {"--user", "--password-file", "--token-file"}) {
-    table.push_back(Refused(name, "VALUE"));
-  }
   return table;
 }
 

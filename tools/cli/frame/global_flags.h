@@ -1,7 +1,6 @@
 // GlobalFlags: the flags that all commands have.
 //
-// The parser sets them. Errors are usage errors; passwords and tokens are not
-// supported yet (UNSUPPORTED_FEATURE, exit 2).
+// The parser sets them. Errors are usage errors.
 #ifndef BARNABAS_TOOLS_CLI_FRAME_GLOBAL_FLAGS_H_
 #define BARNABAS_TOOLS_CLI_FRAME_GLOBAL_FLAGS_H_
 
@@ -14,6 +13,7 @@
 #include "absl/time/time.h"
 #include "client/client_options.h"
 #include "tools/cli/frame/command.h"
+#include "tools/cli/frame/login_settings.h"
 #include "tools/cli/output/document.h"
 
 namespace barnabas::cli {
@@ -41,6 +41,9 @@ struct GlobalFlags {
   std::string context;
   // Only what the flags say; connect.h adds variables and the context.
   client::TlsOptions tls;
+  LoginSettings login;
+  // If not empty, the command calls peer listeners as the node of this file.
+  std::string node_file;
   std::vector<std::pair<std::string, std::string>> overrides;
   bool list_overrides = false;
 

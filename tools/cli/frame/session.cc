@@ -69,6 +69,16 @@ absl::Status Session::Confirm(const std::string& question) {
   return UsageError("not confirmed; nothing was changed");
 }
 
+absl::StatusOr<client::ClientOptions> Session::ResolveOptionsOnce(
+    const std::function<absl::StatusOr<client::ClientOptions>()>& resolve)
+    const {
+  absl::MutexLock lock(&resolving_);
+  if (!resolved_.has_value()) {
+    ASSIGN_OR_RETURN(resolved_, resolve());
+  }
+  return *resolved_;
+}
+
 const std::string& Session::RequestId() {
   if (request_id_.empty()) {
     request_id_ =

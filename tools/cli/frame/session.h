@@ -111,6 +111,12 @@ class Session {
     return client_options_;
   }
 
+  // Returns the first success of `resolve`, because a pipe with a password can
+  // be read only once, and --node-file needs calls. Thread-safe.
+  absl::StatusOr<client::ClientOptions> ResolveOptionsOnce(
+      const std::function<absl::StatusOr<client::ClientOptions>()>& resolve)
+      const;
+
   // The request id for this command's changes, created on first use.
   const std::string& RequestId();
   // Empty unless RequestId was called.
@@ -124,6 +130,10 @@ class Session {
   std::optional<FormOptions> form_;
   std::optional<client::ClientOptions> client_options_;
   bool changes_ = false;
+  // Taken before say_.
+  mutable absl::Mutex resolving_;
+  mutable std::optional<client::ClientOptions> resolved_
+      ABSL_GUARDED_BY(resolving_);
   mutable absl::Mutex say_;
   mutable std::set<std::string> warnings_ ABSL_GUARDED_BY(say_);
   std::string request_id_;

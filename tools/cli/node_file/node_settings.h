@@ -1,42 +1,24 @@
-// Reads the settings of a server for commands with --config FILE.
-//
-// Errors are INVALID_NODE_FILE with exit code 2, as for the servers.
+// The flag --config FILE of commands that read the settings of a server.
 #ifndef BARNABAS_TOOLS_CLI_NODE_FILE_NODE_SETTINGS_H_
 #define BARNABAS_TOOLS_CLI_NODE_FILE_NODE_SETTINGS_H_
 
 #include <string>
-#include <vector>
 
-#include "absl/status/status.h"
-#include "absl/status/statusor.h"
-#include "client/client_options.h"
-#include "metadata/config/address.h"
-#include "metadata/config/node_file.h"
 #include "tools/cli/frame/command.h"
+#include "tools/cli/frame/node_access.h"
 #include "tools/cli/frame/session.h"
 
 namespace barnabas::cli {
 
 Flag ConfigFlag(std::string* path, std::string help);
 
-// Returns the file with the BARNABAS_CFG_ variables and the host name.
-absl::StatusOr<config::NodeFile> LoadNodeFile(const std::string& path);
-
-// Converts an error of a node file to the error of a command.
-absl::Status NodeFileError(const absl::Status& status);
-
-// The controllers of a cluster and the way to call them.
-struct ControllerAccess {
-  std::string cluster_id;
-  std::vector<config::ControllerAddress> controllers;
-  client::ClientOptions options;
-};
-
-// Reads a node file of either role. The options connect as the node does,
-// except where TLS flags are given. Contexts are not used, because they may
-// name another cluster.
-absl::StatusOr<ControllerAccess> LoadControllerAccess(const Session& session,
-                                                      const std::string& path);
+// Returns the flags of a command, with --node-file in place of a missing
+// --config.
+template <typename Flags>
+Flags WithNodeFile(const Session& session, Flags flags) {
+  if (flags.config.empty()) flags.config = session.flags().node_file;
+  return flags;
+}
 
 }  // namespace barnabas::cli
 

@@ -8,9 +8,12 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
 #include "barnabas/v1/quorum_admin.grpc.pb.h"
+#include "barnabas/v1/security.grpc.pb.h"
 #include "client/channels.h"
 #include "client/rpc/unary_call.h"
+#include "metadata/access/principal.h"
 #include "proto/types/error.h"
 #include "proto/types/status_macros.h"
 #include "storage/env/posix_file.h"
@@ -22,6 +25,7 @@
 #include "tools/cli/node_file/node_settings.h"
 #include "tools/cli/quorum/begin_plan.h"
 #include "tools/cli/quorum/commands.h"
+#include "tools/cli/quorum/metadata_survey.h"
 
 namespace barnabas::cli {
 namespace {
@@ -37,6 +41,7 @@ using Answers = std::vector<ControllerAnswer>;
 struct BeginFlags {
   std::string config;
   std::vector<std::string> controllers;
+  std::vector<std::string> administrators;
   bool wait = false;
   bool if_unformatted = false;
 };
@@ -95,28 +100,24 @@ std::pair<std::string, std::string> StateOf(
 class FirstStart {
  public:
   FirstStart(Session* session, ControllerAccess access,
-             std::shared_ptr<rpc::ChannelPool> channels)
+             std::shared_ptr<rpc::ChannelPool> channels,
+             std::vector<std::string> administrators)
       : session_(*session),
         access_(std::move(access)),
-        channels_(std::move(channels)) {}
+        channels_(std::move(channels)),
+        administrators_(std::move(administrators)) {}
 
   absl::Status Run(bool wait);
 
  private:
-  template <typename Response, typename Request, typename Method>
-  absl::StatusOr<Response> Call(const config::ControllerAddress& controller,
-                                const Request& request, Method method) {
-    v1::QuorumAdmin::Stub stub(channels_->Get(controller.address.ToString()));
-    return rpc::CallAndWait<Response>(
-        {.timeout =
-             std::min(access_.options.request_timeout, kBeginCallTimeout)},
-        request,
-        [&](auto... arguments) { return (stub.*method)(arguments...); });
+  absl::Duration CallTimeout() const {
+    return std::min(access_.options.request_timeout, kBeginCallTimeout);
   }
 
   Answers AskAll();
   // Returns an error only if another attempt cannot succeed.
   absl::Status Begin(const Answers& answers);
+  absl::Status CheckAdministratorsSupported() const;
   // Returns why the controller does not answer.
   absl::Status Explain(const ControllerAnswer& answer) const;
   absl::Status Print(const Answers& answers);
@@ -125,6 +126,7 @@ class FirstStart {
   // Its controllers are ordered by id.
   const ControllerAccess access_;
   const std::shared_ptr<rpc::ChannelPool> channels_;
+  const std::vector<std::string> administrators_;
 
   // Whether a controller has accepted this run's request to begin.
   bool began_ = false;
@@ -134,20 +136,37 @@ class FirstStart {
 // the directory of that answer. If an earlier directory of it has begun a
 // cluster, that was before the others are asked, so they report it.
 Answers FirstStart::AskAll() {
-  v1::DescribeQuorumRequest request;
-  request.set_local(true);
   Answers answers;
   for (const config::ControllerAddress& controller : access_.controllers) {
     answers.push_back(
         {controller,
-         Call<v1::DescribeQuorumResponse>(
-             controller, request, &v1::QuorumAdmin::Stub::DescribeQuorum)});
+         DescribeLocalQuorum(*channels_, controller.id,
+                             controller.address.ToString(), CallTimeout())});
   }
   return answers;
 }
 
+// An older controller would ignore them, and begin without authorization.
+absl::Status FirstStart::CheckAdministratorsSupported() const {
+  if (administrators_.empty()) return absl::OkStatus();
+  for (const auto& [id, address] : access_.controllers) {
+    v1::Security::Stub stub(channels_->Get(address.ToString()));
+    const auto answer = rpc::CallAndWait<v1::WhoAmIResponse>(
+        {.timeout = CallTimeout()}, v1::WhoAmIRequest(),
+        [&](auto... arguments) { return stub.WhoAmI(arguments...); });
+    if (!absl::IsUnimplemented(answer.status())) continue;
+    return MakeError(ErrorCode::kUnsupportedFeature,
+                     absl::StrCat("controller ", id.value(),
+                                  " runs a version without access rules"),
+                     "upgrade it, or leave out --admin");
+  }
+  return absl::OkStatus();
+}
+
 absl::Status FirstStart::Begin(const Answers& answers) {
   v1::BeginQuorumRequest request;
+  request.mutable_administrators()->Assign(administrators_.begin(),
+                                           administrators_.end());
   for (const auto& [controller, quorum] : answers) {
     v1::FirstVoter* const voter = request.add_voters();
     voter->set_id(controller.id.value());
@@ -156,9 +175,13 @@ absl::Status FirstStart::Begin(const Answers& answers) {
     voter->set_port(controller.address.port);
   }
   const config::ControllerAddress& first = answers.front().controller;
+  const std::string endpoint = first.address.ToString();
+  v1::QuorumAdmin::Stub stub(channels_->Get(endpoint));
   const absl::Status status =
-      Call<v1::BeginQuorumResponse>(first, request,
-                                    &v1::QuorumAdmin::Stub::BeginQuorum)
+      rpc::CallAndWait<v1::BeginQuorumResponse>(
+          {.timeout = CallTimeout(), .header = channels_->HeaderFor(endpoint)},
+          request,
+          [&](auto... arguments) { return stub.BeginQuorum(arguments...); })
           .status();
   began_ = began_ || status.ok();
   if (absl::IsUnimplemented(status)) {
@@ -229,6 +252,13 @@ absl::Status FirstStart::Print(const Answers& answers) {
   const char* result = began_ ? " has begun" : " exists; nothing was changed";
   if (newest.committed_end() == 0) result = " would begin (dry run)";
   session_.PrintLine(absl::StrCat("cluster ", newest.cluster_id(), result));
+  if (!administrators_.empty() && newest.committed_end() > 0) {
+    session_.PrintLine(began_
+                           ? "authorization is on; administrators: " +
+                                 absl::StrJoin(administrators_, " ")
+                           : "--admin applies only to a new cluster; barnabas "
+                             "security status shows the administrators");
+  }
   return absl::OkStatus();
 }
 
@@ -252,7 +282,8 @@ absl::Status FirstStart::Run(bool wait) {
             [](const ControllerAnswer& each) { return !each.quorum.ok(); });
         // A majority is enough for the election.
         if (began_) break;
-        if (!wait || late) return Explain(missing);
+        if (!wait || late || client::IsAccessRefusal(missing.quorum.status()))
+          return Explain(missing);
         const std::pair now(missing.controller.id, missing.quorum.status());
         if (std::exchange(reported, now) == now) break;
         session_.PrintLine(
@@ -262,6 +293,7 @@ absl::Status FirstStart::Run(bool wait) {
       case BeginStep::kElecting:
         break;
       case BeginStep::kBegin:
+        RETURN_IF_ERROR(CheckAdministratorsSupported());
         if (!session_.flags().writes.dry_run.empty()) return Print(answers);
         RETURN_IF_ERROR(Begin(answers));
         break;
@@ -305,7 +337,8 @@ absl::Status RunBegin(Session& session, const BeginFlags& flags) {
             [](const auto& a, const auto& b) { return a.id < b.id; });
   ASSIGN_OR_RETURN(std::shared_ptr<rpc::ChannelPool> channels,
                    client::OpenChannels(access.options));
-  return FirstStart(&session, std::move(access), std::move(channels))
+  return FirstStart(&session, std::move(access), std::move(channels),
+                    flags.administrators)
       .Run(flags.wait);
 }
 
@@ -331,6 +364,18 @@ Command QuorumBegin() {
       ConfigFlag(&flags->config,
                  "A node file with the cluster id, the controllers and the TLS "
                  "folder."),
+      {.names = "--admin",
+       .value = "PRINCIPAL",
+       .help = "Begin with authorization on and this administrator, such as "
+               "User:CN=ops. Can be repeated.",
+       .set =
+           [flags](const std::string& principal) {
+             const absl::Status valid = access::CheckRoleMember(principal);
+             if (!valid.ok())
+               return UsageError(std::string(valid.message()), HintOf(valid));
+             flags->administrators.push_back(principal);
+             return absl::OkStatus();
+           }},
       {.names = "--wait",
        .help = "Wait until all controllers answer, up to --timeout (10m).",
        .set = SetSwitch(&flags->wait)},
@@ -344,7 +389,9 @@ Command QuorumBegin() {
                         .min = 0,
                         .max = -1,
                         .set = AddText(&flags->controllers)}};
-  command.run = [flags](Session& session) { return RunBegin(session, *flags); };
+  command.run = [flags](Session& session) {
+    return RunBegin(session, WithNodeFile(session, *flags));
+  };
   return command;
 }
 

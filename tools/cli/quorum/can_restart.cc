@@ -100,6 +100,9 @@ absl::Status RunVoterCanRestart(Session& session,
   RETURN_IF_ERROR(flags.wait.Run(session, question.endpoint, [&] {
     using Answer = RestartWait::Answer;
     obstacle = AskVoters(session, question);
+    // The error is returned below.
+    if (!flags.wait.stop_hook && client::IsAccessRefusal(obstacle.status()))
+      return Answer::kYes;
     if (obstacle.ok() && obstacle->empty()) return Answer::kYes;
     return question.controllers < 3 ? Answer::kNever : Answer::kNotYet;
   }));
@@ -138,7 +141,9 @@ Command QuorumCanRestart() {
                         .min = 0,
                         .set = SetInteger(&flags->id, 1, 1000000)}};
   command.run = [flags](Session& session) {
-    return RunVoterCanRestart(session, *flags);
+    return RunVoterCanRestart(session, flags->id.has_value()
+                                           ? *flags
+                                           : WithNodeFile(session, *flags));
   };
   return command;
 }

@@ -6,6 +6,8 @@
 
 #include "absl/strings/str_cat.h"
 #include "barnabas/internal/v1/recovery.grpc.pb.h"
+#include "barnabas/v1/quorum_admin.grpc.pb.h"
+#include "client/credentials.h"
 #include "client/rpc/unary_call.h"
 #include "metadata/image/snapshot_bytes.h"
 #include "proto/types/error.h"
@@ -30,6 +32,8 @@ std::future<Described> StartDescribing(rpc::ChannelPool* channels,
   request.set_with_snapshot(with_snapshot);
   std::promise<Described> promise;
   std::future<Described> future = promise.get_future();
+  // The service needs no header, and a client listener would refuse that of a
+  // node.
   rpc::CallUnary<internal::v1::DescribeMetadataResponse>(
       {.timeout = timeout}, request,
       [channel = channels->Get(endpoint)](auto... arguments) {
@@ -42,7 +46,31 @@ std::future<Described> StartDescribing(rpc::ChannelPool* channels,
   return future;
 }
 
+// Returns the peer listener that a broker's refusal names, or an empty string.
+std::string PeerListenerIn(const absl::Status& status) {
+  return client::IsAccessRefusal(status)
+             ? LeaderOf(status).value_or(LeaderHint()).endpoint
+             : "";
+}
+
 }  // namespace
+
+absl::StatusOr<v1::DescribeQuorumResponse> DescribeLocalQuorum(
+    rpc::ChannelPool& channels, NodeId id, const std::string& endpoint,
+    absl::Duration timeout) {
+  v1::DescribeQuorumRequest request;
+  request.set_local(true);
+  v1::QuorumAdmin::Stub stub(channels.Get(endpoint));
+  const auto ask = [&](absl::StatusOr<rpc::CallHeader> header) {
+    return rpc::CallAndWait<v1::DescribeQuorumResponse>(
+        {.timeout = timeout, .header = std::move(header)}, request,
+        [&](auto... arguments) { return stub.DescribeQuorum(arguments...); });
+  };
+  auto answer = ask(channels.HeaderFor(endpoint));
+  if (!client::IsAccessRefusal(answer.status())) return answer;
+  const auto as_node = ask(client::NodeHeader(id.value()));
+  return as_node.ok() ? as_node : answer;
+}
 
 MetadataSurvey::MetadataSurvey(rpc::ChannelPool* channels,
                                absl::Duration timeout, std::string cluster_id)
@@ -88,6 +116,8 @@ std::vector<std::string> MetadataSurvey::Ask(
     }
     if (!result.ok()) {
       asked_[endpoints[i]] = result;
+      std::string peer = PeerListenerIn(result);
+      if (!peer.empty()) named.push_back(std::move(peer));
       continue;
     }
     asked_[endpoints[i]] = answer->node_id();
@@ -109,6 +139,13 @@ absl::Status MetadataSurvey::Run(const std::vector<std::string>& given) {
     });
     named = Ask(named);
   }
+  // Such a node is not absent, and it may have the newest metadata.
+  for (const auto& [endpoint, result] : asked_) {
+    const absl::Status failure = FailureOf(endpoint);
+    if (!client::IsAccessRefusal(failure)) continue;
+    return WithHint(WithPrefix(failure, "nothing was changed: " + endpoint),
+                    "run it as a node: barnabas quorum recover --config FILE");
+  }
   for (const std::string& endpoint : given) {
     const absl::Status failure = FailureOf(endpoint);
     if (nodes_.empty() ||
@@ -129,16 +166,25 @@ absl::Status MetadataSurvey::Run(const std::vector<std::string>& given) {
   return absl::OkStatus();
 }
 
+const absl::StatusOr<int32_t>* MetadataSurvey::ResultAt(
+    const std::string& endpoint) const {
+  const auto first = asked_.find(endpoint);
+  if (first == asked_.end()) return nullptr;
+  const std::string named = PeerListenerIn(first->second.status());
+  const auto peer = named.empty() ? asked_.end() : asked_.find(named);
+  return peer == asked_.end() ? &first->second : &peer->second;
+}
+
 absl::Status MetadataSurvey::FailureOf(const std::string& endpoint) const {
-  const auto found = asked_.find(endpoint);
-  return found == asked_.end() ? absl::OkStatus() : found->second.status();
+  const auto* result = ResultAt(endpoint);
+  return result == nullptr ? absl::OkStatus() : result->status();
 }
 
 std::optional<int32_t> MetadataSurvey::NodeAt(
     const std::string& endpoint) const {
-  const auto found = asked_.find(endpoint);
-  if (found == asked_.end() || !found->second.ok()) return std::nullopt;
-  return *found->second;
+  const auto* result = ResultAt(endpoint);
+  if (result == nullptr || !result->ok()) return std::nullopt;
+  return **result;
 }
 
 bool MetadataSurvey::HasReached(const NodeMetadata& node, LogIndex version) {

@@ -5,7 +5,8 @@
 // request timeout, at most 5 s, counts as absent. Calls block.
 //
 // Errors: INCONSISTENT_CLUSTER_ID if a given address belongs to another
-// cluster; the error of the first given address if no node answers.
+// cluster; the error of the first given address if no node answers; the error
+// of a node that refuses access.
 #ifndef BARNABAS_TOOLS_CLI_QUORUM_METADATA_SURVEY_H_
 #define BARNABAS_TOOLS_CLI_QUORUM_METADATA_SURVEY_H_
 
@@ -17,11 +18,19 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
+#include "barnabas/v1/quorum_admin.pb.h"
 #include "client/rpc/channel_pool.h"
 #include "metadata/image/cluster_image.h"
 #include "tools/cli/quorum/recover_plan.h"
 
 namespace barnabas::cli {
+
+// Asks a controller for its own view of the quorum, for the commands that only
+// nodes may run. If it refuses the caller as a user, the call is repeated as a
+// node.
+absl::StatusOr<v1::DescribeQuorumResponse> DescribeLocalQuorum(
+    rpc::ChannelPool& channels, NodeId id, const std::string& endpoint,
+    absl::Duration timeout);
 
 class MetadataSurvey {
  public:
@@ -44,6 +53,8 @@ class MetadataSurvey {
  private:
   // Asks all at once. Returns the addresses in their answers.
   std::vector<std::string> Ask(const std::vector<std::string>& endpoints);
+  // Follows the refusal of a client listener to the peer listener.
+  const absl::StatusOr<int32_t>* ResultAt(const std::string& endpoint) const;
   absl::Status Add(const std::string& endpoint,
                    const internal::v1::DescribeMetadataResponse& answer);
 

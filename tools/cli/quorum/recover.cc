@@ -451,16 +451,12 @@ absl::Status QuorumRecovery::AwaitLeader(LogIndex version) {
   const absl::Duration until =
       session_.clock().Monotonic() +
       session_.flags().timeout.value_or(kRecoverTimeout);
-  v1::DescribeQuorumRequest request;
-  request.set_local(true);
   std::vector<image::VoterState> waiting = inputs_.voters;
   while (session_.clock().Monotonic() < until) {
     std::erase_if(waiting, [&](const image::VoterState& voter) {
-      v1::QuorumAdmin::Stub stub(
-          channels_->Get(JoinHostPort(voter.host, voter.port)));
-      const auto quorum = rpc::CallAndWait<v1::DescribeQuorumResponse>(
-          {.timeout = kLeaderCallTimeout}, request,
-          [&](auto... arguments) { return stub.DescribeQuorum(arguments...); });
+      const auto quorum = DescribeLocalQuorum(
+          *channels_, voter.id, JoinHostPort(voter.host, voter.port),
+          kLeaderCallTimeout);
       return quorum.ok() && quorum->committed_end() > version.Next().value();
     });
     if (waiting.empty()) return absl::OkStatus();
@@ -605,7 +601,7 @@ Command QuorumRecover() {
                         .max = -1,
                         .set = AddText(&flags->controllers)}};
   command.run = [flags](Session& session) {
-    return RunRecover(session, *flags);
+    return RunRecover(session, WithNodeFile(session, *flags));
   };
   return command;
 }

@@ -289,7 +289,7 @@ Command QuorumReplace() {
                         .help = "The controller's id.",
                         .set = SetInteger(&flags->id, 0, INT32_MAX)}};
   command.run = [flags](Session& session) {
-    return RunReplace(session, *flags);
+    return RunReplace(session, WithNodeFile(session, *flags));
   };
   return command;
 }
