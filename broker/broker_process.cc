@@ -17,6 +17,7 @@
 #include "absl/time/time.h"
 #include "barnabas/internal/v1/controller.grpc.pb.h"
 #include "broker/access/metadata_notifier.h"
+#include "broker/access_plane.h"
 #include "broker/broker_services.h"
 #include "broker/broker_threads.h"
 #include "broker/cluster/controller_choice.h"
@@ -37,6 +38,8 @@
 #include "client/rpc/byte_stream.h"
 #include "client/rpc/channel_pool.h"
 #include "client/rpc/unary_call.h"
+#include "client/serving/access/guarded_services.h"
+#include "client/serving/access/metrics_filter.h"
 #include "client/serving/health.h"
 #include "client/serving/listener.h"
 #include "client/serving/node_security.h"
@@ -93,12 +96,13 @@ struct PublishedState {
   MetadataNotifier metadata;
 };
 
-// The client or the external listener. A gRPC service belongs to one server, so
+// A gRPC listener. A gRPC service belongs to one server, so
 // each has its own services.
-struct ClientServer {
+struct GrpcServer {
   ServiceContext context;
   std::unique_ptr<BrokerServices> services;
   std::unique_ptr<SavedMetadataService> recovery;
+  std::unique_ptr<rpc::GuardedServices> guard;
   std::unique_ptr<rpc::Listener> listener;
 };
 
@@ -143,19 +147,19 @@ class RunningBroker final : public BrokerProcess {
     const uint64_t seed = env::RandomSeed();
     const Uuid incarnation = Uuid::FromRandom(seed, env::RandomSeed());
     ConnectToNodes(seed);
-    data_ = std::make_unique<DataPlane>(
-        DataPlane::Deps{.self = BrokerId(config_.node().id()),
-                        .incarnation = incarnation.ToString(),
-                        .clock = &clock_,
-                        .threads = &threads_,
-                        .directory = directory_.get(),
-                        .health = &published_state_.health,
-                        .registry = &registry_,
-                        .services = BrokerServices::Names(),
-                        .network = connections_.leaders.get(),
-                        .reporter = connections_.reporter.get(),
-                        .files = &files_,
-                        .tls = security_->to_clients()});
+    data_ = std::make_unique<DataPlane>(DataPlane::Deps{
+        .self = BrokerId(config_.node().id()),
+        .incarnation = incarnation.ToString(),
+        .clock = &clock_,
+        .threads = &threads_,
+        .directory = directory_.get(),
+        .health = &published_state_.health,
+        .registry = &registry_,
+        .services = BrokerServices::Names(),
+        .network = connections_.leaders.get(),
+        .reporter = connections_.reporter.get(),
+        .files = &files_,
+        .tls = {security_->to_clients(), security_->to_peers()}});
     groups_ = std::make_unique<GroupPlane>(GroupPlane::Deps{
         .context = data_->context(),
         .metadata = &published_state_.metadata,
@@ -163,7 +167,7 @@ class RunningBroker final : public BrokerProcess {
         .registry = &registry_,
         .controller_channels = &connections_.controller_channels,
         .controllers = &connections_.controllers,
-        .tls = security_->to_clients(),
+        .tls = {security_->to_clients(), security_->to_peers()},
         .loop_watch = &loop_watch_,
         .peer_channels = &connections_.peer_channels});
     data_->SetCoordinator(groups_->router(),
@@ -171,6 +175,17 @@ class RunningBroker final : public BrokerProcess {
                           groups_->writer());
     transaction_peer_ = MakeTransactionPeerService(data_->context());
     RETURN_IF_ERROR(groups_->Start());
+    const v1::ListenerConfig& peer = config_.listeners().peer();
+    ASSIGN_OR_RETURN(access_, AccessPlane::Start(
+                                  {.config = &config_,
+                                   .context = data_->context(),
+                                   .metadata = &published_state_.metadata,
+                                   .saved = saved_.get(),
+                                   .relay = &relay_,
+                                   .registry = &registry_,
+                                   .open_peer_listener =
+                                       security_->ForListener(peer).plaintext &&
+                                       !AddressOf(peer.bind()).IsLoopback()}));
     membership_ = std::make_unique<Membership>(
         config_, incarnation,
         Membership::Deps{
@@ -194,7 +209,9 @@ class RunningBroker final : public BrokerProcess {
                 [this] { return connections_.leaders->Unreachable(); },
             .seed = seed,
             .certificate_fault = [this] { return security_->Fault(); },
-            .on_ready = [this] { OpenKafkaListeners(); }});
+            .on_ready = [this] { OnReady(); },
+            .add_findings =
+                std::bind_front(&AccessPlane::AddFindings, access_.get())});
     replication_ =
         std::make_unique<ReplicationService>(ReplicationService::Deps{
             .context = data_->context(),
@@ -216,17 +233,25 @@ class RunningBroker final : public BrokerProcess {
     }
     RETURN_IF_ERROR(ListenForHttp());
     RETURN_IF_ERROR(ListenForPeers());
-    const image::BrokerEndpoint& client = endpoints_.front();
-    relay_.Start(config::HostPort{client.host, client.port}.ToString());
     endpoints_.push_back(
-        Advertised("peer", config_.listeners().peer(), peers_->port()));
+        Advertised(kPeerListener, peer, peers_.listener->port()));
+    const auto text_of = [](const image::BrokerEndpoint& endpoint) {
+      return config::HostPort{endpoint.host, endpoint.port}.ToString();
+    };
+    relay_.Start(text_of(endpoints_.front()), text_of(endpoints_.back()),
+                 security_->to_peers());
+    {
+      absl::MutexLock lock(&mutex_);
+      peer_endpoint_ = text_of(endpoints_.back());
+    }
     endpoints_.push_back(
         Advertised("http", config_.listeners().http(), http_port()));
     membership_->Start(endpoints_);
     threads_.AddLoopsTo(&loop_watch_);
     LOG(INFO) << "Broker " << config_.node().id() << " of cluster "
               << directory_->identity().cluster_id << " listens on port "
-              << client_port() << " for clients and on port " << peers_->port()
+              << client_port() << " for clients and on port "
+              << peers_.listener->port()
               << " for other brokers; data directory: " << directory_->path();
     return absl::OkStatus();
   }
@@ -258,17 +283,16 @@ class RunningBroker final : public BrokerProcess {
     bool closed = false;
     if (kafka_ != nullptr) kafka_->Drain();
     if (!clients_.empty()) {
-      for (ClientServer& each : clients_) each.listener->StopAccepting();
+      for (GrpcServer& each : clients_) each.listener->StopAccepting();
       data_->DrainStreams(kStreamsPatience);
       groups_->EndCalls();
-      for (ClientServer& each : clients_)
-        each.listener->Shutdown(kCallsPatience);
+      for (GrpcServer& each : clients_) each.listener->Shutdown(kCallsPatience);
     }
     if (kafka_ != nullptr) kafka_->Stop(kCallsPatience);
+    // Relayed calls need the loop of the groups to end.
+    if (peers_.listener != nullptr) peers_.listener->Shutdown(kCallsPatience);
+    if (access_ != nullptr) access_->Stop();
     if (groups_ != nullptr) groups_->Stop();
-    if (peers_ != nullptr) {
-      peers_->Shutdown(kCallsPatience);
-    }
     std::optional<BrokerEpoch> epoch;
     if (data_ != nullptr) closed = data_->CloseLogs(kLogsPatience);
     if (membership_ != nullptr) {
@@ -281,10 +305,11 @@ class RunningBroker final : public BrokerProcess {
     }
     // The metrics refer to the listeners.
     http_.reset();
-    peers_.reset();
-    for (ClientServer& each : clients_) each.listener.reset();
+    peers_.listener.reset();
+    for (GrpcServer& each : clients_) each.listener.reset();
     threads_.Stop();
-    for (ClientServer& each : clients_) each.services.reset();
+    for (GrpcServer& each : clients_) each.services.reset();
+    peers_.services.reset();
     replication_.reset();
     transaction_peer_.reset();
     // Closes RocksDB.
@@ -358,16 +383,55 @@ class RunningBroker final : public BrokerProcess {
         std::make_unique<IsrReporter>(std::move(options), std::move(deps));
   }
 
+  absl::Status AddPublicServices(GrpcServer& server,
+                                 rpc::ListenerOptions& options) {
+    server.context = *data_->context();
+    server.context.listener = options.name;
+    access_->Fill(&server.context);
+    server.services = std::make_unique<BrokerServices>(BrokerServices::Deps{
+        .context = &server.context,
+        .board = &published_state_.metadata,
+        .ids = membership_->producer_ids(),
+        .forwarder = membership_->forwarder(),
+        .relay = &relay_,
+        .levels = levels_,
+        .timers = threads_.control(),
+        .cluster_id = directory_->identity().cluster_id.ToString(),
+        .disk = [directory = directory_.get()]() -> view::DiskUse {
+          const auto space = directory->Space();
+          if (!space.ok()) return {};
+          return {space->total_bytes - space->free_bytes, space->free_bytes};
+        },
+        .security = access_->security()});
+    options.services = server.services->All();
+    server.recovery = std::make_unique<SavedMetadataService>(
+        SavedMetadataService::Deps{threads_.workers(), directory_.get(),
+                                   saved_.get(), membership_->outdated()});
+    options.services.push_back(
+        {internal::v1::Recovery::service_full_name(), server.recovery.get()});
+    rpc::Admission::Options admission = access_->AdmissionFor(&server.context);
+    admission.peer_endpoint = [this] {
+      absl::MutexLock lock(&mutex_);
+      return peer_endpoint_;
+    };
+    ASSIGN_OR_RETURN(server.guard, rpc::GuardedServices::Install(
+                                       std::move(admission), &options));
+    return absl::OkStatus();
+  }
+
   absl::Status ListenForPeers() {
     const config::HostPort peer = AddressOf(config_.listeners().peer().bind());
     rpc::ListenerOptions options;
-    options.name = "peer";
+    options.name = kPeerListener;
     options.host = peer.host;
     options.port = peer.port;
-    options.services = {{internal::v1::Replication::service_full_name(),
-                         replication_.get(), /*nodes_only=*/true},
-                        {kTransactionPeerService, transaction_peer_.get(),
-                         /*nodes_only=*/true}};
+    RETURN_IF_ERROR(AddPublicServices(peers_, options));
+    options.services.push_back(
+        {internal::v1::Replication::service_full_name(), replication_.get()});
+    options.services.push_back(
+        {kTransactionPeerService, transaction_peer_.get()});
+    for (rpc::ServedService& served : options.services)
+      served.nodes_only = true;
     options.security = security_->ForListener(config_.listeners().peer());
     // Only nodes connect here.
     options.security.client_certificates = true;
@@ -388,47 +452,28 @@ class RunningBroker final : public BrokerProcess {
           config::HostPort{peer.host, 0}.ToString());
     }
     if (!listener.ok()) return listener.status();
-    peers_ = *std::move(listener);
-    peers_->RegisterMetrics(&registry_);
+    peers_.listener = *std::move(listener);
+    peers_.listener->RegisterMetrics(&registry_);
     return absl::OkStatus();
   }
 
   absl::Status ListenForClients(const std::string& name,
                                 const v1::ListenerConfig& settings) {
-    ClientServer& server = clients_.emplace_back();
-    server.context = *data_->context();
-    server.context.listener = name;
-    server.services = std::make_unique<BrokerServices>(BrokerServices::Deps{
-        .context = &server.context,
-        .board = &published_state_.metadata,
-        .ids = membership_->producer_ids(),
-        .forwarder = membership_->forwarder(),
-        .relay = &relay_,
-        .levels = levels_,
-        .timers = threads_.control(),
-        .cluster_id = directory_->identity().cluster_id.ToString(),
-        .disk = [directory = directory_.get()]() -> view::DiskUse {
-          const auto space = directory->Space();
-          if (!space.ok()) return {};
-          return {space->total_bytes - space->free_bytes, space->free_bytes};
-        }});
+    GrpcServer& server = clients_.emplace_back();
+
     const config::HostPort address = AddressOf(settings.bind());
     rpc::ListenerOptions options;
     options.name = name;
     options.host = address.host;
     options.port = address.port;
-    options.services = server.services->All();
-    server.recovery = std::make_unique<SavedMetadataService>(
-        SavedMetadataService::Deps{threads_.workers(), directory_.get(),
-                                   saved_.get(), membership_->outdated()});
-    options.services.push_back(
-        {internal::v1::Recovery::service_full_name(), server.recovery.get()});
+
     options.security = security_->ForListener(settings);
     options.health = &published_state_.health;
     options.calls = data_->calls();
     options.held = data_->context()->held;
     options.connection_memory_share = ClientMemoryShare();
-    auto listener = rpc::Listener::Start(options);
+    const absl::Status added = AddPublicServices(server, options);
+    auto listener = added.ok() ? rpc::Listener::Start(options) : added;
     if (!listener.ok()) {
       clients_.pop_back();
       return listener.status();
@@ -450,6 +495,7 @@ class RunningBroker final : public BrokerProcess {
     KafkaContext& context = options.context;
     context = {*data_->context()};
     context.listener = name;
+    access_->Fill(&context);
     context.cluster_id = directory_->identity().cluster_id.ToString();
     context.read_at_controller =
         std::bind_front(&AdminForwarder::Read, membership_->forwarder());
@@ -475,11 +521,11 @@ class RunningBroker final : public BrokerProcess {
     return absl::OkStatus();
   }
 
-  // Until then, clients are refused and try another broker. They would take a
-  // broker without metadata for an empty cluster.
-  void OpenKafkaListeners() {
-    const absl::Status opened =
-        kafka_ == nullptr ? absl::OkStatus() : kafka_->Open();
+  // Until then, Kafka's clients are refused and try another broker. They would
+  // take a broker without metadata for an empty cluster.
+  void OnReady() {
+    absl::Status opened = access_->CheckLevel();
+    if (opened.ok() && kafka_ != nullptr) opened = kafka_->Open();
     if (!opened.ok()) End(opened);
   }
 
@@ -523,6 +569,8 @@ class RunningBroker final : public BrokerProcess {
                                      .port = http.port,
                                      .routes = env::ProbeRoutes(probes)};
     security_->SecureHttp(&options);
+    rpc::FilterMetrics([this] { return access_->Rules(); },
+                       clients_.front().context.common_name, &options);
     ASSIGN_OR_RETURN(http_, env::HttpServer::Start(options));
     return absl::OkStatus();
   }
@@ -560,15 +608,16 @@ class RunningBroker final : public BrokerProcess {
   std::unique_ptr<DataPlane> data_;
   BrokerThreads threads_;
   std::unique_ptr<GroupPlane> groups_;
+  std::unique_ptr<AccessPlane> access_;
   std::unique_ptr<Membership> membership_;
   Relay relay_{BrokerId(config_.node().id()), &clock_, security_->to_clients(),
                &loop_watch_};
   std::unique_ptr<ReplicationService> replication_;
   std::unique_ptr<grpc::Service> transaction_peer_;
   // The client listener is the first in both.
-  std::list<ClientServer> clients_;
+  std::list<GrpcServer> clients_;
   std::vector<image::BrokerEndpoint> endpoints_;
-  std::unique_ptr<rpc::Listener> peers_;
+  GrpcServer peers_;
   // Accessed by the thread of the HTTP server only.
   replica::SyncProbe sync_probe_{BrokerId(config_.node().id())};
   std::unique_ptr<env::HttpServer> http_;
@@ -576,6 +625,7 @@ class RunningBroker final : public BrokerProcess {
 
   absl::Mutex mutex_;
   std::optional<absl::Status> end_ ABSL_GUARDED_BY(mutex_);
+  std::string peer_endpoint_ ABSL_GUARDED_BY(mutex_);
 };
 
 }  // namespace

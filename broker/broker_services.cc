@@ -13,14 +13,17 @@ BrokerServices::BrokerServices(const Deps& deps)
       transactions_(MakeTransactionsService(deps.context, deps.relay)),
       discovery_(deps.context, deps.board, deps.cluster_id, deps.disk),
       topic_admin_(deps.context, deps.forwarder),
-      config_admin_(deps.context, deps.forwarder),
-      cluster_admin_(deps.context, deps.forwarder),
-      quorum_admin_(deps.context, deps.forwarder),
+      config_admin_(deps.forwarder),
+      cluster_admin_(deps.forwarder),
+      quorum_admin_(deps.forwarder),
       node_admin_(
           deps.levels, deps.timers,
-          [context = deps.context](const v1::DescribeLogDirsRequest& request) {
-            return DescribeLogDirs(*context, request);
-          }) {}
+          [context = deps.context](const grpc::CallbackServerContext& call,
+                                   const v1::DescribeLogDirsRequest& request) {
+            return DescribeLogDirs(*context, rpc::CallerOf(call), request);
+          }),
+      security_(
+          MakeSecurityService(deps.context, deps.forwarder, deps.security)) {}
 
 std::vector<rpc::ServedService> BrokerServices::All() {
   return {
@@ -34,6 +37,7 @@ std::vector<rpc::ServedService> BrokerServices::All() {
       {v1::ClusterAdmin::service_full_name(), &cluster_admin_},
       {v1::QuorumAdmin::service_full_name(), &quorum_admin_},
       {v1::NodeAdmin::service_full_name(), &node_admin_},
+      {kSecurityService, security_.get()},
   };
 }
 
@@ -47,7 +51,8 @@ std::vector<std::string> BrokerServices::Names() {
           v1::ConfigAdmin::service_full_name(),
           v1::ClusterAdmin::service_full_name(),
           v1::QuorumAdmin::service_full_name(),
-          v1::NodeAdmin::service_full_name()};
+          v1::NodeAdmin::service_full_name(),
+          kSecurityService};
 }
 
 }  // namespace barnabas::broker

@@ -1,4 +1,4 @@
-// BrokerServices: all gRPC services on the client listener of a broker.
+// BrokerServices: the public gRPC services on one listener of a broker.
 //
 // BrokerProcess creates it. All() returns the services for the listener, and
 // Names() returns their names for the health status.
@@ -16,6 +16,7 @@
 #include "broker/service/discovery_service.h"
 #include "broker/service/forwarded_services.h"
 #include "broker/service/producer_service.h"
+#include "broker/service/security_service.h"
 #include "broker/service/service_context.h"
 #include "broker/service/topic_admin_service.h"
 #include "client/serving/listener.h"
@@ -38,6 +39,7 @@ class BrokerServices {
     env::EventLoop* timers = nullptr;
     std::string cluster_id;
     DiscoveryService::DiskProbe disk;
+    SecurityDeps security;
   };
 
   explicit BrokerServices(const Deps& deps);
@@ -56,6 +58,7 @@ class BrokerServices {
   ClusterAdminService cluster_admin_;
   QuorumAdminService quorum_admin_;
   rpc::NodeAdminService node_admin_;
+  const std::unique_ptr<grpc::Service> security_;
 };
 
 }  // namespace barnabas::broker

@@ -56,8 +56,7 @@ class DataPlane {
     ReplicaNetwork* network = nullptr;
     PartitionReporter* reporter = nullptr;
     env::PosixFileSystem* files = nullptr;
-    // For the client listeners of other brokers; null for plaintext.
-    std::shared_ptr<rpc::ChannelTls> tls;
+    BrokerTls tls;
   };
 
   explicit DataPlane(const Deps& deps);

@@ -38,8 +38,7 @@ class GroupPlane final : private MetadataWatcher {
     env::Registry* registry = nullptr;
     rpc::ChannelPool* controller_channels = nullptr;
     ControllerChoice* controllers = nullptr;
-    // For the client listeners of other brokers; null for plaintext.
-    std::shared_ptr<rpc::ChannelTls> tls;
+    BrokerTls tls;
     env::LoopWatch* loop_watch = nullptr;
     // For the peer listeners of other brokers.
     rpc::ChannelPool* peer_channels = nullptr;

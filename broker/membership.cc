@@ -268,6 +268,8 @@ HeartbeatContent Membership::NextHeartbeat() {
   if (deps_.certificate_fault != nullptr) {
     content.frame.mutable_faults()->set_certificate(deps_.certificate_fault());
   }
+  if (deps_.add_findings != nullptr)
+    deps_.add_findings(content.frame.mutable_faults());
   content.unreachable = deps_.unreachable();
   return content;
 }

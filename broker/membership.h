@@ -77,6 +77,8 @@ class Membership final : public ControllerLinkEvents {
     std::function<std::string()> certificate_fault = nullptr;
     // Called whenever the broker becomes ready, before it says so. May be null.
     std::function<void()> on_ready = nullptr;
+    // Adds further findings to a heartbeat. May be null.
+    std::function<void(internal::v1::BrokerFaults*)> add_findings = nullptr;
   };
 
   Membership(const v1::BrokerNodeConfig& config, const Uuid& incarnation,

@@ -15,6 +15,8 @@
 #include "absl/synchronization/mutex.h"
 #include "absl/synchronization/notification.h"
 #include "client/rpc/channel_pool.h"
+#include "client/serving/access/guarded_services.h"
+#include "client/serving/access/metrics_filter.h"
 #include "client/serving/call_metrics.h"
 #include "client/serving/health.h"
 #include "client/serving/listener.h"
@@ -166,6 +168,7 @@ class RunningController {
   const std::shared_ptr<env::ThreadEventLoop> loop_;
   env::ThreadPool workers_;
   std::unique_ptr<log::LogDirectory> directory_;
+  std::unique_ptr<rpc::AccessRecorder> recorder_;
   rpc::ChannelPool channels_{"barnabas-controller", security_->to_peers()};
   std::unique_ptr<QuorumPeers> peers_;
   std::unique_ptr<quorum::MetadataQuorum> quorum_;
@@ -173,6 +176,7 @@ class RunningController {
   std::unique_ptr<ControllerServices> front_;
   std::unique_ptr<rpc::NodeAdminService> node_admin_;
   std::unique_ptr<rpc::CallMetrics> calls_;
+  std::unique_ptr<rpc::GuardedServices> guard_;
   std::unique_ptr<rpc::Listener> listener_;
   std::unique_ptr<env::HttpServer> http_;
   // Whether a worker runs SaveCommit, which alone uses the two members below.
@@ -190,6 +194,12 @@ class RunningController {
 };
 
 absl::Status RunningController::Open() {
+  ASSIGN_OR_RETURN(auto audit, env::AuditLog::Open(config_.node().id(),
+                                                   config_.log().audit_file()));
+  recorder_ = std::make_unique<rpc::AccessRecorder>(
+      rpc::AccessRecorder::Deps{config_.node().id(), &clock_, loop_.get(),
+                                &registry_},
+      std::move(audit));
   RETURN_IF_ERROR(OpenQuorum());
   RETURN_IF_ERROR(Listen());
   RETURN_IF_ERROR(ListenHttp());
@@ -279,7 +289,9 @@ absl::Status RunningController::OpenQuorum() {
        [this](const quorum::Snapshot& snapshot) {
          return StageRecovery(snapshot);
        },
-       &registry_});
+       &registry_, recorder_.get(),
+       security_->ForListener(config_.listeners().peer()).plaintext &&
+           !AddressOf(config_.listeners().peer()).IsLoopback()});
   node_admin_ =
       std::make_unique<rpc::NodeAdminService>(levels_, loop_.get(), nullptr);
   return absl::OkStatus();
@@ -348,6 +360,14 @@ absl::Status RunningController::Listen() {
   options.security = security_->ForListener(config_.listeners().peer());
   options.health = &health_;
   options.calls = calls_.get();
+  ASSIGN_OR_RETURN(
+      guard_, rpc::GuardedServices::Install(
+                  {.listener = options.name,
+                   .cluster_id = config_.cluster().id(),
+                   .common_name = config_.tls().principal() == "common_name",
+                   .recorder = recorder_.get(),
+                   .rules = [this] { return front_->Rules(); }},
+                  &options));
   ASSIGN_OR_RETURN(listener_, rpc::Listener::Start(options));
   security_->RegisterMetrics(&registry_);
   RegisterControllerMetrics({quorum_.get(), driver_.get(), front_.get(),
@@ -371,6 +391,8 @@ absl::Status RunningController::ListenHttp() {
   options.port = http.port;
   options.routes = env::ProbeRoutes(probes);
   security_->SecureHttp(&options);
+  rpc::FilterMetrics([this] { return front_->Rules(); },
+                     config_.tls().principal() == "common_name", &options);
   ASSIGN_OR_RETURN(http_, env::HttpServer::Start(options));
   return absl::OkStatus();
 }

@@ -70,11 +70,9 @@ class ProduceResults final : public ProduceSink {
   int32_t record_errors_left_ ABSL_GUARDED_BY(mutex_) = kRecordErrorsMax;
 };
 
-}  // namespace
-
-void ProduceLocally(const BrokerContext& context, const access::Caller& caller,
-                    v1::ProduceRequest request,
-                    std::function<void(v1::ProduceResponse)> done) {
+void PostRequest(const BrokerContext& context, const access::Caller& caller,
+                 v1::ProduceRequest request, const absl::Status& quota,
+                 std::function<void(v1::ProduceResponse)> done) {
   // It owns the data of the batches until the log has written it.
   const auto kept = std::make_shared<v1::ProduceRequest>(std::move(request));
   const auto results =
@@ -90,6 +88,7 @@ void ProduceLocally(const BrokerContext& context, const access::Caller& caller,
     absl::StatusOr<RoutedBatch> batch =
         context.intake->Route(caller, std::move(incoming), &destination);
     results->SetDestination(index, destination);
+    if (batch.ok() && !quota.ok()) batch = quota;
     if (!batch.ok()) {
       results->Answer(index, batch.status());
       continue;
@@ -103,6 +102,32 @@ void ProduceLocally(const BrokerContext& context, const access::Caller& caller,
   }
   PostBatches(std::move(routed));
   results->OnResponsesEnd();
+}
+
+}  // namespace
+
+void ProduceLocally(const BrokerContext& context, const access::Caller& caller,
+                    v1::ProduceRequest request,
+                    std::function<void(v1::ProduceResponse)> done) {
+  absl::StatusOr<absl::Duration> wait = absl::ZeroDuration();
+  if (!context.table->image().rules().quotas.empty()) {
+    // A refusal would abort a transaction, so it waits longer.
+    const absl::Duration half = absl::Milliseconds(request.timeout_ms()) / 2;
+    wait = TryCharge(context, caller, access::QuotaKind::kProducerBytes,
+                     static_cast<int64_t>(request.ByteSizeLong()),
+                     request.transactional_id().empty()
+                         ? std::min(half, kQuotaPatience)
+                         : half);
+  }
+  if (!wait.ok() || *wait == absl::ZeroDuration())
+    return PostRequest(context, caller, std::move(request), wait.status(),
+                       std::move(done));
+  context.reading->At(0)->After(
+      *wait, [&context, caller, request = std::move(request),
+              done = std::move(done)]() mutable {
+        PostRequest(context, caller, std::move(request), absl::OkStatus(),
+                    std::move(done));
+      });
 }
 
 }  // namespace barnabas::broker

@@ -7,7 +7,9 @@
 #include <vector>
 
 #include "absl/container/flat_hash_set.h"
+#include "broker/access/topic_lookup.h"
 #include "proto/types/error_proto.h"
+#include "proto/types/status_macros.h"
 #include "proto/types/text.h"
 
 namespace barnabas::broker {
@@ -59,6 +61,23 @@ v1::DescribeLogDirsResponse DescribeLogDirs(
     *dir->add_partitions() = std::move(size);
   }
   dir->set_partition_bytes(bytes);
+  return response;
+}
+
+absl::StatusOr<v1::DescribeLogDirsResponse> DescribeLogDirs(
+    const BrokerContext& context, const access::Caller& caller,
+    const v1::DescribeLogDirsRequest& request) {
+  const image::ClusterImage image = context.table->image();
+  if (!caller.IsNode()) RETURN_IF_ERROR(CheckStarted(image));
+  v1::DescribeLogDirsResponse response = DescribeLogDirs(context, request);
+  if (access::MaySee(image.rules(), caller, access::Cluster())) return response;
+  for (v1::LogDir& dir : *response.mutable_dirs()) {
+    const v1::LogDir whole = std::exchange(dir, {});
+    for (const v1::PartitionSize& size : whole.partitions()) {
+      if (access::MaySee(image.rules(), caller, access::Topic(size.topic())))
+        *dir.add_partitions() = size;
+    }
+  }
   return response;
 }
 

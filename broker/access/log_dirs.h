@@ -14,6 +14,11 @@ namespace barnabas::broker {
 v1::DescribeLogDirsResponse DescribeLogDirs(
     const BrokerContext& context, const v1::DescribeLogDirsRequest& request);
 
+// Leaves out what the caller may not describe.
+absl::StatusOr<v1::DescribeLogDirsResponse> DescribeLogDirs(
+    const BrokerContext& context, const access::Caller& caller,
+    const v1::DescribeLogDirsRequest& request);
+
 }  // namespace barnabas::broker
 
 #endif  // BARNABAS_BROKER_ACCESS_LOG_DIRS_H_

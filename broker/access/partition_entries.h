@@ -23,8 +23,9 @@ absl::Status FillEntries(const BrokerContext& context,
                          const access::Caller& caller, const Request& request,
                          Response* response, Fill fill) {
   const image::ClusterImage image = context.table->image();
-  ASSIGN_OR_RETURN(const image::TopicState* topic,
-                   FindTopic(caller, image, request.topic()));
+  ASSIGN_OR_RETURN(
+      const image::TopicState* topic,
+      FindTopic(caller, v1::OPERATION_DESCRIBE, image, request.topic()));
   response->set_topic(topic->name);
   ASSIGN_OR_RETURN(const std::vector<int32_t> wanted,
                    NamedPartitions(request.partitions(), *topic));

@@ -107,8 +107,9 @@ absl::StatusOr<std::shared_ptr<Partition>> ProduceIntake::FindDestination(
   destination->topic = envelope.topic().name();
   destination->topic_id = envelope.topic().id();
   if (envelope.has_partition()) destination->partition = envelope.partition();
-  ASSIGN_OR_RETURN(const image::TopicState* topic,
-                   FindTopic(caller, image, envelope.topic()));
+  ASSIGN_OR_RETURN(
+      const image::TopicState* topic,
+      FindTopic(caller, v1::OPERATION_WRITE, image, envelope.topic()));
   destination->topic = topic->name;
   destination->topic_id = topic->id.ToString();
   RETURN_IF_ERROR(CheckWritable(*topic, ErrorCode::kInvalidRequest));

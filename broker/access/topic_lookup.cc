@@ -1,9 +1,14 @@
 #include "broker/access/topic_lookup.h"
 
+#include <glog/logging.h>
+
 #include <numeric>
 #include <string>
 
 #include "absl/strings/str_cat.h"
+#include "broker/access/broker_context.h"
+#include "broker/transaction/transaction_records.h"
+#include "metadata/view/topic_access.h"
 #include "metadata/view/topic_ref.h"
 #include "proto/types/error.h"
 #include "proto/types/limits.h"
@@ -18,10 +23,32 @@ absl::Status CheckStarted(const image::ClusterImage& image) {
                    "try again in a moment");
 }
 
-absl::StatusOr<const image::TopicState*> FindTopic(
-    const access::Caller& caller, const image::ClusterImage& image,
-    const v1::TopicRef& topic) {
+absl::Status Authorize(const access::Caller& caller, v1::Operation operation,
+                       const image::ClusterImage& image,
+                       const access::Resource& resource) {
   RETURN_IF_ERROR(CheckStarted(image));
+  return access::Check(image.rules(), caller, operation, resource);
+}
+
+absl::Status AuthorizeTransaction(const access::Caller& caller,
+                                  const image::ClusterImage& image,
+                                  const std::string& id) {
+  if (id.empty()) return absl::OkStatus();
+  if (!id.starts_with(kRelayIdPrefix))
+    return Authorize(caller, v1::OPERATION_WRITE, image,
+                     access::TransactionalId(id));
+  // Below level 10, brokers use them on the client listeners.
+  if (caller.listener == kPeerListener ||
+      image.rules().mode == v1::AUTHORIZATION_MODE_OFF)
+    return CheckStarted(image);
+  return transaction::CheckNotReserved(id);
+}
+
+absl::StatusOr<const image::TopicState*> FindTopic(
+    const access::Caller& caller, v1::Operation operation,
+    const image::ClusterImage& image, const v1::TopicRef& topic) {
+  RETURN_IF_ERROR(CheckStarted(image));
+  RETURN_IF_ERROR(view::CheckTopic(image, caller, operation, topic));
   return view::ResolveTopic(image, topic);
 }
 
@@ -59,6 +86,15 @@ absl::StatusOr<std::shared_ptr<Partition>> FindPartition(
   const image::PartitionState& state = topic.partitions[partition];
   return NotLedHere(table.LeadershipOf(image, state), PartitionIndex(partition),
                     topic.name);
+}
+
+v1::Operation DeclaredOperation(const google::protobuf::Descriptor* request) {
+  const auto* const service = request->file()->service(0);
+  for (int i = 0; i < service->method_count(); ++i) {
+    if (service->method(i)->input_type() == request)
+      return service->method(i)->options().GetExtension(v1::right).operation();
+  }
+  LOG(FATAL) << "each request has a method in its file";
 }
 
 }  // namespace barnabas::broker

@@ -57,6 +57,15 @@ absl::StatusOr<std::shared_ptr<Partition>> FindPartition(
     const PartitionTable& table, const image::ClusterImage& image,
     const image::TopicState& topic, int32_t partition);
 
+// The operation that the method with this request declares as its right.
+v1::Operation DeclaredOperation(const google::protobuf::Descriptor* request);
+template <typename Request>
+v1::Operation DeclaredOperation() {
+  static const v1::Operation operation =
+      DeclaredOperation(Request::descriptor());
+  return operation;
+}
+
 }  // namespace barnabas::broker
 
 #endif  // BARNABAS_BROKER_ACCESS_TOPIC_LOOKUP_H_

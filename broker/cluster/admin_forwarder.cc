@@ -60,6 +60,8 @@ absl::Status AnswerAsOutdated(const absl::Status& why,
 struct AdminForwarder::Call {
   Done done;
   std::string method;
+  // The value of access::kCallerHeader.
+  std::string caller;
   grpc::ByteBuffer request;
   // Owned by the caller.
   Message* response = nullptr;
@@ -80,13 +82,15 @@ struct AdminForwarder::Attempt {
   bool answered = false;
 };
 
-void AdminForwarder::Forward(const Message& request, Message* response,
+void AdminForwarder::Forward(const access::Caller& caller,
+                             const Message& request, Message* response,
                              absl::Duration timeout, Done done, bool write) {
   const absl::Status outdated =
       deps_.outdated == nullptr ? absl::OkStatus() : deps_.outdated->status();
   if (!outdated.ok()) return done(AnswerAsOutdated(outdated, response));
   const auto call = std::make_shared<Call>();
   call->done = std::move(done);
+  call->caller = access::ToHeader(caller);
   call->method = rpc::MethodOf(request);
   call->request = rpc::WriteMessage(request);
   call->response = response;
@@ -107,6 +111,7 @@ void AdminForwarder::Send(const CallPtr& call) {
   options.timeout = Left(*call);
   rpc::SetUp(options, &attempt->context);
   attempt->context.AddMetadata(kForwardedKey, "1");
+  attempt->context.AddMetadata(access::kCallerHeader, call->caller);
   if (call->write) {
     attempt->context.AddMetadata(image::kPositionKey,
                                  image::PositionOf(image).SerializeAsString());

@@ -65,11 +65,13 @@ class AdminForwarder final {
   // before they return. `response` must exist until then.
   void Read(const access::Caller& caller, const Message& request,
             Message* response, absl::Duration timeout, Done done) {
-    Forward(request, response, timeout, std::move(done), /*write=*/false);
+    Forward(caller, request, response, timeout, std::move(done),
+            /*write=*/false);
   }
   void Write(const access::Caller& caller, const Message& request,
              Message* response, absl::Duration timeout, Done done) {
-    Forward(request, response, timeout, std::move(done), /*write=*/true);
+    Forward(caller, request, response, timeout, std::move(done),
+            /*write=*/true);
   }
 
  private:
@@ -79,8 +81,9 @@ class AdminForwarder final {
   using CallPtr = std::shared_ptr<Call>;
   using AttemptPtr = std::shared_ptr<Attempt>;
 
-  void Forward(const Message& request, Message* response,
-               absl::Duration timeout, Done done, bool write);
+  void Forward(const access::Caller& caller, const Message& request,
+               Message* response, absl::Duration timeout, Done done,
+               bool write);
   void Send(const CallPtr& call);
   // Cancels the attempt when another controller than `endpoint` leads. A
   // controller that hangs keeps its connections open.

@@ -60,6 +60,7 @@ Coordinator::Coordinator(Deps deps)
 void Coordinator::OnMetadataChanged() {
   const image::ClusterImage image = deps_.partitions->image();
   if (image.version() == metadata_.image.version()) return;
+  if (&image.rules() != &metadata_.image.rules()) ++metadata_.topics_version;
   metadata_.image = image;
   groups_.SetImage(image);
   transactions_.SetImage(image);
@@ -135,7 +136,8 @@ void Coordinator::Join(const access::Caller& caller, group::SessionId session,
   }
   sessions_[session] = *shard;
   session_count_->Add(1);
-  (*shard)->Join({session, std::move(frame), caller.host}, std::move(send));
+  (*shard)->Join({session, std::move(frame), caller.host, caller},
+                 std::move(send));
 }
 
 void Coordinator::Receive(group::SessionId session, group::Frame frame) {

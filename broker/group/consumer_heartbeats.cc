@@ -194,6 +194,7 @@ GroupCore::KafkaAnswer GroupCore::Answer(const KafkaCalled& event, Group* group,
     ASSIGN_OR_RETURN(value, ApplyHeartbeat(std::move(value), request));
     RETURN_IF_ERROR(group->Put(id, std::move(value), metadata_.image, now_));
   }
+  group->SetReader(id, event.request->caller, metadata_.image);
   Member& member = group->members().at(id);
   member.away = false;
   member.expires = expires;

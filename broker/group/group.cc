@@ -5,6 +5,7 @@
 #include "absl/strings/str_cat.h"
 #include "broker/group/assignor.h"
 #include "broker/group/join_rules.h"
+#include "metadata/access/authorizer.h"
 #include "proto/kafka/consumer_protocol.h"
 #include "proto/types/error.h"
 #include "proto/types/limits.h"
@@ -159,12 +160,63 @@ const TopicMatch& Group::Resolve(const MemberValue& member,
       .first->second;
 }
 
+const std::set<TopicId>& Group::TopicsOf(const Member& member,
+                                         const image::ClusterImage& image) {
+  return member.permitted.has_value() ? *member.permitted
+                                      : Resolve(member.value, image).topics();
+}
+
+bool Group::ApplyRules(Member& member, const image::ClusterImage& image) {
+  const auto before = std::exchange(member.permitted, std::nullopt);
+  if (!image.rules().enforced() || member.value.pattern.empty())
+    return before.has_value();
+  // An unknown reader keeps what it has.
+  std::set<TopicId> kept;
+  if (!member.reader.has_value()) {
+    for (const TopicPartition& key : member.target.partitions)
+      kept.insert(key.topic);
+  }
+  for (const std::string& name : member.value.topics) {
+    if (const auto* topic = image.FindTopic(name)) kept.insert(topic->id);
+  }
+  std::set<TopicId> topics = Resolve(member.value, image).topics();
+  bool loses = false;
+  const size_t hidden = std::erase_if(topics, [&](const TopicId& id) {
+    if (kept.contains(id) ||
+        (member.reader.has_value() &&
+         access::Permits(image.rules(), *member.reader, v1::OPERATION_READ,
+                         access::Topic(image.FindTopic(id)->name))))
+      return false;
+    loses |= Subscribes(id);
+    return true;
+  });
+  if (hidden > 0) member.permitted = topics;
+  return member.reader.has_value() &&
+         (before.has_value() ? *before != topics : loses);
+}
+
+void Group::OnRightsChanged() {
+  if (causes_ > 0) return;
+  AddCause(v1::REBALANCE_CAUSE_SUBSCRIPTION_CHANGED,
+           "the access rules give a pattern other topics");
+}
+
+void Group::SetReader(const std::string& id, const access::Identity& reader,
+                      const image::ClusterImage& image) {
+  Member& member = members_.at(id);
+  if (member.reader == reader) return;
+  member.reader = reader;
+  if (ApplyRules(member, image)) OnRightsChanged();
+}
+
 std::set<TopicId> Group::SubscribedTopics(const image::ClusterImage& image) {
   std::set<const std::set<TopicId>*> used;
+  std::set<const std::set<TopicId>*> added;
   std::set<TopicId> topics;
   for (const auto& [id, member] : members_) {
-    const std::set<TopicId>& own = Resolve(member.value, image).topics();
-    if (used.insert(&own).second) topics.insert(own.begin(), own.end());
+    used.insert(&Resolve(member.value, image).topics());
+    const std::set<TopicId>& own = TopicsOf(member, image);
+    if (added.insert(&own).second) topics.insert(own.begin(), own.end());
   }
   std::erase_if(resolved_, [&](const auto& entry) {
     return !used.contains(&entry.second.topics());
@@ -183,6 +235,9 @@ void Group::OnTopicsChanged(const image::ClusterImage& image) {
     return;
   }
   for (auto& [subscription, match] : resolved_) match.OnTopicsChanged(image);
+  bool rights_changed = false;
+  for (auto& [id, member] : members_)
+    rights_changed |= ApplyRules(member, image);
   for (const auto& [id, known] : value_.topics) {
     if (Subscribes(id) && image.FindTopic(id) == nullptr) {
       AddCause(v1::REBALANCE_CAUSE_TOPIC_DELETED,
@@ -203,6 +258,7 @@ void Group::OnTopicsChanged(const image::ClusterImage& image) {
                             " partitions"));
     }
   }
+  if (rights_changed) OnRightsChanged();
 }
 
 absl::Status Group::CheckAdmission(const MemberValue& value,
@@ -306,6 +362,7 @@ absl::Status Group::Put(const std::string& id, MemberValue value,
   if (member.value != value) changed_.emplace(RecordType::kMember, id);
   member.value = std::move(value);
   exists_ = true;
+  if (ApplyRules(member, image)) OnRightsChanged();
   return absl::OkStatus();
 }
 
@@ -506,8 +563,7 @@ v1::Rebalance Group::ComputeTargets(const image::ClusterImage& image,
   std::vector<AssignorMember> inputs;
   for (const auto& [instance, id] : order) {
     const Member& member = members_.at(id);
-    inputs.push_back(
-        {&Resolve(member.value, image).topics(), &member.target.partitions});
+    inputs.push_back({&TopicsOf(member, image), &member.target.partitions});
   }
   auto targets = Assign(AssignorNamed(assignor()).value_or(Assignor::kUniform),
                         counts, inputs);

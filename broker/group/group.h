@@ -35,6 +35,7 @@
 #include "broker/group/group_records.h"
 #include "broker/group/group_table.h"
 #include "broker/group/topic_match.h"
+#include "metadata/access/caller.h"
 #include "metadata/image/cluster_image.h"
 
 namespace barnabas::group {
@@ -75,6 +76,10 @@ struct Member {
   std::optional<absl::Duration> unconfirmed_since;
   // From OnReport until Settle, if the member has not reached its target.
   std::optional<Report> report;
+  // Who reads. Unknown after a move of the coordinator, until the member calls.
+  std::optional<access::Identity> reader;
+  // The topics of its subscription, if the rules hide matches of its pattern.
+  std::optional<std::set<TopicId>> permitted;
 };
 
 class Group {
@@ -112,7 +117,8 @@ class Group {
   std::string FindInstance(const std::string& instance_id) const;
   std::string FindConsumer(const std::string& consumer_id) const;
 
-  // Call it first, and whenever topics were created, deleted or extended.
+  // Call it first, and whenever topics were created, deleted or extended, or
+  // the access rules have changed.
   void OnTopicsChanged(const image::ClusterImage& image);
   // Adds or updates a member. A new one takes over the partitions of `former`,
   // which must not be connected, or else of a member with its instance id.
@@ -122,6 +128,9 @@ class Group {
   absl::Status Put(const std::string& id, MemberValue value,
                    const image::ClusterImage& image, const Instant& now,
                    const std::string& former = "");
+  // A pattern matches only the topics that `reader` may read.
+  void SetReader(const std::string& id, const access::Identity& reader,
+                 const image::ClusterImage& image);
   // `what` continues the sentence "member ID …".
   void Remove(const std::string& id, v1::RebalanceCause cause,
               const std::string& what);
@@ -150,6 +159,11 @@ class Group {
   RecordKey KeyOf(RecordType type, const std::string& member = "") const;
   const TopicMatch& Resolve(const MemberValue& member,
                             const image::ClusterImage& image);
+  const std::set<TopicId>& TopicsOf(const Member& member,
+                                    const image::ClusterImage& image);
+  // Computes `permitted`, and returns whether the member has other topics now.
+  bool ApplyRules(Member& member, const image::ClusterImage& image);
+  void OnRightsChanged();
   std::set<TopicId> SubscribedTopics(const image::ClusterImage& image);
   // `replaced` is the id of the member whose place `value` takes, if any.
   absl::Status CheckAdmission(const MemberValue& value,

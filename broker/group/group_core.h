@@ -70,6 +70,7 @@ class GroupCore {
     SessionId session = 0;
     Frame frame;
     std::string host;
+    access::Identity caller = {};
   };
   struct Received {
     SessionId session = 0;

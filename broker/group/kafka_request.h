@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "barnabas/v1/groups.pb.h"
+#include "metadata/access/caller.h"
 #include "proto/kafka/classic_group_messages.h"
 #include "proto/kafka/consumer_group_messages.h"
 #include "proto/kafka/error_code.h"
@@ -92,6 +93,7 @@ struct KafkaRequest {
   std::string client_id = {};
   std::string host = {};
   Body body = {};
+  access::Identity caller = {};
 };
 
 // In the order of KafkaRequest::Body.

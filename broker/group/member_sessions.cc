@@ -71,6 +71,7 @@ absl::Status GroupCore::Join(const Joined& event) {
   }
   RETURN_IF_ERROR(
       group.Put(id, std::move(value), metadata_.image, now_, former));
+  group.SetReader(id, event.caller, metadata_.image);
 
   Member& member = group.members().at(id);
   if (member.session != 0) {

@@ -16,9 +16,23 @@ constexpr size_t kConsumersPerConnection = kStreamsPerConnectionMax / 16;
 
 }  // namespace
 
-void Relay::Start(std::string endpoint) {
+void Relay::Start(std::string endpoint, std::string peer_endpoint,
+                  std::shared_ptr<rpc::ChannelTls> peer_tls) {
   absl::MutexLock lock(&mutex_);
   endpoint_ = std::move(endpoint);
+  peer_endpoint_ = std::move(peer_endpoint);
+  peer_tls_ = std::move(peer_tls);
+}
+
+void Relay::UsePeerListeners() {
+  absl::MutexLock lock(&mutex_);
+  if (std::exchange(uses_peers_, true)) return;
+  channels_.clear();
+  for (const auto& entry : consumers_) {
+    entry.second->GoAway(MakeError(ErrorCode::kBrokerNotAvailable,
+                                   "the feature level of the cluster has risen",
+                                   "open the stream again"));
+  }
 }
 
 void Relay::Stop() {
@@ -26,7 +40,12 @@ void Relay::Stop() {
   {
     absl::MutexLock lock(&mutex_);
     endpoint_.clear();
-    for (const auto& entry : consumers_) entry.second->GoAway();
+    for (const auto& entry : consumers_) {
+      entry.second->GoAway(
+          MakeError(ErrorCode::kShuttingDown,
+                    absl::StrCat("broker ", self_.value(), " stops"),
+                    "open the stream on another broker"));
+    }
     const auto ended = [this]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
       return consumers_.empty();
     };
@@ -62,10 +81,16 @@ absl::StatusOr<std::shared_ptr<RelayedConsumer>> Relay::Add(
   }
   auto& channels = channels_[key / kConsumersPerConnection];
   if (channels == nullptr) {
-    channels = std::make_shared<rpc::ChannelPool>("barnabas-relay", tls_);
+    channels = std::make_shared<rpc::ChannelPool>(
+        "barnabas-relay", uses_peers_ ? peer_tls_ : tls_);
   }
   auto consumer = std::make_shared<RelayedConsumer>(RelayedConsumer::Deps{
-      self_, caller, endpoint_, loop, channels, std::move(client),
+      self_, caller, uses_peers_ ? peer_endpoint_ : endpoint_, loop,
+      uses_peers_
+          ? rpc::ChannelPool::WithHeader(channels, access::kCallerHeader,
+                                         access::ToHeader(caller))
+          : channels,
+      std::move(client),
       [this, key] {
         absl::MutexLock ended(&mutex_);
         consumers_.erase(key);

@@ -2,7 +2,7 @@
 //
 // The members share a few event loops and connections, which are created on
 // first use. They reach all brokers, including this one, at the advertised
-// client addresses. Thread-safe.
+// addresses. Thread-safe.
 #ifndef BARNABAS_BROKER_RELAY_RELAY_H_
 #define BARNABAS_BROKER_RELAY_RELAY_H_
 
@@ -44,7 +44,11 @@ class Relay {
   ~Relay() { Stop(); }
 
   // `endpoint` is the client address of this broker.
-  void Start(std::string endpoint);
+  void Start(std::string endpoint, std::string peer_endpoint = "",
+             std::shared_ptr<rpc::ChannelTls> peer_tls = nullptr);
+  // Call it when the cluster has level 10. Later consumers call the peer
+  // listeners and name their caller. Earlier ones end with UNAVAILABLE.
+  void UsePeerListeners();
   // Lets all members commit and leave, which takes a few seconds at most. Call
   // it while the broker still serves, because it may be their coordinator.
   void Stop();
@@ -66,6 +70,9 @@ class Relay {
   absl::Mutex mutex_;
   // Empty while no streams are accepted.
   std::string endpoint_ ABSL_GUARDED_BY(mutex_);
+  std::string peer_endpoint_ ABSL_GUARDED_BY(mutex_);
+  std::shared_ptr<rpc::ChannelTls> peer_tls_ ABSL_GUARDED_BY(mutex_);
+  bool uses_peers_ ABSL_GUARDED_BY(mutex_) = false;
   // The key of a consumer determines those of its loop and its connections.
   std::map<size_t, std::shared_ptr<RelayedConsumer>> consumers_
       ABSL_GUARDED_BY(mutex_);

@@ -147,12 +147,10 @@ void RelayedConsumer::OnRequestsEnded() {
   Post([this] { Leave(absl::OkStatus()); });
 }
 
-void RelayedConsumer::GoAway() {
-  Post([this] {
+void RelayedConsumer::GoAway(const absl::Status& why) {
+  Post([this, why] {
     if (phase_ != Phase::kOpening && phase_ != Phase::kReading) return;
-    status_ = MakeError(ErrorCode::kShuttingDown,
-                        absl::StrCat("broker ", deps_.self.value(), " stops"),
-                        "open the stream on another broker");
+    status_ = why;
     phase_ = Phase::kDraining;
     phase_until_ = Now() + kDrainPatience;
   });
@@ -191,6 +189,9 @@ absl::Status RelayedConsumer::TakeRequest(const v1::ConsumeRequest& request) {
       return TakeCommit(request.commit());
     case v1::ConsumeRequest::kControl:
       return TakeControl(request.control());
+    case v1::ConsumeRequest::kRenew:
+      // The stream has checked the token.
+      break;
     case v1::ConsumeRequest::kClose:
       Leave(absl::OkStatus());
       break;

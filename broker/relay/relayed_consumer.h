@@ -75,7 +75,7 @@ class RelayedConsumer : public std::enable_shared_from_this<RelayedConsumer> {
   void OnRequest(absl::StatusOr<v1::ConsumeRequest> request);
   // The client has half-closed the stream, or is gone.
   void OnRequestsEnded();
-  void GoAway();
+  void GoAway(const absl::Status& why);
   // Continues whatever can be continued. The first call starts the timeouts.
   void Wake();
 

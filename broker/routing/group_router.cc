@@ -7,6 +7,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "broker/group/join_rules.h"
+#include "broker/routing/group_rights.h"
 #include "client/rpc/frame_codec.h"
 #include "client/rpc/status_bridge.h"
 #include "client/rpc/unary_call.h"
@@ -59,19 +60,57 @@ void GroupRouter::Begin(Routed routed) {
 
 void GroupRouter::Attempt(const RoutedPtr& call) {
   if (call->done == nullptr) return;
-  coordinator_->Call(call->index, call->request,
-                     [this, call](absl::StatusOr<group::Response> result) {
-                       if (call->forwarded || result.ok())
-                         return Finish(call, std::move(result));
-                       const std::optional<LeaderHint> other =
-                           LeaderOf(result.status());
-                       if (other.has_value()) return Forward(call, *other);
-                       OnResult(call, std::move(result));
-                     });
+  const absl::Status allowed =
+      AuthorizeGroupCall(call->caller, partitions_->image(), *call->request);
+  if (!allowed.ok())
+    return call->forwarded ? Finish(call, allowed) : OnResult(call, allowed);
+  coordinator_->Call(
+      call->index, call->request,
+      [this, call](absl::StatusOr<group::Response> result) {
+        const image::ClusterImage image = partitions_->image();
+        result = WithVisibleTopics(call->caller, image, std::move(result));
+        if (result.ok() &&
+            std::holds_alternative<v1::ListGroupsResponse>(*result) &&
+            !access::MaySee(image.rules(), call->caller, access::Cluster())) {
+          return ListVisible(call, std::get<v1::ListGroupsResponse>(*result),
+                             {});
+        }
+        if (call->forwarded || result.ok())
+          return Finish(call, std::move(result));
+        const std::optional<LeaderHint> other = LeaderOf(result.status());
+        if (other.has_value())
+          return Forward(call, RouteTo(image, *other, call->caller));
+        OnResult(call, std::move(result));
+      });
+}
+
+void GroupRouter::ListVisible(const RoutedPtr& call,
+                              const v1::ListGroupsResponse& page,
+                              v1::ListGroupsResponse listed) {
+  const image::ClusterImage image = partitions_->image();
+  listed.set_more(AddVisibleEntries(
+      page.groups(),
+      group::PageSizeOf(std::get<v1::ListGroupsRequest>(*call->request)),
+      listed.mutable_groups(), [&](const v1::GroupSummary& each) {
+        return access::MaySee(image.rules(), call->caller,
+                              access::Group(each.group()));
+      }));
+  if (listed.more() || !page.more() || call->done == nullptr)
+    return Finish(call, std::move(listed));
+  v1::ListGroupsRequest next;
+  next.set_after(page.groups().rbegin()->group());
+  loop_->PostAlways([this, call, next, listed] {
+    coordinator_->Call(
+        call->index, std::make_shared<group::Request>(next),
+        [this, call, listed](absl::StatusOr<group::Response> result) {
+          if (!result.ok()) return OnResult(call, std::move(result));
+          ListVisible(call, std::get<v1::ListGroupsResponse>(*result), listed);
+        });
+  });
 }
 
 void GroupRouter::Forward(const RoutedPtr& call,
-                          const LeaderHint& coordinator) {
+                          const BrokerRoute& coordinator) {
   struct Exchange {
     grpc::ClientContext context;
     grpc::ByteBuffer request;
@@ -84,6 +123,7 @@ void GroupRouter::Forward(const RoutedPtr& call,
   // Watch ends the call earlier.
   rpc::SetUp({.timeout = 2 * kPatience}, &exchange->context);
   exchange->context.AddMetadata(kOffsetsPartitionKey, call->index.ToString());
+  coordinator.AddHeaderTo(&exchange->context);
   call->remote = {exchange, &exchange->context};
   call->remote_broker = coordinator.broker;
   const auto answered = [this, call, exchange,
@@ -100,11 +140,12 @@ void GroupRouter::Forward(const RoutedPtr& call,
                       absl::StrCat("broker ", coordinator.broker.value(),
                                    " at ", coordinator.endpoint)),
           "`barnabas cluster health`; brokers must reach each other's "
-          "advertised client addresses"));
+          "advertised peer addresses, and below level 10 their client "
+          "addresses"));
     }
     OnResult(call, status);
   };
-  grpc::GenericStub(channels_.Get(coordinator.endpoint))
+  grpc::GenericStub(channels_.Get(coordinator))
       .UnaryCall(&exchange->context, rpc::MethodOf(request),
                  grpc::StubOptions(), &exchange->request, &exchange->response,
                  [loop = loop_, answered](const grpc::Status& status) {

@@ -21,6 +21,7 @@
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
 #include "broker/coordinator/coordinator.h"
+#include "broker/routing/broker_channels.h"
 #include "broker/routing/result_callback.h"
 #include "client/rpc/channel_pool.h"
 #include "metadata/access/caller.h"
@@ -37,21 +38,19 @@ class GroupRouter {
  public:
   static constexpr absl::Duration kPatience = absl::Seconds(10);
 
-  // `tls` is for the client listeners of other brokers; null for plaintext.
   GroupRouter(std::shared_ptr<env::EventLoop> loop, Coordinator* coordinator,
-              const PartitionTable* partitions,
-              std::shared_ptr<rpc::ChannelTls> tls)
+              const PartitionTable* partitions, const BrokerTls& tls)
       : loop_(std::move(loop)),
         coordinator_(coordinator),
         partitions_(partitions),
-        channels_("barnabas-broker", std::move(tls)) {}
+        channels_(tls) {}
 
   // Thread-safe.
   const std::shared_ptr<env::EventLoop>& loop() const { return loop_; }
 
   Coordinator& coordinator() { return *coordinator_; }
-  // To the client listeners of other brokers.
-  rpc::ChannelPool& channels() { return channels_; }
+
+  BrokerChannels& channels() { return channels_; }
 
   // The monotonic time until which the work for a call may take, whose client
   // waits for `timeout`. It leaves time to send the error. Thread-safe.
@@ -110,7 +109,10 @@ class GroupRouter {
 
   void Begin(Routed routed);
   void Attempt(const RoutedPtr& call);
-  void Forward(const RoutedPtr& call, const LeaderHint& coordinator);
+  void Forward(const RoutedPtr& call, const BrokerRoute& coordinator);
+  // Reads further pages until `listed` is a page of the visible groups.
+  void ListVisible(const RoutedPtr& call, const v1::ListGroupsResponse& page,
+                   v1::ListGroupsResponse listed);
   void OnResult(const RoutedPtr& call, absl::StatusOr<group::Response> result);
   // Checks the deadline and the coordinator until the call has ended.
   void Watch(const RoutedPtr& call);
@@ -121,7 +123,7 @@ class GroupRouter {
   Coordinator* const coordinator_;
   const PartitionTable* const partitions_;
 
-  rpc::ChannelPool channels_;
+  BrokerChannels channels_;
   bool stopped_ = false;
 };
 

@@ -44,8 +44,8 @@ void LagReporter::Continue() {
     request.set_group(groups_.back());
     request.set_include_lag(true);
     groups_.pop_back();
-    DescribeGroupWithLag(context_, access::Caller(), request, deadline,
-                         [this](const auto& group) {
+    DescribeGroupWithLag(context_, access::NodeCaller(context_->self.value()),
+                         request, deadline, [this](const auto& group) {
                            if (group.ok()) Add(*group);
                            AddFailure(group.status());
                            Continue();
@@ -54,8 +54,8 @@ void LagReporter::Continue() {
     v1::ListGroupsRequest request;
     request.set_groups_max(env::Registry::kSeriesPerFamilyMax);
     context_->groups->Call<v1::ListGroupsResponse>(
-        access::Caller(), partitions_.back(), request, deadline,
-        [this](const auto& list) {
+        access::NodeCaller(context_->self.value()), partitions_.back(), request,
+        deadline, [this](const auto& list) {
           if (list.ok()) {
             for (const auto& group : list->groups())
               groups_.push_back(group.group());

@@ -29,8 +29,7 @@ struct RelayedExchange {
 }  // namespace
 
 struct LeaderConnections::Pool {
-  explicit Pool(std::shared_ptr<rpc::ChannelTls> tls)
-      : channels("barnabas-broker", std::move(tls)) {}
+  explicit Pool(const BrokerTls& tls) : channels(tls) {}
 
   bool MayCancel(absl::Duration now) {
     const int64_t present = absl::ToInt64Seconds(now);
@@ -38,7 +37,7 @@ struct LeaderConnections::Pool {
     return ++cancellations <= kCancellationsPerSecond;
   }
 
-  rpc::ChannelPool channels;
+  BrokerChannels channels;
   std::atomic<int32_t> calls = 0;
   std::atomic<int64_t> second = 0;
   std::atomic<int32_t> cancellations = 0;
@@ -54,7 +53,7 @@ std::shared_ptr<LeaderConnections::Pool> LeaderConnections::FindPool() {
 }
 
 absl::StatusOr<CancelCall> LeaderConnections::Call(
-    const std::string& endpoint, const google::protobuf::Message& request,
+    const BrokerRoute& route, const google::protobuf::Message& request,
     absl::Duration timeout, google::protobuf::Message* response,
     std::function<void(absl::Status)> done) {
   const std::shared_ptr<Pool> pool = FindPool();
@@ -64,7 +63,7 @@ absl::StatusOr<CancelCall> LeaderConnections::Call(
                                   " calls, which is the limit"),
                      "try again later, or call the leaders directly");
   }
-  const std::shared_ptr<grpc::Channel> channel = pool->channels.Get(endpoint);
+  const std::shared_ptr<grpc::Channel> channel = pool->channels.Get(route);
   // The failure of a call does not tell whether its request was sent.
   if (channel->GetState(/*try_to_connect=*/true) != GRPC_CHANNEL_READY) {
     return MakeError(ErrorCode::kBrokerNotAvailable, "there is no connection",
@@ -73,6 +72,7 @@ absl::StatusOr<CancelCall> LeaderConnections::Call(
   const auto exchange = std::make_shared<RelayedExchange>();
   exchange->request = rpc::WriteMessage(request);
   rpc::SetUp({.timeout = timeout}, &exchange->context);
+  route.AddHeaderTo(&exchange->context);
   ++pool->calls;
   grpc::GenericStub(channel).UnaryCall(
       &exchange->context, rpc::MethodOf(request), grpc::StubOptions(),

@@ -1,5 +1,5 @@
 // LeaderConnections: the connections on which a broker relays calls to the
-// client listeners of other brokers.
+// listeners of other brokers.
 //
 // A connection carries a limited number of calls, and its server closes it if
 // too many are cancelled (client/serving/connection_guard.h). This class stays
@@ -20,6 +20,7 @@
 #include "absl/status/statusor.h"
 #include "absl/synchronization/mutex.h"
 #include "absl/time/time.h"
+#include "broker/routing/broker_channels.h"
 #include "client/rpc/channel_pool.h"
 #include "storage/env/clock.h"
 
@@ -31,8 +32,7 @@ using CancelCall = std::function<void()>;
 class LeaderConnections {
  public:
   // `tls` is null for plaintext.
-  LeaderConnections(const env::Clock* clock,
-                    std::shared_ptr<rpc::ChannelTls> tls)
+  LeaderConnections(const env::Clock* clock, BrokerTls tls)
       : clock_(clock), tls_(std::move(tls)) {}
 
   // Calls the method that takes `request`. `done` runs once on a thread of
@@ -40,7 +40,7 @@ class LeaderConnections {
   //
   // After an error nothing was sent, and `done` does not run: OVERLOADED, or
   // BROKER_NOT_AVAILABLE while the connection is not established.
-  absl::StatusOr<CancelCall> Call(const std::string& endpoint,
+  absl::StatusOr<CancelCall> Call(const BrokerRoute& route,
                                   const google::protobuf::Message& request,
                                   absl::Duration timeout,
                                   google::protobuf::Message* response,
@@ -58,7 +58,7 @@ class LeaderConnections {
   std::shared_ptr<Pool> FindPool();
 
   const env::Clock* const clock_;
-  const std::shared_ptr<rpc::ChannelTls> tls_;
+  const BrokerTls tls_;
 
   std::atomic<bool> stopped_ = false;
   // No other lock is taken while this one is held.

@@ -48,7 +48,7 @@ class RangeLookup : public std::enable_shared_from_this<RangeLookup> {
   static constexpr absl::Duration kTimeout = absl::Seconds(3);
 
   struct Leader {
-    std::string endpoint;
+    BrokerRoute route;
     // The first one is being asked.
     RangeQueries queries;
   };
@@ -58,7 +58,7 @@ class RangeLookup : public std::enable_shared_from_this<RangeLookup> {
     v1::TopicRef name;
     name.set_name(query.topic);
     ASSIGN_OR_RETURN(const image::TopicState* topic,
-                     FindTopic(caller_, image, name));
+                     FindTopic(caller_, v1::OPERATION_DESCRIBE, image, name));
     if (partition < 0 || partition >= std::ssize(topic->partitions)) {
       return FindPartition(*context_->table, image, *topic, partition).status();
     }
@@ -67,7 +67,7 @@ class RangeLookup : public std::enable_shared_from_this<RangeLookup> {
       const Leadership leadership = context_->table->LeadershipOf(image, state);
       if (!state.HasLeader())
         return NotLedHere(leadership, PartitionIndex(partition), topic->name);
-      leaders_[state.leader].endpoint = leadership.leader.endpoint;
+      leaders_[state.leader].route = RouteTo(image, leadership.leader, caller_);
     }
     leaders_[state.leader].queries[query].insert(partition);
     return absl::OkStatus();
@@ -105,13 +105,16 @@ class RangeLookup : public std::enable_shared_from_this<RangeLookup> {
               });
       return;
     }
-    const auto stub = v1::Consumer::NewStub(
-        context_->groups->channels().Get(leader.endpoint));
+    const auto stub =
+        v1::Consumer::NewStub(context_->groups->channels().Get(leader.route));
     rpc::CallUnary<Response>(
         {.timeout =
              std::min(kTimeout, deadline_ - context_->clock->Monotonic())},
         std::move(request),
-        [&](auto... arguments) { remote(stub->async(), arguments...); },
+        [&](grpc::ClientContext* call, auto... arguments) {
+          leader.route.AddHeaderTo(call);
+          remote(stub->async(), call, arguments...);
+        },
         answer);
   }
 

@@ -143,6 +143,10 @@ void RelayedTail::OnRecords(v1::FetchedPartition part) {
 
 void RelayedTail::OnError(int32_t partition, const absl::Status& error) {
   Cursor& cursor = cursors_.at(partition);
+  if (CodeOf(error) == ErrorCode::kQuotaExceeded) {
+    cursor.retry_at = Now() + kQuotaPatience;
+    return;
+  }
   cursor.retry_until = std::min(cursor.retry_until, Now() + kPatience);
   const bool passes = IsLeaderChange(error) ||
                       CodeOf(error) == ErrorCode::kOverloaded ||

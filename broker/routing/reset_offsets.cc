@@ -54,7 +54,7 @@ absl::StatusOr<ResetPlan> PlanResets(const access::Caller& caller,
       v1::TopicRef reference;
       reference.set_name(name);
       ASSIGN_OR_RETURN(const image::TopicState* topic,
-                       FindTopic(caller, image, reference));
+                       FindTopic(caller, v1::OPERATION_READ, image, reference));
       ASSIGN_OR_RETURN(
           const std::vector<int32_t> partitions,
           NamedPartitions(reset.partitions().partitions(), *topic));
@@ -158,6 +158,10 @@ void ResetOffsets(const BrokerContext* context, const access::Caller& caller,
                   const v1::ResetOffsetsRequest* request,
                   absl::Duration deadline,
                   ResultCallback<v1::ResetOffsetsResponse> done) {
+  const absl::Status allowed =
+      Authorize(caller, v1::OPERATION_READ, context->table->image(),
+                access::Group(request->group()));
+  if (!allowed.ok()) return done(allowed);
   const auto commit = [=](const ResetPlan& plan, const LogRanges& ranges) {
     const auto changes = ChangesOf(plan, ranges);
     if (!changes.ok() || request->dry_run()) return done(changes);

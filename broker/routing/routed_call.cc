@@ -21,14 +21,14 @@ constexpr absl::Duration kLateAnswer = absl::Seconds(1);
 // An attempt outlasts the call, so that only this class ends it.
 constexpr absl::Duration kAttemptMargin = absl::Seconds(1);
 
-absl::Status NoAnswerFrom(const LeaderHint& leader, absl::string_view cause) {
+absl::Status NoAnswerFrom(const BrokerRoute& leader, absl::string_view cause) {
   return MakeError(
       ErrorCode::kLeaderNotAvailable,
       absl::StrCat("the leader, broker ", leader.broker.value(), " at ",
                    leader.endpoint,
                    ", did not answer the called broker: ", cause),
       "`barnabas cluster health`; brokers must reach each other's advertised "
-      "client addresses");
+      "peer addresses, and below level 10 their client addresses");
 }
 
 absl::Status MayBeStored(const absl::Status& cause) {
@@ -55,9 +55,10 @@ RoutedCall::Item ReadItem(const image::TopicState& topic, int32_t partition) {
   return {TopicPartition{topic.id, PartitionIndex(partition)}};
 }
 
-RoutedCall::RoutedCall(const BrokerContext* context,
+RoutedCall::RoutedCall(const BrokerContext* context, access::Caller caller,
                        const std::vector<Item>& items, absl::Duration deadline)
     : context_(context),
+      caller_(std::move(caller)),
       loop_(context->reading->At(reinterpret_cast<uintptr_t>(this) >> 8)),
       deadline_(deadline),
       retry_gap_(kRetryGapFirst) {
@@ -144,7 +145,9 @@ std::vector<RoutedCall::AttemptPtr> RoutedCall::PlanAttempts(
     if (attempt == nullptr) {
       attempt = std::make_shared<Attempt>();
       if (leader != context_->self)
-        attempt->leader = context_->table->LeadershipOf(image, *state).leader;
+        attempt->leader =
+            RouteTo(image, context_->table->LeadershipOf(image, *state).leader,
+                    caller_);
       attempt->leader.broker = leader;
     }
     attempt->items.push_back(index);
@@ -170,9 +173,8 @@ void RoutedCall::Send(const AttemptPtr& attempt) {
     mutex_.Lock();
     const absl::Duration timeout = deadline_ - Now() + kAttemptMargin;
     mutex_.Unlock();
-    cancel =
-        context_->leaders->Call(attempt->leader.endpoint, *request, timeout,
-                                attempt->response.get(), std::move(done));
+    cancel = context_->leaders->Call(attempt->leader, *request, timeout,
+                                     attempt->response.get(), std::move(done));
   } else {
     cancel =
         CallHere(std::move(request), attempt->response.get(), std::move(done));
@@ -225,8 +227,9 @@ void RoutedCall::OnFailure(const Attempt& attempt, const absl::Status& status,
       lost ? NoAnswerFrom(attempt.leader, status.message()) : status;
   for (const size_t index : attempt.items) {
     Progress& progress = items_[index];
-    const bool in_doubt =
-        sent && IsRemote(attempt) && progress.item.kind != Kind::kRead;
+    const bool in_doubt = sent && IsRemote(attempt) &&
+                          !absl::IsPermissionDenied(status) &&
+                          progress.item.kind != Kind::kRead;
     OnResult(progress, in_doubt ? MayBeStored(error) : error,
              /*may_repeat=*/true);
   }
@@ -321,7 +324,8 @@ void RoutedCall::End(const absl::Status& why) {
       const ErrorCode code = CodeOf(progress.status);
       const bool unknown =
           progress.in_doubt && !progress.status.ok() &&
-          (IsRetriable(code) || code == ErrorCode::kOutOfOrderSequence);
+          (IsRetriable(code) || code == ErrorCode::kOutOfOrderSequence ||
+           absl::IsPermissionDenied(progress.status));
       results.push_back(unknown ? MayBeStored(progress.status)
                                 : std::move(progress.status));
     }

@@ -71,8 +71,8 @@ class RoutedCall : public std::enable_shared_from_this<RoutedCall> {
   using Indexes = std::vector<size_t>;
 
   // `deadline` is a monotonic time. Attempts on this broker need no timeout.
-  RoutedCall(const BrokerContext* context, const std::vector<Item>& items,
-             absl::Duration deadline);
+  RoutedCall(const BrokerContext* context, access::Caller caller,
+             const std::vector<Item>& items, absl::Duration deadline);
   virtual ~RoutedCall() = default;
 
   void Start() { Dispatch(); }
@@ -121,7 +121,7 @@ class RoutedCall : public std::enable_shared_from_this<RoutedCall> {
     absl::Duration retry_until = absl::InfiniteDuration();
   };
   struct Attempt {
-    LeaderHint leader;
+    BrokerRoute leader;
     Indexes items;
     std::unique_ptr<Message> request;
     std::unique_ptr<Message> response;
@@ -154,6 +154,7 @@ class RoutedCall : public std::enable_shared_from_this<RoutedCall> {
   absl::Duration Now() const { return context_->clock->Monotonic(); }
 
   const BrokerContext* const context_;
+  const access::Caller caller_;
   // Only for the timer.
   env::EventLoop* const loop_;
 
@@ -174,9 +175,11 @@ class RoutedCall : public std::enable_shared_from_this<RoutedCall> {
 template <typename Request, typename Response>
 class TypedRoutedCall : public RoutedCall {
  public:
-  TypedRoutedCall(const BrokerContext* context, const std::vector<Item>& items,
-                  absl::Duration deadline, LocalCall<Request, Response> local)
-      : RoutedCall(context, items, deadline), local_(std::move(local)) {}
+  TypedRoutedCall(const BrokerContext* context, const access::Caller& caller,
+                  const std::vector<Item>& items, absl::Duration deadline,
+                  LocalCall<Request, Response> local)
+      : RoutedCall(context, caller, items, deadline),
+        local_(std::move(local)) {}
 
  private:
   virtual Request RequestFor(const Indexes& items,

@@ -17,12 +17,12 @@ class RoutedLookup final : public TypedRoutedCall<Request, Response> {
  public:
   using Indexes = RoutedCall::Indexes;
 
-  RoutedLookup(const BrokerContext* context,
+  RoutedLookup(const BrokerContext* context, const access::Caller& caller,
                const std::vector<RoutedCall::Item>& items,
                absl::Duration deadline, LocalCall<Request, Response> local,
                Request request, Response response,
                ResultCallback<Response> done)
-      : TypedRoutedCall<Request, Response>(context, items, deadline,
+      : TypedRoutedCall<Request, Response>(context, caller, items, deadline,
                                            std::move(local)),
         request_(std::move(request)),
         response_(std::move(response)),
@@ -73,10 +73,11 @@ class RoutedProducerLookup final : public TypedRoutedCall<Request, Response> {
   using Indexes = RoutedCall::Indexes;
 
   RoutedProducerLookup(const BrokerContext* context,
+                       const access::Caller& caller,
                        const RoutedCall::Item& item, absl::Duration deadline,
                        LocalCall<Request, Response> local, Request request,
                        ResultCallback<Response> done)
-      : TypedRoutedCall<Request, Response>(context, {item}, deadline,
+      : TypedRoutedCall<Request, Response>(context, caller, {item}, deadline,
                                            std::move(local)),
         request_(std::move(request)),
         done_(std::move(done)) {}
@@ -119,7 +120,8 @@ void RouteLookup(const BrokerContext* context, const access::Caller& caller,
     return;
   }
   const image::ClusterImage image = context->table->image();
-  const auto topic = FindTopic(caller, image, request.topic());
+  const auto topic =
+      FindTopic(caller, v1::OPERATION_DESCRIBE, image, request.topic());
   if (!topic.ok()) return done(topic.status());
   const auto wanted = NamedPartitions(request.partitions(), **topic);
   if (!wanted.ok()) return done(wanted.status());
@@ -133,7 +135,7 @@ void RouteLookup(const BrokerContext* context, const access::Caller& caller,
   Request common = WithTopicId(request, **topic);
   common.clear_partitions();
   std::make_shared<RoutedLookup<Request, Response>>(
-      context, items, deadline, std::move(local), std::move(common),
+      context, caller, items, deadline, std::move(local), std::move(common),
       std::move(response), std::move(done))
       ->Start();
 }
@@ -155,13 +157,14 @@ void RouteProducerLookup(const BrokerContext* context,
                          LocalCall<Request, Response> local,
                          ResultCallback<Response> done) {
   const image::ClusterImage image = context->table->image();
-  const auto topic = FindTopic(caller, image, request.topic());
+  const auto topic =
+      FindTopic(caller, DeclaredOperation<Request>(), image, request.topic());
   if (!topic.ok() || !IsRelayed(request.routing())) {
     local(request, std::move(done));
     return;
   }
   std::make_shared<RoutedProducerLookup<Request, Response>>(
-      context, ReadItem(**topic, request.partition()), deadline,
+      context, caller, ReadItem(**topic, request.partition()), deadline,
       std::move(local), WithTopicId(request, **topic), std::move(done))
       ->Start();
 }

@@ -38,11 +38,12 @@ class PollRound final
 
   // The limits of `request` are those of the records alone. Leaders share them,
   // unless the round waits for records until `wait_until`.
-  PollRound(const BrokerContext* context, const std::vector<Item>& items,
-            absl::Duration deadline, LocalPoll local, v1::PollRequest request,
-            size_t topic_name_bytes, std::optional<absl::Duration> wait_until,
+  PollRound(const BrokerContext* context, const access::Caller& caller,
+            const std::vector<Item>& items, absl::Duration deadline,
+            LocalPoll local, v1::PollRequest request, size_t topic_name_bytes,
+            std::optional<absl::Duration> wait_until,
             std::function<void(Parts)> done)
-      : TypedRoutedCall(context, items, deadline, std::move(local)),
+      : TypedRoutedCall(context, caller, items, deadline, std::move(local)),
         common_(std::move(request)),
         topic_name_bytes_(static_cast<int64_t>(topic_name_bytes)),
         wait_until_(wait_until),
@@ -110,10 +111,12 @@ class PollRound final
 // The rounds follow each other, so only Cancel needs the lock.
 class RoutedPoll : public std::enable_shared_from_this<RoutedPoll> {
  public:
-  RoutedPoll(const BrokerContext* context, const v1::PollRequest& request,
-             const image::TopicState& topic, absl::Duration deadline,
-             LocalPoll local, ResultCallback<v1::PollResponse> done)
+  RoutedPoll(const BrokerContext* context, access::Caller caller,
+             const v1::PollRequest& request, const image::TopicState& topic,
+             absl::Duration deadline, LocalPoll local,
+             ResultCallback<v1::PollResponse> done)
       : context_(context),
+        caller_(std::move(caller)),
         request_(request),
         topic_(topic.name),
         topic_id_(topic.id),
@@ -177,7 +180,7 @@ class RoutedPoll : public std::enable_shared_from_this<RoutedPoll> {
     }
     const absl::Duration from = kind == Round::kWait ? wait_until_ : Now();
     const auto round = std::make_shared<PollRound>(
-        context_, items,
+        context_, caller_, items,
         std::min(deadline_,
                  from + (kind == Round::kFirst ? RoutedCall::kPatience
                                                : kSlowLeader)),
@@ -279,6 +282,7 @@ class RoutedPoll : public std::enable_shared_from_this<RoutedPoll> {
   absl::Duration Now() const { return context_->clock->Monotonic(); }
 
   const BrokerContext* const context_;
+  const access::Caller caller_;
   const v1::PollRequest request_;
   const std::string topic_;
   const TopicId topic_id_;
@@ -325,13 +329,15 @@ CancelCall RoutePoll(const BrokerContext* context, const access::Caller& caller,
                      const v1::PollRequest& request, absl::Duration deadline,
                      LocalPoll local, ResultCallback<v1::PollResponse> done) {
   const image::ClusterImage image = context->table->image();
-  const auto topic = FindTopic(caller, image, request.topic());
+  const auto topic =
+      FindTopic(caller, v1::OPERATION_READ, image, request.topic());
   if (!topic.ok()) {
     done(topic.status());
     return nullptr;
   }
-  const auto poll = std::make_shared<RoutedPoll>(
-      context, request, **topic, deadline, std::move(local), std::move(done));
+  const auto poll =
+      std::make_shared<RoutedPoll>(context, caller, request, **topic, deadline,
+                                   std::move(local), std::move(done));
   poll->Begin();
   return [weak = std::weak_ptr(poll)] {
     if (const auto running = weak.lock()) running->Cancel();

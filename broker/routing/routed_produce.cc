@@ -40,8 +40,8 @@ class ProducePlan {
       : context_(context), request_(request), image_(context.table->image()) {
     for (int32_t index = 0; index < request.batches_size(); ++index) {
       v1::ProduceResult* result = response.add_results();
-      const auto topic =
-          FindTopic(caller, image_, request.batches(index).topic());
+      const auto topic = FindTopic(caller, v1::OPERATION_WRITE, image_,
+                                   request.batches(index).topic());
       if (!topic.ok() || (*topic)->IsInternal()) {
         AddRefused(index);
         continue;
@@ -149,7 +149,7 @@ class RoutedProduce final
                 absl::Duration deadline,
                 std::function<void(v1::ProduceResponse)> done)
       : TypedRoutedCall(
-            context, plan.items, deadline,
+            context, caller, plan.items, deadline,
             [context, caller](v1::ProduceRequest part, auto answer) {
               ProduceLocally(*context, caller, std::move(part),
                              std::move(answer));

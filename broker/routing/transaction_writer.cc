@@ -15,6 +15,7 @@
 #include "broker/group/join_rules.h"
 #include "broker/partition/settings_source.h"
 #include "broker/partition/transaction_calls.h"
+#include "broker/routing/group_rights.h"
 #include "broker/routing/routed_produce.h"
 #include "proto/types/error.h"
 #include "proto/types/error_proto.h"
@@ -61,16 +62,25 @@ class RunningWrite : public std::enable_shared_from_this<RunningWrite> {
     const image::ClusterImage image = context_->table->image();
     absl::Status valid =
         transaction::CheckTransactionalId(request_.transactional_id());
-    if (has_sequence)
+    if (has_sequence) {
       valid.Update(transaction::CheckNotReserved(request_.transactional_id()));
-    if (!request_.offsets().empty())
+      valid.Update(
+          AuthorizeTransaction(caller_, image, request_.transactional_id()));
+    } else if (request_.batches().empty() && request_.offsets().empty()) {
+      valid.Update(CheckStarted(image));
+      valid.Update(access::CheckMayProduce(image.rules(), caller_));
+    }
+    if (!request_.offsets().empty()) {
       valid.Update(group::CheckGroupName(request_.group()));
+      valid.Update(AuthorizeOffsets(caller_, image, request_.group(),
+                                    request_.offsets()));
+    }
     // For a member the failure passes, because it loses a deleted topic.
     for (const v1::GroupOffset& offset : request_.offsets()) {
       if (!valid.ok() || !request_.member_id().empty()) break;
       v1::TopicRef topic;
       topic.set_name(offset.topic());
-      valid = FindTopic(caller_, image, topic).status();
+      valid = FindTopic(caller_, v1::OPERATION_READ, image, topic).status();
     }
     for (v1::ProduceBatch& batch : *request_.mutable_batches()) {
       if (valid.ok()) valid = AddBatch(image, batch);
@@ -104,8 +114,9 @@ class RunningWrite : public std::enable_shared_from_this<RunningWrite> {
           "a batch is not structured, or names a producer or a leader epoch",
           "set only `topic`, `structured` and perhaps `partition`");
     }
-    ASSIGN_OR_RETURN(const image::TopicState* const topic,
-                     FindTopic(caller_, image, batch.topic()));
+    ASSIGN_OR_RETURN(
+        const image::TopicState* const topic,
+        FindTopic(caller_, v1::OPERATION_WRITE, image, batch.topic()));
     if (topic->IsInternal())
       return MakeError(
           ErrorCode::kInvalidRequest,

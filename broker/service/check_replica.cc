@@ -47,8 +47,9 @@ absl::Status CheckPartOfReplica(const ServiceContext& context,
                                 const v1::CheckReplicaRequest& request,
                                 v1::CheckReplicaResponse* response) {
   const image::ClusterImage image = context.table->image();
-  ASSIGN_OR_RETURN(const image::TopicState* topic,
-                   FindTopic(caller, image, request.topic()));
+  ASSIGN_OR_RETURN(
+      const image::TopicState* topic,
+      FindTopic(caller, v1::OPERATION_READ, image, request.topic()));
   ASSIGN_OR_RETURN(
       const std::shared_ptr<Partition> partition,
       FindPartition(*context.table, image, *topic, request.partition()));
@@ -102,7 +103,7 @@ grpc::ServerUnaryReactor* CheckReplica(const ServiceContext* context,
         call->IsCancelled()
             ? absl::CancelledError("the client has disconnected")
             : ForCaller(*context,
-                        CheckPartOfReplica(*context, CallerOf(*context, *call),
+                        CheckPartOfReplica(*context, rpc::CallerOf(*call),
                                            *request, response));
   });
   if (!taken) {

@@ -1,12 +1,17 @@
 #include "broker/service/consume_stream.h"
 
+#include <algorithm>
 #include <memory>
 #include <utility>
 
+#include "broker/access/listener_addresses.h"
+#include "broker/access/topic_lookup.h"
+#include "broker/authentication/authenticator.h"
 #include "broker/relay/relayed_consumer.h"
 #include "broker/service/grpc_call.h"
 #include "broker/service/raw_stream.h"
 #include "client/rpc/frame_codec.h"
+#include "metadata/image/features.h"
 #include "proto/types/error_proto.h"
 #include "proto/types/units.h"
 
@@ -24,14 +29,20 @@ class ConsumeStream final : public RawStream, public RelayClient {
   ConsumeStream(const ServiceContext* context, rpc::CallSeries* calls,
                 grpc::CallbackServerContext* call)
       : RawStream(context->streams, context->held, calls, call),
+        context_(context),
+        caller_(rpc::CallerOf(*call)),
         timers_(context->reading->At(0)) {}
 
-  void Start(Relay* relay, const access::Caller& caller, WriteOutputs write) {
-    absl::Status refusal;
+  void Start(Relay* relay, WriteOutputs write) {
+    const image::ClusterImage image = context_->table->image();
+    if (image::HasAccessRules(image)) relay->UsePeerListeners();
+    absl::Status refusal = CheckStarted(image);
     {
       // A relay that stops may call Close at once, which must wait for Begin.
       absl::MutexLock lock(&start_mutex_);
-      const auto added = relay->Add(caller, Self(), std::move(write));
+      const auto added = refusal.ok()
+                             ? relay->Add(caller_, Self(), std::move(write))
+                             : refusal;
       refusal = added.status();
       if (added.ok()) consumer_ = *added;
       Begin();
@@ -52,7 +63,8 @@ class ConsumeStream final : public RawStream, public RelayClient {
 
   void ReadRequest() override { ReadNext(); }
 
-  void Close(const absl::Status& status) override {
+  void Close(const absl::Status& why) override {
+    const absl::Status status = ForCaller(*context_, why);
     absl::MutexLock lock(&start_mutex_);
     if (!status.ok()) {
       v1::ConsumeResponse response;
@@ -76,7 +88,44 @@ class ConsumeStream final : public RawStream, public RelayClient {
     v1::ConsumeRequest request;
     const absl::Status read = rpc::ReadMessage(message, &request);
     if (!read.ok()) return consumer->OnRequest(read);
-    consumer->OnRequest(std::move(request));
+    if (!request.has_renew()) return consumer->OnRequest(std::move(request));
+    if (context_->authenticator == nullptr)
+      return consumer->OnRequest(MakeError(ErrorCode::kUnauthenticated,
+                                           "this listener accepts no tokens",
+                                           "send no `renew`"));
+    context_->authenticator->Authenticate(
+        "Bearer " + request.renew().token(), caller_.host,
+        [self = Self()](const absl::StatusOr<access::Login>& login) {
+          self->OnRenewed(login);
+        });
+  }
+
+  void OnRenewed(const absl::StatusOr<access::Login>& login) {
+    absl::Status status = login.status();
+    if (status.ok() && login->principal != caller_.principal) {
+      status = MakeError(ErrorCode::kUnauthenticated,
+                         "the new token names another principal",
+                         "open a new stream for it");
+    }
+    context_->recorder->OnLogin(caller_, status);
+    if (status.ok() &&
+        !std::is_permutation(login->groups.begin(), login->groups.end(),
+                             caller_.groups.begin(), caller_.groups.end())) {
+      status = MakeError(ErrorCode::kCredentialsExpired,
+                         "the new token has other groups",
+                         "open a new stream with it");
+    }
+    const auto consumer = consumer_.lock();
+    if (consumer == nullptr) return;
+    if (!status.ok()) return consumer->OnRequest(status);
+    SetValidity(login->validity);
+    v1::ConsumeRequest checked;
+    checked.mutable_renew();
+    consumer->OnRequest(checked);
+  }
+
+  void OnExpired(const absl::Status& why) override {
+    if (const auto consumer = consumer_.lock()) consumer->GoAway(why);
   }
 
   void OnHalfClose() override { OnStreamClosed(); }
@@ -98,6 +147,8 @@ class ConsumeStream final : public RawStream, public RelayClient {
            queued.messages >= kQueuedResponsesMax;
   }
 
+  const ServiceContext* const context_;
+  const access::Caller caller_;
   env::EventLoop* const timers_;
   // Set before Begin.
   std::weak_ptr<RelayedConsumer> consumer_;
@@ -119,7 +170,7 @@ grpc::ServerBidiReactor<grpc::ByteBuffer, grpc::ByteBuffer>* StartProcess(
     const ServiceContext* context, Relay* relay, rpc::CallSeries* calls,
     grpc::CallbackServerContext* call, WriteOutputs write) {
   const auto stream = std::make_shared<ConsumeStream>(context, calls, call);
-  stream->Start(relay, CallerOf(*context, *call), std::move(write));
+  stream->Start(relay, std::move(write));
   return stream.get();
 }
 

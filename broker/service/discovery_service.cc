@@ -5,6 +5,7 @@
 #include "absl/status/statusor.h"
 #include "broker/access/listener_addresses.h"
 #include "broker/access/topic_lookup.h"
+#include "broker/service/grpc_call.h"
 #include "broker/service/watch_metadata.h"
 #include "client/rpc/status_bridge.h"
 #include "metadata/view/cluster_view.h"
@@ -17,10 +18,10 @@ namespace barnabas::broker {
 namespace {
 
 absl::StatusOr<v1::DescribeTopicsResponse> DescribeKnown(
-    const image::ClusterImage& image,
-    const v1::DescribeTopicsRequest& request) {
+    const image::ClusterImage& image, const v1::DescribeTopicsRequest& request,
+    const access::Caller& caller) {
   RETURN_IF_ERROR(CheckStarted(image));
-  return view::DescribeTopics(image, request);
+  return view::DescribeTopics(image, request, caller);
 }
 
 }  // namespace
@@ -70,11 +71,12 @@ grpc::ServerUnaryReactor* DiscoveryService::DescribeCluster(
   const absl::Status started = CheckStarted(image);
   view::ClusterViewOptions options;
   options.listener = context_->listener;
+  options.caller = rpc::CallerOf(*context);
   const DiskGuard::Facts disk = context_->disk->facts();
   options.disks[context_->self] = {disk.total_bytes - disk.free_bytes,
                                    disk.free_bytes};
   *response = view::DescribeCluster(image, options);
-  NameAsClientEndpoints(response->mutable_brokers());
+  NameAsClientEndpoints(options.listener, response->mutable_brokers());
   grpc::ServerUnaryReactor* reactor = context->DefaultReactor();
   reactor->Finish(rpc::ToGrpc(started));
   return reactor;
@@ -84,8 +86,8 @@ grpc::ServerUnaryReactor* DiscoveryService::DescribeTopics(
     grpc::CallbackServerContext* context,
     const v1::DescribeTopicsRequest* request,
     v1::DescribeTopicsResponse* response) {
-  absl::StatusOr<v1::DescribeTopicsResponse> described =
-      DescribeKnown(context_->table->image(), *request);
+  absl::StatusOr<v1::DescribeTopicsResponse> described = DescribeKnown(
+      context_->table->image(), *request, rpc::CallerOf(*context));
   if (described.ok()) *response = *std::move(described);
   grpc::ServerUnaryReactor* reactor = context->DefaultReactor();
   reactor->Finish(rpc::ToGrpc(described.status()));
@@ -97,7 +99,7 @@ DiscoveryService::WatchMetadata(grpc::CallbackServerContext* context,
                                 const v1::WatchMetadataRequest* request) {
   return StartWatch(board_, context_->streams,
                     context_->reading->At(context_->streams->NewId()),
-                    context_->listener, *request);
+                    rpc::CallerOf(*context), *request);
 }
 
 }  // namespace barnabas::broker

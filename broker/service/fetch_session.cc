@@ -58,7 +58,7 @@ absl::StatusOr<std::unique_ptr<FetchSession>> FetchSession::Open(
     const v1::AddSession& add) {
   const image::ClusterImage image = context.table->image();
   ASSIGN_OR_RETURN(const image::TopicState* topic,
-                   FindTopic(caller, image, add.topic()));
+                   FindTopic(caller, v1::OPERATION_READ, image, add.topic()));
   ASSIGN_OR_RETURN(
       std::shared_ptr<Partition> partition,
       FindPartition(*context.table, image, *topic, add.partition()));

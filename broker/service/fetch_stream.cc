@@ -5,6 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "broker/access/listener_addresses.h"
+#include "broker/access/topic_lookup.h"
 #include "broker/service/grpc_call.h"
 #include "client/rpc/frame_codec.h"
 #include "proto/types/error.h"
@@ -43,7 +44,7 @@ FetchStream::FetchStream(const ServiceContext* context,
     : RawStream(context->streams, context->held,
                 context->metrics->fetch_streams(), call),
       context_(context),
-      caller_(CallerOf(*context, *call)),
+      caller_(rpc::CallerOf(*call)),
       id_(context->streams->NewId()),
       loop_(context->reading->At(id_)) {}
 
@@ -111,6 +112,9 @@ absl::Status FetchStream::Take(const v1::FetchStreamRequest& message) {
 absl::Status FetchStream::TakeOpen(const v1::FetchOpen& open) {
   opened_ = true;
   open_ = open;
+  // The relay has this name if its client has given none.
+  if (!open.client_name().empty() && open.client_name() != "barnabas-relay")
+    caller_.client_name = open.client_name();
   if (open_.lane() == v1::LANE_UNSPECIFIED) open_.set_lane(v1::LANE_ENCODED);
   if (open_.frame_bytes_max() <= 0) {
     open_.set_frame_bytes_max(kFrameBytesDefault);
@@ -256,20 +260,31 @@ void FetchStream::RemoveFromQueue(FetchSession* session) {
 }
 
 void FetchStream::Pump() {
-  while (!over_ && credit_ > 0 && !queue_.empty() && HasRoom()) {
+  while (!over_ && !throttled_ && credit_ > 0 && !queue_.empty() && HasRoom()) {
+    const Allowance quota =
+        AllowanceOf(*context_, caller_, access::QuotaKind::kConsumerBytes);
+    if (quota.wait > absl::ZeroDuration()) return Throttle(quota.wait);
     const uint32_t id = queue_.front();
     queue_.pop_front();
     FetchSession* session = sessions_.at(id).get();
     session->queued = false;
-    ReadOne(session);
+    ReadOne(session, std::min(credit_, quota.available));
   }
 }
 
-void FetchStream::ReadOne(FetchSession* session) {
-  const int64_t bytes_min = std::min(open_.bytes_min(), credit_);
+void FetchStream::Throttle(absl::Duration wait) {
+  throttled_ = true;
+  SetTimer(Timer::kQuota, ReadPauseFor(wait), [](FetchStream* self) {
+    self->throttled_ = false;
+    self->Pump();
+  });
+}
+
+void FetchStream::ReadOne(FetchSession* session, int64_t room) {
+  const int64_t bytes_min = std::min(open_.bytes_min(), room);
   const absl::Status read =
       session->ReadOn(*context_, open_.lane(), bytes_min,
-                      std::min(open_.frame_bytes_max(), credit_));
+                      std::min(open_.frame_bytes_max(), room));
   if (session->HasFrame()) {
     // After an error, the frame is sent first. The next read encounters the
     // error again.
@@ -278,6 +293,8 @@ void FetchStream::ReadOne(FetchSession* session) {
     if (!enough && HoldBack(session)) return;
     EndHold(session);
     credit_ -= session->frame_bytes();
+    Charge(*context_, caller_, access::QuotaKind::kConsumerBytes,
+           session->frame_bytes());
     SendFrame(session->TakeFrame(open_.lane()));
     Queue(session);
     return;
@@ -508,6 +525,30 @@ void FetchStream::GoAway() {
     self->Send(std::move(response));
     self->End(MakeError(ErrorCode::kShuttingDown, "the broker is stopping",
                         "open a new stream to another broker"));
+  });
+}
+
+void FetchStream::OnRulesChanged() {
+  OnLoop([](FetchStream* self) {
+    const image::ClusterImage image = self->context_->table->image();
+    for (auto next = self->sessions_.begin();
+         !self->over_ && next != self->sessions_.end();) {
+      FetchSession* const session = (next++)->second.get();
+      const absl::Status allowed =
+          Authorize(self->caller_, v1::OPERATION_READ, image,
+                    access::Topic(session->reader.partition()->topic()));
+      if (allowed.ok()) continue;
+      // A failed session could be resumed, so it is removed.
+      const uint32_t id = session->id;
+      self->EndSession(session);
+      self->FailSession(id, allowed);
+    }
+  });
+}
+
+void FetchStream::OnExpired(const absl::Status& why) {
+  OnLoop([why](FetchStream* self) {
+    if (!self->over_) self->Fail(why);
   });
 }
 

@@ -47,6 +47,8 @@ class FetchStream final : public RawStream {
   FetchStream(const ServiceContext* context, grpc::CallbackServerContext* call);
 
   void GoAway() override;
+  void OnRulesChanged() override;
+  void OnExpired(const absl::Status& why) override;
 
  private:
   void OnMessage(const grpc::ByteBuffer& message) override;
@@ -68,7 +70,9 @@ class FetchStream final : public RawStream {
   // Reads for queued sessions while there is credit and space.
   void Pump();
   // Reads one frame, or makes the session wait for records.
-  void ReadOne(FetchSession* session);
+  void ReadOne(FetchSession* session, int64_t room);
+  // Pumps again after a wait for the quota.
+  void Throttle(absl::Duration wait);
   // Holds a small frame back until there are more records or the linger time is
   // over. Returns false if it must be sent now.
   bool HoldBack(FetchSession* session);
@@ -89,8 +93,8 @@ class FetchStream final : public RawStream {
   void ArmHeartbeat(absl::Duration interval);
   // Runs `work` on the loop after `delay`, unless the call has ended. A timer
   // is set again only after it has run.
-  enum class Timer { kHeartbeat, kLinger };
-  static constexpr size_t kTimers = 2;
+  enum class Timer { kHeartbeat, kLinger, kQuota };
+  static constexpr size_t kTimers = 3;
   void SetTimer(Timer timer, absl::Duration delay,
                 absl::AnyInvocable<void(FetchStream*)> work);
   // Called after each heartbeat interval. Sends a heartbeat and checks the
@@ -100,7 +104,8 @@ class FetchStream final : public RawStream {
   void OnLoop(absl::AnyInvocable<void(FetchStream*)> work);
 
   const ServiceContext* const context_;
-  const access::Caller caller_;
+  // Only Open changes it.
+  access::Caller caller_;
   const uint64_t id_;
   env::EventLoop* const loop_;
 
@@ -119,6 +124,7 @@ class FetchStream final : public RawStream {
   std::set<std::pair<absl::Duration, uint32_t>> held_;
   int64_t held_bytes_ = 0;
   bool linger_armed_ = false;
+  bool throttled_ = false;
 
   mutable absl::Mutex mutex_;
   bool full_ ABSL_GUARDED_BY(mutex_) = false;

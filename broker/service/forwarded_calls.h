@@ -21,9 +21,8 @@ class ForwardedCalls {
  public:
   using Message = AdminForwarder::Message;
 
-  // Both outlive this object.
-  ForwardedCalls(const BrokerContext* context, AdminForwarder* forwarder)
-      : context_(context), forwarder_(forwarder) {}
+  // It outlives this object.
+  explicit ForwardedCalls(AdminForwarder* forwarder) : forwarder_(forwarder) {}
 
   grpc::ServerUnaryReactor* Read(grpc::CallbackServerContext* call,
                                  const Message* request,
@@ -52,13 +51,12 @@ class ForwardedCalls {
                      "set cluster.controllers to the peer listeners of "
                      "controllers, not to brokers"));
     } else {
-      (forwarder_->*method)(CallerOf(*context_, *call), *request, response,
+      (forwarder_->*method)(rpc::CallerOf(*call), *request, response,
                             TimeLeft(*call), done);
     }
     return reactor;
   }
 
-  const BrokerContext* const context_;
   AdminForwarder* const forwarder_;
 };
 

@@ -17,8 +17,8 @@ class ConfigAdminService final : public v1::ConfigAdmin::CallbackService {
   using Reactor = grpc::ServerUnaryReactor;
   using Context = grpc::CallbackServerContext;
 
-  ConfigAdminService(const BrokerContext* context, AdminForwarder* forwarder)
-      : forwarded_(context, forwarder) {}
+  explicit ConfigAdminService(AdminForwarder* forwarder)
+      : forwarded_(forwarder) {}
 
   Reactor* DescribeConfig(Context* context,
                           const v1::DescribeConfigRequest* request,
@@ -39,8 +39,8 @@ class ClusterAdminService final : public v1::ClusterAdmin::CallbackService {
   using Reactor = grpc::ServerUnaryReactor;
   using Context = grpc::CallbackServerContext;
 
-  ClusterAdminService(const BrokerContext* context, AdminForwarder* forwarder)
-      : forwarded_(context, forwarder) {}
+  explicit ClusterAdminService(AdminForwarder* forwarder)
+      : forwarded_(forwarder) {}
 
   Reactor* DrainBrokers(Context* context,
                         const v1::DrainBrokersRequest* request,
@@ -106,8 +106,8 @@ class QuorumAdminService final : public v1::QuorumAdmin::CallbackService {
   using Reactor = grpc::ServerUnaryReactor;
   using Context = grpc::CallbackServerContext;
 
-  QuorumAdminService(const BrokerContext* context, AdminForwarder* forwarder)
-      : forwarded_(context, forwarder) {}
+  explicit QuorumAdminService(AdminForwarder* forwarder)
+      : forwarded_(forwarder) {}
 
   Reactor* DescribeQuorum(Context* context,
                           const v1::DescribeQuorumRequest* request,

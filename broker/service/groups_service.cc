@@ -10,6 +10,7 @@
 #include "broker/access/listener_addresses.h"
 #include "broker/group/join_rules.h"
 #include "broker/routing/group_removals.h"
+#include "broker/routing/group_rights.h"
 #include "broker/routing/group_router.h"
 #include "broker/routing/log_ranges.h"
 #include "broker/routing/reset_offsets.h"
@@ -136,20 +137,26 @@ class GroupsService final
   Reactor* DeleteGroup(Call* call, const v1::DeleteGroupRequest* request,
                        v1::DeleteGroupResponse* response) override {
     if (ForwardedFor(*call).has_value()) return Route(call, request, response);
-    return Run(call, response,
-               [=, this](const auto& caller, auto deadline, const auto& done) {
-                 DeleteGroupOnce(context_->groups, caller, *request, deadline,
-                                 done);
-               });
+    return Run(
+        call, response,
+        [=, this](const auto& caller, auto deadline, const auto& done) {
+          const absl::Status allowed =
+              AuthorizeGroupCall(caller, context_->table->image(), *request);
+          if (!allowed.ok()) return done(allowed);
+          DeleteGroupOnce(context_->groups, caller, *request, deadline, done);
+        });
   }
   Reactor* RemoveMember(Call* call, const v1::RemoveMemberRequest* request,
                         v1::RemoveMemberResponse* response) override {
     if (ForwardedFor(*call).has_value()) return Route(call, request, response);
-    return Run(call, response,
-               [=, this](const auto& caller, auto deadline, const auto& done) {
-                 RemoveMemberOnce(context_->groups, caller, *request, deadline,
-                                  done);
-               });
+    return Run(
+        call, response,
+        [=, this](const auto& caller, auto deadline, const auto& done) {
+          const absl::Status allowed =
+              AuthorizeGroupCall(caller, context_->table->image(), *request);
+          if (!allowed.ok()) return done(allowed);
+          RemoveMemberOnce(context_->groups, caller, *request, deadline, done);
+        });
   }
 
  private:
@@ -161,7 +168,7 @@ class GroupsService final
         FinishWith(*context_, reactor, response);
     const absl::Duration deadline =
         context_->groups->DeadlineAfter(TimeLeft(*call));
-    const access::Caller caller = CallerOf(*context_, *call);
+    const access::Caller caller = rpc::CallerOf(*call);
     if (!context_->groups->loop()->Post(
             [=] { work(caller, deadline, done); })) {
       done(MakeError(ErrorCode::kOverloaded, "the coordinator is overloaded",

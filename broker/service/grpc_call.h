@@ -13,12 +13,10 @@
 #include "broker/access/listener_addresses.h"
 #include "broker/routing/result_callback.h"
 #include "client/rpc/status_bridge.h"
+#include "client/serving/access/guarded_services.h"
 #include "metadata/access/caller.h"
 
 namespace barnabas::broker {
-
-access::Caller CallerOf(const BrokerContext& context,
-                        const grpc::CallbackServerContext& call);
 
 // The time until the deadline of the client. May be infinite.
 absl::Duration TimeLeft(const grpc::CallbackServerContext& call);

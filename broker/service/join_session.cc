@@ -8,6 +8,7 @@
 #include "broker/access/listener_addresses.h"
 #include "broker/routing/group_router.h"
 #include "broker/service/grpc_call.h"
+#include "broker/service/member_rights.h"
 #include "broker/service/raw_stream.h"
 #include "client/rpc/frame_codec.h"
 #include "proto/types/error_proto.h"
@@ -24,7 +25,7 @@ class MemberStream final : public RawStream {
         context_(context),
         router_(context->groups),
         id_(context->streams->NewId()),
-        caller_(CallerOf(*context, *call)) {}
+        caller_(rpc::CallerOf(*call)) {}
 
   void Start() {
     join_timer_ = FailAfter(kJoinTimeout, MakeError(ErrorCode::kSessionExpired,
@@ -38,6 +39,23 @@ class MemberStream final : public RawStream {
     FailAfter(kLastCommitTime,
               MakeError(ErrorCode::kShuttingDown, "the coordinator is stopping",
                         "join through another broker"));
+  }
+
+  void OnRulesChanged() override {
+    router_->loop()->PostAlways([this, self = Self()] {
+      if (closed_) return;
+      const absl::Status allowed =
+          rights_.CheckMembership(context_->table->image());
+      if (!allowed.ok()) Expel(allowed);
+    });
+  }
+
+  // The member keeps its partitions if it connects again in time.
+  void OnExpired(const absl::Status& why) override {
+    router_->loop()->PostAlways([self = Self(), why] {
+      self->closed_ = true;
+      self->Fail(why);
+    });
   }
 
  private:
@@ -92,6 +110,12 @@ class MemberStream final : public RawStream {
   // Runs on the loop.
   void Deliver(group::Frame frame) {
     if (closed_) return;
+    absl::StatusOr<group::Frame> admitted =
+        rights_.Admit(context_->table->image(), std::move(frame));
+    if (absl::IsUnavailable(admitted.status()))
+      admitted = CoordinatorNotAvailable(admitted.status());
+    if (!admitted.ok()) return Expel(admitted.status());
+    frame = *std::move(admitted);
     if (std::exchange(joined_, true))
       return router_->coordinator().Receive(id_, std::move(frame));
     router_->loop()->Cancel(join_timer_);
@@ -101,8 +125,19 @@ class MemberStream final : public RawStream {
           const auto self = weak.lock();
           if (self == nullptr) return;
           if (reply.has_failed()) return self->Fail(FromProto(reply.failed()));
-          self->Send(reply);
+          self->Send(
+              self->rights_.Complete(self->context_->table->image(), reply));
         });
+  }
+
+  // Removes the member. Runs on the loop.
+  void Expel(const absl::Status& why) {
+    closed_ = true;
+    const auto frame = std::make_shared<v1::JoinSessionRequest>();
+    frame->mutable_leave()->set_permanent(true);
+    frame->mutable_leave()->set_reason("it lacks a right");
+    Fail(why);
+    router_->coordinator().Receive(id_, frame);
   }
 
   void OnHalfClose() override {
@@ -162,6 +197,7 @@ class MemberStream final : public RawStream {
   // Accessed on the loop only.
   bool joined_ = false;
   bool closed_ = false;
+  MemberRights rights_{&caller_};
 
   absl::Mutex mutex_;
   bool reading_ ABSL_GUARDED_BY(mutex_) = true;

@@ -66,7 +66,7 @@ class LeaderCall : public std::enable_shared_from_this<
                                          const Request* request,
                                          Response* response, Act act) {
     grpc::ServerUnaryReactor* reactor = call->DefaultReactor();
-    Run(context, CallerOf(*context, *call), request, response, std::move(act),
+    Run(context, rpc::CallerOf(*call), request, response, std::move(act),
         [reactor](const absl::Status& status) {
           reactor->Finish(rpc::ToGrpc(status));
         });
@@ -108,7 +108,8 @@ class LeaderCall : public std::enable_shared_from_this<
   absl::Status Start(const access::Caller& caller, const Act& act) {
     const image::ClusterImage image = context_->table->image();
     ASSIGN_OR_RETURN(const image::TopicState* topic,
-                     FindTopic(caller, image, request_->topic()));
+                     FindTopic(caller, DeclaredOperation<Request>(), image,
+                               request_->topic()));
     ASSIGN_OR_RETURN(const std::vector<int32_t> wanted,
                      NamedPartitions(request_->partitions(), *topic));
     response_->set_topic(topic->name);

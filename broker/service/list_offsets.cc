@@ -80,7 +80,7 @@ grpc::ServerUnaryReactor* StartLookup(const ServiceContext* context,
                                       const Request& request,
                                       Response* response, Here here) {
   grpc::ServerUnaryReactor* const reactor = call->DefaultReactor();
-  const access::Caller caller = CallerOf(*context, *call);
+  const access::Caller caller = rpc::CallerOf(*call);
   RouteLookup<Request, Response>(
       context, caller, request,
       DeadlineOf(*context, *call, RoutedCall::kPatience),

@@ -25,17 +25,35 @@ struct Place {
 
 class PartitionPoll : public std::enable_shared_from_this<PartitionPoll> {
  public:
-  PartitionPoll(const ServiceContext* context, env::EventLoop* loop,
-                v1::PollRequest request, ResultCallback<v1::PollResponse> done)
+  PartitionPoll(const ServiceContext* context, access::Caller caller,
+                env::EventLoop* loop, v1::PollRequest request,
+                ResultCallback<v1::PollResponse> done)
       : context_(context),
+        caller_(std::move(caller)),
         loop_(loop),
         request_(std::move(request)),
         done_(std::move(done)) {}
 
-  void Start(const access::Caller& caller) {
+  // `waited` is the time that it has waited for its quota.
+  void Start(absl::Duration waited = absl::ZeroDuration()) {
+    if (done_ == nullptr) return;
     const image::ClusterImage image = context_->table->image();
-    const auto topic = FindTopic(caller, image, request_.topic());
+    const auto topic =
+        FindTopic(caller_, v1::OPERATION_READ, image, request_.topic());
     if (!topic.ok()) return Answer(topic.status());
+    if (!request_.positions_only()) {
+      const absl::StatusOr<absl::Duration> debt =
+          TryCharge(*context_, caller_, access::QuotaKind::kConsumerBytes, 0,
+                    std::max(kQuotaPatience - waited, absl::ZeroDuration()));
+      if (!debt.ok()) return Answer(debt.status());
+      if (*debt > absl::ZeroDuration()) {
+        const absl::Duration pause = ReadPauseFor(*debt);
+        timer_ =
+            loop_->After(pause, [self = shared_from_this(),
+                                 sum = waited + pause] { self->Start(sum); });
+        return;
+      }
+    }
     topic_ = (*topic)->name;
     for (const v1::PollPartition& asked : request_.partitions())
       OpenPlace(image, **topic, asked);
@@ -96,7 +114,10 @@ class PartitionPoll : public std::enable_shared_from_this<PartitionPoll> {
 
   // Fills the response. Returns true if there are records or errors.
   bool ReadAll() {
-    bytes_left_ = RecordBytesOf(request_, places_.size(), topic_.size());
+    bytes_left_ = std::min(
+        RecordBytesOf(request_, places_.size(), topic_.size()),
+        AllowanceOf(*context_, caller_, access::QuotaKind::kConsumerBytes)
+            .available);
     records_left_ = request_.records_max();
     read_bytes_ = 0;
     bool something = false;
@@ -131,6 +152,7 @@ class PartitionPoll : public std::enable_shared_from_this<PartitionPoll> {
       // The next poll returns the error again.
       ReadOne(&places_[i], bytes_left_, part).IgnoreError();
     }
+    Charge(*context_, caller_, access::QuotaKind::kConsumerBytes, read_bytes_);
     return something || read_bytes_ > 0;
   }
 
@@ -158,6 +180,7 @@ class PartitionPoll : public std::enable_shared_from_this<PartitionPoll> {
   }
 
   const ServiceContext* const context_;
+  const access::Caller caller_;
   env::EventLoop* const loop_;
   const v1::PollRequest request_;
   // Null after the answer.
@@ -181,8 +204,8 @@ LocalPoll MakeLocalPoll(const ServiceContext* context, access::Caller caller) {
              v1::PollRequest request,
              ResultCallback<v1::PollResponse> done) -> CancelCall {
     const auto poll = std::make_shared<PartitionPoll>(
-        context, loop, std::move(request), std::move(done));
-    loop->PostAlways([poll, caller] { poll->Start(caller); });
+        context, caller, loop, std::move(request), std::move(done));
+    loop->PostAlways([poll] { poll->Start(); });
     return [loop, weak = std::weak_ptr(poll)] {
       if (const auto running = weak.lock()) {
         loop->PostAlways([running] {

@@ -5,6 +5,21 @@
 
 namespace barnabas::broker {
 
+void DrainableStream::SetValidity(const access::Validity& validity) {
+  absl::MutexLock lock(&validity_mutex_);
+  validity_ = validity;
+}
+
+void DrainableStream::CheckValidity(const access::Rules& rules,
+                                    int64_t now_ms) {
+  absl::ReleasableMutexLock lock(&validity_mutex_);
+  const absl::Status valid = access::CheckValidity(rules, validity_, now_ms);
+  if (valid.ok()) return;
+  validity_ = {};
+  lock.Release();
+  OnExpired(valid);
+}
+
 void OpenStreams::Add(const std::shared_ptr<DrainableStream>& stream) {
   bool going = false;
   {
@@ -27,18 +42,29 @@ size_t OpenStreams::size() const {
   return streams_.size();
 }
 
-void OpenStreams::GoAwayAll() {
+std::vector<std::shared_ptr<DrainableStream>> OpenStreams::All() const {
   std::vector<std::shared_ptr<DrainableStream>> open;
+  absl::MutexLock lock(&mutex_);
+  for (const auto& [key, weak] : streams_) {
+    std::shared_ptr<DrainableStream> stream = weak.lock();
+    if (stream != nullptr) open.push_back(std::move(stream));
+  }
+  return open;
+}
+
+void OpenStreams::GoAwayAll() {
   {
     absl::MutexLock lock(&mutex_);
     going_ = true;
-    for (const auto& [key, weak] : streams_) {
-      std::shared_ptr<DrainableStream> stream = weak.lock();
-      if (stream != nullptr) open.push_back(std::move(stream));
-    }
   }
-  for (const std::shared_ptr<DrainableStream>& stream : open) {
-    stream->GoAway();
+  for (const std::shared_ptr<DrainableStream>& stream : All()) stream->GoAway();
+}
+
+void OpenStreams::Review(const access::Rules& rules, int64_t now_ms,
+                         bool rules_changed) {
+  for (const std::shared_ptr<DrainableStream>& stream : All()) {
+    stream->CheckValidity(rules, now_ms);
+    if (rules_changed) stream->OnRulesChanged();
   }
 }
 

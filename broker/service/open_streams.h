@@ -11,11 +11,13 @@
 #include <cstddef>
 #include <cstdint>
 #include <memory>
+#include <vector>
 
 #include "absl/base/thread_annotations.h"
 #include "absl/container/flat_hash_map.h"
 #include "absl/synchronization/mutex.h"
 #include "absl/time/time.h"
+#include "metadata/access/rules.h"
 #include "storage/env/metrics.h"
 
 namespace barnabas::broker {
@@ -25,6 +27,18 @@ class DrainableStream {
   virtual ~DrainableStream() = default;
   // The broker stops. Complete the accepted work, then end the stream.
   virtual void GoAway() = 0;
+  // Checks the rights again. Called on any thread, like OnExpired.
+  virtual void OnRulesChanged() {}
+  // The credential of the caller no longer holds. Called once.
+  virtual void OnExpired(const absl::Status& /*why*/) { GoAway(); }
+
+  // Call it before the stream is added, and after a renewal.
+  void SetValidity(const access::Validity& validity);
+  void CheckValidity(const access::Rules& rules, int64_t now_ms);
+
+ private:
+  absl::Mutex validity_mutex_;
+  access::Validity validity_ ABSL_GUARDED_BY(validity_mutex_);
 };
 
 class OpenStreams {
@@ -40,10 +54,15 @@ class OpenStreams {
   uint64_t NewId() { return 1 + ids_.fetch_add(1, std::memory_order_relaxed); }
 
   void GoAwayAll();
+  // Ends the streams whose credentials no longer hold, and tells all if the
+  // rules have changed.
+  void Review(const access::Rules& rules, int64_t now_ms, bool rules_changed);
   // Waits up to `patience` until none is left. Returns whether none is left.
   bool Wait(absl::Duration patience);
 
  private:
+  std::vector<std::shared_ptr<DrainableStream>> All() const;
+
   env::Gauge* const open_;
   std::atomic<uint64_t> ids_{0};
   mutable absl::Mutex mutex_;

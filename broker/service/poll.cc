@@ -15,6 +15,7 @@
 #include "broker/service/grpc_call.h"
 #include "broker/service/local_poll.h"
 #include "client/rpc/status_bridge.h"
+#include "metadata/view/topic_access.h"
 #include "proto/types/error.h"
 #include "proto/types/limits.h"
 
@@ -28,15 +29,17 @@ class PollCall : public grpc::ServerUnaryReactor,
   PollCall(const ServiceContext* context, grpc::CallbackServerContext* call,
            const v1::PollRequest* request, v1::PollResponse* response)
       : context_(context),
-        caller_(CallerOf(*context, *call)),
+        caller_(rpc::CallerOf(*call)),
         held_(context->held->Open(call->peer())),
         deadline_(DeadlineOf(*context, *call, absl::InfiniteDuration())),
+        named_topic_(request->topic()),
         request_(*request),
         response_(response) {}
 
   // `deadline` limits the time for reading committed offsets.
   void Begin(absl::Duration deadline) {
     self_ = shared_from_this();
+    SetValidity(caller_.validity);
     context_->streams->Add(self_);
     const absl::Status named = NamePartitions();
     if (!named.ok()) return Answer(named);
@@ -57,6 +60,14 @@ class PollCall : public grpc::ServerUnaryReactor,
     Answer(MakeError(ErrorCode::kShuttingDown, "the broker is stopping",
                      "poll another broker"));
   }
+  void OnRulesChanged() override {
+    const absl::Status allowed = view::CheckTopic(
+        context_->table->image(), caller_, v1::OPERATION_READ, named_topic_);
+    if (!allowed.ok()) Answer(allowed);
+  }
+
+  void OnExpired(const absl::Status& why) override { Answer(why); }
+
   void OnCancel() override {
     Answer(absl::CancelledError("the client has disconnected"));
   }
@@ -68,7 +79,8 @@ class PollCall : public grpc::ServerUnaryReactor,
  private:
   absl::Status NamePartitions() {
     const image::ClusterImage image = context_->table->image();
-    const auto topic = FindTopic(caller_, image, request_.topic());
+    const auto topic =
+        FindTopic(caller_, v1::OPERATION_READ, image, request_.topic());
     if (!topic.ok()) return topic.status();
     topic_ = (*topic)->name;
     if (request_.partitions_size() > kPartitionsPerTopicMax) {
@@ -132,6 +144,7 @@ class PollCall : public grpc::ServerUnaryReactor,
   const access::Caller caller_;
   const std::unique_ptr<rpc::PeerMemoryUsage::Share> held_;
   const absl::Duration deadline_;
+  const v1::TopicRef named_topic_;
   v1::PollRequest request_;
   v1::PollResponse* const response_;
 

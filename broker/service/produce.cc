@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "broker/access/topic_lookup.h"
 #include "broker/routing/routed_produce.h"
 #include "broker/service/grpc_call.h"
 #include "client/rpc/status_bridge.h"
@@ -34,6 +35,13 @@ grpc::ServerUnaryReactor* StartProduce(const ServiceContext* context,
         "one")));
     return reactor;
   }
+  const absl::Status allowed =
+      AuthorizeTransaction(rpc::CallerOf(*call), context->table->image(),
+                           request->transactional_id());
+  if (!allowed.ok()) {
+    reactor->Finish(rpc::ToGrpc(allowed));
+    return reactor;
+  }
   const std::shared_ptr<rpc::PeerMemoryUsage::Share> held =
       context->held->Open(call->peer());
   // The request and its copy for the leaders.
@@ -42,7 +50,7 @@ grpc::ServerUnaryReactor* StartProduce(const ServiceContext* context,
       request->has_timeout_ms()
           ? std::clamp<int64_t>(request->timeout_ms(), 1, kTimeoutMaxMs)
           : kTimeoutDefaultMs);
-  RouteProduce(context, CallerOf(*context, *call), request,
+  RouteProduce(context, rpc::CallerOf(*call), request,
                DeadlineOf(*context, *call, timeout),
                [held, reactor, response](v1::ProduceResponse results) {
                  *response = std::move(results);

@@ -1,9 +1,11 @@
 #include "broker/service/produce_stream.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "broker/access/listener_addresses.h"
+#include "broker/access/topic_lookup.h"
 #include "broker/service/grpc_call.h"
 #include "proto/types/error.h"
 #include "proto/types/error_proto.h"
@@ -45,7 +47,7 @@ ProduceStream::ProduceStream(const ServiceContext* context,
     : RawStream(context->streams, context->held,
                 context->metrics->produce_streams(), call),
       context_(context),
-      caller_(CallerOf(*context, *call)),
+      caller_(rpc::CallerOf(*call)),
       id_(context->streams->NewId()),
       timers_(context->reading->At(id_)),
       ledger_(kProduceCreditBytes) {}
@@ -56,8 +58,57 @@ void ProduceStream::OnMessage(const grpc::ByteBuffer& message) {
     Fail(read.status());
     return;
   }
-  const absl::Status taken = Take(std::make_shared<Received>(*std::move(read)),
-                                  static_cast<int64_t>(message.Length()));
+  auto received = std::make_shared<Received>(*std::move(read));
+  const auto bytes = static_cast<int64_t>(message.Length());
+  if (!Throttle(received, bytes)) TakeAndRead(std::move(received), bytes);
+}
+
+bool ProduceStream::Throttle(const std::shared_ptr<Received>& received,
+                             int64_t bytes) {
+  if (!opened_ || !received->view.message.has_produce()) return false;
+  const absl::Duration wait = std::max(
+      Charge(*context_, caller_, access::QuotaKind::kProducerBytes, bytes),
+      Charge(*context_, caller_, access::QuotaKind::kRequests, 1));
+  if (wait == absl::ZeroDuration()) return false;
+  Hold(bytes);
+  absl::MutexLock lock(&mutex_);
+  throttled_ = {
+      received, bytes, context_->clock->Monotonic(),
+      timers_->After(gone_ ? absl::ZeroDuration() : wait,
+                     [this, self = shared_from_this()] { EndThrottle(); })};
+  return true;
+}
+
+void ProduceStream::EndThrottle() {
+  absl::ReleasableMutexLock lock(&mutex_);
+  const std::optional<ThrottledFrame> frame =
+      std::exchange(throttled_, std::nullopt);
+  if (!frame.has_value()) return;
+  throttled_time_ += context_->clock->Monotonic() - frame->since;
+  const bool dropped = closing_;
+  lock.Release();
+  timers_->Cancel(frame->timer);
+  Hold(-frame->bytes);
+  if (!dropped) return TakeAndRead(frame->received, frame->bytes);
+  // The client sends it again.
+  Charge(*context_, caller_, access::QuotaKind::kProducerBytes, -frame->bytes);
+}
+
+void ProduceStream::OnRulesChanged() {
+  timers_->PostAlways([this, self = shared_from_this()] {
+    {
+      absl::MutexLock lock(&mutex_);
+      if (!throttled_.has_value()) return;
+    }
+    if (AllowanceOf(*context_, caller_, access::QuotaKind::kProducerBytes)
+            .wait <= kQuotaPatience)
+      EndThrottle();
+  });
+}
+
+void ProduceStream::TakeAndRead(std::shared_ptr<Received> received,
+                                int64_t bytes) {
+  const absl::Status taken = Take(std::move(received), bytes);
   if (!taken.ok()) {
     Fail(taken);
     return;
@@ -107,6 +158,11 @@ absl::Status ProduceStream::Take(std::shared_ptr<Received> received,
 absl::Status ProduceStream::TakeOpen(const v1::ProduceOpen& open) {
   opened_ = true;
   open_ = open;
+  if (!open.client_name().empty()) caller_.client_name = open.client_name();
+  const int64_t credit = std::min(
+      kProduceCreditBytes,
+      AllowanceOf(*context_, caller_, access::QuotaKind::kProducerBytes)
+          .per_second);
   transaction_ = TransactionOf(open.transactional_id());
   open_.set_acks(AcksOr(open.acks(), v1::ACKS_ALL));
   {
@@ -115,7 +171,7 @@ absl::Status ProduceStream::TakeOpen(const v1::ProduceOpen& open) {
     v1::ProduceReady* ready = control_.emplace_back().mutable_ready();
     ready->set_session_id(absl::StrCat(context_->incarnation, "-", id_));
     ready->set_heartbeat_ms(absl::ToInt64Milliseconds(heartbeat_));
-    ready->set_credit_bytes(kProduceCreditBytes);
+    ready->set_credit_bytes(credit);
     ready->set_message_bytes_max(kMessageBytesMax);
     ready->set_broker_id(context_->self.value());
     ready->set_metadata_version(context_->table->image().version().value());
@@ -135,9 +191,11 @@ absl::Status ProduceStream::TakeFrame(std::shared_ptr<Received> received,
     RETURN_IF_ERROR(ledger_.Open(frame->sequence(), bytes, count));
     ++posting_;
   }
+  const absl::Status allowed = AuthorizeTransaction(
+      caller_, context_->table->image(), open_.transactional_id());
   std::vector<RoutedBatch> routed;
   routed.reserve(count);
-  for (int32_t i = 0; i < count; ++i) TakeBatch(received, i, &routed);
+  for (int32_t i = 0; i < count; ++i) TakeBatch(received, i, allowed, &routed);
   for (RoutedBatch& each : routed) {
     if (each.batch.keeper != received) continue;
     each.batch.keeper_bytes = bytes + kSurroundingBytes;
@@ -149,7 +207,8 @@ absl::Status ProduceStream::TakeFrame(std::shared_ptr<Received> received,
 }
 
 void ProduceStream::TakeBatch(const std::shared_ptr<Received>& received,
-                              int32_t index, std::vector<RoutedBatch>* routed) {
+                              int32_t index, const absl::Status& allowed,
+                              std::vector<RoutedBatch>* routed) {
   rpc::ProduceBatchView& view = received->view.batches[index];
   const v1::ProduceFrame& frame = received->view.message.produce();
   const uint64_t ticket = TicketOf(frame.sequence(), index);
@@ -164,6 +223,7 @@ void ProduceStream::TakeBatch(const std::shared_ptr<Received>& received,
     absl::MutexLock lock(&mutex_);
     ledger_.SetDestination(frame.sequence(), index, *destination.key);
   }
+  if (!allowed.ok()) result = allowed;
   if (!result.ok()) {
     FailBatch(ticket, destination, result.status());
     return;
@@ -258,6 +318,9 @@ bool ProduceStream::NextMessage(grpc::ByteBuffer* message) {
     } else if (!ledger_.TakeMessage(&response)) {
       return false;
     }
+    if (response.has_ack())
+      response.mutable_ack()->set_throttled_ms(
+          absl::ToInt64Milliseconds(std::exchange(throttled_time_, {})));
     idle_.wrote = true;
     read = ClaimNextRead();
   }
@@ -282,7 +345,8 @@ void ProduceStream::WriteHeartbeat() {
   {
     absl::MutexLock lock(&mutex_);
     failed = failed_;
-    if (!closing_ && !reading_paused_ && ++idle_.silences > kHeartbeatsMissed) {
+    if (!closing_ && !reading_paused_ && !throttled_.has_value() &&
+        ++idle_.silences > kHeartbeatsMissed) {
       silent = SilentFor(heartbeat_);
     }
     const bool idle = !std::exchange(idle_.wrote, false) && control_.empty();
@@ -327,21 +391,25 @@ void ProduceStream::OnStreamClosed() {
     closing_ = true;
     gone_ = true;
     timer = timer_;
+    if (throttled_.has_value())
+      timers_->PostAlways([this, self = shared_from_this()] { EndThrottle(); });
   }
   timers_->Cancel(timer);
 }
 
 void ProduceStream::GoAway() {
-  const absl::Status why =
-      MakeError(ErrorCode::kShuttingDown, "the broker is stopping",
-                "open a new stream to another broker");
+  Drain(MakeError(ErrorCode::kShuttingDown, "the broker is stopping",
+                  "open a new stream to another broker"));
+}
+
+void ProduceStream::Drain(const absl::Status& why) {
   {
     absl::MutexLock lock(&mutex_);
     if (std::exchange(going_away_, true)) return;
     closing_ = true;
     end_ = why;
     v1::GoAway* away = control_.emplace_back().mutable_go_away();
-    away->set_reason("the broker is stopping");
+    away->set_reason(std::string(why.message()));
     away->set_deadline_ms(0);
   }
   ContinueReading();

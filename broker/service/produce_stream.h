@@ -19,6 +19,7 @@
 #include <cstddef>
 #include <deque>
 #include <memory>
+#include <optional>
 #include <vector>
 
 #include "absl/base/thread_annotations.h"
@@ -50,6 +51,8 @@ class ProduceStream final : public RawStream, public ProduceSink {
               const absl::StatusOr<ProduceReceipt>& receipt) override;
   void OnResponsesEnd() override;
   void GoAway() override;
+  void OnRulesChanged() override;
+  void OnExpired(const absl::Status& why) override { Drain(why); }
 
  private:
   // Activity since the last heartbeat.
@@ -60,17 +63,32 @@ class ProduceStream final : public RawStream, public ProduceSink {
   };
   using Received = rpc::Received<rpc::ProduceRequestView>;
 
+  // A frame that waits for a quota. No further message is read meanwhile.
+  struct ThrottledFrame {
+    std::shared_ptr<Received> received;
+    int64_t bytes = 0;
+    absl::Duration since;
+    env::TimerId timer = 0;
+  };
+
   void OnMessage(const grpc::ByteBuffer& message) override;
   void OnHalfClose() override;
   void OnStreamClosed() override;
   bool NextMessage(grpc::ByteBuffer* message) override;
 
+  // Charges a frame, and returns whether it must wait.
+  bool Throttle(const std::shared_ptr<Received>& received, int64_t bytes);
+  // Runs on the loop of the timers.
+  void EndThrottle();
+  void TakeAndRead(std::shared_ptr<Received> received, int64_t bytes);
+  // Answers the frames that were read, and ends the stream.
+  void Drain(const absl::Status& why);
   absl::Status Take(std::shared_ptr<Received> received, int64_t bytes);
   absl::Status TakeOpen(const v1::ProduceOpen& open);
   absl::Status TakeFrame(std::shared_ptr<Received> received, int64_t bytes);
   // Processes batch `index` of a frame. Reports a refused one at once.
   void TakeBatch(const std::shared_ptr<Received>& received, int32_t index,
-                 std::vector<RoutedBatch>* routed);
+                 const absl::Status& allowed, std::vector<RoutedBatch>* routed);
   void FailBatch(uint64_t ticket, const Destination& destination,
                  const absl::Status& why);
   void Fail(const absl::Status& why);
@@ -87,7 +105,8 @@ class ProduceStream final : public RawStream, public ProduceSink {
   bool ClaimNextRead() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
 
   const ServiceContext* const context_;
-  const access::Caller caller_;
+  // Only Open changes it.
+  access::Caller caller_;
   const uint64_t id_;
   env::EventLoop* const timers_;
 
@@ -116,6 +135,9 @@ class ProduceStream final : public RawStream, public ProduceSink {
   absl::Duration heartbeat_ ABSL_GUARDED_BY(mutex_) = kHeartbeat;
   IdleState idle_ ABSL_GUARDED_BY(mutex_);
   absl::Status end_ ABSL_GUARDED_BY(mutex_);
+  std::optional<ThrottledFrame> throttled_ ABSL_GUARDED_BY(mutex_);
+  // For the next acknowledgement.
+  absl::Duration throttled_time_ ABSL_GUARDED_BY(mutex_);
 };
 
 }  // namespace barnabas::broker

@@ -82,8 +82,9 @@ absl::Status PostLookup(const PartitionTable& table,
                         const access::Caller& caller, const Request& request,
                         const std::shared_ptr<LookupCall<Response>>& call) {
   const image::ClusterImage image = table.image();
-  ASSIGN_OR_RETURN(const image::TopicState* topic,
-                   FindTopic(caller, image, request.topic()));
+  ASSIGN_OR_RETURN(
+      const image::TopicState* topic,
+      FindTopic(caller, DeclaredOperation<Request>(), image, request.topic()));
   ASSIGN_OR_RETURN(const std::shared_ptr<Partition> partition,
                    FindPartition(table, image, *topic, request.partition()));
   if (partition->loop()->Post([partition, request, call] {
@@ -99,7 +100,7 @@ grpc::ServerUnaryReactor* StartProducerLookup(
     const ServiceContext* context, grpc::CallbackServerContext* grpc_call,
     const Request& request, Response* response) {
   grpc::ServerUnaryReactor* const reactor = grpc_call->DefaultReactor();
-  const access::Caller caller = CallerOf(*context, *grpc_call);
+  const access::Caller caller = rpc::CallerOf(*grpc_call);
   RouteProducerLookup<Request, Response>(
       context, caller, request,
       DeadlineOf(*context, *grpc_call, RoutedCall::kPatience),
@@ -121,6 +122,17 @@ grpc::ServerUnaryReactor* ProducerService::InitProducer(
     const v1::InitProducerRequest* request,
     v1::InitProducerResponse* response) {
   grpc::ServerUnaryReactor* reactor = context->DefaultReactor();
+  const image::ClusterImage image = context_->table->image();
+  const access::Caller& caller = rpc::CallerOf(*context);
+  absl::Status allowed = CheckStarted(image);
+  allowed.Update(
+      request->transactional_id().empty()
+          ? access::CheckMayProduce(image.rules(), caller)
+          : AuthorizeTransaction(caller, image, request->transactional_id()));
+  if (!allowed.ok()) {
+    reactor->Finish(rpc::ToGrpc(allowed));
+    return reactor;
+  }
   StartInitProducer(ids_, context_->transactions,
                     DeadlineOf(*context_, *context, absl::Seconds(10)) -
                         context_->clock->Monotonic(),

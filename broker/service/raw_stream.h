@@ -26,6 +26,7 @@
 #include "absl/synchronization/mutex.h"
 #include "broker/service/cancellable_call.h"
 #include "broker/service/open_streams.h"
+#include "client/serving/access/guarded_services.h"
 #include "client/serving/call_metrics.h"
 #include "client/serving/peer_memory_usage.h"
 
@@ -42,7 +43,9 @@ class RawStream
       : streams_(streams),
         held_(held->Open(call->peer())),
         record_(calls),
-        call_(call) {}
+        call_(call) {
+    SetValidity(rpc::CallerOf(*call).validity);
+  }
   ~RawStream() override = default;
 
   // Registers the stream and reads the first message. Call once.

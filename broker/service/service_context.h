@@ -5,6 +5,7 @@
 #ifndef BARNABAS_BROKER_SERVICE_SERVICE_CONTEXT_H_
 #define BARNABAS_BROKER_SERVICE_SERVICE_CONTEXT_H_
 
+#include <algorithm>
 #include <cstdint>
 #include <string>
 
@@ -53,6 +54,12 @@ inline absl::Status SilentFor(absl::Duration heartbeat) {
                    absl::FormatDuration(kHeartbeatsMissed * heartbeat)),
       "open a new stream, and send heartbeats when there are no other "
       "messages");
+}
+
+// How long a stream pauses for a debt of `wait`. Shorter pauses would give very
+// small frames.
+inline absl::Duration ReadPauseFor(absl::Duration wait) {
+  return std::clamp(wait, absl::Milliseconds(10), kQuotaPatience);
 }
 
 }  // namespace barnabas::broker

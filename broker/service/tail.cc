@@ -17,6 +17,7 @@
 #include "broker/service/grpc_call.h"
 #include "broker/service/local_poll.h"
 #include "client/rpc/status_bridge.h"
+#include "metadata/view/topic_access.h"
 #include "proto/types/error.h"
 #include "proto/types/error_proto.h"
 #include "proto/types/limits.h"
@@ -55,7 +56,7 @@ class TailCall : public grpc::ServerWriteReactor<v1::TailResponse>,
            const grpc::CallbackServerContext* call,
            const v1::TailRequest& request)
       : context_(context),
-        caller_(CallerOf(*context, *call)),
+        caller_(rpc::CallerOf(*call)),
         held_(context->held->Open(call->peer())),
         loop_(context->reading->At(context->streams->NewId())),
         request_(request),
@@ -65,6 +66,7 @@ class TailCall : public grpc::ServerWriteReactor<v1::TailResponse>,
 
   void Begin() {
     self_ = shared_from_this();
+    SetValidity(caller_.validity);
     context_->streams->Add(self_);
     loop_->PostAlways([self = shared_from_this()] { self->Start(); });
   }
@@ -82,6 +84,15 @@ class TailCall : public grpc::ServerWriteReactor<v1::TailResponse>,
         "call another broker with the last `next_offset` of each partition in "
         "`positions`"));
   }
+  void OnRulesChanged() override {
+    const absl::Status allowed =
+        view::CheckTopic(context_->table->image(), caller_, v1::OPERATION_READ,
+                         request_.topic());
+    if (!allowed.ok()) Stop(allowed);
+  }
+
+  void OnExpired(const absl::Status& why) override { Stop(why); }
+
   void OnCancel() override {
     Stop(absl::CancelledError("the client has disconnected"));
   }
@@ -130,8 +141,9 @@ class TailCall : public grpc::ServerWriteReactor<v1::TailResponse>,
 
   absl::StatusOr<TailPositions::Begins> FindBegins() {
     const image::ClusterImage image = context_->table->image();
-    ASSIGN_OR_RETURN(const image::TopicState* topic,
-                     FindTopic(caller_, image, request_.topic()));
+    ASSIGN_OR_RETURN(
+        const image::TopicState* topic,
+        FindTopic(caller_, v1::OPERATION_READ, image, request_.topic()));
     topic_ = topic->name;
     topic_id_ = topic->id;
     ASSIGN_OR_RETURN(const std::vector<int32_t> named,
@@ -228,7 +240,7 @@ class TailCall : public grpc::ServerWriteReactor<v1::TailResponse>,
     if (HasEnough() ||
         (readers_.empty() && relayed_->IsDone() && positions_->IsDone())) {
       ending_.over = true;
-    } else if (waiting_ == nullptr && !readers_.empty()) {
+    } else if (waiting_ == nullptr && !throttled_ && !readers_.empty()) {
       Await();
     }
   }
@@ -250,7 +262,17 @@ class TailCall : public grpc::ServerWriteReactor<v1::TailResponse>,
   }
 
   bool ReadHere() {
-    if (waiting_ != nullptr) return false;
+    if (waiting_ != nullptr || throttled_ || readers_.empty()) return false;
+    const Allowance quota =
+        AllowanceOf(*context_, caller_, access::QuotaKind::kConsumerBytes);
+    if (quota.wait > absl::ZeroDuration()) {
+      throttled_ = true;
+      loop_->After(ReadPauseFor(quota.wait), [self = shared_from_this()] {
+        self->throttled_ = false;
+        self->ContinueReading();
+      });
+      return false;
+    }
     for (size_t left = readers_.size(); left > 0; --left) {
       PartitionReader reader = std::move(readers_.front());
       readers_.pop_front();
@@ -260,8 +282,8 @@ class TailCall : public grpc::ServerWriteReactor<v1::TailResponse>,
         end->set_next_offset(reader.next().value());
         return true;
       }
-      const absl::Status read =
-          context_->fallback->ForReader(reader.partition(), ReadOne(&reader));
+      const absl::Status read = context_->fallback->ForReader(
+          reader.partition(), ReadOne(&reader, quota.available));
       const int32_t partition = reader.partition()->key().partition.value();
       if (relays_ && IsLeaderChange(read)) {
         relayed_->Add(partition, reader.next().value(), stops_.at(partition));
@@ -287,8 +309,8 @@ class TailCall : public grpc::ServerWriteReactor<v1::TailResponse>,
     return false;
   }
 
-  absl::Status ReadOne(PartitionReader* reader) {
-    AnswerRoom room = {.bytes = kBytesPerMessage};
+  absl::Status ReadOne(PartitionReader* reader, int64_t bytes_max) {
+    AnswerRoom room = {.bytes = std::min(kBytesPerMessage, bytes_max)};
     if (request_.records_max() > 0) {
       room.records = request_.records_max() - sent_;
       if (room.records <= 0) return absl::OkStatus();
@@ -304,6 +326,7 @@ class TailCall : public grpc::ServerWriteReactor<v1::TailResponse>,
       part.set_encoded(read.encoded.data(), read.encoded.size());
     }
     sent_ += read.records;
+    Charge(*context_, caller_, access::QuotaKind::kConsumerBytes, read.bytes);
     part.set_topic(topic_);
     part.set_partition(reader->partition()->key().partition.value());
     *response_.mutable_records() = std::move(part);
@@ -362,6 +385,7 @@ class TailCall : public grpc::ServerWriteReactor<v1::TailResponse>,
   v1::TailResponse outgoing_;
   int64_t sent_ = 0;
   bool beat_ = false;
+  bool throttled_ = false;
   bool writing_ = false;
   Ending ending_;
 };

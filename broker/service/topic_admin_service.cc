@@ -32,16 +32,17 @@ std::optional<Partition::Positions> PositionsOf(const PartitionTable& table,
 }  // namespace
 
 absl::StatusOr<v1::ListTopicsResponse> TopicAdminService::List(
-    const v1::ListTopicsRequest& request) const {
+    const v1::ListTopicsRequest& request, const access::Caller& caller) const {
   ASSIGN_OR_RETURN(const rpc::NamePattern pattern,
                    rpc::NamePattern::Compile(request.pattern()));
   const image::ClusterImage image = context_->table->image();
   RETURN_IF_ERROR(CheckStarted(image));
   ASSIGN_OR_RETURN(
       v1::ListTopicsResponse listed,
-      view::ListTopics(image, request, [&pattern](std::string_view name) {
-        return pattern.Matches(name);
-      }));
+      view::ListTopics(
+          image, request,
+          [&pattern](std::string_view name) { return pattern.Matches(name); },
+          caller));
   listed.set_node_id(context_->self.value());
   for (v1::TopicSummary& topic : *listed.mutable_topics()) {
     for (int32_t i = 0; i < topic.partitions(); ++i) {
@@ -55,11 +56,12 @@ absl::StatusOr<v1::ListTopicsResponse> TopicAdminService::List(
 }
 
 absl::StatusOr<v1::DescribeTopicResponse> TopicAdminService::Describe(
-    const v1::DescribeTopicRequest& request) const {
+    const v1::DescribeTopicRequest& request,
+    const access::Caller& caller) const {
   const image::ClusterImage image = context_->table->image();
   RETURN_IF_ERROR(CheckStarted(image));
   ASSIGN_OR_RETURN(v1::DescribeTopicResponse described,
-                   view::DescribeTopic(image, request));
+                   view::DescribeTopic(image, request, caller));
   if (!request.include_offsets()) return described;
   for (v1::PartitionDetail& detail : *described.mutable_partitions()) {
     const auto positions = PositionsOf(*context_->table, described.id(),
@@ -79,7 +81,8 @@ absl::StatusOr<v1::DescribeTopicResponse> TopicAdminService::Describe(
 grpc::ServerUnaryReactor* TopicAdminService::ListTopics(
     grpc::CallbackServerContext* context, const v1::ListTopicsRequest* request,
     v1::ListTopicsResponse* response) {
-  absl::StatusOr<v1::ListTopicsResponse> listed = List(*request);
+  absl::StatusOr<v1::ListTopicsResponse> listed =
+      List(*request, rpc::CallerOf(*context));
   if (listed.ok()) *response = *std::move(listed);
   grpc::ServerUnaryReactor* reactor = context->DefaultReactor();
   reactor->Finish(rpc::ToGrpc(listed.status()));
@@ -90,7 +93,8 @@ grpc::ServerUnaryReactor* TopicAdminService::DescribeTopic(
     grpc::CallbackServerContext* context,
     const v1::DescribeTopicRequest* request,
     v1::DescribeTopicResponse* response) {
-  absl::StatusOr<v1::DescribeTopicResponse> described = Describe(*request);
+  absl::StatusOr<v1::DescribeTopicResponse> described =
+      Describe(*request, rpc::CallerOf(*context));
   if (described.ok()) *response = *std::move(described);
   grpc::ServerUnaryReactor* reactor = context->DefaultReactor();
   reactor->Finish(rpc::ToGrpc(described.status()));

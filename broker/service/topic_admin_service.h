@@ -21,7 +21,7 @@ namespace barnabas::broker {
 class TopicAdminService final : public v1::TopicAdmin::CallbackService {
  public:
   TopicAdminService(const ServiceContext* context, AdminForwarder* forwarder)
-      : context_(context), forwarded_(context, forwarder) {}
+      : context_(context), forwarded_(forwarder) {}
 
   grpc::ServerUnaryReactor* CreateTopics(
       grpc::CallbackServerContext* context,
@@ -75,9 +75,10 @@ class TopicAdminService final : public v1::TopicAdmin::CallbackService {
 
  private:
   absl::StatusOr<v1::ListTopicsResponse> List(
-      const v1::ListTopicsRequest& request) const;
+      const v1::ListTopicsRequest& request, const access::Caller& caller) const;
   absl::StatusOr<v1::DescribeTopicResponse> Describe(
-      const v1::DescribeTopicRequest& request) const;
+      const v1::DescribeTopicRequest& request,
+      const access::Caller& caller) const;
 
   const ServiceContext* const context_;
   const ForwardedCalls forwarded_;

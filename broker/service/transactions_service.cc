@@ -11,9 +11,11 @@
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
 #include "barnabas/v1/transactions.grpc.pb.h"
+#include "broker/access/topic_lookup.h"
 #include "broker/coordinator/shard_set.h"
 #include "broker/group/join_rules.h"
 #include "broker/partition/transaction_calls.h"
+#include "broker/routing/group_rights.h"
 #include "broker/routing/group_router.h"
 #include "broker/routing/transaction_writer.h"
 #include "broker/service/consume_stream.h"
@@ -36,8 +38,11 @@ using UnaryTransactionCalls = Transactions::WithCallbackMethod_Write<
                         Transactions::Service>>>>>>;
 
 absl::StatusOr<transaction::Call> CallOfProducer(
+    const access::Caller& caller, const image::ClusterImage& image,
     const v1::TransactionRef& named) {
   RETURN_IF_ERROR(transaction::CheckTransactionalId(named.transactional_id()));
+  RETURN_IF_ERROR(
+      AuthorizeTransaction(caller, image, named.transactional_id()));
   transaction::Call call;
   call.set_transactional_id(named.transactional_id());
   *call.mutable_producer() =
@@ -67,6 +72,22 @@ absl::StatusOr<transaction::Call> CallOfOperator(const Request& request) {
   return call;
 }
 
+absl::StatusOr<v1::DescribeTransactionResponse> VisibleDescription(
+    const access::Rules& rules, const access::Caller& caller,
+    v1::DescribeTransactionResponse described) {
+  // The request may have named only a producer id.
+  RETURN_IF_ERROR(access::CheckUnnamed(
+      rules, caller, v1::OPERATION_DESCRIBE,
+      access::TransactionalId(described.transaction().transactional_id())));
+  EraseEntries(described.mutable_partitions(), [&](const auto& list) {
+    return !access::MaySee(rules, caller, access::Topic(list.topic()));
+  });
+  EraseEntries(described.mutable_groups(), [&](const std::string& group) {
+    return !access::MaySee(rules, caller, access::Group(group));
+  });
+  return described;
+}
+
 class TransactionsService final
     : public Transactions::WithRawCallbackMethod_Process<
           UnaryTransactionCalls> {
@@ -88,7 +109,7 @@ class TransactionsService final
     // The request, its batches, and their copy for the leaders.
     held->Add(3 * static_cast<int64_t>(request->ByteSizeLong()));
     context_->writer->Write(
-        context_, CallerOf(*context_, *call), *request,
+        context_, rpc::CallerOf(*call), *request,
         DeadlineOf(*context_, *call, TransactionWriter::kTimeout),
         [held, finish = FinishWith(*context_, reactor, response)](
             absl::StatusOr<v1::WriteResponse> result) {
@@ -101,7 +122,7 @@ class TransactionsService final
       GrpcCall* call) override {
     return StartProcess(
         context_, relay_, streams_, call,
-        [context = context_, caller = CallerOf(*context_, *call)](
+        [context = context_, caller = rpc::CallerOf(*call)](
             v1::WriteRequest request, std::function<void(absl::Status)> done) {
           context->writer->Write(
               context, caller, std::move(request),
@@ -114,21 +135,30 @@ class TransactionsService final
 
   Reactor* AddOffsets(GrpcCall* call, const v1::AddOffsetsRequest* request,
                       v1::AddOffsetsResponse* response) override {
-    auto routed = CallOfProducer(request->transaction());
+    auto routed = CallOfProducer(rpc::CallerOf(*call), context_->table->image(),
+                                 request->transaction());
     if (const absl::Status named = group::CheckGroupName(request->group());
         !named.ok())
       routed = named;
     if (routed.ok()) {
+      const absl::Status allowed =
+          AuthorizeOffsets(rpc::CallerOf(*call), context_->table->image(),
+                           request->group(), request->offsets());
+      if (!allowed.ok()) routed = allowed;
+    }
+    if (routed.ok()) {
       *routed->mutable_stage()->mutable_request() = *request;
       routed->mutable_stage()->set_add(true);
     }
-    return Route(call, std::move(routed), [](const transaction::Answer&) {});
+    return Route(call, std::move(routed),
+                 [](const transaction::Answer&) { return absl::OkStatus(); });
   }
 
   Reactor* EndTransaction(GrpcCall* call,
                           const v1::EndTransactionRequest* request,
                           v1::EndTransactionResponse* response) override {
-    auto routed = CallOfProducer(request->transaction());
+    auto routed = CallOfProducer(rpc::CallerOf(*call), context_->table->image(),
+                                 request->transaction());
     if (routed.ok()) {
       routed->mutable_end()->set_commit(request->commit());
       routed->mutable_end()->set_await_markers(request->await_visible());
@@ -138,6 +168,7 @@ class TransactionsService final
                    response->set_producer_id(answer.producer().producer_id());
                    response->set_producer_epoch(answer.producer().epoch());
                    response->set_visible(answer.visible());
+                   return absl::OkStatus();
                  });
   }
 
@@ -146,9 +177,22 @@ class TransactionsService final
       v1::DescribeTransactionResponse* response) override {
     auto routed = CallOfOperator(*request);
     if (routed.ok()) *routed->mutable_describe() = *request;
+    const image::ClusterImage image = context_->table->image();
+    if (routed.ok()) {
+      const absl::Status allowed =
+          request->has_producer_id()
+              ? CheckStarted(image)
+              : Authorize(rpc::CallerOf(*call), v1::OPERATION_DESCRIBE, image,
+                          access::TransactionalId(request->transactional_id()));
+      if (!allowed.ok()) routed = allowed;
+    }
     return Route(call, std::move(routed),
-                 [response](const transaction::Answer& answer) {
-                   *response = answer.description();
+                 [=](const transaction::Answer& answer) -> absl::Status {
+                   ASSIGN_OR_RETURN(
+                       *response,
+                       VisibleDescription(image.rules(), rpc::CallerOf(*call),
+                                          answer.description()));
+                   return absl::OkStatus();
                  });
   }
 
@@ -160,6 +204,7 @@ class TransactionsService final
     return Route(call, std::move(routed),
                  [response](const transaction::Answer& answer) {
                    response->set_aborted(answer.found());
+                   return absl::OkStatus();
                  });
   }
 
@@ -202,17 +247,46 @@ class TransactionsService final
                           ? ForCaller(*context_, part.status())
                           : absl::OkStatus()));
     };
-    const absl::Duration timeout = TimeoutOf(*call);
+
     transaction::Call part;
     *part.mutable_list()->mutable_request() = *request;
     for (int32_t i = 0; i < kTransactionPartitions; ++i) {
       part.mutable_list()->set_partition(i);
-      context_->transactions->Call(part, timeout, merge);
+      ListVisible(call, part, transaction::PageSizeOf(*request), {}, merge);
     }
     return reactor;
   }
 
  private:
+  // Reads the pages of one coordinator until `listed` has `size` visible ids.
+  void ListVisible(const GrpcCall* call, const transaction::Call& part,
+                   int32_t size, const transaction::Answer& listed,
+                   const TransactionDone& done) const {
+    context_->transactions->Call(
+        part, TimeoutOf(*call),
+        [=, this](const absl::StatusOr<transaction::Answer>& answer) {
+          const image::ClusterImage image = context_->table->image();
+          if (!answer.ok() || (!image.rules().enforced() && !listed.has_list()))
+            return done(answer);
+          const auto& page = answer->list().transactions();
+          transaction::Answer sum = listed;
+          const bool more = AddVisibleEntries(
+              page, size, sum.mutable_list()->mutable_transactions(),
+              [&](const v1::TransactionSummary& each) {
+                return access::MaySee(
+                    image.rules(), rpc::CallerOf(*call),
+                    access::TransactionalId(each.transactional_id()));
+              });
+          sum.mutable_list()->set_more(more);
+          if (more || !answer->list().more()) return done(sum);
+          transaction::Call next = part;
+          next.mutable_list()->mutable_request()->clear_transactions_max();
+          next.mutable_list()->mutable_request()->set_after(
+              page.rbegin()->transactional_id());
+          ListVisible(call, next, size, sum, done);
+        });
+  }
+
   absl::Duration TimeoutOf(const GrpcCall& call) const {
     return DeadlineOf(*context_, call, GroupRouter::kPatience) -
            context_->clock->Monotonic();
@@ -231,8 +305,9 @@ class TransactionsService final
         *std::move(routed), TimeoutOf(*call),
         [this, reactor,
          fill](const absl::StatusOr<transaction::Answer>& answer) {
-          if (answer.ok()) fill(*answer);
-          reactor->Finish(rpc::ToGrpc(ForCaller(*context_, answer.status())));
+          reactor->Finish(
+              rpc::ToGrpc(answer.ok() ? fill(*answer)
+                                      : ForCaller(*context_, answer.status())));
         });
     return reactor;
   }

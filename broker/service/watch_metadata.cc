@@ -30,9 +30,11 @@ class WatchCall : public grpc::ServerWriteReactor<v1::WatchMetadataResponse>,
                   public std::enable_shared_from_this<WatchCall> {
  public:
   WatchCall(MetadataNotifier* board, OpenStreams* streams,
-            env::EventLoop* timers, const std::string& listener)
+            env::EventLoop* timers, const access::Caller& caller)
       : board_(board), streams_(streams), timers_(timers) {
-    options_.listener = listener;
+    options_.listener = caller.listener;
+    options_.caller = caller;
+    SetValidity(caller.validity);
   }
 
   void Begin(const v1::WatchMetadataRequest& request) {
@@ -93,6 +95,8 @@ class WatchCall : public grpc::ServerWriteReactor<v1::WatchMetadataResponse>,
     End(MakeError(ErrorCode::kShuttingDown, "the broker is stopping",
                   "watch the metadata on another broker"));
   }
+  void OnExpired(const absl::Status& why) override { End(why); }
+
   void OnCancel() override {
     End(absl::CancelledError("the client has disconnected"));
   }
@@ -127,6 +131,7 @@ class WatchCall : public grpc::ServerWriteReactor<v1::WatchMetadataResponse>,
         changes_.pop_front();
         if (std::exchange(missed_, false)) lagging_ = true;
       }
+      lagging_ |= view::ShowsOtherTopics(image_, change.first, options_);
       image_ = change.first;
       std::optional<v1::WatchMetadataResponse> frame =
           std::exchange(lagging_, false)
@@ -179,7 +184,7 @@ class WatchCall : public grpc::ServerWriteReactor<v1::WatchMetadataResponse>,
     std::optional<v1::WatchMetadataResponse> frame = NextFrame();
     if (!frame.has_value()) return;
     outgoing_ = *std::move(frame);
-    NameAsClientEndpoints(outgoing_.mutable_brokers());
+    NameAsClientEndpoints(options_.listener, outgoing_.mutable_brokers());
     Write();
   }
 
@@ -212,8 +217,8 @@ class WatchCall : public grpc::ServerWriteReactor<v1::WatchMetadataResponse>,
 
 grpc::ServerWriteReactor<v1::WatchMetadataResponse>* StartWatch(
     MetadataNotifier* board, OpenStreams* streams, env::EventLoop* timers,
-    const std::string& listener, const v1::WatchMetadataRequest& request) {
-  auto call = std::make_shared<WatchCall>(board, streams, timers, listener);
+    const access::Caller& caller, const v1::WatchMetadataRequest& request) {
+  auto call = std::make_shared<WatchCall>(board, streams, timers, caller);
   call->Begin(request);
   return call.get();
 }

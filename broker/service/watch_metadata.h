@@ -25,7 +25,7 @@ namespace barnabas::broker {
 // The reactor deletes itself. `timers` runs its heartbeats.
 grpc::ServerWriteReactor<v1::WatchMetadataResponse>* StartWatch(
     MetadataNotifier* board, OpenStreams* streams, env::EventLoop* timers,
-    const std::string& listener, const v1::WatchMetadataRequest& request);
+    const access::Caller& caller, const v1::WatchMetadataRequest& request);
 
 }  // namespace barnabas::broker
 

@@ -19,6 +19,19 @@ namespace {
 
 constexpr char kOwnScheme[] = "barnabas://";
 
+bool NamesNodeOf(const std::string& cluster_id,
+                 const std::vector<std::string>& uris) {
+  const std::string any_node = tls::NodeUri(cluster_id, std::nullopt);
+  // All our URIs must name this cluster, so that handlers need only check ids.
+  bool member = false;
+  for (const std::string& uri : uris) {
+    if (!uri.starts_with(kOwnScheme)) continue;
+    member = uri == any_node || uri.starts_with(any_node + "/");
+    if (!member) break;
+  }
+  return member;
+}
+
 absl::Status RefuseCaller(env::RefusalLog& log, const std::string& peer,
                           const std::string& expected,
                           const std::vector<std::string>& uris) {
@@ -46,15 +59,7 @@ absl::Status Gate::Check(std::string_view path, std::string_view certificate,
   };
   if (std::none_of(services_.begin(), services_.end(), called))
     return absl::OkStatus();
-  const std::string any_node = tls::NodeUri(cluster_id_, std::nullopt);
-  // All our URIs must name this cluster, so that handlers need only check ids.
-  bool member = false;
-  for (const std::string& uri : uris) {
-    if (!uri.starts_with(kOwnScheme)) continue;
-    member = uri == any_node || uri.starts_with(any_node + "/");
-    if (!member) break;
-  }
-  if (member) return absl::OkStatus();
+  if (NamesNodeOf(cluster_id_, uris)) return absl::OkStatus();
   absl::MutexLock lock(&mutex_);
   const auto peer = peers_.find(std::hash<std::string_view>()(certificate));
   return RefuseCaller(
@@ -87,6 +92,10 @@ absl::Status CallerIdentity::CheckIsNode(int32_t id) const {
   // Like the log itself, its limit belongs to the process.
   static auto* const refusals = new env::RefusalLog("peer");
   return RefuseCaller(*refusals, peer_, absl::StrCat("node ", id), uris_);
+}
+
+bool CallerIdentity::IsNodeOf(const std::string& cluster_id) const {
+  return !tls_ || NamesNodeOf(cluster_id, uris_);
 }
 
 }  // namespace barnabas::rpc

@@ -62,6 +62,8 @@ class CallerIdentity {
   explicit CallerIdentity(const grpc::ServerContextBase* context);
 
   absl::Status CheckIsNode(int32_t id) const;
+  // Also true for a plaintext caller.
+  bool IsNodeOf(const std::string& cluster_id) const;
 
  private:
   bool tls_ = false;

@@ -121,7 +121,10 @@ void SetBounds(const ListenerOptions& options, grpc::ServerBuilder* builder) {
   builder->SetDefaultCompressionAlgorithm(GRPC_COMPRESS_NONE);
   builder->AddChannelArgument(GRPC_ARG_MAX_CONCURRENT_STREAMS,
                               options.streams_per_connection_max);
-  builder->AddChannelArgument(GRPC_ARG_MAX_METADATA_SIZE, kMetadataBytesMax);
+  // Nodes pass on up to 200 groups of a caller, each with its prefix.
+  builder->AddChannelArgument(
+      GRPC_ARG_MAX_METADATA_SIZE,
+      (options.name == "peer" ? 5 : 1) * kMetadataBytesMax);
   builder->AddChannelArgument(
       GRPC_ARG_SERVER_HANDSHAKE_TIMEOUT_MS,
       static_cast<int>(absl::ToInt64Milliseconds(options.handshake_timeout)));

@@ -82,7 +82,9 @@ grpc::ServerUnaryReactor* NodeAdminService::DescribeLogDirs(
     v1::DescribeLogDirsResponse* response) {
   absl::Status status;
   if (log_dirs_) {
-    *response = log_dirs_(*request);
+    auto described = log_dirs_(*context, *request);
+    status = described.status();
+    if (status.ok()) *response = *std::move(described);
   } else {
     status =
         MakeError(ErrorCode::kUnsupportedFeature, "this node has no partitions",

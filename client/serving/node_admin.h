@@ -17,6 +17,7 @@
 
 #include "absl/base/thread_annotations.h"
 #include "absl/status/status.h"
+#include "absl/status/statusor.h"
 #include "absl/synchronization/mutex.h"
 #include "barnabas/v1/node_admin.grpc.pb.h"
 #include "storage/env/event_loop.h"
@@ -26,8 +27,8 @@ namespace barnabas::rpc {
 
 class NodeAdminService final : public v1::NodeAdmin::CallbackService {
  public:
-  using LogDirs = std::function<v1::DescribeLogDirsResponse(
-      const v1::DescribeLogDirsRequest&)>;
+  using LogDirs = std::function<absl::StatusOr<v1::DescribeLogDirsResponse>(
+      const grpc::CallbackServerContext&, const v1::DescribeLogDirsRequest&)>;
 
   // Both must outlive the service, and the loop must be stopped before the
   // service is destroyed. `log_dirs` may be empty for a node without

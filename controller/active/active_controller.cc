@@ -130,8 +130,10 @@ void ActiveController::On(const Request& event, const Instant& now,
     effects.replies.push_back(Reply{event.id, ready});
     return;
   }
+  planner::PlanContext context = MakeContext(now);
+  context.caller = event.caller;
   absl::StatusOr<command::Planned<AdminResponse>> plan =
-      PlanRequest(MakeContext(now), event.request, [this](BrokerId broker) {
+      PlanRequest(context, event.request, [this](BrokerId broker) {
         const BrokerLiveness* life = liveness_.Find(broker);
         return life != nullptr && life->open;
       });
@@ -142,12 +144,22 @@ void ActiveController::On(const Request& event, const Instant& now,
                     effects);
   }
   const bool anew = !plan->records.empty();
+  const size_t earlier_appends = effects.appends.size();
   const image::ClusterImage before = latest_;
   const absl::StatusOr<LogIndex> offset =
       AppendRecords(std::move(plan->records), now, effects);
   if (!offset.ok()) {
     effects.replies.push_back(Reply{event.id, offset.status()});
     return;
+  }
+  if (!event.caller.call.empty() && image::HasAccessRules(latest_)) {
+    for (size_t i = earlier_appends; i < effects.appends.size(); ++i) {
+      auto* const origin = effects.appends[i].entry.mutable_origin();
+      origin->set_principal(event.caller.principal);
+      origin->set_host(event.caller.host);
+      origin->set_call(event.caller.call);
+      origin->set_request_id(event.caller.request_id);
+    }
   }
   yields_.Add(latest_, plan->yields);
   if (const auto* proposals =

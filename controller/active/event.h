@@ -15,6 +15,7 @@
 #include "barnabas/internal/v1/cluster_record.pb.h"
 #include "barnabas/internal/v1/controller.pb.h"
 #include "controller/active/request_plans.h"
+#include "metadata/access/caller.h"
 #include "metadata/image/cluster_image.h"
 #include "proto/types/ids.h"
 #include "proto/types/offsets.h"
@@ -61,6 +62,7 @@ struct SnapshotLoaded {
 struct Request {
   CorrelationId id;
   AdminRequest request;
+  access::Caller caller = {};
 };
 
 // The first frame of a broker session.

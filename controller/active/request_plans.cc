@@ -3,6 +3,7 @@
 #include <utility>
 #include <vector>
 
+#include "controller/active/request_rights.h"
 #include "controller/planner/config_planner.h"
 #include "controller/planner/drain_planner.h"
 #include "controller/planner/election_planner.h"
@@ -82,6 +83,24 @@ struct Planner {
       const internal::v1::CreateOffsetsTopicRequest& request) const {
     return planner::PlanOffsetsTopic(context, request.name());
   }
+  auto operator()(const v1::CreateAclsRequest& request) const {
+    return planner::PlanCreateAcls(context, request);
+  }
+  auto operator()(const v1::DeleteAclsRequest& request) const {
+    return planner::PlanDeleteAcls(context, request);
+  }
+  auto operator()(const planner::UserChanges& request) const {
+    return planner::PlanAlterUsers(context, request);
+  }
+  auto operator()(const v1::AlterRolesRequest& request) const {
+    return planner::PlanAlterRoles(context, request);
+  }
+  auto operator()(const v1::SetAuthorizationRequest& request) const {
+    return planner::PlanSetAuthorization(context, request);
+  }
+  auto operator()(const v1::AlterQuotasRequest& request) const {
+    return planner::PlanAlterQuotas(context, request);
+  }
 
   const planner::PlanContext& context;
   absl::FunctionRef<bool(BrokerId)> connected;
@@ -94,7 +113,8 @@ absl::StatusOr<command::Planned<AdminResponse>> PlanRequest(
     absl::FunctionRef<bool(BrokerId)> connected) {
   return std::visit(
       [&](const auto& each) -> absl::StatusOr<command::Planned<AdminResponse>> {
-        auto planned = Planner{context, connected}(each);
+        auto planned =
+            PlanIfAllowed(context, each, Planner{context, connected});
         if (!planned.ok()) return planned.status();
         return command::Planned<AdminResponse>{std::move(planned->records),
                                                std::move(planned->response),

@@ -17,6 +17,7 @@
 #include "barnabas/v1/config_admin.pb.h"
 #include "barnabas/v1/quorum_admin.pb.h"
 #include "barnabas/v1/topic_admin.pb.h"
+#include "controller/planner/access_planner.h"
 #include "controller/planner/feature_planner.h"
 #include "controller/planner/plan_context.h"
 #include "metadata/command/planned.h"
@@ -33,7 +34,9 @@ using AdminRequest = std::variant<
     v1::DecommissionBrokersRequest, v1::ElectLeadersRequest,
     planner::FeatureUpdates, internal::v1::AlterPartitionsRequest,
     v1::TransferLeadersRequest, v1::ReassignPartitionsRequest,
-    internal::v1::CreateOffsetsTopicRequest>;
+    internal::v1::CreateOffsetsTopicRequest, v1::CreateAclsRequest,
+    v1::DeleteAclsRequest, planner::UserChanges, v1::AlterRolesRequest,
+    v1::SetAuthorizationRequest, v1::AlterQuotasRequest>;
 
 using AdminResponse = std::variant<
     v1::CreateTopicsResponse, v1::AlterTopicsResponse,
@@ -43,7 +46,9 @@ using AdminResponse = std::variant<
     v1::DecommissionBrokersResponse, v1::ElectLeadersResponse,
     v1::UpdateFeaturesResponse, internal::v1::AlterPartitionsResponse,
     v1::TransferLeadersResponse, v1::ReassignPartitionsResponse,
-    internal::v1::CreateOffsetsTopicResponse>;
+    internal::v1::CreateOffsetsTopicResponse, v1::CreateAclsResponse,
+    v1::DeleteAclsResponse, v1::AlterUsersResponse, v1::AlterRolesResponse,
+    v1::SetAuthorizationResponse, v1::AlterQuotasResponse>;
 
 // `connected` returns whether a broker has an open session.
 absl::StatusOr<command::Planned<AdminResponse>> PlanRequest(

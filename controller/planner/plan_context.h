@@ -13,6 +13,7 @@
 
 #include "barnabas/internal/v1/cluster_record.pb.h"
 #include "barnabas/internal/v1/controller.pb.h"
+#include "metadata/access/caller.h"
 #include "metadata/command/planned.h"
 #include "metadata/image/cluster_image.h"
 #include "proto/types/ids.h"
@@ -61,6 +62,8 @@ struct PlanContext {
   // Returns the leader epoch of new partitions of the topic with this name.
   std::function<LeaderEpoch(std::string_view)> first_epoch_of =
       [](std::string_view) { return LeaderEpoch(0); };
+  // Who has sent the request.
+  access::Caller caller = {};
 };
 
 // Combines the records of a plan with the response that is valid once they are

@@ -7,6 +7,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "controller/planner/topic_name.h"
+#include "metadata/access/authorizer.h"
 #include "metadata/config/effective.h"
 #include "metadata/config/quantity.h"
 #include "proto/types/error.h"
@@ -108,10 +109,15 @@ absl::Status TopicCreation::CheckName(const std::string& name) const {
     if (NamesCollide(planned, name)) other = planned;
   }
   if (!other.has_value()) return absl::OkStatus();
-  return MakeError(ErrorCode::kInvalidTopicName,
-                   absl::StrCat("its name collides with topic \"", *other,
-                                "\": '.' and '_' read alike in metrics"),
-                   "choose a name that differs in more than '.' and '_'");
+  return MakeError(
+      ErrorCode::kInvalidTopicName,
+      absl::StrCat("its name collides with ",
+                   access::MaySee(context_.image.rules(), context_.caller,
+                                  access::Topic(*other))
+                       ? "topic \"" + *other + "\""
+                       : "another topic",
+                   ": '.' and '_' read alike in metrics"),
+      "choose a name that differs in more than '.' and '_'");
 }
 
 absl::StatusOr<placement::Assignment> TopicCreation::Assign(

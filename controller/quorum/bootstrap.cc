@@ -82,7 +82,8 @@ absl::Status CheckMayBegin(const raft::ReplicaKey& self,
 
 std::string BootstrapEntry(const Uuid& cluster_id,
                            const std::vector<Voter>& voters,
-                           int32_t metadata_level, const Uuid& first_start_id) {
+                           int32_t metadata_level, const Uuid& first_start_id,
+                           const std::vector<std::string>& administrators) {
   internal::v1::MetadataEntry entry;
   // The entry has no time, so that its bytes are equal on all initial voters.
   internal::v1::BootstrapRecord* record =
@@ -102,6 +103,8 @@ std::string BootstrapEntry(const Uuid& cluster_id,
   internal::v1::FeatureLevelRecord* feature = record->add_features();
   feature->set_name(image::kMetadataFeature);
   feature->set_level(metadata_level);
+  for (const std::string& member : administrators)
+    record->add_administrators(member);
   return entry.SerializeAsString();
 }
 

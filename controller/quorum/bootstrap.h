@@ -60,7 +60,8 @@ absl::Status CheckMayBegin(const raft::ReplicaKey& self,
 std::string BootstrapEntry(const Uuid& cluster_id,
                            const std::vector<Voter>& voters,
                            int32_t metadata_level = image::kReleasedLevel,
-                           const Uuid& first_start_id = Uuid());
+                           const Uuid& first_start_id = Uuid(),
+                           const std::vector<std::string>& administrators = {});
 
 // Reads and validates the record. `path` is for error messages.
 absl::StatusOr<internal::v1::BootstrapRecord> ReadBootstrap(

@@ -71,18 +71,19 @@ void ActiveDriver::Stop() {
   for (auto& [id, sink] : sessions) sink->End(DriverStopping());
 }
 
-void ActiveDriver::Submit(active::AdminRequest request, Done done) {
+void ActiveDriver::Submit(active::AdminRequest request, Done done,
+                          const access::Caller& caller) {
   // Shared, because a refused task is destroyed.
   auto shared = std::make_shared<Done>(std::move(done));
-  const bool taken =
-      deps_.loop->Post([this, shared, request = std::move(request)]() mutable {
+  const bool taken = deps_.loop->Post(
+      [this, shared, caller, request = std::move(request)]() mutable {
         if (stopped_ || drained_.has_value())
           return (*shared)(DriverStopping());
         const absl::Status usable = CheckNotSuspended();
         if (!usable.ok()) return (*shared)(usable);
         const active::CorrelationId id(next_id_++);
         waiting_.emplace(id, std::move(*shared));
-        Step(active::Request{id, std::move(request)});
+        Step(active::Request{id, std::move(request), caller});
       });
   if (taken) return;
   (*shared)(stopped_ ? DriverStopping()

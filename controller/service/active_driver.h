@@ -84,7 +84,8 @@ class ActiveDriver final : private quorum::QuorumEvents {
 
   // Runs a write. `done` is called on the loop, or at once if the write is not
   // accepted.
-  void Submit(active::AdminRequest request, Done done);
+  void Submit(active::AdminRequest request, Done done,
+              const access::Caller& caller = {});
 
   // Prepares a linearizable read (R18). `done` is called on the loop when
   // image() includes every change answered before, or with NOT_CONTROLLER,

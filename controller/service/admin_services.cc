@@ -4,6 +4,7 @@
 #include "client/serving/name_pattern.h"
 #include "controller/service/unary_answers.h"
 #include "metadata/view/config_view.h"
+#include "metadata/view/topic_access.h"
 #include "metadata/view/topic_view.h"
 #include "proto/types/error.h"
 #include "proto/types/status_macros.h"
@@ -12,12 +13,14 @@ namespace barnabas::controller {
 namespace {
 
 absl::StatusOr<v1::ListTopicsResponse> List(
-    const image::ClusterImage& image, const v1::ListTopicsRequest& request) {
+    const image::ClusterImage& image, const v1::ListTopicsRequest& request,
+    const access::Caller& caller) {
   ASSIGN_OR_RETURN(const rpc::NamePattern pattern,
                    rpc::NamePattern::Compile(request.pattern()));
-  return view::ListTopics(image, request, [&pattern](std::string_view name) {
-    return pattern.Matches(name);
-  });
+  return view::ListTopics(
+      image, request,
+      [&pattern](std::string_view name) { return pattern.Matches(name); },
+      caller);
 }
 
 }  // namespace
@@ -49,18 +52,19 @@ TopicAdminService::Reactor* TopicAdminService::DeleteTopics(
 TopicAdminService::Reactor* TopicAdminService::ListTopics(
     Context* context, const v1::ListTopicsRequest* request,
     v1::ListTopicsResponse* response) {
-  return AnswerRead(
-      *driver_, context, response,
-      [&](const image::ClusterImage& image) { return List(image, *request); });
+  return AnswerRead(*driver_, context, response,
+                    [&](const image::ClusterImage& image) {
+                      return List(image, *request, rpc::CallerOf(*context));
+                    });
 }
 
 TopicAdminService::Reactor* TopicAdminService::DescribeTopic(
     Context* context, const v1::DescribeTopicRequest* request,
     v1::DescribeTopicResponse* response) {
-  return AnswerRead(*driver_, context, response,
-                    [&](const image::ClusterImage& image) {
-                      return view::DescribeTopic(image, *request);
-                    });
+  return AnswerRead(
+      *driver_, context, response, [&](const image::ClusterImage& image) {
+        return view::DescribeTopic(image, *request, rpc::CallerOf(*context));
+      });
 }
 
 TopicAdminService::Reactor* TopicAdminService::TrimTopic(
@@ -77,10 +81,15 @@ ConfigAdminService::Reactor* ConfigAdminService::DescribeConfig(
     v1::DescribeConfigResponse* response) {
   // A client that changes a setting depending on its value must not get an old
   // value.
-  return AnswerCurrentRead(driver_, context, response,
-                           [request](const image::ClusterImage& image) {
-                             return view::DescribeConfig(image, *request);
-                           });
+  return AnswerCurrentRead(
+      driver_, context, response,
+      [context, request](const image::ClusterImage& image)
+          -> absl::StatusOr<v1::DescribeConfigResponse> {
+        RETURN_IF_ERROR(access::Check(image.rules(), rpc::CallerOf(*context),
+                                      v1::OPERATION_DESCRIBE_CONFIGS,
+                                      view::ResourceOf(request->scope())));
+        return view::DescribeConfig(image, *request);
+      });
 }
 
 ConfigAdminService::Reactor* ConfigAdminService::AlterConfig(

@@ -8,6 +8,7 @@
 #include "absl/status/status.h"
 #include "absl/time/time.h"
 #include "client/rpc/status_bridge.h"
+#include "client/serving/access/security_calls.h"
 #include "controller/planner/feature_planner.h"
 #include "controller/quorum/quorum_members.h"
 #include "controller/service/unary_answers.h"
@@ -178,6 +179,15 @@ absl::Status ClusterAdminService::FindProblems(
   inputs.voters = Others(deps_.quorum);
   inputs.losses = deps_.losses->Describe();
   inputs.features = VotersFeatures();
+  if (deps_.open_peer_listener &&
+      deps_.driver->image().rules().mode != v1::AUTHORIZATION_MODE_OFF) {
+    v1::HealthFinding& finding = inputs.findings.emplace_back();
+    finding.set_level(v1::HEALTH_LEVEL_WARNING);
+    finding.set_kind(v1::HEALTH_KIND_OPEN_PEER_LISTENER);
+    finding.set_subject("controller " + deps_.self.id.ToString());
+    finding.set_message(rpc::kOpenPeerListener);
+    finding.set_hint(rpc::kOpenPeerListenerHint);
+  }
   inputs.certificates = CertificateFaults(deps_.quorum, *deps_.peers);
   // Not on the loop, so that elections do not wait for an iteration over all
   // partitions.
@@ -199,10 +209,12 @@ ClusterAdminService::Reactor* ClusterAdminService::DescribeFeatures(
 ClusterAdminService::Reactor* ClusterAdminService::UpdateFeatures(
     Context* context, const v1::UpdateFeaturesRequest* request,
     v1::UpdateFeaturesResponse* response) {
-  return WhereLeading(context, [this, request, response](Reactor* reactor) {
-    deps_.driver->Submit(planner::FeatureUpdates{*request, VotersFeatures()},
-                         FinishWith(reactor, response));
-  });
+  return WhereLeading(
+      context, [this, context, request, response](Reactor* reactor) {
+        deps_.driver->Submit(
+            planner::FeatureUpdates{*request, VotersFeatures()},
+            FinishWith(reactor, response), rpc::CallerOf(*context));
+      });
 }
 
 }  // namespace barnabas::controller

@@ -37,6 +37,8 @@ class ClusterAdminService final : public v1::ClusterAdmin::CallbackService {
     QuorumPeers* peers = nullptr;
     const LostRecords* losses = nullptr;
     raft::ReplicaKey self;
+    // See rpc::kOpenPeerListener.
+    bool open_peer_listener = false;
   };
 
   explicit ClusterAdminService(const Deps& deps) : deps_(deps) {}

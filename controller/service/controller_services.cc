@@ -1,9 +1,12 @@
 #include "controller/service/controller_services.h"
 
+#include <atomic>
+
 #include "barnabas/internal/v1/controller.grpc.pb.h"
 #include "client/serving/gate.h"
 #include "controller/service/admin_services.h"
 #include "controller/service/broker_sessions.h"
+#include "controller/service/change_audit.h"
 #include "controller/service/change_log.h"
 #include "controller/service/cluster_admin_service.h"
 #include "controller/service/discovery_service.h"
@@ -15,7 +18,9 @@
 #include "controller/service/node_down_probe.h"
 #include "controller/service/quorum_admin_service.h"
 #include "controller/service/recovery_service.h"
+#include "controller/service/security_service.h"
 #include "controller/service/unary_answers.h"
+#include "proto/types/host_port.h"
 #include "storage/env/net/connect_probe.h"
 
 namespace barnabas::controller {
@@ -122,12 +127,16 @@ class RunningControllerServices final : public ControllerServices {
         discovery_({deps.loop, deps.driver, &watches_, deps.self.id,
                     deps.cluster_id, deps.started_ms}),
         cluster_({deps.loop, deps.workers, deps.driver, deps.quorum, deps.peers,
-                  &losses_, deps.self}),
+                  &losses_, deps.self, deps.open_peer_listener}),
         gauges_({deps.loop, deps.driver, &cluster_, deps.registry}),
         quorum_({deps.loop, deps.driver, deps.quorum, deps.peers, deps.self,
                  deps.cluster_id, deps.configured}),
         recovery_({deps.loop, deps.workers, deps.driver, deps.quorum, &guard_,
-                   deps.self, deps.cluster_id, deps.install}) {}
+                   deps.self, deps.cluster_id, deps.install}),
+        recorder_(deps.recorder),
+        security_(
+            MakeSecurityService({deps.self.id, deps.driver, deps.workers,
+                                 deps.recorder, deps.open_peer_listener})) {}
 
   std::vector<rpc::ServedService> services() override {
     return {
@@ -141,11 +150,17 @@ class RunningControllerServices final : public ControllerServices {
         {v1::ClusterAdmin::service_full_name(), &cluster_},
         {v1::QuorumAdmin::service_full_name(), &quorum_},
         {internal::v1::Recovery::service_full_name(), &recovery_},
+        {kSecurityService, security_.get()},
     };
   }
 
   void Start() override {
     LogChanges(driver_);
+    driver_->Subscribe([this](const CommittedStep& step) {
+      for (const env::AuditLine& line : AuditLinesOf(step))
+        recorder_->log().Write(line);
+      if (driver_->leading()) leader_version_ = 0;
+    });
     losses_.Start(driver_);
     guard_.Start();
     feeds_.Start();
@@ -173,7 +188,37 @@ class RunningControllerServices final : public ControllerServices {
   }
 
   bool Admits(NodeId peer, const internal::v1::RaftMessage& message) override {
+    if (message.has_append_request() && leader_version_ == INT64_MAX) {
+      // A new leader does not know yet what is committed. Its log has all of
+      // it.
+      const internal::v1::AppendRequest& append = message.append_request();
+      leader_version_ = std::max({message.position().version(),
+                                  append.previous().index(), int64_t{0}});
+    }
     return guard_.Admits(peer, message);
+  }
+
+  rpc::KnownRules Rules() override {
+    const bool leads = driver_->leading();
+    const image::ClusterImage image = driver_->image();
+    if (leads) return {image.rules().shared_from_this(), absl::OkStatus()};
+    absl::Status standby = MakeError(ErrorCode::kNotController,
+                                     "this controller is not the active one",
+                                     "call a broker, or the active controller");
+    for (const image::VoterState& voter : image.voters()) {
+      if (voter.id != image.active_controller()) continue;
+      standby =
+          WithLeader(standby, {.broker = BrokerId(voter.id.value()),
+                               .endpoint = JoinHostPort(voter.host, voter.port),
+                               .metadata_version = image.version()});
+    }
+    if (image.version().value() >= leader_version_)
+      return {image.rules().shared_from_this(), absl::OkStatus(), standby};
+    return {image.rules().shared_from_this(),
+            MakeError(ErrorCode::kControllerNotAvailable,
+                      "this controller has not caught up with an active "
+                      "controller since its start",
+                      "try again, or see `barnabas quorum status`")};
   }
 
   int32_t sessions() const override { return sessions_.open(); }
@@ -195,6 +240,10 @@ class RunningControllerServices final : public ControllerServices {
   HealthGauges gauges_;
   QuorumAdminService quorum_;
   RecoveryService recovery_;
+  rpc::AccessRecorder* const recorder_;
+  const std::unique_ptr<grpc::Service> security_;
+  // The version that the first leader had when this controller met it.
+  std::atomic<int64_t> leader_version_ = INT64_MAX;
 };
 
 }  // namespace

@@ -15,6 +15,7 @@
 #include <set>
 #include <vector>
 
+#include "client/serving/access/admission.h"
 #include "client/serving/listener.h"
 #include "controller/quorum/metadata_quorum.h"
 #include "controller/quorum/snapshot_codec.h"
@@ -47,6 +48,9 @@ class ControllerServices {
     std::function<absl::Status(const quorum::Snapshot&)> install = nullptr;
     // May be null.
     env::Registry* registry = nullptr;
+    rpc::AccessRecorder* recorder = nullptr;
+    // See rpc::kOpenPeerListener.
+    bool open_peer_listener = false;
   };
 
   static std::unique_ptr<ControllerServices> Make(const Deps& deps);
@@ -66,6 +70,10 @@ class ControllerServices {
 
   // Number of open broker sessions. Thread-safe.
   virtual int32_t sessions() const = 0;
+
+  // They are current once this controller has caught up with a leader.
+  // Thread-safe.
+  virtual rpc::KnownRules Rules() = 0;
 };
 
 }  // namespace barnabas::controller

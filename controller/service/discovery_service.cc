@@ -14,8 +14,10 @@ namespace {
 // The features of this server. Brokers have more.
 constexpr const char* kFeatures[] = {"admin", "discovery", "watch-metadata"};
 
-v1::DescribeClusterResponse Describe(const active::ActiveController& core) {
+v1::DescribeClusterResponse Describe(const active::ActiveController& core,
+                                     const access::Identity& caller) {
   view::ClusterViewOptions options;
+  options.caller = caller;
   for (const auto& [broker, life] : core.liveness().lives()) {
     options.disks[broker] = {life.disk_used_bytes, life.disk_free_bytes};
   }
@@ -47,9 +49,10 @@ DiscoveryService::Reactor* DiscoveryService::DescribeCluster(
   Reactor* reactor = context->DefaultReactor();
   // On the loop, which owns the state from heartbeats.
   const bool taken =
-      deps_.loop->Post([driver = deps_.driver, reactor, response] {
+      deps_.loop->Post([driver = deps_.driver, context, reactor, response] {
         const absl::Status status = CheckReplayed(driver->core().committed());
-        if (status.ok()) *response = Describe(driver->core());
+        if (status.ok())
+          *response = Describe(driver->core(), rpc::CallerOf(*context));
         reactor->Finish(rpc::ToGrpc(status));
       });
   if (!taken) {
@@ -63,10 +66,10 @@ DiscoveryService::Reactor* DiscoveryService::DescribeCluster(
 DiscoveryService::Reactor* DiscoveryService::DescribeTopics(
     Context* context, const v1::DescribeTopicsRequest* request,
     v1::DescribeTopicsResponse* response) {
-  return AnswerRead(*deps_.driver, context, response,
-                    [&](const image::ClusterImage& image) {
-                      return view::DescribeTopics(image, *request);
-                    });
+  return AnswerRead(
+      *deps_.driver, context, response, [&](const image::ClusterImage& image) {
+        return view::DescribeTopics(image, *request, rpc::CallerOf(*context));
+      });
 }
 
 }  // namespace barnabas::controller

@@ -10,6 +10,7 @@
 #include <cstdint>
 
 #include "barnabas/v1/discovery.grpc.pb.h"
+#include "client/serving/access/guarded_services.h"
 #include "controller/service/active_driver.h"
 #include "controller/service/metadata_watches.h"
 #include "proto/types/ids.h"
@@ -45,7 +46,7 @@ class DiscoveryService final : public v1::Discovery::CallbackService {
                           v1::DescribeTopicsResponse* response) override;
   MetadataWatches::Reactor* WatchMetadata(
       Context* context, const v1::WatchMetadataRequest* request) override {
-    return deps_.watches->Open(*request);
+    return deps_.watches->Open(*request, rpc::CallerOf(*context));
   }
 
  private:

@@ -28,8 +28,10 @@ class MetadataWatches::Watch final
     : public Reactor,
       public std::enable_shared_from_this<Watch> {
  public:
-  Watch(MetadataWatches* owner, v1::WatchMetadataRequest request)
+  Watch(MetadataWatches* owner, v1::WatchMetadataRequest request,
+        const access::Identity& caller)
       : owner_(owner), request_(std::move(request)), writer_(this) {
+    options_.caller = caller;
     options_.topics.insert(request_.topics().begin(), request_.topics().end());
   }
 
@@ -50,14 +52,15 @@ class MetadataWatches::Watch final
   }
 
   // Runs on the loop.
-  void Notify(const image::ClusterImage& image,
-              const image::ImageChanges& changes) {
+  void Notify(const CommittedStep& step) {
     if (behind_) return;
     if (writer_.queued() >= kFramesMax) {
       behind_ = true;
       return;
     }
-    auto frame = view::WatchStep(image, changes, options_);
+    if (view::ShowsOtherTopics(step.before, step.after, options_))
+      return Write(view::WatchSnapshot(step.after, options_));
+    auto frame = view::WatchStep(step.after, step.changes, options_);
     if (frame.has_value()) Write(*std::move(frame));
   }
 
@@ -146,8 +149,8 @@ void MetadataWatches::Stop() {
 }
 
 MetadataWatches::Reactor* MetadataWatches::Open(
-    const v1::WatchMetadataRequest& request) {
-  auto watch = std::make_shared<Watch>(this, request);
+    const v1::WatchMetadataRequest& request, const access::Identity& caller) {
+  auto watch = std::make_shared<Watch>(this, request, caller);
   watch->Begin();
   return watch.get();
 }
@@ -178,7 +181,7 @@ absl::Status MetadataWatches::Check(
 void MetadataWatches::OnCommitted(const CommittedStep& step) {
   if (watches_.empty()) return;
   for (const std::shared_ptr<Watch>& watch : watches_) {
-    watch->Notify(step.after, step.changes);
+    watch->Notify(step);
   }
 }
 

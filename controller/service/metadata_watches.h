@@ -41,7 +41,8 @@ class MetadataWatches {
   // Ends all streams with SHUTTING_DOWN.
   void Stop();
 
-  Reactor* Open(const v1::WatchMetadataRequest& request);
+  Reactor* Open(const v1::WatchMetadataRequest& request,
+                const access::Identity& caller);
 
  private:
   class Watch;

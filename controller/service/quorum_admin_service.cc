@@ -9,8 +9,10 @@
 
 #include "absl/strings/str_cat.h"
 #include "client/rpc/status_bridge.h"
+#include "client/serving/access/guarded_services.h"
 #include "controller/quorum/bootstrap.h"
 #include "controller/quorum/quorum_members.h"
+#include "metadata/access/principal.h"
 #include "metadata/image/features.h"
 #include "proto/types/error.h"
 #include "proto/types/status_macros.h"
@@ -154,15 +156,25 @@ QuorumAdminService::Reactor* QuorumAdminService::DescribeQuorum(
 QuorumAdminService::Reactor* QuorumAdminService::BeginQuorum(
     Context* context, const v1::BeginQuorumRequest* request,
     v1::BeginQuorumResponse* response) {
-  return OnLoop(context, [this, request, response](Reactor* reactor) {
-    const absl::StatusOr<Uuid> id = Begin(*request);
+  return OnLoop(context, [this, context, request, response](Reactor* reactor) {
+    const absl::StatusOr<Uuid> id = Begin(rpc::CallerOf(*context), *request);
     if (id.ok()) response->set_first_start_id(id->ToString());
     reactor->Finish(rpc::ToGrpc(id.status()));
   });
 }
 
 absl::StatusOr<Uuid> QuorumAdminService::Begin(
-    const v1::BeginQuorumRequest& request) {
+    const access::Caller& caller, const v1::BeginQuorumRequest& request) {
+  // An empty controller cannot know whether its cluster has had rules.
+  RETURN_IF_ERROR(rpc::CheckIsNode(caller));
+  const std::vector<std::string> administrators(
+      request.administrators().begin(), request.administrators().end());
+  if (administrators.size() > access::kEntriesMax)
+    return MakeError(ErrorCode::kLimitExceeded,
+                     "the request names too many administrators",
+                     "name a group");
+  for (const std::string& member : administrators)
+    RETURN_IF_ERROR(access::CheckRoleMember(member));
   std::vector<quorum::Voter> voters;
   for (const v1::FirstVoter& voter : request.voters()) {
     voters.push_back({NodeId(voter.id()),
@@ -172,7 +184,7 @@ absl::StatusOr<Uuid> QuorumAdminService::Begin(
   RETURN_IF_ERROR(quorum::CheckMayBegin(deps_.self, deps_.configured, voters));
   const Uuid id = Uuid::FromRandom(env::RandomSeed(), env::RandomSeed());
   RETURN_IF_ERROR(deps_.quorum->members()->Begin(quorum::BootstrapEntry(
-      deps_.cluster_id, voters, image::kReleasedLevel, id)));
+      deps_.cluster_id, voters, image::kReleasedLevel, id, administrators)));
   LOG(INFO) << "Cluster " << deps_.cluster_id << " begins with first start "
             << id << "; number of voters: " << voters.size() << ".";
   return id;
@@ -181,12 +193,13 @@ absl::StatusOr<Uuid> QuorumAdminService::Begin(
 QuorumAdminService::Reactor* QuorumAdminService::AddVoter(
     Context* context, const v1::AddVoterRequest* request,
     v1::AddVoterResponse* response) {
-  return OnLoop(context, [this, request, response](Reactor* reactor) {
-    BeginAddition(reactor, *request, response);
+  return OnLoop(context, [this, context, request, response](Reactor* reactor) {
+    BeginAddition(reactor, rpc::CallerOf(*context), *request, response);
   });
 }
 
 void QuorumAdminService::BeginAddition(Reactor* reactor,
+                                       const access::Caller& caller,
                                        const v1::AddVoterRequest& request,
                                        v1::AddVoterResponse* response) {
   absl::Status status = CheckActive();
@@ -203,7 +216,7 @@ void QuorumAdminService::BeginAddition(Reactor* reactor,
   if (!status.ok()) return reactor->Finish(rpc::ToGrpc(status));
   addition_ = std::make_unique<Addition>(
       Addition{reactor, response, *std::move(voter),
-               deps_.loop->clock().Monotonic() + kCatchUpMax});
+               deps_.loop->clock().Monotonic() + kCatchUpMax, caller});
   ContinueAddition();
 }
 
@@ -224,13 +237,16 @@ void QuorumAdminService::ContinueAddition() {
   absl::StatusOr<internal::v1::VotersRecord> voters =
       members->With(addition_->voter);
   if (!voters.ok()) return EndAddition(voters.status());
-  deps_.driver->Submit(*std::move(voters), [this](auto answer) {
-    if (addition_ == nullptr) return;
-    if (answer.ok()) {
-      *addition_->response = std::get<v1::AddVoterResponse>(*answer);
-    }
-    EndAddition(answer.status());
-  });
+  deps_.driver->Submit(
+      *std::move(voters),
+      [this](auto answer) {
+        if (addition_ == nullptr) return;
+        if (answer.ok()) {
+          *addition_->response = std::get<v1::AddVoterResponse>(*answer);
+        }
+        EndAddition(answer.status());
+      },
+      access::Caller(addition_->caller));
 }
 
 void QuorumAdminService::EndAddition(const absl::Status& status) {
@@ -262,20 +278,23 @@ absl::Status QuorumAdminService::CheckDirectory(
 QuorumAdminService::Reactor* QuorumAdminService::RemoveVoter(
     Context* context, const v1::RemoveVoterRequest* request,
     v1::RemoveVoterResponse* response) {
-  return OnLoop(context, [this, request, response](Reactor* reactor) {
+  return OnLoop(context, [this, context, request, response](Reactor* reactor) {
     absl::Status status = CheckActive();
     if (status.ok()) status = CheckDirectory(*request);
     if (!status.ok()) return reactor->Finish(rpc::ToGrpc(status));
     const absl::StatusOr<internal::v1::VotersRecord> voters =
         deps_.quorum->members()->Without(NodeId(request->id()));
     if (!voters.ok()) return reactor->Finish(rpc::ToGrpc(voters.status()));
-    deps_.driver->Submit(*voters, [reactor, response](auto answer) {
-      if (answer.ok()) {
-        response->set_metadata_version(
-            std::get<v1::AddVoterResponse>(*answer).metadata_version());
-      }
-      reactor->Finish(rpc::ToGrpc(answer.status()));
-    });
+    deps_.driver->Submit(
+        *voters,
+        [reactor, response](auto answer) {
+          if (answer.ok()) {
+            response->set_metadata_version(
+                std::get<v1::AddVoterResponse>(*answer).metadata_version());
+          }
+          reactor->Finish(rpc::ToGrpc(answer.status()));
+        },
+        rpc::CallerOf(*context));
   });
 }
 

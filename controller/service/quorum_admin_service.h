@@ -73,6 +73,7 @@ class QuorumAdminService final : public v1::QuorumAdmin::CallbackService {
     v1::AddVoterResponse* response = nullptr;
     raft::Voter voter;
     absl::Duration deadline;
+    access::Caller caller;
   };
 
   // Runs `work` on the loop, or returns OVERLOADED.
@@ -85,11 +86,13 @@ class QuorumAdminService final : public v1::QuorumAdmin::CallbackService {
   absl::Status CheckFeatures(const raft::ReplicaKey& voter) const;
   v1::DescribeQuorumResponse Describe() const;
   // Returns the id of the first start.
-  absl::StatusOr<Uuid> Begin(const v1::BeginQuorumRequest& request);
+  absl::StatusOr<Uuid> Begin(const access::Caller& caller,
+                             const v1::BeginQuorumRequest& request);
   // Returns WRONG_IDENTITY if the request names another directory than the
   // voter has.
   absl::Status CheckDirectory(const v1::RemoveVoterRequest& request) const;
-  void BeginAddition(Reactor* reactor, const v1::AddVoterRequest& request,
+  void BeginAddition(Reactor* reactor, const access::Caller& caller,
+                     const v1::AddVoterRequest& request,
                      v1::AddVoterResponse* response);
   void ContinueAddition();
   void EndAddition(const absl::Status& status);

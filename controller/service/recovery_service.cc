@@ -5,6 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "client/rpc/status_bridge.h"
+#include "client/serving/access/guarded_services.h"
 #include "metadata/image/cluster_delta.h"
 #include "metadata/image/history.h"
 #include "metadata/image/invariants.h"
@@ -86,15 +87,20 @@ RecoveryService::Reactor* RecoveryService::DescribeMetadata(
     Context* context, const internal::v1::DescribeMetadataRequest* request,
     internal::v1::DescribeMetadataResponse* response) {
   Reactor* const reactor = context->DefaultReactor();
-  const bool taken = deps_.loop->Post([this, reactor, request, response] {
-    *response = DescribeNode();
-    FinishOnWorker(reactor, [this, request, response]() -> absl::Status {
-      ASSIGN_OR_RETURN(const image::ClusterImage image, NewestImage());
-      response->MergeFrom(
-          image::DescribeForRecovery(image, request->with_snapshot()));
-      return absl::OkStatus();
-    });
-  });
+  const bool taken =
+      deps_.loop->Post([this, context, reactor, request, response] {
+        *response = DescribeNode();
+        FinishOnWorker(
+            reactor, [this, context, request, response]() -> absl::Status {
+              ASSIGN_OR_RETURN(const image::ClusterImage image, NewestImage());
+              // The log may have rules that are not replayed yet.
+              if (!rpc::IsUnrestricted(image.rules()))
+                RETURN_IF_ERROR(rpc::CheckIsNode(rpc::CallerOf(*context)));
+              response->MergeFrom(
+                  image::DescribeForRecovery(image, request->with_snapshot()));
+              return absl::OkStatus();
+            });
+      });
   if (!taken) reactor->Finish(RecoveryOverloaded());
   return reactor;
 }
@@ -149,8 +155,16 @@ RecoveryService::Reactor* RecoveryService::InstallMetadata(
     Context* context, const internal::v1::InstallMetadataRequest* request,
     internal::v1::InstallMetadataResponse*) {
   Reactor* const reactor = context->DefaultReactor();
-  FinishOnWorker(reactor,
-                 [this, request] { return Install(request->snapshot()); });
+  FinishOnWorker(reactor, [this, context, request]() -> absl::Status {
+    if (const absl::Status node = rpc::CheckIsNode(rpc::CallerOf(*context));
+        !node.ok()) {
+      // An empty controller cannot know whether its cluster has had rules.
+      ASSIGN_OR_RETURN(const image::ClusterImage image, NewestImage());
+      if (image.version() < LogIndex(0) || !rpc::IsUnrestricted(image.rules()))
+        return node;
+    }
+    return Install(request->snapshot());
+  });
   return reactor;
 }
 

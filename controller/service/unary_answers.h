@@ -22,6 +22,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "client/rpc/status_bridge.h"
+#include "client/serving/access/guarded_services.h"
 #include "controller/service/active_driver.h"
 #include "metadata/image/cluster_image.h"
 #include "metadata/image/history.h"
@@ -64,7 +65,8 @@ grpc::ServerUnaryReactor* SubmitWrite(ActiveDriver* driver,
   grpc::ServerUnaryReactor* reactor = context->DefaultReactor();
   const absl::Status current = CheckForwardedPosition(*driver, *context);
   if (current.ok()) {
-    driver->Submit(*request, FinishWith(reactor, response));
+    driver->Submit(*request, FinishWith(reactor, response),
+                   rpc::CallerOf(*context));
   } else {
     reactor->Finish(rpc::ToGrpc(current));
   }

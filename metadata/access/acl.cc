@@ -121,7 +121,8 @@ std::string TextOf(const Acl& acl) {
 std::string FlagsOf(const Acl& acl) {
   std::string flags = absl::StrCat(
       acl.deny ? "--deny " : "--allow ", ShellWord(acl.principal),
-      " --operation ", TextOf(acl.operation), " --", TextOf(acl.type));
+      " --operation ", TextOf(acl.operation), " --", TextOf(acl.type),
+      acl.type == v1::RESOURCE_TYPE_USER ? "-principal" : "");
   if (acl.type != v1::RESOURCE_TYPE_CLUSTER)
     absl::StrAppend(&flags, acl.name.starts_with('-') ? "=" : " ",
                     ShellWord(ShownName(acl.name) + (acl.prefixed ? "*" : "")));

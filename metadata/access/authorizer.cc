@@ -136,6 +136,8 @@ std::string RemedyOf(const Identity& who, v1::Operation operation,
                      const Resource& resource, const Decision& decision) {
   if (decision.acl != nullptr)
     return "barnabas security acl delete " + FlagsOf(*decision.acl);
+  if (resource.name == "*")
+    return "use another name, because * in an ACL means all names";
   return absl::StrCat(
       who.principal == kAnonymous
           ? "use a certificate, a password or a token; or: "

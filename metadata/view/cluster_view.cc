@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "metadata/access/authorizer.h"
 #include "metadata/image/topic_state.h"
 
 namespace barnabas::view {
@@ -36,7 +37,7 @@ void AddEndpoint(const image::BrokerEndpoint& from, v1::BrokerInfo& to) {
 }
 
 v1::BrokerInfo Describe(const image::BrokerState& broker, const Count& count,
-                        const ClusterViewOptions& options) {
+                        bool detailed, const ClusterViewOptions& options) {
   v1::BrokerInfo message;
   message.set_id(broker.id.value());
   message.set_rack(broker.rack);
@@ -44,8 +45,11 @@ v1::BrokerInfo Describe(const image::BrokerState& broker, const Count& count,
   if (const auto* endpoint = broker.FindEndpoint(options.listener)) {
     AddEndpoint(*endpoint, message);
   } else {
-    for (const auto& each : broker.endpoints) AddEndpoint(each, message);
+    for (const auto& each : broker.endpoints) {
+      if (detailed || each.listener == "client") AddEndpoint(each, message);
+    }
   }
+  if (!detailed) return message;
   message.set_epoch(broker.epoch.value());
   message.set_incarnation_id(broker.incarnation.ToString());
   message.set_directory_id(broker.directory.ToString());
@@ -76,10 +80,12 @@ void AddKafkaEndpoints(const image::BrokerState& broker, v1::BrokerInfo& to) {
 std::vector<v1::BrokerInfo> DescribeBrokers(const image::ClusterImage& image,
                                             const ClusterViewOptions& options) {
   std::map<BrokerId, Count> counts;
-  if (options.count_replicas) counts = CountReplicas(image);
+  const bool detailed =
+      access::MaySee(image.rules(), options.caller, access::Cluster());
+  if (detailed && options.count_replicas) counts = CountReplicas(image);
   std::vector<v1::BrokerInfo> brokers;
   image.ForEachBroker([&](const image::BrokerState& broker) {
-    brokers.push_back(Describe(broker, counts[broker.id], options));
+    brokers.push_back(Describe(broker, counts[broker.id], detailed, options));
   });
   return brokers;
 }
@@ -95,6 +101,8 @@ v1::DescribeClusterResponse DescribeCluster(const image::ClusterImage& image,
     if (state.FindEndpoint(options.listener)) AddKafkaEndpoints(state, broker);
     *response.add_brokers() = std::move(broker);
   }
+  if (!access::MaySee(image.rules(), options.caller, access::Cluster()))
+    return response;
   for (const image::VoterState& voter : image.voters()) {
     v1::ControllerInfo* controller = response.add_controllers();
     controller->set_id(voter.id.value());

@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "barnabas/v1/discovery.pb.h"
+#include "metadata/access/caller.h"
 #include "metadata/image/broker_state.h"
 #include "metadata/image/cluster_image.h"
 #include "proto/types/ids.h"
@@ -33,6 +34,8 @@ struct ClusterViewOptions {
   std::map<BrokerId, DiskUse> disks;
   // If false, the numbers of leaders and replicas are 0.
   bool count_replicas = true;
+  // Without DESCRIBE on the cluster, it sees only what clients need.
+  access::Identity caller = {};
 };
 
 v1::DescribeClusterResponse DescribeCluster(const image::ClusterImage& image,

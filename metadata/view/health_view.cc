@@ -475,6 +475,8 @@ v1::CheckHealthResponse CheckHealth(const image::ClusterImage& image,
   for (const auto& [id, clock] : inputs.clocks)
     AddClock(image, id, clock, findings);
   for (const LostRecords& loss : inputs.losses) AddLoss(image, loss, findings);
+  findings.insert(findings.end(), inputs.findings.begin(),
+                  inputs.findings.end());
   AddLevels(image, inputs.features, findings);
   AddKafkaListener(image, image::kKafkaListener, findings);
   AddKafkaListener(image, image::kKafkaExternalListener, findings);

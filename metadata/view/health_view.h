@@ -71,6 +71,8 @@ struct HealthInputs {
   // The nodes whose clocks differ from others.
   std::map<NodeId, internal::v1::ClockComparison> clocks = {};
   int64_t now_ms = 0;
+  // What the active controller has found about itself.
+  std::vector<v1::HealthFinding> findings = {};
 };
 
 v1::CheckHealthResponse CheckHealth(const image::ClusterImage& image,

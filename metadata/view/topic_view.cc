@@ -12,6 +12,7 @@
 #include "metadata/config/quantity.h"
 #include "metadata/config/setting.h"
 #include "metadata/image/broker_state.h"
+#include "metadata/view/topic_access.h"
 #include "metadata/view/topic_ref.h"
 #include "proto/types/error.h"
 #include "proto/types/error_proto.h"
@@ -66,7 +67,8 @@ class Page {
 
 // Describes the requested topics. The token is a position in the list.
 absl::Status DescribeNamed(const image::ClusterImage& image,
-                           const v1::DescribeTopicsRequest& request, Page page,
+                           const v1::DescribeTopicsRequest& request,
+                           const access::Caller& caller, Page page,
                            v1::DescribeTopicsResponse& response) {
   if (request.topics_size() > kItemsPerCallMax) {
     return MakeError(ErrorCode::kLimitExceeded,
@@ -85,7 +87,10 @@ absl::Status DescribeNamed(const image::ClusterImage& image,
                      "start again without a token");
   }
   for (int i = static_cast<int>(first); i < request.topics_size(); ++i) {
-    const auto topic = ResolveTopic(image, request.topics(i));
+    const absl::Status allowed =
+        CheckTopic(image, caller, v1::OPERATION_DESCRIBE, request.topics(i));
+    const auto topic =
+        allowed.ok() ? ResolveTopic(image, request.topics(i)) : allowed;
     if (!page.TryAdd(topic.ok() ? (*topic)->partitions.size() : 0)) {
       response.set_next_page_token(absl::StrCat(i));
       break;
@@ -103,12 +108,14 @@ absl::Status DescribeNamed(const image::ClusterImage& image,
 
 // Describes all topics. The token is the last name of the previous page.
 void DescribeAll(const image::ClusterImage& image,
-                 const v1::DescribeTopicsRequest& request, Page page,
+                 const v1::DescribeTopicsRequest& request,
+                 const access::Caller& caller, Page page,
                  v1::DescribeTopicsResponse& response) {
   bool full = false;
   image.ForEachTopic([&](const image::TopicState& topic) {
     if (full || (topic.IsInternal() && !request.include_internal()) ||
-        (!request.page_token().empty() && topic.name <= request.page_token())) {
+        (!request.page_token().empty() && topic.name <= request.page_token()) ||
+        !access::MaySee(image.rules(), caller, access::Topic(topic.name))) {
       return;
     }
     if (!page.TryAdd(topic.partitions.size())) {
@@ -225,21 +232,25 @@ v1::TopicInfo DescribeTopicState(const image::ClusterImage& image,
 }
 
 absl::StatusOr<v1::DescribeTopicsResponse> DescribeTopics(
-    const image::ClusterImage& image,
-    const v1::DescribeTopicsRequest& request) {
+    const image::ClusterImage& image, const v1::DescribeTopicsRequest& request,
+    const access::Caller& caller) {
   ASSIGN_OR_RETURN(const int32_t size, PageSize(request.page_size()));
   v1::DescribeTopicsResponse response;
   response.set_metadata_version(image.version().value());
   if (request.topics().empty()) {
-    DescribeAll(image, request, Page(size), response);
+    DescribeAll(image, request, caller, Page(size), response);
   } else {
-    RETURN_IF_ERROR(DescribeNamed(image, request, Page(size), response));
+    RETURN_IF_ERROR(
+        DescribeNamed(image, request, caller, Page(size), response));
   }
   return response;
 }
 
 absl::StatusOr<v1::DescribeTopicResponse> DescribeTopic(
-    const image::ClusterImage& image, const v1::DescribeTopicRequest& request) {
+    const image::ClusterImage& image, const v1::DescribeTopicRequest& request,
+    const access::Caller& caller) {
+  RETURN_IF_ERROR(
+      CheckTopic(image, caller, v1::OPERATION_DESCRIBE, request.topic()));
   ASSIGN_OR_RETURN(const image::TopicState* const topic,
                    ResolveTopic(image, request.topic()));
   v1::DescribeTopicResponse response;
@@ -262,18 +273,23 @@ absl::StatusOr<v1::DescribeTopicResponse> DescribeTopic(
     added->set_value(value.value);
   }
   response.set_metadata_version(image.version().value());
+  if (!access::Permits(image.rules(), caller, v1::OPERATION_DESCRIBE_CONFIGS,
+                       access::Topic(topic->name)))
+    response.clear_settings();
   return response;
 }
 
 absl::StatusOr<v1::ListTopicsResponse> ListTopics(
     const image::ClusterImage& image, const v1::ListTopicsRequest& request,
-    absl::FunctionRef<bool(std::string_view)> matches) {
+    absl::FunctionRef<bool(std::string_view)> matches,
+    const access::Caller& caller) {
   ASSIGN_OR_RETURN(const int32_t size, PageSize(request.page_size()));
   v1::ListTopicsResponse response;
   image.ForEachTopic([&](const image::TopicState& topic) {
     if (!response.next_page_token().empty() ||
         (topic.IsInternal() && !request.include_internal()) ||
         (!request.page_token().empty() && topic.name <= request.page_token()) ||
+        !access::MaySee(image.rules(), caller, access::Topic(topic.name)) ||
         !matches(topic.name)) {
       return;
     }

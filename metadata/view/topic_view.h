@@ -17,6 +17,7 @@
 #include "absl/status/statusor.h"
 #include "barnabas/v1/discovery.pb.h"
 #include "barnabas/v1/topic_admin.pb.h"
+#include "metadata/access/caller.h"
 #include "metadata/image/cluster_image.h"
 #include "metadata/image/topic_state.h"
 #include "proto/types/ids.h"
@@ -34,15 +35,18 @@ v1::TopicInfo DescribeTopicState(const image::ClusterImage& image,
                                  const image::TopicState& topic);
 
 absl::StatusOr<v1::DescribeTopicsResponse> DescribeTopics(
-    const image::ClusterImage& image, const v1::DescribeTopicsRequest& request);
+    const image::ClusterImage& image, const v1::DescribeTopicsRequest& request,
+    const access::Caller& caller = {});
 
 absl::StatusOr<v1::DescribeTopicResponse> DescribeTopic(
-    const image::ClusterImage& image, const v1::DescribeTopicRequest& request);
+    const image::ClusterImage& image, const v1::DescribeTopicRequest& request,
+    const access::Caller& caller = {});
 
 // `matches` implements the pattern of the request, which the caller compiled.
 absl::StatusOr<v1::ListTopicsResponse> ListTopics(
     const image::ClusterImage& image, const v1::ListTopicsRequest& request,
-    absl::FunctionRef<bool(std::string_view)> matches);
+    absl::FunctionRef<bool(std::string_view)> matches,
+    const access::Caller& caller = {});
 
 }  // namespace barnabas::view
 

@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "metadata/access/authorizer.h"
 #include "metadata/image/topic_state.h"
 #include "metadata/view/cluster_view.h"
 #include "metadata/view/topic_view.h"
@@ -12,8 +13,10 @@
 namespace barnabas::view {
 namespace {
 
-bool Wants(const WatchOptions& options, const std::string& name) {
-  return options.topics.empty() || options.topics.count(name) != 0;
+bool Wants(const image::ClusterImage& image, const WatchOptions& options,
+           const std::string& name) {
+  return (options.topics.empty() || options.topics.count(name) != 0) &&
+         access::MaySee(image.rules(), options.caller, access::Topic(name));
 }
 
 // A fenced replica counts as offline, so a change of a broker affects all
@@ -40,11 +43,11 @@ v1::WatchMetadataResponse WatchSnapshot(const image::ClusterImage& image,
   frame.set_metadata_version(image.version().value());
   frame.set_snapshot(true);
   for (v1::BrokerInfo& broker :
-       DescribeBrokers(image, {options.listener, {}, false})) {
+       DescribeBrokers(image, {options.listener, {}, false, options.caller})) {
     *frame.add_brokers() = std::move(broker);
   }
   image.ForEachTopic([&](const image::TopicState& topic) {
-    if (!Wants(options, topic.name)) return;
+    if (!Wants(image, options, topic.name)) return;
     *frame.add_topics() = DescribeTopicState(image, topic);
   });
   return frame;
@@ -56,8 +59,8 @@ std::optional<v1::WatchMetadataResponse> WatchStep(
   v1::WatchMetadataResponse frame;
   frame.set_metadata_version(image.version().value());
   if (!changes.brokers.empty()) {
-    for (v1::BrokerInfo& broker :
-         DescribeBrokers(image, {options.listener, {}, false})) {
+    for (v1::BrokerInfo& broker : DescribeBrokers(
+             image, {options.listener, {}, false, options.caller})) {
       if (changes.brokers.count(BrokerId(broker.id())) == 0) continue;
       *frame.add_brokers() = std::move(broker);
     }
@@ -67,17 +70,35 @@ std::optional<v1::WatchMetadataResponse> WatchStep(
   }
   for (const TopicId& id : TouchedTopics(image, changes)) {
     const image::TopicState* topic = image.FindTopic(id);
-    if (topic == nullptr || !Wants(options, topic->name)) continue;
+    if (topic == nullptr || !Wants(image, options, topic->name)) continue;
     *frame.add_topics() = DescribeTopicState(image, *topic);
   }
   for (const auto& [id, name] : changes.deleted_topics) {
-    if (Wants(options, name)) frame.add_removed_topics(id.ToString());
+    if (Wants(image, options, name)) frame.add_removed_topics(id.ToString());
   }
   if (frame.brokers().empty() && frame.removed_brokers().empty() &&
       frame.topics().empty() && frame.removed_topics().empty()) {
     return std::nullopt;
   }
   return frame;
+}
+
+bool ShowsOtherTopics(const image::ClusterImage& before,
+                      const image::ClusterImage& after,
+                      const WatchOptions& options) {
+  if (&before.rules() == &after.rules() ||
+      (!before.rules().enforced() && !after.rules().enforced()))
+    return false;
+  bool differs = false;
+  const auto compare = [&](const std::string& name) {
+    differs =
+        differs || Wants(before, options, name) != Wants(after, options, name);
+  };
+  for (const std::string& name : options.topics) compare(name);
+  if (options.topics.empty())
+    before.ForEachTopic(
+        [&](const image::TopicState& topic) { compare(topic.name); });
+  return differs;
 }
 
 }  // namespace barnabas::view

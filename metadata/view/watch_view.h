@@ -11,6 +11,7 @@
 #include <string>
 
 #include "barnabas/v1/discovery.pb.h"
+#include "metadata/access/caller.h"
 #include "metadata/image/cluster_image.h"
 #include "metadata/image/image_changes.h"
 
@@ -21,6 +22,8 @@ struct WatchOptions {
   std::string listener;
   // All topics if empty.
   std::set<std::string> topics;
+  // It gets only the topics that it may describe.
+  access::Identity caller = {};
 };
 
 v1::WatchMetadataResponse WatchSnapshot(const image::ClusterImage& image,
@@ -31,6 +34,12 @@ v1::WatchMetadataResponse WatchSnapshot(const image::ClusterImage& image,
 std::optional<v1::WatchMetadataResponse> WatchStep(
     const image::ClusterImage& image, const image::ImageChanges& changes,
     const WatchOptions& options);
+
+// Whether a change of the rules shows or hides a topic. The watcher then needs
+// a snapshot instead of a step.
+bool ShowsOtherTopics(const image::ClusterImage& before,
+                      const image::ClusterImage& after,
+                      const WatchOptions& options);
 
 }  // namespace barnabas::view
 

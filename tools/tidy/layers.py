@@ -89,12 +89,14 @@ LAYERS = [
     # `dev start` writes node files according to the feature level.
     # metadata/image/image is the target of features.
     Layer('tools/cli/dev/',
-          ('tools/', 'client/', 'metadata/config/', 'metadata/image/features',
+          ('tools/', 'metadata/access/',
+           'client/', 'metadata/config/', 'metadata/image/features',
            'metadata/image/image', 'storage/', 'controller/quorum/format') +
           _TYPES + _MESSAGES, grpc=True),
     # `quorum recover` computes an image, because no controller is active then.
     Layer('tools/cli/quorum/',
-          ('tools/', 'client/', 'metadata/config/', 'metadata/image/',
+          ('tools/',
+           'metadata/access/', 'client/', 'metadata/config/', 'metadata/image/',
            'storage/') + _TYPES + _MESSAGES, grpc=True),
     # `partition accept-loss` reads the metadata of a stopped broker.
     Layer('tools/cli/partition/',
@@ -110,7 +112,8 @@ PURE_FOLDERS = ('metadata/', 'broker/partition/core/', 'broker/group/',
 _IMPURE = re.compile(
     r'^(thread|mutex|shared_mutex|condition_variable|future|atomic|fstream'
     r'|filesystem|iostream|unistd\.h|fcntl\.h|sys/.*|poll\.h|netinet/.*'
-    r'|arpa/.*|pthread\.h|signal\.h|csignal|ctime|time\.h'
+    # arpa/inet.h only converts addresses between text and bytes.
+    r'|arpa/(?!inet).*|pthread\.h|signal\.h|csignal|ctime|time\.h'
     r'|absl/synchronization/.*|absl/time/clock\.h|absl/random/.*'
     r'|event2/.*|yaml-cpp/.*)$')
 _PROJECT = re.compile(
