@@ -9,6 +9,7 @@ import signal
 import subprocess
 
 from harness import commands, dev_cluster
+from harness.token_issuer import TokenIssuer
 from metrics_recording import Recording, tls_context
 
 PATIENCE_S = 120
@@ -42,8 +43,10 @@ def producing(topic):
 class MonitoredCluster:
     """Has `size` brokers from id 100 and `size` controllers from id 1."""
 
-    def __init__(self, programs, size):
+    def __init__(self, programs, size, with_issuer=False):
         self.home = pathlib.Path(commands.prepare(programs))
+        if with_issuer:
+            TokenIssuer(self.home)
         dev_cluster.start(f'--tls --brokers {size} --controllers {size}')
         self._data = pathlib.Path(dev_cluster.nodes()[0])
         state = json.loads((self._data / 'cluster.json').read_text())

@@ -38,7 +38,7 @@ class QueriesTest(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
         cls.addClassCleanup(barnabas, 'dev stop')
-        cls.cluster = MonitoredCluster(PROGRAMS, size=1)
+        cls.cluster = MonitoredCluster(PROGRAMS, size=1, with_issuer=True)
         cls.start_prometheus()
         barnabas('topic create orders')
         cls.enterClassContext(producing('orders'))

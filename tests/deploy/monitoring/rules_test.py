@@ -16,6 +16,7 @@ CHANGED = 'b1 barnabas_storage_verify_failures_total'
 FINDINGS = 'c1 barnabas_health_findings{kind="%s"}'
 STARTED = 'b1 process_start_time_seconds'
 OLDEST = 'b1 barnabas_transaction_oldest_age_seconds'
+DROPPED = 'b1 barnabas_audit_dropped_lines_total'
 REFUSED = 'b1 barnabas_connections_refused_total{reason="%s"}'
 
 
@@ -144,6 +145,12 @@ CASES = {
     'ConnectionLimitReached': [
         ('too many', 11, {REFUSED % 'over_limit': '0+1x120'}),
         ('another protocol', None, {REFUSED % 'wrong_preface': '0+1x120'})],
+    'IssuerKeysUnavailable':
+        nonzero('barnabas_health_findings{kind="ISSUER_KEYS"}', 10),
+    'PeerListenerOpen':
+        nonzero('barnabas_health_findings{kind="OPEN_PEER_LISTENER"}', 10),
+    'AuditLinesDropped': [
+        ('one', 3, {DROPPED: '0 0 1x120'}), ('long ago', None, {DROPPED: 1})],
     'NodeRestarting': [
         ('every minute', 5, {STARTED: '0+60x120'}),
         ('three times', None, {STARTED: '0 60 120 180x120'})],

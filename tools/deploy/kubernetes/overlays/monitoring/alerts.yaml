@@ -349,6 +349,42 @@ spec:
             runbook: |-
               1. On the node's machine, `ss -tn` shows where the connections come from. Look for an application that creates clients and does not close them.
               2. If the connections are needed, raise the node's limits. Wait for `barnabas broker can-restart ID --wait` before the restart.
+        - alert: BarnabasIssuerKeysUnavailable
+          expr: |-
+            (max by (barnabas_cluster) (barnabas_health_findings{job="barnabas", kind="ISSUER_KEYS"})) > 0
+          for: 10m
+          labels:
+            severity: ticket
+          annotations:
+            summary: "A broker cannot load the keys of a token issuer."
+            description: "Failures to load the keys of issuers: {{ $value | humanize }} (cluster {{ $labels.barnabas_cluster }}). What users notice: Tokens with a new key are refused, and those with a withdrawn key still work. After a restart, the broker accepts no token of this issuer."
+            runbook: |-
+              1. Do not restart the broker: it keeps its last keys. `barnabas cluster health` names the broker, the issuer and the cause.
+              2. Repair the issuer, the network, or the files that `authentication.issuers` names. The broker tries again by itself.
+        - alert: BarnabasPeerListenerOpen
+          expr: |-
+            (max by (barnabas_cluster) (barnabas_health_findings{job="barnabas", kind="OPEN_PEER_LISTENER"})) > 0
+          for: 10m
+          labels:
+            severity: ticket
+          annotations:
+            summary: "The cluster has access rules, but a peer listener accepts plaintext outside loopback."
+            description: "Peer listeners without TLS: {{ $value | humanize }} (cluster {{ $labels.barnabas_cluster }}). What users notice: Everybody who reaches that port can act as a node, and so read and change everything."
+            runbook: |-
+              1. `barnabas cluster health` names the nodes. Admit only other nodes to their peer ports.
+              2. Make these listeners require TLS. Wait for `barnabas broker can-restart ID --wait` before each restart.
+        - alert: BarnabasAuditLinesDropped
+          expr: |-
+            (round(increase(barnabas_audit_dropped_lines_total{job="barnabas"}[1h]))) > 0
+          for: 1m
+          labels:
+            severity: ticket
+          annotations:
+            summary: "A node has dropped audit lines, because their destination is blocked or too slow."
+            description: "Audit lines dropped in an hour: {{ $value | humanize }} (cluster {{ $labels.barnabas_cluster }}, instance {{ $labels.instance }}). What users notice: Nothing, but the audit trail of this node has a gap."
+            runbook: |-
+              1. Check the disk of `log.audit_file`, or the program that reads the standard output of the node.
+              2. Every controller writes the changes of the metadata, so look for these lines on the others. `barnabas quorum status` lists them.
         - alert: BarnabasNodeRestarting
           expr: |-
             (changes(process_start_time_seconds{job="barnabas"}[30m])) > 3
@@ -383,7 +419,7 @@ spec:
             description: "Failed lookups of the lag: {{ $value | humanize }} (cluster {{ $labels.barnabas_cluster }}, instance {{ $labels.instance }}). What users notice: Dashboards lack the lag of these groups, and your own alerts on it cannot fire."
             runbook: |-
               1. `barnabas cluster health` shows partitions without a leader, and `barnabas group lag GROUP` repeats the lookup.
-              2. Check that each broker reaches the advertised client addresses of the others.
+              2. Check that each broker reaches the advertised peer addresses of the others, and below feature level 10 their client addresses.
         - alert: BarnabasTransactionOld
           expr: |-
             (barnabas_transaction_oldest_age_seconds{job="barnabas"}) > 900
