@@ -17,6 +17,7 @@
 #include "tools/cli/man/commands.h"
 #include "tools/cli/partition/commands.h"
 #include "tools/cli/quorum/commands.h"
+#include "tools/cli/quota/commands.h"
 #include "tools/cli/rpc/commands.h"
 #include "tools/cli/security/commands.h"
 #include "tools/cli/storage/commands.h"
@@ -29,14 +30,14 @@ Command RootCommand() {
   Command root{.name = "barnabas",
                .summary = "Event streaming over gRPC: the command line"};
   root.details = "Start with: barnabas dev start";
-  root.children = {DevCommands(),       ContextCommands(), TopicCommands(),
-                   ProduceCommand(),    ConsumeCommand(),  GroupCommands(),
-                   TxnCommands(),       ConfigCommands(),  BrokerCommands(),
-                   PartitionCommands(), ClusterCommands(), QuorumCommands(),
-                   InspectCommands(),   StorageCommands(), SecurityCommands(),
-                   BenchCommands(),     HealthCommand(),   RpcCommand(),
-                   CompletionCommand(), CompleteCommand(), ManCommand(),
-                   HelpCommand(),       VersionCommand()};
+  root.children = {DevCommands(),       ContextCommands(),   TopicCommands(),
+                   ProduceCommand(),    ConsumeCommand(),    GroupCommands(),
+                   TxnCommands(),       ConfigCommands(),    BrokerCommands(),
+                   PartitionCommands(), ClusterCommands(),   QuorumCommands(),
+                   InspectCommands(),   StorageCommands(),   SecurityCommands(),
+                   QuotaCommands(),     BenchCommands(),     HealthCommand(),
+                   RpcCommand(),        CompletionCommand(), CompleteCommand(),
+                   ManCommand(),        HelpCommand(),       VersionCommand()};
   for (Command& unsupported : UnsupportedCommands()) {
     root.children.push_back(std::move(unsupported));
   }

@@ -31,18 +31,6 @@ Command Refused(const UnsupportedCommand& definition) {
   return command;
 }
 
-// Commands for data and the cluster.
-std::vector<UnsupportedCommand> UnsupportedDataCommands() {
-  return {
-      {"quota",
-       "Quotas",
-       "limit the rates in the clients",
-       {},
-       {"list", "describe", "set", "delete"}},
-  };
-}
-
-// Commands for operation.
 std::vector<UnsupportedCommand> UnsupportedOperationCommands() {
   return {
       {"schema",
@@ -80,8 +68,6 @@ std::vector<UnsupportedCommand> UnsupportedOperationCommands() {
 
 std::vector<Command> UnsupportedCommands() {
   std::vector<Command> commands;
-  for (const UnsupportedCommand& definition : UnsupportedDataCommands())
-    commands.push_back(Refused(definition));
   for (const UnsupportedCommand& definition : UnsupportedOperationCommands())
     commands.push_back(Refused(definition));
   return commands;

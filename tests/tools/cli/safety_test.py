@@ -26,6 +26,15 @@ CHANGES = {
     'quorum add': '2@localhost:1', 'quorum begin': '--config NODE',
     'quorum recover': '--config NODE', 'quorum remove': '1',
     'quorum replace': '1', 'quorum transfer-leader': '1',
+    'quota delete': 'user=u', 'quota set': 'user=v request_percentage=1',
+    'security acl create': '--allow User:v --producer --topic t',
+    'security acl delete': '--allow User:u',
+    'security authorization observe': '', 'security authorization off': '',
+    'security authorization on': '', 'security role add': 'r User:v',
+    'security role delete': 'r', 'security role remove': 'r User:u',
+    'security token create': 'u --keys keys', 'security token init': 'keys2',
+    'security user alter': 'u --iterations 5000', 'security user create': 'v',
+    'security user delete': 'u',
     'security certs init': 'ca2',
     'security certs issue node': f'node --ca ca --host a --cluster-id '
                                  f'{programs.CLUSTER_ID}',
@@ -42,6 +51,10 @@ def setUpModule():
         '; : | barnabas produce t --transactional-id id'
         '; barnabas consume t -g g -e; echo t,0,1 > offsets.csv; '
         f'barnabas context create spare; {programs.CERTS} init ca')
+    for command in ('user create u', 'role add r User:u', 'token init keys',
+                    'acl create --allow User:u --producer --topic t'):
+        run(f'barnabas security {command}')
+    run('barnabas quota set user=u request_percentage=1')
 
 
 def commands_with_dry_run(path=''):
@@ -59,6 +72,7 @@ def state():
     files = {path: path.is_file() and hashlib.sha256(path.read_bytes()).digest()
              for path in pathlib.Path().rglob('*')
              if path.parts[0] not in ('data', 'bin')}
+    # `topic list` has the metadata version, which each change of a rule raises.
     return (files, ask('topic list'), ask('broker list')['brokers'][0]['state'],
             ask('topic offsets t'), ask('group offsets export g'),
             ask('config describe topic/t'))

@@ -34,20 +34,28 @@ absl::Status ErrorOf(const v1::PollResponse& response) {
 // Sends one poll after the other on a connection.
 class LongPolls::Call {
  public:
-  Call(LongPolls* all, std::shared_ptr<grpc::Channel> channel)
-      : all_(all), stub_(v1::Consumer::NewStub(std::move(channel))) {
+  Call(LongPolls* all, std::shared_ptr<rpc::ChannelPool> pool)
+      : all_(all),
+        pool_(std::move(pool)),
+        stub_(v1::Consumer::NewStub(pool_->Get(all->options_.endpoint))) {
     request_.mutable_topic()->set_name(all->options_.topic);
     request_.mutable_begin()->set_end(true);
     request_.set_lane(v1::LANE_ENCODED);
   }
 
   void Begin() {
+    const auto header = pool_->HeaderFor(all_->options_.endpoint);
+    if (!header.ok()) {
+      all_->OnAnswer(/*first=*/false, header.status());
+      return;
+    }
     grpc::ClientContext* context = nullptr;
     {
       absl::MutexLock lock(&mutex_);
       context_.emplace();
       context_->set_deadline(gpr_time_from_millis(kDeadlineMs, GPR_TIMESPAN));
       context_->set_wait_for_ready(true);
+      header->AddTo(&*context_);
       if (cancelled_) context_->TryCancel();
       context = &*context_;
     }
@@ -72,6 +80,7 @@ class LongPolls::Call {
   }
 
   LongPolls* const all_;
+  const std::shared_ptr<rpc::ChannelPool> pool_;
   const std::unique_ptr<v1::Consumer::Stub> stub_;
   v1::PollRequest request_;
   v1::PollResponse response_;
@@ -92,8 +101,7 @@ absl::Status LongPolls::Start() {
     if (i % kPollsPerConnection == 0) {
       ASSIGN_OR_RETURN(pool, client::OpenChannels(options_.client));
     }
-    calls_.push_back(
-        std::make_unique<Call>(this, pool->Get(options_.endpoint)));
+    calls_.push_back(std::make_unique<Call>(this, pool));
   }
   {
     absl::MutexLock lock(&mutex_);

@@ -55,8 +55,12 @@ constexpr char kKafka[] =
       cluster id, broker decommission N
   kafka-transactions.sh list, describe, abort
       txn list, txn describe ID, txn abort ID
-  kafka-acls.sh
-    * security acl
+  kafka-acls.sh --add --allow-principal User:u --producer --topic t
+      security acl create --allow User:u --producer --topic t
+  kafka-acls.sh --list, --remove
+      security acl list, security acl delete
+  kafka-configs.sh --alter --entity-type users --entity-name u
+      security user create u, quota set user=u producer_byte_rate=1MiB
   kafka-broker-api-versions.sh
       version
   kafka-producer-perf-test.sh --num-records --record-size --throughput -1
@@ -155,7 +159,7 @@ constexpr char kExitCodes[] =
     3  the cluster could not be reached, or the deadline has passed
     4  not found, if a single item was requested
     5  conflict: the item exists already, or has another version or state
-    6  permission denied, or TLS prevents the connection
+    6  permission denied, login failed, or TLS prevents the connection
     7  condition not met: cluster health, quorum transfer-leader,
        group lag --fail-above
     8  unknown result: the request was sent, but there was no response

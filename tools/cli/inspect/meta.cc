@@ -17,6 +17,7 @@
 #include "tools/cli/frame/session.h"
 #include "tools/cli/frame/values.h"
 #include "tools/cli/inspect/commands.h"
+#include "tools/cli/inspect/secrets.h"
 
 namespace barnabas::cli {
 namespace {
@@ -50,7 +51,8 @@ class MetaListing {
   }
 
   void AddEntry(int64_t offset, int32_t term,
-                const internal::v1::MetadataEntry& entry) {
+                internal::v1::MetadataEntry entry) {
+    ClearSecrets(&entry);
     Tree item = Tree::Object();
     item.Add("offset", Tree::Text(absl::StrCat(offset)))
         .Add("term", Tree::Number(term))
@@ -224,6 +226,7 @@ Command InspectMeta() {
                   .summary = "Show a controller's metadata log and snapshots"};
   command.details =
       "DIR is the data directory of a controller, which may be running.\n"
+      "The salts and keys of passwords are shown as empty.\n"
       "Example: barnabas inspect meta /var/lib/barnabas -n 20";
   command.flags = {{.names = "--from",
                     .value = "OFFSET",

@@ -16,6 +16,7 @@
 #include "tools/cli/frame/session.h"
 #include "tools/cli/frame/values.h"
 #include "tools/cli/inspect/commands.h"
+#include "tools/cli/inspect/secrets.h"
 
 namespace barnabas::cli {
 namespace {
@@ -145,6 +146,14 @@ class Listing {
   Tree tree_;
 };
 
+// The path does not show whether a file is a copy of a metadata log.
+bool HasSecrets(std::string_view value) {
+  const google::protobuf::LogSilencer other_formats;
+  internal::v1::MetadataEntry entry;
+  return entry.ParseFromArray(value.data(), static_cast<int>(value.size())) &&
+         ClearSecrets(&entry);
+}
+
 absl::Status ListRecords(const log::SegmentInspection& segment,
                          const log::InspectedBatch& batch, Listing* listing) {
   ASSIGN_OR_RETURN(const std::string bytes, segment.BytesOf(batch));
@@ -154,6 +163,8 @@ absl::Status ListRecords(const log::SegmentInspection& segment,
   while (true) {
     ASSIGN_OR_RETURN(const bool more, reader.Next(&record));
     if (!more) return absl::OkStatus();
+    if (HasSecrets(record.value.value_or("")))
+      record.value = "(metadata with secrets: barnabas inspect meta DIR)";
     listing->Add(record);
   }
 }

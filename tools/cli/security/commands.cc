@@ -7,16 +7,11 @@ Command SecurityCommands() {
                 .summary = "Create and inspect certificates for TLS"};
   certs.details = "For an introduction, see: barnabas help tls";
   certs.children = {CertsInit(), CertsIssue(), CertsInspect()};
-  Command security{.name = "security", .summary = "Manage certificates"};
-  security.children = {certs};
-  for (const char* name : {"user", "token", "acl", "role"}) {
-    security.children.push_back(
-        {.name = name,
-         .summary = "Not supported yet",
-         .refused =
-             "limit access with client certificates: barnabas help tls"});
-  }
-  return security;
+  return {.name = "security",
+          .summary = "Manage certificates, users and access rules",
+          .children = {SecurityWhoAmI(), SecurityStatus(), SecurityCan(),
+                       AuthorizationCommands(), AclCommands(), UserCommands(),
+                       RoleCommands(), TokenCommands(), certs}};
 }
 
 }  // namespace barnabas::cli

@@ -9,6 +9,15 @@ namespace barnabas::cli {
 // All subcommands.
 Command SecurityCommands();
 
+Command SecurityWhoAmI();
+Command SecurityStatus();
+Command SecurityCan();
+Command AuthorizationCommands();
+Command AclCommands();
+Command AclSuggest();
+Command UserCommands();
+Command RoleCommands();
+Command TokenCommands();
 Command CertsInit();
 Command CertsIssue();
 Command CertsInspect();

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "metadata/access/principal.h"
 #include "proto/types/error.h"
 #include "proto/types/status_macros.h"
 #include "proto/types/uuid.h"
@@ -13,6 +14,7 @@
 #include "tools/cli/frame/exit_code.h"
 #include "tools/cli/frame/session.h"
 #include "tools/cli/frame/values.h"
+#include "tools/cli/security/acl_flags.h"
 #include "tools/cli/security/certificate_table.h"
 #include "tools/cli/security/commands.h"
 
@@ -187,6 +189,7 @@ absl::Status RunIssueNode(Session& session, const IssueFlags& flags) {
 }
 
 absl::Status RunIssueUser(Session& session, const IssueFlags& flags) {
+  RETURN_IF_ERROR(AsUsageError(access::CheckCredentialName(flags.name)));
   ASSIGN_OR_RETURN(auto request, RequestOf(session, flags));
   request.name = flags.name;
   request.for_clients = true;

@@ -1,0 +1,197 @@
+"""The commands `security` and `quota`, with a real cluster."""
+
+import base64
+import hashlib
+import json
+import os
+import pathlib
+import shlex
+from typing import Any
+
+import programs
+from harness.commands import ask, run
+
+SECURITY = 'barnabas security'
+ACL = f'{SECURITY} acl'
+QUOTA = 'barnabas quota'
+
+
+def setUpModule() -> None:
+    os.umask(0o077)
+    broker = programs.start_cluster()
+    run(f'set -e; {SECURITY} user create ops > ops; '
+        f'{SECURITY} role add admin User:ops; '
+        f'barnabas context create ops --use -b {broker["endpoint"]} '
+        f'--user ops --password-file ops; {SECURITY} authorization on')
+
+
+def acls(flags: str) -> Any:
+    return ask(f'security acl list {flags}')['acls']
+
+
+def new_user(name: str) -> str:
+    """Returns the flags with which it logs in."""
+    run(f'{SECURITY} user create {name} > {name}')
+    return f'--user {name} --password-file {name}'
+
+
+class AclTest(programs.ProgramTest):
+
+    def test_the_hints_work_as_printed(self) -> None:
+        for resource in ('cluster', "group/it's #1", 'group/-g', 'group/a*',
+                         'transactional-id/[a,b]', 'user/u'):
+            with self.subTest(resource):
+                can = (f"{SECURITY} can 'User:CN=a b,O=c' describe "
+                       f'{shlex.quote(resource)} -o json')
+                refused = run(can, check=False)
+                self.assertEqual(6, refused.returncode)
+                allow = json.loads(refused.stdout)['hint']
+                run(f'{allow} && {allow.replace("--allow", "--deny")}')
+                run(json.loads(run(can, check=False).stdout)['hint'])
+                self.assertEqual('PATTERN_TYPE_LITERAL',
+                                 json.loads(run(can).stdout)['acl']['pattern'])
+
+    def test_complete_flags_delete_only_their_acl(self) -> None:
+        flags = '--allow User:d --operation read --topic d'
+        run(f"{ACL} create {flags} --topic 'd*' --host '*' --host ::1")
+        run(f'{ACL} delete {flags}')
+        self.assertEqual(3, len(acls('--principal User:d')))
+        self.assertEqual(2, len(acls('--topic d2 --match')))
+        self.assert_fails(f'{ACL} delete {flags}', 4)
+        run(f'{ACL} delete {flags} --if-exists')
+        self.assert_fails(f'{ACL} delete --principal User:d', 2, '--yes')
+        run(f'{ACL} delete --principal User:d --yes')
+        self.assertEqual([], acls('--principal User:d'))
+
+    def test_files_in_each_form_and_encoding(self) -> None:
+        lines = '# Shop\n\n--allow "User:Zoë" --consumer --topic=f*  # why\n'
+        run(f'{ACL} create --file -', feed=lines)
+        listed = f'{ACL} list --allow User:Zoë -o '
+        for text, encoding in ((lines, 'utf-16'),
+                               (run(listed + 'json').stdout, 'utf-8-sig'),
+                               (run(listed + 'jsonl').stdout, 'utf-8')):
+            pathlib.Path('acls').write_text(text, encoding, newline='\r\n')
+            self.assertEqual(2, run(f'{ACL} create --file acls').stdout.count(
+                'already exists'))
+
+    def test_a_fault_in_a_file_is_named_and_creates_nothing(self) -> None:
+        start = '--allow User:faulty --producer --topic'
+        for rest, cause in (('', 'needs a value'), ("'a", 'not closed'),
+                            ('\u201ca\u201d', 'typographic'),
+                            ('a --host example.org', 'not an IP address'),
+                            ('a --group g', '--producer needs')):
+            self.assert_failed(
+                run(f'{ACL} create --file -', check=False,
+                    feed=f'{start} a\n{start} {rest}'), 2, 'line 2', cause)
+        self.assertEqual([], acls('--principal User:faulty'))
+
+    def test_more_acls_than_a_call_and_a_page_hold(self) -> None:
+        run(f'{ACL} create --file -', feed=''.join(
+            f'--allow User:u{number} --operation read --topic many\n'
+            for number in range(5001)))
+        self.assertEqual(5001, len(acls('--topic many')))
+        run(f'{ACL} delete --topic many --yes')
+        self.assertEqual([], acls('--topic many'))
+
+    def test_a_reader_can_describe_its_topic_and_group(self) -> None:
+        reader = new_user('reader')
+        run('barnabas topic create hidden && seq 3 | barnabas produce own && '
+            f'{ACL} create --allow User:reader --consumer --topic own --group g'
+            f' && barnabas consume own -g g -o start -e {reader}')
+        for command in ('topic list', 'topic list -d', 'topic describe own -a',
+                        'topic offsets own', 'group describe g', 'group lag g'):
+            done = run(f'barnabas {command} {reader}')
+            self.assertGreater(len(done.stdout.splitlines()), 1, command)
+            self.assertNotIn('hidden', done.stdout)
+            self.assertNotRegex(done.stderr, 'warning|may not')
+        self.assert_fails(f'{ACL} suggest {reader}', 6, 'describe cluster')
+
+
+class IdentityTest(programs.ProgramTest):
+
+    def test_the_life_of_a_user(self) -> None:
+        pathlib.Path('saved').write_text('sésame\r\n', 'utf-16')
+        pathlib.Path('plain').write_text('sésame', 'utf-8')
+        run('barnabas --user ops --password-file ops security user create eva '
+            '--password-file saved')
+        whoami = f'{SECURITY} whoami -o name --user eva --password-file '
+        self.assert_fails(f'{SECURITY} user create eva', 5)
+        self.assertIn('already exists', run(
+            f'{SECURITY} user create eva --if-not-exists').stdout)
+        for file in ('plain', 'saved'):
+            self.assertEqual('User:eva\n', run(whoami + file).stdout)
+        pathlib.Path('new').write_text(
+            ask('security user alter eva')['results'][0]['password'])
+        run(whoami + 'new')
+        run(f'{SECURITY} user delete eva --yes')
+        self.assert_fails(f'{SECURITY} user alter eva', 4)
+
+    def test_the_own_password_does_not_become_the_new_one(self) -> None:
+        self.assert_fails(
+            f'{SECURITY} user create x --user ops --password-file ops', 2,
+            'names the new password')
+
+    def test_roles(self) -> None:
+        run(f'{SECURITY} role add team User:a Group:b && '
+            f'{SECURITY} role remove team User:a')
+        self.assert_fails(f'{SECURITY} role remove team User:a', 4)
+        self.assertEqual([{'role': 'team', 'member': 'Group:b'}],
+                         ask('security role list team')['roles'])
+        run(f'{SECURITY} role delete team --yes')
+        self.assert_fails(f'{SECURITY} role delete team --yes', 4)
+        self.assertEqual(['User:ops'], ask('security status')['administrators'])
+
+    def test_a_signing_key_is_private_and_never_replaced(self) -> None:
+        run(f'umask 022; {SECURITY} token init keys')
+        self.assertEqual(0o600, os.stat('keys/signing.key').st_mode & 0o777)
+        self.assert_fails(f'{SECURITY} token init keys', 5)
+        token = run(f'{SECURITY} token create a --keys keys --group b').stdout
+        claims = json.loads(
+            base64.urlsafe_b64decode(token.split('.')[1] + '=='))
+        self.assertEqual(('a', ['b'], 3600), (
+            claims['sub'], claims['groups'], claims['exp'] - claims['iat']))
+
+    def test_no_certificate_has_a_reserved_name(self) -> None:
+        run(f'{programs.CERTS} init ca')
+        for name in ('*', 'ANONYMOUS', 'a\tb'):
+            self.assert_fails(f"{programs.CERTS} issue user '{name}' u --ca ca",
+                              2, 'the name')
+
+    def test_no_dump_shows_a_verifier(self) -> None:
+        secret = hashlib.sha256().hexdigest()[:32]
+        encoded = base64.b64encode(secret.encode()).decode()
+        run(['barnabas', 'rpc', 'AlterUsers', '-d', json.dumps({'changes': [{
+            'name': 'dumped', 'verifiers': [{
+                'mechanism': 1, 'iterations': 4096, 'salt': encoded,
+                'storedKey': encoded, 'serverKey': encoded}]}]})])
+        data = 'data/controller-1/data'
+        shown = run(f'barnabas inspect meta {data} -o jsonl && barnabas '
+                    f'inspect segment --records {data}/*/*.log').stdout
+        self.assertTrue('"dumped"' in shown)
+        self.assertNotRegex(shown, f'{secret}|"(salt|[a-z]+Key)":"[^"]')
+
+
+class QuotaTest(programs.ProgramTest):
+
+    def test_a_listed_entity_can_be_deleted(self) -> None:
+        run(f"{QUOTA} set user=CN=a,O=b 'client-id=<default>' "
+            'producer_byte_rate=1MiB/s request_percentage=0.5')
+        entity = shlex.quote(run(f'{QUOTA} list -o name').stdout.strip())
+        run(f'{QUOTA} delete {entity} request_percentage')
+        self.assertEqual(
+            [{'entity': {'user': 'CN=a,O=b', 'defaultClient': True},
+              'values': [{'key': 'producer_byte_rate', 'value': 2**20}]}],
+            ask('quota list user=CN=a,O=b')['quotas'])
+        run(f'{QUOTA} delete {entity}')
+        self.assert_fails(f'{QUOTA} delete {entity}', 4)
+
+    def test_mistakes_are_named(self) -> None:
+        for words, cause in (('user=User:a x=1', 'not a principal'),
+                             ('user= x=1', 'names nobody'),
+                             ('user=a x=1', 'no quota x'),
+                             ('user=a producer_byte_rate=0', 'cannot be 0')):
+            self.assert_fails(f'{QUOTA} set {words}', 2, cause)
+
+
+if __name__ == '__main__':
+    programs.main()
