@@ -190,7 +190,9 @@ class AccessTest(KafkaTest):
         self.assertFalse(is_served(connection))
         for mechanism in ('PLAIN', 'GSSAPI'):
             connection = self.connect(certificate=True)
-            connection.call('SaslHandshake', mechanism=mechanism)
+            self.assertCountEqual(
+                [*WITH_PASSWORD, 'OAUTHBEARER'], connection.call(
+                    'SaslHandshake', mechanism=mechanism).mechanisms)
             self.assertFalse(is_served(connection))
 
     def test_a_step_in_the_wrong_state_ends_the_connection(self) -> None:

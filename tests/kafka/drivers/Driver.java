@@ -105,6 +105,9 @@ public final class Driver implements ConsumerRebalanceListener {
       settings.put("sasl.oauthbearer.token.endpoint.url", url);
       settings.put("sasl.login.callback.handler.class",
           prefix + "oauthbearer.OAuthBearerLoginCallbackHandler");
+      // The default validator needs a further library.
+      settings.put("sasl.oauthbearer.jwt.validator.class",
+          prefix + "oauthbearer.ClientJwtValidator");
     }
   }
 
