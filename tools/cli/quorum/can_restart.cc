@@ -106,6 +106,11 @@ absl::Status RunVoterCanRestart(Session& session,
     if (obstacle.ok() && obstacle->empty()) return Answer::kYes;
     return question.controllers < 3 ? Answer::kNever : Answer::kNotYet;
   }));
+  if (absl::IsUnauthenticated(obstacle.status()) && flags.config.empty()) {
+    return WithHint(obstacle.status(),
+                    "this command calls the controllers, which take only "
+                    "certificates; use one, or --node-file FILE");
+  }
   RETURN_IF_ERROR(obstacle.status());
   const std::string message = obstacle->empty()
                                   ? "can be restarted"

@@ -163,6 +163,11 @@ absl::Status RunReplace(Session& session, const ReplaceFlags& flags) {
                    session.world().dialing.node(access.options, endpoint));
   const absl::StatusOr<v1::DescribeQuorumResponse> joiner =
       node->DescribeQuorum();
+  if (client::IsAccessRefusal(joiner.status())) {
+    return WithHint(
+        WithPrefix(joiner.status(), "nothing was changed: " + endpoint),
+        "run the command as a node, with --config FILE");
+  }
   if (!joiner.ok()) {
     return MakeError(
         ErrorCode::kControllerNotAvailable,
