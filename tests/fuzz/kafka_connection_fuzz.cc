@@ -8,6 +8,7 @@
 #include <glog/logging.h>
 
 #include <array>
+#include <bit>
 #include <deque>
 #include <string>
 #include <string_view>
@@ -18,6 +19,7 @@
 #include "broker/kafka/api/group_apis.h"
 #include "broker/kafka/api/record_apis.h"
 #include "metadata/image/features.h"
+#include "proto/kafka/security_messages.h"
 #include "proto/kafka/transaction_messages.h"
 #include "proto/types/offsets_topic.h"
 #include "tests/broker/kafka/simulated_listener.h"
@@ -89,6 +91,8 @@ class Filler {
       const size_t choice = Byte() % (std::size(kUsual) + 1);
       value = choice < std::size(kUsual) ? static_cast<T>(kUsual[choice])
                                          : input_->Number<T>();
+    } else if constexpr (std::is_same_v<T, double>) {
+      value = std::bit_cast<double>(input_->Number<uint64_t>());
     } else if constexpr (std::is_same_v<T, Uuid>) {
       value = Byte() % 2 == 0 ? image::TestId(1 + Byte() % 3) : Uuid();
     } else if constexpr (std::is_same_v<T, std::string>) {
@@ -232,7 +236,7 @@ constexpr void (*kSenders[])(FuzzInput&, Client&) = {
     SENDER(ListConfigResources),
 };
 // Their actions follow all others, so that the corpus keeps its meaning.
-constexpr void (*kTransactionSenders[])(FuzzInput&, Client&) = {
+constexpr void (*kLaterSenders[])(FuzzInput&, Client&) = {
     SENDER(AddPartitionsToTxn),
     SENDER(AddOffsetsToTxn),
     SENDER(EndTxn),
@@ -241,6 +245,11 @@ constexpr void (*kTransactionSenders[])(FuzzInput&, Client&) = {
     SENDER(DescribeProducers),
     SENDER(DescribeTransactions),
     SENDER(ListTransactions),
+    SENDER(SaslAuthenticate),
+    SENDER(DescribeClientQuotas),
+    SENDER(AlterClientQuotas),
+    SENDER(DescribeUserScramCredentials),
+    SENDER(AlterUserScramCredentials),
 };
 #undef SENDER
 
@@ -263,7 +272,9 @@ void RunConnections(FuzzInput input) {
   const auto setup = input.Number<uint8_t>();
   broker::CopyingCluster cluster(
       /*seed=*/1, /*brokers=*/1, {},
-      setup % 8 >= 4 ? image::kTransactionsLevel : image::kKafkaLevel);
+      setup % 16 >= 8  ? image::kAccessLevel
+      : setup % 8 >= 4 ? image::kTransactionsLevel
+                       : image::kKafkaLevel);
   broker::SimulatedListener listener(&cluster, 1);
   // The 50 partitions of the groups take most of the time of an input.
   if (setup % 2 == 1) {
@@ -285,10 +296,9 @@ void RunConnections(FuzzInput input) {
     Client& client = clients[choice / 128];
     broker::SimulatedPeer& peer = *client.peer;
     constexpr size_t kOthers = std::size(kSenders) + 5;
-    const size_t action =
-        choice % 128 % (kOthers + std::size(kTransactionSenders));
+    const size_t action = choice % 128 % (kOthers + std::size(kLaterSenders));
     if (action >= kOthers) {
-      kTransactionSenders[action - kOthers](input, client);
+      kLaterSenders[action - kOthers](input, client);
     } else if (action < std::size(kSenders)) {
       kSenders[action](input, client);
     } else if (action == std::size(kSenders)) {
