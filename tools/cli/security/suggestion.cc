@@ -6,7 +6,6 @@
 
 #include "metadata/access/caller.h"
 #include "metadata/access/principal.h"
-#include "proto/types/offsets_topic.h"
 #include "re2/re2.h"
 
 namespace barnabas::cli {
@@ -75,18 +74,6 @@ void RemoveImplied(Suggestion* suggestion) {
   });
 }
 
-// A member of the C++ client begins to watch the leaders of this topic when it
-// connects, to notice a new coordinator while the former one is silent.
-void AddCoordinatorWatch(const v1::Denial& denial, Suggestion* suggestion) {
-  if (denial.resource_type() != v1::RESOURCE_TYPE_GROUP ||
-      denial.operation() != v1::OPERATION_READ ||
-      !denial.call().starts_with("Groups/"))
-    return;
-  suggestion->acls[{denial.principal(), v1::RESOURCE_TYPE_TOPIC, false,
-                    kOffsetsTopic, v1::OPERATION_DESCRIBE}] = {
-      denial, "members watch it to follow their coordinator"};
-}
-
 // Kafka Streams reads the changelog that it writes only when it restores its
 // state. The name of that topic begins with the group of the application.
 void AddRestoring(Suggestion* suggestion) {
@@ -132,7 +119,6 @@ Suggestion PlanSuggestion(const std::vector<v1::Denial>& denials) {
                                     .insert({acl, {denial, remark}});
     v1::Denial& sum = entry->second.denial;
     if (!added) sum.set_count(sum.count() + denial.count());
-    if (!skipped) AddCoordinatorWatch(denial, &suggestion);
   }
   AddRestoring(&suggestion);
   RemoveImplied(&suggestion);
