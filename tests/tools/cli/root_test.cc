@@ -598,6 +598,7 @@ TEST_F(RootTest, EveryChangeImplementsOrRefusesEachFlagThatLimitsIt) {
     for (const Argument& argument : command.arguments) {
       if (argument.min == 0) continue;
       words.push_back(argument.name.substr(0, 6) == "broker" ? "broker" : "1");
+      if (argument.name == "PRINCIPAL") words.back() = "User:1";
     }
     std::vector<std::pair<Words, std::string>> refused = {
         {{"--filter", "NAME=a"}, "has no --filter"},
