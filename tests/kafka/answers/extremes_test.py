@@ -46,8 +46,9 @@ class Sample:
         if api == 'ConsumerGroupHeartbeat':
             self._values['member_id'] = 'm'
         if api.endswith('ClientQuotas'):
+            # With a null name, this quota applies to the test itself.
             self._values |= {'entity_type': 'user', 'entity_name': group,
-                             'key': 'producer_byte_rate', 'value': 1}
+                             'key': 'producer_byte_rate', 'value': 10**12}
         if api == 'Produce':
             self._values['transactional_id'] = None
         if api == 'CreateTopics':
