@@ -38,7 +38,6 @@ absl::StatusOr<std::unique_ptr<AccessPlane>> AccessPlane::Start(
         plane->authenticator_,
         Authenticator::Start({config.authentication(), config.cluster().id(),
                               context.clock, current_rules, deps.registry}));
-    plane->loop_.PostAlways([self = plane.get()] { self->ReviewRepeatedly(); });
   }
   for (size_t i = 0; i < access::kQuotaKeys.size(); ++i) {
     deps.registry->AddCounterFunction(
@@ -50,6 +49,7 @@ absl::StatusOr<std::unique_ptr<AccessPlane>> AccessPlane::Start(
         });
   }
   RETURN_IF_ERROR(deps.metadata->Watch(plane.get()).status());
+  plane->loop_.PostAlways([self = plane.get()] { self->ReviewRepeatedly(); });
   return plane;
 }
 
@@ -131,6 +131,7 @@ void AccessPlane::Review() {
   const image::ClusterImage image = deps_.context->table->image();
   if (image::HasAccessRules(image)) deps_.relay->UsePeerListeners();
   const auto rules = image.rules().shared_from_this();
+  if (authenticator_ == nullptr && reviewed_ == rules) return;
   deps_.context->streams->Review(*rules, deps_.context->clock->WallMs(),
                                  std::exchange(reviewed_, rules) != rules);
 }

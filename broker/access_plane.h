@@ -2,8 +2,9 @@
 // decisions.
 //
 // Its loop runs the calls that have waited for a login or a quota. It also
-// reviews the open streams when the rules change, and twice a second if
-// credentials can expire. BrokerProcess creates it.
+// reviews the open streams when the rules change, and twice a second, because
+// credentials expire and a slow disk delays the notice of a change.
+// BrokerProcess creates it.
 #ifndef BARNABAS_BROKER_ACCESS_PLANE_H_
 #define BARNABAS_BROKER_ACCESS_PLANE_H_
 

@@ -1,6 +1,7 @@
 #include "broker/kafka/errors.h"
 
 #include "absl/strings/str_cat.h"
+#include "metadata/access/authorizer.h"
 #include "proto/types/error.h"
 #include "proto/types/text.h"
 
@@ -160,6 +161,15 @@ kafka::Error KafkaErrorOf(ErrorCode code, const kafka::Api& api,
     case ErrorCode::kUnauthenticated:
     case ErrorCode::kPermissionDenied:
       return Error::kClusterAuthorizationFailed;
+    case ErrorCode::kTopicPermissionDenied:
+      return Error::kTopicAuthorizationFailed;
+    case ErrorCode::kCredentialsExpired:
+    case ErrorCode::kQuotaExceeded:
+      return Temporary(kind, Error::kRequestTimedOut);
+    case ErrorCode::kUnknownUser:
+      return Error::kResourceNotFound;
+    case ErrorCode::kUserAlreadyExists:
+      return Error::kDuplicateResource;
 
     case ErrorCode::kNotCoordinator:
       return Error::kNotCoordinator;
@@ -247,6 +257,16 @@ std::optional<std::string> KafkaMessageOf(const absl::Status& status) {
   const std::string text =
       absl::StrCat(status.message(), hint.empty() ? "" : "; next: ", hint);
   return ToUtf8(text.substr(0, kErrorMessageBytesMax));
+}
+
+kafka::Error KafkaErrorOf(const absl::Status& status, const kafka::Api& api,
+                          kafka::Version version, bool by_id) {
+  const std::optional<v1::ResourceType> refused = access::RefusedTypeOf(status);
+  if (refused == v1::RESOURCE_TYPE_GROUP)
+    return Error::kGroupAuthorizationFailed;
+  if (refused == v1::RESOURCE_TYPE_TRANSACTIONAL_ID)
+    return Error::kTransactionalIdAuthorizationFailed;
+  return KafkaErrorOf(CodeOf(status), api, version, by_id);
 }
 
 }  // namespace barnabas::broker

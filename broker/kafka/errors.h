@@ -18,6 +18,9 @@ namespace barnabas::broker {
 // `by_id` says that the request has named the topic by its id.
 kafka::Error KafkaErrorOf(ErrorCode code, const kafka::Api& api,
                           kafka::Version version, bool by_id);
+// The same, but a refusal gets the code of its type of resource.
+kafka::Error KafkaErrorOf(const absl::Status& status, const kafka::Api& api,
+                          kafka::Version version, bool by_id);
 
 // Returns message and hint as one text that fits every version, or null for OK.
 std::optional<std::string> KafkaMessageOf(const absl::Status& status);

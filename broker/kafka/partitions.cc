@@ -11,12 +11,14 @@
 namespace barnabas::broker {
 
 absl::StatusOr<const image::TopicState*> FindKafkaTopic(
-    const KafkaCall& call, const image::ClusterImage& image,
-    const std::string& name, const Uuid& id) {
+    const KafkaCall& call, v1::Operation operation,
+    const image::ClusterImage& image, const std::string& name, const Uuid& id) {
   const bool by_id = name.empty() && !id.IsNil();
-  if (const image::TopicState* topic =
-          by_id ? image.FindTopic(id) : image.FindTopic(name))
+  if (const image::TopicState* topic = KnownTopicOf(image, name, id)) {
+    RETURN_IF_ERROR((by_id ? access::CheckUnnamed : access::Check)(
+        image.rules(), call.caller(), operation, access::Topic(topic->name)));
     return topic;
+  }
   if (name.empty() && !by_id)
     return MakeError(ErrorCode::kUnknownTopic, "the request names no topic",
                      "set the name of the topic");
@@ -25,7 +27,7 @@ absl::StatusOr<const image::TopicState*> FindKafkaTopic(
   reference.set_name(
       ToUtf8(std::string_view(name).substr(0, kTopicNameLengthMax + 1)));
   if (by_id) reference.set_id(id.ToString());
-  return FindTopic(call.caller(), image, reference);
+  return FindTopic(call.caller(), operation, image, reference);
 }
 
 absl::StatusOr<std::shared_ptr<Partition>> FindKafkaPartition(

@@ -11,6 +11,7 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "broker/access/topic_lookup.h"
 #include "broker/kafka/call.h"
 #include "metadata/image/cluster_image.h"
 #include "proto/kafka/record_messages.h"
@@ -23,8 +24,15 @@ inline constexpr int32_t kAllTopicOperations = 0b1101'1111'1000;
 
 // Uses `id` if `name` is empty and `id` is not nil.
 absl::StatusOr<const image::TopicState*> FindKafkaTopic(
-    const KafkaCall& call, const image::ClusterImage& image,
-    const std::string& name, const Uuid& id = {});
+    const KafkaCall& call, v1::Operation operation,
+    const image::ClusterImage& image, const std::string& name,
+    const Uuid& id = {});
+// The same without a check, for a caller whose right is checked. May be null.
+inline const image::TopicState* KnownTopicOf(const image::ClusterImage& image,
+                                             const std::string& name,
+                                             const Uuid& id = {}) {
+  return name.empty() ? image.FindTopic(id) : image.FindTopic(name);
+}
 
 // Returns the partition if `topic` was found and this broker has a replica.
 absl::StatusOr<std::shared_ptr<Partition>> FindKafkaPartition(

@@ -152,7 +152,9 @@ void ActiveController::On(const Request& event, const Instant& now,
     effects.replies.push_back(Reply{event.id, offset.status()});
     return;
   }
-  if (!event.caller.call.empty() && image::HasAccessRules(latest_)) {
+  // Raft creates the entry of a change of voters itself, so it has no origin.
+  if (!event.caller.call.empty() && image::HasAccessRules(latest_) &&
+      !std::holds_alternative<internal::v1::VotersRecord>(event.request)) {
     for (size_t i = earlier_appends; i < effects.appends.size(); ++i) {
       auto* const origin = effects.appends[i].entry.mutable_origin();
       origin->set_principal(event.caller.principal);

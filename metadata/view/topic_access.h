@@ -11,6 +11,7 @@
 #include "barnabas/v1/config_admin.pb.h"
 #include "metadata/access/authorizer.h"
 #include "metadata/image/cluster_image.h"
+#include "proto/types/offsets_topic.h"
 
 namespace barnabas::view {
 
@@ -28,6 +29,12 @@ access::Resource ResourceOf(const v1::ConfigScope& scope);
 std::string WithoutHiddenTopics(const image::ClusterImage& image,
                                 const access::Identity& who,
                                 std::string_view text);
+
+// Members of groups find their coordinator by the leaders of this topic.
+// Discovery therefore shows them to every caller who names it.
+inline bool HasPublicLeaders(std::string_view topic) {
+  return topic == kOffsetsTopic;
+}
 
 }  // namespace barnabas::view
 

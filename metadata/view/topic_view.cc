@@ -88,7 +88,10 @@ absl::Status DescribeNamed(const image::ClusterImage& image,
   }
   for (int i = static_cast<int>(first); i < request.topics_size(); ++i) {
     const absl::Status allowed =
-        CheckTopic(image, caller, v1::OPERATION_DESCRIBE, request.topics(i));
+        HasPublicLeaders(request.topics(i).name())
+            ? absl::OkStatus()
+            : CheckTopic(image, caller, v1::OPERATION_DESCRIBE,
+                         request.topics(i));
     const auto topic =
         allowed.ok() ? ResolveTopic(image, request.topics(i)) : allowed;
     if (!page.TryAdd(topic.ok() ? (*topic)->partitions.size() : 0)) {

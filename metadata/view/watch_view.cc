@@ -5,6 +5,7 @@
 #include "metadata/access/authorizer.h"
 #include "metadata/image/topic_state.h"
 #include "metadata/view/cluster_view.h"
+#include "metadata/view/topic_access.h"
 #include "metadata/view/topic_view.h"
 #include "proto/types/ids.h"
 #include "proto/types/topic_partition.h"
@@ -15,6 +16,7 @@ namespace {
 
 bool Wants(const image::ClusterImage& image, const WatchOptions& options,
            const std::string& name) {
+  if (HasPublicLeaders(name) && options.topics.contains(name)) return true;
   return (options.topics.empty() || options.topics.count(name) != 0) &&
          access::MaySee(image.rules(), options.caller, access::Topic(name));
 }

@@ -20,6 +20,7 @@
 #include "broker/kafka/api/admin_apis.h"
 #include "broker/kafka/api/forwarded_items.h"
 #include "broker/kafka/api/setting_names.h"
+#include "broker/kafka/rights.h"
 #include "metadata/config/effective.h"
 #include "metadata/view/setting_scope.h"
 #include "proto/types/status_macros.h"
@@ -172,6 +173,8 @@ class AlterConfigsCall final
     ASSIGN_OR_RETURN(const std::optional<v1::ConfigScope> scope,
                      ScopeOfResource(type, name));
     if (!scope.has_value()) {
+      RETURN_IF_ERROR(Authorize(*call_, v1::OPERATION_ALTER_CONFIGS,
+                                GuardedResourceOf(type, name)));
       RETURN_IF_ERROR(CheckOnlyDeletes(resource));
       return MakeError(ErrorCode::kNothingToChange, "it has no settings");
     }

@@ -9,6 +9,7 @@
 #include "barnabas/v1/cluster_admin.pb.h"
 #include "broker/kafka/api/admin_apis.h"
 #include "broker/kafka/api/forwarded_items.h"
+#include "broker/kafka/rights.h"
 #include "proto/types/status_macros.h"
 
 namespace barnabas::broker {
@@ -93,6 +94,9 @@ class ReassignmentCall final
 void ServeAlterPartitionReassignments(
     const KafkaCallPtr& call,
     kafka::AlterPartitionReassignmentsRequest request) {
+  if (RefusesCluster<kafka::AlterPartitionReassignmentsResponse>(
+          *call, v1::OPERATION_ALTER))
+    return;
   std::make_shared<ReassignmentCall>(call, std::move(request))->Start();
 }
 

@@ -5,6 +5,7 @@
 
 #include "broker/kafka/api/admin_apis.h"
 #include "broker/kafka/partitions.h"
+#include "broker/kafka/rights.h"
 #include "proto/types/text.h"
 
 namespace barnabas::broker {
@@ -22,15 +23,18 @@ void ServeAlterReplicaLogDirs(
     }
   }
   const image::ClusterImage image = call->context().table->image();
+  const bool allowed =
+      Authorize(*call, v1::OPERATION_ALTER, access::Cluster()).ok();
   kafka::AlterReplicaLogDirsResponse response;
   for (const auto& [name, partitions] : names_own_directory) {
     if (partitions.empty()) continue;
-    const image::TopicState* topic =
-        FindKafkaTopic(*call, image, name).value_or(nullptr);
+    const image::TopicState* topic = image.FindTopic(name);
     response.results.push_back({.topic_name = name});
     for (const auto& [index, is_own] : partitions) {
       kafka::Error error = kafka::Error::kNone;
-      if (!is_own) {
+      if (!allowed) {
+        error = kafka::Error::kClusterAuthorizationFailed;
+      } else if (!is_own) {
         error = kafka::Error::kLogDirNotFound;
       } else if (topic == nullptr || index < 0 ||
                  index >= std::ssize(topic->partitions)) {

@@ -4,6 +4,7 @@
 
 #include "broker/kafka/api/coordinator_call.h"
 #include "broker/kafka/api/group_apis.h"
+#include "broker/kafka/rights.h"
 
 namespace barnabas::broker {
 
@@ -21,8 +22,19 @@ void ServeConsumerGroupDescribe(const KafkaCallPtr& call,
       [call, operations = request.include_authorized_operations](
           std::vector<Response::Group> groups) {
         for (Response::Group& group : groups) {
+          const auto is_hidden = [&](const std::string& topic) {
+            return !MaySee(*call, access::Topic(topic));
+          };
+          for (auto& member : group.members) {
+            std::erase_if(member.subscribed_topic_names, is_hidden);
+            for (auto* each : {&member.assignment, &member.target_assignment})
+              std::erase_if(each->topic_partitions, [&](const auto& topic) {
+                return is_hidden(topic.topic_name);
+              });
+          }
           if (operations && group.error_code == kafka::Error::kNone)
-            group.authorized_operations = kAllGroupOperations;
+            group.authorized_operations = OperationsOn(
+                *call, access::Group(group.group_id), kAllGroupOperations);
         }
         call->Reply(Response{.groups = std::move(groups)});
       });

@@ -2,13 +2,43 @@
 
 #include <algorithm>
 #include <set>
+#include <type_traits>
+#include <variant>
 
+#include "broker/kafka/rights.h"
 #include "proto/types/error.h"
+#include "proto/types/status_macros.h"
 
 namespace barnabas::broker {
 namespace {
 
 constexpr size_t kOpenPartsMax = 500;
+
+template <typename Body>
+absl::Status AuthorizePart(const KafkaCall& call, const Body& body) {
+  constexpr bool kDescribes = std::is_same_v<Body, group::KafkaOffsetLookup> ||
+                              std::is_same_v<Body, group::ClassicGroupLookup> ||
+                              std::is_same_v<Body, group::ConsumerGroupLookup>;
+  constexpr bool kDeletes = std::is_same_v<Body, group::KafkaGroupDeletion> ||
+                            std::is_same_v<Body, kafka::OffsetDeleteRequest>;
+  RETURN_IF_ERROR(Authorize(call,
+                            kDescribes ? v1::OPERATION_DESCRIBE
+                            : kDeletes ? v1::OPERATION_DELETE
+                                       : v1::OPERATION_READ,
+                            access::Group(body.group_id)));
+  if constexpr (std::is_same_v<Body, kafka::ConsumerGroupHeartbeatRequest>) {
+    if (!body.subscribed_topic_names.has_value()) return absl::OkStatus();
+    for (const std::string& topic : *body.subscribed_topic_names)
+      RETURN_IF_ERROR(
+          Authorize(call, v1::OPERATION_DESCRIBE, access::Topic(topic)));
+  }
+  return absl::OkStatus();
+}
+
+// Its handler filters the list.
+absl::Status AuthorizePart(const KafkaCall&, const group::KafkaListing&) {
+  return absl::OkStatus();
+}
 
 struct OpenCoordinatorCall {
   KafkaCallPtr call;
@@ -25,21 +55,28 @@ void SendNextParts(const std::shared_ptr<OpenCoordinatorCall>& open) {
   open->sent = end;
   for (size_t i = begin; i < end; ++i) {
     CoordinatorCall::Part part = open->parts.make(i);
+    const auto take = [open, i](absl::StatusOr<group::KafkaResponse> result) {
+      open->parts.take(i, std::move(result));
+      if (++open->answered < open->sent) return;
+      if (open->sent < open->parts.parts) {
+        open->call->context().coordinator_loop->PostAlways(
+            [open] { SendNextParts(open); });
+      } else if (open->parts.finish != nullptr) {
+        open->parts.finish();
+      }
+    };
+    const absl::Status allowed = std::visit(
+        [&](const auto& body) { return AuthorizePart(call, body); }, part.body);
+    if (!allowed.ok()) {
+      take(allowed);
+      continue;
+    }
     call.context().coordinator->Call(
         part.index,
-        std::make_shared<const group::KafkaRequest>(
-            group::KafkaRequest{call.version(), call.client_id(),
-                                call.caller().host, std::move(part.body)}),
-        [open, i](absl::StatusOr<group::KafkaResponse> result) {
-          open->parts.take(i, std::move(result));
-          if (++open->answered < open->sent) return;
-          if (open->sent < open->parts.parts) {
-            open->call->context().coordinator_loop->PostAlways(
-                [open] { SendNextParts(open); });
-          } else if (open->parts.finish != nullptr) {
-            open->parts.finish();
-          }
-        });
+        std::make_shared<const group::KafkaRequest>(group::KafkaRequest{
+            call.version(), call.client_id(), call.caller().host,
+            std::move(part.body), call.caller()}),
+        take);
   }
 }
 

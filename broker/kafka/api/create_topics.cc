@@ -11,6 +11,7 @@
 #include "broker/kafka/api/admin_apis.h"
 #include "broker/kafka/api/forwarded_items.h"
 #include "broker/kafka/api/setting_names.h"
+#include "broker/kafka/rights.h"
 #include "metadata/config/effective.h"
 #include "metadata/view/topic_ref.h"
 #include "proto/types/status_macros.h"
@@ -146,6 +147,12 @@ class CreateTopicsCall final
     errors_.Set(status, entry);
     if (!status.ok() || call_->version() < 5) return;
     entry.topic_id = Uuid::Parse(result.id()).value_or(Uuid());
+    if (!access::Permits(LocalImage().rules(), call_->caller(),
+                         v1::OPERATION_DESCRIBE_CONFIGS,
+                         access::Topic(entry.name))) {
+      entry.topic_config_error_code = kafka::Error::kTopicAuthorizationFailed;
+      return;
+    }
     entry.num_partitions = result.partitions();
     entry.replication_factor =
         static_cast<int16_t>(result.replication_factor());

@@ -53,7 +53,7 @@ class DeleteRecordsCall
   void StartTopic(const image::ClusterImage& image, const std::string& name,
                   const std::map<int32_t, int64_t>& offsets) {
     const absl::StatusOr<const image::TopicState*> topic =
-        FindKafkaTopic(*call_, image, name);
+        FindKafkaTopic(*call_, v1::OPERATION_DELETE, image, name);
     response_.topics.push_back({.name = name});
     std::vector<Entry>& entries = response_.topics.back().partitions;
     entries.reserve(offsets.size());

@@ -8,6 +8,7 @@
 #include "barnabas/v1/topic_admin.pb.h"
 #include "broker/kafka/api/admin_apis.h"
 #include "broker/kafka/api/forwarded_items.h"
+#include "broker/kafka/rights.h"
 #include "proto/types/status_macros.h"
 
 namespace barnabas::broker {
@@ -30,8 +31,9 @@ class DeleteTopicsCall final
     repeated_ = RemoveRepeatedItems(topics, [&](const auto& asked) {
       const image::TopicState* known =
           asked.name.has_value() ? nullptr : image.FindTopic(asked.topic_id);
-      return known == nullptr ? std::pair(asked.name, asked.topic_id)
-                              : std::pair(std::optional(known->name), Uuid());
+      return known == nullptr || !MaySee(*call, access::Topic(known->name))
+                 ? std::pair(asked.name, asked.topic_id)
+                 : std::pair(std::optional(known->name), Uuid());
     });
   }
 

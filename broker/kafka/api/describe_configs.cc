@@ -14,6 +14,7 @@
 #include "broker/kafka/api/admin_apis.h"
 #include "broker/kafka/api/admin_items.h"
 #include "broker/kafka/api/setting_names.h"
+#include "broker/kafka/rights.h"
 #include "metadata/config/effective.h"
 #include "metadata/config/quantity.h"
 #include "metadata/view/setting_scope.h"
@@ -85,6 +86,9 @@ class ResourceDescription {
   }
 
   absl::StatusOr<std::vector<DescribedConfig>> Build() && {
+    RETURN_IF_ERROR(Authorize(
+        call_, v1::OPERATION_DESCRIBE_CONFIGS,
+        GuardedResourceOf(resource_.resource_type, resource_.resource_name)));
     ASSIGN_OR_RETURN(
         const std::optional<v1::ConfigScope> named,
         ScopeOfResource(resource_.resource_type, resource_.resource_name));

@@ -7,6 +7,7 @@
 
 #include "broker/access/log_dirs.h"
 #include "broker/kafka/api/admin_apis.h"
+#include "broker/kafka/rights.h"
 
 namespace barnabas::broker {
 namespace {
@@ -49,6 +50,9 @@ void AnswerDescribeLogDirs(KafkaCall& call,
 
 void ServeDescribeLogDirs(const KafkaCallPtr& call,
                           kafka::DescribeLogDirsRequest request) {
+  if (RefusesCluster<kafka::DescribeLogDirsResponse>(*call,
+                                                     v1::OPERATION_DESCRIBE))
+    return;
   // The work grows with the size of the cluster, and would delay the other
   // connections of the network loop.
   call->reading_loop().PostAlways([call, request = std::move(request)] {

@@ -11,6 +11,7 @@
 #include "broker/kafka/api/admin_apis.h"
 #include "broker/kafka/api/admin_items.h"
 #include "broker/kafka/partitions.h"
+#include "broker/kafka/rights.h"
 #include "metadata/view/topic_ref.h"
 #include "proto/types/offsets_topic.h"
 
@@ -46,7 +47,8 @@ TopicPage::Partition DescribeForPage(const KafkaCall& call,
 
 TopicPage PageOf(const KafkaCall& call, const image::ClusterImage& image,
                  const std::set<std::string_view>& names,
-                 const kafka::PartitionCursor& begin, int32_t room) {
+                 const kafka::PartitionCursor& begin, int32_t room,
+                 bool named) {
   TopicPage page;
   for (const std::string_view name : names) {
     if (name < begin.topic_name) continue;
@@ -54,10 +56,16 @@ TopicPage PageOf(const KafkaCall& call, const image::ClusterImage& image,
       page.next_cursor = {std::string(name), 0};
       break;
     }
-    page.topics.push_back({.name = std::string(name),
-                           .is_internal = IsInternalTopic(name),
-                           .topic_authorized_operations = kAllTopicOperations});
+    page.topics.push_back(
+        {.name = std::string(name),
+         .is_internal = IsInternalTopic(name),
+         .topic_authorized_operations =
+             OperationsOn(call, access::Topic(name), kAllTopicOperations)});
     TopicPage::Topic& entry = page.topics.back();
+    if (named)
+      entry.error_code = call.ErrorOf(
+          Authorize(call, v1::OPERATION_DESCRIBE, access::Topic(name)));
+    if (entry.error_code != kafka::Error::kNone) continue;
     const image::TopicState* topic = image.FindTopic(name);
     if (topic == nullptr) {
       entry.error_code = call.Count(view::CheckTopicSyntax(name).ok()
@@ -103,14 +111,16 @@ void ServeDescribeTopicPartitions(
     // Each topic has a partition, so further ones could not be on the page.
     image.ForEachTopic([&](const image::TopicState& topic) {
       if (topic.name >= begin.topic_name &&
-          std::ssize(names) < kPartitionsPerPageMax + 2) {
+          std::ssize(names) < kPartitionsPerPageMax + 2 &&
+          MaySee(*call, access::Topic(topic.name))) {
         names.insert(topic.name);
       }
     });
   }
   call->Reply(PageOf(
       *call, image, names, begin,
-      std::clamp(request.response_partition_limit, 1, kPartitionsPerPageMax)));
+      std::clamp(request.response_partition_limit, 1, kPartitionsPerPageMax),
+      !request.topics.empty()));
 }
 
 }  // namespace barnabas::broker

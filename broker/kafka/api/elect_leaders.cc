@@ -15,6 +15,8 @@
 #include "broker/kafka/api/admin_apis.h"
 #include "broker/kafka/api/forwarded_items.h"
 #include "broker/kafka/partitions.h"
+#include "broker/kafka/rights.h"
+#include "metadata/view/topic_ref.h"
 #include "proto/types/status_macros.h"
 
 namespace barnabas::broker {
@@ -47,8 +49,11 @@ class ElectLeadersCall final
   ElectLeadersCall(const KafkaCallPtr& call, kafka::ElectLeadersRequest request)
       : ForwardedItems(call, request.timeout_ms),
         type_(request.election_type),
-        of_all_(!request.topic_partitions.has_value()) {
-    if (of_all_) {
+        of_all_(!request.topic_partitions.has_value()),
+        allowed_(Authorize(*call, v1::OPERATION_ALTER, access::Cluster())) {
+    if (of_all_) request.topic_partitions.emplace();
+    response_.error_code = call->ErrorOf(allowed_);
+    if (of_all_ && allowed_.ok()) {
       request.topic_partitions =
           NeededElections(LocalImage(), type_ == kUncleanElection);
     }
@@ -84,6 +89,7 @@ class ElectLeadersCall final
   size_t CountItems() const override { return items_.size(); }
 
   absl::StatusOr<v1::ElectLeadersRequest> Convert(size_t index) override {
+    RETURN_IF_ERROR(allowed_);
     if (!HasKnownType()) {
       return MakeError(ErrorCode::kInvalidRequest,
                        absl::StrCat("the election type ", type_, " is unknown"),
@@ -93,8 +99,11 @@ class ElectLeadersCall final
     // would give only one result for a repeated one.
     const image::ClusterImage image = LocalImage();
     const int32_t partition = items_[index].entry->partition_id;
+    RETURN_IF_ERROR(CheckTopicMayExist(*items_[index].topic));
+    v1::TopicRef reference;
+    reference.set_name(*items_[index].topic);
     ASSIGN_OR_RETURN(const image::TopicState* topic,
-                     FindKafkaTopic(*call_, image, *items_[index].topic));
+                     view::ResolveTopic(image, reference));
     const TopicPartition key{topic->id, PartitionIndex(partition)};
     if (partition < 0 || partition >= std::ssize(topic->partitions)) {
       return MakeError(
@@ -170,6 +179,7 @@ class ElectLeadersCall final
   const int8_t type_;
   // The request names no partitions, so the response lists only elections.
   const bool of_all_;
+  const absl::Status allowed_;
 
   kafka::ElectLeadersResponse response_;
   std::vector<Item> items_;

@@ -56,6 +56,9 @@ class FetchCall : public std::enable_shared_from_this<FetchCall> {
   void OnRead(const std::vector<FetchedPartition*>& readable,
               BatchReads& reads);
   void Wait();
+  // Ends the wait after `left`, or within a second after `rules` are replaced.
+  void ArmTimer(absl::Duration left,
+                std::shared_ptr<const access::Rules> rules);
   void End();
   void Respond(
       const absl::flat_hash_map<const FetchedPartition*, BatchRead*>& reads);
@@ -100,14 +103,18 @@ absl::Status FetchCall::Examine(const image::ClusterImage& image,
   const KafkaContext& context = call_->context();
   fetched.preferred_replica = kNoBroker;
   if (fetched.partition == nullptr) {
-    const auto topic =
-        FindKafkaTopic(*call_, image, fetched.topic->name, fetched.topic->id);
+    const auto topic = FindKafkaTopic(*call_, v1::OPERATION_READ, image,
+                                      fetched.topic->name, fetched.topic->id);
     ASSIGN_OR_RETURN(std::shared_ptr<Partition> found,
                      FindKafkaPartition(*call_, image, topic, fetched.index));
     // A cursor is valid only in its own log.
     if (fetched.cursor_owner.lock() != found) fetched.cursor = {};
     fetched.cursor_owner = found;
     fetched.partition = std::move(found);
+  } else {
+    // A renewed token may have other groups.
+    RETURN_IF_ERROR(Authorize(call_->caller(), v1::OPERATION_READ, image,
+                              access::Topic(fetched.partition->topic())));
   }
   // Only a client that names its rack reads from a follower (KIP-392).
   const image::PartitionState* const state =
@@ -169,8 +176,12 @@ void FetchCall::Read(std::vector<FetchedPartition*> readable) {
   for (const FetchedPartition* const each : readable)
     wanted.push_back({each->partition, each->source, each->offset,
                       each->bytes_max, each->cursor, isolation_});
-  BatchReads reads(&call_->context(), std::move(wanted), bytes_max_,
-                   state_->sends_files());
+  BatchReads reads(
+      &call_->context(), std::move(wanted),
+      std::min(bytes_max_, AllowanceOf(call_->context(), call_->caller(),
+                                       access::QuotaKind::kConsumerBytes)
+                               .available),
+      state_->sends_files());
   if (reads.ReadCached()) return OnRead(readable, reads);
   reading_ = true;
   // A connection has only one fetch at a time, which limits the tasks.
@@ -213,8 +224,10 @@ void FetchCall::OnRead(const std::vector<FetchedPartition*>& readable,
             : std::nullopt;
     if (read.size() > 0) results[&fetched] = &read;
   }
-  if (ending_ || reads.bytes() >= bytes_min_ || state_->closed())
+  if (ending_ || reads.bytes() >= bytes_min_ || state_->closed()) {
+    call_->ChargeFetched(reads.bytes());
     return Respond(results);
+  }
   Wait();
 }
 
@@ -231,8 +244,21 @@ void FetchCall::Wait() {
                         [self] { self->Run(); });
   }
   if (timer_ != 0) return;
-  timer_ = call_->loop().After(wait_, [self] { self->End(); });
+  ArmTimer(wait_, call_->context().table->image().rules().shared_from_this());
   call_->OnInterrupt([self] { self->End(); });
+}
+
+void FetchCall::ArmTimer(absl::Duration left,
+                         std::shared_ptr<const access::Rules> rules) {
+  const absl::Duration step = std::min(left, absl::Seconds(1));
+  timer_ =
+      call_->loop().After(step, [self = shared_from_this(), rest = left - step,
+                                 rules = std::move(rules)] {
+        if (rest <= absl::ZeroDuration() ||
+            &self->call_->context().table->image().rules() != rules.get())
+          return self->End();
+        self->ArmTimer(rest, rules);
+      });
 }
 
 void FetchCall::End() {
@@ -324,8 +350,7 @@ void FetchCall::Refuse(FetchedPartition& fetched,
     call_->Log(fetched.status);
   const image::ClusterImage image = call_->context().table->image();
   const image::TopicState* const topic =
-      FindKafkaTopic(*call_, image, fetched.topic->name, fetched.topic->id)
-          .value_or(nullptr);
+      KnownTopicOf(image, fetched.topic->name, fetched.topic->id);
   // Earlier versions cannot have the address of the leader.
   if (call_->version() >= 16)
     result.current_leader =

@@ -12,6 +12,7 @@
 #include "absl/time/time.h"
 #include "broker/kafka/api/group_apis.h"
 #include "broker/kafka/errors.h"
+#include "broker/kafka/rights.h"
 #include "proto/types/error.h"
 #include "proto/types/offsets_topic.h"
 
@@ -32,6 +33,19 @@ FoundCoordinator NoCoordinator(kafka::Error error,
           .port = -1,
           .error_code = error,
           .error_message = std::move(message)};
+}
+
+std::optional<FoundCoordinator> RefusalOfKey(const KafkaCall& call,
+                                             const InternalTopic& internal,
+                                             const std::string& key) {
+  const absl::Status allowed =
+      Authorize(call, v1::OPERATION_DESCRIBE,
+                &internal == &kGroupState ? access::Group(key)
+                                          : access::TransactionalId(key));
+  if (allowed.ok()) return std::nullopt;
+  return NoCoordinator(
+      KafkaErrorOf(allowed, call.api(), call.version(), /*by_id=*/false),
+      KafkaMessageOf(allowed));
 }
 
 FoundCoordinator CoordinatorOf(const KafkaContext& context,
@@ -88,9 +102,18 @@ bool TryFindCoordinators(KafkaCall& call, const InternalTopic& internal,
                          const std::vector<std::string>& keys) {
   const image::ClusterImage image = call.context().table->image();
   const image::TopicState* topic = image.FindTopic(internal.name);
-  if (topic == nullptr) return false;
+  std::vector<std::optional<FoundCoordinator>> refusals;
+  for (const std::string& key : keys) {
+    refusals.push_back(RefusalOfKey(call, internal, key));
+    // Only a permitted key causes the creation of the topic.
+    if (topic == nullptr && !refusals.back().has_value()) return false;
+  }
+  size_t next = 0;
   ReplyWithCoordinators(call, keys, [&](const std::string& name) {
-    return CoordinatorOf(call.context(), image, *topic, name);
+    const auto& refusal = refusals[next++];
+    return refusal.has_value()
+               ? *refusal
+               : CoordinatorOf(call.context(), image, *topic, name);
   });
   return true;
 }

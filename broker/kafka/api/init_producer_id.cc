@@ -5,6 +5,7 @@
 // epoch.
 #include "broker/kafka/api/record_apis.h"
 #include "broker/kafka/api/transaction_apis.h"
+#include "broker/kafka/rights.h"
 #include "proto/types/error.h"
 
 namespace barnabas::broker {
@@ -18,6 +19,12 @@ void ServeInitProducerId(const KafkaCallPtr& call,
   if ((request.producer_id == -1) != (request.producer_epoch == -1) ||
       request.transactional_id == "")
     return refuse(call->Count(kafka::Error::kInvalidRequest));
+  const absl::Status allowed =
+      request.transactional_id.has_value()
+          ? AuthorizeTransaction(*call, *request.transactional_id)
+          : access::CheckMayProduce(call->context().table->image().rules(),
+                                    call->caller());
+  if (!allowed.ok()) return refuse(call->ErrorOf(allowed));
   if (request.transactional_id.has_value()) {
     const absl::Status valid =
         transaction::CheckTransactionalId(*request.transactional_id);

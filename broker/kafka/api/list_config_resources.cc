@@ -4,11 +4,15 @@
 
 #include "broker/kafka/api/admin_apis.h"
 #include "broker/kafka/api/setting_names.h"
+#include "broker/kafka/rights.h"
 
 namespace barnabas::broker {
 
 void ServeListConfigResources(const KafkaCallPtr& call,
                               kafka::ListConfigResourcesRequest request) {
+  if (RefusesCluster<kafka::ListConfigResourcesResponse>(
+          *call, v1::OPERATION_DESCRIBE_CONFIGS))
+    return;
   std::set<int8_t> types(request.resource_types.begin(),
                          request.resource_types.end());
   if (types.empty() && call->version() > 0) {
@@ -21,7 +25,8 @@ void ServeListConfigResources(const KafkaCallPtr& call,
     switch (static_cast<ConfigResource>(type)) {
       case ConfigResource::kTopic:
         image.ForEachTopic([&](const image::TopicState& topic) {
-          response.config_resources.push_back({topic.name, type});
+          if (MaySee(*call, access::Topic(topic.name)))
+            response.config_resources.push_back({topic.name, type});
         });
         continue;
       case ConfigResource::kBroker:

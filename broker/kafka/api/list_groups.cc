@@ -8,6 +8,7 @@
 #include "absl/strings/ascii.h"
 #include "broker/kafka/api/coordinator_call.h"
 #include "broker/kafka/api/group_apis.h"
+#include "broker/kafka/rights.h"
 
 namespace barnabas::broker {
 namespace {
@@ -42,7 +43,8 @@ void ServeListGroups(const KafkaCallPtr& call,
     }
   }
   const auto response = std::make_shared<Response>();
-  auto take = [response, states = ListingFilter(request.states_filter),
+  auto take = [call, response, sees_all = MaySee(*call, access::Cluster()),
+               states = ListingFilter(request.states_filter),
                types = ListingFilter(request.types_filter)](
                   size_t, absl::StatusOr<group::KafkaResponse> part) {
     if (!part.ok()) {
@@ -51,7 +53,9 @@ void ServeListGroups(const KafkaCallPtr& call,
       return;
     }
     for (Response::Group& group : std::get<Response>(*part).groups) {
-      if (states.Accepts(group.group_state) && types.Accepts(group.group_type))
+      if (states.Accepts(group.group_state) &&
+          types.Accepts(group.group_type) &&
+          (sees_all || MaySee(*call, access::Group(group.group_id))))
         response->groups.push_back(std::move(group));
     }
   };

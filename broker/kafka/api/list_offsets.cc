@@ -93,7 +93,8 @@ void ReplyWithOffsets(KafkaCall& call,
   const image::ClusterImage image = call.context().table->image();
   kafka::ListOffsetsResponse response;
   for (const kafka::ListOffsetsRequest::Topic& named : request.topics) {
-    const auto topic = FindKafkaTopic(call, image, named.name);
+    const auto topic =
+        FindKafkaTopic(call, v1::OPERATION_DESCRIBE, image, named.name);
     response.topics.push_back({named.name});
     for (const kafka::ListOffsetsRequest::Partition& asked : named.partitions) {
       kafka::ListOffsetsResponse::Partition result{asked.partition_index};

@@ -9,12 +9,16 @@
 
 #include "broker/kafka/api/admin_apis.h"
 #include "broker/kafka/api/admin_items.h"
+#include "broker/kafka/rights.h"
 
 namespace barnabas::broker {
 
 void ServeListPartitionReassignments(
     const KafkaCallPtr& call,
     kafka::ListPartitionReassignmentsRequest request) {
+  if (RefusesCluster<kafka::ListPartitionReassignmentsResponse>(
+          *call, v1::OPERATION_DESCRIBE))
+    return;
   const bool all = !request.topics.has_value();
   std::map<std::string_view, std::set<int32_t>> wanted;
   if (!all) {

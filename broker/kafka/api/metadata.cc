@@ -13,6 +13,7 @@
 #include "broker/kafka/api/record_apis.h"
 #include "broker/kafka/errors.h"
 #include "broker/kafka/partitions.h"
+#include "broker/kafka/rights.h"
 #include "metadata/config/effective.h"
 #include "metadata/view/topic_ref.h"
 #include "proto/types/error.h"
@@ -111,16 +112,29 @@ void ReplyWithMetadata(KafkaCall& call, const kafka::MetadataRequest& request,
     if (!described.insert(topic.id).second) return;
     response.topics.push_back(MetadataOf(call, listed, topic));
     if (request.include_topic_authorized_operations)
-      response.topics.back().topic_authorized_operations = kAllTopicOperations;
+      response.topics.back().topic_authorized_operations =
+          OperationsOn(call, access::Topic(topic.name), kAllTopicOperations);
   };
   if (!request.topics.has_value()) {
-    image.ForEachTopic(describe);
+    image.ForEachTopic([&](const image::TopicState& topic) {
+      if (MaySee(call, access::Topic(topic.name))) describe(topic);
+    });
   } else {
     std::set<std::pair<std::string_view, TopicId>> missing;
     for (const auto& [id, name] : *request.topics) {
       const bool by_id = !id.IsNil() || !name.has_value();
-      if (const image::TopicState* topic =
-              by_id ? image.FindTopic(id) : image.FindTopic(*name)) {
+      const image::TopicState* const topic =
+          by_id ? image.FindTopic(id) : image.FindTopic(*name);
+      const absl::Status allowed =
+          by_id && topic == nullptr
+              ? absl::OkStatus()
+              : Authorize(call, v1::OPERATION_DESCRIBE,
+                          access::Topic(by_id ? topic->name : *name));
+      if (!allowed.ok()) {
+        if (missing.emplace(by_id ? std::string_view() : *name, id).second)
+          response.topics.push_back(
+              {call.ErrorOf(allowed), by_id ? std::nullopt : name, id});
+      } else if (topic != nullptr) {
         describe(*topic);
       } else if (by_id) {
         if (missing.emplace("", id).second)
@@ -135,13 +149,15 @@ void ReplyWithMetadata(KafkaCall& call, const kafka::MetadataRequest& request,
     }
   }
   if (request.include_cluster_authorized_operations)
-    response.cluster_authorized_operations = kAllClusterOperations;
+    response.cluster_authorized_operations =
+        OperationsOn(call, access::Cluster(), kAllClusterOperations);
   call.Reply(response);
 }
 
 // Returns the request that creates the missing topics. If there are too many,
 // the client's next request creates further ones.
-v1::CreateTopicsRequest PlanCreation(const image::ClusterImage& image,
+v1::CreateTopicsRequest PlanCreation(const KafkaCall& call,
+                                     const image::ClusterImage& image,
                                      const kafka::MetadataRequest& request) {
   v1::CreateTopicsRequest creation;
   if (!request.allow_auto_topic_creation || !request.topics.has_value())
@@ -150,7 +166,8 @@ v1::CreateTopicsRequest PlanCreation(const image::ClusterImage& image,
   for (const auto& [id, name] : *request.topics) {
     if (id.IsNil() && name.has_value() && image.FindTopic(*name) == nullptr &&
         !IsInternalTopic(*name) && names.size() < kItemsPerCallMax &&
-        view::CheckTopicSyntax(*name).ok())
+        view::CheckTopicSyntax(*name).ok() &&
+        MaySee(call, access::Topic(*name)))
       names.insert(*name);
   }
   if (names.empty() ||
@@ -190,7 +207,7 @@ void ServeMetadata(const KafkaCallPtr& call, kafka::MetadataRequest request) {
     return call->Reply(response);
   }
   v1::CreateTopicsRequest planned =
-      PlanCreation(call->context().table->image(), request);
+      PlanCreation(*call, call->context().table->image(), request);
   if (planned.topics().empty()) return ReplyWithMetadata(*call, request, {});
   struct Creation {
     kafka::MetadataRequest metadata;
@@ -244,7 +261,8 @@ void ServeDescribeCluster(const KafkaCallPtr& call,
                                 RackOf(broker), broker.fenced});
   });
   if (request.include_cluster_authorized_operations)
-    response.cluster_authorized_operations = kAllClusterOperations;
+    response.cluster_authorized_operations =
+        OperationsOn(*call, access::Cluster(), kAllClusterOperations);
   call->Reply(response);
 }
 

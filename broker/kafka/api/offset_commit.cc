@@ -10,6 +10,7 @@
 #include "broker/kafka/api/coordinator_call.h"
 #include "broker/kafka/api/group_apis.h"
 #include "broker/kafka/api/transaction_apis.h"
+#include "broker/kafka/rights.h"
 #include "proto/types/error_proto.h"
 #include "proto/types/text.h"
 
@@ -47,7 +48,7 @@ void AddCommitResult(const KafkaCall& call, const group::KafkaCommitted& result,
 template <typename Request, typename Response>
 google::protobuf::RepeatedPtrField<v1::GroupOffset> OffsetsIn(
     const KafkaCall& call, const Request& request, bool by_id,
-    Response& response) {
+    const absl::Status& of_group, Response& response) {
   const image::ClusterImage image = call.context().table->image();
   google::protobuf::RepeatedPtrField<v1::GroupOffset> offsets;
   for (const auto& named : request.topics) {
@@ -58,10 +59,18 @@ google::protobuf::RepeatedPtrField<v1::GroupOffset> OffsetsIn(
       answer.topic_id = named.topic_id;
     }
     answer.name = topic == nullptr ? named.name : topic->name;
+    const absl::Status allowed =
+        !of_group.ok() || (by_id && topic == nullptr)
+            ? of_group
+            : Authorize(call, v1::OPERATION_READ, access::Topic(answer.name));
     for (const auto& partition : named.partitions) {
       const int32_t index = partition.partition_index;
       auto& [echoed, error] = answer.partitions.emplace_back();
       echoed = index;
+      if (!allowed.ok()) {
+        error = call.ErrorOf(allowed);
+        continue;
+      }
       if (topic == nullptr || index < 0 ||
           index >= std::ssize(topic->partitions)) {
         error = call.Count(topic == nullptr && by_id
@@ -98,7 +107,10 @@ void ServeOffsetCommit(const KafkaCallPtr& call,
                  request.group_instance_id.value_or(""),
                  request.generation_id_or_member_epoch}};
   kafka::OffsetCommitResponse response;
-  commit.offsets = OffsetsIn(*call, request, by_id, response);
+  commit.offsets = OffsetsIn(
+      *call, request, by_id,
+      Authorize(*call, v1::OPERATION_READ, access::Group(commit.group_id)),
+      response);
   if (commit.offsets.empty()) return call->Reply(response);
   CallCoordinator<group::KafkaCommitted>(
       call, std::move(commit),
@@ -122,9 +134,13 @@ void ServeTxnOffsetCommit(const KafkaCallPtr& call,
   stage->set_instance_id(ToUtf8(request.group_instance_id.value_or("")));
   stage->mutable_request()->set_member_id(ToUtf8(request.member_id));
   stage->mutable_request()->set_member_epoch(request.generation_id);
+  absl::Status allowed = AuthorizeTransaction(*call, request.transactional_id);
+  if (allowed.ok())
+    allowed =
+        Authorize(*call, v1::OPERATION_READ, access::Group(request.group_id));
   kafka::TxnOffsetCommitResponse response;
   *stage->mutable_request()->mutable_offsets() =
-      OffsetsIn(*call, request, /*by_id=*/false, response);
+      OffsetsIn(*call, request, /*by_id=*/false, allowed, response);
   if (!group::CheckGroupName(request.group_id).ok()) {
     AddCommitResult(*call, {call->Count(kafka::Error::kInvalidGroupId)},
                     response);

@@ -13,6 +13,7 @@
 #include "broker/group/join_rules.h"
 #include "broker/kafka/api/coordinator_call.h"
 #include "broker/kafka/api/group_apis.h"
+#include "broker/kafka/rights.h"
 
 namespace barnabas::broker {
 namespace {
@@ -100,6 +101,30 @@ std::vector<FetchedOffsets::Topic> NamedOffsets(
   return topics;
 }
 
+// A list of all offsets omits hidden topics, and named ones get an error.
+void HideOffsets(const KafkaCall& call, const AskedOffsets& asked,
+                 FetchedOffsets::Group& answer) {
+  if (!asked.topics.has_value()) {
+    std::erase_if(answer.topics, [&](const auto& topic) {
+      return !MaySee(call, access::Topic(topic.name));
+    });
+    return;
+  }
+  if (answer.error_code != kafka::Error::kNone) return;
+  for (size_t i = 0; i < answer.topics.size(); ++i) {
+    FetchedOffsets::Topic& topic = answer.topics[i];
+    if (topic.name.empty()) continue;
+    const absl::Status allowed =
+        Authorize(call, v1::OPERATION_DESCRIBE, access::Topic(topic.name));
+    if (allowed.ok()) continue;
+    topic.partitions.clear();
+    for (const int32_t index : (*asked.topics)[i].partition_indexes)
+      topic.partitions.push_back({.partition_index = index,
+                                  .committed_offset = -1,
+                                  .error_code = call.ErrorOf(allowed)});
+  }
+}
+
 FetchedOffsets::Group AnswerTo(const KafkaCall& call, const AskedOffsets& asked,
                                const group::KafkaOffsets& result) {
   FetchedOffsets::Group answer = {.group_id = asked.group_id,
@@ -120,6 +145,7 @@ FetchedOffsets::Group AnswerTo(const KafkaCall& call, const AskedOffsets& asked,
           .error_code = call.Count(kafka::Error::kUnstableOffsetCommit)};
     }
   }
+  HideOffsets(call, asked, answer);
   return answer;
 }
 

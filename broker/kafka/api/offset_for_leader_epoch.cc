@@ -38,7 +38,8 @@ void ServeOffsetForLeaderEpoch(const KafkaCallPtr& call,
   const image::ClusterImage image = call->context().table->image();
   kafka::OffsetForLeaderEpochResponse response;
   for (kafka::OffsetForLeaderEpochRequest::Topic& named : request.topics) {
-    const auto topic = FindKafkaTopic(*call, image, named.topic);
+    const auto topic =
+        FindKafkaTopic(*call, v1::OPERATION_DESCRIBE, image, named.topic);
     response.topics.push_back({std::move(named.topic)});
     for (const auto& asked : named.partitions) {
       kafka::OffsetForLeaderEpochResponse::Partition result{

@@ -16,6 +16,7 @@
 #include "broker/kafka/api/record_apis.h"
 #include "broker/kafka/errors.h"
 #include "broker/kafka/partitions.h"
+#include "broker/kafka/rights.h"
 #include "proto/types/error.h"
 #include "proto/types/limits.h"
 #include "proto/types/status_macros.h"
@@ -116,9 +117,7 @@ class ProduceCall final : public ProduceSink,
     }
     const image::ClusterImage image = call_->context().table->image();
     const image::TopicState* const topic =
-        FindKafkaTopic(*call_, image, result.topic->name,
-                       result.topic->topic_id)
-            .value_or(nullptr);
+        KnownTopicOf(image, result.topic->name, result.topic->topic_id);
     partition.current_leader =
         RedirectionOf(*call_, partition.error_code, why, image, topic,
                       partition.index, response_.node_endpoints);
@@ -229,9 +228,14 @@ void ProduceChecks::Run() && {
   const KafkaContext& context = call_->context();
   const image::ClusterImage image = context.table->image();
   const absl::Duration turn_end = context.clock->Monotonic() + kProduceTurn;
+  const absl::Status allowed = AuthorizeTransaction(
+      call_->caller(), image, request_.transactional_id.value_or(""));
   for (; topic_ < request_.topic_data.size(); ++topic_, partition_ = 0) {
     const kafka::ProduceRequest::Topic& sent = request_.topic_data[topic_];
-    const auto topic = FindKafkaTopic(*call_, image, sent.name, sent.topic_id);
+    const auto topic = allowed.ok()
+                           ? FindKafkaTopic(*call_, v1::OPERATION_WRITE, image,
+                                            sent.name, sent.topic_id)
+                           : allowed;
     while (partition_ < sent.partition_data.size()) {
       absl::StatusOr<RoutedBatch> routed = RouteProduced(
           *call_, image, topic, sent.partition_data[partition_], keeper_,

@@ -24,6 +24,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "barnabas/v1/config_admin.pb.h"
+#include "metadata/access/acl.h"
 #include "metadata/config/setting.h"
 #include "metadata/config/validate.h"
 #include "metadata/image/cluster_image.h"
@@ -92,6 +93,15 @@ class SettingChanges {
   std::map<std::string, std::optional<std::string>> changes_;
   bool has_unknown_ = false;
 };
+
+// What the access rules call a resource with settings.
+inline access::Resource GuardedResourceOf(int8_t type,
+                                          const std::string& name) {
+  const auto kind = static_cast<ConfigResource>(type);
+  return kind == ConfigResource::kTopic   ? access::Topic(name)
+         : kind == ConfigResource::kGroup ? access::Group(name)
+                                          : access::Cluster();
+}
 
 }  // namespace barnabas::broker
 

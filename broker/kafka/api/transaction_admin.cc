@@ -19,6 +19,7 @@
 #include "broker/kafka/api/transaction_apis.h"
 #include "broker/kafka/context.h"
 #include "broker/kafka/partitions.h"
+#include "broker/kafka/rights.h"
 #include "proto/types/error.h"
 #include "proto/types/name_regex.h"
 #include "proto/types/status_macros.h"
@@ -111,7 +112,8 @@ class TransactionListing
     const int64_t now_ms = call_->context().clock->WallMs();
     for (const v1::TransactionSummary& each : page.transactions()) {
       std::string state = NameOfState(each.state());
-      if ((states_.empty() || states_.contains(state)) &&
+      if (MaySee(*call_, access::TransactionalId(each.transactional_id())) &&
+          (states_.empty() || states_.contains(state)) &&
           (producers_.empty() || producers_.contains(each.producer_id())) &&
           (duration_ms_ < 0 || now_ms - each.start_time_ms() > duration_ms_) &&
           (pattern_ == nullptr ||
@@ -153,6 +155,10 @@ void ServeDescribeTransactions(
       state.error_code = call->Count(kafka::Error::kInvalidRequest);
       continue;
     }
+    state.error_code = call->ErrorOf(
+        Authorize(*call, v1::OPERATION_DESCRIBE,
+                  access::TransactionalId(state.transactional_id)));
+    if (state.error_code != kafka::Error::kNone) continue;
     transaction::Call describe;
     describe.set_transactional_id(state.transactional_id);
     describe.mutable_describe();
@@ -171,10 +177,12 @@ void ServeDescribeTransactions(
           state.producer_id = summary.producer_id();
           state.producer_epoch = static_cast<int16_t>(summary.producer_epoch());
           for (const v1::PartitionList& list :
-               answer->description().partitions())
+               answer->description().partitions()) {
+            if (!MaySee(*reply->call, access::Topic(list.topic()))) continue;
             state.topics.push_back(
                 {list.topic(),
                  {list.partitions().begin(), list.partitions().end()}});
+          }
         });
   }
 }
@@ -192,7 +200,8 @@ void ServeDescribeProducers(const KafkaCallPtr& call,
   const image::ClusterImage image = call->context().table->image();
   const auto described = std::make_shared<std::atomic<size_t>>(0);
   for (auto& named : reply->response.topics) {
-    const auto topic = FindKafkaTopic(*call, image, named.name);
+    const auto topic =
+        FindKafkaTopic(*call, v1::OPERATION_READ, image, named.name);
     for (auto& result : named.partitions) {
       const auto partition =
           FindKafkaPartition(*call, image, topic, result.partition_index);
@@ -234,6 +243,8 @@ void ServeWriteTxnMarkers(const KafkaCallPtr& call,
                           const kafka::WriteTxnMarkersRequest& request) {
   const auto reply =
       std::make_shared<LateReply<kafka::WriteTxnMarkersResponse>>(call);
+  const absl::Status allowed =
+      Authorize(*call, v1::OPERATION_ALTER, access::Cluster());
   reply->response.markers.resize(request.markers.size());
   const image::ClusterImage image = call->context().table->image();
   for (size_t i = 0; i < request.markers.size(); ++i) {
@@ -242,14 +253,15 @@ void ServeWriteTxnMarkers(const KafkaCallPtr& call,
     result.producer_id = marker.producer_id;
     bool names_partition = false;
     for (const auto& named : marker.topics) {
-      const auto topic = FindKafkaTopic(*call, image, named.name);
+      const image::TopicState* const topic =
+          allowed.ok() ? image.FindTopic(named.name) : nullptr;
       result.topics.push_back({named.name});
       for (const int32_t index : named.partition_indexes) {
-        const bool known = topic.ok() && index >= 0 &&
-                           index < std::ssize((*topic)->partitions);
+        const bool known = topic != nullptr && index >= 0 &&
+                           index < std::ssize(topic->partitions);
         result.topics.back().partitions.push_back(
-            {index, known
-                        ? kafka::Error::kNone
+            {index, known || !allowed.ok()
+                        ? call->ErrorOf(allowed)
                         : call->Count(kafka::Error::kUnknownTopicOrPartition)});
         names_partition |= known;
       }

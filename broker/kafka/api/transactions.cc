@@ -10,6 +10,7 @@
 #include "broker/kafka/api/transaction_apis.h"
 #include "broker/kafka/context.h"
 #include "broker/kafka/partitions.h"
+#include "broker/kafka/rights.h"
 #include "proto/types/error.h"
 
 namespace barnabas::broker {
@@ -57,18 +58,25 @@ void ServeAddPartitionsToTxn(const KafkaCallPtr& call,
   admit.mutable_admit()->set_add(true);
   const image::ClusterImage image = call->context().table->image();
   kafka::AddPartitionsToTxnResponse response;
-  bool refused = false;
+  const absl::Status of_id =
+      AuthorizeTransaction(*call, request.v3_and_below_transactional_id);
+  bool refused = !of_id.ok();
   for (const auto& named : request.v3_and_below_topics) {
+    const absl::Status allowed =
+        of_id.ok()
+            ? Authorize(*call, v1::OPERATION_WRITE, access::Topic(named.name))
+            : of_id;
     const image::TopicState* const topic =
-        FindKafkaTopic(*call, image, named.name).value_or(nullptr);
+        allowed.ok() ? image.FindTopic(named.name) : nullptr;
     auto& results = response.results_by_topic_v3_and_below.emplace_back();
     results.name = named.name;
     for (const int32_t index : named.partitions) {
       const bool known = topic != nullptr && !topic->IsInternal() &&
                          index >= 0 && index < std::ssize(topic->partitions);
       results.results_by_partition.push_back(
-          {index, known ? kafka::Error::kNone
-                        : call->Count(kafka::Error::kUnknownTopicOrPartition)});
+          {index, known || !allowed.ok()
+                      ? call->ErrorOf(allowed)
+                      : call->Count(kafka::Error::kUnknownTopicOrPartition)});
       refused |= !known;
       if (known)
         *admit.mutable_admit()->add_participants() = transaction::Participant{
@@ -96,6 +104,13 @@ void ServeAddPartitionsToTxn(const KafkaCallPtr& call,
 
 void ServeAddOffsetsToTxn(const KafkaCallPtr& call,
                           const kafka::AddOffsetsToTxnRequest& request) {
+  absl::Status allowed = AuthorizeTransaction(*call, request.transactional_id);
+  if (allowed.ok())
+    allowed =
+        Authorize(*call, v1::OPERATION_READ, access::Group(request.group_id));
+  if (!allowed.ok())
+    return call->Reply(
+        kafka::AddOffsetsToTxnResponse{.error_code = call->ErrorOf(allowed)});
   if (!group::CheckGroupName(request.group_id).ok())
     return call->Reply(kafka::AddOffsetsToTxnResponse{
         .error_code = call->Count(kafka::Error::kInvalidGroupId)});
@@ -114,6 +129,11 @@ void ServeAddOffsetsToTxn(const KafkaCallPtr& call,
 
 void ServeEndTxn(const KafkaCallPtr& call,
                  const kafka::EndTxnRequest& request) {
+  const absl::Status allowed =
+      AuthorizeTransaction(*call, request.transactional_id);
+  if (!allowed.ok())
+    return call->Reply(
+        kafka::EndTxnResponse{.error_code = call->ErrorOf(allowed)});
   const bool old_client = call->version() < kEndRaisesEpochSince;
   transaction::Call end =
       ProducerCall(*call, request.transactional_id, request.producer_id,
