@@ -83,9 +83,12 @@ Kind Viewed() {
       []() -> std::unique_ptr<Message> { return std::make_unique<Request>(); },
       [](const Message& message, const planner::PlanContext& context,
          ImageBuilder*) {
-        View(context.image, static_cast<const Request&>(message))
-            .status()
-            .IgnoreError();
+        const auto& request = static_cast<const Request&>(message);
+        if constexpr (requires { View(context.image, request); }) {
+          View(context.image, request).status().IgnoreError();
+        } else {
+          View(context.image, request, context.caller).status().IgnoreError();
+        }
       }};
 }
 

@@ -79,7 +79,7 @@ class SimMember::Stream : public std::enable_shared_from_this<Stream> {
     if (!frame->has_join())
       return broker_->coordinator().Receive(session_, frame);
     broker_->coordinator().Join(
-        {.host = "host"}, session_, frame,
+        {{.host = "host"}}, session_, frame,
         [self = shared_from_this()](const v1::JoinSessionResponse& response) {
           self->OnResponse(response);
         });

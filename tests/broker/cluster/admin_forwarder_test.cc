@@ -58,8 +58,7 @@ class FakeFollower final : public MetadataFollower {
 // The service of the broker, with the methods that these tests call.
 class BrokerAdmin final : public v1::TopicAdmin::CallbackService {
  public:
-  explicit BrokerAdmin(AdminForwarder* forwarder)
-      : forwarded_(&context_, forwarder) {}
+  explicit BrokerAdmin(AdminForwarder* forwarder) : forwarded_(forwarder) {}
   grpc::ServerUnaryReactor* CreateTopics(
       grpc::CallbackServerContext* context,
       const v1::CreateTopicsRequest* request,
@@ -74,7 +73,6 @@ class BrokerAdmin final : public v1::TopicAdmin::CallbackService {
   }
 
  private:
-  const BrokerContext context_;
   const ForwardedCalls forwarded_;
 };
 
