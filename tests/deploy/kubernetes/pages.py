@@ -39,11 +39,14 @@ def _execute(command, folder, namespace):
                 os.killpg(shell.pid, signal.SIGKILL)
 
 
-def run_section(page, heading, folder, namespace):
+def run_section(page, heading, folder, namespace, until=None):
+    """Stops before the first command that begins with `until`."""
     section = page.read_text().split(f'\n## {heading}\n')[1].split('\n## ')[0]
     examples = _EXAMPLE.findall(section)
     assert examples, f'"{heading}" in {page.name} has no commands'
     for command, expected in examples:
+        if until and command.startswith(until):
+            return
         print('$', command)
         deadline = time.monotonic() + TIMEOUT_S
         while True:

@@ -23,6 +23,7 @@ PLANNED = ('update', 'external', 'kafka', 'eviction', 'scaling')
 UNDER_LOAD = (*PLANNED, 'update_with_failure', 'broker_disk',
               'controller_disk')
 STEPS = (*UNDER_LOAD, 'dev')
+ON_REQUEST = ('access',)
 PAUSE_S_MAX = 1
 REACHED_S_MAX = 3
 
@@ -104,9 +105,9 @@ def run_steps(options, folder):
             finally:
                 history.save(options.logs)
                 print(f'The logs of all pods are in {options.logs}')
-    if 'dev' in options.steps:
+    for step in filter(options.steps.__contains__, ('dev', *ON_REQUEST)):
         with Namespace() as namespace:
-            rows.append(timed('dev', install(namespace).dev))
+            rows.append(timed(step, getattr(install(namespace), step)))
     return rows
 
 
@@ -125,7 +126,8 @@ def import_images(options):
 
 def parse_options():
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument('--steps', nargs='+', choices=STEPS, default=STEPS)
+    parser.add_argument('--steps', nargs='+', choices=STEPS + ON_REQUEST,
+                        default=STEPS)
     parser.add_argument('--enforce-limits', action='store_true',
                         help='fail if a planned step exceeds a time limit')
     parser.add_argument('--image', help='NAME:TAG; default barnabas:VERSION')

@@ -98,8 +98,9 @@ class Installation:
         self._edit('base/kustomization.yaml', r'newName: .*(\s+)newTag: .*',
                    rf'newName: {name}\1newTag: "{tag}"')
 
-    def _follow(self, heading, page='kubernetes.md'):
-        run_section(MANUAL / page, heading, self._folder, self._namespace)
+    def _follow(self, heading, page='kubernetes.md', until=None):
+        run_section(MANUAL / page, heading, self._folder, self._namespace,
+                    until)
 
     def _nodes(self):
         return {pod['metadata']['name']: pod for pod in
@@ -307,3 +308,43 @@ class Installation:
 
     def controller_disk(self):
         self._lose_disk('A controller', 'data-barnabas-controller-1')
+
+    def access(self):
+        self._edit('overlays/access/example-pod.yaml', 'image: .*',
+                   f'image: {self._image}')
+        self._follow('Install with TLS', until='kubectl apply')
+        kubectl = self._namespace.kubectl
+        try:
+            self._follow('Access rules')
+        except (AssertionError, KeyboardInterrupt):
+            for pod in ('barnabas-broker-0', 'shop'):
+                print(kubectl('logs', pod, check=False).stdout)
+            raise
+        pod = json.dumps(self._namespace.get('pod', 'shop')['spec'])
+        assert 'secret' not in pod.lower(), pod
+
+        read = ['exec', 'shop', '--', 'barnabas', 'consume', 'orders',
+                '--from-beginning', '--exit-at-end']
+        refused = kubectl(*read, check=False)
+        assert refused.returncode and 'acl create' in refused.stderr, refused
+        print(refused.stderr, end='')
+        logs = kubectl('logs', '-l', NODES, '--tail=-1').stdout
+        for outcome in ('allowed', 'refused'):
+            assert re.search(f':shop".*"{outcome}"', logs), outcome
+        assert 'eyJhbGci' not in logs, 'a log contains a token'
+
+        as_node = ['--node-file', '/etc/barnabas/broker.yaml']
+        self._namespace.barnabas(
+            'security', 'acl', 'create', '--operation=read', '--topic=orders',
+            f'--allow=Group:k8s:{self._namespace.name}', *as_node)
+        wait_for('the right of the namespace',
+                 lambda: 'hello' in kubectl(*read, check=False).stdout)
+
+        self._namespace.barnabas('cluster', 'health', '--exit-when-healthy',
+                                 '--timeout=2m', *as_node)
+        # Kubernetes stops a pod whose hook fails, so the test runs them itself.
+        for role in _ROLES:
+            name = f'barnabas-{role}-0'
+            [container] = self._nodes()[name]['spec']['containers']
+            hook = container['lifecycle']['preStop']['exec']['command']
+            print(kubectl('exec', name, '--', *hook).stdout, end='')

@@ -104,6 +104,12 @@ MISTAKES = {
     'plaintext_probe': Edit(
         'overlays/tls/brokers.yaml', 'HTTPS', 'HTTP',
         'livenessProbe /livez gets 400'),
+    'bearer_not_mounted': Edit(
+        'overlays/access/brokers.yaml', '{path: token}', '{path: jwt}',
+        'reads /etc/barnabas-issuer/token, which no volume', 'access'),
+    'tokens_without_authorization': Edit(
+        'overlays/access/brokers.yaml', '--admin=$(ADMINISTRATOR)', '--wait',
+        'begins without --admin', 'access'),
     'name_not_in_certificate': Edit(
         'overlays/cert-manager/certificate.yaml', '*.barnabas-broker',
         '*.brokers', 'barnabas-broker-0.barnabas-broker', 'cert-manager'),

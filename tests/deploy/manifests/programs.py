@@ -22,6 +22,7 @@ from rendering import (
     Mistake,
     command_of,
     containers_of,
+    expand,
     pod_of,
     ports_of,
     pre_stop_of,
@@ -107,6 +108,8 @@ class _Pod:
         socket.sethostname(workload['metadata']['name'] + '-0')
 
     def _relocate(self, text):
+        # Nothing listens there, so a broker must start without the keys.
+        text = text.replace('//kubernetes.default.svc', '//127.0.0.1:1')
         return re.sub(r'(^|[\s\[=])/', rf'\1{self.root}/', text)
 
     def _mistake(self, text):
@@ -133,6 +136,7 @@ class _Pod:
         if command[0] not in self.programs:
             raise self._mistake(f'the image has no program {command[0]}.')
         variables = self.overlay.variables(self.workload, container)
+        command = [expand(self.workload, word, variables) for word in command]
         with tempfile.NamedTemporaryFile() as log, subprocess.Popen(
                 [self.programs[command[0]], *map(self._relocate, command[1:])],
                 env={name: self._relocate(value)

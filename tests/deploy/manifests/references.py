@@ -163,6 +163,22 @@ def _check_files(overlay, workload):
             _read(overlay, workload, container, word)
 
 
+def _check_issuers(overlay, workload):
+    pod = pod_of(workload)
+    if account := pod.get('serviceAccountName'):
+        overlay.find(workload, 'ServiceAccount', account)
+    container = pod['containers'][0]
+    for issuer in yaml.safe_load(overlay.variables(workload, container).get(
+            'BARNABAS_CFG_AUTHENTICATION__ISSUERS', '[]')):
+        for key in sorted(issuer):
+            if key.endswith('_file'):
+                _read(overlay, workload, container, issuer[key])
+        if not any(word.startswith('--admin') for each in pod['initContainers']
+                   for word in command_of(each)):
+            raise Mistake(f'{title(workload)} begins without --admin, so '
+                          'every service account may do everything.')
+
+
 def _check_controller_list(overlay, workload):
     controllers = overlay.find(workload, 'StatefulSet', 'barnabas-controller')
     first_id = _node_section(overlay, controllers,
@@ -186,4 +202,5 @@ def check(overlay):
         _check_server(overlay, workload)
     for workload in overlay.workloads:
         _check_files(overlay, workload)
+        _check_issuers(overlay, workload)
         _check_controller_list(overlay, workload)

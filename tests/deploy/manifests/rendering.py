@@ -12,6 +12,11 @@ CLUSTER_ID = 'barnabas-manifest-tstA'
 # The objects that the documentation tells users to create, with their keys.
 _CREATED_BY_USERS = {
     ('ConfigMap', 'barnabas-cluster'): {'id': CLUSTER_ID},
+    ('ConfigMap', 'barnabas-access'): {
+        'issuer': 'https://kubernetes.default.svc',
+        'administrator': 'User:CN=ops'},
+    # Kubernetes creates this one.
+    ('ConfigMap', 'kube-root-ca.crt'): {'ca.crt': ''},
     ('Secret', 'barnabas-tls'): dict.fromkeys(['tls.crt', 'tls.key', 'ca.crt']),
 }
 
@@ -62,6 +67,15 @@ def pre_stop_of(container):
     return hook['exec']['command'] if hook else None
 
 
+def expand(workload, text, variables):
+    def value(match):
+        if match[1] not in variables:
+            raise Mistake(f'{title(workload)} uses {match[0]}, which no '
+                          'earlier variable defines.')
+        return variables[match[1]]
+    return re.sub(r'\$\((\w+)\)', value, text)
+
+
 class Overlay:
     """The objects that `kubectl apply -k FOLDER` would send."""
 
@@ -105,20 +119,13 @@ class Overlay:
             "metadata.labels['apps.kubernetes.io/pod-index']": '0',
         }
         values = {}
-
-        def expand(match):
-            if match[1] not in values:
-                raise Mistake(f'{title(workload)} uses {match[0]}, which no '
-                              'earlier variable defines.')
-            return values[match[1]]
-
         for source in container.get('envFrom', []):
             values |= self.content(workload, 'ConfigMap',
                                    source['configMapRef']['name'])
         for variable in container.get('env', []):
             match variable:
                 case {'value': text}:
-                    value = re.sub(r'\$\((\w+)\)', expand, text)
+                    value = expand(workload, text, values)
                 case {'valueFrom': {'configMapKeyRef': reference}}:
                     value = self.value(workload, 'ConfigMap', reference)
                 case {'valueFrom': {'fieldRef': {'fieldPath': path}}} if (
@@ -129,6 +136,16 @@ class Overlay:
                                   'from an unknown source.')
             values[variable['name']] = value
         return values
+
+    def _projected(self, workload, sources):
+        files = {}
+        for source in sources:
+            if token := source.get('serviceAccountToken'):
+                files[token['path']] = 'token'
+            else:
+                files |= self.content(workload, 'ConfigMap',
+                                      source['configMap']['name'])
+        return files
 
     def mounts(self, workload, container):
         """Maps each mounted folder to (kind of volume, its files)."""
@@ -141,6 +158,8 @@ class Overlay:
                                                       name)
                 case {'secret': {'secretName': name}}:
                     found = 'Secret', self.content(workload, 'Secret', name)
+                case {'projected': {'sources': sources}}:
+                    found = 'projected', self._projected(workload, sources)
                 case _:
                     found = 'other', {}
             volumes[volume['name']] = found
