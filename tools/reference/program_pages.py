@@ -27,9 +27,10 @@ class CommandLine:
         self._variables = {'HOME': str(home), 'PATH': os.defpath}
         self.home = home
 
-    def run(self, *words: str, feed: str = '') -> str:
+    def run(self, *words: str, feed: str = '', **variables: str) -> str:
         done = subprocess.run(
-            [self._program, *words], input=feed, env=self._variables,
+            [self._program, *words], input=feed,
+            env=self._variables | variables,
             capture_output=True, text=True, timeout=_TIMEOUT_S, check=False)
         if done.returncode != 0:
             raise SystemExit(f'barnabas {" ".join(words)}: {done.stderr}')
@@ -63,12 +64,24 @@ def cli(barnabas: CommandLine) -> str:
           for name in _HELP_PAGES))
 
 
+def _add_issuer(barnabas: CommandLine) -> None:
+    """Restarts only the broker, because a controller refuses the variable."""
+    keys = barnabas.home / 'issuer'
+    barnabas.run('security', 'token', 'init', str(keys))
+    barnabas.run('dev', 'kill', '100')
+    barnabas.run(
+        'dev', 'resume', '100', BARNABAS_CFG_AUTHENTICATION__ISSUERS=json.dumps(
+            [{'issuer': 'local', 'prefix': 'local:',
+              'keys_file': str(keys / 'keys.json')}]))
+
+
 def _scrape(barnabas: CommandLine, port_base: int) -> dict[str, str]:
     """Returns /metrics of both servers after records and a group exist."""
     data = barnabas.home / 'data'
     barnabas.run('dev', 'start', '--tls', f'--data={data}',
                  f'--port-base={port_base}')
     try:
+        _add_issuer(barnabas)
         barnabas.run('produce', 'orders', feed='record\n')
         barnabas.run('consume', 'orders', '-g', 'billing', '-n', '1')
         user = data / 'dev-tls/user'
@@ -111,7 +124,8 @@ def metrics(barnabas: CommandLine, port_base: int) -> str:
     return blocks(
         '# Metrics',
         'Each node serves these on `/metrics` of its HTTP listener. The '
-        'metrics of a topic, a group, a method or TLS appear when the node has '
-        'one. [Monitoring](../monitoring.md) has alerts and dashboards.',
+        'metrics of a topic, a group, a method, an issuer or TLS appear when '
+        'the node has one. '
+        ' [Monitoring](../monitoring.md) has alerts and dashboards.',
         '## Broker', _metrics_table(pages['broker']),
         '## Controller', _metrics_table(pages['controller']))

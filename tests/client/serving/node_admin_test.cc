@@ -23,11 +23,12 @@ class NodeAdminTest : public ::testing::Test {
  protected:
   NodeAdminTest()
       : loop_(&scheduler_),
-        admin_(&levels_, &loop_, [](const v1::DescribeLogDirsRequest& request) {
-          v1::DescribeLogDirsResponse response;
-          response.add_dirs()->set_path(request.topics(0));
-          return response;
-        }) {
+        admin_(&levels_, &loop_,
+               [](const auto&, const v1::DescribeLogDirsRequest& request) {
+                 v1::DescribeLogDirsResponse response;
+                 response.add_dirs()->set_path(request.topics(0));
+                 return response;
+               }) {
     levels_.SetSeverity(env::LogSeverity::kInfo);
     levels_.SetVerbosity("", 0).IgnoreError();
     ListenerOptions options;
