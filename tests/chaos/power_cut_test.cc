@@ -71,17 +71,17 @@ absl::Status CutByFailure(e2e::LocalCluster* cluster, LoopDisk* disk,
   return disk->Remount();
 }
 
-TEST(PowerCut, RecordsAcknowledgedAsDurableAreKept) {
-  if (geteuid() != 0) GTEST_SKIP() << "loop devices need root";
+// `forgotten` gets the number of unsynced records that the cuts have removed.
+void RunPowerCuts(uint64_t seed, int64_t* forgotten) {
   const int32_t rounds = absl::GetFlag(FLAGS_rounds);
-  const uint64_t seed = absl::GetFlag(FLAGS_seed);
+  const std::string name = absl::StrCat("power_cut_", seed);
   SCOPED_TRACE(absl::StrCat("seed ", seed));
-  const std::string folder = testing::TempDir() + "/power_cut_disk";
+  const std::string folder = testing::TempDir() + "/" + name + "_disk";
   ASSERT_OK_AND_ASSIGN(const std::unique_ptr<LoopDisk> disk,
                        LoopDisk::Make(folder, kDiskBytes));
-  e2e::LocalCluster cluster({"power_cut", disk->path()});
+  e2e::LocalCluster cluster({name, disk->path()});
   cluster.Start();
-  ASSERT_FALSE(HasFatalFailure());
+  ASSERT_FALSE(testing::Test::HasFatalFailure());
   const std::string history = cluster.folder() + "/history.ndjson";
   Workload load(&cluster, history, seed);
   load.Start();
@@ -104,7 +104,7 @@ TEST(PowerCut, RecordsAcknowledgedAsDurableAreKept) {
     cluster.StartController();
     cluster.StartBroker();
     cluster.WaitForBroker();
-    ASSERT_FALSE(HasFatalFailure());
+    ASSERT_FALSE(testing::Test::HasFatalFailure());
     load.NoteCut();
     load.Jump();
     ASSERT_TRUE(load.AwaitAcknowledged(load.acknowledged(), kAfterCut))
@@ -120,8 +120,18 @@ TEST(PowerCut, RecordsAcknowledgedAsDurableAreKept) {
   EXPECT_EQ(judgement.unknown, 0);
   EXPECT_GE(judgement.acknowledged, rounds * (kBeforeCut + kAfterCut));
   EXPECT_GT(judgement.receipts_on_disk, 0);
-  // The power failures had an effect.
-  EXPECT_GT(judgement.forgotten, 0);
+  *forgotten = judgement.forgotten;
+}
+
+TEST(PowerCut, RecordsAcknowledgedAsDurableAreKept) {
+  if (geteuid() != 0) GTEST_SKIP() << "loop devices need root";
+  // By chance, no cut of a run may meet an unsynced record. Such a run does not
+  // show that the cuts have an effect, so another one follows.
+  constexpr int kRunsMax = 4;
+  int64_t forgotten = 0;
+  for (int run = 0; run < kRunsMax && forgotten == 0 && !HasFailure(); ++run)
+    RunPowerCuts(absl::GetFlag(FLAGS_seed) + run, &forgotten);
+  EXPECT_GT(forgotten, 0);
 }
 
 }  // namespace
