@@ -35,6 +35,13 @@ LAYERS = [
     Layer('storage/', ('storage/',) + _TYPES),
     Layer('storage/env/', ('storage/env/',) + _TYPES),
     Layer('client/', ('client/',) + _RECORD + _TYPES + _MESSAGES, grpc=True),
+    # Both servers check their callers here.
+    Layer('client/serving/access/',
+          ('metadata/access/',) + _CALLS + _RECORD + _TYPES + _MESSAGES,
+          grpc=True),
+    Layer('broker/authentication/',
+          ('broker/authentication/', 'metadata/access/', 'storage/env/') +
+          _TYPES + _MESSAGES),
     Layer('broker/',
           ('broker/', 'client/rpc/', 'client/serving/', 'metadata/',
            'storage/') + _TYPES + _MESSAGES, grpc=True),
@@ -45,7 +52,8 @@ LAYERS = [
           _TYPES + _MESSAGES),
     # Kafka's protocol, without gRPC.
     Layer('broker/kafka/',
-          ('broker/kafka/', 'broker/access/', 'broker/coordinator/',
+          ('broker/kafka/', 'broker/access/',
+           'broker/authentication/', 'broker/coordinator/',
            'broker/group/', 'broker/partition/', 'broker/transaction/',
            'metadata/', 'storage/') +
           _TYPES + _MESSAGES),
@@ -74,18 +82,21 @@ LAYERS = [
     Layer('tests/', _ALL, grpc=True),
     Layer('tools/', tuple(p for p in _ALL if p != 'tests/'), grpc=True),
     Layer('tools/cli/',
-          ('tools/', 'client/', 'metadata/config/', 'storage/',
+          ('tools/',
+           'metadata/access/', 'client/', 'metadata/config/', 'storage/',
            'controller/quorum/format', 'controller/quorum/snapshot_codec') +
           _TYPES + _MESSAGES, grpc=True),
     # `dev start` writes node files according to the feature level.
     # metadata/image/image is the target of features.
     Layer('tools/cli/dev/',
-          ('tools/', 'client/', 'metadata/config/', 'metadata/image/features',
+          ('tools/', 'metadata/access/',
+           'client/', 'metadata/config/', 'metadata/image/features',
            'metadata/image/image', 'storage/', 'controller/quorum/format') +
           _TYPES + _MESSAGES, grpc=True),
     # `quorum recover` computes an image, because no controller is active then.
     Layer('tools/cli/quorum/',
-          ('tools/', 'client/', 'metadata/config/', 'metadata/image/',
+          ('tools/',
+           'metadata/access/', 'client/', 'metadata/config/', 'metadata/image/',
            'storage/') + _TYPES + _MESSAGES, grpc=True),
     # `partition accept-loss` reads the metadata of a stopped broker.
     Layer('tools/cli/partition/',
@@ -101,7 +112,8 @@ PURE_FOLDERS = ('metadata/', 'broker/partition/core/', 'broker/group/',
 _IMPURE = re.compile(
     r'^(thread|mutex|shared_mutex|condition_variable|future|atomic|fstream'
     r'|filesystem|iostream|unistd\.h|fcntl\.h|sys/.*|poll\.h|netinet/.*'
-    r'|arpa/.*|pthread\.h|signal\.h|csignal|ctime|time\.h'
+    # arpa/inet.h only converts addresses between text and bytes.
+    r'|arpa/(?!inet).*|pthread\.h|signal\.h|csignal|ctime|time\.h'
     r'|absl/synchronization/.*|absl/time/clock\.h|absl/random/.*'
     r'|event2/.*|yaml-cpp/.*)$')
 _PROJECT = re.compile(

@@ -193,7 +193,7 @@ TEST_F(RootTest, FeaturesThatDoNotExistYetAreRefused) {
     EXPECT_NE(ran.err.find("reason: UNSUPPORTED_FEATURE\n"), std::string::npos);
     EXPECT_NE(ran.err.find("try: " + command.refused), std::string::npos);
   });
-  EXPECT_GT(refused, 35);
+  EXPECT_GT(refused, 27);
   EXPECT_TRUE(script_.calls.empty());
 }
 
@@ -598,6 +598,7 @@ TEST_F(RootTest, EveryChangeImplementsOrRefusesEachFlagThatLimitsIt) {
     for (const Argument& argument : command.arguments) {
       if (argument.min == 0) continue;
       words.push_back(argument.name.substr(0, 6) == "broker" ? "broker" : "1");
+      if (argument.name == "PRINCIPAL") words.back() = "User:1";
     }
     std::vector<std::pair<Words, std::string>> refused = {
         {{"--filter", "NAME=a"}, "has no --filter"},

@@ -163,6 +163,11 @@ absl::Status RunReplace(Session& session, const ReplaceFlags& flags) {
                    session.world().dialing.node(access.options, endpoint));
   const absl::StatusOr<v1::DescribeQuorumResponse> joiner =
       node->DescribeQuorum();
+  if (client::IsAccessRefusal(joiner.status())) {
+    return WithHint(
+        WithPrefix(joiner.status(), "nothing was changed: " + endpoint),
+        "run the command as a node, with --config FILE");
+  }
   if (!joiner.ok()) {
     return MakeError(
         ErrorCode::kControllerNotAvailable,
@@ -289,7 +294,7 @@ Command QuorumReplace() {
                         .help = "The controller's id.",
                         .set = SetInteger(&flags->id, 0, INT32_MAX)}};
   command.run = [flags](Session& session) {
-    return RunReplace(session, *flags);
+    return RunReplace(session, WithNodeFile(session, *flags));
   };
   return command;
 }
