@@ -324,7 +324,7 @@ class Installation:
         assert 'secret' not in pod.lower(), pod
 
         read = ['exec', 'shop', '--', 'barnabas', 'consume', 'orders',
-                '--from-beginning', '--exit-at-end']
+                '--from-beginning', '--exit-at-end', '--format=json']
         refused = kubectl(*read, check=False)
         assert refused.returncode and 'acl create' in refused.stderr, refused
         print(refused.stderr, end='')
