@@ -183,7 +183,7 @@ class CallersTest(SecureTest):
                     'CreateAcls': {'acls': [WRITE.acl('User:CN=eve')]},
                     'DeleteAcls': {'filters': [{}]},
                     'AlterUsers': {
-                        'changes': [{'name': 'bob', 'password': 'mine'}]},
+                        'changes': [{'name': 'bob', 'remove': True}]},
                     'AlterRoles': {'changes': [
                         {'role': 'admin', 'member': 'User:CN=eve'}]},
                     'SetAuthorization': {'mode': 'AUTHORIZATION_MODE_OFF'},

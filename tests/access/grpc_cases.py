@@ -22,6 +22,10 @@ def _topic(s):
     return {'topic': s.ref, **_ANY}
 
 
+def _at_leader(s):
+    return {'topic': s.ref, 'routing': 'ROUTING_LEADER_ONLY'}
+
+
 def _by_id(s):
     return {'topic': {'id': s.topic_id}}
 
@@ -32,6 +36,11 @@ def _group(s):
 
 def _offsets(s):
     return {'group': s.group, 'offsets': [{'topic': s.topic, 'offset': 1}]}
+
+
+def _reset(s):
+    return {'group': s.group, 'resets': [{'partitions': {'topic': s.topic},
+                                          'position': {'end': True}}]}
 
 
 def _scope(kind, name=''):
@@ -56,6 +65,7 @@ _DISCOVERY = [
     Case('DescribeFeatures'),
     Case('DescribeCluster'),
     Case('DescribeCluster', 'describe cluster', shows="'directory_id'"),
+    Case('DescribeCluster', 'describe cluster', shows="'controllers'"),
     Case('DescribeTopics', 'describe topic', lambda s: {'topics': [s.ref]}),
     Case('DescribeTopics', 'describe topic',
          lambda s: {'topics': [{'id': s.topic_id}]}),
@@ -76,7 +86,11 @@ _DISCOVERY = [
 
 _RECORDS = [
     Case('ListOffsets', 'describe topic', _topic),
+    Case('ListOffsets', 'describe topic', _at_leader),
+    Case('ListOffsets', 'describe topic',
+         lambda s: {'include_followers': True, **_at_leader(s)}),
     Case('OffsetsForTimes', 'describe topic', _topic),
+    Case('OffsetsForTimes', 'describe topic', _at_leader),
     Case('Poll', 'read topic', lambda s: _topic(s) | _START),
     Case('Poll', 'read topic', lambda s: _by_id(s) | _START | _ANY),
     Case('Poll', 'read topic, describe group', lambda s: _topic(s) | _group(s)),
@@ -145,17 +159,22 @@ _GROUPS = [
     Case('RemoveMember', 'read group',
          lambda s: {'group': s.group, 'member': 'member'}, Scene.join,
          again='UNKNOWN_MEMBER'),
+    Case('RemoveMember', 'read missing',
+         lambda s: {'group': s.missing, 'member': 'member'},
+         gives='UNKNOWN_GROUP'),
     Case('JoinSession', 'read group, read topic', lambda s: [{'join': {
         'group': s.group, 'member_id': str(uuid.uuid4()),
         'subscription': {'topics': [s.topic]}}}], until='assignment'),
     Case('Consume', 'read group, read topic', _consume, until='records'),
     Case('CommitOffsets', 'read group, read topic', _offsets),
-    Case('ResetOffsets', 'read group, read topic', lambda s: {
-        'group': s.group, 'resets': [{'partitions': {'topic': s.topic},
-                                      'position': {'end': True}}]}),
+    Case('ResetOffsets', 'read group, read topic', _reset),
+    Case('ResetOffsets', 'read group, read topic',
+         lambda s: {'dry_run': True, **_reset(s)}),
     Case('DeleteOffsets', 'delete group, read topic',
          lambda s: {'group': s.group, 'topics': [{'topic': s.topic}]}),
     Case('DeleteGroup', 'delete group', _group, again='UNKNOWN_GROUP'),
+    Case('DeleteGroup', 'delete missing', lambda s: {'group': s.missing},
+         gives='UNKNOWN_GROUP'),
 ]
 
 _TRANSACTIONS = [
@@ -171,6 +190,7 @@ _TRANSACTIONS = [
          Scene.begin),
     Case('EndTransaction', 'write id',
          lambda s: {'transaction': s.transaction_ref}, Scene.begin),
+    Case('Write', 'write topic|idempotent_write cluster'),
     Case('Write', 'write topic, write output',
          lambda s: {'batches': [batch(s.topic), batch(s.output)]}),
     Case('Write', 'write id, write output, read group, read topic', lambda s: {
@@ -230,6 +250,8 @@ _CLUSTER = [
 _SECURITY = [
     Case('WhoAmI'),
     Case('CheckAccess', '', lambda s: _QUESTION),
+    Case('CheckAccess', 'read topic', lambda s: _QUESTION | s.ref,
+         shows="'allowed': True"),
     Case('CheckAccess', 'describe cluster',
          lambda s: {'principal': 'User:nobody', **_QUESTION}),
     Case('DescribeAccess', 'describe cluster'),
@@ -239,6 +261,9 @@ _SECURITY = [
     Case('DeleteAcls', 'alter cluster', lambda s: {'filters': [_ACL]}),
     Case('AlterUsers', 'alter cluster',
          lambda s: {'changes': [{'name': 'nobody', 'password': 'secret'}]}),
+    Case('AlterUsers', 'alter cluster',
+         lambda s: {'changes': [{'name': 'nobody', 'password': ''}]},
+         gives='INVALID_REQUEST'),
     Case('AlterRoles', 'alter cluster',
          lambda s: {'changes': [{'role': 'admin', 'member': 'User:nobody'}]}),
     Case('SetAuthorization', 'alter cluster',

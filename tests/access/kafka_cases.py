@@ -1,12 +1,13 @@
 """A request for each of Kafka's APIs, and the rights that it needs."""
 
 from access.scene import Case, Scene, kafka_id
-from access.secure_cluster import HOME
+from access.secure_cluster import HOME, OTHER
 from kafka.answers import messages
 from kafka.answers.batches import TRANSACTIONAL, batch
 
 WITHOUT_CREDENTIAL = {'ApiVersions', 'SaslHandshake', 'SaslAuthenticate'}
 
+_GROUP_RESOURCE = 32
 _WAIT = {'timeout_ms': messages.TIMEOUT_MS}
 _READ_ALLOWED = {'operation': 3, 'permission_type': 3}
 _ACL = {'resource_type': 2, 'resource_name': 'news', 'resource_pattern_type': 3,
@@ -115,6 +116,8 @@ _TOPICS = [
 _GROUPS = [
     Case('ListGroups', 'describe group|describe cluster', shows='{group}'),
     Case('DescribeGroups', 'describe group', lambda s: {'groups': [s.group]}),
+    Case('DescribeGroups', 'describe group, describe topic',
+         lambda s: {'groups': [s.group]}, Scene.join, shows='{topic}'),
     Case('ConsumerGroupDescribe', 'describe group, describe topic',
          lambda s: {'group_ids': [s.group]}, Scene.join, shows='{topic}'),
     Case('OffsetFetch', 'describe group, describe topic',
@@ -133,10 +136,15 @@ _GROUPS = [
         'topic_partitions': [], **_member(s)}),
     Case('OffsetCommit', 'read group, read topic',
          lambda s: messages.commit(s.group, (s.kafka_topic, 0, 1))),
+    Case('OffsetCommit', 'read group, read topic',
+         lambda s: messages.commit(s.group, (s.kafka_topic, 9, 1)),
+         gives='UNKNOWN_TOPIC_OR_PARTITION'),
     Case('OffsetDelete', 'delete group, read topic',
          lambda s: messages.delete_offsets(s.group, (s.kafka_topic, 0))),
     Case('DeleteGroups', 'delete group', lambda s: {'groups_names': [s.group]},
          again='GROUP_ID_NOT_FOUND'),
+    Case('IncrementalAlterConfigs', 'alter_configs group',
+         lambda s: _resource(_GROUP_RESOURCE, s.group)),
 ]
 
 _TRANSACTIONS = [
@@ -179,6 +187,10 @@ _CLUSTER = [
          gives='ELECTION_NOT_NEEDED'),
     Case('AlterPartitionReassignments', 'alter cluster', lambda s: {
         'topics': [{'name': s.topic, 'partitions': [{'replicas': [HOME]}]}]}),
+    Case('AlterPartitionReassignments', 'alter cluster', lambda s: {
+        'allow_replication_factor_change': False, 'topics': [
+            {'name': s.topic, 'partitions': [{'replicas': [HOME, OTHER]}]}]},
+         gives='INVALID_REPLICATION_FACTOR', since=1),
     Case('AlterReplicaLogDirs', 'alter cluster', lambda s: {
         'dirs': [{'path': '/none', 'topics': _partitions(s, 'partitions')}]},
          gives='LOG_DIR_NOT_FOUND'),

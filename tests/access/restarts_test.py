@@ -19,11 +19,16 @@ READ = Right('read', 'topic', 'orders')
 
 class RestartsTest(SecureTest):
     controllers, brokers = 3, 1
+    # A controller always replays the first entry, so it must have no rules.
+    begins_with_administrator = False
 
     @classmethod
     def setUpClass(cls):
         super().setUpClass()
         cls.cluster.create_topic('orders')
+        wait_for('the mode on each controller', lambda: all(
+            cls.cluster.client('eve', node).attempt('GetLogLevels').errors
+            & REFUSED for node in cls.cluster.controllers))
 
     def errors(self, node):
         """Returns the errors of the calls, which must all fail."""
@@ -70,6 +75,10 @@ class RestartsTest(SecureTest):
                                metadata_version=version)
             for node in self.cluster.controllers))
 
+    def test_a_standby_leaves_a_refusal_to_the_leader(self):
+        client = self.cluster.client('eve', self.standby())
+        self.assert_errors(client.attempt('CheckHealth'), 'NOT_CONTROLLER')
+
     def test_nodes_with_old_or_no_rules_wait_for_a_leader(self):
         cluster = self.cluster
         cluster.allow('User:CN=eve', READ)
@@ -88,6 +97,11 @@ class RestartsTest(SecureTest):
 
         self.launch_alone(stale)
         self.launch_alone(HOME)
+        cluster.kill(stale)
+        # Without this file, the rules are in its log but are not replayed.
+        for path in (cluster.folder / f'data-{stale}').rglob('quorum-commit'):
+            path.unlink()
+        self.launch_alone(stale)
         cluster.kill(stale)
         shutil.rmtree(cluster.folder / f'data-{stale}')
         self.launch_alone(stale)

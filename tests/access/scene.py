@@ -19,7 +19,7 @@ from kafka.answers.messages import Topic
 HIDDEN = 'concealed'
 # The attributes of Scene that are names, and their types.
 _TYPES = {'topic': 'topic', 'output': 'topic', 'spare': 'topic',
-          'group': 'group', 'id': 'transactional_id'}
+          'group': 'group', 'missing': 'group', 'id': 'transactional_id'}
 
 
 @dataclasses.dataclass
@@ -61,6 +61,7 @@ class Scene:
         cluster.create_topic(HIDDEN)
         self.group = cluster.create_group('billing', self.topic, HIDDEN)
         self.hidden_group = cluster.create_group(HIDDEN, self.topic, HIDDEN)
+        self.missing = 'never-created'
         self.id = cluster.create_transactional_id('payment')
         cluster.create_transactional_id(HIDDEN)
         # Brokers take their blocks of producer ids, and coordinators load.
@@ -124,11 +125,16 @@ class Scene:
             offsets=[{'topic': HIDDEN}])
 
     def join(self):
-        """Adds the static member "member", which outlives its stream."""
+        """Adds the static member "member", which outlives its stream.
+
+        It has the topic, and has not yet released the hidden one.
+        """
         with self.admin.open('JoinSession', {'join': {
                 'group': self.group, 'member_id': 'member',
                 'instance_id': 'member', 'session_timeout_ms': 600_000,
-                'subscription': {'topics': [self.topic]}}}) as stream:
+                'subscription': {'topics': [self.topic, HIDDEN]}}}) as stream:
+            assert not stream.read('assignment').errors
+            stream.send(subscribe={'topics': [self.topic]})
             assert not stream.read('assignment').errors
 
     def remove_members(self):

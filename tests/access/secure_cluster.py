@@ -135,13 +135,17 @@ class SecureCluster(tls_cluster.Cluster):
             self.processes[node] = self.spawn(
                 f'barnabas-{role}', config, stderr=log, stdout=audit)
 
-    def begin(self):
+    def begin(self, with_administrator=True):
         for node in self.nodes:
             self.launch(node)
         self.run('quorum', 'begin', '--config=1.yaml', '--wait',
-                 '--admin=User:CN=user')
+                 *(['--admin=User:CN=user'] if with_administrator else []))
         for node in self.nodes:
             self.wait_ready(node)
+        if not with_administrator:
+            self.change('AlterRoles',
+                        changes=[{'role': 'admin', 'member': 'User:CN=user'}])
+            self.change('SetAuthorization', mode='AUTHORIZATION_MODE_ON')
         self.change('AlterConfig', changes=[{
             'scope': {'kind': 'SCOPE_KIND_CLUSTER'}, 'settings': [
                 {'key': 'group.initial.rebalance.delay.ms', 'value': '0'},
@@ -271,13 +275,14 @@ class SecureTest(unittest.TestCase):
     """The tests of a class share a cluster, whose nodes must not fail."""
 
     controllers, brokers = 1, 3
+    begins_with_administrator = True
     maxDiff = None
 
     @classmethod
     def setUpClass(cls):
         cls.cluster = SecureCluster(cls.controllers, cls.brokers)
         cls.addClassCleanup(cls.cluster.close)
-        cls.cluster.begin()
+        cls.cluster.begin(cls.begins_with_administrator)
 
     def tearDown(self):
         for node, process in self.cluster.processes.items():

@@ -104,6 +104,15 @@ class SessionsTest(SecureTest):
         self.assertIn('may not read', streams.pop('Process').read().text)
         self.assert_all_fail(streams, 'TOPIC_PERMISSION_DENIED')
 
+    def test_removed_right_reaches_a_waiting_poll(self):
+        with self.client().open('Poll', {
+                'topic': {'name': 'a'}, 'begin': {'end': True},
+                'wait_ms': 60_000}) as poll:
+            wait_for('the first check', lambda: self.cluster.audit(
+                HOME, principal=self.user, outcome='allowed'))
+            self.cluster.revoke(self.user, read('a'))
+            self.assert_errors(poll.read(), 'TOPIC_PERMISSION_DENIED')
+
     @needs_kafka
     def test_removed_right_reaches_a_waiting_fetch(self):
         with self.cluster.kafka(self.name) as connection:
@@ -159,6 +168,23 @@ class SessionsTest(SecureTest):
             self.cluster.token('first', groups=['readers']))))
         stream.send(renew={'token': self.cluster.token('first', groups=[])})
         self.assert_errors(stream.read(), 'CREDENTIALS_EXPIRED')
+
+    @needs_kafka
+    def test_login_with_other_groups_ends_the_fetch_session(self):
+        self.cluster.allow('Group:sso:readers', read('a'))
+        connection = self.enterContext(self.cluster.kafka(''))
+
+        def fetch(groups, **session):
+            token = self.cluster.token('first', groups=groups)
+            connection.call('SaslHandshake', mechanism='PLAIN')
+            connection.call('SaslAuthenticate', auth_bytes=f'\0token\0{token}')
+            return kafka_reply(connection.call('Fetch', 12, **messages.fetch(
+                (messages.Topic('a'), 0, 0), **session)))
+        first = fetch(['readers'], session_epoch=0)
+        self.assert_errors(first)
+        self.assert_errors(
+            fetch([], session_id=first.message.session_id, session_epoch=1),
+            'FETCH_SESSION_ID_NOT_FOUND')
 
     def test_member_without_the_group_is_removed(self):
         streams = {'JoinSession': self.join(self.client(), topics=['a']),

@@ -18,7 +18,7 @@ from access.secure_cluster import (
     needs_kafka,
     on_cluster,
 )
-from kafka.answers import wire
+from kafka.answers import messages, wire
 
 # What a node answers to a call that it neither carries out nor forwards.
 NOT_SERVED = {'UNIMPLEMENTED', 'UNSUPPORTED_FEATURE'}
@@ -289,6 +289,47 @@ class WalkTest(SecureTest):
                   self.assertRaises(wire.Closed)):
                 connection.call(case.method, calls.versions(case)[-1],
                                 **case.request(self.scene))
+
+    @needs_kafka
+    def test_kafka_checks_an_empty_transactional_id(self):
+        with self.cluster.kafka('stranger') as connection:
+            self.assert_errors(
+                kafka_reply(connection.call('EndTxn', transactional_id='')),
+                'TRANSACTIONAL_ID_AUTHORIZATION_FAILED')
+
+    @needs_kafka
+    def test_kafka_does_not_tell_that_an_id_belongs_to_a_name(self):
+        with self.cluster.kafka('stranger') as connection:
+            reply = kafka_reply(connection.call(
+                'DeleteTopics', timeout_ms=messages.TIMEOUT_MS,
+                topics=[self.scene.ref, {'topic_id': self.scene.topic_uuid}]))
+        self.assert_errors(reply, 'TOPIC_AUTHORIZATION_FAILED')
+
+    @needs_kafka
+    def test_kafka_lists_only_allowed_operations(self):
+        scene = self.scene
+        scene.join()
+        self.addCleanup(scene.remove_members)
+        scene.replace_acls([
+            right._replace(operation='describe').acl('User:CN=viewer')
+            for right in EVERYTHING])
+        only_describe = 1 << 8
+        of_topic = {'topics': [scene.ref]}
+        of_group = {'include_authorized_operations': True}
+        of_cluster = {'include_cluster_authorized_operations': True}
+        with self.cluster.kafka('viewer') as connection:
+            call = connection.call
+            for response in (
+                    call('Metadata', 10, **of_topic, **of_cluster,
+                         include_topic_authorized_operations=True),
+                    call('DescribeCluster', **of_cluster),
+                    call('DescribeTopicPartitions', **of_topic),
+                    call('DescribeGroups', groups=[scene.group], **of_group),
+                    call('ConsumerGroupDescribe', group_ids=[scene.group],
+                         **of_group)):
+                found = re.findall(r"_operations': (-?\d+)", str(response))
+                self.assertEqual({only_describe}, set(map(int, found)),
+                                 response)
 
 
 if __name__ == '__main__':
