@@ -2,6 +2,7 @@
 
 #include <glog/logging.h>
 
+#include <cstdlib>
 #include <utility>
 #include <variant>
 
@@ -10,11 +11,15 @@
 namespace barnabas::quorum {
 namespace {
 
+bool IsRequested() {
 #ifdef NDEBUG
-constexpr bool kDebug = false;
+  static const bool requested =
+      std::getenv("BARNABAS_CHECK_INVARIANTS") != nullptr;
+  return requested;
 #else
-constexpr bool kDebug = true;
+  return true;
 #endif
+}
 
 // Returns the last index that a message acknowledges as durable and equal to
 // the leader's log.
@@ -28,7 +33,7 @@ LogIndex Acknowledged(const raft::Message& message) {
 InvariantWatch::InvariantWatch(const raft::Core* core, Broken broken)
     : core_(core), broken_(std::move(broken)) {}
 
-bool InvariantWatch::on() const { return kDebug || broken_ != nullptr; }
+bool InvariantWatch::on() const { return IsRequested() || broken_ != nullptr; }
 
 void InvariantWatch::Notify(const std::string& what) {
   if (broken_ != nullptr) return broken_(what);

@@ -3,7 +3,8 @@
 // After every event it checks R1 to R17 as far as one node can
 // (metadata/raft/invariants.h), and that the node acknowledges only entries in
 // its log (R9). It is active in simulations, which get the violations through a
-// callback, and in debug builds, where a violation ends the process.
+// callback. In debug builds, and in tests that set BARNABAS_CHECK_INVARIANTS, a
+// violation ends the process.
 #ifndef BARNABAS_CONTROLLER_QUORUM_INVARIANT_WATCH_H_
 #define BARNABAS_CONTROLLER_QUORUM_INVARIANT_WATCH_H_
 

@@ -1,8 +1,8 @@
 """A test whose program is always built with -c opt.
 
 Simulations need much processor time: without optimisation, a seed takes several
-times as long. tools/test runs the tests tagged "optimised" with --config=opt, so
-that they share their libraries with the packaged programs.
+times as long. With --config=opt, which tools/test uses, they share their
+libraries with all other tests.
 """
 
 def _optimise_impl(_settings, _attr):

@@ -80,3 +80,15 @@ def barnabas_proto(name, src, deps = [], has_service = False, visibility = None)
                 "@com_github_grpc_grpc//:grpc++",
             ] + [dep + "_proto" for dep in deps],
         )
+
+def all_messages(name):
+    """The generated messages of the package, for the precompiled header.
+
+    Args:
+      name: the target. It must follow the last barnabas_proto.
+    """
+    native.filegroup(
+        name = name,
+        srcs = sorted([rule for rule in native.existing_rules() if rule.endswith("_messages")]),
+        visibility = ["//visibility:public"],
+    )

@@ -17,10 +17,18 @@ _PROJECT = "@"
 
 # Layers whose precompiled header contains no messages and no gRPC.
 _PLAIN = ("storage", "proto/types", "tests/storage", "tests/support", "tests/proto", "tests/golden")
-_MESSAGES = ("metadata", "proto", "controller/planner", "controller/active", "controller/quorum", "broker/group", "broker/partition/core", "tests/fuzz", "tests/metadata", "tests/sim")
+
+GENERATED_MESSAGES = [
+    _PROJECT + "//proto/%s:all_messages" % package
+    for package in ("barnabas/internal/v1", "barnabas/v1", "google/rpc")
+]
+
+# Optimising the code of a test takes longer than running it. A test with the
+# tag "optimised" is the exception.
+TEST_OPTIONS = ["-O0", "-U_FORTIFY_SOURCE"]
 
 # With more files in a unit, a change of one file takes too long to compile.
-_FILES_PER_UNIT = 12
+_FILES_PER_UNIT = 24
 
 def _is_below(package, folders):
     for folder in folders:
@@ -36,10 +44,16 @@ def _with_header(attributes, suffix = ""):
     name = "rpc"
     if _is_below(package, _PLAIN):
         name = "plain"
-    elif _is_below(package, _MESSAGES):
-        name = "messages"
+    elif _is_below(package, ["proto"]) and not attributes["name"].endswith("_grpc"):
+        name = "protobuf"
     name += suffix
-    attributes["copts"] = ["-include", "$(BINDIR)/external/rules_cc/cc/pch/%s.h" % name] + attributes.get("copts", [])
+    if suffix:
+        attributes["copts"] = TEST_OPTIONS + attributes.get("copts", [])
+    header = "$(BINDIR)/external/rules_cc/cc/pch/%s.h" % name
+
+    # Bazel compiles again only for the files that Clang reports. Clang leaves
+    # out the precompiled header and the generated headers in it.
+    attributes["copts"] = ["-include", header, "-Xclang", "-fdepfile-entry=%s.pch" % header] + attributes.get("copts", [])
     attributes["deps"] = attributes.get("deps", []) + ["@rules_cc//cc/pch:" + name]
     return attributes
 
@@ -79,7 +93,8 @@ def cc_binary(**kwargs):
     native.cc_binary(**_adapted(kwargs))
 
 def cc_test(**kwargs):
-    native.cc_test(**_adapted(kwargs, "_test"))
+    suffix = "" if "optimised" in kwargs.get("tags", []) else "_test"
+    native.cc_test(**_adapted(kwargs, suffix))
 
 cc_import = native.cc_import
 cc_toolchain = native.cc_toolchain

@@ -1,3 +1,4 @@
+load("//cc:defs.bzl", "GENERATED_MESSAGES", "TEST_OPTIONS")
 load(":pch.bzl", "precompiled_header")
 
 package(default_visibility = ["//visibility:public"])
@@ -83,21 +84,33 @@ TEST = [
     "gtest/gtest.h",
 ]
 
-[
-    [
-        precompiled_header(
-            name = name,
-            headers = headers,
-        ),
-        precompiled_header(
-            name = name + "_test",
-            testonly = True,
-            headers = headers + TEST,
-        ),
-    ]
-    for name, headers in {
-        "messages": PLAIN + MESSAGES,
-        "plain": PLAIN,
-        "rpc": PLAIN + MESSAGES + RPC,
-    }.items()
-]
+precompiled_header(
+    name = "plain",
+    headers = PLAIN,
+)
+
+precompiled_header(
+    name = "plain_test",
+    testonly = True,
+    copts = TEST_OPTIONS,
+    headers = PLAIN + TEST,
+)
+
+precompiled_header(
+    name = "protobuf",
+    headers = PLAIN + MESSAGES,
+)
+
+precompiled_header(
+    name = "rpc",
+    headers = PLAIN + MESSAGES + RPC,
+    messages = GENERATED_MESSAGES,
+)
+
+precompiled_header(
+    name = "rpc_test",
+    testonly = True,
+    copts = TEST_OPTIONS,
+    headers = PLAIN + MESSAGES + RPC + TEST,
+    messages = GENERATED_MESSAGES,
+)
