@@ -116,7 +116,11 @@ void AccessPlane::AddFindings(internal::v1::BrokerFaults* faults) const {
       Rules().rules->mode != v1::AUTHORIZATION_MODE_OFF)
     add(v1::HEALTH_KIND_OPEN_PEER_LISTENER, rpc::kOpenPeerListener,
         rpc::kOpenPeerListenerHint);
-  if (authenticator_ == nullptr) return;
+  if (const std::string fault = recorder_->log().Fault(); !fault.empty())
+    add(v1::HEALTH_KIND_AUDIT_FAILED, fault, env::AuditLog::kFaultHint);
+  if (authenticator_ == nullptr)
+    return faults->set_authentication("no passwords or tokens");
+  faults->set_authentication(ToUtf8(authenticator_->Summary()));
   for (const std::string& fault : authenticator_->Faults())
     add(v1::HEALTH_KIND_ISSUER_KEYS, fault,
         "check the issuer, and `authentication.issuers` in the node file");

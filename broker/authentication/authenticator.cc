@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -13,6 +14,7 @@
 #include "absl/strings/escaping.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
 #include "broker/authentication/password_verifier.h"
 #include "broker/authentication/token_claims.h"
 #include "metadata/access/principal.h"
@@ -98,6 +100,17 @@ std::vector<std::string> Authenticator::Faults() const {
     if (!fault.empty()) faults.push_back(std::move(fault));
   }
   return faults;
+}
+
+std::string Authenticator::Summary() const {
+  std::set<std::string> parts = {config().passwords() ? "passwords"
+                                                      : "no passwords"};
+  if (config().anonymous()) parts.insert("anonymous callers");
+  for (const auto& issuer : issuers_)
+    parts.insert(absl::StrCat("tokens of ", issuer->config().issuer(),
+                              " (settings and keys ", issuer->Fingerprint(),
+                              ")"));
+  return absl::StrJoin(parts, ", ");
 }
 
 absl::StatusOr<std::shared_ptr<const access::Rules>>
@@ -238,11 +251,13 @@ void Authenticator::VerifyToken(const SharedAttempt& attempt) {
 void Authenticator::OnUnknownKey(IssuerKeys& issuer,
                                  const SharedAttempt& attempt) {
   if (std::exchange(attempt->reloaded, true)) {
-    return Finish(attempt,
-                  MakeError(ErrorCode::kUnauthenticated,
-                            "no usable key of the issuer has signed the token",
-                            "get a new token, signed with a published EC key "
-                            "or RSA key of at least 2048 bits"));
+    return Finish(
+        attempt,
+        MakeError(ErrorCode::kUnauthenticated,
+                  "no usable key of the issuer has signed the token",
+                  "get a new token, signed with a published EC key "
+                  "or RSA key of at least 2048 bits; `barnabas cluster health` "
+                  "shows whether the brokers have different keys"));
   }
   const absl::Status waits =
       issuer.AfterReload([this, attempt] { Enqueue(attempt); });

@@ -72,6 +72,8 @@ class Authenticator {
   absl::StatusOr<std::shared_ptr<const access::Rules>> CurrentRules() const;
   // One sentence for each issuer whose keys cannot be loaded.
   std::vector<std::string> Faults() const;
+  // Describes what it accepts. Brokers that accept the same have equal texts.
+  std::string Summary() const;
 
   // Ends pending and later calls with SHUTTING_DOWN. Can be called repeatedly,
   // but not from `done`.

@@ -4,15 +4,19 @@
 
 #include <algorithm>
 #include <memory>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
 
+#include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
 #include "absl/strings/strip.h"
 #include "proto/types/error.h"
 #include "proto/types/status_macros.h"
 #include "storage/env/credentials/https_get.h"
+#include "storage/env/credentials/scram.h"
 #include "storage/env/tls/certificate.h"
 
 namespace barnabas::broker {
@@ -51,6 +55,23 @@ std::shared_ptr<const IssuerKeys::Snapshot> IssuerKeys::Current() const {
 }
 
 std::string IssuerKeys::Fault() const { return Current()->fault; }
+
+std::string IssuerKeys::Fingerprint() const {
+  const std::shared_ptr<const Snapshot> snapshot = Current();
+  std::set<std::string> keys;
+  for (const auto& [key, publication] : snapshot->keys) {
+    if (!config_.keys_file().empty() && !publication.expired())
+      keys.insert(key.id + key.jwk);
+  }
+  const std::string settings =
+      absl::StrJoin({config_.audience(), config_.prefix(),
+                     config_.subject_claim(), config_.groups_claim()},
+                    "\n");
+  return absl::BytesToHexString(credentials::Hmac(credentials::Hash::kSha256,
+                                                  settings,
+                                                  absl::StrJoin(keys, "\n"))
+                                    .substr(0, 4));
+}
 
 absl::StatusOr<std::optional<IssuerKeys::Publication>> IssuerKeys::Verify(
     const credentials::Token& token) {

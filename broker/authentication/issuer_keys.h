@@ -52,6 +52,10 @@ class IssuerKeys {
   absl::Status AfterReload(env::Task task);
   // Why the last load has failed, or "".
   std::string Fault() const;
+  // A short hash of the settings that decide about tokens, and of the keys in a
+  // file. Keys from a URL are left out, because brokers load them at different
+  // times.
+  std::string Fingerprint() const;
 
   // Destroys the waiting tasks. AfterReload must not be called afterwards.
   void Stop();

@@ -3,6 +3,7 @@
 #include <string>
 #include <utility>
 
+#include "metadata/access/authorizer.h"
 #include "metadata/access/principal.h"
 #include "proto/types/error.h"
 
@@ -51,10 +52,11 @@ std::string PasswordVerifier::ServerSignature(
 absl::StatusOr<access::Login> PasswordVerifier::LoginIf(bool correct) const {
   // The error omits the name, because people also type passwords there.
   if (!correct || user_ == nullptr) {
-    return MakeError(ErrorCode::kUnauthenticated,
-                     "the user name or the password is wrong",
-                     "check both; `barnabas security user list` shows the "
-                     "users to an administrator");
+    const absl::Status error = MakeError(
+        ErrorCode::kUnauthenticated, "the user name or the password is wrong",
+        "check both; `barnabas security user list` shows the "
+        "users to an administrator");
+    return user_ == nullptr ? error : access::WithTriedUser(error, name_);
   }
   return access::Login{
       .principal = access::kUserKind + name_,

@@ -11,9 +11,9 @@ absl::Status ExpiryOf(const absl::Status& refused, absl::Duration age) {
   const std::string late =
       absl::StrCat("not acknowledged within ", absl::FormatDuration(age));
   if (!refused.ok()) return WithContext(refused, late);
-  return MakeError(
-      ErrorCode::kRequestTimedOut, late,
-      "see whether the partition has a leader: barnabas topic describe");
+  return MakeError(ErrorCode::kRequestTimedOut, late,
+                   "see whether the partition has a leader: barnabas topic "
+                   "describe; or whether a quota applies: barnabas quota list");
 }
 
 absl::Status PerhapsStored(const absl::Status& why) {

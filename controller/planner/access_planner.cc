@@ -68,10 +68,10 @@ absl::Status CheckAdministratorRemains(const access::Rules& before,
   if (after.administrators > 0 && (CountUsableAdministrators(after) > 0 ||
                                    CountUsableAdministrators(before) == 0))
     return absl::OkStatus();
-  return MakeError(
-      ErrorCode::kInvalidRequest,
-      "this would remove the last administrator or its password",
-      "add another one first: barnabas security role add admin PRINCIPAL");
+  return MakeError(ErrorCode::kInvalidRequest,
+                   "this would remove the last administrator or its password",
+                   "add another one first, which can log in: barnabas security "
+                   "role add admin PRINCIPAL");
 }
 
 // `plan(rules, item, result)` returns the records of one item.
@@ -146,6 +146,8 @@ absl::StatusOr<AccessRecords> RecordsOfUser(const access::Rules& rules,
   }
   for (const v1::ScramVerifier& verifier : change.verifiers())
     erase(verifier.mechanism());
+  if (!change.verifiers().empty())
+    std::erase_if(kept, [](const auto& each) { return each.paired(); });
   AccessRecords records;
   if (rules.salt_key.empty())
     records.emplace_back().mutable_authorization()->set_salt_key(salt_key);

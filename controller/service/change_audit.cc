@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "absl/strings/str_format.h"
+#include "absl/strings/str_join.h"
 #include "metadata/access/rules.h"
 
 namespace barnabas::controller {
@@ -91,6 +92,10 @@ std::optional<AuditedChange> AuditedRecord(
     case Record::kFeatureLevel:
       return {{"alter", "cluster", record.ShortDebugString()}};
     case Record::kBootstrap:
+      if (record.bootstrap().administrators().empty()) break;
+      return {{"alter", "role/admin",
+               "begin with authorization on for " +
+                   absl::StrJoin(record.bootstrap().administrators(), "; ")}};
     case Record::kRegisterBroker:
     case Record::kProducerIds:
     case Record::kLeader:
@@ -106,9 +111,10 @@ std::optional<AuditedChange> AuditedRecord(
 
 std::vector<env::AuditLine> AuditLinesOf(const CommittedStep& step) {
   std::vector<env::AuditLine> lines;
-  if (step.entry == nullptr || !step.entry->entry.has_origin()) return lines;
+  if (step.entry == nullptr) return lines;
   const internal::v1::MetadataEntry& entry = step.entry->entry;
   for (const internal::v1::ClusterRecord& record : entry.records()) {
+    if (!entry.has_origin() && !record.has_bootstrap()) continue;
     const std::optional<AuditedChange> change = AuditedRecord(step, record);
     if (!change.has_value()) continue;
     if (!lines.empty() && lines.back().operation == change->operation &&

@@ -179,15 +179,23 @@ absl::Status ClusterAdminService::FindProblems(
   inputs.voters = Others(deps_.quorum);
   inputs.losses = deps_.losses->Describe();
   inputs.features = VotersFeatures();
-  if (deps_.open_peer_listener &&
-      deps_.driver->image().rules().mode != v1::AUTHORIZATION_MODE_OFF) {
+  const auto warn = [&](v1::HealthKind kind, const std::string& message,
+                        const char* hint) {
     v1::HealthFinding& finding = inputs.findings.emplace_back();
     finding.set_level(v1::HEALTH_LEVEL_WARNING);
-    finding.set_kind(v1::HEALTH_KIND_OPEN_PEER_LISTENER);
+    finding.set_kind(kind);
     finding.set_subject("controller " + deps_.self.id.ToString());
-    finding.set_message(rpc::kOpenPeerListener);
-    finding.set_hint(rpc::kOpenPeerListenerHint);
-  }
+    finding.set_message(message);
+    finding.set_hint(hint);
+  };
+  if (deps_.open_peer_listener &&
+      deps_.driver->image().rules().mode != v1::AUTHORIZATION_MODE_OFF)
+    warn(v1::HEALTH_KIND_OPEN_PEER_LISTENER, rpc::kOpenPeerListener,
+         rpc::kOpenPeerListenerHint);
+  const std::string audit =
+      deps_.recorder == nullptr ? "" : deps_.recorder->log().Fault();
+  if (!audit.empty())
+    warn(v1::HEALTH_KIND_AUDIT_FAILED, audit, env::AuditLog::kFaultHint);
   inputs.certificates = CertificateFaults(deps_.quorum, *deps_.peers);
   // Not on the loop, so that elections do not wait for an iteration over all
   // partitions.

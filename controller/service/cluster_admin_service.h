@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "barnabas/v1/cluster_admin.grpc.pb.h"
+#include "client/serving/access/access_recorder.h"
 #include "controller/quorum/metadata_quorum.h"
 #include "controller/service/active_driver.h"
 #include "controller/service/lost_records.h"
@@ -39,6 +40,8 @@ class ClusterAdminService final : public v1::ClusterAdmin::CallbackService {
     raft::ReplicaKey self;
     // See rpc::kOpenPeerListener.
     bool open_peer_listener = false;
+    // May be null.
+    rpc::AccessRecorder* recorder = nullptr;
   };
 
   explicit ClusterAdminService(const Deps& deps) : deps_(deps) {}

@@ -127,13 +127,14 @@ class RunningControllerServices final : public ControllerServices {
         discovery_({deps.loop, deps.driver, &watches_, deps.self.id,
                     deps.cluster_id, deps.started_ms}),
         cluster_({deps.loop, deps.workers, deps.driver, deps.quorum, deps.peers,
-                  &losses_, deps.self, deps.open_peer_listener}),
+                  &losses_, deps.self, deps.open_peer_listener, deps.recorder}),
         gauges_({deps.loop, deps.driver, &cluster_, deps.registry}),
         quorum_({deps.loop, deps.driver, deps.quorum, deps.peers, deps.self,
                  deps.cluster_id, deps.configured}),
         recovery_({deps.loop, deps.workers, deps.driver, deps.quorum, &guard_,
                    deps.self, deps.cluster_id, deps.install}),
         recorder_(deps.recorder),
+        clock_(&deps.loop->clock()),
         security_(
             MakeSecurityService({deps.self.id, deps.driver, deps.workers,
                                  deps.recorder, deps.open_peer_listener})) {}
@@ -157,8 +158,11 @@ class RunningControllerServices final : public ControllerServices {
   void Start() override {
     LogChanges(driver_);
     driver_->Subscribe([this](const CommittedStep& step) {
-      for (const env::AuditLine& line : AuditLinesOf(step))
+      for (env::AuditLine& line : AuditLinesOf(step)) {
+        // The first entry of the log has no time.
+        if (line.time == absl::UnixEpoch()) line.time = clock_->Wall();
         recorder_->log().Write(line);
+      }
       if (driver_->leading()) leader_version_ = 0;
     });
     losses_.Start(driver_);
@@ -241,6 +245,7 @@ class RunningControllerServices final : public ControllerServices {
   QuorumAdminService quorum_;
   RecoveryService recovery_;
   rpc::AccessRecorder* const recorder_;
+  const env::Clock* const clock_;
   const std::unique_ptr<grpc::Service> security_;
   // The version that the first leader had when this controller met it.
   std::atomic<int64_t> leader_version_ = INT64_MAX;

@@ -18,6 +18,7 @@ namespace barnabas::access {
 namespace {
 
 constexpr char kRefusedTypePayload[] = "barnabas/refused-type";
+constexpr char kTriedUserPayload[] = "barnabas/tried-user";
 
 std::vector<std::string> PrincipalsOf(const Rules& rules, const Identity& who) {
   std::vector<std::string> all = RolesOf(rules, who);
@@ -138,14 +139,19 @@ std::string RemedyOf(const Identity& who, v1::Operation operation,
     return "barnabas security acl delete " + FlagsOf(*decision.acl);
   if (resource.name == "*")
     return "use another name, because * in an ACL means all names";
+  const bool grants = resource.type == v1::RESOURCE_TYPE_CLUSTER &&
+                      operation == v1::OPERATION_ALTER;
+  if (grants && who.principal == kAnonymous)
+    return "log in as an administrator, or run the command on a node with "
+           "--node-file FILE";
   return absl::StrCat(
       who.principal == kAnonymous
           ? "use a certificate, a password or a token; or: "
           : "",
       "barnabas security acl create ",
       FlagsOf({who.principal, resource.type, false,
-               std::string(resource.name.substr(0, kNameBytesMax)),
-               operation}));
+               std::string(resource.name.substr(0, kNameBytesMax)), operation}),
+      grants ? "  # this right can grant all others" : "");
 }
 
 int32_t PermittedOperations(const Rules& rules, const Identity& who,
@@ -183,10 +189,9 @@ absl::Status CheckUnnamed(const Rules& rules, const Caller& caller,
                  RemedyOf(caller, operation, {resource.type, "NAME"}, {}));
 }
 
-absl::Status CheckMayProduce(const Rules& rules, const Caller& caller) {
-  if (rules.mode == v1::AUTHORIZATION_MODE_OFF) return absl::OkStatus();
+bool MayWriteSomeTopic(const Rules& rules, const Identity& who) {
   bool found = false;
-  for (const std::string& principal : PrincipalsOf(rules, caller)) {
+  for (const std::string& principal : PrincipalsOf(rules, who)) {
     rules.acls.ForEachFrom(
         Acl{principal, v1::RESOURCE_TYPE_TOPIC}, [&](const Acl& acl, int64_t) {
           if (acl.principal != principal || acl.type != v1::RESOURCE_TYPE_TOPIC)
@@ -196,14 +201,20 @@ absl::Status CheckMayProduce(const Rules& rules, const Caller& caller) {
           const std::string example = acl.prefixed      ? acl.name + "\n"
                                       : acl.name == "*" ? "\n"
                                                         : acl.name;
-          found = !acl.deny &&
-                  AppliesTo(acl, v1::OPERATION_WRITE, caller.host) &&
-                  Decide(rules, caller, v1::OPERATION_WRITE, Topic(example))
-                      .allowed;
+          found =
+              !acl.deny && AppliesTo(acl, v1::OPERATION_WRITE, who.host) &&
+              Decide(rules, who, v1::OPERATION_WRITE, Topic(example)).allowed;
           return !found;
         });
-    if (found) return absl::OkStatus();
+    if (found) return true;
   }
+  return false;
+}
+
+absl::Status CheckMayProduce(const Rules& rules, const Caller& caller) {
+  if (rules.mode == v1::AUTHORIZATION_MODE_OFF ||
+      MayWriteSomeTopic(rules, caller))
+    return absl::OkStatus();
   if (Check(rules, caller, v1::OPERATION_IDEMPOTENT_WRITE, Cluster()).ok())
     return absl::OkStatus();
   return Refusal(v1::RESOURCE_TYPE_CLUSTER,
@@ -222,6 +233,17 @@ std::optional<v1::ResourceType> RefusedTypeOf(const absl::Status& status) {
   const auto payload = status.GetPayload(kRefusedTypePayload);
   if (!payload.has_value()) return std::nullopt;
   return static_cast<v1::ResourceType>((*payload)[0]);
+}
+
+absl::Status WithTriedUser(absl::Status error, const std::string& user) {
+  error.SetPayload(kTriedUserPayload, absl::Cord(user));
+  return error;
+}
+
+std::optional<std::string> TriedUserOf(const absl::Status& error) {
+  const auto payload = error.GetPayload(kTriedUserPayload);
+  if (!payload.has_value()) return std::nullopt;
+  return std::string(*payload);
 }
 
 }  // namespace barnabas::access

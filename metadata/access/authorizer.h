@@ -89,6 +89,8 @@ absl::Status CheckOrCluster(const Rules& rules, const Caller& caller,
 // name only if the caller may describe it.
 absl::Status CheckUnnamed(const Rules& rules, const Caller& caller,
                           v1::Operation operation, const Resource& resource);
+// Whether an ACL lets it write some topic, in any mode.
+bool MayWriteSomeTopic(const Rules& rules, const Identity& who);
 // WRITE on some topic, or IDEMPOTENT_WRITE on the cluster.
 absl::Status CheckMayProduce(const Rules& rules, const Caller& caller);
 // ALTER on the cluster, in every mode once there is an administrator.
@@ -96,6 +98,11 @@ absl::Status CheckMayGrant(const Rules& rules, const Caller& caller);
 
 // The type of resource that a check of this node has refused, if one has.
 std::optional<v1::ResourceType> RefusedTypeOf(const absl::Status& status);
+
+// Notes in the error of a login whose password was wrong. The note is for the
+// audit line, and is not sent to the caller.
+absl::Status WithTriedUser(absl::Status error, const std::string& user);
+std::optional<std::string> TriedUserOf(const absl::Status& error);
 
 }  // namespace barnabas::access
 

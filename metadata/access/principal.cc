@@ -63,11 +63,13 @@ absl::Status CheckPasswordUser(std::string_view name) {
   RETURN_IF_ERROR(CheckCredentialName(name));
   if (name != kTokenUser && name.find_first_of(":=") == name.npos)
     return absl::OkStatus();
-  return MakeError(
-      ErrorCode::kInvalidRequest,
-      absl::StrCat("the name ", AsAbsl(name),
-                   " is reserved for tokens or certificates"),
-      "choose a name other than \"token\", without \"User:\", ':' and '='");
+  return MakeError(ErrorCode::kInvalidRequest,
+                   absl::StrCat("the name ", AsAbsl(name),
+                                " is reserved for tokens or certificates"),
+                   name.starts_with(kUserKind)
+                       ? "leave out \"User:\""
+                       : "choose a name other than \"token\", without "
+                         "\"User:\", ':' and '='");
 }
 
 absl::Status CheckAclPrincipal(std::string_view principal) {

@@ -430,6 +430,27 @@ void AddFaults(const image::ClusterImage& image, const BrokerHealth& broker,
   }
 }
 
+void AddAuthentication(const image::ClusterImage& image,
+                       const std::vector<BrokerHealth>& brokers,
+                       Findings& findings) {
+  std::map<std::string, std::set<int32_t>> by_text;
+  for (const BrokerHealth& broker : brokers) {
+    const image::BrokerState* const state = image.FindBroker(broker.id);
+    if (state != nullptr && !state->fenced &&
+        !broker.faults.authentication().empty())
+      by_text[broker.faults.authentication()].insert(broker.id.value());
+  }
+  if (by_text.size() < 2) return;
+  for (const auto& [text, ids] : by_text) {
+    Add(v1::HEALTH_LEVEL_WARNING, v1::HEALTH_KIND_AUTHENTICATION_DIFFERS,
+        BrokersText(ids),
+        absl::StrCat(ids.size() == 1 ? "accepts " : "accept ", text),
+        "give all brokers the same section `authentication` and the same key "
+        "files",
+        findings);
+  }
+}
+
 void AddVoter(const VoterHealth& voter, Findings& findings) {
   const std::string subject = absl::StrCat("controller ", voter.id.value());
   const bool silent =
@@ -477,6 +498,7 @@ v1::CheckHealthResponse CheckHealth(const image::ClusterImage& image,
   for (const LostRecords& loss : inputs.losses) AddLoss(image, loss, findings);
   findings.insert(findings.end(), inputs.findings.begin(),
                   inputs.findings.end());
+  AddAuthentication(image, inputs.brokers, findings);
   AddLevels(image, inputs.features, findings);
   AddKafkaListener(image, image::kKafkaListener, findings);
   AddKafkaListener(image, image::kKafkaExternalListener, findings);

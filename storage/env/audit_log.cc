@@ -21,6 +21,7 @@
 #include "absl/strings/str_format.h"
 #include "absl/synchronization/notification.h"
 #include "absl/time/time.h"
+#include "glog/logging.h"
 #include "proto/types/error.h"
 #include "proto/types/text.h"
 
@@ -118,8 +119,18 @@ void AuditLog::Append(std::string_view text) {
     text.remove_prefix(written);
     cut_ = !text.empty();
   }
+  const int error = text.empty() || stopping_ ? 0 : errno;
+  if (error_.exchange(error) != error && error != 0)
+    LOG(WARNING) << "Audit lines are dropped: " << std::strerror(error) << ".";
   if (!text.empty()) ++dropped_;
   if (!path_.empty() && output.fd >= 0) close(output.fd);
+}
+
+std::string AuditLog::Fault() const {
+  const int error = error_;
+  if (error == 0 || path_.empty()) return "";
+  return ToUtf8(absl::StrCat("drops audit lines, because it cannot write ",
+                             path_, ": ", std::strerror(error)));
 }
 
 }  // namespace barnabas::env

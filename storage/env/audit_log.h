@@ -42,6 +42,9 @@ class AuditLog {
   static constexpr size_t kLinesMax = 10'000;
   // Longer fields are cut.
   static constexpr size_t kFieldBytesMax = 1000;
+  static constexpr char kFaultHint[] =
+      "check the free space, the folder and the permissions; the node needs no "
+      "restart";
 
   // An empty path means standard output. Error: INVALID_NODE_FILE.
   static absl::StatusOr<std::unique_ptr<AuditLog>> Open(
@@ -52,6 +55,8 @@ class AuditLog {
   void Write(const AuditLine& line);
   void CountDropped() { ++dropped_; }
   int64_t dropped() const { return dropped_; }
+  // A sentence if the last write to the file has failed; otherwise empty.
+  std::string Fault() const;
 
  private:
   AuditLog(int32_t node, std::string path)
@@ -62,6 +67,8 @@ class AuditLog {
   const std::string path_;
 
   std::atomic<int64_t> dropped_ = 0;
+  // The errno of the last line, or 0.
+  std::atomic<int> error_ = 0;
   std::atomic<bool> stopping_ = false;
   // The last line is incomplete. Accessed by the writer only.
   bool cut_ = false;

@@ -118,7 +118,7 @@ absl::StatusOr<std::string> ReadNodeFile(const std::string& path) {
   return MakeError(
       ErrorCode::kInvalidNodeFile,
       absl::StrCat("the node file cannot be read: ", text.status().message()),
-      "give the path of a readable file to --config");
+      "give the path of a readable node file");
 }
 
 // Sets the texts of --version and --help.

@@ -105,6 +105,29 @@ class CallersTest(SecureTest):
                          replies[1].text.replace('carol', 'alice'))
         self.audited(HOME, event='login', outcome='failed')
 
+    def test_a_failed_login_names_only_an_existing_user(self):
+        for name in ('typed-password', 'bob'):
+            self.cluster.client('', HOME, basic(name, 'x')).attempt('WhoAmI')
+        self.audited(HOME, event='login', resource='user/bob')
+        self.assertNotIn('typed-password', str(self.cluster.audit(HOME)))
+
+    def test_the_first_administrator_has_an_audit_line(self):
+        line = self.audited(CONTROLLER, resource='role/admin')[0]
+        self.assertIn('authorization on for User:CN=user', line['detail'])
+        self.assertNotRegex(line['time'], '^1970')
+
+    def test_a_verifier_of_one_mechanism_ends_the_old_password(self):
+        self.cluster.change('AlterUsers', changes=[
+            {'name': 'rotated', 'password': PASSWORD}])
+        client = self.cluster.client('', HOME, basic('rotated', PASSWORD))
+        self.assert_errors(client.attempt('WhoAmI'))
+        self.cluster.change('AlterUsers', changes=[{
+            'name': 'rotated', 'verifiers': [{
+                'mechanism': 'SCRAM_MECHANISM_SHA_512', 'iterations': 4096,
+                'salt': bytes(16), 'stored_key': bytes(64),
+                'server_key': bytes(64)}]}])
+        self.assert_errors(client.attempt('WhoAmI'), 'UNAUTHENTICATED')
+
     def test_groups_roles_and_address_reach_the_node_that_checks(self):
         self.cluster.change('AlterRoles', changes=[
             {'role': 'sellers', 'member': 'Group:sso:shop'}])

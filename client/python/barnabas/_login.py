@@ -72,8 +72,12 @@ def _checked(text: object, origin: str) -> str:
 
 def _read(path: pathlib.Path) -> str:
     try:
-        with path.open(encoding='utf-8-sig', errors='replace') as file:
-            return _checked(file.read(2 * _TOKEN_BYTES_MAX), str(path))
+        with path.open('rb') as file:
+            data = file.read(4 * _TOKEN_BYTES_MAX)
+        wide = data.startswith((b'\xff\xfe', b'\xfe\xff'))
+        return _checked(
+            data.decode('utf-16' if wide else 'utf-8-sig', 'replace'),
+            str(path))
     except OSError as error:
         raise _unusable(f'{path} cannot be read: {error.strerror}',
                         'check the path and its permissions') from None

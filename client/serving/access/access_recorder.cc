@@ -127,6 +127,8 @@ void AccessRecorder::OnLogin(const access::Caller& caller,
   failed_logins_->Increment();
   env::AuditLine line = LineOf("login", caller);
   line.outcome = "failed";
+  if (const auto user = access::TriedUserOf(result))
+    line.resource = "user/" + *user;
   line.detail =
       AsStd(result.message()).substr(0, env::AuditLog::kFieldBytesMax);
   WriteFailure(std::move(line));
@@ -220,7 +222,10 @@ v1::ListDenialsResponse AccessRecorder::ListDenials(
     const access::Decision decision =
         access::Decide(rules, who, denial.operation(),
                        {denial.resource_type(), denial.name()});
-    if (decision.allowed) return true;
+    if (decision.allowed ||
+        (denial.operation() == v1::OPERATION_IDEMPOTENT_WRITE &&
+         access::MayWriteSomeTopic(rules, who)))
+      return true;
     v1::Denial& listed = *response.add_denials() = denial;
     if (decision.acl != nullptr)
       *listed.mutable_deny() = access::ToMessage(*decision.acl);

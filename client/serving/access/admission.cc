@@ -154,7 +154,7 @@ void Admission::Identify(const grpc::ServerContextBase& call,
                             IsPeerListener()
                                 ? "call a broker, or use a certificate"
                                 : "add the section `authentication` to the "
-                                  "node files of the brokers"));
+                                  "node files of all brokers"));
   }
   if (!options_.anonymous && !right.nodes_only() &&
       caller->principal == access::kAnonymous) {

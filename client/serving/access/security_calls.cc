@@ -42,6 +42,7 @@ void AddVerifier(v1::ScramMechanism mechanism, credentials::Hash hash,
                  v1::UserChange& change) {
   v1::ScramVerifier& verifier = *change.add_verifiers();
   verifier.set_mechanism(mechanism);
+  verifier.set_paired(true);
   verifier.set_iterations(
       std::max(change.iterations(), access::kIterationsMin));
   verifier.set_salt(credentials::RandomBytes(credentials::kSaltBytes));

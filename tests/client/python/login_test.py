@@ -59,7 +59,7 @@ class LoginTest(ScriptedCase):
 
     def test_the_file_is_read_again_after_an_expiry(self):
         file = TEMPORARY / 'token'
-        file.write_text('old\n')
+        file.write_text('old\r\n', 'utf-16')
 
         def produce(request, context):
             if ('authorization', 'Bearer old') in context.invocation_metadata():

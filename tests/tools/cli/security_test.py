@@ -14,11 +14,14 @@ from harness.commands import ask, run
 SECURITY = 'barnabas security'
 ACL = f'{SECURITY} acl'
 QUOTA = 'barnabas quota'
+# The output for a mistyped first administrator.
+TYPO: list[str] = []
 
 
 def setUpModule() -> None:
     os.umask(0o077)
     broker = programs.start_cluster()
+    TYPO.append(run(f'{SECURITY} role add admin User:opps --dry-run').stderr)
     run(f'set -e; {SECURITY} user create ops > ops; '
         f'{SECURITY} role add admin User:ops; '
         f'barnabas context create ops --use -b {broker["endpoint"]} '
@@ -106,6 +109,39 @@ class AclTest(programs.ProgramTest):
             self.assertNotRegex(done.stderr, 'warning|may not')
         self.assert_fails(f'{ACL} suggest {reader}', 6, 'describe cluster')
 
+    def test_hidden_values_are_not_shown_as_zero(self) -> None:
+        guest = new_user('guest')
+        run('seq 3 | barnabas produce h && barnabas consume h -g h -o start -e '
+            f'&& {ACL} create --allow User:guest --operation read --group h')
+        self.assertNotIn('0B', run(f'barnabas broker list {guest}').stdout)
+        self.assertNotRegex(run(f'barnabas cluster info {guest}').stdout,
+                            'topics +0|reached')
+        for command in ('lag', 'offsets export'):
+            self.assertIn('User:guest may not describe', run(
+                f'barnabas group {command} h {guest}', check=False).stderr)
+        self.assert_fails(f'barnabas {guest} security user alter guest', 6,
+                          'can grant all others')
+
+    def test_rules_without_the_intended_effect_get_a_warning(self) -> None:
+        create = f'{ACL} create --dry-run --operation write'
+        for flags, warning in (
+                ("--topic w --deny 'User:svc-*'", 'wildcard'),
+                ("--topic w --deny 'User:CN=a, O=b'", 'spaces'),
+                ('--topic w --allow User:a,User:b', 'list'),
+                ('--topic w --deny User:ops', 'bypasses'),
+                ('--group w --allow User:a', 'no call needs')):
+            self.assertIn(warning, run(f'{create} {flags}').stderr)
+        self.assertNotIn('warning', run(
+            f"{create} --topic 'w*' --deny 'User:CN=a b,O=c'").stderr)
+
+    def test_a_writer_gets_no_suggestion_for_its_producer_id(self) -> None:
+        writer = new_user('writer')
+        self.addCleanup(run, f'{SECURITY} authorization on')
+        run(f'barnabas topic create s && {SECURITY} authorization observe && '
+            f'echo a | barnabas produce s {writer} && '
+            f'{ACL} suggest | grep User:writer | {ACL} create --file -')
+        self.assertNotIn('User:writer', run(f'{ACL} suggest').stdout)
+
 
 class IdentityTest(programs.ProgramTest):
 
@@ -116,8 +152,9 @@ class IdentityTest(programs.ProgramTest):
             '--password-file saved')
         whoami = f'{SECURITY} whoami -o name --user eva --password-file '
         self.assert_fails(f'{SECURITY} user create eva', 5)
-        self.assertIn('already exists', run(
-            f'{SECURITY} user create eva --if-not-exists').stdout)
+        again = run(f'{SECURITY} user create eva --if-not-exists')
+        self.assertEqual('', again.stdout)
+        self.assertIn('already exists', again.stderr)
         for file in ('plain', 'saved'):
             self.assertEqual('User:eva\n', run(whoami + file).stdout)
         pathlib.Path('new').write_text(
@@ -130,6 +167,9 @@ class IdentityTest(programs.ProgramTest):
         self.assert_fails(
             f'{SECURITY} user create x --user ops --password-file ops', 2,
             'names the new password')
+
+    def test_an_unknown_first_administrator_gets_a_warning(self) -> None:
+        self.assertIn('--node-file', TYPO[0])
 
     def test_roles(self) -> None:
         run(f'{SECURITY} role add team User:a Group:b && '

@@ -62,13 +62,19 @@ Table BrokerTable(const v1::DescribeClusterResponse& cluster, int64_t now_ms) {
                {"KAFKA", false, no_kafka}},
               {}};
   for (const v1::BrokerInfo& broker : cluster.brokers()) {
+    // Callers without DESCRIBE on the cluster get only the address and the
+    // state.
+    const auto detail = [&](const std::string& text) {
+      return broker.registered_ms() == 0 ? "" : text;
+    };
     table.rows.push_back(
         {absl::StrCat(broker.id()), EndpointOf(broker, "client"), broker.rack(),
-         StateText(broker), absl::StrCat(broker.leaders()),
-         absl::StrCat(broker.replicas()), ByteText(broker.disk_used_bytes()),
-         ByteText(broker.disk_free_bytes()), broker.version(),
-         AgeText(absl::Milliseconds(now_ms - broker.registered_ms())),
-         absl::StrCat(broker.epoch()), broker.directory_id(),
+         StateText(broker), detail(absl::StrCat(broker.leaders())),
+         detail(absl::StrCat(broker.replicas())),
+         detail(ByteText(broker.disk_used_bytes())),
+         detail(ByteText(broker.disk_free_bytes())), broker.version(),
+         detail(AgeText(absl::Milliseconds(now_ms - broker.registered_ms()))),
+         detail(absl::StrCat(broker.epoch())), broker.directory_id(),
          broker.incarnation_id(), EndpointOf(broker, "kafka")});
   }
   return table;

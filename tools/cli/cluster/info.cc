@@ -70,11 +70,13 @@ absl::Status RunInformation(Session& session) {
     tree.Add("features", *TreeOf(*features).Find("features"));
   }
   Table table{{{"FIELD"}, {"VALUE"}}, {}};
-  const auto from_leader = [](const absl::Status& status,
-                              const std::string& text) {
-    return status.ok() ? text
-                       : absl::StrCat("no controller can be reached: ",
-                                      std::string(status.message()));
+  const bool hidden = absl::IsPermissionDenied(quorum.status());
+  const auto from_leader = [hidden](const absl::Status& status,
+                                    const std::string& text) {
+    return status.ok()
+               ? text
+               : absl::StrCat(hidden ? "" : "no controller can be reached: ",
+                              std::string(status.message()));
   };
   table.rows = {
       {"cluster", cluster.cluster_id()},
@@ -85,8 +87,8 @@ absl::Status RunInformation(Session& session) {
                                               quorum->term())
                                : std::string())},
       {"brokers", BrokersText(cluster)},
-      {"topics", absl::StrCat(cluster.topics())},
-      {"partitions", absl::StrCat(cluster.partitions())},
+      {"topics", hidden ? "?" : absl::StrCat(cluster.topics())},
+      {"partitions", hidden ? "?" : absl::StrCat(cluster.partitions())},
       {"metadata version", absl::StrCat(cluster.metadata_version())},
       {"feature levels", features.ok() ? absl::StrJoin(levels, ", ") : "?"},
   };

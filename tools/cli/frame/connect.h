@@ -45,6 +45,10 @@ absl::StatusOr<std::unique_ptr<client::GroupAdmin>> ConnectGroups(
 absl::StatusOr<std::unique_ptr<client::SecurityAdmin>> ConnectSecurityAdmin(
     Session& session);
 
+// For an empty answer about a group: warns if the access rules may have hidden
+// its topics.
+void WarnAboutHiddenTopics(Session& session);
+
 // Returns the cause if `failure` is a failure to connect (diagnosis.h).
 absl::Status Explained(const Session& session, absl::Status failure);
 

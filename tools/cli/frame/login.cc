@@ -28,7 +28,10 @@ absl::StatusOr<std::string> ReadLoginPassword(const std::string& path) {
     return text;
   return UsageError(
       InputName(path) + (text.empty() ? " is empty" : " has several lines"),
-      "a password file contains only the password");
+      text.empty()
+          ? "write the password into it; an administrator or --node-file can "
+            "replace a lost one with barnabas security user alter"
+          : "a password file contains only the password");
 }
 
 }  // namespace

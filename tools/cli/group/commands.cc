@@ -365,6 +365,7 @@ absl::Status Lag(Session& session, const Flags& flags) {
     for (const v1::PartitionLag& one : group.partitions()) {
       partitions.items.push_back(TreeOf(one).Add("group", Tree::Text(name)));
     }
+    if (group.partitions().empty()) WarnAboutHiddenTopics(session);
     const TotalLag lag = TotalLagOf(group);
     NameTransactionsOf(session, group);
     totals.items.push_back(

@@ -245,8 +245,9 @@ absl::Status Seek(Session& session, const OffsetFlags& flags) {
 
 absl::Status Export(Session& session, const OffsetFlags& flags) {
   ASSIGN_OR_RETURN(const auto admin, ConnectGroups(session));
-  ASSIGN_OR_RETURN(const auto reply,
-                   CommittedOffsets(*admin, flags.group, flags.topics));
+  const auto committed = CommittedOffsets(*admin, flags.group, flags.topics);
+  if (absl::IsNotFound(committed.status())) WarnAboutHiddenTopics(session);
+  ASSIGN_OR_RETURN(const auto reply, committed);
   Table table{{{"TOPIC"},
                {"PARTITION", true},
                {"OFFSET", true},

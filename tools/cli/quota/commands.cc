@@ -108,7 +108,7 @@ absl::Status SendQuota(Session& session, const QuotaKey& entity,
                     verb, remove ? "did not exist" : "unchanged");
   if (remove && outcome.status.ok() && !reply.results(0).changed()) {
     outcome.status =
-        NothingToDelete(session, "it does not exist", "barnabas quota list");
+        NothingToDelete(session, "it has no such limit", "barnabas quota list");
   }
   return PrintOutcomes(session, "quota", verb, {outcome}, TreeOf(reply),
                        "results");

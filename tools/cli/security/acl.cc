@@ -13,6 +13,7 @@
 #include "tools/cli/security/acl_flags.h"
 #include "tools/cli/security/changes.h"
 #include "tools/cli/security/commands.h"
+#include "tools/cli/security/warnings.h"
 
 namespace barnabas::cli {
 namespace {
@@ -81,15 +82,10 @@ absl::Status RunAclCreate(Session& session, const AclArguments& given) {
   std::vector<v1::Acl> messages;
   for (const access::Acl& acl : acls) {
     messages.push_back(access::ToMessage(acl));
-    if (acl.type == v1::RESOURCE_TYPE_TOPIC &&
-        (acl.name != "*" || acl.prefixed) &&
-        acl.name.find_first_of("*?,^$[| ") != std::string::npos) {
-      session.WarnOnce(absl::StrCat(
-          "no topic can match \"", acl.name,
-          "\"; only a final * is special, and --topic may be repeated"));
-    }
+    WarnAboutAcl(session, acl);
   }
   ASSIGN_OR_RETURN(const auto admin, ConnectSecurityAdmin(session));
+  RETURN_IF_ERROR(WarnAboutDenies(session, *admin, acls));
   ASSIGN_OR_RETURN(
       const auto reply,
       SendChanges(session, *admin, &client::SecurityAdmin::CreateAcls,

@@ -3,6 +3,7 @@
 #include <string>
 #include <vector>
 
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
 #include "metadata/access/principal.h"
@@ -11,6 +12,7 @@
 #include "tools/cli/security/acl_flags.h"
 #include "tools/cli/security/changes.h"
 #include "tools/cli/security/commands.h"
+#include "tools/cli/security/warnings.h"
 
 namespace barnabas::cli {
 namespace {
@@ -47,8 +49,15 @@ absl::Status ChangeMembers(Session& session, const RoleArguments& given,
     change.set_role(given.role);
     change.set_member(member);
     change.set_remove(remove);
+    if (!remove) WarnAboutPrincipal(session, member);
   }
   ASSIGN_OR_RETURN(const auto admin, ConnectSecurityAdmin(session));
+  if (!remove && given.role == access::kAdminRole) {
+    RETURN_IF_ERROR(WarnAboutAdministrators(session, *admin, given.members));
+  } else if (!remove &&
+             absl::EqualsIgnoreCase(given.role, access::kAdminRole)) {
+    session.WarnOnce("the built-in role is admin, in small letters");
+  }
   ASSIGN_OR_RETURN(
       const auto reply,
       SendChanges(session, *admin, &client::SecurityAdmin::AlterRoles,

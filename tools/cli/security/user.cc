@@ -19,6 +19,7 @@
 #include "tools/cli/security/acl_flags.h"
 #include "tools/cli/security/changes.h"
 #include "tools/cli/security/commands.h"
+#include "tools/cli/security/warnings.h"
 
 namespace barnabas::cli {
 namespace {
@@ -62,6 +63,8 @@ absl::StatusOr<std::string> NewPassword(const Session& session,
 
 absl::Status RunSetPassword(Session& session, const PasswordFlags& flags) {
   RETURN_IF_ERROR(AsUsageError(access::CheckPasswordUser(flags.name)));
+  if (!flags.exists)
+    WarnAboutPrincipal(session, access::kUserKind + flags.name);
   v1::UserChange change;
   change.set_name(flags.name);
   change.set_must_exist(flags.exists);
@@ -76,12 +79,14 @@ absl::Status RunSetPassword(Session& session, const PasswordFlags& flags) {
   Outcome outcome =
       AccessOutcome(session, flags.name, reply.results(0), verb, verb);
   Tree tree = TreeOf(reply);
-  if (outcome.status.ok() && flags.files.empty() && !session.dry_run()) {
+  const bool generates = flags.files.empty() && !session.dry_run();
+  const Form form = session.flags().form.form;
+  const bool plain = form != Form::kJson && form != Form::kJsonl &&
+                     form != Form::kYaml && form != Form::kTemplate;
+  if (outcome.status.ok() && generates) {
     session.PrintLine(absl::StrCat(verb, " User:", flags.name,
                                    "; its password is shown only this time"));
-    const Form form = session.flags().form.form;
-    if (form != Form::kJson && form != Form::kJsonl && form != Form::kYaml &&
-        form != Form::kTemplate) {
+    if (plain) {
       session.out().Write(change.password() + "\n");
       return session.out().Flush();
     }
@@ -89,6 +94,15 @@ absl::Status RunSetPassword(Session& session, const PasswordFlags& flags) {
                                        Tree::Text(change.password()));
   }
   ApplyExistsFlags(session, &outcome);
+  // Standard output is often a password file, which must not get a table.
+  if (generates && plain) {
+    if (outcome.status.ok())
+      session.WarnOnce(
+          absl::StrCat("User:", flags.name,
+                       flags.exists ? " does not exist" : " already exists",
+                       ", so no password is printed"));
+    return outcome.status;
+  }
   return PrintOutcomes(session, "user", verb, {outcome}, std::move(tree),
                        "results");
 }
