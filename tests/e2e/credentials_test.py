@@ -161,7 +161,9 @@ class PlaintextTest(AccessCase):
         sent = []
 
         def send():
-            token.write_text(self.issuer.sign('brief', 5))
+            # The write empties the file first, which is an error at the start.
+            if member.lines():
+                token.write_text(self.issuer.sign('brief', 5))
             for key in range(20):
                 sent.append(str(len(sent)))
                 producer.send(f'{key}:{sent[-1]}')

@@ -6,6 +6,8 @@
 #include <vector>
 
 #include "absl/strings/str_join.h"
+#include "metadata/access/authorizer.h"
+#include "proto/types/error_proto.h"
 #include "tests/broker/authentication/login_fixture.h"
 #include "tests/support/matchers.h"
 
@@ -44,7 +46,10 @@ TEST_F(AuthenticatorTest, AnUnknownUserLooksLikeAWrongPassword) {
   const absl::Status wrong = Basic("alice:pen").status();
   EXPECT_THAT(wrong, IsRefused());
   for (const char* pair : {"nobody:pencil", "alicep:encil", ":", "*:a"})
-    EXPECT_EQ(Basic(pair).status(), wrong);
+    EXPECT_EQ(access::WithTriedUser(Basic(pair).status(), "alice"), wrong);
+  // The note for the audit line does not reach the caller.
+  EXPECT_EQ(ToProto(Basic("nobody:pen").status()).SerializeAsString(),
+            ToProto(wrong).SerializeAsString());
 }
 
 TEST_F(AuthenticatorTest, DelaysFailures) {

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "absl/strings/str_split.h"
+#include "metadata/access/authorizer.h"
 #include "tests/broker/authentication/login_fixture.h"
 #include "tests/support/matchers.h"
 
@@ -146,7 +147,7 @@ TEST_F(SaslTest, AnUnknownUserHasAStableSaltAndTheSameError) {
   const absl::Status wrong = Continue(Proof("pen")).status();
   EXPECT_THAT(wrong, IsRefused());
   BeginScram("nobody");
-  EXPECT_EQ(Continue(Proof()).status(), wrong);
+  EXPECT_EQ(access::WithTriedUser(Continue(Proof()).status(), "alice"), wrong);
   const std::string salt = salt_;
   EXPECT_EQ(salt.size(), credentials::kSaltBytes);
   Restart();
