@@ -75,6 +75,10 @@ class Namespace:
         self._streams.close()
         if error:
             print(self.kubectl('get', 'events,pods,pvc', check=False).stdout)
+            for pod in self.kubectl(
+                    'get', 'pods', '--field-selector=status.phase=Failed',
+                    '-o', 'name', check=False).stdout.split():
+                print(self.kubectl('logs', pod, check=False).stdout)
         self.kubectl('delete', 'namespace', self.name, '--wait=false')
         self.kubectl('delete', 'pods', '--all', '--now', '--wait=false')
 
