@@ -1,7 +1,8 @@
 """Uses the C++ client from another Bazel workspace, as its manual describes.
 
 It analyses the whole client and generates its messages, but compiles only the
-example and one library, because the rest would take minutes.
+example and one library, because the rest would take minutes. In the optimised
+mode, Bazel compiles a library both for programs and for shared libraries.
 """
 
 import shutil
@@ -42,10 +43,11 @@ class BazelDependencyTest(unittest.TestCase):
         run('bazel', '--batch', '--nohome_rc',
             '--host_jvm_args=-XX:TieredStopAtLevel=1',
             f'--output_user_root={folder}/bazel', 'build', '--jobs=1',
+            '--compilation_mode=opt',
             '--output_groups=compilation_outputs', '//:hello',
             '@barnabas//proto/barnabas/v1:error_proto', cwd=workspace)
         self.assertCountEqual(
-            ['hello.pic.o', 'error.pb.pic.o'],
+            ['hello.o', 'error.pb.o'],
             [path.name for path in (workspace / 'bazel-bin').rglob('*.o')])
 
 

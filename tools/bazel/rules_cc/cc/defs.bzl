@@ -27,6 +27,14 @@ GENERATED_MESSAGES = [
 # tag "optimised" is the exception.
 TEST_OPTIONS = ["-O0", "-U_FORTIFY_SOURCE"]
 
+# With -c opt, Bazel compiles a source with and without -fPIC, but a precompiled
+# header fits only one of the two.
+PIC_OPTIONS = select({
+    "@rules_cc//cc/pch:optimised": ["-fPIC"],
+    "@rules_cc//cc/pch:optimised_without_pic": [],
+    "//conditions:default": [],
+})
+
 # With more files in a unit, a change of one file takes too long to compile.
 _FILES_PER_UNIT = 24
 
@@ -53,7 +61,7 @@ def _with_header(attributes, suffix = ""):
 
     # Bazel compiles again only for the files that Clang reports. Clang leaves
     # out the precompiled header and the generated headers in it.
-    attributes["copts"] = ["-include", header, "-Xclang", "-fdepfile-entry=%s.pch" % header] + attributes.get("copts", [])
+    attributes["copts"] = ["-include", header, "-Xclang", "-fdepfile-entry=%s.pch" % header] + PIC_OPTIONS + attributes.get("copts", [])
     attributes["deps"] = attributes.get("deps", []) + ["@rules_cc//cc/pch:" + name]
     return attributes
 

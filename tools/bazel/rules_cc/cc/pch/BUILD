@@ -1,7 +1,18 @@
-load("//cc:defs.bzl", "GENERATED_MESSAGES", "TEST_OPTIONS")
+load("//cc:defs.bzl", "GENERATED_MESSAGES", "PIC_OPTIONS", "TEST_OPTIONS")
 load(":pch.bzl", "precompiled_header")
 
 package(default_visibility = ["//visibility:public"])
+
+config_setting(
+    name = "optimised",
+    values = {"compilation_mode": "opt"},
+)
+
+config_setting(
+    name = "optimised_without_pic",
+    define_values = {"pic": "no"},
+    values = {"compilation_mode": "opt"},
+)
 
 # The versions of compilers and development packages. Clang refuses a
 # precompiled header if a header in it has changed since, so it must be compiled
@@ -86,23 +97,26 @@ TEST = [
 
 precompiled_header(
     name = "plain",
+    copts = PIC_OPTIONS,
     headers = PLAIN,
 )
 
 precompiled_header(
     name = "plain_test",
     testonly = True,
-    copts = TEST_OPTIONS,
+    copts = PIC_OPTIONS + TEST_OPTIONS,
     headers = PLAIN + TEST,
 )
 
 precompiled_header(
     name = "protobuf",
+    copts = PIC_OPTIONS,
     headers = PLAIN + MESSAGES,
 )
 
 precompiled_header(
     name = "rpc",
+    copts = PIC_OPTIONS,
     headers = PLAIN + MESSAGES + RPC,
     messages = GENERATED_MESSAGES,
 )
@@ -110,7 +124,7 @@ precompiled_header(
 precompiled_header(
     name = "rpc_test",
     testonly = True,
-    copts = TEST_OPTIONS,
+    copts = PIC_OPTIONS + TEST_OPTIONS,
     headers = PLAIN + MESSAGES + RPC + TEST,
     messages = GENERATED_MESSAGES,
 )
