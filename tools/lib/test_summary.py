@@ -6,9 +6,10 @@ EVENTS are files written with --build_event_json_file, one per run. It prints
 the given times, the slowest targets, each skipped case with its reason, each
 failed case and, in the last line, `N passed, N failed`. A target without cases
 of its own, because it crashed, timed out or was not built, counts as one failed
-case. A shell test counts as one case. With --expected-skips, a skipped case
-fails unless a regular expression in FILE matches its line. The exit code is 1
-if anything failed or nothing ran.
+case. So does a library or program that was not built. A shell test counts as
+one case. With --expected-skips, a skipped case fails unless a regular
+expression in FILE matches its line. The exit code is 1 if anything failed or
+nothing ran.
 
 A script that cannot run prints a line `SKIPPED: reason` or `NOT TESTED HERE:
 reason` and succeeds. If it leaves out only a part, it prints `NOT CHECKED HERE:
@@ -80,7 +81,7 @@ class Run:
     def __init__(self):
         # target -> [(status, paths of the outputs by name)], one per shard.
         self.results = {}
-        # Targets that were expected to run.
+        # Targets that were expected to run, and others whose build has failed.
         self.expected = set()
 
     def add(self, event):
@@ -89,6 +90,9 @@ class Run:
             kind = event.get('configured', {}).get('targetKind', '')
             if kind.endswith('_test rule'):
                 self.expected.add(identity['targetConfigured']['label'])
+        elif 'targetCompleted' in identity:
+            if 'completed' in event and not event['completed'].get('success'):
+                self.expected.add(identity['targetCompleted']['label'])
         elif 'testResult' in identity and 'testResult' in event:
             result = event['testResult']
             paths = {}

@@ -70,6 +70,13 @@ class TestSummaryTest(unittest.TestCase):
         self.target('//a:a')
         self.assertEqual((0, 1, 0), self.counts())
 
+    def test_a_library_that_was_not_built_is_a_failure(self):
+        for label, result in (('//a:good', {'success': True}), ('//a:bad', {})):
+            self.run_.add({'id': {'targetCompleted': {'label': label}},
+                           'completed': result})
+        self.assertEqual((0, ['//a:bad: was not built'], []),
+                         test_summary.summarize(self.run_))
+
     def test_of_several_runs_one_without_tests_is_a_failure(self):
         xml = os.path.join(self.folder.name, 'test.xml')
         with open(xml, 'w', encoding='utf-8') as file:
