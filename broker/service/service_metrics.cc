@@ -8,7 +8,11 @@ namespace {
 
 // Adds the services on the peer listener.
 std::vector<std::string> WithPeerServices(std::vector<std::string> services) {
-  services.push_back(internal::v1::Replication::service_full_name());
+  // The metrics need the descriptor, which the name alone would not link.
+  services.push_back(internal::v1::FollowRequest::descriptor()
+                         ->file()
+                         ->FindServiceByName("Replication")
+                         ->full_name());
   services.push_back(kTransactionPeerService);
   return services;
 }

@@ -10,7 +10,6 @@
 #include <string>
 
 #include "absl/time/time.h"
-#include "barnabas/internal/v1/replication.pb.h"
 #include "broker/partition/data_loops.h"
 #include "broker/service/consumer_service.h"
 #include "storage/env/metrics.h"
@@ -51,8 +50,6 @@ class ServiceCallsTest : public testing::Test {
         streams_(nullptr),
         producer_service_(&context_, nullptr),
         consumer_service_(&context_, /*relay=*/nullptr) {
-    // The metrics look up this service, so a static link must include it.
-    google::protobuf::LinkMessageReflection<internal::v1::FollowRequest>();
     context_.clock = &clock_;
     context_.table = &table_;
     context_.intake = &intake_;
