@@ -74,9 +74,15 @@ class TokenFile {
   // Returns the last token while the file is unusable, because a program that
   // renews it may empty or remove it first.
   absl::StatusOr<std::string> Current() {
+    // Concurrent calls do not wait for each other's system calls.
+    const absl::StatusOr<tls::PemFile> file = tls::ReadPemFile(path_);
     const absl::MutexLock lock(&mutex_);
-    absl::StatusOr<std::string> token = Read();
-    if (token.ok()) last_ = *token;
+    if (file.ok() && usable_ && file->text == last_text_) return last_;
+    absl::StatusOr<std::string> token = TokenOf(file);
+    if (token.ok()) {
+      last_ = *token;
+      last_text_ = file->text;
+    }
     if (last_.empty()) return token;
     LOG_IF(WARNING, !token.ok() && usable_)
         << "The last token stays in use: " << token.status().message();
@@ -85,10 +91,9 @@ class TokenFile {
   }
 
  private:
-  absl::StatusOr<std::string> Read() const {
-    absl::StatusOr<tls::PemFile> file = tls::ReadPemFile(path_);
-    if (file.ok())
-      return ParseToken(std::move(file->text), "the token file " + path_);
+  absl::StatusOr<std::string> TokenOf(
+      const absl::StatusOr<tls::PemFile>& file) const {
+    if (file.ok()) return ParseToken(file->text, "the token file " + path_);
     // Every JWT begins like this, and the message must not show one.
     if (path_.starts_with("eyJ"))
       return BadCredentials(
@@ -103,7 +108,9 @@ class TokenFile {
 
   absl::Mutex mutex_;
   std::string last_ ABSL_GUARDED_BY(mutex_);
-  bool usable_ ABSL_GUARDED_BY(mutex_) = true;
+  // The text that `last_` was parsed from.
+  std::string last_text_ ABSL_GUARDED_BY(mutex_);
+  bool usable_ ABSL_GUARDED_BY(mutex_) = false;
 };
 
 absl::Status CheckCredentials(const Credentials& given) {

@@ -68,6 +68,8 @@ TEST(CredentialsTest, KeepsTheLastTokenWhileTheFileIsRewritten) {
   ClientOptions options;
   const std::string path = ::testing::TempDir() + "/token";
   options.credentials.token_file = path;
+  std::ofstream(path) << "";
+  EXPECT_FALSE(HeaderSourceOf(options).ok());
   std::ofstream(path) << "one";
   const auto source = HeaderSourceOf(options).value();
   std::ofstream(path) << "";

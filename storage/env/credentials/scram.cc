@@ -12,8 +12,12 @@
 namespace barnabas::credentials {
 namespace {
 
+// With EVP_sha256(), OpenSSL would look up the implementation at each use.
 const EVP_MD* MethodOf(Hash hash) {
-  return hash == Hash::kSha256 ? EVP_sha256() : EVP_sha512();
+  static const EVP_MD* const sha256 = EVP_MD_fetch(nullptr, "SHA256", nullptr);
+  static const EVP_MD* const sha512 = EVP_MD_fetch(nullptr, "SHA512", nullptr);
+  CHECK(sha256 != nullptr && sha512 != nullptr) << "OpenSSL lacks SHA-2";
+  return hash == Hash::kSha256 ? sha256 : sha512;
 }
 
 size_t DigestBytes(Hash hash) {
