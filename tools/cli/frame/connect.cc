@@ -216,15 +216,19 @@ Dialing RealDialing() {
 
 void WarnAboutHiddenTopics(Session& session) {
   const auto admin = ConnectSecurityAdmin(session);
-  if (!admin.ok()) return;
   v1::CheckAccessRequest request;
   request.set_operation(v1::OPERATION_DESCRIBE);
   request.set_resource_type(v1::RESOURCE_TYPE_TOPIC);
   request.set_name("*");
+  const auto reply =
+      admin.ok() ? (*admin)->CheckAccess(request) : admin.status();
   // Earlier versions lack the call, and hide nothing.
-  const auto reply = (*admin)->CheckAccess(request);
-  if (reply.ok() && reply->mode() == v1::AUTHORIZATION_MODE_ON &&
-      !reply->allowed())
+  if (absl::IsUnimplemented(reply.status())) return;
+  if (!reply.ok())
+    return session.WarnOnce(
+        absl::StrCat("it is unknown whether access rules hide topics: ",
+                     reply.status().message()));
+  if (reply->mode() == v1::AUTHORIZATION_MODE_ON && !reply->allowed())
     session.WarnOnce("the answer leaves out the topics that " +
                      reply->principal() + " may not describe");
 }

@@ -358,6 +358,7 @@ absl::Status Lag(Session& session, const Flags& flags) {
   std::vector<std::string> lines;
   absl::Status unknown;
   bool any_above = false;
+  bool any_empty = false;
   for (const std::string& name : names) {
     ASSIGN_OR_RETURN(const auto group,
                      Described(*admin, name, /*include_lag=*/true));
@@ -365,7 +366,7 @@ absl::Status Lag(Session& session, const Flags& flags) {
     for (const v1::PartitionLag& one : group.partitions()) {
       partitions.items.push_back(TreeOf(one).Add("group", Tree::Text(name)));
     }
-    if (group.partitions().empty()) WarnAboutHiddenTopics(session);
+    any_empty = any_empty || group.partitions().empty();
     const TotalLag lag = TotalLagOf(group);
     NameTransactionsOf(session, group);
     totals.items.push_back(
@@ -381,6 +382,7 @@ absl::Status Lag(Session& session, const Flags& flags) {
         lag.unknown.ok() ? "" : "at least ", lag.known,
         above ? absl::StrCat(", which is above ", *flags.fail_above) : ""));
   }
+  if (any_empty) WarnAboutHiddenTopics(session);
   Tree tree = Tree::Object();
   tree.Add("groups", std::move(totals))
       .Add("partitions", std::move(partitions));
