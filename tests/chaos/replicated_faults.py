@@ -12,7 +12,7 @@ import subprocess
 
 from harness import machines
 from harness.machines import BROKERS, PATIENCE, PULSE, wait_for
-from harness.namespaces import Trouble, run
+from harness.namespaces import Trouble
 from replicated_cluster import ALL_NODES
 
 # Without a reaction to wait for, a fault lasts this long: longer than the
@@ -97,10 +97,9 @@ class Faults:
             if self.controllers:
                 # The space that they have allocated lasts for a while, but
                 # another term does not fit.
-                self._change_controller()
                 wait_for('a controller finds its disk full', lambda: any(
                     'cannot be written' in logs[node]()
-                    for node in self.controllers))
+                    for node in self.controllers) or self._change_controller())
             if self.role == 'follower':
                 self._await_reaction()
             else:
@@ -247,10 +246,8 @@ class Faults:
         """Asks for another leader, without waiting for it for long."""
         successor = self.random.choice(
             self.cluster.others(self.cluster.active_controller()))
-        run(*self.network.inside(
-            'callers', 'timeout', '1', self.cluster.barnabas, '--bootstrap',
-            self.cluster.client(BROKERS[0]), 'quorum', 'transfer-leader',
-            str(successor)), check=False)
+        self.cluster.call(BROKERS[0], '--timeout', '1s', 'quorum',
+                          'transfer-leader', str(successor), check=False)
 
     def _provoke_sync(self):
         """Controllers sync only changes of the metadata."""
