@@ -117,8 +117,13 @@ class History:
 
         # By partition: the time of the assignment, and the last offset since.
         assigned, last = {}, {}
+        # librdkafka pauses all partitions for a rebalance. If it delivers a
+        # record at that moment, it continues with the same record.
+        place, repeatable = None, set()
         for event in printed:
             kind, time = event['event'], event.get('time')
+            if kind in ('assigned', 'revoked'):
+                repeatable.add(place)
             if kind == 'assigned':
                 for partition in map(tuple, event['partitions']):
                     assigned[partition], last[partition] = time, -1
@@ -138,7 +143,9 @@ class History:
                 if partition not in assigned:
                     yield f'not the owner: {member} read {place}'
                     continue
-                if place[2] <= last[partition]:
+                if place[2] == last[partition] and place in repeatable:
+                    repeatable.remove(place)
+                elif place[2] <= last[partition]:
                     yield (f'reset: {member} read {place} after offset '
                            f'{last[partition]}')
                 last[partition] = place[2]

@@ -116,6 +116,13 @@ class GroupTest(unittest.TestCase):
     def test_a_member_that_goes_back_was_reset(self):
         self.assertEqual(['reset'], self.kinds([], reads(2, 3, 3, 4)))
 
+    def test_a_rebalance_may_repeat_only_the_last_record_once(self):
+        before = [*reads(2, 3), assigned(11, 'other')]
+        self.assertEqual([], self.kinds([], before + reads(3, 4)))
+        for offsets in ((2, 3, 4), (3, 3, 4), (4, 3)):
+            self.assertEqual(['reset'],
+                             self.kinds([], before + reads(*offsets)))
+
     def test_a_member_that_jumps_ahead_skips_records(self):
         self.assertEqual(['skipped records'], self.kinds([], reads(2, 4)))
 
