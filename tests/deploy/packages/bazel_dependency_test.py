@@ -1,8 +1,7 @@
 """Uses the C++ client from another Bazel workspace, as its manual describes.
 
 It analyses the whole client and generates its messages, but compiles only the
-example and one library, because the rest would take minutes. In the optimised
-mode, Bazel compiles a library both for programs and for shared libraries.
+example and one library, because the rest would take minutes.
 """
 
 import shutil
@@ -35,20 +34,27 @@ def create_workspace(folder):
     return workspace
 
 
+def built_objects(*words):
+    """Builds a library and `words` in a new workspace."""
+    folder = temporary_folder()
+    workspace = create_workspace(folder)
+    run('bazel', '--batch', '--nohome_rc',
+        '--host_jvm_args=-XX:TieredStopAtLevel=1',
+        f'--output_user_root={folder}/bazel', 'build', '--jobs=1', *words,
+        '@barnabas//proto/barnabas/v1:error_proto', cwd=workspace)
+    return {path.name for path in (workspace / 'bazel-bin').rglob('*.o')}
+
+
 class BazelDependencyTest(unittest.TestCase):
 
     def test_example_compiles(self):
-        folder = temporary_folder()
-        workspace = create_workspace(folder)
-        run('bazel', '--batch', '--nohome_rc',
-            '--host_jvm_args=-XX:TieredStopAtLevel=1',
-            f'--output_user_root={folder}/bazel', 'build', '--jobs=1',
-            '--compilation_mode=opt',
-            '--output_groups=compilation_outputs', '//:hello',
-            '@barnabas//proto/barnabas/v1:error_proto', cwd=workspace)
-        self.assertCountEqual(
-            ['hello.o', 'error.pb.o'],
-            [path.name for path in (workspace / 'bazel-bin').rglob('*.o')])
+        self.assertEqual(
+            {'hello.pic.o', 'error.pb.pic.o'},
+            built_objects('--output_groups=compilation_outputs', '//:hello'))
+
+    def test_an_optimised_library_compiles_with_and_without_pic(self):
+        self.assertEqual({'error.pb.o', 'error.pb.pic.o'},
+                         built_objects('--compilation_mode=opt'))
 
 
 if __name__ == '__main__':
