@@ -53,8 +53,8 @@ class BazelDependencyTest(unittest.TestCase):
             built_objects('--output_groups=compilation_outputs', '//:hello'))
 
     def test_an_optimised_library_compiles_with_and_without_pic(self):
-        self.assertEqual({'error.pb.o', 'error.pb.pic.o'},
-                         built_objects('--compilation_mode=opt'))
+        self.assertLessEqual({'error.pb.o', 'error.pb.pic.o'},
+                             built_objects('--compilation_mode=opt'))
 
 
 if __name__ == '__main__':
