@@ -6,8 +6,10 @@
 
 #include <cstring>
 #include <memory>
+#include <thread>
 
 #include "proto/types/units.h"
+#include "storage/env/memory.h"
 
 namespace barnabas::env {
 namespace {
@@ -25,6 +27,22 @@ TEST(AllocatorTest, KeepsLargeBuffersUntilItIsTrimmed) {
   EXPECT_GE(mallinfo2().fordblks, kBytes);
   TrimAllocator();
   EXPECT_LT(mallinfo2().keepcost, kBytes);
+}
+
+TEST(AllocatorTest, TrimsTheArenasOfOtherThreads) {
+  // The arenas of earlier tests must not exist.
+  GTEST_FLAG_SET(death_test_style, "threadsafe");
+  const auto kept_mib = [] {
+    TuneAllocator();
+    const int64_t before = ResidentBytes();
+    std::thread([] {
+      const auto buffer = std::make_unique<volatile char[]>(30 * kMiB);
+      for (size_t i = 0; i < 30 * kMiB; i += kKiB) buffer[i] = 1;
+    }).join();
+    TrimAllocator();
+    return (ResidentBytes() - before) / kMiB;
+  };
+  EXPECT_EXIT(_exit(kept_mib() > 10), testing::ExitedWithCode(0), "");
 }
 
 }  // namespace
