@@ -23,6 +23,7 @@
 #include "absl/synchronization/mutex.h"
 #include "proto/types/error.h"
 #include "proto/types/status_macros.h"
+#include "storage/env/system_clock.h"
 #include "storage/env/tls/certificate.h"
 
 namespace barnabas::client {
@@ -32,6 +33,8 @@ constexpr char kAuthorizationHeader[] = "authorization";
 // The limits of brokers.
 constexpr size_t kSentTokenBytesMax = size_t{12} * 1024;
 constexpr size_t kSentPasswordBytesMax = 1024;
+constexpr absl::Duration kTokenReadInterval = absl::Milliseconds(10);
+constexpr int kTokenReadsAtOnce = 100;
 constexpr char kOnlyToken[] =
     "give only the token, for example the output of jq -r .access_token";
 
@@ -74,6 +77,10 @@ class TokenFile {
   // Returns the last token while the file is unusable, because a program that
   // renews it may empty or remove it first.
   absl::StatusOr<std::string> Current() {
+    {
+      const absl::MutexLock lock(&mutex_);
+      if (!TakeRead() && usable_) return last_;
+    }
     // Concurrent calls do not wait for each other's system calls.
     const absl::StatusOr<tls::PemFile> file = tls::ReadPemFile(path_);
     const absl::MutexLock lock(&mutex_);
@@ -91,6 +98,15 @@ class TokenFile {
   }
 
  private:
+  // Reading the file would cost a busy client 7 % of its calls.
+  bool TakeRead() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
+    const absl::Duration now = clock_.Monotonic();
+    if (read_until_ > now + kTokenReadsAtOnce * kTokenReadInterval)
+      return false;
+    read_until_ = std::max(read_until_, now) + kTokenReadInterval;
+    return true;
+  }
+
   absl::StatusOr<std::string> TokenOf(
       const absl::StatusOr<tls::PemFile>& file) const {
     if (file.ok()) return ParseToken(file->text, "the token file " + path_);
@@ -105,12 +121,15 @@ class TokenFile {
   }
 
   const std::string path_;
+  const env::SystemClock clock_;
 
   absl::Mutex mutex_;
   std::string last_ ABSL_GUARDED_BY(mutex_);
   // The text that `last_` was parsed from.
   std::string last_text_ ABSL_GUARDED_BY(mutex_);
   bool usable_ ABSL_GUARDED_BY(mutex_) = false;
+  // When the reads so far would end at the permitted rate.
+  absl::Duration read_until_ ABSL_GUARDED_BY(mutex_);
 };
 
 absl::Status CheckCredentials(const Credentials& given) {
@@ -147,6 +166,11 @@ absl::StatusOr<rpc::CallHeader> HeaderOf(const ClientOptions& options,
         "Basic " + absl::Base64Escape(given.user + ":" + given.password)};
   }
   const absl::StatusOr<std::string> token = given.token();
+  if (token.ok() && !given.token_file.empty()) {
+    // TokenFile has parsed it.
+    RETURN_IF_ERROR(CheckMaySendSecret(options, endpoint));
+    return rpc::CallHeader{kAuthorizationHeader, "Bearer " + *token};
+  }
   if (token.ok()) return TokenHeader(options, endpoint, *token);
   const bool temporary = absl::IsUnavailable(token.status()) ||
                          absl::IsDeadlineExceeded(token.status());

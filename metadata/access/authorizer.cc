@@ -64,6 +64,13 @@ void ForEachCovering(const Rules& rules, const std::string& principal,
     return next;
   };
   const std::string_view name = resource.name.substr(0, kNameBytesMax + 1);
+  // Most principals of a caller have no ACL of this type.
+  bool any = false;
+  rules.acls.ForEachFrom(from, [&](const Acl& acl, int64_t) {
+    any = acl.type == from.type && acl.principal == principal;
+    return false;
+  });
+  if (!any) return;
   seek(name);
   seek("*");
   from.prefixed = true;

@@ -76,6 +76,13 @@ TEST(CredentialsTest, KeepsTheLastTokenWhileTheFileIsRewritten) {
   EXPECT_EQ(source("localhost:1").value().value, "Bearer one");
   std::ofstream(path) << "two";
   EXPECT_EQ(source("localhost:1").value().value, "Bearer two");
+  // A busy client skips reads, but only for a moment.
+  for (int i = 0; i < 1000; ++i) ASSERT_TRUE(source("localhost:1").ok());
+  std::ofstream(path) << "three";
+  int calls = 0;
+  while (source("localhost:1").value().value != "Bearer three")
+    ASSERT_LT(++calls, 10'000'000);
+  EXPECT_FALSE(source("example.org:1").ok());
 }
 
 }  // namespace

@@ -1,6 +1,7 @@
 """The commands `security` and `quota`, with a real cluster."""
 
 import base64
+import concurrent.futures
 import hashlib
 import json
 import os
@@ -8,6 +9,7 @@ import pathlib
 import shlex
 from typing import Any
 
+import grpc
 import programs
 from harness.commands import ask, run
 
@@ -121,6 +123,23 @@ class AclTest(programs.ProgramTest):
                 f'barnabas group {command} h {guest}', check=False).stderr)
         self.assert_fails(f'barnabas {guest} security user alter guest', 6,
                           'can grant all others')
+
+    def test_a_failed_check_for_hidden_topics_gets_a_warning(self) -> None:
+        class EmptyCluster(grpc.GenericRpcHandler):
+            def service(self, details):
+                def answer(_, context):
+                    if details.method.endswith('/CheckAccess'):
+                        context.abort(grpc.StatusCode.INTERNAL, 'broken')
+                    return b''
+                return grpc.unary_unary_rpc_method_handler(answer)
+
+        server = grpc.server(concurrent.futures.ThreadPoolExecutor(),
+                             [EmptyCluster()])
+        port = server.add_insecure_port('127.0.0.1:0')
+        server.start()
+        self.addCleanup(server.stop, None)
+        self.assertIn('unknown whether access rules hide topics', run(
+            f'barnabas group lag h -b 127.0.0.1:{port}').stderr)
 
     def test_rules_without_the_intended_effect_get_a_warning(self) -> None:
         create = f'{ACL} create --dry-run --operation write'
