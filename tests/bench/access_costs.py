@@ -36,9 +36,9 @@ GUESSERS = 200
 STORED = 10_000_000
 # The command, and its last argument at scale 1.
 WORKS = {
-    'produce stream, 100 bytes': ('produce w --size 100 --records', 3_000_000),
+    'produce stream, 100 bytes': ('produce w --size 100 --records', 1_500_000),
     'fetch stream, 100 bytes': ('consume r --records', STORED),
-    'unary commits, 8 clients': ('commit r --clients 8 --calls', 6000),
+    'unary commits, 8 clients': ('commit r --clients 8 --calls', 3000),
 }
 
 
@@ -162,8 +162,8 @@ def measure_neighbours(rounds, seconds, port):
 def main():
     parser = argparse.ArgumentParser(description=__doc__.split('\n')[0])
     parser.add_argument('programs', nargs=3, type=os.path.realpath)
-    parser.add_argument('--rounds', type=int, default=3,
-                        help='rates get three times as many; default 3')
+    parser.add_argument('--rounds', type=int, default=5,
+                        help='rates get six times as many; default 5')
     parser.add_argument('--scale', type=float, default=1,
                         help='multiplies counts and durations; default 1')
     chosen = parser.parse_args()
@@ -173,7 +173,7 @@ def main():
     with dev_cluster.running('') as port:
         prepare_rules(issuer, chosen.scale)
         os.sync()
-        measure_rates(3 * chosen.rounds, chosen.scale)
+        measure_rates(6 * chosen.rounds, chosen.scale)
         run('barnabas security authorization on' + AS_ADMIN)
         measure_neighbours(chosen.rounds, SECONDS * chosen.scale, port)
 
