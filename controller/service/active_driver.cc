@@ -49,7 +49,22 @@ void ActiveDriver::Drain(absl::AnyInvocable<void()> done) {
   NotifyDrained();
 }
 
+void ActiveDriver::DrainForTransfer(absl::AnyInvocable<bool()> transfer) {
+  transfers_.push_back(std::move(transfer));
+  NotifyDrained();
+}
+
 void ActiveDriver::NotifyDrained() {
+  if (waiting_.empty() && !transfers_.empty()) {
+    transferring_until_ = deps_.loop->clock().Monotonic() + absl::Seconds(2);
+    for (auto& transfer : std::exchange(transfers_, {})) {
+      // The quorum may be the caller, so it is not called from here.
+      deps_.loop->PostAlways([this, transfer = std::move(transfer)]() mutable {
+        if (!transfer()) transferring_until_ = -absl::InfiniteDuration();
+      });
+    }
+  }
+
   if (!drained_.has_value() || !waiting_.empty()) return;
   absl::AnyInvocable<void()> done = std::move(*drained_);
   *drained_ = nullptr;
@@ -64,6 +79,7 @@ void ActiveDriver::Stop() {
   std::map<active::CorrelationId, Done> waiting = std::move(waiting_);
   waiting_.clear();
   for (auto& [id, done] : waiting) done(OutcomeUnknown());
+  for (auto& transfer : std::exchange(transfers_, {})) transfer();
   const auto reads = std::exchange(reads_, {});
   for (const auto& [index, done] : reads) (*done)(DriverStopping());
   auto sessions = std::move(sessions_);
@@ -75,16 +91,20 @@ void ActiveDriver::Submit(active::AdminRequest request, Done done,
                           const access::Caller& caller) {
   // Shared, because a refused task is destroyed.
   auto shared = std::make_shared<Done>(std::move(done));
-  const bool taken = deps_.loop->Post(
-      [this, shared, caller, request = std::move(request)]() mutable {
-        if (stopped_ || drained_.has_value())
-          return (*shared)(DriverStopping());
-        const absl::Status usable = CheckNotSuspended();
-        if (!usable.ok()) return (*shared)(usable);
-        const active::CorrelationId id(next_id_++);
-        waiting_.emplace(id, std::move(*shared));
-        Step(active::Request{id, std::move(request), caller});
-      });
+  const bool taken = deps_.loop->Post([this, shared, caller,
+                                       request = std::move(request)]() mutable {
+    if (stopped_ || drained_.has_value()) return (*shared)(DriverStopping());
+    const absl::Status usable = CheckNotSuspended();
+    if (!usable.ok()) return (*shared)(usable);
+    if (leading() && (!transfers_.empty() ||
+                      deps_.loop->clock().Monotonic() < transferring_until_))
+      return (*shared)(MakeError(ErrorCode::kNotController,
+                                 "this controller transfers its leadership",
+                                 "try again"));
+    const active::CorrelationId id(next_id_++);
+    waiting_.emplace(id, std::move(*shared));
+    Step(active::Request{id, std::move(request), caller});
+  });
   if (taken) return;
   (*shared)(stopped_ ? DriverStopping()
                      : MakeError(ErrorCode::kOverloaded,
@@ -209,6 +229,8 @@ void ActiveDriver::OnLeading(Term term, LogIndex log_end) {
 }
 
 void ActiveDriver::OnFollowing(Term, std::optional<NodeId> leader) {
+  if (leader.value_or(deps_.self) != deps_.self)
+    transferring_until_ = -absl::InfiniteDuration();
   Step(active::LostLeadership{leader});
 }
 

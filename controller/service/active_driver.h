@@ -78,6 +78,10 @@ class ActiveDriver final : private quorum::QuorumEvents {
   void Start();
   // Accepts no more requests. Calls `done` after all pending ones are answered.
   void Drain(absl::AnyInvocable<void()> done);
+  // Calls `transfer` on the loop when no write is pending, also after Stop. New
+  // writes get NOT_CONTROLLER until then. If `transfer` returns true, they also
+  // do so until another controller leads, for at most two seconds.
+  void DrainForTransfer(absl::AnyInvocable<bool()> transfer);
   // Answers pending requests with REQUEST_TIMED_OUT, because they may have
   // taken effect, and ends all sessions with SHUTTING_DOWN.
   void Stop();
@@ -164,6 +168,8 @@ class ActiveDriver final : private quorum::QuorumEvents {
   absl::Status suspension_;
   // Set while draining; contains null after it was called.
   std::optional<absl::AnyInvocable<void()>> drained_;
+  std::vector<absl::AnyInvocable<bool()>> transfers_;
+  absl::Duration transferring_until_ = -absl::InfiniteDuration();
   std::atomic<bool> stopped_ = false;
   std::atomic<Standing> standing_ = Standing::kLost;
 

@@ -302,11 +302,16 @@ QuorumAdminService::Reactor* QuorumAdminService::TransferLeadership(
     Context* context, const v1::TransferLeadershipRequest* request,
     v1::TransferLeadershipResponse*) {
   return OnLoop(context, [this, request](Reactor* reactor) {
-    absl::Status status = CheckActive();
-    if (status.ok()) {
-      status = deps_.quorum->members()->Transfer(NodeId(request->id()));
-    }
-    reactor->Finish(rpc::ToGrpc(status));
+    // A write that is pending during the transfer would have an unknown
+    // outcome.
+    deps_.driver->DrainForTransfer(
+        [this, reactor, successor = NodeId(request->id())] {
+          absl::Status status = stopped_ ? Stopping() : CheckActive();
+          if (status.ok())
+            status = deps_.quorum->members()->Transfer(successor);
+          reactor->Finish(rpc::ToGrpc(status));
+          return status.ok() && successor != deps_.self.id;
+        });
   });
 }
 

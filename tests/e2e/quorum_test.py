@@ -5,10 +5,13 @@
 Every topic whose creation was acknowledged must exist, whichever process ended.
 """
 
+import concurrent.futures
 import json
+import threading
 
+import grpc
 from harness import dev_cluster
-from harness.commands import run, wait_for
+from harness.commands import ask, run, wait_for
 from topic_creator import Creator
 
 ROUNDS = 3
@@ -50,6 +53,35 @@ def kill_leaders():
     finally:
         creator.stop()
     creator.check()
+
+
+def transfer_during_changes():
+    """A planned transfer leaves no change with an unknown outcome."""
+    run('barnabas topic create t')
+    [broker, *_] = [node['endpoint'] for node in ask('dev status')['nodes']
+                    if int(node['id']) >= 100]
+    ended = threading.Event()
+
+    def change(first):
+        with grpc.insecure_channel(broker) as channel:
+            alter = channel.unary_unary('/barnabas.v1.TopicAdmin/AlterTopics')
+            for value in range(first, first + 100_000):
+                if ended.is_set():
+                    break
+                # Sets retention.ms of the topic "t" to nine digits.
+                alter(b'\n\x1e\n\1t\x12\x19\n\x0cretention.ms\x12\t%d' % value,
+                      timeout=60)
+
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        changing = [pool.submit(change, n * 10**8) for n in (1, 2, 3)]
+        try:
+            for heir in (1, 2, 3) * 2:
+                run('barnabas quorum transfer-leader %d' % heir)
+        finally:
+            ended.set()
+    for each in changing:
+        each.result()
+    assert ask('topic describe t')['settings']
 
 
 def change_voters():
@@ -119,6 +151,9 @@ class QuorumTest(dev_cluster.ClusterTest):
 
     # Logs are trimmed early, so a new node begins with a snapshot.
     flags = '--controllers 3 --brokers 3 --snapshot-bytes 4000'
+
+    def test_0_the_leader_is_transferred_during_changes(self):
+        transfer_during_changes()
 
     def test_1_leaders_are_killed(self):
         self.assertEqual([1, 2, 3], voters(leader_but()))
