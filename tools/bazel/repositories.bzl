@@ -161,6 +161,12 @@ def barnabas_repositories():
 
     _declare(
         system_library,
+        name = "org_sqlite",
+        targets = {":sqlite3": "sqlite3"},
+    )
+
+    _declare(
+        system_library,
         name = "openssl",
         targets = {":ssl": "libssl libcrypto"},
     )

@@ -7,6 +7,8 @@
 #include "tools/cli/cluster/commands.h"
 #include "tools/cli/completion/commands.h"
 #include "tools/cli/config/commands.h"
+#include "tools/cli/console/commands.h"
+#include "tools/cli/console/query_process.h"
 #include "tools/cli/context/commands.h"
 #include "tools/cli/data/commands.h"
 #include "tools/cli/dev/commands.h"
@@ -20,9 +22,11 @@
 #include "tools/cli/quota/commands.h"
 #include "tools/cli/rpc/commands.h"
 #include "tools/cli/security/commands.h"
+#include "tools/cli/sql/commands.h"
 #include "tools/cli/storage/commands.h"
 #include "tools/cli/topic/commands.h"
 #include "tools/cli/txn/commands.h"
+#include "tools/cli/view/commands.h"
 
 namespace barnabas::cli {
 
@@ -30,14 +34,17 @@ Command RootCommand() {
   Command root{.name = "barnabas",
                .summary = "Event streaming over gRPC: the command line"};
   root.details = "Start with: barnabas dev start";
-  root.children = {DevCommands(),       ContextCommands(),   TopicCommands(),
-                   ProduceCommand(),    ConsumeCommand(),    GroupCommands(),
-                   TxnCommands(),       ConfigCommands(),    BrokerCommands(),
-                   PartitionCommands(), ClusterCommands(),   QuorumCommands(),
-                   InspectCommands(),   StorageCommands(),   SecurityCommands(),
-                   QuotaCommands(),     BenchCommands(),     HealthCommand(),
-                   RpcCommand(),        CompletionCommand(), CompleteCommand(),
-                   ManCommand(),        HelpCommand(),       VersionCommand()};
+  root.children = {
+      DevCommands(),      ContextCommands(),   TopicCommands(),
+      ProduceCommand(),   ConsumeCommand(),    SqlCommand(),
+      ViewCommands(),     ConsoleCommand(),    ConsoleQueryCommand(),
+      GroupCommands(),    TxnCommands(),       ConfigCommands(),
+      BrokerCommands(),   PartitionCommands(), ClusterCommands(),
+      QuorumCommands(),   InspectCommands(),   StorageCommands(),
+      SecurityCommands(), QuotaCommands(),     BenchCommands(),
+      HealthCommand(),    RpcCommand(),        CompletionCommand(),
+      CompleteCommand(),  ManCommand(),        HelpCommand(),
+      VersionCommand()};
   for (Command& unsupported : UnsupportedCommands()) {
     root.children.push_back(std::move(unsupported));
   }

@@ -95,6 +95,21 @@ class Poller(Source):
             number: _Partition(offset, parent._partitions[number].end)
             for number, offset in parent.positions().items()}
 
+    def unread(self) -> dict[int, tuple[int, int]]:
+        """Returns the unhandled offsets, up to the present end of the log."""
+        ends = self.resolve('end', list(self._partitions))
+        return {
+            number: (offset,
+                     int(min(ends[number], self._partitions[number].end)))
+            for number, offset in self.positions().items()}
+
+    def restrict(self, other: 'Poller',
+                 ranges: dict[int, tuple[int, int]]) -> None:
+        """Reads only these offsets of the other one's topic."""
+        self._topic_id = other._topic_id
+        self._partitions = {number: _Partition(*each)
+                            for number, each in ranges.items()}
+
     async def open(self) -> None:
         if self._partitions:
             return

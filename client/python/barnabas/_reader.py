@@ -1,16 +1,18 @@
 """Reader and AsyncReader: the records of one topic, without a group."""
 
-from collections.abc import Callable, Iterable, Sequence
+import contextlib
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 
 from . import _offsets
 from ._api import Position, check_positive, encode_position
+from ._arrow import ArrowSource, Ranges
 from ._cluster import Cluster
 from ._login import Credential
 from ._loops import AsyncLoops, BlockingLoops, Iterating
 from ._monitor import blocking, run
 from ._offsets import OffsetRange
 from ._poller import Poller, PollerOptions
-from ._records import Deserializer
+from ._records import Deserializer, Record
 from ._tls import Tls
 
 
@@ -39,6 +41,11 @@ class _ReaderCore(Iterating[Poller]):
         self._options = options = PollerOptions(
             topic=topic, partitions=numbers, begin=begin, end=end,
             reconnect_timeout=reconnect_timeout)
+        self._new_reader = lambda chosen: Reader(
+            bootstrap, topic, partitions=chosen, end='end', records_max=5000,
+            reconnect_timeout=reconnect_timeout, tls=tls,
+            credentials=credentials, allow_plaintext=allow_plaintext,
+            client_name=client_name)
         for_asyncio = self._FOR_ASYNCIO
         last: Poller | None = None
 
@@ -114,6 +121,28 @@ class Reader(_ReaderCore, BlockingLoops[Poller]):
     seek = blocking(_ReaderCore._seek)
     get_offset_ranges = blocking(_ReaderCore._get_offset_ranges)
     close = blocking(_ReaderCore._close)
+    _arrow: ArrowSource | None = None
+
+    def arrow(self, types: Mapping[str, type] | None = None) -> ArrowSource:
+        """Returns the unread records for DuckDB, Polars, pandas and pyarrow.
+
+        They end at `end`, or at the present end of the topic. The reader does
+        not advance. `types` adds fields, or replaces their sampled types.
+        """
+        poller = self._source()
+        run(poller.open())
+
+        def read(ranges: Ranges) -> Iterator[Record]:
+            with contextlib.closing(self._new_reader(ranges)) as reader:
+                reader._source().restrict(poller, ranges)
+                yield from reader
+        return ArrowSource(read, poller.unread(), types or {},
+                           *self._deserializers)
+
+    def __arrow_c_stream__(self, requested_schema: object = None) -> object:
+        """Each call streams the records that the first call has found."""
+        self._arrow = self._arrow or self.arrow()
+        return self._arrow.__arrow_c_stream__(requested_schema)
 
     def __enter__(self) -> 'Reader':
         run(self._enter())

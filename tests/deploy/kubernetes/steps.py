@@ -309,6 +309,23 @@ class Installation:
     def controller_disk(self):
         self._lose_disk('A controller', 'data-barnabas-controller-1')
 
+    def _console(self):
+        self._follow('The console')
+        token = self._namespace.kubectl(
+            'create', 'token', 'shop', '--audience',
+            f'barnabas.{self._namespace.name}').stdout.strip()
+        service = self._namespace.get('service', 'barnabas-console')['spec']
+        query = ['curl', '-s', '--noproxy', '*', '--max-time', '60',
+                 '-H', 'Host: localhost',
+                 '--json', '{"statement": "SELECT _value FROM orders '
+                           'WHERE length(_value) = 5"}',
+                 f'http://{service["clusterIP"]}:9290/api/sql']
+        wait_for('the refusal of the console',
+                 lambda: 'has no token' in run(*query, check=False).stdout)
+        answer = run(*query, '-H', f'Authorization: Bearer {token}').stdout
+        assert '["hello"]' in answer, answer
+        print(answer, end='')
+
     def access(self):
         self._edit('overlays/access/example-pod.yaml', 'image: .*',
                    f'image: {self._image}')
@@ -339,6 +356,8 @@ class Installation:
             f'--allow=Group:k8s:{self._namespace.name}', *as_node)
         wait_for('the right of the namespace',
                  lambda: 'hello' in kubectl(*read, check=False).stdout)
+
+        self._console()
 
         self._namespace.barnabas('cluster', 'health', '--exit-when-healthy',
                                  '--timeout=2m', *as_node)

@@ -29,7 +29,8 @@ def _matches(selector, workload):
 
 
 def _select(overlay, user, selector):
-    selected = [each for each in overlay.workloads if _matches(selector, each)]
+    selected = [each for each in overlay.all('StatefulSet', 'Deployment')
+                if _matches(selector, each)]
     if not selected:
         raise Mistake(f'A selector of {title(user)} matches no pod.')
     return selected

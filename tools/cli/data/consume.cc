@@ -20,6 +20,7 @@
 #include "tools/cli/frame/error_text.h"
 #include "tools/cli/frame/exit_code.h"
 #include "tools/cli/frame/values.h"
+#include "tools/cli/records/record_filter.h"
 
 namespace barnabas::cli {
 namespace {
@@ -42,6 +43,7 @@ struct Flags {
   bool meta_only = false;
   std::string rack;
   MemberFlags member;
+  std::optional<RecordFilter> filter;
 };
 
 // Whether to read partitions that are added to the topics later: if neither
@@ -90,7 +92,9 @@ class Run {
 
   absl::Status Loop() {
     while (!until_.empty() && !Enough() && !session_.interrupt().Raised()) {
-      const int64_t left = flags_.count > 0 ? flags_.count - printed_ : 0;
+      const int64_t left = flags_.count > 0 && !flags_.filter.has_value()
+                               ? flags_.count - printed_
+                               : 0;
       ASSIGN_OR_RETURN(const client::PollOutcome outcome,
                        consumer_.Poll(kPollTime, left));
       RETURN_IF_ERROR(Take(outcome));
@@ -156,8 +160,10 @@ class Run {
           break;
         }
         if (Enough()) break;
-        printer_.Print(*batch, record, &text);
-        ++printed_;
+        if (filter_.Matches(record)) {
+          printer_.Print(*batch, record, &text);
+          ++printed_;
+        }
         done = at->second.has_value() && offset + 1 >= *at->second;
       }
       if (done) Finish(at);
@@ -245,6 +251,7 @@ class Run {
   const Flags& flags_;
   const RecordPrinter printer_;
   client::Consumer& consumer_;
+  RecordFilter filter_ = flags_.filter.value_or(RecordFilter());
 
   // The partitions that are still being read, with their stop offsets.
   std::map<Partition, std::optional<int64_t>> until_;
@@ -277,6 +284,11 @@ absl::Status Consume(Session& session, Flags flags) {
         "--read-committed and --read-uncommitted exclude each other");
   options.read_uncommitted = flags.wish.read_uncommitted;
   if (!flags.member.group.empty()) {
+    if (flags.filter.has_value())
+      return UsageError(
+          "a member of a group cannot search, because it would commit records "
+          "that it has not printed",
+          "leave out -g");
     return ConsumeAsMember(session, flags.member, flags.wish, options, printer,
                            flags.count);
   }
@@ -311,7 +323,28 @@ void AddLaterFlags(std::vector<Flag>* table) {
     table->push_back({.names = names, .value = value, .refused = instead});
   };
   later("--filter", "EXPR",
-        "pipe -f json into jq, or -f '%k\\t%v\\n' into awk");
+        "use --grep or barnabas sql, or pipe -f json into jq, or -f "
+        "'%k\\t%v\\n' into awk");
+}
+
+void AddSearchFlags(Flags* flags, std::vector<Flag>* table) {
+  const auto add = [&](const char* name, const char* value,
+                       RecordFilter::Kind kind, const char* help) {
+    const auto set = [flags, kind](const std::string& text) {
+      if (flags->filter.has_value())
+        return UsageError("only one search can be given",
+                          "use --grep-regex 'A|B', or barnabas sql");
+      ASSIGN_OR_RETURN(flags->filter, RecordFilter::Make(kind, text));
+      return absl::OkStatus();
+    };
+    table->push_back({.names = name, .value = value, .help = help, .set = set});
+  };
+  add("--grep", "TEXT", RecordFilter::Kind::kText,
+      "Only records with this text in key, value or a header (NAME=VALUE).");
+  add("--grep-regex", "RE2", RecordFilter::Kind::kPattern,
+      "The same with a regular expression.");
+  add("--grep-key", "KEY", RecordFilter::Kind::kKey,
+      "Only records with exactly this key.");
 }
 
 void AddFlags(Flags* flags, std::vector<Flag>* table) {
@@ -353,6 +386,7 @@ void AddFlags(Flags* flags, std::vector<Flag>* table) {
                     .help = "Continue after damaged records that no replica "
                             "has; default: stop.",
                     .set = SetSwitch(&flags->wish.skip_damaged)});
+  AddSearchFlags(flags, table);
   AddMemberFlags(&flags->member, table);
   AddLaterFlags(table);
   table->push_back({.names = "--read-committed",

@@ -4,27 +4,17 @@
 
 #include "proto/types/status_macros.h"
 #include "tools/cli/formats/record_json.h"
+#include "tools/cli/records/record_decoder.h"
 
 namespace barnabas::cli {
 namespace {
 
 FormatRecord Copy(const client::ConsumedRecords& batch,
                   const record::RecordView& record, bool meta_only) {
-  FormatRecord copy;
+  FormatRecord copy = CopyRecord(record, meta_only);
   copy.topic = batch.topic();
   copy.partition = batch.partition();
-  copy.offset = record.offset.value();
-  copy.timestamp_ms = record.timestamp_ms;
   copy.leader_epoch = batch.leader_epoch();
-  copy.producer_id = record.producer_id.value();
-  if (meta_only) return copy;
-  if (record.key.has_value()) copy.key = std::string(*record.key);
-  if (record.value.has_value()) copy.value = std::string(*record.value);
-  for (const record::HeaderView& header : record.headers) {
-    std::optional<std::string> value;
-    if (header.value.has_value()) value = std::string(*header.value);
-    copy.headers.emplace_back(std::string(header.name), std::move(value));
-  }
   return copy;
 }
 

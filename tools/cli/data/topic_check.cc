@@ -9,6 +9,7 @@
 #include "proto/types/error_proto.h"
 #include "proto/types/status_macros.h"
 #include "tools/cli/frame/connect.h"
+#include "tools/cli/records/range_reader.h"
 
 namespace barnabas::cli {
 namespace {
@@ -47,19 +48,9 @@ absl::StatusOr<int32_t> Create(Session& session, client::Admin& admin,
 
 absl::StatusOr<std::vector<int32_t>> PartitionsOf(client::Admin& admin,
                                                   const std::string& topic) {
-  v1::DescribeTopicsRequest request;
-  request.add_topics()->set_name(topic);
-  request.set_include_internal(true);
-  ASSIGN_OR_RETURN(const v1::DescribeTopicsResponse reply,
-                   admin.DescribeTopics(request));
-  if (reply.topics().empty()) {
-    return MakeError(ErrorCode::kUnknownTopic,
-                     absl::StrCat("no topic has the name \"", topic, "\""),
-                     "barnabas topic list");
-  }
-  if (reply.topics(0).has_error()) return FromProto(reply.topics(0).error());
+  ASSIGN_OR_RETURN(const v1::TopicInfo described, LookUpTopic(admin, topic));
   std::vector<int32_t> partitions;
-  for (const v1::PartitionInfo& info : reply.topics(0).topic().partitions()) {
+  for (const v1::PartitionInfo& info : described.partitions()) {
     partitions.push_back(info.partition());
   }
   std::sort(partitions.begin(), partitions.end());

@@ -277,6 +277,9 @@ void Announce(Session& session, const DevCluster& cluster,
                      CertificateRoot(cluster), "/user"));
   }
   session.PrintLine(
+      "  see it with: barnabas console   or: barnabas sql 'SELECT * FROM TOPIC "
+      "LIMIT 5'");
+  session.PrintLine(
       absl::StrCat("  data ", cluster.data, "   stop with: barnabas dev stop"));
 }
 

@@ -120,8 +120,11 @@ class Reader {
     ++at_;
     while (at_ < text_.size() && text_[at_] != '"') {
       if (text_[at_] != '\\') {
-        if (out != nullptr) out->push_back(text_[at_]);
-        ++at_;
+        size_t end = at_ + 1;
+        while (end < text_.size() && text_[end] != '"' && text_[end] != '\\')
+          ++end;
+        if (out != nullptr) out->append(text_.substr(at_, end - at_));
+        at_ = end;
         continue;
       }
       std::string unused;

@@ -115,7 +115,7 @@ bool Changes(const MethodDescriptor& method) {
   if (method.server_streaming()) return false;
   const std::string& name = method.name();
   for (const char* reading :
-       {"Get", "List", "Describe", "Poll", "Offsets", "Check"}) {
+       {"Get", "List", "Describe", "Poll", "Offsets", "Check", "Who"}) {
     if (absl::StartsWith(name, reading)) return false;
   }
   return true;

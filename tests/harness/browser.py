@@ -1,0 +1,117 @@
+"""Drives the console in Debian's Chromium, with the keyboard alone."""
+
+import os
+import pathlib
+import tempfile
+import urllib.parse
+
+from selenium import webdriver
+from selenium.common import StaleElementReferenceException
+from selenium.webdriver import Keys
+from selenium.webdriver.chrome.service import Service
+
+from harness.commands import wait_for
+
+# An open dialog hides the rest of the page from the keyboard.
+_FIND = """
+const [selector, text] = arguments;
+return [...(document.querySelector('dialog[open]') ?? document)
+  .querySelectorAll(selector)].find(each => !text || each.textContent === text)
+"""
+
+
+class Browser:
+    """A context manager."""
+
+    def __init__(self, console):
+        self.url = console.url
+        self._downloads = pathlib.Path(
+            tempfile.mkdtemp(dir=pathlib.Path.home()))
+        options = webdriver.ChromeOptions()
+        options.accept_insecure_certs = True
+        options.set_capability('goog:loggingPrefs', {'browser': 'WARNING'})
+        options.add_experimental_option('prefs', {
+            'download.default_directory': str(self._downloads),
+            'profile.default_content_setting_values.automatic_downloads': 1})
+        for flag in ('headless', 'no-sandbox', 'disable-gpu', 'no-proxy-server',
+                     'disable-dev-shm-usage', 'hide-scrollbars',
+                     'window-size=1280,900', 'disable-component-update',
+                     'host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1'):
+            options.add_argument('--' + flag)
+        options.ignore_local_proxy_environment_variables()
+        # The path of Chromium's socket must be short.
+        self.driver = webdriver.Chrome(options=options, service=Service(
+            '/usr/bin/chromedriver', env=os.environ | {'TMPDIR': '/tmp'}))
+        self.driver.get(console.address)
+        self.find('main')
+
+    def __enter__(self):
+        return self
+
+    def __exit__(self, *raised):
+        self.driver.quit()
+
+    def go(self, **route):
+        """Returns when the new screen is drawn."""
+        address = self.url + '#' + urllib.parse.urlencode(route)
+        self.driver.execute_script(
+            'history.pushState(null, "", arguments[0]);'
+            'dispatchEvent(new Event("hashchange"))', address)
+        self.find('main')
+
+    def text(self, selector='body'):
+        return self.driver.execute_script(
+            'return document.querySelector(arguments[0])?.innerText ?? ""',
+            selector)
+
+    def _wait(self, what, condition):
+        try:
+            return wait_for(what, condition)[0]
+        except AssertionError as error:
+            raise AssertionError(f'{error}\n{self.text()[:3000]}\n'
+                                 f'{self.driver.get_log("browser")}') from None
+
+    def see(self, text, selector='body'):
+        self._wait(text, lambda: text in self.text(selector))
+
+    def find(self, selector, text=''):
+        return self._wait(f'{selector} {text}', lambda:
+                          self.driver.execute_script(_FIND, selector, text))
+
+    def press(self, text, selector='button, a'):
+        def attempt():
+            try:
+                self.find(selector, text).send_keys(Keys.ENTER)
+            except StaleElementReferenceException:
+                return False
+            return True
+        self._wait(text, attempt)
+
+    def fill(self, **values):
+        for name, value in values.items():
+            control = self.find(f'[name={name}]')
+            if control.tag_name != 'select':
+                control.send_keys(Keys.CONTROL, 'a', Keys.NULL, Keys.DELETE)
+            control.send_keys(value)
+
+    def rows(self):
+        """Returns the texts of the cells in the first table."""
+        self.find('tbody tr')
+        return self.driver.execute_script(
+            'return [...document.querySelector("tbody").rows].map('
+            'row => [...row.cells].map(cell => cell.textContent))')
+
+    def download(self, button, name):
+        self.press(button)
+        path = self._downloads / name
+        self._wait(name, lambda: path.exists() and path.stat().st_size)
+        content = path.read_bytes()
+        path.unlink()
+        return content
+
+    def check_log(self, refusals=False):
+        """The page's policy logs each request to another origin as an error."""
+        lines = [line for line in self.driver.get_log('browser')
+                 if not (refusals and line['source'] == 'network' and
+                         line['message'].startswith(self.url + 'api/'))]
+        assert not lines, lines

@@ -1,0 +1,15 @@
+#!/usr/bin/env bash
+# The modules of the console have types in JSDoc comments, and TypeScript accepts
+# them. All files of the page together have at most 150 KiB.
+set -euo pipefail
+source "$(dirname "${BASH_SOURCE[0]}")/lint.sh"
+need /usr/bin/tsc
+
+cd "$TREE/tools/cli/console/page"
+/usr/bin/tsc --noEmit --allowJs --checkJs --strict --noUnusedLocals \
+  --noUnusedParameters --allowUnreachableCode false --skipLibCheck \
+  --target es2022 --moduleResolution node --lib es2022,dom,dom.iterable ./*.js
+[ "$(cat ./* | wc -c)" -le $((150 * 1024)) ] || {
+  echo "the files of the page have more than 150 KiB" >&2
+  exit 1
+}

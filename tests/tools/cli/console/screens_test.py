@@ -1,0 +1,137 @@
+"""Opens each screen when it is empty, in use and failing.
+
+No screen may be wider than its window, and each control needs a name. If
+SCREENSHOTS names a folder, it gets pictures in two widths, light and dark. The
+manual has busy-records-1280-light.png and failing-overview-1280-dark.png.
+"""
+
+import concurrent.futures
+import os
+import random
+import subprocess
+import threading
+import time
+
+from harness import dev_cluster
+from harness.browser import Browser
+from harness.commands import ask, run, wait_for
+from harness.console import Console
+from harness.sql_topics import produce
+
+FOLDER = os.environ.get('SCREENSHOTS')
+ORDERS = {'view': 'topic', 'topic': 'orders'}
+# The route of each screen, and a text that shows that it has its data.
+SCREENS = {
+    'overview': ({'view': 'overview'}, 'Broker 102'),
+    'topics': ({'view': 'topics'}, 'Retention'),
+    'groups': ({'view': 'groups'}, 'Protocol'),
+    'transactions': ({'view': 'transactions'}, 'Coordinator'),
+    'access': ({'view': 'access'}, 'Permission'),
+    'records': (ORDERS, '50 shown'),
+    'partitions': (ORDERS | {'tab': 'partitions'}, 'High watermark'),
+    'settings': (ORDERS | {'tab': 'settings'}, 'retention.ms'),
+    'readers': (ORDERS | {'tab': 'groups'}, 'billing'),
+    'group': ({'view': 'group', 'group': 'billing'}, ' old'),
+    'sql': ({'view': 'sql', 'statement':
+             'SELECT item, count(*) AS orders, round(sum(amount)) AS total\n'
+             "FROM orders WHERE _time > ago('1h')\nGROUP BY 1 ORDER BY 3 DESC"},
+            'Download CSV'),
+    'record': ({'view': 'record', 'topic': 'orders', 'partition': 0,
+                'offset': 1}, 'trace'),
+}
+
+
+def send_orders(chance):
+    produce('orders', [{
+        'key': f'order-{chance.randrange(10000, 99999)}',
+        'timestampMs': int(time.time() * 1000) - age,
+        'headers': [{'name': 'trace', 'value': chance.randbytes(8).hex()}],
+        'value': {'item': chance.choice(['tea', 'rice', 'milk', 'coffee']),
+                  'amount': chance.randrange(9999) / 100,
+                  'to': {'city': chance.choice(['Oslo', 'Lyon', 'Porto'])}},
+    } for age in range(chance.randrange(80, 400), 0, -1)])
+
+
+class ScreensTest(dev_cluster.ClusterTest):
+
+    flags = '--brokers 3'
+
+    def look(self, name):
+        driver = self.page.driver
+        for node in driver.execute_cdp_cmd('Accessibility.getFullAXTree',
+                                           {})['nodes']:
+            if node.get('role', {}).get('value') in (
+                    'button', 'link', 'textbox', 'searchbox', 'combobox',
+                    'checkbox', 'spinbutton'):
+                self.assertTrue(node['name']['value'], (name, node))
+        for width in (400, 1280):
+            driver.execute_cdp_cmd('Emulation.setDeviceMetricsOverride', {
+                'width': width, 'height': 860, 'deviceScaleFactor': 1,
+                'mobile': False})
+            self.assertLessEqual(driver.execute_script(
+                'return document.documentElement.scrollWidth'), width, name)
+            for scheme in ('light', 'dark') if FOLDER else ():
+                driver.execute_cdp_cmd('Emulation.setEmulatedMedia', {
+                    'features': [{'name': 'prefers-color-scheme',
+                                  'value': scheme}]})
+                self.assertTrue(driver.save_screenshot(
+                    f'{FOLDER}/{name}-{width}-{scheme}.png'))
+
+    def visit(self, state, names):
+        for name in names:
+            route, text = SCREENS[name]
+            self.page.go(**route)
+            self.page.see(text)
+            if FOLDER and state != 'empty' and name in ('overview', 'group'):
+                wait_for('some points of the chart', lambda: self.page.driver
+                         .execute_script('return document.querySelector(".line"'
+                                         ')?.outerHTML.split(",").length > 5'))
+            self.look(f'{state}-{name}')
+
+    def start_clients(self):
+        chance, ended = random.Random(1), threading.Event()
+        run('barnabas topic create orders payments shipments -p 6 && barnabas '
+            'topic create customers -p 3 -c cleanup.policy=compact && barnabas '
+            'security acl create --allow User:shop --producer --topic orders')
+        send_orders(chance)
+        run('barnabas consume orders -g billing -e')
+
+        def load():
+            for _ in range(1000):
+                if not ended.wait(0.5):
+                    send_orders(chance)
+
+        pool = self.enterContext(concurrent.futures.ThreadPoolExecutor())
+        self.addCleanup(pool.submit(load).result)
+        self.addCleanup(ended.set)
+        for command in ('consume orders -g shipping', 'produce payments '
+                        '--transactional-id checkout --transaction-timeout 9m'):
+            client = self.enterContext(subprocess.Popen(
+                ['barnabas', '-q', *command.split()], stdin=subprocess.PIPE,
+                stdout=subprocess.DEVNULL, bufsize=0))
+            self.addCleanup(client.kill)
+            client.stdin.write(b'the first payment\n')
+        wait_for('a transaction',
+                 lambda: ask('txn list --open')['transactions'])
+
+    def test_screens_fit_and_name_their_controls(self):
+        self.page = self.enterContext(Browser(self.enterContext(Console())))
+        self.visit('empty', list(SCREENS)[:5])
+        self.start_clients()
+        self.visit('busy', SCREENS)
+        self.page.press('Edit and send')
+        self.page.press('Preview')
+        self.page.see('One record goes')
+        self.look('busy-produce')
+        self.page.go(view='transactions')
+        self.page.see('checkout')
+        self.page.check_log()
+        run('barnabas dev kill 102')
+        self.page.go(view='topics')
+        self.page.see('under-replicated')
+        self.visit('failing', SCREENS if FOLDER else ['overview', 'partitions'])
+        self.page.check_log(refusals=True)
+
+
+if __name__ == '__main__':
+    dev_cluster.main()

@@ -1,0 +1,92 @@
+#include "tools/cli/console/api_bridge.h"
+
+#include <algorithm>
+#include <memory>
+#include <string>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/strings/str_cat.h"
+#include "google/protobuf/util/json_util.h"
+#include "proto/types/error.h"
+#include "proto/types/status_macros.h"
+#include "tools/cli/frame/exit_code.h"
+#include "tools/cli/rpc/method_table.h"
+
+namespace barnabas::cli {
+namespace {
+
+constexpr const char* kPageMethods[] = {
+    "ClusterAdmin/CheckHealth",  "ConfigAdmin/DescribeConfig",
+    "Discovery/DescribeCluster", "Groups/DeleteGroup",
+    "Groups/DescribeGroup",      "Groups/ListGroups",
+    "Groups/RemoveMember",       "Groups/ResetOffsets",
+    "Security/CheckAccess",      "Security/DescribeAccess",
+    "Security/WhoAmI",           "TopicAdmin/AddPartitions",
+    "TopicAdmin/AlterTopics",    "TopicAdmin/CreateTopics",
+    "TopicAdmin/DeleteTopics",   "TopicAdmin/DescribeTopic",
+    "TopicAdmin/ListTopics",     "Transactions/ListTransactions"};
+
+std::unique_ptr<google::protobuf::Message> NewMessage(
+    const google::protobuf::Descriptor* type) {
+  return std::unique_ptr<google::protobuf::Message>(
+      google::protobuf::MessageFactory::generated_factory()
+          ->GetPrototype(type)
+          ->New());
+}
+
+absl::Status WriteMessage(const google::protobuf::Message& message,
+                          WebReply& reply) {
+  google::protobuf::util::JsonPrintOptions options;
+  options.always_print_primitive_fields = true;
+  std::string json;
+  const auto status =
+      google::protobuf::util::MessageToJsonString(message, &json, options);
+  return status.ok() ? reply.Write(json + "\n")
+                     : MakeError(ErrorCode::kInternal, status.ToString());
+}
+
+}  // namespace
+
+absl::StatusOr<const google::protobuf::MethodDescriptor*> FindPageMethod(
+    const std::string& name) {
+  if (std::ranges::count(kPageMethods, name) > 0) return FindMethod(name);
+  return MakeError(ErrorCode::kPermissionDenied,
+                   "the console does not offer " + name, "use barnabas rpc");
+}
+
+absl::Status CallMethod(const google::protobuf::MethodDescriptor& method,
+                        const std::string& json, client::RawClient& raw,
+                        const ApiCall& call) {
+  const auto request = NewMessage(method.input_type());
+  if (const auto parsed =
+          google::protobuf::util::JsonStringToMessage(json, request.get());
+      !parsed.ok())
+    return UsageError("a field is invalid: " + parsed.message().as_string(),
+                      "correct the form");
+  const auto write = [&](const auto& merged) {
+    return merged.ok() ? WriteMessage(*merged, call.reply) : merged.status();
+  };
+  if (const auto* list = dynamic_cast<v1::ListTopicsRequest*>(request.get()))
+    return write(call.admin.ListTopics(*list));
+  if (const auto* one = dynamic_cast<v1::DescribeTopicRequest*>(request.get()))
+    return write(call.admin.DescribeTopic(*one));
+  if (method.name() == "DescribeCluster")
+    return write(call.admin.DescribeCluster());
+  const auto response = NewMessage(method.output_type());
+  RETURN_IF_ERROR(raw.Call(
+      Changes(method) ? client::CallKind::kWrite : client::CallKind::kRead,
+      absl::StrCat("/", method.service()->full_name(), "/", method.name()),
+      request->SerializeAsString(),
+      [&](const std::string& bytes) {
+        return response->ParseFromString(bytes)
+                   ? absl::OkStatus()
+                   : MakeError(ErrorCode::kInternal,
+                               "the response is malformed",
+                               "compare the versions: barnabas version");
+      },
+      [] { return false; }));
+  return WriteMessage(*response, call.reply);
+}
+
+}  // namespace barnabas::cli

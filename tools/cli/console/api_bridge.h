@@ -1,0 +1,27 @@
+// The requests /api/SERVICE/METHOD, which are unary calls to the cluster.
+#ifndef BARNABAS_TOOLS_CLI_CONSOLE_API_BRIDGE_H_
+#define BARNABAS_TOOLS_CLI_CONSOLE_API_BRIDGE_H_
+
+#include <string>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "client/admin/raw_client.h"
+#include "google/protobuf/descriptor.h"
+#include "tools/cli/console/api_call.h"
+
+namespace barnabas::cli {
+
+// Finds one of the methods that the page uses, by "SERVICE/METHOD".
+absl::StatusOr<const google::protobuf::MethodDescriptor*> FindPageMethod(
+    const std::string& name);
+
+// Request and reply are protobuf's JSON. Sizes and offsets are those of all
+// brokers.
+absl::Status CallMethod(const google::protobuf::MethodDescriptor& method,
+                        const std::string& json, client::RawClient& raw,
+                        const ApiCall& call);
+
+}  // namespace barnabas::cli
+
+#endif  // BARNABAS_TOOLS_CLI_CONSOLE_API_BRIDGE_H_

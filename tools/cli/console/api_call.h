@@ -1,0 +1,47 @@
+// ApiCall: an admitted request to the API of the console.
+//
+// Each reply consists of lines of JSON. A line with "error" ends it.
+#ifndef BARNABAS_TOOLS_CLI_CONSOLE_API_CALL_H_
+#define BARNABAS_TOOLS_CLI_CONSOLE_API_CALL_H_
+
+#include <map>
+#include <string>
+#include <utility>
+
+#include "absl/status/status.h"
+#include "client/admin/admin.h"
+#include "proto/types/error.h"
+#include "proto/types/text.h"
+#include "tools/cli/console/web_server.h"
+#include "tools/cli/frame/error_text.h"
+#include "tools/cli/output/tree.h"
+
+namespace barnabas::cli {
+
+struct ApiCall {
+  // Both have the identity of the user.
+  client::Admin& admin;
+  client::ClientOptions options;
+  WebReply& reply;
+  // The top-level fields of the body. Objects and lists stay JSON.
+  std::map<std::string, std::string> fields = {};
+
+  // Empty if it is missing.
+  std::string Field(const std::string& name) const {
+    const auto found = fields.find(name);
+    return found == fields.end() ? "" : found->second;
+  }
+};
+
+// Returns {"KIND":{"code":...,"message":...,"hint":...}} and a line feed.
+inline std::string StatusLine(const char* kind, const absl::Status& status) {
+  Tree error = Tree::Object();
+  error.Add("code", Tree::Text(ReasonOf(status)))
+      .Add("message", Tree::Text(ToUtf8(AsStd(status.message()))))
+      .Add("hint", Tree::Text(ToUtf8(HintOf(status))));
+  return ToJson(Tree::Object().Add(kind, std::move(error)), false) + "\n";
+}
+
+}  // namespace barnabas::cli
+
+#endif  // BARNABAS_TOOLS_CLI_CONSOLE_API_CALL_H_

@@ -1,0 +1,114 @@
+// Starts the page: the login, the navigation, and the screen of the address.
+import {access} from './access.js';
+import {call, session} from './api.js';
+import {el, escaped} from './dom.js';
+import {address} from './format.js';
+import {group} from './group.js';
+import {groups} from './groups.js';
+import {overview} from './overview.js';
+import {record} from './record.js';
+import {sql} from './sql.js';
+import {topic} from './topic.js';
+import {topics} from './topics.js';
+import {transactions} from './transactions.js';
+import {banner, button, card, field, form, heading} from './widgets.js';
+
+const SECTIONS = [
+  {title: 'Overview', screens: {overview}, icon: 'M3 3h7v9H3zM14 3h7v5h-7zM14 12h7v9h-7zM3 16h7v5H3z'},
+  {title: 'Topics', screens: {topics, topic, record}, icon: 'M3 4h18v4H3zM3 12h18M3 16h18M3 20h11'},
+  {title: 'Groups', screens: {groups, group}, icon: 'M9 3h6v6H9zM2 16h6v5H2zM16 16h6v5h-6zM12 9v3M5 16v-4h14v4'},
+  {title: 'SQL', screens: {sql}, icon: 'M2 4h20v16H2zM6 9l4 3-4 3M13 15h5'},
+  {title: 'Transactions', screens: {transactions}, icon: 'M3 8h17l-4-4M21 16H4l4 4'},
+  {title: 'Access', screens: {access}, icon: 'M5 11h14v10H5zM8 11V7a4 4 0 0 1 8 0v4M12 15v2'},
+];
+
+const tabs = new BroadcastChannel('barnabas ' + location.pathname);
+const mode = fetch('mode').then(response => response.json());
+let screen = new AbortController();
+let admitted = false;
+
+/** Ends the work of the present screen. */
+function leave() {
+  screen.abort();
+  screen = new AbortController();
+  document.querySelectorAll('aside, main, dialog').forEach(node => node.remove());
+}
+
+/** @param {object} current The open section. */
+function sidebar(current) {
+  const signOut = () => {
+    tabs.postMessage({signOut: true});
+    showLogin();
+  };
+  return el('aside', {},
+    el('div.brand', {}, el('img', {src: 'icon.svg', alt: '', width: 26, height: 26}), 'Barnabas'),
+    el('nav', {'aria-label': 'Screens'}, SECTIONS.map(section => el('a',
+      {'href': address({view: Object.keys(section.screens)[0]}), 'aria-current': section === current && 'page'},
+      el('svg', {'viewBox': '0 0 24 24', 'aria-hidden': true}, el('path', {d: section.icon})), section.title))),
+    el('footer', {}, el('span', {}, session.principal || session.cluster, !session.changes && ' · read only'),
+      session.principal && sessionStorage.getItem('secret') && button('Sign out', signOut)));
+}
+
+/** @param {any} [error] */
+async function showLogin(error) {
+  const tried = sessionStorage.getItem('secret');
+  admitted = false;
+  sessionStorage.removeItem('secret');
+  leave();
+  const {signal} = screen;
+  const {shared} = await mode;
+  if (signal.aborted) return;
+  const input = field(shared ? 'Token' : 'Address or key', 'secret', '', {type: 'password', required: true});
+  document.body.prepend(el('main.login', {}, heading('Sign in to Barnabas'), tried && error && banner(error),
+    card('', form('stack.pad', ({secret}) => signIn(secret.replace(/.*#key=|^\s*Bearer |[^!-~]/gi, '')),
+      el('p.dim', {}, shared ? 'Enter a token that the brokers accept. You see and do what its rights allow.' :
+        'Enter the address that "barnabas console" has printed. Each run has a new key.'),
+      input, el('button.primary', {}, 'Sign in')))));
+  input.control.focus();
+}
+
+/** @param {string} secret */
+function signIn(secret) {
+  sessionStorage.setItem('secret', secret);
+  admitted = false;
+  show();
+}
+
+async function show() {
+  const {key, ...route} = Object.fromEntries(new URLSearchParams(location.hash.slice(1)));
+  if (key) history.replaceState(null, '', address(route));
+  // A link must not give its reader the identity of somebody else.
+  if (key && !(await mode).shared) return signIn(key);
+  leave();
+  const {signal} = screen;
+  try {
+    if (!admitted) Object.assign(session, await call('session', {}, signal));
+  } catch (error) {
+    if (!signal.aborted) document.body.prepend(el('main.login', {}, heading('Barnabas'), banner(error), button('Try again', show)));
+    return;
+  }
+  admitted = true;
+  const section = SECTIONS.find(each => Object.hasOwn(each.screens, route.view)) ?? SECTIONS[0];
+  const draw = new Map(Object.entries(section.screens)).get(route.view) ?? overview;
+  const main = el('main', {tabindex: -1}, draw(route, signal));
+  document.title = `${escaped(route.topic ?? route.group ?? section.title)} · Barnabas`;
+  document.body.prepend(sidebar(section), main);
+  main.focus({preventScroll: true});
+  scrollTo(0, 0);
+}
+
+tabs.onmessage = (/** @type {MessageEvent} */ {data}) => {
+  const secret = sessionStorage.getItem('secret');
+  if (data.ask && admitted && secret) tabs.postMessage({secret});
+  if (data.secret && !secret) signIn(data.secret);
+  if (data.signOut) showLogin();
+};
+addEventListener('refused', event => showLogin(/** @type {CustomEvent} */ (event).detail));
+addEventListener('hashchange', show);
+if (sessionStorage.getItem('secret') || /[#&]key=/.test(location.hash)) {
+  show();
+} else {
+  // An open tab may answer with the key. Otherwise a proxy may add a token.
+  tabs.postMessage({ask: true});
+  setTimeout(async () => sessionStorage.getItem('secret') || ((await mode).shared ? show() : showLogin()), 200);
+}

@@ -1,0 +1,208 @@
+// The tab Records of a topic: pages, search, the live view and the download.
+import {rest, stream} from './api.js';
+import {readLines} from './cluster.js';
+import {el, update} from './dom.js';
+import {cli, count, utc} from './format.js';
+import {preview} from './record.js';
+import {Table} from './table.js';
+import {badge, banner, button, card, choice, command, field, form, link, remember, save, slot, toast} from './widgets.js';
+
+/** @typedef {import('./api.js').Message} Message */
+/** @typedef {import('./widgets.js').Route} Route */
+
+const LIVE_ROWS_MAX = 1000;
+
+/** @param {Route} route */
+function requestOf({topic, from, at, until, partitions, search, match}) {
+  return {
+    topic, partitions, search, match, limit: search ? 500 : 50,
+    mode: !from ? 'newest' : from === 'live' ? 'live' : 'oldest',
+    begin: from === 'offset' ? at?.replace(/[,\s]/g, '') : undefined,
+    since: from === 'time' ? at : undefined,
+    until: from === 'live' ? undefined : until,
+  };
+}
+
+/**
+ * Says which offsets a cursor has left.
+ * @param {string} cursor
+ */
+function unreadText(cursor) {
+  const ranges = cursor.split(' ').slice(1).map(each => each.split(':'));
+  return 'Not searched yet: ' + ranges.slice(0, 8).map(([partition, begin, end]) =>
+    `partition ${partition}` + (end.length < 19 ? `, offsets ${begin} to ${BigInt(end) - 1n}` : '')).join('; ') +
+    (ranges.length > 8 ? `; ${ranges.length - 8} more partitions` : '');
+}
+
+/** The result of one search. It has at most one stream. */
+class Listing {
+  /** @type {Message[]} */
+  rows = [];
+  /**
+   * By their messages.
+   * @type {Map<string, Message>}
+   */
+  problems = new Map();
+  /** @type {number | undefined} */
+  keyPartition;
+  cursor = '';
+  complete = false;
+  counts = {read: 0n, skipped: 0n, found: 0};
+  control = new AbortController();
+
+  /** @param {Route} route */
+  constructor(route) {
+    this.route = route;
+    this.request = requestOf(route);
+    this.live = route.from === 'live';
+    this.table = new Table([
+      {name: 'Time (UTC)', style: 'dim.minor', show: each => el('code', {}, utc(each.timestampMs))},
+      {name: 'Partition', style: 'number.minor', show: each => each.partition},
+      {name: 'Offset', style: 'number', show: ({partition, offset}) =>
+        link({view: 'record', topic: route.topic, partition, offset}, offset)},
+      {name: 'Key', show: each => !each.malformed && preview(each.key, 'no key')},
+      {name: 'Value', style: 'wide', show: each =>
+        each.malformed ? [badge('cannot be decoded', 'bad'), ' ', each.malformed] : preview(each.value, 'tombstone')},
+    ], '', {opens: true});
+    this.notes = slot();
+    this.status = el('header');
+    this.footer = slot();
+    this.nodes = [this.notes, card('', this.status, this.table.node), this.footer];
+  }
+
+  stop() {
+    this.control.abort();
+    this.draw();
+  }
+
+  async start() {
+    const {signal} = this.control = new AbortController();
+    const firstNew = this.rows.length;
+    this.draw();
+    do {
+      await this.readOnce(signal).catch(error => signal.aborted || this.problems.set(error.message, error));
+      if (signal.aborted) return;
+      this.draw();
+      if (this.live) await rest(this.problems.size ? 1000 : 0);
+    } while (this.live);
+    this.table.set(this.rows, Math.floor(firstNew / 200));
+    this.stop();
+  }
+
+  /**
+   * Records count only together with their cursor.
+   * @param {AbortSignal} signal
+   */
+  readOnce(signal) {
+    const [before, problems] = [this.counts, new Map()];
+    /** @type {Message[]} */
+    let arrived = [];
+    return stream('records', {...this.request, cursor: this.cursor}, signal, line => {
+      if (line.record) arrived.push(line.record);
+      if (line.problem) problems.set(line.problem.message, line.problem);
+      if (line.notice) problems.set(line.notice, {message: line.notice});
+      this.keyPartition ??= line.keyPartition;
+      if (!line.progress) return;
+      this.problems = problems;
+      this.cursor = line.progress.cursor;
+      this.complete = !this.cursor;
+      this.counts = {
+        read: before.read + BigInt(line.progress.read),
+        skipped: before.skipped + BigInt(line.progress.skipped),
+        found: this.counts.found + arrived.length,
+      };
+      this.rows = this.live ? arrived.reverse().concat(this.rows).slice(0, LIVE_ROWS_MAX) : this.rows.concat(arrived);
+      this.draw(arrived.length > 0);
+      arrived = [];
+    });
+  }
+
+  async download() {
+    this.stop();
+    toast('Reading all matching records…');
+    const lines = await readLines({...this.request, mode: 'download'});
+    save(this.route.topic + '.jsonl', lines);
+    toast(`Records in the download: ${count(lines.length)}`);
+  }
+
+  commandText() {
+    const {topic, partitions, search, match = '', begin, since, until} = this.request;
+    const flag = match === 'regex' ? '--grep-regex' : match.startsWith('key') ? '--grep-key' : '--grep';
+    return cli('consume', [topic], {
+      '-p': partitions || this.keyPartition,
+      '-o': this.live ? [] : [begin || (since ? '@' + since : 'start'), until && 'e@' + until],
+      '-e': !this.live, [flag]: search, '-f': 'json',
+    });
+  }
+
+  draw(withRows = true) {
+    const running = !this.control.signal.aborted;
+    const {read, skipped, found} = this.counts;
+    const searches = !!(this.request.search || this.request.until);
+    const next = this.live ? 'Resume' : searches ? 'Continue search' : 'Load more';
+    this.table.empty = running ? (this.live ? 'Waiting for new records…' : 'Reading…') :
+      !this.complete ? 'No records so far.' : searches ? 'No record matches.' : 'There are no records here.';
+    if (withRows) this.table.set(this.rows);
+    const problems = [...this.problems.values()];
+    update(this.notes, problems.slice(0, 5).map(each => banner(each)),
+      problems.length > 5 && banner({message: 'Also: ' + problems.slice(5).map(each => each.message.split(':')[0]).join(', ')}),
+      this.keyPartition !== undefined && banner({message: [
+        `Only partition ${this.keyPartition} is read, where the default partitioner puts this key. `,
+        link({...this.route, match: 'key-anywhere'}, 'Search all partitions')]}, 'name'),
+      searches && !running && !this.live && this.cursor && banner({message: unreadText(this.cursor)}, 'warn'));
+    update(this.status,
+      el('span.dim', {}, this.live && this.cursor && [running ? badge('live', 'good') : badge('paused'), ' '],
+        searches ? `${count(read)} read, ${count(found)} found` : `${count(this.rows.length)} shown`,
+        skipped > 0 && `, ${count(skipped)} skipped above 200 records/s`),
+      running ? button(this.live ? 'Pause' : 'Stop', () => this.stop()) : !this.complete && button(next, () => this.start()),
+      !this.live && button('Download all', () => this.download()));
+    update(this.footer, !this.live && !this.complete && found > 10 && button(next, () => running || this.start()),
+      command(this.commandText()));
+  }
+}
+
+/** @type {import('./widgets.js').Screen} */
+export function records(route, signal) {
+  const result = slot();
+  /** @type {Listing} */
+  let listing;
+  const search = () => {
+    listing?.stop();
+    listing = new Listing({...route});
+    result.replaceChildren(...listing.nodes);
+    listing.start();
+  };
+  const from = choice('Show', 'from', [['', 'Newest first'], ['start', 'From the start'],
+    ['offset', 'From an offset'], ['time', 'From a time'], ['live', 'Live']], route.from);
+  const at = field('At', 'at', route.at, {size: 14});
+  const until = field('Until (UTC)', 'until', route.until, {size: 14, placeholder: '2026-01-31T12:00'});
+  const controls = form('fields', values => {
+    remember(route, values);
+    search();
+  }, from, at, until, field('Partitions', 'partitions', route.partitions, {size: 5, placeholder: 'all'}),
+  field('Search the whole topic', 'search', route.search, {type: 'search', placeholder: 'Key, value or header'}),
+  choice('As', 'match', [['', 'Text'], ['regex', 'Pattern (RE2)'], ['key', 'Exact key'], ['key-anywhere', 'Key, anywhere']], route.match),
+  el('button', {}, 'Search'));
+  const adapt = () => {
+    at.hidden = !['offset', 'time'].includes(from.control.value);
+    at.control.placeholder = from.control.value === 'time' ? '-1h or 2026-01-31' : '0';
+    until.hidden = from.control.value === 'live';
+  };
+  from.onchange = () => {
+    adapt();
+    at.control.value = '';
+    if (at.hidden) controls.requestSubmit();
+  };
+  // A hidden tab gives up its connection, and later continues at the cursor.
+  let suspended = false;
+  document.addEventListener('visibilitychange', () => {
+    if (suspended) listing.start();
+    suspended = document.hidden && listing.live && !listing.control.signal.aborted;
+    if (suspended) listing.stop();
+  }, {signal});
+  addEventListener('changed', () => route.from || route.search || search(), {signal});
+  signal.addEventListener('abort', () => listing.stop());
+  adapt();
+  search();
+  return [controls, result];
+}

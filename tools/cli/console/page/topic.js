@@ -1,0 +1,81 @@
+// The screen of one topic, with its tabs.
+import {call} from './api.js';
+import {changeButton} from './change.js';
+import {Chart} from './chart.js';
+import {Rates, describeTopic} from './cluster.js';
+import {el, update} from './dom.js';
+import {address, cli, count, duration, size, sum, words} from './format.js';
+import {groupList} from './groups.js';
+import {produce} from './produce.js';
+import {records} from './records.js';
+import {firstQuery} from './sql.js';
+import {Table, numbers} from './table.js';
+import {addPartitions, changeSetting, deleteTopic} from './topic_changes.js';
+import {badge, button, card, command, heading, link, poll, slot, stats} from './widgets.js';
+
+/** @typedef {import('./api.js').Message} Message */
+
+const partitionTable = () => new Table([
+  numbers('Partition', each => each.partition.partition, String),
+  {name: 'Leader', show: each => each.partition.leader ?? badge('none', 'bad')},
+  {name: 'Replicas', show: ({partition}) => partition.replicas.map((/** @type {number} */ id) =>
+    partition.isr.includes(id) ? badge(id, 'good') : badge(`${id} not in sync`, 'bad'))},
+  numbers('First offset', each => each.logStart),
+  numbers('High watermark', each => each.highWatermark),
+  numbers('Size', each => each.sizeBytes, size),
+  {name: 'Open transaction', show: each => each.blockingProducerId ?
+    link({view: 'transactions'}, `from offset ${each.lastStableOffset}`) : '–'},
+], '');
+
+/** @type {import('./widgets.js').Screen} */
+function settings({topic: name}, signal) {
+  /** @param {Message} each */
+  const own = each => each.origin === 'ORIGIN_TOPIC';
+  /** @param {Message} each */
+  const readable = ({key, value}) => value >= 1024 && value < 1e15 &&
+    (key.endsWith('.ms') ? duration(+value) : key.endsWith('.bytes') && size(value));
+  const table = new Table([
+    {name: 'Setting', style: 'wrap', show: each => [el('code', {}, each.key), el('p.dim.minor', {}, el('small', {}, each.doc))]},
+    {name: 'Value', show: each => [el('code', {}, each.value), ' ', readable(each) && badge(readable(each))]},
+    {name: 'From', show: each => badge(words(each.origin, 1), own(each) ? 'name' : 'dim')},
+    {name: '', show: each => changeButton('Change', () => changeSetting(name, each))},
+  ], '');
+  return [poll(signal, async () => {
+    /** @type {{settings: Message[]}} */
+    const reply = await call('ConfigAdmin/DescribeConfig', {scope: {kind: 'SCOPE_KIND_TOPIC', name}}, signal);
+    table.set(reply.settings.sort((a, b) => +own(b) - +own(a)));
+  }, () => update(table.node)), card('', table.node), command(cli('topic describe', [name]))];
+}
+
+/** @type {import('./widgets.js').Screen} */
+export function topic(route, signal) {
+  const {topic: name = '', tab = 'records'} = route;
+  const [totals, rates, table, chart] = [slot(), new Rates(), partitionTable(), new Chart('Records per second')];
+  const errors = poll(signal, async () => {
+    const {partitions, replicationFactor} = await describeTopic(name, signal);
+    const ends = partitions.map(each => each.highWatermark);
+    const known = !ends.includes(undefined);
+    chart.add(rates.note(name, ends));
+    if (tab === 'partitions') table.set(partitions);
+    update(totals, stats({
+      // Compaction and the markers of transactions leave offsets without records.
+      'Records, at most': count(known ? sum(ends) - sum(partitions.map(each => each.logStart)) : undefined),
+      'Size': size(known ? sum(partitions.map(each => each.sizeBytes)) : undefined),
+      'Records/s': count(rates.of(name)), 'Partitions': count(partitions.length), 'Replicas': replicationFactor,
+    }));
+  }, () => [totals, table.node].forEach(each => update(each)));
+  /** @type {import('./widgets.js').Screen} */
+  const partitions = () => [chart.node, card('', table.node), command(cli('topic describe', [name], {'-p': true}))];
+  const tabs = new Map(Object.entries({records, partitions, settings, groups: groupList}));
+  return [
+    heading([link({view: 'topics'}, 'Topics'), name],
+      tab === 'partitions' && changeButton('Add partitions', () => addPartitions(name)),
+      tab === 'settings' && changeButton('Delete topic', () => deleteTopic(name), 'danger'),
+      button('Query with SQL', () => location.assign(address(firstQuery(name)))),
+      changeButton('Produce', () => produce(name), 'primary')),
+    errors, totals,
+    el('nav.tabs', {'aria-label': 'Topic'}, [...tabs.keys()].map(each => el('a',
+      {'href': address({view: 'topic', topic: name, tab: each}), 'aria-current': each === tab && 'page'},
+      each[0].toUpperCase() + each.slice(1)))),
+    el('div.stack', {}, (tabs.get(tab) ?? records)(route, signal))];
+}

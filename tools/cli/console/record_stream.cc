@@ -1,0 +1,383 @@
+#include "tools/cli/console/record_stream.h"
+
+#include <algorithm>
+#include <cstdint>
+#include <optional>
+#include <set>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_split.h"
+#include "absl/time/time.h"
+#include "client/rpc/murmur2.h"
+#include "proto/types/error.h"
+#include "proto/types/status_macros.h"
+#include "proto/types/text.h"
+#include "proto/types/units.h"
+#include "re2/re2.h"
+#include "storage/env/system_clock.h"
+#include "tools/cli/console/record_pager.h"
+#include "tools/cli/formats/offset_spec.h"
+#include "tools/cli/formats/record_json.h"
+#include "tools/cli/frame/exit_code.h"
+#include "tools/cli/frame/values.h"
+#include "tools/cli/output/tree.h"
+#include "tools/cli/records/record_decoder.h"
+#include "tools/cli/records/record_filter.h"
+
+namespace barnabas::cli {
+namespace {
+
+constexpr int64_t kSearchBytesMax = 1024 * kMiB;
+constexpr absl::Duration kSearchTimeMax = absl::Seconds(60);
+constexpr int64_t kDownloadBytesMax = 100 * kMiB;
+constexpr int kLiveRecordsPerSecond = 200;
+// The page then asks again, which finds new partitions and checks the token.
+constexpr absl::Duration kLiveTime = absl::Seconds(10);
+constexpr absl::Duration kProgressGap = absl::Milliseconds(200);
+
+Tree NumberText(int64_t number) { return Tree::Text(absl::StrCat(number)); }
+
+Tree ShownTree(std::optional<std::string_view> bytes, size_t bytes_max,
+               bool indent) {
+  if (!bytes.has_value()) return {};
+  const ShownBytes shown = ShowBytes(*bytes, bytes_max, indent);
+  return std::move(Tree::Object()
+                       .Add("format", Tree::Text(shown.format))
+                       .Add("text", Tree::Text(shown.text))
+                       .Add("size", NumberText(std::ssize(*bytes)))
+                       .Add("cut", Tree::Bool(shown.cut)));
+}
+
+std::string RecordLine(const ReadChunk& chunk, const record::RecordView& record,
+                       bool detail) {
+  Tree headers = Tree::List();
+  for (const record::HeaderView& header :
+       record.headers.subspan(0, detail ? 200 : 0)) {
+    headers.items.push_back(
+        Tree::Object()
+            .Add("name", ShownTree(header.name, kKiB, false))
+            .Add("value", ShownTree(header.value, 16 * kKiB, false)));
+  }
+  Tree tree = Tree::Object();
+  tree.Add("partition", Tree::Number(chunk.partition.partition))
+      .Add("offset", NumberText(record.offset.value()))
+      .Add("timestampMs", NumberText(record.timestamp_ms))
+      .Add("key", ShownTree(record.key, detail ? kMiB : 256, detail))
+      .Add("value", ShownTree(record.value, detail ? kMiB : kKiB, detail))
+      .Add("headers", std::move(headers))
+      .Add("headerCount", Tree::Number(std::ssize(record.headers)))
+      .Add("malformed", Tree::Text(ToUtf8(chunk.malformed)));
+  return absl::StrCat("{\"record\":", ToJson(tree, false), "}\n");
+}
+
+class RecordStream {
+ public:
+  explicit RecordStream(const ApiCall* call)
+      : call_(*call),
+        topic_(call->Field("topic")),
+        mode_(call->Field("mode")),
+        // A download waits for the browser, and meanwhile holds what it has
+        // fetched.
+        reader_({call->options,
+                 call->Field("search").empty() || mode_ == "download"
+                     ? kMiB
+                     : 4 * kMiB,
+                 [this](const std::string& text) { Notice(text); }}) {}
+
+  absl::Status Run() {
+    RETURN_IF_ERROR(ParseFilter());
+    ASSIGN_OR_RETURN(const ReadRanges ranges, FindRanges());
+    if (mode_ == "live") return Follow(ranges);
+    if (mode_ == "download") return Download(ranges);
+    if (mode_ == "newest" || mode_ == "oldest" || mode_ == "record" ||
+        mode_.empty())
+      return ReadPage(ranges);
+    return UsageError("unknown mode: " + mode_);
+  }
+
+ private:
+  absl::StatusOr<int64_t> Integer(const char* name, int64_t otherwise,
+                                  int64_t min = 0,
+                                  int64_t max = INT64_MAX) const {
+    return call_.Field(name).empty()
+               ? otherwise
+               : ParseInteger(call_.Field(name), min, max);
+  }
+
+  absl::StatusOr<int64_t> Time(const char* name, int64_t otherwise) const {
+    return call_.Field(name).empty()
+               ? otherwise
+               : ParseTimePoint(call_.Field(name), clock_.Wall());
+  }
+
+  absl::Status ParseFilter() {
+    using Kind = RecordFilter::Kind;
+    ASSIGN_OR_RETURN(since_ms_, Time("since", INT64_MIN));
+    ASSIGN_OR_RETURN(until_ms_, Time("until", INT64_MAX));
+    if (call_.Field("search").empty()) return absl::OkStatus();
+    const std::string match = call_.Field("match");
+    ASSIGN_OR_RETURN(
+        filter_, RecordFilter::Make(match == "regex"           ? Kind::kPattern
+                                    : match.starts_with("key") ? Kind::kKey
+                                                               : Kind::kText,
+                                    call_.Field("search")));
+    return absl::OkStatus();
+  }
+
+  // An empty result means all.
+  absl::StatusOr<std::set<int32_t>> ChoosePartitions(int32_t count) {
+    if (!call_.Field("partitions").empty()) {
+      ASSIGN_OR_RETURN(const auto list,
+                       ParseIntegerList(call_.Field("partitions")));
+      if (std::ranges::any_of(list,
+                              [&](int32_t each) { return each >= count; }))
+        return MakeError(
+            ErrorCode::kUnknownPartition,
+            absl::StrCat("the topic has only the partitions 0 to ", count - 1),
+            "name some of these, or none for all");
+      return std::set(list.begin(), list.end());
+    }
+    if (call_.Field("match") != "key" || call_.Field("search").empty() ||
+        count < 2)
+      return std::set<int32_t>();
+    const int32_t of_key = rpc::PartitionOfKey(call_.Field("search"), count);
+    absl::StrAppend(&out_, "{\"keyPartition\":", of_key, "}\n");
+    return std::set{of_key};
+  }
+
+  // A cursor is "TOPIC-ID PARTITION:BEGIN:END ...".
+  absl::StatusOr<ReadRanges> ParseCursor(const std::string& cursor) const {
+    const std::vector<std::string> words = absl::StrSplit(cursor, ' ');
+    if (words[0] != topic_id_)
+      return MakeError(ErrorCode::kInconsistentTopicId,
+                       "the topic was deleted and created again",
+                       "load the page again");
+    const RE2 form(R"((\d+):(\d+):(\d+))");
+    ReadRanges ranges;
+    for (size_t i = 1; i < words.size(); ++i) {
+      int32_t partition = 0;
+      ReadRange range;
+      if (!RE2::FullMatch(words[i], form, &partition, &range.begin, &range.end))
+        return UsageError("the cursor is invalid", "load the page again");
+      ranges[{topic_, partition}] = range;
+    }
+    return ranges;
+  }
+
+  absl::StatusOr<ReadRanges> FindRanges() {
+    ASSIGN_OR_RETURN(const TopicExtent extent, ExtentOf(call_.admin, topic_));
+    topic_id_ = extent.id;
+    ASSIGN_OR_RETURN(const auto chosen,
+                     ChoosePartitions(static_cast<int32_t>(
+                         extent.ranges.size() + extent.failures.size())));
+    const bool continues = !call_.Field("cursor").empty();
+    const bool live = mode_ == "live";
+    ASSIGN_OR_RETURN(
+        const ReadRanges cursor,
+        ParseCursor(continues ? call_.Field("cursor") : topic_id_));
+    ASSIGN_OR_RETURN(
+        const int64_t begin,
+        Integer("begin", live && !continues ? ReadRange::kEndless : 0));
+    ASSIGN_OR_RETURN(const int64_t end, Integer("end", ReadRange::kEndless));
+    const auto wanted = [&](const client::ConsumerPartition& partition)
+        -> std::optional<ReadRange> {
+      if (cursor.contains(partition)) return cursor.at(partition);
+      if ((continues && !live) ||
+          (!chosen.empty() && !chosen.contains(partition.partition)))
+        return std::nullopt;
+      return ReadRange{begin, end};
+    };
+    for (const auto& [partition, status] : extent.failures) {
+      const std::optional<ReadRange> range = wanted(partition);
+      if (!range.has_value()) continue;
+      out_ += StatusLine("problem", status);
+      postponed_[partition] = *range;
+    }
+    ReadRanges ranges;
+    for (const auto& [partition, stored] : extent.ranges) {
+      if (const std::optional<ReadRange> range = wanted(partition))
+        ranges[partition] = {
+            std::max(stored.begin, std::min(range->begin, stored.end)),
+            live ? ReadRange::kEndless : std::min(range->end, stored.end)};
+    }
+    return RangesSince(call_.admin, ranges, live ? 0 : since_ms_);
+  }
+
+  void Notice(const std::string& text) {
+    absl::StrAppend(&out_, "{\"notice\":", JsonQuoted(text), "}\n");
+  }
+
+  // A malformed batch may contain matches, so it is always shown.
+  bool Matches(const ReadChunk& chunk, const record::RecordView& record) {
+    return !chunk.malformed.empty() ||
+           (record.timestamp_ms >= since_ms_ &&
+            (record.timestamp_ms < until_ms_ || until_ms_ == INT64_MAX) &&
+            filter_.Matches(record));
+  }
+
+  absl::StatusOr<RangeReader::Polled> Poll() {
+    ASSIGN_OR_RETURN(RangeReader::Polled polled,
+                     reader_.Poll(kProgressGap / 2));
+    for (const ReadChunk& chunk : polled.chunks) {
+      read_ += std::ssize(chunk.records);
+      read_bytes_ += chunk.bytes();
+    }
+    for (const auto& failure : polled.failures)
+      out_ += StatusLine("problem", failure.status);
+    return polled;
+  }
+
+  bool IsProgressDue() const { return clock_.Monotonic() >= progress_at_; }
+
+  absl::Status SendProgress(ReadRanges remaining, bool done) {
+    progress_at_ = clock_.Monotonic() + kProgressGap;
+    remaining.insert(postponed_.begin(), postponed_.end());
+    std::string cursor = remaining.empty() ? "" : topic_id_;
+    for (const auto& [partition, range] : remaining)
+      absl::StrAppend(&cursor, " ", partition.partition, ":", range.begin, ":",
+                      range.end);
+    Tree progress = Tree::Object();
+    progress.Add("read", NumberText(read_))
+        .Add("skipped", NumberText(skipped_))
+        .Add("cursor", Tree::Text(cursor))
+        .Add("done", Tree::Bool(done));
+    absl::StrAppend(&out_, "{\"progress\":", ToJson(progress, false), "}\n");
+    return call_.reply.Write(std::exchange(out_, ""));
+  }
+
+  absl::Status ReadRound(RecordPager& pager, ReadRanges open) {
+    const ReadRanges before = pager.remaining();
+    RETURN_IF_ERROR(reader_.Begin(open));
+    while (!reader_.done() && clock_.Monotonic() < kSearchTimeMax) {
+      ASSIGN_OR_RETURN(const auto polled, Poll());
+      for (const ReadChunk& chunk : polled.chunks) {
+        if (pager.Add(
+                chunk,
+                [&](const auto& record) { return Matches(chunk, record); },
+                [&](const auto& record) {
+                  return RecordLine(chunk, record, mode_ == "record");
+                }))
+          continue;
+        open.erase(chunk.partition);
+        RETURN_IF_ERROR(reader_.Drop(chunk.partition));
+      }
+      if (IsProgressDue()) RETURN_IF_ERROR(SendProgress(before, false));
+    }
+    for (const auto& [partition, range] : reader_.unread()) {
+      if (!range.empty() && open.contains(partition)) pager.Abandon(partition);
+    }
+    return absl::OkStatus();
+  }
+
+  absl::Status ReadPage(const ReadRanges& ranges) {
+    ASSIGN_OR_RETURN(const int64_t limit, Integer("limit", 50, 1, 500));
+    if (mode_ == "record" && ranges.size() > 1)
+      return UsageError("a record belongs to one partition");
+    RecordPager pager(ranges, mode_ == "newest" || mode_.empty(),
+                      mode_ == "record" ? 1 : limit);
+    for (ReadRanges windows; !(windows = pager.PlanRound()).empty();) {
+      RETURN_IF_ERROR(ReadRound(pager, windows));
+      for (const std::string& line :
+           pager.FinishRound(read_bytes_ >= kSearchBytesMax ||
+                             clock_.Monotonic() >= kSearchTimeMax))
+        out_ += line;
+    }
+    return SendProgress(pager.remaining(), true);
+  }
+
+  absl::Status Follow(const ReadRanges& ranges) {
+    RETURN_IF_ERROR(reader_.Begin(ranges));
+    RETURN_IF_ERROR(SendProgress(ranges, false));
+    int allowance = 0;
+    absl::Duration refill_at;
+    while (!reader_.done() && clock_.Monotonic() < kLiveTime) {
+      ASSIGN_OR_RETURN(const auto polled, Poll());
+      if (clock_.Monotonic() >= refill_at) {
+        allowance = kLiveRecordsPerSecond;
+        refill_at = clock_.Monotonic() + absl::Seconds(1);
+      }
+      for (const ReadChunk& chunk : polled.chunks) {
+        for (const record::RecordView& record : chunk.records) {
+          if (!Matches(chunk, record)) continue;
+          if (allowance-- > 0) {
+            out_ += RecordLine(chunk, record, false);
+          } else {
+            ++skipped_;
+          }
+        }
+      }
+      if (IsProgressDue())
+        RETURN_IF_ERROR(SendProgress(reader_.unread(), false));
+    }
+    return SendProgress(reader_.unread(), true);
+  }
+
+  absl::Status Download(const ReadRanges& ranges) {
+    RETURN_IF_ERROR(reader_.Begin(ranges));
+    // One record may always be downloaded, whatever its escapes need.
+    int64_t records = 0;
+    for (int64_t sent = 0; !reader_.done();) {
+      ASSIGN_OR_RETURN(const auto polled, Poll());
+      for (const ReadChunk& chunk : polled.chunks) {
+        if (!chunk.malformed.empty())
+          return MakeError(ErrorCode::kCorruptRecord,
+                           absl::StrCat(PartitionLabel(chunk.partition), ": ",
+                                        chunk.malformed),
+                           "the command below skips this batch");
+        for (const record::RecordView& record : chunk.records) {
+          if (!Matches(chunk, record)) continue;
+          FormatRecord copy = CopyRecord(record);
+          copy.topic = topic_;
+          copy.partition = chunk.partition.partition;
+          copy.leader_epoch = chunk.leader_epoch;
+          AppendRecordJson(copy, false, &out_);
+          ++records;
+        }
+        sent += std::ssize(out_);
+        if (sent > kDownloadBytesMax && records > 1)
+          return MakeError(ErrorCode::kLimitExceeded,
+                           "the download has more than 100 MiB",
+                           "select fewer records, or use the command below");
+        RETURN_IF_ERROR(call_.reply.Write(std::exchange(out_, "")));
+      }
+      if (IsProgressDue()) RETURN_IF_ERROR(SendProgress({}, false));
+    }
+    return SendProgress({}, true);
+  }
+
+  const ApiCall& call_;
+  const std::string topic_;
+  const std::string mode_;
+  // Its monotonic time begins with the request.
+  const env::SystemClock clock_;
+
+  // What is wanted.
+  std::string topic_id_;
+  RecordFilter filter_;
+  int64_t since_ms_ = 0;
+  int64_t until_ms_ = 0;
+  // The partitions whose leaders have not answered.
+  ReadRanges postponed_;
+
+  // The progress.
+  RangeReader reader_;
+  std::string out_;
+  int64_t read_ = 0;
+  int64_t read_bytes_ = 0;
+  int64_t skipped_ = 0;
+  absl::Duration progress_at_ = kProgressGap;
+};
+
+}  // namespace
+
+absl::Status StreamRecords(const ApiCall& call) {
+  return RecordStream(&call).Run();
+}
+
+}  // namespace barnabas::cli

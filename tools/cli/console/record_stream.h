@@ -1,0 +1,31 @@
+// The requests /api/records and /api/produce.
+//
+// Fields of /api/records; all but the first are optional:
+//   topic, partitions ("0,4-7"), begin and end (offsets), since and until
+//   (times) search, and match: text, regex, key or key-anywhere mode: newest or
+//   oldest (a page of `limit` records), record (one, in detail),
+//         live, or download (the lines of `consume -f json`)
+//   cursor: continues an earlier request
+//
+// The lines of the reply have "record", "problem" (a partition that cannot be
+// read), "notice" or "progress". The cursor of "progress" covers all earlier
+// lines, and the last one has `done`.
+#ifndef BARNABAS_TOOLS_CLI_CONSOLE_RECORD_STREAM_H_
+#define BARNABAS_TOOLS_CLI_CONSOLE_RECORD_STREAM_H_
+
+#include "absl/status/status.h"
+#include "tools/cli/console/api_call.h"
+
+namespace barnabas::cli {
+
+absl::Status StreamRecords(const ApiCall& call);
+
+// Sends a record to `topic`, and to `partition` if that is given. It is
+// `record`, a line of `produce -f json`, or a copy of the stored one at
+// `fromTopic`, `fromPartition` and `fromOffset`, with the present time.
+// `validateOnly` sends nothing.
+absl::Status ProduceRecord(const ApiCall& call);
+
+}  // namespace barnabas::cli
+
+#endif  // BARNABAS_TOOLS_CLI_CONSOLE_RECORD_STREAM_H_

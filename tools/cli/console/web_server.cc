@@ -1,0 +1,328 @@
+#include "tools/cli/console/web_server.h"
+
+#include <event2/buffer.h>
+#include <event2/bufferevent.h>
+#include <event2/bufferevent_ssl.h>
+#include <event2/event.h>
+#include <event2/http.h>
+#include <event2/keyvalq_struct.h>
+#include <event2/listener.h>
+#include <event2/thread.h>
+#include <glog/logging.h>
+#include <netinet/tcp.h>
+#include <openssl/ssl.h>
+
+#include <algorithm>
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <set>
+#include <string>
+#include <string_view>
+#include <thread>
+#include <utility>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/strings/ascii.h"
+#include "absl/strings/str_cat.h"
+#include "absl/synchronization/mutex.h"
+#include "proto/types/status_macros.h"
+#include "proto/types/units.h"
+#include "storage/env/net/socket_address.h"
+#include "storage/env/thread_pool.h"
+
+namespace barnabas::cli {
+namespace {
+
+constexpr size_t kWebConnectionsMax = 256;
+constexpr size_t kUnsentBytesMax = kMiB;
+constexpr size_t kWrittenPieceBytes = 64 * kKiB;
+constexpr timeval kWebPatience = {30, 0};
+constexpr timeval kWebSweep = {0, 200'000};
+
+// Runs tasks on the thread of `base`, in order.
+void PostToBase(event_base* base, std::function<void()> task) {
+  const auto run = [](evutil_socket_t, int16_t, void* argument) {
+    (*std::unique_ptr<std::function<void()>>(
+        static_cast<std::function<void()>*>(argument)))();
+  };
+  CHECK_EQ(event_base_once(base, -1, EV_TIMEOUT, run,
+                           new std::function<void()>(std::move(task)), nullptr),
+           0)
+      << "libevent could not allocate memory";
+}
+
+// One request and its reply. The handler calls the methods of WebReply, and the
+// thread of libevent all others. libevent keeps the request until End.
+class WebExchange final : public WebReply {
+ public:
+  WebExchange(event_base* base, evhttp_request* request)
+      : base_(base), request_(request) {
+    evhttp_connection_set_closecb(
+        connection(),
+        [](evhttp_connection*, void* self) {
+          static_cast<WebExchange*>(self)->Cancel();
+        },
+        this);
+    bufferevent_set_timeouts(stream(), nullptr, &kWebPatience);
+  }
+
+  void SetHead(int status, std::string content_type) override {
+    if (written_) return;
+    status_ = status;
+    content_type_ = std::move(content_type);
+  }
+
+  absl::Status Write(std::string_view bytes) override {
+    written_ = true;
+    while (!bytes.empty()) {
+      std::string piece(bytes.substr(0, kWrittenPieceBytes));
+      bytes.remove_prefix(piece.size());
+      const auto has_room = [this] {
+        return cancelled_ || unsent_ < kUnsentBytesMax;
+      };
+      const absl::MutexLock lock(&mutex_, absl::Condition(&has_room));
+      if (cancelled_) return absl::CancelledError("the client has left");
+      unsent_ += piece.size();
+      PostToBase(base_, [this, piece = std::move(piece)] { Send(piece); });
+    }
+    return absl::OkStatus();
+  }
+
+  void Cancel() {
+    const absl::MutexLock lock(&mutex_);
+    cancelled_ = true;
+  }
+
+  void End() {
+    Send("");
+    if (connection() != nullptr) {
+      evhttp_connection_set_closecb(connection(), nullptr, nullptr);
+      bufferevent_set_timeouts(stream(), &kWebPatience, &kWebPatience);
+    }
+    evhttp_send_reply_end(request_);
+  }
+
+  // Null after the connection has ended.
+  bufferevent* stream() const {
+    return connection() == nullptr
+               ? nullptr
+               : evhttp_connection_get_bufferevent(connection());
+  }
+
+ private:
+  evhttp_connection* connection() const {
+    return evhttp_request_get_connection(request_);
+  }
+
+  void Send(const std::string& piece) {
+    if (connection() == nullptr) return;
+    if (!std::exchange(begun_, true)) {
+      evhttp_add_header(evhttp_request_get_output_headers(request_),
+                        "Content-Type", content_type_.c_str());
+      evhttp_send_reply_start(request_, status_, nullptr);
+    }
+    const std::unique_ptr<evbuffer, decltype(&evbuffer_free)> buffer(
+        evbuffer_new(), evbuffer_free);
+    evbuffer_add(buffer.get(), piece.data(), piece.size());
+    buffered_ += piece.size();
+    evhttp_send_reply_chunk_with_cb(
+        request_, buffer.get(),
+        [](evhttp_connection*, void* argument) {
+          auto& self = *static_cast<WebExchange*>(argument);
+          const absl::MutexLock lock(&self.mutex_);
+          self.unsent_ -= std::exchange(self.buffered_, 0);
+        },
+        this);
+  }
+
+  event_base* const base_;
+  evhttp_request* const request_;
+
+  // The handler sets these before its first write.
+  int status_ = HTTP_OK;
+  std::string content_type_ = "application/json";
+  bool written_ = false;
+  // Only on the thread of libevent.
+  bool begun_ = false;
+  size_t buffered_ = 0;
+  // Taken before the lock of libevent.
+  absl::Mutex mutex_;
+  size_t unsent_ ABSL_GUARDED_BY(mutex_) = 0;
+  bool cancelled_ ABSL_GUARDED_BY(mutex_) = false;
+};
+
+WebRequest RequestFrom(evhttp_request* native) {
+  WebRequest request;
+  request.is_post = evhttp_request_get_command(native) == EVHTTP_REQ_POST;
+  if (const char* path =
+          evhttp_uri_get_path(evhttp_request_get_evhttp_uri(native)))
+    request.path = path;
+  for (const evkeyval* header =
+           evhttp_request_get_input_headers(native)->tqh_first;
+       header != nullptr; header = header->next.tqe_next) {
+    const auto [at, added] = request.headers.try_emplace(
+        absl::AsciiStrToLower(header->key), header->value);
+    if (!added) absl::StrAppend(&at->second, ",", header->value);
+  }
+  evbuffer* const body = evhttp_request_get_input_buffer(native);
+  request.body.resize(evbuffer_get_length(body));
+  evbuffer_remove(body, request.body.data(), request.body.size());
+  return request;
+}
+
+class EventWebServer final : public WebServer {
+ public:
+  EventWebServer(Options options, int listening)
+      : options_(std::move(options)),
+        port_(env::LocalAddress(listening).port()) {
+    evhttp_set_allowed_methods(http_, EVHTTP_REQ_GET | EVHTTP_REQ_POST);
+    evhttp_set_max_headers_size(http_, 16 * kKiB);
+    evhttp_set_max_body_size(http_, 2 * kMiB);
+    evhttp_set_timeout_tv(http_, &kWebPatience);
+    evhttp_set_bevcb(
+        http_,
+        [](event_base*, void* self) {
+          return static_cast<EventWebServer*>(self)->NewStream();
+        },
+        this);
+    evhttp_set_gencb(
+        http_,
+        [](evhttp_request* request, void* self) {
+          static_cast<EventWebServer*>(self)->OnRequest(request);
+        },
+        this);
+    // Accepted sockets inherit it. The end of a reply would wait 40 ms
+    // otherwise.
+    const int on = 1;
+    setsockopt(listening, IPPROTO_TCP, TCP_NODELAY, &on, sizeof(on));
+    listener_ = evhttp_bound_socket_get_listener(
+        CHECK_NOTNULL(evhttp_accept_socket_with_handle(http_, listening)));
+    // Without free descriptors, it accepts again at the next sweep.
+    evconnlistener_set_error_cb(listener_, [](evconnlistener* listener, void*) {
+      evconnlistener_disable(listener);
+    });
+    sweep_ = event_new(
+        base_, -1, EV_PERSIST,
+        [](auto, auto, void* self) {
+          static_cast<EventWebServer*>(self)->Sweep();
+        },
+        this);
+    event_add(sweep_, &kWebSweep);
+    thread_ = std::thread([this] { event_base_dispatch(base_); });
+  }
+
+  ~EventWebServer() override {
+    PostToBase(base_, [this] {
+      stopping_ = true;
+      for (const auto& exchange : exchanges_) exchange->Cancel();
+    });
+    handlers_.Stop();
+    PostToBase(base_, [this] { event_base_loopbreak(base_); });
+    thread_.join();
+    evhttp_free(http_);
+    for (bufferevent* stream : streams_) bufferevent_decref(stream);
+    event_free(sweep_);
+    event_base_free(base_);
+  }
+
+  int32_t port() const override { return port_; }
+
+ private:
+  bufferevent* NewStream() {
+    Sweep();
+    // The browser shows why a handshake has failed.
+    bufferevent* const stream =
+        options_.tls == nullptr
+            ? bufferevent_socket_new(base_, -1, BEV_OPT_CLOSE_ON_FREE)
+            : options_.tls->Accept(base_, -1, [](const std::string&) {});
+    // libevent then uses plaintext, which OnRequest refuses.
+    if (stream == nullptr) return nullptr;
+    // A browser would ask its user to choose a certificate.
+    if (options_.tls != nullptr)
+      SSL_set_verify(bufferevent_openssl_get_ssl(stream), SSL_VERIFY_NONE,
+                     nullptr);
+    bufferevent_incref(stream);
+    streams_.push_back(stream);
+    return stream;
+  }
+
+  // libevent 2.1 does not report the end of a connection without a request. It
+  // does remove the callbacks of its stream.
+  void Sweep() {
+    std::erase_if(streams_, [](bufferevent* stream) {
+      bufferevent_event_cb on_event = nullptr;
+      bufferevent_getcb(stream, nullptr, nullptr, &on_event, nullptr);
+      if (on_event == nullptr) bufferevent_decref(stream);
+      return on_event == nullptr;
+    });
+    evconnlistener_enable(listener_);
+    if (streams_.size() < kWebConnectionsMax) return;
+    const auto idle =
+        std::ranges::find_if(streams_, [this](bufferevent* stream) {
+          return std::ranges::none_of(exchanges_, [&](const auto& each) {
+            return each->stream() == stream;
+          });
+        });
+    if (idle == streams_.end()) {
+      evconnlistener_disable(listener_);
+      return;
+    }
+    shutdown(bufferevent_getfd(*idle), SHUT_RDWR);
+    bufferevent_decref(*idle);
+    streams_.erase(idle);
+  }
+
+  void OnRequest(evhttp_request* native) {
+    for (const auto& [name, value] : options_.headers)
+      evhttp_add_header(evhttp_request_get_output_headers(native), name.c_str(),
+                        value.c_str());
+    const auto exchange = std::make_shared<WebExchange>(base_, native);
+    const auto end = [this, exchange] {
+      exchange->End();
+      exchanges_.erase(exchange);
+    };
+    exchanges_.insert(exchange);
+    const bool permitted =
+        !stopping_ &&
+        (options_.tls == nullptr ||
+         bufferevent_openssl_get_ssl(exchange->stream()) != nullptr);
+    if (permitted &&
+        handlers_.Run([this, exchange, end, request = RequestFrom(native)] {
+          options_.handle(request, *exchange);
+          PostToBase(base_, end);
+        }))
+      return;
+    exchange->SetHead(HTTP_SERVUNAVAIL, "text/plain");
+    end();
+  }
+
+  const Options options_;
+  const int32_t port_;
+  event_base* const base_ = CHECK_NOTNULL(event_base_new());
+  evhttp* const http_ = CHECK_NOTNULL(evhttp_new(base_));
+
+  // Only on the thread of libevent.
+  evconnlistener* listener_ = nullptr;
+  event* sweep_ = nullptr;
+  std::vector<bufferevent*> streams_;
+  std::set<std::shared_ptr<WebExchange>> exchanges_;
+  bool stopping_ = false;
+
+  env::ThreadPool handlers_{
+      {.name = "console", .threads = 48, .tasks_max = kWebConnectionsMax}};
+  std::thread thread_;
+};
+
+}  // namespace
+
+absl::StatusOr<std::unique_ptr<WebServer>> WebServer::Start(Options options) {
+  ASSIGN_OR_RETURN(const int listening,
+                   env::OpenListeningSocket(options.host, options.port));
+  evthread_use_pthreads();
+  return std::make_unique<EventWebServer>(std::move(options), listening);
+}
+
+}  // namespace barnabas::cli

@@ -1,0 +1,89 @@
+// Database and Statement: a connection of SQLite that returns absl::Status.
+//
+// Mistakes in a statement are usage errors, and failures of the file are
+// STORAGE_ERROR. Use a database on one thread; it must outlive its statements.
+#ifndef BARNABAS_TOOLS_CLI_SQL_DATABASE_H_
+#define BARNABAS_TOOLS_CLI_SQL_DATABASE_H_
+
+#include <sqlite3.h>
+
+#include <memory>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/functional/function_ref.h"
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/types/span.h"
+#include "tools/cli/sql/sql_value.h"
+
+namespace barnabas::cli {
+
+class Database;
+
+class Statement {
+ public:
+  Statement(Database* database, sqlite3_stmt* handle)
+      : database_(database), handle_(handle, sqlite3_finalize) {}
+
+  // Starts again with copies of these parameters.
+  absl::Status Bind(absl::Span<const SqlValue> values);
+  // Returns whether there is another row.
+  absl::StatusOr<bool> Step();
+  // Runs it to its end, and calls `on_row` for each row.
+  absl::Status ForEachRow(absl::FunctionRef<absl::Status()> on_row);
+  absl::Status Run(absl::Span<const SqlValue> values = {});
+
+  std::vector<std::string> ColumnNames() const;
+  // Valid until the next step.
+  SqlValue operator[](int column) const {
+    return SqlValue::Of(sqlite3_column_value(handle(), column));
+  }
+  sqlite3_stmt* handle() const { return handle_.get(); }
+
+ private:
+  Database* database_;
+  std::unique_ptr<sqlite3_stmt, int (*)(sqlite3_stmt*)> handle_;
+};
+
+class Database {
+ public:
+  using TextRows = std::vector<std::vector<std::string>>;
+
+  // An empty path gives a temporary database, which moves to a file as it
+  // grows.
+  static absl::StatusOr<std::unique_ptr<Database>> Open(
+      const std::string& path);
+  // Rolls back an open transaction.
+  ~Database() { sqlite3_close_v2(handle_); }
+  Database(const Database&) = delete;
+  Database& operator=(const Database&) = delete;
+
+  absl::StatusOr<Statement> Prepare(const std::string& sql);
+  // Runs any number of statements.
+  absl::Status Execute(const std::string& sql);
+  // Runs one statement with a small result.
+  absl::StatusOr<TextRows> Query(const std::string& sql,
+                                 absl::Span<const SqlValue> values = {});
+
+  // For callbacks of SQLite: the running statement returns this error.
+  int CodeFor(const absl::Status& status);
+  absl::Status StatusFor(int code);
+  sqlite3* handle() const { return handle_; }
+
+ private:
+  explicit Database(std::string path) : path_(std::move(path)) {}
+
+  const std::string path_;
+  sqlite3* handle_ = nullptr;
+  absl::Status callback_error_;
+};
+
+// Splits a script into statements, without the comments between them.
+absl::StatusOr<std::vector<std::string>> SplitStatements(
+    const std::string& script);
+
+}  // namespace barnabas::cli
+
+#endif  // BARNABAS_TOOLS_CLI_SQL_DATABASE_H_

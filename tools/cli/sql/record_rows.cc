@@ -1,0 +1,147 @@
+#include "tools/cli/sql/record_rows.h"
+
+#include <algorithm>
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/strings/str_cat.h"
+#include "proto/types/status_macros.h"
+#include "proto/types/text.h"
+#include "tools/cli/formats/field_text.h"
+#include "tools/cli/output/tree.h"
+#include "tools/cli/output/units.h"
+#include "tools/cli/records/record_decoder.h"
+
+namespace barnabas::cli {
+namespace {
+
+// Times from the year 10000 on would not sort as text.
+constexpr int64_t kSortedTimesEndMs = 253'402'300'800'000;
+
+// An object, for the operator ->>. The last header of a name counts, as in
+// Kafka.
+std::string HeadersObject(const record::RecordView& record) {
+  std::map<std::string, std::optional<std::string>> last;
+  for (const record::HeaderView& header : record.headers)
+    last[ToUtf8(header.name)] = header.value;
+  Tree object = Tree::Object();
+  for (const auto& [name, value] : last) object.Add(name, BytesTree(value));
+  return ToJson(object, false);
+}
+
+}  // namespace
+
+void RecordTally::Add(const client::ConsumerPartition& partition,
+                      int64_t offset, std::string_view reason) {
+  int64_t& end = ends_[partition.partition];
+  if (offset < end) return;
+  end = offset + 1;
+  if (count_++ == 0)
+    example_ = absl::StrCat(PartitionLabel(partition), " offset ", offset, ": ",
+                            AsAbsl(reason));
+}
+
+std::string RecordTally::TakeMessage(const char* what) {
+  const int64_t count = std::exchange(count_, 0);
+  if (count == 0) return "";
+  return absl::StrCat(CountText(count), count == 1 ? " record " : " records ",
+                      what, " (", example_, ")");
+}
+
+int64_t FirstTimeAtLeast(std::string_view text) {
+  int64_t low = 0;
+  for (int64_t high = kSortedTimesEndMs; low < high;) {
+    const int64_t middle = low + (high - low) / 2;
+    if (TimeText(middle) < text) {
+      low = middle + 1;
+    } else {
+      high = middle;
+    }
+  }
+  return low;
+}
+
+RecordRows::RecordRows(const TopicColumns* columns, RecordTally* undecodable,
+                       Source source)
+    : columns_(*columns),
+      undecodable_(*undecodable),
+      source_(std::move(source)),
+      fields_(columns->fields().size()),
+      buffers_(kFirstFieldColumn + fields_.size()) {}
+
+absl::StatusOr<bool> RecordRows::Next() {
+  if (chunk_ < chunks_.size() && chunks_[chunk_].records.empty()) ++chunk_;
+  if (chunk_ == chunks_.size()) {
+    chunk_ = 0;
+    ASSIGN_OR_RETURN(chunks_, source_());
+    if (chunks_.empty()) return false;
+  }
+  ReadChunk& chunk = chunks_[chunk_];
+  record_ = chunk.records.data();
+  chunk.records.remove_prefix(1);
+  decoded_ = false;
+  if (!chunk.malformed.empty()) Decode();
+  return true;
+}
+
+void RecordRows::Decode() {
+  if (std::exchange(decoded_, true)) return;
+  std::ranges::fill(fields_, std::string_view());
+  error_ = chunks_[chunk_].malformed;
+  if (record_->value.has_value() && !fields_.empty()) {
+    const absl::Status status = DecodeFields(
+        *record_->value, [&](const std::string& name, std::string_view json) {
+          if (const int index = columns_.Find(name); index >= 0)
+            fields_[index] = json;
+        });
+    if (!status.ok()) error_ = AsStd(status.message());
+  }
+  if (!error_.empty())
+    undecodable_.Add(chunks_[chunk_].partition, record_->offset.value(),
+                     error_);
+}
+
+SqlValue RecordRows::Time() {
+  int64_t ms = record_->timestamp_ms;
+  if (ms < 0 || ms >= kSortedTimesEndMs) return {};
+  std::string& text = buffers_[kTimeColumn];
+  if (std::exchange(second_, ms / 1000) != ms / 1000) text = TimeText(ms);
+  // The text ends with three digits and "Z".
+  for (size_t i = 2; i <= 4; ++i, ms /= 10)
+    text[text.size() - i] = static_cast<char>('0' + ms % 10);
+  return SqlValue::Text(text);
+}
+
+SqlValue RecordRows::Get(int column) {
+  switch (static_cast<RecordColumn>(std::min<int>(column, kFirstFieldColumn))) {
+    case kPartitionColumn:
+      return SqlValue::Integer(chunks_[chunk_].partition.partition);
+    case kOffsetColumn:
+      return SqlValue::Integer(record_->offset.value());
+    case kTimeColumn:
+      return Time();
+    case kKeyColumn:
+      return SqlValue::OfBytes(record_->key);
+    case kValueColumn:
+      return SqlValue::OfBytes(record_->value);
+    case kHeadersColumn:
+      return SqlValue::Text(buffers_[column] = HeadersObject(*record_));
+    case kErrorColumn:
+      Decode();
+      return error_.empty() ? SqlValue() : SqlValue::Text(error_);
+    case kFirstFieldColumn:
+      break;
+  }
+  Decode();
+  if (!error_.empty()) return {};
+  return SqlValue::OfJson(fields_[column - kFirstFieldColumn],
+                          &buffers_[column]);
+}
+
+}  // namespace barnabas::cli

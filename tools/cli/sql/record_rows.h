@@ -1,0 +1,77 @@
+// RecordRows: records as the rows of a table.
+//
+// It decodes a value only when a field is read. A value that cannot be decoded
+// gives NULL fields and an `_error`, and is counted. A tombstone is no error,
+// and neither is text in a topic without fields.
+#ifndef BARNABAS_TOOLS_CLI_SQL_RECORD_ROWS_H_
+#define BARNABAS_TOOLS_CLI_SQL_RECORD_ROWS_H_
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "tools/cli/sql/topic_columns.h"
+
+namespace barnabas::cli {
+
+// Counts each record of a topic once, although several scans pass it.
+class RecordTally {
+ public:
+  void Add(const client::ConsumerPartition& partition, int64_t offset,
+           std::string_view reason);
+  // Returns "N records ... `what`" about the records since the last call, or
+  // "".
+  std::string TakeMessage(const char* what);
+
+ private:
+  // By partition: the offset after the last counted record.
+  std::map<int32_t, int64_t> ends_;
+  int64_t count_ = 0;
+  std::string example_;
+};
+
+// The lowest timestamp whose `_time` is not less than a text.
+int64_t FirstTimeAtLeast(std::string_view text);
+
+class RecordRows final : public RowCursor {
+ public:
+  // Returns further records, and none at the end.
+  using Source = std::function<absl::StatusOr<std::vector<ReadChunk>>()>;
+
+  RecordRows(const TopicColumns* columns, RecordTally* undecodable,
+             Source source);
+
+  absl::StatusOr<bool> Next() override;
+  SqlValue Get(int column) override;
+
+ private:
+  void Decode();
+  SqlValue Time();
+
+  // Not owned.
+  const TopicColumns& columns_;
+  RecordTally& undecodable_;
+  const Source source_;
+
+  // The position. Passed records are removed from their chunk.
+  std::vector<ReadChunk> chunks_;
+  size_t chunk_ = 0;
+  const record::RecordView* record_ = nullptr;
+
+  // The present row.
+  bool decoded_ = false;
+  std::string error_;
+  std::vector<std::string_view> fields_;
+  // By column.
+  std::vector<std::string> buffers_;
+  // The second that the buffer of `_time` shows.
+  int64_t second_ = -1;
+};
+
+}  // namespace barnabas::cli
+
+#endif  // BARNABAS_TOOLS_CLI_SQL_RECORD_ROWS_H_

@@ -1,0 +1,245 @@
+#include "tools/cli/sql/topic_catalog.h"
+
+#include <sqlite3.h>
+
+#include <map>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "absl/strings/str_split.h"
+#include "absl/strings/strip.h"
+#include "proto/types/error.h"
+#include "proto/types/status_macros.h"
+#include "proto/types/units.h"
+#include "re2/re2.h"
+#include "tools/cli/frame/exit_code.h"
+
+namespace barnabas::cli {
+
+absl::StatusOr<std::vector<std::string>> MatchingTopics(
+    client::Admin& admin, const std::string& pattern) {
+  v1::ListTopicsRequest request;
+  request.set_pattern(pattern);
+  request.set_include_internal(!pattern.empty());
+  std::vector<std::string> names;
+  do {
+    ASSIGN_OR_RETURN(const auto page, admin.ListTopics(request));
+    for (const auto& topic : page.topics()) names.push_back(topic.name());
+    request.set_page_token(page.next_page_token());
+  } while (!request.page_token().empty());
+  return names;
+}
+
+absl::StatusOr<std::unique_ptr<TopicCatalog>> TopicCatalog::Open(
+    Database* database, Options options) {
+  // SQLite looks for a name in this order. Its own tables come first.
+  RETURN_IF_ERROR(
+      database->Execute("ATTACH ':memory:' AS topics; ATTACH ':memory:' AS "
+                        "latest; ATTACH ':memory:' AS new"));
+  // SQLite sorts runs of this size, which fit into the cache of a processor.
+  if (options.mode == Mode::kQuery)
+    RETURN_IF_ERROR(database->Execute("PRAGMA cache_size = -2048"));
+  std::unique_ptr<TopicCatalog> catalog(
+      new TopicCatalog(database, std::move(options)));
+  const auto authorize = [](void* self, int action, const char* first,
+                            const char* second, const char*, const char*) {
+    return static_cast<TopicCatalog*>(self)->Permits(action, first ? first : "",
+                                                     second ? second : "")
+               ? SQLITE_OK
+               : SQLITE_DENY;
+  };
+  RETURN_IF_ERROR(database->StatusFor(
+      sqlite3_set_authorizer(database->handle(), authorize, catalog.get())));
+  const auto should_stop = [](void* self) -> int {
+    auto& own = *static_cast<TopicCatalog*>(self);
+    return own.trusted_ ? SQLITE_OK
+                        : own.database_.CodeFor(own.access().on_read(0));
+  };
+  sqlite3_progress_handler(database->handle(), 100'000, should_stop,
+                           catalog.get());
+  return catalog;
+}
+
+TopicCatalog::~TopicCatalog() {
+  sqlite3_set_authorizer(database_.handle(), nullptr, nullptr);
+  sqlite3_progress_handler(database_.handle(), 0, nullptr, nullptr);
+}
+
+bool TopicCatalog::Permits(int action, std::string_view first,
+                           std::string_view second) const {
+  if (trusted_) return true;
+  if (action == SQLITE_FUNCTION)
+    return second != "load_extension" && second != "fts3_tokenizer";
+  if (!options_.restricted) {
+    // Only the names of our modules have quotes.
+    if (action == SQLITE_CREATE_VTABLE || action == SQLITE_DROP_VTABLE)
+      return !second.ends_with('"');
+    return action != SQLITE_ALTER_TABLE ||
+           !names_.contains(std::string(second));
+  }
+  // SQLite asks for this update when it declares json_each, and never runs it.
+  return action == SQLITE_SELECT || action == SQLITE_READ ||
+         action == SQLITE_RECURSIVE ||
+         (action == SQLITE_UPDATE && first == "sqlite_master");
+}
+
+absl::StatusOr<Statement> TopicCatalog::Prepare(const std::string& sql) {
+  absl::StatusOr<Statement> statement = database_.Prepare(sql);
+  while (!statement.ok()) {
+    absl::string_view message = statement.status().message();
+    if (absl::StartsWith(message, "no such column") && !topics_.empty())
+      return WithHint(statement.status(), HintForColumns());
+    if (!absl::ConsumePrefix(&message, "no such table: ")) return statement;
+    RETURN_IF_ERROR(AddMissing(std::string(message)));
+    statement = database_.Prepare(sql);
+  }
+  if (options_.restricted && !sqlite3_stmt_readonly(statement->handle()))
+    return UsageError("the console runs only SELECT", "use barnabas sql");
+  if (sqlite3_bind_parameter_count(statement->handle()) > 0)
+    return UsageError(
+        "the statement has a parameter such as ? or $name, which would be NULL",
+        "write the value, or put the name of a column in double quotes");
+  return statement;
+}
+
+std::string TopicCatalog::HintForColumns() const {
+  constexpr size_t kNamesMax = 40;
+  std::string hint;
+  for (const auto& [topic, tables] : topics_) {
+    std::vector<std::string> names = tables.columns().Names();
+    if (names.size() > kNamesMax) {
+      names.resize(kNamesMax);
+      names.back() = "...";
+    }
+    absl::StrAppend(&hint, topic, " has ", absl::StrJoin(names, ", "), "; ");
+  }
+  return hint +
+         "write text in single quotes and a nested field as a ->> 'b'; for a "
+         "field that the sampled records lack, use field(_value, 'NAME') or "
+         "--field TOPIC=NAME";
+}
+
+// SQLite reports latest.x and "latest.x" with the same text.
+absl::Status TopicCatalog::AddMissing(const std::string& missing) {
+  std::vector<std::string> candidates = {missing};
+  if (std::string name; RE2::FullMatch(
+          missing, R"((?is)(?:main|topics|latest|new)\.(.+))", &name))
+    candidates.insert(candidates.begin(), name);
+  absl::Status failure;
+  for (const std::string& name : candidates) {
+    if (!names_.insert(name).second) continue;
+    const absl::Status status = AddTables(name);
+    if (status.ok() || absl::IsUnavailable(status)) return status;
+    if (name == candidates.front()) failure = status;
+  }
+  if (!failure.ok()) return failure;
+  return UsageError(
+      "no such table: " + missing,
+      "put a name with dots in double quotes; new.TOPIC exists only with "
+      "--follow and in the INSERT, UPDATE and DELETE of a view");
+}
+
+absl::Status TopicCatalog::AddTables(const std::string& name) {
+  using Kind = TopicTables::Kind;
+  ASSIGN_OR_RETURN(TopicTables* const tables, Find(name));
+  std::map<std::string, Kind> kinds = {{"latest.", Kind::kLatest}};
+  if (options_.mode == Mode::kQuery) {
+    // A view of SQLite sees only the tables of its own schema.
+    ASSIGN_OR_RETURN(
+        const auto own,
+        database_.Query(
+            "SELECT 1 FROM main.sqlite_master WHERE name = ? COLLATE NOCASE",
+            {SqlValue::Text(name)}));
+    kinds[own.empty() ? "main." : "topics."] = Kind::kLog;
+  } else {
+    kinds["new."] = Kind::kBatch;
+    kinds["topics."] =
+        options_.mode == Mode::kView ? Kind::kAmbiguous : Kind::kBatch;
+  }
+  absl::Status status;
+  trusted_ = true;
+  for (const auto& [schema, kind] : kinds) {
+    tables_.push_back(schema + SqlName(name));
+    status.Update(
+        CreateVirtualTable(database_, tables_.back(), tables->Source(kind)));
+  }
+  trusted_ = false;
+  return status.ok()
+             ? status
+             : WithHint(status,
+                        "give the topic another name with --table NAME=" +
+                            tables->topic());
+}
+
+absl::StatusOr<std::string> TopicCatalog::TopicNamed(
+    const std::string& name) const {
+  for (const auto& [alias, topic] : options_.choices.aliases) {
+    if (absl::EqualsIgnoreCase(alias, name)) return topic;
+  }
+  if (options_.columns.contains(name)) return name;
+  ASSIGN_OR_RETURN(
+      const auto found,
+      MatchingTopics(*access().admin, "(?i)" + RE2::QuoteMeta(name)));
+  if (found.size() > 1)
+    return UsageError(absl::StrCat("the topics ", absl::StrJoin(found, " and "),
+                                   " differ only in case, which SQL ignores"),
+                      "choose one with --table NAME=" + found.front());
+  // The next call says whether the topic is missing or hidden.
+  return found.empty() ? name : found.front();
+}
+
+absl::StatusOr<TopicTables*> TopicCatalog::Find(const std::string& name) {
+  ASSIGN_OR_RETURN(const std::string topic, TopicNamed(name));
+  if (topics_.contains(topic)) return &topics_.at(topic);
+  ASSIGN_OR_RETURN(TopicExtent extent, ExtentOf(*access().admin, topic));
+  if (options_.mode != Mode::kQuery || extent.ranges.empty())
+    RETURN_IF_ERROR(extent.CheckComplete());
+  TopicColumns columns;
+  if (options_.columns.contains(topic)) {
+    columns = options_.columns.at(topic);
+  } else {
+    RangeReader::Options sampling = access().reading;
+    sampling.prefetch_bytes = kMiB;
+    ASSIGN_OR_RETURN(columns, TopicColumns::Sample(sampling, extent.ranges));
+    for (const auto& [owner, fields] : options_.choices.fields) {
+      if (owner != topic && owner != name) continue;
+      for (const auto field : absl::StrSplit(fields, ','))
+        columns.Add(std::string(absl::StripAsciiWhitespace(field)));
+    }
+  }
+  if (columns.fields().size() == TopicColumns::kFieldsMax)
+    access().warn(topic +
+                  " has reached 2,000 columns; field(_value, 'NAME') reads "
+                  "further fields");
+  return &topics_
+              .try_emplace(topic, &access(), topic, std::move(extent),
+                           std::move(columns))
+              .first->second;
+}
+
+absl::Status TopicCatalog::Clear() {
+  absl::Status status;
+  trusted_ = true;
+  for (const std::string& table : tables_)
+    status.Update(database_.Execute("DROP TABLE IF EXISTS " + table));
+  trusted_ = false;
+  RETURN_IF_ERROR(status);
+  tables_.clear();
+  names_.clear();
+  topics_.clear();
+  return absl::OkStatus();
+}
+
+void TopicCatalog::ReportRecords() {
+  for (auto& [topic, tables] : topics_) tables.ReportRecords();
+}
+
+}  // namespace barnabas::cli

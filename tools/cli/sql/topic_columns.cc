@@ -1,0 +1,171 @@
+#include "tools/cli/sql/topic_columns.h"
+
+#include <algorithm>
+#include <cstdint>
+#include <map>
+#include <set>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/strings/ascii.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_format.h"
+#include "absl/strings/str_join.h"
+#include "absl/strings/str_replace.h"
+#include "absl/time/time.h"
+#include "proto/types/status_macros.h"
+#include "proto/types/text.h"
+#include "proto/types/units.h"
+#include "tools/cli/output/json_reader.h"
+#include "tools/cli/output/tree.h"
+#include "tools/cli/records/record_decoder.h"
+
+namespace barnabas::cli {
+namespace {
+
+constexpr int64_t kSampledRecords = 1000;
+// The last offsets of a partition may be markers of transactions.
+constexpr int64_t kSampledOfPartitionMin = 10;
+constexpr int64_t kSampledBytesMax = 64 * kMiB;
+
+const char* TypeOfJson(std::string_view json) {
+  if (json.starts_with('"')) return "text";
+  if (json.starts_with('{') || json.starts_with('[')) return "json";
+  if (KindOfJson(json) == Tree::Kind::kBool) return "boolean";
+  std::string buffer;
+  const SqlValue value = SqlValue::OfJson(json, &buffer);
+  if (!value.is_number()) return "text";
+  return value.type == SqlValue::Type::kInteger ? "integer" : "real";
+}
+
+const char* FlinkType(const std::set<std::string>& types) {
+  const std::string all = absl::StrJoin(types, ",");
+  if (all == "integer") return "BIGINT";
+  if (all == "real" || all == "integer,real") return "DOUBLE";
+  return all == "boolean" ? "BOOLEAN" : "STRING";
+}
+
+std::string FlinkName(const std::string& name) {
+  return absl::StrCat("`", absl::StrReplaceAll(name, {{"`", "``"}}), "`");
+}
+
+}  // namespace
+
+absl::StatusOr<TopicColumns> TopicColumns::Sample(
+    const RangeReader::Options& options, const ReadRanges& ranges) {
+  const int64_t filled = std::max<int64_t>(
+      1, std::ranges::count_if(
+             ranges, [](const auto& each) { return !each.second.empty(); }));
+  const int64_t share =
+      std::max(kSampledOfPartitionMin, (kSampledRecords + filled - 1) / filled);
+  // The order of the columns must not depend on which broker answers first.
+  std::map<int32_t, TopicColumns> of_partitions;
+  RangeReader reader(options);
+  ReadRanges wanted = ranges;
+  for (int pass = 0; pass < 2; ++pass) {
+    std::map<int32_t, std::pair<int64_t, int64_t>> taken;
+    RETURN_IF_ERROR(reader.Begin(wanted));
+    while (!reader.done()) {
+      ASSIGN_OR_RETURN(const auto chunks, reader.PollAll(absl::Seconds(1)));
+      for (const ReadChunk& chunk : chunks) {
+        auto& [records, bytes] = taken[chunk.partition.partition];
+        for (const record::RecordView& record : chunk.records) {
+          wanted[chunk.partition].begin = record.offset.value() + 1;
+          if (!record.value.has_value()) continue;
+          of_partitions[chunk.partition.partition].AddFieldsOf(*record.value);
+          bytes += std::ssize(*record.value);
+          if (++records < share && bytes < kSampledBytesMax / filled) continue;
+          RETURN_IF_ERROR(reader.Drop(chunk.partition));
+          break;
+        }
+      }
+    }
+    for (auto& [partition, range] : wanted)
+      range.begin = std::max(range.begin, range.end - share);
+  }
+  TopicColumns all;
+  for (auto& [partition, columns] : of_partitions) {
+    for (Field& field : columns.fields_) {
+      if (Field* const merged = all.Add(field.name))
+        merged->types.merge(field.types);
+    }
+  }
+  return all;
+}
+
+void TopicColumns::AddFieldsOf(std::string_view value) {
+  std::vector<std::pair<std::string, std::string_view>> found;
+  const absl::Status decoded =
+      DecodeFields(value, [&](const std::string& name, std::string_view json) {
+        if (found.size() < kFieldsMax) found.emplace_back(name, json);
+      });
+  // A scan counts such records.
+  if (!decoded.ok()) return;
+  for (const auto& [name, json] : found) {
+    Field* const field = Add(name);
+    if (field != nullptr && json != "null")
+      field->types.insert(TypeOfJson(json));
+  }
+}
+
+TopicColumns::Field* TopicColumns::Add(const std::string& name) {
+  if (const int known = Find(name); known >= 0) return &fields_[known];
+  if (fields_.size() >= kFieldsMax) return nullptr;
+  std::string stem = ToUtf8(std::string_view(name).substr(0, 255));
+  std::ranges::replace(stem, '\0', '_');
+  std::string column = stem;
+  for (int n = 2; !taken_.insert(absl::AsciiStrToLower(column)).second; ++n)
+    column = absl::StrCat(stem, "_", n);
+  indexes_[name] = static_cast<int>(fields_.size());
+  fields_.push_back({name, column});
+  return &fields_.back();
+}
+
+std::vector<std::string> TopicColumns::Names() const {
+  std::vector<std::string> names(std::begin(kRecordColumnNames),
+                                 std::end(kRecordColumnNames));
+  for (const Field& field : fields_) names.push_back(field.column);
+  return names;
+}
+
+std::string TopicColumns::Declaration() const {
+  std::string text = absl::StrCat(
+      "_partition INTEGER, _offset INTEGER, _time TEXT, _key TEXT, _value TEXT",
+      fields_.empty() ? "" : " HIDDEN",
+      ", _headers TEXT HIDDEN, _error TEXT HIDDEN");
+  for (const Field& field : fields_)
+    absl::StrAppend(&text, ", ", SqlName(field.column));
+  return text;
+}
+
+std::string FlinkDdl(const std::string& topic, const TopicColumns& columns,
+                     const std::string& bootstrap) {
+  const bool raw = columns.fields().empty();
+  std::string text = absl::StrCat("CREATE TABLE ", FlinkName(topic), " (\n",
+                                  raw ? "  `_value` STRING,\n" : "");
+  for (const TopicColumns::Field& field : columns.fields())
+    absl::StrAppend(&text, "  ", FlinkName(field.name), " ",
+                    FlinkType(field.types), ",\n");
+  std::string time = "_time";
+  while (columns.Find(time) >= 0) time += "_";
+  absl::StrAppendFormat(
+      &text,
+      "  `%1$s` TIMESTAMP_LTZ(3) METADATA FROM 'timestamp',\n"
+      "  WATERMARK FOR `%1$s` AS `%1$s` - INTERVAL '5' SECOND\n"
+      ") WITH (\n"
+      "  'connector' = 'kafka',\n"
+      "  'topic' = %2$s,\n"
+      "  'properties.bootstrap.servers' = %3$s,\n"
+      "  'properties.isolation.level' = 'read_committed',\n"
+      "  'scan.startup.mode' = 'earliest-offset',\n"
+      "  'format' = '%4$s'\n"
+      ");\n",
+      time, SqlText(topic), SqlText(bootstrap), raw ? "raw" : "json");
+  return text;
+}
+
+}  // namespace barnabas::cli

@@ -1,0 +1,63 @@
+// TopicColumns: the columns of a topic, from the top-level fields of its
+// values.
+#ifndef BARNABAS_TOOLS_CLI_SQL_TOPIC_COLUMNS_H_
+#define BARNABAS_TOOLS_CLI_SQL_TOPIC_COLUMNS_H_
+
+#include <set>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "absl/container/flat_hash_map.h"
+#include "absl/status/statusor.h"
+#include "tools/cli/records/range_reader.h"
+#include "tools/cli/sql/virtual_table.h"
+
+namespace barnabas::cli {
+
+class TopicColumns {
+ public:
+  // SQLite has at most 2,000 columns.
+  static constexpr size_t kFieldsMax = 2000 - kFirstFieldColumn;
+
+  struct Field {
+    std::string name;
+    // SQLite ignores case, so a name that is taken gets a suffix such as "_2".
+    std::string column;
+    // Of the sampled values: "integer", "real", "boolean", "text" or "json".
+    std::set<std::string> types = {};
+  };
+
+  // Reads the oldest and the newest 1,000 records, shared among the partitions.
+  static absl::StatusOr<TopicColumns> Sample(
+      const RangeReader::Options& options, const ReadRanges& ranges);
+
+  // Returns the new or known field, or null beyond kFieldsMax.
+  Field* Add(const std::string& name);
+  // Returns the index in fields(), or -1.
+  int Find(const std::string& name) const {
+    const auto found = indexes_.find(name);
+    return found == indexes_.end() ? -1 : found->second;
+  }
+  const std::vector<Field>& fields() const { return fields_; }
+  // The names of all columns, in the order of RecordColumn.
+  std::vector<std::string> Names() const;
+  std::string Declaration() const;
+
+ private:
+  void AddFieldsOf(std::string_view value);
+
+  std::vector<Field> fields_;
+  absl::flat_hash_map<std::string, int> indexes_;
+  // The columns in lower case.
+  std::set<std::string> taken_{std::begin(kRecordColumnNames),
+                               std::end(kRecordColumnNames)};
+};
+
+// The statement with which Flink SQL reads a topic through Kafka's protocol.
+std::string FlinkDdl(const std::string& topic, const TopicColumns& columns,
+                     const std::string& bootstrap);
+
+}  // namespace barnabas::cli
+
+#endif  // BARNABAS_TOOLS_CLI_SQL_TOPIC_COLUMNS_H_
