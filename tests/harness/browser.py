@@ -43,7 +43,7 @@ class Browser:
         self.driver = webdriver.Chrome(options=options, service=Service(
             '/usr/bin/chromedriver', env=os.environ | {'TMPDIR': '/tmp'}))
         self.driver.get(console.address)
-        self.find('main')
+        self.find('h1')
 
     def __enter__(self):
         return self
@@ -57,7 +57,7 @@ class Browser:
         self.driver.execute_script(
             'history.pushState(null, "", arguments[0]);'
             'dispatchEvent(new Event("hashchange"))', address)
-        self.find('main')
+        self.find('h1')
 
     def text(self, selector='body'):
         return self.driver.execute_script(

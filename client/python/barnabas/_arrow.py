@@ -146,6 +146,9 @@ class ArrowSource:
             elif kind is str:
                 value = _text(value)
             elif kind is float and _type_of(value) is int:
+                if float(value) != value:
+                    error = (f'{name!r} is rounded; use '
+                             f'reader.arrow({{{name!r}: str}})')
                 value = float(value)
             elif _type_of(value) is not kind:
                 wider = _common_type({kind, _type_of(value)}).__name__

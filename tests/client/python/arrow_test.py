@@ -58,6 +58,11 @@ class ArrowTest(dev_cluster.ClusterTest):
             table = pyarrow.table(reader.arrow({'n': float}))
         self.assertEqual(0.5, table['n'][1000].as_py())
 
+    def test_a_rounded_integer_is_reported(self):
+        produce('round', [{'value': {'n': n}} for n in (0.5, 2**53 + 1)])
+        with self.assertWarnsRegex(UserWarning, 'rounded'):
+            pyarrow.table(self.reader('round'))
+
     def test_a_deserializer_replaces_json(self):
         produce('own', [{'value': 'abc'}])
         reader = self.reader('own', value_deserializer=lambda v: {'n': len(v)})

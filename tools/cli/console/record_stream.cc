@@ -120,6 +120,7 @@ class RecordStream {
     using Kind = RecordFilter::Kind;
     ASSIGN_OR_RETURN(since_ms_, Time("since", INT64_MIN));
     ASSIGN_OR_RETURN(until_ms_, Time("until", INT64_MAX));
+if (since_ms_ > until_ms_) return UsageError("the start is later than the end", "change one of the two times");
     if (call_.Field("search").empty()) return absl::OkStatus();
     const std::string match = call_.Field("match");
     ASSIGN_OR_RETURN(
@@ -151,7 +152,7 @@ class RecordStream {
     return std::set{of_key};
   }
 
-  // A cursor is "TOPIC-ID PARTITION:BEGIN:END ...".
+  // A cursor is "TOPIC-ID PARTITION:BEGIN:END ...". If a live view has not found the start of a partition yet, BEGIN is endless and END is the time at which it began.
   absl::StatusOr<ReadRanges> ParseCursor(const std::string& cursor) const {
     const std::vector<std::string> words = absl::StrSplit(cursor, ' ');
     if (words[0] != topic_id_)
@@ -178,6 +179,7 @@ class RecordStream {
                          extent.ranges.size() + extent.failures.size())));
     const bool continues = !call_.Field("cursor").empty();
     const bool live = mode_ == "live";
+    if (!live && !extent.held_back.empty()) Notice(extent.held_back);
     ASSIGN_OR_RETURN(
         const ReadRanges cursor,
         ParseCursor(continues ? call_.Field("cursor") : topic_id_));
@@ -198,11 +200,18 @@ class RecordStream {
       if (!range.has_value()) continue;
       out_ += StatusLine("problem", status);
       postponed_[partition] = *range;
+if (live && !continues) postponed_[partition].end = clock_.WallMs();
     }
     ReadRanges ranges;
     for (const auto& [partition, stored] : extent.ranges) {
-      if (const std::optional<ReadRange> range = wanted(partition))
-        ranges[partition] = {
+      std::optional<ReadRange> range = wanted(partition);
+if (!range.has_value()) continue;
+if (live && continues && range->begin == ReadRange::kEndless) {
+Notice(PartitionLabel(partition) + " was unreadable at first; its records are shown from the first timestamp after the start of this view");
+ASSIGN_OR_RETURN(const ReadRanges since, RangesSince(call_.admin, {{partition, stored}}, range->end));
+range = since.at(partition);
+}
+ranges[partition] = {
             std::max(stored.begin, std::min(range->begin, stored.end)),
             live ? ReadRange::kEndless : std::min(range->end, stored.end)};
     }
@@ -296,7 +305,7 @@ class RecordStream {
     RETURN_IF_ERROR(SendProgress(ranges, false));
     int allowance = 0;
     absl::Duration refill_at;
-    while (!reader_.done() && clock_.Monotonic() < kLiveTime) {
+    while (!reader_.done() && clock_.Monotonic() < (postponed_.empty() ? kLiveTime : absl::Seconds(1))) {
       ASSIGN_OR_RETURN(const auto polled, Poll());
       if (clock_.Monotonic() >= refill_at) {
         allowance = kLiveRecordsPerSecond;

@@ -57,6 +57,10 @@ absl::StatusOr<TopicExtent> ExtentOf(client::Admin& admin,
                                   one.has_last_stable_offset()
                                       ? one.last_stable_offset()
                                       : one.high_watermark()};
+      if (extent.ranges[partition].end < one.high_watermark())
+        extent.held_back = absl::StrCat(
+            PartitionLabel(partition), " is read only up to offset ",
+            one.last_stable_offset(), ", where an open transaction begins");
     }
   }
   return extent;
@@ -146,6 +150,11 @@ absl::Status RangeReader::TryContinue(const client::PartitionTrouble& trouble,
     options_.on_deleted(absl::StrCat(PartitionLabel(partition), ": records ",
                                      range.begin, " to ", next - 1,
                                      " were deleted before they were read"));
+  } else if (CodeOf(status) == ErrorCode::kOffsetOutOfRange) {
+    return WithPrefix(status,
+                      next > range.begin
+                          ? "retention or a trim has deleted unread records"
+                          : "the log has lost records that were read");
   } else if (CodeOf(status) != ErrorCode::kCorruptRecord) {
     return status;
   } else if (next < range.end) {

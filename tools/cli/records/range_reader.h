@@ -44,6 +44,8 @@ struct TopicExtent {
   ReadRanges ranges;
   // The partitions without a range. Each error names its partition.
   std::vector<client::PartitionTrouble> failures;
+  // If not empty, it says that an open transaction hides the newest records.
+  std::string held_back;
 
   absl::Status CheckComplete() const {
     return failures.empty() ? absl::OkStatus() : failures.front().status;

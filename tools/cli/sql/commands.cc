@@ -47,6 +47,15 @@ absl::Status CheckFollowable(Database& database, const std::string& sql) {
   bool combines = std::ranges::any_of(plan, [](const auto& row) {
     return absl::StrContains(row.back(), " TEMP B-TREE");
   });
+  int scans = 0;
+  for (const auto& row : plan) {
+    if (!absl::StrContains(row.back(), ":batch")) continue;
+    if (++scans > 1 || absl::StrContains(row.back(), "LEFT-JOIN"))
+      return UsageError(
+          "--follow sees one batch at a time, so it would miss the matches in "
+          "other batches",
+          "name one topic once and first, and join others as latest.TOPIC");
+  }
   ASSIGN_OR_RETURN(const auto program, database.Query("EXPLAIN " + sql));
   for (size_t i = 1; i < program.size(); ++i) {
     const std::string& opcode = program[i][1];
@@ -155,7 +164,10 @@ class SqlRun {
                           statement.ColumnNames());
     if (flags_.follow) {
       RETURN_IF_ERROR(CheckFollowable(*database_, text));
-      return Follow(statement, printer);
+      const absl::Status status = Follow(statement, printer);
+      return absl::StartsWith(HintOf(status), "seek")
+                 ? WithHint(status, "run the command again")
+                 : status;
     }
     RETURN_IF_ERROR(PrintRows(statement, printer));
     sql_.EndProgress();

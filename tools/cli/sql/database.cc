@@ -29,8 +29,10 @@ namespace barnabas::cli {
 namespace {
 
 void AgoFunction(sqlite3_context* context, int, sqlite3_value** arguments) {
-  const auto age = ParseDuration(SqlValue::Of(arguments[0]).Plain());
-  if (!age.ok())
+  const std::string text = SqlValue::Of(arguments[0]).Plain();
+  const auto age = ParseDuration(text);
+  // The user may mean months by "1M", and anything by "5".
+  if (!age.ok() || !absl::ascii_islower(text.back()))
     return sqlite3_result_error(
         context, "ago() takes a time such as '90s', '15m', '1h' or '7d'", -1);
   SqlValue::Text(TimeText(absl::ToUnixMillis(absl::Now() - *age)))
@@ -77,15 +79,16 @@ void RegexpFunction(sqlite3_context* context, int, sqlite3_value** arguments) {
 
 const char* HintForSqlError(const std::string& message) {
   constexpr std::pair<const char*, const char*> kHints[] = {
-      {"malformed JSON",
+      {"malformed json",
        "field(_value, 'NAME') is NULL for such values; or test json_valid() "
        "first"},
-      {"near \"DO\"", "SQLite needs WHERE true or GROUP BY before ON CONFLICT"},
-      {"near \"CHANGES\"", "use --follow instead of EMIT CHANGES"},
+      {"near \"do\"", "SQLite needs WHERE true or GROUP BY before ON CONFLICT"},
+      {"near \"changes\"", "use --follow instead of EMIT CHANGES"},
       {"syntax error",
        "use the SQL of SQLite; names that are keywords or have - or . need "
        "double quotes"},
-      {"UNIQUE constraint",
+      {"same key in the topic", "declare the primary key as TEXT"},
+      {"unique constraint",
        "add ON CONFLICT DO UPDATE, without a list of columns"},
       {"integer overflow", "total() adds in floating point"},
       {"may not be modified",
@@ -95,7 +98,7 @@ const char* HintForSqlError(const std::string& message) {
        "SQL only reads topics, and the console runs only SELECT"},
       {"out of memory", "select less; barnabas sql has no limit of its own"}};
   for (const auto& [part, hint] : kHints) {
-    if (absl::StrContains(message, part)) return hint;
+    if (absl::StrContains(absl::AsciiStrToLower(message), part)) return hint;
   }
   return "barnabas sql --help";
 }
@@ -236,8 +239,10 @@ absl::Status Database::StatusFor(int code) {
                                message),
                   path_.empty() ? "check the paths in the statement, and the "
                                   "free space in TMPDIR or /var/tmp"
-                                : "check the file, the programs that write to "
-                                  "it, and the free space"),
+                  : code == SQLITE_CORRUPT
+                      ? "restore a copy, or remove the file to begin again"
+                      : "check the file, the programs that write to "
+                        "it, and the free space"),
         static_cast<int>(ExitCode::kRefused));
   }
   return UsageError(message, HintForSqlError(message));
@@ -260,6 +265,9 @@ absl::StatusOr<std::vector<std::string>> SplitStatements(
   while (RE2::Consume(&rest, gap) && !rest.empty()) {
     std::string& statement = statements.emplace_back();
     for (std::string part; RE2::Consume(&rest, token, &part);) {
+      // Text from a web page has no-break spaces, which SQLite takes as
+      // letters.
+      if (part == "\u00a0") part = " ";
       // The body of a trigger has semicolons too.
       if (part == ";" && sqlite3_complete((statement + part).c_str())) break;
       statement += part;

@@ -95,7 +95,7 @@ absl::StatusOr<Statement> TopicCatalog::Prepare(const std::string& sql) {
   absl::StatusOr<Statement> statement = database_.Prepare(sql);
   while (!statement.ok()) {
     absl::string_view message = statement.status().message();
-    if (absl::StartsWith(message, "no such column") && !topics_.empty())
+    if (absl::StartsWith(message, "no such column"))
       return WithHint(statement.status(), HintForColumns());
     if (!absl::ConsumePrefix(&message, "no such table: ")) return statement;
     RETURN_IF_ERROR(AddMissing(std::string(message)));
@@ -112,6 +112,9 @@ absl::StatusOr<Statement> TopicCatalog::Prepare(const std::string& sql) {
 
 std::string TopicCatalog::HintForColumns() const {
   constexpr size_t kNamesMax = 40;
+  if (topics_.empty())
+    return "the statement reads no topic; one with the name of a table of "
+           "SQLite needs --table NAME=TOPIC";
   std::string hint;
   for (const auto& [topic, tables] : topics_) {
     std::vector<std::string> names = tables.columns().Names();
@@ -199,9 +202,16 @@ absl::StatusOr<std::string> TopicCatalog::TopicNamed(
 absl::StatusOr<TopicTables*> TopicCatalog::Find(const std::string& name) {
   ASSIGN_OR_RETURN(const std::string topic, TopicNamed(name));
   if (topics_.contains(topic)) return &topics_.at(topic);
-  ASSIGN_OR_RETURN(TopicExtent extent, ExtentOf(*access().admin, topic));
+  absl::StatusOr<TopicExtent> found = ExtentOf(*access().admin, topic);
+  // The right to read includes the one that is missing here.
+  if (std::string hint = HintOf(found.status());
+      RE2::Replace(&hint, "(acl create .*--operation) describe", "\\1 read"))
+    return WithHint(found.status(), hint);
+  RETURN_IF_ERROR(found.status());
+  TopicExtent& extent = *found;
   if (options_.mode != Mode::kQuery || extent.ranges.empty())
     RETURN_IF_ERROR(extent.CheckComplete());
+  if (!extent.held_back.empty()) access().warn(extent.held_back);
   TopicColumns columns;
   if (options_.columns.contains(topic)) {
     columns = options_.columns.at(topic);
@@ -209,6 +219,10 @@ absl::StatusOr<TopicTables*> TopicCatalog::Find(const std::string& name) {
     RangeReader::Options sampling = access().reading;
     sampling.prefetch_bytes = kMiB;
     ASSIGN_OR_RETURN(columns, TopicColumns::Sample(sampling, extent.ranges));
+    if (options_.earlier_columns.contains(topic)) {
+      for (const auto& field : options_.earlier_columns.at(topic).fields())
+        columns.Add(field.name);
+    }
     for (const auto& [owner, fields] : options_.choices.fields) {
       if (owner != topic && owner != name) continue;
       for (const auto field : absl::StrSplit(fields, ','))

@@ -42,6 +42,8 @@ class TopicCatalog {
     bool restricted = false;
     // These topics are not sampled.
     std::map<std::string, TopicColumns> columns = {};
+    // These fields are added to the sampled ones.
+    std::map<std::string, TopicColumns> earlier_columns = {};
   };
 
   // `database` must outlive the catalog, and be outside a transaction.

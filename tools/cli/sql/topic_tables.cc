@@ -12,6 +12,7 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
+#include "client/rpc/murmur2.h"
 #include "proto/types/status_macros.h"
 #include "tools/cli/frame/exit_code.h"
 
@@ -22,6 +23,13 @@ namespace {
 constexpr int kBatchScansMax = 16;
 
 }  // namespace
+
+RecordMark RecordMark::Of(const record::RecordView& record) {
+  return {record.offset.value(),
+          record.timestamp_ms ^
+              int64_t{rpc::Murmur2(record.key.value_or(""))} << 32 ^
+              rpc::Murmur2(record.value.value_or(""))};
+}
 
 class TopicTables::Table final : public TableSource {
  public:
@@ -38,7 +46,7 @@ class TopicTables::Table final : public TableSource {
         columns.bits;
     switch (kind_) {
       case Kind::kBatch:
-        return Costs{1000, 500};
+        return Costs{1000, 500, "batch"};
       case Kind::kLatest:
         return Costs{1e9, 10};
       case Kind::kAmbiguous:
@@ -86,7 +94,9 @@ void TopicTables::SetBatch(const std::vector<ReadChunk>& chunks) {
   batch_scans_ = 0;
   copy_ = nullptr;
   for (const ReadChunk& chunk : chunks) {
-    if (chunk.partition.topic == topic_) batch_.push_back(chunk);
+    if (chunk.partition.topic != topic_) continue;
+    batch_.push_back(chunk);
+    marks_[chunk.partition.partition] = RecordMark::Of(chunk.records.back());
   }
 }
 
@@ -218,8 +228,12 @@ std::unique_ptr<RowCursor> TopicTables::RowsFrom(
     while (chunks.empty() && !reader->done()) {
       ASSIGN_OR_RETURN(chunks, reader->PollAll(absl::Milliseconds(200)));
       int64_t records = 0;
-      for (const ReadChunk& chunk : chunks)
+      for (const ReadChunk& chunk : chunks) {
         records += std::ssize(chunk.records);
+        if (reader == latest_reader_)
+          marks_[chunk.partition.partition] =
+              RecordMark::Of(chunk.records.back());
+      }
       RETURN_IF_ERROR(access_.on_read(records));
     }
     return chunks;

@@ -34,6 +34,15 @@ struct SqlAccess {
   };
 };
 
+// The last record that was read from a partition. If a broker loses it and
+// stores another one at its offset, the hash differs.
+struct RecordMark {
+  static RecordMark Of(const record::RecordView& record);
+
+  int64_t offset = -1;
+  int64_t hash = 0;
+};
+
 class TopicTables {
  public:
   enum class Kind {
@@ -62,6 +71,10 @@ class TopicTables {
   absl::Status AddToLatest(const ReadRanges& ranges, Database* database);
   // Warns about the records since the last call that a table cannot show.
   void ReportRecords();
+  // By partition, for those that were read since the last call.
+  std::map<int32_t, RecordMark> TakeMarks() {
+    return std::exchange(marks_, {});
+  }
 
   const std::string& topic() const { return topic_; }
   const TopicExtent& extent() const { return extent_; }
@@ -97,6 +110,7 @@ class TopicTables {
   std::map<Kind, ColumnMask> used_;
   RecordTally undecodable_;
   RecordTally keyless_;
+  std::map<int32_t, RecordMark> marks_;
   bool warned_about_types_ = false;
 
   std::vector<ReadChunk> batch_;

@@ -83,6 +83,7 @@ int PlanScan(sqlite3_vtab* table, sqlite3_index_info* index) {
   ModuleState& state = StateOf(table);
   const auto costs = state.source->OnPlanned({index->colUsed});
   if (!costs.ok()) return state.database->CodeFor(costs.status());
+  index->idxStr = const_cast<char*>(costs->label);
   index->idxNum = static_cast<int>(state.plans.size());
   auto& comparisons = state.plans.emplace_back().comparisons;
   bool looks_up = false;

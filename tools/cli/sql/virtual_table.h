@@ -67,6 +67,8 @@ class TableSource {
   struct Costs {
     double scan = 0;
     double lookup = 0;
+    // Appears in EXPLAIN QUERY PLAN, after a colon.
+    const char* label = "";
   };
 
   virtual ~TableSource() = default;

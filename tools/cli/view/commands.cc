@@ -190,11 +190,12 @@ absl::Status RunView(Session& session, ViewFlags flags) {
   if (flags.name.empty()) flags.name = ToUtf8(path.stem().string());
   const auto lock = env::PosixFileSystem().Lock(flags.database + ".lock");
   if (!lock.ok())
-    return WithHint(
-        lock.status(),
-        CodeOf(lock.status()) == ErrorCode::kDirectoryLocked
-            ? "another runner updates this database; stop it first"
-            : "name a file in a folder that exists and is writable");
+    return CodeOf(lock.status()) == ErrorCode::kDirectoryLocked
+               ? WithHint(lock.status(),
+                          "another runner updates this database; stop it first")
+               : UsageError(
+                     AsStd(lock.status().message()),
+                     "name a file in a folder that exists and is writable");
   return ViewRunner(&session, std::move(flags), std::move(definition)).Run();
 }
 

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <filesystem>
 #include <map>
 #include <memory>
 #include <set>
@@ -79,6 +80,10 @@ absl::StatusOr<ViewDefinition> ViewDefinition::Parse(
           sql);
     }
   }
+  if (definition.changes.empty())
+    return UsageError("the view has no INSERT, UPDATE or DELETE",
+                      "end each statement with a semicolon; barnabas view run "
+                      "--help has an example");
   return definition;
 }
 
@@ -99,6 +104,9 @@ absl::StatusOr<std::unique_ptr<ViewFile>> ViewFile::Open(
           ErrorCode::kVersionMismatch,
           path + " was built from other statements, or with another --table");
     ASSIGN_OR_RETURN(options.columns, file->StoredColumns());
+  } else if (exists) {
+    // The topics may be empty now.
+    ASSIGN_OR_RETURN(options.earlier_columns, file->StoredColumns());
   }
   // With WAL, others read meanwhile. What is published must be on the disk.
   // REPLACE runs the triggers of DELETE only with recursive_triggers.
@@ -119,6 +127,19 @@ absl::StatusOr<bool> ViewFile::CheckFormat(const std::string& path) {
       const auto names,
       FirstCells(database_->Query("SELECT name FROM sqlite_master")));
   if (names.empty()) return false;
+  // SQLite would read the missing end of the last page as zeros.
+  std::error_code error;
+  const auto bytes =
+      static_cast<int64_t>(std::filesystem::file_size(path, error));
+  ASSIGN_OR_RETURN(
+      const auto cut,
+      database_->Query("SELECT 1 FROM pragma_page_size WHERE ? % page_size",
+                       {SqlValue::Integer(bytes)}));
+  if (error || !cut.empty())
+    return UsageError(absl::StrCat(path, ": ",
+                                   error ? error.message()
+                                         : "the end of the file is missing"),
+                      "restore a copy, or remove the file to begin again");
   if (std::ranges::count(names, "_view") == 0)
     return UsageError(path + " is a database that no view has created",
                       "name a new file with --db");
@@ -154,7 +175,8 @@ absl::Status ViewFile::DropAll() {
                      " IF EXISTS main.", SqlName(object[1]))));
   }
   return database_->Execute(
-      "DROP TABLE _view; DROP TABLE _view_objects; DROP TABLE _view_topics; "
+      "DROP TABLE _view_marks; DROP TABLE _view; DROP TABLE _view_objects; "
+      "DROP TABLE _view_topics; "
       "DROP TABLE _view_offsets; DROP TABLE _view_outbox");
 }
 
@@ -165,7 +187,9 @@ absl::Status ViewFile::Create(const ViewDefinition& definition) {
       CREATE TABLE _view_topics(topic PRIMARY KEY, id, fields);
       CREATE TABLE _view_offsets(kind, topic, part, next,
                                  PRIMARY KEY(kind, topic, part));
-      CREATE TABLE _view_outbox(topic, key, value, UNIQUE(topic, key));
+      CREATE TABLE _view_marks(topic, part, last, hash,
+                               PRIMARY KEY(topic, part));
+      CREATE TABLE _view_outbox(topic, key, value, fresh, UNIQUE(topic, key));
       CREATE TEMP TABLE _view_earlier AS SELECT name FROM sqlite_master)"));
   RETURN_IF_ERROR(Set("format", kViewFormat));
   RETURN_IF_ERROR(Set("definition", DefinitionText(definition)));
@@ -204,6 +228,18 @@ absl::Status ViewFile::Create(const ViewDefinition& definition) {
 absl::Status ViewFile::MakeNullKeysEqual(const std::string& table) {
   ASSIGN_OR_RETURN(const auto key, KeyOf(table));
   if (key.empty()) return absl::OkStatus();
+  ASSIGN_OR_RETURN(
+      const auto numbered,
+      database_->Query("SELECT 1 FROM sqlite_master WHERE name = ?1 AND sql "
+                       "NOT LIKE '%AUTOINCREMENT%' AND 'pk' NOT IN (SELECT "
+                       "origin FROM pragma_index_list(?1))",
+                       {SqlValue::Text(table)}));
+  if (!numbered.empty())
+    return UsageError(
+        absl::StrCat("the table \"", table,
+                     "\" has an INTEGER PRIMARY KEY, in which SQLite turns a "
+                     "missing field into some number"),
+        "write INT PRIMARY KEY; or add AUTOINCREMENT if you want such numbers");
   std::vector<std::string> terms;
   std::vector<std::string> nulls;
   for (const std::string& column : key) {
@@ -253,6 +289,7 @@ absl::Status ViewFile::Resume() {
           absl::StrCat("the view was built from another topic \"", row[0],
                        "\": it was created again, or this is another cluster"));
   }
+  RETURN_IF_ERROR(CheckMarks());
   ASSIGN_OR_RETURN(
       Statement row,
       database_->Prepare("SELECT kind, topic, part, next FROM _view_offsets "
@@ -264,6 +301,40 @@ absl::Status ViewFile::Resume() {
         row[3].integer;
     return absl::OkStatus();
   });
+}
+
+absl::Status ViewFile::CheckMarks() {
+  ReadRanges ranges;
+  std::map<client::ConsumerPartition, int64_t> hashes;
+  ASSIGN_OR_RETURN(
+      Statement row,
+      database_->Prepare("SELECT topic, part, last, hash FROM _view_marks JOIN "
+                         "_view_topics USING(topic)"));
+  RETURN_IF_ERROR(row.ForEachRow([&] {
+    const client::ConsumerPartition at{row[0].Plain(),
+                                       static_cast<int32_t>(row[1].integer)};
+    const ReadRanges& stored = catalog_->topics().at(at.topic).extent().ranges;
+    if (stored.contains(at))
+      ranges[at] = {std::max(row[2].integer, stored.at(at).begin),
+                    std::min(row[2].integer + 1, stored.at(at).end)};
+    hashes[at] = row[3].integer;
+    return absl::OkStatus();
+  }));
+  RangeReader reader({catalog_->access().reading.client, kMiB});
+  RETURN_IF_ERROR(reader.Begin(ranges));
+  while (!reader.done()) {
+    ASSIGN_OR_RETURN(const auto chunks, reader.PollAll(absl::Seconds(1)));
+    for (const ReadChunk& chunk : chunks) {
+      const RecordMark now = RecordMark::Of(chunk.records.front());
+      if (now.hash != hashes[chunk.partition])
+        return MakeError(
+            ErrorCode::kLogTruncated,
+            absl::StrCat(PartitionLabel(chunk.partition),
+                         " has lost records that the view has read: offset ",
+                         now.offset, " has another record now"));
+    }
+  }
+  return absl::OkStatus();
 }
 
 absl::Status ViewFile::Apply() {
@@ -286,6 +357,15 @@ absl::Status ViewFile::Commit(const BatchFeed::Positions& positions) {
       RETURN_IF_ERROR(store.Run(
           {SqlValue::Text(is_new ? "new" : "latest"), SqlValue::Text(at.topic),
            SqlValue::Integer(at.partition), SqlValue::Integer(next)}));
+    }
+  }
+  ASSIGN_OR_RETURN(
+      store, database_->Prepare("REPLACE INTO _view_marks VALUES(?, ?, ?, ?)"));
+  for (auto& [topic, tables] : catalog_->topics()) {
+    for (const auto& [partition, mark] : tables.TakeMarks()) {
+      RETURN_IF_ERROR(store.Run(
+          {SqlValue::Text(topic), SqlValue::Integer(partition),
+           SqlValue::Integer(mark.offset), SqlValue::Integer(mark.hash)}));
     }
   }
   RETURN_IF_ERROR(database_->Execute("COMMIT"));

@@ -7,8 +7,10 @@
 //   _view_objects(type, name)                 what the definition has created
 //   _view_topics(topic, id, fields)           the inputs; fields as a JSON list
 //   _view_offsets(kind, topic, part, next)    kind is 'new' or 'latest'
-//   _view_outbox(topic, key, value)           changes that are not published
-//   yet _latest_TOPIC                             see sql/row_store.h
+//   _view_marks(topic, part, last, hash)      see RecordMark
+//   _view_outbox(topic, key, value, fresh)    unpublished changes; `fresh` if
+//                                             the topic lacks the key
+//   _latest_TOPIC                             see sql/row_store.h
 //
 // A changed definition is VERSION_MISMATCH, and a topic that was created again
 // INCONSISTENT_TOPIC_ID.
@@ -73,6 +75,8 @@ class ViewFile {
   absl::Status DropAll();
   absl::Status Create(const ViewDefinition& definition);
   absl::Status Resume();
+  // LOG_TRUNCATED if records that the view has read were replaced.
+  absl::Status CheckMarks();
   absl::Status PrepareChanges(const ViewDefinition& definition);
   absl::Status MakeNullKeysEqual(const std::string& table);
 

@@ -13,6 +13,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "absl/strings/str_join.h"
+#include "absl/strings/str_replace.h"
 #include "absl/time/time.h"
 #include "barnabas/v1/transactions.grpc.pb.h"
 #include "client/admin/node_ask.h"
@@ -33,6 +34,8 @@ constexpr char kViewHeader[] = "barnabas.view";
 // same rows.
 constexpr size_t kPublishedBytesMax = 512 * kKiB;
 constexpr size_t kPublishedRecordBytes = 48;
+constexpr char kAmbiguousKey[] =
+    "a number and a text would have the same key in the topic";
 
 }  // namespace
 
@@ -63,6 +66,12 @@ absl::StatusOr<ViewPublisher::RecordSql> ViewPublisher::RecordOf(
   if (key.size() == 1)
     record.key =
         absl::StrCat("ifnull(", row, ".", SqlName(key[0]), ", '[null]')");
+  if (key.size() == 1)
+    record.ambiguous = absl::StrFormat(
+        "(SELECT count(*) > 1 FROM main.%1$s _other WHERE %2$s IN "
+        "(CAST(%3$s.%2$s AS TEXT), CAST(%3$s.%2$s AS NUMERIC)) AND CAST(%2$s "
+        "AS TEXT) = CAST(%3$s.%2$s AS TEXT))",
+        SqlName(table), SqlName(key[0]), row);
   record.key = absl::StrCat("CAST(", record.key, " AS BLOB)");
   ASSIGN_OR_RETURN(
       const Statement all,
@@ -82,9 +91,13 @@ absl::Status ViewPublisher::CreateTriggers(const std::string& table,
   // An INSERT OR IGNORE of the user would override a REPLACE in a trigger.
   const auto queue = [&](const std::string& key, const std::string& value) {
     return absl::StrFormat(
-        "DELETE FROM _view_outbox WHERE topic = %1$s AND key = %2$s; INSERT "
-        "INTO _view_outbox VALUES(%1$s, %2$s, %3$s);",
-        SqlText(topic), key, value);
+        "UPDATE _view_outbox SET value = %3$s WHERE topic = %1$s AND key = "
+        "%2$s;"
+        "INSERT INTO _view_outbox SELECT %1$s, %2$s, %3$s, %4$d WHERE "
+        "changes() = 0;"
+        "DELETE FROM _view_outbox WHERE topic = %1$s AND key = %2$s AND fresh "
+        "AND value IS NULL;",
+        SqlText(topic), key, value, value != "NULL");
   };
   const auto trigger = [&](const char* event, const std::string& when,
                            const std::string& body) {
@@ -94,7 +107,9 @@ absl::Status ViewPublisher::CreateTriggers(const std::string& table,
                         when, " BEGIN ", body, " END;");
   };
   const std::string remove = queue(before.key, "NULL");
-  const std::string add = queue(after.key, after.value);
+  const std::string add =
+      absl::StrCat("SELECT RAISE(ABORT, ", SqlText(kAmbiguousKey), ") WHERE ",
+                   after.ambiguous, ";", queue(after.key, after.value));
   return file_.database().Execute(absl::StrCat(
       trigger("INSERT", "1", add), trigger("DELETE", "1", remove),
       trigger("UPDATE", absl::StrCat(before.value, " != ", after.value),
@@ -123,9 +138,10 @@ absl::Status ViewPublisher::QueueAll(const std::string& table,
                                      const std::string& topic) {
   ASSIGN_OR_RETURN(const TopicExtent extent, ExtentOf(*access_.admin, topic));
   RETURN_IF_ERROR(extent.CheckComplete());
-  ASSIGN_OR_RETURN(Statement remove, file_.database().Prepare(
-                                         "INSERT OR IGNORE INTO _view_outbox "
-                                         "VALUES(?, CAST(? AS BLOB), NULL)"));
+  ASSIGN_OR_RETURN(
+      Statement remove,
+      file_.database().Prepare("INSERT OR IGNORE INTO _view_outbox "
+                               "VALUES(?, CAST(? AS BLOB), NULL, 0)"));
   const auto is_mark = [&](const record::HeaderView& header) {
     return header.name == kViewHeader && header.value == name_;
   };
@@ -147,9 +163,15 @@ absl::Status ViewPublisher::QueueAll(const std::string& table,
     }
   }
   ASSIGN_OR_RETURN(const RecordSql record, RecordOf(table, "t"));
+  ASSIGN_OR_RETURN(const auto ambiguous,
+                   file_.database().Query(absl::StrCat(
+                       "SELECT 1 FROM main.", SqlName(table), " t WHERE ",
+                       record.ambiguous, " LIMIT 1")));
+  if (!ambiguous.empty())
+    return UsageError(kAmbiguousKey, "declare the primary key as TEXT");
   return file_.database().Execute(absl::StrCat(
       "REPLACE INTO _view_outbox SELECT ", SqlText(topic), ", ", record.key,
-      ", ", record.value, " FROM main.", SqlName(table), " t"));
+      ", ", record.value, ", 0 FROM main.", SqlName(table), " t"));
 }
 
 absl::Status ViewPublisher::Prepare(Targets targets) {
@@ -227,6 +249,13 @@ absl::StatusOr<bool> ViewPublisher::SendSome() {
   const auto reply = client::Ask<v1::Transactions, v1::WriteResponse>(
       &caller_, client::CallKind::kWrite, request,
       &v1::Transactions::Stub::Write);
+  // The id changes with each rebuild, so the ACL needs its prefix.
+  if (absl::IsPermissionDenied(reply.status()))
+    return WithHint(
+        reply.status(),
+        absl::StrReplaceAll(HintOf(reply.status()),
+                            {{request.transactional_id(),
+                              absl::StrCat("'view.", name_, ".*'")}}));
   if (!reply.ok()) return WithPrefix(reply.status(), "--publish");
   // Only the call before a crash is repeated. Otherwise another copy of the
   // file has used the sequence.

@@ -39,6 +39,8 @@ class ViewPublisher {
   struct RecordSql {
     std::string key;
     std::string value;
+    // Whether another row has the same `key`, as with 1 and '1'.
+    std::string ambiguous = "0";
   };
 
   absl::StatusOr<RecordSql> RecordOf(const std::string& table,

@@ -130,6 +130,10 @@ class ScreensTest(dev_cluster.ClusterTest):
         self.page.go(view='topics')
         self.page.see('under-replicated')
         self.visit('failing', SCREENS if FOLDER else ['overview', 'partitions'])
+        run('barnabas dev kill 1')
+        self.page.go(view='overview')
+        self.page.find('td .badge', 'unknown')
+        run('barnabas dev resume 1')
         self.page.check_log(refusals=True)
 
 

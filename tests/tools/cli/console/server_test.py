@@ -102,7 +102,14 @@ class ServerTest(dev_cluster.ClusterTest):
         request = {'topic': 'single', 'limit': 4}
         lines = self.console.call('records', request)
         self.assertIn('single[', lines[0]['problem']['message'])
-        run('barnabas dev resume 102')
+        live = {'topic': 'single', 'mode': 'live'}
+        cursor = self.console.call('records', live)[-1]['progress']['cursor']
+        missing = lines[0]['problem']['message'][len('single[')]
+        run('barnabas dev resume 102 && '
+            f'echo x | barnabas produce single -p {missing}')
+        with self.console.open('records', live | {'cursor': cursor}) as stream:
+            self.assertIn(b'"offset":"7"',
+                          next(line for line in stream if b'"record"' in line))
 
         def read_page():
             lines.extend(self.console.call('records', request | {
@@ -110,7 +117,7 @@ class ServerTest(dev_cluster.ClusterTest):
             return not lines[-1]['progress']['cursor']
 
         wait_for('the last page', read_page)
-        self.assertCountEqual(list('0123456') * 3, [
+        self.assertCountEqual(list('0123456' * 3 + '7'), [
             line['record']['offset'] for line in lines if 'record' in line])
 
 

@@ -98,6 +98,9 @@ class StoryTest(dev_cluster.ClusterTest):
         self.assertEqual('6', describe()['partitions'][0]['lag'])
         page.find('tbody a[href$="offset=4"]')
         self.assertEqual('6', page.rows()[0][2])
+        run(['barnabas', 'rpc', 'CommitOffsets', '-d', json.dumps({
+            'group': name, 'offsets': [{'topic': 'work', 'offset': 99}]})])
+        page.see('beyond the end')
         command = self.change('Delete group', typed=f"-{MARKUP}'\\u202e")
         run(['barnabas', 'group', 'seek', '--to=0', '-ytwork', '--', name])
         run(command)
@@ -152,6 +155,16 @@ class StoryTest(dev_cluster.ClusterTest):
         produce_malformed('exact')
         page.go(view='topic', topic='exact')
         self.assertIn('cannot be decoded', page.rows()[0][4])
+
+    def test_an_edit_keeps_line_endings_and_an_offset_has_a_command(self):
+        run('barnabas topic create uneven -p 2')
+        produce('uneven', [{'value': 'a\r\nb'}], '-p', '1')
+        self.page.go(view='record', topic='uneven', partition=1, offset=0)
+        self.change('Edit and send', partition='1', value='a\nc')
+        self.page.go(view='topic', topic='uneven', at=1, **{'from': 'offset'})
+        self.page.see('1 shown')
+        self.assertEqual('a\r\nc', json.loads(
+            run(self.page.text('.command code')).stdout)['value'])
 
     def test_a_value_of_30_mib_is_cut_and_downloaded(self):
         value = 'ä123456\n'.encode() * (30 * 2**20 // 9)

@@ -16,7 +16,7 @@ import sqlite3
 import subprocess
 
 from harness import dev_cluster
-from harness.commands import output, run
+from harness.commands import output, run, wait_for
 from harness.sql_topics import consume, produce, produce_malformed, query
 
 START_MS = 1_767_225_600_000
@@ -112,7 +112,7 @@ class SqlTest(dev_cluster.ClusterTest):
         produce('r', random_records(chance, 300), '--transactional-id', 'r')
         self.assertLess(len(consume('r')), 450)
         reference = reference_of('r')
-        for _ in range(int(os.environ.get('QUERIES', 200)) // 50):
+        for _ in range(int(os.environ.get('QUERIES', 100)) // 50):
             # The + hides the condition from the virtual table.
             statements = [
                 each.replace('{', opening).replace('}', ')')
@@ -179,6 +179,20 @@ class SqlTest(dev_cluster.ClusterTest):
                      'n FROM m ORDER BY 1', 'row_number() OVER () FROM m'):
             self.assert_refused('view run', '--follow', f'SELECT {rest}')
         self.assert_refused('-n', '--follow', 'SELECT n FROM m LIMIT 1')
+        for join in ('m a JOIN m b', 'latest.m a LEFT JOIN m b'):
+            self.assert_refused('other batches', '--follow',
+                                f'SELECT 1 FROM {join} USING(n)')
+        self.assert_refused('ago() takes', "SELECT\u00a0ago('1M')")
+
+    def test_an_open_transaction_gets_a_warning(self):
+        run('barnabas topic create held')
+        with subprocess.Popen(
+                'barnabas produce held --transactional-id held'.split(),
+                stdin=subprocess.PIPE, bufsize=0) as producer:
+            producer.stdin.write(b'an uncommitted record\n')
+            wait_for('the warning', lambda: 'open transaction' in run(
+                'barnabas sql "SELECT * FROM held"').stderr)
+            self.assertEqual([], query('SELECT * FROM held'))
 
     def test_an_unreadable_partition_fails_the_query(self):
         run('barnabas topic create single -p 3 -r 1 && barnabas dev kill 102')

@@ -97,20 +97,50 @@ class ViewTest(dev_cluster.ClusterTest):
         self.assert_stops('created again', 's')
         view('s', '--rebuild')
         self.assertEqual([('e', 3)], table('s'))
+        run('barnabas topic trim s -o 3 --yes')
+        view('s', '--rebuild')
+        self.assertEqual([], table('s'))
 
     def test_the_topic_follows_deletions_and_rebuilds(self):
         script = COUNTS + 'DELETE FROM t WHERE n > 1'
-        for keys in ('abc', 'a'):
+        for keys in ('abc', 'axx'):
             send('p', keys)
             view('p', '--publish t=out', script)
         published = 'SELECT _key, n FROM latest.out ORDER BY 1'
         self.assertEqual([('b', 1), ('c', 1)], query(published))
+        self.assertEqual([], consume('out', '--grep-key', 'x'))
         run('barnabas topic trim p -o 2 --yes')
         view('p', '--publish t=out --rebuild')
-        self.assertEqual([('a', 1), ('c', 1)], query(published))
+        self.assertEqual([('a', 1), ('c', 1), ('x', 2)], query(published))
         send('others', 'x')
         self.assert_stops('has not written', 'p', '--publish t=others')
         self.assertEqual(1, len(consume('others')))
+
+    def test_records_that_a_restored_broker_has_replaced_stop_the_view(self):
+        run('barnabas topic create lost -r 1')
+        send('lost', 'a')
+        [found] = ask('topic describe lost -p')['partitions']
+        broker = found['partition']['leader']
+        data = f'{self.data}/broker-{broker}/data'
+        stopped = (f'barnabas dev kill {broker} && %s && '
+                   f'barnabas dev resume {broker}')
+        run(stopped % f'cp -a {data} older')
+        send('lost', 'b')
+        view('lost')
+        run(stopped % f'rm -r {data} && mv older {data}')
+        send('lost', 'cc')
+        self.assert_stops('has lost records', 'lost')
+
+    def test_keys_and_files_that_would_lose_rows_are_refused(self):
+        send('mix', [1, '1'])
+        view('mix')
+        self.assert_stops('INT PRIMARY', 'mix', '--rebuild',
+                          COUNTS.replace('k PRIMARY', 'k INTEGER PRIMARY'))
+        for flags in ('', '--rebuild'):
+            self.assertIn('as TEXT', view('mix', f'--publish t=mixed {flags}',
+                                          check=False).stderr)
+        run('truncate -s -100 mix.db')
+        self.assertIn('end of the file', view('mix', check=False).stderr)
 
     def test_a_second_runner_is_refused(self):
         send('two', 'a')

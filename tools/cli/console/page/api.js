@@ -6,8 +6,8 @@ export const session = {changes: false, cluster: '', principal: '', flags: /** @
 
 const LOST = {
   code: 'UNAVAILABLE',
-  message: 'the console does not answer; a change that was on its way may have taken effect',
-  hint: 'check that barnabas console still runs',
+  message: 'the console does not answer',
+  hint: 'check that barnabas console still runs; if you were applying a change, check its result',
 };
 
 /** @param {string} path @param {object} body @param {AbortSignal} [signal] */

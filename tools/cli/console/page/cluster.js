@@ -53,6 +53,10 @@ export const addLags = (groups, signal) => forEach(groups, async each => {
 export const lagOf = partitions =>
   !partitions || partitions.some(each => each.error) ? undefined : sum(partitions.map(each => each.lag));
 
+/** @param {Message} partition */
+export const isBeyondEnd = ({committedOffset, highWatermark}) =>
+  committedOffset && highWatermark && BigInt(committedOffset) > BigInt(highWatermark);
+
 /**
  * Returns the lines of /api/records that have records. Each partition must be readable.
  * @param {object} request @param {AbortSignal} [signal]

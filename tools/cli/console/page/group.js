@@ -2,7 +2,7 @@
 import {call} from './api.js';
 import {changeButton} from './change.js';
 import {Chart} from './chart.js';
-import {Rates, lagOf, readLines} from './cluster.js';
+import {Rates, isBeyondEnd, lagOf, readLines} from './cluster.js';
 import {el, update} from './dom.js';
 import {cli, count, duration, utc} from './format.js';
 import {deleteGroup, moveOffsets, removeMember} from './group_changes.js';
@@ -33,11 +33,14 @@ function oldestUnread({topic, partition, committedOffset, lag, error}, found) {
 function reasons(partitions, members) {
   const blocked = partitions.find(each => each.blockingProducerId && each.committedOffset === each.lastStableOffset);
   const lost = partitions.find(each => each.committedOffset && BigInt(each.committedOffset) < BigInt(each.logStart ?? 0));
+  const beyond = partitions.find(isBeyondEnd);
   return [
     !members.length && partitions.some(each => each.lag > 0) && 'The group has unread records and no members.',
     members.some(each => !each.connected) && 'A member is not connected. It keeps its partitions until its session ends.',
     blocked && [link({view: 'transactions'}, 'An open transaction'),
       ` of producer ${blocked.blockingProducerId} holds back ${blocked.topic}[${blocked.partition}].`],
+    beyond && `The committed offset of ${beyond.topic}[${beyond.partition}] lies beyond the end, so the partition ` +
+      'may have lost records. Move the offset, or the group may skip new ones.',
     lost && `Records of ${lost.topic}[${lost.partition}] were deleted before the group committed them.`,
   ].filter(Boolean).map(message => banner({message}, 'warn'));
 }

@@ -4,7 +4,7 @@ import {change} from './change.js';
 import {el} from './dom.js';
 import {cli, counted} from './format.js';
 import {Table, numbers} from './table.js';
-import {card, choice, field} from './widgets.js';
+import {banner, card, choice, field} from './widgets.js';
 
 /** @typedef {import('./api.js').Message} Message */
 
@@ -37,11 +37,16 @@ export function moveOffsets(group, topics) {
     /** @type {{changes: Message[]}} */
     const {changes} = await call('Groups/ResetOffsets',
       {group, dryRun: true, resets: chosen.map(topic => ({partitions: {topic, partitions}, ...targetOf(to)}))});
+    const {members} = await call('Groups/DescribeGroup', {group});
     // These are the offsets of the preview, although the end may have moved.
     const resets = changes.map(each =>
       ({partitions: {topic: each.topic, partitions: [each.partition]}, position: {offset: each.newOffset}}));
     return {
-      preview: card('', new Table([
+      preview: card('', members.length > 0 &&
+        banner({message: `The group has ${counted(members.length, 'member')}. Stop its consumers first.`}, 'warn'),
+      /^\d/.test(to) && changes.some(each => each.newOffset !== to) &&
+        banner({message: `${to} is taken as an offset, and is limited to the log.`}, 'warn'),
+      new Table([
         {name: 'Topic', show: each => each.topic}, numbers('Partition', each => each.partition, String),
         numbers('From', each => each.oldOffset), numbers('To', each => each.newOffset),
         numbers('New lag', each => BigInt(each.highWatermark) - BigInt(each.newOffset)),

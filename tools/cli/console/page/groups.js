@@ -1,5 +1,5 @@
 // The screen Groups, and the tab with the groups of a topic.
-import {addLags, lagOf, listGroups} from './cluster.js';
+import {addLags, isBeyondEnd, lagOf, listGroups} from './cluster.js';
 import {el, update} from './dom.js';
 import {cli, words} from './format.js';
 import {Table, numbers} from './table.js';
@@ -23,7 +23,7 @@ export function groupList(route, signal) {
   const table = new Table([
     {name: 'Group', order: each => each.group, show: each => link({view: 'group', group: each.group}, each.group)},
     numbers('Lag', each => each.lag),
-    {name: '', style: 'minor', show: each => each.error ? badge(each.error.code, 'bad') : bar(Number(each.lag) / highest)},
+    {name: '', show: each => each.fault ? badge(each.fault, 'bad') : bar(Number(each.lag) / highest)},
     {name: 'State', order: each => each.state, show: each => stateBadge(each.state)},
     numbers('Members', each => each.members),
     {name: 'Protocol', show: each => protocolText(each.protocols)},
@@ -34,7 +34,10 @@ export function groupList(route, signal) {
     const rows = all.filter(each => each.group.toLowerCase().includes(filter.value.toLowerCase())).map(each => {
       /** @type {Message[] | undefined} */
       const partitions = each.partitions?.filter((/** @type {Message} */ one) => !route.topic || one.topic === route.topic);
-      return {...each, lag: lagOf(partitions), topics: [...new Set(partitions?.map(one => one.topic))]};
+      const fault = each.error?.code || (partitions?.some(one => one.error) && 'or more: a partition is unreadable') ||
+        (partitions?.some(isBeyondEnd) && 'an offset is beyond the end');
+      const lag = lagOf(partitions?.filter(one => !one.error));
+      return {...each, fault, lag, topics: [...new Set(partitions?.map(one => one.topic))]};
     }).filter(each => !route.topic || each.topics.length || each.error);
     highest = rows.reduce((most, each) => Math.max(most, Number(each.lag ?? 0)), 0);
     table.set(rows);

@@ -15,7 +15,7 @@ const CHARTED_MAX = 20;
 /** @param {Message} broker */
 const runs = broker => broker.state === 'BROKER_STATE_RUNNING';
 
-/** @param {Message} broker @param {number} scale The replicas for each square. */
+/** @param {Message} broker @param {number} scale The replicas for each square; 0 if they are hidden. */
 function brokerCard(broker, scale) {
   const [used, free] = [Number(broker.diskUsedBytes), Number(broker.diskFreeBytes)];
   const [endpoint] = broker.endpoints;
@@ -24,15 +24,15 @@ function brokerCard(broker, scale) {
       badge(words(broker.state), runs(broker) ? 'good' : 'bad')),
     el('div.stack', {},
       el('p.dim', {}, [endpoint && `${endpoint.host}:${endpoint.port}`, broker.rack, broker.version].filter(Boolean).join(' · ')),
-      el('div.replicas', {'aria-hidden': true}, Array.from({length: Math.ceil(broker.replicas / scale)},
+      scale > 0 && el('div.replicas', {'aria-hidden': true}, Array.from({length: Math.ceil(broker.replicas / scale)},
         (_, i) => el(i * scale < broker.leaders ? 'i.leads' : 'i'))),
-      el('p', {}, el('span.name', {}, '■ '), counted(broker.leaders, 'leader'), el('span.name', {}, '\u2003□ '),
+      scale > 0 && el('p', {}, el('span.name', {}, '■ '), counted(broker.leaders, 'leader'), el('span.name', {}, '\u2003□ '),
         counted(broker.replicas - broker.leaders, 'follower'), scale > 1 && ` (${scale} in a square)`),
       bar(used / (used + free)),
       el('p.dim', {}, used + free ? `Disk: ${size(used)} used, ${size(free)} free` : 'Disk: unknown')));
 }
 
-/** @param {AbortSignal} signal @param {Element} state */
+/** @param {AbortSignal} signal @param {HTMLElement} state */
 function health(signal, state) {
   const table = new Table([
     {name: 'Level', show: each => badge(words(each.level), each.level.endsWith('CRITICAL') ? 'bad' : 'warn')},
@@ -43,12 +43,14 @@ function health(signal, state) {
   return [findings, poll(signal, async () => {
     const reply = await call('ClusterAdmin/CheckHealth', {}, signal).catch(error =>
       error.code === 'PERMISSION_DENIED' ? undefined : Promise.reject(error));
+    delete state.dataset.failed;
     findings.hidden = !reply || reply.healthy;
     if (!reply) return update(state, badge('Health needs the right to describe the cluster'));
     table.set(reply.findings);
     update(state, reply.healthy ? badge('Healthy', 'good') :
       badge(counted(reply.findings.length + reply.unlisted, 'finding'), 'bad'));
   }, () => {
+    state.dataset.failed = 'yes';
     findings.hidden = true;
     update(state, badge('Health unknown', 'bad'));
   })];
@@ -76,24 +78,30 @@ function charts(signal) {
 /** @type {import('./widgets.js').Screen} */
 export function overview(_, signal) {
   const [state, totals, nodes] = [el('span', {role: 'status'}), slot(), slot()];
+  const body = el('div.stack', {}, health(signal, state), totals, charts(signal), nodes);
   const errors = poll(signal, async () => {
     /** @type {{brokers: Message[], controllers: Message[], topics: number, partitions: number}} */
     const {brokers, controllers, topics, partitions} = await call('Discovery/DescribeCluster', {}, signal);
+    body.hidden = false;
     const fullest = Math.max(0, ...brokers.map(each => each.diskUsedBytes / (+each.diskUsedBytes + +each.diskFreeBytes) || 0));
+    // Without the right to describe the cluster, all these numbers are 0.
+    const known = partitions > 0 || fullest > 0;
     update(totals, stats({
       'Brokers running': `${brokers.filter(runs).length} of ${brokers.length}`,
-      'Topics, with internal ones': count(topics), 'Partitions': count(partitions),
-      'Replicas': count(sum(brokers.map(each => each.replicas))),
-      'Fullest disk': fullest ? `${Math.round(100 * fullest)} %` : '–',
+      ...known && {
+        'Topics, with internal ones': count(topics), 'Partitions': count(partitions),
+        'Replicas': count(sum(brokers.map(each => each.replicas))),
+        'Fullest disk': fullest ? `${Math.round(100 * fullest)} %` : '–',
+      },
     }));
     const scale = Math.ceil(Math.max(1, ...brokers.map(each => each.replicas)) / 100);
-    update(nodes, el('div.columns', {}, brokers.map(each => brokerCard(each, scale))),
+    update(nodes, el('div.columns', {}, brokers.map(each => brokerCard(each, known ? scale : 0))),
       controllers.length > 0 && card('', new Table([
         {name: 'Controller', show: each => each.id},
         {name: 'Address', show: each => `${each.host}:${each.port}`},
-        {name: 'Role', show: each => each.active ? badge('active', 'name') : badge('not active')},
+        {name: 'Role', show: each => state.dataset.failed ? badge('unknown', 'bad') :
+          each.active ? badge('active', 'name') : badge('not active')},
       ], '').set(controllers).node));
-  }, () => [totals, nodes].forEach(each => update(each)));
-  return [heading('Overview', state), errors, health(signal, state), totals, charts(signal), nodes,
-    command(cli('cluster health'))];
+  }, () => body.toggleAttribute('hidden', true));
+  return [heading('Overview', state), errors, body, command(cli('cluster health'))];
 }

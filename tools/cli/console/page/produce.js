@@ -46,14 +46,15 @@ function bytesEditor(label, bytes, rows) {
   const text = field(label, label.toLowerCase(), original, {rows});
   const kind = choice(`${label} is`, label.toLowerCase() + 'Kind', [['text'], ['base64'], ['absent']],
     bytes === null ? 'absent' : typeof bytes === 'string' ? 'text' : 'base64');
-  // The control replaces carriage returns, which an unchanged text must keep.
+  // The control replaces carriage returns, so an edited text gets the original's first line ending.
   const untouched = text.control.value;
   text.oninput = () => {
     if (kind.control.value === 'absent') kind.control.value = 'text';
   };
   /** @returns {Bytes} */
   const read = () => {
-    const now = text.control.value === untouched ? original : text.control.value;
+    const now = text.control.value === untouched ? original :
+      text.control.value.replaceAll('\n', /\r\n?|\n/.exec(original)?.[0] ?? '\n');
     return kind.control.value === 'absent' ? null : kind.control.value === 'text' ? now : {base64: now};
   };
   return {node: el('div.fields', {}, text, kind), read};

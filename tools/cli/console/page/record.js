@@ -72,7 +72,8 @@ export function record({topic = '', partition = '0', offset}, signal) {
     const [line] = await readLines({topic, partitions: partition, begin: offset, end, mode}, signal);
     if (line) return JSON.parse(line);
     throw {
-      message: 'there is no committed record at this offset; retention or compaction may have removed it',
+      message: 'no record can be read at this offset: it was deleted or compacted, lies behind an open transaction, ' +
+        'was aborted, or is the marker of a transaction',
       hint: link({view: 'topic', topic, partitions: partition, from: 'offset', at: offset}, 'show the next records'),
     };
   };

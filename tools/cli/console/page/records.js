@@ -80,7 +80,8 @@ class Listing {
     const firstNew = this.rows.length;
     this.draw();
     do {
-      await this.readOnce(signal).catch(error => signal.aborted || this.problems.set(error.message, error));
+      await this.readOnce(signal).catch(
+        error => signal.aborted || this.problems.set(error.message, {code: 'Error', ...error, message: error.message}));
       if (signal.aborted) return;
       this.draw();
       if (this.live) await rest(this.problems.size ? 1000 : 0);
@@ -94,7 +95,8 @@ class Listing {
    * @param {AbortSignal} signal
    */
   readOnce(signal) {
-    const [before, problems] = [this.counts, new Map()];
+    // Notices have no code, and stay.
+    const [before, problems] = [this.counts, new Map([...this.problems].filter(([, each]) => !each.code))];
     /** @type {Message[]} */
     let arrived = [];
     return stream('records', {...this.request, cursor: this.cursor}, signal, line => {
@@ -128,8 +130,11 @@ class Listing {
   commandText() {
     const {topic, partitions, search, match = '', begin, since, until} = this.request;
     const flag = match === 'regex' ? '--grep-regex' : match.startsWith('key') ? '--grep-key' : '--grep';
+    // The command refuses a partition that ends before the offset.
+    const reached = begin && [...new Set([...this.rows.map(each => each.partition),
+      ...this.cursor.split(' ').slice(1).map(each => parseInt(each))])].sort((a, b) => a - b).join();
     return cli('consume', [topic], {
-      '-p': partitions || this.keyPartition,
+      '-p': reached || partitions || this.keyPartition,
       '-o': this.live ? [] : [begin || (since ? '@' + since : 'start'), until && 'e@' + until],
       '-e': !this.live, [flag]: search, '-f': 'json',
     });
@@ -144,14 +149,16 @@ class Listing {
       !this.complete ? 'No records so far.' : searches ? 'No record matches.' : 'There are no records here.';
     if (withRows) this.table.set(this.rows);
     const problems = [...this.problems.values()];
-    update(this.notes, problems.slice(0, 5).map(each => banner(each)),
+    update(this.notes, problems.slice(0, 5).map(each => banner(each, each.code ? 'bad' : 'warn')),
       problems.length > 5 && banner({message: 'Also: ' + problems.slice(5).map(each => each.message.split(':')[0]).join(', ')}),
       this.keyPartition !== undefined && banner({message: [
         `Only partition ${this.keyPartition} is read, where the default partitioner puts this key. `,
+        'It may be elsewhere if partitions were added. ',
         link({...this.route, match: 'key-anywhere'}, 'Search all partitions')]}, 'name'),
       searches && !running && !this.live && this.cursor && banner({message: unreadText(this.cursor)}, 'warn'));
     update(this.status,
-      el('span.dim', {}, this.live && this.cursor && [running ? badge('live', 'good') : badge('paused'), ' '],
+      el('span.dim', {}, this.live && this.cursor && [
+        !running ? badge('paused') : problems.some(each => each.code) ? badge('retrying', 'bad') : badge('live', 'good'), ' '],
         searches ? `${count(read)} read, ${count(found)} found` : `${count(this.rows.length)} shown`,
         skipped > 0 && `, ${count(skipped)} skipped above 200 records/s`),
       running ? button(this.live ? 'Pause' : 'Stop', () => this.stop()) : !this.complete && button(next, () => this.start()),
