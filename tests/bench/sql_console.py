@@ -31,9 +31,9 @@ JQ = ('barnabas consume small -o start -e | '
       "setpath([$r.customer]; $sum + $r.amount))'")
 # From the change of the address to the frame after the one with the rows.
 APPEARING = """
-const [address, rows, done] = arguments, begin = performance.now();
+const [address, text, done] = arguments, begin = performance.now();
 const look = () => requestAnimationFrame(
-  document.querySelectorAll('tbody tr').length < rows ? look :
+  !document.body.textContent.includes(text) ? look :
   () => done((performance.now() - begin) / 1000));
 location.hash = address;
 look();"""
@@ -93,12 +93,12 @@ def search(console):
         run('barnabas topic delete hay -y')
 
 
-def seconds_until_shown(console, address, rows):
+def seconds_until_shown(console, address, text):
     with Browser(console) as page:
         for _ in ROUNDS:
             page.go(view='access')
             page.see('You are')
-            yield page.driver.execute_async_script(APPEARING, address, rows)
+            yield page.driver.execute_async_script(APPEARING, address, text)
 
 
 def newest(console):
@@ -107,7 +107,7 @@ def newest(console):
         run(f'barnabas bench produce huge --size 1024 --records {2**20}')
     os.sync()
     report('newest 50 records of 10 GiB, s', list(seconds_until_shown(
-        console, 'view=topic&topic=huge', 50)), '0.3')
+        console, 'view=topic&topic=huge', '50 shown')), '0.3')
     run('barnabas topic delete huge -y')
 
 
@@ -116,8 +116,9 @@ def topics(console):
         run(f'barnabas topic create t{i}-{{1..500}} -r 1')
     run('barnabas cluster health -e')
     os.sync()
-    report('list of 10,000 topics, s',
-           list(seconds_until_shown(console, 'view=topics', 200)), '1')
+    for what, text in (('first 200', '1 to 200'), ('all', '10,000 topics')):
+        report(f'{what} of 10,000 topics, s',
+               list(seconds_until_shown(console, 'view=topics', text)), '1')
 
 
 def main():

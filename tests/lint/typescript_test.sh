@@ -1,11 +1,13 @@
 #!/usr/bin/env bash
-# The modules of the console have types in JSDoc comments, and TypeScript accepts
-# them. All files of the page together have at most 150 KiB.
+# The modules of the console have types in JSDoc comments, and TypeScript and
+# ESLint accept them. All files of the page together have at most 150 KiB.
 set -euo pipefail
 source "$(dirname "${BASH_SOURCE[0]}")/lint.sh"
 need /usr/bin/tsc
+need "$NPM/eslint"
 
 cd "$TREE/tools/cli/console/page"
+"$NPM/eslint" --no-eslintrc --config "$TREE/tests/lint/eslint.json" ./*.js
 /usr/bin/tsc --noEmit --allowJs --checkJs --strict --noUnusedLocals \
   --noUnusedParameters --allowUnreachableCode false --skipLibCheck \
   --target es2022 --moduleResolution node --lib es2022,dom,dom.iterable ./*.js

@@ -4,14 +4,19 @@ import {sum} from './format.js';
 
 /** @typedef {import('./api.js').Message} Message */
 
-/** @param {AbortSignal} signal @returns {Promise<Message[]>} */
-export async function listTopics(signal, includeInternal = false) {
+/**
+ * @param {AbortSignal} signal
+ * @param {(first: Message[]) => void} [onFirst] Gets the first topics by name, if more follow.
+ * @returns {Promise<Message[]>}
+ */
+export async function listTopics(signal, includeInternal = false, onFirst) {
   const pages = [];
   let pageToken = '';
   do {
-    const page = await call('TopicAdmin/ListTopics', {includeInternal, pageToken, pageSize: 10000}, signal);
+    const page = await call('TopicAdmin/ListTopics', {includeInternal, pageToken}, signal);
     pages.push(page.topics);
     pageToken = page.nextPageToken;
+    if (pageToken && pages.length === 1) onFirst?.(page.topics);
   } while (pageToken);
   return pages.flat();
 }

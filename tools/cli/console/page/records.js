@@ -168,6 +168,13 @@ class Listing {
   }
 }
 
+/**
+ * The last result, so that the way back from a record does not search again.
+ * @type {{visit: number, secret: string | null, listing: Listing} | undefined}
+ */
+let kept;
+addEventListener('changed', () => kept = undefined);
+
 /** @type {import('./widgets.js').Screen} */
 export function records(route, signal) {
   const result = slot();
@@ -176,6 +183,8 @@ export function records(route, signal) {
   const search = () => {
     listing?.stop();
     listing = new Listing({...route});
+    kept = {visit: Math.random(), secret: sessionStorage.getItem('secret'), listing};
+    history.replaceState(kept.visit, '');
     result.replaceChildren(...listing.nodes);
     listing.start();
   };
@@ -210,6 +219,12 @@ export function records(route, signal) {
   addEventListener('changed', () => route.from || route.search || search(), {signal});
   signal.addEventListener('abort', () => listing.stop());
   adapt();
-  search();
+  if (kept && kept.visit === history.state && kept.secret === sessionStorage.getItem('secret')) {
+    ({listing} = kept);
+    result.append(...listing.nodes);
+    if (listing.live) listing.start();
+  } else {
+    search();
+  }
   return [controls, result];
 }

@@ -17,6 +17,7 @@ function state(topic) {
 export function topics(route, signal) {
   /** @type {import('./api.js').Message[]} */
   let all = [];
+  let complete = false;
   const [rates, total] = [new Rates(), el('span.dim')];
   const table = new Table([
     {name: 'Name', order: each => each.name, show: each => link({view: 'topic', topic: each.name}, each.name)},
@@ -32,9 +33,11 @@ export function topics(route, signal) {
   const draw = () => {
     const text = filter.value.trim().toLowerCase();
     const rows = all.filter(each => (internal.checked || !each.internal) && each.name.toLowerCase().includes(text));
-    table.empty = text ? 'No name of a topic contains this text.' : 'There are no topics that you can see.';
+    table.empty = !complete ? 'Loading…' :
+      text ? 'No name of a topic contains this text.' : 'There are no topics that you can see.';
     table.set(rows);
-    update(total, `${counted(rows.length, 'topic')}, ${size(sum(rows.map(each => each.sizeBytes)))}`);
+    update(total, !complete ? 'Loading more…' :
+      `${counted(rows.length, 'topic')}, ${size(sum(rows.map(each => each.sizeBytes)))}`);
   };
   const oninput = () => {
     remember(route, {filter: filter.value, internal: internal.checked ? '1' : ''});
@@ -43,7 +46,12 @@ export function topics(route, signal) {
   const filter = el('input.grow', {'type': 'search', 'aria-label': 'Filter by name', 'placeholder': 'Filter by name', 'value': route.filter, oninput});
   const internal = el('input', {type: 'checkbox', checked: !!route.internal, oninput});
   const errors = poll(signal, async () => {
-    all = await listTopics(signal, true);
+    all = await listTopics(signal, true, first => {
+      if (complete) return;
+      all = first;
+      draw();
+    });
+    complete = true;
     draw();
     // A rate costs a call, so only the rows in the window get one.
     const boxes = [...table.node.querySelectorAll('tbody tr')].map(row => row.getBoundingClientRect());
