@@ -100,6 +100,23 @@ class _ReaderCore(Iterating[Poller]):
             poller.cluster, options.topic, options.partitions,
             options.reconnect_timeout))
 
+    async def _to_arrow(self,
+                        types: Mapping[str, type] | None = None) -> ArrowSource:
+        """Returns the unread records for DuckDB, Polars, pandas and pyarrow.
+
+        They end at `end`, or at the present end of the topic. The reader does
+        not advance. `types` adds fields, or replaces their sampled types.
+        """
+        poller = self._source()
+        await poller.open()
+
+        def read(ranges: Ranges) -> Iterator[Record]:
+            with contextlib.closing(self._new_reader(ranges)) as reader:
+                reader._source().restrict(poller, ranges)
+                yield from reader
+        return await poller.monitor.call(lambda: ArrowSource(
+            read, poller.unread(), types or {}, *self._deserializers))
+
     async def _close(self) -> None:
         self.stop()
         poller = self._slot.get()
@@ -120,24 +137,9 @@ class Reader(_ReaderCore, BlockingLoops[Poller]):
 
     seek = blocking(_ReaderCore._seek)
     get_offset_ranges = blocking(_ReaderCore._get_offset_ranges)
+    arrow = blocking(_ReaderCore._to_arrow)
     close = blocking(_ReaderCore._close)
     _arrow: ArrowSource | None = None
-
-    def arrow(self, types: Mapping[str, type] | None = None) -> ArrowSource:
-        """Returns the unread records for DuckDB, Polars, pandas and pyarrow.
-
-        They end at `end`, or at the present end of the topic. The reader does
-        not advance. `types` adds fields, or replaces their sampled types.
-        """
-        poller = self._source()
-        run(poller.open())
-
-        def read(ranges: Ranges) -> Iterator[Record]:
-            with contextlib.closing(self._new_reader(ranges)) as reader:
-                reader._source().restrict(poller, ranges)
-                yield from reader
-        return ArrowSource(read, poller.unread(), types or {},
-                           *self._deserializers)
 
     def __arrow_c_stream__(self, requested_schema: object = None) -> object:
         """Each call streams the records that the first call has found."""
@@ -157,6 +159,7 @@ class AsyncReader(_ReaderCore, AsyncLoops[Poller]):
 
     seek = _ReaderCore._seek
     get_offset_ranges = _ReaderCore._get_offset_ranges
+    arrow = _ReaderCore._to_arrow
     close = _ReaderCore._close
 
     async def __aenter__(self) -> 'AsyncReader':

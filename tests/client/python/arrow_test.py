@@ -1,5 +1,6 @@
 """A Reader as the source of DuckDB, Polars and pandas."""
 
+import asyncio
 import contextlib
 import io
 import os
@@ -10,7 +11,7 @@ import sys
 sys.path.append(os.environ['CLIENTS'] + '/arrow')
 import duckdb
 import pyarrow
-from barnabas import Reader
+from barnabas import AsyncReader, Reader
 from harness import dev_cluster
 from harness.commands import run
 from harness.sql_topics import produce, query
@@ -62,6 +63,15 @@ class ArrowTest(dev_cluster.ClusterTest):
         produce('round', [{'value': {'n': n}} for n in (0.5, 2**53 + 1)])
         with self.assertWarnsRegex(UserWarning, 'rounded'):
             pyarrow.table(self.reader('round'))
+
+    def test_the_source_of_an_async_reader_outlives_it(self):
+        async def find():
+            async with AsyncReader(f'localhost:{self.base}', 'later') as reader:
+                return await reader.arrow()
+
+        produce('later', [{'value': {'n': 7}}])
+        self.assertEqual(
+            [7], pyarrow.table(asyncio.run(find()))['n'].to_pylist())
 
     def test_a_deserializer_replaces_json(self):
         produce('own', [{'value': 'abc'}])

@@ -36,10 +36,11 @@ struct ApiCall {
 // Returns {"KIND":{"code":...,"message":...,"hint":...}} and a line feed.
 inline std::string StatusLine(const char* kind, const absl::Status& status) {
   std::string hint = HintOf(status);
-if (hint.empty() && absl::IsUnavailable(status)) hint = "check that the nodes run; barnabas cluster health names the cause";
-// This advice is for programs.
-if (hint.starts_with("seek")) hint = "load the page again";
-Tree error = Tree::Object();
+  if (hint.empty() && absl::IsUnavailable(status))
+    hint = "check that the nodes run; barnabas cluster health names the cause";
+  // This advice is for programs.
+  if (hint.starts_with("seek")) hint = "load the page again";
+  Tree error = Tree::Object();
   error.Add("code", Tree::Text(ReasonOf(status)))
       .Add("message", Tree::Text(ToUtf8(AsStd(status.message()))))
       .Add("hint", Tree::Text(ToUtf8(hint)));

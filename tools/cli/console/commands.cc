@@ -111,8 +111,9 @@ absl::StatusOr<std::shared_ptr<tls::CertificateSource>> OpenConsoleTls(
   options.system_cas = !env::PosixFileSystem().Exists(folder + "/ca.crt");
   if (!options.system_cas) options.ca_paths = {folder};
   auto source = tls::CertificateSource::Open(options, now);
-if (source.ok()) return source;
-return UsageError(absl::StrCat("--tls-folder: ", source.status().message()), HintOf(source.status()));
+  if (source.ok()) return source;
+  return UsageError(absl::StrCat("--tls-folder: ", source.status().message()),
+                    HintOf(source.status()));
 }
 
 absl::StatusOr<std::unique_ptr<WebServer>> StartWeb(WebServer::Options web,
@@ -169,7 +170,11 @@ absl::Status RunConsole(Session& session, const ConsoleFlags& flags) {
       web.tls == nullptr ? "http://" : "https://", host, ":", server->port(),
       flags.shared ? "/" : "/#key=", options.guard.key, "\n"));
   RETURN_IF_ERROR(session.out().Flush());
-  session.PrintLine(absl::StrCat("open ", flags.shared && !flags.public_urls.empty() ? flags.public_urls.front() : "this address", " in a browser; Ctrl-C stops the console"));
+  session.PrintLine(absl::StrCat("open ",
+                                 flags.shared && !flags.public_urls.empty()
+                                     ? flags.public_urls.front()
+                                     : "this address",
+                                 " in a browser; Ctrl-C stops the console"));
   // It keeps running, because people open it when the cluster is down.
   ASSIGN_OR_RETURN(const auto admin, Connect(session, options.client));
   const absl::Status reached =

@@ -120,7 +120,9 @@ class RecordStream {
     using Kind = RecordFilter::Kind;
     ASSIGN_OR_RETURN(since_ms_, Time("since", INT64_MIN));
     ASSIGN_OR_RETURN(until_ms_, Time("until", INT64_MAX));
-if (since_ms_ > until_ms_) return UsageError("the start is later than the end", "change one of the two times");
+    if (since_ms_ > until_ms_)
+      return UsageError("the start is later than the end",
+                        "change one of the two times");
     if (call_.Field("search").empty()) return absl::OkStatus();
     const std::string match = call_.Field("match");
     ASSIGN_OR_RETURN(
@@ -152,7 +154,9 @@ if (since_ms_ > until_ms_) return UsageError("the start is later than the end", 
     return std::set{of_key};
   }
 
-  // A cursor is "TOPIC-ID PARTITION:BEGIN:END ...". If a live view has not found the start of a partition yet, BEGIN is endless and END is the time at which it began.
+  // A cursor is "TOPIC-ID PARTITION:BEGIN:END ...". If a live view has not
+  // found the start of a partition yet, BEGIN is endless and END is the time at
+  // which it began.
   absl::StatusOr<ReadRanges> ParseCursor(const std::string& cursor) const {
     const std::vector<std::string> words = absl::StrSplit(cursor, ' ');
     if (words[0] != topic_id_)
@@ -200,20 +204,24 @@ if (since_ms_ > until_ms_) return UsageError("the start is later than the end", 
       if (!range.has_value()) continue;
       out_ += StatusLine("problem", status);
       postponed_[partition] = *range;
-if (live && !continues) postponed_[partition].end = clock_.WallMs();
+      if (live && !continues) postponed_[partition].end = clock_.WallMs();
     }
     ReadRanges ranges;
     for (const auto& [partition, stored] : extent.ranges) {
       std::optional<ReadRange> range = wanted(partition);
-if (!range.has_value()) continue;
-if (live && continues && range->begin == ReadRange::kEndless) {
-Notice(PartitionLabel(partition) + " was unreadable at first; its records are shown from the first timestamp after the start of this view");
-ASSIGN_OR_RETURN(const ReadRanges since, RangesSince(call_.admin, {{partition, stored}}, range->end));
-range = since.at(partition);
-}
-ranges[partition] = {
-            std::max(stored.begin, std::min(range->begin, stored.end)),
-            live ? ReadRange::kEndless : std::min(range->end, stored.end)};
+      if (!range.has_value()) continue;
+      if (live && continues && range->begin == ReadRange::kEndless) {
+        Notice(PartitionLabel(partition) +
+               " was unreadable at first; its records are shown from the first "
+               "timestamp after the start of this view");
+        ASSIGN_OR_RETURN(
+            const ReadRanges since,
+            RangesSince(call_.admin, {{partition, stored}}, range->end));
+        range = since.at(partition);
+      }
+      ranges[partition] = {
+          std::max(stored.begin, std::min(range->begin, stored.end)),
+          live ? ReadRange::kEndless : std::min(range->end, stored.end)};
     }
     return RangesSince(call_.admin, ranges, live ? 0 : since_ms_);
   }
@@ -305,7 +313,9 @@ ranges[partition] = {
     RETURN_IF_ERROR(SendProgress(ranges, false));
     int allowance = 0;
     absl::Duration refill_at;
-    while (!reader_.done() && clock_.Monotonic() < (postponed_.empty() ? kLiveTime : absl::Seconds(1))) {
+    while (!reader_.done() &&
+           clock_.Monotonic() <
+               (postponed_.empty() ? kLiveTime : absl::Seconds(1))) {
       ASSIGN_OR_RETURN(const auto polled, Poll());
       if (clock_.Monotonic() >= refill_at) {
         allowance = kLiveRecordsPerSecond;
