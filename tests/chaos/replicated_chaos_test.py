@@ -32,7 +32,9 @@ ACKNOWLEDGED_MIN = 20000
 BEFORE = 3000
 # How long records are produced. Most faults are repaired within 10 s.
 LOAD_S = 14
-LONGER_LOAD_S = {('restart', 'all'): 24}
+# On a busy machine, it takes long to fill the last block of the metadata log.
+LONGER_LOAD_S = {('restart', 'all'): 24, ('full_disk', 'all'): 35,
+                 ('full_disk', 'controller'): 35}
 PATIENCE_S = 120
 # Faults of the state end the load themselves. This is its limit.
 STATE_LOAD_S = 150

@@ -164,6 +164,10 @@ class RecoveryTest(unittest.TestCase):
         start(self.controllers)
         run('barnabas cluster health --exit-when-healthy --timeout 60s')
         self.create('late')
+        # Brokers write this file in the background, and a kill may follow.
+        wait_for('the saved metadata', lambda: all(
+            b'late' in (node.data / 'cluster-metadata').read_bytes()
+            for node in self.brokers))
 
     def check_outdated(self, brokers):
         for node in brokers:
