@@ -77,7 +77,7 @@ def pack(name: str, tag: str, architecture: str, created: int, config: dict,
     time = datetime.datetime.fromtimestamp(created, datetime.UTC).isoformat()
     archives = [_tar(layer) for layer in layers]
     layer_blobs = [
-        add_blob('layer.v1.tar+gzip', gzip.compress(archive, 6, mtime=0))
+        add_blob('layer.v1.tar+gzip', gzip.compress(archive, 7, mtime=0))
         for archive in archives]
     config_blob = add_blob('config.v1+json', _json({
         **platform, 'created': time, 'config': config,
