@@ -66,6 +66,7 @@ def sql(_):
     os.sync()
     rounds = [(timed(JQ), timed(SQL % 'small'), timed(SQL % 'large'))
               for _ in ROUNDS]
+    run('barnabas topic delete small large -y')
     for jq, small, _ in rounds:
         assert jq[2] == dict(row.values() for row in small[2])
     report('sql, 1 million records, s', [each[1][0] for each in rounds])
