@@ -7,7 +7,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "barnabas/v1/cluster_admin.pb.h"
-#include "broker/access/topic_lookup.h"
+#include "broker/requests/topic_lookup.h"
 #include "client/serving/access/security_calls.h"
 #include "metadata/image/features.h"
 #include "proto/types/status_macros.h"

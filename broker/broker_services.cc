@@ -1,6 +1,6 @@
 #include "broker/broker_services.h"
 
-#include "broker/access/log_dirs.h"
+#include "broker/requests/log_dirs.h"
 #include "broker/service/groups_service.h"
 #include "broker/service/transactions_service.h"
 

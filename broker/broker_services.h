@@ -9,9 +9,9 @@
 #include <string>
 #include <vector>
 
-#include "broker/access/metadata_notifier.h"
 #include "broker/cluster/admin_forwarder.h"
 #include "broker/cluster/producer_id_block.h"
+#include "broker/requests/metadata_notifier.h"
 #include "broker/service/consumer_service.h"
 #include "broker/service/discovery_service.h"
 #include "broker/service/forwarded_services.h"

@@ -10,9 +10,6 @@
 #include <vector>
 
 #include "absl/time/time.h"
-#include "broker/access/buffer_pool.h"
-#include "broker/access/produce_intake.h"
-#include "broker/access/replica_fallback.h"
 #include "broker/broker_threads.h"
 #include "broker/disk_watch.h"
 #include "broker/partition/background_check.h"
@@ -22,6 +19,9 @@
 #include "broker/partition/heartbeat_exchange.h"
 #include "broker/partition/partition_table.h"
 #include "broker/partition/replication_metrics.h"
+#include "broker/requests/buffer_pool.h"
+#include "broker/requests/produce_intake.h"
+#include "broker/requests/replica_fallback.h"
 #include "broker/routing/leader_connections.h"
 #include "broker/service/open_streams.h"
 #include "broker/service/service_context.h"

@@ -11,10 +11,10 @@
 #include <memory>
 #include <string>
 
-#include "broker/access/metadata_notifier.h"
 #include "broker/cluster/controller_choice.h"
 #include "broker/coordinator/coordinator.h"
 #include "broker/partition/clock_watch.h"
+#include "broker/requests/metadata_notifier.h"
 #include "broker/routing/group_router.h"
 #include "broker/routing/lag_reporter.h"
 #include "broker/routing/peer_calls.h"

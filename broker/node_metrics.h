@@ -6,9 +6,9 @@
 #ifndef BARNABAS_BROKER_NODE_METRICS_H_
 #define BARNABAS_BROKER_NODE_METRICS_H_
 
-#include "broker/access/buffer_pool.h"
 #include "broker/partition/disk_guard.h"
 #include "broker/partition/partition_table.h"
+#include "broker/requests/buffer_pool.h"
 #include "client/serving/health.h"
 #include "client/serving/listener.h"
 #include "proto/types/ids.h"

@@ -3,8 +3,8 @@
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
-#include "broker/access/topic_lookup.h"
 #include "broker/group/join_rules.h"
+#include "broker/requests/topic_lookup.h"
 #include "metadata/config/effective.h"
 #include "metadata/image/features.h"
 #include "proto/types/error.h"

@@ -16,8 +16,8 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
-#include "broker/access/broker_context.h"
 #include "broker/coordinator/coordinator.h"
+#include "broker/requests/broker_context.h"
 #include "metadata/access/caller.h"
 #include "storage/env/event_loop.h"
 

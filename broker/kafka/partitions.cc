@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "broker/access/topic_lookup.h"
+#include "broker/requests/topic_lookup.h"
 #include "proto/types/error.h"
 #include "proto/types/limits.h"
 #include "proto/types/status_macros.h"

@@ -1,5 +1,5 @@
 // Finds topics, partitions and brokers as Kafka's requests and responses name
-// them. Thread-safe. Errors: those of broker/access/topic_lookup.h.
+// them. Thread-safe. Errors: those of broker/requests/topic_lookup.h.
 #ifndef BARNABAS_BROKER_KAFKA_PARTITIONS_H_
 #define BARNABAS_BROKER_KAFKA_PARTITIONS_H_
 
@@ -11,8 +11,8 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "broker/access/topic_lookup.h"
 #include "broker/kafka/call.h"
+#include "broker/requests/topic_lookup.h"
 #include "metadata/image/cluster_image.h"
 #include "proto/kafka/record_messages.h"
 

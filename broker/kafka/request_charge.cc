@@ -6,7 +6,7 @@
 #include <utility>
 
 #include "absl/time/time.h"
-#include "broker/access/quota_buckets.h"
+#include "broker/requests/quota_buckets.h"
 
 namespace barnabas::broker {
 namespace {

@@ -10,8 +10,8 @@
 #include <memory>
 
 #include "absl/time/time.h"
-#include "broker/access/broker_context.h"
 #include "broker/kafka/call.h"
+#include "broker/requests/broker_context.h"
 #include "metadata/access/caller.h"
 
 namespace barnabas::broker {

@@ -15,8 +15,8 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "broker/access/buffer_pool.h"
 #include "broker/kafka/buffer_budget.h"
+#include "broker/requests/buffer_pool.h"
 #include "proto/types/units.h"
 #include "storage/env/net/socket.h"
 

@@ -16,7 +16,7 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "broker/access/batch_reads.h"
+#include "broker/requests/batch_reads.h"
 #include "storage/env/net/socket.h"
 
 namespace barnabas::broker {

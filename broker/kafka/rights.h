@@ -6,9 +6,9 @@
 #include <string>
 
 #include "absl/status/status.h"
-#include "broker/access/topic_lookup.h"
 #include "broker/kafka/call.h"
 #include "broker/kafka/errors.h"
+#include "broker/requests/topic_lookup.h"
 #include "metadata/access/authorizer.h"
 
 namespace barnabas::broker {

@@ -8,7 +8,7 @@
 
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
-#include "broker/access/partition_reader.h"
+#include "broker/requests/partition_reader.h"
 #include "proto/types/error_proto.h"
 #include "proto/types/limits.h"
 #include "proto/types/status_macros.h"

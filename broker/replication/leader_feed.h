@@ -41,11 +41,11 @@
 #include "absl/synchronization/mutex.h"
 #include "absl/time/time.h"
 #include "barnabas/internal/v1/replication.pb.h"
-#include "broker/access/buffer_pool.h"
 #include "broker/partition/partition.h"
 #include "broker/partition/partition_table.h"
 #include "broker/partition/replica_network.h"
 #include "broker/replication/catch_up_limit.h"
+#include "broker/requests/buffer_pool.h"
 #include "proto/types/units.h"
 #include "storage/env/event_loop.h"
 

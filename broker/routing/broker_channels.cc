@@ -1,6 +1,6 @@
 #include "broker/routing/broker_channels.h"
 
-#include "broker/access/broker_context.h"
+#include "broker/requests/broker_context.h"
 #include "metadata/image/features.h"
 #include "proto/types/host_port.h"
 

@@ -7,7 +7,7 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "broker/access/topic_lookup.h"
+#include "broker/requests/topic_lookup.h"
 #include "metadata/view/topic_access.h"
 #include "proto/types/error.h"
 #include "proto/types/status_macros.h"

@@ -16,7 +16,7 @@
 #include "absl/synchronization/mutex.h"
 #include "absl/time/time.h"
 #include "barnabas/v1/groups.pb.h"
-#include "broker/access/broker_context.h"
+#include "broker/requests/broker_context.h"
 #include "storage/env/metrics.h"
 
 namespace barnabas::broker {

@@ -7,9 +7,9 @@
 #include <utility>
 
 #include "barnabas/v1/consumer.grpc.pb.h"
-#include "broker/access/offsets_for_times.h"
-#include "broker/access/partition_offsets.h"
-#include "broker/access/topic_lookup.h"
+#include "broker/requests/offsets_for_times.h"
+#include "broker/requests/partition_offsets.h"
+#include "broker/requests/topic_lookup.h"
 #include "broker/routing/group_router.h"
 #include "client/rpc/unary_call.h"
 #include "proto/types/error_proto.h"

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "broker/access/listener_addresses.h"
+#include "broker/requests/listener_addresses.h"
 #include "proto/types/error_proto.h"
 #include "proto/types/units.h"
 

@@ -19,7 +19,7 @@
 
 #include "absl/time/time.h"
 #include "barnabas/v1/consumer.pb.h"
-#include "broker/access/broker_context.h"
+#include "broker/requests/broker_context.h"
 #include "broker/routing/routed_poll.h"
 #include "metadata/access/caller.h"
 

@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
-#include "broker/access/topic_lookup.h"
+#include "broker/requests/topic_lookup.h"
 #include "broker/routing/log_ranges.h"
 #include "proto/types/error_proto.h"
 #include "proto/types/limits.h"

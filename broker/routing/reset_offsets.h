@@ -9,7 +9,7 @@
 
 #include "absl/time/time.h"
 #include "barnabas/v1/groups.pb.h"
-#include "broker/access/broker_context.h"
+#include "broker/requests/broker_context.h"
 #include "broker/routing/group_router.h"
 #include "metadata/access/caller.h"
 

@@ -34,7 +34,7 @@
 #include "absl/synchronization/mutex.h"
 #include "absl/time/time.h"
 #include "barnabas/v1/common.pb.h"
-#include "broker/access/broker_context.h"
+#include "broker/requests/broker_context.h"
 #include "broker/routing/leader_connections.h"
 #include "broker/routing/result_callback.h"
 #include "metadata/access/caller.h"

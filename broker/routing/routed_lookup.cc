@@ -4,8 +4,8 @@
 #include <utility>
 #include <vector>
 
-#include "broker/access/listener_addresses.h"
-#include "broker/access/topic_lookup.h"
+#include "broker/requests/listener_addresses.h"
+#include "broker/requests/topic_lookup.h"
 #include "proto/types/error_proto.h"
 
 namespace barnabas::broker {

@@ -10,7 +10,7 @@
 #include "absl/time/time.h"
 #include "barnabas/v1/consumer.pb.h"
 #include "barnabas/v1/producer.pb.h"
-#include "broker/access/broker_context.h"
+#include "broker/requests/broker_context.h"
 #include "broker/routing/routed_call.h"
 #include "metadata/access/caller.h"
 

@@ -8,9 +8,9 @@
 #include <utility>
 #include <vector>
 
-#include "broker/access/listener_addresses.h"
-#include "broker/access/partition_reader.h"
-#include "broker/access/topic_lookup.h"
+#include "broker/requests/listener_addresses.h"
+#include "broker/requests/partition_reader.h"
+#include "broker/requests/topic_lookup.h"
 #include "proto/types/error_proto.h"
 #include "proto/types/limits.h"
 #include "storage/env/random.h"

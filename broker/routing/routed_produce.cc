@@ -8,11 +8,11 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
-#include "broker/access/listener_addresses.h"
-#include "broker/access/local_produce.h"
-#include "broker/access/topic_lookup.h"
 #include "broker/partition/batch_coalescer.h"
 #include "broker/partition/settings_source.h"
+#include "broker/requests/listener_addresses.h"
+#include "broker/requests/local_produce.h"
+#include "broker/requests/topic_lookup.h"
 #include "broker/routing/routed_call.h"
 #include "proto/types/error_proto.h"
 #include "proto/types/limits.h"

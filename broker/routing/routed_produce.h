@@ -12,7 +12,7 @@
 
 #include "absl/time/time.h"
 #include "barnabas/v1/producer.pb.h"
-#include "broker/access/broker_context.h"
+#include "broker/requests/broker_context.h"
 #include "metadata/access/caller.h"
 
 namespace barnabas::broker {

@@ -10,11 +10,11 @@
 
 #include "absl/status/status.h"
 #include "absl/strings/str_cat.h"
-#include "broker/access/produce_intake.h"
-#include "broker/access/topic_lookup.h"
 #include "broker/group/join_rules.h"
 #include "broker/partition/settings_source.h"
 #include "broker/partition/transaction_calls.h"
+#include "broker/requests/produce_intake.h"
+#include "broker/requests/topic_lookup.h"
 #include "broker/routing/group_rights.h"
 #include "broker/routing/routed_produce.h"
 #include "proto/types/error.h"

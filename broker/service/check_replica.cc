@@ -4,9 +4,9 @@
 #include <memory>
 #include <vector>
 
-#include "broker/access/listener_addresses.h"
-#include "broker/access/topic_lookup.h"
 #include "broker/partition/batch_verification.h"
+#include "broker/requests/listener_addresses.h"
+#include "broker/requests/topic_lookup.h"
 #include "broker/service/grpc_call.h"
 #include "client/rpc/status_bridge.h"
 #include "proto/types/error.h"

@@ -4,10 +4,10 @@
 #include <memory>
 #include <utility>
 
-#include "broker/access/listener_addresses.h"
-#include "broker/access/topic_lookup.h"
 #include "broker/authentication/authenticator.h"
 #include "broker/relay/relayed_consumer.h"
+#include "broker/requests/listener_addresses.h"
+#include "broker/requests/topic_lookup.h"
 #include "broker/service/grpc_call.h"
 #include "broker/service/raw_stream.h"
 #include "client/rpc/frame_codec.h"

@@ -3,8 +3,8 @@
 #include <utility>
 
 #include "absl/status/statusor.h"
-#include "broker/access/listener_addresses.h"
-#include "broker/access/topic_lookup.h"
+#include "broker/requests/listener_addresses.h"
+#include "broker/requests/topic_lookup.h"
 #include "broker/service/grpc_call.h"
 #include "broker/service/watch_metadata.h"
 #include "client/rpc/status_bridge.h"

@@ -12,7 +12,7 @@
 #include <string>
 
 #include "barnabas/v1/discovery.grpc.pb.h"
-#include "broker/access/metadata_notifier.h"
+#include "broker/requests/metadata_notifier.h"
 #include "broker/service/service_context.h"
 #include "metadata/view/cluster_view.h"
 

@@ -4,7 +4,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
-#include "broker/access/topic_lookup.h"
+#include "broker/requests/topic_lookup.h"
 #include "client/rpc/frame_codec.h"
 #include "proto/types/error.h"
 #include "proto/types/status_macros.h"

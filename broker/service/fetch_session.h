@@ -24,8 +24,8 @@
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
 #include "barnabas/v1/consumer.pb.h"
-#include "broker/access/partition_reader.h"
-#include "broker/access/read_wait.h"
+#include "broker/requests/partition_reader.h"
+#include "broker/requests/read_wait.h"
 #include "broker/service/service_context.h"
 #include "metadata/access/caller.h"
 

@@ -4,8 +4,8 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "broker/access/listener_addresses.h"
-#include "broker/access/topic_lookup.h"
+#include "broker/requests/listener_addresses.h"
+#include "broker/requests/topic_lookup.h"
 #include "broker/service/grpc_call.h"
 #include "client/rpc/frame_codec.h"
 #include "proto/types/error.h"

@@ -9,8 +9,8 @@
 #include <grpcpp/server_context.h>
 #include <grpcpp/support/server_callback.h>
 
-#include "broker/access/broker_context.h"
 #include "broker/cluster/admin_forwarder.h"
+#include "broker/requests/broker_context.h"
 #include "broker/service/grpc_call.h"
 #include "client/rpc/status_bridge.h"
 #include "proto/types/error.h"

@@ -7,8 +7,8 @@
 
 #include "absl/strings/numbers.h"
 #include "barnabas/v1/groups.grpc.pb.h"
-#include "broker/access/listener_addresses.h"
 #include "broker/group/join_rules.h"
+#include "broker/requests/listener_addresses.h"
 #include "broker/routing/group_removals.h"
 #include "broker/routing/group_rights.h"
 #include "broker/routing/group_router.h"

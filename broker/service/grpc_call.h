@@ -9,8 +9,8 @@
 #include <utility>
 
 #include "absl/time/time.h"
-#include "broker/access/broker_context.h"
-#include "broker/access/listener_addresses.h"
+#include "broker/requests/broker_context.h"
+#include "broker/requests/listener_addresses.h"
 #include "broker/routing/result_callback.h"
 #include "client/rpc/status_bridge.h"
 #include "client/serving/access/guarded_services.h"

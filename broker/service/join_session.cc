@@ -5,7 +5,7 @@
 #include <string>
 #include <utility>
 
-#include "broker/access/listener_addresses.h"
+#include "broker/requests/listener_addresses.h"
 #include "broker/routing/group_router.h"
 #include "broker/service/grpc_call.h"
 #include "broker/service/member_rights.h"

@@ -23,9 +23,9 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "broker/access/listener_addresses.h"
-#include "broker/access/topic_lookup.h"
 #include "broker/partition/partition.h"
+#include "broker/requests/listener_addresses.h"
+#include "broker/requests/topic_lookup.h"
 #include "broker/service/grpc_call.h"
 #include "broker/service/service_context.h"
 #include "client/rpc/status_bridge.h"

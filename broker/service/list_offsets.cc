@@ -3,8 +3,8 @@
 #include <memory>
 #include <utility>
 
-#include "broker/access/offsets_for_times.h"
-#include "broker/access/partition_offsets.h"
+#include "broker/requests/offsets_for_times.h"
+#include "broker/requests/partition_offsets.h"
 #include "broker/routing/routed_lookup.h"
 #include "broker/service/leader_call.h"
 

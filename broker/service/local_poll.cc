@@ -6,10 +6,10 @@
 #include <utility>
 #include <vector>
 
-#include "broker/access/listener_addresses.h"
-#include "broker/access/partition_reader.h"
-#include "broker/access/read_wait.h"
-#include "broker/access/topic_lookup.h"
+#include "broker/requests/listener_addresses.h"
+#include "broker/requests/partition_reader.h"
+#include "broker/requests/read_wait.h"
+#include "broker/requests/topic_lookup.h"
 #include "proto/types/error_proto.h"
 #include "proto/types/status_macros.h"
 

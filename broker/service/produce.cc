@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "broker/access/topic_lookup.h"
+#include "broker/requests/topic_lookup.h"
 #include "broker/routing/routed_produce.h"
 #include "broker/service/grpc_call.h"
 #include "client/rpc/status_bridge.h"

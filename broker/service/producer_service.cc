@@ -3,8 +3,8 @@
 #include <memory>
 #include <utility>
 
-#include "broker/access/producer_lookup.h"
-#include "broker/access/topic_lookup.h"
+#include "broker/requests/producer_lookup.h"
+#include "broker/requests/topic_lookup.h"
 #include "broker/routing/routed_lookup.h"
 #include "broker/service/grpc_call.h"
 #include "broker/service/init_producer.h"

@@ -5,7 +5,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "barnabas/v1/security.grpc.pb.h"
-#include "broker/access/topic_lookup.h"
+#include "broker/requests/topic_lookup.h"
 #include "broker/service/forwarded_calls.h"
 #include "client/serving/access/security_calls.h"
 

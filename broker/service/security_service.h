@@ -9,8 +9,8 @@
 
 #include <memory>
 
-#include "broker/access/broker_context.h"
 #include "broker/cluster/admin_forwarder.h"
+#include "broker/requests/broker_context.h"
 #include "client/serving/access/access_recorder.h"
 
 namespace barnabas::broker {

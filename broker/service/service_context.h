@@ -12,7 +12,7 @@
 #include "absl/status/status.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
-#include "broker/access/broker_context.h"
+#include "broker/requests/broker_context.h"
 #include "broker/service/open_streams.h"
 #include "broker/service/service_metrics.h"
 #include "client/serving/peer_memory_usage.h"

@@ -8,10 +8,10 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
-#include "broker/access/listener_addresses.h"
-#include "broker/access/partition_reader.h"
-#include "broker/access/read_wait.h"
-#include "broker/access/topic_lookup.h"
+#include "broker/requests/listener_addresses.h"
+#include "broker/requests/partition_reader.h"
+#include "broker/requests/read_wait.h"
+#include "broker/requests/topic_lookup.h"
 #include "broker/routing/relayed_tail.h"
 #include "broker/routing/tail_positions.h"
 #include "broker/service/grpc_call.h"

@@ -5,7 +5,7 @@
 #include <string_view>
 #include <utility>
 
-#include "broker/access/topic_lookup.h"
+#include "broker/requests/topic_lookup.h"
 #include "client/rpc/status_bridge.h"
 #include "client/serving/name_pattern.h"
 #include "metadata/view/topic_view.h"

@@ -1,6 +1,6 @@
 #include "broker/service/trim_topic.h"
 
-#include "broker/access/partition_trim.h"
+#include "broker/requests/partition_trim.h"
 #include "broker/service/leader_call.h"
 #include "proto/types/error.h"
 

@@ -11,7 +11,7 @@
 #include "absl/base/thread_annotations.h"
 #include "absl/synchronization/mutex.h"
 #include "absl/time/time.h"
-#include "broker/access/listener_addresses.h"
+#include "broker/requests/listener_addresses.h"
 #include "client/rpc/status_bridge.h"
 #include "metadata/view/watch_view.h"
 #include "proto/types/error.h"

@@ -16,7 +16,7 @@
 #include <string>
 
 #include "barnabas/v1/discovery.pb.h"
-#include "broker/access/metadata_notifier.h"
+#include "broker/requests/metadata_notifier.h"
 #include "broker/service/open_streams.h"
 #include "storage/env/event_loop.h"
 

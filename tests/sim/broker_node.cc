@@ -10,7 +10,6 @@
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
-#include "broker/access/buffer_pool.h"
 #include "broker/cluster/controller_choice.h"
 #include "broker/cluster/startup_image_gate.h"
 #include "broker/coordinator/coordinator.h"
@@ -23,6 +22,7 @@
 #include "broker/replication/catch_up_limit.h"
 #include "broker/replication/isr_reporter.h"
 #include "broker/replication/leader_links.h"
+#include "broker/requests/buffer_pool.h"
 #include "proto/types/error.h"
 #include "storage/env/metrics.h"
 #include "storage/log/checkpoint_file.h"

@@ -14,9 +14,9 @@
 #include <string>
 #include <vector>
 
-#include "broker/access/buffer_pool.h"
 #include "broker/partition/partition_table.h"
 #include "broker/replication/catch_up_limit.h"
+#include "broker/requests/buffer_pool.h"
 #include "client/rpc/byte_stream.h"
 #include "proto/types/ids.h"
 #include "storage/env/event_loop.h"

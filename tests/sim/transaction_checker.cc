@@ -6,7 +6,7 @@
 #include <set>
 
 #include "absl/strings/str_cat.h"
-#include "broker/access/partition_reader.h"
+#include "broker/requests/partition_reader.h"
 
 namespace barnabas::sim {
 namespace {

@@ -14,7 +14,7 @@
 #include <string>
 #include <vector>
 
-#include "broker/access/buffer_pool.h"
+#include "broker/requests/buffer_pool.h"
 #include "proto/types/units.h"
 #include "tests/sim/broker_node.h"
 #include "tests/sim/controller_checker.h"

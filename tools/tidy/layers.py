@@ -46,13 +46,13 @@ LAYERS = [
           ('broker/', 'client/rpc/', 'client/serving/', 'metadata/',
            'storage/') + _TYPES + _MESSAGES, grpc=True),
     # Independent of the protocol. client/rpc/core is the target of murmur2.
-    Layer('broker/access/',
-          ('broker/access/', 'broker/partition/', 'broker/transaction/',
+    Layer('broker/requests/',
+          ('broker/requests/', 'broker/partition/', 'broker/transaction/',
            'client/rpc/core', 'client/rpc/murmur2', 'metadata/', 'storage/') +
           _TYPES + _MESSAGES),
     # Kafka's protocol, without gRPC.
     Layer('broker/kafka/',
-          ('broker/kafka/', 'broker/access/',
+          ('broker/kafka/', 'broker/requests/',
            'broker/authentication/', 'broker/coordinator/',
            'broker/group/', 'broker/partition/', 'broker/transaction/',
            'metadata/', 'storage/') +
@@ -63,7 +63,7 @@ LAYERS = [
           _MESSAGES, grpc=True, refused=('broker/service/',)),
     # A client of the cluster on behalf of others.
     Layer('broker/relay/',
-          ('broker/relay/', 'broker/access/', 'client/group/', 'client/rpc/',
+          ('broker/relay/', 'broker/requests/', 'client/group/', 'client/rpc/',
            'metadata/access/') + _RECORD + _TYPES + _MESSAGES, grpc=True),
     Layer('broker/partition/core/',
           ('broker/partition/core/', 'metadata/') + _TYPES + _MESSAGES),

@@ -10,11 +10,11 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
-#include "broker/access/partition_trim.h"
-#include "broker/access/topic_lookup.h"
 #include "broker/kafka/api/admin_apis.h"
 #include "broker/kafka/api/admin_items.h"
 #include "broker/kafka/partitions.h"
+#include "broker/requests/partition_trim.h"
+#include "broker/requests/topic_lookup.h"
 #include "metadata/config/effective.h"
 #include "proto/types/error.h"
 #include "proto/types/status_macros.h"

@@ -5,9 +5,9 @@
 #include <string_view>
 #include <utility>
 
-#include "broker/access/log_dirs.h"
 #include "broker/kafka/api/admin_apis.h"
 #include "broker/kafka/rights.h"
+#include "broker/requests/log_dirs.h"
 
 namespace barnabas::broker {
 namespace {

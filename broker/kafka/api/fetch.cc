@@ -9,10 +9,10 @@
 #include <vector>
 
 #include "absl/container/flat_hash_map.h"
-#include "broker/access/batch_reads.h"
 #include "broker/kafka/api/record_apis.h"
 #include "broker/kafka/fetch_state.h"
 #include "broker/kafka/partitions.h"
+#include "broker/requests/batch_reads.h"
 #include "proto/types/error.h"
 #include "proto/types/status_macros.h"
 #include "storage/log/log_reader.h"

@@ -5,9 +5,9 @@
 #include <string_view>
 #include <utility>
 
-#include "broker/access/offsets_for_times.h"
 #include "broker/kafka/api/record_apis.h"
 #include "broker/kafka/partitions.h"
+#include "broker/requests/offsets_for_times.h"
 #include "proto/types/limits.h"
 #include "proto/types/status_macros.h"
 

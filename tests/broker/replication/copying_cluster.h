@@ -17,11 +17,11 @@
 #include <utility>
 #include <vector>
 
-#include "broker/access/buffer_pool.h"
 #include "broker/partition/partition_table.h"
 #include "broker/partition/replication_metrics.h"
 #include "broker/replication/leader_feed.h"
 #include "broker/replication/leader_links.h"
+#include "broker/requests/buffer_pool.h"
 #include "metadata/image/features.h"
 #include "storage/env/metrics.h"
 #include "storage/log/log_directory.h"

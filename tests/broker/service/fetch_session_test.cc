@@ -12,7 +12,7 @@
 #include "proto/types/units.h"
 #include "storage/env/metrics.h"
 #include "storage/env/system_clock.h"
-#include "tests/broker/access/stored_partition.h"
+#include "tests/broker/requests/stored_partition.h"
 #include "tests/support/batches.h"
 #include "tests/support/matchers.h"
 

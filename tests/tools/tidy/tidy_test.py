@@ -189,11 +189,11 @@ class LayerTest(unittest.TestCase):
 
     def test_what_any_protocol_needs_knows_no_grpc(self):
         self.assertEqual([], self.include(
-            'broker/access/a.cc', '"broker/partition/partition.h"'))
+            'broker/requests/a.cc', '"broker/partition/partition.h"'))
         for refused in ('<grpcpp/support/slice.h>', '"client/rpc/unary_call.h"',
                         '"broker/service/poll.h"'):
             self.assertEqual(['layer'], self.include(
-                'broker/access/a.cc', refused))
+                'broker/requests/a.cc', refused))
 
     def test_processes_do_not_see_each_other(self):
         self.assertEqual(['layer'], self.include(

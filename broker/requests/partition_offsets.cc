@@ -1,0 +1,36 @@
+#include "broker/requests/partition_offsets.h"
+
+#include "broker/requests/partition_entries.h"
+#include "broker/requests/partition_reader.h"
+#include "proto/types/status_macros.h"
+
+namespace barnabas::broker {
+
+absl::Status DescribeOffsets(const Partition& partition,
+                             v1::PartitionOffsets* offsets) {
+  ASSIGN_OR_RETURN(const Partition::Positions now,
+                   partition.Serve(std::nullopt));
+  RETURN_IF_ERROR(CheckEndKnown(partition, now));
+  offsets->set_log_start(now.log_start.value());
+  offsets->set_high_watermark(now.high_watermark.value());
+  offsets->set_log_end(now.log_end.value());
+  offsets->set_durable_end(now.durable_end.value());
+  offsets->set_leader_epoch(now.epoch.value());
+  offsets->set_size_bytes(now.size_bytes);
+  offsets->set_last_stable_offset(now.stable_end.value());
+  if (now.held_by.has_value())
+    offsets->set_blocking_producer_id(now.held_by->value());
+  return absl::OkStatus();
+}
+
+absl::Status ListOffsets(const BrokerContext& context,
+                         const access::Caller& caller,
+                         const v1::ListOffsetsRequest& request,
+                         v1::ListOffsetsResponse* response) {
+  return FillEntries(context, caller, request, response,
+                     [](const auto& partition, auto* entry) {
+                       return DescribeOffsets(*partition, entry);
+                     });
+}
+
+}  // namespace barnabas::broker
