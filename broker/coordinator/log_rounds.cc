@@ -4,7 +4,6 @@
 
 #include "absl/strings/str_cat.h"
 #include "proto/types/error.h"
-#include "proto/types/seeded_bug.h"
 #include "storage/record/batch_builder.h"
 
 namespace barnabas::broker {
@@ -99,7 +98,6 @@ void LogRounds::OnPartitionDone(State asked_in,
     applier_->Recheck(TableOf(*partition_));
   } else {
     state_ = State::kApplying;
-    if (SEEDED_BUG(kRepliesBeforeHighWatermark)) return EndRound();
   }
   OnTableChanged();
 }
@@ -144,7 +142,6 @@ void LogRounds::BeginRound() {
   batches_.assign(std::make_move_iterator((*plan)->begin()),
                   std::make_move_iterator((*plan)->end()));
   if (!batches_.empty()) return AppendNextBatch();
-  if (SEEDED_BUG(kReadsWithoutConfirmation)) return EndRound();
   AskPartition([epoch = epoch_, end = awaited_](Partition& partition,
                                                 PartitionDone done) {
     partition.ConfirmLeadership(
@@ -163,7 +160,6 @@ void LogRounds::AppendNextBatch() {
   batches_.pop_front();
   const auto bytes = std::make_shared<const std::string>(builder.Finish());
   ProducedBatch batch;
-  if (SEEDED_BUG(kRepliesBeforeHighWatermark)) batch.acks = v1::ACKS_LEADER;
   batch.leader_epoch = epoch_;
   batch.arrived = loop_->clock().Monotonic();
   batch.header = *record::BatchHeader::Parse(*bytes);

@@ -13,7 +13,6 @@
 #include "proto/types/backoff.h"
 #include "proto/types/error.h"
 #include "proto/types/internal_topics.h"
-#include "proto/types/seeded_bug.h"
 #include "proto/types/status_macros.h"
 #include "proto/types/units.h"
 #include "storage/log/partition_log.h"
@@ -40,7 +39,6 @@ constexpr absl::Duration kHealthyTime = absl::Minutes(1);
 // text if it can. It does not access the disk.
 std::string_view FindMismatch(const AppliedPosition& position, TopicId topic,
                               const log::PartitionLog& log) {
-  if (SEEDED_BUG(kTrustsOldTable)) return {};
   const log::PartitionLog::Facts facts = log.facts();
   if (position.topic != topic) return "it belongs to another cluster";
   if (position.end < facts.log_start) return "it ends before the log starts";
@@ -50,8 +48,7 @@ std::string_view FindMismatch(const AppliedPosition& position, TopicId topic,
     return "it has records that the log does not have";
   }
   if (facts.tombstone_floor >
-          std::max(position.end, position.tombstone_floor) &&
-      !SEEDED_BUG(kTableIgnoresMissedTombstones)) {
+      std::max(position.end, position.tombstone_floor)) {
     return "compaction has removed tombstones that it has not applied";
   }
   return {};
@@ -164,7 +161,7 @@ absl::StatusOr<Slice> OffsetApplier::Step::Read(const log::PartitionLog& log,
   mismatch = FindMismatch(*position, partition->key().topic, log);
   if (!mismatch.empty()) return Slice();
   const log::PartitionLog::Facts facts = log.facts();
-  if (facts.last_epoch == position->epoch || SEEDED_BUG(kTrustsOldTable)) {
+  if (facts.last_epoch == position->epoch) {
     return slice;
   }
   // In a log that was copied after a compaction, an epoch seems to include the
@@ -199,9 +196,6 @@ absl::Status OffsetApplier::Step::Run(offsets::OffsetStore* store,
               .end = rest.begin,
               .epoch = slice->last->leader_epoch,
               .tombstone_floor = floor};
-  if (SEEDED_BUG(kWritesAppliedPositionSeparately)) {
-    RETURN_IF_ERROR(store->Apply(index, {}, *position));
-  }
   return store->Apply(index, slice->changes, *position);
 }
 

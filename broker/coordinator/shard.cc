@@ -10,7 +10,6 @@
 #include "proto/types/error.h"
 #include "proto/types/error_proto.h"
 #include "proto/types/offsets_topic.h"
-#include "proto/types/seeded_bug.h"
 #include "proto/types/split_mix.h"
 #include "proto/types/status_macros.h"
 
@@ -142,7 +141,7 @@ void Shard::EndOverdueCalls() {
     early_calls_.front().done(CheckAvailable());
     early_calls_.pop_front();
   }
-  if (core_.has_value() && !SEEDED_BUG(kNeverInquires) &&
+  if (core_.has_value() &&
       Now().monotonic - inquired_at_ >= deps_.transactions->inquiry_interval())
     Inquire();
 }

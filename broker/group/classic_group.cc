@@ -6,7 +6,6 @@
 #include "absl/strings/str_cat.h"
 #include "proto/kafka/consumer_protocol.h"
 #include "proto/types/limits.h"
-#include "proto/types/seeded_bug.h"
 
 namespace barnabas::group {
 namespace {
@@ -71,8 +70,7 @@ void ClassicGroup::Load(ClassicValue value, const Instant& now) {
   }
   if (members_.empty()) return;
   state_ = State::kStable;
-  if (!interrupted || SEEDED_BUG(kIgnoresInterruptedRebalance)) return;
-  if (SEEDED_BUG(kReusesGeneration)) group_->epoch = group_->epoch.Plus(-1);
+  if (!interrupted) return;
   BeginRebalance(group_->rebalances.empty() ? v1::REBALANCE_CAUSE_MEMBER_JOINED
                                             : group_->rebalances.back().cause(),
                  "the coordinator moved during a rebalance", now);
@@ -223,8 +221,7 @@ void ClassicGroup::Replace(const std::string& old_id, Joining joining,
                            const Instant& now) {
   const std::string& id = joining.new_id;
   joining.member.assignment = members_.at(old_id).assignment;
-  if (!SEEDED_BUG(kKeepsFencedInstance))
-    Extract(old_id, Error::kFencedInstanceId);
+  Extract(old_id, Error::kFencedInstanceId);
   ClassicMember& member = Insert(id, std::move(joining.member));
   if (leader_ == old_id) leader_ = id;
   // While the group is completing, the leader assigns to the old id.
@@ -235,7 +232,7 @@ void ClassicGroup::Replace(const std::string& old_id, Joining joining,
     return TryEndJoins(now);
   }
   Prolong(member, now);
-  if (!SEEDED_BUG(kForgetsStaticReplacement)) Store();
+  Store();
   changes_.subscribed = true;
   kafka::JoinGroupResponse response = JoinResponseFor(id);
   // A stable group takes no assignments, so the leader must not compute any.
@@ -346,13 +343,10 @@ Error ClassicGroup::Heartbeat(const KafkaSender& sender, const Instant& now) {
 }
 
 Error ClassicGroup::CheckCommit(const KafkaSender& sender, const Instant& now) {
-  const Error error = SEEDED_BUG(kAcceptsOldGeneration)
-                          ? CheckMember(sender)
-                          : CheckGeneration(sender);
+  const Error error = CheckGeneration(sender);
   if (error != Error::kNone) return error;
   // The member has joined this generation, but does not know its partitions.
-  if (state_ == State::kCompleting && !SEEDED_BUG(kCommitsWhileCompleting))
-    return Error::kRebalanceInProgress;
+  if (state_ == State::kCompleting) return Error::kRebalanceInProgress;
   Prolong(members_.at(sender.member_id), now);
   return Error::kNone;
 }
@@ -467,9 +461,6 @@ bool ClassicGroup::Expire(absl::Duration until, const Instant& now) {
   bool expired = std::erase_if(pending_, [&](const auto& pending) {
                    return pending.second <= until;
                  }) > 0;
-  if (SEEDED_BUG(kWaitsForSilentMember) && state_ == State::kPreparing &&
-      !delay_limit_.has_value())
-    return expired;
   for (auto next = members_.begin(); next != members_.end();) {
     const auto& [id, member] = *next++;
     if (member.waiting.has_value() || member.expires > until) continue;

@@ -9,7 +9,6 @@
 #include "proto/kafka/consumer_protocol.h"
 #include "proto/types/error.h"
 #include "proto/types/limits.h"
-#include "proto/types/seeded_bug.h"
 #include "proto/types/status_macros.h"
 
 namespace barnabas::group {
@@ -46,8 +45,7 @@ void AddMoves(std::map<TopicPartition, v1::MovedPartition> moves,
 bool OwnsNone(const std::optional<Report>& report,
               const std::map<TopicPartition, GroupEpoch>& partitions) {
   if (!report.has_value() || !report->owned.has_value()) return false;
-  return SEEDED_BUG(kReleasesOwnedPartitions) ||
-         std::none_of(partitions.begin(), partitions.end(),
+  return std::none_of(partitions.begin(), partitions.end(),
                       [&](const auto& partition) {
                         return report->owned->contains(partition.first);
                       });
@@ -80,11 +78,6 @@ Group::Group(std::string name, GroupTable* table, const Instant& now)
         now.monotonic + absl::Milliseconds(member.value.rebalance_timeout_ms);
     member.away = member.value.left;
     member.outdated = member.value.uses_kafka;
-    if (SEEDED_BUG(kForgetsMemberEpoch)) member.current.epoch = GroupEpoch(0);
-    if (SEEDED_BUG(kKeepsSessionTimeAfterMove)) {
-      member.expires -=
-          absl::Milliseconds(now.wall_ms - value_.rebalances.back().time_ms());
-    }
     for (const auto& owned : member.current.assigned) owners_[owned.first] = id;
     for (const auto& owned : member.current.revoking) owners_[owned.first] = id;
   }
@@ -604,7 +597,6 @@ void Group::Revoke(const std::string& id, Member& member, const Instant& now) {
   if (current.revoking.empty()) return;
   for (const auto& owned : current.revoking) {
     current.assigned.erase(owned.first);
-    if (SEEDED_BUG(kAssignsBeforeRelease)) owners_.erase(owned.first);
   }
   current.state = MemberState::kRevoking;
   member.release_by =

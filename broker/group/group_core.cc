@@ -4,7 +4,6 @@
 
 #include "absl/strings/str_cat.h"
 #include "broker/group/group_view.h"
-#include "proto/types/seeded_bug.h"
 #include "proto/types/status_macros.h"
 #include "proto/types/units.h"
 
@@ -57,13 +56,7 @@ size_t SubscriptionBytes(const GroupCore::Event& event) {
 }  // namespace
 
 void GroupCore::Enqueue(Event event, const Instant& now) {
-  queue_.push_back({std::move(event), now.monotonic, ""});
-  if (SEEDED_BUG(kChecksCommitOnArrivalOnly)) {
-    const auto* received = std::get_if<Received>(&queue_.back().event);
-    if (received != nullptr && sessions_.contains(received->session)) {
-      queue_.back().checked_group = sessions_[received->session].group->name();
-    }
-  }
+  queue_.push_back({std::move(event), now.monotonic});
 }
 
 absl::StatusOr<std::optional<std::vector<Batch>>> GroupCore::Plan(
@@ -105,15 +98,6 @@ void GroupCore::HandleQueue() {
     const Queued next = std::move(queue_.front());
     queue_.pop_front();
     subscription_bytes += static_cast<int64_t>(SubscriptionBytes(next.event));
-    if (SEEDED_BUG(kChecksCommitOnArrivalOnly) && !next.checked_group.empty()) {
-      const auto& received = std::get<Received>(next.event);
-      if (!sessions_.contains(received.session)) {
-        Group& group = Use(next.checked_group);
-        Settle(group);
-        Commit(group, received.frame->commit().offsets(), std::nullopt)
-            .IgnoreError();
-      }
-    }
     std::visit([this](const auto& event) { On(event); }, next.event);
   }
 }

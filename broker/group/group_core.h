@@ -144,8 +144,6 @@ class GroupCore {
   struct Queued {
     Event event;
     absl::Duration arrived;
-    // Only for the seeded bug kChecksCommitOnArrivalOnly.
-    std::string checked_group;
   };
   struct Session {
     Group* group = nullptr;

@@ -9,7 +9,6 @@
 #include "proto/types/error.h"
 #include "proto/types/error_proto.h"
 #include "proto/types/limits.h"
-#include "proto/types/seeded_bug.h"
 
 namespace barnabas::group {
 namespace {
@@ -264,10 +263,8 @@ GroupOffsets::Expiry GroupOffsets::Expire(int64_t time_ms) {
   table_->ForEach<OffsetValue>(
       KeyPrefix(RecordType::kOffset, group_->name()),
       [&](const RecordKey& key, OffsetValue& value) {
-        const bool subscribed =
-            (group_->value().topics.contains(value.topic) ||
-             group_->MayRead(value.topic) || recently_empty) &&
-            !SEEDED_BUG(kExpiresSubscribedOffsets);
+        const bool subscribed = group_->value().topics.contains(value.topic) ||
+                                group_->MayRead(value.topic) || recently_empty;
         if (image_->FindTopic(value.topic) != nullptr &&
             (subscribed || value.commit_time_ms > time_ms)) {
           ++expiry.kept;

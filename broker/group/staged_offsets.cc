@@ -5,7 +5,6 @@
 
 #include "absl/status/statusor.h"
 #include "proto/types/error.h"
-#include "proto/types/seeded_bug.h"
 
 namespace barnabas::group {
 namespace {
@@ -99,7 +98,7 @@ void StagedOffsets::OnCommitted(const std::string& group,
   std::map<Place, int64_t> orders;
   for (const Place& place : places) orders[place] = INT64_MAX;
   committing_[group].insert(places.begin(), places.end());
-  if (!SEEDED_BUG(kLetsEarlierStagedOffsetWin)) Supersede(group, orders);
+  Supersede(group, orders);
 }
 
 void StagedOffsets::Supersede(const std::string& group,

@@ -14,7 +14,6 @@
 #include "proto/types/error.h"
 #include "proto/types/error_proto.h"
 #include "proto/types/limits.h"
-#include "proto/types/seeded_bug.h"
 #include "proto/types/status_macros.h"
 
 namespace barnabas::group {
@@ -65,7 +64,6 @@ absl::StatusOr<StagingMember> CheckStaging(
   }
   const auto member = group.members().find(request.member_id());
   if (member == group.members().end()) {
-    if (SEEDED_BUG(kStagesForRemovedMember)) return StagingMember();
     return MakeError(
         ErrorCode::kUnknownMember,
         absl::StrCat("the member was removed from group ", group.name()),
@@ -192,7 +190,6 @@ absl::Status GroupCore::CheckStable(
 // The member would begin before a commit that is on its way (T9).
 bool GroupCore::AwaitsTransaction(const Group& group,
                                   const Member& member) const {
-  if (SEEDED_BUG(kAssignsWithStagedOffset)) return false;
   for (const auto& [name, partition] :
        staged_.Unstable(group.name(), member.session)) {
     const image::TopicState* const topic = metadata_.image.FindTopic(name);

@@ -5,7 +5,6 @@
 #include <utility>
 
 #include "glog/logging.h"
-#include "proto/types/seeded_bug.h"
 
 namespace barnabas::broker {
 
@@ -46,7 +45,6 @@ std::optional<ClockWatch::Suspension> ClockWatch::Check() {
 void ClockWatch::OnCompared(const ClockComparison& comparison) {
   const Result result = comparison.result();
   if (result == ClockComparison::RESULT_UNSPECIFIED) return;
-  if (SEEDED_BUG(kTrustsOwnClock)) return;
   Check();
   absl::MutexLock lock(&mutex_);
   // The comparison may refer to the clock before the step.
@@ -85,8 +83,7 @@ bool ClockWatch::Differs() const {
 
 bool ClockWatch::Agrees() const {
   absl::MutexLock lock(&mutex_);
-  return result_ == ClockComparison::RESULT_AGREES ||
-         SEEDED_BUG(kTrustsOwnClock);
+  return result_ == ClockComparison::RESULT_AGREES;
 }
 
 }  // namespace barnabas::broker

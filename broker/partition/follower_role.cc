@@ -10,7 +10,6 @@
 #include "proto/types/backoff.h"
 #include "proto/types/error.h"
 #include "proto/types/error_proto.h"
-#include "proto/types/seeded_bug.h"
 #include "proto/types/status_macros.h"
 
 namespace barnabas::broker {
@@ -123,7 +122,6 @@ void FollowerRole::Truncate(const internal::v1::LogDivergence& divergence) {
   const auto own = log_->EndOfEpoch(LeaderEpoch(divergence.epoch()));
   Offset end = std::min(Offset(divergence.end()),
                         own.has_value() ? own->second : facts.log_start);
-  if (SEEDED_BUG(kTruncatesToHighWatermark)) end = high_watermark_;
   if (end >= facts.log_end) {
     return Retry(
         MakeError(ErrorCode::kInternal,
@@ -226,10 +224,8 @@ void FollowerRole::Restart(const internal::v1::RestartLog& restart) {
     removal = DecideFrom(deleted_end);
     if (removal == replica::Removal::kRefuse) return Refuse(deleted_end);
   }
-  const bool checked =
-      std::max(owner_->causes().trimmed, owner_->ExpiredEnd(deleted_end)) >=
-          deleted_end ||
-      SEEDED_BUG(kAdoptsUncheckedStart);
+  const bool checked = std::max(owner_->causes().trimmed,
+                                owner_->ExpiredEnd(deleted_end)) >= deleted_end;
   if (facts.log_end > facts.log_start &&
       (!checked || removal == replica::Removal::kSetAside)) {
     const absl::Status why = MakeError(
@@ -362,7 +358,7 @@ void FollowerRole::AdoptLogStart() {
   if (start <= facts.log_start) return;
   const replica::RecordedCauses& causes = owner_->causes();
   // Below level 6, a trim cannot be checked.
-  if (causes.available && !SEEDED_BUG(kAdoptsUncheckedStart)) {
+  if (causes.available) {
     Offset checked = std::min(start, causes.trimmed);
     if (checked < start) checked = std::max(checked, owner_->ExpiredEnd(start));
     if (checked > facts.log_start) checked_start_ = checked;
@@ -392,14 +388,12 @@ void FollowerRole::OnSynced(const absl::Status& result) {
 void FollowerRole::Report() {
   if (state_ != State::kCopying) return;
   const log::PartitionLog::Facts facts = log_->facts();
-  stream_->Report(
-      {.written = facts.log_end,
-       .durable =
-           SEEDED_BUG(kReportsBeforeSync) ? facts.log_end : facts.durable_end,
-       .log_start = facts.log_start,
-       .probe = probe_,
-       .checked_start = checked_start_},
-      absl::OkStatus());
+  stream_->Report({.written = facts.log_end,
+                   .durable = facts.durable_end,
+                   .log_start = facts.log_start,
+                   .probe = probe_,
+                   .checked_start = checked_start_},
+                  absl::OkStatus());
 }
 
 void FollowerRole::OnDisconnected(uint64_t session, const absl::Status& why) {
@@ -410,8 +404,7 @@ void FollowerRole::OnDisconnected(uint64_t session, const absl::Status& why) {
     return;
   }
   // The leader checks whether its disk or the network has damaged the batch.
-  if (CodeOf(why) == ErrorCode::kCorruptRecord &&
-      !SEEDED_BUG(kIgnoresDamagedBatch)) {
+  if (CodeOf(why) == ErrorCode::kCorruptRecord) {
     if (held_.empty()) return OnDamagedFrame(why);
     // The frames before it are intact.
     held_.emplace_back(why);

@@ -11,7 +11,6 @@
 #include "glog/logging.h"
 #include "metadata/config/effective.h"
 #include "proto/types/error.h"
-#include "proto/types/seeded_bug.h"
 
 namespace barnabas::broker {
 namespace {
@@ -101,7 +100,7 @@ void HeartbeatExchange::AddOffline(internal::v1::BrokerFaults& faults) {
 void HeartbeatExchange::AddTroubles(internal::v1::BrokerFaults& faults) {
   std::vector<ReplicaRepair::Trouble> troubles = deps_.table->Troubles();
   troubles_ = troubles.size();
-  if (troubles.empty() || SEEDED_BUG(kHidesDamage)) return;
+  if (troubles.empty()) return;
   const image::ClusterImage image = deps_.table->image();
   // Logs that cannot be opened are among the offline partitions.
   std::erase_if(troubles, [&](const ReplicaRepair::Trouble& trouble) {

@@ -11,7 +11,6 @@
 #include "absl/types/span.h"
 #include "proto/types/error.h"
 #include "proto/types/limits.h"
-#include "proto/types/seeded_bug.h"
 #include "storage/record/batch_header.h"
 
 namespace barnabas::broker {
@@ -72,10 +71,6 @@ void LeaderRole::Lead(std::shared_ptr<log::PartitionLog> log, const Term& term,
   log_ = std::move(log);
   deps_.recent->BeginTerm();
   deps_.gate->BeginTerm(log_.get(), term.epoch);
-  if (SEEDED_BUG(kNewLeaderTruncates) && !state_.has_value() &&
-      !deps_.syncer->IsBusy()) {
-    log_->TruncateSuffix(high_watermark).IgnoreError();
-  }
   settings_ = settings;
   state_.emplace(
       replica::LeaderState::Options{
@@ -170,9 +165,7 @@ void LeaderRole::Produce(ProducedBatch batch) {
 bool LeaderRole::PassGate(ProducedBatch* batch) {
   const TransactionGate::Verdict verdict = deps_.gate->Check(batch);
   if (verdict == TransactionGate::Verdict::kRepeated) {
-    const Offset end = SEEDED_BUG(kAcknowledgesUncommittedMarker)
-                           ? state_->high_watermark()
-                           : log_->facts().log_end;
+    const Offset end = log_->facts().log_end;
     acks_.Add(*batch, {end, end}, state_->epoch(),
               {end, end, /*duplicate=*/true, std::nullopt});
     Advance();
@@ -479,8 +472,7 @@ void LeaderRole::ContinueHandover() {
     const bool open = state_->HasOpenProposal() &&
                       state_->members().partition_epoch == *handover_->proposed;
     const bool late = now >= handover_->until;
-    if (!open || (late && SEEDED_BUG(kResumesOpenHandover)))
-      return EndHandover();
+    if (!open) return EndHandover();
     if (!late) return;
     return RefuseHeld(MakeError(
         ErrorCode::kLeaderNotAvailable,
@@ -633,7 +625,6 @@ void LeaderRole::ReleaseStartWaiters() {
     // Every later leader applies the recorded trim.
     adopted = state_->HasEnough() ? std::min(adopted, *recorded) : *recorded;
   }
-  if (SEEDED_BUG(kAnswersTrimEarly)) adopted = log_->facts().log_start;
   const absl::Duration now = Now();
   std::vector<StartWaiter> waiting = std::exchange(start_waiters_, {});
   for (StartWaiter& waiter : waiting) {

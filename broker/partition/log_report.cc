@@ -4,8 +4,6 @@
 #include <optional>
 #include <utility>
 
-#include "proto/types/seeded_bug.h"
-
 namespace barnabas::broker {
 namespace {
 
@@ -39,9 +37,8 @@ Offset CommittedIn(const log::PartitionLog& log,
                    const replica::CommitMark& mark) {
   const log::PartitionLog::Facts facts = log.facts();
   const Offset end = std::clamp(mark.end, facts.log_start, facts.log_end);
-  const bool same = mark.epoch == kNoLeaderEpoch ||
-                    MarkIn(log, end).epoch == mark.epoch ||
-                    SEEDED_BUG(kTrustsShortLog);
+  const bool same =
+      mark.epoch == kNoLeaderEpoch || MarkIn(log, end).epoch == mark.epoch;
   return same ? end : facts.log_start;
 }
 

@@ -14,7 +14,6 @@
 #include "broker/partition/log_report.h"
 #include "broker/partition/retention.h"
 #include "proto/types/offsets_topic.h"
-#include "proto/types/seeded_bug.h"
 #include "proto/types/status_macros.h"
 #include "proto/types/text.h"
 
@@ -536,7 +535,7 @@ absl::Status Partition::CheckProduce(const ProducedBatch& batch) const {
             ", min.insync.replicas is ", needed),
         "wait for replicas to catch up, or lower min.insync.replicas");
   }
-  if (!all && IsCutOff(*now_) && !SEEDED_BUG(kAcknowledgesWhileCutOff)) {
+  if (!all && IsCutOff(*now_)) {
     return MakeError(
         ErrorCode::kLeaderNotAvailable,
         absl::StrCat("this broker reaches neither a controller nor an in-sync "

@@ -15,7 +15,6 @@
 #include "proto/types/error.h"
 #include "proto/types/internal_topics.h"
 #include "proto/types/limits.h"
-#include "proto/types/seeded_bug.h"
 #include "proto/types/status_macros.h"
 #include "proto/types/text.h"
 
@@ -445,8 +444,7 @@ void PartitionTable::Adopt(const TopicPartition& key, const std::string& topic,
       });
   if (!fresh) return;
   const Offset high_watermark = FirstHighWatermark(mark, leadership);
-  if (leadership.replicated && missing_.contains(key) &&
-      !SEEDED_BUG(kOpensMissingLogEmpty)) {
+  if (leadership.replicated && missing_.contains(key)) {
     const absl::Status why = LogMissing(*partition, *deps_.directory);
     opener_.OnFailed(partition, high_watermark, why, /*failures=*/0);
     partition->loop()->PostAlways(

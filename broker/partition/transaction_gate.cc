@@ -6,7 +6,6 @@
 #include "absl/strings/str_cat.h"
 #include "proto/types/error.h"
 #include "proto/types/limits.h"
-#include "proto/types/seeded_bug.h"
 
 namespace barnabas::broker {
 namespace {
@@ -67,7 +66,7 @@ TransactionGate::Verdict TransactionGate::CheckMarker(
         entry->transaction_first_offset != marker.orphan->value())
       return Verdict::kRepeated;
     owner_->OnOrphanAborted(producer, *marker.orphan);
-  } else if (!SEEDED_BUG(kAppliesRepeatedMarker)) {
+  } else {
     if (!IsLater(marker.number, LastMarkerOf(entry))) return Verdict::kRepeated;
     // The window may have forgotten the last marker, and then got these
     // batches.
@@ -79,13 +78,11 @@ TransactionGate::Verdict TransactionGate::CheckMarker(
        each != admissions_.end() && each->first.first == producer; ++each) {
     const std::optional<TransactionNumber> admitted = each->second.number;
     if (!marker.orphan.has_value() && admitted.has_value() &&
-        IsLater(*admitted, marker.number) &&
-        !SEEDED_BUG(kAppliesRepeatedMarker))
+        IsLater(*admitted, marker.number))
       return Verdict::kRepeated;
   }
-  for (auto each = begin; each != admissions_.end() &&
-                          each->first.first == producer &&
-                          !SEEDED_BUG(kKeepsAdmissionAfterMarker);) {
+  for (auto each = begin;
+       each != admissions_.end() && each->first.first == producer;) {
     each->second.marked = marker.number;
     each =
         each->second.held.empty() ? admissions_.erase(each) : std::next(each);
@@ -239,7 +236,6 @@ void TransactionGate::ArmInquiry() {
 }
 
 void TransactionGate::Inquire(Offset end) {
-  if (SEEDED_BUG(kNeverInquires)) return;
   for (const auto& open : log_->producers().open()) {
     if (open.first >= end) break;
     transaction::Call call;
@@ -268,7 +264,6 @@ void TransactionGate::AbortOrphan(ProducerId producer, Offset first) {
           {.orphan = first}, loop_->clock(), [](const auto&) {}));
     });
   };
-  if (SEEDED_BUG(kAbortsWithoutConfirmation)) return abort(absl::OkStatus());
   owner_->ConfirmLeadership(epoch_, abort);
 }
 

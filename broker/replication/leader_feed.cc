@@ -12,7 +12,6 @@
 #include "proto/types/error.h"
 #include "proto/types/error_proto.h"
 #include "proto/types/limits.h"
-#include "proto/types/seeded_bug.h"
 #include "proto/types/status_macros.h"
 #include "proto/types/uuid.h"
 #include "storage/env/task_group.h"
@@ -166,11 +165,6 @@ absl::Status LeaderFeed::Compare(const internal::v1::ReplicaStart& start,
   }
   LeaderEpoch epoch(start.leader_epoch());
   absl::StatusOr<Partition::Positions> now = partition->Serve(epoch);
-  if (SEEDED_BUG(kAcceptsOldEpoch) &&
-      CodeOf(now.status()) == ErrorCode::kFencedLeaderEpoch) {
-    now = partition->Serve(std::nullopt);
-    if (now.ok()) epoch = now->epoch;
-  }
   RETURN_IF_ERROR(now.status());
   ASSIGN_OR_RETURN(const std::shared_ptr<const log::PartitionLog> log,
                    partition->Log());

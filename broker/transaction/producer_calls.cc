@@ -12,7 +12,6 @@
 #include "broker/transaction/transaction_core.h"
 #include "proto/types/error.h"
 #include "proto/types/limits.h"
-#include "proto/types/seeded_bug.h"
 #include "proto/types/status_macros.h"
 
 namespace barnabas::transaction {
@@ -100,10 +99,6 @@ void TransactionCore::Decide(Producer& producer, bool commit,
   decided_.push_back({producer.id, commit,
                       absl::Milliseconds(now_.wall_ms - open->value.start_ms()),
                       cause});
-  if (SEEDED_BUG(kMarksBeforeDecisionIsStored)) {
-    for (const auto& [participant, progress] : open->participants)
-      SendMarker(producer, *open, participant);
-  }
 }
 
 absl::Status TransactionCore::CheckRoom(const Producer& producer) const {
@@ -295,8 +290,7 @@ absl::StatusOr<TransactionCore::Reply> TransactionCore::Admit(
 // transaction (KAFKA-17754).
 absl::Status TransactionCore::CheckConnection(Transaction& transaction,
                                               const Call& call) {
-  if (!call.has_connection() || !transaction.value.shares_epoch() ||
-      SEEDED_BUG(kEndsOnEarlierConnection))
+  if (!call.has_connection() || !transaction.value.shares_epoch())
     return absl::OkStatus();
   // Another coordinator has seen the transaction begin.
   if (!transaction.connection.has_value())
@@ -317,15 +311,12 @@ absl::StatusOr<Answer> TransactionCore::RepeatEnd(const Producer& producer,
   const internal::v1::Ending& last = producer.value.last();
   const bool fenced = !IsSame(call.producer(), producer.value.producer()) &&
                       !IsPredecessor(producer.value, call.producer());
-  const bool known =
-      IsSame(last.producer(), call.producer()) && !SEEDED_BUG(kForgetsOutcome);
+  const bool known = IsSame(last.producer(), call.producer());
   // A fenced producer still learns that it has committed.
   if (known && last.commit() == call.end().commit() &&
       (last.commit() || !fenced)) {
     Answer answer;
-    *answer.mutable_producer() = SEEDED_BUG(kGivesFencedProducerNewEpoch)
-                                     ? producer.value.producer()
-                                     : last.next();
+    *answer.mutable_producer() = last.next();
     return answer;
   }
   if (fenced) return Fenced(producer.id);

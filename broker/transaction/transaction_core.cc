@@ -6,7 +6,6 @@
 #include "absl/strings/str_cat.h"
 #include "proto/types/error.h"
 #include "proto/types/limits.h"
-#include "proto/types/seeded_bug.h"
 #include "proto/types/status_macros.h"
 #include "proto/types/units.h"
 
@@ -61,31 +60,28 @@ void TransactionCore::Load() {
         table_.Checked(Parse<internal::v1::ProducerSerialValue>(*bytes));
     if (serial.has_value()) last_serial_ = serial->last();
   }
-  table_.Scan(
-      TransactionKeyPrefix(), "",
-      [&](std::string_view key, std::string_view bytes) {
-        auto value = table_.Checked(Parse<TransactionValue>(bytes));
-        if (!value.has_value()) return false;
-        Producer& producer = Use(std::string(IdInKey(key)));
-        Transaction& transaction = producer.transactions.emplace_back();
-        for (const auto& participant : value->participants())
-          transaction.participants[Participant::From(participant)] =
-              Progress::kStored;
-        value->clear_participants();
-        transaction.value = *std::move(value);
-        if (SEEDED_BUG(kForgetsMarkersAfterMove) && !transaction.IsOpen())
-          transaction.participants.clear();
-        // The clocks of brokers may differ.
-        const absl::Duration timeout =
-            absl::Milliseconds(producer.value.timeout_ms());
-        const absl::Duration age =
-            absl::Milliseconds(now_.wall_ms - transaction.value.start_ms());
-        transaction.deadline =
-            now_.monotonic +
-            std::max(kTakeoverGrace, std::min(timeout - age, timeout));
-        ++unfinished_;
-        return true;
-      });
+  table_.Scan(TransactionKeyPrefix(), "",
+              [&](std::string_view key, std::string_view bytes) {
+                auto value = table_.Checked(Parse<TransactionValue>(bytes));
+                if (!value.has_value()) return false;
+                Producer& producer = Use(std::string(IdInKey(key)));
+                Transaction& transaction = producer.transactions.emplace_back();
+                for (const auto& participant : value->participants())
+                  transaction.participants[Participant::From(participant)] =
+                      Progress::kStored;
+                value->clear_participants();
+                transaction.value = *std::move(value);
+                // The clocks of brokers may differ.
+                const absl::Duration timeout =
+                    absl::Milliseconds(producer.value.timeout_ms());
+                const absl::Duration age = absl::Milliseconds(
+                    now_.wall_ms - transaction.value.start_ms());
+                transaction.deadline =
+                    now_.monotonic +
+                    std::max(kTakeoverGrace, std::min(timeout - age, timeout));
+                ++unfinished_;
+                return true;
+              });
   for (auto& [id, producer] : producers_) {
     std::sort(producer.transactions.begin(), producer.transactions.end(),
               [](const Transaction& a, const Transaction& b) {
@@ -216,9 +212,7 @@ void TransactionCore::AddRecords() {
       table_.Add({IdKey(id), producer.value.SerializeAsString()});
     }
     for (Transaction& transaction : producer.transactions) {
-      if (!std::exchange(transaction.changed, false) ||
-          (transaction.IsOpen() && SEEDED_BUG(kRegistersInMemoryOnly)))
-        continue;
+      if (!std::exchange(transaction.changed, false)) continue;
       TransactionValue value = transaction.value;
       for (const auto& [participant, progress] : transaction.participants)
         *value.add_participants() = participant.ToMessage();
@@ -340,8 +334,6 @@ void TransactionCore::OnMarked(const Call& marker) {
 }
 
 bool TransactionCore::IsMarked(const Producer& producer, const Reply& reply) {
-  if (!reply.participants.empty() && SEEDED_BUG(kAdmitsBeforeEarlierMarker))
-    return true;
   for (const Transaction& transaction : producer.transactions) {
     if (!IsLater(*reply.before, transaction.number())) break;
     if (reply.participants.empty() && !transaction.participants.empty())

@@ -7,7 +7,6 @@
 #include "absl/strings/str_cat.h"
 #include "proto/types/backoff.h"
 #include "proto/types/error_proto.h"
-#include "proto/types/seeded_bug.h"
 #include "proto/types/split_mix.h"
 #include "proto/types/text.h"
 #include "proto/types/uuid.h"
@@ -313,7 +312,6 @@ bool Membership::MayRelease() const {
   for (const auto& [partition, owned] : owned_) {
     if (!IsAssigned(partition, owned.topic_id())) return false;
   }
-  if (SEEDED_BUG(kReleasesBeforeLastCommit)) return true;
   for (const PendingCommit& commit : commits_) {
     for (const CommitOffset& offset : commit.offsets) {
       if (!assigned_.contains(offset.partition)) return false;

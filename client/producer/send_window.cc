@@ -3,8 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "proto/types/seeded_bug.h"
-
 namespace barnabas::client {
 namespace {
 
@@ -25,7 +23,6 @@ bool WasNeverStored(const PendingBatch& batch, ErrorCode code) {
 // Whether it is unknown if `batch` is stored, after a refusal with `code`.
 bool IsInDoubtAfter(const PendingBatch& batch, ErrorCode code) {
   if (code == ErrorCode::kRequestTimedOut) return true;
-  if (SEEDED_BUG(kReportsDoubtAsFailure)) return false;
   // A gap before its sequence number only shows that this leader does not have
   // it. An earlier leader may have it, and lead again.
   if (code == ErrorCode::kOutOfOrderSequence) return batch.in_doubt;

@@ -20,7 +20,6 @@
 #include "proto/types/error.h"
 #include "proto/types/host_port.h"
 #include "proto/types/internal_topics.h"
-#include "proto/types/seeded_bug.h"
 
 namespace barnabas::active {
 namespace {
@@ -78,7 +77,6 @@ void ActiveController::On(const GainedLeadership& event, const Instant& now,
   leader->set_controller_id(options_.id.value());
   leader->set_term(event.term.value());
   effects.appends.push_back(std::move(append));
-  if (SEEDED_BUG(kLeadsBeforeTakeover)) BeginLeading(now);
 }
 
 void ActiveController::On(const LostLeadership& event, const Instant& now,
@@ -389,8 +387,7 @@ planner::PlanContext ActiveController::MakeContext(const Instant& now) {
       options_.offsets_partitions,
       [this](BrokerId broker) {
         const BrokerLiveness* life = liveness_.Find(broker);
-        return life != nullptr && life->faults.disk_stalled_ms() > 0 &&
-               !SEEDED_BUG(kIgnoresStalledDisk);
+        return life != nullptr && life->faults.disk_stalled_ms() > 0;
       },
       [this](const TopicPartition& key) {
         return elections_.LogsOf(latest_, key);
@@ -436,9 +433,7 @@ absl::StatusOr<LogIndex> ActiveController::AppendRecords(Records records,
 void ActiveController::AnswerAt(LogIndex offset, PendingReply answer,
                                 Effects& effects) {
   replies_.AddPending(offset, std::move(answer));
-  replies_.Commit(
-      SEEDED_BUG(kRepliesBeforeCommit) ? offset : committed_.version(),
-      effects);
+  replies_.Commit(committed_.version(), effects);
 }
 
 void ActiveController::Fence(BrokerId broker, const Instant& now,
@@ -575,15 +570,12 @@ void ActiveController::MaintainOffsetsTopic(const Instant& now,
 
 void ActiveController::StepDown(Effects& effects) {
   role_ = Role::kStandby;
-  if (!SEEDED_BUG(kKeepsPendingOnStepDown)) {
-    pending_.clear();
-    latest_ = committed_;
-  }
+  pending_.clear();
+  latest_ = committed_;
   const absl::Status status = CheckReady();
   // The entries for which they wait may be in other logs and may be committed
   // by other controllers.
-  replies_.Drop(SEEDED_BUG(kRefusesWhatIsPending) ? status : OutcomeUnknown(),
-                effects);
+  replies_.Drop(OutcomeUnknown(), effects);
   for (const auto& [broker, life] : liveness_.lives()) {
     if (life.open) EndSession(*life.session, status, effects);
   }

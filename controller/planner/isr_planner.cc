@@ -19,7 +19,6 @@
 #include "proto/types/error.h"
 #include "proto/types/error_proto.h"
 #include "proto/types/limits.h"
-#include "proto/types/seeded_bug.h"
 #include "proto/types/status_macros.h"
 
 namespace barnabas::planner {
@@ -273,8 +272,7 @@ class Proposals {
       why = "is no replica";
     } else if (broker == nullptr || broker->fenced) {
       why = "is fenced";
-    } else if (broker->epoch.value() != member.broker_epoch() &&
-               !SEEDED_BUG(kJoinsWithOldBrokerEpoch)) {
+    } else if (broker->epoch.value() != member.broker_epoch()) {
       why = "was restarted";
     } else if (broker->stopping && !Contains(present.isr, id)) {
       // One that is in sync already remains so until it has stopped.

@@ -10,7 +10,6 @@
 #include "absl/strings/str_join.h"
 #include "proto/types/error.h"
 #include "proto/types/limits.h"
-#include "proto/types/seeded_bug.h"
 #include "proto/types/status_macros.h"
 
 namespace barnabas::planner {
@@ -78,8 +77,7 @@ class Comparison {
       // A recorded loss may have replaced the records of earlier epochs.
       const bool current =
           std::max(mark.epoch(), 0) >= state.loss.epoch.value();
-      if (current && mark.end() > state.log_start.value() &&
-          !SEEDED_BUG(kIgnoresCommittedMarks)) {
+      if (current && mark.end() > state.log_start.value()) {
         marked_.push_back(&log);
       }
     }
@@ -207,7 +205,7 @@ class Comparison {
       wait = std::min(wait, settings_.SessionTimeout());
     }
     if (absent_.empty() || synced > 1 || election_.waited >= wait ||
-        election_.forced || SEEDED_BUG(kElectsFirstReport)) {
+        election_.forced) {
       return absl::OkStatus();
     }
     return Unavailable(

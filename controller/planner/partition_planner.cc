@@ -12,7 +12,6 @@
 #include "metadata/placement/striped_placer.h"
 #include "proto/types/error.h"
 #include "proto/types/limits.h"
-#include "proto/types/seeded_bug.h"
 #include "proto/types/topic_partition.h"
 
 namespace barnabas::planner {
@@ -166,9 +165,8 @@ void PlanLeaving(const image::ClusterImage& image, BrokerId broker,
     }
     image::PartitionState after = before;
     const int32_t min_in_sync = settings.MinInSync(key.topic, before);
-    if ((logs == LogState::kReplaced && !SEEDED_BUG(kTrustsReplacedDisks)) ||
-        (logs == LogState::kUnproven && !before.synced &&
-         !SEEDED_BUG(kTrustsUnprovenLogs))) {
+    if (logs == LogState::kReplaced ||
+        (logs == LogState::kUnproven && !before.synced)) {
       DiscardLog(broker, min_in_sync, after);
     }
     // The last in-sync replica stays, because only its log has all acknowledged

@@ -6,7 +6,6 @@
 
 #include "metadata/image/cluster_delta.h"
 #include "metadata/image/features.h"
-#include "proto/types/seeded_bug.h"
 #include "proto/types/status_macros.h"
 
 namespace barnabas::planner {
@@ -27,8 +26,7 @@ void PlanTopic(const image::ClusterImage& image, const image::TopicState& topic,
     const image::PartitionState& before = topic.partitions[i];
     image::PartitionState after = before;
     if (static_cast<int64_t>(after.isr.size()) >=
-            settings.MinInSync(topic.id, after) &&
-        !SEEDED_BUG(kKeepsEligibleAboveMinimum)) {
+        settings.MinInSync(topic.id, after)) {
       after.elr.clear();
     }
     if (!settings.SyncsBatches(topic.id)) after.synced = false;

@@ -5,7 +5,6 @@
 
 #include "absl/strings/str_cat.h"
 #include "proto/types/error.h"
-#include "proto/types/seeded_bug.h"
 
 namespace barnabas::quorum {
 
@@ -18,9 +17,6 @@ void QuorumReads::Begin(MetadataQuorum::ReadDone done) {
                       kReadsMax,
                       " reads already wait for a majority of the controllers"),
                   "try again later"));
-  }
-  if (SEEDED_BUG(kReadsWithoutQuorum)) {
-    return Answer(std::move(done), core_->replica().commit);
   }
   const uint64_t read = next_++;
   const absl::Status begun = core_->Read(read);

@@ -10,7 +10,6 @@
 #include "controller/quorum/entry_codec.h"
 #include "controller/quorum/voter_codec.h"
 #include "proto/types/error.h"
-#include "proto/types/seeded_bug.h"
 #include "proto/types/status_macros.h"
 
 namespace barnabas::quorum {
@@ -78,8 +77,7 @@ absl::Status RaftMembers::RequireChangeable() const {
         "the voters cannot be changed yet: the leader has not committed an "
         "entry in its term");
   }
-  if (replica().membership.last_change() > replica().commit &&
-      !SEEDED_BUG(kTwoChangesAtOnce)) {
+  if (replica().membership.last_change() > replica().commit) {
     return Refused(
         "the voters cannot be changed: another change is in progress");
   }

@@ -24,7 +24,6 @@
 #include "metadata/raft/contradiction.h"
 #include "metadata/raft/core.h"
 #include "proto/types/error.h"
-#include "proto/types/seeded_bug.h"
 #include "proto/types/status_macros.h"
 
 namespace barnabas::quorum {
@@ -177,14 +176,11 @@ void RaftQuorum::StartTaker(QuorumEvents* events) {
   taker.store = disk_.snapshots.get();
   taker.policy = deps_.snapshots;
   taker.capture = [this, events] {
-    const LogIndex delivered = notifier_->delivered().Plus(
-        SEEDED_BUG(kNamesSnapshotOneEarlier) ? -1 : 0);
+    const LogIndex delivered = notifier_->delivered();
     return SnapshotTaker::Captured{
         raft::SnapshotId{
             replica().log.TermAt(delivered).value_or(raft::kNoTerm), delivered},
-        SEEDED_BUG(kSnapshotWithoutVoters) ? raft::VoterSet()
-                                           : replica().membership.At(delivered),
-        events->CaptureSnapshot()};
+        replica().membership.At(delivered), events->CaptureSnapshot()};
   };
   taker.taken = [this](const raft::SnapshotId& id) {
     persist_.RunBetweenSyncs([this, id] { AdoptSnapshot(id); });
@@ -212,9 +208,6 @@ void RaftQuorum::Settle() {
   const std::optional<raft::RoleChange> role = effects.role;
   persist_.Add(effects);
   if (commit.has_value()) notifier_->Committed(*commit);
-  if (SEEDED_BUG(kNotifiesBeforeCommit)) {
-    notifier_->Committed(replica().log.last().index);
-  }
   if (role.has_value()) NoteRole(*role);
   reads_.Settle(effects.reads);
   for (const raft::SnapshotSend& send : effects.snapshots) {
@@ -240,13 +233,9 @@ void RaftQuorum::AdoptSnapshot(const raft::SnapshotId& id) {
   disk_.snapshots->Prune(in_use);
   // A leader may have sent a newer one in the meantime.
   if (id.index <= disk_.log->snapshot().index) return;
-  const raft::SnapshotId oldest = SEEDED_BUG(kTrimsBeforeSnapshotIsDurable)
-                                      ? id
-                                      : disk_.snapshots->oldest();
+  const raft::SnapshotId oldest = disk_.snapshots->oldest();
   const LogIndex keep_from =
-      oldest == id && !SEEDED_BUG(kTrimsBeforeSnapshotIsDurable)
-          ? disk_.log->first()
-          : oldest.index.Next();
+      oldest == id ? disk_.log->first() : oldest.index.Next();
   const absl::Status trimmed = disk_.log->AdoptSnapshot(id, keep_from);
   if (!trimmed.ok() && CodeOf(trimmed) != ErrorCode::kDiskFull) {
     return Fail(trimmed);
@@ -295,10 +284,7 @@ void RaftQuorum::PublishFacts() {
   // Other replicas may have committed entries that are not in this log yet, or
   // replace some of it. Readers use the log on disk, so only written entries
   // count.
-  facts.committed_end =
-      SEEDED_BUG(kReadsWhatWasReplaced)
-          ? std::min(replica().commit, disk_.log->last()).Next()
-          : std::min(replica().commit, persist_.written()).Next();
+  facts.committed_end = std::min(replica().commit, persist_.written()).Next();
   facts.committed_term = replica()
                              .log.TermAt(facts.committed_end.Plus(-1))
                              .value_or(raft::kNoTerm);

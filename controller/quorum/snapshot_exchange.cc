@@ -6,7 +6,6 @@
 #include <utility>
 
 #include "absl/time/time.h"
-#include "proto/types/seeded_bug.h"
 
 namespace barnabas::quorum {
 namespace {
@@ -84,9 +83,7 @@ void SnapshotExchange::Install() {
     deps_.disk->snapshots->Prune({});
     LOG(INFO) << "A snapshot of the metadata at offset " << id.index
               << " was received from controller " << arrived.from.id << ".";
-    if (!SEEDED_BUG(kInstallsWithoutNotifying)) {
-      deps_.notifier->Loaded(id.index, std::move(snapshot->payload));
-    }
+    deps_.notifier->Loaded(id.index, std::move(snapshot->payload));
     stored.installed = true;
     stored.voters = snapshot->voters;
   } else {

@@ -5,7 +5,6 @@
 #include <memory>
 #include <utility>
 
-#include "proto/types/seeded_bug.h"
 namespace barnabas::quorum {
 
 SnapshotTaker::SnapshotTaker(const Deps& deps)
@@ -35,7 +34,6 @@ void SnapshotTaker::Begin(int64_t bytes) {
   const LogIndex index = captured->id.index;
   // The next entry causes another attempt.
   if (!deps_.workers->Run(std::move(work))) return;
-  if (SEEDED_BUG(kTrimsBeforeSnapshotIsDurable)) deps_.taken(captured->id);
   running_ = true;
   last_ = index;
   last_bytes_ = bytes;

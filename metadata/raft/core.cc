@@ -9,7 +9,6 @@
 #include "metadata/raft/replication.h"
 #include "metadata/raft/snapshot_transfer.h"
 #include "proto/types/error.h"
-#include "proto/types/seeded_bug.h"
 #include "proto/types/status_macros.h"
 
 namespace barnabas::raft {
@@ -252,8 +251,7 @@ absl::Status Core::RequireChangeable() const {
                      "committed an entry in its term",
                      "try again in a moment");
   }
-  if (replica_.membership.last_change() > replica_.commit &&
-      !SEEDED_BUG(kTwoChangesAtOnce)) {
+  if (replica_.membership.last_change() > replica_.commit) {
     return MakeError(
         ErrorCode::kInvalidRequest,
         "the voters cannot be changed: another change is in progress",

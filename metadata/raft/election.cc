@@ -5,7 +5,6 @@
 #include "absl/strings/str_cat.h"
 #include "metadata/raft/quorum.h"
 #include "metadata/raft/replication.h"
-#include "proto/types/seeded_bug.h"
 
 namespace barnabas::raft {
 namespace {
@@ -147,8 +146,7 @@ void OnVoteRequest(Replica& replica, const Message& message,
   reply.pre_vote = request.pre_vote;
   reply.asked = message.term;
   const bool follows_leader = FollowsLiveLeader(replica) && !request.transfer;
-  const bool up_to_date =
-      request.last >= replica.log.last() || SEEDED_BUG(kVotesForShorterLog);
+  const bool up_to_date = request.last >= replica.log.last();
   if (request.pre_vote) {
     reply.granted =
         !follows_leader && up_to_date && message.term >= replica.hard.term;
@@ -164,9 +162,8 @@ void OnVoteRequest(Replica& replica, const Message& message,
   if (message.term > replica.hard.term) {
     BecomeFollower(replica, message.term, std::nullopt);
   }
-  const bool free_to_vote = !replica.hard.vote.has_value() ||
-                            replica.hard.vote == message.from ||
-                            SEEDED_BUG(kVotesTwice);
+  const bool free_to_vote =
+      !replica.hard.vote.has_value() || replica.hard.vote == message.from;
   reply.granted = message.term == replica.hard.term && free_to_vote &&
                   up_to_date && replica.role != Role::kLeader &&
                   !replica.leader.has_value();

@@ -9,7 +9,6 @@
 
 #include "metadata/raft/election.h"
 #include "metadata/raft/quorum.h"
-#include "proto/types/seeded_bug.h"
 
 namespace barnabas::raft {
 namespace {
@@ -27,8 +26,7 @@ LogIndex MatchOf(const Replica& replica, const ReplicaKey& key) {
   // The leader counts itself only for entries that are durable on its own disk
   // (R8).
   if (key == replica.self) {
-    return SEEDED_BUG(kCountsItselfBeforeSync) ? replica.log.last().index
-                                               : replica.log.durable();
+    return replica.log.durable();
   }
   auto found = replica.leadership.peers.find(key);
   return found == replica.leadership.peers.end() ? kNoIndex
@@ -255,8 +253,7 @@ void AdvanceCommit(Replica& replica) {
       [&](const ReplicaKey& key) { return MatchOf(replica, key); });
   // Entries of older terms are committed only together with one of this term
   // (Raft, section 5.4.2).
-  const bool own_term = reached >= replica.leadership.first_of_term ||
-                        SEEDED_BUG(kCommitsOldTermByCount);
+  const bool own_term = reached >= replica.leadership.first_of_term;
   if (reached > replica.commit && own_term) {
     RaiseCommit(replica, reached);
     SettleReads(replica);
@@ -300,8 +297,7 @@ void OnAppendRequest(Replica& replica, const Message& message,
   RaiseCommit(replica, std::min(request.commit, end));
   reply.accepted = true;
   reply.match = end;
-  const bool durable =
-      end <= replica.log.durable() || SEEDED_BUG(kAcknowledgesBeforeSync);
+  const bool durable = end <= replica.log.durable();
   if (!durable) {
     // The first reply confirms the contact immediately. The second one
     // acknowledges the entries when they are durable.

@@ -1,8 +1,8 @@
-// SeededBug: bugs that a test build can enable, one at a time.
+// SeededBug: names of bugs with which the simulators are tested.
 //
-// They test the simulator: with --config=bugs it must detect each of them
-// through an invariant. In all other builds SEEDED_BUG is the constant false.
-// Switch bugs only while nothing else runs.
+// Barnabas does not use this header. It is part of the C++ package, and stays
+// so that programs that include it still compile. The bugs and their switches
+// are in tests/bugs; a new bug needs no name here.
 #ifndef BARNABAS_PROTO_TYPES_SEEDED_BUG_H_
 #define BARNABAS_PROTO_TYPES_SEEDED_BUG_H_
 

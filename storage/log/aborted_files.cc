@@ -4,7 +4,6 @@
 #include <cstdint>
 #include <string_view>
 
-#include "proto/types/seeded_bug.h"
 #include "proto/types/status_macros.h"
 #include "storage/log/file_names.h"
 #include "storage/log/format.h"
@@ -37,10 +36,6 @@ AbortedFile AbortedFiles::Load(const SegmentList& segments,
     all.end = std::max(all.end, segment->base());
     const std::optional<AbortedFile> file =
         ReadAbortedFile(files_, PathOf(*segment));
-    if (!file.has_value() && SEEDED_BUG(kReadsMissingIndexAsEmpty)) {
-      all.end = segment->next();
-      continue;
-    }
     if (!file.has_value() || file->end < all.end) break;
     if (file->owner.value_or(OwnerOf(directory_)) != OwnerOf(directory_)) break;
     // It is the file of an earlier or of a later segment.

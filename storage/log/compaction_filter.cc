@@ -4,7 +4,6 @@
 #include <limits>
 #include <utility>
 
-#include "proto/types/seeded_bug.h"
 #include "proto/types/status_macros.h"
 #include "storage/record/marker.h"
 
@@ -26,9 +25,7 @@ CompactionFilter::CompactionFilter(Options options)
       keys_end_(options_.end) {}
 
 absl::StatusOr<bool> CompactionFilter::Learn(const record::BatchView& batch) {
-  if (batch.header.IsControl() ||
-      (aborted_.Contains(batch.header) && !SEEDED_BUG(kLearnsAbortedKeys)))
-    return true;
+  if (batch.header.IsControl() || aborted_.Contains(batch.header)) return true;
   RETURN_IF_ERROR(reader_.Open(batch, /*check_crc=*/false));
   record::RecordView record;
   while (true) {
@@ -81,8 +78,7 @@ absl::StatusOr<bool> CompactionFilter::ShouldKeepMarker(
   if (known != options_.last_markers.end() && known->second == marker.number)
     return true;
   // A replica that has missed the marker must be copied again.
-  if (!SEEDED_BUG(kRemovesMarkerWithoutFloor))
-    tombstone_floor_ = std::max(tombstone_floor_, header.NextOffset());
+  tombstone_floor_ = std::max(tombstone_floor_, header.NextOffset());
   if (!marker.commit) expired_aborts_.insert(header.base_offset);
   return false;
 }

@@ -5,7 +5,6 @@
 
 #include "glog/logging.h"
 #include "proto/types/error.h"
-#include "proto/types/seeded_bug.h"
 #include "proto/types/split_mix.h"
 #include "proto/types/status_macros.h"
 #include "storage/log/checkpoint_file.h"
@@ -125,8 +124,7 @@ std::optional<Journal::Pin> Journal::Add(
   const int64_t padded = shape_.Padded(
       static_cast<int64_t>(at + kJournalEntryBytes) + batch_bytes);
   if (padded > shape_.round_bytes_max ||
-      (open_place_.position + padded > first_position_ + shape_.ring_bytes &&
-       !SEEDED_BUG(kOverwritesPinnedRounds))) {
+      open_place_.position + padded > first_position_ + shape_.ring_bytes) {
     return std::nullopt;
   }
   if (open_.empty()) open_since_ = options_.clock->Monotonic();
@@ -175,7 +173,7 @@ absl::Status Journal::WriteRound(const JournalPlace& place) {
   sealed_.resize(static_cast<size_t>(padded));
   const std::string_view parts[] = {sealed_};
   RETURN_IF_ERROR(file_->WriteAt(at, parts));
-  return SEEDED_BUG(kSkipsJournalSync) ? absl::OkStatus() : file_->Sync();
+  return file_->Sync();
 }
 
 absl::Status Journal::CheckFile() {

@@ -1,7 +1,5 @@
 #include "storage/log/journal_link.h"
 
-#include "proto/types/seeded_bug.h"
-
 namespace barnabas::log {
 
 bool JournalLink::Wants(int64_t batch_bytes) const {
@@ -26,7 +24,7 @@ void JournalLink::NoteWritten(const record::BatchHeader& header,
 }
 
 void JournalLink::FinishFlush(const Flush& flush, const absl::Status& result) {
-  if (result.ok() || SEEDED_BUG(kBelievesFailedJournal)) {
+  if (result.ok()) {
     return NoteDurable(flush.progress());
   }
   // The segment still has the batches.
@@ -43,7 +41,6 @@ void JournalLink::NoteSyncFinished() {
   NoteDurable(syncing_);
   synced_direct_ = syncing_.direct;
   if (journal_ == nullptr) return;
-  if (SEEDED_BUG(kReleasesNewerBatches)) next_pin_.reset();
   journal_->MovePin(key_, next_pin_);
 }
 

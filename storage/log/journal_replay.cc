@@ -8,7 +8,6 @@
 #include "absl/strings/str_cat.h"
 #include "glog/logging.h"
 #include "proto/types/error.h"
-#include "proto/types/seeded_bug.h"
 #include "proto/types/status_macros.h"
 #include "storage/log/checkpoint_file.h"
 #include "storage/log/durable_point.h"
@@ -37,8 +36,7 @@ class LogRedo {
   bool Applies(const JournalEntry& entry,
                const record::BatchHeader& header) const {
     return !ended_ && header.NextOffset() > kept_from_ &&
-           (EraOf(entry.point_round) == EraOf(round_) ||
-            SEEDED_BUG(kReplaysTruncatedBatches)) &&
+           EraOf(entry.point_round) == EraOf(round_) &&
            entry.point_round <= round_ + (round_may_be_newer_ ? 1 : 0) &&
            std::pair(entry.segment_base, entry.position) >= durable_;
   }
@@ -111,7 +109,7 @@ class LogRedo {
       written_bytes_ += std::ssize(bytes);
       unsynced_ = true;
     }
-    if (!(sync || ended_) || SEEDED_BUG(kReplaysWithoutSync)) {
+    if (!(sync || ended_)) {
       return absl::OkStatus();
     }
     unsynced_ = false;

@@ -8,7 +8,6 @@
 
 #include "absl/synchronization/mutex.h"
 #include "proto/types/error.h"
-#include "proto/types/seeded_bug.h"
 #include "proto/types/status_macros.h"
 #include "storage/log/checkpoint_file.h"
 #include "storage/log/format.h"
@@ -126,8 +125,6 @@ absl::Status SegmentedLog::CutTo(const Segment::Extent& extent) {
   if (!status.ok()) return Fail(status);
   // The file of the last segment may be gone.
   indexed_end_ = std::min({indexed_end_, restored->indexed_end, extent.base});
-  if (SEEDED_BUG(kKeepsAbortsAfterTruncation))
-    restored->aborted = published_.aborted()->EndedIn({{}, Offset(INT64_MAX)});
   producers_ = std::move(restored->window);
   published_.SetTransactions(producers_, restored->closed,
                              std::move(restored->aborted));

@@ -5,7 +5,6 @@
 
 #include "absl/strings/str_cat.h"
 #include "proto/types/error.h"
-#include "proto/types/seeded_bug.h"
 
 namespace barnabas::log {
 namespace {
@@ -129,9 +128,7 @@ TransactionChange ProducerWindow::Note(
                               header.last_offset_delta,
                               header.max_timestamp_ms});
   }
-  if (!header.InTransaction() &&
-      !(header.IsTransactional() && SEEDED_BUG(kOpensTransactionForOldBatch)))
-    return {};
+  if (!header.InTransaction()) return {};
   return NoteTransaction(header, marker, entry);
 }
 
@@ -184,7 +181,7 @@ ProducerEntry* ProducerWindow::Touch(ProducerId id, int64_t now_ms) {
 void ProducerWindow::Expire(int64_t before_ms) {
   for (auto each = recency_.begin();
        each != recency_.end() && each->heard_ms < before_ms;) {
-    if (each->entry.IsOpen() && !SEEDED_BUG(kEvictsOpenProducer)) {
+    if (each->entry.IsOpen()) {
       ++each;
     } else {
       by_id_.erase(each->entry.id);

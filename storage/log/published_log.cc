@@ -2,7 +2,6 @@
 
 #include <algorithm>
 
-#include "proto/types/seeded_bug.h"
 #include "proto/types/status_macros.h"
 
 namespace barnabas::log {
@@ -131,8 +130,7 @@ std::shared_ptr<const AbortedIndex> PublishedLog::aborted() const {
 PartitionLog::Stable PublishedLog::StableEnd(Offset high_watermark) const {
   if (!has_unstable_) return {high_watermark};
   absl::MutexLock lock(&mutex_);
-  while (!closed_.empty() && (closed_.front().end < high_watermark ||
-                              SEEDED_BUG(kStableBeforeMarkerIsCommitted))) {
+  while (!closed_.empty() && closed_.front().end < high_watermark) {
     unstable_.erase(closed_.front().begin);
     closed_.pop_front();
   }

@@ -5,7 +5,6 @@
 
 #include "absl/strings/str_cat.h"
 #include "proto/types/error.h"
-#include "proto/types/seeded_bug.h"
 
 namespace barnabas::replica {
 namespace {
@@ -72,7 +71,7 @@ void LeaderState::OnFollowerConnected(const Member& follower,
   state.connected = true;
   state.failed = false;
   state.joining_since.reset();
-  if (!SEEDED_BUG(kCountsOldSessions)) state.ends.reset();
+  state.ends.reset();
   state.goal = own_.written;
   state.goal_time = now;
 }
@@ -112,7 +111,7 @@ void LeaderState::OnFollowerGone(BrokerId broker, bool failed,
   follower.connected = false;
   follower.failed = failed;
   follower.joining_since.reset();
-  if (!SEEDED_BUG(kCountsOldSessions)) follower.ends.reset();
+  follower.ends.reset();
   Advance();
 }
 
@@ -134,7 +133,6 @@ void LeaderState::SetFlush(FlushMode flush) {
 
 bool LeaderState::IsCounted(BrokerId broker, const Follower& follower) const {
   if (IsInSync(broker)) return true;
-  if (SEEDED_BUG(kCountsCommittedIsrOnly)) return false;
   return follower.joining_since.has_value() ||
          (open_.has_value() && Contains(open_->isr, broker));
 }
@@ -217,10 +215,9 @@ bool LeaderState::MustLeave(BrokerId broker, absl::Duration now) const {
 
 bool LeaderState::MayJoin(BrokerId broker, Follower& follower,
                           absl::Duration now) {
-  const bool eligible =
-      follower.connected && !follower.failed && follower.ends.has_value() &&
-      (LiveEpoch(broker) == follower.epoch ||
-       (SEEDED_BUG(kJoinsWithOldBrokerEpoch) && LiveEpoch(broker).has_value()));
+  const bool eligible = follower.connected && !follower.failed &&
+                        follower.ends.has_value() &&
+                        LiveEpoch(broker) == follower.epoch;
   if (!eligible) {
     follower.joining_since.reset();
     return false;
@@ -237,7 +234,7 @@ bool LeaderState::MayJoin(BrokerId broker, Follower& follower,
   // With an older log start, it would bring trimmed records back as a leader.
   if (counted >= high_watermark_ &&
       follower.ends->log_start >= members_.trimmed.value_or(own_.log_start) &&
-      (counted >= epoch_start_ || SEEDED_BUG(kJoinsWithoutEpochStart))) {
+      counted >= epoch_start_) {
     return true;
   }
   if (now - *follower.joining_since > kJoiningMax) {
@@ -308,7 +305,7 @@ std::optional<IsrProposal> LeaderState::ProposalOf(
 
 std::optional<IsrProposal> LeaderState::ProposeSuccessor(BrokerId successor) {
   if (open_.has_value() || !IsInSync(successor)) return std::nullopt;
-  if (!HasEverything(successor) && !SEEDED_BUG(kHandsOverTooEarly)) {
+  if (!HasEverything(successor)) {
     return std::nullopt;
   }
   open_ = OpenProposal{members_.isr, members_.partition_epoch};

@@ -1,7 +1,5 @@
 #include "broker/partition/core/log_comparison.h"
 
-#include "proto/types/seeded_bug.h"
-
 namespace barnabas::replica {
 namespace {
 
@@ -36,7 +34,7 @@ LogComparison CompareLogs(
   const bool missed_tombstones =
       follower.log_end < leader.tombstone_floor &&
       follower.tombstone_floor < leader.tombstone_floor;
-  if (!missed_tombstones || SEEDED_BUG(kIgnoresMissedTombstones)) return epochs;
+  if (!missed_tombstones) return epochs;
   return {.result = Result::kRestart,
           .diverged_at = epochs.result == Result::kDiverged
                              ? epochs.epoch_end

@@ -2,8 +2,6 @@
 
 #include <algorithm>
 
-#include "proto/types/seeded_bug.h"
-
 namespace barnabas::replica {
 
 Removal DecideRemoval(const Divergence& divergence,
@@ -18,11 +16,10 @@ Removal DecideRemoval(const Divergence& divergence,
   const bool refuses =
       (committed && !lost && divergence.refusals < kRefusalsMax) ||
       (uncertain && causes.below_minimum && divergence.refusals == 0);
-  if (refuses && causes.available && !SEEDED_BUG(kTruncatesCommitted)) {
+  if (refuses && causes.available) {
     return Removal::kRefuse;
   }
-  return SEEDED_BUG(kDropsRemovedRecords) ? Removal::kDelete
-                                          : Removal::kSetAside;
+  return Removal::kSetAside;
 }
 
 }  // namespace barnabas::replica
