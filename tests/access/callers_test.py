@@ -17,8 +17,8 @@ from access.secure_cluster import (
     main,
     needs_kafka,
     on_cluster,
-    wait_for,
 )
+from harness.commands import wait_for
 from kafka.answers import messages
 
 PASSWORD = 'correct-horse-battery'

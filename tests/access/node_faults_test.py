@@ -9,8 +9,8 @@ from access.secure_cluster import (
     SecureCluster,
     SecureTest,
     main,
-    wait_for,
 )
+from harness.commands import wait_for
 
 
 class NodeFaultsTest(SecureTest):

@@ -4,7 +4,8 @@ import shutil
 
 import grpc
 from access.calls import PATIENCE_S
-from access.secure_cluster import HOME, Right, SecureTest, batch, main, wait_for
+from access.secure_cluster import HOME, Right, SecureTest, batch, main
+from harness.commands import wait_for
 
 TOPIC = {'topic': {'name': 'orders'}}
 CALLS = {

@@ -5,14 +5,8 @@ import copy
 import dataclasses
 import uuid
 
-from access.secure_cluster import (
-    CONTROLLER,
-    HOME,
-    OTHER,
-    Right,
-    on_cluster,
-    wait_for,
-)
+from access.secure_cluster import CONTROLLER, HOME, OTHER, Right, on_cluster
+from harness.commands import wait_for
 from kafka.answers.messages import Topic
 
 # No user has a right for the resources whose names begin with this.

@@ -12,7 +12,7 @@ import unittest
 import grpc
 from access.calls import Client
 from e2e.listeners import tls_cluster
-from harness import commands
+from harness.commands import wait_for
 from kafka import installed
 from kafka.answers import wire
 
@@ -25,10 +25,6 @@ CALLER_HEADER = 'barnabas-caller-bin'
 
 needs_kafka = unittest.skipUnless(
     installed.JARS.exists(), 'needs JDK 17 and Maven, and tools/setup --tests')
-
-
-def wait_for(what, condition):
-    return commands.wait_for(what, condition)[0]
 
 
 class Right(collections.namedtuple('Right', 'operation type name')):

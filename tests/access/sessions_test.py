@@ -16,8 +16,8 @@ from access.secure_cluster import (
     main,
     needs_kafka,
     on_cluster,
-    wait_for,
 )
+from harness.commands import wait_for
 from kafka.answers import messages
 
 # Its name lies between those of the two topics that users may read.

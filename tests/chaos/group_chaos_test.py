@@ -22,7 +22,8 @@ import time
 import combinations
 import group_history
 from harness import machines
-from harness.machines import BROKERS, PATIENCE, say, wait_for
+from harness.commands import wait_for
+from harness.machines import BROKERS, PATIENCE, say
 from harness.namespaces import Trouble, run
 from replicated_cluster import TOPIC, running_cluster
 from replicated_faults import FAULTS, Faults, nodes_of
@@ -199,7 +200,7 @@ def inject(group, fault, role, choice):
         faults = NodeFaults(group, role, choice)
         name = group.join()
         wait_for('%s has started' % name,
-                 lambda: group.find('started')[-1].member == name)
+                 lambda: group.find('started')[-1].member == name, PATIENCE)
         getattr(faults, fault)()
     elif fault == 'restart':
         for name in list(group.members):
@@ -236,7 +237,8 @@ def run_group(group, fault, role, choice):
     wait_for('commits', lambda: len(group.find('committed')) >= COMMITS_MIN,
              GROUP_PATIENCE_S)
     load.kill()
-    ends = wait_for('the group commits all records', group.reached_ends)
+    ends = wait_for('the group commits all records', group.reached_ends,
+                    PATIENCE)
     for name in list(group.members):
         group.leave(name)
     return ends

@@ -23,7 +23,8 @@ import threading
 
 import combinations
 import replicated_state_faults as state_faults
-from harness.machines import BROKERS, say, wait_for
+from harness.commands import wait_for
+from harness.machines import BROKERS, PATIENCE, say
 from harness.namespaces import Trouble
 from kafka import clients, installed
 from kafka.clients import Record
@@ -189,7 +190,8 @@ class Load:
 def set_up(cluster, settings):
     cluster.broker_ports['kafka'] = KAFKA_PORT
     cluster.set_up_topic(**settings)
-    cluster.compared_topic_id = wait_for('the topic', cluster.topic_id)
+    cluster.compared_topic_id = wait_for('the topic', cluster.topic_id,
+                                         PATIENCE)
     cluster.call(BROKERS[0], 'config', 'set', 'cluster',
                  'log.cleaner.backoff.ms=1000')
     settings = {**settings, 'segment_bytes': SEGMENT_BYTES}
@@ -222,8 +224,8 @@ def inject(cluster, fault, role, choice):
     say(f'{fault} of {role} {nodes}')
     getattr(kind(cluster, role, nodes, choice), fault)()
     say('the fault is repaired')
-    wait_for('all replicas in sync', cluster.in_sync)
-    wait_for('a settled quorum', cluster.settled)
+    wait_for('all replicas in sync', cluster.in_sync, PATIENCE)
+    wait_for('a settled quorum', cluster.settled, PATIENCE)
 
 
 def finish(load, all_clients):

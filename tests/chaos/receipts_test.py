@@ -18,7 +18,8 @@ import subprocess
 
 import replicated_cluster
 from harness import machines
-from harness.machines import BROKERS, PATIENCE, say, wait_for
+from harness.commands import wait_for
+from harness.machines import BROKERS, PATIENCE, say
 from harness.namespaces import Trouble, run
 from replicated_cluster import ALL_NODES, TOPIC, running_cluster
 from replicated_faults import Faults
@@ -77,7 +78,8 @@ def replay_journal(cluster, broker):
 
     before = header()
     cluster.start(broker)
-    wait_for('the replay on broker %d' % broker, lambda: header() != before)
+    wait_for('the replay on broker %d' % broker, lambda: header() != before,
+             PATIENCE, brief=True)
     cluster.kill(broker)
 
 
@@ -108,10 +110,10 @@ def run_round(cluster, recorder_program, partitions, choice):
         cluster.kill(dead)
         wait_for('broker %d is not in sync' % dead, lambda: (
             all(dead not in each['isr'] for each in cluster.partitions() or
-                [{'isr': [dead]}])))
+                [{'isr': [dead]}])), PATIENCE)
     recorder = Recorder(cluster, recorder_program, partitions)
     count = choice.randrange(RECEIPTS_MIN, RECEIPTS_MAX)
-    wait_for('%d receipts' % count, lambda: recorder.count() >= count)
+    wait_for('%d receipts' % count, lambda: recorder.count() >= count, PATIENCE)
     living = [node for node in ALL_NODES if node != dead]
     Faults(cluster, 'all', living, choice).lose_power()
     receipts = recorder.finish()
@@ -141,8 +143,8 @@ def run_round(cluster, recorder_program, partitions, choice):
     for node in ALL_NODES:
         cluster.start(node)
     cluster.away = set()
-    wait_for('all replicas in sync', cluster.in_sync)
-    wait_for('a settled quorum', cluster.settled)
+    wait_for('all replicas in sync', cluster.in_sync, PATIENCE)
+    wait_for('a settled quorum', cluster.settled, PATIENCE)
     return len(receipts)
 
 

@@ -21,7 +21,8 @@ import time
 import combinations
 import replicated_state_faults as state_faults
 from harness import machines
-from harness.machines import BROKERS, say, wait_for
+from harness.commands import wait_for
+from harness.machines import BROKERS, PATIENCE, say
 from harness.namespaces import Trouble
 from replicated_cluster import TOPIC, running_cluster
 from replicated_faults import COMBINATIONS, Faults, nodes_of
@@ -119,8 +120,8 @@ def settings_of(fault, role, choice):
 def await_health(cluster):
     try:
         wait_for('a healthy cluster',
-                 lambda: (cluster.health() or {}).get('healthy'))
-    except Trouble as trouble:
+                 lambda: (cluster.health() or {}).get('healthy'), PATIENCE)
+    except (AssertionError, Trouble) as trouble:
         raise Trouble('%s: %s' % (trouble, cluster.health())) from None
 
 
@@ -128,17 +129,17 @@ def run_state_fault(cluster, fault, role, choice):
     size = state_faults.LARGE_BYTES if fault == 'large_packets' else 100
     with Load(cluster, STATE_LOAD_S, '--size', str(size), '--batch',
               '32KiB') as load:
-        wait_for('records', lambda: cluster.committed() > BEFORE)
+        wait_for('records', lambda: cluster.committed() > BEFORE, PATIENCE)
         faults = state_faults.StateFaults(cluster, role,
                                           nodes_of(cluster, role), choice)
         say('%s of %s %d' % (fault, role, faults.node))
         getattr(faults, fault)()
         load.check_running()
         say('the fault is repaired')
-        wait_for('all replicas in sync', cluster.in_sync)
-        wait_for('a settled quorum', cluster.settled)
+        wait_for('all replicas in sync', cluster.in_sync, PATIENCE)
+        wait_for('a settled quorum', cluster.settled, PATIENCE)
         wait_for('enough records',
-                 lambda: cluster.committed() > ACKNOWLEDGED_MIN)
+                 lambda: cluster.committed() > ACKNOWLEDGED_MIN, PATIENCE)
         load.stop_sending()
         acknowledged = load.finish()
     assert not load.errors, '%d records failed' % load.errors
@@ -159,16 +160,16 @@ def run_combination(fault, role, seed, folder, programs):
             cluster.clock_library = programs[3] if programs[3:] else None
             return run_state_fault(cluster, fault, role, choice)
         with Load(cluster, LONGER_LOAD_S.get((fault, role), LOAD_S)) as load:
-            wait_for('records', lambda: cluster.committed() > BEFORE)
+            wait_for('records', lambda: cluster.committed() > BEFORE, PATIENCE)
             nodes = nodes_of(cluster, role)
             say('%s of %s %s' % (fault, role, nodes))
             getattr(Faults(cluster, role, nodes, choice), fault)()
             load.check_running()
             say('the fault is repaired')
-            wait_for('all replicas in sync', cluster.in_sync)
-            wait_for('a settled quorum', cluster.settled)
+            wait_for('all replicas in sync', cluster.in_sync, PATIENCE)
+            wait_for('a settled quorum', cluster.settled, PATIENCE)
             acknowledged = load.finish()
-        wait_for('all replicas in sync', cluster.in_sync)
+        wait_for('all replicas in sync', cluster.in_sync, PATIENCE)
         cluster.check_logs()
         return '%d acknowledged' % acknowledged
 

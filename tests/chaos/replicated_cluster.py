@@ -13,7 +13,8 @@ import struct
 import sys
 
 from harness import machines, namespaces
-from harness.machines import BROKERS, CONTROLLERS, wait_for
+from harness.commands import wait_for
+from harness.machines import BROKERS, CONTROLLERS, PATIENCE
 from harness.namespaces import Trouble, run
 
 ALL_NODES = CONTROLLERS + BROKERS
@@ -125,14 +126,14 @@ class ReplicatedCluster(machines.Cluster):
 
     def create_topic(self, partitions, **settings):
         self._create(TOPIC, ['-p', str(partitions), '-r', '3'], settings)
-        wait_for('all replicas in sync', self.in_sync)
+        wait_for('all replicas in sync', self.in_sync, PATIENCE)
 
     def create_topic_beside(self, topic, **settings):
         """Creates a topic with the replicas and leaders of the main one."""
         path = os.path.join(self.folder, topic + '.json')
         with open(path, 'w') as file:
             json.dump([each['replicas'] for each in wait_for(
-                'the partitions', self.partitions)], file)
+                'the partitions', self.partitions, PATIENCE)], file)
         self._create(topic, ['--replica-assignment', path], settings)
 
     def _create(self, topic, flags, settings):
@@ -140,7 +141,7 @@ class ReplicatedCluster(machines.Cluster):
             flags += ['-c', '%s=%s' % (name.replace('_', '.'), value)]
         wait_for('the topic', lambda: self.call(
             BROKERS[0], 'topic', 'create', topic, *flags,
-            check=False).returncode == 0)
+            check=False).returncode == 0, PATIENCE)
 
     def ask(self, *words):
         """Returns the response of any broker, or None."""
@@ -256,7 +257,7 @@ class ReplicatedCluster(machines.Cluster):
         """All replicas must be equal and have correct checksums."""
         try:
             wait_for('equal replicas', lambda: not self.differences(), 10)
-        except Trouble as trouble:
+        except (AssertionError, Trouble) as trouble:
             raise Trouble('%s: %s' % (trouble, self.differences())) from None
         run(self.barnabas, 'inspect', 'segment',
             *self.log_files(BROKERS[0]).values())

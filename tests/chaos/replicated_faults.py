@@ -11,7 +11,8 @@ import signal
 import subprocess
 
 from harness import machines
-from harness.machines import BROKERS, PATIENCE, PULSE, wait_for
+from harness.commands import PULSE, wait_for
+from harness.machines import BROKERS, PATIENCE
 from harness.namespaces import Trouble
 from replicated_cluster import ALL_NODES
 
@@ -53,7 +54,7 @@ class Faults:
             self.cluster.signal(node, signal.SIGCONT)
         for node in self.nodes:
             wait_for('node %d runs' % node,
-                     lambda node=node: self.cluster.running(node))
+                     lambda node=node: self.cluster.running(node), PATIENCE)
         self.cluster.away.clear()
 
     def cut(self):
@@ -93,13 +94,15 @@ class Faults:
         try:
             for node in self.brokers:
                 wait_for('node %d finds its disk full' % node,
-                         lambda log=logs[node]: 'nearly full' in log())
+                         lambda log=logs[node]: 'nearly full' in log(),
+                         PATIENCE)
             if self.controllers:
                 # The space that they have allocated lasts for a while, but
                 # another term does not fit.
                 wait_for('a controller finds its disk full', lambda: any(
                     'cannot be written' in logs[node]()
-                    for node in self.controllers) or self._change_controller())
+                    for node in self.controllers) or self._change_controller(),
+                    PATIENCE)
             if self.role == 'follower':
                 self._await_reaction()
             else:
@@ -116,7 +119,7 @@ class Faults:
                 strace.wait_for_text('attached')
             wait_for('syncs fail', lambda: self._provoke_sync() or
                      self._enough([node for node, strace in straces.items()
-                                   if strace.says('INJECTED')]))
+                                   if strace.says('INJECTED')]), PATIENCE)
             PULSE.wait(HOLD_S)
         finally:
             for strace in straces.values():
@@ -151,7 +154,7 @@ class Faults:
                 raise Trouble('node %d stopped with code %d' % (node, code))
             self.cluster.start(node)
             self.cluster.away = set()
-            wait_for('a settled quorum', self.cluster.settled)
+            wait_for('a settled quorum', self.cluster.settled, PATIENCE)
 
     # Their parts.
 
@@ -176,7 +179,7 @@ class Faults:
             self.cluster.signal(node, signal.SIGSTOP)
         for node in self.nodes:
             wait_for('node %d is stopped' % node,
-                     lambda node=node: self.cluster.paused(node))
+                     lambda node=node: self.cluster.paused(node), PATIENCE)
 
     def _await_reaction(self):
         """Waits until the other nodes have taken over and made progress."""
@@ -187,15 +190,15 @@ class Faults:
         before = self.cluster.committed()
         if self.role == 'controller':
             wait_for('another controller leads', lambda: (
-                self.cluster.active_controller() not in (None, node)))
+                self.cluster.active_controller() not in (None, node)), PATIENCE)
         else:
             wait_for('broker %d is not in sync' % node, lambda: (
                 all(node not in each['isr'] and
                     each.get('leader') in BROKERS
                     for each in self.cluster.partitions() or [{'isr': [node]}]
-                    )))
+                    )), PATIENCE)
         wait_for('%d records are committed meanwhile' % PROGRESS,
-                 lambda: self.cluster.committed() > before + PROGRESS)
+                 lambda: self.cluster.committed() > before + PROGRESS, PATIENCE)
 
     def _links(self):
         """Returns pairs of machines: one of the nodes and each other node.
@@ -274,9 +277,10 @@ class Faults:
         voter = '%d@%s' % (node, self.cluster.peer(node))
         wait_for('controller %d is removed' % node, lambda: self.cluster.call(
             BROKERS[0], 'quorum', 'remove', str(node), '--yes',
-            check=False).returncode == 0)
+            check=False).returncode == 0, PATIENCE)
         wait_for('controller %d is a voter' % node, lambda: self.cluster.call(
-            BROKERS[0], 'quorum', 'add', voter, check=False).returncode == 0)
+            BROKERS[0], 'quorum', 'add', voter, check=False).returncode == 0,
+            PATIENCE)
 
 
 class Strace:
@@ -297,7 +301,7 @@ class Strace:
             return re.search(text, file.read())
 
     def wait_for_text(self, text):
-        wait_for('strace says "%s"' % text, lambda: self.says(text))
+        wait_for('strace says "%s"' % text, lambda: self.says(text), PATIENCE)
 
     def end(self, number=signal.SIGTERM):
         self.process.send_signal(number)
@@ -317,8 +321,9 @@ def nodes_of(cluster, role):
     if role == 'all':
         return list(ALL_NODES)
     if role == 'controller':
-        return [wait_for('an active controller', cluster.active_controller)]
-    leaders = wait_for('leaders', cluster.leaders)
+        return [wait_for('an active controller', cluster.active_controller,
+                         PATIENCE)]
+    leaders = wait_for('leaders', cluster.leaders, PATIENCE)
     if role in ('leader', 'last'):
         return [leaders[0]]
     return [broker for broker in BROKERS if broker not in leaders]

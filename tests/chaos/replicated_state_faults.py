@@ -13,7 +13,8 @@ import shutil
 import signal
 import time
 
-from harness.machines import BROKERS, PATIENCE, PULSE, wait_for
+from harness.commands import PULSE, wait_for
+from harness.machines import BROKERS, PATIENCE
 from harness.namespaces import Trouble, run
 from replicated_cluster import ALL_NODES, TOPIC
 from replicated_faults import PROGRESS, Faults, Strace
@@ -51,7 +52,7 @@ class StateFaults(Faults):
         # A controller has one log. Of a broker, the faults affect partition 0.
         self._log = os.path.join(
             cluster.data(self.node), METADATA_LOG if self.controllers else
-            '%s-0' % wait_for('the topic', cluster.topic_id))
+            '%s-0' % wait_for('the topic', cluster.topic_id, PATIENCE))
 
     # Stored state.
 
@@ -86,7 +87,7 @@ class StateFaults(Faults):
             self.cluster.call(self.node, 'partition', 'verify', TOPIC + ':0',
                               check=False)
         if self.brokers:
-            wait_for('a repaired log', self._is_first_segment_intact)
+            wait_for('a repaired log', self._is_first_segment_intact, PATIENCE)
             self._lead()
 
     # Clocks.
@@ -125,7 +126,7 @@ class StateFaults(Faults):
                                                           LARGE_BYTES))
         wait_for('lost packets', lambda: any(
             re.search(r'packets [1-9]', self._nft(each, 'list table ip fault'))
-            for each in senders))
+            for each in senders), PATIENCE)
         self._leave()
         self._await_reaction()
         for receiver in senders:
@@ -155,7 +156,8 @@ class StateFaults(Faults):
         others = [self.cluster.name(each) for each in ALL_NODES
                   if each != self.node]
         self.network.cut([('neighbour', other) for other in others])
-        wait_for('an acknowledgement', lambda: self._acknowledges(topic))
+        wait_for('an acknowledgement', lambda: self._acknowledges(topic),
+                 PATIENCE)
         name = self.cluster.name(self.node)
         links = [(name, other) for other in others]
         links += [(other, name) for other in others]
@@ -187,7 +189,7 @@ class StateFaults(Faults):
             run('cp', '-a', path, copy)
         finally:
             self.cluster.signal(self.node, signal.SIGCONT)
-        wait_for('all replicas in sync', self.cluster.in_sync)
+        wait_for('all replicas in sync', self.cluster.in_sync, PATIENCE)
         self._await_progress()
 
         def restore():
@@ -208,7 +210,8 @@ class StateFaults(Faults):
 
     def _await_sealed_segment(self):
         if self.brokers:
-            wait_for('three segments', lambda: len(self._segments()) >= 3)
+            wait_for('three segments', lambda: len(self._segments()) >= 3,
+                     PATIENCE)
 
     def _flip_bit(self):
         """Changes the records of one of the first batches."""
@@ -261,15 +264,17 @@ class StateFaults(Faults):
             self.cluster.kill(other)
             wait_for('broker %d is not in sync' % other, lambda other=other: [
                 each for each in self.cluster.partitions()[:1]
-                if other not in each['isr']])
+                if other not in each['isr']], PATIENCE)
         self._kill()
         damage()
         self.cluster.start(self.node)
         wait_for('broker %d is ready' % self.node,
-                 lambda: self.cluster.probe(self.node, 'readyz') == '200')
+                 lambda: self.cluster.probe(self.node, 'readyz') == '200',
+                 PATIENCE)
         if is_evident:
             self._await_finding(lambda kind: kind not in ABSENCE)
-        assert wait_for('the findings', self.cluster.health)['findings']
+        assert wait_for('the findings', self.cluster.health,
+                        PATIENCE)['findings']
         for other in self.other_brokers:
             self.cluster.start(other)
         self.cluster.away = set()
@@ -280,7 +285,7 @@ class StateFaults(Faults):
         wait_for('controller %d follows or ends' % self.node, lambda: (
             process.poll() is not None or
             (self.cluster.probe(self.node, 'readyz') == '200' and
-             self.cluster.settled())))
+             self.cluster.settled())), PATIENCE)
         if process.poll() is None:
             return
         if process.returncode < 0:
@@ -295,7 +300,7 @@ class StateFaults(Faults):
         """Makes the node a leader, because others follow a leader's state."""
         if self.controllers:
             words = ('quorum', 'transfer-leader', str(self.node))
-            wait_for('a settled quorum', self.cluster.settled)
+            wait_for('a settled quorum', self.cluster.settled, PATIENCE)
         else:
             words = ('partition', 'transfer-leader', TOPIC + ':0', '--to',
                      str(self.node))
@@ -307,24 +312,26 @@ class StateFaults(Faults):
                               check=False)
             return self.node in (self.cluster.active_controller(),
                                  *self.cluster.leaders()[:1])
-        wait_for('node %d leads' % self.node, leads)
+        wait_for('node %d leads' % self.node, leads, PATIENCE)
         self._await_progress()
 
     def _await_progress(self):
         """Waits for new records and a change of the metadata."""
-        before = wait_for('the end of the topic', self.cluster.committed)
+        before = wait_for('the end of the topic', self.cluster.committed,
+                          PATIENCE)
         name = 'other-%d' % len(self._topics)
         wait_for('the new topic %s' % name, lambda: self.cluster.call(
             self.other_brokers[0], '--timeout', '5s', 'topic', 'create', name,
-            '--if-not-exists', check=False).returncode == 0)
+            '--if-not-exists', check=False).returncode == 0, PATIENCE)
         self._topics.append(name)
         listed = wait_for('the topics', lambda: self.cluster.ask('topic',
-                                                                 'list'))
+                                                                 'list'),
+                          PATIENCE)
         lost = set(self._topics[:-1]) - {each['name']
                                          for each in listed['topics']}
         assert not lost, 'the topics %s are lost' % sorted(lost)
         wait_for('%d more records' % PROGRESS,
-                 lambda: self.cluster.committed() > before + PROGRESS)
+                 lambda: self.cluster.committed() > before + PROGRESS, PATIENCE)
 
     def _run_with_clock(self, error_s):
         self._restart_with_clock(error_s)
@@ -344,7 +351,7 @@ class StateFaults(Faults):
         self._kill()
         self.cluster.set_clock(self.node, error_s)
         self._return()
-        wait_for('a settled quorum', self.cluster.settled)
+        wait_for('a settled quorum', self.cluster.settled, PATIENCE)
 
     def _hang(self, calls, *kinds):
         strace = Strace(self.cluster, self.node, calls, 'delay_enter=600s')
@@ -387,8 +394,8 @@ class StateFaults(Faults):
             return None
         try:
             self.notes.append(wait_for(
-                'cluster health names node %d' % self.node, find))
-        except Trouble as trouble:
+                'cluster health names node %d' % self.node, find, PATIENCE))
+        except (AssertionError, Trouble) as trouble:
             raise Trouble('%s\n%s' % (trouble, self.cluster.health())) from None
 
 

@@ -17,7 +17,8 @@ import signal
 import combinations
 import replicated_faults
 import replicated_state_faults as state_faults
-from harness.machines import BROKERS, PULSE, say, wait_for
+from harness.commands import PULSE, wait_for
+from harness.machines import BROKERS, PATIENCE, say
 from harness.namespaces import Trouble
 from kafka import clients, installed
 from replicated_chaos_test import await_health, settings_of
@@ -46,10 +47,10 @@ class StateFaults(state_faults.StateFaults):
 def nodes_of(cluster, role, name):
     if role == 'coordinator':
         return [wait_for('the coordinator', lambda: cluster.ask(
-            'txn', 'describe', name))['transaction']['coordinatorId']]
+            'txn', 'describe', name), PATIENCE)['transaction']['coordinatorId']]
     if role == 'group':
         return [wait_for('the coordinator', lambda: cluster.ask(
-            'group', 'describe', name))['coordinatorId']]
+            'group', 'describe', name), PATIENCE)['coordinatorId']]
     return replicated_faults.nodes_of(cluster, role)
 
 
@@ -85,8 +86,8 @@ def inject(cluster, workload, fault, role, choice):
             replicated_faults.Faults)
     getattr(kind(cluster, role, nodes, choice), fault)()
     say('the fault is repaired')
-    wait_for('all replicas in sync', cluster.in_sync)
-    wait_for('a settled quorum', cluster.settled)
+    wait_for('all replicas in sync', cluster.in_sync, PATIENCE)
+    wait_for('a settled quorum', cluster.settled, PATIENCE)
 
 
 def set_up(cluster, settings, programs):
@@ -94,7 +95,8 @@ def set_up(cluster, settings, programs):
     cluster.racks = {node: f'rack-{i}' for i, node in enumerate(BROKERS, 1)}
     cluster.clock_library = programs[4]
     cluster.set_up_topic(**settings)
-    cluster.compared_topic_id = wait_for('the topic', cluster.topic_id)
+    cluster.compared_topic_id = wait_for('the topic', cluster.topic_id,
+                                         PATIENCE)
     cluster.call(BROKERS[0], 'config', 'set', 'cluster',
                  'log.cleaner.backoff.ms=1000')
     cluster.create_topic_beside(
@@ -129,7 +131,8 @@ def run_combination(fault, role, seed, folder, programs):
             workload.finish()
             anomalies = workload.anomalies()
             assert not anomalies, '\n'.join(anomalies[:10])
-            wait_for('no open transaction', lambda: all_stable(cluster))
+            wait_for('no open transaction', lambda: all_stable(cluster),
+                     PATIENCE)
             await_health(cluster)
             cluster.check_logs()
         except (AssertionError, Trouble):

@@ -15,7 +15,7 @@ import random
 import threading
 import time
 
-from harness.machines import PULSE
+from harness.commands import PULSE
 from harness.namespaces import Trouble
 from kafka import clients
 from transaction_history import (

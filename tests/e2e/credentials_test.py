@@ -171,7 +171,8 @@ class PlaintextTest(AccessCase):
 
         wait_for('the first record', send)
         expired = time.monotonic() + 7
-        wait_for('the expiry', lambda: send() and time.monotonic() > expired)
+        wait_for('the expiry', lambda: send() and time.monotonic() > expired,
+                 brief=True)
         token.write_text(self.issuer.sign('brief'))
         self.assertEqual(0, producer.end())
         wait_for('all records', lambda: len(member.lines()) >= len(sent))

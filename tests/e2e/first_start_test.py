@@ -19,7 +19,7 @@ import tempfile
 import unittest
 
 from harness import commands
-from harness.commands import ask, run
+from harness.commands import ask, run, wait_for
 
 CLUSTER = 'q1Sh-9_ISia_zwGINzRvyQ'
 PATIENCE_S = 60
@@ -27,10 +27,6 @@ PATIENCE_S = 60
 # ports free. Each test has its own loopback address.
 PORT_BASE = 17000
 HTTP_PORT_BASE = 17200
-
-
-def wait_for(what, condition):
-    return commands.wait_for(what, condition, PATIENCE_S)[0]
 
 
 class Node:

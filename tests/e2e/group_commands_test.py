@@ -13,7 +13,7 @@ import sys
 import unittest
 
 from harness import commands, dev_cluster, kafka_connection
-from harness.commands import ask, run
+from harness.commands import ask, run, wait_for
 
 PATIENCE_S = 90
 
@@ -22,10 +22,6 @@ def setUpModule():
     os.chdir(commands.prepare(sys.argv[1:4]))
     dev_cluster.start('--brokers 3')
     unittest.addModuleCleanup(run, 'barnabas dev stop')
-
-
-def wait_for(what, condition):
-    return commands.wait_for(what, condition, PATIENCE_S)[0]
 
 
 def lines_of(path):
@@ -76,7 +72,7 @@ class GroupCommandsTest(unittest.TestCase):
             group = json.loads(done.stdout or '{}')
             return (group.get('state') == 'GROUP_STATE_STABLE' and
                     len(group['members']) == members and group)
-        return wait_for(f'{members} members', described)
+        return wait_for(f'{members} members', described, PATIENCE_S)
 
     def assert_left_at(self, offset):
         self.assertEqual(ask('group describe $N -m')['members'], [])
@@ -153,9 +149,9 @@ class GroupCommandsTest(unittest.TestCase):
         run(r"printf 'kept:1\ngone:1\ngone:\n' | barnabas produce $N -K : -Z")
         wait_for('compaction', lambda: run(
             'barnabas topic compact $N --wait > /dev/null; '
-            'barnabas consume $N -o start -e').stdout == '1\n')
+            'barnabas consume $N -o start -e').stdout == '1\n', PATIENCE_S)
         member = self.spawn('consume $N -g $N -q', stdout=subprocess.DEVNULL)
-        wait_for('the commit', lambda: self.offsets() == [3])
+        wait_for('the commit', lambda: self.offsets() == [3], PATIENCE_S)
         self.stop(member)
 
     def test_rpc_accepts_the_former_name_of_raw_name(self):
@@ -194,7 +190,7 @@ class GroupCommandsTest(unittest.TestCase):
             self.assertIn(last['reason'],
                           run('barnabas group describe $N').stdout)
             before = after
-        wait_for('all commits', lambda: self.offsets() == [400] * 6)
+        wait_for('all commits', lambda: self.offsets() == [400] * 6, PATIENCE_S)
         clean = [line for name in 'bcd' for line in lines_of(name)]
         self.assertEqual(len(clean), len(set(clean)))
         self.assertEqual(set(map(int, clean + lines_of('a'))), set(range(2400)))
@@ -255,10 +251,10 @@ class GroupCommandsTest(unittest.TestCase):
         member = self.spawn('consume -r "$N.*" -g $N > matched')
         self.stable(1)
         self.create(2)
-        wait_for('the commit', lambda: self.offsets() == [2])
+        wait_for('the commit', lambda: self.offsets() == [2], PATIENCE_S)
         run('barnabas topic delete $N --yes')
         self.create(3)
-        wait_for('the commit', lambda: self.offsets() == [3])
+        wait_for('the commit', lambda: self.offsets() == [3], PATIENCE_S)
         self.stop(member)
         self.assertEqual(lines_of('matched'), list('01012'))
 
@@ -266,7 +262,7 @@ class GroupCommandsTest(unittest.TestCase):
         self.create(1)
         member = self.spawn('consume $N -g $N --instance-id one '
                             '--assignor range --session-timeout 10m')
-        wait_for('the commit', lambda: self.offsets() == [1])
+        wait_for('the commit', lambda: self.offsets() == [1], PATIENCE_S)
         for case in (
                 ('consume $N -g $N --assignor uniform', 1, 'range'),
                 ('consume $N -g $N --instance-id one --timeout 5s', 5,
@@ -329,7 +325,7 @@ class GroupCommandsTest(unittest.TestCase):
         run('barnabas dev kill 102')
         self.addCleanup(self.resume, 102)
         wait_for('an unknown lag', lambda: '?' in run(
-            'barnabas group lag $N', check=False).stdout)
+            'barnabas group lag $N', check=False).stdout, PATIENCE_S)
         self.fails('group lag $N --fail-above 1000', 3, 'is unknown')
 
     def test_export_and_import(self):
@@ -368,7 +364,8 @@ class GroupCommandsTest(unittest.TestCase):
             self.assertNotIn('\x9b', done.stdout)
         # Completion offers nothing if the cluster is slow.
         offers = wait_for('an offer', lambda: run(
-            'barnabas __complete -- group lag $N').stdout.splitlines()[:-1])
+            'barnabas __complete -- group lag $N').stdout.splitlines()[:-1],
+            PATIENCE_S)
         self.assertEqual(offers, [self.name + '\t0 members'])
 
     def test_bench_commit_removes_its_groups(self):
@@ -409,7 +406,7 @@ class GroupCommandsTest(unittest.TestCase):
         def await_commits():
             before = sum(self.offsets())
             wait_for('commits', lambda: bench.poll() is not None or
-                     sum(self.offsets()) > before)
+                     sum(self.offsets()) > before, PATIENCE_S)
         await_commits()
         for _ in range(10):
             coordinator = ask('group describe $N -m')['coordinatorId']
@@ -419,7 +416,7 @@ class GroupCommandsTest(unittest.TestCase):
         self.stop(producer)
         end = sum(int(one['highWatermark']) for one in
                   ask('topic offsets $N')['partitions'])
-        wait_for('the end', lambda: sum(self.offsets()) == end)
+        wait_for('the end', lambda: sum(self.offsets()) == end, PATIENCE_S)
         self.stop(bench)
         result = json.load(bench.stdout)
         verdict = result['verdict']

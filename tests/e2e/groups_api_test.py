@@ -13,7 +13,7 @@ import urllib.request
 
 import grpc
 from harness import commands, dev_cluster
-from harness.commands import ask, run
+from harness.commands import ask, run, wait_for
 
 FOLDER = commands.prepare(sys.argv[1:4])
 subprocess.run(['protoc', '-Iproto', '-I/usr/include', f'--python_out={FOLDER}',
@@ -25,10 +25,7 @@ consumer = importlib.import_module('barnabas.v1.consumer_pb2')
 CODES = importlib.import_module('barnabas.v1.error_pb2').ErrorCode
 BROKERS = (100, 101, 102)
 NODES = {}
-
-
-def wait_for(what, condition):
-    return commands.wait_for(what, condition, 90)[0]
+TIMEOUT_S = 90
 
 
 def connect(broker):
@@ -55,7 +52,7 @@ def call(*arguments, **fields):
             if error.code() != grpc.StatusCode.UNAVAILABLE:
                 raise
             return None
-    return wait_for(arguments[0], attempt)[0]
+    return wait_for(arguments[0], attempt, TIMEOUT_S)[0]
 
 
 def commit(group, offset, broker=101):
@@ -107,14 +104,15 @@ def setUpModule():
     run('barnabas cluster features upgrade metadata --yes')
     for broker in BROKERS:
         wait_for('the upgrade', lambda at=NODES[broker]['endpoint']: run(
-            f'barnabas -b {at} group list', check=False).returncode == 0)
+            f'barnabas -b {at} group list', check=False).returncode == 0,
+            TIMEOUT_S)
 
 
 class GroupsApiTest(unittest.TestCase):
 
     def setUp(self):
         wait_for('a healthy cluster', lambda: run(
-            'barnabas cluster health', check=False).returncode == 0)
+            'barnabas cluster health', check=False).returncode == 0, TIMEOUT_S)
 
     def test_every_broker_commits_and_reads(self):
         for writer in BROKERS:
@@ -160,9 +158,9 @@ class GroupsApiTest(unittest.TestCase):
 
     def test_the_lag_is_a_metric_while_the_group_exists(self):
         commit('lag', 60)
-        wait_for('the lag', lambda: lag_metric('lag') == ['40'])
+        wait_for('the lag', lambda: lag_metric('lag') == ['40'], TIMEOUT_S)
         call('DeleteGroup', group='lag')
-        wait_for('no lag', lambda: not lag_metric('lag'))
+        wait_for('no lag', lambda: not lag_metric('lag'), TIMEOUT_S)
 
     def test_a_session_answers_more_frames_than_it_reads_ahead(self):
         def attempt():
@@ -174,7 +172,7 @@ class GroupsApiTest(unittest.TestCase):
             return replies[-1].HasField('left') and replies
 
         commit('raw', 1)
-        replies = wait_for('a complete session', attempt)
+        replies = wait_for('a complete session', attempt, TIMEOUT_S)
         self.assertEqual(list(range(300)), [
             each.heartbeat.number for each in replies
             if each.HasField('heartbeat')])
@@ -192,7 +190,7 @@ class GroupsApiTest(unittest.TestCase):
             self.addCleanup(os.kill, pid, signal.SIGCONT)
             wait_for('the pause', lambda pid=pid: not run(
                 f'grep -L stopped /proc/{pid}/task/*/status',
-                check=False).stdout)
+                check=False).stdout, TIMEOUT_S, brief=True)
         with self.assertRaises(grpc.RpcError):
             call_once('GetOffsets', alone, timeout=1, group='alone')
         self.doCleanups()

@@ -112,7 +112,7 @@ def snapshots_in(folder):
 def half_snapshot(data):
     """With a truncated snapshot, the controller uses the previous one."""
     folder = data + '/controller-3/data/snapshots'
-    found, _ = wait_for('two snapshots', lambda: (
+    found = wait_for('two snapshots', lambda: (
         len(snapshots_in(folder)) >= 2 and snapshots_in(folder)))
     os.kill(dev_cluster.pid_of(3), signal.SIGKILL)
     newest = os.path.join(folder, found[-1])

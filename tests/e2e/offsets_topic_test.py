@@ -13,18 +13,14 @@ import os
 import shutil
 import signal
 
-from harness import commands, dev_cluster
-from harness.commands import ask, run
+from harness import dev_cluster
+from harness.commands import ask, run, wait_for
 
 OFFSETS = '__consumer_offsets'
 GROUP = 'billing'
 GROUP_PARTITION = 9
 BROKERS = (100, 101, 102)
 COORDINATOR, SUCCESSOR = BROKERS[:2]
-
-
-def wait_for(what, condition):
-    return commands.wait_for(what, condition, patience_s=60)[0]
 
 
 def partitions():

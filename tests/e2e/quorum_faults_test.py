@@ -26,14 +26,8 @@ import time
 
 import linearizability
 from harness import machines, namespaces
-from harness.machines import (
-    BROKERS,
-    CONTROLLERS,
-    PATIENCE,
-    PULSE,
-    say,
-    wait_for,
-)
+from harness.commands import wait_for
+from harness.machines import BROKERS, CONTROLLERS, PATIENCE, PULSE, say
 from harness.namespaces import Trouble, run
 
 # The longest time in seconds until the cluster works again after a fault that a
@@ -127,13 +121,15 @@ class Faults:
     def pause_the_leader(self):
         old = self.cluster.leader()
         self.cluster.signal(old, signal.SIGSTOP)
-        wait_for('a stopped process', lambda: self.cluster.paused(old))
+        wait_for('a stopped process', lambda: self.cluster.paused(old),
+                 PATIENCE)
         try:
             self.callers.go_on('node %d is paused' % old)
             self.cluster.another_leader(old)
         finally:
             self.cluster.signal(old, signal.SIGCONT)
-        wait_for('a running process', lambda: self.cluster.running(old))
+        wait_for('a running process', lambda: self.cluster.running(old),
+                 PATIENCE)
 
     def _cut(self, pairs, what):
         self.network.cut(pairs)
@@ -160,7 +156,7 @@ class Faults:
         away = random.choice(self.cluster.others(old))
         term = self.cluster.quorum()['term']
         self._cut(self._links(away), 'node %d is cut off' % away)
-        wait_for('a settled quorum', self.cluster.settled)
+        wait_for('a settled quorum', self.cluster.settled, PATIENCE)
         now = self.cluster.quorum()
         if now['term'] != term:
             raise Trouble('R16: term %s became %s when node %d came back' % (
@@ -198,12 +194,12 @@ class Faults:
                               check=False)
             self.cluster.another_leader(old)
             wait_for('node %d finds its disk full' % old,
-                     lambda: says('cannot be written'))
+                     lambda: says('cannot be written'), PATIENCE)
             self.callers.go_on('node %d cannot write' % old)
         finally:
             os.remove(filler)
         wait_for('node %d writes again' % old,
-                 lambda: says('can be written again'))
+                 lambda: says('can be written again'), PATIENCE)
 
     def move_the_clock(self):
         """Moves the leader's clock an hour forward, another one back."""
@@ -245,7 +241,7 @@ class Faults:
             apart = (hour * 3600 + minute * 60 + second) - (
                 now.tm_hour * 3600 + now.tm_min * 60 + now.tm_sec)
             return abs((apart - seconds + 43200) % 86400 - 43200) < 60
-        wait_for('the other time in the log of node %d' % node, shown)
+        wait_for('the other time in the log of node %d' % node, shown, PATIENCE)
 
     def wipe_a_directory(self):
         """Afterwards it has another directory and is a different voter."""
@@ -263,7 +259,7 @@ class Faults:
         wait_for('node %d votes again' % away, lambda: self.cluster.call(
             BROKERS[0], 'quorum', 'add',
             '%d@%s' % (away, self.cluster.peer(away)),
-            check=False).returncode == 0)
+            check=False).returncode == 0, PATIENCE)
 
     def restore_a_directory(self):
         """Restores an old copy, without the entries acknowledged since."""
@@ -273,10 +269,10 @@ class Faults:
         self.cluster.kill(away)
         shutil.copytree(self.cluster.data(away), copy)
         self.cluster.start(away)
-        wait_for('a settled quorum', self.cluster.settled)
+        wait_for('a settled quorum', self.cluster.settled, PATIENCE)
         self.callers.go_on('a copy was made')
         # The other controllers have all entries that it acknowledged.
-        wait_for('a settled quorum', self.cluster.settled)
+        wait_for('a settled quorum', self.cluster.settled, PATIENCE)
         self.cluster.kill(away)
         shutil.rmtree(self.cluster.data(away))
         shutil.copytree(copy, self.cluster.data(away))
@@ -347,7 +343,7 @@ def main():
             for kind in kinds:
                 begin = time.monotonic()
                 getattr(faults, kind)()
-                wait_for('a settled quorum', cluster.settled)
+                wait_for('a settled quorum', cluster.settled, PATIENCE)
                 say('round %d: %s: survived, %.1f s' % (
                     number + 1, kind.replace('_', ' '),
                     time.monotonic() - begin))

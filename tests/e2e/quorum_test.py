@@ -11,7 +11,7 @@ import threading
 
 import grpc
 from harness import dev_cluster
-from harness.commands import ask, run, wait_for
+from harness.commands import ask, run, time_until, wait_for
 from topic_creator import Creator
 
 ROUNDS = 3
@@ -38,12 +38,13 @@ def kill_leaders():
     creator.start()
     try:
         for _ in range(ROUNDS):
-            before, _ = wait_for('a leader', leader_but)
+            before = wait_for('a leader', leader_but)
             old = before['leaderId']
             made = len(creator.made)
             run('barnabas dev kill %d' % old)
-            after, seconds = wait_for('another leader',
-                                      lambda old=old: leader_but(old))
+            seconds = time_until('another leader',
+                                 lambda old=old: leader_but(old))
+            after = wait_for('its term', lambda old=old: leader_but(old))
             assert after['term'] > before['term']
             wait_for('the loop goes on',
                      lambda made=made: len(creator.made) > made + 3)
@@ -91,11 +92,11 @@ def change_voters():
         told = run('barnabas dev add controller').stderr
         command = told[told.index('barnabas quorum add'):].split('\n')[0]
         run(command)
-        now, _ = wait_for('four voters', lambda: quorum())
+        now = wait_for('four voters', lambda: quorum())
         assert voters(now) == [1, 2, 3, 4], now
         old = now['leaderId']
         run('barnabas quorum remove %d --yes' % old)
-        now, _ = wait_for('another leader', lambda: leader_but(old))
+        now = wait_for('another leader', lambda: leader_but(old))
         assert voters(now) == [i for i in (1, 2, 3, 4) if i != old], now
         heir = [i for i in voters(now) if i != now['leaderId']][0]
         run('barnabas quorum transfer-leader %d' % heir)
@@ -114,7 +115,7 @@ def join_behind_a_snapshot():
     """Adds a broker that needs a snapshot, because the log begins later."""
     for number in range(6):
         run('barnabas topic create wide-%d -p 100' % number)
-    start, _ = wait_for('a trimmed log', log_start)
+    start = wait_for('a trimmed log', log_start)
     print('the log begins at offset %d' % start)
     run('barnabas dev add broker')
     brokers = json.loads(run('barnabas broker list -o json').stdout)['brokers']
@@ -142,7 +143,7 @@ def look_inside():
 def restart_all():
     run('barnabas dev stop')
     run('barnabas dev start')
-    now, _ = wait_for('a leader', leader_but)
+    now = wait_for('a leader', leader_but)
     assert len(voters(now)) == 3, now
     run('barnabas topic create afterwards')
 

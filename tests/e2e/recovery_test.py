@@ -18,7 +18,7 @@ import tempfile
 import unittest
 
 from harness import commands
-from harness.commands import ask, run
+from harness.commands import ask, run, wait_for
 
 CLUSTER = 'q1Sh-9_ISia_zwGINzRvyQ'
 PATIENCE_S = 60
@@ -26,10 +26,6 @@ PATIENCE_S = 60
 PORT_BASE = 17400
 HTTP_PORT_BASE = 17600
 ADVICE = 'barnabas quorum recover'
-
-
-def wait_for(what, condition):
-    return commands.wait_for(what, condition, PATIENCE_S)[0]
 
 
 class Node:

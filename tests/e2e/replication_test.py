@@ -13,7 +13,7 @@ import signal
 import subprocess
 
 from harness import dev_cluster
-from harness.commands import ask, run, wait_for
+from harness.commands import ask, run, time_until, wait_for
 
 TOPIC = 'orders'
 RATE = 2000
@@ -45,8 +45,8 @@ def produce(acks, fail):
         wait_for('records', lambda: ends()[0] > RATE // PARTITIONS)
         old = leader()
         fail(old)
-        _, seconds = wait_for('another leader',
-                              lambda: leader() not in (None, -1, old))
+        seconds = time_until('another leader',
+                             lambda: leader() not in (None, -1, old))
         print('broker %d does not lead any more after %.2f s' % (old, seconds))
         run('barnabas dev resume %d' % old)
         wait_for('all replicas in sync', all_in_sync)

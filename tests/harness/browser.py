@@ -66,7 +66,7 @@ class Browser:
 
     def _wait(self, what, condition):
         try:
-            return wait_for(what, condition)[0]
+            return wait_for(what, condition)
         except AssertionError as error:
             raise AssertionError(f'{error}\n{self.text()[:3000]}\n'
                                  f'{self.driver.get_log("browser")}') from None

@@ -8,6 +8,8 @@ import threading
 import time
 
 PATIENCE_S = 60
+PAUSE_S_MIN = 0.02
+PAUSE_S_MAX = 0.2
 # Never set. It serves for waiting between two checks.
 PULSE = threading.Event()
 
@@ -48,12 +50,24 @@ def ask(command):
     return json.loads(run('barnabas %s -o json' % command).stdout)
 
 
-def wait_for(what, condition, patience_s=PATIENCE_S):
-    """Waits for a result of `condition`. Returns it and the seconds."""
+def wait_for(what, condition, patience_s=PATIENCE_S, brief=False):
+    """Returns the first true result of `condition`.
+
+    Most conditions start a program, so the pause between two checks grows. It
+    stays short with `brief`, for a state that ends by itself.
+    """
     begin = time.monotonic()
-    while time.monotonic() - begin < patience_s:
+    while (elapsed := time.monotonic() - begin) < patience_s:
         found = condition()
         if found:
-            return found, time.monotonic() - begin
-        PULSE.wait(0.02)
+            return found
+        PULSE.wait(PAUSE_S_MIN if brief else
+                   min(PAUSE_S_MIN + elapsed / 4, PAUSE_S_MAX))
     raise AssertionError('not in %d s: %s' % (patience_s, what))
+
+
+def time_until(what, condition, patience_s=PATIENCE_S):
+    """Returns the seconds until `condition` is true."""
+    begin = time.monotonic()
+    wait_for(what, condition, patience_s, brief=True)
+    return time.monotonic() - begin

@@ -9,32 +9,20 @@ import json
 import os
 import signal
 import subprocess
-import threading
 import time
 
 from harness import namespaces
+from harness.commands import wait_for
 from harness.namespaces import Trouble, run
 
 CONTROLLERS = (1, 2, 3)
 BROKERS = (100, 101, 102)
 PATIENCE = 30
-# Never set. It serves for waiting between two checks.
-PULSE = threading.Event()
 PR_SET_PDEATHSIG = 1
 
 
 def say(text):
     print('%s  %s' % (time.strftime('%H:%M:%S'), text), flush=True)
-
-
-def wait_for(what, condition, seconds=PATIENCE):
-    begin = time.monotonic()
-    while time.monotonic() - begin < seconds:
-        found = condition()
-        if found:
-            return found
-        PULSE.wait(0.05)
-    raise Trouble('not in %d s: %s' % (seconds, what))
 
 
 def end_with_parent():
@@ -102,7 +90,7 @@ class Cluster:
             self.format(node)
         for node in CONTROLLERS + BROKERS:
             self.start(node)
-        wait_for('a cluster', self.settled)
+        wait_for('a cluster', self.settled, PATIENCE)
 
     def format(self, node, *more):
         role = 'controller' if node < 100 else 'broker'
@@ -207,7 +195,7 @@ class Cluster:
     def another_leader(self, old):
         return wait_for('another leader than %d' % old, lambda: (
             lambda new: new if new not in (None, old) else None)(
-                self.leader()))
+                self.leader()), PATIENCE)
 
     def close(self):
         for process in self.processes.values():

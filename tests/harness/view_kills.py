@@ -37,7 +37,8 @@ def kill_runner_and_brokers(kills, chance):
 
     def await_batch(runner):
         before = position()
-        wait_for('a batch', lambda: runner.poll() or position() != before, 180)
+        wait_for('a batch', lambda: runner.poll() or position() != before, 180,
+                 brief=True)
         assert runner.poll() is None, 'the runner has ended'
 
     for number in range(kills):

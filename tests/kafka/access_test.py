@@ -243,7 +243,7 @@ class AccessTest(KafkaTest):
         for connection in (idle, busy):
             answer = log_in(connection, 'token', token)
             self.assertIn(answer.session_lifetime_ms, range(1, 5000))
-        wait_for('the expiry', lambda: not is_served(busy))
+        wait_for('the expiry', lambda: not is_served(busy), brief=True)
         log_in(idle, 'token', self.token())
         self.assertTrue(is_served(idle))
 

@@ -172,9 +172,11 @@ class Process:
 
     def wait_for(self, what, condition, patience_s=PATIENCE_S):
         """Returns a result of `condition`. Fails early if the program does."""
+        # Callers also measure the time between events.
         try:
             return wait_for(f'{self.name}: {what}',
-                            lambda: self.check() or condition(), patience_s)[0]
+                            lambda: self.check() or condition(), patience_s,
+                            brief=True)
         except AssertionError:
             print(self.log())
             raise
@@ -182,7 +184,7 @@ class Process:
     def first_error(self):
         try:
             return wait_for(f'an error of {self.name}',
-                            lambda: self.events('error'))[0][0]['message']
+                            lambda: self.events('error'))[0]['message']
         except AssertionError:
             print(self.log())
             raise

@@ -40,7 +40,7 @@ class CoordinatorTest(unittest.TestCase):
             with wire.Connection(self.addresses[100]) as connection:
                 found = connection.call('FindCoordinator', 3, key='g')
             return found.error_code == 0 and found.node_id
-        return wait_for('a coordinator', find)[0]
+        return wait_for('a coordinator', find)
 
     def make_waiting_join(self):
         """Returns the coordinator, a stable member, and a join behind it."""
@@ -50,7 +50,7 @@ class CoordinatorTest(unittest.TestCase):
         def join():
             answer = first.call('JoinGroup', 3, **JOIN)
             return answer.error_code == 0 and answer
-        joined = wait_for('the first join', join)[0]
+        joined = wait_for('the first join', join)
         member = {'group_id': 'g', 'member_id': joined.member_id,
                   'generation_id': joined.generation_id}
         self.assertEqual(0, first.call('SyncGroup', **member).error_code)

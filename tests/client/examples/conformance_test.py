@@ -17,8 +17,8 @@ import unittest
 import barnabas
 import live_cluster
 from balancer import Balancer
-from harness.commands import run
-from live_cluster import PATIENCE_S, Program, wait_for
+from harness.commands import run, wait_for
+from live_cluster import PATIENCE_S, Program
 from toolchain import Toolchain, skip_if_missing
 
 LANGUAGE = sys.argv[1]
@@ -87,7 +87,8 @@ class ConformanceTest(unittest.TestCase):
     def wait_for(self, what, condition):
         """Fails at once if a program has ended."""
         wait_for(what, lambda: (
-            any(p.poll() is not None for p in self.programs) or condition()))
+            any(p.poll() is not None for p in self.programs) or condition()),
+            PATIENCE_S)
         self.assertEqual([], [p for p in self.programs if p.poll() is not None])
 
     def send(self, count, tag='line'):
@@ -252,7 +253,7 @@ class ConformanceTest(unittest.TestCase):
         self.assertIn('a line is not KEY:VALUE', refused.stderr)
         write(0)
         with self.start('process inputs copier copies') as program:
-            wait_for('the first record', lambda: program.lines)
+            wait_for('the first record', lambda: program.lines, PATIENCE_S)
         with self.start('process inputs copier copies') as program:
             self.programs = [program]
             broker = self.admin.describe_topic('copies').partitions[0].leader

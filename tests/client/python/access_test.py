@@ -21,9 +21,9 @@ from barnabas import (
     TokenFile,
 )
 from harness import commands, dev_cluster
-from harness.commands import ask, run
+from harness.commands import ask, run, wait_for
 from harness.token_issuer import TokenIssuer
-from live_cluster import PATIENCE_S, code_blocks, wait_for
+from live_cluster import PATIENCE_S, code_blocks
 
 GUIDE = pathlib.Path('client/python/README.md').absolute()
 ROOT = TokenFile('admin.token')
@@ -60,7 +60,8 @@ class AccessTest(unittest.TestCase):
         for address in self.brokers:
             with Admin(address, credentials=ROOT) as admin:
                 wait_for('the metadata',
-                         lambda: f'Role:{role}' in admin.who_am_i().roles)
+                         lambda: f'Role:{role}' in admin.who_am_i().roles,
+                         PATIENCE_S)
 
     def user(self, name, *rights):
         self.admin.create_user(name, SECRET)

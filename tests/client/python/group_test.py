@@ -7,8 +7,9 @@ import time
 import unittest
 
 import barnabas
+import live_cluster
 from barnabas import ErrorCode
-from live_cluster import wait_for
+from harness.commands import wait_for
 from scripted_broker import (
     ASSIGNED,
     PATIENCE_S,
@@ -64,7 +65,8 @@ class GroupTest(ScriptedCase):
         def arrive(condition):
             go.set()
             stream = consumer()._slot.get().connection.stream
-            wait_for('the frames', lambda: condition(stream))
+            wait_for('the frames', lambda: condition(stream),
+                     live_cluster.PATIENCE_S, brief=True)
         return rest(), arrive
 
     def test_a_revocation_overtakes_records(self):
@@ -129,7 +131,8 @@ class GroupTest(ScriptedCase):
         next(loop)
         taken.set()
         stream = consumer._slot.get().connection.stream
-        wait_for('silence', lambda: stream.readable_until() < time.monotonic())
+        wait_for('silence', lambda: stream.readable_until() < time.monotonic(),
+                 live_cluster.PATIENCE_S, brief=True)
         self.assertEqual(7, next(loop).offset)
 
     def test_a_seek_skips_records_up_to_its_answer(self):

@@ -9,14 +9,10 @@ import sys
 import threading
 
 from harness import commands, dev_cluster
-from harness.commands import run
+from harness.commands import run, wait_for
 
 PATIENCE_S = 90
 TEMPORARY = pathlib.Path(os.environ['TEST_TMPDIR'])
-
-
-def wait_for(what, condition):
-    return commands.wait_for(what, condition, PATIENCE_S)[0]
 
 
 def code_blocks(path, language):
@@ -67,7 +63,8 @@ class Program(subprocess.Popen):
 
     def wait_for_lines(self, expected):
         wait_for('the output of the consumer', lambda: (
-            self.poll() is not None or set(expected) <= set(self.lines)))
+            self.poll() is not None or set(expected) <= set(self.lines)),
+            PATIENCE_S)
         assert self.poll() is None, f'it ended with {self.returncode}'
 
     def __exit__(self, *raised):

@@ -17,14 +17,8 @@ import grpc
 import live_cluster
 from barnabas import ErrorCode
 from harness import commands, dev_cluster, kafka_connection
-from harness.commands import run
-from live_cluster import (
-    PATIENCE_S,
-    TEMPORARY,
-    programs_of,
-    stored_values,
-    wait_for,
-)
+from harness.commands import run, wait_for
+from live_cluster import PATIENCE_S, TEMPORARY, programs_of, stored_values
 
 GUIDE = 'client/python/README.md'
 BROKERS = {}
@@ -76,7 +70,8 @@ class LiveTest(unittest.TestCase):
         self.admin.delete_topic(topic)
         for address in BROKERS.values():
             with barnabas.Admin(address) as admin:
-                wait_for('the deletion', lambda: not admin.list_topics(topic))
+                wait_for('the deletion', lambda: not admin.list_topics(topic),
+                         PATIENCE_S)
 
     def consumer(self, **options):
         return barnabas.Consumer(self.address, self.name, group=self.name,
@@ -96,7 +91,8 @@ class LiveTest(unittest.TestCase):
         def recover():
             run(f'barnabas dev resume {broker}')
             for address in BROKERS.values():
-                wait_for('all replicas in sync', lambda at=address: in_sync(at))
+                wait_for('all replicas in sync', lambda at=address: in_sync(at),
+                         PATIENCE_S)
         os.kill(dev_cluster.pid_of(broker), how)
         self.addCleanup(recover)
 
@@ -269,7 +265,7 @@ class LiveTest(unittest.TestCase):
                 sent.extend(producer.send(self.name, '', partition=number % 4)
                             for number in range(20))
                 return condition()
-            wait_for('a member', step)
+            wait_for('a member', step, PATIENCE_S)
 
         with (concurrent.futures.ThreadPoolExecutor() as pool,
               barnabas.Producer(self.address) as producer):
@@ -280,7 +276,8 @@ class LiveTest(unittest.TestCase):
                 produce_until(shared.is_set)
                 first.stop()
                 produce_until(loops[0].done)
-                wait_for('all records', lambda: len(set(seen)) == len(sent))
+                wait_for('all records', lambda: len(set(seen)) == len(sent),
+                         PATIENCE_S)
             finally:
                 first.stop()
                 second.stop()
@@ -294,7 +291,8 @@ class LiveTest(unittest.TestCase):
         with self.consumer(handling_timeout=2) as consumer:
             for _ in consumer.records(limit=1):
                 wait_for('an empty group', lambda: (
-                    not self.admin.describe_group(self.name).members))
+                    not self.admin.describe_group(self.name).members),
+                    PATIENCE_S)
                 self.assertRaises(barnabas.CommitError, consumer.commit)
             self.assertEqual(0, next(iter(consumer)).offset)
 
@@ -428,7 +426,7 @@ class LiveTest(unittest.TestCase):
                 expected.append(f"{number % 3} {number // 3} b'{number}'")
                 if number == 999:
                     wait_for('commits', lambda: 1000 == sum(
-                        self.admin.get_offsets('billing').values()))
+                        self.admin.get_offsets('billing').values()), PATIENCE_S)
                 elif number == 1999:
                     producer.flush()
                     self.fail_broker(broker)

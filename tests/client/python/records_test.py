@@ -11,8 +11,8 @@ import unittest
 import barnabas
 import live_cluster
 from barnabas import ErrorCode
-from harness.commands import run
-from live_cluster import PATIENCE_S, stored_values, wait_for
+from harness.commands import run, wait_for
+from live_cluster import PATIENCE_S, stored_values
 
 BROKERS = {}
 MODULES = {'gzip': 'gzip', 'snappy': 'cramjam', 'lz4': 'lz4',
@@ -199,7 +199,8 @@ class SilentFailuresTest(LiveCase):
                 lambda: list(consumer.records(limit=3, timeout=5)))
             try:
                 wait_for('the warning', lambda: any(
-                    'waits for a partition' in line for line in logs.output))
+                    'waits for a partition' in line for line in logs.output),
+                    PATIENCE_S)
                 self.assertRaises(TimeoutError, read.result, 6)
             finally:
                 run(f'barnabas dev resume {last}')
@@ -295,7 +296,8 @@ class ControlsTest(LiveCase):
                 seen.append(record)
                 other = pool.submit(lambda: list(second.records(limit=2999)))
                 stream = first._slot.get().connection.stream
-                wait_for('the revocation', lambda at=stream: at.changes)
+                wait_for('the revocation', lambda at=stream: at.changes,
+                         PATIENCE_S)
             seen += first.records(limit=1)
             self.assertEqual(1, len(revoked))
             seen += other.result(PATIENCE_S)

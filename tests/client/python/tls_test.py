@@ -17,8 +17,8 @@ from barnabas import Admin, Consumer, Producer, Tls, TlsError
 from barnabas._api import message_class
 from barnabas._cluster import Cluster
 from harness import commands, dev_cluster
-from harness.commands import ask, run
-from live_cluster import PATIENCE_S, code_blocks, wait_for
+from harness.commands import ask, run, wait_for
+from live_cluster import PATIENCE_S, code_blocks
 
 GUIDE = pathlib.Path('client/python/README.md').absolute()
 CERTS = 'barnabas security certs'
@@ -178,10 +178,11 @@ class TlsTest(unittest.TestCase):
         running = cluster.start(address, 'Discovery/DescribeCluster', {})
         with self.assertLogs('barnabas', 'WARNING') as logs:
             run('cp alice/tls.key renewed')
-            wait_for('a warning', lambda: caller() and logs.output)
+            wait_for('a warning', lambda: caller() and logs.output, PATIENCE_S)
         self.assertEqual('first', caller())
         issue('second', 'renewed')
-        wait_for('the new certificate', lambda: caller() == 'second')
+        wait_for('the new certificate', lambda: caller() == 'second',
+                 PATIENCE_S)
         released.set()
         self.assertIsNone(running.exception(PATIENCE_S))
         caller()

@@ -14,8 +14,8 @@ import unittest
 import barnabas
 import live_cluster
 from harness import dev_cluster
-from harness.commands import ask, run
-from live_cluster import Program, stored_values, wait_for
+from harness.commands import ask, run, wait_for
+from live_cluster import PATIENCE_S, Program, stored_values
 
 BROKERS = {}
 # How often the bank and a broker are killed.
@@ -37,7 +37,7 @@ def setUpModule():
 
 def committed_values(topic):
     wait_for('the markers',
-             lambda: not ask('txn list --open').get('transactions'))
+             lambda: not ask('txn list --open').get('transactions'), PATIENCE_S)
     return sorted(stored_values(topic))
 
 
@@ -142,7 +142,7 @@ class TransactionsTest(unittest.TestCase):
             records = iter(processor)
             held = next(records)
             wait_for('its removal', lambda: not ask(
-                f'group describe {self.name}').get('members'))
+                f'group describe {self.name}').get('members'), PATIENCE_S)
             self.assertEqual(held, next(records))
         self.assertIn('2000 ms', ''.join(logs.output))
 
@@ -207,12 +207,14 @@ class TransactionsTest(unittest.TestCase):
                 transfer_until_handled(program)
                 pid = dev_cluster.pid_of(broker)
                 os.kill(pid, signal.SIGKILL)
-                wait_for('the end', lambda pid=pid: dev_cluster.ended(pid))
+                wait_for('the end', lambda pid=pid: dev_cluster.ended(pid),
+                         PATIENCE_S)
                 run('barnabas dev start')
                 transfer_until_handled(program)
         with Program(lasting):
             wait_for('all transfers',
-                     lambda: len(stored_values('bookings')) >= len(expected))
+                     lambda: len(stored_values('bookings')) >= len(expected),
+                     PATIENCE_S)
         run(bank)
         committed_values('bookings')
         with barnabas.Reader(self.address, 'bookings', end='end') as reader:

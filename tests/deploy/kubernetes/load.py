@@ -3,7 +3,8 @@
 import json
 import pathlib
 
-from namespace import wait_for
+from harness.commands import wait_for
+from namespace import TIMEOUT_S
 
 
 class Load:
@@ -27,7 +28,7 @@ class Load:
     def finish(self):
         """Returns the verdict of the verifier."""
         self._namespace.kubectl('delete', 'pod', 'load', '--wait=false')
-        wait_for('the verifier', self._log.has_ended)
+        wait_for('the verifier', self._log.has_ended, TIMEOUT_S)
         text = self._log.text()
         assert '{' in text, f'the verifier has no result: {text}'
         result, _ = json.JSONDecoder().raw_decode(text, text.index('{'))

@@ -6,18 +6,10 @@ import re
 import secrets
 import subprocess
 import threading
-import time
+
+from harness.commands import wait_for
 
 TIMEOUT_S = 300
-
-
-def wait_for(what, attempt):
-    """Repeats `attempt` until its result is true, and returns that."""
-    deadline = time.monotonic() + TIMEOUT_S
-    while not (result := attempt()):
-        assert time.monotonic() < deadline, f'waited {TIMEOUT_S} s for {what}'
-        time.sleep(0.5)
-    return result
 
 
 def run(*command, stdin='', check=True):
@@ -101,7 +93,8 @@ class Namespace:
     def forward(self, pod, ports):
         """Returns the stream of a port-forward and its local port."""
         stream = self.stream('port-forward', pod, ports)
-        wait_for('a port-forward', lambda: stream.lines or stream.has_ended())
+        wait_for('a port-forward', lambda: stream.lines or stream.has_ended(),
+                 TIMEOUT_S)
         started = re.search(r'Forwarding from \S+:(\d+)', stream.text())
         if not started:
             stream.close()

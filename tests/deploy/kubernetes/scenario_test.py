@@ -13,9 +13,11 @@ import time
 
 ROOT = pathlib.Path(__file__).resolve().parents[3]
 sys.path.append(str(ROOT / 'tests/deploy/monitoring'))
+sys.path.append(str(ROOT / 'tests'))
 
+from harness.commands import wait_for
 from load import Load, check_verdict
-from namespace import Namespace, run, wait_for
+from namespace import TIMEOUT_S, Namespace, run
 from pod_history import PodHistory
 from steps import Installation
 
@@ -59,7 +61,8 @@ def timed(step, *actions):
 
 def slowest_contact(history, pods):
     wait_for('peers to reach the new pods',
-             lambda: None not in map(history.seconds_until_reached, pods))
+             lambda: None not in map(history.seconds_until_reached, pods),
+             TIMEOUT_S)
     for pod in pods:
         print(f'{pod.name} reached after '
               f'{history.seconds_until_reached(pod):.2f} s')

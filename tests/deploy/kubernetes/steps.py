@@ -10,8 +10,9 @@ import shutil
 import socket
 import time
 
+from harness.commands import wait_for
 from metrics_recording import Recording, tls_context
-from namespace import run, wait_for
+from namespace import TIMEOUT_S, run
 from pages import run_section
 from pod_history import NODES
 
@@ -78,11 +79,12 @@ class Installation:
         self._namespace = namespace
         self._folder = shutil.copytree(manifests, folder / namespace.name)
         self._image, self._next_image = image, next_image
-        self._port_prefix = wait_for('free ports', _free_port_prefix)
+        self._port_prefix = wait_for('free ports', _free_port_prefix, TIMEOUT_S)
         self._edit('components/external/brokers.yaml', ':1929',
                    f':{self._port_prefix}')
         self._kafka_prefix = wait_for('other free ports', lambda: (
-            (prefix := _free_port_prefix()) != self._port_prefix and prefix))
+            (prefix := _free_port_prefix()) != self._port_prefix and prefix),
+            TIMEOUT_S)
         self._edit('components/external/brokers.yaml', 'localhost:1909',
                    f'localhost:{self._kafka_prefix}')
         self._set_image(image)
@@ -113,7 +115,8 @@ class Installation:
     def settle(self):
         """Waits for health, and makes peers and clients use every broker."""
         wait_for('six ready pods',
-                 lambda: sum(map(_is_ready, self._nodes().values())) == 6)
+                 lambda: sum(map(_is_ready, self._nodes().values())) == 6,
+                 TIMEOUT_S)
         self._namespace.barnabas('cluster', 'health', '--exit-when-healthy',
                                  '--timeout=4m')
 
@@ -123,7 +126,7 @@ class Installation:
                                     'partition', 'elect', '--all', check=False)
             return all(partition.get('leader') == partition['replicas'][0]
                        for partition in self._partitions())
-        wait_for('the preferred replicas to lead', elect)
+        wait_for('the preferred replicas to lead', elect, TIMEOUT_S)
 
     def _use_from_outside(self, brokers, *flags):
         forwards = [
@@ -194,7 +197,7 @@ class Installation:
         """Installs with a wrong image first, then as the page says."""
         self._set_image(_MISSING_IMAGE)
         self._namespace.kubectl('apply', '-k', self._folder / 'overlays/tls')
-        wait_for('six pods', lambda: len(self._nodes()) == 6)
+        wait_for('six pods', lambda: len(self._nodes()) == 6, TIMEOUT_S)
         self._set_image(self._image)
         self._follow('Install with TLS')
 
@@ -233,10 +236,11 @@ class Installation:
                                     f'{role}={_MISSING_IMAGE}')
             wait_for(f'{pod} to be down', lambda pod=pod: 'running' not in
                      self._nodes()[pod]['status']['containerStatuses'][0][
-                         'state'])
+                         'state'], TIMEOUT_S)
             self._edit(f'base/config/{role}.yaml', r'\Z', '# Again.\n')
         self._namespace.kubectl('apply', '-k', self._folder / 'overlays/tls')
-        wait_for('the update to begin', lambda: all(map(self._is_kept, _ROLES)))
+        wait_for('the update to begin', lambda: all(map(self._is_kept, _ROLES)),
+                 TIMEOUT_S)
         # Each round needs the quorum, and two brokers.
         end = time.monotonic() + 15
         while time.monotonic() < end:
@@ -275,10 +279,11 @@ class Installation:
         return done.returncode == 0
 
     def _evict_both(self, first, second):
-        wait_for(f'the eviction of {first}', lambda: self._try_eviction(first))
+        wait_for(f'the eviction of {first}', lambda: self._try_eviction(first),
+                 TIMEOUT_S)
         print(f'{first} is evicted')
         wait_for(f'the eviction of {second}',
-                 lambda: self._try_eviction(second))
+                 lambda: self._try_eviction(second), TIMEOUT_S)
         assert _is_ready(self._namespace.get('pod', first)), (
             f'{second} was evicted before {first} was ready again')
         print(f'{second} is evicted, after {first} has become ready')
@@ -321,7 +326,8 @@ class Installation:
                            'WHERE length(_value) = 5"}',
                  f'http://{service["clusterIP"]}:9290/api/sql']
         wait_for('the refusal of the console',
-                 lambda: 'has no token' in run(*query, check=False).stdout)
+                 lambda: 'has no token' in run(*query, check=False).stdout,
+                 TIMEOUT_S)
         answer = run(*query, '-H', f'Authorization: Bearer {token}').stdout
         assert '["hello"]' in answer, answer
         print(answer, end='')
@@ -355,7 +361,8 @@ class Installation:
             'security', 'acl', 'create', '--operation=read', '--topic=orders',
             f'--allow=Group:k8s:{self._namespace.name}', *as_node)
         wait_for('the right of the namespace',
-                 lambda: 'hello' in kubectl(*read, check=False).stdout)
+                 lambda: 'hello' in kubectl(*read, check=False).stdout,
+                 TIMEOUT_S)
 
         self._console()
 

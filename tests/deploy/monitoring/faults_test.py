@@ -13,13 +13,8 @@ import sys
 import time
 import unittest
 
-from monitored_cluster import (
-    PATIENCE_S,
-    MonitoredCluster,
-    barnabas,
-    producing,
-    wait_for,
-)
+from harness.commands import wait_for
+from monitored_cluster import PATIENCE_S, MonitoredCluster, barnabas, producing
 
 INTERVAL_S = 30
 # Enough for every paging alert, as the faults show.
@@ -54,7 +49,8 @@ class FaultsTest(unittest.TestCase):
 
     def wait_for_growth(self, metric, nodes):
         before = self.total(metric, nodes)
-        wait_for(f'{metric} grows', lambda: self.total(metric, nodes) > before)
+        wait_for(f'{metric} grows', lambda: self.total(metric, nodes) > before,
+                 PATIENCE_S)
 
     def hold(self, between=lambda: None):
         """Records the present state for three and a half minutes."""
@@ -87,7 +83,8 @@ class FaultsTest(unittest.TestCase):
 
     def wait_for_active_controller(self):
         wait_for('an active controller',
-                 lambda: self.total('barnabas_raft_is_leader', CONTROLLERS))
+                 lambda: self.total('barnabas_raft_is_leader', CONTROLLERS),
+                 PATIENCE_S)
 
     def test_a_rolling_restart_under_load_pages_nobody(self):
         # One recording has the transitions in real time. In the other one,
@@ -121,7 +118,7 @@ class FaultsTest(unittest.TestCase):
         self.addCleanup(barnabas, 'dev resume 102')
         barnabas('partition move moved:0 --replicas 102 --timeout 50s')
         wait_for('the move begins', lambda: self.total(
-            'barnabas_under_replicated_partitions', [100]))
+            'barnabas_under_replicated_partitions', [100]), PATIENCE_S)
         self.assertEqual(
             self.total('barnabas_under_min_isr_partitions', [100]), 0)
 
@@ -169,7 +166,8 @@ class FaultsTest(unittest.TestCase):
         self.assert_pages('BarnabasLogDamaged')
         barnabas('topic delete damaged --yes')
         wait_for('the end of the alert',
-                 lambda: not self.total('barnabas_storage_damaged_logs', [102]))
+                 lambda: not self.total('barnabas_storage_damaged_logs', [102]),
+                 PATIENCE_S)
 
     def test_a_lost_log_with_other_copies_is_only_a_ticket(self):
         self.create_topic('copied', list(BROKERS))
@@ -192,7 +190,7 @@ class FaultsTest(unittest.TestCase):
             before = self.total(metric, [100])
             shutil.copytree(source, folder, dirs_exist_ok=True)
             wait_for('the broker uses the certificate',
-                     lambda: self.total(metric, [100]) != before)
+                     lambda: self.total(metric, [100]) != before, PATIENCE_S)
 
         install(short)
         self.addCleanup(install, original)

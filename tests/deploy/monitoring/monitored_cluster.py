@@ -19,10 +19,6 @@ def barnabas(command):
     return commands.run(f'barnabas {command}').stdout
 
 
-def wait_for(what, condition):
-    return commands.wait_for(what, condition, PATIENCE_S)[0]
-
-
 @contextlib.contextmanager
 def running(command, **options):
     """Runs a process until the block ends."""

@@ -20,6 +20,7 @@ import urllib.request
 import promtool
 import yaml
 from harness import dev_cluster, kafka_connection
+from harness.commands import wait_for
 from metrics_recording import tls_context
 from monitored_cluster import (
     PATIENCE_S,
@@ -27,7 +28,6 @@ from monitored_cluster import (
     barnabas,
     producing,
     running,
-    wait_for,
 )
 
 SELECTOR = re.compile(r'\w+\{[^}]*\}')
@@ -84,7 +84,8 @@ class QueriesTest(unittest.TestCase):
             return 'Server is ready' in text and re.search(
                 r'address=(127\.0\.0\.1:[1-9]\d*)\s', text)
 
-        cls.address = wait_for('Prometheus starts', address_when_ready)[1]
+        cls.address = wait_for('Prometheus starts', address_when_ready,
+                               PATIENCE_S)[1]
 
     def call(self, path, **parameters):
         url = (f'http://{self.address}/api/v1/{path}?' +

@@ -9,7 +9,8 @@ import sys
 import time
 import unittest
 
-from tls_cluster import GREETING, HOST, PATIENCE_S, Cluster, wait_for
+from harness.commands import wait_for
+from tls_cluster import GREETING, HOST, PATIENCE_S, Cluster
 
 BROKER = 100
 VERSIONS = (ssl.TLSVersion.TLSv1_2, ssl.TLSVersion.TLSv1_3)
@@ -91,11 +92,12 @@ class CertificatesTest(unittest.TestCase):
                            ('ed25519', 'ED25519, which gRPC for Python')):
             self.renew('tls-100', key)
             wait_for(cause, lambda cause=cause:
-                     cause in self.cluster.log(BROKER))
+                     cause in self.cluster.log(BROKER), PATIENCE_S)
             self.cluster.ask('topic', 'list')
         self.renew('tls-100', curve('P-384'))
         wait_for('the new key',
-                 lambda: 'use the changed files' in self.cluster.log(BROKER))
+                 lambda: 'use the changed files' in self.cluster.log(BROKER),
+                 PATIENCE_S)
         self.cluster.ask('topic', 'list')
 
     def test_a_certificate_of_the_future_permits_a_restart(self):

@@ -10,7 +10,8 @@ import ssl
 import sys
 import unittest
 
-from tls_cluster import GREETING, HOST, PATIENCE_S, Cluster, wait_for
+from harness.commands import time_until, wait_for
+from tls_cluster import GREETING, HOST, PATIENCE_S, Cluster
 
 FILES = ('ca.crt', 'tls.crt', 'tls.key')
 
@@ -48,7 +49,7 @@ class ChangesTest(unittest.TestCase):
                 'json', '-b', self.cluster.address(100, 'client'), check=False)
             return health.stdout.count('files are not used')
         wait_for('a finding for each node',
-                 lambda: reported() == len(self.cluster.nodes))
+                 lambda: reported() == len(self.cluster.nodes), PATIENCE_S)
 
     def test_three_rolling_restarts_lead_to_tls(self):
         cluster = self.start(3, '')
@@ -96,8 +97,8 @@ class ChangesTest(unittest.TestCase):
                 # Part of the scenario: the file is incomplete for this time.
                 select.select([], [], [], chance.random())
                 (root / owner / name).write_text(text)
-            took = wait_for('the new certificates', lambda: all(
-                map(self.uses_its_files, cluster.nodes)))
+            took = time_until('the new certificates', lambda: all(
+                map(self.uses_its_files, cluster.nodes)), PATIENCE_S)
             print(f'new certificates were used after {took:.1f} s')
 
             streams = [self.connect(node, 'observer') for node in cluster.nodes]
@@ -107,8 +108,9 @@ class ChangesTest(unittest.TestCase):
             for owner in chance.sample(owners, len(owners)):
                 (root / owner / 'ca.crt').write_text(
                     (root / 'next/ca.crt').read_text())
-            took = wait_for('the end of the old connections',
-                            lambda: not [*filter(keep_alive, streams)])
+            took = time_until('the end of the old connections',
+                              lambda: not [*filter(keep_alive, streams)],
+                              PATIENCE_S)
             print(f'connections of the removed CA ended after {took:.1f} s')
         self.assertIn('did not accept', cluster.run(
             'topic', 'list', *cluster.flags_of('observer'), '-b',
@@ -122,7 +124,8 @@ class ChangesTest(unittest.TestCase):
             (cluster.folder / 'next-100' / name).rename(
                 cluster.folder / 'tls-100' / name)
         wait_for('the end of its session',
-                 lambda: 'Broker 100 is now fenced' in cluster.log(1))
+                 lambda: 'Broker 100 is now fenced' in cluster.log(1),
+                 PATIENCE_S)
 
 
 def keep_alive(stream):

@@ -7,7 +7,8 @@ import pathlib
 import sys
 import unittest
 
-from tls_cluster import Cluster, wait_for
+from harness.commands import time_until, wait_for
+from tls_cluster import PATIENCE_S, Cluster
 
 PTRACE_SEIZE, PTRACE_INTERRUPT, PTRACE_DETACH = 0x4206, 0x4207, 17
 WAIT_FOR_THREADS = 0x40000000
@@ -32,12 +33,14 @@ class PodsTest(unittest.TestCase):
         try:
             ptrace(PTRACE_INTERRUPT, thread, None, None)
             os.waitpid(thread, WAIT_FOR_THREADS)
-            self.assertGreater(wait_for('a failure', lambda: '"reader"' in
-                                        self.cluster.get(100, '/livez')[1]), 5)
+            seconds = time_until('a failure', lambda: (
+                '"reader"' in self.cluster.get(100, '/livez')[1]), PATIENCE_S)
+            self.assertGreater(seconds, 5)
             self.assertEqual(self.cluster.get(100, '/livez')[0], 503)
         finally:
             ptrace(PTRACE_DETACH, thread, None, None)
-        wait_for('success', lambda: self.cluster.get(100, '/livez')[0] == 200)
+        wait_for('success', lambda: self.cluster.get(100, '/livez')[0] == 200,
+                 PATIENCE_S)
 
     def test_syncz_waits_for_replicas_that_catch_up(self):
         cluster = self.cluster
@@ -47,7 +50,8 @@ class PodsTest(unittest.TestCase):
         cluster.restart(100, '', 'listeners.peer.advertised=' +
                         cluster.address(100, 'unused'))
         cluster.start(101, '')
-        wait_for('readiness', lambda: cluster.get(101, '/readyz')[0] == 200)
+        wait_for('readiness', lambda: cluster.get(101, '/readyz')[0] == 200,
+                 PATIENCE_S)
         status, reason = cluster.get(101, '/syncz')
         self.assertEqual(status, 503)
         self.assertIn('not been in sync', reason)

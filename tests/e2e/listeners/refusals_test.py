@@ -11,14 +11,8 @@ import sys
 import unittest
 
 import grpc
-from tls_cluster import (
-    CLUSTER_ID,
-    GREETING,
-    HOST,
-    PATIENCE_S,
-    Cluster,
-    wait_for,
-)
+from harness.commands import wait_for
+from tls_cluster import CLUSTER_ID, GREETING, HOST, PATIENCE_S, Cluster
 
 CONTROLLER, BROKER = 1, 100
 LISTENERS = [(CONTROLLER, 'peer'), (CONTROLLER, 'http'), (BROKER, 'client'),
@@ -87,7 +81,7 @@ class Listeners(unittest.TestCase):
             line = (f'Listener {listener} refused a connection from '
                     f'{self.source}: .*{cause}')
             wait_for(line, lambda node=node, line=line: re.search(
-                line, self.cluster.log(node)))
+                line, self.cluster.log(node)), PATIENCE_S)
             # A client that tries again is not logged again.
             self.assertFalse(self.served(node, listener, context, name))
             self.assertNotIn(f'{self.source}: ', self.cluster.log(node))

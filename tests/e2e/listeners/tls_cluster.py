@@ -10,10 +10,10 @@ import socket
 import ssl
 import subprocess
 import tempfile
-import threading
-import time
 import typing
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Iterator, Sequence
+
+from harness.commands import wait_for
 
 HOST = '127.0.0.1'
 CLUSTER_ID = 'Xk3mYpQvT1eRz0aBcDeFgA'
@@ -21,15 +21,6 @@ FIRST_BROKER = 100
 PATIENCE_S = 90
 # The preface of HTTP/2 and an empty SETTINGS frame.
 GREETING = b'PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n\0\0\0\4\0\0\0\0\0'
-
-
-def wait_for(what: str, condition: Callable[[], object]) -> float:
-    """Returns the seconds until the condition holds."""
-    begin = time.monotonic()
-    while not condition():
-        assert time.monotonic() - begin < PATIENCE_S, f'not in time: {what}'
-        threading.Event().wait(0.1)
-    return time.monotonic() - begin
 
 
 class Cluster:
@@ -167,7 +158,8 @@ class Cluster:
 
     def wait_ready(self, node: int) -> None:
         path = '/syncz' if node in self.brokers else '/readyz'
-        wait_for(f'{path} of {node}', lambda: self.get(node, path)[0] == 200)
+        wait_for(f'{path} of {node}', lambda: self.get(node, path)[0] == 200,
+                 PATIENCE_S)
 
     def log(self, node: int) -> str:
         return (self.folder / f'{node}.log').read_text()

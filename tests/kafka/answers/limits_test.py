@@ -230,7 +230,8 @@ class OpenRequestsTest(cluster.WireTest):
             written = pool.submit(connection.write, b''.join(
                 request.bytes for request in requests))
             try:
-                wait_for('the open requests', lambda: appended() >= begun)
+                wait_for('the open requests', lambda: appended() >= begun,
+                         brief=True)
                 # Each look gives the broker time to read on.
                 self.assertEqual({begun}, {appended() for _ in range(100)})
                 self.assertLess(memory.peak(), 16 + SLACK_MIB)

@@ -231,7 +231,7 @@ class FailoverTest(cluster.WireTest):
             answer = self.call('Fetch', broker=102, **fetch((topic, 0, 0)))
             return errors.of(
                 partition_of(answer)) == 'NOT_LEADER_OR_FOLLOWER' and answer
-        answer, _ = wait_for('the refusal', refusal)
+        answer = wait_for('the refusal', refusal)
         self.assertEqual(b'', partition_of(answer).records)
         self.assertEqual({'leader_id': 101, 'leader_epoch': 0},
                          partition_of(answer).current_leader)

@@ -89,7 +89,7 @@ class Member:
 
     def await_rebalance(self):
         wait_for('a rebalance', lambda: self.s.call(
-            'Heartbeat', **self._heartbeat_fields()).error_code)
+            'Heartbeat', **self._heartbeat_fields()).error_code, brief=True)
 
     def leave(self, label, **more):
         fields = {**self.identity(), **more}
@@ -108,7 +108,7 @@ def describe(s, label):
 
 def await_members(s, count):
     wait_for(f'{count} members', lambda: count == len(s.call(
-        'DescribeGroups', groups=[s.name('g')]).groups[0].members))
+        'DescribeGroups', groups=[s.name('g')]).groups[0].members), brief=True)
 
 
 def form(s, *members):

@@ -149,7 +149,7 @@ def creation_on_first_use(s):
     def created():
         found, = s.call('Metadata', **_names(name)).topics
         return found.error_code == 0 and found
-    s.known(Topic(name, wait_for('the topic', created)[0].topic_id))
+    s.known(Topic(name, wait_for('the topic', created).topic_id))
     s.ask('later', 'Metadata', **_names(name))
 
 
