@@ -29,10 +29,7 @@ inline constexpr char kExternalListener[] = "external";
 inline constexpr char kPeerListener[] = "peer";
 
 class Authenticator;
-class GroupRouter;
-class LeaderConnections;
 class TransactionCalls;
-class TransactionWriter;
 
 struct BrokerContext {
   BrokerId self;
@@ -49,10 +46,7 @@ struct BrokerContext {
   ReplicaFallback* fallback = nullptr;
   const DiskGuard* disk = nullptr;
   std::string data_dir;
-  GroupRouter* groups = nullptr;
   TransactionCalls* transactions = nullptr;
-  TransactionWriter* writer = nullptr;
-  LeaderConnections* leaders = nullptr;
   // The listener on which the services answer.
   std::string listener = kClientListener;
   std::shared_ptr<QuotaBuckets> quotas = std::make_shared<QuotaBuckets>();

@@ -16,7 +16,7 @@
 #include "absl/synchronization/mutex.h"
 #include "absl/time/time.h"
 #include "barnabas/v1/groups.pb.h"
-#include "broker/requests/broker_context.h"
+#include "broker/routing/routing_context.h"
 #include "storage/env/metrics.h"
 
 namespace barnabas::broker {
@@ -28,7 +28,7 @@ class LagReporter {
   static constexpr absl::Duration kPause = absl::Seconds(5);
   static constexpr absl::Duration kPauseMax = absl::Minutes(1);
 
-  explicit LagReporter(const BrokerContext* context) : context_(context) {}
+  explicit LagReporter(const RoutingContext* context) : context_(context) {}
 
   // Both are thread-safe. The reporter runs until the loop stops.
   void Start();
@@ -41,7 +41,7 @@ class LagReporter {
   void Add(const v1::DescribeGroupResponse& group);
   void AddFailure(const absl::Status& why);
 
-  const BrokerContext* const context_;
+  const RoutingContext* const context_;
 
   // The present pass, and the partitions and groups that it has still to ask.
   std::unique_ptr<env::Registry> results_;

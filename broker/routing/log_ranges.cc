@@ -21,7 +21,7 @@ namespace {
 // The calls to one leader follow each other. Leaders are asked in parallel.
 class RangeLookup : public std::enable_shared_from_this<RangeLookup> {
  public:
-  RangeLookup(const BrokerContext* context, access::Caller caller,
+  RangeLookup(const RoutingContext* context, access::Caller caller,
               absl::Duration deadline,
               std::function<void(const LogRanges&)> done)
       : context_(context),
@@ -175,7 +175,7 @@ class RangeLookup : public std::enable_shared_from_this<RangeLookup> {
     if (leaders_.empty()) done_(ranges_);
   }
 
-  const BrokerContext* const context_;
+  const RoutingContext* const context_;
   const access::Caller caller_;
   const absl::Duration deadline_;
   const std::function<void(const LogRanges&)> done_;
@@ -201,14 +201,14 @@ void SetLag(const absl::StatusOr<LogRange>& range,
 
 }  // namespace
 
-void AskLogRanges(const BrokerContext* context, const access::Caller& caller,
+void AskLogRanges(const RoutingContext* context, const access::Caller& caller,
                   const RangeQueries& queries, absl::Duration deadline,
                   std::function<void(const LogRanges&)> done) {
   std::make_shared<RangeLookup>(context, caller, deadline, std::move(done))
       ->Begin(queries);
 }
 
-void DescribeGroupWithLag(const BrokerContext* context,
+void DescribeGroupWithLag(const RoutingContext* context,
                           const access::Caller& caller,
                           const v1::DescribeGroupRequest& request,
                           absl::Duration deadline,

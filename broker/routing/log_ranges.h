@@ -18,7 +18,7 @@
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
 #include "barnabas/v1/groups.pb.h"
-#include "broker/requests/broker_context.h"
+#include "broker/routing/routing_context.h"
 #include "metadata/access/caller.h"
 
 namespace barnabas::broker {
@@ -47,13 +47,13 @@ using LogRanges =
     std::map<RangeQuery, std::map<int32_t, absl::StatusOr<LogRange>>>;
 
 // `done` gets an entry for every partition in `queries`.
-void AskLogRanges(const BrokerContext* context, const access::Caller& caller,
+void AskLogRanges(const RoutingContext* context, const access::Caller& caller,
                   const RangeQueries& queries, absl::Duration deadline,
                   std::function<void(const LogRanges&)> done);
 
 // Carries out Groups.DescribeGroup, with the lag if the request asks for it.
 void DescribeGroupWithLag(
-    const BrokerContext* context, const access::Caller& caller,
+    const RoutingContext* context, const access::Caller& caller,
     const v1::DescribeGroupRequest& request, absl::Duration deadline,
     std::function<void(absl::StatusOr<v1::DescribeGroupResponse>)> done);
 

@@ -19,8 +19,8 @@
 
 #include "absl/time/time.h"
 #include "barnabas/v1/consumer.pb.h"
-#include "broker/requests/broker_context.h"
 #include "broker/routing/routed_poll.h"
+#include "broker/routing/routing_context.h"
 #include "metadata/access/caller.h"
 
 namespace barnabas::broker {
@@ -31,7 +31,7 @@ class RelayedTail : public std::enable_shared_from_this<RelayedTail> {
   static constexpr absl::Duration kRetryGap = absl::Milliseconds(250);
 
   struct Deps {
-    const BrokerContext* context = nullptr;
+    const RoutingContext* context = nullptr;
     access::Caller caller;
     env::EventLoop* loop = nullptr;
     LocalPoll local;

@@ -154,7 +154,7 @@ v1::CommitOffsetsRequest CommitOf(const std::string& group,
 
 }  // namespace
 
-void ResetOffsets(const BrokerContext* context, const access::Caller& caller,
+void ResetOffsets(const RoutingContext* context, const access::Caller& caller,
                   const v1::ResetOffsetsRequest* request,
                   absl::Duration deadline,
                   ResultCallback<v1::ResetOffsetsResponse> done) {

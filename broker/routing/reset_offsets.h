@@ -9,14 +9,14 @@
 
 #include "absl/time/time.h"
 #include "barnabas/v1/groups.pb.h"
-#include "broker/requests/broker_context.h"
 #include "broker/routing/group_router.h"
+#include "broker/routing/routing_context.h"
 #include "metadata/access/caller.h"
 
 namespace barnabas::broker {
 
 // `request` must exist until `done` is called.
-void ResetOffsets(const BrokerContext* context, const access::Caller& caller,
+void ResetOffsets(const RoutingContext* context, const access::Caller& caller,
                   const v1::ResetOffsetsRequest* request,
                   absl::Duration deadline,
                   ResultCallback<v1::ResetOffsetsResponse> done);

@@ -55,7 +55,7 @@ RoutedCall::Item ReadItem(const image::TopicState& topic, int32_t partition) {
   return {TopicPartition{topic.id, PartitionIndex(partition)}};
 }
 
-RoutedCall::RoutedCall(const BrokerContext* context, access::Caller caller,
+RoutedCall::RoutedCall(const RoutingContext* context, access::Caller caller,
                        const std::vector<Item>& items, absl::Duration deadline)
     : context_(context),
       caller_(std::move(caller)),

@@ -34,9 +34,9 @@
 #include "absl/synchronization/mutex.h"
 #include "absl/time/time.h"
 #include "barnabas/v1/common.pb.h"
-#include "broker/requests/broker_context.h"
 #include "broker/routing/leader_connections.h"
 #include "broker/routing/result_callback.h"
+#include "broker/routing/routing_context.h"
 #include "metadata/access/caller.h"
 #include "proto/types/topic_partition.h"
 
@@ -71,7 +71,7 @@ class RoutedCall : public std::enable_shared_from_this<RoutedCall> {
   using Indexes = std::vector<size_t>;
 
   // `deadline` is a monotonic time. Attempts on this broker need no timeout.
-  RoutedCall(const BrokerContext* context, access::Caller caller,
+  RoutedCall(const RoutingContext* context, access::Caller caller,
              const std::vector<Item>& items, absl::Duration deadline);
   virtual ~RoutedCall() = default;
 
@@ -107,7 +107,7 @@ class RoutedCall : public std::enable_shared_from_this<RoutedCall> {
   // Called once, on any thread, with the result of each item.
   virtual void Finish(std::vector<absl::Status> results) = 0;
 
-  const BrokerContext& context() const { return *context_; }
+  const RoutingContext& context() const { return *context_; }
 
  private:
   enum class State { kWaiting, kSent, kSettled };
@@ -153,7 +153,7 @@ class RoutedCall : public std::enable_shared_from_this<RoutedCall> {
   }
   absl::Duration Now() const { return context_->clock->Monotonic(); }
 
-  const BrokerContext* const context_;
+  const RoutingContext* const context_;
   const access::Caller caller_;
   // Only for the timer.
   env::EventLoop* const loop_;
@@ -175,7 +175,7 @@ class RoutedCall : public std::enable_shared_from_this<RoutedCall> {
 template <typename Request, typename Response>
 class TypedRoutedCall : public RoutedCall {
  public:
-  TypedRoutedCall(const BrokerContext* context, const access::Caller& caller,
+  TypedRoutedCall(const RoutingContext* context, const access::Caller& caller,
                   const std::vector<Item>& items, absl::Duration deadline,
                   LocalCall<Request, Response> local)
       : RoutedCall(context, caller, items, deadline),

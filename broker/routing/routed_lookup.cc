@@ -17,7 +17,7 @@ class RoutedLookup final : public TypedRoutedCall<Request, Response> {
  public:
   using Indexes = RoutedCall::Indexes;
 
-  RoutedLookup(const BrokerContext* context, const access::Caller& caller,
+  RoutedLookup(const RoutingContext* context, const access::Caller& caller,
                const std::vector<RoutedCall::Item>& items,
                absl::Duration deadline, LocalCall<Request, Response> local,
                Request request, Response response,
@@ -72,7 +72,7 @@ class RoutedProducerLookup final : public TypedRoutedCall<Request, Response> {
  public:
   using Indexes = RoutedCall::Indexes;
 
-  RoutedProducerLookup(const BrokerContext* context,
+  RoutedProducerLookup(const RoutingContext* context,
                        const access::Caller& caller,
                        const RoutedCall::Item& item, absl::Duration deadline,
                        LocalCall<Request, Response> local, Request request,
@@ -111,7 +111,7 @@ Request WithTopicId(Request request, const image::TopicState& topic) {
 }  // namespace
 
 template <typename Request, typename Response>
-void RouteLookup(const BrokerContext* context, const access::Caller& caller,
+void RouteLookup(const RoutingContext* context, const access::Caller& caller,
                  const Request& request, absl::Duration deadline,
                  LocalCall<Request, Response> local,
                  ResultCallback<Response> done) {
@@ -141,17 +141,17 @@ void RouteLookup(const BrokerContext* context, const access::Caller& caller,
 }
 
 template void RouteLookup(
-    const BrokerContext*, const access::Caller&, const v1::ListOffsetsRequest&,
+    const RoutingContext*, const access::Caller&, const v1::ListOffsetsRequest&,
     absl::Duration, LocalCall<v1::ListOffsetsRequest, v1::ListOffsetsResponse>,
     ResultCallback<v1::ListOffsetsResponse>);
 template void RouteLookup(
-    const BrokerContext*, const access::Caller&,
+    const RoutingContext*, const access::Caller&,
     const v1::OffsetsForTimesRequest&, absl::Duration,
     LocalCall<v1::OffsetsForTimesRequest, v1::OffsetsForTimesResponse>,
     ResultCallback<v1::OffsetsForTimesResponse>);
 
 template <typename Request, typename Response>
-void RouteProducerLookup(const BrokerContext* context,
+void RouteProducerLookup(const RoutingContext* context,
                          const access::Caller& caller, const Request& request,
                          absl::Duration deadline,
                          LocalCall<Request, Response> local,
@@ -170,12 +170,12 @@ void RouteProducerLookup(const BrokerContext* context,
 }
 
 template void RouteProducerLookup(
-    const BrokerContext*, const access::Caller&,
+    const RoutingContext*, const access::Caller&,
     const v1::DescribeProducerRequest&, absl::Duration,
     LocalCall<v1::DescribeProducerRequest, v1::DescribeProducerResponse>,
     ResultCallback<v1::DescribeProducerResponse>);
 template void RouteProducerLookup(
-    const BrokerContext*, const access::Caller&,
+    const RoutingContext*, const access::Caller&,
     const v1::ListProducersRequest&, absl::Duration,
     LocalCall<v1::ListProducersRequest, v1::ListProducersResponse>,
     ResultCallback<v1::ListProducersResponse>);

@@ -10,22 +10,22 @@
 #include "absl/time/time.h"
 #include "barnabas/v1/consumer.pb.h"
 #include "barnabas/v1/producer.pb.h"
-#include "broker/requests/broker_context.h"
 #include "broker/routing/routed_call.h"
+#include "broker/routing/routing_context.h"
 #include "metadata/access/caller.h"
 
 namespace barnabas::broker {
 
 // For ListOffsetsRequest and OffsetsForTimesRequest.
 template <typename Request, typename Response>
-void RouteLookup(const BrokerContext* context, const access::Caller& caller,
+void RouteLookup(const RoutingContext* context, const access::Caller& caller,
                  const Request& request, absl::Duration deadline,
                  LocalCall<Request, Response> local,
                  ResultCallback<Response> done);
 
 // For DescribeProducerRequest and ListProducersRequest.
 template <typename Request, typename Response>
-void RouteProducerLookup(const BrokerContext* context,
+void RouteProducerLookup(const RoutingContext* context,
                          const access::Caller& caller, const Request& request,
                          absl::Duration deadline,
                          LocalCall<Request, Response> local,

@@ -38,7 +38,7 @@ class PollRound final
 
   // The limits of `request` are those of the records alone. Leaders share them,
   // unless the round waits for records until `wait_until`.
-  PollRound(const BrokerContext* context, const access::Caller& caller,
+  PollRound(const RoutingContext* context, const access::Caller& caller,
             const std::vector<Item>& items, absl::Duration deadline,
             LocalPoll local, v1::PollRequest request, size_t topic_name_bytes,
             std::optional<absl::Duration> wait_until,
@@ -111,7 +111,7 @@ class PollRound final
 // The rounds follow each other, so only Cancel needs the lock.
 class RoutedPoll : public std::enable_shared_from_this<RoutedPoll> {
  public:
-  RoutedPoll(const BrokerContext* context, access::Caller caller,
+  RoutedPoll(const RoutingContext* context, access::Caller caller,
              const v1::PollRequest& request, const image::TopicState& topic,
              absl::Duration deadline, LocalPoll local,
              ResultCallback<v1::PollResponse> done)
@@ -281,7 +281,7 @@ class RoutedPoll : public std::enable_shared_from_this<RoutedPoll> {
   void Answer() { done_(std::move(response_)); }
   absl::Duration Now() const { return context_->clock->Monotonic(); }
 
-  const BrokerContext* const context_;
+  const RoutingContext* const context_;
   const access::Caller caller_;
   const v1::PollRequest request_;
   const std::string topic_;
@@ -325,7 +325,8 @@ int64_t RecordBytesOf(const v1::PollRequest& request, size_t partitions,
   return std::max(wanted - fields, wanted / 2);
 }
 
-CancelCall RoutePoll(const BrokerContext* context, const access::Caller& caller,
+CancelCall RoutePoll(const RoutingContext* context,
+                     const access::Caller& caller,
                      const v1::PollRequest& request, absl::Duration deadline,
                      LocalPoll local, ResultCallback<v1::PollResponse> done) {
   const image::ClusterImage image = context->table->image();

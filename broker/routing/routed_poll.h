@@ -14,8 +14,8 @@
 
 #include "absl/time/time.h"
 #include "barnabas/v1/consumer.pb.h"
-#include "broker/requests/broker_context.h"
 #include "broker/routing/routed_call.h"
+#include "broker/routing/routing_context.h"
 #include "metadata/access/caller.h"
 
 namespace barnabas::broker {
@@ -31,7 +31,8 @@ int64_t RecordBytesOf(const v1::PollRequest& request, size_t partitions,
 
 // `request` must name at least one partition, each with its position. Its
 // `routing` and `group` are ignored.
-CancelCall RoutePoll(const BrokerContext* context, const access::Caller& caller,
+CancelCall RoutePoll(const RoutingContext* context,
+                     const access::Caller& caller,
                      const v1::PollRequest& request, absl::Duration deadline,
                      LocalPoll local, ResultCallback<v1::PollResponse> done);
 

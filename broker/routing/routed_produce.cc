@@ -35,7 +35,7 @@ struct Delivery {
 // The deliveries of a request in the order of its batches, and their items.
 class ProducePlan {
  public:
-  ProducePlan(const BrokerContext& context, const access::Caller& caller,
+  ProducePlan(const RoutingContext& context, const access::Caller& caller,
               const v1::ProduceRequest& request)
       : context_(context), request_(request), image_(context.table->image()) {
     for (int32_t index = 0; index < request.batches_size(); ++index) {
@@ -135,7 +135,7 @@ class ProducePlan {
     return header.has_value() && header->HasProducer();
   }
 
-  const BrokerContext& context_;
+  const RoutingContext& context_;
   const v1::ProduceRequest& request_;
   const image::ClusterImage image_;
   int32_t record_errors_left_ = kRecordErrorsMax;
@@ -144,7 +144,7 @@ class ProducePlan {
 class RoutedProduce final
     : public TypedRoutedCall<v1::ProduceRequest, v1::ProduceResponse> {
  public:
-  RoutedProduce(const BrokerContext* context, const access::Caller& caller,
+  RoutedProduce(const RoutingContext* context, const access::Caller& caller,
                 const v1::ProduceRequest* request, ProducePlan plan,
                 absl::Duration deadline,
                 std::function<void(v1::ProduceResponse)> done)
@@ -264,7 +264,7 @@ class RoutedProduce final
 
 }  // namespace
 
-void RouteProduce(const BrokerContext* context, const access::Caller& caller,
+void RouteProduce(const RoutingContext* context, const access::Caller& caller,
                   const v1::ProduceRequest* request, absl::Duration deadline,
                   std::function<void(v1::ProduceResponse)> done) {
   std::make_shared<RoutedProduce>(context, caller, request,

@@ -12,12 +12,12 @@
 
 #include "absl/time/time.h"
 #include "barnabas/v1/producer.pb.h"
-#include "broker/requests/broker_context.h"
+#include "broker/routing/routing_context.h"
 #include "metadata/access/caller.h"
 
 namespace barnabas::broker {
 
-void RouteProduce(const BrokerContext* context, const access::Caller& caller,
+void RouteProduce(const RoutingContext* context, const access::Caller& caller,
                   const v1::ProduceRequest* request, absl::Duration deadline,
                   std::function<void(v1::ProduceResponse)> done);
 

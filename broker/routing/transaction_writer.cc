@@ -49,7 +49,7 @@ struct PartitionOutput {
 
 class RunningWrite : public std::enable_shared_from_this<RunningWrite> {
  public:
-  RunningWrite(const BrokerContext* context, access::Caller caller,
+  RunningWrite(const RoutingContext* context, access::Caller caller,
                v1::WriteRequest request, absl::Duration deadline,
                ResultCallback<v1::WriteResponse> done)
       : context_(context),
@@ -296,7 +296,7 @@ class RunningWrite : public std::enable_shared_from_this<RunningWrite> {
         "repeat the call with the same id and sequence");
   }
 
-  const BrokerContext* const context_;
+  const RoutingContext* const context_;
   const access::Caller caller_;
   v1::WriteRequest request_;
   const absl::Duration deadline_;
@@ -328,7 +328,7 @@ absl::StatusOr<int32_t> TransactionWriter::TakeSlot() {
                    "try again later, or call another broker");
 }
 
-void TransactionWriter::Write(const BrokerContext* context,
+void TransactionWriter::Write(const RoutingContext* context,
                               const access::Caller& caller,
                               v1::WriteRequest request, absl::Duration deadline,
                               ResultCallback<v1::WriteResponse> done) {

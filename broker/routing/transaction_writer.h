@@ -16,8 +16,8 @@
 #include "absl/synchronization/mutex.h"
 #include "absl/time/time.h"
 #include "barnabas/v1/transactions.pb.h"
-#include "broker/requests/broker_context.h"
 #include "broker/routing/result_callback.h"
+#include "broker/routing/routing_context.h"
 #include "metadata/access/caller.h"
 
 namespace barnabas::broker {
@@ -30,7 +30,7 @@ class TransactionWriter {
   static constexpr int32_t kSlotsMax = 4096;
 
   // `done` runs once, on any thread.
-  void Write(const BrokerContext* context, const access::Caller& caller,
+  void Write(const RoutingContext* context, const access::Caller& caller,
              v1::WriteRequest request, absl::Duration deadline,
              ResultCallback<v1::WriteResponse> done);
 

@@ -12,7 +12,7 @@
 #include "absl/status/status.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
-#include "broker/requests/broker_context.h"
+#include "broker/routing/routing_context.h"
 #include "broker/service/open_streams.h"
 #include "broker/service/service_metrics.h"
 #include "client/serving/peer_memory_usage.h"
@@ -27,7 +27,7 @@ inline constexpr absl::Duration kHeartbeatMax = absl::Seconds(60);
 // Number of missed heartbeats after which a client counts as disconnected.
 inline constexpr int kHeartbeatsMissed = 3;
 
-struct ServiceContext : BrokerContext {
+struct ServiceContext : RoutingContext {
   OpenStreams* streams = nullptr;
   ServiceMetrics* metrics = nullptr;
   // Memory that calls use for their clients.
