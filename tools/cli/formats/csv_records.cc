@@ -13,6 +13,7 @@
 #include "proto/types/error.h"
 #include "proto/types/limits.h"
 #include "proto/types/status_macros.h"
+#include "proto/types/text.h"
 #include "re2/re2.h"
 #include "tools/cli/formats/field_text.h"
 #include "tools/cli/frame/exit_code.h"

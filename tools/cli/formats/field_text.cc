@@ -65,40 +65,7 @@ absl::StatusOr<std::string> Unescaped(std::string_view text) {
   return out;
 }
 
-// Returns the length of a sequence that begins with `lead`, or 0 if it is
-// invalid.
-size_t SequenceLength(unsigned char lead) {
-  if (lead < 0x80) return 1;
-  if (lead >= 0xc2 && lead < 0xe0) return 2;
-  if (lead >= 0xe0 && lead < 0xf0) return 3;
-  if (lead >= 0xf0 && lead < 0xf5) return 4;
-  return 0;
-}
-
 }  // namespace
-
-bool IsUtf8(std::string_view text) {
-  size_t at = 0;
-  while (at < text.size()) {
-    const auto lead = static_cast<unsigned char>(text[at]);
-    const size_t length = SequenceLength(lead);
-    if (length == 0 || at + length > text.size()) return false;
-    for (size_t i = 1; i < length; ++i) {
-      if ((static_cast<unsigned char>(text[at + i]) & 0xc0) != 0x80) {
-        return false;
-      }
-    }
-    const auto second =
-        static_cast<unsigned char>(length > 1 ? text[at + 1] : 0);
-    // Overlong forms, surrogates, and values above the last code point.
-    if ((lead == 0xe0 && second < 0xa0) || (lead == 0xed && second > 0x9f) ||
-        (lead == 0xf0 && second < 0x90) || (lead == 0xf4 && second > 0x8f)) {
-      return false;
-    }
-    at += length;
-  }
-  return true;
-}
 
 Tree BytesTree(const std::optional<std::string>& bytes) {
   if (!bytes.has_value()) return {};

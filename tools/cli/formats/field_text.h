@@ -39,8 +39,6 @@ absl::StatusOr<HeaderList> HeadersOf(std::string_view text);
 Tree HeadersTree(const HeaderList& headers);
 absl::StatusOr<HeaderList> HeadersOfJson(std::string_view value);
 
-bool IsUtf8(std::string_view text);
-
 }  // namespace barnabas::cli
 
 #endif  // BARNABAS_TOOLS_CLI_FORMATS_FIELD_TEXT_H_

@@ -58,7 +58,7 @@ absl::Status DecodeFields(
   value = WithoutMarkAndSpace(value);
   if (!value.starts_with('{'))
     return MakeError(ErrorCode::kInvalidRecord, "not a JSON object");
-  if (!barnabas::IsUtf8(value))
+  if (!IsUtf8(value))
     return MakeError(ErrorCode::kInvalidRecord, "not JSON: invalid UTF-8");
   size_t end = 1;
   RETURN_IF_ERROR(ForEachJsonItem(
@@ -74,8 +74,7 @@ absl::Status DecodeFields(
 
 ShownBytes ShowBytes(std::string_view bytes, size_t bytes_max, bool indent) {
   const bool cut = bytes.size() > bytes_max;
-  if (!barnabas::IsUtf8(bytes))
-    return {"hex", HexText(bytes.substr(0, bytes_max)), cut};
+  if (!IsUtf8(bytes)) return {"hex", HexText(bytes.substr(0, bytes_max)), cut};
   if (cut) {
     while ((bytes[bytes_max] & 0xc0) == 0x80) --bytes_max;
     return {"text", std::string(bytes.substr(0, bytes_max)), true};

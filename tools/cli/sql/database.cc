@@ -253,7 +253,7 @@ absl::StatusOr<std::vector<std::string>> SplitStatements(
   if (script.size() > kMiB)
     return UsageError("the SQL text has more than 1 MiB",
                       "put the data into a topic, and join it");
-  if (!barnabas::IsUtf8(script) || absl::StrContains(script, '\0'))
+  if (!IsUtf8(script) || absl::StrContains(script, '\0'))
     return UsageError("the SQL text is not UTF-8", "save it as UTF-8");
   const RE2 gap(R"((?s)(?:[\s;]|--[^\n]*|/\*.*?\*/)*)");
   const RE2 token(R"((?s)('[^']*'?|"[^"]*"?|`[^`]*`?|\[[^\]]*\]?|)"

@@ -25,7 +25,7 @@ namespace barnabas::cli {
 SqlValue SqlValue::OfBytes(std::optional<std::string_view> bytes) {
   if (!bytes.has_value()) return {};
   const bool text =
-      barnabas::IsUtf8(*bytes) && bytes->find('\0') == std::string_view::npos;
+      IsUtf8(*bytes) && bytes->find('\0') == std::string_view::npos;
   return {.type = text ? Type::kText : Type::kBlob, .bytes = *bytes};
 }
 
@@ -72,7 +72,7 @@ std::string SqlValue::Plain() const {
   if (is_null()) return "";
   if (type == Type::kInteger) return absl::StrCat(integer);
   if (type == Type::kReal) return absl::StrFormat("%.15g", real);
-  if (type == Type::kText && barnabas::IsUtf8(bytes)) return std::string(bytes);
+  if (type == Type::kText && IsUtf8(bytes)) return std::string(bytes);
   return absl::StrCat("x'", HexText(bytes), "'");
 }
 

@@ -4,6 +4,7 @@
 #include <vector>
 
 #include "gtest/gtest.h"
+#include "proto/types/text.h"
 
 namespace barnabas::cli {
 namespace {
