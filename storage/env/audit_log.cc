@@ -16,13 +16,12 @@
 #include <utility>
 
 #include "absl/status/statusor.h"
-#include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
-#include "absl/strings/str_format.h"
 #include "absl/synchronization/notification.h"
 #include "absl/time/time.h"
 #include "glog/logging.h"
 #include "proto/types/error.h"
+#include "proto/types/json_string.h"
 #include "proto/types/text.h"
 
 namespace barnabas::env {
@@ -36,16 +35,9 @@ int OpenAuditFile(const std::string& path) {
 void AddAuditField(const char* name, std::string_view value,
                    std::string& json) {
   if (value.empty()) return;
-  absl::StrAppend(&json, ",\"", name, "\":\"");
-  for (const char letter : ToUtf8(value.substr(0, AuditLog::kFieldBytesMax))) {
-    if (absl::ascii_iscntrl(letter)) {
-      absl::StrAppendFormat(&json, "\\u%04x", letter);
-      continue;
-    }
-    if (letter == '"' || letter == '\\') json += '\\';
-    json += letter;
-  }
-  json += '"';
+  absl::StrAppend(&json, ",\"", name, "\":",
+                  JsonQuoted(ToUtf8(value.substr(0, AuditLog::kFieldBytesMax)),
+                             JsonEscapes::kLogLine));
 }
 
 }  // namespace

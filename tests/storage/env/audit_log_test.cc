@@ -43,6 +43,16 @@ TEST(AuditLogTest, AMissingFolderIsAnErrorOfTheNodeFile) {
       ErrorCode::kInvalidNodeFile);
 }
 
+TEST(AuditLogTest, EscapesTheLineBreaksOfUnicode) {
+  const std::string path = testing::TempDir() + "audit-unicode";
+  ASSERT_OK_AND_ASSIGN(auto log, AuditLog::Open(7, path));
+  log->Write({.request_id = "\u0085\u2028\u2029"});
+  log.reset();
+  std::string line;
+  std::getline(std::ifstream(path), line);
+  EXPECT_TRUE(line.ends_with(R"("\u0085\u2028\u2029"})")) << line;
+}
+
 }  // namespace
 
 }  // namespace barnabas::env

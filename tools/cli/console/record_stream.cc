@@ -16,6 +16,7 @@
 #include "absl/time/time.h"
 #include "client/rpc/murmur2.h"
 #include "proto/types/error.h"
+#include "proto/types/json_string.h"
 #include "proto/types/status_macros.h"
 #include "proto/types/text.h"
 #include "proto/types/units.h"

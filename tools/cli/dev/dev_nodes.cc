@@ -20,6 +20,7 @@
 #include "client/rpc/unary_call.h"
 #include "controller/quorum/format.h"
 #include "proto/types/error.h"
+#include "proto/types/json_string.h"
 #include "proto/types/status_macros.h"
 #include "storage/env/net/port_holder.h"
 #include "storage/env/net/socket_address.h"

@@ -11,6 +11,7 @@
 #include "absl/strings/str_join.h"
 #include "absl/strings/strip.h"
 #include "proto/types/error.h"
+#include "proto/types/json_string.h"
 #include "proto/types/limits.h"
 #include "proto/types/status_macros.h"
 #include "proto/types/text.h"

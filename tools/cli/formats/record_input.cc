@@ -5,6 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "proto/types/error.h"
+#include "proto/types/json_string.h"
 #include "proto/types/limits.h"
 #include "proto/types/status_macros.h"
 #include "tools/cli/formats/record_json.h"

@@ -7,6 +7,7 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "proto/types/error.h"
+#include "proto/types/json_string.h"
 #include "proto/types/status_macros.h"
 #include "proto/types/text.h"
 #include "tools/cli/formats/field_text.h"

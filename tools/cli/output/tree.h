@@ -47,8 +47,6 @@ absl::StatusOr<Tree> ParseJson(std::string_view text);
 // `pretty` indents by two spaces per level. There is no newline at the end.
 std::string ToJson(const Tree& tree, bool pretty);
 std::string ToYaml(const Tree& tree);
-// Returns the text as a JSON string with quotes.
-std::string JsonQuoted(std::string_view text);
 
 }  // namespace barnabas::cli
 

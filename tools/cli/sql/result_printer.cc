@@ -9,6 +9,7 @@
 #include "absl/status/status.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "proto/types/json_string.h"
 #include "proto/types/status_macros.h"
 #include "proto/types/units.h"
 #include "tools/cli/output/terminal.h"

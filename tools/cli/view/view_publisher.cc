@@ -19,6 +19,7 @@
 #include "client/admin/node_ask.h"
 #include "proto/types/error.h"
 #include "proto/types/error_proto.h"
+#include "proto/types/json_string.h"
 #include "proto/types/status_macros.h"
 #include "proto/types/units.h"
 #include "storage/env/random.h"
