@@ -1,9 +1,9 @@
 // Parses numbers with units: "30s", "64MiB".
 //
-// Durations use ms, s, m, h and d; sizes use B, KiB, MiB, GiB, TiB, and KB, MB,
-// GB, TB for powers of 1000. A number without a unit is in milliseconds or
-// bytes, so -1 keeps its special meaning. The functions return nullopt for
-// other texts and for values that do not fit 64 bits.
+// proto/types/unit_parser.h lists the units. A number without a unit is a whole
+// number of milliseconds or bytes, as in Kafka, so -1 keeps its special
+// meaning. The functions return nullopt for other texts, for fractions of a
+// millisecond, and for values that do not fit 64 bits.
 #ifndef BARNABAS_METADATA_CONFIG_QUANTITY_H_
 #define BARNABAS_METADATA_CONFIG_QUANTITY_H_
 

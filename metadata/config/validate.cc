@@ -39,6 +39,13 @@ std::string UnitText(const Setting& setting) {
   return unit.empty() ? "" : absl::StrCat(" ", AsAbsl(unit));
 }
 
+const char* UnitExample(const Setting& setting) {
+  if (setting.unit == v1::UNIT_BYTES) return " or a size such as 1.5GiB";
+  if (setting.unit == v1::UNIT_MILLISECONDS)
+    return " or a duration such as 1.5h";
+  return "";
+}
+
 absl::StatusOr<std::string> CanonicalNumber(const Setting& setting,
                                             std::string_view text) {
   const SettingDetail detail{setting.key, std::string(text), ""};
@@ -47,7 +54,7 @@ absl::StatusOr<std::string> CanonicalNumber(const Setting& setting,
     return Fault(absl::StrCat("setting \"", setting.key, "\": \"", AsAbsl(text),
                               "\" is not a whole number",
                               setting.unit == v1::UNIT_COUNT ? "" : " of",
-                              UnitText(setting)),
+                              UnitText(setting), UnitExample(setting)),
                  detail);
   }
   if (*number < setting.minimum) {

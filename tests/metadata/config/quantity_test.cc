@@ -28,12 +28,12 @@ TEST(Quantity, SizesBecomeBytes) {
 
 TEST(Quantity, OtherTextsAreRefused) {
   for (const char* text :
-       {"", "s", "30 s", "30S", "1.5s", "thirty", "30ss", "30MiB", "- 1",
-        "9223372036854775807s", "99999999999999999999"}) {
+       {"", "s", "30 s", "30S", "1M", "1.5", "1.5ms", "1us", "thirty", "30ss",
+        "30MiB", "- 1", "9223372036854775807s", "99999999999999999999"}) {
     SCOPED_TRACE(text);
     EXPECT_EQ(ParseMilliseconds(text), std::nullopt);
   }
-  EXPECT_EQ(ParseBytes("64mib"), std::nullopt);
+  EXPECT_EQ(ParseBytes("1.5"), std::nullopt);
   EXPECT_EQ(ParseBytes("30s"), std::nullopt);
   EXPECT_EQ(ParseInteger("12x"), std::nullopt);
   EXPECT_EQ(ParseInteger("+1"), std::nullopt);
@@ -42,6 +42,16 @@ TEST(Quantity, OtherTextsAreRefused) {
 TEST(Quantity, TheLargestNumberFits) {
   EXPECT_EQ(ParseMilliseconds("9223372036854775807"),
             std::numeric_limits<int64_t>::max());
+}
+
+TEST(Quantity, AcceptsTheUnitsAndFractionsOfFlags) {
+  EXPECT_EQ(ParseBytes("64mib"), 64 << 20);
+  EXPECT_EQ(ParseBytes("1.5GiB"), 3 << 29);
+  EXPECT_EQ(ParseBytes("1Gi"), 1 << 30);
+  EXPECT_EQ(ParseBytes("500kB"), 500'000);
+  EXPECT_EQ(ParseMilliseconds("1.5s"), 1500);
+  EXPECT_EQ(ParseMilliseconds("0.7d"), 60'480'000);
+  EXPECT_EQ(ParseMilliseconds("2000us"), 2);
 }
 
 }  // namespace

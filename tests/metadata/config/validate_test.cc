@@ -182,5 +182,13 @@ TEST(Validate, TargetsAreWrittenAsInCommands) {
   EXPECT_EQ((SettingTarget{ConfigScope::kCluster, ""}.ToString()), "cluster");
 }
 
+TEST(CanonicalValueTest, RecordsPlainNumbersThatEarlierVersionsRead) {
+  const auto recorded = [](const char* key, const char* text) {
+    return CanonicalValue(*FindSetting(ConfigScope::kTopic, key), text).value();
+  };
+  EXPECT_EQ(recorded("retention.bytes", "1.5Gi"), "1610612736");
+  EXPECT_EQ(recorded("retention.ms", "1.5h"), "5400000");
+}
+
 }  // namespace
 }  // namespace barnabas::config

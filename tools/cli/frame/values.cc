@@ -13,6 +13,7 @@
 #include "proto/types/nearest.h"
 #include "proto/types/status_macros.h"
 #include "proto/types/text.h"
+#include "proto/types/unit_parser.h"
 #include "re2/re2.h"
 #include "tools/cli/frame/exit_code.h"
 
@@ -20,49 +21,6 @@ namespace barnabas::cli {
 namespace {
 
 constexpr size_t kListMax = 100'000;
-
-struct UnitName {
-  absl::string_view name;
-  double factor;
-};
-
-constexpr UnitName kTimes[] = {
-    {"ms", 1e-3}, {"us", 1e-6}, {"s", 1}, {"m", 60}, {"h", 3600}, {"d", 86400},
-};
-
-constexpr double kKi = 1024;
-constexpr UnitName kSizes[] = {
-    {"", 1},
-    {"b", 1},
-    {"k", 1e3},
-    {"kb", 1e3},
-    {"m", 1e6},
-    {"mb", 1e6},
-    {"g", 1e9},
-    {"gb", 1e9},
-    {"t", 1e12},
-    {"tb", 1e12},
-    {"ki", kKi},
-    {"kib", kKi},
-    {"mi", kKi* kKi},
-    {"mib", kKi* kKi},
-    {"gi", kKi* kKi* kKi},
-    {"gib", kKi* kKi* kKi},
-    {"ti", kKi* kKi* kKi* kKi},
-    {"tib", kKi* kKi* kKi* kKi},
-};
-
-// Splits "1.5ms" into 1.5 and "ms". Returns false without a number.
-bool SplitNumber(const std::string& text, double* number, std::string* unit) {
-  size_t end = 0;
-  while (end < text.size() &&
-         (absl::ascii_isdigit(text[end]) || text[end] == '.' ||
-          (end == 0 && text[0] == '-'))) {
-    ++end;
-  }
-  *unit = absl::AsciiStrToLower(text.substr(end));
-  return absl::SimpleAtod(text.substr(0, end), number);
-}
 
 int HexDigit(char c) {
   if (c >= '0' && c <= '9') return c - '0';
@@ -97,29 +55,17 @@ absl::StatusOr<int64_t> ParseInteger(const std::string& text, int64_t min,
 }
 
 absl::StatusOr<absl::Duration> ParseDuration(const std::string& text) {
-  double number = 0;
-  std::string unit;
-  if (SplitNumber(text, &number, &unit) && number >= 0) {
-    if (unit.empty()) return absl::Seconds(number);
-    for (const UnitName& known : kTimes) {
-      if (unit == known.name) return absl::Seconds(number * known.factor);
-    }
-  }
+  const std::optional<absl::Duration> duration =
+      DurationFromText(absl::AsciiStrToLower(text), "s");
+  if (duration.has_value() && *duration >= absl::ZeroDuration())
+    return *duration;
   return UsageError(absl::StrCat("\"", text, "\" is not a duration"),
                     "a number with ms, s, m, h or d: 500ms, 10s, 1.5m");
 }
 
 absl::StatusOr<int64_t> ParseSize(const std::string& text) {
-  double number = 0;
-  std::string unit;
-  if (SplitNumber(text, &number, &unit) && number >= 0) {
-    for (const UnitName& known : kSizes) {
-      const double bytes = number * known.factor;
-      if (unit == known.name && bytes < 9e18) {
-        return static_cast<int64_t>(std::llround(bytes));
-      }
-    }
-  }
+  const std::optional<int64_t> bytes = SizeFromText(text);
+  if (bytes.has_value() && *bytes >= 0) return *bytes;
   return UsageError(absl::StrCat("\"", text, "\" is not a size"),
                     "a number of bytes, or with KiB, MiB, GiB, kB, MB, GB");
 }

@@ -19,6 +19,7 @@ TEST(Values, ReadsDurations) {
 
 TEST(Values, ReadsSizes) {
   EXPECT_EQ(*ParseSize("100"), 100);
+  EXPECT_EQ(*ParseSize("9007199254740993"), 9'007'199'254'740'993);
   EXPECT_EQ(*ParseSize("1k"), 1000);
   EXPECT_EQ(*ParseSize("64MiB"), 64 * 1024 * 1024);
   EXPECT_EQ(*ParseSize("1.5KiB"), 1536);
