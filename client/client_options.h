@@ -51,8 +51,9 @@ struct TlsOptions {
 struct Credentials {
   std::string user = {};
   std::string password = {};
-  // A file with a token. It is read for each call and each new stream. While it
-  // is missing or empty, the client sends the last token.
+  // A file with a token. It is read before calls and new streams, but a busy
+  // client reads it only every 10 ms. While it is missing or empty, the client
+  // sends the last token.
   std::string token_file = {};
   // Returns a token for each call and each new stream. It runs on the threads
   // of the client, so it must be thread-safe and should keep its token. The
