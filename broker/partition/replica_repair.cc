@@ -121,12 +121,12 @@ void ReplicaRepair::Tell(const TopicPartition& key,
   proposal.set_log_lost(true);
   deps_.reporter->Propose(
       std::move(proposal),
-      [this, key, alive = std::weak_ptr<bool>(alive_), control = deps_.control,
+      [this, key, self = lifetime_.Watch(), control = deps_.control,
        epoch = state.partition_epoch](const absl::Status& result, bool) {
         const bool accepted = result.ok();
         control->After(accepted ? absl::ZeroDuration() : kRefusedPause,
-                       [this, key, alive, epoch, accepted] {
-                         if (alive.expired()) return;
+                       [this, key, self, epoch, accepted] {
+                         if (!self.alive()) return;
                          const auto found = replicas_.find(key);
                          if (found == replicas_.end()) return;
                          if (accepted) {

@@ -39,6 +39,7 @@
 #include "proto/types/offsets.h"
 #include "proto/types/topic_partition.h"
 #include "storage/env/event_loop.h"
+#include "storage/env/lifetime_token.h"
 
 namespace barnabas::broker {
 
@@ -89,8 +90,7 @@ class ReplicaRepair {
   std::map<TopicPartition, Replica> replicas_;
   mutable absl::Mutex mutex_;
   std::vector<Trouble> troubles_ ABSL_GUARDED_BY(mutex_);
-  // Shared with answers that arrive later.
-  const std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  env::LifetimeToken lifetime_;
 };
 
 }  // namespace barnabas::broker

@@ -17,10 +17,11 @@ IsrReporter::IsrReporter(Options options, Deps deps)
     : options_(std::move(options)), deps_(std::move(deps)) {}
 
 void IsrReporter::Propose(internal::v1::PartitionProposal proposal, Done done) {
-  deps_.loop->PostAlways([self = alive_, this, proposal = std::move(proposal),
+  deps_.loop->PostAlways([self = lifetime_.Watch(), this,
+                          proposal = std::move(proposal),
                           done = std::move(done),
                           now = deps_.loop->clock().Monotonic()]() mutable {
-    if (!*self) return;
+    if (!self.alive()) return;
     waiting_.push_back({std::move(proposal), std::move(done), now});
     if (sent_.empty()) SendNext();
   });
@@ -54,10 +55,10 @@ void IsrReporter::SendNext() {
   request.set_broker_id(options_.broker.value());
   const std::optional<BrokerEpoch> epoch = options_.epoch();
   const std::string endpoint = deps_.controllers->Current();
-  Answer answer = [self = alive_, this, loop = deps_.loop,
+  Answer answer = [self = lifetime_.Watch(), this, loop = deps_.loop,
                    endpoint](absl::StatusOr<Response> result) {
     loop->PostAlways([self, this, endpoint, result = std::move(result)] {
-      if (*self) OnAnswer(endpoint, result);
+      if (self.alive()) OnAnswer(endpoint, result);
     });
   };
   if (!epoch.has_value()) {
@@ -101,8 +102,8 @@ void IsrReporter::OnAnswer(const std::string& endpoint,
                   std::make_move_iterator(items.end()));
   const absl::Duration delay =
       BackoffDelay(BackoffRange(), attempt_++, options_.seed);
-  deps_.loop->After(delay, [self = alive_, this] {
-    if (*self && sent_.empty()) SendNext();
+  deps_.loop->After(delay, [self = lifetime_.Watch(), this] {
+    if (self.alive() && sent_.empty()) SendNext();
   });
 }
 

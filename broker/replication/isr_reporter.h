@@ -23,6 +23,7 @@
 #include "client/rpc/channel_pool.h"
 #include "proto/types/ids.h"
 #include "storage/env/event_loop.h"
+#include "storage/env/lifetime_token.h"
 
 namespace barnabas::broker {
 
@@ -53,7 +54,7 @@ class IsrReporter final : public PartitionReporter {
 
   void Propose(internal::v1::PartitionProposal proposal, Done done) override;
   // Drops all proposals. Call it on the loop; nothing is called afterwards.
-  void Stop() { *alive_ = false; }
+  void Stop() { lifetime_.Expire(); }
 
  private:
   struct Item {
@@ -69,8 +70,7 @@ class IsrReporter final : public PartitionReporter {
 
   const Options options_;
   const Deps deps_;
-  // False after Stop. Shared with callbacks that may run later.
-  const std::shared_ptr<bool> alive_ = std::make_shared<bool>(true);
+  env::LifetimeToken lifetime_;
 
   // Accessed on the loop only.
   std::deque<Item> waiting_;

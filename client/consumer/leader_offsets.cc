@@ -15,12 +15,7 @@ constexpr absl::Duration kCallTimeout = absl::Seconds(3);
 
 }  // namespace
 
-LeaderOffsets::LeaderOffsets(Deps deps)
-    : deps_(std::move(deps)), alive_(std::make_shared<LifetimeToken>()) {
-  alive_->owner = this;
-}
-
-LeaderOffsets::~LeaderOffsets() { alive_->owner = nullptr; }
+LeaderOffsets::LeaderOffsets(Deps deps) : deps_(std::move(deps)) {}
 
 void LeaderOffsets::Ask(absl::Span<const ConsumerPartition> partitions) {
   // By leader and topic.
@@ -32,10 +27,10 @@ void LeaderOffsets::Ask(absl::Span<const ConsumerPartition> partitions) {
       calls[{*leader, partition.topic}].push_back(partition.partition);
       continue;
     }
-    deps_.loop->PostAlways([alive = alive_, partition] {
-      if (alive->owner == nullptr) return;
-      alive->owner->deps_.on_answer(
-          partition, NoLeader(partition.topic, partition.partition));
+    deps_.loop->PostAlways([this, self = lifetime_.Watch(), partition] {
+      if (!self.alive()) return;
+      deps_.on_answer(partition,
+                      NoLeader(partition.topic, partition.partition));
     });
   }
   for (auto& [call, indexes] : calls) {
@@ -57,13 +52,13 @@ void LeaderOffsets::AskLeader(const std::string& endpoint,
        deps_.channels->HeaderFor(endpoint)},
       std::move(request),
       [stub](auto... arguments) { stub->async()->ListOffsets(arguments...); },
-      [alive = alive_, loop = deps_.loop, stub, topic,
+      [this, self = lifetime_.Watch(), loop = deps_.loop, stub, topic,
        partitions = std::move(partitions)](
           absl::StatusOr<v1::ListOffsetsResponse> response) mutable {
-        loop->PostAlways([alive, topic, partitions = std::move(partitions),
+        loop->PostAlways([this, self, topic, partitions = std::move(partitions),
                           response = std::move(response)] {
-          if (alive->owner == nullptr) return;
-          alive->owner->OnResponse(topic, partitions, response);
+          if (!self.alive()) return;
+          OnResponse(topic, partitions, response);
         });
       });
 }

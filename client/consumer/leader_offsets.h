@@ -23,6 +23,7 @@
 #include "client/consumer/consumer_options.h"
 #include "client/rpc/channel_pool.h"
 #include "storage/env/event_loop.h"
+#include "storage/env/lifetime_token.h"
 
 namespace barnabas::client {
 
@@ -44,16 +45,10 @@ class LeaderOffsets {
   };
 
   explicit LeaderOffsets(Deps deps);
-  ~LeaderOffsets();
 
   void Ask(absl::Span<const ConsumerPartition> partitions);
 
  private:
-  // Outlives this object, for late responses.
-  struct LifetimeToken {
-    const LeaderOffsets* owner = nullptr;
-  };
-
   void AskLeader(const std::string& endpoint, const std::string& topic,
                  std::vector<int32_t> partitions);
   void OnResponse(
@@ -61,7 +56,7 @@ class LeaderOffsets {
       const absl::StatusOr<v1::ListOffsetsResponse>& response) const;
 
   const Deps deps_;
-  const std::shared_ptr<LifetimeToken> alive_;
+  env::LifetimeToken lifetime_;
 };
 
 }  // namespace barnabas::client
