@@ -10,6 +10,7 @@ from collections.abc import Callable
 import replicated_cluster
 from harness.machines import say
 from harness.namespaces import Trouble
+from harness.seed import SEED
 
 Combinations = list[tuple[str, str]]
 
@@ -22,9 +23,8 @@ def _arguments(description: str, known: Combinations) -> argparse.Namespace:
     which.add_argument('--all', action='store_const', dest='only', const=names)
     which.add_argument('--only', nargs='+', metavar='FAULT/ROLE',
                        choices=names, help=' '.join(names))
-    parser.add_argument('--seed', type=int,
-                        default=replicated_cluster.seed_of_commit(),
-                        help='decides details; default: from the commit')
+    parser.add_argument('--seed', type=int, default=SEED,
+                        help='decides details; default: %(default)s')
     return parser.parse_args()
 
 

@@ -21,6 +21,7 @@ from harness import machines
 from harness.commands import wait_for
 from harness.machines import BROKERS, PATIENCE, say
 from harness.namespaces import Trouble, run
+from harness.seed import SEED
 from replicated_cluster import ALL_NODES, TOPIC, running_cluster
 from replicated_faults import Faults
 
@@ -153,8 +154,7 @@ def main():
     parser.add_argument('programs', nargs=4)
     parser.add_argument('--rounds', type=int, default=2)
     parser.add_argument('--partitions', type=int, default=50)
-    parser.add_argument('--seed', type=int,
-                        default=replicated_cluster.seed_of_commit())
+    parser.add_argument('--seed', type=int, default=SEED)
     chosen = parser.parse_args()
     folder = replicated_cluster.prepare()
     if folder is None:

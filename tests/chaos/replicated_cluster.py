@@ -317,10 +317,3 @@ def prepare():
     for name in ('XDG_CONFIG_HOME', 'XDG_DATA_HOME', 'BARNABAS_BOOTSTRAP'):
         os.environ.pop(name, None)
     return folder
-
-
-def seed_of_commit():
-    """Returns the default seed. It is 0 for a source tree without git."""
-    commit = run('git', '-C', os.path.dirname(os.path.realpath(__file__)),
-                 'rev-parse', 'HEAD', check=False).stdout
-    return int(commit[:6] or '0', 16)

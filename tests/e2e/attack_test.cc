@@ -30,10 +30,10 @@
 #include "barnabas/v1/consumer.grpc.pb.h"
 #include "barnabas/v1/producer.grpc.pb.h"
 #include "proto/types/limits.h"
-#include "storage/env/random.h"
 #include "storage/env/system_clock.h"
 #include "tests/client/serving/http2_caller.h"
 #include "tests/e2e/local_cluster.h"
+#include "tests/harness/seed.h"
 
 namespace barnabas::e2e {
 namespace {
@@ -351,7 +351,7 @@ TEST_F(Attack, TooLargeMessages) {
 }
 
 TEST_F(Attack, RandomBytesForEveryMethod) {
-  const uint64_t seed = env::RandomSeed();
+  const uint64_t seed = harness::Seed();
   SCOPED_TRACE(absl::StrCat("seed ", seed));
   std::mt19937_64 random(seed);
   const std::string paths[] = {kFetchStream,

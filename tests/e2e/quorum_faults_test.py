@@ -29,6 +29,7 @@ from harness import machines, namespaces
 from harness.commands import wait_for
 from harness.machines import BROKERS, CONTROLLERS, PATIENCE, PULSE, say
 from harness.namespaces import Trouble, run
+from harness.seed import SEED
 
 # The longest time in seconds until the cluster works again after a fault that a
 # majority survives.
@@ -313,8 +314,7 @@ def main():
     parser.add_argument('--rounds', type=int, default=1,
                         help='times every kind of fault')
     parser.add_argument('--only', nargs='+', choices=KINDS, default=KINDS)
-    parser.add_argument('--seed', type=int,
-                        default=int.from_bytes(os.urandom(2), 'big'))
+    parser.add_argument('--seed', type=int, default=SEED)
     parser.add_argument('programs', nargs=5)
     chosen = parser.parse_args()
     fault = namespaces.missing()

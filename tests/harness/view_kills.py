@@ -10,6 +10,7 @@ import subprocess
 import threading
 
 from harness.commands import PULSE, run, wait_for
+from harness.seed import SEED
 from harness.sql_topics import consume, produce, query
 
 TOTALS = ('SELECT substr(_time, 1, 13), customer, sum(amount) FROM %s '
@@ -58,9 +59,8 @@ def kill_runner_and_brokers(kills, chance):
 
 def check_totals(kills):
     """Needs three brokers. Returns the rows, after it has compared them."""
-    seed = random.randrange(10**9)
-    print('seed', seed, flush=True)
-    chance, ended = random.Random(seed), threading.Event()
+    print('seed', SEED, flush=True)
+    chance, ended = random.Random(SEED), threading.Event()
     pathlib.Path('sales.sql').write_text(
         'CREATE TABLE hourly(hour, customer, total, PRIMARY KEY(hour, customer)'
         f'); INSERT INTO hourly {TOTALS % "new.sales"} '
@@ -79,7 +79,7 @@ def check_totals(kills):
     with concurrent.futures.ThreadPoolExecutor() as pool:
         loading = pool.submit(load)
         try:
-            kill_runner_and_brokers(kills, random.Random(seed))
+            kill_runner_and_brokers(kills, random.Random(SEED))
         finally:
             ended.set()
     loading.result()

@@ -15,6 +15,7 @@ import barnabas
 import live_cluster
 from harness import dev_cluster
 from harness.commands import ask, run, wait_for
+from harness.seed import SEED
 from live_cluster import PATIENCE_S, Program, stored_values
 
 BROKERS = {}
@@ -189,11 +190,13 @@ class TransactionsTest(unittest.TestCase):
         expected = [('alice', -10), ('bob', 10)]
         # It must not end by itself while a broker starts.
         lasting = [*bank[:2], bank[2].replace('timeout=3', 'timeout=None')]
+        print('seed', SEED)
+        chance = random.Random(SEED)
 
         def transfer_until_handled(program):
             transfers = []
             for amount in range(len(expected), len(expected) + 1000):
-                source, target = random.sample(ACCOUNTS, 2)
+                source, target = chance.sample(ACCOUNTS, 2)
                 transfers.append(
                     {'from': source, 'to': target, 'amount': amount})
                 expected.extend([(source, -amount), (target, amount)])

@@ -2,7 +2,6 @@
 
 import contextlib
 import itertools
-import os
 import random
 import select
 import socket
@@ -11,6 +10,7 @@ import sys
 import unittest
 
 from harness.commands import time_until, wait_for
+from harness.seed import SEED
 from tls_cluster import GREETING, HOST, PATIENCE_S, Cluster
 
 FILES = ('ca.crt', 'tls.crt', 'tls.key')
@@ -68,9 +68,8 @@ class ChangesTest(unittest.TestCase):
             'topic', 'list', *cluster.access(), check=False).stderr)
 
     def test_all_files_change_in_any_order(self):
-        seed = int(os.environ.get('SEED', random.randrange(10**6)))
-        print(f'SEED={seed}')
-        chance = random.Random(seed)
+        print('seed', SEED)
+        chance = random.Random(SEED)
         cluster = self.start(3, 'require')
         root = cluster.folder
         cluster.issue_user('observer')

@@ -18,6 +18,7 @@ import struct
 
 from harness import dev_cluster
 from harness.commands import run, wait_for
+from harness.seed import SEED
 from kafka.answers import batches, cluster, errors, messages, wire
 from kafka.answers.batches import batch
 from kafka.answers.cluster import Memory
@@ -209,9 +210,8 @@ class FloodsTest(cluster.WireTest):
         self.assertLess(self.memory.peak(), 3 * 100 + KEPT_MIB)
 
     def test_random_bytes_for_every_api(self):
-        seed = random.randrange(2**32)
-        print('seed', seed)
-        generator = random.Random(seed)
+        print('seed', SEED)
+        generator = random.Random(SEED)
         for name in SERVED:
             for version in wire.api(name).versions:
                 for body in (generator.randbytes(1000), b'\xff' * 1000, b'',

@@ -5,11 +5,13 @@ import signal
 
 from barnabas import Reader
 from harness.commands import PULSE, ask, run
+from harness.seed import SEED
 from recipe import expect, say
 
 GRPC = 'localhost:9292'
 BROKERS = (100, 101, 102)
 KAFKA = '127.0.0.1:9092'
+_CHANCE = random.Random(SEED)
 
 
 def restart_broker(broker):
@@ -29,7 +31,7 @@ def kill_in_transaction(recipe, process, feed):
             return
         feed()
         process.send_signal(signal.SIGCONT)
-        PULSE.wait(random.random() / 5)
+        PULSE.wait(_CHANCE.random() / 5)
     raise AssertionError('the program has no open transaction')
 
 

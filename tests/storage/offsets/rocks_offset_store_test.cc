@@ -13,6 +13,7 @@
 #include <iostream>
 #include <random>
 
+#include "tests/harness/seed.h"
 #include "tests/storage/offsets/memory_offset_store.h"
 #include "tests/support/matchers.h"
 
@@ -154,8 +155,8 @@ class RocksOffsetStoreTest : public testing::Test {
 TEST_F(RocksOffsetStoreTest, EqualsAnOrderedMapThroughCrashesAndOldCopies) {
   constexpr int kRuns = 20;
   constexpr int kOperationsPerRun = 5000;
-  const uint64_t seed = testing::UnitTest::GetInstance()->random_seed();
-  SCOPED_TRACE(testing::Message() << "--gtest_random_seed=" << seed);
+  const uint64_t seed = harness::Seed();
+  SCOPED_TRACE(testing::Message() << "BARNABAS_SEED=" << seed);
   MemoryOffsetStore model;
   MemoryOffsetStore old_model;
   int partial_losses = 0;

@@ -1,7 +1,7 @@
 """`barnabas sql` and `consume --grep`, with three brokers.
 
-QUERIES in the environment sets the number of random queries, and SEED their
-seed.
+QUERIES in the environment sets the number of random queries, and BARNABAS_SEED
+their seed.
 """
 
 import datetime
@@ -17,6 +17,7 @@ import subprocess
 
 from harness import dev_cluster
 from harness.commands import output, run, wait_for
+from harness.seed import SEED
 from harness.sql_topics import consume, produce, produce_malformed, query
 
 START_MS = 1_767_225_600_000
@@ -102,9 +103,8 @@ class SqlTest(dev_cluster.ClusterTest):
         self.assertIn(text, done.stderr)
 
     def test_random_queries_agree_with_plain_sqlite(self):
-        seed = int(os.environ.get('SEED', random.randrange(10**9)))
-        print('seed', seed)
-        chance = random.Random(seed)
+        print('seed', SEED)
+        chance = random.Random(SEED)
         run('barnabas topic create r -p 4 -c cleanup.policy=compact')
         produce('r', random_records(chance, 0) + random_records(chance, 150))
         run('barnabas topic compact r --wait && barnabas topic alter r '
