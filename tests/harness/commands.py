@@ -2,7 +2,6 @@
 
 import json
 import os
-import shutil
 import subprocess
 import threading
 import time
@@ -20,7 +19,9 @@ def prepare(programs):
     folder = os.path.join(home, 'bin')
     os.makedirs(folder)
     for program in programs:
-        shutil.copy(program, folder)
+        # A hard link cannot cross the mounts of Bazel's sandbox.
+        os.symlink(os.path.realpath(program, strict=True),
+                   os.path.join(folder, os.path.basename(program)))
     os.environ['PATH'] = folder + ':' + os.environ['PATH']
     os.environ['HOME'] = home
     for name in ('XDG_CONFIG_HOME', 'XDG_DATA_HOME', 'XDG_STATE_HOME',

@@ -5,6 +5,7 @@ import json
 import math
 import pathlib
 import shlex
+import shutil
 import subprocess
 import time
 
@@ -41,6 +42,10 @@ class TokenIssuer:
             '#!/bin/sh\nBARNABAS_CFG_AUTHENTICATION__ISSUERS='
             f'{shlex.quote(issuers)} exec {shlex.quote(str(broker))} "$@"\n')
         script.chmod(0o755)
+        # `barnabas dev` prefers the broker beside its own file to that in PATH.
+        link = script.with_name('barnabas')
+        if link.resolve().with_name(script.name).exists():
+            shutil.copy(link.rename(folder / link.name), link)
 
     def sign(self, subject, life_s=3600):
         text = '.'.join(_encoded(json.dumps(part).encode()) for part in (
