@@ -1,6 +1,7 @@
 """Starts, examines and stops a cluster of `barnabas dev`."""
 
 import contextlib
+import errno
 import json
 import os
 import socket
@@ -11,12 +12,34 @@ from harness.commands import ask, prepare, run
 
 ATTEMPTS = 5
 PORTS = 100
+# The sockets that reserve ranges of ports, by the first port.
+_reservations = {}
+
+
+def _reserve(base):
+    """Keeps other tests from a range of ports until this process ends.
+
+    Tests outside the sandbox share the ports, and those of a stopped node look
+    free. An abstract socket belongs to a network namespace, as a port does.
+    """
+    if base not in _reservations:
+        with socket.socket(socket.AF_UNIX) as holder:
+            try:
+                holder.bind('\0barnabas-test-ports-%d' % base)
+            except OSError as error:
+                if error.errno != errno.EADDRINUSE:
+                    raise
+                return False
+            _reservations[base] = holder.detach()
+    return True
 
 
 def free_base(seed):
     """Returns the first of `PORTS` consecutive free ports, or None."""
     # The kernel gives ports from 32768 on to outgoing connections.
     base = 10000 + (os.getpid() * 37 + seed * 101) % 220 * PORTS
+    if not _reserve(base):
+        return None
     for port in range(base, base + PORTS):
         with socket.socket() as probe:
             try:
