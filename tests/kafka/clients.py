@@ -20,7 +20,7 @@ from kafka import installed
 MAIN = ('java', 'librdkafka', 'franz-go')
 ALL = (*MAIN, 'aiokafka', 'sarama', 'kafka-go', 'kafkajs')
 PROTOCOLS = ('eager', 'cooperative', 'consumer')
-_DRIVERS = pathlib.Path(__file__).resolve().parent / 'drivers'
+_DRIVERS = pathlib.Path(__file__).absolute().parent / 'drivers'
 # These make a program of a few seconds start faster.
 _JVM_FLAGS = ('-XX:TieredStopAtLevel=1', '-XX:+UseSerialGC', '-Xmx256m')
 _BUILD_S_MAX = 900

@@ -9,14 +9,17 @@ export CLIENTS=$HOME/.cache/barnabas/clients
   echo "$CLIENTS/python is missing; run tools/setup --tests" >&2
   exit 1
 }
-export PYTHONPATH=$PWD/client/python:$PWD/tests/client/python:$PWD/tests
+# Without -P, Python would follow the link FILE and import undeclared files from
+# the source tree.
+folder=$(realpath --no-symlinks "$(dirname "$2")")
+export PYTHONPATH=$folder:$PWD/client/python:$PWD/tests/client/python:$PWD/tests
 export PYTHONDONTWRITEBYTECODE=1
 # The tests fork only to start programs.
 export GRPC_ENABLE_FORK_SUPPORT=0
 if [ "$1" = debian ]; then
-  exec /usr/bin/python3 -s "${@:2}"
+  exec /usr/bin/python3 -sP "${@:2}"
 fi
 # The environment hides Debian's packages.
 /usr/bin/python3 -m venv --without-pip "$TEST_TMPDIR/pypi"
 PYTHONPATH+=:$CLIENTS/python/site
-exec "$TEST_TMPDIR/pypi/bin/python" "${@:2}"
+exec "$TEST_TMPDIR/pypi/bin/python" -P "${@:2}"

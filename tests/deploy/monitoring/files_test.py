@@ -14,8 +14,10 @@ import tempfile
 import unittest
 
 import yaml
-from promtool import MONITORING, RULES
+from promtool import RULES
 
+# This test also reads other folders of the source tree.
+MONITORING = RULES.resolve().parent
 OVERLAY = MONITORING.parent / 'kubernetes/overlays/monitoring'
 
 

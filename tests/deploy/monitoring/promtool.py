@@ -8,7 +8,7 @@ import shutil
 import subprocess
 import tempfile
 
-MONITORING = (pathlib.Path(__file__).resolve().parents[3] /
+MONITORING = (pathlib.Path(__file__).absolute().parents[3] /
               'tools/deploy/monitoring')
 RULES = MONITORING / 'alerts.yaml'
 
