@@ -267,8 +267,8 @@ void OffsetApplier::Reset(std::shared_ptr<Partition> partition) {
 }
 
 env::Task OffsetApplier::IfAlive(env::Task task) const {
-  return [alive = std::weak_ptr(alive_), task = std::move(task)]() mutable {
-    if (!alive.expired()) task();
+  return [self = lifetime_.Watch(), task = std::move(task)]() mutable {
+    if (self.alive()) task();
   };
 }
 

@@ -30,6 +30,7 @@
 #include "proto/types/ids.h"
 #include "proto/types/offsets.h"
 #include "storage/env/event_loop.h"
+#include "storage/env/lifetime_token.h"
 #include "storage/env/metrics.h"
 #include "storage/offsets/offset_store.h"
 
@@ -101,7 +102,7 @@ class OffsetApplier {
   const Deps deps_;
   env::Counter* const rebuilds_;
   env::Counter* const failures_;
-  const std::shared_ptr<bool> alive_ = std::make_shared<bool>();
+  const env::LifetimeToken lifetime_;
 
   // State.
   std::map<PartitionIndex, std::shared_ptr<Table>> tables_;
