@@ -7,6 +7,7 @@ stopped. Every acknowledged record must be read once, in order, and the logs of
 all replicas must be equal at the end.
 """
 
+import contextlib
 import os
 import re
 import signal
@@ -17,6 +18,7 @@ from harness.commands import ask, run, time_until, wait_for
 
 TOPIC = 'orders'
 RATE = 2000
+RECORDS_MIN = 20000
 PARTITIONS = 3
 LINE = re.compile(r'verified: (\d+) acknowledged, (\d+) read, (\d+) lost, '
                   r'(\d+) doubled, (\d+) out of order')
@@ -37,12 +39,14 @@ def all_in_sync():
 
 def produce(acks, fail):
     """Produces while `fail` is called with the leader of partition 0."""
+    before = sum(ends())
     with subprocess.Popen(
             ['barnabas', 'bench', 'produce', TOPIC, '--verify', '--acks', acks,
-             '--rate', str(RATE), '--duration', '12s'],
+             '--rate', str(RATE), '--duration', '5m'],
             stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
-            text=True) as load:
-        wait_for('records', lambda: ends()[0] > RATE // PARTITIONS)
+            text=True) as load, contextlib.ExitStack() as cleanup:
+        cleanup.callback(load.kill)
+        wait_for('records', lambda: sum(ends()) > before + RATE)
         old = leader()
         fail(old)
         seconds = time_until('another leader',
@@ -50,18 +54,22 @@ def produce(acks, fail):
         print('broker %d does not lead any more after %.2f s' % (old, seconds))
         run('barnabas dev resume %d' % old)
         wait_for('all replicas in sync', all_in_sync)
+        goal = max(before + RECORDS_MIN, sum(ends()) + RATE)
+        wait_for('more records', lambda: sum(ends()) > goal)
+        load.send_signal(signal.SIGINT)
         text = load.communicate(timeout=100)[0]
     found = LINE.search(text)
     assert load.returncode == 0 and found, text
     print(found.group(0))
     acknowledged, read, lost, doubled, reordered = map(int, found.groups())
-    assert acknowledged > 20000 and read >= acknowledged, text
+    assert acknowledged > RECORDS_MIN and read >= acknowledged, text
     assert lost == doubled == reordered == 0, text
 
 
 def ends():
     described = ask('topic describe %s -p' % TOPIC)
-    return [int(each['highWatermark']) for each in described['partitions']]
+    return [int(each.get('highWatermark', 0))
+            for each in described['partitions']]
 
 
 def check_followers():

@@ -156,7 +156,7 @@ class ProcessTest(unittest.TestCase):
             list(Service().consumer.records(limit=1))
             next(iter(Reader(ADDRESS, NAME)))
             gc.collect()
-            wait_for('one thread', lambda: threading.active_count() == 1, 90)
+            wait_for('one thread', lambda: threading.active_count() == 1)
             assert not Admin(ADDRESS).describe_group(NAME).members
             ''')
         self.assertEqual({(self.name, 0): 1}, self.admin.get_offsets(self.name))

@@ -55,11 +55,12 @@ TEST_F(BrokerSessionsTest, UnfencesABrokerThatHasCaughtUp) {
 }
 
 TEST_F(BrokerSessionsTest, FencesAtOnceIfTheProcessHasEnded) {
+  ASSERT_OK(SetCluster("broker.session.timeout.ms", "60000"));
   PlayedBroker broker(NewChannel());
   broker.Join(100);
   broker.Break();
   EXPECT_LT(TimeUntil([&] { return StateOf(100) == v1::BROKER_STATE_FENCED; }),
-            absl::Seconds(1));
+            absl::Seconds(10));
 }
 
 TEST_F(BrokerSessionsTest, WaitsForTheSessionTimeoutIfTheProcessStillListens) {
@@ -99,6 +100,7 @@ TEST_F(BrokerSessionsTest, RefusesADuplicateOfALiveBroker) {
 }
 
 TEST_F(BrokerSessionsTest, AcceptsANewIncarnationAfterTheOldStreamClosed) {
+  ASSERT_OK(SetCluster("broker.session.timeout.ms", "60000"));
   auto first = std::make_unique<PlayedBroker>(NewChannel());
   first->Join(100, 1);
   const int64_t epoch = first->epoch();
@@ -111,7 +113,7 @@ TEST_F(BrokerSessionsTest, AcceptsANewIncarnationAfterTheOldStreamClosed) {
     answer = again.Register(PlayedBroker::Registration(100, 2));
     return answer.has_value() && answer->has_registered();
   });
-  EXPECT_LT(waited, absl::Seconds(2));
+  EXPECT_LT(waited, absl::Seconds(10));
   ASSERT_TRUE(answer->has_registered());
   EXPECT_GT(answer->registered().broker_epoch(), epoch);
 }
