@@ -1,22 +1,22 @@
-// Runs many seeds as a test.
+// Runs the simulators with many seeds.
 //
-//   campaign WHAT SEEDS TWICE EVENTS
+//   campaign test|soak|find SIMULATOR FIRST COUNT [EVENTS]
+//   campaign fingerprints COUNT
 //
-// WHAT is raft, controllers, replication, groups or transactions. It runs SEEDS
-// seeds of EVENTS events each, and repeats the first TWICE of them, which must
-// give the same run. It prints a report for every seed that violates an
-// invariant, and a summary. With Bazel's test sharding, each shard runs a part
-// of the seeds. The exit code is 1 after a violation, or if too little happened
-// in the runs.
+// README.md describes the modes. The exit code is 1 after a violation of an
+// invariant, or if too little happened in the runs of a test.
 #include <glog/logging.h>
 
 #include <cstdint>
 #include <cstdlib>
-#include <fstream>
 #include <iostream>
 #include <string>
+#include <string_view>
 #include <type_traits>
+#include <utility>
+#include <vector>
 
+#include "absl/strings/numbers.h"
 #include "absl/synchronization/mutex.h"
 #include "tests/sim/controller_cluster.h"
 #include "tests/sim/raft_cluster.h"
@@ -26,118 +26,181 @@
 namespace barnabas::sim {
 namespace {
 
-constexpr char kUsage[] =
-    "campaign raft|controllers|replication|groups|transactions SEEDS TWICE "
-    "EVENTS\n";
+constexpr std::string_view kUsage =
+    "usage: campaign test|soak|find SIMULATOR FIRST COUNT [EVENTS]\n"
+    "       campaign fingerprints COUNT\n"
+    "SIMULATOR is raft, controllers, replication, groups or transactions.\n";
 
-int64_t NumberOf(const char* variable, int64_t otherwise) {
-  const char* const text = std::getenv(variable);
-  return text == nullptr ? otherwise : std::stoll(text);
-}
+constexpr uint64_t kSeedsPerSummary = 500;
 
-struct Total {
-  int64_t seeds = 0;
-  int64_t twice = 0;
-  int64_t events = 0;
-  int64_t commits = 0;
-  int64_t terms = 0;
-  int64_t broken = 0;
-  // Only of whole clusters.
-  ReplicationOutcome replication;
+struct Arguments {
+  std::string mode;
+  uint64_t first = 1;
+  uint64_t count = 0;
+  int64_t events = 20'000;
 };
 
 template <typename Cluster>
 class Campaign {
  public:
-  Campaign(uint64_t seeds, uint64_t twice, int64_t events)
-      : seeds_(seeds), twice_(twice), events_(events) {}
-
-  Total Run(uint64_t shard, uint64_t shards) {
-    for (uint64_t seed = 1 + shard; seed <= seeds_; seed += shards) {
-      RunSeed(seed);
+  // Returns whether the campaign has passed.
+  static bool Run(std::string_view name, const Arguments& arguments) {
+    Campaign campaign(name, arguments);
+    if (arguments.mode == "fingerprints") {
+      campaign.PrintFingerprints();
+      return true;
     }
-    return total_;
+    if (arguments.mode == "find") return !campaign.FindViolation();
+    if (arguments.mode == "soak") return campaign.RunSeeds(/*twice=*/0);
+    return campaign.RunSeeds(/*twice=*/arguments.count / 10) &&
+           campaign.CheckActivity();
   }
 
  private:
-  void RunSeed(uint64_t seed) {
-    const auto outcome = Cluster(seed).Run(events_);
-    ++total_.seeds;
-    total_.events += outcome.events;
-    total_.commits += outcome.commits;
-    total_.terms += outcome.terms;
-    if constexpr (std::is_base_of_v<ReplicatedCluster, Cluster>) {
-      total_.replication.Add(outcome);
+  using Outcome = decltype(std::declval<Cluster>().Run(0));
+  static constexpr bool kHasLogs = std::is_same_v<Outcome, ReplicationOutcome>;
+  static constexpr bool kHasCallers =
+      std::is_same_v<Outcome, ControllerOutcome>;
+
+  Campaign(std::string_view name, Arguments arguments)
+      : name_(name), arguments_(std::move(arguments)) {}
+
+  Outcome Simulate(const SimOptions& options) const {
+    return Cluster(options).Run(arguments_.events);
+  }
+
+  void PrintFingerprints() const {
+    for (uint64_t seed = 1; seed <= arguments_.count; ++seed) {
+      const Outcome outcome = Simulate(seed);
+      std::cout << name_ << " " << seed << " " << outcome.events << " "
+                << outcome.fingerprint << "\n";
     }
-    if (!outcome.broken.empty()) {
-      ++total_.broken;
-      std::cout << ReportOf(seed, [this](const SimOptions& options) {
-        return Cluster(options).Run(events_);
-      }) << std::flush;
+  }
+
+  static void PrintViolation(uint64_t seed, const Outcome& outcome) {
+    std::cout << "seed " << seed << " violates " << outcome.broken << std::endl;
+  }
+
+  bool FindViolation() const {
+    for (uint64_t i = 0; i < arguments_.count; ++i) {
+      const Outcome outcome = Simulate(arguments_.first + i);
+      if (outcome.broken.empty()) continue;
+      PrintViolation(arguments_.first + i, outcome);
+      return true;
     }
-    if (seed > twice_) return;
-    ++total_.twice;
-    const auto again = Cluster(seed).Run(events_);
+    return false;
+  }
+
+  // Runs all seeds, and repeats the first `twice` of them.
+  bool RunSeeds(uint64_t twice) {
+    for (uint64_t done = 1; done <= arguments_.count; ++done) {
+      const uint64_t seed = arguments_.first + done - 1;
+      const Outcome outcome = Simulate(seed);
+      Add(outcome);
+      if (!outcome.broken.empty()) {
+        ++broken_;
+        // The violation is printed first, because shrinking takes a while.
+        PrintViolation(seed, outcome);
+        std::cout << ReportOf(seed, [this](const SimOptions& options) {
+          return Simulate(options);
+        }) << std::flush;
+      }
+      if (done <= twice) Repeat(seed, outcome);
+      if (done % kSeedsPerSummary == 0 || done == arguments_.count)
+        PrintSummary(seed);
+    }
+    return broken_ == 0;
+  }
+
+  void Repeat(uint64_t seed, const Outcome& outcome) {
+    const Outcome again = Simulate(seed);
     if (again.fingerprint == outcome.fingerprint &&
         again.events == outcome.events) {
       return;
     }
-    ++total_.broken;
+    ++broken_;
     std::cout << "seed " << seed << ": two runs differ: " << outcome.events
               << " events, fingerprint " << outcome.fingerprint << ", then "
               << again.events << ", " << again.fingerprint << std::endl;
   }
 
-  const uint64_t seeds_;
-  const uint64_t twice_;
-  const int64_t events_;
+  void Add(const Outcome& outcome) {
+    events_ += outcome.events;
+    commits_ += outcome.commits;
+    terms_ += outcome.terms;
+    if constexpr (kHasLogs) details_.Add(outcome);
+    if constexpr (kHasCallers) {
+      details_.made += outcome.made;
+      details_.reads += outcome.reads;
+      details_.moves += outcome.moves;
+    }
+  }
 
-  Total total_;
+  void PrintSummary(uint64_t last_seed) const {
+    if constexpr (kHasLogs) std::cout << details_.Text() << "\n";
+    if constexpr (kHasCallers) {
+      std::cout << details_.made << " topics made, " << details_.reads
+                << " reads, " << details_.moves << " moves of leaders\n";
+    }
+    std::cout << name_ << ": seeds " << arguments_.first << " to " << last_seed
+              << ", " << events_ << " events, " << commits_ << " commits, "
+              << terms_ << " terms, " << broken_ << " broken" << std::endl;
+  }
+
+  // A simulation without activity would prove nothing.
+  bool CheckActivity() const {
+    const auto seeds = static_cast<int64_t>(arguments_.count);
+    const int64_t commits_per_seed = kHasLogs ? 10 : 50;
+    bool busy = commits_ > commits_per_seed * seeds && terms_ > seeds;
+    if constexpr (kHasLogs) busy = busy && details_.IsBusy();
+    if (!busy) std::cout << "one of these events occurred too rarely\n";
+    return busy;
+  }
+
+  const std::string_view name_;
+  const Arguments arguments_;
+
+  // Sums over the seeds that have run.
+  int64_t events_ = 0;
+  int64_t commits_ = 0;
+  int64_t terms_ = 0;
+  int64_t broken_ = 0;
+  Outcome details_;
 };
 
-int Run(const std::string& what, uint64_t seeds, uint64_t twice,
-        int64_t events) {
-  const auto shard = static_cast<uint64_t>(NumberOf("TEST_SHARD_INDEX", 0));
-  const auto shards = static_cast<uint64_t>(NumberOf("TEST_TOTAL_SHARDS", 1));
-  // This tells Bazel that sharding is supported.
-  if (const char* const told = std::getenv("TEST_SHARD_STATUS_FILE")) {
-    std::ofstream touched(told);
+struct Simulator {
+  std::string_view name;
+  bool (*run)(std::string_view name, const Arguments& arguments);
+};
+
+constexpr Simulator kSimulators[] = {
+    {"raft", Campaign<RaftCluster>::Run},
+    {"controllers", Campaign<ControllerCluster>::Run},
+    {"replication", Campaign<ReplicatedCluster>::Run},
+    {"groups", Campaign<GroupCluster>::Run},
+    {"transactions", Campaign<TransactionCluster>::Run},
+};
+
+int Run(const std::vector<std::string>& words) {
+  Arguments arguments{.mode = words.empty() ? "" : words[0]};
+  const std::string& mode = arguments.mode;
+  if (mode == "fingerprints" && words.size() == 2 &&
+      absl::SimpleAtoi(words[1], &arguments.count)) {
+    for (const auto& [name, run] : kSimulators) run(name, arguments);
+    return EXIT_SUCCESS;
   }
-  Total total;
-  // A simulation without activity would prove nothing.
-  int64_t commits_per_seed = 50;
-  if (what == "raft") {
-    total = Campaign<RaftCluster>(seeds, twice, events).Run(shard, shards);
-  } else if (what == "controllers") {
-    total =
-        Campaign<ControllerCluster>(seeds, twice, events).Run(shard, shards);
-  } else if (what == "replication" || what == "groups" ||
-             what == "transactions") {
-    total =
-        what == "transactions"
-            ? Campaign<TransactionCluster>(seeds, twice, events)
-                  .Run(shard, shards)
-        : what == "groups"
-            ? Campaign<GroupCluster>(seeds, twice, events).Run(shard, shards)
-            : Campaign<ReplicatedCluster>(seeds, twice, events)
-                  .Run(shard, shards);
-    std::cout << total.replication.Text() << std::endl;
-    if (!total.replication.IsBusy()) {
-      std::cout << "one of these events never occurred" << std::endl;
-      return EXIT_FAILURE;
-    }
-    commits_per_seed = 10;
-  } else {
-    std::cerr << kUsage;
-    return 2;
+  const bool valid =
+      (mode == "test" || mode == "soak" || mode == "find") &&
+      (words.size() == 4 ||
+       (words.size() == 5 && absl::SimpleAtoi(words[4], &arguments.events))) &&
+      absl::SimpleAtoi(words[2], &arguments.first) &&
+      absl::SimpleAtoi(words[3], &arguments.count);
+  for (const auto& [name, run] : kSimulators) {
+    if (valid && name == words[1])
+      return run(name, arguments) ? EXIT_SUCCESS : EXIT_FAILURE;
   }
-  std::cout << what << ": " << total.seeds << " seeds, " << total.twice
-            << " of them twice, " << total.events << " events, "
-            << total.commits << " commits, " << total.terms << " terms, "
-            << total.broken << " broken" << std::endl;
-  const bool busy = total.commits > commits_per_seed * total.seeds &&
-                    total.terms > total.seeds && total.seeds > 0;
-  return total.broken == 0 && busy ? EXIT_SUCCESS : EXIT_FAILURE;
+  std::cerr << kUsage;
+  return 2;
 }
 
 }  // namespace
@@ -147,10 +210,5 @@ int main(int argc, char** argv) {
   FLAGS_minloglevel = google::GLOG_FATAL;
   // There is only one thread, and deadlock detection takes a tenth of the time.
   absl::SetMutexDeadlockDetectionMode(absl::OnDeadlockCycle::kIgnore);
-  if (argc != 5) {
-    std::cerr << barnabas::sim::kUsage;
-    return 2;
-  }
-  return barnabas::sim::Run(argv[1], std::stoull(argv[2]), std::stoull(argv[3]),
-                            std::stoll(argv[4]));
+  return barnabas::sim::Run(std::vector<std::string>(argv + 1, argv + argc));
 }

@@ -38,7 +38,7 @@ optimised_test = rule(
     doc = "Runs `program`, a cc_binary, built with -c opt, with `words`.",
     attrs = {
         "program": attr.label(mandatory = True, cfg = _optimise),
-        "words": attr.string_list(doc = "What the program is called with."),
+        "words": attr.string_list(doc = "The arguments; the shell expands them."),
         "_allowlist_function_transition": attr.label(
             default = "@bazel_tools//tools/allowlists/function_transition_allowlist",
         ),
