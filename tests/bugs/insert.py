@@ -46,8 +46,8 @@ class Bug:
     name: str
     area: str
     edits: list[Edit]
+    detector: str | None = None
     seed: int | None = None
-    test: list[str] | None = None
 
 
 def read_table(folder: pathlib.Path) -> list[Bug]:

@@ -1,6 +1,6 @@
 // Campaign: all fault-injection tests of a node's storage, at several scales.
 //
-// CI runs the parts at a small scale (crash_test), tests/storage/mutation runs
+// CI runs the parts at a small scale (crash_test), tests/bugs runs
 // them until one fails, and people run them at a large scale (crash_images). A
 // part returns its first failure. A scale with no seeds runs only the scripts.
 #ifndef BARNABAS_TESTS_STORAGE_CRASH_CAMPAIGN_H_

@@ -26,7 +26,7 @@ class CrashTest : public testing::Test {
   static void Run(std::string_view name) {
     for (const Part& part : Parts()) {
       if (part.name != name) continue;
-      // Smaller than in the mutation tests, because this program is not
+      // Smaller than in tests/bugs, because this program is not
       // optimised.
       const Scale scale{.seeds = 4, .flip_stride = 61, .index_bits = 5};
       const std::optional<Failure> failure = part.run(scale, &tally_);
