@@ -4,7 +4,6 @@
 #include <iterator>
 #include <numeric>
 #include <optional>
-#include <regex>
 #include <string_view>
 #include <utility>
 
@@ -15,6 +14,7 @@
 #include "proto/types/status_macros.h"
 #include "tools/cli/frame/exit_code.h"
 #include "tools/cli/frame/values.h"
+#include "tools/cli/output/cell_pattern.h"
 #include "tools/cli/output/terminal.h"
 
 namespace barnabas::cli {
@@ -57,13 +57,14 @@ struct Filter {
   size_t column = 0;
   std::string_view sign;
   std::string value;
-  std::regex pattern;
+  std::optional<CellPattern> pattern;
 
-  bool Keeps(const std::string& cell) const {
+  absl::StatusOr<bool> Keeps(const std::string& cell) {
     if (sign == "=" || sign == "==") return cell == value;
     if (sign == "!=") return cell != value;
-    if (sign.ends_with('~')) {
-      return std::regex_search(cell, pattern) == (sign == "~");
+    if (pattern.has_value()) {
+      ASSIGN_OR_RETURN(const bool found, pattern->Search(cell));
+      return found == (sign == "~");
     }
     // An unknown number is neither smaller nor larger.
     if (NumberOf(value).has_value() != NumberOf(cell).has_value()) return false;
@@ -103,13 +104,7 @@ absl::StatusOr<Filter> ParseFilter(const Table& table,
                       kFilterHint);
   }
   if (is_pattern) {
-    try {
-      filter.pattern = std::regex(filter.value);
-    } catch (const std::regex_error& error) {
-      return UsageError(
-          absl::StrCat("\"", filter.value,
-                       "\" is not a regular expression: ", error.what()));
-    }
+    ASSIGN_OR_RETURN(filter.pattern, CellPattern::Compile(filter.value));
   }
   return filter;
 }
@@ -151,10 +146,13 @@ absl::StatusOr<std::vector<size_t>> KeptRows(const Table& table,
   std::vector<size_t> kept(table.rows.size());
   std::iota(kept.begin(), kept.end(), 0);
   if (!options.filter.empty()) {
-    ASSIGN_OR_RETURN(const Filter filter, ParseFilter(table, options.filter));
-    std::erase_if(kept, [&](size_t row) {
-      return !filter.Keeps(table.rows[row][filter.column]);
-    });
+    ASSIGN_OR_RETURN(Filter filter, ParseFilter(table, options.filter));
+    kept.clear();
+    for (size_t row = 0; row < table.rows.size(); ++row) {
+      ASSIGN_OR_RETURN(const bool keeps,
+                       filter.Keeps(table.rows[row][filter.column]));
+      if (keeps) kept.push_back(row);
+    }
   }
   if (!options.sort_by.empty()) {
     const bool down = options.sort_by[0] == '-';

@@ -59,6 +59,7 @@ TEST(Table, FiltersRows) {
   EXPECT_EQ(names("STATE=RUNNING"), "orders\nevents\n");
   EXPECT_EQ(names("state!=RUNNING"), "a\n");
   EXPECT_EQ(names("NAME~^e"), "events\n");
+  EXPECT_EQ(names("NAME~(?i)^E"), "events\n");
   EXPECT_EQ(names("SIZE>1KiB"), "orders\nevents\n");
   EXPECT_EQ(names("SIZE<1KiB"), "a\n");
   EXPECT_EQ(names("SIZE>=1KiB"), "orders\nevents\n");
