@@ -45,7 +45,7 @@ def settings(protos: Protos) -> str:
         'The cluster stores these settings, and a change needs no restart. A '
         'setting of topics or brokers can also be set for the cluster, as the '
         'default for all of them. Times and sizes may have units, such as '
-        '`30s`, `7d` or `64MiB`.',
+        '`30s`, `7d`, `500kB` or `1.5GiB`.',
         '## Topics', '`barnabas config set topic/NAME KEY=VALUE`',
         _settings_table(protos, 'TopicConfig'),
         '## Brokers', '`barnabas config set broker/ID KEY=VALUE`',
