@@ -43,7 +43,8 @@ BANNED = [
     Banned(r'\bstd::(o|i)?fstream\b|\bstd::filesystem::', _OS_FOLDERS, _FILE),
     Banned(r'\bstd::(cout|cerr|clog)\b|(?<![\w:])printf\s*\(', _PRINTERS,
            'log with glog, or return the text; only tools and examples print'),
-    Banned(r'(?<!\w)throw\b(?!\s*\()', (),
+    # Only an exception can end a search of std::regex.
+    Banned(r'(?<!\w)throw\b(?!\s*\(| std::regex_error)', (),
            'return an absl::Status (MakeError of proto/types/error.h)'),
     Banned(r'\babsl::(Internal|InvalidArgument|NotFound|Unavailable'
            r'|FailedPrecondition|OutOfRange|Unknown|ResourceExhausted)Error\s*'
@@ -67,10 +68,15 @@ _UNFINISHED = re.compile(r'\b(TO' r'DO|FIX' r'ME|XX' r'X|HA' r'CK)\b')
 
 
 def check_calls(source, pure):
+    bans = [ban for ban in BANNED if not source.path.startswith(ban.allowed)]
     for number, line in enumerate(source.code_lines, 1):
-        for ban in BANNED:
+        # The patterns are slow, and indentation and comments are only spaces.
+        line = line.strip()
+        if not line:
+            continue
+        for ban in bans:
             match = ban.pattern.search(line)
-            if not match or source.path.startswith(ban.allowed or ('\0',)):
+            if not match:
                 continue
             yield Finding(source.path, number, 'banned-call',
                           '`%s`: %s' % (match.group(0).strip(), ban.advice))

@@ -19,8 +19,8 @@
 namespace barnabas::cli {
 namespace {
 
-// std::regex recurses for each byte of the pattern, and with backreferences for
-// each byte of the cell. A thread has 8 MiB of stack by default.
+// std::regex recurses for each byte of the pattern and of the cell. A thread
+// has 8 MiB of stack by default.
 constexpr size_t kFallbackPatternBytesMax = 4096;
 constexpr uintptr_t kFallbackStackBytesMax = 4 * kMiB;
 constexpr int64_t kFallbackStepsPerByte = 1000;
@@ -29,8 +29,8 @@ uintptr_t StackPosition() {
   return reinterpret_cast<uintptr_t>(__builtin_frame_address(0));
 }
 
-// libstdc++ does not limit a search, but it compares iterators at each step.
-// When no steps are left, all iterators are equal, so the text seems to end.
+// std::regex does not limit a search. This iterator ends it with the error that
+// the standard defines for a search that is too complex.
 struct LimitedIterator {
   using iterator_category = std::bidirectional_iterator_tag;
   using value_type = char;
@@ -48,9 +48,10 @@ struct LimitedIterator {
     return *this;
   }
   bool operator==(const LimitedIterator& other) const {
-    if (steps_left == nullptr) return at == other.at;
-    if (StackPosition() < stack_end) *steps_left = 0;
-    return --*steps_left < 0 || at == other.at;
+    if (steps_left != nullptr &&
+        (--*steps_left < 0 || StackPosition() < stack_end))
+      throw std::regex_error(std::regex_constants::error_complexity);
+    return at == other.at;
   }
 
   const char* at = nullptr;
@@ -68,18 +69,11 @@ std::string BytesAsCharacters(const std::string& bytes) {
 
 std::optional<std::regex> TryCompileEcmaScript(const std::string& pattern) {
   if (pattern.size() > kFallbackPatternBytesMax) return std::nullopt;
-  // The polynomial mode of libstdc++ does not backtrack, but it refuses
-  // backreferences.
-  for (const auto mode :
-       {std::regex_constants::__polynomial | std::regex::nosubs,
-        std::regex::ECMAScript}) {
-    try {
-      return std::regex(pattern, mode | std::regex::ECMAScript);
-    } catch (const std::regex_error&) {
-      continue;
-    }
+  try {
+    return std::regex(pattern);
+  } catch (const std::regex_error&) {
+    return std::nullopt;
   }
-  return std::nullopt;
 }
 
 }  // namespace
@@ -117,14 +111,16 @@ absl::StatusOr<bool> CellPattern::Search(const std::string& cell) {
                                 StackPosition() - kFallbackStackBytesMax};
     LimitedIterator end = begin;
     end.at += cell.size();
-    const bool found = std::regex_search(begin, end, *fallback_);
-    if (steps_left_ >= 0) return found;
-    if (linear_ == nullptr) {
-      return UsageError(
-          absl::StrCat("the pattern is too complex for a cell of ", cell.size(),
-                       " bytes"),
-          "use the syntax of RE2, without lookahead and backreferences; !~ "
-          "selects the rows that do not match");
+    try {
+      return std::regex_search(begin, end, *fallback_);
+    } catch (const std::regex_error&) {
+      if (linear_ == nullptr) {
+        return UsageError(
+            absl::StrCat("the pattern is too complex for a cell of ",
+                         cell.size(), " bytes"),
+            "use the syntax of RE2, without lookahead and backreferences; !~ "
+            "selects the rows that do not match");
+      }
     }
   }
   return RE2::PartialMatch(BytesAsCharacters(cell), *linear_);

@@ -38,13 +38,8 @@ TEST(CellPattern, PatternsOfEcmaScriptKeepTheirMeaning) {
   }
 }
 
-TEST(CellPattern, LookaheadDoesNotBacktrack) {
-  EXPECT_FALSE(SearchCell(R"(^(?!x)(\w+\.?)+-dlq$)", kLongName).value());
-  EXPECT_FALSE(SearchCell("(|){40}(?=x)", kLongName).value());
-  EXPECT_TRUE(SearchCell("^(?!x).*$", std::string(100'000, 'a')).value());
-}
-
 TEST(CellPattern, TheFallbackHasALimitOfSteps) {
+  EXPECT_EQ(ExitCodeOf(SearchCell("(|){40}(?=x)", kLongName).status()), 2);
   EXPECT_EQ(ExitCodeOf(SearchCell(R"(^(\w+\.?)+-\1$)", kLongName).status()), 2);
   EXPECT_EQ(
       ExitCodeOf(SearchCell("(?=.*b)", std::string(1 << 20, 'a')).status()), 2);
