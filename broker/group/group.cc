@@ -28,7 +28,7 @@ KnownTopic NewTopic(const image::TopicState& topic, int32_t first_partitions) {
 }
 
 // Adds `moves` to the description of a rebalance.
-void AddMoves(std::map<TopicPartition, v1::MovedPartition> moves,
+void AddMoves(std::map<TopicPartition, v1::MovedPartition>&& moves,
               const image::ClusterImage& image, v1::Rebalance& rebalance) {
   for (auto& [key, move] : moves) {
     const image::TopicState* topic = image.FindTopic(key.topic);

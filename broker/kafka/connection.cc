@@ -263,10 +263,11 @@ void KafkaConnection::BeginBareSasl(std::string_view message) {
                 });
 }
 
-void KafkaConnection::ContinueLogin(std::string message, SaslReply reply) {
+void KafkaConnection::ContinueLogin(const std::string& message,
+                                    SaslReply reply) {
   sasl_reply_ = std::move(reply);
   login_.exchange()->Continue(
-      std::move(message),
+      message,
       [weak = weak_from_this()](absl::StatusOr<SaslExchange::Step> step) {
         const std::shared_ptr<KafkaConnection> self = weak.lock();
         if (self == nullptr) return;

@@ -92,7 +92,7 @@ class KafkaConnection final
   KafkaLogin& login() { return login_; }
   // Passes a message to the exchange. `reply` runs on the loop, unless the
   // connection is closed before. After an error, no further request begins.
-  void ContinueLogin(std::string message, SaslReply reply);
+  void ContinueLogin(const std::string& message, SaslReply reply);
   // Begins no further request, and closes after the responses to the open ones.
   void EndAfterResponses(std::string reason = "");
 

@@ -22,11 +22,11 @@ void ServeDeleteTopics(const KafkaCallPtr& call,
 void ServeCreatePartitions(const KafkaCallPtr& call,
                            kafka::CreatePartitionsRequest request);
 void ServeDeleteRecords(const KafkaCallPtr& call,
-                        kafka::DeleteRecordsRequest request);
+                        const kafka::DeleteRecordsRequest& request);
 void ServeDescribeConfigs(const KafkaCallPtr& call,
                           kafka::DescribeConfigsRequest request);
 void ServeAlterConfigs(const KafkaCallPtr& call,
-                       kafka::AlterConfigsRequest request);
+                       kafka::AlterConfigsRequest&& request);
 void ServeIncrementalAlterConfigs(
     const KafkaCallPtr& call, kafka::IncrementalAlterConfigsRequest request);
 void ServeDescribeLogDirs(const KafkaCallPtr& call,
@@ -50,7 +50,7 @@ void ServeDescribeTopicPartitions(
 void ServeSaslHandshake(const KafkaCallPtr& call,
                         const kafka::SaslHandshakeRequest& request);
 void ServeSaslAuthenticate(const KafkaCallPtr& call,
-                           kafka::SaslAuthenticateRequest request);
+                           const kafka::SaslAuthenticateRequest& request);
 void ServeDescribeAcls(const KafkaCallPtr& call,
                        const kafka::DescribeAclsRequest& request);
 void ServeCreateAcls(const KafkaCallPtr& call,

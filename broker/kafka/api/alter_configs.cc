@@ -229,7 +229,7 @@ class AlterConfigsCall final
 }  // namespace
 
 void ServeAlterConfigs(const KafkaCallPtr& call,
-                       kafka::AlterConfigsRequest request) {
+                       kafka::AlterConfigsRequest&& request) {
   kafka::IncrementalAlterConfigsRequest incremental{.validate_only =
                                                         request.validate_only};
   for (auto& [type, name, configs] : request.resources) {

@@ -148,7 +148,7 @@ class DeleteRecordsCall
 }  // namespace
 
 void ServeDeleteRecords(const KafkaCallPtr& call,
-                        kafka::DeleteRecordsRequest request) {
+                        const kafka::DeleteRecordsRequest& request) {
   std::make_shared<DeleteRecordsCall>(call)->Start(request);
 }
 

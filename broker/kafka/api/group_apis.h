@@ -33,7 +33,7 @@ void ServeConsumerGroupHeartbeat(const KafkaCallPtr& call,
 void ServeConsumerGroupDescribe(const KafkaCallPtr& call,
                                 kafka::ConsumerGroupDescribeRequest request);
 void ServeListGroups(const KafkaCallPtr& call,
-                     kafka::ListGroupsRequest request);
+                     const kafka::ListGroupsRequest& request);
 void ServeDeleteGroups(const KafkaCallPtr& call,
                        kafka::DeleteGroupsRequest request);
 

@@ -32,7 +32,7 @@ class ListingFilter {
 }  // namespace
 
 void ServeListGroups(const KafkaCallPtr& call,
-                     kafka::ListGroupsRequest request) {
+                     const kafka::ListGroupsRequest& request) {
   using Response = kafka::ListGroupsResponse;
   std::vector<PartitionIndex> led;
   const image::ClusterImage image = call->context().table->image();

@@ -40,7 +40,7 @@ void ServeSaslHandshake(const KafkaCallPtr& call,
 }
 
 void ServeSaslAuthenticate(const KafkaCallPtr& call,
-                           kafka::SaslAuthenticateRequest request) {
+                           const kafka::SaslAuthenticateRequest& request) {
   KafkaConnection& connection = call->connection();
   if (connection.login().exchange() == nullptr) {
     if (call->context().authenticator != nullptr)
@@ -52,8 +52,7 @@ void ServeSaslAuthenticate(const KafkaCallPtr& call,
                       "send SaslHandshake first"))});
   }
   connection.ContinueLogin(
-      std::move(request.auth_bytes),
-      [call](const absl::StatusOr<std::string>& reply) {
+      request.auth_bytes, [call](const absl::StatusOr<std::string>& reply) {
         kafka::SaslAuthenticateResponse response{
             .error_message = KafkaMessageOf(reply.status())};
         if (reply.ok()) {
