@@ -2,34 +2,27 @@
 //
 // Debian's Abseil is built without ThreadSanitizer, which therefore does not
 // see what a Mutex, CondVar or Notification synchronizes, and reports every
-// guarded member as a race. This library is loaded before Abseil and replaces
+// guarded member as a race. This library is part of each program and replaces
 // their methods: each calls the original one and reports what it acquired or
-// released. under_tsan.sh loads it; nothing is linked with it.
+// released.
 
-#include <dlfcn.h>
+#include <cstdint>
 
-#include <cstdlib>
-
+#include "absl/status/status.h"
+#include "absl/strings/cord.h"
 #include "absl/synchronization/mutex.h"
 #include "absl/synchronization/notification.h"
 #include "absl/time/time.h"
+#include "tests/sanitize/interposition.h"
 
 extern "C" {
-void __tsan_acquire(void* address);
-void __tsan_release(void* address);
 void AnnotateIgnoreReadsBegin(const char* file, int line);
 void AnnotateIgnoreReadsEnd(const char* file, int line);
 }
 
 namespace {
 
-// Returns the next definition of a mangled name, which is that of Abseil.
-template <typename Function>
-Function* Real(const char* name) {
-  void* const found = dlsym(RTLD_NEXT, name);
-  if (found == nullptr) std::abort();
-  return reinterpret_cast<Function*>(found);
-}
+using barnabas::sanitize::Real;
 
 void* Key(const void* object) { return const_cast<void*>(object); }
 
@@ -147,6 +140,8 @@ bool CondVar::WaitWithDeadline(Mutex* mutex, Time deadline) {
 void Notification::Notify() {
   static auto* const real =
       Real<void(Notification*)>("_ZN4absl7debian312Notification6NotifyEv");
+  // HasBeenNotified is inline, and acquires only the flag.
+  __tsan_release(&notified_yet_);
   __tsan_release(this);
   real(this);
 }
@@ -165,6 +160,23 @@ bool Notification::WaitForNotificationWithTimeout(Duration timeout) const {
   const bool notified = real(this, timeout);
   if (notified) __tsan_acquire(Key(this));
   return notified;
+}
+
+// The next two functions free shared, constant memory after they have counted
+// its references, which ThreadSanitizer does not see. They call no code of
+// ours.
+void Status::UnrefNonInlined(uintptr_t rep) {
+  static auto* const real =
+      Real<void(uintptr_t)>("_ZN4absl7debian36Status15UnrefNonInlinedEm");
+  LookingOn looking_on;
+  real(rep);
+}
+
+void Cord::DestroyCordSlow() {
+  static auto* const real =
+      Real<void(Cord*)>("_ZN4absl7debian34Cord15DestroyCordSlowEv");
+  LookingOn looking_on;
+  real(this);
 }
 
 }  // namespace absl
