@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Runs clang-tidy over C++ files in as few translation units as possible.
+"""Runs clang-tidy over C++ files in few translation units.
 
     clang_tidy.py [--cache FOLDER] FILE…
 
@@ -7,9 +7,9 @@ Run it in the workspace, with relative paths.
 
 clang-tidy spends nearly all its time on the headers of gRPC, protobuf and
 Abseil, which every source includes. So the files are not checked one by one:
-one translation unit includes as many of them as compile together. Sources that
-define the same name in an unnamed namespace do not; the compiler finds them,
-and they go to the next unit.
+one translation unit includes many files, in the order of their folders. Sources
+that define the same name in an unnamed namespace do not compile together; the
+compiler finds them, and they go to the next unit.
 
 With --cache, a file that has passed is not checked again until its content, the
 configuration or this program changes.
@@ -18,7 +18,6 @@ Prints clang-tidy's findings in the given files; exit code 1 if there are any.
 """
 
 import argparse
-import concurrent.futures
 import hashlib
 import os
 import pathlib
@@ -29,7 +28,11 @@ import tempfile
 from collections.abc import Iterator
 
 _FLAGS = ['-std=c++20', '-I.', '-w']
-_WARNING = re.compile(r'^\S[^:\n]*:\d+:\d+: (warning|error): ', re.M)
+# Limits the memory of clang-tidy, and the work that a clash of names repeats.
+_UNIT_FILES_MAX = 200
+# Programs define these functions, so each file gets its own names for them.
+_ENTRY_POINTS = ('main', 'LLVMFuzzerInitialize', 'LLVMFuzzerTestOneInput')
+_LINES_PER_FILE = len(_ENTRY_POINTS) + 1
 
 
 def generate_messages(folder: str) -> None:
@@ -46,61 +49,69 @@ def generate_messages(folder: str) -> None:
 
 def write_unit(path: str, files: list[str]) -> None:
     with open(path, 'w', encoding='utf-8') as unit:
-        # The check for suspicious includes is about exactly this.
-        unit.writelines(f'#include "{file}"  // NOLINT\n' for file in files)
+        for index, file in enumerate(files):
+            unit.writelines(f'#define {name} {name}_{index}\n'
+                            for name in _ENTRY_POINTS)
+            # The check for suspicious includes is about exactly this.
+            unit.write(f'#include "{file}"  // NOLINT\n')
 
 
-def failing_lines(unit: str, flags: list[str]) -> tuple[set[int], str]:
-    """Lines of `unit` whose files have errors, and the compiler's text."""
+def failing_files(unit: str, flags: list[str]) -> tuple[set[int], str]:
+    """Returns the indexes of the files with errors, and the compiler's text."""
     result = subprocess.run(
         ['clang-14', '-fsyntax-only', '-fno-color-diagnostics',
          '-ferror-limit=0', '-fdiagnostics-show-note-include-stack', *flags,
          unit],
         stderr=subprocess.PIPE, text=True, check=False)
     failing = set()
-    line = 0
+    index = 0
     for text in result.stderr.splitlines():
         # An include stack is printed only when it differs from the last one.
         match = re.match(r'In file included from (.*):(\d+):$', text)
         if match and match.group(1) == unit:
-            line = int(match.group(2))
+            index = (int(match.group(2)) - 1) // _LINES_PER_FILE
         elif re.search(r':\d+:\d+: (fatal )?error: ', text):
-            failing.add(line)
+            failing.add(index)
     return failing, result.stderr
 
 
-def make_units(files: list[str], folder: str,
-               flags: list[str]) -> Iterator[tuple[str, list[str], str]]:
-    """Yields each unit with its files, and the errors of an only file."""
-    number = 0
+def make_units(files: list[str], unit: str,
+               flags: list[str]) -> Iterator[tuple[list[str], str]]:
+    """Writes one unit after another to the path `unit`, and yields its files.
+
+    A file that does not compile is yielded alone, with the compiler's text.
+    """
     while files:
-        unit = os.path.join(folder, f'unit{number}.cc')
-        number += 1
-        later: list[str] = []
+        members = files[:_UNIT_FILES_MAX]
         while True:
-            write_unit(unit, files)
-            failing, errors = failing_lines(unit, flags)
-            if not failing or len(files) == 1:
-                yield unit, files, errors
+            write_unit(unit, members)
+            failing, errors = failing_files(unit, flags)
+            if not failing or len(members) == 1:
                 break
             # The first file stays, so each unit takes at least one.
-            later += [file for line, file in enumerate(files, 1)
-                      if line > 1 and (line in failing or failing <= {0, 1})]
-            files = [file for file in files if file not in later]
-        files = later
+            members = [file for index, file in enumerate(members) if index == 0
+                       or (index not in failing and failing != {0})]
+        yield members, errors
+        files = [file for file in files if file not in members]
 
 
-def check(unit: str, files: list[str], flags: list[str]) -> str:
-    """Returns clang-tidy's findings in `files` as text."""
+def check(unit: str, members: list[str], files: list[str],
+          flags: list[str]) -> tuple[set[str], str]:
+    """Returns those of `files` that have not passed, and the findings."""
     names = '|'.join(re.escape(file) for file in files)
     result = subprocess.run(
         ['clang-tidy-14', '--quiet', '--config-file=.clang-tidy',
          f'--header-filter=(^|/)({names})$', unit, '--', *flags],
         capture_output=True, text=True, check=False)
     if result.returncode != 0:
-        return (f'{unit}:1:1: error: clang-tidy failed\n{result.stdout}'
-                f'{result.stderr}')
-    return result.stdout
+        return set(members), (
+            f'clang-tidy failed\n{result.stdout}{result.stderr}')
+    failed = {file for file in files if f'/{file}:' in result.stdout}
+    # A finding in a header may appear only with the source that instantiates a
+    # template, so the next run needs the whole unit.
+    if result.stdout and {file.endswith('.cc') for file in failed} != {True}:
+        failed.update(members)
+    return failed, result.stdout
 
 
 def receipt(cache: pathlib.Path, file: str) -> pathlib.Path:
@@ -116,32 +127,31 @@ def main() -> int:
     parser.add_argument('--cache', type=pathlib.Path)
     parser.add_argument('files', nargs='+')
     options = parser.parse_args()
-    findings = []
-    with (tempfile.TemporaryDirectory() as folder,
-          concurrent.futures.ThreadPoolExecutor(os.cpu_count()) as pool):
+    failed: set[str] = set()
+    with tempfile.TemporaryDirectory() as folder:
         cache = options.cache or pathlib.Path(folder)
         cache.mkdir(parents=True, exist_ok=True)
         receipts = {file: receipt(cache, file) for file in options.files}
-        files = sorted(file for file in receipts if not receipts[file].exists())
+        # Tests come last, so that the other units need no GoogleTest.
+        files = sorted(
+            (file for file in receipts if not receipts[file].exists()),
+            key=lambda file: (file.startswith('tests/'), os.path.split(file)))
+        print(f'{len(files)} of {len(receipts)} files need a check', flush=True)
         if files and os.path.isdir('proto'):
             generate_messages(folder)
         flags = [*_FLAGS, '-isystem', folder]
-        checks = []
-        for unit, members, errors in make_units(files, folder, flags):
-            if errors:
-                findings.append(errors)
-            else:
-                checks.append((members, pool.submit(check, unit, files, flags)))
-        for members, done in checks:
-            findings.append(done.result())
-            for file in members:
-                if (f'{file}:' not in findings[-1] and
-                        'clang-tidy failed' not in findings[-1]):
-                    receipts[file].touch()
-    text = '\n'.join(finding for finding in findings if finding)
-    print(f'{len(files)} of {len(receipts)} files in {len(checks)} translation '
-          f'units\n{text}')
-    return 1 if _WARNING.search(text) else 0
+        unit = os.path.join(folder, 'unit.cc')
+        for members, errors in make_units(files, unit, flags):
+            print(f'Unit of {len(members)} files, {members[0]} to '
+                  f'{members[-1]}', flush=True)
+            found, text = ((set(members), errors) if errors else
+                           check(unit, members, files, flags))
+            failed |= found
+            print(text, end='', flush=True)
+        # Any unit can have a finding in a header, so receipts are written last.
+        for file in set(files) - failed:
+            receipts[file].touch()
+    return 1 if failed else 0
 
 
 if __name__ == '__main__':

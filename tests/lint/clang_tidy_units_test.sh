@@ -4,7 +4,7 @@
 # one.
 set -euo pipefail
 source "$(dirname "${BASH_SOURCE[0]}")/lint.sh"
-need clang-tidy-14
+need clang-tidy-14 --full
 
 cd "$TEST_TMPDIR"
 cp "$TREE/.clang-tidy" .
@@ -44,3 +44,30 @@ grep -q 'one.cc:6:.*bugprone-use-after-move' found
 cp two.cc good.cc
 check --cache cache good.cc > found || true
 grep -q 'good.cc:6:.*bugprone-use-after-move' found
+
+# fails_twice PATTERN FILE…: the finding is reported, and leaves no receipt.
+fails_twice() {
+  for _ in 1 2; do
+    if check --cache cache "${@:2}" > found || ! grep -q "$1" found; then
+      echo "clang_tidy.py does not fail with $1" >&2
+      exit 1
+    fi
+  done
+}
+echo '#include "absent.h"' > incomplete.cc
+fails_twice 'incomplete.cc:1:.*file not found' incomplete.cc
+echo 'inline double Half(int n) { return 1.0 * (n / 2); }' > half.h
+fails_twice 'half.h:1:.*bugprone-integer-division' half.h
+
+# The finding in this header needs the source that instantiates the template.
+cat > ratio.h <<END
+#pragma once
+template <typename T> double Ratio(T a, T b) { return 1.0 * (a / b); }
+END
+printf '#include "ratio.h"\ndouble Third() { return Ratio(1, 3); }\n' > third.cc
+fails_twice 'ratio.h:2:.*bugprone-integer-division' ratio.h third.cc
+
+# Programs share a unit.
+echo 'int main() { return 0; }' | tee first.cc > second.cc
+check first.cc second.cc > found
+grep -q '^Unit of 2 files' found
