@@ -1,25 +1,31 @@
 #!/usr/bin/env bash
-# Programs built for the protos of BASE and of RENAMED_AFTER work with today's
-# protos. buf has no exceptions. The script instead makes the two permitted
-# changes in the earlier protos, so that any other change of the same kind fails.
+# Programs built for the protos of BASE, RENAMED_AFTER and RELEASE work with
+# today's protos. buf has no exceptions. The script instead makes the two
+# permitted changes in the protos before RELEASE, so that any other change of the
+# same kind fails.
 set -euo pipefail
 source "$(dirname "${BASH_SOURCE[0]}")/lint.sh"
 source "$(dirname "${BASH_SOURCE[0]}")/new_files.sh"
+configured_by proto/buf.yaml
+has_changed 'proto/*.proto' || exit 0
 need "$NPM/buf"
 
 # In this commit, Header.raw_name is named name_bytes.
 RENAMED_AFTER=63146cd8d5e332179bb4fd1b2f7825dd1b3a6807
+RELEASE=0368aa27452b08b0f0a8ca38f4bfe56045893297
 export BUF_CACHE_DIR=$TEST_TMPDIR/cache
 
-for BASE in "$BASE" "$RENAMED_AFTER"; do
+for BASE in "$RELEASE" "$BASE" "$RENAMED_AFTER"; do
   need_base
   earlier=$TEST_TMPDIR/$BASE
   mkdir "$earlier"
   git -C "$TREE" archive "$BASE:proto" | tar -x -C "$earlier"
-  sed -i '/^package /a option go_package = "barnabas/v1";' \
-    "$earlier"/barnabas/v1/*.proto
-  sed -i 's/name_bytes = 3;/raw_name = 3 [json_name = "nameBytes"];/' \
-    "$earlier/barnabas/v1/record.proto"
+  if [ "$BASE" != "$RELEASE" ]; then
+    sed -i '/^package /a option go_package = "barnabas/v1";' \
+      "$earlier"/barnabas/v1/*.proto
+    sed -i 's/name_bytes = 3;/raw_name = 3 [json_name = "nameBytes"];/' \
+      "$earlier/barnabas/v1/record.proto"
+  fi
   "$NPM/buf" breaking "$TREE/proto" --against "$earlier"
 done
 

@@ -3,6 +3,8 @@
 # exceptions.
 set -euo pipefail
 source "$(dirname "${BASH_SOURCE[0]}")/lint.sh"
+configured_by proto/buf.yaml
+has_changed 'proto/*.proto' || exit 0
 need "$NPM/buf"
 
 # buf needs a cache folder even if it downloads nothing.

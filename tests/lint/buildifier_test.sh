@@ -3,6 +3,7 @@
 # concern newer versions of Bazel: here, only the native rules exist.
 set -euo pipefail
 source "$(dirname "${BASH_SOURCE[0]}")/lint.sh"
+configured_by
 need "$NPM/buildifier"
 
 cd "$TREE"

@@ -2,6 +2,7 @@
 # Checks the format of all C++ sources with .clang-format.
 set -euo pipefail
 source "$(dirname "${BASH_SOURCE[0]}")/lint.sh"
+configured_by '*.clang-format'
 need clang-format-14
 
 cd "$TREE"

@@ -6,16 +6,49 @@ TREE=$(dirname "$(dirname "$(dirname "$(readlink -f "${BASH_SOURCE[0]}")")")")
 NPM=$HOME/.cache/barnabas/npm/node_modules/.bin
 PYTHON_TOOLS=$HOME/.cache/barnabas/python
 
-# need PROGRAM: fails with instructions if the program is missing, because a
-# lint that is skipped silently is useless.
+# need PROGRAM [OPTION]: fails with instructions if the program is missing,
+# because a lint that is skipped silently is useless. OPTION is the option of
+# tools/setup that installs the program.
 need() {
   command -v "$1" > /dev/null || {
-    echo "$1 is missing; run tools/setup --tests" >&2
+    echo "$1 is missing; run tools/setup ${2:---tests}" >&2
     exit 1
   }
 }
 
-# ours PATTERN…: files of the project that match, zero-terminated.
+# has_changed PATTERN…: whether a path in BARNABAS_CHANGED matches a pattern.
+# Without the variable, every file counts as changed.
+has_changed() {
+  local path pattern
+  [ -v BARNABAS_CHANGED ] || return 0
+  while IFS= read -r path; do
+    for pattern in "$@"; do
+      case $path in $pattern) return 0 ;; esac
+    done
+  done <<< "$BARNABAS_CHANGED"
+  return 1
+}
+
+# configured_by [PATTERN…]: selects all files if the configuration of the calling
+# linter has changed. The configuration also includes the linter's scripts, and
+# tools/setup, which has the versions of the tools.
+configured_by() {
+  if has_changed "$@" "tests/lint/${0##*/}" "tests/lint/${0##*/}.sh" \
+    tests/lint/lint.sh tests/lint/new_files.sh tools/setup; then
+    unset BARNABAS_CHANGED
+  fi
+}
+
+# only_changed: copies the changed paths from standard input, one path a line.
+only_changed() {
+  if [ -v BARNABAS_CHANGED ]; then
+    grep -Fx -e "$BARNABAS_CHANGED" || [ $? -eq 1 ]
+  else
+    cat
+  fi
+}
+
+# ours PATTERN…: changed files of the project that match, zero-terminated.
 ours() {
   local name expression=()
   for name in "$@"; do
@@ -24,5 +57,6 @@ ours() {
   (cd "$TREE" && find . -path './.git' -prune -o -path './out' -prune \
     -o -path './bazel-*' -prune -o -name node_modules -prune \
     -o -path './proto/google' -prune -o -path './proto/grpc' -prune \
-    -o -type f '(' "${expression[@]:1}" ')' -print0 | sort -z)
+    -o -type f '(' "${expression[@]:1}" ')' -printf '%P\n' |
+    only_changed | sort | tr '\n' '\0')
 }

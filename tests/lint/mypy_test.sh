@@ -4,20 +4,24 @@
 set -euo pipefail
 source "$(dirname "${BASH_SOURCE[0]}")/lint.sh"
 source "$(dirname "${BASH_SOURCE[0]}")/new_files.sh"
+configured_by
+new_scripts .py 'python[0-9.]*' ':!tests/'
 need "$PYTHON_TOOLS/bin/mypy"
 
-new_files '*.py' ':!tests/'
 # Sources import their neighbours by bare name, so each folder is checked with
-# itself as the search path.
+# itself as the search path. Each folder has its own cache, because modules of
+# different folders have equal names.
 code=0
 while IFS= read -r folder; do
   files=()
   for file in "${FILES[@]}"; do
-    [ "$(dirname "$file")" != "$folder" ] || files+=("$file")
+    path=./$file
+    [ "${path%/*}" != "$folder" ] || files+=("$file")
   done
   MYPYPATH=$folder PYTHONPATH=$PYTHON_TOOLS /usr/bin/python3 -m mypy \
-    --config-file= --cache-dir=/dev/null --follow-imports=silent \
+    --config-file= --cache-dir="$HOME/.cache/barnabas/mypy/$folder" \
+    --scripts-are-modules --follow-imports=silent \
     --ignore-missing-imports --disallow-untyped-defs --no-error-summary \
     "${files[@]}" || code=1
-done < <(dirname "${FILES[@]}" | sort -u)
+done < <(dirname "${FILES[@]/#/./}" | sort -u)
 exit "$code"

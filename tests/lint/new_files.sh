@@ -21,23 +21,58 @@ need_base() {
     skip "git does not have commit ${BASE:0:7} here: ${reason:-shallow clone}"
 }
 
-# new_files PATHSPEC…: sets FILES to the files that were added since BASE, newest
-# first: uncommitted ones, then by commit. Renamed files are not new. Skips the
-# test when there are none.
+# added_files PATHSPEC…: prints the files that were added since BASE, including
+# uncommitted ones. Renamed files are not new.
+added_files() {
+  git ls-files --others --exclude-standard -- "$@" &&
+    git diff -l9999 --name-only --diff-filter=A "$BASE" -- "$@"
+}
+
+# new_files PATHSPEC…: sets FILES to the added files, in the order of their last
+# change: uncommitted changes first, then from the newest commit to the oldest.
+# Skips the test when there are none.
 new_files() {
-  local untracked added by_date
+  local added by_date
   need_base
   cd "$TREE" || exit 1
-  untracked=$(git ls-files --others --exclude-standard -- "$@")
-  added=$(git diff -l9999 --name-only --diff-filter=A "$BASE" -- "$@")
-  by_date=$(git log --format= --name-only -l9999 --diff-filter=A \
-    "$BASE..HEAD" -- "$@")
-  mapfile -t FILES < <({
-    printf '%s\n' "$untracked"
-    git diff --name-only --diff-filter=A HEAD -- "$@"
-    grep -Fx -e "$added" <<< "$by_date" || true
-    # New files that were moved later come last.
-    printf '%s\n' "$added"
-  } | awk 'NF && !seen[$0]++')
-  [ "${#FILES[@]}" -gt 0 ] || skip "no new file matches $*"
+  added=$(added_files "$@")
+  [ -n "$added" ] || skip "no new file matches $*"
+  by_date=$(git ls-files --others --exclude-standard -- "$@" &&
+    git diff --name-only --no-renames HEAD -- "$@" &&
+    git log --format= --name-only --no-renames "$BASE..HEAD" -- "$@")
+  # The log leaves out a file that a merge has added.
+  mapfile -t FILES < <(printf '%s\n' "$by_date" "$added" |
+    grep -Fx -f <(echo "$added") | awk '!seen[$0]++')
+}
+
+# only_scripts SUFFIX INTERPRETER: copies from standard input the paths of files
+# that have the suffix, or whose first line names the interpreter. INTERPRETER is
+# a regular expression.
+only_scripts() {
+  local file line pattern="^#!.*[/ ]($2)( |\$)"
+  while IFS= read -r file; do
+    [ -f "$file" ] || continue
+    if [[ $file == *"$1" ]] ||
+      { LC_ALL=C read -r -n 200 line < "$file" && [[ $line =~ $pattern ]]; }; then
+      echo "$file"
+    fi
+  done
+}
+
+# new_scripts SUFFIX INTERPRETER [PATHSPEC…]: sets FILES to the added scripts of
+# one language that have changed. Ends the test when there are none.
+new_scripts() {
+  local scripts
+  cd "$TREE" || exit 1
+  if [ -v BARNABAS_CHANGED ]; then
+    [ -n "$(only_scripts "$1" "$2" <<< "$BARNABAS_CHANGED")" ] || exit 0
+  fi
+  need_base
+  scripts=$(added_files "${@:3}" | only_changed | only_scripts "$1" "$2")
+  if [ -z "$scripts" ]; then
+    [ -v BARNABAS_CHANGED ] || skip "no new script matches *$1"
+    exit 0
+  fi
+  # shellcheck disable=SC2034  # the caller reads it
+  mapfile -t FILES <<< "$scripts"
 }

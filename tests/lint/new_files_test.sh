@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# new_files lists added files, newest first, without renamed ones, and skips the
-# test when git does not have the first commit.
+# new_files lists added files in the order of their last change, without renamed
+# ones, and skips the test when git does not have the first commit.
 set -euo pipefail
 source "$(dirname "${BASH_SOURCE[0]}")/lint.sh"
 source "$(dirname "${BASH_SOURCE[0]}")/new_files.sh"
@@ -25,11 +25,19 @@ commit second
 echo 4 > untracked.py
 
 BASE=$first
-new_files '*.py'
-[ "${FILES[*]}" = "untracked.py second.py first.py" ] || {
-  echo "unexpected files: ${FILES[*]}" >&2
-  exit 1
+expect_order() {
+  new_files '*.py'
+  [ "${FILES[*]}" = "$*" ] || {
+    echo "unexpected files: ${FILES[*]}" >&2
+    exit 1
+  }
 }
+expect_order untracked.py second.py first.py
+echo 5 >> first.py
+expect_order untracked.py first.py second.py
+rm untracked.py
+commit third
+expect_order first.py second.py
 
 # expect_skip PATHSPEC: new_files skips, and the report counts it as skipped.
 expect_skip() {

@@ -3,6 +3,8 @@
 # ESLint accept them. All files of the page together have at most 150 KiB.
 set -euo pipefail
 source "$(dirname "${BASH_SOURCE[0]}")/lint.sh"
+configured_by tests/lint/eslint.json
+has_changed 'tools/cli/console/page/*' || exit 0
 need /usr/bin/tsc
 need "$NPM/eslint"
 

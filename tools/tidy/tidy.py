@@ -55,8 +55,12 @@ def check_source(source, pure_files):
     return found
 
 
-def check_tree(root):
-    """Every finding in the tree at `root`."""
+def check_tree(root, changed=None):
+    """Every finding in the tree at `root`.
+
+    With a list of `changed` paths, only files in their folders are read.
+    """
+    folders = {os.path.dirname(path) for path in changed or ()}
     paths = tree.walk(root)
     pure_files = tree.pure_files(root, paths)
     machine = tree.machine_words(root)
@@ -68,6 +72,8 @@ def check_tree(root):
     found += tree.check_tests(paths, pure_files)
     sources = []
     for path in paths:
+        if changed is not None and os.path.dirname(path) not in folders:
+            continue
         if tree.is_vendored(path) or not _is_text(root, path):
             continue
         source = read(root, path)
@@ -98,6 +104,8 @@ def main():
                         'largest files, functions and classes instead')
     parser.add_argument('--root', help='the workspace; default: where this '
                         'program lies')
+    parser.add_argument('--changed', type=str.splitlines, help='paths relative '
+                        'to the workspace, one a line; read only their folders')
     parser.add_argument('paths', nargs='*', help='show only findings below')
     arguments = parser.parse_args()
     here = os.path.dirname(os.path.realpath(__file__))
@@ -107,7 +115,7 @@ def main():
     if arguments.sizes:
         print('\n'.join(measure_tree(root, wanted).report()))
         return 0
-    found = [finding for finding in check_tree(root)
+    found = [finding for finding in check_tree(root, arguments.changed)
              if not wanted or finding.path.startswith(wanted)]
     for finding in found:
         print(finding)

@@ -131,6 +131,8 @@ def machine_words(root):
 
 
 def check_machine_paths(source, words):
+    if not any(word in source.text for word in (*words, '/home/')):
+        return
     for number, line in enumerate(source.lines, 1):
         for word in words:
             at = line.find(word)

@@ -436,6 +436,13 @@ class TreeTest(unittest.TestCase):
         self.write('broker/a.cc', '// See S4.\n')
         self.assertEqual([('broker/a.cc', 'invariant')], self.found())
 
+    def test_only_folders_with_changes_are_read(self):
+        self.write('docs/a.md', 'see %s/x\n' % self.root)
+        self.write('tools/b.md', 'see %s/x\n' % self.root)
+        found = tidy.check_tree(self.root, ['docs/deleted.md'])
+        self.assertEqual(['docs/a.md'], [finding.path for finding in found])
+        self.assertEqual([], tidy.check_tree(self.root, []))
+
     def test_vendored_protos_are_left_alone(self):
         self.write('proto/google/rpc/x.proto', '// TO' 'DO ' + 'x' * 90 + '\n')
         self.assertEqual([], self.found())
