@@ -436,7 +436,7 @@ void RelayedConsumer::AdvanceCommits() {
   if (abandoned_) return;
   std::optional<FrameWindow::Commit> commit = window_.TryBeginCommit();
   if (!commit.has_value()) return;
-  if (!outputs_.batches().empty()) return CommitOutputs(*std::move(commit));
+  if (!outputs_.batches().empty()) return CommitOutputs(*commit);
   const absl::StatusOr<uint64_t> number =
       reader_->Commit(std::move(commit->offsets));
   commit_ = number.value_or(0);
@@ -444,7 +444,7 @@ void RelayedConsumer::AdvanceCommits() {
   if (commit->releases) reader_->Release();
 }
 
-void RelayedConsumer::CommitOutputs(FrameWindow::Commit commit) {
+void RelayedConsumer::CommitOutputs(const FrameWindow::Commit& commit) {
   commit_ = 0;
   output_bytes_ = 0;
   v1::WriteRequest request = std::exchange(outputs_, {});

@@ -117,7 +117,7 @@ class RelayedConsumer : public std::enable_shared_from_this<RelayedConsumer> {
   absl::Duration SilenceMax() const;
   void CheckTimeouts();
   void AdvanceCommits();
-  void CommitOutputs(FrameWindow::Commit commit);
+  void CommitOutputs(const FrameWindow::Commit& commit);
   // Ends a Process stream whose later offsets must not be committed.
   void Abandon(const absl::Status& why);
   void Confirm(const absl::Status& status);
