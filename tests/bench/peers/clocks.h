@@ -12,7 +12,7 @@ static double seconds_of(clockid_t clock) {
     perror("reading a clock");
     exit(1);
   }
-  return t.tv_sec + t.tv_nsec * 1e-9;
+  return (double)t.tv_sec + (double)t.tv_nsec * 1e-9;
 }
 
 static double now(void) { return seconds_of(CLOCK_MONOTONIC); }
@@ -24,7 +24,7 @@ static double server_cpu_seconds(void) {
   double total = 0;
   for (long pid; rest && (pid = strtol(rest, &rest, 10)) > 0;) {
     clockid_t clock;
-    if (clock_getcpuclockid(pid, &clock)) {
+    if (clock_getcpuclockid((pid_t)pid, &clock)) {
       fprintf(stderr, "the server with process id %ld has ended\n", pid);
       exit(1);
     }
