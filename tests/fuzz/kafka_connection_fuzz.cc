@@ -268,6 +268,16 @@ void CheckResponses(Client& client) {
   }
 }
 
+// Kafka's handlers rely on the number of partitions of an internal topic, but
+// opening all logs would take most of the time of an input. Broker 1 therefore
+// has only the partitions of three known names. Broker 2 does not run.
+std::vector<std::vector<int32_t>> InternalReplicas(int32_t partitions) {
+  std::vector<std::vector<int32_t>> replicas(partitions, {2});
+  for (const std::string_view name : {"t", "g", ""})
+    replicas[OffsetsPartitionOf(name, partitions).value()] = {1};
+  return replicas;
+}
+
 void RunConnections(FuzzInput input) {
   const auto setup = input.Number<uint8_t>();
   broker::CopyingCluster cluster(
@@ -276,17 +286,16 @@ void RunConnections(FuzzInput input) {
       : setup % 8 >= 4 ? image::kTransactionsLevel
                        : image::kKafkaLevel);
   broker::SimulatedListener listener(&cluster, 1);
-  // The 50 partitions of the groups take most of the time of an input.
   if (setup % 2 == 1) {
+    cluster.builder().Broker(2);
     if (setup % 8 >= 4) {
       // Unlike "t", its partition knows the coordinator.
       cluster.builder().Topic("g", {{1}});
-      cluster.builder().Topic(
-          kTransactionsTopic,
-          std::vector<std::vector<int32_t>>(kTransactionPartitions, {1}));
+      cluster.builder().Topic(kTransactionsTopic,
+                              InternalReplicas(kTransactionPartitions));
     }
-    cluster.builder().Topic(kOffsetsTopic, std::vector<std::vector<int32_t>>(
-                                               kOffsetsPartitions, {1}));
+    cluster.builder().Topic(kOffsetsTopic,
+                            InternalReplicas(kOffsetsPartitions));
     listener.ApplyMetadata();
   }
   std::array<Client, 2> clients = {Client{&listener.Connect()},
