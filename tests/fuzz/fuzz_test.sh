@@ -23,6 +23,8 @@ fi
 # libFuzzer saves an input only if it ends the program.
 export UBSAN_OPTIONS="${UBSAN_OPTIONS:-} halt_on_error=1"
 # The inputs are listed, because the order in a directory differs between disks.
+# In large targets, the entropic schedule would take half of the time.
 exec "$program" -seed_inputs="$(IFS=,; echo "${inputs[*]}")" -seed="$seed" \
   "${limits[@]}" -reload=0 -rss_limit_mb=1024 -print_final_stats=1 \
+  -entropic=0 -print_funcs=0 \
   -artifact_prefix="${TEST_UNDECLARED_OUTPUTS_DIR:?}/"
