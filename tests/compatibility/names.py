@@ -8,16 +8,24 @@ list, and its exit code is 1 if a name is gone.
 
 Starts a cluster in TEST_TMPDIR and asks the programs themselves: commands and
 flags come from the help texts, settings from `config describe`, JSON fields
-from `-o json`, metrics from the /metrics pages.
+from `-o json`, metrics from the /metrics pages. The names of the Python
+package are those of this source tree.
 """
 
+import contextlib
+import enum
+import inspect
 import json
 import os
+import pathlib
 import re
 import subprocess
 import sys
 import urllib.request
 
+sys.path.append(str(pathlib.Path(__file__).absolute().parents[2] /
+                    'client/python'))
+import barnabas
 import checks
 from harness import commands
 from harness.commands import output
@@ -55,6 +63,54 @@ JSON_COMMANDS = (
     'topic offsets orders',
     'topic size orders',
     'version',
+    # Some of these commands need the effects of earlier ones.
+    'bench commit orders --calls 2',
+    'bench e2e orders --duration 100ms',
+    'bench txn orders --transactions 2',
+    'broker can-restart 100',
+    'cluster id',
+    'config set topic/orders retention.ms=-1',
+    'config get topic/orders retention.ms',
+    'config unset topic/orders retention.ms',
+    'context show',
+    'context test',
+    'group seek readers --to start --yes',
+    'group offsets delete spare orders --yes',
+    'partition elect orders',
+    'partition status',
+    'partition verify --all',
+    'quorum can-restart 1',
+    'topic alter orders -p 2',
+    'txn describe writer',
+    'txn list',
+    'txn producers orders',
+    'sql --file query.sql',
+    'quota set user=ann client-id=app producer_byte_rate=1MiB',
+    'quota list',
+    'quota delete user=ann client-id=app --yes',
+    'security user create ann',
+    'security user alter ann',
+    'security user list',
+    'security role add shop User:ann',
+    'security role list',
+    'security acl create --allow Role:shop --producer --topic orders',
+    'security acl list',
+    'security can User:ann write topic/orders',
+    'security status',
+    'security whoami',
+    'security acl delete --allow Role:shop --yes',
+    'security role remove shop User:ann --yes',
+    'security user delete ann --yes',
+    'security certs init ca',
+    'security certs issue user ann ann --ca ca',
+    'security certs inspect ann',
+    'security token init keys',
+    'security token create ann --keys keys',
+    'security user create ops --password-file password',
+    'security role add admin User:ops',
+    'security authorization observe -y --user ops --password-file password',
+    'topic create observed',
+    'security acl suggest --user ops --password-file password',
 )
 
 
@@ -116,7 +172,9 @@ def json_fields(data):
                    os.path.join(folder, name)))
     for command in JSON_COMMANDS:
         words = command.format(data=data, log=log).split()
-        text = output('barnabas', *words, '-o', 'json')
+        # The only node of a role cannot be restarted without an outage.
+        text = output('barnabas', *words, '-o', 'json',
+                      check='can-restart' not in words)
         for path in fields(json.loads(text)):
             yield 'json %s: %s' % (command.partition(' {')[0], path)
 
@@ -139,24 +197,63 @@ def metrics(role, port):
             yield 'label %s %s %s' % (role, name, label)
 
 
+def broker_metrics(port):
+    """Waits for the metrics of groups, which are computed in the background."""
+    def complete():
+        found = set(metrics('broker', port))
+        return 'metric broker barnabas_group_lag gauge' in found and found
+    return commands.wait_for('the metric of the lag', complete)
+
+
+def python_names(name, value):
+    """Yields a name with its public members and its parameters."""
+    yield 'python ' + name
+    if inspect.isfunction(value):
+        for parameter in inspect.signature(value).parameters.keys() - {'self'}:
+            yield 'python %s(%s)' % (name, parameter)
+    elif isinstance(value, enum.EnumType):
+        yield from ('python %s.%s' % (name, each) for each in value.__members__)
+    elif inspect.isclass(value):
+        members = {member for base in value.__mro__
+                   if base.__module__.startswith('barnabas')
+                   for member in (*vars(base), *inspect.get_annotations(base))}
+        for member in members:
+            if member == '__init__' or not member.startswith('_'):
+                yield from python_names('%s.%s' % (name, member),
+                                        getattr(value, member, None))
+
+
 def names(data):
     """All names of the programs on PATH, sorted."""
     with checks.cluster(data) as base:
         output('barnabas', 'topic', 'create', TOPIC)
         output('barnabas', 'produce', TOPIC, feed='a\nb\n')
         output('barnabas', 'consume', TOPIC, '--from-beginning', '-n', '2')
-        output('barnabas', 'consume', TOPIC, '-g', 'readers',
-               '--from-beginning', '-n', '2')
+        for group in ('readers', 'spare'):
+            output('barnabas', 'consume', TOPIC, '-g', group,
+                   '--from-beginning', '-n', '2')
+        output('barnabas', 'produce', TOPIC, '--transactional-id', 'writer',
+               '-K', ':', '-H', 'name=value', feed='key:c\n')
+        record = output('barnabas', 'consume', TOPIC, '-o', '2', '-n', '1',
+                        '-f', 'json')
+        pathlib.Path('password').write_text('password-of-this-test')
+        pathlib.Path('query.sql').write_text(
+            'SELECT _partition, _offset, _time, _key, _value, _headers, _error '
+            'FROM orders LIMIT 1')
         return sorted({
+            *('json consume: ' + path for path in fields(json.loads(record))),
+            *(line for name in barnabas.__all__
+              for line in python_names(name, getattr(barnabas, name))),
             *flags_and_commands(), *server_flags(), *json_fields(data),
-            *settings(), *metrics('broker', base + 2),
+            *settings(), *broker_metrics(base + 2),
             *metrics('controller', base + 12)})
 
 
 def main():
     action, *files = sys.argv[1:]
     home = commands.prepare(files[-3:])
-    present = names(os.path.join(home, 'data'))
+    with contextlib.chdir(home):
+        present = names(os.path.join(home, 'data'))
     if action == 'print':
         print('\n'.join(present))
         return 0

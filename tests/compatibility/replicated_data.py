@@ -152,6 +152,13 @@ def pack(data, path):
             entry.name) in LEFT_OUT else entry)
 
 
+def kill_all(data):
+    pids = dev_cluster.pids(data).values()
+    for pid in pids:
+        os.kill(pid, signal.SIGKILL)
+    wait_for('the end of the nodes', lambda: all(map(dev_cluster.ended, pids)))
+
+
 def crash(data):
     """Kills all nodes. One replica lags, and another ends within a batch."""
     barnabas('dev kill 102')
@@ -159,9 +166,7 @@ def crash(data):
     produce('unsynced', range(20, 30), 'without broker 102')
     lines = list(contents())
     unsynced = ask('topic describe unsynced')['id']
-    for pid in dev_cluster.pids(data).values():
-        os.kill(pid, signal.SIGKILL)
-        wait_for('the end of a node', lambda pid=pid: dev_cluster.ended(pid))
+    kill_all(data)
     log, = glob.glob('%s/broker-100/data/%s-0/*.log' % (data, unsynced))
     with open(log, 'r+b') as file:
         first = file.read()
@@ -170,7 +175,7 @@ def crash(data):
     return lines
 
 
-def write(folder, data):
+def write(folder, data, fill, contents, crash):
     os.makedirs(folder, exist_ok=True)
     # Several controllers would need the same ports at each start.
     with checks.cluster(data, '--brokers', '3', '--snapshot-bytes',
@@ -188,8 +193,8 @@ def write(folder, data):
             file.write('\n'.join(lines) + '\n')
 
 
-def compare(wanted, when):
-    found = list(contents())
+def compare(wanted, when, read=contents):
+    found = list(read())
     if not wanted or wanted != found:
         raise SystemExit('\n'.join(difflib.unified_diff(
             wanted, found, 'written', 'read ' + when, lineterm='')))
@@ -203,13 +208,18 @@ def lead_all(broker):
                 lead(topic, each['partition']['partition'], broker)
 
 
-def check(folder, home, state):
+def unpack(folder, home, state):
+    """Returns the data folder and the lines that were written with it."""
     data = os.path.join(home, 'data')
     shutil.rmtree(data, ignore_errors=True)
     with tarfile.open(os.path.join(folder, state + '.tar.xz')) as archive:
         archive.extractall(home)
     with open(os.path.join(folder, state + '.txt'), encoding='utf-8') as file:
-        wanted = file.read().splitlines()
+        return data, file.read().splitlines()
+
+
+def check(folder, home, state):
+    data, wanted = unpack(folder, home, state)
     with checks.cluster(data):
         compare(wanted, '%s, at level %d' % (state, checks.raise_level()))
         checks.check_undamaged(data)
@@ -228,7 +238,7 @@ def main():
     action, folder, *programs = sys.argv[1:]
     home = commands.prepare(programs)
     if action == 'write':
-        write(folder, os.path.join(home, 'data'))
+        write(folder, os.path.join(home, 'data'), fill, contents, crash)
         return
     for state in STATES:
         check(folder, home, state)

@@ -41,6 +41,9 @@ class ClientsTest(unittest.TestCase):
         self.assertEqual(VERSION,
                          server.shell('pkg-config --modversion barnabas'))
 
+        released = (SOURCE / 'tests/compatibility/headers.txt').read_text()
+        server.shell('cd /usr/include/barnabas && xargs ls', released)
+
         # The other headers compile, and all objects find their libraries.
         server.shell(
             'cat > member.cc',
