@@ -2,6 +2,7 @@
 
 #include <string>
 
+#include "absl/strings/str_cat.h"
 #include "gtest/gtest.h"
 #include "proto/types/error.h"
 
@@ -86,8 +87,8 @@ TEST(RecordJson, KeepsOtherValuesAsTheyWereTyped) {
   for (const std::string typed :
        {R"({"id": 9007199254740993, "price":1.50})", "[1,\"\\u00e4\"]", "17",
         "true", R"({"base64":"YQ==","more":1})"}) {
-    const auto record =
-        ParseRecordJson("{\"key\": " + typed + " ,\"value\":" + typed + "}");
+    const auto record = ParseRecordJson(
+        absl::StrCat("{\"key\": ", typed, " ,\"value\":", typed, "}"));
     ASSERT_TRUE(record.ok()) << typed << record.status();
     EXPECT_EQ(record->key, typed);
     EXPECT_EQ(record->value, typed);
