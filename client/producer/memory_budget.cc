@@ -2,6 +2,10 @@
 
 #include <algorithm>
 
+// The std::mutex of libstdc++ has no annotations, so Clang sees no lock here.
+#pragma clang diagnostic push
+#pragma clang diagnostic ignored "-Wthread-safety"
+
 namespace barnabas::client {
 
 bool MemoryBudget::TryTake(int64_t bytes) {
@@ -38,3 +42,5 @@ void MemoryBudget::Shut() {
 }
 
 }  // namespace barnabas::client
+
+#pragma clang diagnostic pop

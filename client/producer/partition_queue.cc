@@ -5,6 +5,10 @@
 
 #include "proto/types/units.h"
 
+// The std::mutex of libstdc++ has no annotations, so Clang sees no lock here.
+#pragma clang diagnostic push
+#pragma clang diagnostic ignored "-Wthread-safety"
+
 namespace barnabas::client {
 namespace {
 
@@ -139,3 +143,5 @@ int64_t PartitionQueue::accepted() const {
 }
 
 }  // namespace barnabas::client
+
+#pragma clang diagnostic pop

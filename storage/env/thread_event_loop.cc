@@ -10,6 +10,10 @@
 #include "storage/env/net/poller.h"
 #include "storage/env/task_group.h"
 
+// The std::mutex of libstdc++ has no annotations, so Clang sees no lock here.
+#pragma clang diagnostic push
+#pragma clang diagnostic ignored "-Wthread-safety"
+
 namespace barnabas::env {
 namespace {
 
@@ -230,3 +234,5 @@ void ThreadEventLoop::RunDueTimers() {
 }
 
 }  // namespace barnabas::env
+
+#pragma clang diagnostic pop

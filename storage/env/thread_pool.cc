@@ -5,6 +5,10 @@
 
 #include <utility>
 
+// The std::mutex of libstdc++ has no annotations, so Clang sees no lock here.
+#pragma clang diagnostic push
+#pragma clang diagnostic ignored "-Wthread-safety"
+
 namespace barnabas::env {
 namespace {
 
@@ -64,3 +68,5 @@ void ThreadPool::Work() {
 }
 
 }  // namespace barnabas::env
+
+#pragma clang diagnostic pop

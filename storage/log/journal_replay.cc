@@ -187,11 +187,11 @@ absl::StatusOr<std::string> JournalReplay::Replay(bool only_pending) {
   const std::string path = JoinPath(directory_, kJournalFileName);
   std::map<TopicPartition, LogRedo> logs;
   int64_t collected = 0;
-  const std::map<TopicPartition, absl::Status>& pending = pending_;
   const auto visit = [&](const JournalEntry& entry,
                          const record::BatchHeader& header,
                          std::string_view batch) {
-    if (only_pending && !pending.contains(entry.key)) return;
+    mutex_.AssertHeld();
+    if (only_pending && !pending_.contains(entry.key)) return;
     RedoOf(logs, files_, directory_, entry.key).Add(entry, header, batch);
     collected += std::ssize(batch);
     if (collected < kCollectedBytesMax) return;

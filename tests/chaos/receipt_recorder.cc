@@ -50,8 +50,8 @@ class Printer {
     std::cout << line;
   }
 
-  // No receipt is printed afterwards.
-  void Finish() {
+  // Keeps the lock, so that no receipt is printed afterwards.
+  void Finish() ABSL_NO_THREAD_SAFETY_ANALYSIS {
     mutex_.Lock();
     std::cout.flush();
   }

@@ -79,7 +79,7 @@ class SyncFailure : public testing::Test {
  protected:
   void SetUp() override {
     ASSERT_TRUE(std::filesystem::exists(kStrace))
-        << "strace is not installed; tools/setup --tests brings it";
+        << "strace is not installed; tools/setup --full brings it";
     cluster_ = std::make_unique<e2e::LocalCluster>(
         testing::UnitTest::GetInstance()->current_test_info()->name());
     cluster_->Start();

@@ -60,7 +60,9 @@ class Node final : public v1::Discovery::Service {
   }
   bool AwaitWatchers(int count, absl::Duration patience = kPatience) {
     absl::MutexLock lock(&mutex_);
-    const auto enough = [this, count] { return opened_ >= count; };
+    const auto enough = [this, count]() ABSL_SHARED_LOCKS_REQUIRED(mutex_) {
+      return opened_ >= count;
+    };
     return mutex_.AwaitWithTimeout(absl::Condition(&enough), patience);
   }
   int watchers() {
@@ -115,9 +117,10 @@ class Node final : public v1::Discovery::Service {
     EXPECT_EQ(request->heartbeat_ms(), 1000);
     if (sends_heartbeat_) writer->Write(v1::WatchMetadataResponse());
     while (!context->IsCancelled() && ended_ == life) {
-      const auto news = [this, told, life] {
-        return epoch_ != told || ended_ != life;
-      };
+      const auto news = [this, told, life]()
+                            ABSL_SHARED_LOCKS_REQUIRED(mutex_) {
+                              return epoch_ != told || ended_ != life;
+                            };
       // gRPC does not report a cancellation without being asked.
       mutex_.AwaitWithTimeout(absl::Condition(&news), absl::Milliseconds(50));
       if (epoch_ == told) continue;
@@ -184,7 +187,9 @@ class ClusterViewTest : public ::testing::Test {
 
   bool AwaitEpoch(int epoch) {
     absl::MutexLock lock(&mutex_);
-    const auto known = [this, epoch] { return epoch_ == epoch; };
+    const auto known = [this, epoch]() ABSL_SHARED_LOCKS_REQUIRED(mutex_) {
+      return epoch_ == epoch;
+    };
     return mutex_.AwaitWithTimeout(absl::Condition(&known), kPatience);
   }
 

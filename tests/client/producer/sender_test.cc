@@ -43,7 +43,9 @@ class Outcome {
   // Waits for it.
   absl::StatusOr<Delivery> Get() const {
     absl::MutexLock lock(&mutex_);
-    const auto is_set = [this] { return outcome_.has_value(); };
+    const auto is_set = [this]() ABSL_SHARED_LOCKS_REQUIRED(mutex_) {
+      return outcome_.has_value();
+    };
     mutex_.Await(absl::Condition(&is_set));
     return *outcome_;
   }

@@ -74,7 +74,8 @@ class ScriptedConsumer final : public v1::Consumer::Service {
 
 // Returns the NOT_LEADER error, with a leader hint, of broker `self`.
 v1::Error NotLeaderError(const ScriptedState& state,
-                         const ScriptedPartition& partition);
+                         const ScriptedPartition& partition)
+    ABSL_SHARED_LOCKS_REQUIRED(state.mutex);
 
 }  // namespace barnabas::testing_client
 

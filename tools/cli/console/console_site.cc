@@ -169,7 +169,7 @@ absl::Status ConsoleSite::RunRead(const std::string& principal,
                                   absl::FunctionRef<absl::Status()> read) {
   {
     const absl::MutexLock lock(&mutex_);
-    const auto has_room = [&] {
+    const auto has_room = [&]() ABSL_SHARED_LOCKS_REQUIRED(mutex_) {
       return readers_.size() < kReadsMax &&
              (!shared() || readers_.count(principal) < kReadsOfUserMax);
     };

@@ -80,7 +80,7 @@ class WebExchange final : public WebReply {
     while (!bytes.empty()) {
       std::string piece(bytes.substr(0, kWrittenPieceBytes));
       bytes.remove_prefix(piece.size());
-      const auto has_room = [this] {
+      const auto has_room = [this]() ABSL_SHARED_LOCKS_REQUIRED(mutex_) {
         return cancelled_ || unsent_ < kUnsentBytesMax;
       };
       const absl::MutexLock lock(&mutex_, absl::Condition(&has_room));
