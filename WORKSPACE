@@ -11,6 +11,9 @@ local_repository(
     path = "tools/bazel/coverage",
 )
 
+load("//tools/bazel:installed.bzl", "installed")
 load("//tools/bazel:repositories.bzl", "barnabas_repositories")
 
 barnabas_repositories()
+
+installed(name = "installed")

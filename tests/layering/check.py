@@ -31,7 +31,7 @@ PURE_LIBRARIES = re.compile(
     r'|@com_googlesource_code_re2//'
     r'|@com_github_jbeder_yaml_cpp//|@com_github_intel_isal//|@compression//'
     r'|@com_google_absl//absl/(base|container|functional|hash|numeric|status'
-    r'|strings|time|types)[:/]?.*|@rules_cc//cc/pch:.*|@bazel_tools//.*|@local_.*)')
+    r'|strings|time|types)[:/]?.*|@rules_cc//cc.*|@bazel_tools//.*|@local_.*)')
 
 
 def read_graph(lines):

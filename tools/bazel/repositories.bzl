@@ -38,7 +38,7 @@ def barnabas_repositories():
         _bundled,
         name = "rules_cc",
         folder = "rules_cc",
-        files = ["BUILD", "cc/BUILD", "cc/defs.bzl", "cc/pch/BUILD", "cc/pch/pch.bzl"],
+        files = ["BUILD", "cc/BUILD", "cc/defs.bzl", "cc/pch/BUILD", "cc/pch/pch.bzl", "cc/pch/used_packages.awk"],
     )
 
     _declare(

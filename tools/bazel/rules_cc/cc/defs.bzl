@@ -23,9 +23,18 @@ GENERATED_MESSAGES = [
     for package in ("barnabas/internal/v1", "barnabas/v1", "google/rpc")
 ]
 
-# Optimising the code of a test takes longer than running it. A test with the
-# tag "optimised" is the exception.
+# Optimising the code of a test takes longer than running it. The exceptions are
+# targets with the tag "optimised", and the libraries and programs of the folders
+# in _COMPUTING.
 TEST_OPTIONS = ["-O0", "-U_FORTIFY_SOURCE"]
+_COMPUTING = ("tests/bench", "tests/bugs", "tests/sanitize", "tests/sim", "tests/storage", "tests/support")
+
+# With the address sanitizer, only the layers in _PLAIN are optimised. They
+# contain the loops over bytes and records.
+PLAIN_OPTIONS = select({
+    "@rules_cc//cc/pch:sanitized": ["-O1"],
+    "//conditions:default": [],
+})
 
 # With -c opt, Bazel compiles a source with and without -fPIC, but a precompiled
 # header fits only one of the two.
@@ -37,6 +46,25 @@ PIC_OPTIONS = select({
 
 # With more files in a unit, a change of one file takes too long to compile.
 _FILES_PER_UNIT = 24
+
+# The files of these packages take longer than others.
+_FILES_PER_SLOW_UNIT = 8
+_SLOW = (
+    "broker",
+    "broker/group",
+    "broker/kafka/api",
+    "broker/routing",
+    "broker/service",
+    "controller/service",
+    "tools/cli/frame",
+)
+
+# Errors, log lines and debuggers name the original files.
+_CONCATENATE = """awk 'FNR == 1 {printf "#line 1 %c%s%c", 34, FILENAME, 34; print ""} 1' $(SRCS)"""
+
+# With --config=bugs, this program inserts the bugs of its table into each unit.
+_INSERT_BUGS = _PROJECT + "//tests/bugs:insert.py"
+_BUGS = _PROJECT + "//tests/bugs:table"
 
 def _is_below(package, folders):
     for folder in folders:
@@ -57,6 +85,8 @@ def _with_header(attributes, suffix = ""):
     name += suffix
     if suffix:
         attributes["copts"] = TEST_OPTIONS + attributes.get("copts", [])
+    elif name == "plain":
+        attributes["copts"] = PLAIN_OPTIONS + attributes.get("copts", [])
     header = "$(BINDIR)/external/rules_cc/cc/pch/%s.h" % name
 
     # Bazel compiles again only for the files that Clang reports. Clang leaves
@@ -70,18 +100,27 @@ def _in_units(attributes):
     if type(attributes.get("srcs")) != "list":
         return attributes
     files = [each for each in attributes["srcs"] if each.endswith(".cc")]
-    if len(files) < 2:
+
+    # A single source needs a unit only if tests/bugs has a bug for it.
+    if len(files) < 2 and "unit" not in attributes.get("tags", []):
         return attributes
     sources = [each for each in attributes["srcs"] if each not in files]
-    count = (len(files) - 1) // _FILES_PER_UNIT + 1
+    per_unit = _FILES_PER_SLOW_UNIT if native.package_name() in _SLOW else _FILES_PER_UNIT
+    count = (len(files) - 1) // per_unit + 1
     for i in range(count):
         unit = "%s_unit%d" % (attributes["name"], i)
         native.genrule(
             name = unit,
             srcs = files[i * len(files) // count:(i + 1) * len(files) // count],
+            tools = select({
+                "@rules_cc//cc:with_bugs": [_BUGS, _INSERT_BUGS],
+                "//conditions:default": [],
+            }),
             outs = [unit + ".cc"],
-            # Errors, log lines and debuggers name the original files.
-            cmd = """awk 'FNR == 1 {printf "#line 1 %c%s%c", 34, FILENAME, 34; print ""} 1' $(SRCS) > $@""",
+            cmd = _CONCATENATE + select({
+                "@rules_cc//cc:with_bugs": " | /usr/bin/python3 -B $(location %s) > $@" % _INSERT_BUGS,
+                "//conditions:default": " > $@",
+            }),
             tags = ["manual"],
             visibility = ["//visibility:private"],
         )
@@ -89,9 +128,12 @@ def _in_units(attributes):
     attributes["srcs"] = sources
     return attributes
 
-def _adapted(attributes, suffix = ""):
+def _adapted(attributes, is_test = False):
     if native.repository_name() != _PROJECT:
         return attributes
+    package = native.package_name()
+    is_test_code = is_test or (_is_below(package, ["tests"]) and not _is_below(package, _COMPUTING))
+    suffix = "_test" if is_test_code and "optimised" not in attributes.get("tags", []) else ""
     return _with_header(_in_units(attributes), suffix)
 
 def cc_library(**kwargs):
@@ -101,8 +143,7 @@ def cc_binary(**kwargs):
     native.cc_binary(**_adapted(kwargs))
 
 def cc_test(**kwargs):
-    suffix = "" if "optimised" in kwargs.get("tags", []) else "_test"
-    native.cc_test(**_adapted(kwargs, suffix))
+    native.cc_test(**_adapted(kwargs, is_test = True))
 
 cc_import = native.cc_import
 cc_toolchain = native.cc_toolchain

@@ -1,4 +1,4 @@
-load("//cc:defs.bzl", "GENERATED_MESSAGES", "PIC_OPTIONS", "TEST_OPTIONS")
+load("//cc:defs.bzl", "GENERATED_MESSAGES", "PIC_OPTIONS", "PLAIN_OPTIONS", "TEST_OPTIONS")
 load(":pch.bzl", "precompiled_header")
 
 package(default_visibility = ["//visibility:public"])
@@ -14,16 +14,23 @@ config_setting(
     values = {"compilation_mode": "opt"},
 )
 
-# The versions of compilers and development packages. Clang refuses a
-# precompiled header if a header in it has changed since, so it must be compiled
-# again after an upgrade.
+config_setting(
+    name = "sanitized",
+    define_values = {"fuzzer": "yes"},
+)
+
+exports_files(["used_packages.awk"])
+
+# Bazel does not track the headers in /usr. This file is an input of the
+# precompiled headers, so an upgrade of a library repeats the build.
 genrule(
     name = "installed_headers",
-    srcs = ["@dpkg//:status"],
+    srcs = [
+        "used_packages.awk",
+        "@dpkg//:status",
+    ],
     outs = ["installed_headers.txt"],
-    cmd = """awk '/^Package:/ {name = $$2}
-        /^Version:/ && name ~ /-dev$$|-dev-|^clang-[0-9]|^gcc|^g[+][+]/ {print name, $$2}
-        ' $< | sort > $@""",
+    cmd = "awk -f $(location used_packages.awk) $(location @dpkg//:status) | sort > $@",
 )
 
 # The precompiled headers of the layers; ../defs.bzl selects one. They contain
@@ -97,7 +104,7 @@ TEST = [
 
 precompiled_header(
     name = "plain",
-    copts = PIC_OPTIONS,
+    copts = PIC_OPTIONS + PLAIN_OPTIONS,
     headers = PLAIN,
 )
 

@@ -37,6 +37,13 @@ BEGIN {
 }
 """
 
+# Clang stores the working directory in the result. With this PWD, equal inputs
+# give equal bytes in every sandbox. The versions of the packages are comments in
+# the source, so that an upgrade changes the result and all that depends on it.
+_COMPILE = """set -o pipefail
+awk '%s' %s | cat <(sed 's,^,// ,' %s) %s - | PWD=/proc/self/cwd %s "$@"
+"""
+
 def _precompiled_header_impl(ctx):
     toolchain = find_cpp_toolchain(ctx)
     features = cc_common.configure_features(
@@ -62,9 +69,10 @@ def _precompiled_header_impl(ctx):
     )
     generated = [each for each in ctx.files.messages if each.extension == "h"]
     ctx.actions.run_shell(
-        command = "set -o pipefail; awk '%s' %s | cat %s - | %s \"$@\"" % (
+        command = _COMPILE % (
             _EXPAND,
             " ".join([each.path for each in generated]),
+            ctx.file._installed.path,
             header.path,
             cc_common.get_tool_for_action(
                 feature_configuration = features,
