@@ -24,7 +24,7 @@ ISSUER = 'https://issuer.invalid'
 CALLER_HEADER = 'barnabas-caller-bin'
 
 needs_kafka = unittest.skipUnless(
-    installed.JARS.exists(), 'needs JDK 17 and Maven, and tools/setup --tests')
+    installed.JARS.exists(), 'needs JDK 17 and Maven, and tools/setup --full')
 
 
 class Right(collections.namedtuple('Right', 'operation type name')):

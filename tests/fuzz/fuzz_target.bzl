@@ -45,5 +45,5 @@ def fuzz_target(name, runs, deps):
             "//conditions:default": ["replay"],
         }),
         data = [":%s_fuzz" % name, "//tests/harness:seed.txt"] + inputs,
-        tags = ["compute", "sanitize"],
+        tags = ["cpu:3", "sanitize"],
     )

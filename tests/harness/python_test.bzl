@@ -23,7 +23,8 @@ def python_test(name, src = None, programs = True, args = None, data = [], size 
     src = src or name + ".py"
     if args == None:
         args = PROGRAM_PATHS if programs else []
-    files = [src, "//tests/harness"] + (PROGRAMS if programs else [])
+    tier = "full" if "full" in kwargs.get("tags", []) else "tests"
+    files = [src, "//tests/harness", "@installed//:" + tier] + (PROGRAMS if programs else [])
     native.sh_test(
         name = name,
         srcs = ["//tests/harness:run_python.sh"],

@@ -1,4 +1,4 @@
-"""Says where `tools/setup --tests` has put Kafka's clients.
+"""Says where `tools/setup --full` has put Kafka's clients.
 
 kcat is Debian's package, and is on the PATH. The toolchains of Go, Java and
 Node are optional, so a test that needs one calls `skip_unless` first.
@@ -36,7 +36,7 @@ def skip_unless(*languages: str) -> None:
     for language in languages:
         if not _path_file(language).exists():
             print(f'SKIPPED: needs {_TOOLCHAINS[language]}; install and run '
-                  'tools/setup --tests')
+                  'tools/setup --full')
             sys.exit(0)
 
 

@@ -16,13 +16,26 @@ fail() {
 # on_terminal: whether stderr is a terminal.
 on_terminal() { [ -t 2 ] && [ "${CI:-}" != true ]; }
 
-# bazel_ COMMAND ARGS…: runs Bazel in the workspace. On a terminal it updates
-# one progress line; in a log it prints a line every 15 seconds.
+# bazel_ COMMAND ARGS…: runs Bazel in the workspace, with the output base in
+# BARNABAS_OUTPUT_BASE if that is set. On a terminal it updates one progress
+# line; in a log it prints a line every 15 seconds.
 bazel_() {
-  local command=$1
-  shift
+  local base=${BARNABAS_OUTPUT_BASE:-} startup=()
+  if [[ -n $base && " $* " =~ \ --config=(sanitize|tsan)\  ]]; then
+    # An output base runs one command at a time, and these builds run beside
+    # tests. With --batch, they have the priority of the caller.
+    startup=("--output_base=$base-${BASH_REMATCH[1]}" --batch
+      --host_jvm_args=-XX:TieredStopAtLevel=1)
+  elif [ -n "$base" ]; then
+    startup=("--output_base=$base")
+  fi
   local progress=(--color=no --curses=no --show_progress_rate_limit=15)
   if on_terminal; then progress=(); fi
-  (cd "$ROOT" && bazel "$command" ${progress[@]+"${progress[@]}"} "$@") \
+  (cd "$ROOT" && bazel "${startup[@]}" "$1" "${progress[@]}" "${@:2}") \
     < /dev/null
+}
+
+# bazel_answer COMMAND ARGS…: like bazel_, but it prints only results and errors.
+bazel_answer() {
+  bazel_ "$1" --noshow_progress --ui_event_filters=-info,-debug "${@:2}"
 }

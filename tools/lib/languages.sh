@@ -105,3 +105,12 @@ prepare_languages() {
     rm -f "$CACHE/clients/rust/path"
   fi
 }
+
+# toolchain_versions: prints a line for each optional tool.
+toolchain_versions() {
+  local command
+  for command in 'go version' 'javac -version' 'node --version' \
+    'cargo --version'; do
+    $command 2> /dev/null || echo "no ${command% *}"
+  done
+}

@@ -1,6 +1,7 @@
 """Counts the test cases of `bazel test` runs.
 
-    test_summary.py [--time NAME SECONDS]… [--expected-skips FILE] EVENTS…
+    test_summary.py [--time NAME SECONDS]… [--expected-skips FILE]
+                    [--table FILE] [--failed STAGE]… [--remark TEXT] EVENTS…
 
 EVENTS are files written with --build_event_json_file, one per run. It prints
 the given times, the slowest targets, each skipped case with its reason, each
@@ -10,6 +11,10 @@ case. So does a library or program that was not built. A shell test counts as
 one case. With --expected-skips, a skipped case fails unless a regular
 expression in FILE matches its line. The exit code is 1 if anything failed or
 nothing ran.
+
+--table writes the time of each target to FILE. --failed names a stage that ended
+with an error; it counts as a failed case if no other case explains the error.
+--remark prints TEXT before the last line.
 
 A script that cannot run prints a line `SKIPPED: reason` or `NOT TESTED HERE:
 reason` and succeeds. If it leaves out only a part, it prints `NOT CHECKED HERE:
@@ -24,6 +29,7 @@ import re
 import sys
 import urllib.parse
 import xml.etree.ElementTree
+from typing import NamedTuple
 
 _SKIPPED = re.compile(r'^(?:SKIPPED|NOT TESTED HERE): (.*)', re.M)
 _PART_SKIPPED = re.compile(r'NOT CHECKED HERE: (.*)')
@@ -151,19 +157,43 @@ def summarize_all(paths):
     return passed, failures, skips
 
 
-def slowest_targets(paths: list[str], count: int = 10) -> list[str]:
-    """Returns a line for each of the targets that took longest."""
-    seconds: dict[str, float] = collections.defaultdict(float)
+class TargetTime(NamedTuple):
+    seconds: float
+    target: str
+    run: str
+    cached: bool
+
+
+def target_times(paths: list[str]) -> list[TargetTime]:
+    """Returns the sum of the shards of each target, the slowest first."""
+    seconds: dict[tuple[str, str, bool], float] = collections.defaultdict(float)
     for path in filter(os.path.exists, paths):
         for event in read_events(path):
-            result = event.get('testResult', {})
-            milliseconds = int(result.get('testAttemptDurationMillis', 0))
-            if milliseconds and not result.get('cachedLocally'):
-                label = event['id']['testResult']['label']
-                name = f'{label} ({os.path.basename(path)})'
-                seconds[name] += milliseconds / 1000
-    names = sorted(seconds, key=lambda name: -seconds[name])[:count]
-    return [f'{seconds[name]:5.0f} s  {name}' for name in names]
+            if result := event.get('testResult'):
+                # Bazel calls the disk cache remote.
+                cached = (result.get('cachedLocally') or
+                          result.get('executionInfo', {}).get('cachedRemotely'))
+                key = (event['id']['testResult']['label'],
+                       os.path.basename(path), bool(cached))
+                milliseconds = int(result.get('testAttemptDurationMillis', 0))
+                seconds[key] += milliseconds / 1000
+    return sorted((TargetTime(total, *key) for key, total in seconds.items()),
+                  reverse=True)
+
+
+def slowest_targets(paths: list[str], count: int = 10) -> list[str]:
+    """Returns a line for each of the targets that took longest."""
+    return [f'{time.seconds:5.0f} s  {time.target} ({time.run})'
+            for time in target_times(paths)
+            if time.seconds and not time.cached][:count]
+
+
+def write_table(paths: list[str], table: str) -> None:
+    with open(table, 'w', encoding='utf-8') as file:
+        print(*TargetTime._fields, sep='\t', file=file)
+        for time in target_times(paths):
+            print(f'{time.seconds:.1f}', time.target, time.run,
+                  'yes' if time.cached else 'no', sep='\t', file=file)
 
 
 def unexpected_skips(skips: list[str], path: str) -> list[str]:
@@ -178,19 +208,28 @@ def main():
     parser = argparse.ArgumentParser()
     parser.add_argument('--time', nargs=2, action='append', default=[])
     parser.add_argument('--expected-skips')
-    parser.add_argument('events', nargs='+')
+    parser.add_argument('--table')
+    parser.add_argument('--failed', action='append', default=[])
+    parser.add_argument('--remark')
+    parser.add_argument('events', nargs='*')
     options = parser.parse_args()
     passed, failures, skips = summarize_all(options.events)
+    failures = failures or [f'{stage}: see its error above'
+                            for stage in options.failed]
+    if options.table:
+        write_table(options.events, options.table)
     if options.expected_skips:
         for skip in unexpected_skips(skips, options.expected_skips):
             skips.remove(skip)
             failures.append(f'{skip} (skipped, which is not expected)')
     times = [f'{seconds:>5} s  {name}' for name, seconds in options.time]
-    for title, lines in (('Times, with building:', times),
+    for title, lines in (('Times:', times),
                          ('Slowest targets:', slowest_targets(options.events)),
                          ('Skipped:', skips), ('Failed:', failures)):
         if lines:
             print('\n  '.join([title, *lines]))
+    if options.remark:
+        print(options.remark)
     tail = ', %d skipped' % len(skips) if skips else ''
     print('%d passed, %d failed%s' % (passed, len(failures), tail))
     return 1 if failures or not passed else 0

@@ -24,7 +24,8 @@ class CommandLine:
 
     def __init__(self, programs: pathlib.Path, home: pathlib.Path) -> None:
         self._program = programs / 'barnabas'
-        self._variables = {'HOME': str(home), 'PATH': os.defpath}
+        self._variables = {'HOME': str(home),
+                           'PATH': f'{programs}:{os.defpath}'}
         self.home = home
 
     def run(self, *words: str, feed: str = '', **variables: str) -> str:

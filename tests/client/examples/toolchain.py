@@ -21,7 +21,7 @@ def skip_if_missing(language):
     cache = pathlib.Path(os.environ['CLIENTS'], language)
     if language in OPTIONAL and not (cache / 'path').exists():
         print(f'SKIPPED: needs {OPTIONAL[language]}; install and run '
-              'tools/setup --tests')
+              'tools/setup --full')
         sys.exit(0)
 
 

@@ -5,8 +5,8 @@
 set -euo pipefail
 
 export CLIENTS=$HOME/.cache/barnabas/clients
-[ -f "$CLIENTS/python/installed" ] || {
-  echo "$CLIENTS/python is missing; run tools/setup --tests" >&2
+[ "$1" = debian ] || [ -f "$CLIENTS/python/installed" ] || {
+  echo "$CLIENTS/python is missing; run tools/setup --full" >&2
   exit 1
 }
 # Without -P, Python would follow the link FILE and import undeclared files from

@@ -6,7 +6,7 @@ here=$(dirname "$(readlink -f "${BASH_SOURCE[0]}")")
 export PYTHONPATH=$HOME/.cache/barnabas/schemas KUBECONFIG=/dev/null
 export PATH=$PATH:/usr/sbin:/sbin
 [ -d "$PYTHONPATH" ] || {
-  echo "$PYTHONPATH is missing; run tools/setup --tests" >&2
+  echo "$PYTHONPATH is missing; run tools/setup --full" >&2
   exit 1
 }
 test=(/usr/bin/python3 -B "$here/manifests_test.py" "$@")

@@ -19,7 +19,7 @@ def find(program):
     home = pwd.getpwuid(os.getuid()).pw_dir
     cache = os.path.join(home, '.cache/barnabas/promtool/usr/bin')
     path = shutil.which(program, path=cache) or shutil.which(program)
-    assert path, f'{program} is missing; run tools/setup --tests'
+    assert path, f'{program} is missing; run tools/setup --full'
     return path
 
 

@@ -2,10 +2,10 @@
 
 import itertools
 import pathlib
-import re
 
 from harness import dev_cluster
 from harness.commands import run, wait_for
+from harness.memory import memory_mib
 from kafka import installed
 from kafka.answers import errors, messages, wire
 from kafka.answers.batches import batch
@@ -92,8 +92,7 @@ class Memory:
         self._first = self._read('VmRSS')
 
     def _read(self, name):
-        status = (self.process / 'status').read_text()
-        return int(re.search(rf'{name}:\s+(\d+) kB', status)[1]) / 1024
+        return memory_mib(self.process.name, name)
 
     def now(self):
         return self._read('VmRSS') - self._first

@@ -4,7 +4,7 @@
 #   record.sh [AREA…]
 #
 # An AREA is a file of sequences/ without ".py"; the default is all. Needs Java
-# and `tools/setup --tests`, and downloads Kafka's broker. Uses ports 19392 and
+# and `tools/setup --full`, and downloads Kafka's broker. Uses ports 19392 and
 # 19393 of 127.0.0.1 and a temporary folder.
 set -euo pipefail
 HERE=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)

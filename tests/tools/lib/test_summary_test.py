@@ -122,6 +122,20 @@ class TestSummaryTest(unittest.TestCase):
         self.assertEqual('1 passed, 1 failed, 1 skipped', lines[-1])
         self.assertIn('no Java', lines[-2])
 
+    def test_a_failed_stage_is_counted_although_all_cases_passed(self):
+        self.assertEqual(
+            ['Failed:', '  packaging: see its error above', 'More is left.',
+             '1 passed, 1 failed'],
+            self.printed('<testcase name="a"/>', flags=[
+                '--failed', 'packaging', '--remark', 'More is left.']))
+
+    def test_the_table_has_a_row_for_each_target(self):
+        table = os.path.join(self.folder.name, 'table')
+        self.printed('<testcase name="a"/>', flags=['--table', table])
+        with open(table, encoding='utf-8') as file:
+            self.assertEqual('seconds\ttarget\trun\tcached\n'
+                             '0.0\t//a:a\tevents\tno\n', file.read())
+
     def test_the_slowest_targets_add_shards_and_omit_cached_results(self):
         path = os.path.join(self.folder.name, 'debug')
         with open(path, 'w', encoding='utf-8') as file:

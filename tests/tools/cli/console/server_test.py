@@ -1,12 +1,12 @@
 """The guards and limits of the console's server, without a browser."""
 
 import pathlib
-import re
 import socket
 
 from harness import dev_cluster
 from harness.commands import ask, run, wait_for
 from harness.console import Console
+from harness.memory import memory_mib
 
 READS = {'CheckHealth', 'DescribeConfig', 'DescribeCluster', 'DescribeGroup',
          'ListGroups', 'CheckAccess', 'DescribeAccess', 'WhoAmI', 'records',
@@ -88,9 +88,8 @@ class ServerTest(dev_cluster.ClusterTest):
         self.assertEqual(b'', idle[0].recv(1))
         self.assertEqual('', self.console.error('session'))
         self.assertEqual(60000, stalled[0].read().count(b'{"topic"'))
-        peak = int(re.search(r'VmHWM:\s*(\d+)', pathlib.Path(
-            f'/proc/{self.console.process.pid}/status').read_text())[1]) >> 10
-        print(f'16 stalled readers: {peak} MiB')
+        peak = memory_mib(self.console.process.pid, 'VmHWM')
+        print(f'16 stalled readers: {peak:.0f} MiB')
         self.assertLess(peak, 200)
         for each in stalled:
             each.close()

@@ -1,0 +1,100 @@
+# Runs the stages of tools/test, and collects their times and results. Call
+# begin_stages first and finish last. A failed stage does not end the command.
+# The array `options` has the user's options for Bazel.
+
+options=()
+stage_folder='' failed=false
+declare -A background=()
+summary_options=()
+event_files=()
+
+begin_stages() {
+  stage_folder=$(mktemp -d "${TMPDIR:-/tmp}/barnabas-test.XXXXXX")
+  trap end_stages EXIT
+}
+
+end_stages() {
+  local process
+  for process in "${background[@]}"; do
+    if kill -- "-$process" 2> /dev/null; then
+      wait "$process" 2> /dev/null || true
+    fi
+  done
+  rm -rf "$stage_folder"
+}
+
+# stage NAME COMMAND…: the time of NAME counts from the end of the stage before.
+stage() {
+  if ! "${@:2}" >&2; then
+    failed=true
+    summary_options+=(--failed "$1")
+  fi
+  summary_options+=(--time "$1" "$SECONDS")
+  SECONDS=0
+}
+
+has_failed() { $failed; }
+
+# finish [REMARK]: prints the summary and ends the command.
+finish() {
+  mkdir -p "$ROOT/out"
+  python3 -B "$ROOT/tools/lib/test_summary.py" "${summary_options[@]}" \
+    --table "$ROOT/out/test-times.tsv" --remark "${1:-}" \
+    --expected-skips "${BARNABAS_EXPECTED_SKIPS:-}" "${event_files[@]}"
+  exit
+}
+
+# set_up OPTION: runs tools/setup, and records the output base for .ci/run.
+set_up() {
+  stage setup "$ROOT/tools/setup" "$1"
+  if has_failed; then finish "No test ran."; fi
+  BARNABAS_OUTPUT_BASE=$(bazel_answer info output_base)
+  export BARNABAS_OUTPUT_BASE
+  printf '%s\n' "$BARNABAS_OUTPUT_BASE" > "$CACHE/output-base"
+}
+
+# find_targets QUERY: sets the array `targets`.
+find_targets() {
+  bazel_answer query "$1" > "$stage_folder/targets"
+  # shellcheck disable=SC2034  # the caller reads it
+  mapfile -t targets < "$stage_folder/targets"
+}
+
+# build NAME WORD…
+build() {
+  say "Building ${*:2}"
+  stage "$1, building" bazel_ build --keep_going "${options[@]}" "${@:2}"
+}
+
+# run_tests NAME WORD…: tests with real processes mostly wait, so three of them
+# share a core. A test that computes has the tag cpu:3.
+run_tests() {
+  say "Testing ${*:2}"
+  event_files+=("$stage_folder/$1")
+  # Bazel's advice to shorten timeouts goes into the summary that it omits.
+  stage "$1" bazel_ test --keep_going --test_summary=none \
+    --test_verbose_timeout_warnings --jobs=24 --local_cpu_resources='HOST_CPUS*3' \
+    --build_event_json_file="${event_files[-1]}" "${options[@]}" "${@:2}"
+}
+
+# build_and_test NAME WORD…: a compiler needs a whole core, so the build ends
+# before the tests begin.
+build_and_test() {
+  build "$@"
+  run_tests "$@"
+}
+
+# in_background NAME PROGRAM…: starts a stage in a session of its own.
+in_background() {
+  : > "$stage_folder/$1.log"
+  setsid "${@:2}" < /dev/null > "$stage_folder/$1.log" 2>&1 &
+  background[$1]=$!
+}
+
+# wait_for NAME: shows the output of such a stage until it ends.
+wait_for() {
+  tail -n +1 --follow --sleep-interval=0.2 --pid="${background[$1]}" \
+    "$stage_folder/$1.log" >&2
+  stage "$1, waiting for the background" wait "${background[$1]}"
+  unset "background[$1]"
+}
