@@ -63,7 +63,7 @@ std::string Wanted(const FieldDescriptor& field) {
     return "true or false";
   }
   if (absl::EndsWith(field.name(), "_ms")) return "a duration such as 30s";
-  if (absl::EndsWith(field.name(), "_bytes")) return "a size such as 64MiB";
+  if (absl::EndsWith(field.name(), "bytes")) return "a size such as 64MiB";
   return "a whole number";
 }
 
@@ -72,7 +72,7 @@ std::optional<int64_t> ParseYamlNumber(const FieldDescriptor& field,
   std::optional<int64_t> number;
   if (absl::EndsWith(field.name(), "_ms")) {
     number = ParseMilliseconds(text);
-  } else if (absl::EndsWith(field.name(), "_bytes")) {
+  } else if (absl::EndsWith(field.name(), "bytes")) {
     number = ParseBytes(text);
   } else {
     number = ParseInteger(text);

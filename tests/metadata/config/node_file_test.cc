@@ -38,6 +38,12 @@ std::string NodeFileError(const absl::StatusOr<Config>& result) {
   return std::string(result.status().message());
 }
 
+TEST(NodeFileUnits, TheSizeOfSnapshotsTakesAUnit) {
+  const auto node = Controller("snapshots: {bytes: 1.5Mi}");
+  ASSERT_TRUE(node.ok()) << node.status();
+  EXPECT_EQ(node->snapshots().bytes(), 1'572'864);
+}
+
 TEST(NodeFile, ListenersHaveDefaultsOnLoopback) {
   ASSERT_OK_AND_ASSIGN(const v1::BrokerNodeConfig config, Broker(""));
   EXPECT_EQ(config.node().id(), 100);
