@@ -1,6 +1,5 @@
 #include "tools/cli/output/cell_pattern.h"
 
-#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <iterator>
@@ -23,7 +22,7 @@ namespace {
 // has 8 MiB of stack by default.
 constexpr size_t kFallbackPatternBytesMax = 4096;
 constexpr uintptr_t kFallbackStackBytesMax = 4 * kMiB;
-constexpr int64_t kFallbackStepsPerByte = 1000;
+constexpr int64_t kFallbackStepsMax = 100'000'000;
 
 uintptr_t StackPosition() {
   return reinterpret_cast<uintptr_t>(__builtin_frame_address(0));
@@ -86,7 +85,10 @@ absl::StatusOr<CellPattern> CellPattern::Compile(const std::string& pattern) {
   const std::string characters = BytesAsCharacters(pattern);
   CellPattern result;
   result.linear_ = std::make_unique<RE2>(characters, RE2::Quiet);
-  result.fallback_ = TryCompileEcmaScript(pattern);
+  // std::regex would read these escapes as plain letters.
+  static const RE2 kOnlyInRe2(R"((^|[^\\])(\\\\)*\\[AaCpPQz])");
+  if (!RE2::PartialMatch(characters, kOnlyInRe2))
+    result.fallback_ = TryCompileEcmaScript(pattern);
   if (result.fallback_.has_value()) {
     if (!result.linear_->ok() || RE2::PartialMatch(characters, kAmbiguous))
       result.linear_ = nullptr;
@@ -95,19 +97,18 @@ absl::StatusOr<CellPattern> CellPattern::Compile(const std::string& pattern) {
     return UsageError(
         absl::StrCat("\"", pattern, "\" is not a regular expression: ",
                      error.substr(0, error.find(':'))),
-        "use the syntax of RE2: NAME~^tmp");
+        "use the syntax of RE2: NAME~^tmp; lookahead works only without (?i) "
+        "and RE2's own escapes");
   }
   return result;
 }
 
-absl::StatusOr<bool> CellPattern::Search(const std::string& cell) {
+absl::StatusOr<bool> CellPattern::Search(const std::string& cell) const {
   // Only in RE2, a dot matches \r, and \s does not match \v.
   if (fallback_.has_value() &&
       (linear_ == nullptr || cell.find_first_of("\r\v") != std::string::npos)) {
-    steps_left_ = std::clamp<int64_t>(
-        steps_left_ + kFallbackStepsPerByte * (std::ssize(cell) + 1), 0,
-        kStepsMax);
-    const LimitedIterator begin{cell.data(), &steps_left_,
+    int64_t steps_left = kFallbackStepsMax;
+    const LimitedIterator begin{cell.data(), &steps_left,
                                 StackPosition() - kFallbackStackBytesMax};
     LimitedIterator end = begin;
     end.at += cell.size();

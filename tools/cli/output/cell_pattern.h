@@ -3,12 +3,10 @@
 // It matches bytes, so a cell need not be UTF-8. RE2 searches in linear time.
 // Scripts also use the syntax of ECMAScript, such as lookahead, so std::regex
 // searches where RE2 refuses a pattern or would read it differently. That
-// search has limits of steps and stack. All errors are usage errors. Not
-// thread-safe.
+// search has limits of steps and stack. All errors are usage errors.
 #ifndef BARNABAS_TOOLS_CLI_OUTPUT_CELL_PATTERN_H_
 #define BARNABAS_TOOLS_CLI_OUTPUT_CELL_PATTERN_H_
 
-#include <cstdint>
 #include <memory>
 #include <optional>
 #include <regex>
@@ -24,19 +22,14 @@ class CellPattern {
   static absl::StatusOr<CellPattern> Compile(const std::string& pattern);
 
   // Returns whether a part of `cell` matches.
-  absl::StatusOr<bool> Search(const std::string& cell);
+  absl::StatusOr<bool> Search(const std::string& cell) const;
 
  private:
-  static constexpr int64_t kStepsMax = 5'000'000;
-
   CellPattern() = default;
 
   // At least one of the two expressions is set.
   std::unique_ptr<const RE2> linear_;
   std::optional<std::regex> fallback_;
-  // All cells share these steps, and each adds some for its bytes. The time for
-  // a table is therefore linear in its size.
-  int64_t steps_left_ = kStepsMax;
 };
 
 }  // namespace barnabas::cli

@@ -38,6 +38,19 @@ TEST(CellPattern, PatternsOfEcmaScriptKeepTheirMeaning) {
   }
 }
 
+TEST(CellPattern, EscapesOfRe2AreNeverPlainLetters) {
+  EXPECT_TRUE(SearchCell(R"(\Alib\B)", "libc").value());
+  EXPECT_EQ(ExitCodeOf(CellPattern::Compile(R"(\Alib(?!c))").status()), 2);
+  EXPECT_TRUE(SearchCell(R"(\\A(?!c))", R"(\A)").value());
+}
+
+TEST(CellPattern, TheLimitOfStepsIsForOneCell) {
+  const CellPattern pattern =
+      CellPattern::Compile(".*(?!.*lib).*-dev$").value();
+  for (int i = 0; i < 30; ++i)
+    ASSERT_FALSE(pattern.Search(std::string(90, 'a')).value());
+}
+
 TEST(CellPattern, TheFallbackHasALimitOfSteps) {
   EXPECT_EQ(ExitCodeOf(SearchCell("(|){40}(?=x)", kLongName).status()), 2);
   EXPECT_EQ(ExitCodeOf(SearchCell(R"(^(\w+\.?)+-\1$)", kLongName).status()), 2);
