@@ -4,7 +4,7 @@
 
 LABEL… are all unit tests, and PATHS has a changed file on each line. For a file
 in the folder X or tests/X, it prints the tests of tests/X. If that folder has
-none, it prints the tests of the nearest folder above that has some.
+none, a C++ file gets the tests of the nearest folder above that has some.
 """
 
 import collections
@@ -22,7 +22,8 @@ def select(labels: Iterable[str], paths: Iterable[str]) -> list[str]:
         if path.endswith('.md'):
             continue
         mirrored = PurePosixPath('tests', path.removeprefix('tests/'))
-        for folder in mirrored.parents:
+        is_cpp = path.endswith(('.cc', '.h'))
+        for folder in mirrored.parents if is_cpp else [mirrored.parent]:
             if str(folder) in by_folder:
                 selected.update(by_folder[str(folder)])
                 break

@@ -31,8 +31,9 @@ bazel_() {
   fi
   local progress=(--color=no --curses=no --show_progress_rate_limit=15)
   if on_terminal; then progress=(); fi
+  # The server must not inherit the lock of output_base.sh.
   (cd "$ROOT" && bazel "${startup[@]}" "$1" "${progress[@]}" "${@:2}") \
-    < /dev/null
+    < /dev/null 9>&-
 }
 
 # bazel_answer COMMAND ARGS…: like bazel_, but it prints only results and errors.

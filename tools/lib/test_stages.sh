@@ -2,6 +2,8 @@
 # begin_stages first and finish last. A failed stage does not end the command.
 # The array `options` has the user's options for Bazel.
 
+source "$ROOT/tools/lib/output_base.sh"
+
 options=()
 stage_folder='' failed=false
 declare -A background=()
@@ -11,6 +13,8 @@ event_files=()
 begin_stages() {
   stage_folder=$(mktemp -d "${TMPDIR:-/tmp}/barnabas-test.XXXXXX")
   trap end_stages EXIT
+  # Bazel handles Ctrl-C itself, so bash would go on with the next stage.
+  trap 'exit 130' INT
 }
 
 end_stages() {
@@ -48,14 +52,18 @@ finish() {
 set_up() {
   stage setup "$ROOT/tools/setup" "$1"
   if has_failed; then finish "No test ran."; fi
-  BARNABAS_OUTPUT_BASE=$(bazel_answer info output_base)
-  export BARNABAS_OUTPUT_BASE
+  local base
+  base=${BARNABAS_OUTPUT_BASE:-$(bazel_answer info output_base)}
+  use_output_base "$base"
   printf '%s\n' "$BARNABAS_OUTPUT_BASE" > "$CACHE/output-base"
 }
 
 # find_targets QUERY: sets the array `targets`.
 find_targets() {
-  bazel_answer query "$1" > "$stage_folder/targets"
+  bazel_answer query "$1" > "$stage_folder/targets" || {
+    stage "selecting targets" false
+    finish "No further test ran."
+  }
   # shellcheck disable=SC2034  # the caller reads it
   mapfile -t targets < "$stage_folder/targets"
 }

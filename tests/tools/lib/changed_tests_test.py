@@ -29,6 +29,7 @@ class ChangedTestsTest(unittest.TestCase):
 
     def test_documents_and_other_folders_select_nothing(self):
         self.assertEqual([], selected('broker/kafka/README.md', 'WORKSPACE',
+                                      'broker/kafka/python/a.py',
                                       'broker/kafka2/a.cc'))
 
 

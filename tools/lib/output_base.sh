@@ -1,0 +1,36 @@
+# Lets several clones use one output base of Bazel, one after the other.
+#
+# Bazel 4 does not renew the links to the files of a test when the workspace
+# changes. A test would then read the other clone. The file `clone` in the output
+# base therefore names the clone of these links, and its users hold a lock on it.
+
+# forget_links BASE: makes Bazel write the links again, also for the sanitizers.
+forget_links() {
+  local folder
+  for folder in "$1"{,-sanitize,-tsan}/execroot/*/bazel-out; do
+    [ ! -d "$folder" ] ||
+      find "$folder" -name '*.runfiles' -prune -o \
+        '(' -name '*.runfiles_manifest' -o -lname '/*' ! -lname "$1*" ')' \
+        -exec rm -f {} +
+  done
+  : > "$1/clone"
+}
+
+# use_output_base BASE: this command and its children use BASE until they end.
+use_output_base() {
+  export BARNABAS_OUTPUT_BASE=$1
+  mkdir -p "$1"
+  exec 9>> "$1/clone"
+  flock --shared 9
+  [ "$(< "$1/clone")" != "$ROOT" ] || return 0
+  flock --nonblock 9 || {
+    say "Waiting for the tests in $(< "$1/clone"), which use $1"
+    flock 9
+  }
+  forget_links "$1"
+  printf '%s\n' "$ROOT" > "$1/clone"
+  flock --shared 9
+}
+
+# is_idle BASE: whether no tools/test uses it.
+is_idle() { [ -f "$1/clone" ] && flock --nonblock "$1/clone" true; }
