@@ -17,8 +17,6 @@ from topic_creator import Creator, said_at
 
 RECORDS = 600
 SESSION_TIMEOUT = 'broker.session.timeout.ms'
-# Half of the longest session timeout. tests/bench/quorum has limits for speed.
-FENCING_S_MAX = 30
 
 
 def state_of(broker):
@@ -93,7 +91,7 @@ def drain():
     check_records('orders')
 
 
-def down(broker, how):
+def down(broker, how, limit_s):
     """Fenced in time, its partitions reported as unavailable; it returns."""
     data, _ = dev_cluster.nodes()
     leads = led_by('orders', broker)
@@ -109,7 +107,7 @@ def down(broker, how):
         seconds = said_at(data, text, begin)
         print('broker %d fenced %.3f s after signal %d' %
               (broker, seconds, how))
-        assert seconds <= FENCING_S_MAX, seconds
+        assert seconds <= limit_s, seconds
         wait_for('told', lambda: without_leader('orders') == leads)
         shown = run('barnabas topic describe orders -p')
         assert 'the only in-sync replica, broker %d, is down' % broker in shown.stderr, (
@@ -193,10 +191,11 @@ class BrokersTest(dev_cluster.ClusterTest):
     def test_4_a_killed_broker_is_fenced_before_its_session_ends(self):
         run('barnabas config set cluster %s=60000' % SESSION_TIMEOUT)
         self.addCleanup(run, 'barnabas config unset cluster ' + SESSION_TIMEOUT)
-        down(100, signal.SIGKILL)
+        # tests/bench/quorum has the limit for speed.
+        down(100, signal.SIGKILL, 30)
 
     def test_5_a_paused_broker_is_fenced(self):
-        down(102, signal.SIGSTOP)
+        down(102, signal.SIGSTOP, 4)
 
     def test_6_preferred_replicas_are_elected(self):
         elect()

@@ -26,8 +26,8 @@ import time
 
 import linearizability
 from harness import machines, namespaces
-from harness.commands import wait_for
-from harness.machines import BROKERS, CONTROLLERS, PATIENCE, PULSE, say
+from harness.commands import PULSE, wait_for
+from harness.machines import BROKERS, CONTROLLERS, PATIENCE, say
 from harness.namespaces import Trouble, run
 from harness.seed import SEED
 

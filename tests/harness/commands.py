@@ -67,8 +67,8 @@ def wait_for(what, condition, patience_s=PATIENCE_S, brief=False):
     raise AssertionError('not in %d s: %s' % (patience_s, what))
 
 
-def time_until(what, condition, patience_s=PATIENCE_S):
+def time_until(what, condition, timeout_s=PATIENCE_S):
     """Returns the seconds until `condition` is true."""
     begin = time.monotonic()
-    wait_for(what, condition, patience_s, brief=True)
+    wait_for(what, condition, timeout_s, brief=True)
     return time.monotonic() - begin

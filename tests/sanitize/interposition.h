@@ -4,14 +4,10 @@
 #define BARNABAS_TESTS_SANITIZE_INTERPOSITION_H_
 
 #include <dlfcn.h>
+#include <sanitizer/tsan_interface.h>
 
 #include <cstdio>
 #include <cstdlib>
-
-extern "C" {
-void __tsan_acquire(void* address);
-void __tsan_release(void* address);
-}
 
 namespace barnabas::sanitize {
 
