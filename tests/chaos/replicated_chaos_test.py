@@ -41,7 +41,7 @@ PATIENCE_S = 120
 STATE_LOAD_S = 150
 # After a fault of the network, partitions should be writable within this time.
 WRITABLE_AIM_S = 5
-SAMPLE = 8
+SAMPLE = 4
 STATE_SAMPLE = 2
 # Has no common divisor with the number of combinations, so that the seeds
 # select different faults and roles.

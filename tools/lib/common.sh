@@ -20,15 +20,7 @@ on_terminal() { [ -t 2 ] && [ "${CI:-}" != true ]; }
 # BARNABAS_OUTPUT_BASE if that is set. On a terminal it updates one progress
 # line; in a log it prints a line every 15 seconds.
 bazel_() {
-  local base=${BARNABAS_OUTPUT_BASE:-} startup=()
-  if [[ -n $base && " $* " =~ \ --config=(sanitize|tsan)\  ]]; then
-    # An output base runs one command at a time, and these builds run beside
-    # tests. With --batch, they have the priority of the caller.
-    startup=("--output_base=$base-${BASH_REMATCH[1]}" --batch
-      --host_jvm_args=-XX:TieredStopAtLevel=1)
-  elif [ -n "$base" ]; then
-    startup=("--output_base=$base")
-  fi
+  local startup=(${BARNABAS_OUTPUT_BASE:+"--output_base=$BARNABAS_OUTPUT_BASE"})
   local progress=(--color=no --curses=no --show_progress_rate_limit=15)
   if on_terminal; then progress=(); fi
   # The server must not inherit the lock of output_base.sh.

@@ -4,10 +4,10 @@
 # changes. A test would then read the other clone. The file `clone` in the output
 # base therefore names the clone of these links, and its users hold a lock on it.
 
-# forget_links BASE: makes Bazel write the links again, also for the sanitizers.
+# forget_links BASE: makes Bazel write the links again.
 forget_links() {
   local folder
-  for folder in "$1"{,-sanitize,-tsan}/execroot/*/bazel-out; do
+  for folder in "$1"/execroot/*/bazel-out; do
     [ ! -d "$folder" ] ||
       find "$folder" -name '*.runfiles' -prune -o \
         '(' -name '*.runfiles_manifest' -o -lname '/*' ! -lname "$1*" ')' \

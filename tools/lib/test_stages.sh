@@ -5,8 +5,7 @@
 source "$ROOT/tools/lib/output_base.sh"
 
 options=()
-stage_folder='' failed=false
-declare -A background=()
+stage_folder='' installer='' failed=false
 summary_options=()
 event_files=()
 
@@ -18,12 +17,9 @@ begin_stages() {
 }
 
 end_stages() {
-  local process
-  for process in "${background[@]}"; do
-    if kill -- "-$process" 2> /dev/null; then
-      wait "$process" 2> /dev/null || true
-    fi
-  done
+  if [ -n "$installer" ] && kill -- "-$installer" 2> /dev/null; then
+    wait "$installer" 2> /dev/null || true
+  fi
   rm -rf "$stage_folder"
 }
 
@@ -92,17 +88,16 @@ build_and_test() {
   run_tests "$@"
 }
 
-# in_background NAME PROGRAM…: starts a stage in a session of its own.
-in_background() {
-  : > "$stage_folder/$1.log"
-  setsid "${@:2}" < /dev/null > "$stage_folder/$1.log" 2>&1 &
-  background[$1]=$!
-}
-
-# wait_for NAME: shows the output of such a stage until it ends.
-wait_for() {
-  tail -n +1 --follow --sleep-interval=0.2 --pid="${background[$1]}" \
-    "$stage_folder/$1.log" >&2
-  stage "$1, waiting for the background" wait "${background[$1]}"
-  unset "background[$1]"
+# set_up_during COMMAND…: runs `tools/setup --full` beside the command, because
+# downloads mostly wait.
+set_up_during() {
+  local log=$stage_folder/setup.log
+  # sudo may ask for a password, which needs the terminal.
+  if [ "$(id -u)" -ne 0 ]; then set_up --full; fi
+  setsid "$ROOT/tools/setup" --full < /dev/null > "$log" 2>&1 &
+  installer=$!
+  "$@"
+  tail -n +1 --follow --sleep-interval=0.2 --pid="$installer" "$log" >&2
+  stage "setup, after the build" wait "$installer"
+  installer=''
 }
