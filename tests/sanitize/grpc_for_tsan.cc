@@ -8,6 +8,7 @@
 #include <grpc/grpc.h>
 #include <grpc/slice.h>
 #include <grpcpp/impl/codegen/server_callback_handlers.h>
+#include <grpcpp/server.h>
 #include <grpcpp/support/byte_buffer.h>
 #include <grpcpp/support/server_callback.h>
 
@@ -174,3 +175,19 @@ void ServerCallbackCall::CallOnCancel(ServerReactor* reactor) {
 }
 
 }  // namespace grpc::internal
+
+// Each call holds a reference to its server, and Shutdown waits for all of
+// them. The end of each call therefore precedes the return from Shutdown.
+void grpc::Server::UnrefWithPossibleNotify() {
+  static auto* const real =
+      Real<void(void*)>("_ZN4grpc6Server23UnrefWithPossibleNotifyEv");
+  __tsan_release(&shutdown_refs_outstanding_);
+  real(this);
+}
+
+void grpc::Server::UnrefAndWaitLocked() {
+  static auto* const real =
+      Real<void(void*)>("_ZN4grpc6Server18UnrefAndWaitLockedEv");
+  real(this);
+  __tsan_acquire(&shutdown_refs_outstanding_);
+}
