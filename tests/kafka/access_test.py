@@ -258,10 +258,12 @@ class AccessTest(KafkaTest):
 
     def test_more_acls_than_one_page_are_read_back(self) -> None:
         connection, count = self.connect(certificate=True), 5001
-        connection.call('CreateAcls', creations=wire.Numbered(count, {
+        answer = connection.call('CreateAcls', creations=wire.Numbered(count, {
             'resource_type': messages.TOPIC, 'resource_name': '######',
             'principal': 'User:many', 'host': '*', 'operation': 3,
             'permission_type': 3}))
+        self.assertEqual(set(), {result.error_message for result
+                                 in answer.results if result.error_code})
         self.assertEqual(count, len(connection.call(
             'DescribeAcls', resource_type_filter=messages.TOPIC,
             resource_name_filter=None, principal_filter='User:many',

@@ -11,6 +11,7 @@
 #include <grpcpp/server.h>
 #include <grpcpp/support/byte_buffer.h>
 #include <grpcpp/support/server_callback.h>
+#include <openssl/ssl.h>
 
 #include <atomic>
 #include <cstddef>
@@ -190,4 +191,26 @@ void grpc::Server::UnrefAndWaitLocked() {
       Real<void(void*)>("_ZN4grpc6Server18UnrefAndWaitLockedEv");
   real(this);
   __tsan_acquire(&shutdown_refs_outstanding_);
+}
+
+// gRPC frees a TLS session with the last reference to its endpoint. Each read
+// and write holds a reference, so its callbacks precede those of SSL_free.
+int SSL_read(SSL* ssl, void* buf, int num) {
+  static auto* const real = Real<decltype(SSL_read)>(__func__);
+  const int result = real(ssl, buf, num);
+  __tsan_release(ssl);
+  return result;
+}
+
+int SSL_write(SSL* ssl, const void* buf, int num) {
+  static auto* const real = Real<decltype(SSL_write)>(__func__);
+  const int result = real(ssl, buf, num);
+  __tsan_release(ssl);
+  return result;
+}
+
+void SSL_free(SSL* ssl) {
+  static auto* const real = Real<decltype(SSL_free)>(__func__);
+  if (ssl != nullptr) __tsan_acquire(ssl);
+  real(ssl);
 }

@@ -14,6 +14,8 @@ symbolizer=$(command -v llvm-symbolizer-14 || command -v addr2line)
 output="log_path='$reports/report' log_exe_name=1"
 output+=" external_symbolizer_path='$symbolizer'"
 export ASAN_OPTIONS="detect_stack_use_after_return=1 ${ASAN_OPTIONS:-} $output"
+export LSAN_OPTIONS="suppressions='$here/leak_suppressions.txt' \
+print_suppressions=0 ${LSAN_OPTIONS:-}"
 export UBSAN_OPTIONS="print_stacktrace=1 ${UBSAN_OPTIONS:-} $output"
 export TSAN_OPTIONS="suppressions='$here/tsan_suppressions.txt' \
 second_deadlock_stack=1 atexit_sleep_ms=0 ${TSAN_OPTIONS:-} $output"
