@@ -22,7 +22,7 @@ namespace {
 // has 8 MiB of stack by default.
 constexpr size_t kFallbackPatternBytesMax = 4096;
 constexpr uintptr_t kFallbackStackBytesMax = 4 * kMiB;
-constexpr int64_t kFallbackStepsMax = 100'000'000;
+constexpr int64_t kFallbackStepsMax = 20'000'000;
 
 uintptr_t StackPosition() {
   return reinterpret_cast<uintptr_t>(__builtin_frame_address(0));
