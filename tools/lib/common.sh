@@ -24,7 +24,7 @@ bazel_() {
   local progress=(--color=no --curses=no --show_progress_rate_limit=15)
   if on_terminal; then progress=(); fi
   # The server must not inherit the lock of output_base.sh.
-  (cd "$ROOT" && bazel "${startup[@]}" "$1" "${progress[@]}" "${@:2}") \
+  (cd "$ROOT" && exec bazel "${startup[@]}" "$1" "${progress[@]}" "${@:2}") \
     < /dev/null 9>&-
 }
 

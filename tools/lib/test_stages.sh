@@ -20,6 +20,9 @@ end_stages() {
   if [ -n "$installer" ] && kill -- "-$installer" 2> /dev/null; then
     wait "$installer" 2> /dev/null || true
   fi
+  # SIGTERM reaches only this script, so Bazel may still run.
+  local job
+  for job in $(jobs -pr); do kill "$job" 2> /dev/null || true; done
   rm -rf "$stage_folder"
 }
 

@@ -1,0 +1,105 @@
+"""Runs tools/test with a mock of Bazel: its stages, options and signals."""
+
+import os
+import pathlib
+import shutil
+import signal
+import subprocess
+import tempfile
+import unittest
+
+# It logs its arguments. It fails or waits if they contain FAIL_AT or WAIT_AT.
+BAZEL = r'''#!/usr/bin/python3
+import json, os, signal, sys
+line = ' '.join(sys.argv[2:])
+if line.startswith('query'):
+    sys.exit()
+with open(os.environ['HOME'] + '/calls', 'a') as calls:
+    print(line, file=calls)
+if os.environ.get('WAIT_AT', '\n') in line:
+    signals = {signal.SIGINT, signal.SIGTERM}
+    signal.pthread_sigmask(signal.SIG_BLOCK, signals)
+    print('waiting', flush=True)
+    print('interrupted' if signal.sigtimedwait(signals, 30) else 'left behind')
+    sys.exit(8)
+fails = os.environ.get('FAIL_AT', '\n') in line
+for word in sys.argv:
+    if word.startswith('--build_event_json_file='):
+        with open(word.partition('=')[2], 'w') as events:
+            json.dump({'id': {'testResult': {'label': '//a'}}, 'testResult': {
+                'status': 'FAILED' if fails else 'PASSED'}}, events)
+sys.exit(fails)
+'''
+
+
+class StagesTest(unittest.TestCase):
+
+    def setUp(self):
+        self.root = pathlib.Path(
+            self.enterContext(tempfile.TemporaryDirectory()))
+        shutil.copytree('tools/lib', self.root / 'tools/lib')
+        shutil.copy('tools/test', self.root / 'tools')
+        (self.root / '.cache/barnabas').mkdir(parents=True)
+        (self.root / 'calls').touch()
+        for name, text in (('bazel', BAZEL), ('tools/setup', '#!/bin/sh\n'),
+                           ('tools/package', '#!/bin/sh\n')):
+            (self.root / name).write_text(text)
+            (self.root / name).chmod(0o755)
+
+    def start(self, *words, **variables):
+        return self.enterContext(subprocess.Popen(
+            ['env', '--default-signal', self.root / 'tools/test', *words],
+            env={'HOME': self.root, 'PATH': f'{self.root}:/usr/bin:/bin',
+                 'BARNABAS_OUTPUT_BASE': self.root / 'base', **variables},
+            stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
+            start_new_session=True))
+
+    def result(self, *words, **variables):
+        command = self.start(*words, **variables)
+        last_line = command.stdout.read().splitlines()[-1]
+        return command.wait(), last_line
+
+    def calls(self):
+        return (self.root / 'calls').read_text().splitlines()
+
+    def test_full_tier_ends_with_the_address_sanitizer(self):
+        self.assertEqual((0, '4 passed, 0 failed'), self.result('--full'))
+        self.assertRegex(self.calls()[-1], '^test .*--config=sanitize')
+
+    def test_failed_linter_ends_the_command(self):
+        self.assertEqual((1, '0 passed, 1 failed'),
+                         self.result(FAIL_AT='filters=lint'))
+        self.assertEqual(1, len(self.calls()))
+
+    def test_later_stages_do_not_hide_a_failure(self):
+        self.assertEqual((1, '3 passed, 1 failed'),
+                         self.result('--full', FAIL_AT='filters=-lint'))
+
+    def test_filter_without_targets_applies_to_all(self):
+        self.assertEqual((0, '1 passed, 0 failed'),
+                         self.result('--test_filter', 'Log.*'))
+        self.assertIn('--test_filter Log.* --config=opt -- //...',
+                      self.calls()[-1])
+
+    def test_tier_refuses_a_filter(self):
+        code, line = self.result('--full', '--test_tag_filters=x')
+        self.assertEqual((1, []), (code, self.calls()))
+        self.assertIn('--full chooses its own', line)
+
+    def check_interruption(self, send, number):
+        command = self.start(WAIT_AT='build --color')
+        self.assertIn('waiting\n', command.stdout)
+        send(command.pid, number)
+        self.assertIn('interrupted', command.stdout.read())
+        self.assertIn(command.wait(), (128 + number, -number))
+        self.assertRegex(self.calls()[-1], '^build')
+
+    def test_ctrl_c_starts_no_further_stage(self):
+        self.check_interruption(os.killpg, signal.SIGINT)
+
+    def test_sigterm_also_ends_bazel(self):
+        self.check_interruption(os.kill, signal.SIGTERM)
+
+
+if __name__ == '__main__':
+    unittest.main()
