@@ -5,7 +5,7 @@
 source "$ROOT/tools/lib/output_base.sh"
 
 options=()
-stage_folder='' installer='' failed=false
+stage_folder='' installer='' last_failed=''
 summary_options=()
 event_files=()
 
@@ -29,14 +29,14 @@ end_stages() {
 # stage NAME COMMAND…: the time of NAME counts from the end of the stage before.
 stage() {
   if ! "${@:2}" >&2; then
-    failed=true
+    last_failed=$1
     summary_options+=(--failed "$1")
   fi
   summary_options+=(--time "$1" "$SECONDS")
   SECONDS=0
 }
 
-has_failed() { $failed; }
+has_failed() { [ -n "$last_failed" ]; }
 
 # finish [REMARK]: prints the summary and ends the command.
 finish() {

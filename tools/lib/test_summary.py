@@ -13,7 +13,8 @@ expression in FILE matches its line. The exit code is 1 if anything failed or
 nothing ran.
 
 --table writes the time of each target to FILE. --failed names a stage that ended
-with an error; it counts as a failed case if no other case explains the error.
+with an error; it counts as a failed case unless a case of its own run has
+failed. The name of that run's file is the name of the stage up to a comma.
 --remark prints TEXT before the last line.
 
 A script that cannot run prints a line `SKIPPED: reason` or `NOT TESTED HERE:
@@ -214,8 +215,10 @@ def main():
     parser.add_argument('events', nargs='*')
     options = parser.parse_args()
     passed, failures, skips = summarize_all(options.events)
-    failures = failures or [f'{stage}: see its error above'
-                            for stage in options.failed]
+    explained = {os.path.basename(path) for path in options.events
+                 if summarize_all([path])[1]}
+    failures += [f'{stage}: see its error above' for stage in options.failed
+                 if stage.partition(',')[0] not in explained]
     if options.table:
         write_table(options.events, options.table)
     if options.expected_skips:

@@ -75,6 +75,12 @@ class StagesTest(unittest.TestCase):
         self.assertEqual((1, '3 passed, 1 failed'),
                          self.result('--full', FAIL_AT='filters=-lint'))
 
+    def test_failed_packaging_is_counted_beside_a_failed_test(self):
+        (self.root / 'tools/package').write_text('#!/bin/sh\nexit 1\n')
+        self.assertEqual((1, '2 passed, 2 failed'),
+                         self.result('--full', FAIL_AT='filters=-lint'))
+        self.assertNotIn('BARNABAS_PACKAGES', str(self.calls()))
+
     def test_filter_without_targets_applies_to_all(self):
         self.assertEqual((0, '1 passed, 0 failed'),
                          self.result('--test_filter', 'Log.*'))
