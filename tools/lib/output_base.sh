@@ -32,5 +32,12 @@ use_output_base() {
   flock --shared 9
 }
 
-# is_idle BASE: whether no tools/test uses it.
+# hold_output_base: no other clone borrows the base until this command ends.
+hold_output_base() {
+  local base
+  base=${BARNABAS_OUTPUT_BASE:-$(bazel_answer info output_base)}
+  use_output_base "$base"
+}
+
+# is_idle BASE: whether no command of tools/ uses it.
 is_idle() { [ -f "$1/clone" ] && flock --nonblock "$1/clone" true; }

@@ -51,9 +51,7 @@ finish() {
 set_up() {
   stage setup "$ROOT/tools/setup" "$1"
   if has_failed; then finish "No test ran."; fi
-  local base
-  base=${BARNABAS_OUTPUT_BASE:-$(bazel_answer info output_base)}
-  use_output_base "$base"
+  hold_output_base
   printf '%s\n' "$BARNABAS_OUTPUT_BASE" > "$CACHE/output-base"
 }
 

@@ -1,5 +1,6 @@
 """Runs tools/test with a mock of Bazel: its stages, options and signals."""
 
+import fcntl
 import os
 import pathlib
 import shutil
@@ -37,8 +38,7 @@ class StagesTest(unittest.TestCase):
     def setUp(self):
         self.root = pathlib.Path(
             self.enterContext(tempfile.TemporaryDirectory()))
-        shutil.copytree('tools/lib', self.root / 'tools/lib')
-        shutil.copy('tools/test', self.root / 'tools')
+        shutil.copytree('tools', self.root / 'tools')
         (self.root / '.cache/barnabas').mkdir(parents=True)
         (self.root / 'calls').touch()
         for name, text in (('bazel', BAZEL), ('tools/setup', '#!/bin/sh\n'),
@@ -46,9 +46,9 @@ class StagesTest(unittest.TestCase):
             (self.root / name).write_text(text)
             (self.root / name).chmod(0o755)
 
-    def start(self, *words, **variables):
+    def start(self, *words, tool='tools/test', **variables):
         return self.enterContext(subprocess.Popen(
-            ['env', '--default-signal', self.root / 'tools/test', *words],
+            ['env', '--default-signal', self.root / tool, *words],
             env={'HOME': self.root, 'PATH': f'{self.root}:/usr/bin:/bin',
                  'BARNABAS_OUTPUT_BASE': self.root / 'base', **variables},
             stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
@@ -91,6 +91,14 @@ class StagesTest(unittest.TestCase):
         code, line = self.result('--full', '--test_tag_filters=x')
         self.assertEqual((1, []), (code, self.calls()))
         self.assertIn('--full chooses its own', line)
+
+    def test_build_locks_its_output_base(self):
+        command = self.start(tool='tools/build', WAIT_AT='build')
+        self.addCleanup(os.killpg, command.pid, signal.SIGKILL)
+        self.assertIn('waiting\n', command.stdout)
+        with (self.root / 'base/clone').open() as lock:
+            self.assertRaises(BlockingIOError, fcntl.flock, lock,
+                              fcntl.LOCK_EX | fcntl.LOCK_NB)
 
     def check_interruption(self, send, number):
         command = self.start(WAIT_AT='build --color')
