@@ -9,6 +9,8 @@ KAFKA_TOOL_JARS=(
   org.apache.kafka:kafka-tools:4.3.1 org.slf4j:slf4j-simple:1.7.36
 )
 KAFKA_DRIVERS=$ROOT/tests/kafka/drivers
+# rustup adds this folder to the PATH of login shells only.
+PATH+=:${CARGO_HOME:-$HOME/.cargo}/bin
 
 # fetch_modules FOLDER: the modules of the go.mod in that folder.
 fetch_modules() {
