@@ -19,6 +19,7 @@ from delaying_proxy import Proxies
 from harness import commands, dev_cluster
 from harness.commands import ask, run
 from harness.namespaces import Trouble
+from harness.seed import SEED
 from kafka import clients, installed
 from transaction_history import BALANCES, ENTRIES
 from transaction_workload import ID_PREFIX, NATIVE, PARTITIONS, Place, Workload
@@ -89,7 +90,7 @@ def main():
     parser = argparse.ArgumentParser(description=__doc__.split('\n')[0])
     parser.add_argument('programs', nargs=4, type=os.path.realpath)
     parser.add_argument('--kafka', action='store_true')
-    parser.add_argument('--seed', type=int, default=1)
+    parser.add_argument('--seed', type=int, default=SEED)
     parser.add_argument('--late', type=int, default=10,
                         help='late EndTxn requests of each client; default 10')
     chosen = parser.parse_args()

@@ -27,10 +27,11 @@
 #include "tests/chaos/record_text.h"
 #include "tests/chaos/workload.h"
 #include "tests/e2e/local_cluster.h"
+#include "tests/harness/seed.h"
 #include "tests/support/matchers.h"
 
 ABSL_FLAG(int32_t, rounds, 6, "How many power cuts.");
-ABSL_FLAG(uint64_t, seed, 1, "Decides when they come.");
+ABSL_FLAG(uint64_t, seed, barnabas::harness::Seed(), "Decides when they come.");
 
 namespace barnabas::chaos {
 namespace {

@@ -22,10 +22,12 @@
 #include "tests/chaos/record_text.h"
 #include "tests/chaos/workload.h"
 #include "tests/e2e/local_cluster.h"
+#include "tests/harness/seed.h"
 #include "tests/support/matchers.h"
 
 ABSL_FLAG(int32_t, rounds, 10, "How many faults.");
-ABSL_FLAG(uint64_t, seed, 1, "Decides their order and moments.");
+ABSL_FLAG(uint64_t, seed, barnabas::harness::Seed(),
+          "Decides their order and moments.");
 
 namespace barnabas::chaos {
 namespace {
