@@ -104,6 +104,8 @@ void CheckShown(std::string_view bytes, size_t bytes_max) {
   if (format == "text" &&
       (shown.text.size() > bytes_max || !bytes.starts_with(shown.text)))
     Die("shown text is a prefix within the limit");
+  if (format == "json" && !cli::CheckJson(shown.text).ok())
+    Die("only valid JSON is shown as JSON");
   if (format == "json" &&
       Normalized(shown.text) != Normalized(WithoutMark(bytes)))
     Die("indentation does not change JSON");
