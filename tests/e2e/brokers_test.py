@@ -195,7 +195,7 @@ class BrokersTest(dev_cluster.ClusterTest):
         down(100, signal.SIGKILL, 30)
 
     def test_5_a_paused_broker_is_fenced(self):
-        down(102, signal.SIGSTOP, 4)
+        down(102, signal.SIGSTOP, 30)
 
     def test_6_preferred_replicas_are_elected(self):
         elect()

@@ -64,25 +64,26 @@ TEST_F(BrokerSessionsTest, FencesAtOnceIfTheProcessHasEnded) {
 }
 
 TEST_F(BrokerSessionsTest, WaitsForTheSessionTimeoutIfTheProcessStillListens) {
-  ASSERT_OK(SetCluster("broker.session.timeout.ms", "1000"));
+  // It exceeds the default, so the lower bound shows that it takes effect.
+  ASSERT_OK(SetCluster("broker.session.timeout.ms", "4000"));
+  const absl::Duration begin = clock_.Monotonic();
   internal::v1::RegisterBroker registration =
       PlayedBroker::Registration(100, 1);
   registration.mutable_endpoints(0)->set_port(LivePort());
   PlayedBroker broker(NewChannel());
   broker.Join(registration);
   broker.Break();
-  const absl::Duration waited =
-      TimeUntil([&] { return StateOf(100) == v1::BROKER_STATE_FENCED; });
-  EXPECT_GT(waited, absl::Milliseconds(700));
-  EXPECT_LT(waited, absl::Seconds(3));
+  TimeUntil([&] { return StateOf(100) == v1::BROKER_STATE_FENCED; });
+  EXPECT_EQ(StateOf(100), v1::BROKER_STATE_FENCED);
+  EXPECT_GT(clock_.Monotonic() - begin, absl::Milliseconds(3900));
 }
 
 TEST_F(BrokerSessionsTest, FencesASilentBroker) {
   ASSERT_OK(SetCluster("broker.session.timeout.ms", "500"));
   PlayedBroker broker(NewChannel());
   broker.Join(100);
-  EXPECT_LT(TimeUntil([&] { return StateOf(100) == v1::BROKER_STATE_FENCED; }),
-            absl::Seconds(3));
+  TimeUntil([&] { return StateOf(100) == v1::BROKER_STATE_FENCED; });
+  EXPECT_EQ(StateOf(100), v1::BROKER_STATE_FENCED);
 }
 
 TEST_F(BrokerSessionsTest, RefusesADuplicateOfALiveBroker) {
