@@ -23,6 +23,8 @@
 //                 their logs may have markers
 //             10: access rules, users, roles and quotas. Brokers call each
 //                 other only on their peer listeners
+//             11: safeguards that all nodes must know; docs/upgrade.md lists
+//                 them
 //
 // A feature has level 1 until it is raised, and a node that lists no features
 // supports level 1.
@@ -59,8 +61,10 @@ inline constexpr int32_t kJournalLevel = 8;
 inline constexpr int32_t kTransactionsLevel = 9;
 // The level that access rules, passwords, tokens and quotas require.
 inline constexpr int32_t kAccessLevel = 10;
+// The level that the safeguards for restores, batches and access require.
+inline constexpr int32_t kSafeguardsLevel = 11;
 // The level of new clusters, and the highest one.
-inline constexpr int32_t kReleasedLevel = 10;
+inline constexpr int32_t kReleasedLevel = 11;
 
 using FeatureRanges = std::vector<FeatureRange>;
 using FeatureRangeList =
