@@ -4,7 +4,6 @@
 #include <glog/logging.h>
 #include <grpc/grpc.h>
 #include <grpc/support/log.h>
-#include <grpcpp/ext/proto_server_reflection_plugin.h>
 #include <grpcpp/health_check_service_interface.h>
 #include <grpcpp/server.h>
 #include <grpcpp/server_builder.h>
@@ -20,6 +19,7 @@
 #include "client/serving/connection_acceptors.h"
 #include "client/serving/connection_watch.h"
 #include "client/serving/gate.h"
+#include "client/serving/reflection.h"
 #include "client/serving/server_credentials.h"
 #include "client/serving/socket_counts.h"
 #include "grpc/health/v1/health.pb.h"
@@ -93,8 +93,10 @@ std::shared_ptr<Gate> GateFor(const ListenerOptions& options,
 
 // Debian's gRPC registers its health service without a descriptor, so
 // reflection could not describe it. Referring to our descriptor links it.
-void LinkHealthDescriptor() {
-  CHECK(grpc::health::v1::HealthCheckRequest::descriptor() != nullptr);
+std::string HealthServiceName() {
+  const auto* const request =
+      grpc::health::v1::HealthCheckRequest::descriptor();
+  return request->file()->service(0)->full_name();
 }
 
 void InitPlugins() {
@@ -104,9 +106,7 @@ void InitPlugins() {
     // seconds for a poller with a client that does not read.
     grpc_init();
     gpr_set_log_function(LogGrpcLine);
-    LinkHealthDescriptor();
     grpc::EnableDefaultHealthCheckService(true);
-    grpc::reflection::InitProtoReflectionServerBuilderPlugin();
   });
 }
 
@@ -175,9 +175,13 @@ class GrpcListener final : public Listener {
         std::make_unique<ConnectionAcceptors>(name_, &builder, credentials);
     SetBounds(options, &builder);
     SetKeepalive(options.keepalive, &builder);
+    std::vector<std::string> names = {HealthServiceName()};
     for (const ServedService& served : options.services) {
       builder.RegisterService(served.service);
+      names.push_back(served.name);
     }
+    reflection_ = MakeReflectionService(std::move(names));
+    builder.RegisterService(reflection_.get());
     if (options.calls != nullptr) {
       std::vector<std::unique_ptr<
           grpc::experimental::ServerInterceptorFactoryInterface>>
@@ -250,6 +254,7 @@ class GrpcListener final : public Listener {
   // Accessed by the acceptor's thread only.
   SocketCounts counts_;
   ConnectionWatch watch_;
+  std::unique_ptr<grpc::Service> reflection_;
   // Members are destroyed from the last to the first: first the thread of the
   // TcpAcceptor ends, then those of the ConnectionAcceptors, so that no
   // connection is passed to a destroyed server.

@@ -6,7 +6,7 @@ from collections.abc import Iterator, Set
 from source import Finding, Source
 
 _TYPES = ('proto/types/', 'proto/kafka/')
-_MESSAGES = ('barnabas/', 'google/', 'grpc/health/')
+_MESSAGES = ('barnabas/', 'google/', 'grpc/health/', 'grpc/reflection/')
 _RECORD = ('storage/env/', 'storage/record/')
 # Clients and servers of gRPC; producer, consumer and admin are for users.
 _CALLS = ('client/rpc/', 'client/serving/')
