@@ -49,6 +49,7 @@
 #include "storage/env/corrected_clock.h"
 #include "storage/env/http_server.h"
 #include "storage/env/loop_watch.h"
+#include "storage/env/memory.h"
 #include "storage/env/metrics.h"
 #include "storage/env/posix_file.h"
 #include "storage/env/random.h"
@@ -414,8 +415,9 @@ class RunningBroker final : public BrokerProcess {
       absl::MutexLock lock(&mutex_);
       return peer_endpoint_;
     };
-    ASSIGN_OR_RETURN(server.guard, rpc::GuardedServices::Install(
-                                       std::move(admission), &options));
+    ASSIGN_OR_RETURN(server.guard,
+                     rpc::GuardedServices::Install(std::move(admission),
+                                                   request_budget_, &options));
     return absl::OkStatus();
   }
 
@@ -617,6 +619,8 @@ class RunningBroker final : public BrokerProcess {
   // The client listener is the first in both.
   std::list<GrpcServer> clients_;
   std::vector<image::BrokerEndpoint> endpoints_;
+  const std::shared_ptr<rpc::RequestBudget> request_budget_ =
+      std::make_shared<rpc::RequestBudget>(env::MemoryLimitBytes());
   GrpcServer peers_;
   // Accessed by the thread of the HTTP server only.
   replica::SyncProbe sync_probe_{BrokerId(config_.node().id())};

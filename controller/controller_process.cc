@@ -37,6 +37,7 @@
 #include "proto/types/error.h"
 #include "proto/types/status_macros.h"
 #include "storage/env/http_server.h"
+#include "storage/env/memory.h"
 #include "storage/env/metrics.h"
 #include "storage/env/net/connect_probe.h"
 #include "storage/env/posix_file.h"
@@ -367,6 +368,7 @@ absl::Status RunningController::Listen() {
                    .common_name = config_.tls().principal() == "common_name",
                    .recorder = recorder_.get(),
                    .rules = [this] { return front_->Rules(); }},
+                  std::make_shared<rpc::RequestBudget>(env::MemoryLimitBytes()),
                   &options));
   ASSIGN_OR_RETURN(listener_, rpc::Listener::Start(options));
   security_->RegisterMetrics(&registry_);

@@ -21,8 +21,8 @@ constexpr size_t kDetailedFailuresMax = 16;
 
 }  // namespace
 
-absl::Status AckTracker::Open(uint64_t sequence, int64_t bytes,
-                              int32_t batches) {
+absl::Status AckTracker::Open(uint64_t sequence, int64_t bytes, int32_t batches,
+                              std::shared_ptr<const void> memory) {
   const uint64_t expected = first_ + frames_.size();
   if (sequence != expected) {
     return MakeError(ErrorCode::kProtocolError,
@@ -44,6 +44,7 @@ absl::Status AckTracker::Open(uint64_t sequence, int64_t bytes,
   Frame frame;
   frame.bytes = bytes;
   frame.left = batches;
+  frame.memory = std::move(memory);
   frame.batches.resize(batches);
   frames_.push_back(std::move(frame));
   outstanding_bytes_ += bytes;
@@ -134,6 +135,7 @@ void AckTracker::CloseOne(uint64_t sequence) {
   CHECK_GT(frame.left, 0) << "every batch is answered once: " << sequence;
   if (--frame.left > 0) return;
   --open_frames_;
+  frame.memory = nullptr;
   outstanding_bytes_ -= frame.bytes;
   returned_bytes_ += frame.bytes;
   while (!frames_.empty() && frames_.front().left == 0) {

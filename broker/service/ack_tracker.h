@@ -13,6 +13,7 @@
 
 #include <cstdint>
 #include <deque>
+#include <memory>
 #include <optional>
 #include <string>
 #include <vector>
@@ -31,8 +32,10 @@ class AckTracker {
  public:
   explicit AckTracker(int64_t credit_bytes) : credit_bytes_(credit_bytes) {}
 
-  // A frame with `batches` batches arrived.
-  absl::Status Open(uint64_t sequence, int64_t bytes, int32_t batches);
+  // A frame with `batches` batches arrived. `memory` is kept until all of them
+  // have a result.
+  absl::Status Open(uint64_t sequence, int64_t bytes, int32_t batches,
+                    std::shared_ptr<const void> memory = nullptr);
   // Sets the partition of a batch in the latest frame. Call it before the
   // result, also for refused batches.
   void SetDestination(uint64_t sequence, int32_t batch,
@@ -63,6 +66,7 @@ class AckTracker {
     int64_t bytes = 0;
     int32_t left = 0;
     absl::InlinedVector<Batch, 1> batches;
+    std::shared_ptr<const void> memory;
   };
 
   const Frame& At(uint64_t sequence) const;

@@ -100,6 +100,10 @@ class ConsumeStream final : public RawStream, public RelayClient {
         });
   }
 
+  void OnRefused(const absl::Status& why) override {
+    if (const auto consumer = consumer_.lock()) consumer->OnRequest(why);
+  }
+
   void OnRenewed(const absl::StatusOr<access::Login>& login) {
     absl::Status status = login.status();
     if (status.ok() && login->principal != caller_.principal) {

@@ -74,6 +74,12 @@ void FetchStream::OnMessage(const grpc::ByteBuffer& message) {
   });
 }
 
+void FetchStream::OnRefused(const absl::Status& why) {
+  OnLoop([why](FetchStream* self) {
+    if (!self->over_) self->Fail(why);
+  });
+}
+
 absl::Status FetchStream::Take(const v1::FetchStreamRequest& message) {
   if (!opened_ && message.frame_case() != v1::FetchStreamRequest::kOpen) {
     return FetchProtocolError("the first frame of a stream is not Open",

@@ -52,6 +52,7 @@ class FetchStream final : public RawStream {
 
  private:
   void OnMessage(const grpc::ByteBuffer& message) override;
+  void OnRefused(const absl::Status& why) override;
   void OnHalfClose() override;
   void OnStreamClosed() override;
   void OnDequeued(const Backlog& before) override;

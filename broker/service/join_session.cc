@@ -78,7 +78,8 @@ class MemberStream final : public RawStream {
     leaving_ |= request->has_leave();
     const auto bytes = static_cast<int64_t>(message.Length());
     CountWaiting(1, bytes);
-    group::Frame frame(request.release(), [weak = std::weak_ptr(Self()), bytes](
+    group::Frame frame(request.release(), [weak = std::weak_ptr(Self()), bytes,
+                                           memory = reservation()](
                                               v1::JoinSessionRequest* handled) {
       delete handled;
       if (const auto self = weak.lock()) self->CountWaiting(-1, -bytes);
@@ -90,6 +91,8 @@ class MemberStream final : public RawStream {
     // Only now, so that the next frame is posted after this one.
     CountWaiting(0, 0, /*read_done=*/true);
   }
+
+  void OnRefused(const absl::Status& why) override { Fail(why); }
 
   // Reads the next frame if the limits permit it.
   void CountWaiting(int frames, int64_t bytes, bool read_done = false) {

@@ -63,6 +63,12 @@ void ProduceStream::OnMessage(const grpc::ByteBuffer& message) {
   if (!Throttle(received, bytes)) TakeAndRead(std::move(received), bytes);
 }
 
+void ProduceStream::OnRefused(const absl::Status& why) {
+  // The client gets the results of earlier frames, and repeats only the others.
+  if (CodeOf(why) == ErrorCode::kOverloaded) return Drain(why);
+  Fail(why);
+}
+
 bool ProduceStream::Throttle(const std::shared_ptr<Received>& received,
                              int64_t bytes) {
   if (!opened_ || !received->view.message.has_produce()) return false;
@@ -188,7 +194,9 @@ absl::Status ProduceStream::TakeFrame(std::shared_ptr<Received> received,
   frame->set_acks(AcksOr(frame->acks(), open_.acks()));
   {
     absl::MutexLock lock(&mutex_);
-    RETURN_IF_ERROR(ledger_.Open(frame->sequence(), bytes, count));
+    RETURN_IF_ERROR(
+        ledger_.Open(frame->sequence(), bytes, count, reservation()));
+    scarce_ = reservation() != nullptr && reservation()->scarce;
     ++posting_;
   }
   const absl::Status allowed = AuthorizeTransaction(
@@ -299,7 +307,7 @@ void ProduceStream::ContinueReading() {
 
 bool ProduceStream::ClaimNextRead() {
   if (!reading_paused_ || closing_) return false;
-  if (ledger_.frames() >= kFramesOpenMax) return false;
+  if (ledger_.frames() >= (scarce_ ? 1 : kFramesOpenMax)) return false;
   // If a client does not read responses, its messages are not read either.
   // Otherwise a few bytes of garbage would cause many bytes of responses.
   if (ledger_.answers() + control_.size() >= kAnswersMax) return false;

@@ -72,6 +72,7 @@ class ProduceStream final : public RawStream, public ProduceSink {
   };
 
   void OnMessage(const grpc::ByteBuffer& message) override;
+  void OnRefused(const absl::Status& why) override;
   void OnHalfClose() override;
   void OnStreamClosed() override;
   bool NextMessage(grpc::ByteBuffer* message) override;
@@ -125,6 +126,8 @@ class ProduceStream final : public RawStream, public ProduceSink {
   int32_t posting_ ABSL_GUARDED_BY(mutex_) = 0;
   // No message is being read or processed.
   bool reading_paused_ ABSL_GUARDED_BY(mutex_) = false;
+  // Memory was scarce when the last frame arrived.
+  bool scarce_ ABSL_GUARDED_BY(mutex_) = false;
   // No more messages are read: half-closed, failed, or the broker is stopping.
   bool closing_ ABSL_GUARDED_BY(mutex_) = false;
   bool going_away_ ABSL_GUARDED_BY(mutex_) = false;

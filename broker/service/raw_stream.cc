@@ -19,6 +19,13 @@ void RawStream::OnReadDone(bool ok) {
     OnHalfClose();
     return;
   }
+  absl::StatusOr<rpc::Reservation> reserved =
+      rpc::ReserveForMessage(*grpc_call_, incoming_);
+  if (!reserved.ok()) {
+    incoming_.Clear();
+    return OnRefused(reserved.status());
+  }
+  reservation_ = *std::move(reserved);
   OnMessage(incoming_);
 }
 
@@ -29,6 +36,7 @@ void RawStream::ReadNext() {
   absl::MutexLock lock(&mutex_);
   if (finished_) return;
   incoming_.Clear();
+  reservation_ = nullptr;
   StartRead(&incoming_);
 }
 

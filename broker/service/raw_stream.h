@@ -42,6 +42,7 @@ class RawStream
             rpc::CallSeries* calls, grpc::CallbackServerContext* call)
       : streams_(streams),
         held_(held->Open(call->peer())),
+        grpc_call_(call),
         record_(calls),
         call_(call) {
     SetValidity(rpc::CallerOf(*call).validity);
@@ -65,6 +66,8 @@ class RawStream
 
   // A message arrived. Call ReadNext() for the next one.
   virtual void OnMessage(const grpc::ByteBuffer& message) = 0;
+  // A message was too large for the free memory. The stream must end.
+  virtual void OnRefused(const absl::Status& why) { End(why); }
   // The client sends no more messages.
   virtual void OnHalfClose() = 0;
   // The call has ended or the connection broke. Nothing can be written any
@@ -80,6 +83,10 @@ class RawStream
 
   // Adds to the memory that this stream uses; may be negative.
   void Hold(int64_t bytes) { held_->Add(bytes); }
+
+  // The memory for the last message; may be null. ReadNext releases it, so a
+  // stream that keeps the message for longer also keeps a copy of this.
+  const rpc::Reservation& reservation() const { return reservation_; }
 
   void ReadNext();
   // Adds a message, and counts it as held memory. Call WriteNext afterwards.
@@ -100,11 +107,14 @@ class RawStream
 
   OpenStreams* const streams_;
   const std::unique_ptr<rpc::PeerMemoryUsage::Share> held_;
+  // Valid until OnDone.
+  const grpc::CallbackServerContext* const grpc_call_;
   rpc::CallRecord record_;
   // Keeps the object alive until OnDone.
   std::shared_ptr<RawStream> self_;
 
   grpc::ByteBuffer incoming_;
+  rpc::Reservation reservation_;
   grpc::ByteBuffer outgoing_;
 
   CancellableCall call_;

@@ -2,11 +2,12 @@
 //
 // An interceptor of gRPC cannot refuse a call, so each method gets a handler
 // that wraps the generated one. A request is parsed only after its caller is
-// known. The object must outlive the listener.
+// known and its memory is reserved. The object must outlive the listener.
 #ifndef BARNABAS_CLIENT_SERVING_ACCESS_GUARDED_SERVICES_H_
 #define BARNABAS_CLIENT_SERVING_ACCESS_GUARDED_SERVICES_H_
 
 #include <grpcpp/impl/service_type.h>
+#include <grpcpp/support/byte_buffer.h>
 
 #include <memory>
 #include <utility>
@@ -15,6 +16,7 @@
 #include "absl/status/statusor.h"
 #include "client/serving/access/admission.h"
 #include "client/serving/listener.h"
+#include "client/serving/request_budget.h"
 
 namespace barnabas::rpc {
 
@@ -24,7 +26,8 @@ class GuardedServices {
   // They must use the callback API. Error: INTERNAL if a method declares no
   // right.
   static absl::StatusOr<std::unique_ptr<GuardedServices>> Install(
-      Admission::Options options, ListenerOptions* listener);
+      Admission::Options options, const std::shared_ptr<RequestBudget>& budget,
+      ListenerOptions* listener);
 
  private:
   explicit GuardedServices(Admission::Options options)
@@ -37,6 +40,11 @@ class GuardedServices {
 // Valid as long as the call. The caller of a service without a guard is
 // anonymous.
 const access::Caller& CallerOf(const grpc::CallbackServerContext& call);
+
+// A stream calls this before it parses a message. The result is null for a
+// service without a guard. Errors: MESSAGE_TOO_LARGE, OVERLOADED.
+absl::StatusOr<Reservation> ReserveForMessage(
+    const grpc::CallbackServerContext& call, const grpc::ByteBuffer& message);
 
 }  // namespace barnabas::rpc
 

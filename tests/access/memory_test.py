@@ -1,0 +1,76 @@
+"""Large requests do not make a broker exceed its memory limit."""
+
+import collections
+import concurrent.futures
+import unittest
+
+import grpc
+from access.calls import METHODS, Client, Reply
+from harness import dev_cluster
+from harness.commands import run
+from harness.memory import memory_mib
+
+LIMIT_MIB = 768
+# The nodes read their limit from a private mount.
+LIMITED = ("unshare -rm sh -c 'mount -t tmpfs none /sys/fs/cgroup && "
+           'mkdir /sys/fs/cgroup/memory && '
+           f'echo {LIMIT_MIB << 20} | tee /sys/fs/cgroup/memory.max '
+           '> /sys/fs/cgroup/memory/memory.limit_in_bytes && '
+           '"$0" "$@"\' barnabas')
+# Field 2047, which no message has.
+UNKNOWN_FIELD = b'\xf8\x7f\x01'
+
+
+def write_of(records):
+    part = METHODS['Write'][1](batches=[{
+        'topic': {'name': 'small'},
+        'structured': {'records': [{'value': b'x'}] * 10_000}}])
+    return part.SerializeToString() * (records // 10_000)
+
+
+class MemoryTest(unittest.TestCase):
+
+    @classmethod
+    def setUpClass(cls):
+        if run(LIMITED + ' version', check=False).returncode != 0:
+            raise unittest.SkipTest('a private mount is not permitted')
+        cls.enterClassContext(dev_cluster.running('', LIMITED))
+        run('barnabas topic create small -p 4')
+        cls.broker = dev_cluster.nodes()[1][-1]
+        cls.channel = cls.enterClassContext(
+            grpc.insecure_channel(cls.broker['address']))
+
+    def tearDown(self):
+        self.assertLess(memory_mib(self.broker['pid'], 'VmHWM'), LIMIT_MIB)
+
+    def send(self, method, request):
+        """Returns the errors of a call of any kind."""
+        reply = Reply()
+        try:
+            list(self.channel.stream_stream(METHODS[method][0])(
+                iter([request]), 120))
+        except grpc.RpcError as error:
+            reply.fail(error)
+        return ' '.join(reply.errors)
+
+    def test_every_call_refuses_too_many_elements(self):
+        for method, (path, _, _) in METHODS.items():
+            if path.startswith('/barnabas.v1.'):
+                self.assertEqual('MESSAGE_TOO_LARGE', self.send(
+                    method, UNKNOWN_FIELD * 1_000_001), method)
+
+    def test_a_write_that_cannot_fit_is_refused(self):
+        self.assertEqual('MESSAGE_TOO_LARGE',
+                         self.send('Write', write_of(1_900_000)))
+
+    def test_writes_that_fit_only_alone_are_asked_to_retry(self):
+        request = write_of(300_000)
+        with concurrent.futures.ThreadPoolExecutor(30) as pool:
+            results = pool.map(self.send, ['Write'] * 30, [request] * 30)
+            Client(self.channel).call('ListTopics')
+            counts = collections.Counter(results)
+        self.assertEqual({'', 'OVERLOADED'}, set(counts), counts)
+
+
+if __name__ == '__main__':
+    dev_cluster.main()
