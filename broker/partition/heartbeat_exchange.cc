@@ -10,6 +10,7 @@
 #include "barnabas/v1/cluster_admin.pb.h"
 #include "glog/logging.h"
 #include "metadata/config/effective.h"
+#include "metadata/image/features.h"
 #include "proto/types/error.h"
 
 namespace barnabas::broker {
@@ -139,7 +140,10 @@ void HeartbeatExchange::Fill(internal::v1::BrokerHeartbeat& heartbeat) {
   internal::v1::BrokerFaults& faults = *heartbeat.mutable_faults();
   AddOffline(faults);
   AddTroubles(faults);
-  deps_.table->orphans().AddFinding(deps_.clock->Monotonic(), faults);
+  deps_.table->losses().Fill(
+      image::LevelOf(deps_.table->image(), image::kMetadataFeature) >=
+          image::kSafeguardsLevel,
+      deps_.clock->Monotonic(), heartbeat);
   faults.set_disk_full(deps_.disk != nullptr && deps_.disk->facts().full);
   const absl::Duration stall = DiskStall();
   faults.set_disk_stalled_ms(absl::ToInt64Milliseconds(stall));
@@ -162,6 +166,7 @@ void HeartbeatExchange::Fill(internal::v1::BrokerHeartbeat& heartbeat) {
 void HeartbeatExchange::OnReply(
     const internal::v1::BrokerHeartbeatReply& reply) {
   deps_.table->contacts().OnController(deps_.clock->Monotonic());
+  deps_.table->losses().OnReply(reply);
   internal::v1::ClockComparison clock = reply.clock();
   // Controllers of earlier versions do not compare clocks.
   if (!reply.has_clock())

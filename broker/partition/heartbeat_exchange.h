@@ -54,7 +54,7 @@ class HeartbeatExchange {
 
   // A session begins. Its controller knows nothing from earlier ones.
   void OnRegistered();
-  // Sets `faults`, `wall_ms` and `logs`.
+  // Sets `faults`, `wall_ms`, `losses` and `logs`.
   void Fill(internal::v1::BrokerHeartbeat& heartbeat);
   void OnReply(const internal::v1::BrokerHeartbeatReply& reply);
 

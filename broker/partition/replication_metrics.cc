@@ -38,7 +38,7 @@ ReplicationMetrics::ReplicationMetrics(env::Registry* registry)
           "Batches that producers sent, by what became of them.",
           {{"result", "refused"}})),
       produce_errors_(AddProduceErrors(registry)),
-      orphans_(registry),
+      orphans_(registry, &losses_),
       corruptions_(
           registry->AddCounter("barnabas_storage_corruptions_total",
                                "Reads that met damaged bytes on disk, and "

@@ -11,6 +11,7 @@
 
 #include "barnabas/v1/common.pb.h"
 #include "broker/partition/aborted_orphans.h"
+#include "broker/partition/loss_reports.h"
 #include "proto/types/error_code.h"
 #include "storage/env/histogram.h"
 #include "storage/env/metrics.h"
@@ -37,6 +38,7 @@ class ReplicationMetrics {
   env::Counter* stored() const { return stored_; }
   env::Counter* refused() const { return refused_; }
   env::Counter* corruptions() const { return corruptions_; }
+  LossReports& losses() { return losses_; }
   AbortedOrphans& orphans() { return orphans_; }
   env::Gauge* damaged_logs() const { return damaged_logs_; }
   env::Counter* replaced_logs() const { return replaced_logs_; }
@@ -53,6 +55,7 @@ class ReplicationMetrics {
   env::Counter* const stored_;
   env::Counter* const refused_;
   const std::map<ErrorCode, env::Counter*> produce_errors_;
+  LossReports losses_;
   AbortedOrphans orphans_;
   env::Counter* const corruptions_;
   env::Gauge* const damaged_logs_;

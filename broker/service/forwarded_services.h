@@ -86,6 +86,11 @@ class ClusterAdminService final : public v1::ClusterAdmin::CallbackService {
                        v1::CheckHealthResponse* response) override {
     return forwarded_.Read(context, request, response);
   }
+  Reactor* ConfirmLosses(Context* context,
+                         const v1::ConfirmLossesRequest* request,
+                         v1::ConfirmLossesResponse* response) override {
+    return forwarded_.Write(context, request, response);
+  }
   Reactor* DescribeFeatures(Context* context,
                             const v1::DescribeFeaturesRequest* request,
                             v1::DescribeFeaturesResponse* response) override {

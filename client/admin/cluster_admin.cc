@@ -76,6 +76,12 @@ class AnyNodeCluster final : public ClusterAdmin {
         caller_, CallKind::kWrite, request,
         &v1::ClusterAdmin::Stub::UpdateFeatures);
   }
+  absl::StatusOr<v1::ConfirmLossesResponse> ConfirmLosses(
+      const v1::ConfirmLossesRequest& request) override {
+    return Ask<v1::ClusterAdmin, v1::ConfirmLossesResponse>(
+        caller_, CallKind::kWrite, request,
+        &v1::ClusterAdmin::Stub::ConfirmLosses);
+  }
 
  private:
   NodeCaller* const caller_;

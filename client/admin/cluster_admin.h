@@ -43,6 +43,11 @@ class ClusterAdmin {
       const v1::DescribeFeaturesRequest& request) = 0;
   virtual absl::StatusOr<v1::UpdateFeaturesResponse> UpdateFeatures(
       const v1::UpdateFeaturesRequest& request) = 0;
+  // It has a default, so that earlier subclasses still compile.
+  virtual absl::StatusOr<v1::ConfirmLossesResponse> ConfirmLosses(
+      const v1::ConfirmLossesRequest& /*request*/) {
+    return absl::UnimplementedError("this client cannot confirm losses");
+  }
 };
 
 }  // namespace barnabas::client

@@ -8,6 +8,7 @@
 #include "controller/planner/drain_planner.h"
 #include "controller/planner/election_planner.h"
 #include "controller/planner/isr_planner.h"
+#include "controller/planner/loss_planner.h"
 #include "controller/planner/offsets_topic_planner.h"
 #include "controller/planner/producer_id_planner.h"
 #include "controller/planner/reassignment_planner.h"
@@ -72,6 +73,9 @@ struct Planner {
   }
   auto operator()(const internal::v1::AlterPartitionsRequest& request) const {
     return planner::PlanAlterPartitions(context, request);
+  }
+  auto operator()(const v1::ConfirmLossesRequest& request) const {
+    return planner::PlanConfirmLosses(context, request);
   }
   auto operator()(const v1::TransferLeadersRequest& request) const {
     return planner::PlanTransfers(context, request);

@@ -36,7 +36,8 @@ using AdminRequest = std::variant<
     v1::TransferLeadersRequest, v1::ReassignPartitionsRequest,
     internal::v1::CreateOffsetsTopicRequest, v1::CreateAclsRequest,
     v1::DeleteAclsRequest, planner::UserChanges, v1::AlterRolesRequest,
-    v1::SetAuthorizationRequest, v1::AlterQuotasRequest>;
+    v1::SetAuthorizationRequest, v1::AlterQuotasRequest,
+    v1::ConfirmLossesRequest>;
 
 using AdminResponse = std::variant<
     v1::CreateTopicsResponse, v1::AlterTopicsResponse,
@@ -48,7 +49,8 @@ using AdminResponse = std::variant<
     v1::TransferLeadersResponse, v1::ReassignPartitionsResponse,
     internal::v1::CreateOffsetsTopicResponse, v1::CreateAclsResponse,
     v1::DeleteAclsResponse, v1::AlterUsersResponse, v1::AlterRolesResponse,
-    v1::SetAuthorizationResponse, v1::AlterQuotasResponse>;
+    v1::SetAuthorizationResponse, v1::AlterQuotasResponse,
+    v1::ConfirmLossesResponse>;
 
 // `connected` returns whether a broker has an open session.
 absl::StatusOr<command::Planned<AdminResponse>> PlanRequest(

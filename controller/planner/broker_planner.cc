@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "controller/planner/loss_planner.h"
 #include "controller/planner/registration_check.h"
 #include "controller/planner/yield_planner.h"
 #include "metadata/image/broker_state.h"
@@ -249,6 +250,8 @@ absl::StatusOr<command::Planned<BrokerHeartbeatReply>> PlanHeartbeat(
       *reply.add_yields() = std::move(yield);
     }
   }
+  PlanReportedLosses(context, id, heartbeat, planned.records);
+  reply.set_last_stored_loss(heartbeat.last_loss());
   return planned;
 }
 

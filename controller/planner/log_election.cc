@@ -8,6 +8,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "metadata/image/features.h"
 #include "proto/types/error.h"
 #include "proto/types/limits.h"
 #include "proto/types/status_macros.h"
@@ -326,7 +327,7 @@ class Comparison {
     after.synced = state_.synced && was_member && !state_.unproven;
     after.unproven = false;
     if (loss.has_value()) {
-      after.loss = {after.leader_epoch, *loss, election_.now_ms};
+      after.loss = NewLoss(image_, after.leader_epoch, *loss, election_.now_ms);
     }
     TryFinishMove(after);
   }
@@ -348,6 +349,14 @@ class Comparison {
 };
 
 }  // namespace
+
+image::RecordLoss NewLoss(const image::ClusterImage& image, LeaderEpoch epoch,
+                          RecordLoss::Cause cause, int64_t now_ms) {
+  image::RecordLoss loss{epoch, cause, now_ms};
+  if (image::LevelOf(image, image::kMetadataFeature) >= image::kSafeguardsLevel)
+    loss.report = RecordLoss::REPORT_OPEN;
+  return loss;
+}
 
 bool IsUsable(const LogReport& log) {
   return log.condition() == LogReport::CONDITION_INTACT ||

@@ -63,6 +63,10 @@ absl::Status ElectByLogs(const image::ClusterImage& image,
                          ElectionSettings& settings,
                          image::PartitionState& partition);
 
+// Returns a loss that is reported until it is confirmed, if the level permits.
+image::RecordLoss NewLoss(const image::ClusterImage& image, LeaderEpoch epoch,
+                          image::RecordLoss::Cause cause, int64_t now_ms);
+
 // Whether the log can be read and written.
 bool IsUsable(const internal::v1::LogReport& log);
 

@@ -61,7 +61,13 @@ std::optional<AuditedChange> AuditedRecord(
     case Record::kPartitionChange:
       return {{"alter",
                AuditedTopic(step, record.partition_change().topic_id()),
-               "change leaders or replicas"}};
+               record.partition_change().loss().report() ==
+                       internal::v1::RecordLoss::REPORT_CONFIRMED
+                   ? "confirm a loss"
+                   : "change leaders or replicas"}};
+    case Record::kLossReport:
+      return {{"alter", "cluster",
+               "confirm a loss of " + record.loss_report().subject()}};
     case Record::kConfig:
       return AuditedSetting(step, record.config());
     case Record::kAcl:

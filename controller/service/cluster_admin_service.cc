@@ -205,6 +205,12 @@ absl::Status ClusterAdminService::FindProblems(
   return taken ? absl::OkStatus() : Overloaded();
 }
 
+ClusterAdminService::Reactor* ClusterAdminService::ConfirmLosses(
+    Context* context, const v1::ConfirmLossesRequest* request,
+    v1::ConfirmLossesResponse* response) {
+  return SubmitWrite(deps_.driver, context, request, response);
+}
+
 ClusterAdminService::Reactor* ClusterAdminService::DescribeFeatures(
     Context* context, const v1::DescribeFeaturesRequest*,
     v1::DescribeFeaturesResponse* response) {

@@ -72,6 +72,9 @@ class ClusterAdminService final : public v1::ClusterAdmin::CallbackService {
                         v1::CheckRestartResponse* response) override;
   Reactor* CheckHealth(Context* context, const v1::CheckHealthRequest* request,
                        v1::CheckHealthResponse* response) override;
+  Reactor* ConfirmLosses(Context* context,
+                         const v1::ConfirmLossesRequest* request,
+                         v1::ConfirmLossesResponse* response) override;
   Reactor* DescribeFeatures(Context* context,
                             const v1::DescribeFeaturesRequest* request,
                             v1::DescribeFeaturesResponse* response) override;

@@ -65,6 +65,10 @@ const PartitionState* ClusterImage::FindPartition(
   return &topic->partitions[index];
 }
 
+const ReportedLosses& ClusterImage::reported_losses() const {
+  return *parts_->reported_losses;
+}
+
 const BrokerState* ClusterImage::FindBroker(BrokerId id) const {
   const BrokerLink* found = parts_->brokers.Find(id);
   return found == nullptr ? nullptr : found->get();

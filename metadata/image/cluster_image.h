@@ -47,6 +47,8 @@ using SettingMap = std::map<std::string, std::string>;
 
 enum class ConfigScope { kCluster, kBroker, kTopic };
 
+using ReportedLosses = std::vector<internal::v1::LossReportRecord>;
+
 struct ImageParts;
 
 class ClusterImage {
@@ -66,6 +68,8 @@ class ClusterImage {
   Term term() const;
   // Valid as long as this image.
   const access::Rules& rules() const;
+  // What brokers have reported and no operator has confirmed, oldest first.
+  const ReportedLosses& reported_losses() const;
 
   const TopicState* FindTopic(std::string_view name) const;
   const TopicState* FindTopic(const TopicId& id) const;

@@ -93,6 +93,8 @@ struct ImageParts {
   PersistentMap<HostedKey, HostedLink> hosted;
   PersistentMap<SettingsKey, SettingsState> settings;
   std::shared_ptr<const access::Rules> rules = access::NoRules();
+  std::shared_ptr<const ReportedLosses> reported_losses =
+      std::make_shared<ReportedLosses>();
 };
 
 // Offset of the last change to the settings of the cluster or a broker, -1 if

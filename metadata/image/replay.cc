@@ -356,6 +356,19 @@ absl::Status Replay(const internal::v1::ConfigRecord& record, LogIndex offset,
   return absl::OkStatus();
 }
 
+absl::Status Replay(const internal::v1::LossReportRecord& record,
+                    LogIndex offset, DeltaState& state) {
+  ReportedLosses losses = *state.next().reported_losses;
+  std::erase_if(losses, [&](const internal::v1::LossReportRecord& each) {
+    return each.subject() == record.subject() &&
+           each.message() == record.message();
+  });
+  if (!record.confirmed()) losses.push_back(record);
+  state.next().reported_losses =
+      std::make_shared<ReportedLosses>(std::move(losses));
+  return absl::OkStatus();
+}
+
 absl::Status Replay(const internal::v1::ProducerIdsRecord& record,
                     LogIndex offset, DeltaState& state) {
   if (ProducerId(record.next()) < state.next().next_producer_id) {
@@ -422,6 +435,8 @@ absl::Status ReplayRecord(const ClusterRecord& record, LogIndex offset,
       return Replay(record.config(), offset, state);
     case ClusterRecord::kProducerIds:
       return Replay(record.producer_ids(), offset, state);
+    case ClusterRecord::kLossReport:
+      return Replay(record.loss_report(), offset, state);
     case ClusterRecord::kLeader:
       return Replay(record.leader(), offset, state);
     case ClusterRecord::kNoOp:

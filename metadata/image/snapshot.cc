@@ -185,6 +185,8 @@ std::vector<CommittedEntry> SnapshotOf(const ClusterImage& image) {
         shared.version = topic->version;
         AddSettings(key, shared, entries);
       });
+  for (const internal::v1::LossReportRecord& loss : image.reported_losses())
+    *entries.Add(parts.version)->mutable_loss_report() = loss;
   return entries.Finish(image);
 }
 

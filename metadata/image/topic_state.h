@@ -22,21 +22,24 @@ namespace barnabas::image {
 // cluster_record.proto. The epoch is 0 if there was none.
 struct RecordLoss {
   using Cause = internal::v1::RecordLoss::Cause;
+  using Report = internal::v1::RecordLoss::Report;
 
   LeaderEpoch epoch{0};
   Cause cause = internal::v1::RecordLoss::CAUSE_UNSPECIFIED;
   int64_t time_ms = 0;
+  Report report = internal::v1::RecordLoss::REPORT_UNSPECIFIED;
 
   bool operator==(const RecordLoss&) const = default;
 
   static RecordLoss From(const internal::v1::RecordLoss& record) {
     return {LeaderEpoch(record.leader_epoch()), record.cause(),
-            record.time_ms()};
+            record.time_ms(), record.report()};
   }
   void WriteTo(internal::v1::RecordLoss* record) const {
     record->set_leader_epoch(epoch.value());
     record->set_cause(cause);
     record->set_time_ms(time_ms);
+    record->set_report(report);
   }
 };
 

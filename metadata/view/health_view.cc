@@ -11,6 +11,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "absl/strings/str_replace.h"
 #include "absl/time/time.h"
 #include "metadata/config/effective.h"
 #include "metadata/image/broker_state.h"
@@ -82,7 +83,7 @@ struct TopicProblems {
   std::set<int32_t> down;
   // Why the first partition with a running replica has no leader.
   absl::Status obstacle;
-  // Partitions with a recent loss of records, by its cause.
+  // Partitions with a reported loss of records, by its cause.
   std::map<image::RecordLoss::Cause, std::vector<int32_t>> losses;
 };
 
@@ -96,8 +97,7 @@ TopicProblems Examine(const image::ClusterImage& image,
     const image::PartitionState& partition = topic.partitions[i];
     const int32_t index = static_cast<int32_t>(i);
     const image::RecordLoss& loss = partition.loss;
-    if (loss != image::RecordLoss() && loss.epoch == partition.leader_epoch &&
-        inputs.now_ms - loss.time_ms < kLossReportedMs) {
+    if (IsReported(loss, inputs.now_ms)) {
       problems.losses[loss.cause].push_back(index);
     }
     if (!partition.HasLeader()) {
@@ -135,6 +135,15 @@ std::string CauseText(image::RecordLoss::Cause cause) {
          "one, or with a damaged journal";
 }
 
+std::string WithConfirmation(const image::ClusterImage& image,
+                             const std::string& subject,
+                             const std::string& hint) {
+  if (image::LevelOf(image, image::kMetadataFeature) < image::kSafeguardsLevel)
+    return hint;
+  return absl::StrCat(hint, "; then: barnabas cluster confirm-loss '",
+                      absl::StrReplaceAll(subject, {{"'", "'\\''"}}), "'");
+}
+
 void AddTopic(const image::ClusterImage& image, const image::TopicState& topic,
               const HealthInputs& inputs, std::set<int32_t>& awaited,
               Findings& findings) {
@@ -148,8 +157,10 @@ void AddTopic(const image::ClusterImage& image, const image::TopicState& topic,
         absl::StrCat(Of(partitions, all),
                      " may have lost acknowledged records (",
                      Listed(partitions), "): ", CauseText(cause)),
-        "produce the missing records again; their source or the folder "
-        "set-aside of a replica may still have them",
+        WithConfirmation(
+            image, subject,
+            "produce the missing records again; their source or the folder "
+            "set-aside of a replica may still have them"),
         findings);
   }
   if (!problems.obstacle.ok()) {
@@ -476,6 +487,12 @@ void AddVoter(const VoterHealth& voter, Findings& findings) {
 
 }  // namespace
 
+bool IsReported(const image::RecordLoss& loss, int64_t now_ms) {
+  if (loss.report != internal::v1::RecordLoss::REPORT_UNSPECIFIED)
+    return loss.report == internal::v1::RecordLoss::REPORT_OPEN;
+  return loss != image::RecordLoss() && now_ms - loss.time_ms < kLossReportedMs;
+}
+
 v1::CheckHealthResponse CheckHealth(const image::ClusterImage& image,
                                     const HealthInputs& inputs) {
   Findings findings;
@@ -496,6 +513,11 @@ v1::CheckHealthResponse CheckHealth(const image::ClusterImage& image,
   for (const auto& [id, clock] : inputs.clocks)
     AddClock(image, id, clock, findings);
   for (const LostRecords& loss : inputs.losses) AddLoss(image, loss, findings);
+  for (const internal::v1::LossReportRecord& loss : image.reported_losses()) {
+    Add(v1::HEALTH_LEVEL_CRITICAL, v1::HEALTH_KIND_RECORDS_LOST, loss.subject(),
+        loss.message(), WithConfirmation(image, loss.subject(), loss.hint()),
+        findings);
+  }
   findings.insert(findings.end(), inputs.findings.begin(),
                   inputs.findings.end());
   AddAuthentication(image, inputs.brokers, findings);

@@ -45,9 +45,11 @@ struct BrokerHealth {
 inline constexpr int64_t kVoterSilentMs = 2000;
 inline constexpr int64_t kVoterLag = 1000;
 
-// A recorded loss of records is reported until the partition has another
-// leader, and at most for this time.
+// A loss that was recorded below level 11 of the feature "metadata" is reported
+// for this time. Later ones are reported until an operator confirms them.
 inline constexpr int64_t kLossReportedMs = 60 * 60 * 1000;
+
+bool IsReported(const image::RecordLoss& loss, int64_t now_ms);
 
 // A partition whose leader was elected although it may lack acknowledged
 // records.

@@ -219,6 +219,7 @@ _CLUSTER = [
     Case('UndrainBrokers', 'alter cluster', lambda s: {'broker_ids': [STRICT]}),
     Case('DecommissionBrokers', 'alter cluster',
          lambda s: {'broker_ids': [STRICT]}, gives='BROKER_IN_USE'),
+    Case('ConfirmLosses', 'alter cluster', lambda s: {'all': True}),
     Case('ElectLeaders', 'alter cluster',
          lambda s: {'topics': [{'topic': s.ref}]}),
     Case('TransferLeaders', 'alter cluster',

@@ -13,6 +13,7 @@ CONTEXTS = pathlib.Path('.config/barnabas/contexts.yaml')
 CHANGES = {
     'broker decommission': '100', 'broker drain': '100',
     'broker undrain': '100', 'cluster features': 'upgrade metadata',
+    'cluster confirm-loss': '--all',
     'config set': 'topic/t flush=os', 'config unset': 'topic/t retention.ms',
     'context create': 'other --use', 'context delete': 'dev',
     'context use': 'spare', 'dev purge': '', 'dev start': '--data elsewhere',

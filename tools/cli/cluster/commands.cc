@@ -9,6 +9,7 @@ Command ClusterCommands() {
   cluster.details = "Example: barnabas cluster health";
   cluster.children = {ClusterInformation(),
                       ClusterHealth(),
+                      ClusterConfirmLoss(),
                       ClusterFeatures(),
                       ClusterId(),
                       {.name = "balance",

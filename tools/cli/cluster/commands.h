@@ -11,6 +11,7 @@ namespace barnabas::cli {
 Command ClusterId();
 Command ClusterInformation();
 Command ClusterHealth();
+Command ClusterConfirmLoss();
 Command ClusterFeatures();
 
 // All subcommands.
