@@ -21,6 +21,7 @@ namespace {
 
 // A marker has 78 bytes.
 constexpr int64_t kMarkerBytesMax = 1024;
+constexpr int64_t kCheckedOffsets = 1000;
 
 absl::StatusOr<record::Marker> MarkerAt(const Segment& segment,
                                         const BatchWalk::Step& step) {
@@ -59,6 +60,26 @@ std::optional<ProducerSnapshot> ReadUsableSnapshot(const ProducerSource& source,
   return snapshot;
 }
 
+// Whether the log shows, without a long scan, that it has transactions below
+// `offset`: by an index of aborted ones, or by its last batches.
+bool HasTransactionsBelow(const ProducerSource& source,
+                          const SegmentList& segments, Offset offset) {
+  for (const std::shared_ptr<Segment>& segment : segments) {
+    if (segment->base() >= offset) break;
+    if (source.files->Exists(JoinPath(
+            source.directory, FileName(segment->base(), kAbortedIndexSuffix))))
+      return true;
+  }
+  bool found = false;
+  // Damage below a snapshot does not keep a log from opening.
+  WalkHeaders(segments, std::max(Offset(0), offset.Plus(-kCheckedOffsets)),
+              [&](const record::BatchHeader& header) {
+                found |= header.base_offset < offset && header.InTransaction();
+              })
+      .IgnoreError();
+  return found;
+}
+
 }  // namespace
 
 absl::StatusOr<RestoredProducers> RestoreProducers(const ProducerSource& source,
@@ -75,6 +96,10 @@ absl::StatusOr<RestoredProducers> RestoreProducers(const ProducerSource& source,
     const std::optional<ProducerSnapshot> snapshot =
         ReadUsableSnapshot(source, offset);
     if (!snapshot.has_value()) continue;
+    // One that does not name its offset may be from before these transactions.
+    if (!snapshot->offset.has_value() &&
+        HasTransactionsBelow(source, segments, offset))
+      continue;
     if (snapshot->first_abort.has_value() && offset > from) {
       if (!index.has_value())
         index = AbortedFiles(source.files, source.directory)

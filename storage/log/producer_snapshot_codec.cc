@@ -1,11 +1,9 @@
 #include "storage/log/producer_snapshot_codec.h"
 
-#include <algorithm>
 #include <cstdint>
 
 #include "absl/container/flat_hash_map.h"
 #include "proto/types/limits.h"
-#include "proto/types/transactions.h"
 #include "storage/record/byte_order.h"
 #include "storage/record/crc32c.h"
 
@@ -165,12 +163,7 @@ std::string EncodeProducers(const std::vector<ProducerEntry>& entries,
     writer.Put(entry.transaction_first_offset);
   }
   PutWindow(entries, &writer);
-  if (offset.has_value() &&
-      (first_abort.has_value() || std::any_of(entries.begin(), entries.end(),
-                                              [](const ProducerEntry& each) {
-                                                return IsTransactionalProducer(
-                                                    each.id);
-                                              }))) {
+  if (offset.has_value()) {
     writer.Put(kAbortsMagic);
     writer.Put(offset->value());
     writer.Put(first_abort.value_or(Offset(-1)).value());

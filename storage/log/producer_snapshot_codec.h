@@ -15,7 +15,8 @@
 //     i64 producer id, i32 n, n times its batches, oldest first: i32 last
 //     sequence, i64 last offset, i32 offset delta, i64 timestamp
 //
-// A third part follows if there is a transactional producer or was an abort:
+// The third part names the snapshot. Earlier programs wrote it only if there
+// was a transactional producer or an abort:
 //
 //   u32 "BTXN", i64 offset of the snapshot, i64 that of the first abort marker
 //   or -1, u32 OwnerOf its directory; format 1 lacks the owner

@@ -241,6 +241,25 @@ TEST_F(LogTransactionsTest, TheFilesOfAnotherLogAreNotUsed) {
   }
 }
 
+TEST_F(LogTransactionsTest, ASnapshotFromBeforeTheTransactionsIsNotUsed) {
+  ASSERT_OK(AppendTo(log_.get(),
+                     support::BatchOf({{clock_.WallMs(), "a", "plain", {}}})));
+  Reopen(true);
+  const std::string early =
+      **ReadSmallFile(&files_, "log/" + FileName(End(), kSnapshotSuffix));
+  EXPECT_EQ(DecodeSnapshot(early).value().offset, End());
+  Put(1, "a", "aborted");
+  for (const bool open : {true, false}) {
+    if (!open) Mark(1, false);
+    // Earlier programs did not name the offset.
+    for (const std::string& bytes : {early, EncodeProducers({})}) {
+      ReplaceFile(FileName(End(), kSnapshotSuffix), bytes);
+      Reopen(true);
+      EXPECT_THAT(Committed(), ElementsAre("plain")) << open;
+    }
+  }
+}
+
 TEST_F(LogTransactionsTest, FilesWithoutAnOwnerAreUsed) {
   Put(1, "a", "aborted");
   Mark(1, false);
