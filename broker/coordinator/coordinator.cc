@@ -48,9 +48,10 @@ Coordinator::Coordinator(Deps deps)
           {kTransactionState, deps_.self, deps_.partitions, deps_.create_topic,
            [this](const auto& partition, LeaderEpoch epoch) {
              return std::make_shared<TransactionShard>(
-                 TransactionShard::Deps{
-                     deps_.self, deps_.loop, &applier_, &transaction_metadata_,
-                     &transaction_metrics_, deps_.clock, &router_},
+                 TransactionShard::Deps{deps_.self, deps_.loop, &applier_,
+                                        &transaction_metadata_,
+                                        &transaction_metrics_, deps_.clock,
+                                        &router_, &deps_.partitions->losses()},
                  partition, epoch);
            }}) {
   if (deps_.consumer_session_timeout_ms.has_value())
@@ -209,12 +210,18 @@ void Coordinator::AppendMarker(const transaction::Call& call,
       TransactionNumber(mark.number()), mark.commit()};
   ProducedBatch batch = MarkerBatch(
       marker,
-      {.epoch = ProducerEpoch(static_cast<int16_t>(call.producer().epoch()))},
+      {.epoch = ProducerEpoch(static_cast<int16_t>(call.producer().epoch())),
+       .marked_epoch = LeaderEpoch(mark.marked_end().leader_epoch()),
+       .marked_end = Offset(mark.marked_end().offset())},
       deps_.loop->clock(),
       [loop = deps_.loop, done](const absl::StatusOr<ProduceReceipt>& receipt) {
-        loop->PostAlways([done, status = receipt.status()] {
-          if (!status.ok()) return done(status);
-          done(transaction::Answer());
+        loop->PostAlways([done, receipt] {
+          if (!receipt.ok()) return done(receipt.status());
+          transaction::Answer answer;
+          answer.mutable_marked_end()->set_leader_epoch(
+              receipt->leader_epoch.value());
+          answer.mutable_marked_end()->set_offset(receipt->end_offset.value());
+          done(std::move(answer));
         });
       });
   partition->loop()->PostAlways(

@@ -102,6 +102,9 @@ void TransactionRouter::OnResult(uint64_t id, uint64_t attempt,
   const auto found = calls_.find(id);
   if (found == calls_.end() || found->second.attempt != attempt) return;
   Routed& routed = found->second;
+  // There can be many of these, so their senders repeat them less often.
+  if (transaction::IsProbe(*routed.call) || routed.call->has_compare())
+    return calls_.extract(found).mapped().done(std::move(result));
   const ErrorCode code = CodeOf(result.status());
   if (!absl::IsUnavailable(result.status()) &&
       code != ErrorCode::kRequestTimedOut &&

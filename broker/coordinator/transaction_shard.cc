@@ -14,6 +14,7 @@ namespace {
 
 constexpr absl::Duration kMarkerTimeout = absl::Seconds(10);
 constexpr absl::Duration kMarkerPause = absl::Milliseconds(100);
+constexpr absl::Duration kProbePause = absl::Milliseconds(500);
 
 env::Counter* OutcomeCounter(env::Registry* registry, const char* outcome) {
   return registry->AddCounter("barnabas_transactions_total",
@@ -98,6 +99,16 @@ void TransactionShard::CarryOutEffects() {
   for (auto& [id, answer] : effects.answers)
     calls_.extract(id).mapped()(std::move(answer));
   for (const transaction::Call& marker : effects.markers) SendMarker(marker);
+  for (const std::string& id : effects.forgotten) {
+    deps_.losses->Add(
+        {.subject = absl::StrCat("topic ", kTransactionsTopic),
+         .message = absl::StrCat("partition ", index().value(),
+                                 " has lost transactions of ",
+                                 id.empty() ? "unknown ids" : "the id " + id,
+                                 " that other partitions have, so these "
+                                 "transactions may be incomplete"),
+         .hint = "restart their producers, and check their output"});
+  }
   for (const auto& decided : effects.decided) {
     (decided.commit ? deps_.metrics->committed : deps_.metrics->aborted)
         ->Increment();
@@ -115,18 +126,20 @@ void TransactionShard::SendMarker(const transaction::Call& marker) {
       [this, alive, marker](const absl::StatusOr<transaction::Answer>& answer) {
         if (alive.expired()) return;
         if (answer.ok()) {
-          core_->OnMarked(marker);
+          core_->OnMarked(marker, *answer);
           return CarryOutEffects();
         }
-        if (Now().monotonic - warned_at_ >= kMarkerTimeout &&
+        const bool probe = transaction::IsProbe(marker);
+        if (!probe && Now().monotonic - warned_at_ >= kMarkerTimeout &&
             CodeOf(answer.status()) != ErrorCode::kShuttingDown) {
           warned_at_ = Now().monotonic;
           LOG(WARNING) << "A marker of " << marker.transactional_id()
                        << " is sent again: " << answer.status().message();
         }
-        deps_.loop->After(kMarkerPause, [this, alive, marker] {
-          if (!alive.expired()) SendMarker(marker);
-        });
+        deps_.loop->After(probe ? kProbePause : kMarkerPause,
+                          [this, alive, marker] {
+                            if (!alive.expired()) SendMarker(marker);
+                          });
       });
 }
 

@@ -18,6 +18,7 @@
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
 #include "broker/coordinator/log_rounds.h"
+#include "broker/partition/loss_reports.h"
 #include "broker/partition/transaction_calls.h"
 #include "broker/transaction/transaction_core.h"
 #include "storage/env/metrics.h"
@@ -47,6 +48,7 @@ class TransactionShard final : public LogRounds {
     // May be null.
     ClockWatch* clock = nullptr;
     TransactionCalls* participants = nullptr;
+    LossReports* losses = nullptr;
   };
 
   TransactionShard(const Deps& deps,

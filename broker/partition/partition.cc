@@ -580,6 +580,17 @@ void Partition::OnOrphanAborted(ProducerId producer, Offset first) {
        producer, deps_.loop->clock().Monotonic()});
 }
 
+void Partition::OnMarkersLost(Offset from) {
+  deps_.metrics->losses().Add(
+      {.subject = absl::StrCat("topic ", topic_),
+       .message = absl::StrCat(
+           "partition ", key_.partition.value(),
+           " has lost committed records from offset ", from.value(),
+           " on, so transactions in which it took part may be incomplete"),
+       .hint = "check the output of the programs that write to it in "
+               "transactions"});
+}
+
 void Partition::WakeReaders(Offset high_watermark) {
   readers_.Advance(high_watermark, now_->log->StableEnd(high_watermark).end);
 }

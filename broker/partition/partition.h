@@ -352,6 +352,7 @@ class Partition : public std::enable_shared_from_this<Partition>,
     leader_.Refuse(batch, why);
   }
   void OnOrphanAborted(ProducerId producer, Offset first) override;
+  void OnMarkersLost(Offset from) override;
   void WakeReaders(Offset high_watermark);
   void OnSynced(const absl::Status& result) override;
 

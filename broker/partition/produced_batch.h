@@ -78,6 +78,9 @@ struct BatchTransaction {
   // Set if the marker aborts the transaction that begins here, because its
   // coordinator does not know it.
   std::optional<Offset> orphan = std::nullopt;
+  // For markers: the MarkedEnd of their coordinator.
+  LeaderEpoch marked_epoch = kNoLeaderEpoch;
+  Offset marked_end = Offset(0);
 };
 
 struct ProducedBatch {

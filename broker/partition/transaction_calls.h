@@ -21,6 +21,7 @@ class TransactionCalls {
   // Repeats the call while its receiver moves or is busy, for up to `timeout`.
   // REQUEST_TIMED_OUT if it may have taken effect. Thread-safe. `done` runs
   // once on the coordinator's loop, unless that has stopped.
+  // Probes and `compare` end with their first error.
   virtual void Call(transaction::Call call, absl::Duration timeout,
                     TransactionDone done) = 0;
   // How often a participant asks the coordinator about an open transaction.

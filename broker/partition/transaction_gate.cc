@@ -10,6 +10,8 @@
 namespace barnabas::broker {
 namespace {
 
+constexpr absl::Duration kComparePauseMax = absl::Seconds(5);
+
 TransactionNumber LastMarkerOf(const log::ProducerEntry* entry) {
   return entry == nullptr ? kNoTransaction
                           : TransactionNumber(entry->coordinator_epoch);
@@ -41,6 +43,7 @@ void TransactionGate::BeginTerm(const log::PartitionLog* log,
                       "the partition has a newer leader epoch", "try again"));
   log_ = log;
   epoch_ = epoch;
+  Compare(std::nullopt);
   if (calls_ == nullptr || log_->producers().open().empty()) return;
   Inquire(log_->facts().log_end);
   ArmInquiry();
@@ -49,6 +52,8 @@ void TransactionGate::BeginTerm(const log::PartitionLog* log,
 void TransactionGate::EndTerm(const absl::Status& why) {
   log_ = nullptr;
   ++term_;
+  comparing_.clear();
+  retrying_.clear();
   inquiry_armed_ = false;
   for (const auto& [key, admission] : std::exchange(admissions_, {})) {
     for (const ProducedBatch& batch : admission.held)
@@ -60,12 +65,22 @@ TransactionGate::Verdict TransactionGate::CheckMarker(
     const ProducedBatch& batch) {
   const BatchTransaction& marker = *batch.transaction;
   const ProducerId producer = batch.header.producer_id;
+  if (!marker.orphan.has_value()) {
+    // A probe may come from a new coordinator.
+    if (marker.number == kNoTransaction)
+      Compare(CoordinatorOfProducer(producer));
+    const absl::Status aborted =
+        AbortUnmarked(producer, marker, /*unwritten=*/false);
+    if (!aborted.ok()) {
+      owner_->Refuse(batch, aborted);
+      return Verdict::kTaken;
+    }
+  }
   const log::ProducerEntry* const entry = log_->FindEntry(producer);
   if (marker.orphan.has_value()) {
     if (entry == nullptr ||
         entry->transaction_first_offset != marker.orphan->value())
       return Verdict::kRepeated;
-    owner_->OnOrphanAborted(producer, *marker.orphan);
   } else {
     if (!IsLater(marker.number, LastMarkerOf(entry))) return Verdict::kRepeated;
     // The window may have forgotten the last marker, and then got these
@@ -122,6 +137,8 @@ TransactionGate::Verdict TransactionGate::Check(ProducedBatch* batch) {
   if (batch->header.IsControl()) return CheckMarker(*batch);
   const absl::Status checked = CheckBatch(*batch);
   if (!checked.ok()) {
+    if (CodeOf(checked) == ErrorCode::kInvalidProducerEpoch)
+      Compare(CoordinatorOfProducer(batch->header.producer_id));
     owner_->Refuse(*batch, checked);
     return Verdict::kTaken;
   }
@@ -147,6 +164,8 @@ TransactionGate::Verdict TransactionGate::Check(ProducedBatch* batch) {
         transaction::Participant{key_}.ToMessage();
     call.mutable_admit()->set_add(batch->transaction->adds);
     const bool known = log_->FindEntry(key.first) != nullptr;
+    call.mutable_admit()->set_log_is_open(known &&
+                                          log_->FindEntry(key.first)->IsOpen());
     Ask(std::move(call), [this, key, known](const auto& answer) {
       if (!answer.ok() || !known || log_->FindEntry(key.first) != nullptr)
         return OnAdmitted(key, answer);
@@ -166,14 +185,22 @@ TransactionGate::Verdict TransactionGate::Check(ProducedBatch* batch) {
 void TransactionGate::OnAdmitted(
     const Key& key, const absl::StatusOr<transaction::Answer>& answer) {
   Admission& admission = admissions_.at(key);
-  std::vector<ProducedBatch> held = std::exchange(admission.held, {});
   absl::Status refusal = answer.status();
   if (answer.ok()) {
     const TransactionNumber number(answer->transaction_number());
     if (IsLater(number, admission.marked) &&
         IsLater(number, LastMarkerOf(log_->FindEntry(key.first)))) {
-      admission.number = number;
+      const uint64_t term = term_;
+      refusal = AbortUnmarked(
+          key.first,
+          {.epoch = key.second,
+           .marked_epoch = LeaderEpoch(answer->marked_end().leader_epoch()),
+           .marked_end = Offset(answer->marked_end().offset())},
+          answer->first_admission());
+      if (term != term_) return;
+      if (refusal.ok()) admission.number = number;
     } else {
+      Compare(CoordinatorOfProducer(key.first));
       refusal = MakeError(
           ErrorCode::kInvalidProducerEpoch,
           "the transaction has ended before the batch could be appended",
@@ -189,7 +216,7 @@ void TransactionGate::OnAdmitted(
                                refusal.message()),
                   HintOf(refusal));
   }
-  for (ProducedBatch& batch : held) {
+  for (ProducedBatch& batch : std::exchange(admission.held, {})) {
     if (refusal.ok()) {
       owner_->Produce(std::move(batch));
     } else {
@@ -199,19 +226,22 @@ void TransactionGate::OnAdmitted(
 }
 
 void TransactionGate::Ask(transaction::Call call, TransactionDone done) {
+  const bool urgent = !call.has_compare();
   calls_->Call(
       std::move(call), kAdmissionPatience,
       [this, loop = loop_, weak = std::weak_ptr(owner_->Share()), term = term_,
+       urgent,
        done = std::move(done)](absl::StatusOr<transaction::Answer> answer) {
-        loop->PostAlways([this, weak, term, done, answer = std::move(answer)] {
-          const std::shared_ptr<void> owner = weak.lock();
-          if (owner == nullptr || term != term_) return;
-          // This broker may be cut off from the others. Without appends, only a
-          // probe shows that, so that another replica can take over.
-          if (IsRetriable(CodeOf(answer.status())))
-            owner_->ConfirmLeadership(epoch_, [](const absl::Status&) {});
-          if (term == term_) done(answer);
-        });
+        loop->PostAlways(
+            [this, weak, term, urgent, done, answer = std::move(answer)] {
+              const std::shared_ptr<void> owner = weak.lock();
+              if (owner == nullptr || term != term_) return;
+              // This broker may be cut off from the others. Without appends,
+              // only a probe shows that, so that another replica can take over.
+              if (urgent && IsRetriable(CodeOf(answer.status())))
+                owner_->ConfirmLeadership(epoch_, [](const absl::Status&) {});
+              if (term == term_) done(answer);
+            });
       });
 }
 
@@ -255,16 +285,106 @@ void TransactionGate::AbortOrphan(ProducerId producer, Offset first) {
     if (!confirmed.ok()) return;
     // Not at once, because the leader is in the middle of its confirmations.
     loop_->PostAlways([this, owner = owner_->Share(), producer, first, term] {
-      const log::ProducerEntry* const entry =
-          term == term_ ? log_->FindEntry(producer) : nullptr;
-      if (entry == nullptr) return;
       // After a failure, the next inquiry tries again.
-      owner_->Produce(MarkerBatch(
-          {producer, entry->epoch, LastMarkerOf(entry), /*commit=*/false},
-          {.orphan = first}, loop_->clock(), [](const auto&) {}));
+      if (term == term_ && TryAbort(producer, first, [](const auto&) {}))
+        owner_->OnOrphanAborted(producer, first);
     });
   };
   owner_->ConfirmLeadership(epoch_, abort);
+}
+
+bool TransactionGate::TryAbort(ProducerId producer, Offset first,
+                               CallbackSink::Done done) {
+  if (!log_->producers().open().contains(first)) return false;
+  const uint64_t term = term_;
+  const log::ProducerEntry* const entry = log_->FindEntry(producer);
+  owner_->Produce(MarkerBatch(
+      {producer, entry->epoch, LastMarkerOf(entry), /*commit=*/false},
+      {.orphan = first}, loop_->clock(), std::move(done)));
+  return term == term_ && !log_->producers().open().contains(first);
+}
+
+absl::Status TransactionGate::AbortUnmarked(ProducerId producer,
+                                            const BatchTransaction& known,
+                                            bool unwritten) {
+  std::map<Offset, ProducerId> unmarked;
+  const log::ProducerEntry* const entry = log_->FindEntry(producer);
+  // All batches of a transaction have one epoch.
+  if (entry != nullptr && entry->IsOpen() &&
+      (unwritten || entry->epoch < known.epoch))
+    unmarked[Offset(entry->transaction_first_offset)] = producer;
+  // Only a later leader must have all that was committed.
+  if (known.marked_end > Offset(0) && known.marked_epoch < epoch_ &&
+      (known.marked_end > log_->facts().log_end ||
+       log_->EpochAt(known.marked_end.Plus(-1)) > known.marked_epoch)) {
+    const auto kept = log_->EndOfEpoch(known.marked_epoch);
+    const Offset from =
+        kept.has_value() ? kept->second : log_->facts().log_start;
+    if (reported_ < known.marked_epoch) {
+      reported_ = known.marked_epoch;
+      owner_->OnMarkersLost(from);
+    }
+    for (const auto& [first, other] : log_->producers().open()) {
+      if (first < from &&
+          CoordinatorOfProducer(other) == CoordinatorOfProducer(producer))
+        unmarked[first] = other;
+    }
+  }
+  for (const auto& open : unmarked) {
+    // A deposed leader may only have missed the marker. Its own marker is then
+    // never committed.
+    const auto report = [this, weak = std::weak_ptr(owner_->Share()),
+                         open](const absl::StatusOr<ProduceReceipt>& receipt) {
+      const std::shared_ptr<void> owner = weak.lock();
+      if (owner != nullptr && receipt.ok() && !receipt->duplicate)
+        owner_->OnOrphanAborted(open.second, open.first);
+    };
+    if (!TryAbort(open.second, open.first, report)) {
+      return MakeError(ErrorCode::kNotEnoughReplicas,
+                       "the partition cannot yet abort an earlier transaction, "
+                       "whose marker it has lost",
+                       "try again");
+    }
+  }
+  return absl::OkStatus();
+}
+
+void TransactionGate::Compare(std::optional<PartitionIndex> only,
+                              absl::Duration pause) {
+  if (calls_ == nullptr || (only.has_value() && comparing_.contains(*only)))
+    return;
+  std::map<PartitionIndex, transaction::Call> calls;
+  for (const log::ProducerEntry& entry : log_->producers().Entries()) {
+    const PartitionIndex coordinator = CoordinatorOfProducer(entry.id);
+    if (!IsTransactionalProducer(entry.id) ||
+        only.value_or(coordinator) != coordinator ||
+        (!entry.IsOpen() && LastMarkerOf(&entry) == kNoTransaction))
+      continue;
+    transaction::Call& call = calls[coordinator];
+    *call.mutable_producer() =
+        transaction::IncarnationOf(entry.id.value(), entry.epoch.value());
+    auto* const added = call.mutable_compare()->add_entries();
+    *added->mutable_producer() = call.producer();
+    added->set_last_number(entry.coordinator_epoch);
+  }
+  for (auto& [index, call] : calls) {
+    comparing_.insert(index);
+    Ask(std::move(call),
+        [this, coordinator = index, pause](const auto& answer) {
+          comparing_.erase(coordinator);
+          // Brokers of earlier versions refuse the call for good.
+          if (!IsRetriable(CodeOf(answer.status())) ||
+              !retrying_.insert(coordinator).second)
+            return;
+          loop_->After(pause, [this, weak = std::weak_ptr(owner_->Share()),
+                               term = term_, coordinator, pause] {
+            const std::shared_ptr<void> owner = weak.lock();
+            if (owner == nullptr || term != term_) return;
+            retrying_.erase(coordinator);
+            Compare(coordinator, std::min(2 * pause, kComparePauseMax));
+          });
+        });
+  }
 }
 
 }  // namespace barnabas::broker

@@ -12,6 +12,10 @@
 // coordinator does not know (T6). This happens only after a committed marker
 // was lost.
 //
+// If the log has lost a marker, the gate aborts that transaction before a later
+// one can commit its records. It also shows the producers of the log to their
+// coordinators, which may have lost records too (T18).
+//
 // All methods must be called on the partition's loop.
 #ifndef BARNABAS_BROKER_PARTITION_TRANSACTION_GATE_H_
 #define BARNABAS_BROKER_PARTITION_TRANSACTION_GATE_H_
@@ -20,6 +24,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <utility>
 #include <vector>
 
@@ -56,6 +61,7 @@ class TransactionGate {
     virtual void Refuse(const ProducedBatch& batch,
                         const absl::Status& why) = 0;
     virtual void OnOrphanAborted(ProducerId producer, Offset first) = 0;
+    virtual void OnMarkersLost(Offset from) = 0;
   };
 
   // `calls` may be null; batches of transactions are then refused.
@@ -102,6 +108,16 @@ class TransactionGate {
   // Asks about the open transactions that began below `end`.
   void Inquire(Offset end);
   void AbortOrphan(ProducerId producer, Offset first);
+  // Returns whether it has appended a marker, and the term continues.
+  bool TryAbort(ProducerId producer, Offset first, CallbackSink::Done done);
+  // Aborts the open transactions whose markers may be lost, according to
+  // `known`, which is about the present transaction of `producer`. With
+  // `unwritten`, that has no batches yet. The term may end during the call.
+  absl::Status AbortUnmarked(ProducerId producer, const BatchTransaction& known,
+                             bool unwritten);
+  // Sends `compare` to one coordinator, or to all, until they have answered.
+  void Compare(std::optional<PartitionIndex> only,
+               absl::Duration pause = absl::Milliseconds(20));
 
   const TopicPartition key_;
   env::EventLoop* const loop_;
@@ -114,6 +130,12 @@ class TransactionGate {
   uint64_t term_ = 0;
   std::map<Key, Admission> admissions_;
   bool inquiry_armed_ = false;
+  // The coordinators to which `compare` is on its way, and those for which a
+  // timer repeats it.
+  std::set<PartitionIndex> comparing_;
+  std::set<PartitionIndex> retrying_;
+  // The loss of records up to this epoch is reported.
+  LeaderEpoch reported_ = kNoLeaderEpoch;
 };
 
 }  // namespace barnabas::broker

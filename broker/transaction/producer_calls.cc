@@ -61,6 +61,7 @@ Incarnation TransactionCore::NewProducer() {
   last_serial_ = std::max(
       last_serial_ + 1,
       std::min(now_.wall_ms * kSerialsPerMs, kProducerSerialsMax / 4 * 3));
+  first_own_serial_ = std::min(first_own_serial_, last_serial_);
   return IncarnationOf(TransactionalProducerId(last_serial_, index_).value(),
                        0);
 }
@@ -72,7 +73,7 @@ void TransactionCore::Decide(Producer& producer, bool commit,
   const bool raises = successor != Successor::kSameEpoch;
   if (raises) {
     *value.mutable_producer() =
-        ended.epoch() < kEpochMax
+        ended.epoch() < kEpochMax && successor != Successor::kNextId
             ? IncarnationOf(ended.producer_id(), ended.epoch() + 1)
             : NewProducer();
   }
@@ -125,6 +126,7 @@ TransactionCore::Transaction& TransactionCore::Begin(Producer& producer) {
   transaction.deadline =
       now_.monotonic + absl::Milliseconds(producer.value.timeout_ms());
   transaction.changed = true;
+  transaction.admitted.emplace();
   ++unfinished_;
   return transaction;
 }

@@ -20,17 +20,6 @@ constexpr absl::Duration kTimeoutCheck = absl::Milliseconds(50);
 constexpr int kIdsPerSweep = 500;
 constexpr int64_t kSweepIntervalMsMax = 10 * kMinuteMs;
 
-template <typename Value>
-absl::StatusOr<Value> Parse(std::string_view bytes) {
-  Value value;
-  if (value.ParseFromArray(bytes.data(), static_cast<int>(bytes.size())))
-    return value;
-  return MakeError(
-      ErrorCode::kCorruptRecord,
-      absl::StrCat("a record of ", kTransactionsTopic, " is malformed"),
-      "barnabas partition verify");
-}
-
 }  // namespace
 
 void TransactionCore::Enqueue(CallId id, std::shared_ptr<const Call> call,
@@ -39,7 +28,15 @@ void TransactionCore::Enqueue(CallId id, std::shared_ptr<const Call> call,
                          ? producers_.find(call->transactional_id())
                          : producers_.end();
   if (found != producers_.end()) {
-    if (std::optional<Reply> reply = AdmitStored(found->second, *call)) {
+    std::optional<Reply> reply = AdmitStored(found->second, *call);
+    // The leader would abort its open transaction, so a round must confirm that
+    // no other coordinator has admitted it.
+    if (reply.has_value() && call->admit().log_is_open() &&
+        IsMarked(found->second, *reply) &&
+        IsFirstAdmission(found->second, *call))
+      reply.reset();
+    if (reply.has_value()) {
+      NoteAdmission(found->second, *call, *reply);
       reply->call = id;
       reply->until = now.monotonic + kMarkerPatience;
       if (IsMarked(found->second, *reply)) {
@@ -60,6 +57,8 @@ void TransactionCore::Load() {
         table_.Checked(Parse<internal::v1::ProducerSerialValue>(*bytes));
     if (serial.has_value()) last_serial_ = serial->last();
   }
+  earlier_serial_ = last_serial_;
+  ends_.Load();
   table_.Scan(TransactionKeyPrefix(), "",
               [&](std::string_view key, std::string_view bytes) {
                 auto value = table_.Checked(Parse<TransactionValue>(bytes));
@@ -119,6 +118,10 @@ TransactionCore::Producer* TransactionCore::Find(const Call& call) {
 absl::StatusOr<TransactionCore::Reply> TransactionCore::Handle(
     const Call& call) {
   if (call.has_list()) return Reply{.answer = List(call.list().request())};
+  if (call.has_compare()) {
+    Compare(call.compare());
+    return Reply();
+  }
   if (call.has_init() || call.has_admit() || call.has_end())
     RETURN_IF_ERROR(CheckTransactionalId(call.transactional_id()));
   Producer* const producer = Find(call);
@@ -149,7 +152,7 @@ absl::StatusOr<TransactionCore::Reply> TransactionCore::Handle(
         call.has_admit() || call.has_end() ? "initialise the producer again"
                                            : "`barnabas txn list`");
   }
-  if (call.has_admit()) return Admit(*producer, call);
+  if (call.has_admit()) return AdmitInRound(*producer, call);
   if (call.has_end()) return End(*producer, call);
   if (call.has_describe()) return Reply{.answer = Describe(*producer)};
   if (call.has_abort()) return Abort(*producer, call);
@@ -183,6 +186,9 @@ absl::StatusOr<std::optional<std::vector<table::Batch>>> TransactionCore::Plan(
   if (tick) {
     last_tick_ = now.monotonic;
     AbortOverdue();
+    for (Call& probe : ends_.TakeProbes(metadata.image))
+      effects_.markers.push_back(std::move(probe));
+    if (now.monotonic > ids_until_) ids_.reset();
   }
   if (last_serial_ != serial) {
     internal::v1::ProducerSerialValue value;
@@ -194,6 +200,7 @@ absl::StatusOr<std::optional<std::vector<table::Batch>>> TransactionCore::Plan(
   // new coordinator never finds a transaction without the unfinished ones after
   // it.
   if (table_.bytes() > 0 || (tick && idle)) {
+    ends_.Store();
     for (const std::string& key : std::exchange(finished_, {}))
       table_.Add({key, std::nullopt});
   }
@@ -282,6 +289,8 @@ void TransactionCore::Complete() {
   }
   for (Decided& decided : std::exchange(decided_, {}))
     effects_.decided.push_back(std::move(decided));
+  for (std::string& id : std::exchange(forgotten_, {}))
+    effects_.forgotten.push_back(std::move(id));
   for (const std::string& id : std::exchange(used_, {})) {
     Producer& producer = producers_.at(id);
     std::set<Participant> earlier;
@@ -313,9 +322,11 @@ void TransactionCore::SendMarker(const Producer& producer,
   mark->set_number(transaction.value.number());
   mark->set_commit(transaction.IsCommit());
   mark->set_marker_epoch(transaction.value.marker_epoch());
+  *mark->mutable_marked_end() = ends_.Of(participant.partition);
 }
 
-void TransactionCore::OnMarked(const Call& marker) {
+void TransactionCore::OnMarked(const Call& marker, const Answer& answer) {
+  ends_.OnMarked(metadata_.image, marker, answer);
   const auto found = producers_.find(marker.transactional_id());
   if (found == producers_.end()) return;
   Producer& producer = found->second;

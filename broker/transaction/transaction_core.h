@@ -11,6 +11,7 @@
 //   open         `admit` with `add`                         open
 //   open         `end`                                      decided
 //   open         `init`, `abort`, the timeout               decided: abort
+//   open         `compare` shows lost records               decided: abort
 //   decided      the decision is stored; markers are sent   marking
 //   marking      all participants have acknowledged         none
 //
@@ -33,6 +34,7 @@
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
 #include "broker/table/round_table.h"
+#include "broker/transaction/marked_ends.h"
 #include "broker/transaction/transaction_records.h"
 #include "metadata/image/cluster_image.h"
 
@@ -73,6 +75,9 @@ class TransactionCore {
     // The caller repeats each until it succeeds, and then calls OnMarked.
     std::vector<Call> markers;
     std::vector<Decided> decided;
+    // The ids of which a log has transactions that this coordinator has lost.
+    // An empty one stands for ids that are lost altogether.
+    std::vector<std::string> forgotten;
   };
 
   TransactionCore(BrokerId self, PartitionIndex index,
@@ -81,7 +86,7 @@ class TransactionCore {
 
   void Enqueue(CallId id, std::shared_ptr<const Call> call,
                const table::Instant& now);
-  void OnMarked(const Call& marker);
+  void OnMarked(const Call& marker, const Answer& answer = {});
   bool HasEvents() const { return !loaded_ || !queue_.empty(); }
 
   // Returns the batches to append in order, or nullopt if no round is needed.
@@ -120,6 +125,9 @@ class TransactionCore {
     absl::Duration deadline;
     // The connection of an old Kafka client; see CheckConnection.
     std::optional<internal::v1::ClientConnection> connection;
+    // The participants whose leaders were admitted. Absent if another
+    // coordinator has begun the transaction.
+    std::optional<std::set<Participant>> admitted;
     bool changed = false;
     bool decision_stored = false;
   };
@@ -189,11 +197,21 @@ class TransactionCore {
   absl::Status CheckRoom(const Producer& producer) const;
   Transaction& Begin(Producer& producer);
   // How the epoch of a producer continues after a decision.
-  enum class Successor { kSameEpoch, kNextEpoch, kOtherProducer };
+  enum class Successor { kSameEpoch, kNextEpoch, kNextId, kOtherProducer };
   // Decides the open transaction, if there is one.
   void Decide(Producer& producer, bool commit, Successor successor,
               const std::string& cause = "");
   Incarnation NewProducer();
+
+  // In loss_checks.cc.
+  void Compare(const internal::v1::CompareCall& call);
+  // Returns the id that has this producer id, or null. It may miss producers
+  // that this core has created.
+  Producer* FindStored(int64_t producer_id);
+  static bool IsFirstAdmission(Producer& producer, const Call& call);
+  // Call it for each `admit` that succeeds.
+  void NoteAdmission(Producer& producer, const Call& call, Reply& reply) const;
+  absl::StatusOr<Reply> AdmitInRound(Producer& producer, const Call& call);
 
   // In operator_calls.cc.
   Answer List(const v1::ListTransactionsRequest& request);
@@ -210,6 +228,13 @@ class TransactionCore {
   std::map<std::string, Producer> producers_;
   int32_t unfinished_ = 0;
   int64_t last_serial_ = 0;
+  // The serial numbers between these two are not known to be given out.
+  int64_t earlier_serial_ = 0;
+  int64_t first_own_serial_ = INT64_MAX;
+  MarkedEnds ends_{index_, &table_};
+  // The ids by producer id, while FindStored is in use.
+  std::optional<std::map<int64_t, std::string>> ids_;
+  absl::Duration ids_until_;
   // The keys of finished transactions. A later round deletes them.
   std::set<std::string> finished_;
   absl::Duration last_tick_ = -absl::InfiniteDuration();
@@ -224,6 +249,7 @@ class TransactionCore {
   std::set<std::string> used_;
   std::vector<std::pair<std::string, Reply>> replies_;
   std::vector<Decided> decided_;
+  std::vector<std::string> forgotten_;
 };
 
 }  // namespace barnabas::transaction

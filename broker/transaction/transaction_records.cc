@@ -14,6 +14,7 @@ namespace {
 constexpr int16_t kIdType = 10000;
 constexpr int16_t kTransactionType = 10001;
 constexpr int16_t kSerialType = 10002;
+constexpr int16_t kMarkedEndType = 10003;
 
 std::string KeyOfType(int16_t type) {
   kafka::Writer key;
@@ -34,6 +35,8 @@ std::string TransactionKey(std::string_view id, TransactionNumber number) {
 std::string TransactionKeyPrefix() { return KeyOfType(kTransactionType); }
 
 std::string SerialKey() { return KeyOfType(kSerialType); }
+
+std::string MarkedEndKeyPrefix() { return KeyOfType(kMarkedEndType); }
 
 std::string_view IdInKey(std::string_view key) {
   return key.substr(std::min<size_t>(

@@ -8,6 +8,7 @@
 //   10000  the id                           TransactionalIdValue
 //   10001  u8 number mod 4, then the id     TransactionValue
 //   10002  nothing                          ProducerSerialValue
+//   10003  a Participant with a partition   MarkedEnd
 //
 // The keys of transactions are used again, so that tombstones do not grow with
 // the rate of transactions.
@@ -19,7 +20,10 @@
 #include <string_view>
 
 #include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/strings/str_cat.h"
 #include "barnabas/internal/v1/transaction_state.pb.h"
+#include "proto/types/error.h"
 #include "proto/types/topic_partition.h"
 #include "proto/types/transactions.h"
 
@@ -34,6 +38,7 @@ std::string TransactionKey(std::string_view id, TransactionNumber number);
 // The bytes with which all keys of transactions begin.
 std::string TransactionKeyPrefix();
 std::string SerialKey();
+std::string MarkedEndKeyPrefix();
 std::string_view IdInKey(std::string_view key);
 
 // INVALID_REQUEST unless the id has 1 to 255 bytes of UTF-8.
@@ -49,6 +54,23 @@ inline Incarnation IncarnationOf(int64_t producer_id, int32_t epoch) {
 }
 inline bool IsSame(const Incarnation& a, const Incarnation& b) {
   return a.producer_id() == b.producer_id() && a.epoch() == b.epoch();
+}
+
+// See MarkCall.
+inline bool IsProbe(const Call& call) {
+  return call.mark().number() == kNoTransaction.value();
+}
+
+// CORRUPT_RECORD if the bytes are malformed.
+template <typename Value>
+absl::StatusOr<Value> Parse(std::string_view bytes) {
+  Value value;
+  if (value.ParseFromArray(bytes.data(), static_cast<int>(bytes.size())))
+    return value;
+  return MakeError(
+      ErrorCode::kCorruptRecord,
+      absl::StrCat("a record of ", kTransactionsTopic, " is malformed"),
+      "barnabas partition verify");
 }
 
 // A group if `group` is not empty, and otherwise a partition.

@@ -11,6 +11,8 @@
 #include <utility>
 #include <vector>
 
+#include "metadata/image/features.h"
+#include "proto/types/offsets_topic.h"
 #include "tests/metadata/image/image_builder.h"
 #include "tests/support/matchers.h"
 
@@ -51,6 +53,7 @@ class TransactionCoreTest : public testing::Test {
   void Collect() {
     TransactionCore::Effects effects = core_->TakeEffects();
     for (auto& [id, answer] : effects.answers) answers_.emplace(id, answer);
+    for (const std::string& id : effects.forgotten) forgotten_.push_back(id);
     for (Call& marker : effects.markers) markers_.push_back(std::move(marker));
   }
 
@@ -118,12 +121,20 @@ class TransactionCoreTest : public testing::Test {
     call.mutable_end()->set_keeps_epoch(connection_.has_value());
     return Send(call);
   }
+  void Compare(const Incarnation& producer, int32_t last_number) {
+    Call call;
+    auto* const entry = call.mutable_compare()->add_entries();
+    *entry->mutable_producer() = producer;
+    entry->set_last_number(last_number);
+    ASSERT_OK(Send(call));
+  }
   void UseConnection(uint64_t number, uint64_t newest) {
     connection_.emplace().set_number(number);
     connection_->set_newest(newest);
   }
 
-  image::ImageBuilder cluster_;
+  image::ImageBuilder cluster_{image::kSafeguardsLevel};
+  std::vector<std::string> forgotten_;
   std::map<std::string, std::string> rows_;
   std::optional<TransactionCore> core_;
   table::Instant now_{absl::Seconds(1), 1'700'000'000'000};
@@ -219,6 +230,70 @@ TEST_F(TransactionCoreTest, AnIdExpiresOnlyWithoutAnUnfinishedTransaction) {
   Pass(absl::Hours(2));
   EXPECT_THAT(rows_, testing::ElementsAre(testing::Key(SerialKey())));
   EXPECT_NE(Init()->producer().producer_id(), producer_.producer_id());
+}
+
+TEST_F(TransactionCoreTest, AnIdWithForgottenTransactionsGetsANewProducerId) {
+  ASSERT_OK(Admit());
+  producer_ = End(true)->producer();
+  AcknowledgeMarkers();
+  Compare(producer_, 1);
+  EXPECT_THAT(forgotten_, IsEmpty());
+  const auto copy = rows_;
+  for (const int32_t later_epochs : {0, 1}) {
+    rows_ = copy;
+    MoveCoordinator();
+    for (int partition = 0; partition < 2; ++partition)
+      Compare(IncarnationOf(producer_.producer_id(),
+                            producer_.epoch() + later_epochs),
+              2 - later_epochs);
+    EXPECT_THAT(std::exchange(forgotten_, {}), testing::ElementsAre("id"));
+    EXPECT_NE(Init()->producer().producer_id(), producer_.producer_id());
+  }
+}
+
+TEST_F(TransactionCoreTest, ALostIdIsReportedOnce) {
+  rows_.clear();
+  for (int move = 0; move < 2; ++move) {
+    MoveCoordinator();
+    Pass(absl::Seconds(1));
+    ASSERT_OK(Init());
+    Compare(producer_, 1);
+    EXPECT_THAT(forgotten_, SizeIs(1));
+  }
+}
+
+TEST_F(TransactionCoreTest, AnExpiredIdIsNoLoss) {
+  expiration_ms_ = 1000;
+  Pass(absl::Hours(1));
+  MoveCoordinator();
+  Compare(producer_, 1);
+  EXPECT_THAT(forgotten_, IsEmpty());
+}
+
+TEST_F(TransactionCoreTest, OnlyOneAdmissionIsTheFirst) {
+  EXPECT_TRUE(Admit()->first_admission());
+  EXPECT_FALSE(Admit()->first_admission());
+  MoveCoordinator();
+  EXPECT_FALSE(Admit()->first_admission());
+}
+
+TEST_F(TransactionCoreTest, ANewCoordinatorProbesWithTheAcknowledgedEnd) {
+  cluster_.Topic(kOffsetsTopic, {{1}});
+  ASSERT_OK(Admit());
+  ASSERT_OK(End(true));
+  AcknowledgeMarkers();
+  Pass(absl::Seconds(1));
+  ASSERT_THAT(markers_, SizeIs(1));
+  Answer answer;
+  answer.mutable_marked_end()->set_offset(7);
+  core_->OnMarked(std::exchange(markers_, {})[0], answer);
+  Pass(absl::Seconds(1));
+  EXPECT_THAT(markers_, IsEmpty());
+  MoveCoordinator();
+  Pass(absl::Seconds(1));
+  ASSERT_THAT(markers_, SizeIs(1));
+  EXPECT_TRUE(IsProbe(markers_[0]));
+  EXPECT_EQ(markers_[0].mark().marked_end().offset(), 7);
 }
 
 TEST_F(TransactionCoreTest, ARefusedTimeoutFencesNobody) {
