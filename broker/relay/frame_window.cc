@@ -47,7 +47,9 @@ absl::Status FrameWindow::OnDone(const v1::ConsumeDone& done) {
   if (partial && done.next_offset() > frames_.front().begin) {
     Frame& frame = frames_.front();
     frame.begin = done.next_offset();
-    AddOffset({.partition = frame.end->partition, .offset = frame.begin});
+    AddOffset({.partition = frame.end->partition,
+               .offset = frame.begin,
+               .leader_epoch = frame.leader_epoch});
   }
   if (manual_ && !done.confirm()) return absl::OkStatus();
   next_.empty = false;

@@ -34,6 +34,9 @@ class FrameWindow {
     int64_t records_end = 0;
     // The client skips the rest of the records, so a `done` commits nothing.
     bool withdrawn = false;
+    // The leader epoch of all its records, or -1. The log may have others at
+    // their offsets when the client is done with a part of them.
+    int32_t leader_epoch = -1;
   };
   struct Commit {
     // May be empty.

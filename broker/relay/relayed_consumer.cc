@@ -316,8 +316,7 @@ absl::Status RelayedConsumer::Control(
     return consumer.Seek(partition, client::StartAt::Offset(sought.offset));
   }
   if (skipped.has_value())
-    RETURN_IF_ERROR(
-        consumer.Seek(partition, client::StartAt::Offset(*skipped)));
+    RETURN_IF_ERROR(consumer.ReturnTo(partition, *skipped));
   return valid;
 }
 
@@ -456,7 +455,11 @@ void RelayedConsumer::CommitOutputs(const FrameWindow::Commit& commit) {
     added->set_topic(offset.partition.topic);
     added->set_partition(offset.partition.partition);
     added->set_offset(offset.offset);
-    if (offset.leader_epoch >= 0) added->set_leader_epoch(offset.leader_epoch);
+    const int32_t epoch =
+        offset.leader_epoch >= 0
+            ? offset.leader_epoch
+            : reader_->consumer().EpochBefore(offset.partition, offset.offset);
+    if (epoch >= 0) added->set_leader_epoch(epoch);
   }
   deps_.write(std::move(request),
               [weak = weak_from_this(),
@@ -660,10 +663,14 @@ void RelayedConsumer::SendRecords(Unsent* unsent) {
     if (bytes > open_.bytes_max() && list->size() > 1) {
       list->RemoveLast();
       frame.end->offset = view.offset.value();
-      frame.end->leader_epoch = -1;
+      frame.end->leader_epoch = reader_->consumer().EpochBefore(
+          frame.end->partition, frame.end->offset);
       break;
     }
   }
+  if (reader_->consumer().EpochBefore(frame.end->partition, frame.begin + 1) ==
+      frame.end->leader_epoch)
+    frame.leader_epoch = frame.end->leader_epoch;
   frame.records_end = list->rbegin()->offset() + 1;
   fetched->set_next_offset(frame.end->offset);
   unsent->records_sent += list->size();

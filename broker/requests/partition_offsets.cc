@@ -23,13 +23,30 @@ absl::Status DescribeOffsets(const Partition& partition,
   return absl::OkStatus();
 }
 
+absl::Status AddEpochStarts(const Partition& partition,
+                            v1::PartitionOffsets* offsets) {
+  constexpr int kEpochsMax = 64;
+  ASSIGN_OR_RETURN(const auto log, partition.Log());
+  Offset end(offsets->log_end());
+  for (int i = 0; i < kEpochsMax; ++i) {
+    const std::optional<LeaderEpoch> epoch = log->EpochAt(end.Plus(-1));
+    if (!epoch.has_value()) break;
+    const auto before = log->EndOfEpoch(epoch->Plus(-1));
+    end = before.has_value() ? before->second : Offset(offsets->log_start());
+    (*offsets->mutable_epoch_starts())[epoch->value()] = end.value();
+  }
+  return absl::OkStatus();
+}
+
 absl::Status ListOffsets(const BrokerContext& context,
                          const access::Caller& caller,
                          const v1::ListOffsetsRequest& request,
                          v1::ListOffsetsResponse* response) {
   return FillEntries(context, caller, request, response,
-                     [](const auto& partition, auto* entry) {
-                       return DescribeOffsets(*partition, entry);
+                     [&](const auto& partition, auto* entry) -> absl::Status {
+                       RETURN_IF_ERROR(DescribeOffsets(*partition, entry));
+                       if (!request.include_epochs()) return absl::OkStatus();
+                       return AddEpochStarts(*partition, entry);
                      });
 }
 

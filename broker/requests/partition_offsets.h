@@ -15,6 +15,10 @@ namespace barnabas::broker {
 absl::Status DescribeOffsets(const Partition& partition,
                              v1::PartitionOffsets* offsets);
 
+// Sets `epoch_starts` in offsets that DescribeOffsets has filled.
+absl::Status AddEpochStarts(const Partition& partition,
+                            v1::PartitionOffsets* offsets);
+
 // If the request names no partitions, it returns all of them. It ignores
 // `include_followers`. Errors of the call are those of FindTopic; errors of a
 // partition are in its entry.

@@ -6,6 +6,7 @@
 #include <memory>
 #include <utility>
 
+#include "absl/strings/str_cat.h"
 #include "barnabas/v1/consumer.grpc.pb.h"
 #include "broker/requests/offsets_for_times.h"
 #include "broker/requests/partition_offsets.h"
@@ -119,7 +120,10 @@ class RangeLookup : public std::enable_shared_from_this<RangeLookup> {
   }
 
   void AskRange(BrokerId id) {
-    Ask(id, v1::ListOffsetsRequest(), &ListOffsets,
+    v1::ListOffsetsRequest request;
+    request.set_include_epochs(
+        leaders_.at(id).queries.begin()->first.with_epochs);
+    Ask(id, request, &ListOffsets,
         [](auto* stub, auto... arguments) { stub->ListOffsets(arguments...); });
   }
 
@@ -133,6 +137,8 @@ class RangeLookup : public std::enable_shared_from_this<RangeLookup> {
         range->stable_end = found.last_stable_offset();
       if (found.has_blocking_producer_id())
         range->blocking_producer = found.blocking_producer_id();
+      for (const auto& start : found.epoch_starts())
+        range->epochs[start.second] = start.first;
       if (found.has_error()) range = FromProto(found.error());
     }
     if (!query.time_ms.has_value()) return Continue(id);
@@ -195,6 +201,15 @@ void SetLag(const absl::StatusOr<LogRange>& range,
   partition.set_last_stable_offset(range->stable_end);
   if (range->blocking_producer.has_value())
     partition.set_blocking_producer_id(*range->blocking_producer);
+  if (partition.committed_offset() > range->high_watermark) {
+    *partition.mutable_error() = ToProto(MakeError(
+        ErrorCode::kOffsetOutOfRange,
+        absl::StrCat("the committed offset ", partition.committed_offset(),
+                     " is beyond the end, ", range->high_watermark,
+                     ", so the partition may have lost records"),
+        "start a member, or move the offset with `barnabas group seek`"));
+    return;
+  }
   const int64_t next = std::max(partition.committed_offset(), range->log_start);
   partition.set_lag(std::max<int64_t>(0, range->high_watermark - next));
 }

@@ -27,6 +27,7 @@ struct RangeQuery {
   std::string topic;
   // If set, the leaders also look up this time.
   std::optional<int64_t> time_ms;
+  bool with_epochs = false;
 
   auto operator<=>(const RangeQuery&) const = default;
 };
@@ -39,6 +40,8 @@ struct LogRange {
   // As in PartitionOffsets.
   int64_t stable_end = high_watermark;
   std::optional<int64_t> blocking_producer = std::nullopt;
+  // The last leader epochs by their first offsets, if the query asks for them.
+  std::map<int64_t, int32_t> epochs = {};
 };
 
 // Both by partition.

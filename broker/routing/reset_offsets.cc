@@ -87,8 +87,9 @@ absl::StatusOr<ResetPlan> PlanResets(const access::Caller& caller,
 
 RangeQuery QueryOf(const std::string& topic, const PlannedReset& planned) {
   const v1::Position& position = planned.reset->position();
-  if (!position.has_timestamp_ms()) return {.topic = topic};
-  return {topic, position.timestamp_ms()};
+  if (!position.has_timestamp_ms())
+    return {.topic = topic, .with_epochs = true};
+  return {topic, position.timestamp_ms(), /*with_epochs=*/true};
 }
 
 // The result may be outside of the range.
@@ -138,16 +139,24 @@ absl::StatusOr<v1::ResetOffsetsResponse> ChangesOf(const ResetPlan& plan,
 
 v1::CommitOffsetsRequest CommitOf(const std::string& group,
                                   const ResetPlan& plan,
+                                  const LogRanges& ranges,
                                   const v1::ResetOffsetsResponse& changes) {
   v1::CommitOffsetsRequest commit;
   commit.set_group(group);
   for (const v1::OffsetChange& change : changes.changes()) {
     v1::GroupOffset* offset = commit.add_offsets();
     offset->set_topic(change.topic());
-    offset->set_topic_id(
-        plan.at({change.topic(), change.partition()}).topic.ToString());
+    const PlannedReset& planned = plan.at({change.topic(), change.partition()});
+    offset->set_topic_id(planned.topic.ToString());
     offset->set_partition(change.partition());
     offset->set_offset(change.new_offset());
+    // With the epoch, a member notices if records before it are replaced.
+    const auto& epochs = ranges.at(QueryOf(change.topic(), planned))
+                             .at(change.partition())
+                             ->epochs;
+    const auto later = epochs.lower_bound(change.new_offset());
+    if (later != epochs.begin())
+      offset->set_leader_epoch(std::prev(later)->second);
   }
   return commit;
 }
@@ -166,7 +175,7 @@ void ResetOffsets(const RoutingContext* context, const access::Caller& caller,
     const auto changes = ChangesOf(plan, ranges);
     if (!changes.ok() || request->dry_run()) return done(changes);
     context->groups->Call<v1::CommitOffsetsResponse>(
-        caller, CommitOf(request->group(), plan, *changes), deadline,
+        caller, CommitOf(request->group(), plan, ranges, *changes), deadline,
         [=](const auto& result) {
           if (!result.ok()) return done(result.status());
           if (result->refused().empty()) return done(changes);

@@ -103,6 +103,10 @@ v1::SessionAdded FetchSession::Describe() const {
   added.set_high_watermark(now->high_watermark.value());
   added.set_last_stable_offset(now->stable_end.value());
   added.set_leader_epoch(now->epoch.value());
+  if (const auto log = partition.Log(); log.ok()) {
+    if (const auto epoch = (*log)->EpochAt(reader.next().Plus(-1)))
+      added.set_last_epoch(epoch->value());
+  }
   return added;
 }
 

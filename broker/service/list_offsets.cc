@@ -45,13 +45,15 @@ void ListOffsetsHere(const ServiceContext* context,
   };
   if (!kept->include_followers())
     return finish(ListOffsets(*context, caller, *kept, response.get()));
-  const auto describe = [context](const OffsetsCall::Part& part) {
-    part.partition->loop()->PostAlways([part, image = context->table->image()] {
-      const absl::Status described =
-          DescribeOffsets(*part.partition, part.entry);
-      if (described.ok()) AddFollowers(image, *part.partition, part.entry);
-      part.Set(described);
-    });
+  const auto describe = [context, kept](const OffsetsCall::Part& part) {
+    part.partition->loop()->PostAlways(
+        [part, kept, image = context->table->image()] {
+          absl::Status described = DescribeOffsets(*part.partition, part.entry);
+          if (described.ok() && kept->include_epochs())
+            described = AddEpochStarts(*part.partition, part.entry);
+          if (described.ok()) AddFollowers(image, *part.partition, part.entry);
+          part.Set(described);
+        });
   };
   OffsetsCall::Run(context, caller, kept.get(), response.get(), describe,
                    finish);

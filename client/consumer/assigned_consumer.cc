@@ -145,11 +145,15 @@ void AssignedConsumer::DropFrames(Place* place) {
 void AssignedConsumer::Begin(const ConsumerPartition& partition, StartAt from,
                              Place* place, int32_t last_epoch, bool suspect) {
   DropFrames(place);
-  *place = Place{.topic_id = std::move(place->topic_id), .held = place->held};
+  *place = Place{.topic_id = std::move(place->topic_id),
+                 .held = place->held,
+                 .epochs = std::move(place->epochs)};
   place->token = ++last_token_;
   place->start = from;
   place->last_epoch = last_epoch;
   if (from.kind == StartAt::Kind::kOffset) place->position = from.value;
+  if (last_epoch >= 0)
+    place->epochs.Add(from.value - 1, from.value, last_epoch);
   if (suspect) place->suspect_at = place->position;
   loop_->PostAlways([weak = std::weak_ptr(fetcher_), partition, from,
                      last_epoch, suspect, token = place->token,
@@ -196,6 +200,16 @@ std::optional<AssignedConsumer::ReadPosition> AssignedConsumer::KnownPosition(
   return ReadPosition{*found->second.position, found->second.last_epoch};
 }
 
+int32_t AssignedConsumer::EpochBefore(const ConsumerPartition& partition,
+                                      int64_t offset) const {
+  const auto found = places_.find(partition);
+  if (found == places_.end()) return -1;
+  const Place& place = found->second;
+  return place.position == offset && place.last_epoch >= 0
+             ? place.last_epoch
+             : place.epochs.Before(offset);
+}
+
 absl::Status AssignedConsumer::Assign(
     absl::Span<const ConsumerPartition> partitions, StartAt from) {
   if (closed_) {
@@ -219,9 +233,14 @@ absl::Status AssignedConsumer::Assign(
 
 absl::Status AssignedConsumer::Seek(const ConsumerPartition& partition,
                                     StartAt to) {
+  return Seek(partition, to, /*last_epoch=*/-1);
+}
+
+absl::Status AssignedConsumer::Seek(const ConsumerPartition& partition,
+                                    StartAt to, int32_t last_epoch) {
   ASSIGN_OR_RETURN(Place * place, Find(partition));
   const bool paused = place->paused;
-  Begin(partition, to, place);
+  Begin(partition, to, place, last_epoch);
   if (paused) return Pause(partition);
   return absl::OkStatus();
 }
@@ -318,6 +337,11 @@ void AssignedConsumer::TakeEvent(FetchEvent event) {
   if (event.started_at.has_value() && !place.position.has_value()) {
     place.position = event.started_at;
   }
+  if (event.last_epoch >= 0 && place.last_epoch < 0 &&
+      place.position == event.started_at) {
+    place.last_epoch = event.last_epoch;
+    place.epochs.Add(*place.position - 1, *place.position, place.last_epoch);
+  }
   if (event.started_at.has_value()) delays_.erase(event.partition);
   if (!event.delay.ok()) {
     delays_[event.partition] = {event.partition, event.delay,
@@ -368,7 +392,8 @@ size_t AssignedConsumer::ReadPlace(const ConsumerPartition& partition,
       place->cursor = std::make_unique<FrameCursor>(frame->view.encoded,
                                                     options_.check_crc);
     }
-    status = place->cursor->Read(records_max, &*place->position, &chunk);
+    status = place->cursor->Read(records_max, &*place->position, &chunk,
+                                 &place->epochs);
     if (place->cursor->last_epoch() >= 0) {
       place->last_epoch = place->cursor->last_epoch();
     }

@@ -80,15 +80,25 @@ class AssignedConsumer : public Consumer {
   // Like Position, but does not wait.
   std::optional<ReadPosition> KnownPosition(
       const ConsumerPartition& partition) const;
+  // The leader epoch of the record before `offset`, if the consumer has been at
+  // that offset; otherwise -1.
+  int32_t EpochBefore(const ConsumerPartition& partition, int64_t offset) const;
+  // Like Seek, but notices if the records before `offset` were replaced since
+  // the consumer has read them.
+  absl::Status ReturnTo(const ConsumerPartition& partition, int64_t offset) {
+    return Seek(partition, StartAt::Offset(offset),
+                EpochBefore(partition, offset));
+  }
   // Use it on the loop only.
   ClusterView* view() { return fetcher_->view(); }
 
  private:
   // The state of an assigned partition on the polling thread.
   struct Place {
-    // Set by Add and Hold. Unlike the other fields, they outlast a seek.
+    // Unlike the other fields, these three outlast a seek.
     std::string topic_id;
     bool held = false;
+    ReadEpochs epochs = {};
     // Events with another token are outdated.
     uint64_t token = 0;
     StartAt start;
@@ -115,6 +125,8 @@ class AssignedConsumer : public Consumer {
   // `last_epoch` is the leader epoch of the record before `from`, or -1.
   void Begin(const ConsumerPartition& partition, StartAt from, Place* place,
              int32_t last_epoch = -1, bool suspect = false);
+  absl::Status Seek(const ConsumerPartition& partition, StartAt to,
+                    int32_t last_epoch);
   void End(const ConsumerPartition& partition, Place* place);
   // Distributes events to the partitions. Waits at most `timeout` for the first
   // one.

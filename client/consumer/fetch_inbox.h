@@ -74,6 +74,8 @@ struct FetchEvent {
   uint64_t token = 0;
   // The offset at which reading began or continued.
   std::optional<int64_t> started_at;
+  // The leader epoch of the record before it; -1 if unknown.
+  int32_t last_epoch = -1;
   // The high watermark of the leader at this event; -1 if unknown.
   int64_t high_watermark = -1;
   // Whether the high watermark is the end of the partition from now on. Not

@@ -48,6 +48,11 @@ void FetchRoutes::TakeAdded(const v1::SessionAdded& added) {
   event.partition = route.partition;
   event.token = route.token;
   event.started_at = added.next_offset();
+  if (added.has_last_epoch()) {
+    event.last_epoch = added.last_epoch();
+    if (progress.last_epoch.load() < 0)
+      progress.last_epoch.store(added.last_epoch());
+  }
   event.high_watermark = route.from_leader ? route.EndIn(added) : -1;
   event.end_known = route.from_leader && progress.IsSettled(added);
   inbox_->Put(std::move(event));

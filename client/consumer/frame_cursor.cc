@@ -109,16 +109,19 @@ absl::Status FrameCursor::ReadBatch(int64_t records_max, int64_t* position,
 }
 
 absl::Status FrameCursor::Read(int64_t records_max, int64_t* position,
-                               RecordChunk* chunk) {
+                               RecordChunk* chunk, ReadEpochs* epochs) {
   const auto is_full = [&] {
     if (chunk->inflated_bytes >= kInflatedBytesAtOnce) return true;
     return records_max > 0 &&
            chunk->records.size() >= static_cast<size_t>(records_max);
   };
   while (failure_.ok() && !is_full()) {
+    const int64_t begin = *position;
     if (batch_ == nullptr) failure_ = OpenNext(position);
-    if (!failure_.ok() || batch_ == nullptr) break;
-    failure_ = ReadBatch(records_max, position, chunk);
+    const bool opened = failure_.ok() && batch_ != nullptr;
+    if (opened) failure_ = ReadBatch(records_max, position, chunk);
+    if (epochs != nullptr) epochs->Add(begin, *position, last_epoch_);
+    if (!opened) break;
   }
   if (!failure_.ok() && batch_ != nullptr) {
     found_damage_ = record::BatchCrc(batch_->bytes) != batch_->header.crc;

@@ -15,6 +15,7 @@
 #include <vector>
 
 #include "absl/status/status.h"
+#include "client/consumer/read_epochs.h"
 #include "client/rpc/slice_cursor.h"
 #include "storage/record/batch_header.h"
 #include "storage/record/batch_reader.h"
@@ -50,8 +51,9 @@ class FrameCursor {
 
   // Appends records from `position` on until `chunk` contains `records_max` (0
   // for all) or kInflatedBytesAtOnce. Moves `position` after the last one, or
-  // after the frame.
-  absl::Status Read(int64_t records_max, int64_t* position, RecordChunk* chunk);
+  // after the frame. Adds the offsets that it passes to `epochs`.
+  absl::Status Read(int64_t records_max, int64_t* position, RecordChunk* chunk,
+                    ReadEpochs* epochs = nullptr);
 
  private:
   // The batch that is being read.

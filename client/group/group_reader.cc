@@ -347,11 +347,9 @@ absl::StatusOr<uint64_t> GroupReader::Commit(
     if (found != partitions_.end()) affected.push_back(&found->second);
     // Applications do not see the epochs of records. With the epoch, the next
     // owner detects a truncation.
-    const auto position = consumer_.KnownPosition(offset.partition);
-    if (offset.leader_epoch < 0 && position.has_value() &&
-        position->offset == offset.offset) {
-      offset.leader_epoch = position->epoch;
-    }
+    if (offset.leader_epoch < 0)
+      offset.leader_epoch =
+          consumer_.EpochBefore(offset.partition, offset.offset);
   }
   if (offsets.size() > kPartitionsPerGroupMax || bytes > kBatchBytesMax) {
     return Invalid(absl::StrCat("the commit exceeds ", kPartitionsPerGroupMax,

@@ -162,6 +162,29 @@ class GroupsApiTest(unittest.TestCase):
         call('DeleteGroup', group='lag')
         wait_for('no lag', lambda: not lag_metric('lag'), TIMEOUT_S)
 
+    def test_an_offset_beyond_the_end_has_no_lag(self):
+        commit('beyond', 100)
+        wait_for('the lag', lambda: lag_metric('beyond') == ['0'], TIMEOUT_S)
+        commit('beyond', 101)
+        lag, = call('DescribeGroup', group='beyond',
+                    include_lag=True).partitions
+        self.assertFalse(lag.HasField('lag'))
+        self.assertEqual(100, lag.high_watermark)
+        shown = run('barnabas group lag beyond --fail-above 9', check=False)
+        self.assertEqual(1, shown.returncode)
+        self.assertIn('beyond the end', shown.stderr)
+        wait_for('no lag', lambda: not lag_metric('beyond'), TIMEOUT_S)
+        call('DeleteGroup', group='beyond')
+
+    def test_commits_name_the_epoch_of_the_record_before_them(self):
+        for command in ('consume orders -g epoch -o end -e',
+                        'consume orders -g epoch -n 7',
+                        'group seek epoch -t orders --to 7 --yes'):
+            run('barnabas ' + command)
+            offset, = call('GetOffsets', group='epoch').offsets
+            self.assertTrue(offset.HasField('leader_epoch'), command)
+            call('DeleteGroup', group='epoch')
+
     def test_a_session_answers_more_frames_than_it_reads_ahead(self):
         def attempt():
             replies = session(

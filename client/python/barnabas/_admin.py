@@ -92,7 +92,8 @@ class Group:
 @dataclasses.dataclass(frozen=True)
 class PartitionLag:
     committed: int | None
-    # Both are None if the leader did not answer, and `error` says why.
+    # Both are None if the leader did not answer, and `error` says why. The lag
+    # is also None if the committed offset is beyond the end.
     high_watermark: int | None
     lag: int | None
     error: Error | None

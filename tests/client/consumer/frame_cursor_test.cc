@@ -65,6 +65,30 @@ TEST(FrameCursorTest, TheEpochOfTheLastBatchIsFound) {
   EXPECT_EQ(LastEpochIn(Cut(bytes.substr(0, bytes.size() - 1), 50)), -1);
 }
 
+TEST(FrameCursorTest, EachOffsetThatWasReadHasItsEpoch) {
+  std::string bytes;
+  for (const int32_t epoch : {3, 5}) {
+    std::string batch = Batch(epoch, 2);
+    auto header = record::BatchHeader::Parse(batch);
+    header->leader_epoch = LeaderEpoch(epoch);
+    header->Write(batch.data());
+    bytes += batch;
+  }
+  int64_t position = 3;
+  RecordChunk chunk;
+  ReadEpochs epochs;
+  ASSERT_TRUE(
+      FrameCursor({bytes}, true).Read(0, &position, &chunk, &epochs).ok());
+  std::vector<int32_t> found;
+  for (int64_t offset = 3; offset <= 8; ++offset)
+    found.push_back(epochs.Before(offset));
+  EXPECT_EQ(found, (std::vector<int32_t>{-1, 3, 3, 5, 5, -1}));
+  // The log has replaced its records from offset 4 on.
+  epochs.Add(4, 6, 9);
+  EXPECT_EQ(epochs.Before(6), 9);
+  EXPECT_EQ(epochs.Before(7), 5);
+}
+
 TEST(FrameCursorTest, OneReadDecompressesALimitedAmount) {
   record::BatchBuilder builder(record::Codec::kZstd);
   builder.Append(1000, "key", std::string(kInflatedBytesAtOnce, 'x'));

@@ -251,12 +251,13 @@ Table EmptyLagTable() {
 void AddLagRows(const v1::DescribeGroupResponse& group, Table* table) {
   for (const v1::PartitionLag& one : group.partitions()) {
     const auto of_leader = [&one](int64_t value) {
-      return one.has_lag() ? absl::StrCat(value) : "?";
+      return one.has_high_watermark() ? absl::StrCat(value) : "?";
     };
     table->rows.push_back(
         {group.group(), one.topic(), absl::StrCat(one.partition()),
          one.has_committed_offset() ? absl::StrCat(one.committed_offset()) : "",
-         of_leader(one.high_watermark()), of_leader(one.lag()), one.member_id(),
+         of_leader(one.high_watermark()),
+         one.has_lag() ? absl::StrCat(one.lag()) : "?", one.member_id(),
          of_leader(one.log_start()), one.error().message()});
   }
 }
@@ -285,12 +286,14 @@ TotalLag TotalLagOf(const v1::DescribeGroupResponse& group) {
   for (const v1::PartitionLag& one : group.partitions()) {
     total.known += one.lag();
     if (one.has_lag() || !total.unknown.ok()) continue;
+    const bool beyond_end = one.has_high_watermark();
     total.unknown =
-        MakeError(ErrorCode::kLeaderNotAvailable,
+        MakeError(beyond_end ? ErrorCode::kOffsetOutOfRange
+                             : ErrorCode::kLeaderNotAvailable,
                   absl::StrCat("the lag of group \"", group.group(), "\" in ",
                                one.topic(), "[", one.partition(),
                                "] is unknown: ", one.error().message()),
-                  "barnabas cluster health");
+                  beyond_end ? one.error().hint() : "barnabas cluster health");
   }
   return total;
 }
@@ -533,6 +536,7 @@ Command GroupLag() {
   Command command{.name = "lag", .summary = "Show how far groups are behind"};
   command.details =
       "If the lag of a partition is unknown, the exit code is 3.\n"
+      "If an offset is beyond the end, it is 1.\n"
       "Example: barnabas group lag billing --fail-above 1000";
   command.flags = {
       {.names = "--fail-above",

@@ -34,9 +34,10 @@ export function groupList(route, signal) {
     const rows = all.filter(each => each.group.toLowerCase().includes(filter.value.toLowerCase())).map(each => {
       /** @type {Message[] | undefined} */
       const partitions = each.partitions?.filter((/** @type {Message} */ one) => !route.topic || one.topic === route.topic);
-      const fault = each.error?.code || (partitions?.some(one => one.error) && 'or more: a partition is unreadable') ||
-        (partitions?.some(isBeyondEnd) && 'an offset is beyond the end');
-      const lag = lagOf(partitions?.filter(one => !one.error));
+      const beyond = partitions?.some(isBeyondEnd);
+      const fault = each.error?.code || (beyond && 'an offset is beyond the end') ||
+        (partitions?.some(one => one.error) && 'or more: a partition is unreadable');
+      const lag = beyond ? undefined : lagOf(partitions?.filter(one => !one.error));
       return {...each, fault, lag, topics: [...new Set(partitions?.map(one => one.topic))]};
     }).filter(each => !route.topic || each.topics.length || each.error);
     highest = rows.reduce((most, each) => Math.max(most, Number(each.lag ?? 0)), 0);
