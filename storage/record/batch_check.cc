@@ -11,6 +11,7 @@
 #include "proto/types/status_macros.h"
 #include "proto/types/text.h"
 #include "storage/record/batch_reader.h"
+#include "storage/record/record_scan.h"
 
 namespace barnabas::record {
 namespace {
@@ -181,20 +182,10 @@ absl::Status CheckRecords(std::string_view batch, bool allow_gaps) {
   if (!view.has_value() || !batches.remaining().empty()) {
     return Corrupt("the bytes are not exactly one batch");
   }
-  RecordReader reader;
-  RETURN_IF_ERROR(reader.Open(*view, /*check_crc=*/false));
-  RecordView record;
-  int64_t expected = view->header.base_offset.value();
-  while (true) {
-    ASSIGN_OR_RETURN(const bool found, reader.Next(&record));
-    if (!found) return absl::OkStatus();
-    const int64_t offset = record.offset.value();
-    if (offset < expected || (offset > expected && !allow_gaps)) {
-      return Invalid(absl::StrCat("a record has offset ", offset, ", expected ",
-                                  expected));
-    }
-    expected = offset + 1;
-  }
+  ASSIGN_OR_RETURN(const RecordScan scan,
+                   ScanRecords(view->header, {batch}, kInflatedBytesMax));
+  if (scan.rising && (scan.consecutive || allow_gaps)) return absl::OkStatus();
+  return Invalid("the offsets of its records do not follow each other");
 }
 
 }  // namespace barnabas::record

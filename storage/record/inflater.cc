@@ -13,6 +13,7 @@
 #include "proto/types/status_macros.h"
 #include "proto/types/units.h"
 #include "storage/record/codec_buffer.h"
+#include "storage/record/lz4_codec.h"
 #include "storage/record/snappy_codec.h"
 
 namespace barnabas::record {
@@ -60,6 +61,7 @@ class StreamInflater : public Inflater {
   virtual absl::StatusOr<size_t> Fill(char* to, size_t room) = 0;
 
   absl::Status Append(std::string* output) override {
+    if (ended_) return absl::OkStatus();
     const size_t begin = output->size();
     output->resize(begin + kPieceBytes);
     const absl::StatusOr<size_t> made =
@@ -111,7 +113,11 @@ class GzipInflater : public StreamInflater {
       if (result == Z_STREAM_END) {
         // Another member may follow.
         ended_ = rest_.empty();
-        if (!ended_) inflateReset(stream_.get());
+        if (ended_) break;
+        inflateReset(stream_.get());
+        set_unportable(
+            "it has several gzip members, of which librdkafka reads only the "
+            "first");
       } else if (result == Z_BUF_ERROR ||
                  (result == Z_OK && rest_.empty() && stream_->avail_out > 0)) {
         return CutOff();
@@ -138,6 +144,11 @@ class Lz4Inflater : public StreamInflater {
  public:
   Lz4Inflater(std::string_view input, int64_t bytes_max)
       : StreamInflater(input, bytes_max), context_(TakeSpare<Lz4Context>()) {
+    if (!IsPortableLz4(input)) {
+      set_unportable(
+          "Java cannot read its lz4, which has linked blocks or is not one "
+          "plain frame");
+    }
     if (context_ != nullptr) {
       LZ4F_resetDecompressionContext(context_.get());
       return;
@@ -214,6 +225,11 @@ class ZstdInflater : public StreamInflater {
       rest_.remove_prefix(input.pos);
       // 0 means that a frame ended; another one may follow.
       ended_ = rest_.empty() && hint == 0;
+      if (hint == 0 && !ended_) {
+        set_unportable(
+            "it has several zstd frames, of which some clients read only the "
+            "first");
+      }
       if (rest_.empty() && !ended_ && output.pos < room) return CutOff();
     }
     return output.pos;
@@ -236,6 +252,10 @@ class SnappyInflater : public Inflater {
       RETURN_IF_ERROR(blocks_.AppendNext(
           static_cast<int64_t>(begin) + bytes_left(), output));
     }
+    if (!blocks_.portable())
+      set_unportable(
+          "the header of its snappy stream is repeated or has an unknown "
+          "version");
     return absl::OkStatus();
   }
 

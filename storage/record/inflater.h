@@ -35,17 +35,23 @@ class Inflater {
   // Appends the next piece to `output`, or nothing at the end.
   absl::Status Read(std::string* output);
 
+  // Says why some of Kafka's clients cannot read the input, although it is
+  // valid for the codec. Empty if all can. Call it at the end of the input.
+  std::string_view unportable() const { return unportable_; }
+
  protected:
   explicit Inflater(int64_t bytes_max) : bytes_max_(bytes_max) {}
 
   virtual std::string_view codec_name() const = 0;
   int64_t bytes_left() const { return bytes_max_ - bytes_made_; }
+  void set_unportable(std::string_view why) { unportable_ = why; }
 
  private:
   virtual absl::Status Append(std::string* output) = 0;
 
   const int64_t bytes_max_;
   int64_t bytes_made_ = 0;
+  std::string_view unportable_;
 };
 
 }  // namespace barnabas::record

@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "proto/types/error.h"
+#include "storage/record/byte_order.h"
 #include "storage/record/codec_buffer.h"
 
 namespace barnabas::record {
@@ -57,14 +58,12 @@ Contexts& ThreadContexts() {
   return contexts;
 }
 
-}  // namespace
-
-absl::Status Lz4Compress(std::optional<int> level, std::string_view input,
-                         std::string* output) {
+absl::Status WriteLz4Frame(std::optional<int> level, LZ4F_blockSizeID_t blocks,
+                           std::string_view input, std::string* output) {
   LZ4F_cctx* context = ThreadContexts().compression();
   if (context == nullptr) return Lz4Error(0);
   LZ4F_preferences_t preferences = LZ4F_INIT_PREFERENCES;
-  preferences.frameInfo.blockSizeID = LZ4F_max64KB;
+  preferences.frameInfo.blockSizeID = blocks;
   preferences.frameInfo.blockMode = LZ4F_blockIndependent;
   preferences.compressionLevel =
       std::clamp(level.value_or(0), kLevelMin, kLevelMax);
@@ -90,6 +89,41 @@ absl::Status Lz4Compress(std::optional<int> level, std::string_view input,
   }
   output->resize(begin + used);
   return absl::OkStatus();
+}
+
+}  // namespace
+
+absl::Status Lz4Compress(std::optional<int> level, std::string_view input,
+                         std::string* output) {
+  return WriteLz4Frame(level, LZ4F_max64KB, input, output);
+}
+
+absl::Status Lz4CompressDensely(std::string_view input, std::string* output) {
+  return WriteLz4Frame(/*level=*/9, LZ4F_max4MB, input, output);
+}
+
+bool IsPortableLz4(std::string_view input) {
+  // The flags of the frame descriptor, in "LZ4 Frame Format Description".
+  constexpr int kDictionary = 1 << 0;
+  constexpr int kContentChecksum = 1 << 2;
+  constexpr int kContentSize = 1 << 3;
+  constexpr int kBlockChecksums = 1 << 4;
+  constexpr int kIndependent = 1 << 5;
+  if (input.size() < LZ4F_HEADER_SIZE_MIN ||
+      !input.starts_with("\x04\x22\x4d\x18"))
+    return false;
+  const auto has = [input](int flag) { return (input[4] & flag) != 0; };
+  if (!has(kIndependent) || has(kDictionary)) return false;
+  size_t at = LZ4F_HEADER_SIZE_MIN + (has(kContentSize) ? 8 : 0);
+  while (at + 4 <= input.size()) {
+    // The size is little-endian, and its highest bit is a flag.
+    const size_t size =
+        __builtin_bswap32(LoadBigEndian<uint32_t>(&input[at])) & 0x7fffffff;
+    at += 4;
+    if (size == 0) return at + (has(kContentChecksum) ? 4 : 0) == input.size();
+    at += size + (has(kBlockChecksums) ? 4 : 0);
+  }
+  return false;
 }
 
 absl::Status Lz4Decompress(std::string_view input, int64_t bytes_max,

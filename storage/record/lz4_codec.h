@@ -23,6 +23,14 @@ namespace barnabas::record {
 absl::Status Lz4Compress(std::optional<int> level, std::string_view input,
                          std::string* output);
 
+// The same with a high level and blocks of 4 MiB. This is slow, but the output
+// is about as small as with linked blocks.
+absl::Status Lz4CompressDensely(std::string_view input, std::string* output);
+
+// Whether `input` has the form that Java's reader requires: exactly one frame,
+// with independent blocks, and without a dictionary or an empty block.
+bool IsPortableLz4(std::string_view input);
+
 // Replaces `output`.
 absl::Status Lz4Decompress(std::string_view input, int64_t bytes_max,
                            std::string* output);

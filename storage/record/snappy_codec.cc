@@ -78,6 +78,8 @@ absl::Status SnappyBlocks::AppendNext(int64_t bytes_max, std::string* output) {
     if (rest_.size() < kStreamHeader.size()) {
       return NotOfCodecError("snappy", "the stream header is incomplete");
     }
+    portable_ =
+        !std::exchange(had_header_, true) && rest_.starts_with(kStreamHeader);
     rest_.remove_prefix(kStreamHeader.size());
     return absl::OkStatus();
   }

@@ -29,6 +29,8 @@ class SnappyBlocks {
   explicit SnappyBlocks(std::string_view input);
 
   bool AtEnd() const { return framed_ && rest_.empty(); }
+  // False after a second stream header, or one with another version than 1.
+  bool portable() const { return portable_; }
   // Appends the contents of the next block to `output`, which may then have at
   // most `bytes_max`. A stream header has no contents.
   absl::Status AppendNext(int64_t bytes_max, std::string* output);
@@ -36,6 +38,8 @@ class SnappyBlocks {
  private:
   std::string_view rest_;
   bool framed_;
+  bool had_header_ = false;
+  bool portable_ = true;
 };
 
 // Replaces `output`.

@@ -79,6 +79,7 @@ absl::Status ZstdCompress(std::optional<int> level, std::string_view input,
       context.get(), output->data() + begin, bound, input.data(), input.size(),
       std::clamp(level.value_or(ZSTD_CLEVEL_DEFAULT), ZSTD_minCLevel(),
                  ZSTD_maxCLevel()));
+  if (ZSTD_sizeof_CCtx(context.get()) > kContextBytesMax) context.reset();
   if (ZSTD_isError(size)) {
     output->resize(begin);
     return ZstdError(ZSTD_getErrorName(size));
