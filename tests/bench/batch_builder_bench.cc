@@ -17,6 +17,7 @@
 #include "storage/record/batch_check.h"
 #include "storage/record/batch_reader.h"
 #include "storage/record/crc32c.h"
+#include "storage/record/record_scan.h"
 
 namespace barnabas::record {
 namespace {
@@ -115,6 +116,18 @@ void BM_CheckBatch(benchmark::State& state) {
   CountRecords(state);
 }
 BENCHMARK(BM_CheckBatch)->Arg(100)->Arg(1024);
+
+// The check of the records by the leader.
+void BM_ScanRecords(benchmark::State& state) {
+  const std::string batch = Batch(100, static_cast<Codec>(state.range(0)));
+  const BatchHeader header = *BatchHeader::Parse(batch);
+  for (auto _ : state) {
+    if (!ScanRecords(header, {batch}, 1 << 30).ok())
+      state.SkipWithError("malformed");
+  }
+  CountRecords(state);
+}
+BENCHMARK(BM_ScanRecords)->DenseRange(0, 4);
 
 // The reading of a received batch by a consumer.
 void BM_Read(benchmark::State& state) {

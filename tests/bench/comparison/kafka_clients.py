@@ -50,6 +50,7 @@ class Load:
     flush: str | None = 'os'
     replicas: int = 1
     tls: bool = False
+    codec: str | None = None
 
 
 class Side:
@@ -124,11 +125,15 @@ class Side:
 
     def fill(self, topic: str, load: Load) -> Figures:
         records = self.bench.count(load.records)
-        default_queue = ('queue.buffering.max.messages=100000',)
+        settings = [] if load.flush else ['queue.buffering.max.messages=100000']
+        environment = {'CONNECT_FIRST': '1'}
+        if load.codec:
+            settings.append(f'compression.type={load.codec}')
+            environment['TEXT'] = '1'
         self.settle(records * load.size * load.replicas)
         result = self.librdkafka(
             'produce', topic, records, load.size, 'all',
-            settings=() if load.flush else default_queue, CONNECT_FIRST='1')
+            settings=tuple(settings), **environment)
         self.check_stored(topic, records)
         return _bulk_figures(result, records * load.size)
 

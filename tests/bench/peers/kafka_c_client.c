@@ -5,7 +5,8 @@
 //        (a delivery report for each record; KEYS: so many keys, hashed with
 //        murmur2; without it librdkafka chooses partitions; with CONNECT_FIRST
 //        in the environment, the first record of each partition is acknowledged
-//        before the time begins; PER_CALL records go into one call)
+//        before the time begins; PER_CALL records go into one call; with TEXT,
+//        records that are sent singly have varying JSON instead of one letter)
 //   kafka_c_client paced   BROKER TOPIC RATE SECONDS SIZE   (idempotent, with
 //        100,000 keys; prints percentiles of the time from when a record was
 //        due until it is acknowledged)
@@ -139,6 +140,21 @@ static int produce_many(rd_kafka_topic_t* t, char* payload, int size, int count)
   return taken;
 }
 
+// It is larger than a batch, so no codec finds a repeated record.
+enum { kTextBytes = 4 << 20 };
+
+// Returns at least `size` bytes of JSON, as the log of a service has them.
+static char* make_text(long size) {
+  enum { kLineMax = 256 };
+  char* text = malloc(size + kLineMax);
+  for (long at = 0, id = 0; at < size; id++)
+    at += snprintf(text + at, kLineMax,
+                   "{\"id\":%ld,\"level\":\"INFO\",\"service\":\"checkout\","
+                   "\"path\":\"/api/orders/%ld\",\"status\":200,\"ms\":%ld}\n",
+                   id, random() % 100000, random() % 500);
+  return text;
+}
+
 static int produce(rd_kafka_conf_t* c, const char* topic, long count, int size,
                    const char* acks, long keys) {
   set(c, "acks", acks);
@@ -149,6 +165,7 @@ static int produce(rd_kafka_conf_t* c, const char* topic, long count, int size,
   rd_kafka_topic_t* t = rd_kafka_topic_new(k, topic, NULL);
   char *payload = malloc(size), key[32];
   memset(payload, 'x', size);
+  char* text = getenv("TEXT") ? make_text(kTextBytes + size) : NULL;
   int early = getenv("CONNECT_FIRST") ? partitions_of(k, t) : 0;
   for (int i = 0; i < early; i++)
     if (rd_kafka_produce(t, i, 0, payload, size, NULL, 0, NULL))
@@ -164,6 +181,7 @@ static int produce(rd_kafka_conf_t* c, const char* topic, long count, int size,
     if (taken < wanted || calls % 64 == 0) rd_kafka_poll(k, taken < wanted);
   }
   while (i < count && !failed) {
+    if (text) payload = text + i * size % kTextBytes;
     int key_size = keys ? snprintf(key, sizeof key, "key-%ld", i % keys) : 0;
     if (!rd_kafka_produce(t, RD_KAFKA_PARTITION_UA, 0, payload, size,
                           keys ? key : NULL, key_size, NULL)) {
