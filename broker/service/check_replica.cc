@@ -2,8 +2,10 @@
 
 #include <cstdint>
 #include <memory>
+#include <string>
 #include <vector>
 
+#include "absl/strings/str_cat.h"
 #include "broker/partition/batch_verification.h"
 #include "broker/requests/listener_addresses.h"
 #include "broker/requests/topic_lookup.h"
@@ -13,12 +15,16 @@
 #include "proto/types/error_proto.h"
 #include "proto/types/status_macros.h"
 #include "proto/types/units.h"
+#include "storage/record/record_scan.h"
 
 namespace barnabas::broker {
 namespace {
 
 constexpr int64_t kCheckedBytesMax = 16 * kMiB;
 constexpr int64_t kCheckedBatchesMax = 20'000;
+// Small batches may take long to decompress.
+constexpr absl::Duration kCheckTimeMax = absl::Seconds(1);
+constexpr int kMalformedListedMax = 10;
 
 // Finishes the call when it is destroyed, also if the worker drops its task.
 struct ReplicaCheckCall {
@@ -40,6 +46,23 @@ void Summarize(const record::BatchHeader& header, v1::BatchSummary* summary) {
       !header.HasDeleteHorizon()) {
     summary->set_checksum(header.crc);
   }
+}
+
+// A defect is no damage: all replicas have it, so no repair would remove it.
+void NoteDefect(const record::BatchView& batch,
+                v1::CheckReplicaResponse* response) {
+  const std::string defect = record::DefectOf(batch);
+  if (defect.empty()) return;
+  response->set_malformed_batches(response->malformed_batches() + 1);
+  if (response->malformed_size() == kMalformedListedMax) return;
+  const record::BatchHeader& header = batch.header;
+  *response->add_malformed() = ToProto(WithOffsetRange(
+      MakeError(
+          ErrorCode::kInvalidRecord,
+          absl::StrCat("the batch with offsets ", header.base_offset.value(),
+                       " to ", header.LastOffset().value(), ": ", defect),
+          "move consumers that stop there past these offsets"),
+      {header.base_offset, header.NextOffset()}));
 }
 
 absl::Status CheckPartOfReplica(const ServiceContext& context,
@@ -66,13 +89,20 @@ absl::Status CheckPartOfReplica(const ServiceContext& context,
   response->set_high_watermark(high_watermark.value());
   response->set_log_end(facts.log_end.value());
   std::vector<record::BatchHeader> headers;
+  response->set_malformed_batches(0);
+  const absl::Duration until = context.clock->Monotonic() + kCheckTimeMax;
+  const auto inspect = [&](const record::BatchView& batch) {
+    NoteDefect(batch, response);
+    return context.clock->Monotonic() < until;
+  };
   ASSIGN_OR_RETURN(log::CheckOutcome outcome,
                    VerifyBatches(*partition,
                                  {.from = Offset(request.begin()),
                                   .bytes_max = kCheckedBytesMax,
                                   .batches_max = kCheckedBatchesMax,
                                   .uncached = true,
-                                  .headers = &headers},
+                                  .headers = &headers,
+                                  .inspect = inspect},
                                  /*cursor=*/nullptr));
   response->set_next_offset(outcome.next_offset.value());
   response->set_checked_bytes(outcome.bytes);

@@ -287,6 +287,8 @@ absl::Status LogReader::CheckSegment(const CheckRequest& request, Place* place,
     outcome->bytes += header.SizeBytes();
     ++*batches;
     if (request.headers != nullptr) request.headers->push_back(header);
+    if (request.inspect != nullptr && !request.inspect(*batch))
+      *batches = request.batches_max;
   } while (outcome->next_offset < end && outcome->bytes < request.bytes_max &&
            *batches < request.batches_max);
   return absl::OkStatus();

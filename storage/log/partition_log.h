@@ -34,6 +34,7 @@
 
 #include <atomic>
 #include <cstdint>
+#include <functional>
 #include <limits>
 #include <memory>
 #include <optional>
@@ -56,6 +57,7 @@
 #include "storage/log/recovery_report.h"
 #include "storage/log/spare_space.h"
 #include "storage/record/batch_header.h"
+#include "storage/record/batch_reader.h"
 
 namespace barnabas::log {
 
@@ -143,6 +145,8 @@ struct CheckRequest {
   bool uncached = false;
   // Gets the header of each intact batch. May be null.
   std::vector<record::BatchHeader>* headers = nullptr;
+  // Gets each intact batch, and returns false to end the check. May be null.
+  std::function<bool(const record::BatchView&)> inspect = nullptr;
 };
 
 struct CheckOutcome {

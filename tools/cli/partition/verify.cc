@@ -32,14 +32,35 @@ struct VerifyFlags {
 // The result for one replica.
 struct VerifiedReplica {
   int32_t broker = 0;
-  // "OK", "DAMAGED", "DIFFERS" or "UNCHECKED".
+  // "OK", "DAMAGED", "DIFFERS", "MALFORMED" or "UNCHECKED".
   std::string status = "OK";
   std::string message = {};
   // Its positions at the first call. Later records are not checked.
   std::optional<v1::CheckReplicaResponse> first = {};
   int64_t checked_bytes = 0;
   int64_t compared_batches = 0;
+  int64_t malformed_batches = 0;
+  // The offsets and causes of the first ones.
+  std::vector<std::string> malformed = {};
 };
+
+constexpr size_t kMalformedShownMax = 100;
+
+// Every other finding is more urgent, and keeps its status.
+void NoteMalformed(VerifiedReplica* replica) {
+  if (replica->status != "OK") return;
+  if (!replica->malformed.empty()) {
+    replica->status = "MALFORMED";
+    replica->message = replica->malformed.front();
+    if (replica->malformed_batches > 1) {
+      absl::StrAppend(&replica->message, " (the first of ",
+                      replica->malformed_batches, " batches)");
+    }
+  } else if (replica->message.empty() &&
+             !replica->first->has_malformed_batches()) {
+    replica->message = "the broker is too old to check the records in batches";
+  }
+}
 
 class PartitionVerifier {
  public:
@@ -70,6 +91,7 @@ class PartitionVerifier {
                        replicas[compared.differs_from].broker);
     }
     NoteMissingEnds(partition.info, &replicas);
+    for (VerifiedReplica& replica : replicas) NoteMalformed(&replica);
     return replicas;
   }
 
@@ -90,6 +112,11 @@ class PartitionVerifier {
       return comparison->Add(index, {}, /*last=*/true);
     }
     replica->checked_bytes += response->checked_bytes();
+    replica->malformed_batches += response->malformed_batches();
+    for (const v1::Error& batch : response->malformed()) {
+      if (replica->malformed.size() < kMalformedShownMax)
+        replica->malformed.push_back(batch.message());
+    }
     if (response->has_damage()) {
       replica->status = "DAMAGED";
       replica->message = response->damage().message();
@@ -182,6 +209,9 @@ void AddVerified(const ListedPartition& partition,
        absl::StrCat(replica.broker), start, end,
        ByteText(replica.checked_bytes), absl::StrCat(replica.compared_batches),
        replica.status, replica.message});
+  Tree malformed = Tree::List();
+  for (const std::string& batch : replica.malformed)
+    malformed.items.push_back(Tree::Text(batch));
   Tree item = Tree::Object();
   item.Add("topic", Tree::Text(partition.topic))
       .Add("partition", Tree::Number(partition.info.partition()))
@@ -192,7 +222,10 @@ void AddVerified(const ListedPartition& partition,
       .Add("comparedBatches",
            Tree::Text(absl::StrCat(replica.compared_batches)))
       .Add("status", Tree::Text(replica.status))
-      .Add("message", Tree::Text(replica.message));
+      .Add("message", Tree::Text(replica.message))
+      .Add("malformedBatches",
+           Tree::Text(absl::StrCat(replica.malformed_batches)))
+      .Add("malformed", std::move(malformed));
   list->items.push_back(std::move(item));
 }
 
@@ -214,6 +247,13 @@ absl::Status VerdictOf(std::map<std::string, int> counts, size_t replicas) {
         ErrorCode::kCorruptLog, absl::StrCat("damage in ", share("DAMAGED")),
         "brokers now copy these logs again if another replica is in sync: "
         "barnabas cluster health");
+  } else if (counts["MALFORMED"] > 0) {
+    verdict = MakeError(
+        ErrorCode::kInvalidRecord,
+        absl::StrCat("batches that a producer has encoded wrongly in ",
+                     share("MALFORMED")),
+        "no replica has a better copy; move consumers that stop there with "
+        "`barnabas group seek`, or copy the records to a new topic");
   } else if (counts["UNCHECKED"] > 0) {
     verdict = MakeError(
         ErrorCode::kBrokerNotAvailable,
@@ -285,7 +325,8 @@ Command PartitionVerify() {
       "go on.\n"
       "A damaged replica is copied again from another one. Committed batches\n"
       "are compared, unless retention or compaction has removed them.\n"
-      "Exit code 1: a replica is DAMAGED or DIFFERS. 3: one is UNCHECKED.";
+      "MALFORMED means that some clients do not read a batch correctly.\n"
+      "Exit code 1: DAMAGED, DIFFERS or MALFORMED. 3: a replica is UNCHECKED.";
   command.flags = {{.names = "--all",
                     .help = "All partitions of all topics.",
                     .set = SetSwitch(&flags->all)}};
