@@ -15,6 +15,8 @@ constexpr size_t kLoopsMax = 8;
 // Several logs can be synced concurrently.
 constexpr int kWorkersMin = 4;
 constexpr size_t kChecksWaitingMax = 64;
+// Each may need the memory of a codec and of a decompressed batch.
+constexpr size_t kValidatorsMax = 4;
 
 size_t LoopCount() {
   return std::clamp<size_t>(std::thread::hardware_concurrency(), 1, kLoopsMax);
@@ -48,7 +50,10 @@ BrokerThreads::BrokerThreads(const env::Clock* clock, env::Histogram* lag)
       workers_({.name = "worker", .threads = WorkerCount()}),
       journal_({.name = "journal"}),
       cleaner_({.name = "cleaner"}),
-      checker_({.name = "checker", .tasks_max = kChecksWaitingMax}) {}
+      checker_({.name = "checker", .tasks_max = kChecksWaitingMax}),
+      validators_({.name = "validator",
+                   .threads = static_cast<int>(
+                       std::min(LoopCount(), kValidatorsMax))}) {}
 
 void BrokerThreads::RunOnMembership(std::function<void()> work) {
   RunAndWait(*membership_, work);
@@ -69,6 +74,7 @@ void BrokerThreads::AddLoopsTo(env::LoopWatch* watch) {
 }
 
 void BrokerThreads::Stop() {
+  validators_.Stop();
   membership_->Stop();
   following_->Stop();
   control_.Stop();

@@ -40,6 +40,8 @@ class BrokerThreads {
   env::WorkerPool* cleaner() { return &cleaner_; }
   // One thread that reads logs to check them.
   env::WorkerPool* checker() { return &checker_; }
+  // They decompress and compress produced batches.
+  env::WorkerPool* validators() { return &validators_; }
 
   // Run `work` on a loop and wait until it has finished.
   void RunOnMembership(std::function<void()> work);
@@ -58,6 +60,7 @@ class BrokerThreads {
   env::ThreadPool journal_;
   env::ThreadPool cleaner_;
   env::ThreadPool checker_;
+  env::ThreadPool validators_;
 };
 
 }  // namespace barnabas::broker

@@ -94,6 +94,7 @@ DataPlane::DataPlane(const Deps& deps)
                        background_check_.NoteDamage(std::move(partition), at);
                      }}),
       intake_(&table_, deps.clock),
+      validator_(deps.threads->validators(), deps.clock),
       buffers_(kPooledBytesMax),
       streams_(service_metrics_.streams()),
       leaders_(deps.clock, deps.tls),
@@ -101,6 +102,7 @@ DataPlane::DataPlane(const Deps& deps)
                  .clock = deps.clock,
                  .table = &table_,
                  .intake = &intake_,
+                 .validator = &validator_,
                  .reading = &deps.threads->reading(),
                  .buffers = &buffers_,
                  .compactor = &compactor_,

@@ -19,6 +19,7 @@
 #include "broker/partition/heartbeat_exchange.h"
 #include "broker/partition/partition_table.h"
 #include "broker/partition/replication_metrics.h"
+#include "broker/requests/batch_validator.h"
 #include "broker/requests/buffer_pool.h"
 #include "broker/requests/produce_intake.h"
 #include "broker/requests/replica_fallback.h"
@@ -105,6 +106,7 @@ class DataPlane {
   BackgroundCheck background_check_;
   ReplicaFallback fallback_;
   ProduceIntake intake_;
+  BatchValidator validator_;
   BufferPool buffers_;
   OpenStreams streams_;
   LeaderConnections leaders_;

@@ -56,7 +56,9 @@ env::EventLoop& KafkaCall::reading_loop() const {
 }
 FetchState& KafkaCall::fetch_state() { return connection_->fetch_state(); }
 
-void KafkaCall::Defer(env::Task rest) { connection_->Defer(std::move(rest)); }
+void KafkaCall::Pause() { connection_->Pause(); }
+
+void KafkaCall::Resume(env::Task rest) { connection_->Resume(std::move(rest)); }
 
 void KafkaCall::OnInterrupt(absl::AnyInvocable<void()> end) {
   connection_->OnInterrupt(number_, std::move(end));

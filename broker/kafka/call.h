@@ -105,9 +105,11 @@ class KafkaCall {
   FetchState& fetch_state();
   // For SASL, which changes the state of the connection.
   KafkaConnection& connection() const { return *connection_; }
-  // Lets the other connections of the loop have their turn, and then runs
-  // `rest`. No further request of this connection begins before that.
-  void Defer(env::Task rest);
+  // No further request of this connection begins until Resume.
+  void Pause();
+  // Call it on any thread. It runs `rest` on the loop, unless the connection is
+  // closed, and then ends the pause.
+  void Resume(env::Task rest);
   // `end` runs when a call that waits should be answered now: another request
   // waits behind it, the broker stops, or the connection is closed.
   void OnInterrupt(absl::AnyInvocable<void()> end);

@@ -415,8 +415,7 @@ void KafkaConnection::OnInterrupt(uint64_t number,
   if (draining_) Interrupt();
 }
 
-void KafkaConnection::Defer(env::Task rest) {
-  deferred_ = true;
+void KafkaConnection::Resume(env::Task rest) {
   loop_->PostAlways(
       [self = shared_from_this(), rest = std::move(rest)]() mutable {
         self->deferred_ = false;

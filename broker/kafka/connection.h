@@ -80,7 +80,8 @@ class KafkaConnection final
   // For KafkaCall.
   void Complete(Completion completion);
   void OnInterrupt(uint64_t number, absl::AnyInvocable<void()> end);
-  void Defer(env::Task rest);
+  void Pause() { deferred_ = true; }
+  void Resume(env::Task rest);
   FetchState& fetch_state();
   KafkaServer& server() const { return *server_; }
   env::EventLoop& loop() const { return *loop_; }

@@ -5,6 +5,7 @@
 #include "barnabas/v1/config.pb.h"
 #include "metadata/config/effective.h"
 #include "metadata/image/features.h"
+#include "storage/record/compression.h"
 
 namespace barnabas::broker {
 namespace {
@@ -17,6 +18,18 @@ record::TimestampType TypeOf(config::TimestampMode mode) {
       return record::TimestampType::kLogAppendTime;
   }
   return record::TimestampType::kCreateTime;
+}
+
+log::CompressionConfig CompressionFor(const config::EffectiveCompression& set) {
+  if (set.type == "uncompressed" && !set.earlier)
+    return {.codec = record::Codec::kNone};
+  const std::optional<record::Codec> codec = record::CodecOf(set.type);
+  if (!codec.has_value()) return {};
+  int level = set.level;
+  // In Kafka, only the default of 9 selects the fast mode of lz4. In the
+  // library, the levels below 3 do.
+  if (codec == record::Codec::kLz4) level = level == 9 ? 0 : std::max(level, 3);
+  return {.codec = codec, .level = level, .may_grow = !set.earlier};
 }
 
 }  // namespace
@@ -50,6 +63,8 @@ PartitionSettings SettingsOf(const image::ClusterImage& image,
         std::min(settings.log.segment_ms, compaction.lag_max_ms);
   }
   settings.log.flush = of_topic.flush;
+  settings.log.validates = of_topic.validates;
+  settings.log.compression = CompressionFor(of_topic.compression);
   settings.log.producer_expiration_ms = of_broker.producer_id_expiration_ms();
   settings.min_insync_replicas = of_topic.min_insync_replicas;
   if (of_topic.cleanup.deletes) {

@@ -13,6 +13,7 @@
 #include "broker/partition/data_loops.h"
 #include "broker/partition/disk_guard.h"
 #include "broker/partition/partition_table.h"
+#include "broker/requests/batch_validator.h"
 #include "broker/requests/buffer_pool.h"
 #include "broker/requests/produce_intake.h"
 #include "broker/requests/quota_buckets.h"
@@ -36,6 +37,7 @@ struct BrokerContext {
   const env::Clock* clock = nullptr;
   PartitionTable* table = nullptr;
   ProduceIntake* intake = nullptr;
+  BatchValidator* validator = nullptr;
   // Loops for reading, and for timers of streams and calls.
   const DataLoops* reading = nullptr;
   BufferPool* buffers = nullptr;

@@ -100,7 +100,14 @@ void PostRequest(const BrokerContext& context, const access::Caller& caller,
         kept->acks() == v1::ACKS_UNSPECIFIED ? v1::ACKS_ALL : kept->acks();
     routed.push_back(*std::move(batch));
   }
-  PostBatches(std::move(routed));
+  if (context.validator->TryValidate(&routed)) {
+    PostBatches(std::move(routed));
+  } else {
+    context.validator->ValidateOnWorker(std::move(routed),
+                                        [](std::vector<RoutedBatch> checked) {
+                                          PostBatches(std::move(checked));
+                                        });
+  }
   results->OnResponsesEnd();
 }
 

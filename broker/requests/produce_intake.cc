@@ -1,5 +1,7 @@
 #include "broker/requests/produce_intake.h"
 
+#include <glog/logging.h>
+
 #include <algorithm>
 #include <string_view>
 #include <utility>
@@ -181,7 +183,6 @@ absl::StatusOr<RoutedBatch> ProduceIntake::RouteKafkaBatch(
         "send one batch of version 2 for each partition");
   }
   ASSIGN_OR_RETURN(routed.batch.header, record::CheckBatch({bytes}));
-  RETURN_IF_ERROR(log::RepairLargestTimestamp(bytes, &routed.batch.header));
   RETURN_IF_ERROR(
       TakeEncoded({.encoded = {bytes}, .keeper = std::move(keeper)}, &routed));
   return routed;
@@ -192,8 +193,8 @@ absl::Status ProduceIntake::TakeEncoded(IncomingBatch incoming,
   const log::LogConfig config = routed->partition->settings().log;
   RETURN_IF_ERROR(
       record::CheckProduced(routed->batch.header, config.message_bytes_max));
-  RETURN_IF_ERROR(log::CheckRecords(routed->batch.header, incoming.encoded,
-                                    config, clock_->WallMs()));
+  routed->checked = !log::RecordRules(config, clock_->WallMs())
+                         .NeedRecords(routed->batch.header);
   routed->batch.slices = std::move(incoming.encoded);
   routed->batch.keeper = std::move(incoming.keeper);
   return absl::OkStatus();
@@ -205,10 +206,15 @@ absl::Status ProduceIntake::TakeStructured(v1::ProduceBatch* envelope,
   const int64_t now_ms = clock_->WallMs();
   ASSIGN_OR_RETURN(const int64_t bytes,
                    CheckStructured(envelope->structured(), config, now_ms));
-  if (!envelope->has_producer() && bytes < kGatherBytesMax) {
+  // The loop that merges records does not compress them. Without merging, a
+  // topic may grow.
+  const bool compresses = config.compression.Changes(record::Codec::kNone);
+  if (!envelope->has_producer() && bytes < kGatherBytesMax &&
+      !(compresses && config.compression.may_grow)) {
     routed->batch.records.reset(envelope->release_structured());
     return absl::OkStatus();
   }
+  routed->checked = !compresses;
   record::BatchProducer producer;
   if (envelope->has_producer()) {
     const v1::ProducerState& state = envelope->producer();
@@ -239,6 +245,15 @@ void PostBatches(std::vector<RoutedBatch> batches,
   const auto end = done == nullptr
                        ? nullptr
                        : std::make_shared<CompletionGuard>(std::move(done));
+  std::erase_if(
+      batches, [](const RoutedBatch& routed) {
+        CHECK(routed.checked)
+            << "a batch passes BatchValidator before it is posted";
+        if (routed.refusal.ok()) return false;
+        routed.batch.sink->Answer(routed.batch.ticket, routed.refusal);
+        routed.batch.sink->OnResponsesEnd();
+        return true;
+      });
   const auto by_loop = [](const RoutedBatch& a, const RoutedBatch& b) {
     return a.partition->loop() < b.partition->loop();
   };

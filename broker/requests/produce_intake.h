@@ -3,8 +3,8 @@
 //
 // It runs on the thread that read the request, before anything is posted to a
 // partition's loop. It checks size, format, checksum and counts of encoded
-// batches, and their records if the topic has rules for them
-// (storage/log/append_rules.h). It selects a partition for structured records
+// batches. BatchValidator checks their records afterwards, before PostBatches.
+// The intake also selects a partition for structured records
 // without one, and encodes structured records that are not merged with others.
 // Thread-safe.
 //
@@ -50,6 +50,10 @@ struct IncomingBatch {
 struct RoutedBatch {
   std::shared_ptr<Partition> partition;
   ProducedBatch batch;
+  // False while BatchValidator has work to do on the batch.
+  bool checked = true;
+  // Why BatchValidator has refused it.
+  absl::Status refusal = {};
 };
 
 // Returns null for an empty id.
@@ -87,8 +91,7 @@ class ProduceIntake {
                                     IncomingBatch incoming,
                                     Destination* destination);
 
-  // The same for one batch of a Kafka client. `keeper` owns its memory. The
-  // result has a correct largest timestamp.
+  // The same for one batch of a Kafka client. `keeper` owns its memory.
   absl::StatusOr<RoutedBatch> RouteKafkaBatch(
       const image::ClusterImage& image, const image::TopicState& topic,
       int32_t partition, std::string_view bytes,
@@ -117,7 +120,7 @@ class ProduceIntake {
 };
 
 // Posts every batch to the loop of its partition, with one post per loop.
-// Batches for a full loop are refused with OVERLOADED through their sink.
+// A sink gets the `refusal` of its batch, or OVERLOADED if the loop is full.
 // `done`, if given, is called once, on any thread, when all partitions have
 // their batches. If a loop sleeps, the calling thread appends its batches,
 // unless they have more than `at_once_bytes_max`. Appending the default size

@@ -208,10 +208,55 @@ absl::Status ProduceStream::TakeFrame(std::shared_ptr<Received> received,
     if (each.batch.keeper != received) continue;
     each.batch.keeper_bytes = bytes + kSurroundingBytes;
   }
-  PostBatches(std::move(routed),
+  if (context_->validator->TryValidate(&routed)) {
+    PostFrame(std::move(routed));
+    return absl::OkStatus();
+  }
+  {
+    absl::MutexLock lock(&mutex_);
+    validating_ = true;
+    // The responses to earlier frames do not wait for the worker.
+    --posting_;
+  }
+  Hold(bytes);
+  context_->validator->ValidateOnWorker(
+      std::move(routed), [this, self = shared_from_this(),
+                          bytes](std::vector<RoutedBatch> checked) {
+        Hold(-bytes);
+        OnValidated(std::move(checked));
+      });
+  return absl::OkStatus();
+}
+
+void ProduceStream::OnValidated(std::vector<RoutedBatch> batches) {
+  {
+    absl::MutexLock lock(&mutex_);
+    // The client may have sent later batches on a new stream by now.
+    if (gone_) return;
+    ++posting_;
+  }
+  PostFrame(std::move(batches));
+  {
+    absl::MutexLock lock(&mutex_);
+    validating_ = false;
+  }
+  ContinueReading();
+}
+
+void ProduceStream::PostFrame(std::vector<RoutedBatch> batches) {
+  // Answer would not name the topic.
+  std::erase_if(batches, [this](const RoutedBatch& routed) {
+    if (routed.refusal.ok()) return false;
+    const TopicPartition& key = routed.partition->key();
+    FailBatch(routed.batch.ticket,
+              {routed.partition->topic(), key.topic.ToString(),
+               key.partition.value(), key},
+              routed.refusal);
+    return true;
+  });
+  PostBatches(std::move(batches),
               [self = std::static_pointer_cast<ProduceStream>(
                    shared_from_this())] { self->OnPosted(); });
-  return absl::OkStatus();
 }
 
 void ProduceStream::TakeBatch(const std::shared_ptr<Received>& received,
@@ -306,7 +351,7 @@ void ProduceStream::ContinueReading() {
 }
 
 bool ProduceStream::ClaimNextRead() {
-  if (!reading_paused_ || closing_) return false;
+  if (!reading_paused_ || closing_ || validating_) return false;
   if (ledger_.frames() >= (scarce_ ? 1 : kFramesOpenMax)) return false;
   // If a client does not read responses, its messages are not read either.
   // Otherwise a few bytes of garbage would cause many bytes of responses.

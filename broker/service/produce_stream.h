@@ -87,6 +87,9 @@ class ProduceStream final : public RawStream, public ProduceSink {
   absl::Status Take(std::shared_ptr<Received> received, int64_t bytes);
   absl::Status TakeOpen(const v1::ProduceOpen& open);
   absl::Status TakeFrame(std::shared_ptr<Received> received, int64_t bytes);
+  // Continues with a frame that has needed a worker.
+  void OnValidated(std::vector<RoutedBatch> batches);
+  void PostFrame(std::vector<RoutedBatch> batches);
   // Processes batch `index` of a frame. Reports a refused one at once.
   void TakeBatch(const std::shared_ptr<Received>& received, int32_t index,
                  const absl::Status& allowed, std::vector<RoutedBatch>* routed);
@@ -124,6 +127,8 @@ class ProduceStream final : public RawStream, public ProduceSink {
   // Frames whose batches are being posted. Their responses are written together
   // afterwards.
   int32_t posting_ ABSL_GUARDED_BY(mutex_) = 0;
+  // A worker checks a frame. No further message is read meanwhile.
+  bool validating_ ABSL_GUARDED_BY(mutex_) = false;
   // No message is being read or processed.
   bool reading_paused_ ABSL_GUARDED_BY(mutex_) = false;
   // Memory was scarce when the last frame arrived.

@@ -14,6 +14,7 @@
 #include "controller/planner/offsets_topic_planner.h"
 #include "controller/planner/replica_rules.h"
 #include "controller/planner/setting_effects.h"
+#include "metadata/config/effective.h"
 #include "metadata/config/quantity.h"
 #include "metadata/config/validate.h"
 #include "metadata/image/scope_name.h"
@@ -101,22 +102,31 @@ absl::StatusOr<LogIndex> PlanItem(const PlanContext& context, const Item& item,
       config::CheckLevelOfChanges(context.image, scope.target.scope, wanted));
   if (!item.kafka_rules) RETURN_IF_ERROR(CheckMinInSync(scope, wanted));
   Records records;
-  for (const auto& [key, value] : wanted) {
-    const auto found = current.find(key);
-    const bool holds = value.has_value()
-                           ? found != current.end() && found->second == *value
-                           : found == current.end();
-    if (holds) continue;
-    if (scope.topic != nullptr &&
-        FindInternalTopic(scope.topic->name) != nullptr) {
-      RETURN_IF_ERROR(CheckOffsetsSetting(key));
-    }
+  const auto add = [&](const std::string& key,
+                       const std::optional<std::string>& value) {
     internal::v1::ConfigRecord* record =
         records.emplace_back().mutable_config();
     record->set_scope(std::string(image::NameOf(scope.target.scope)));
     record->set_name(scope.key);
     record->set_key(key);
     if (value.has_value()) record->set_value(*value);
+  };
+  for (const auto& [key, value] : wanted) {
+    const auto found = current.find(key);
+    const bool holds = value.has_value()
+                           ? found != current.end() && found->second == *value
+                           : found == current.end();
+    // Kafka's tools repeat all values of a topic, which confirms none of them.
+    if (key == config::kCompressionKey && !(holds && item.kafka_rules) &&
+        current.contains(config::kEarlierCompressionKey)) {
+      add(config::kEarlierCompressionKey, std::nullopt);
+    }
+    if (holds) continue;
+    if (scope.topic != nullptr &&
+        FindInternalTopic(scope.topic->name) != nullptr) {
+      RETURN_IF_ERROR(CheckOffsetsSetting(key));
+    }
+    add(key, value);
   }
   if (changes.records.size() + records.size() >
       static_cast<size_t>(kRecordsPerPlanMax)) {

@@ -9,7 +9,9 @@
 #include "controller/planner/item_error.h"
 #include "controller/planner/min_in_sync_planner.h"
 #include "controller/planner/partition_planner.h"
+#include "metadata/config/effective.h"
 #include "metadata/image/features.h"
+#include "metadata/image/scope_name.h"
 #include "proto/types/error.h"
 #include "proto/types/error_proto.h"
 #include "proto/types/status_macros.h"
@@ -87,6 +89,26 @@ absl::Status CheckUpdate(const PlanContext& context,
   return absl::OkStatus();
 }
 
+// Marks the values of compression.type that were set when they had no effect.
+void MarkEarlierCompression(const image::ClusterImage& image,
+                            Records& records) {
+  const auto mark = [&](image::ConfigScope scope, const std::string& name) {
+    const image::SettingMap& values = image.Settings(scope, name);
+    const auto found = values.find(config::kCompressionKey);
+    if (found == values.end() || found->second == "producer") return;
+    internal::v1::ConfigRecord* record =
+        records.emplace_back().mutable_config();
+    record->set_scope(std::string(image::NameOf(scope)));
+    record->set_name(name);
+    record->set_key(config::kEarlierCompressionKey);
+    record->set_value("true");
+  };
+  mark(image::ConfigScope::kCluster, "");
+  image.ForEachTopic([&](const image::TopicState& topic) {
+    mark(image::ConfigScope::kTopic, topic.id.ToString());
+  });
+}
+
 }  // namespace
 
 absl::StatusOr<command::Planned<v1::UpdateFeaturesResponse>> PlanUpdateFeatures(
@@ -111,6 +133,10 @@ absl::StatusOr<command::Planned<v1::UpdateFeaturesResponse>> PlanUpdateFeatures(
     }
     const Records delay = PlanMinInSyncDelay(context.image, update.level());
     records.insert(records.end(), delay.begin(), delay.end());
+    if (result.previous_level() < image::kSafeguardsLevel &&
+        update.level() >= image::kSafeguardsLevel) {
+      MarkEarlierCompression(context.image, records);
+    }
     internal::v1::FeatureLevelRecord* record =
         records.emplace_back().mutable_feature_level();
     record->set_name(update.name());

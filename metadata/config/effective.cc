@@ -110,6 +110,25 @@ EffectiveCleanup CleanupOf(const v1::TopicConfig& topic) {
   return cleanup;
 }
 
+EffectiveCompression CompressionOf(const image::ClusterImage& image,
+                                   const TopicId& id,
+                                   const v1::TopicConfig& topic) {
+  EffectiveCompression result{.type = topic.compression_type()};
+  if (result.type == "producer") return result;
+  if (result.type == "gzip") result.level = topic.compression_gzip_level();
+  if (result.type == "lz4") result.level = topic.compression_lz4_level();
+  if (result.type == "zstd") result.level = topic.compression_zstd_level();
+  const image::SettingMap& own =
+      image.Settings(ConfigScope::kTopic, id.ToString());
+  const image::SettingMap& origin =
+      own.contains(kCompressionKey) ? own
+                                    : image.Settings(ConfigScope::kCluster, "");
+  result.earlier =
+      origin.contains(kEarlierCompressionKey) ||
+      image::LevelOf(image, image::kMetadataFeature) < image::kSafeguardsLevel;
+  return result;
+}
+
 }  // namespace
 
 EffectiveValue Effective(const image::ClusterImage& image,
@@ -226,6 +245,8 @@ EffectiveTopicConfig EffectiveTopicConfigOf(const image::ClusterImage& image,
     config.timestamp = TimestampMode::kLogAppendTime;
   }
   config.flush = FlushModeOf(from);
+  config.validates = from.message_validation_enable() == "true";
+  config.compression = CompressionOf(image, topic, from);
   return config;
 }
 

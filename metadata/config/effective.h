@@ -37,6 +37,11 @@ inline constexpr int32_t kMinInSyncByReplicas = 0;
 // level 5. The controller manages the key, and users do not see it.
 inline constexpr char kDelayedMinInSyncKey[] = "min.insync.replicas.delayed";
 
+inline constexpr char kCompressionKey[] = "compression.type";
+// The settings of a topic or the cluster have this key while their
+// compression.type is from before level 11. The controller manages the key.
+inline constexpr char kEarlierCompressionKey[] = "compression.type.earlier";
+
 struct EffectiveValue {
   std::string value;
   v1::Origin origin = v1::ORIGIN_DEFAULT;
@@ -89,6 +94,17 @@ struct EffectiveCleanup {
   bool operator==(const EffectiveCleanup&) const = default;
 };
 
+struct EffectiveCompression {
+  std::string type;
+  // The setting for the level of that codec, if there is one.
+  int32_t level = 0;
+  // The type was set when it had no effect. It must not make the topic grow,
+  // because retention by size would then delete more records.
+  bool earlier = false;
+
+  bool operator==(const EffectiveCompression&) const = default;
+};
+
 // The settings of a topic as plain values, for brokers. min_insync_replicas is
 // the first argument of MinInSync.
 struct EffectiveTopicConfig {
@@ -106,6 +122,8 @@ struct EffectiveTopicConfig {
   EffectiveCleanup cleanup;
   TimestampMode timestamp = TimestampMode::kCreateTime;
   FlushMode flush = FlushMode::kDisk;
+  bool validates = true;
+  EffectiveCompression compression;
 
   bool operator==(const EffectiveTopicConfig&) const = default;
 };

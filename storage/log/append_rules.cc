@@ -10,7 +10,6 @@
 #include "proto/types/limits.h"
 #include "proto/types/status_macros.h"
 #include "storage/log/format.h"
-#include "storage/record/batch_reader.h"
 #include "storage/record/crc32c.h"
 
 namespace barnabas::log {
@@ -50,15 +49,17 @@ absl::Status CheckTimestampType(const record::BatchHeader& header,
                    "send batches with create time");
 }
 
-// `body` contains the bytes after the header.
-void UpdateChecksum(absl::Span<const std::string_view> body,
+// The records begin after `skip` bytes of `parts`.
+void UpdateChecksum(absl::Span<const std::string_view> parts, size_t skip,
                     record::BatchHeader* header) {
   char bytes[record::kBatchHeaderBytes];
   header->Write(bytes);
   uint32_t crc = record::Crc32c(
       std::string_view(bytes, sizeof(bytes)).substr(record::kCrcBegin));
-  for (const std::string_view part : body) {
-    crc = record::ExtendCrc32c(crc, part);
+  for (const std::string_view part : parts) {
+    const size_t skipped = std::min(skip, part.size());
+    skip -= skipped;
+    crc = record::ExtendCrc32c(crc, part.substr(skipped));
   }
   header->crc = crc;
 }
@@ -82,8 +83,17 @@ RecordRules::RecordRules(const LogConfig& config, int64_t now_ms)
 }
 
 bool RecordRules::NeedRecords(const record::BatchHeader& header) const {
-  return keys_required_ || oldest_ms_ != std::numeric_limits<int64_t>::min() ||
-         header.max_timestamp_ms > newest_ms_;
+  // sarama before 1.45.1 sends -1 as the largest timestamp.
+  return config_.validates || config_.compression.Changes(header.codec()) ||
+         keys_required_ || oldest_ms_ != std::numeric_limits<int64_t>::min() ||
+         header.max_timestamp_ms > newest_ms_ ||
+         header.max_timestamp_ms < header.base_timestamp_ms ||
+         header.timestamp_type() == record::TimestampType::kLogAppendTime;
+}
+
+bool RecordRules::AcceptAll(const record::RecordScan& scan) const {
+  return scan.smallest_ms >= oldest_ms_ && scan.largest_ms <= newest_ms_ &&
+         (scan.all_have_keys || !keys_required_);
 }
 
 void RecordRules::FindCause(int64_t timestamp_ms, bool has_key) {
@@ -92,7 +102,7 @@ void RecordRules::FindCause(int64_t timestamp_ms, bool has_key) {
            OutOfBounds(timestamp_ms, now_ms_, "message.timestamp.after.max.ms",
                        config_.timestamp_after_max_ms),
            kTimestampHint);
-  } else if (timestamp_ms >= 0 && timestamp_ms < oldest_ms_) {
+  } else if (timestamp_ms != -1 && timestamp_ms < oldest_ms_) {
     Refuse(ErrorCode::kInvalidTimestamp,
            OutOfBounds(timestamp_ms, now_ms_, "message.timestamp.before.max.ms",
                        config_.timestamp_before_max_ms),
@@ -132,49 +142,36 @@ absl::Status RecordRules::Result() const {
       refused_);
 }
 
-absl::Status CheckRecords(const record::BatchHeader& header,
-                          absl::Span<const std::string_view> slices,
-                          const LogConfig& config, int64_t now_ms) {
+absl::StatusOr<CheckedBatch> CheckRecords(
+    const record::BatchHeader& header,
+    absl::Span<const std::string_view> slices, const LogConfig& config,
+    int64_t now_ms, int64_t inflated_bytes_max) {
   RecordRules rules(config, now_ms);
-  if (!rules.NeedRecords(header)) return absl::OkStatus();
-  RETURN_IF_ERROR(CheckTimestampType(header, config));
-  record::RecordReader reader;
-  RETURN_IF_ERROR(reader.OpenGradually(header, slices, /*check_crc=*/false));
-  record::RecordView record;
-  while (true) {
-    ASSIGN_OR_RETURN(const bool more, reader.Next(&record));
-    if (!more) break;
-    rules.Check(record.timestamp_ms, record.key.has_value());
+  if (!rules.NeedRecords(header)) return CheckedBatch{header, {}};
+  absl::StatusOr<record::RecordScan> scan =
+      record::ScanRecords(header, slices, inflated_bytes_max);
+  if (scan.ok() && !rules.AcceptAll(*scan)) {
+    scan = record::ScanRecords(header, slices, inflated_bytes_max,
+                               [&rules](int64_t timestamp_ms, bool has_key) {
+                                 rules.Check(timestamp_ms, has_key);
+                               });
   }
+  // The checksum is correct, so the client must not send the batch again.
+  if (CodeOf(scan.status()) == ErrorCode::kCorruptRecord) {
+    return MakeError(ErrorCode::kInvalidRecord,
+                     absl::StrCat("batch refused: ", scan.status().message()),
+                     HintOf(scan.status()));
+  }
+  RETURN_IF_ERROR(scan.status());
   RETURN_IF_ERROR(rules.Result());
-  // Check the header too, because retention and lookups by time use its
-  // timestamp.
-  if (header.max_timestamp_ms <= rules.newest_ms()) return absl::OkStatus();
-  return MakeError(
-      ErrorCode::kInvalidTimestamp,
-      absl::StrCat("the largest timestamp in the header of the batch is ",
-                   TimeText(header.max_timestamp_ms), ", but no record has it"),
-      "the library that created the batch violates the format");
-}
-
-absl::Status RepairLargestTimestamp(std::string_view batch,
-                                    record::BatchHeader* header) {
-  if (header->max_timestamp_ms >= header->base_timestamp_ms ||
-      header->timestamp_type() == record::TimestampType::kLogAppendTime)
-    return absl::OkStatus();
-  record::RecordReader reader;
-  RETURN_IF_ERROR(
-      reader.OpenGradually(*header, {&batch, 1}, /*check_crc=*/false));
-  record::RecordView record;
-  int64_t largest_ms = -1;
-  while (true) {
-    ASSIGN_OR_RETURN(const bool more, reader.Next(&record));
-    if (!more) break;
-    largest_ms = std::max(largest_ms, record.timestamp_ms);
-  }
-  header->max_timestamp_ms = largest_ms;
-  UpdateChecksum({batch.substr(record::kBatchHeaderBytes)}, header);
-  return absl::OkStatus();
+  CheckedBatch checked{header, *scan};
+  // Retention and lookups by time rely on the header.
+  checked.header.max_timestamp_ms = scan->largest_ms;
+  checked.header.attributes =
+      static_cast<int16_t>(header.attributes & ~kAppendTimeBit);
+  if (checked.header != header)
+    UpdateChecksum(slices, record::kBatchHeaderBytes, &checked.header);
+  return checked;
 }
 
 absl::Status CheckAppend(const record::BatchHeader& header,
@@ -229,7 +226,7 @@ void StampAppendTime(absl::Span<const std::string_view> body, int64_t now_ms,
   header->attributes =
       static_cast<int16_t>(header->attributes | kAppendTimeBit);
   header->max_timestamp_ms = now_ms;
-  UpdateChecksum(body, header);
+  UpdateChecksum(body, /*skip=*/0, header);
 }
 
 }  // namespace barnabas::log

@@ -1,6 +1,6 @@
 // Rules for appended batches beyond their format, and the append time.
 //
-// CheckRecords is called by the thread that reads a produce request, before the
+// CheckRecords does the work of Kafka's LogValidator. It is called before the
 // batch reaches the partition's loop, because it may have to decompress the
 // batch. CheckAppend checks only the header and is called for every append. A
 // timestamp of -1 means none and is always valid. The functions are pure; a
@@ -17,11 +17,14 @@
 #include <vector>
 
 #include "absl/status/status.h"
+#include "absl/status/statusor.h"
 #include "absl/types/span.h"
 #include "proto/types/error.h"
+#include "proto/types/limits.h"
 #include "proto/types/offsets.h"
 #include "storage/log/log_config.h"
 #include "storage/record/batch_header.h"
+#include "storage/record/record_scan.h"
 
 namespace barnabas::log {
 
@@ -31,10 +34,12 @@ class RecordRules {
  public:
   RecordRules(const LogConfig& config, int64_t now_ms);
 
-  // Whether the records of a batch with this header must be checked one by one.
-  // Without such rules this is only necessary if the header shows a timestamp
-  // outside the limits, to find its record.
+  // Whether the records of a batch with this header must be read. A topic
+  // without validation needs them only for its rules and its codec, or if the
+  // header itself shows a fault.
   bool NeedRecords(const record::BatchHeader& header) const;
+  // Whether `scan` proves that Check would accept every record.
+  bool AcceptAll(const record::RecordScan& scan) const;
 
   // Checks the next record of the batch.
   void Check(int64_t timestamp_ms, bool has_key) {
@@ -47,8 +52,6 @@ class RecordRules {
   }
   // Refuses the record of the next call of Check.
   void Refuse(ErrorCode code, std::string cause, std::string_view hint);
-  // The latest timestamp that the topic accepts at present.
-  int64_t newest_ms() const { return newest_ms_; }
 
   // Returns OK, or an error with the code and cause of the first refused
   // record. It contains at most kRecordErrorsMax refused records.
@@ -71,17 +74,25 @@ class RecordRules {
   std::string hint_;
 };
 
-// Applies RecordRules to a complete batch that has passed CheckBatch, given as
-// consecutive slices.
-absl::Status CheckRecords(const record::BatchHeader& header,
-                          absl::Span<const std::string_view> slices,
-                          const LogConfig& config, int64_t now_ms);
+struct CheckedBatch {
+  // It has create time, the true largest timestamp, and their checksum.
+  record::BatchHeader header;
+  // It has its default values if the records were not read.
+  record::RecordScan scan;
 
-// Takes the largest timestamp from the records if the header has one below that
-// of the first record, and corrects the checksum. sarama before 1.45.1 sends
-// -1.
-absl::Status RepairLargestTimestamp(std::string_view batch,
-                                    record::BatchHeader* header);
+  // Whether the batch may be stored only after EncodeAgain.
+  bool NeedsCorrection() const {
+    return !scan.consecutive || !scan.unportable.empty();
+  }
+};
+
+// Checks the structure of the records, and applies RecordRules. The batch has
+// passed CheckBatch and CheckProduced, and is given as consecutive slices. It
+// is refused if it decompresses to more than `inflated_bytes_max`.
+absl::StatusOr<CheckedBatch> CheckRecords(
+    const record::BatchHeader& header,
+    absl::Span<const std::string_view> slices, const LogConfig& config,
+    int64_t now_ms, int64_t inflated_bytes_max = kInflatedBytesMax);
 
 // Checks size and timestamp type with the header only.
 absl::Status CheckAppend(const record::BatchHeader& header,

@@ -8,6 +8,7 @@
 
 #include <cstdint>
 #include <limits>
+#include <optional>
 
 #include "proto/types/flush_mode.h"
 #include "proto/types/units.h"
@@ -28,6 +29,20 @@ struct CompactionConfig {
   int64_t delete_retention_ms = kDayMs;
 
   bool operator==(const CompactionConfig&) const = default;
+};
+
+// How the batches of clients are stored.
+struct CompressionConfig {
+  // Without a codec, a batch keeps that of its producer.
+  std::optional<record::Codec> codec;
+  std::optional<int> level;
+  // If false, a batch gets the codec only if that makes it smaller.
+  bool may_grow = true;
+
+  bool Changes(record::Codec sent) const {
+    return codec.value_or(sent) != sent;
+  }
+  bool operator==(const CompressionConfig&) const = default;
 };
 
 struct LogConfig {
@@ -52,6 +67,9 @@ struct LogConfig {
   // compacted log receives such batches.
   bool offset_gaps = false;
   CompactionConfig compaction;
+  // Whether the records of every produced batch are checked.
+  bool validates = true;
+  CompressionConfig compression = {};
 
   bool operator==(const LogConfig&) const = default;
 };

@@ -121,6 +121,54 @@ TEST_F(ProduceConsume, EncodedBatchesAreReadByteForByte) {
             batch.encoded().substr(16));
 }
 
+TEST_F(ProduceConsume, AStreamChecksAndCompressesItsFramesInOrder) {
+  cluster_->CreateTopic("converted", 1, {{"compression.type", "zstd"}});
+  const auto context = Context();
+  const auto stream = producer_->ProduceStream(context.get());
+  v1::ProduceStreamRequest request;
+  request.mutable_open()->mutable_default_topic()->set_name("converted");
+  ASSERT_TRUE(stream->Write(request));
+  constexpr int64_t kTimeMs = 1700000000000;
+  // Frame 1 is slow, 2 needs no worker, 3 is malformed, and 4 is structured.
+  for (int frame = 1; frame <= 4; ++frame) {
+    record::BatchBuilder builder(frame == 1 ? record::Codec::kLz4
+                                            : record::Codec::kZstd);
+    builder.Append(kTimeMs + frame, "k",
+                   std::string(frame == 1 ? 20 << 20 : 1, 'v'));
+    std::string bytes = builder.Finish();
+    if (frame == 3) bytes[record::kBatchHeaderBytes] ^= 1;
+    record::Restamp(&bytes, {});
+    request.Clear();
+    request.mutable_produce()->set_sequence(frame);
+    v1::ProduceBatch* batch = request.mutable_produce()->add_batches();
+    batch->set_partition(0);
+    batch->set_encoded(bytes);
+    if (frame == 4)
+      batch->mutable_structured()->add_records()->set_timestamp_ms(kTimeMs + 4);
+    ASSERT_TRUE(stream->Write(request));
+  }
+  stream->WritesDone();
+  v1::ProduceFailure failure;
+  for (v1::ProduceStreamResponse response; stream->Read(&response);) {
+    if (response.has_failure()) failure = response.failure();
+  }
+  ASSERT_TRUE(stream->Finish().ok());
+  EXPECT_EQ(failure.error().code(), v1::ERROR_CODE_INVALID_RECORD);
+  EXPECT_EQ(failure.topic(), "converted");
+
+  v1::PollRequest poll;
+  poll.mutable_topic()->set_name("converted");
+  poll.set_lane(v1::LANE_ENCODED);
+  v1::PollResponse polled;
+  ASSERT_TRUE(consumer_->Poll(Context().get(), poll, &polled).ok());
+  record::BatchReader stored(polled.partitions(0).encoded());
+  for (const int frame : {1, 2, 4}) {
+    const record::BatchHeader header = stored.Next().value().value().header;
+    EXPECT_EQ(header.codec(), record::Codec::kZstd);
+    EXPECT_EQ(header.max_timestamp_ms, kTimeMs + frame);
+  }
+}
+
 TEST_F(ProduceConsume, TailStopsAtTheEnd) {
   cluster_->CreateTopic("tail", 3);
   for (int i = 0; i < 30; ++i) {

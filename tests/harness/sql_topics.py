@@ -4,7 +4,7 @@ import base64
 import json
 import struct
 
-from harness.commands import ask, output, run
+from harness.commands import ask, output, run, wait_for
 
 
 def bytes_json(content):
@@ -35,8 +35,14 @@ def produce_malformed(topic):
     request = json.dumps({'routing': 'ROUTING_ANY_BROKER', 'batches': [{
         'topic': {'name': topic}, 'partition': 0,
         'encoded': base64.b64encode(batch).decode()}]})
-    [result] = ask(f"rpc Produce -d '{request}'")['results']
-    assert 'error' not in result, result
+
+    def is_stored():
+        [result] = ask(f"rpc Produce -d '{request}'")['results']
+        return 'error' not in result
+
+    assert not is_stored()
+    run(f'barnabas config set topic/{topic} message.validation.enable=false')
+    wait_for('the malformed batch is stored', is_stored, 30)
 
 
 def consume(topic, *flags):

@@ -267,8 +267,9 @@ class AdminTest(dev_cluster.ClusterTest):
         self.create('mirrored', [100])
         result, = self.call('DescribeConfigs',
                             resources=[resource('mirrored')]).results
-        self.assertEqual(['flush'], [shown.name for shown in result.configs
-                                     if shown.read_only])
+        self.assertEqual(
+            ['flush', 'message.validation.enable'],
+            [shown.name for shown in result.configs if shown.read_only])
 
     def test_invalid_text_fails_only_its_item(self):
         self.create('plain', [100])

@@ -135,7 +135,8 @@ void ResetOtherSettings(v1::ScopeKind kind, SettingChanges& changes) {
       : kind == v1::SCOPE_KIND_BROKER ? image::ConfigScope::kBroker
                                       : image::ConfigScope::kCluster;
   for (const config::Setting* setting : config::SettingsOf(scope)) {
-    if (setting->key != "flush" && setting->key != config::kMinInSyncKey) {
+    if (!IsDescribedAsReadOnly(*setting) &&
+        setting->key != config::kMinInSyncKey) {
       changes.Reset(*setting);
     }
   }

@@ -1,7 +1,7 @@
 // Produce: appends one batch to each partition of a request.
 //
-// The batches are appended from the buffer of the connection, and are never
-// encoded again.
+// The batches are appended from the buffer of the connection, unless
+// BatchValidator encodes them again.
 #include <algorithm>
 #include <limits>
 #include <memory>
@@ -27,9 +27,6 @@ namespace {
 constexpr kafka::Version kProduceWithZstd = 7;
 constexpr kafka::Version kProduceAddsPartition = 12;
 constexpr kafka::Version kProduceByTopicId = 13;
-// After this time, other connections have their turn. A check may decompress a
-// batch, and a small one can expand to kInflatedBytesMax.
-constexpr absl::Duration kProduceTurn = absl::Milliseconds(10);
 
 std::optional<v1::Acks> AcksOfRequest(int16_t acks) {
   if (acks == -1) return v1::ACKS_ALL;
@@ -216,9 +213,7 @@ class ProduceChecks {
   std::shared_ptr<const BatchTransaction> transaction_;
 
   kafka::ProduceResponse response_;
-  // The next partition, and its position among those of all topics.
-  size_t topic_ = 0;
-  size_t partition_ = 0;
+  // The position of the next partition among those of all topics.
   size_t ticket_ = 0;
   std::vector<RoutedBatch> batches_;
   std::vector<std::pair<size_t, absl::Status>> refused_;
@@ -227,19 +222,18 @@ class ProduceChecks {
 void ProduceChecks::Run() && {
   const KafkaContext& context = call_->context();
   const image::ClusterImage image = context.table->image();
-  const absl::Duration turn_end = context.clock->Monotonic() + kProduceTurn;
   const absl::Status allowed = AuthorizeTransaction(
       call_->caller(), image, request_.transactional_id.value_or(""));
-  for (; topic_ < request_.topic_data.size(); ++topic_, partition_ = 0) {
-    const kafka::ProduceRequest::Topic& sent = request_.topic_data[topic_];
+  for (size_t t = 0; t < request_.topic_data.size(); ++t) {
+    const kafka::ProduceRequest::Topic& sent = request_.topic_data[t];
     const auto topic = allowed.ok()
                            ? FindKafkaTopic(*call_, v1::OPERATION_WRITE, image,
                                             sent.name, sent.topic_id)
                            : allowed;
-    while (partition_ < sent.partition_data.size()) {
-      absl::StatusOr<RoutedBatch> routed = RouteProduced(
-          *call_, image, topic, sent.partition_data[partition_], keeper_,
-          &response_.responses[topic_].partition_responses[partition_]);
+    for (size_t p = 0; p < sent.partition_data.size(); ++p, ++ticket_) {
+      absl::StatusOr<RoutedBatch> routed =
+          RouteProduced(*call_, image, topic, sent.partition_data[p], keeper_,
+                        &response_.responses[t].partition_responses[p]);
       if (routed.ok()) {
         routed->batch.acks = acks_;
         if (routed->batch.header.InTransaction())
@@ -250,15 +244,17 @@ void ProduceChecks::Run() && {
       } else {
         refused_.emplace_back(ticket_, routed.status());
       }
-      ++partition_;
-      ++ticket_;
-      if (context.clock->Monotonic() < turn_end) continue;
-      KafkaCall& call = *call_;
-      return call.Defer(
-          [rest = std::move(*this)]() mutable { std::move(rest).Run(); });
     }
   }
-  Post();
+  if (context.validator->TryValidate(&batches_)) return Post();
+  call_->Pause();
+  const auto self = std::make_shared<ProduceChecks>(std::move(*this));
+  context.validator->ValidateOnWorker(
+      std::move(self->batches_),
+      [self, call = self->call_](std::vector<RoutedBatch> checked) {
+        self->batches_ = std::move(checked);
+        call->Resume([self] { self->Post(); });
+      });
 }
 
 void ProduceChecks::Post() {

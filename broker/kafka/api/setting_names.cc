@@ -161,7 +161,7 @@ std::vector<std::string> ElementsOfList(std::string_view list) {
 }
 
 bool IsDescribedAsReadOnly(const config::Setting& setting) {
-  return setting.key == "flush";
+  return setting.key == "flush" || setting.key == "message.validation.enable";
 }
 
 std::string KafkaValueOf(const config::Setting& setting, std::string value) {

@@ -119,6 +119,7 @@ KafkaContext SimulatedListener::MakeContext(int32_t broker, bool anonymous) {
                         .clock = cluster_->scheduler()->clock(),
                         .table = &cluster_->TableOf(broker),
                         .intake = &intake_,
+                        .validator = &validator_,
                         .reading = &reading_,
                         .buffers = &buffers_,
                         .fallback = &fallback_,

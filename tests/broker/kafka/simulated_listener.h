@@ -116,6 +116,7 @@ class SimulatedListener {
   BufferPool buffers_{0};
   DiskGuard disk_;
   ProduceIntake intake_;
+  BatchValidator validator_{&worker_, cluster_->scheduler()->clock()};
   ReplicaFallback fallback_;
   BufferBudget budget_{kHeldBytesMax, [] {}};
   std::unique_ptr<Coordinator> coordinator_;

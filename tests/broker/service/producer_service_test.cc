@@ -53,6 +53,7 @@ class ServiceCallsTest : public testing::Test {
     context_.clock = &clock_;
     context_.table = &table_;
     context_.intake = &intake_;
+    context_.validator = &validator_;
     context_.reading = &loops_;
     context_.buffers = &buffers_;
     context_.streams = &streams_;
@@ -101,6 +102,7 @@ class ServiceCallsTest : public testing::Test {
   std::unique_ptr<log::LogDirectory> directory_;
   PartitionTable table_;
   ProduceIntake intake_;
+  BatchValidator validator_{/*workers=*/nullptr, &clock_};
   BufferPool buffers_{0};
   OpenStreams streams_;
   rpc::PeerMemoryUsage held_;

@@ -8,6 +8,7 @@
 
 #include "controller/planner/config_planner.h"
 #include "controller/planner/election_planner.h"
+#include "controller/planner/feature_planner.h"
 #include "controller/planner/reassignment_planner.h"
 #include "controller/planner/topic_planner.h"
 #include "metadata/config/effective.h"
@@ -118,6 +119,32 @@ TEST_F(KafkaRulesTest, FormerValuesDoNotNeedTheLevel) {
   EXPECT_OK(Alter("t", {{"retention.ms", "9200000000000000000"},
                         {"compression.type", "producer"},
                         {"max.compaction.lag.ms", "9223372036854775807"}}));
+}
+
+TEST_F(KafkaRulesTest, ACodecFromBeforeTheUpgradeIsEarlierUntilItIsSetAgain) {
+  const Settings snappy = {{"compression.type", "snappy"}};
+  const auto earlier = [this](std::string_view name) {
+    return config::EffectiveTopicConfigOf(builder_.image(), Topic(name).id)
+        .compression.earlier;
+  };
+  ASSERT_OK(Alter("", snappy));
+  ASSERT_OK(Create("own", snappy));
+  EXPECT_TRUE(earlier("own"));
+  FeatureUpdates updates;
+  v1::FeatureUpdate* update = updates.request.add_updates();
+  update->set_name(image::kMetadataFeature);
+  update->set_level(image::kSafeguardsLevel);
+  ASSERT_OK(Commit(PlanUpdateFeatures(ContextOf(builder_), updates)));
+  ASSERT_OK(Create("new", snappy));
+  EXPECT_FALSE(earlier("new"));
+  EXPECT_TRUE(earlier("t"));
+  ASSERT_OK(Alter("", snappy));
+  EXPECT_FALSE(earlier("t"));
+  kafka_rules_ = true;
+  ASSERT_OK(Alter("own", snappy));
+  EXPECT_TRUE(earlier("own"));
+  ASSERT_OK(Alter("own", {{"compression.type", "lz4"}}));
+  EXPECT_FALSE(earlier("own"));
 }
 
 TEST_F(KafkaRulesTest, TheFlagNeedsTheLevel) {

@@ -12,6 +12,7 @@ import unittest
 
 from harness import commands, dev_cluster
 from harness.commands import ask, run, wait_for
+from harness.sql_topics import produce_malformed
 
 PATIENCE_S = 60
 RECORDS = 500
@@ -138,6 +139,16 @@ class DamageTest(unittest.TestCase):
     def stored(self):
         done = run(f'barnabas topic offsets {self.topic} --output json')
         return int(json.loads(done.stdout)['partitions'][0]['highWatermark'])
+
+    def test_verify_names_malformed_batches_and_repairs_nothing(self):
+        self.fill()
+        produce_malformed(self.topic)
+        code, replicas = self.verify()
+        self.assertEqual(1, code)
+        self.assertEqual(['MALFORMED'] * 3,
+                         [one['status'] for one in replicas.values()])
+        self.assertIn('offsets 500 to 501', replicas[100]['message'])
+        self.assertEqual(3, len(self.in_sync()))
 
     def test_verify_tells_what_a_copy_needs_from_its_journal(self):
         self.create([100])

@@ -187,14 +187,11 @@ class FloodsTest(cluster.WireTest):
         wait_for('closed sockets', lambda: self.descriptors() < before - 10)
 
     def test_a_batch_that_expands_beyond_256_mib_is_refused(self):
-        # The broker reads the records of this topic, for their keys.
-        topic = self.topic(1, {'cleanup.policy': 'compact'})
-        self.assertEqual('CORRUPT_MESSAGE', self.produce(topic, zeros(900)))
-        # A growing buffer is copied.
-        self.assertLess(self.memory.peak(), 2 * 256 + KEPT_MIB)
+        self.assertEqual('INVALID_RECORD',
+                         self.produce(self.topic(), zeros(900)))
+        self.assertLess(self.memory.peak(), KEPT_MIB)
 
     def test_batches_that_expand_do_not_stop_other_clients(self):
-        # The broker would read these records, for their largest timestamp.
         rows = [(self.topic(), 0, zeros(100, max_timestamp=-1))] * 16
         # Connections get the network loops in turn, and there are at most 8.
         producer, *others = [self.connect() for _ in range(9)]
@@ -206,8 +203,8 @@ class FloodsTest(cluster.WireTest):
             rounds += 1
         producer.receive(request)
         self.assertGreater(rounds, 4)
-        # It reads one record at a time, and a growing buffer is copied.
-        self.assertLess(self.memory.peak(), 3 * 100 + KEPT_MIB)
+        # The broker skips the values.
+        self.assertLess(self.memory.peak(), KEPT_MIB)
 
     def test_random_bytes_for_every_api(self):
         print('seed', SEED)

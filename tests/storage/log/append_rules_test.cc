@@ -31,7 +31,7 @@ constexpr int64_t kNowMs = 1'700'000'000'000;
 absl::Status Check(const std::string& batch, const LogConfig& config) {
   const std::string_view all = batch;
   const std::string_view slices[] = {all.substr(0, 70), all.substr(70)};
-  return CheckRecords(HeaderOf(batch), slices, config, kNowMs);
+  return CheckRecords(HeaderOf(batch), slices, config, kNowMs).status();
 }
 
 std::vector<int32_t> RefusedBy(const absl::Status& status) {
@@ -70,35 +70,57 @@ TEST(AppendRulesTest, EveryRecordWithAWrongTimestampIsNamed) {
 }
 
 TEST(AppendRulesTest, OneFutureRecordIsNamedIfOnlyTheHeaderIsRead) {
+  LogConfig config;
+  config.validates = false;
   const absl::Status refused = Check(
       support::BatchOf({{kNowMs, "", "", {}}, {kNowMs + kDayMs, "", "", {}}},
                        record::Codec::kGzip),
-      LogConfig());
+      config);
   EXPECT_THAT(refused, HasErrorCode(ErrorCode::kInvalidTimestamp));
   EXPECT_THAT(RefusedBy(refused), ElementsAre(1));
 }
 
-TEST(AppendRulesTest, AHeaderThatClaimsALaterTimeThanItsRecordsIsRefused) {
-  std::string batch = SimpleBatch(2, kNowMs);
+TEST(AppendRulesTest, TheHeaderGetsTheLargestTimestampOfTheRecords) {
+  const std::string right = SimpleBatch(3, kNowMs);
+  for (const int64_t claimed : {int64_t{-1}, kNowMs + 1, kNowMs + kDayMs}) {
+    for (const int16_t attributes : {int16_t{0}, int16_t{1 << 3}}) {
+      std::string batch = right;
+      record::BatchHeader header = HeaderOf(batch);
+      header.max_timestamp_ms = claimed;
+      header.attributes = attributes;
+      support::Reseal(header, &batch);
+      const std::string_view all = batch;
+      const auto checked =
+          CheckRecords(HeaderOf(batch), {all.substr(0, 30), all.substr(30)},
+                       LogConfig(), kNowMs);
+      ASSERT_OK(checked);
+      EXPECT_EQ(checked->header, HeaderOf(right));
+    }
+  }
+}
+
+TEST(AppendRulesTest, TheHeaderCannotHideAFutureRecord) {
+  std::string batch =
+      support::BatchOf({{kNowMs, "", "", {}}, {kNowMs + kDayMs, "", "", {}}});
   record::BatchHeader header = HeaderOf(batch);
-  header.max_timestamp_ms = kNowMs + kDayMs;
+  header.max_timestamp_ms = kNowMs;
   support::Reseal(header, &batch);
-  const absl::Status refused = Check(batch, LogConfig());
-  EXPECT_THAT(refused, HasErrorCode(ErrorCode::kInvalidTimestamp));
-  EXPECT_THAT(RefusedBy(refused), ElementsAre());
+  EXPECT_THAT(RefusedBy(Check(batch, LogConfig())), ElementsAre(1));
 }
 
 // Damage within a batch shows whether its records were read.
-TEST(AppendRulesTest, BatchesAreReadOnlyForTopicsWithRulesForRecords) {
+TEST(AppendRulesTest, WithoutValidationOnlyRulesForRecordsReadABatch) {
   std::string batch = SimpleBatch(2, kNowMs);
   batch[record::kBatchHeaderBytes] = 127;
   LogConfig config;
+  EXPECT_THAT(Check(batch, config), HasErrorCode(ErrorCode::kInvalidRecord));
+  config.validates = false;
   EXPECT_OK(Check(batch, config));
-  config.timestamp_before_max_ms = kDayMs;
-  EXPECT_THAT(Check(batch, config), HasErrorCode(ErrorCode::kCorruptRecord));
-  config = LogConfig();
+  LogConfig recent = config;
+  recent.timestamp_before_max_ms = kDayMs;
+  EXPECT_THAT(Check(batch, recent), HasErrorCode(ErrorCode::kInvalidRecord));
   config.compaction.enabled = true;
-  EXPECT_THAT(Check(batch, config), HasErrorCode(ErrorCode::kCorruptRecord));
+  EXPECT_THAT(Check(batch, config), HasErrorCode(ErrorCode::kInvalidRecord));
 }
 
 TEST(AppendRulesTest, CompactedTopicsNameRecordsWithoutAKey) {
