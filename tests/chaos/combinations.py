@@ -3,6 +3,7 @@
 import argparse
 import os
 import shutil
+import subprocess
 import sys
 import time
 from collections.abc import Callable
@@ -46,12 +47,13 @@ def main(description: str, known: Combinations,
         try:
             result = run(fault, role, chosen.seed, place, programs)
             shutil.rmtree(place)
-        except (AssertionError, Trouble) as failure:
+        except (AssertionError, Trouble, OSError,
+                subprocess.TimeoutExpired) as failure:
             result = 'FAILED: %s' % failure
         table.append((fault, role, time.monotonic() - begin, result))
         say('%s/%s: %s' % (fault, role, result))
     print('\nseed %d' % chosen.seed)
     for fault, role, seconds, result in table:
-        print('%-16s %-11s %5.1f s  %s' % (
+        print('%-16s %-16s %5.1f s  %s' % (
             fault, role, seconds, result.split('\n')[0]))
     sys.exit(any(each[3].startswith('FAILED') for each in table))

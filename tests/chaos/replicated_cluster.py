@@ -22,6 +22,9 @@ TOPIC = 'records'
 # With two partitions, one of the three brokers leads none.
 PARTITIONS = 2
 DISK_BYTES = 256 << 20
+# A full disk is filled with pieces that become smaller.
+FILL_BYTES = 64 << 20
+BLOCK_BYTES = 4096
 # EXT4_IOC_SHUTDOWN, and its flag that drops the journal.
 EXT4_SHUTDOWN = 0x8004587d
 NO_LOG_FLUSH = 2
@@ -35,6 +38,7 @@ class Disk:
         self.size = size
         self.image = image
         self.place = place
+        self._filler = os.path.join(place, 'filler')
 
     def make(self):
         """Makes an empty file system and mounts it."""
@@ -52,6 +56,25 @@ class Disk:
 
     def unmount(self):
         run('umount', self.place)
+
+    def fill(self, left_bytes=0):
+        """Uses all free space except `left_bytes`, until `free` is called."""
+        size = FILL_BYTES
+        with open(self._filler, 'ab') as file:
+            end = file.tell()
+            if left_bytes:
+                os.posix_fallocate(file.fileno(), end, shutil.disk_usage(
+                    self.place).free - left_bytes)
+                return
+            while size >= BLOCK_BYTES:
+                try:
+                    os.posix_fallocate(file.fileno(), end, size)
+                    end += size
+                except OSError:
+                    size //= 2
+
+    def free(self):
+        os.remove(self._filler)
 
     def lose_power(self):
         """Every later access fails. What was not synced is lost."""
@@ -101,11 +124,16 @@ class ReplicatedCluster(machines.Cluster):
         self.compared_topic_id = ''
 
     def set_clock(self, node, error_s):
-        """From its next start on, the node's wall clock is that far ahead."""
+        """Sets the node's wall clock that far ahead.
+
+        The first call takes effect at the next start, and later ones at once.
+        """
         if self.clock_library is None:
             raise Trouble('wrong clocks need the argument CLOCK_LIBRARY')
+        # A running node has mapped the file, so it must not be truncated.
+        mode = 'r+b' if node in self._clock_files else 'wb'
         self._clock_files[node] = self.place(node) + '.clock'
-        with open(self._clock_files[node], 'wb') as file:
+        with open(self._clock_files[node], mode) as file:
             file.write(struct.pack('q', error_s))
 
     def environment(self, node):
@@ -145,7 +173,7 @@ class ReplicatedCluster(machines.Cluster):
 
     def ask(self, *words):
         """Returns the response of any broker, or None."""
-        for broker in BROKERS:
+        for broker in self.brokers:
             if broker in self.away:
                 continue
             done = self.call(broker, '--timeout', '2s', *words, '-o', 'json',
@@ -156,7 +184,7 @@ class ReplicatedCluster(machines.Cluster):
 
     def health(self):
         """Returns the response of any broker, or None."""
-        for broker in BROKERS:
+        for broker in self.brokers:
             if broker in self.away:
                 continue
             done = self.call(broker, '--timeout', '3s', 'cluster', 'health',
@@ -269,18 +297,18 @@ class ReplicatedCluster(machines.Cluster):
 
 
 @contextlib.contextmanager
-def running_cluster(folder, programs):
+def running_cluster(folder, programs, kind=ReplicatedCluster):
     """Makes a cluster, and removes it with everything that belongs to it.
 
     After a failure, it prints the last log lines of all nodes.
     """
     os.makedirs(folder)
     network = namespaces.Network()
-    cluster = ReplicatedCluster(network, folder, programs)
+    cluster = kind(network, folder, programs)
     try:
         yield cluster
     except (AssertionError, Trouble):
-        for node in ALL_NODES:
+        for node in CONTROLLERS + cluster.brokers:
             print('--- %s\n%s' % (cluster.name(node), run(
                 'tail', '-n', '30', cluster.log(node), check=False).stdout))
         raise

@@ -21,9 +21,6 @@ from replicated_cluster import ALL_NODES
 HOLD_S = 4
 # Records that must be committed during a fault that a majority survives.
 PROGRESS = 1000
-# A full disk is filled with pieces that become smaller.
-FILL_BYTES = 64 << 20
-BLOCK_BYTES = 4096
 
 
 class Faults:
@@ -90,7 +87,7 @@ class Faults:
     def full_disk(self):
         logs = {node: self._log_since_now(node) for node in self.nodes}
         for node in self.nodes:
-            self._fill(node)
+            self.cluster.disks[node].fill()
         try:
             for node in self.brokers:
                 wait_for('node %d finds its disk full' % node,
@@ -109,7 +106,7 @@ class Faults:
                 PULSE.wait(HOLD_S)
         finally:
             for node in self.nodes:
-                os.remove(self._filler(node))
+                self.cluster.disks[node].free()
 
     def failing_sync(self):
         """Every sync fails until the nodes are started again."""
@@ -221,19 +218,6 @@ class Faults:
         finally:
             self.network.heal(links)
         self.cluster.away = set()
-
-    def _filler(self, node):
-        return os.path.join(self.cluster.place(node), 'filler')
-
-    def _fill(self, node):
-        size, end = FILL_BYTES, 0
-        with open(self._filler(node), 'wb') as file:
-            while size >= BLOCK_BYTES:
-                try:
-                    os.posix_fallocate(file.fileno(), end, size)
-                    end += size
-                except OSError:
-                    size //= 2
 
     def _log_since_now(self, node):
         """Returns a function that reads what the node logs from now on."""

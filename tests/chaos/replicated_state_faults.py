@@ -36,6 +36,19 @@ ABSENCE = ('HEALTH_KIND_BROKER_FENCED', 'HEALTH_KIND_UNDER_REPLICATED',
            'HEALTH_KIND_UNDER_MIN_ISR')
 
 
+def flip_bit(segment, batch, random):
+    """Changes the records of a batch. The first one has the number 1."""
+    with open(segment, 'r+b') as file:
+        data = file.read()
+        end = 0
+        for _ in range(batch):
+            begin = end
+            end += 12 + int.from_bytes(data[begin + 8:begin + 12], 'big')
+        position = random.randrange(begin + HEADER_BYTES, end)
+        file.seek(position)
+        file.write(bytes([data[position] ^ 1 << random.randrange(8)]))
+
+
 class StateFaults(Faults):
     """Injects faults into one node.
 
@@ -215,15 +228,7 @@ class StateFaults(Faults):
 
     def _flip_bit(self):
         """Changes the records of one of the first batches."""
-        with open(self._segments()[0], 'r+b') as file:
-            data = file.read()
-            end = 0
-            for _ in range(self.random.randint(1, 3)):
-                begin = end
-                end += 12 + int.from_bytes(data[begin + 8:begin + 12], 'big')
-            position = self.random.randrange(begin + HEADER_BYTES, end)
-            file.seek(position)
-            file.write(bytes([data[position] ^ 1 << self.random.randrange(8)]))
+        flip_bit(self._segments()[0], self.random.randint(1, 3), self.random)
         if self._is_first_segment_intact():
             raise Trouble('the changed bit is no damage')
 

@@ -2,7 +2,8 @@
 //
 //   transaction_driver ENDPOINT,... TRANSACTIONAL-ID TIMEOUT-MS INPUT-TOPIC
 //
-// tests/kafka/drivers/README.md describes its input and output.
+// tests/kafka/drivers/README.md describes its input and output. It uses TLS if
+// BARNABAS_CACERT, BARNABAS_CERT and BARNABAS_KEY name files.
 #include <atomic>
 #include <cstdint>
 #include <cstdlib>
@@ -33,6 +34,11 @@ namespace {
 constexpr absl::Duration kStepTimeout = absl::Seconds(15);
 constexpr int kAttemptsMax = 4;
 constexpr int kFetchesMax = 600;
+
+std::string Variable(const char* name) {
+  const char* const value = std::getenv(name);
+  return value == nullptr ? "" : value;
+}
 
 class TransactionDriver {
  public:
@@ -159,6 +165,9 @@ int main(int argc, char** argv) {
   }
   barnabas::client::ProducerOptions options;
   options.client.bootstrap = absl::StrSplit(argv[1], ',');
+  options.client.tls.ca_file = barnabas::Variable("BARNABAS_CACERT");
+  options.client.tls.certificate_file = barnabas::Variable("BARNABAS_CERT");
+  options.client.tls.key_file = barnabas::Variable("BARNABAS_KEY");
   options.transactional_id = argv[2];
   options.transaction_timeout = absl::Milliseconds(std::stoi(argv[3]));
   options.delivery_timeout = barnabas::kStepTimeout;

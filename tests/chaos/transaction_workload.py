@@ -55,20 +55,54 @@ class Place:
     programs: tuple[str, ...] = ()
     # A command that runs the clients, such as nsenter.
     prefix: tuple[str, ...] = ()
+    # Further options of the drivers of Kafka's clients.
+    options: dict[str, str] = dataclasses.field(default_factory=dict)
+
+    def driver_command(self, client, transactional_id, timeout_ms, input_topic):
+        if client == NATIVE:
+            return (self.programs[1], self.grpc, transactional_id,
+                    str(timeout_ms), input_topic)
+        return (*clients.command_of(client), json.dumps({
+            'client': client, 'bootstrap': self.kafka,
+            'transactional_id': transactional_id,
+            'transaction_timeout_ms': timeout_ms, 'input_topic': input_topic,
+            'request_timeout_ms': REQUEST_TIMEOUT_MS, **self.options}))
 
 
-class DriverEndedError(Exception):
+class DriverEndedError(Trouble):
     pass
 
 
 def await_result(what, condition):
     """Checks often, because each step of a transaction waits here."""
-    end = time.monotonic() + PATIENCE_S
+    begin = time.monotonic()
     while (result := condition()) is None:
-        if time.monotonic() > end:
+        if (elapsed := time.monotonic() - begin) > PATIENCE_S:
             raise Trouble(f'not in {PATIENCE_S} s: {what}')
-        PULSE.wait(0.005)
+        PULSE.wait(min(0.005 + elapsed / 10, 0.1))
     return result
+
+
+def ask(driver, lines, answered=None):
+    """Gives commands to a driver, and returns the result of the last one."""
+    if answered is None:
+        answered = len(driver.events('done'))
+
+    def answer():
+        ended = driver.process.poll() is not None
+        if answers := driver.events('done')[answered:]:
+            return answers[0]['result']
+        if ended:
+            errors = [each['message'] for each in driver.events('error')]
+            raise DriverEndedError(errors[-1] if errors else 'killed')
+        return None
+
+    try:
+        driver.process.stdin.write(''.join(
+            line + '\n' for line in lines).encode())
+    except BrokenPipeError:
+        driver.process.wait()
+    return await_result(f'{driver.name}: {lines[-1:]}', answer)
 
 
 class Reader:
@@ -84,7 +118,7 @@ class Reader:
             self.process = clients.Member(
                 client, place.kafka, group, (ENTRIES, BALANCES), place.prefix,
                 read_committed=True, rack=rack, session_timeout_ms=15000,
-                request_timeout_ms=REQUEST_TIMEOUT_MS)
+                request_timeout_ms=REQUEST_TIMEOUT_MS, **place.options)
         self._lock = threading.Lock()
         self._noted = 0
         self._values = set()
@@ -141,14 +175,8 @@ class Client:
         self._offsets = self._balances = None
 
     def command(self):
-        place, name = self._place, ID_PREFIX + self.name
-        if self.name == NATIVE:
-            return (place.programs[1], place.grpc, name, str(TIMEOUT_MS),
-                    ENTRIES)
-        return (*clients.command_of(self.name), json.dumps({
-            'client': self.name, 'bootstrap': place.kafka,
-            'transactional_id': name, 'transaction_timeout_ms': TIMEOUT_MS,
-            'request_timeout_ms': REQUEST_TIMEOUT_MS, 'input_topic': ENTRIES}))
+        return self._place.driver_command(self.name, ID_PREFIX + self.name,
+                                          TIMEOUT_MS, ENTRIES)
 
     def committed(self):
         return [each for each in self.transactions if each.outcome == COMMITTED]
@@ -156,7 +184,9 @@ class Client:
     def run(self, stopping):
         """The last transaction is a committed one."""
         for _ in range(TRANSACTIONS_MAX):
-            last = stopping.wait(PAUSE_S)
+            last = stopping.wait(self._workload.pause_s)
+            if self._workload.ended.is_set():
+                return
             try:
                 if self.driver is None:
                     self._start_driver()
@@ -171,34 +201,14 @@ class Client:
         self._offsets = None
         self.driver = self._workload.cleanup.enter_context(clients.Process(
             f'{self.name}-driver', (*self._place.prefix, *self.command())))
-        self._ask(self.driver, [], answered=0)
-
-    def _ask(self, driver, lines, answered=None):
-        if answered is None:
-            answered = len(driver.events('done'))
-
-        def answer():
-            ended = driver.process.poll() is not None
-            if answers := driver.events('done')[answered:]:
-                return answers[0]['result']
-            if ended:
-                errors = [each['message'] for each in driver.events('error')]
-                raise DriverEndedError(errors[-1] if errors else 'killed')
-            return None
-
-        try:
-            driver.process.stdin.write(''.join(
-                line + '\n' for line in lines).encode())
-        except BrokenPipeError:
-            driver.process.wait()
-        return await_result(f'{self.name}: {lines[-1:]}', answer)
+        ask(self.driver, [], answered=0)
 
     def _plan(self):
         """Returns the next transaction, and the balances after it."""
         reader = self._workload.readers[self.name]
         number = len(self.transactions)
         if self._offsets is None or number % FETCH_INTERVAL == 0:
-            self._offsets = self._ask(self.driver, [f'fetch {PARTITIONS}'])
+            self._offsets = ask(self.driver, [f'fetch {PARTITIONS}'])
             self._balances = [reader.await_balance(self.name, *each)
                               for each in enumerate(self._offsets)]
         transaction = Transaction(f'{self.name}:{number}', self.name, [],
@@ -230,7 +240,7 @@ class Client:
         self.transactions.append(transaction)
         driver = self.driver
         stored = len(driver.events('stored'))
-        flushed = self._ask(driver, [
+        flushed = ask(driver, [
             'begin', *(f'send {each.topic} {each.partition} {self.name} '
                        f'{each.value}' for each in transaction.records),
             ' '.join(['flush', *map(str, transaction.end)])])
@@ -242,12 +252,12 @@ class Client:
             self._commit_as_zombie(driver)
             return False
         if not flushed or (not commits and self._random.random() < 0.3):
-            return self._ask(driver, ['abort'])
+            return ask(driver, ['abort'])
         transaction.events_before = {
             name: len(reader.process.events())
             for name, reader in self._workload.readers.items()}
         transaction.outcome = UNKNOWN
-        committed = self._ask(driver, ['commit'])
+        committed = ask(driver, ['commit'])
         transaction.outcome = COMMITTED if committed else ABORTED
         if committed:
             self._offsets, self._balances = transaction.end, balances
@@ -256,7 +266,7 @@ class Client:
     def _commit_as_zombie(self, zombie):
         self._start_driver()
         try:
-            assert not self._ask(zombie, ['commit']), (
+            assert not ask(zombie, ['commit']), (
                 f'a fenced producer of {self.name} has committed')
         except DriverEndedError as ended:
             self.errors.append(str(ended))
@@ -271,18 +281,20 @@ class Client:
 class Workload:
     """Drivers use `writing`, and readers `reading`. `cleanup` ends them."""
 
-    def __init__(self, names, writing, reading, cleanup, seed, value_bytes=0):
+    def __init__(self, names, writing, reading, cleanup, seed, value_bytes=0,
+                 pause_s=PAUSE_S):
         self.cleanup = cleanup
         self.seed = seed
         self.value_bytes = value_bytes
+        self.pause_s = pause_s
         self._reading = reading
         self.readers = {}
         for name in names:
             self._add_reader(name, name)
         self.clients = [Client(name, writing, self) for name in names]
         self._stopping = threading.Event()
-        self._ended = threading.Event()
-        cleanup.callback(self._ended.set)
+        self.ended = threading.Event()
+        cleanup.callback(self.ended.set)
         cleanup.callback(self._stopping.set)
         self._running = [self._start(client) for client in self.clients]
 
@@ -295,7 +307,7 @@ class Workload:
                 result.set_result(client.run(self._stopping))
             except (AssertionError, Trouble, OSError, ValueError) as failure:
                 result.set_exception(failure)
-            self._ended.wait()
+            self.ended.wait()
 
         threading.Thread(target=run, daemon=True).start()
         return result
@@ -307,12 +319,16 @@ class Workload:
         self.cleanup.enter_context(reader.process)
         self.readers = {**self.readers, name: reader}
 
+    def check(self):
+        """Raises the failure of a client."""
+        for running in self._running:
+            if running.done():
+                running.result()
+
     def wait_for(self, what, condition):
         """Waits until `condition` holds for each client."""
         def holds(client):
-            for running in self._running:
-                if running.done():
-                    running.result()
+            self.check()
             return condition(client) or None
 
         for client in self.clients:
@@ -335,12 +351,13 @@ class Workload:
         for reader in self.readers.values():
             reader.await_values(last)
 
-    def anomalies(self):
+    def anomalies(self, **more_readers):
+        """`more_readers` has the events of further readers of ENTRIES."""
         history = History(
             list(itertools.chain(*(
                 client.transactions for client in self.clients))),
             {name: list(reader.process.events())
-             for name, reader in self.readers.items()})
+             for name, reader in self.readers.items()} | more_readers)
         return list(history.anomalies())
 
     def print_logs(self):

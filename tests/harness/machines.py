@@ -33,6 +33,8 @@ def end_with_parent():
 class Cluster:
     """Programs, directories and running processes."""
 
+    brokers = BROKERS
+
     def __init__(self, network, folder, programs):
         self.network = network
         self.folder = folder
@@ -50,6 +52,10 @@ class Cluster:
     def environment(self, node):
         """Returns the environment variables of a node."""
         return dict(os.environ)
+
+    def security(self, node):
+        """Returns the line of the node file that decides about TLS."""
+        return 'insecure: true'
 
     def random_id(self):
         return run(self.barnabas, 'storage', 'random-id').stdout.strip()
@@ -75,7 +81,7 @@ class Cluster:
 
     def set_up(self, *format_flags):
         """Formats and starts all nodes."""
-        for node in CONTROLLERS + BROKERS:
+        for node in CONTROLLERS + self.brokers:
             self.network.add(self.name(node))
             os.makedirs(self.place(node))
             self.prepare(node)
@@ -86,9 +92,9 @@ class Cluster:
                                                 self.random_id())]
         for node in CONTROLLERS:
             self.format(node, *voters, *format_flags)
-        for node in BROKERS:
+        for node in self.brokers:
             self.format(node)
-        for node in CONTROLLERS + BROKERS:
+        for node in CONTROLLERS + self.brokers:
             self.start(node)
         wait_for('a cluster', self.settled, PATIENCE)
 
@@ -109,7 +115,7 @@ class Cluster:
                  '  controllers: [%s]' % ', '.join(
                      '"%d@%s"' % (each, self.peer(each))
                      for each in CONTROLLERS),
-                 'insecure: true', 'listeners:']
+                 self.security(node), 'listeners:']
         ports = {'peer': 9293, 'http': 9294}
         if node >= 100:
             ports = {**self.broker_ports, **ports}

@@ -197,11 +197,14 @@ class Process:
 
 
 class Producer(Process):
-    """`prefix` is a command that runs the driver, such as nsenter."""
+    """`prefix` is a command that runs the driver, such as nsenter.
 
-    def __init__(self, client, bootstrap, prefix=(), **options):
+    `command` is that of a driver which is not in drivers/.
+    """
+
+    def __init__(self, client, bootstrap, prefix=(), command=(), **options):
         super().__init__(f'{client}-producer', (
-            *prefix, *command_of(client),
+            *prefix, *(command or command_of(client)),
             json.dumps({'client': client, 'bootstrap': bootstrap, **options})))
         self.sent = []
 
@@ -219,9 +222,10 @@ class Producer(Process):
 class Member(Process):
     """A consumer in a group. Without committed offsets it reads everything."""
 
-    def __init__(self, client, bootstrap, group, topics, prefix=(), **options):
+    def __init__(self, client, bootstrap, group, topics, prefix=(), command=(),
+                 **options):
         super().__init__(f'{client}-member', (
-            *prefix, *command_of(client), json.dumps({
+            *prefix, *(command or command_of(client)), json.dumps({
                 'client': client, 'bootstrap': bootstrap, 'group': group,
                 'topics': topics, 'protocol': 'eager', 'heartbeat_ms': 500,
                 'session_timeout_ms': 45000, **options})))

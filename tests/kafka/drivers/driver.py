@@ -130,7 +130,8 @@ class LibrdkafkaTransactions:
         settings.pop('socket.timeout.ms', None)
         self._producer = confluent_kafka.Producer(settings)
         self._consumer = confluent_kafka.Consumer({
-            'bootstrap.servers': OPTIONS['bootstrap'],
+            **{name: value for name, value in settings.items()
+               if not name.startswith('transaction')},
             'group.id': OPTIONS['transactional_id']})
         self._failed = False
         self._attempt(self._producer.init_transactions)
