@@ -193,6 +193,7 @@ bool HeartbeatExchange::HasNews() const {
   // The result must then include partitions that could not be opened.
   if (deps_.table->Offline().size() != offline_ ||
       deps_.table->Troubles().size() != troubles_ ||
+      deps_.table->losses().HasNews() ||
       (DiskStall() > absl::ZeroDuration()) != stalled_) {
     return true;
   }

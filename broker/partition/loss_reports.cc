@@ -29,6 +29,7 @@ void LossReports::Add(Loss loss) {
 void LossReports::Fill(bool stores, absl::Duration now,
                        internal::v1::BrokerHeartbeat& heartbeat) {
   absl::MutexLock lock(&mutex_);
+  sent_ = added_;
   std::erase_if(pending_, [now](const Pending& each) {
     return now - each.first_warned.value_or(now) > kWarningTime;
   });
@@ -49,6 +50,11 @@ void LossReports::Fill(bool stores, absl::Duration now,
     finding->set_level(v1::HEALTH_LEVEL_WARNING);
     finding->set_kind(v1::HEALTH_KIND_RECORDS_LOST);
   }
+}
+
+bool LossReports::HasNews() {
+  absl::MutexLock lock(&mutex_);
+  return sent_ < added_;
 }
 
 void LossReports::OnReply(const internal::v1::BrokerHeartbeatReply& reply) {

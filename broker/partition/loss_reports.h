@@ -43,6 +43,8 @@ class LossReports {
   void Fill(bool stores, absl::Duration now,
             internal::v1::BrokerHeartbeat& heartbeat);
   void OnReply(const internal::v1::BrokerHeartbeatReply& reply);
+  // Whether a loss was added since the last Fill.
+  bool HasNews();
 
  private:
   struct Pending {
@@ -55,6 +57,7 @@ class LossReports {
   absl::Mutex mutex_;
   std::vector<Pending> pending_ ABSL_GUARDED_BY(mutex_);
   int64_t added_ ABSL_GUARDED_BY(mutex_) = 0;
+  int64_t sent_ ABSL_GUARDED_BY(mutex_) = 0;
 };
 
 }  // namespace barnabas::broker

@@ -125,9 +125,12 @@ CASES = {
     'NodeFaulty': [
         *[(kind, 2, {FINDINGS % kind: 1}) for kind in (
             'CLOCK_DIFFERS', 'DISK_STALLED', 'DISK_FAILED', 'BROKER_ISOLATED',
-            'METADATA_OUTDATED', 'RECORDS_LOST')],
+            'METADATA_OUTDATED')],
         ('a short stall', None, {FINDINGS % 'DISK_STALLED': '1 1 0x120'}),
         ('a kind with its own alert', None, {FINDINGS % 'BROKER_FENCED': 1})],
+    'RecordsLost': [
+        ('in one scrape', 2, {FINDINGS % 'RECORDS_LOST': '0 0 1 0x120'}),
+        ('none', None, {FINDINGS % 'RECORDS_LOST': 0})],
     'ReplicasOffline': nonzero('barnabas_offline_partitions', 15),
     'CompactionStopped':
         nonzero('barnabas_storage_uncompactable_partitions', 15),

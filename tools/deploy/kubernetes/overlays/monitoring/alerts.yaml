@@ -168,7 +168,7 @@ spec:
               2. Otherwise see the error on the Targets page of Prometheus. `barnabas security certs inspect HOST:PORT` shows the certificate of the node.
         - alert: BarnabasNodeFaulty
           expr: |-
-            (max by (barnabas_cluster, kind) (barnabas_health_findings{job="barnabas", kind=~"CLOCK_DIFFERS|DISK_STALLED|DISK_FAILED|BROKER_ISOLATED|METADATA_OUTDATED|RECORDS_LOST"})) > 0
+            (max by (barnabas_cluster, kind) (barnabas_health_findings{job="barnabas", kind=~"CLOCK_DIFFERS|DISK_STALLED|DISK_FAILED|BROKER_ISOLATED|METADATA_OUTDATED"})) > 0
           for: 2m
           labels:
             severity: ticket
@@ -181,7 +181,19 @@ spec:
               3. DISK_STALLED or DISK_FAILED: check the disk and the kernel's log, and restart the broker when the disk works.
               4. BROKER_ISOLATED: repair the connections between the brokers, or add the Kafka listener that a broker lacks.
               5. METADATA_OUTDATED: the controllers have older metadata than the brokers, for example after a restore. Follow backup.md in the manual.
-              6. RECORDS_LOST: tell the owners of the topic. Brokers keep removed records in the folder `set-aside`.
+        - alert: BarnabasRecordsLost
+          expr: |-
+            (max by (barnabas_cluster) (barnabas_health_findings{job="barnabas", kind="RECORDS_LOST"})) > 0
+          for: 0s
+          labels:
+            severity: ticket
+          annotations:
+            summary: "Acknowledged records may have been lost."
+            description: "Reports of lost records: {{ $value | humanize }} (cluster {{ $labels.barnabas_cluster }}). What users notice: Consumers do not get these records, and other records may have their offsets."
+            runbook: |-
+              1. `barnabas cluster health` names the partitions and the cause. Tell the owners of the topic.
+              2. Produce the records again. Brokers keep removed records in the folder `set-aside`.
+              3. `barnabas cluster confirm-loss SUBJECT` ends the report.
         - alert: BarnabasProduceSlow
           expr: |-
             (histogram_quantile(0.99, sum by (barnabas_cluster, instance, le)
