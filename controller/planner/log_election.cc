@@ -32,6 +32,8 @@ bool IsIntact(const ReplicaLog* log) {
   return log->report->condition() == LogReport::CONDITION_INTACT;
 }
 
+bool IsRestored(const ReplicaLog* log) { return log->report->restored(); }
+
 bool MayLackSynced(const ReplicaLog& log) {
   return log.report->history() == LogReport::HISTORY_INCOMPLETE;
 }
@@ -98,6 +100,7 @@ class Comparison {
 
   absl::Status Elect(image::PartitionState& after) const {
     if (usable_.empty()) return ElectWithoutLog(after);
+    if (!AllowsUnclean()) RETURN_IF_ERROR(CheckNoNewerCopyIsAbsent());
     RETURN_IF_ERROR(CheckWaited());
     ASSIGN_OR_RETURN(const std::optional<RecordLoss::Cause> loss, FindLoss());
     Install(Winner().broker, loss, after);
@@ -137,6 +140,48 @@ class Comparison {
     return !state_.unproven && IsMember(log.broker) && !MayLackUnsynced(log);
   }
 
+  // Whether the log still has all that its replica has acknowledged.
+  bool HasKeptRecords(const ReplicaLog* log) const {
+    if (IsRestored(log)) return false;
+    return settings_.SyncsBatches(key_.topic) ? !MayLackSynced(*log)
+                                              : !MayLackUnsynced(*log);
+  }
+
+  // Whether each committed record is in a reported log, whichever replicas were
+  // in sync. It was on min.insync.replicas of them.
+  bool CoversEveryCommit() const {
+    const int64_t kept = std::count_if(
+        usable_.begin(), usable_.end(),
+        [this](const ReplicaLog* log) { return HasKeptRecords(log); });
+    return std::ssize(state_.replicas) - kept <
+           settings_.MinInSync(key_.topic, state_);
+  }
+
+  // Whether a reported log has all committed records. After a recovery, an
+  // absent replica may have continued alone without the metadata showing it.
+  bool HasCurrentMember() const {
+    return std::any_of(
+        complete_.begin(), complete_.end(), [this](const ReplicaLog* log) {
+          if (!state_.unproven) return IsTrusted(*log) && !IsRestored(log);
+          return IsMember(log->broker) && HasKeptRecords(log) &&
+                 (log->report->history() == LogReport::HISTORY_OPEN ||
+                  CoversEveryCommit());
+        });
+  }
+
+  absl::Status CheckNoNewerCopyIsAbsent() const {
+    if (absent_.empty() || HasCurrentMember()) return absl::OkStatus();
+    for (const ReplicaLog* log : usable_) {
+      if (!IsRestored(log) || !IsMember(log->broker)) continue;
+      return Unavailable(
+          absl::StrCat("broker ", log->broker.value(),
+                       " was restored from a copy, and ", BrokersText(absent_),
+                       " may have newer records"),
+          absl::StrCat("start ", BrokersText(absent_)));
+    }
+    return absl::OkStatus();
+  }
+
   bool AllowsUnclean() const {
     return election_.forced || settings_.AllowsUnclean(key_.topic);
   }
@@ -154,7 +199,10 @@ class Comparison {
   }
 
   const ReplicaLog& Winner() const {
-    if (trusted_.empty()) {
+    // The metadata does not say which of several copies is the newest.
+    if (trusted_.empty() ||
+        (std::all_of(complete_.begin(), complete_.end(), IsRestored) &&
+         std::all_of(complete_.begin(), complete_.end(), IsIntact))) {
       return Longest(complete_.empty() ? usable_ : complete_);
     }
     Logs trusted = trusted_;
@@ -185,23 +233,14 @@ class Comparison {
     int synced = 0;
     for (const ReplicaLog* log : trusted_) {
       if (election_.awaits_refuser) break;
+      if (IsRestored(log)) continue;
       const LogReport::History history = log->report->history();
       const bool open = history == LogReport::HISTORY_OPEN;
       if (open && IsIntact(log)) return absl::OkStatus();
       if (open || state_.synced || history == LogReport::HISTORY_CLEAN_STOP)
         ++synced;
     }
-    // After a recovery, each committed record is on min.insync.replicas of the
-    // replicas.
-    const bool covered = state_.unproven &&
-                         settings_.MinInSync(key_.topic, state_) > 1 &&
-                         usable_.size() + 1 == state_.replicas.size() &&
-                         std::all_of(usable_.begin(), usable_.end(),
-                                     [this](const ReplicaLog* log) {
-                                       return settings_.SyncsBatches(key_.topic)
-                                                  ? !MayLackSynced(*log)
-                                                  : !MayLackUnsynced(*log);
-                                     });
+    const bool covered = state_.unproven && CoversEveryCommit();
     if ((synced == 1 || covered) && absent_.size() == 1) {
       wait = std::min(wait, settings_.SessionTimeout());
     }
@@ -219,6 +258,8 @@ class Comparison {
   // Returns why the winner may lack committed records, nullopt if it has all,
   // or an error if the loss needs permission.
   absl::StatusOr<std::optional<RecordLoss::Cause>> FindLoss() const {
+    if (!CheckNoNewerCopyIsAbsent().ok())
+      return RecordLoss::CAUSE_UNCLEAN_ELECTION;
     if (!trusted_.empty()) return std::nullopt;
     const absl::Status permitted = CheckLossIsUnavoidable();
     if (!permitted.ok() && !AllowsUnclean()) return permitted;
@@ -239,21 +280,26 @@ class Comparison {
       }
     }
     if (power_cut) return RecordLoss::CAUSE_POWER_CUT;
-    if (exact || (state_.unproven && !complete_.empty())) return std::nullopt;
+    const bool has_member = std::any_of(
+        usable_.begin(), usable_.end(), [this](const ReplicaLog* log) {
+          return IsMember(log->broker) && !MayLackSynced(*log);
+        });
+    if (exact || (state_.unproven && has_member && !complete_.empty()))
+      return std::nullopt;
     return RecordLoss::CAUSE_INCOMPLETE_LOGS;
   }
 
   absl::Status CheckLossIsUnavoidable() const {
     std::vector<BrokerId> awaited;
     for (const BrokerId id : state_.replicas) {
-      if (!IsMember(id) || state_.unproven) continue;
+      if (!IsMember(id)) continue;
       const ReplicaLog* const log = Find(id);
       if (log == nullptr ||
           log->report->condition() == LogReport::CONDITION_UNUSABLE) {
         awaited.push_back(id);
       }
     }
-    if (!awaited.empty()) {
+    if (!awaited.empty() && !HasCurrentMember()) {
       return Unavailable(
           absl::StrCat("only ", BrokersText(awaited),
                        awaited.size() == 1 ? " is" : " are",

@@ -29,6 +29,11 @@
 // records that. Such an election needs permission (an unclean election) while
 // an in-sync or eligible replica is absent, or if synced records are known to
 // be missing.
+//
+// After a recovery no log is trusted. An absent in-sync replica needs no
+// permission then if another one has been open all the time, or if fewer than
+// min.insync.replicas are absent. A *restored* log has an unknown age. If only
+// such logs are trusted, every absent replica needs permission.
 #ifndef BARNABAS_CONTROLLER_PLANNER_LOG_ELECTION_H_
 #define BARNABAS_CONTROLLER_PLANNER_LOG_ELECTION_H_
 

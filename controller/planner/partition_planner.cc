@@ -165,8 +165,10 @@ void PlanLeaving(const image::ClusterImage& image, BrokerId broker,
     }
     image::PartitionState after = before;
     const int32_t min_in_sync = settings.MinInSync(key.topic, before);
+    // After a recovery, running brokers register like crashed ones. The
+    // election tells them apart by their reports.
     if (logs == LogState::kReplaced ||
-        (logs == LogState::kUnproven && !before.synced)) {
+        (logs == LogState::kUnproven && !before.synced && !before.unproven)) {
       DiscardLog(broker, min_in_sync, after);
     }
     // The last in-sync replica stays, because only its log has all acknowledged

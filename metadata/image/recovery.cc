@@ -64,8 +64,13 @@ absl::Status RecoverPartition(const RecoveryInputs& inputs,
                    RaisedEpoch("partition epoch", partition_epoch.value()));
   partition.leader_epoch = LeaderEpoch(raised_leader_epoch);
   partition.partition_epoch = PartitionEpoch(raised_partition_epoch);
-  partition.isr = {MostCompleteReplica(partition, inputs.present)};
-  partition.elr.clear();
+  const BrokerId first = MostCompleteReplica(partition, inputs.present);
+  // The election must still know which replicas were out of sync.
+  partition.elr.insert(partition.elr.end(), partition.isr.begin(),
+                       partition.isr.end());
+  std::erase(partition.elr, first);
+  if (!ComparesLogs(inputs.source)) partition.elr.clear();
+  partition.isr = {first};
   partition.leader = kNoBroker;
   partition.synced = false;
   partition.unproven =
@@ -100,6 +105,7 @@ absl::StatusOr<ClusterImage> PlanRecoveredImage(const RecoveryInputs& inputs) {
   next.voters = inputs.voters;
   // A snapshot stores the term only together with a controller.
   next.active_controller = inputs.voters.front().id;
+  if (inputs.history.has_value()) next.history = ReadHistory(*inputs.history);
   next.history = WithNewSpan(next.history, next.version, inputs.span_id);
   next.history.recovered_at = next.version;
   inputs.source.ForEachBroker([&](BrokerState broker) {

@@ -5,13 +5,15 @@
 // covers the changes that only absent nodes have seen. All brokers are fenced
 // and must register again. No partition has a leader, and each has one in-sync
 // replica. At the level of ComparesLogs, replicated partitions are `unproven`,
-// so the logs decide the election. Below that level the in-sync replica leads.
+// so the logs decide the election, and the other in-sync replicas become
+// eligible. Below that level the in-sync replica leads.
 //
 // Errors: LIMIT_EXCEEDED if a margin does not fit.
 #ifndef BARNABAS_METADATA_IMAGE_RECOVERY_H_
 #define BARNABAS_METADATA_IMAGE_RECOVERY_H_
 
 #include <cstdint>
+#include <optional>
 #include <set>
 #include <vector>
 
@@ -39,6 +41,8 @@ struct RecoveryInputs {
   std::set<BrokerId> present = {};
   // A random number.
   uint64_t span_id = 0;
+  // Replaces the history of the source.
+  std::optional<internal::v1::MetadataHistory> history = std::nullopt;
 };
 
 absl::StatusOr<ClusterImage> PlanRecoveredImage(const RecoveryInputs& inputs);

@@ -60,7 +60,7 @@ struct PartitionState {
   // Every committed record is on the disks of all in-sync replicas.
   bool synced = false;
   // The in-sync and eligible replicas may lack committed records, so the next
-  // election treats all replicas alike.
+  // election compares the logs of all replicas.
   bool unproven = false;
   // The last leader epoch that began with a comparison of logs, or 0.
   LeaderEpoch compared_epoch{0};

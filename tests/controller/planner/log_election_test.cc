@@ -14,6 +14,7 @@
 #include "controller/planner/isr_planner.h"
 #include "controller/planner/partition_planner.h"
 #include "metadata/image/features.h"
+#include "metadata/image/recovery.h"
 #include "proto/types/error.h"
 #include "tests/controller/planner/partition_text.h"
 #include "tests/controller/planner/replan.h"
@@ -235,6 +236,56 @@ TEST_F(LogElectionTest, AfterARecoveryAllReplicasAreAlike) {
   Report(3, {{7, 200}, {0, 100}});
   EXPECT_EQ(Elect(), "isr 3, led by 3");
   EXPECT_FALSE(after_.unproven);
+  EXPECT_EQ(after_.loss, image::RecordLoss());
+}
+
+TEST_F(LogElectionTest, AfterARecoveryAnOutOfSyncReplicaNeedsPermission) {
+  ASSERT_OK_AND_ASSIGN(
+      const image::ClusterImage recovered,
+      image::PlanRecoveredImage(
+          {.source = builder_.image(), .voters = builder_.image().voters()}));
+  Records registration;
+  PlanLeaving(recovered, BrokerId(1), LogState::kUnproven, registration);
+  EXPECT_TRUE(registration.empty());
+  state_ = *recovered.FindPartition(key_);
+  Report(3, {{0, 50}}).set_history(LogReport::HISTORY_OPEN);
+  EXPECT_THAT(Elect(3600), HasSubstr("only brokers 1, 2 are known"));
+  election_.forced = true;
+  EXPECT_EQ(Elect(), "isr 3, led by 3");
+  EXPECT_EQ(after_.loss.cause, RecordLoss::CAUSE_UNCLEAN_ELECTION);
+}
+
+TEST_F(LogElectionTest, AfterARecoveryARestartedReplicaMayBeOutOfSync) {
+  state_.unproven = true;
+  LogReport& log = Report(1, {{0, 50}});
+  EXPECT_THAT(Elect(3600), HasSubstr("only broker 2 is known"));
+  log.set_history(LogReport::HISTORY_OPEN);
+  EXPECT_EQ(Elect(30), "isr 1, led by 1");
+  log.set_history(LogReport::HISTORY_CRASH);
+  Report(3, {{0, 50}});
+  EXPECT_EQ(Elect(3), "isr 1, led by 1");
+  EXPECT_EQ(after_.loss, image::RecordLoss());
+}
+
+TEST_F(LogElectionTest, RestoredLogsWaitForTheNewestCopy) {
+  Report(1, {{0, 100}}).set_restored(true);
+  Report(2, {{0, 200}}).set_restored(true);
+  EXPECT_THAT(Elect(3600), HasSubstr("broker 3 may have newer records"));
+  Report(3, {{1, 300}, {0, 200}}).set_restored(true);
+  EXPECT_THAT(Elect(), HasSubstr("led by 3"));
+}
+
+TEST_F(LogElectionTest, AnElectionWithoutOneCopyIsALoss) {
+  Report(1, {{0, 100}}).set_restored(true);
+  election_.forced = true;
+  EXPECT_EQ(Elect(), "isr 1, led by 1");
+  EXPECT_EQ(after_.loss.cause, RecordLoss::CAUSE_UNCLEAN_ELECTION);
+}
+
+TEST_F(LogElectionTest, OneRestoredLogDoesNotStopAnEligibleOne) {
+  Report(1, {{0, 100}}).set_restored(true);
+  Report(2, {{0, 200}});
+  EXPECT_THAT(Elect(3), HasSubstr("led by 2"));
   EXPECT_EQ(after_.loss, image::RecordLoss());
 }
 
