@@ -53,6 +53,7 @@
 #include "storage/env/metrics.h"
 #include "storage/env/posix_file.h"
 #include "storage/env/random.h"
+#include "storage/env/restore_check.h"
 #include "storage/env/service_notifier.h"
 #include "storage/env/system_clock.h"
 #include "storage/log/log_directory.h"
@@ -142,6 +143,8 @@ class RunningBroker final : public BrokerProcess {
 
   absl::Status Open() {
     ASSIGN_OR_RETURN(directory_, OpenDirectory());
+    RETURN_IF_ERROR(env::SyncTree(directory_->path()));
+    restore_ = std::make_unique<env::RestoreCheck>(directory_->path());
     saved_ = std::make_unique<SavedMetadata>(
         SavedMetadata::Deps{&files_, &clock_, directory_->path(),
                             directory_->identity().cluster_id});
@@ -197,6 +200,7 @@ class RunningBroker final : public BrokerProcess {
             .board = &published_state_.metadata,
             .directory = directory_.get(),
             .saved = saved_.get(),
+            .restore = restore_.get(),
             .health = &published_state_.health,
             .exchange = data_->heartbeats(),
             .services = BrokerServices::Names(),
@@ -335,7 +339,8 @@ class RunningBroker final : public BrokerProcess {
          .cluster_id = cluster,
          .seed = env::RandomSeed(),
          .owner_files = {kHighWatermarksFileName, log::kMetadataFileName,
-                         offsets::kDirectoryName}});
+                         offsets::kDirectoryName, env::kInodeFileName,
+                         env::kRestoredFileName}});
   }
 
   void ConnectToNodes(uint64_t seed) {
@@ -602,6 +607,7 @@ class RunningBroker final : public BrokerProcess {
   env::LoopWatch loop_watch_{
       &watch_timers_, [this](const std::string& fault) { OnLoopFault(fault); }};
   std::unique_ptr<log::LogDirectory> directory_;
+  std::unique_ptr<env::RestoreCheck> restore_;
   std::unique_ptr<SavedMetadata> saved_;
   NodeConnections connections_;
   env::Histogram* const loop_lag_;

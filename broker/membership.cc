@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <map>
+#include <set>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -26,6 +27,13 @@ namespace {
 constexpr absl::Duration kProducerIdTimeout = absl::Seconds(4);
 // Interval of heartbeats while the broker waits for the permission to stop.
 constexpr absl::Duration kDepartureInterval = absl::Milliseconds(20);
+
+bool IsAssigned(const image::ClusterImage& image, const TopicPartition& key,
+                BrokerId broker) {
+  const image::PartitionState* const state = image.FindPartition(key);
+  return state != nullptr &&
+         std::count(state->replicas.begin(), state->replicas.end(), broker) > 0;
+}
 
 }  // namespace
 
@@ -172,11 +180,7 @@ absl::Status Membership::CheckContinues(
   if (!applying_) return absl::OkStatus();
   const BrokerId self(config_.node().id());
   for (const TopicPartition& key : saved.PartitionsOn(self)) {
-    const image::PartitionState* const state = image.FindPartition(key);
-    if (state != nullptr &&
-        std::count(state->replicas.begin(), state->replicas.end(), self) > 0) {
-      continue;
-    }
+    if (IsAssigned(image, key, self)) continue;
     return MakeError(
         ErrorCode::kVersionMismatch,
         absl::StrCat("the quorum was recovered from metadata in which this "
@@ -204,6 +208,42 @@ absl::Status Membership::StoreFirstStartId(const image::ClusterImage& image) {
   return absl::OkStatus();
 }
 
+void Membership::ReportForgottenLogs(const image::ClusterImage& image) const {
+  const image::ClusterImage saved = deps_.saved->image();
+  if (image::RecoveredAt(image) <= image::RecoveredAt(saved) ||
+      image::Includes(image::HistoryOf(image), image::PositionOf(saved)))
+    return;
+  const BrokerId self(config_.node().id());
+  std::set<std::string> topics;
+  for (const TopicPartition& key : saved.PartitionsOn(self)) {
+    if (!IsAssigned(image, key, self))
+      topics.insert(saved.FindTopic(key.topic)->name);
+  }
+  for (const std::string& topic : topics) {
+    deps_.table->losses().Add(
+        {.subject = "topic " + topic,
+         .message =
+             absl::StrCat("broker ", self.value(),
+                          " has logs of it that the recovered metadata lacks"),
+         .hint = "produce the records again from the folder set-aside of that "
+                 "broker"});
+  }
+}
+
+void Membership::TrySettleRestore(const image::ClusterImage& image) const {
+  if (!deps_.restore->restored()) return;
+  const BrokerId self(config_.node().id());
+  for (const TopicPartition& key : image.PartitionsOn(self)) {
+    const image::PartitionState& state = *image.FindPartition(key);
+    if (!state.HasLeader() ||
+        std::count(state.isr.begin(), state.isr.end(), self) == 0)
+      return;
+  }
+  // If the workers are busy, the next image tries again.
+  static_cast<void>(deps_.threads->workers()->Run(
+      [restore = deps_.restore] { restore->Settle(); }));
+}
+
 void Membership::ApplyNewestImage() {
   const std::optional<image::ClusterImage> image = catch_up_.Take();
   if (!image.has_value() || refused_) return;
@@ -211,6 +251,8 @@ void Membership::ApplyNewestImage() {
   if (usable.ok()) usable = StoreFirstStartId(*image);
   if (!usable.ok()) return OnRefused(usable);
   applying_ = true;
+  ReportForgottenLogs(*image);
+  TrySettleRestore(*image);
   deps_.saved->Save(*image);
   if (!origin_.has_partitions()) {
     origin_.set_has_partitions(
@@ -265,6 +307,11 @@ HeartbeatContent Membership::NextHeartbeat() {
     content.disk_used_bytes = space->total_bytes - space->free_bytes;
   }
   deps_.exchange->Fill(content.frame);
+  for (internal::v1::LogReport& report : *content.frame.mutable_logs()) {
+    report.set_restored(deps_.restore->restored() &&
+                        report.history() !=
+                            internal::v1::LogReport::HISTORY_OPEN);
+  }
   if (deps_.certificate_fault != nullptr) {
     content.frame.mutable_faults()->set_certificate(deps_.certificate_fault());
   }

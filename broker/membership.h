@@ -43,6 +43,7 @@
 #include "broker/requests/metadata_notifier.h"
 #include "client/rpc/channel_pool.h"
 #include "client/serving/health.h"
+#include "storage/env/restore_check.h"
 #include "storage/log/log_directory.h"
 
 namespace barnabas::broker {
@@ -62,6 +63,7 @@ class Membership final : public ControllerLinkEvents {
     MetadataNotifier* board = nullptr;
     log::LogDirectory* directory = nullptr;
     SavedMetadata* saved = nullptr;
+    env::RestoreCheck* restore = nullptr;
     rpc::HealthRegistry* health = nullptr;
     HeartbeatExchange* exchange = nullptr;
     // Services that are available when the broker serves requests.
@@ -124,6 +126,10 @@ class Membership final : public ControllerLinkEvents {
   void Follow();
   // Makes the partitions apply the latest released image.
   void ApplyNewestImage();
+  // Reports the logs that a recovery without this broker has given up.
+  void ReportForgottenLogs(const image::ClusterImage& image) const;
+  // A restore ends when all replicas of this broker are in sync.
+  void TrySettleRestore(const image::ClusterImage& image) const;
   // Makes `image` the newest one that this broker knows, unless it is older.
   void Remember(const image::ClusterImage& image);
   // Fails if the partitions must not apply `image` after the saved one.

@@ -42,6 +42,7 @@
 #include "storage/env/net/connect_probe.h"
 #include "storage/env/posix_file.h"
 #include "storage/env/random.h"
+#include "storage/env/restore_check.h"
 #include "storage/env/service_notifier.h"
 #include "storage/env/system_clock.h"
 #include "storage/env/thread_event_loop.h"
@@ -169,6 +170,7 @@ class RunningController {
   const std::shared_ptr<env::ThreadEventLoop> loop_;
   env::ThreadPool workers_;
   std::unique_ptr<log::LogDirectory> directory_;
+  std::unique_ptr<env::RestoreCheck> restore_;
   std::unique_ptr<rpc::AccessRecorder> recorder_;
   rpc::ChannelPool channels_{"barnabas-controller", security_->to_peers()};
   std::unique_ptr<QuorumPeers> peers_;
@@ -244,10 +246,13 @@ absl::Status RunningController::OpenQuorum() {
   options.node_id = self;
   options.role = "controller";
   options.cluster_id = Uuid::Parse(config_.cluster().id());
-  options.owner_files = {quorum::kHardStateName, quorum::kSnapshotsName,
-                         quorum::kCommitFileName,
-                         quorum::kRecoveredSnapshotName};
+  options.owner_files = {
+      quorum::kHardStateName,  quorum::kSnapshotsName,
+      quorum::kCommitFileName, quorum::kRecoveredSnapshotName,
+      env::kInodeFileName,     env::kRestoredFileName};
   ASSIGN_OR_RETURN(directory_, log::LogDirectory::Open(options));
+  RETURN_IF_ERROR(env::SyncTree(directory_->path()));
+  restore_ = std::make_unique<env::RestoreCheck>(directory_->path());
   OpenPeers();
   quorum::RaftDeps quorum;
   quorum.loop = loop_.get();
@@ -292,7 +297,8 @@ absl::Status RunningController::OpenQuorum() {
        },
        &registry_, recorder_.get(),
        security_->ForListener(config_.listeners().peer()).plaintext &&
-           !AddressOf(config_.listeners().peer()).IsLoopback()});
+           !AddressOf(config_.listeners().peer()).IsLoopback(),
+       restore_.get()});
   node_admin_ =
       std::make_unique<rpc::NodeAdminService>(levels_, loop_.get(), nullptr);
   return absl::OkStatus();
@@ -317,6 +323,7 @@ void RunningController::OpenPeers() {
   peers.admits = [this](NodeId peer, const internal::v1::RaftMessage& message) {
     return front_->Admits(peer, message);
   };
+  peers.restored = [this] { return restore_->restored(); };
   peers_ = QuorumPeers::Make(peers);
 }
 
@@ -325,6 +332,7 @@ absl::Status RunningController::StageRecovery(
   RETURN_IF_ERROR(quorum::StageRecoveredSnapshot(
       {&files_, directory_->path(), directory_->identity().cluster_id},
       snapshot));
+  restore_->Settle();
   LOG(WARNING) << "`barnabas quorum recover` has sent metadata at offset "
                << snapshot.id.index << "; this controller starts again.";
   ending_->AskForRestart();

@@ -55,6 +55,16 @@ std::map<NodeId, std::string> CertificateFaults(quorum::MetadataQuorum* quorum,
   return faults;
 }
 
+v1::HealthFinding OutdatedFinding(const absl::Status& why) {
+  v1::HealthFinding finding;
+  finding.set_level(v1::HEALTH_LEVEL_CRITICAL);
+  finding.set_kind(v1::HEALTH_KIND_METADATA_OUTDATED);
+  finding.set_subject("controllers");
+  finding.set_message(std::string(why.message()));
+  finding.set_hint(HintOf(why));
+  return finding;
+}
+
 }  // namespace
 
 template <typename Work>
@@ -156,12 +166,7 @@ ClusterAdminService::Reactor* ClusterAdminService::CheckHealth(
   return WhereLeading(context, [this, response](Reactor* reactor) {
     // All other findings would come from the outdated metadata.
     if (const absl::Status& why = deps_.driver->suspension(); !why.ok()) {
-      v1::HealthFinding* const finding = response->add_findings();
-      finding->set_level(v1::HEALTH_LEVEL_CRITICAL);
-      finding->set_kind(v1::HEALTH_KIND_METADATA_OUTDATED);
-      finding->set_subject("controllers");
-      finding->set_message(std::string(why.message()));
-      finding->set_hint(HintOf(why));
+      *response->add_findings() = OutdatedFinding(why);
       return reactor->Finish(grpc::Status::OK);
     }
     const absl::Status begun =
@@ -179,6 +184,8 @@ absl::Status ClusterAdminService::FindProblems(
   inputs.voters = Others(deps_.quorum);
   inputs.losses = deps_.losses->Describe();
   inputs.features = VotersFeatures();
+  if (const absl::Status why = deps_.guard->CheckNoNodeIsAwaited(); !why.ok())
+    inputs.findings.push_back(OutdatedFinding(why));
   const auto warn = [&](v1::HealthKind kind, const std::string& message,
                         const char* hint) {
     v1::HealthFinding& finding = inputs.findings.emplace_back();

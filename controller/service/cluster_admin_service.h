@@ -16,6 +16,7 @@
 #include "client/serving/access/access_recorder.h"
 #include "controller/quorum/metadata_quorum.h"
 #include "controller/service/active_driver.h"
+#include "controller/service/history_guard.h"
 #include "controller/service/lost_records.h"
 #include "controller/service/quorum_peers.h"
 #include "metadata/raft/voter_set.h"
@@ -42,6 +43,7 @@ class ClusterAdminService final : public v1::ClusterAdmin::CallbackService {
     bool open_peer_listener = false;
     // May be null.
     rpc::AccessRecorder* recorder = nullptr;
+    const HistoryGuard* guard = nullptr;
   };
 
   explicit ClusterAdminService(const Deps& deps) : deps_(deps) {}

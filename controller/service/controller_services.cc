@@ -117,7 +117,7 @@ class RunningControllerServices final : public ControllerServices {
         peers_(deps.peers),
         probe_(deps.loop, deps.workers, env::ProbeConnect),
         guard_({deps.loop, deps.driver, deps.quorum, deps.self.id,
-                deps.cluster_id}),
+                deps.cluster_id, deps.workers, deps.restore}),
         sessions_(deps.loop, deps.driver, &probe_, &guard_),
         feeds_({deps.loop, deps.workers, deps.driver, deps.quorum, &guard_}),
         watches_(deps.loop, deps.driver),
@@ -127,7 +127,8 @@ class RunningControllerServices final : public ControllerServices {
         discovery_({deps.loop, deps.driver, &watches_, deps.self.id,
                     deps.cluster_id, deps.started_ms}),
         cluster_({deps.loop, deps.workers, deps.driver, deps.quorum, deps.peers,
-                  &losses_, deps.self, deps.open_peer_listener, deps.recorder}),
+                  &losses_, deps.self, deps.open_peer_listener, deps.recorder,
+                  &guard_}),
         gauges_({deps.loop, deps.driver, &cluster_, deps.registry}),
         quorum_({deps.loop, deps.driver, deps.quorum, deps.peers, deps.self,
                  deps.cluster_id, deps.configured}),
@@ -189,6 +190,7 @@ class RunningControllerServices final : public ControllerServices {
     // Earlier versions send neither field.
     if (ping.wall_ms() != 0) driver_->OnVoterClock(peer.id, ping.wall_ms());
     if (ping.has_position()) guard_.OnPeerPosition(peer, ping.position());
+    guard_.OnPingAfterRestore(peer.id, ping);
   }
 
   bool Admits(NodeId peer, const internal::v1::RaftMessage& message) override {

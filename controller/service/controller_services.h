@@ -25,6 +25,7 @@
 #include "proto/types/uuid.h"
 #include "storage/env/event_loop.h"
 #include "storage/env/metrics.h"
+#include "storage/env/restore_check.h"
 
 namespace barnabas::controller {
 
@@ -51,6 +52,7 @@ class ControllerServices {
     rpc::AccessRecorder* recorder = nullptr;
     // See rpc::kOpenPeerListener.
     bool open_peer_listener = false;
+    env::RestoreCheck* restore = nullptr;
   };
 
   static std::unique_ptr<ControllerServices> Make(const Deps& deps);

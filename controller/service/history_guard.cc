@@ -4,8 +4,10 @@
 
 #include <algorithm>
 #include <utility>
+#include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
 #include "metadata/image/data_origin.h"
 #include "metadata/image/history.h"
 #include "proto/types/error.h"
@@ -15,6 +17,8 @@
 
 namespace barnabas::controller {
 namespace {
+
+constexpr size_t kAwaitedNamesMax = 10;
 
 std::string NameOf(NodeId node, bool broker) {
   return absl::StrCat(broker ? "broker " : "controller ", node.value());
@@ -182,6 +186,7 @@ absl::Status HistoryGuard::CheckRegistration(
   }
   RETURN_IF_ERROR(deps_.driver->CheckNotSuspended());
   if (agreeing_.size() < 2) agreeing_.insert(id);
+  if (known != nullptr && restored_) compared_.insert(NodeId(id.value()));
   if (starts && !doubted_.empty()) {
     return MakeError(
         ErrorCode::kControllerNotAvailable,
@@ -189,6 +194,8 @@ absl::Status HistoryGuard::CheckRegistration(
                      NameOf(doubted_.begin()->first, doubted_.begin()->second)),
         "try again");
   }
+  if (starts) RETURN_IF_ERROR(AwaitAllNodes());
+  if (doubted_.empty()) SettleRestore();
   if (starts && broker.origin().has_partitions())
     RETURN_IF_ERROR(AwaitSecondBroker(id));
   refused_.erase(NodeId(id.value()));
@@ -197,6 +204,66 @@ absl::Status HistoryGuard::CheckRegistration(
         id, deps_.loop->clock().Monotonic() + kSecondBrokerWait);
   }
   return absl::OkStatus();
+}
+
+absl::Status HistoryGuard::CheckNoNodeIsAwaited() const {
+  if (!restored_ || !deps_.driver->leading() || !running_from_.empty())
+    return absl::OkStatus();
+  std::vector<std::string> absent;
+  const auto expect = [&](NodeId node, bool broker) {
+    if (node != deps_.self && !compared_.contains(node))
+      absent.push_back(NameOf(node, broker));
+  };
+  const image::ClusterImage image = deps_.driver->image();
+  for (const image::VoterState& voter : image.voters())
+    expect(voter.id, /*broker=*/false);
+  image.ForEachBroker([&](const image::BrokerState& broker) {
+    expect(NodeId(broker.id.value()), /*broker=*/true);
+  });
+  if (absent.empty()) return absl::OkStatus();
+  // The text must fit into the status of a call.
+  if (absent.size() > kAwaitedNamesMax) {
+    absent.resize(kAwaitedNamesMax);
+    absent.emplace_back("and others");
+  }
+  return MakeError(
+      ErrorCode::kVersionMismatch,
+      absl::StrCat("the controllers were restored from copies, and wait for "
+                   "nodes that may have newer metadata: ",
+                   absl::StrJoin(absent, ", ")),
+      image::kAwaitedNodesHint);
+}
+
+absl::Status HistoryGuard::AwaitAllNodes() {
+  absl::Status complete = CheckNoNodeIsAwaited();
+  if (complete.ok()) return complete;
+  const absl::Duration now = deps_.loop->clock().Monotonic();
+  if (!waiting_since_.has_value()) waiting_since_ = now;
+  if (now - *waiting_since_ >= kSecondBrokerWait) return complete;
+  // Nodes that start together should log no error.
+  return MakeError(ErrorCode::kControllerNotAvailable,
+                   std::string(complete.message()), "try again");
+}
+
+void HistoryGuard::OnPingAfterRestore(NodeId peer,
+                                      const internal::v1::PeerPing& ping) {
+  if (!restored_ || !ping.has_position()) return;
+  const internal::v1::MetadataHistory history =
+      image::HistoryOf(deps_.driver->image());
+  if (!image::Includes(history, ping.position())) return;
+  if (deps_.quorum->facts().leader == peer && !ping.restored())
+    return SettleRestore();
+  // With an earlier position, the peer may still be replaying a longer log.
+  if (deps_.driver->leading() &&
+      ping.position().version() >= history.spans().rbegin()->begin())
+    compared_.insert(peer);
+}
+
+void HistoryGuard::SettleRestore() {
+  if (!restored_) return;
+  // If the workers are busy, the next ping or registration tries again.
+  restored_ =
+      !deps_.workers->Run([restore = deps_.restore] { restore->Settle(); });
 }
 
 absl::Status HistoryGuard::AwaitSecondBroker(BrokerId id) {

@@ -17,6 +17,13 @@
 // partitions registers only after a second broker has called this controller,
 // or after kSecondBrokerWait.
 //
+// After a restore of all nodes, any of them may have the newest copy. Brokers
+// that began without it would write records that cannot be merged with it. A
+// controller that knows of its restore therefore admits no broker until all
+// brokers and voters have shown their positions. The wait has no limit. It also
+// ends with a recovery, with a broker that has kept running, or when this
+// controller has caught up with a leader that does not wait.
+//
 // Everything runs on the loop.
 //
 // Errors: VERSION_MISMATCH (the metadata is outdated); NOT_FORMATTED (the log
@@ -40,6 +47,7 @@
 #include "metadata/image/cluster_image.h"
 #include "metadata/raft/voter_set.h"
 #include "storage/env/event_loop.h"
+#include "storage/env/restore_check.h"
 
 namespace barnabas::controller {
 
@@ -54,6 +62,8 @@ class HistoryGuard {
     quorum::MetadataQuorum* quorum = nullptr;
     NodeId self;
     Uuid cluster_id;
+    env::WorkerPool* workers = nullptr;
+    env::RestoreCheck* restore = nullptr;
   };
 
   explicit HistoryGuard(const Deps& deps) : deps_(deps) {}
@@ -66,6 +76,10 @@ class HistoryGuard {
   absl::Status CheckBroker(BrokerId id, const internal::v1::DataOrigin& origin);
   void OnPeerPosition(const raft::ReplicaKey& peer,
                       const internal::v1::MetadataHistory& position);
+  void OnPingAfterRestore(NodeId peer, const internal::v1::PeerPing& ping);
+  // Returns VERSION_MISMATCH with the nodes for which this controller waits, if
+  // it is active and was restored.
+  absl::Status CheckNoNodeIsAwaited() const;
   // Whether Raft may receive the message. This controller withdraws from a
   // leader with another history. After a recovery it ignores the requests of
   // the replaced controllers; their replies pass, so they can be added again.
@@ -88,6 +102,8 @@ class HistoryGuard {
   bool MostBrokersRunWithout(const Nodes& doubted) const;
   void Refuse(Nodes nodes);
   absl::Status AwaitSecondBroker(BrokerId id);
+  absl::Status AwaitAllNodes();
+  void SettleRestore();
 
   const Deps deps_;
 
@@ -95,6 +111,10 @@ class HistoryGuard {
   // Up to two brokers whose positions this controller has.
   std::set<BrokerId> agreeing_;
   std::optional<absl::Duration> waiting_since_;
+  // The data directory is a copy that may lack metadata, and the nodes that
+  // have no more than it.
+  bool restored_ = deps_.restore->restored();
+  std::set<NodeId> compared_;
   // From when on each admitted broker counts as running with this metadata.
   std::map<BrokerId, absl::Duration> running_from_;
   // Nodes with metadata that this controller lacks: while the cause is unknown,

@@ -81,6 +81,7 @@ class StreamPeers final : public QuorumPeers,
   }
   void FillPing(internal::v1::PeerPing& ping) override {
     ping.set_wall_ms(deps_.loop->clock().WallMs());
+    ping.set_restored(deps_.restored != nullptr && deps_.restored());
     const image::ClusterImage image = Committed();
     if (image.version() < LogIndex(0)) return;
     *ping.mutable_position() = image::PositionOf(image);

@@ -58,6 +58,8 @@ class QuorumPeers : public quorum::PeerNetwork,
     // Returns whether a message is passed to Raft. May be null.
     std::function<bool(NodeId, const internal::v1::RaftMessage&)> admits =
         nullptr;
+    // See PeerPing.restored. May be null.
+    std::function<bool()> restored = nullptr;
   };
 
   static std::unique_ptr<QuorumPeers> Make(const Deps& deps);

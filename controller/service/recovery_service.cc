@@ -52,6 +52,7 @@ internal::v1::DescribeMetadataResponse RecoveryService::DescribeNode() const {
   const absl::Status& suspension = deps_.driver->suspension();
   node.set_outdated(std::string(suspension.message()));
   node.set_outdated_hint(HintOf(suspension));
+  node.set_awaits_nodes(!deps_.guard->CheckNoNodeIsAwaited().ok());
   return node;
 }
 

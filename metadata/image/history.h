@@ -26,6 +26,9 @@ inline constexpr size_t kSpansMax = 1024;
 // The key of gRPC metadata in which a forwarded write has the serialized
 // position of its broker.
 inline constexpr char kPositionKey[] = "barnabas-position-bin";
+// The hint of restored controllers that wait for absent nodes.
+inline constexpr char kAwaitedNodesHint[] =
+    "start these nodes; only if they are lost: barnabas quorum recover";
 
 internal::v1::MetadataHistory HistoryOf(const ClusterImage& image);
 internal::v1::MetadataHistory PositionOf(const ClusterImage& image);

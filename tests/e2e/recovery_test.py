@@ -312,6 +312,49 @@ class RecoveryTest(unittest.TestCase):
         start([stray])
         self.check_cluster()
 
+    def restore_all_and_start_without(self, newest):
+        """Restores copies from different times; `newest` has the last one."""
+        self.begin()
+        others = [node for node in self.controllers + self.brokers
+                  if node is not newest]
+        stop(others + [newest])
+        for node in others:
+            shutil.copytree(node.data, node.copy)
+        start(others + [newest])
+        run('barnabas cluster health --exit-when-healthy --timeout 60s')
+        if newest.role == 'broker':
+            self.produce('early')
+        stop([newest], signal.SIGTERM)
+        shutil.copytree(newest.data, newest.copy)
+        stop(others)
+        for node in others + [newest]:
+            node.restore()
+        start(others)
+        for node in self.brokers[:2]:
+            node.wait_until(f'newer metadata: {newest.role} {newest.id};')
+        self.check_finding(self.direct)
+
+    def test_restored_nodes_wait_for_the_broker_with_the_newest_copy(self):
+        self.restore_all_and_start_without(self.brokers[2])
+        start(self.brokers[2:])
+        self.assertEqual(ask('quorum recover --yes')['source'], 102)
+        self.check_cluster()
+
+    def test_restored_nodes_wait_for_the_controller_with_the_newest_copy(self):
+        self.restore_all_and_start_without(self.controllers[2])
+        start(self.controllers[2:])
+        self.brokers[0].wait_until('lack metadata that controller 3 has')
+        self.assertEqual(ask('quorum recover --yes')['source'], 3)
+        self.check_cluster()
+
+    def test_the_newest_copy_returns_after_a_recovery(self):
+        self.restore_all_and_start_without(self.brokers[2])
+        run('barnabas quorum recover --yes')
+        wait_for('the election waits', lambda: '102 may have newer records' in
+                 run('barnabas cluster health', check=False).stdout)
+        start(self.brokers[2:])
+        self.check_cluster()
+
     def test_one_old_copy_is_harmless(self):
         self.begin()
         self.copy_and_continue()
@@ -408,6 +451,10 @@ class RecoveryTest(unittest.TestCase):
         informed.wait_until('ready')
         self.assertTrue(any(b'kept' in path.read_bytes() for path in
                             informed.data.glob('set-aside/*/*.log')))
+        self.assertRegex(run('barnabas cluster health', check=False).stdout,
+                         'RECORDS_LOST +topic late')
+        run("barnabas cluster confirm-loss 'topic late' --yes")
+        run('barnabas cluster health --exit-when-healthy --timeout 60s')
 
     def test_replaced_controllers_are_rejected_and_can_be_added_again(self):
         self.begin()

@@ -91,6 +91,7 @@ LAYERS = [
     Layer('tools/cli/dev/',
           ('tools/', 'metadata/access/',
            'client/', 'metadata/config/', 'metadata/image/features',
+           'metadata/image/history',
            'metadata/image/image', 'storage/', 'controller/quorum/format') +
           _TYPES + _MESSAGES, grpc=True),
     # `quorum recover` computes an image, because no controller is active then.

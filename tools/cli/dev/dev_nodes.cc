@@ -19,6 +19,7 @@
 #include "client/channels.h"
 #include "client/rpc/unary_call.h"
 #include "controller/quorum/format.h"
+#include "metadata/image/history.h"
 #include "proto/types/error.h"
 #include "proto/types/json_string.h"
 #include "proto/types/status_macros.h"
@@ -288,6 +289,16 @@ absl::Status CheckNotOutdated(const DevCluster& cluster, const DevNode& node) {
   // Earlier brokers answer only on the client listener.
   if (!answer.ok()) answer = ask(HealthEndpoint(cluster, node));
   if (!answer.ok() || answer->outdated().empty()) return absl::OkStatus();
+  if (answer->outdated_hint() == image::kAwaitedNodesHint) {
+    // The wait ends by itself if all nodes run.
+    for (const DevNode& each : cluster.nodes) {
+      if (StateOf(each) != ProcessState::kDead) continue;
+      return MakeError(ErrorCode::kVersionMismatch,
+                       "the node is running, but " + answer->outdated(),
+                       absl::StrCat("barnabas dev resume ", each.id));
+    }
+    return absl::OkStatus();
+  }
   return MakeError(ErrorCode::kVersionMismatch,
                    "the nodes are running, but " + answer->outdated(),
                    cluster.secure ? "barnabas quorum recover --config " +

@@ -500,6 +500,7 @@ absl::Status QuorumRecovery::Run() {
   RETURN_IF_ERROR(FetchImages());
   RETURN_IF_ERROR(ChooseVoters());
   inputs_.span_id = env::RandomSeed();
+  inputs_.history = PlanAppliedHistory(survey_.nodes(), *source_);
   ASSIGN_OR_RETURN(const image::ClusterImage recovered,
                    image::PlanRecoveredImage(inputs_));
   RETURN_IF_ERROR(Print());

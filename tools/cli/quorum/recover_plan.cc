@@ -74,6 +74,7 @@ absl::Status CheckQuorumIsLost(const NodeMetadataMap& nodes) {
         !Covers(newest, found->second)) {
       continue;
     }
+    if (answer.awaits_nodes()) return absl::OkStatus();
     usable.push_back(voter.node_id());
     current = current || BrokersNotCovered(found->second, nodes) == 0;
   }
@@ -115,6 +116,21 @@ absl::Status CheckSourceIsClear(const NodeMetadataMap& nodes, int32_t source) {
                      source, ", or --from ", id));
   }
   return absl::OkStatus();
+}
+
+std::optional<internal::v1::MetadataHistory> PlanAppliedHistory(
+    const NodeMetadataMap& nodes, const NodeMetadata& source) {
+  if (BrokersNotCovered(source, nodes) > 0) return std::nullopt;
+  bool awaits = false;
+  internal::v1::MetadataHistory newest;
+  for (const auto& [id, node] : nodes) {
+    awaits |= node.answer.awaits_nodes() && !HasForked(node, source);
+    if (!node.answer.controller() &&
+        node.answer.history().version() > newest.version())
+      newest = node.answer.history();
+  }
+  if (!awaits) return std::nullopt;
+  return newest;
 }
 
 bool HasForked(const NodeMetadata& node, const NodeMetadata& source) {

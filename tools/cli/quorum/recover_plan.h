@@ -38,11 +38,18 @@ absl::StatusOr<int32_t> PlanRecoverySource(const NodeMetadataMap& nodes,
 // Returns NOTHING_TO_CHANGE if a majority of the voters in the newest metadata
 // has answered and can continue it. One of them must have the metadata of every
 // broker. The others may lag, because Raft repairs that.
+// Restored controllers that wait for absent nodes cannot continue.
 absl::Status CheckQuorumIsLost(const NodeMetadataMap& nodes);
 
 // Returns INVALID_REQUEST if as many brokers have another history than `source`
 // as have applied its own changes.
 absl::Status CheckSourceIsClear(const NodeMetadataMap& nodes, int32_t source);
+
+// Returns the history of the newest broker, if restored controllers wait for
+// absent nodes. No broker has applied what these controllers have written since
+// their restore, so it must not make the absent brokers look like a fork.
+std::optional<internal::v1::MetadataHistory> PlanAppliedHistory(
+    const NodeMetadataMap& nodes, const NodeMetadata& source);
 
 // Whether each of the two nodes has metadata that the other lacks.
 bool HasForked(const NodeMetadata& node, const NodeMetadata& source);
