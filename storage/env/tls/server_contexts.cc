@@ -1,11 +1,29 @@
 #include "storage/env/tls/server_contexts.h"
 
+#include <algorithm>
+#include <vector>
+
 #include "proto/types/error.h"
 #include "proto/types/status_macros.h"
 #include "storage/env/tls/handshake_watch.h"
 
 namespace barnabas::tls {
 namespace {
+
+// Java refuses a handshake message of more than 32 KiB.
+constexpr int kCaNamesBytesMax = 31 * 1024;
+
+// Clients choose among their certificates by these names. An incomplete list
+// would hide valid certificates, so a list that is too long is left out.
+bool NameClientCas(const std::vector<OwnedCertificate>& cas, SSL_CTX* context) {
+  int bytes = 0;
+  for (const OwnedCertificate& ca : cas)
+    bytes += 2 + i2d_X509_NAME(X509_get_subject_name(ca.get()), nullptr);
+  return bytes > kCaNamesBytesMax ||
+         std::all_of(cas.begin(), cas.end(), [&](const OwnedCertificate& ca) {
+           return SSL_CTX_add_client_CA(context, ca.get()) == 1;
+         });
+}
 
 absl::StatusOr<OwnedContext> ServerContextOf(const Credentials& credentials) {
   ASSIGN_OR_RETURN(const auto chain, ParseCertificates(credentials.chain));
@@ -23,7 +41,7 @@ absl::StatusOr<OwnedContext> ServerContextOf(const Credentials& credentials) {
     ok = ok &&
          X509_STORE_add_cert(SSL_CTX_get_cert_store(context), ca.get()) == 1;
   }
-  if (!ok) {
+  if (!ok || !NameClientCas(cas, context)) {
     return MakeError(ErrorCode::kInternal, "OpenSSL cannot use " +
                                                credentials.chain.path + ": " +
                                                TakeOpenSslError());
