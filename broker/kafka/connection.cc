@@ -156,7 +156,7 @@ void KafkaConnection::Identify() {
       reader_.NeededReservation() == 0)
     return;
   identified_ = true;
-  login_.SetCertificate(socket_->Principal(server_->context().common_name));
+  login_.SetCertificate(socket_->Peer(server_->context().common_name));
 }
 
 bool KafkaConnection::TryAdmit(std::string_view head, int64_t bytes) {

@@ -29,18 +29,20 @@ KafkaLogin::KafkaLogin(const KafkaContext* context, const std::string& peer)
   base_.connection = ++*context->connections;
 }
 
-void KafkaLogin::SetCertificate(const std::string& name) {
+void KafkaLogin::SetCertificate(const env::PeerCertificate& peer) {
+  base_.certificate = peer.fingerprint;
   const absl::StatusOr<std::string> principal =
-      access::PrincipalOfCertificate(name);
+      access::PrincipalOfCertificate(peer.user);
   if (!principal.ok()) {
     without_sasl_ = principal.status();
-  } else if (name.empty() && !context_->anonymous) {
+  } else if (peer.user.empty() && !context_->anonymous) {
     without_sasl_ = MakeError(
         ErrorCode::kUnauthenticated, "the client has not logged in",
         "set its security.protocol to SASL_SSL or SASL_PLAINTEXT, or give it a "
         "certificate");
   } else {
     base_.principal = *principal;
+    base_.alias = access::AliasOfCertificate(peer.alias);
   }
 }
 
@@ -119,7 +121,7 @@ absl::Status KafkaLogin::BeginExchange(const std::string& mechanism,
         "set sasl.mechanism of the client to one of: " +
             absl::StrJoin(SaslMechanisms(*context_->authenticator), ", "));
   }
-  if (!renewing_) base_.principal = access::kAnonymous;
+  if (!renewing_) base_.LogIn({.principal = access::kAnonymous});
   state_ = State::kExchange;
   mechanism_ = mechanism;
   bare_ = bare;

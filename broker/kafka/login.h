@@ -27,6 +27,7 @@
 #include "broker/kafka/served_api.h"
 #include "metadata/access/caller.h"
 #include "metadata/access/rules.h"
+#include "storage/env/net/peer_certificate.h"
 
 namespace barnabas::broker {
 
@@ -35,8 +36,8 @@ class KafkaLogin {
   // `peer` is "host:port".
   KafkaLogin(const KafkaContext* context, const std::string& peer);
 
-  // Call it once, before the first request. `name` is empty without one.
-  void SetCertificate(const std::string& name);
+  // Call it once, before the first request.
+  void SetCertificate(const env::PeerCertificate& peer);
 
   // Whether the client has a credential or needs none, and is not logging in.
   bool IsAccepted() const;

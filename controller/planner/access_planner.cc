@@ -188,9 +188,14 @@ absl::StatusOr<command::Planned<v1::CreateAclsResponse>> PlanCreateAcls(
     const PlanContext& context, const v1::CreateAclsRequest& request) {
   return PlanAccessItems<v1::CreateAclsResponse>(
       context, request.acls(), request.validate_only(),
-      [](const access::Rules& rules, const v1::Acl& item,
-         auto&) -> absl::StatusOr<AccessRecords> {
+      [&](const access::Rules& rules, const v1::Acl& item,
+          auto&) -> absl::StatusOr<AccessRecords> {
         ASSIGN_OR_RETURN(const access::Acl acl, access::AclFrom(item));
+        if (acl.principal.size() - acl.principal.find(':') - 1 >
+            access::kNameBytesMax)
+          RETURN_IF_ERROR(
+              image::RequireLevel(context.image, image::kSafeguardsLevel,
+                                  "an ACL for such a long subject"));
         AccessRecords records;
         if (rules.acls.Find(acl) == nullptr)
           *records.emplace_back().mutable_acl()->mutable_acl() =

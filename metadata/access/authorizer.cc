@@ -23,6 +23,7 @@ constexpr char kTriedUserPayload[] = "barnabas/tried-user";
 std::vector<std::string> PrincipalsOf(const Rules& rules, const Identity& who) {
   std::vector<std::string> all = RolesOf(rules, who);
   all.push_back(who.principal);
+  if (!who.alias.empty()) all.push_back(who.alias);
   all.emplace_back(kAllUsers);
   all.insert(all.end(), who.groups.begin(), who.groups.end());
   return all;

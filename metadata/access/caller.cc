@@ -26,6 +26,7 @@ std::string ToHeader(const Caller& caller) {
                           {{"\n", " "}}));
   for (const std::string& group : caller.groups)
     absl::StrAppend(&header, "\n", group);
+  if (!caller.alias.empty()) absl::StrAppend(&header, "\n", caller.alias);
   return header;
 }
 
@@ -41,6 +42,10 @@ absl::StatusOr<Caller> WithHeader(Caller caller, std::string_view header) {
   if (lines.size() < 3) return caller;
   if (!lines[1].empty()) caller.host = lines[1];
   caller.client_name = lines[2];
+  if (lines.size() > 3 && lines.back().starts_with(kUserKind)) {
+    caller.alias = lines.back();
+    lines.pop_back();
+  }
   caller.groups.assign(lines.begin() + 3, lines.end());
   return caller;
 }

@@ -29,6 +29,9 @@ struct Identity {
   std::vector<std::string> groups = {};
   // The IP address, without brackets and port.
   std::string host = {};
+  // The principal as Kafka spells it, if a certificate has another one there.
+  // The rules for both spellings apply.
+  std::string alias = {};
 
   bool IsNode() const { return principal.starts_with("Node:"); }
   bool operator==(const Identity&) const = default;
@@ -60,6 +63,8 @@ struct Caller : Identity {
   // A broker numbers the connections of Kafka's clients from 1. Otherwise 0.
   uint64_t connection = 0;
   Validity validity = {};
+  // The fingerprint of the certificate of the connection, if it has one.
+  std::string certificate = {};
   // For audit lines: "Producer/Produce" or "kafka/Produce", and the request id.
   std::string call = {};
   std::string request_id = {};
@@ -71,6 +76,7 @@ struct Caller : Identity {
 
   void LogIn(Login login) {
     principal = std::move(login.principal);
+    alias.clear();
     groups = std::move(login.groups);
     validity = std::move(login.validity);
   }
@@ -80,7 +86,8 @@ struct Caller : Identity {
 Caller NodeCaller(int32_t id);
 
 // A node names the caller in this header when it calls a peer listener. The
-// value has one line each for principal, host, client name and groups.
+// value has one line each for principal, host, client name, groups and alias.
+// Earlier versions take the alias for a group, so they apply its rules too.
 inline constexpr char kCallerHeader[] = "barnabas-caller-bin";
 std::string ToHeader(const Caller& caller);
 // Replaces these fields of `caller`. Error: INVALID_REQUEST.

@@ -40,16 +40,17 @@ std::string_view AfterKind(std::string_view principal) {
 
 }  // namespace
 
-absl::Status CheckName(std::string_view what, std::string_view name) {
-  const char* const fault = name.empty()                  ? " is empty"
-                            : name.size() > kNameBytesMax ? " is too long"
+absl::Status CheckName(std::string_view what, std::string_view name,
+                       size_t bytes_max) {
+  const char* const fault = name.empty()              ? " is empty"
+                            : name.size() > bytes_max ? " is too long"
                             : !IsPrintable(name)
                                 ? " has a control character or invalid UTF-8"
                                 : nullptr;
   if (fault == nullptr) return absl::OkStatus();
   return MakeError(
       ErrorCode::kInvalidRequest, absl::StrCat(AsAbsl(what), fault),
-      absl::StrCat("use 1 to ", kNameBytesMax, " bytes of printable text"));
+      absl::StrCat("use 1 to ", bytes_max, " bytes of printable text"));
 }
 
 absl::Status CheckCredentialName(std::string_view name) {
@@ -73,7 +74,9 @@ absl::Status CheckPasswordUser(std::string_view name) {
 }
 
 absl::Status CheckAclPrincipal(std::string_view principal) {
-  RETURN_IF_ERROR(CheckName("the name of the principal", AfterKind(principal)));
+  RETURN_IF_ERROR(
+      CheckName("the name of the principal", AfterKind(principal),
+                IsSubject(principal) ? kSubjectBytesMax : kNameBytesMax));
   if (principal.starts_with(kUserKind)) return absl::OkStatus();
   if (principal.starts_with(kGroupKind) || principal.starts_with(kRoleKind))
     return CheckCredentialName(AfterKind(principal));
@@ -91,6 +94,11 @@ absl::Status CheckRoleMember(std::string_view principal) {
                    "write User:NAME or Group:NAME, with the capital letter");
 }
 
+bool IsSubject(std::string_view principal) {
+  const std::string_view name = AfterKind(principal);
+  return principal.starts_with(kUserKind) && name.find('=') < name.find(':');
+}
+
 absl::StatusOr<std::string> PrincipalOfCertificate(const std::string& name) {
   if (name.empty()) return kAnonymous;
   if (!IsReserved(name) && IsPrintable(name)) return kUserKind + name;
@@ -98,6 +106,10 @@ absl::StatusOr<std::string> PrincipalOfCertificate(const std::string& name) {
       ErrorCode::kUnauthenticated,
       "the name in the certificate is reserved, or has a control character",
       "use a certificate with another name");
+}
+
+std::string AliasOfCertificate(const std::string& name) {
+  return !name.empty() && IsPrintable(name) ? kUserKind + name : "";
 }
 
 std::optional<std::string> CanonicalHost(const std::string& host) {

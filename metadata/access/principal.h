@@ -16,6 +16,8 @@
 namespace barnabas::access {
 
 inline constexpr size_t kNameBytesMax = 255;
+// For the subjects of certificates in ACLs, which are long in Kafka's spelling.
+inline constexpr size_t kSubjectBytesMax = 1024;
 
 inline constexpr char kUserKind[] = "User:";
 inline constexpr char kGroupKind[] = "Group:";
@@ -25,9 +27,10 @@ inline constexpr char kAdminRole[] = "admin";
 // With this user name, the password is a token.
 inline constexpr char kTokenUser[] = "token";
 
-// Accepts 1 to 255 bytes of UTF-8 without control characters. `what` is the
-// subject of the message.
-absl::Status CheckName(std::string_view what, std::string_view name);
+// Accepts 1 to `bytes_max` bytes of UTF-8 without control characters. `what` is
+// the subject of the message.
+absl::Status CheckName(std::string_view what, std::string_view name,
+                       size_t bytes_max = kNameBytesMax);
 // The name of a user or group from any credential: also not "*" or "ANONYMOUS".
 absl::Status CheckCredentialName(std::string_view name);
 // The name of a user with a password: also no ':' or '=', and not "token".
@@ -37,9 +40,13 @@ absl::Status CheckAclPrincipal(std::string_view principal);
 // "User:NAME" or "Group:NAME".
 absl::Status CheckRoleMember(std::string_view principal);
 
-// `name` is from tls::UserNameOf. An empty one gives User:ANONYMOUS. Error:
-// UNAUTHENTICATED.
+// Whether it names the subject of a certificate, which no token can do.
+bool IsSubject(std::string_view principal);
+// `name` is from env::PeerCertificate. An empty one gives User:ANONYMOUS.
+// Error: UNAUTHENTICATED.
 absl::StatusOr<std::string> PrincipalOfCertificate(const std::string& name);
+// Returns "" if no rule can have the name.
+std::string AliasOfCertificate(const std::string& name);
 
 // Returns the shortest form of an IP address, and IPv4 for a mapped address.
 std::optional<std::string> CanonicalHost(const std::string& host);

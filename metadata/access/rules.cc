@@ -173,6 +173,7 @@ std::vector<std::string> RolesOf(const Rules& rules, const Identity& who) {
                               });
   };
   add(who.principal);
+  if (!who.alias.empty()) add(who.alias);
   for (const std::string& group : who.groups) add(group);
   return {roles.begin(), roles.end()};
 }
@@ -190,7 +191,12 @@ std::optional<AppliedQuota> FindQuota(const Rules& rules, const Caller& caller,
     for (const Match of_client : kOrder) {
       QuotaKey key{of_user, of_user == Match::kNamed ? user : "", of_client,
                    of_client == Match::kNamed ? client : "", kind};
-      const QuotaLimit* const limit = rules.quotas.Find(key);
+      const QuotaLimit* limit = rules.quotas.Find(key);
+      if (limit == nullptr && of_user == Match::kNamed &&
+          !caller.alias.empty()) {
+        key.user = caller.alias.substr(std::string_view(kUserKind).size());
+        limit = rules.quotas.Find(key);
+      }
       if (limit == nullptr) continue;
       if (of_user == Match::kDefault) key.user = user;
       if (of_client == Match::kDefault) key.client = client;

@@ -222,7 +222,8 @@ HttpReply HttpConnection::Route() {
   HttpReply reply = route->second();
   if (options_.filter != nullptr && options_.restricted.contains(path_)) {
     reply.body = options_.filter(
-        tls_ ? options_.tls->UserName(stream_, options_.common_name) : "",
+        tls_ ? options_.tls->Peer(stream_, options_.common_name)
+             : PeerCertificate(),
         PeerAddress(descriptor_).ToString(), std::move(reply.body));
   }
   return reply;

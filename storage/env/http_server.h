@@ -23,6 +23,7 @@
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
 #include "proto/types/units.h"
+#include "storage/env/net/peer_certificate.h"
 
 struct bufferevent;
 struct event_base;
@@ -48,10 +49,9 @@ class HttpTls {
       std::function<void(const std::string& cause)> failed) = 0;
   // Whether the client may read the restricted paths.
   virtual bool Permits(bufferevent* stream) const = 0;
-  // See tls::UserNameOf.
-  virtual std::string UserName(bufferevent* /*stream*/,
+  virtual PeerCertificate Peer(bufferevent* /*stream*/,
                                bool /*common_name*/) const {
-    return "";
+    return {};
   }
   virtual void EndOutput(bufferevent* stream) const = 0;
 };
@@ -74,9 +74,9 @@ class HttpServer {
     // The paths for which HttpTls::Permits is asked.
     std::set<std::string> restricted = {"/metrics"};
     // If set, it returns the part of a restricted body that the client may see.
-    // `user` is from HttpTls::UserName, and `peer` is "host:port".
-    std::function<std::string(const std::string& user, const std::string& peer,
-                              std::string body)>
+    // `peer` is "host:port".
+    std::function<std::string(const PeerCertificate& certificate,
+                              const std::string& peer, std::string body)>
         filter = nullptr;
     bool common_name = false;
   };

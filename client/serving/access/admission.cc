@@ -71,22 +71,20 @@ absl::Status CheckIsNode(const access::Caller& caller) {
                    "run the command on a node, with --node-file FILE");
 }
 
-absl::StatusOr<std::string> Admission::PrincipalOf(
+absl::StatusOr<env::PeerCertificate> Admission::PeerOf(
     absl::string_view certificate) {
   {
     absl::ReaderMutexLock lock(&mutex_);
-    const auto found = principals_.find(certificate);
-    if (found != principals_.end()) return found->second;
+    const auto found = peers_.find(certificate);
+    if (found != peers_.end()) return found->second;
   }
-  ASSIGN_OR_RETURN(const std::string name,
-                   tls::UserNameOf({"the certificate of the caller",
-                                    std::string(certificate)},
-                                   options_.common_name));
-  ASSIGN_OR_RETURN(const std::string principal,
-                   access::PrincipalOfCertificate(name));
+  ASSIGN_OR_RETURN(
+      const env::PeerCertificate peer,
+      tls::PeerOf({"the certificate of the caller", std::string(certificate)},
+                  options_.common_name));
   absl::MutexLock lock(&mutex_);
-  if (principals_.size() >= kCertificatesMax) principals_.clear();
-  return principals_[certificate] = principal;
+  if (peers_.size() >= kCertificatesMax) peers_.clear();
+  return peers_[certificate] = peer;
 }
 
 absl::Status Admission::IdentifyConnection(const grpc::ServerContextBase& call,
@@ -103,8 +101,12 @@ absl::Status Admission::IdentifyConnection(const grpc::ServerContextBase& call,
   if (const auto secured = call.auth_context()) {
     for (const grpc::string_ref& text :
          secured->FindPropertyValues(GRPC_X509_PEM_CERT_PROPERTY_NAME)) {
+      ASSIGN_OR_RETURN(env::PeerCertificate peer,
+                       PeerOf({text.data(), text.size()}));
       ASSIGN_OR_RETURN(caller->principal,
-                       PrincipalOf({text.data(), text.size()}));
+                       access::PrincipalOfCertificate(peer.user));
+      caller->alias = access::AliasOfCertificate(peer.alias);
+      caller->certificate = std::move(peer.fingerprint);
     }
   }
   // Authorize names the peer listener to a node that has called another one.

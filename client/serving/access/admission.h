@@ -26,6 +26,7 @@
 #include "barnabas/v1/access.pb.h"
 #include "client/serving/access/access_recorder.h"
 #include "metadata/access/rules.h"
+#include "storage/env/net/peer_certificate.h"
 
 namespace barnabas::rpc {
 
@@ -85,7 +86,7 @@ class Admission {
   absl::Status IdentifyConnection(const grpc::ServerContextBase& call,
                                   const v1::Right& right,
                                   access::Caller* caller);
-  absl::StatusOr<std::string> PrincipalOf(absl::string_view certificate);
+  absl::StatusOr<env::PeerCertificate> PeerOf(absl::string_view certificate);
   void Throttle(const v1::Right& right, const access::Caller& caller,
                 Done done) const;
 
@@ -93,7 +94,7 @@ class Admission {
 
   absl::Mutex mutex_;
   // By the text of the certificate.
-  absl::flat_hash_map<std::string, std::string> principals_
+  absl::flat_hash_map<std::string, env::PeerCertificate> peers_
       ABSL_GUARDED_BY(mutex_);
 };
 

@@ -14,13 +14,14 @@ namespace barnabas::rpc {
 void FilterMetrics(std::function<KnownRules()> rules, bool common_name,
                    env::HttpServer::Options* options) {
   options->common_name = common_name;
-  options->filter = [rules = std::move(rules)](const std::string& user,
-                                               const std::string& peer,
-                                               std::string body) {
-    const access::Identity who{
-        access::PrincipalOfCertificate(user).value_or(access::kAnonymous),
-        {},
-        access::HostOfPeer(peer)};
+  options->filter = [rules = std::move(rules)](
+                        const env::PeerCertificate& certificate,
+                        const std::string& peer, std::string body) {
+    const access::Identity who{access::PrincipalOfCertificate(certificate.user)
+                                   .value_or(access::kAnonymous),
+                               {},
+                               access::HostOfPeer(peer),
+                               access::AliasOfCertificate(certificate.alias)};
     const KnownRules known = rules();
     if (known.current.ok() &&
         access::MaySee(*known.rules, who, access::Cluster()))

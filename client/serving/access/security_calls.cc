@@ -60,6 +60,7 @@ v1::WhoAmIResponse DescribeCaller(const access::Rules& rules,
                                   const access::Caller& caller) {
   v1::WhoAmIResponse response;
   response.set_principal(caller.principal);
+  response.set_alias(caller.alias);
   response.set_host(caller.host);
   response.set_mode(rules.mode);
   for (const std::string& group : caller.groups) response.add_groups(group);

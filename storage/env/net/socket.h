@@ -17,6 +17,7 @@
 #include "absl/status/statusor.h"
 #include "absl/types/span.h"
 #include "storage/env/file.h"
+#include "storage/env/net/peer_certificate.h"
 
 namespace barnabas::env {
 
@@ -72,8 +73,7 @@ class Socket {
 
   // Whether a TLS handshake is not complete yet.
   virtual bool InHandshake() const { return false; }
-  // tls::UserNameOf the peer's certificate, or an empty text.
-  virtual std::string Principal(bool /*common_name*/) const { return ""; }
+  virtual PeerCertificate Peer(bool /*common_name*/) const { return {}; }
 };
 
 // Takes ownership of a connected, non-blocking descriptor. The process must

@@ -278,9 +278,10 @@ absl::Status CheckIssuer(const PemFile& chain, const PemFile& cas,
                             Describe(certificates.back().get()).issuer, "\""));
 }
 
-absl::StatusOr<std::string> UserNameOf(const PemFile& file, bool common_name) {
+absl::StatusOr<env::PeerCertificate> PeerOf(const PemFile& file,
+                                            bool common_name) {
   ASSIGN_OR_RETURN(const auto chain, ParseCertificates(file));
-  return UserNameOf(chain.front().get(), common_name);
+  return PeerOf(chain.front().get(), common_name);
 }
 
 }  // namespace barnabas::tls

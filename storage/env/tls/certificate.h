@@ -13,6 +13,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
+#include "storage/env/net/peer_certificate.h"
 
 namespace barnabas::tls {
 
@@ -51,10 +52,9 @@ std::string ValidityText(absl::Time time);
 // Returns all certificates of a file; at least one.
 absl::StatusOr<std::vector<Certificate>> DescribeAll(const PemFile& file);
 
-// The name of the user: the subject (RFC 2253), or else the first URI, or else
-// nothing. With `common_name` it is the only common name, unless that contains
-// ':' or '=' like the names of tokens and subjects.
-absl::StatusOr<std::string> UserNameOf(const PemFile& file, bool common_name);
+// Identifies the owner of the first certificate.
+absl::StatusOr<env::PeerCertificate> PeerOf(const PemFile& file,
+                                            bool common_name);
 
 // "barnabas://CLUSTER_ID/node/101", or without the number for any node.
 std::string NodeUri(const std::string& cluster_id, std::optional<int32_t> node);

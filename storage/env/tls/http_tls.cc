@@ -32,8 +32,9 @@ class OpenSslHttp final : public env::HttpTls {
                nullptr;
   }
 
-  std::string UserName(bufferevent* stream, bool common_name) const override {
-    return UserNameOf(
+  env::PeerCertificate Peer(bufferevent* stream,
+                            bool common_name) const override {
+    return PeerOf(
         SSL_get0_peer_certificate(bufferevent_openssl_get_ssl(stream)),
         common_name);
   }

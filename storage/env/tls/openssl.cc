@@ -11,6 +11,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "proto/types/error.h"
+#include "storage/env/tls/java_name.h"
 
 namespace barnabas::tls {
 namespace {
@@ -178,8 +179,11 @@ std::string TakeOpenSslError() {
   return reason == nullptr ? "unknown reason" : reason;
 }
 
-std::string UserNameOf(X509* certificate, bool common_name) {
-  if (certificate == nullptr) return "";
+env::PeerCertificate PeerOf(X509* certificate, bool common_name) {
+  if (certificate == nullptr) return {};
+  const Certificate described = Describe(certificate);
+  env::PeerCertificate peer{.user = described.subject,
+                            .fingerprint = described.fingerprint};
   const X509_NAME* const subject = X509_get_subject_name(certificate);
   const int index = X509_NAME_get_index_by_NID(subject, NID_commonName, -1);
   if (common_name && index >= 0 &&
@@ -189,12 +193,18 @@ std::string UserNameOf(X509* certificate, bool common_name) {
         &text, X509_NAME_ENTRY_get_data(X509_NAME_get_entry(subject, index)));
     std::string name(text, text + std::max(size, 0));
     OPENSSL_free(text);
-    if (!name.empty() && name.find_first_of(":=") == name.npos) return name;
+    if (!name.empty() && name.find_first_of(":=") == name.npos) {
+      peer.user = name;
+      return peer;
+    }
   }
-  if (X509_NAME_entry_count(subject) > 0) return NameText(subject);
-  const std::vector<std::string> uris = Describe(certificate).uris;
-  // Without a scheme, it could be the name of a user with a password.
-  return uris.empty() || uris[0].find(':') == std::string::npos ? "" : uris[0];
+  if (const std::string java = JavaNameText(subject); java != peer.user)
+    peer.alias = java;
+  // Without a scheme, a URI could be the name of a user with a password.
+  if (X509_NAME_entry_count(subject) == 0 && !described.uris.empty() &&
+      absl::StrContains(described.uris[0], ':'))
+    peer.user = described.uris[0];
+  return peer;
 }
 
 }  // namespace barnabas::tls

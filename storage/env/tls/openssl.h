@@ -38,8 +38,8 @@ absl::StatusOr<std::vector<OwnedCertificate>> ParseCertificates(
 absl::StatusOr<OwnedKey> ParseKey(const PemFile& file);
 
 Certificate Describe(X509* certificate);
-// See certificate.h. `certificate` may be null.
-std::string UserNameOf(X509* certificate, bool common_name);
+// `certificate` may be null.
+env::PeerCertificate PeerOf(X509* certificate, bool common_name);
 
 // Applies the rules of all listeners to a server's connection: intermediate CAs
 // are trusted, and no session is resumed. It also makes the connection faster

@@ -107,9 +107,8 @@ class TlsSocket final : public env::Socket, private env::SocketEvents {
   bool InHandshake() const override {
     return SSL_is_init_finished(connection_.get()) == 0;
   }
-  std::string Principal(bool common_name) const override {
-    return UserNameOf(SSL_get0_peer_certificate(connection_.get()),
-                      common_name);
+  env::PeerCertificate Peer(bool common_name) const override {
+    return PeerOf(SSL_get0_peer_certificate(connection_.get()), common_name);
   }
 
  private:

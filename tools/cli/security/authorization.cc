@@ -28,6 +28,9 @@ std::string PrincipalsText(
 absl::Status RunWhoAmI(Session& session) {
   ASSIGN_OR_RETURN(const auto admin, ConnectSecurityAdmin(session));
   ASSIGN_OR_RETURN(const auto self, admin->WhoAmI({}));
+  if (!self.alias().empty())
+    session.PrintLine("the rules for Kafka's spelling also apply: " +
+                      self.alias());
   const Table table{
       {{"PRINCIPAL"},
        {"GROUPS"},
