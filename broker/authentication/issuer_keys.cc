@@ -63,10 +63,14 @@ std::string IssuerKeys::Fingerprint() const {
     if (!config_.keys_file().empty() && !publication.expired())
       keys.insert(key.id + key.jwk);
   }
-  const std::string settings =
+  std::string settings =
       absl::StrJoin({config_.audience(), config_.prefix(),
                      config_.subject_claim(), config_.groups_claim()},
                     "\n");
+  // With the defaults, the result equals that of earlier versions.
+  if (!config_.audience_claim().empty())
+    absl::StrAppend(&settings, "\n", config_.audience_claim());
+  if (config_.groups_required()) settings += "\ngroups_required";
   return absl::BytesToHexString(credentials::Hmac(credentials::Hash::kSha256,
                                                   settings,
                                                   absl::StrJoin(keys, "\n"))

@@ -161,7 +161,7 @@ void SaslExchange::OnBearer(const std::string& message, Done done) {
       [authenticator = authenticator_, id = first->authorization_id,
        last = AsLastStep(std::move(done))](
           absl::StatusOr<access::Login> login) mutable {
-        if (login.ok() && !id.empty() &&
+        if (login.ok() && !id.empty() && id != login->subject &&
             login->principal != access::kUserKind + id)
           return authenticator->Refuse(OtherAuthorizationId(), std::move(last));
         last(std::move(login));

@@ -2,7 +2,8 @@
 //
 // PLAIN (RFC 4616) and OAUTHBEARER (RFC 7628) take one message, SCRAM (RFC
 // 5802) takes two. As in Kafka, there is no SASLprep or channel binding. An
-// authorization id must be empty or the user. Errors are as in Authenticator.
+// authorization id must be empty or the user, with or without the prefix of its
+// issuer. Errors are as in Authenticator.
 //
 //   state    valid message                  other message
 //   first    SCRAM: proof; others: ended    ended

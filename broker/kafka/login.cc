@@ -128,14 +128,21 @@ absl::Status KafkaLogin::BeginExchange(const std::string& mechanism,
   return absl::OkStatus();
 }
 
+absl::Status KafkaLogin::CheckLogin(const access::Login& login) const {
+  if (renewing_ && login.principal != base_.principal) {
+    return MakeError(ErrorCode::kUnauthenticated,
+                     "the connection belongs to " + base_.principal,
+                     "log in as another principal on a new connection");
+  }
+  return access::CheckBinding(login, base_);
+}
+
 absl::StatusOr<std::string> KafkaLogin::OnStep(
     absl::StatusOr<SaslExchange::Step> step) {
   constexpr std::string_view kCall = "SaslAuthenticate";
-  if (step.ok() && step->login.has_value() && renewing_ &&
-      step->login->principal != base_.principal) {
-    step = MakeError(ErrorCode::kUnauthenticated,
-                     "the connection belongs to " + base_.principal,
-                     "log in as another principal on a new connection");
+  if (step.ok() && step->login.has_value()) {
+    if (absl::Status fits = CheckLogin(*step->login); !fits.ok())
+      step = std::move(fits);
   }
   if (!step.ok()) {
     if (IsFailedLogin(step.status())) Record(kCall, step.status());

@@ -66,6 +66,8 @@ class KafkaLogin {
  private:
   enum class State { kNew, kWithoutSasl, kExchange, kLoggedIn };
 
+  // Whether this connection may use a correct credential.
+  absl::Status CheckLogin(const access::Login& login) const;
   std::shared_ptr<access::Session> NewSession() const;
   void Record(std::string_view api, const absl::Status& result) const;
 

@@ -105,7 +105,8 @@ class ConsumeStream final : public RawStream, public RelayClient {
   }
 
   void OnRenewed(const absl::StatusOr<access::Login>& login) {
-    absl::Status status = login.status();
+    absl::Status status =
+        login.ok() ? access::CheckBinding(*login, caller_) : login.status();
     if (status.ok() && login->principal != caller_.principal) {
       status = MakeError(ErrorCode::kUnauthenticated,
                          "the new token names another principal",

@@ -15,6 +15,18 @@
 
 namespace barnabas::access {
 
+absl::Status CheckBinding(const Login& login, const Caller& caller) {
+  if (login.certificate.empty() || login.certificate == caller.certificate)
+    return absl::OkStatus();
+  return MakeError(
+      ErrorCode::kUnauthenticated,
+      absl::StrCat("the claim /cnf binds the token to a certificate, but the "
+                   "connection has ",
+                   caller.certificate.empty() ? "none" : "another one"),
+      "connect with the certificate for which the token was issued, or get a "
+      "new token");
+}
+
 Caller NodeCaller(int32_t id) {
   return {{.principal = absl::StrCat("Node:", id)}};
 }

@@ -53,6 +53,10 @@ struct Login {
   std::string principal = {};
   std::vector<std::string> groups = {};
   Validity validity = {};
+  // The user of a token, without the prefix of its issuer.
+  std::string subject = {};
+  // The fingerprint of the certificate to which a token is bound, if any.
+  std::string certificate = {};
 };
 
 struct Caller : Identity {
@@ -81,6 +85,11 @@ struct Caller : Identity {
     validity = std::move(login.validity);
   }
 };
+
+// Returns UNAUTHENTICATED if the token is bound to a certificate that the
+// connection lacks (RFC 8705, section 3). Connections share cached logins, so
+// call it for each use of a login.
+absl::Status CheckBinding(const Login& login, const Caller& caller);
 
 // The work of a node itself, which may do everything.
 Caller NodeCaller(int32_t id);

@@ -63,6 +63,10 @@ void CheckIssuerNames(const v1::TokenIssuer& issuer,
     faults.Add("subject_claim", "is not a JSON pointer such as /sub");
   if (!IsJsonPointer(issuer.groups_claim()))
     faults.Add("groups_claim", "is not a JSON pointer such as /groups");
+  if (!IsJsonPointer(issuer.audience_claim()))
+    faults.Add("audience_claim", "is not a JSON pointer such as /aud");
+  if (issuer.groups_required() && issuer.groups_claim().empty())
+    faults.Add("groups_required", "has no effect without \"groups_claim\"");
 }
 
 void CheckKeySource(const v1::TokenIssuer& issuer, const IssuerFaults& faults) {

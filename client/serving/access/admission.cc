@@ -136,10 +136,13 @@ void Admission::Identify(const grpc::ServerContextBase& call,
         *credential, caller->host,
         [this, &right, caller, thread = std::this_thread::get_id(),
          done = std::move(done)](absl::StatusOr<access::Login> login) mutable {
-          if (login.ok() || absl::IsUnauthenticated(login.status()))
-            options_.recorder->OnLogin(*caller, login.status());
-          if (!login.ok()) return done(login.status());
-          caller->LogIn(*std::move(login));
+          absl::Status accepted = login.ok()
+                                      ? access::CheckBinding(*login, *caller)
+                                      : login.status();
+          if (accepted.ok()) caller->LogIn(*std::move(login));
+          if (accepted.ok() || absl::IsUnauthenticated(accepted))
+            options_.recorder->OnLogin(*caller, accepted);
+          if (!accepted.ok()) return done(accepted);
           if (thread == std::this_thread::get_id())
             return Throttle(right, *caller, std::move(done));
           // The thread that hashes passwords must not run handlers.

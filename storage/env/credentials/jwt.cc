@@ -7,6 +7,7 @@
 #include <algorithm>
 #include <array>
 #include <bit>
+#include <cmath>
 #include <optional>
 #include <string>
 #include <utility>
@@ -46,10 +47,34 @@ using Json = tls::Owned<json_t, json_decref>;
 using Jwk = tls::Owned<cjose_jwk_t, cjose_jwk_release>;
 using Jws = tls::Owned<cjose_jws_t, cjose_jws_release>;
 
+// Jansson refuses a whole document for one number beyond the range of a double.
+// Such a number becomes `false`, so it matters only in a claim that is read.
+std::string WithoutHugeNumbers(std::string_view json) {
+  std::string result;
+  bool quoted = false;
+  while (!json.empty()) {
+    const bool number =
+        !quoted && (json[0] == '-' || absl::ascii_isdigit(json[0]));
+    const std::string_view part =
+        json.substr(0, number ? json.find_first_not_of("0123456789+-.eE")
+                       : json[0] == '\\' ? 2
+                                         : 1);
+    if (part == "\"") quoted = !quoted;
+    double value = 0;
+    const bool huge =
+        number && absl::SimpleAtod(AsAbsl(part), &value) && std::isinf(value);
+    result += huge ? "false" : part;
+    json.remove_prefix(part.size());
+  }
+  return result;
+}
+
 // Returns null for anything but an object.
-Json ParseObject(std::string_view text) {
-  Json json(
-      json_loadb(text.data(), text.size(), JSON_REJECT_DUPLICATES, nullptr));
+Json ParseObject(std::string_view document) {
+  const std::string text = WithoutHugeNumbers(document);
+  Json json(json_loadb(text.data(), text.size(),
+                       JSON_REJECT_DUPLICATES | JSON_DECODE_INT_AS_REAL,
+                       nullptr));
   return json_is_object(json.get()) ? std::move(json) : nullptr;
 }
 
@@ -268,6 +293,12 @@ bool Token::IsSignedBy(const PublicKey& key) const {
                        &error);
   ERR_clear_error();
   return valid;
+}
+
+bool Token::Has(const std::string& pointer) const {
+  const json_t* const claim = FollowPointer(claims_.get(), pointer);
+  if (json_is_object(claim)) return json_object_size(claim) > 0;
+  return claim != nullptr && !json_is_null(claim) && !json_is_false(claim);
 }
 
 std::string Token::Text(const std::string& pointer) const {

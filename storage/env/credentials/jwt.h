@@ -54,6 +54,8 @@ class Token {
   bool IsSignedBy(const PublicKey& key) const;
 
   // The following methods take a JSON pointer to a claim.
+  // Whether the claim is present, and is not null, false or an empty object.
+  bool Has(const std::string& pointer) const;
   // Returns "" unless the claim is a string.
   std::string Text(const std::string& pointer) const;
   // Accepts a string, a list of strings, null and an absent claim.

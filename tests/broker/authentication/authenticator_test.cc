@@ -148,6 +148,12 @@ TEST_F(AuthenticatorTest, RefusesInvalidClaims) {
       {"sub", R"("")"},
       {"sub", '"' + std::string(252, 'a') + '"'},
       {"groups", "[1]"},
+      {"groups", "1e999"},
+      {"exp", "1e999"},
+      {"_claim_names", R"({"groups":"src1"})"},
+      {"hasgroups", "true"},
+      {"cnf", R"({"jkt":"AAAA"})"},
+      {"cnf", R"({"x5t#S256":""})"},
       {"groups", "[" + absl::StrJoin(groups, ",") + "]"}};
   for (const auto& claim : cases)
     EXPECT_THAT(Bearer(Token({claim})), IsRefused())
@@ -194,6 +200,33 @@ TEST_F(AuthenticatorTest, AcceptsAKeyOnceItIsInTheFile) {
   std::ofstream(keys_file + ".new") << key.public_jwks;
   std::filesystem::rename(keys_file + ".new", keys_file);
   EXPECT_OK(Bearer(Token()));
+}
+
+TEST_F(AuthenticatorTest, IgnoresWhatNoRuleCanUse) {
+  ASSERT_OK_AND_ASSIGN(
+      const auto login,
+      Bearer(Token(
+          {{"groups", R"(["","\"1e999",")" + std::string(252, 'g') + "\"]"},
+           {"id",
+            "[18446744073709551616,-1e999," + std::string(400, '9') + "]"},
+           {"_claim_names", R"({"address":"src1"})"}})));
+  EXPECT_THAT(login.groups, ElementsAre("Group:sso:\"1e999"));
+}
+
+TEST_F(AuthenticatorTest, AnIssuerMayRequireTheGroups) {
+  deps.config.mutable_issuers(0)->set_groups_required(true);
+  Restart();
+  EXPECT_THAT(Bearer(Token()), IsRefused());
+  EXPECT_OK(Bearer(Token({{"groups", "[]"}})));
+}
+
+TEST_F(AuthenticatorTest, OnlyTheConfiguredClaimHasTheAudience) {
+  const std::string token = Token({{"aud", ""}, {"client_id", R"("cluster")"}});
+  EXPECT_THAT(Bearer(token), IsRefused());
+  deps.config.mutable_issuers(0)->set_audience_claim("/client_id");
+  Restart();
+  EXPECT_OK(Bearer(token));
+  EXPECT_THAT(Bearer(Token({{"client_id", R"("other")"}})), IsRefused());
 }
 
 }  // namespace

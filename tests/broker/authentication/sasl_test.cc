@@ -87,6 +87,7 @@ TEST_F(SaslTest, OauthBearerChecksTheAuthorizationId) {
   const std::string pair = "\1auth=Bearer " + Token();
   EXPECT_OK(First("OAUTHBEARER", "n,," + pair + "\1\1"));
   EXPECT_OK(First("OAUTHBEARER", "n,a=sso:bob,\1host=h" + pair + "\1x=y\1\1"));
+  EXPECT_OK(First("OAUTHBEARER", "n,a=bob," + pair + "\1\1"));
   EXPECT_THAT(First("OAUTHBEARER", "n,a=alice," + pair + "\1\1"), IsRefused());
   EXPECT_THAT(First("OAUTHBEARER", "n,," + pair), IsRefused());
   EXPECT_THAT(First("OAUTHBEARER", "n,," + pair + pair + "\1\1"), IsRefused());
