@@ -135,7 +135,8 @@ void AccessPlane::Review() {
   const image::ClusterImage image = deps_.context->table->image();
   if (image::HasAccessRules(image)) deps_.relay->UsePeerListeners();
   const auto rules = image.rules().shared_from_this();
-  if (authenticator_ == nullptr && reviewed_ == rules) return;
+  if (authenticator_ == nullptr && rules->blocked.empty() && reviewed_ == rules)
+    return;
   deps_.context->streams->Review(*rules, deps_.context->clock->WallMs(),
                                  std::exchange(reviewed_, rules) != rules);
 }

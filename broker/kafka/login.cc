@@ -13,6 +13,7 @@
 #include "absl/strings/str_join.h"
 #include "metadata/access/principal.h"
 #include "proto/types/error.h"
+#include "proto/types/status_macros.h"
 #include "proto/types/text.h"
 
 namespace barnabas::broker {
@@ -56,6 +57,7 @@ absl::Status KafkaLogin::Admit(const ServedApi& served,
   if (!served.right.needs_credential) return absl::OkStatus();
   switch (state_) {
     case State::kNew:
+      without_sasl_.Update(access::CheckNotBlocked(rules, base_));
       if (!without_sasl_.ok()) {
         Record(served.api->name, without_sasl_);
         return without_sasl_;
@@ -70,15 +72,19 @@ absl::Status KafkaLogin::Admit(const ServedApi& served,
                        "the SASL exchange is not complete",
                        "complete it before other requests");
     case State::kLoggedIn:
-      return access::CheckValidity(rules, base_.validity,
-                                   context_->clock->WallMs());
+      RETURN_IF_ERROR(access::CheckValidity(rules, base_.validity,
+                                            context_->clock->WallMs()));
+      break;
   }
-  return absl::OkStatus();
+  return access::CheckNotBlocked(rules, base_);
 }
 
 absl::Status KafkaLogin::CheckNotRevoked() const {
-  if (state_ != State::kLoggedIn) return absl::OkStatus();
-  return access::CheckValidity(context_->table->image().rules(), base_.validity,
+  if (state_ == State::kNew || state_ == State::kExchange)
+    return absl::OkStatus();
+  const image::ClusterImage image = context_->table->image();
+  RETURN_IF_ERROR(access::CheckNotBlocked(image.rules(), base_));
+  return access::CheckValidity(image.rules(), base_.validity,
                                /*now_ms=*/INT64_MIN);
 }
 
@@ -134,7 +140,9 @@ absl::Status KafkaLogin::CheckLogin(const access::Login& login) const {
                      "the connection belongs to " + base_.principal,
                      "log in as another principal on a new connection");
   }
-  return access::CheckBinding(login, base_);
+  RETURN_IF_ERROR(access::CheckBinding(login, base_));
+  return access::CheckNotBlocked(context_->table->image().rules(),
+                                 {login.principal});
 }
 
 absl::StatusOr<std::string> KafkaLogin::OnStep(

@@ -43,8 +43,9 @@ class KafkaLogin {
   bool IsAccepted() const;
   // Returns an error if a request of this API must end the connection.
   absl::Status Admit(const ServedApi& served, const access::Rules& rules);
-  // Returns an error if the user was deleted or the token's key was withdrawn.
-  // An expired token is none: an idle client logs in again when it next calls.
+  // Returns an error if the user was deleted or blocked, or the token's key was
+  // withdrawn. An expired token is none: an idle client logs in again when it
+  // next calls.
   absl::Status CheckNotRevoked() const;
   // Consecutive requests of one API and client id usually share the result.
   std::shared_ptr<const access::Caller> CallerOf(const ServedApi& served,

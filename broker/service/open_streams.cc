@@ -5,6 +5,12 @@
 
 namespace barnabas::broker {
 
+void DrainableStream::SetCaller(const access::Caller& caller) {
+  absl::MutexLock lock(&validity_mutex_);
+  user_ = {.principal = caller.principal, .alias = caller.alias};
+  validity_ = caller.validity;
+}
+
 void DrainableStream::SetValidity(const access::Validity& validity) {
   absl::MutexLock lock(&validity_mutex_);
   validity_ = validity;
@@ -13,8 +19,10 @@ void DrainableStream::SetValidity(const access::Validity& validity) {
 void DrainableStream::CheckValidity(const access::Rules& rules,
                                     int64_t now_ms) {
   absl::ReleasableMutexLock lock(&validity_mutex_);
-  const absl::Status valid = access::CheckValidity(rules, validity_, now_ms);
+  absl::Status valid = access::CheckNotBlocked(rules, user_);
+  valid.Update(access::CheckValidity(rules, validity_, now_ms));
   if (valid.ok()) return;
+  user_ = {};
   validity_ = {};
   lock.Release();
   OnExpired(valid);
@@ -63,8 +71,9 @@ void OpenStreams::GoAwayAll() {
 void OpenStreams::Review(const access::Rules& rules, int64_t now_ms,
                          bool rules_changed) {
   for (const std::shared_ptr<DrainableStream>& stream : All()) {
-    stream->CheckValidity(rules, now_ms);
+    // In this order, a blocked member leaves its group at once.
     if (rules_changed) stream->OnRulesChanged();
+    stream->CheckValidity(rules, now_ms);
   }
 }
 

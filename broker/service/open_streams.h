@@ -29,15 +29,19 @@ class DrainableStream {
   virtual void GoAway() = 0;
   // Checks the rights again. Called on any thread, like OnExpired.
   virtual void OnRulesChanged() {}
-  // The credential of the caller no longer holds. Called once.
+  // The credential of the caller no longer holds, or the caller is blocked.
+  // Called once.
   virtual void OnExpired(const absl::Status& /*why*/) { GoAway(); }
 
-  // Call it before the stream is added, and after a renewal.
+  // Call it before the stream is added.
+  void SetCaller(const access::Caller& caller);
+  // Call it after a renewal.
   void SetValidity(const access::Validity& validity);
   void CheckValidity(const access::Rules& rules, int64_t now_ms);
 
  private:
   absl::Mutex validity_mutex_;
+  access::Identity user_ ABSL_GUARDED_BY(validity_mutex_);
   access::Validity validity_ ABSL_GUARDED_BY(validity_mutex_);
 };
 

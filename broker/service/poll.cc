@@ -39,7 +39,7 @@ class PollCall : public grpc::ServerUnaryReactor,
   // `deadline` limits the time for reading committed offsets.
   void Begin(absl::Duration deadline) {
     self_ = shared_from_this();
-    SetValidity(caller_.validity);
+    SetCaller(caller_);
     context_->streams->Add(self_);
     const absl::Status named = NamePartitions();
     if (!named.ok()) return Answer(named);

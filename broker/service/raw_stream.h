@@ -45,7 +45,7 @@ class RawStream
         grpc_call_(call),
         record_(calls),
         call_(call) {
-    SetValidity(rpc::CallerOf(*call).validity);
+    SetCaller(rpc::CallerOf(*call));
   }
   ~RawStream() override = default;
 

@@ -66,7 +66,7 @@ class TailCall : public grpc::ServerWriteReactor<v1::TailResponse>,
 
   void Begin() {
     self_ = shared_from_this();
-    SetValidity(caller_.validity);
+    SetCaller(caller_);
     context_->streams->Add(self_);
     loop_->PostAlways([self = shared_from_this()] { self->Start(); });
   }

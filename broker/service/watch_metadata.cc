@@ -34,7 +34,7 @@ class WatchCall : public grpc::ServerWriteReactor<v1::WatchMetadataResponse>,
       : board_(board), streams_(streams), timers_(timers) {
     options_.listener = caller.listener;
     options_.caller = caller;
-    SetValidity(caller.validity);
+    SetCaller(caller);
   }
 
   void Begin(const v1::WatchMetadataRequest& request) {

@@ -42,6 +42,8 @@ absl::Status CheckRuleCounts(const access::Rules& rules) {
   RETURN_IF_ERROR(check(rules.users.size(), access::kEntriesMax, "users"));
   RETURN_IF_ERROR(
       check(rules.members.size(), access::kEntriesMax, "members of roles"));
+  RETURN_IF_ERROR(
+      check(rules.blocked.size(), access::kEntriesMax, "blocked users"));
   return check(rules.quotas.size(), access::kEntriesMax, "quotas");
 }
 
@@ -50,7 +52,7 @@ absl::Status CheckRuleCounts(const access::Rules& rules) {
 int CountUsableAdministrators(const access::Rules& rules) {
   int count = 0;
   rules.members.ForEach([&](const auto& key, int64_t) {
-    if (key.second != access::kAdminRole) return;
+    if (key.second != access::kAdminRole || rules.Blocks({key.first})) return;
     const std::string name = key.first.substr(key.first.find(':') + 1);
     count += key.first.starts_with(access::kGroupKind) ||
              name.find_first_of(":=") != name.npos ||
@@ -63,7 +65,8 @@ absl::Status CheckAdministratorRemains(const access::Rules& before,
                                        const access::Rules& after) {
   if (before.administrators == 0 ||
       (after.administrators >= before.administrators &&
-       after.users.size() >= before.users.size()))
+       after.users.size() >= before.users.size() &&
+       after.blocked.size() <= before.blocked.size()))
     return absl::OkStatus();
   if (after.administrators > 0 && (CountUsableAdministrators(after) > 0 ||
                                    CountUsableAdministrators(before) == 0))
@@ -159,6 +162,35 @@ absl::StatusOr<AccessRecords> RecordsOfUser(const access::Rules& rules,
   return records;
 }
 
+absl::StatusOr<AccessRecords> RecordsOfBlock(const PlanContext& context,
+                                             const access::Rules& rules,
+                                             const v1::UserChange& change) {
+  RETURN_IF_ERROR(image::RequireLevel(context.image, image::kSafeguardsLevel,
+                                      "blocking a user"));
+  RETURN_IF_ERROR(access::CheckAnyUser(change.name()));
+  if (change.remove() || change.has_must_exist() || change.iterations() != 0 ||
+      !change.verifiers().empty() || !change.remove_mechanisms().empty()) {
+    return MakeError(ErrorCode::kInvalidRequest,
+                     "the change has `blocked` and fields for a password",
+                     "send two changes");
+  }
+  const std::string principal = access::kUserKind + change.name();
+  AccessRecords records;
+  if (rules.Blocks({principal}) == change.blocked()) return records;
+  if (principal == context.caller.principal ||
+      principal == context.caller.alias) {
+    return MakeError(
+        ErrorCode::kInvalidRequest,
+        "a user cannot block itself, because it could not undo that",
+        "run the command as another administrator, or on a node with "
+        "--node-file FILE");
+  }
+  auto* const record = records.emplace_back().mutable_blocked_user();
+  record->set_user(change.name());
+  record->set_removed(!change.blocked());
+  return records;
+}
+
 absl::StatusOr<AccessRecords> RecordsOfQuota(const access::Rules& rules,
                                              const v1::Quota& change,
                                              v1::AccessResult&) {
@@ -245,6 +277,7 @@ absl::StatusOr<command::Planned<v1::AlterUsersResponse>> PlanAlterUsers(
   return PlanAccessItems<v1::AlterUsersResponse>(
       context, request.call.changes(), request.call.validate_only(),
       [&](const access::Rules& rules, const v1::UserChange& change, auto&) {
+        if (change.has_blocked()) return RecordsOfBlock(context, rules, change);
         return RecordsOfUser(rules, change, request.salt_key);
       });
 }

@@ -84,6 +84,9 @@ std::optional<AuditedChange> AuditedRecord(
       return {{"alter", "role/" + record.role_member().role(),
                (record.role_member().removed() ? "remove " : "add ") +
                    record.role_member().member()}};
+    case Record::kBlockedUser:
+      return {{"alter", "user/" + record.blocked_user().user(),
+               record.blocked_user().removed() ? "unblock" : "block"}};
     case Record::kQuota:
       return AuditedQuota(record.quota());
     case Record::kAuthorization:

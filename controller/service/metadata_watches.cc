@@ -53,6 +53,9 @@ class MetadataWatches::Watch final
 
   // Runs on the loop.
   void Notify(const CommittedStep& step) {
+    const absl::Status accepted =
+        access::CheckNotBlocked(step.after.rules(), options_.caller);
+    if (!accepted.ok()) return End(accepted);
     if (behind_) return;
     if (writer_.queued() >= kFramesMax) {
       behind_ = true;

@@ -104,7 +104,7 @@ absl::Status CheckEvent(const Session::Event& event, bool enforced) {
   Session* const session = caller.session.get();
   if (session != nullptr && session->HasAllowed(event)) return absl::OkStatus();
   const Decision decision = Decide(rules, caller, operation, resource);
-  const bool refused = enforced && !decision.allowed;
+  const bool refused = decision.blocked || (enforced && !decision.allowed);
   if (session != nullptr) session->Record(event, decision, refused);
   if (!refused) return absl::OkStatus();
   return Refusal(
@@ -119,6 +119,7 @@ absl::Status CheckEvent(const Session::Event& event, bool enforced) {
 Decision Decide(const Rules& rules, const Identity& who,
                 v1::Operation operation, const Resource& resource) {
   if (who.IsNode()) return {true};
+  if (rules.Blocks(who)) return {.blocked = true};
   const std::vector<std::string> principals = PrincipalsOf(rules, who);
   if (std::count(principals.begin(), principals.end(),
                  absl::StrCat(kRoleKind, kAdminRole)) > 0)
@@ -137,6 +138,7 @@ Decision Decide(const Rules& rules, const Identity& who,
 std::string ReasonOf(const Identity& who, const Decision& decision) {
   if (decision.acl != nullptr)
     return absl::StrCat("an ACL says '", TextOf(*decision.acl), "'");
+  if (decision.blocked) return "it is blocked";
   if (!decision.allowed) return "no ACL allows it";
   return who.IsNode() ? "it is a node" : "it has the role admin";
 }
@@ -145,6 +147,7 @@ std::string RemedyOf(const Identity& who, v1::Operation operation,
                      const Resource& resource, const Decision& decision) {
   if (decision.acl != nullptr)
     return "barnabas security acl delete " + FlagsOf(*decision.acl);
+  if (decision.blocked) return kUnblockHint;
   if (resource.name == "*")
     return "use another name, because * in an ACL means all names";
   const bool grants = resource.type == v1::RESOURCE_TYPE_CLUSTER &&
@@ -175,7 +178,7 @@ int32_t PermittedOperations(const Rules& rules, const Identity& who,
 absl::Status Check(const Rules& rules, const Caller& caller,
                    v1::Operation operation, const Resource& resource) {
   if ((rules.mode == v1::AUTHORIZATION_MODE_OFF || caller.IsNode()) &&
-      !caller.change.has_value())
+      !caller.change.has_value() && !rules.Blocks(caller))
     return absl::OkStatus();
   return CheckEvent({rules, caller, operation, resource}, rules.enforced());
 }

@@ -1,9 +1,10 @@
 // Decides whether a caller may carry out an operation on a resource.
 //
-// Nodes and members of the role "admin" may do everything. For others, a deny
-// wins, and without an allow the answer is no. A decision does not depend on
-// whether the resource exists. Its time grows with the groups and roles of the
-// caller, and with the logarithm of the number of ACLs.
+// A blocked user may do nothing, in every mode. Nodes and other members of the
+// role "admin" may do everything. For others, a deny wins, and without an allow
+// the answer is no. A decision does not depend on whether the resource exists.
+// Its time grows with the groups and roles of the caller, and with the
+// logarithm of the number of ACLs.
 //
 // A refusal is TOPIC_PERMISSION_DENIED for a topic, and otherwise
 // PERMISSION_DENIED.
@@ -27,6 +28,7 @@ struct Decision {
   // The deciding ACL, which is a part of the rules. Null for administrators and
   // nodes, and if none matches.
   const Acl* acl = nullptr;
+  bool blocked = false;
 };
 
 // Caches and records the decisions of one call, stream or connection.
@@ -69,7 +71,8 @@ std::string RemedyOf(const Identity& who, v1::Operation operation,
 // For filters of lists. It follows the mode, and records nothing.
 inline bool Permits(const Rules& rules, const Identity& who,
                     v1::Operation operation, const Resource& resource) {
-  return !rules.enforced() || Decide(rules, who, operation, resource).allowed;
+  return rules.enforced() ? Decide(rules, who, operation, resource).allowed
+                          : !rules.Blocks(who);
 }
 inline bool MaySee(const Rules& rules, const Identity& who,
                    const Resource& resource) {

@@ -73,6 +73,17 @@ absl::Status CheckPasswordUser(std::string_view name) {
                          "\"User:\", ':' and '='");
 }
 
+absl::Status CheckAnyUser(std::string_view name) {
+  if (name.starts_with(kUserKind) || name.starts_with(kGroupKind) ||
+      name.starts_with(kRoleKind)) {
+    return MakeError(ErrorCode::kInvalidRequest,
+                     "the name of the user begins with the kind of a principal",
+                     "name one user, without \"User:\"");
+  }
+  return IsReserved(name) ? CheckCredentialName(name)
+                          : CheckName("the name", name, kSubjectBytesMax);
+}
+
 absl::Status CheckAclPrincipal(std::string_view principal) {
   RETURN_IF_ERROR(
       CheckName("the name of the principal", AfterKind(principal),

@@ -35,6 +35,8 @@ absl::Status CheckName(std::string_view what, std::string_view name,
 absl::Status CheckCredentialName(std::string_view name);
 // The name of a user with a password: also no ':' or '=', and not "token".
 absl::Status CheckPasswordUser(std::string_view name);
+// The name of the user of any credential, also a long subject.
+absl::Status CheckAnyUser(std::string_view name);
 // "User:NAME", "User:*", "Group:NAME" or "Role:NAME".
 absl::Status CheckAclPrincipal(std::string_view principal);
 // "User:NAME" or "Group:NAME".

@@ -110,6 +110,13 @@ absl::Status Rules::Apply(const internal::v1::ClusterRecord& record,
   if (record.has_role_member())
     return ApplyMember(record.role_member(), offset, *this);
   if (record.has_quota()) return ApplyQuota(record.quota(), offset, *this);
+  if (record.has_blocked_user()) {
+    RETURN_IF_ERROR(CheckAnyUser(record.blocked_user().user()));
+    const std::string principal = kUserKind + record.blocked_user().user();
+    blocked = record.blocked_user().removed() ? blocked.Erase(principal)
+                                              : blocked.Set(principal, offset);
+    return absl::OkStatus();
+  }
   if (record.has_acl()) {
     ASSIGN_OR_RETURN(const Acl acl, AclFrom(record.acl().acl()));
     acls = record.acl().removed() ? acls.Erase(acl) : acls.Set(acl, offset);
@@ -147,6 +154,10 @@ void Rules::WriteRecords(
     record->set_user(name);
     record->mutable_verifiers()->Add(user->verifiers.begin(),
                                      user->verifiers.end());
+  });
+  blocked.ForEach([&](const std::string& principal, int64_t offset) {
+    add(offset)->mutable_blocked_user()->set_user(
+        principal.substr(std::string_view(kUserKind).size()));
   });
   quotas.ForEach([&](const QuotaKey& key, const QuotaLimit& limit) {
     auto* const record = add(limit.offset)->mutable_quota();
@@ -207,6 +218,12 @@ std::optional<AppliedQuota> FindQuota(const Rules& rules, const Caller& caller,
     }
   }
   return std::nullopt;
+}
+
+absl::Status CheckNotBlocked(const Rules& rules, const Identity& who) {
+  if (!rules.Blocks(who)) return absl::OkStatus();
+  return MakeError(ErrorCode::kUnauthenticated, who.principal + " is blocked",
+                   kUnblockHint);
 }
 
 absl::Status CheckValidity(const Rules& rules, const Validity& validity,

@@ -23,7 +23,7 @@
 namespace barnabas::access {
 
 inline constexpr size_t kAclsMax = 100'000;
-// For users, members of roles, and quotas.
+// For users, blocked users, members of roles, and quotas.
 inline constexpr size_t kEntriesMax = 10'000;
 inline constexpr int32_t kIterationsMin = 4096;
 inline constexpr int32_t kIterationsMax = 16384;
@@ -54,10 +54,17 @@ struct Rules : std::enable_shared_from_this<Rules> {
   int32_t administrators = 0;
   image::PersistentMap<std::string, std::shared_ptr<const User>> users;
   image::PersistentMap<QuotaKey, QuotaLimit> quotas;
+  // The keys are principals.
+  image::PersistentMap<std::string, int64_t> blocked;
 
   bool enforced() const { return mode == v1::AUTHORIZATION_MODE_ON; }
+  // A block holds in every mode, and also for administrators.
+  bool Blocks(const Identity& who) const {
+    return !blocked.empty() && (blocked.Find(who.principal) != nullptr ||
+                                blocked.Find(who.alias) != nullptr);
+  }
 
-  // Applies one of the five records of access. Error: INVALID_REQUEST, after
+  // Applies one of the records of access. Error: INVALID_REQUEST, after
   // which nothing has changed.
   absl::Status Apply(const internal::v1::ClusterRecord& record, int64_t offset);
   // Fills the records that lead to these rules. `add` gets the offset.
@@ -81,6 +88,11 @@ struct AppliedQuota {
 // Returns the quota with the highest precedence. Nodes have none.
 std::optional<AppliedQuota> FindQuota(const Rules& rules, const Caller& caller,
                                       QuotaKind kind);
+
+inline constexpr char kUnblockHint[] =
+    "an administrator can run: barnabas security user unblock PRINCIPAL";
+// Error: UNAUTHENTICATED.
+absl::Status CheckNotBlocked(const Rules& rules, const Identity& who);
 
 // Returns CREDENTIALS_EXPIRED if a session must end.
 absl::Status CheckValidity(const Rules& rules, const Validity& validity,

@@ -384,7 +384,9 @@ absl::Status ReplayAccess(const ClusterRecord& record, LogIndex offset,
   const auto level = state.next().features.find(kMetadataFeature);
   const auto rules = std::make_shared<access::Rules>(*state.next().rules);
   absl::Status applied = rules->Apply(record, offset.value());
-  if (level == state.next().features.end() || level->second < kAccessLevel)
+  if (level == state.next().features.end() ||
+      level->second <
+          (record.has_blocked_user() ? kSafeguardsLevel : kAccessLevel))
     applied = MakeError(ErrorCode::kCorruptLog,
                         "the feature level permits no access rules");
   if (!applied.ok())
@@ -450,6 +452,7 @@ absl::Status ReplayRecord(const ClusterRecord& record, LogIndex offset,
     case ClusterRecord::kAcl:
     case ClusterRecord::kScramCredential:
     case ClusterRecord::kRoleMember:
+    case ClusterRecord::kBlockedUser:
     case ClusterRecord::kQuota:
     case ClusterRecord::kAuthorization:
       return ReplayAccess(record, offset, state);

@@ -86,6 +86,9 @@ absl::StatusOr<v1::DescribeAccessResponse> DescribeAccess(
     entry->set_member(key.first);
     entry->set_role(key.second);
   });
+  rules.blocked.ForEach([&](const std::string& principal, int64_t) {
+    response.add_blocked(principal);
+  });
   std::set<std::string> grantors;
   rules.acls.ForEach([&](const access::Acl& acl, int64_t) {
     if (!acl.deny && acl.type == v1::RESOURCE_TYPE_CLUSTER &&

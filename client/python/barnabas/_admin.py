@@ -354,7 +354,8 @@ class Admin:
         found = self._read('Security/DescribeAccess')
         return AccessStatus(enum_word('AuthorizationMode', found.mode),
                             list(found.administrators), list(found.grantors),
-                            found.acl_count, found.user_count)
+                            found.acl_count, found.user_count,
+                            list(found.blocked))
 
     def set_authorization(self, mode: Mode, *, force: bool = False) -> None:
         """`force` permits 'on' although a peer listener accepts plaintext."""
@@ -415,6 +416,15 @@ class Admin:
         """Ends the sessions of the user. Its ACLs and roles remain."""
         self._change_access('AlterUsers', changes=[
             {'name': name, 'remove': True, 'must_exist': True}])
+
+    def block_user(self, principal: str) -> None:
+        """Ends its sessions and refuses its calls, whatever its roles."""
+        self._change_access('AlterUsers', changes=[
+            {'name': principal.removeprefix('User:'), 'blocked': True}])
+
+    def unblock_user(self, principal: str) -> None:
+        self._change_access('AlterUsers', changes=[
+            {'name': principal.removeprefix('User:'), 'blocked': False}])
 
     def add_role_member(self, role: str, principal: str) -> None:
         self._change_access('AlterRoles', changes=[
@@ -522,6 +532,8 @@ class AsyncAdmin:
     set_password = _in_thread(Admin.set_password)
     list_users = _in_thread(Admin.list_users)
     delete_user = _in_thread(Admin.delete_user)
+    block_user = _in_thread(Admin.block_user)
+    unblock_user = _in_thread(Admin.unblock_user)
     add_role_member = _in_thread(Admin.add_role_member)
     remove_role_member = _in_thread(Admin.remove_role_member)
     list_roles = _in_thread(Admin.list_roles)

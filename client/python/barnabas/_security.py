@@ -58,6 +58,7 @@ class AccessStatus:
     grantors: list[str]
     acl_count: int
     user_count: int
+    blocked: list[str] = dataclasses.field(default_factory=list)
 
 
 @dataclasses.dataclass(frozen=True)

@@ -222,7 +222,7 @@ v1::ListDenialsResponse AccessRecorder::ListDenials(
     const access::Decision decision =
         access::Decide(rules, who, denial.operation(),
                        {denial.resource_type(), denial.name()});
-    if (decision.allowed ||
+    if (decision.allowed || decision.blocked ||
         (denial.operation() == v1::OPERATION_IDEMPOTENT_WRITE &&
          access::MayWriteSomeTopic(rules, who)))
       return true;

@@ -139,7 +139,10 @@ void Admission::Identify(const grpc::ServerContextBase& call,
           absl::Status accepted = login.ok()
                                       ? access::CheckBinding(*login, *caller)
                                       : login.status();
-          if (accepted.ok()) caller->LogIn(*std::move(login));
+          if (accepted.ok()) {
+            caller->LogIn(*std::move(login));
+            accepted = CheckNotBlocked(*caller);
+          }
           if (accepted.ok() || absl::IsUnauthenticated(accepted))
             options_.recorder->OnLogin(*caller, accepted);
           if (!accepted.ok()) return done(accepted);
@@ -169,9 +172,19 @@ void Admission::Identify(const grpc::ServerContextBase& call,
                   "use --user with --password-file, or --token-file, or a "
                   "client certificate"));
   }
+  if (status.ok()) status = CheckNotBlocked(*caller);
   if (status.ok()) return Throttle(right, *caller, std::move(done));
   options_.recorder->OnLogin(*caller, status);
   done(status);
+}
+
+absl::Status Admission::CheckNotBlocked(const access::Caller& caller) const {
+  if (caller.IsNode() || caller.principal == access::kAnonymous)
+    return absl::OkStatus();
+  const KnownRules known = options_.rules();
+  // The block may have ended while this node was down.
+  if (known.rules->Blocks(caller)) RETURN_IF_ERROR(known.current);
+  return access::CheckNotBlocked(*known.rules, caller);
 }
 
 void Admission::Throttle(const v1::Right& right, const access::Caller& caller,

@@ -87,6 +87,7 @@ class Admission {
                                   const v1::Right& right,
                                   access::Caller* caller);
   absl::StatusOr<env::PeerCertificate> PeerOf(absl::string_view certificate);
+  absl::Status CheckNotBlocked(const access::Caller& caller) const;
   void Throttle(const v1::Right& right, const access::Caller& caller,
                 Done done) const;
 

@@ -237,6 +237,10 @@ class AccessTest(unittest.TestCase):
         self.settle()
         with Admin(self.address, credentials=Password('u', 'new')) as own:
             self.assertEqual(['Role:team'], own.who_am_i().roles)
+        admin.block_user('User:u')
+        self.assertEqual(['User:u'], admin.describe_access().blocked)
+        admin.unblock_user('User:u')
+        self.assertEqual([], admin.describe_access().blocked)
         admin.remove_role_member('team', 'User:u')
         self.assertNotIn('team', admin.list_roles())
         admin.delete_user('u')

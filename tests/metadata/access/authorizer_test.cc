@@ -239,5 +239,27 @@ TEST(AuthorizerTest, RefusalByIdNamesOnlyVisibleResources) {
   EXPECT_THAT(hidden.ToString(), Not(HasSubstr("salaries")));
 }
 
+TEST(AuthorizerTest, BlockFromASnapshotRefusesAnAdministratorInEveryMode) {
+  Rules before;
+  Record block;
+  block.mutable_blocked_user()->set_user("a");
+  ASSERT_OK(before.Apply(block, 1));
+  Record stored;
+  before.WriteRecords([&](int64_t) { return &stored; });
+  Rules rules;
+  ASSERT_OK(rules.Apply(stored, 1));
+  ASSERT_OK(rules.Apply(MemberChange(kAdminRole, "Group:ops"), 2));
+  for (const auto mode :
+       {v1::AUTHORIZATION_MODE_OFF, v1::AUTHORIZATION_MODE_OBSERVE,
+        v1::AUTHORIZATION_MODE_ON}) {
+    rules.mode = mode;
+    Caller caller{{"User:b", {"Group:ops"}}};
+    EXPECT_OK(Check(rules, caller, v1::OPERATION_READ, Topic("t")));
+    caller.alias = "User:a";
+    EXPECT_FALSE(Check(rules, caller, v1::OPERATION_READ, Topic("t")).ok());
+    EXPECT_FALSE(MaySee(rules, caller, Cluster()));
+  }
+}
+
 }  // namespace
 }  // namespace barnabas::access

@@ -53,16 +53,17 @@ absl::Status RunAccessStatus(Session& session) {
        {"ACLS", true},
        {"USERS", true},
        {"ADMINISTRATORS"},
-       {"MAY-GRANT"}},
+       {"MAY-GRANT"},
+       {"BLOCKED"}},
       {{access::TextOf(reply.mode()), absl::StrCat(reply.acl_count()),
         absl::StrCat(reply.user_count()),
         PrincipalsText(reply.administrators()),
-        PrincipalsText(reply.grantors())}}};
+        PrincipalsText(reply.grantors()), PrincipalsText(reply.blocked())}}};
   // The lists that were not requested would look empty.
   const Tree all = TreeOf(reply);
   Tree tree = Tree::Object();
-  for (const char* key : {"mode", "administrators", "grantors", "aclCount",
-                          "userCount", "metadataVersion"})
+  for (const char* key : {"mode", "administrators", "grantors", "blocked",
+                          "aclCount", "userCount", "metadataVersion"})
     tree.Add(key, *all.Find(key));
   return session.Print({std::move(tree), "", {{"", table}}});
 }

@@ -52,10 +52,12 @@ absl::Status ChangeMembers(Session& session, const RoleArguments& given,
     if (!remove) WarnAboutPrincipal(session, member);
   }
   ASSIGN_OR_RETURN(const auto admin, ConnectSecurityAdmin(session));
-  if (!remove && given.role == access::kAdminRole) {
+  if (remove) {
+    RETURN_IF_ERROR(
+        WarnAboutGroupsOfRole(session, *admin, given.role, given.members));
+  } else if (given.role == access::kAdminRole) {
     RETURN_IF_ERROR(WarnAboutAdministrators(session, *admin, given.members));
-  } else if (!remove &&
-             absl::EqualsIgnoreCase(given.role, access::kAdminRole)) {
+  } else if (absl::EqualsIgnoreCase(given.role, access::kAdminRole)) {
     session.WarnOnce("the built-in role is admin, in small letters");
   }
   ASSIGN_OR_RETURN(
@@ -70,7 +72,7 @@ absl::Status ChangeMembers(Session& session, const RoleArguments& given,
                       remove ? "was not a member" : "is already a member"));
     if (remove && outcome.status.ok() && !reply.results(i).changed()) {
       outcome.status = NothingToDelete(
-          session, "it does not have the role " + given.role, kRoleListHint);
+          session, "it is not listed in the role " + given.role, kRoleListHint);
     }
   }
   return PrintOutcomes(session, "member", verb, outcomes, TreeOf(reply),

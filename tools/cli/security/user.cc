@@ -8,6 +8,7 @@
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "absl/strings/strip.h"
 #include "metadata/access/principal.h"
 #include "metadata/access/rules.h"
 #include "proto/types/status_macros.h"
@@ -159,6 +160,55 @@ absl::Status RunUserDelete(Session& session,
                        "results");
 }
 
+absl::Status RunUserBlock(Session& session,
+                          const std::vector<std::string>& users, bool blocked) {
+  std::vector<v1::UserChange> changes;
+  for (const std::string& user : users) {
+    v1::UserChange& change = changes.emplace_back();
+    change.set_name(std::string(absl::StripPrefix(user, access::kUserKind)));
+    change.set_blocked(blocked);
+    RETURN_IF_ERROR(AsUsageError(access::CheckAnyUser(change.name())));
+    if (blocked) WarnAboutPrincipal(session, access::kUserKind + change.name());
+  }
+  ASSIGN_OR_RETURN(const auto admin, ConnectSecurityAdmin(session));
+  ASSIGN_OR_RETURN(
+      const auto reply,
+      SendChanges(session, *admin, &client::SecurityAdmin::AlterUsers,
+                  &v1::AlterUsersRequest::add_changes, changes));
+  const std::string verb = blocked ? "blocked" : "unblocked";
+  std::vector<Outcome> outcomes;
+  for (int i = 0; i < reply.results_size(); ++i) {
+    Outcome& outcome = outcomes.emplace_back(AccessOutcome(
+        session, access::kUserKind + changes[i].name(), reply.results(i), verb,
+        blocked ? "is already blocked" : "was not blocked"));
+    if (!blocked && outcome.status.ok() && !reply.results(i).changed())
+      outcome.status = NothingToDelete(session, "no block has this name",
+                                       "barnabas security status");
+  }
+  return PrintOutcomes(session, "user", verb, outcomes, TreeOf(reply),
+                       "results");
+}
+
+Command BlockCommand(const char* name, const char* summary, bool blocked) {
+  auto users = std::make_shared<std::vector<std::string>>();
+  Command command{.name = name, .summary = summary};
+  command.details =
+      "A block holds for passwords, tokens and certificates, in every mode,\n"
+      "and also for administrators. `security status` lists the blocks.";
+  command.arguments = {{.name = "PRINCIPAL",
+                        .help = "User:NAME, as whoami shows it.",
+                        .max = -1,
+                        .set = AddText(users.get())}};
+  command.writes = Writes{.dry_run = true,
+                          .if_exists = !blocked,
+                          .if_not_exists = blocked,
+                          .columns = OutcomeColumns()};
+  command.run = [users, blocked](Session& session) {
+    return RunUserBlock(session, *users, blocked);
+  };
+  return command;
+}
+
 Command PasswordCommand(const char* name, const char* summary, bool exists) {
   auto flags = std::make_shared<PasswordFlags>();
   flags->exists = exists;
@@ -212,17 +262,22 @@ Command UserDelete() {
 }  // namespace
 
 Command UserCommands() {
-  return {
-      .name = "user",
-      .summary = "Manage users with passwords",
-      .children = {PasswordCommand("create", "Create a user", /*exists=*/false),
-                   PasswordCommand("alter", "Replace the password of a user",
-                                   /*exists=*/true),
-                   {.name = "list",
-                    .aliases = {"ls"},
-                    .summary = "List the users that have a password",
-                    .run = RunUserList},
-                   UserDelete()}};
+  return {.name = "user",
+          .summary = "Manage passwords, and block users",
+          .children = {
+              PasswordCommand("create", "Create a user", /*exists=*/false),
+              PasswordCommand("alter", "Replace the password of a user",
+                              /*exists=*/true),
+              {.name = "list",
+               .aliases = {"ls"},
+               .summary = "List the users that have a password",
+               .run = RunUserList},
+              UserDelete(),
+              BlockCommand("block",
+                           "Refuse all calls of users and end their sessions",
+                           /*blocked=*/true),
+              BlockCommand("unblock", "Accept blocked users again",
+                           /*blocked=*/false)}};
 }
 
 }  // namespace barnabas::cli

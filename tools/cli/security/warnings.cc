@@ -1,5 +1,6 @@
 #include "tools/cli/security/warnings.h"
 
+#include <algorithm>
 #include <set>
 #include <string>
 #include <vector>
@@ -12,6 +13,24 @@
 
 namespace barnabas::cli {
 namespace {
+
+constexpr char kBlockAdvice[] =
+    "; to shut out one user: barnabas security user block PRINCIPAL";
+
+// Returns none if the caller may not list the roles.
+absl::StatusOr<std::vector<std::string>> VisibleMembers(
+    client::SecurityAdmin& admin, const std::string& role) {
+  v1::DescribeAccessRequest request;
+  request.set_include_roles(true);
+  const auto reply = admin.DescribeAccess(request);
+  std::vector<std::string> members;
+  if (absl::IsPermissionDenied(reply.status())) return members;
+  RETURN_IF_ERROR(reply.status());
+  for (const v1::RoleMember& each : reply->roles()) {
+    if (each.role() == role) members.push_back(each.member());
+  }
+  return members;
+}
 
 bool IsEverChecked(const access::Acl& acl) {
   const v1::Operation operation = acl.operation;
@@ -77,15 +96,32 @@ absl::Status WarnAboutDenies(Session& session, client::SecurityAdmin& admin,
     if (acl.deny) denied.insert(acl.principal);
   }
   if (denied.empty()) return absl::OkStatus();
-  v1::DescribeAccessRequest request;
-  request.set_include_roles(true);
-  const auto reply = admin.DescribeAccess(request);
-  if (absl::IsPermissionDenied(reply.status())) return absl::OkStatus();
-  RETURN_IF_ERROR(reply.status());
-  for (const v1::RoleMember& each : reply->roles()) {
-    if (each.role() == access::kAdminRole && denied.contains(each.member()))
-      session.WarnOnce(each.member() +
-                       " has the role admin, which bypasses each deny");
+  ASSIGN_OR_RETURN(const auto members,
+                   VisibleMembers(admin, access::kAdminRole));
+  const bool tokens =
+      !std::all_of(denied.begin(), denied.end(), access::IsSubject);
+  for (const std::string& member : members) {
+    const bool group = member.starts_with(access::kGroupKind);
+    if (group ? tokens : denied.contains(member))
+      session.WarnOnce(
+          absl::StrCat(member, " has the role admin, which bypasses each deny",
+                       group ? " for its members" : "", kBlockAdvice));
+  }
+  return absl::OkStatus();
+}
+
+absl::Status WarnAboutGroupsOfRole(Session& session,
+                                   client::SecurityAdmin& admin,
+                                   const std::string& role,
+                                   const std::vector<std::string>& removed) {
+  if (std::all_of(removed.begin(), removed.end(), access::IsSubject))
+    return absl::OkStatus();
+  ASSIGN_OR_RETURN(const auto members, VisibleMembers(admin, role));
+  for (const std::string& member : members) {
+    if (member.starts_with(access::kGroupKind) &&
+        std::count(removed.begin(), removed.end(), member) == 0)
+      session.WarnOnce(absl::StrCat("the members of ", member,
+                                    " keep the role ", role, kBlockAdvice));
   }
   return absl::OkStatus();
 }
@@ -104,7 +140,7 @@ absl::Status WarnAboutAdministrators(Session& session,
     if (each.role() == access::kAdminRole) return absl::OkStatus();
   }
   std::set<std::string> known(self.groups().begin(), self.groups().end());
-  known.insert(self.principal());
+  known.insert({self.principal(), self.alias()});
   for (const v1::PasswordUser& user : reply.users())
     known.insert(access::kUserKind + user.name());
   for (const std::string& member : members) {

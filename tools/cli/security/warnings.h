@@ -20,6 +20,12 @@ void WarnAboutAcl(Session& session, const access::Acl& acl);
 absl::Status WarnAboutDenies(Session& session, client::SecurityAdmin& admin,
                              const std::vector<access::Acl>& acls);
 
+// Warns if the removed members may keep the role through a group.
+absl::Status WarnAboutGroupsOfRole(Session& session,
+                                   client::SecurityAdmin& admin,
+                                   const std::string& role,
+                                   const std::vector<std::string>& removed);
+
 // Warns if the first administrators may be unable to log in. Call it before
 // they are added.
 absl::Status WarnAboutAdministrators(Session& session,
