@@ -8,6 +8,7 @@
 #include "barnabas/v1/security.grpc.pb.h"
 #include "client/serving/access/security_calls.h"
 #include "controller/service/unary_answers.h"
+#include "metadata/view/access_question.h"
 #include "metadata/view/access_view.h"
 #include "storage/env/credentials/scram.h"
 

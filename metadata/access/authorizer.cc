@@ -200,8 +200,8 @@ absl::Status CheckUnnamed(const Rules& rules, const Caller& caller,
                  RemedyOf(caller, operation, {resource.type, "NAME"}, {}));
 }
 
-bool MayWriteSomeTopic(const Rules& rules, const Identity& who) {
-  bool found = false;
+Decision DecideWriteSomeTopic(const Rules& rules, const Identity& who) {
+  Decision found;
   for (const std::string& principal : PrincipalsOf(rules, who)) {
     rules.acls.ForEachFrom(
         Acl{principal, v1::RESOURCE_TYPE_TOPIC}, [&](const Acl& acl, int64_t) {
@@ -212,19 +212,18 @@ bool MayWriteSomeTopic(const Rules& rules, const Identity& who) {
           const std::string example = acl.prefixed      ? acl.name + "\n"
                                       : acl.name == "*" ? "\n"
                                                         : acl.name;
-          found =
-              !acl.deny && AppliesTo(acl, v1::OPERATION_WRITE, who.host) &&
-              Decide(rules, who, v1::OPERATION_WRITE, Topic(example)).allowed;
-          return !found;
+          if (!acl.deny && AppliesTo(acl, v1::OPERATION_WRITE, who.host))
+            found = Decide(rules, who, v1::OPERATION_WRITE, Topic(example));
+          return !found.allowed;
         });
-    if (found) return true;
+    if (found.allowed) break;
   }
-  return false;
+  return found;
 }
 
 absl::Status CheckMayProduce(const Rules& rules, const Caller& caller) {
   if (rules.mode == v1::AUTHORIZATION_MODE_OFF ||
-      MayWriteSomeTopic(rules, caller))
+      DecideWriteSomeTopic(rules, caller).allowed)
     return absl::OkStatus();
   if (Check(rules, caller, v1::OPERATION_IDEMPOTENT_WRITE, Cluster()).ok())
     return absl::OkStatus();

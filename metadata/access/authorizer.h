@@ -93,7 +93,7 @@ absl::Status CheckOrCluster(const Rules& rules, const Caller& caller,
 absl::Status CheckUnnamed(const Rules& rules, const Caller& caller,
                           v1::Operation operation, const Resource& resource);
 // Whether an ACL lets it write some topic, in any mode.
-bool MayWriteSomeTopic(const Rules& rules, const Identity& who);
+Decision DecideWriteSomeTopic(const Rules& rules, const Identity& who);
 // WRITE on some topic, or IDEMPOTENT_WRITE on the cluster.
 absl::Status CheckMayProduce(const Rules& rules, const Caller& caller);
 // ALTER on the cluster, in every mode once there is an administrator.

@@ -9,7 +9,6 @@
 #include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "metadata/access/authorizer.h"
 #include "metadata/access/principal.h"
 #include "proto/types/error.h"
 #include "proto/types/status_macros.h"
@@ -119,50 +118,6 @@ absl::StatusOr<v1::DescribeAccessResponse> DescribeAccess(
         if (!response.more()) *response.add_acls() = access::ToMessage(acl);
         return !response.more();
       }));
-  return response;
-}
-
-absl::StatusOr<v1::CheckAccessResponse> CheckAccess(
-    const access::Rules& rules, const access::Caller& caller,
-    const v1::CheckAccessRequest& request) {
-  constexpr int kGroupsMax = 200;
-  access::Identity who = caller;
-  if (!request.principal().empty() && request.principal() != who.principal) {
-    RETURN_IF_ERROR(access::CheckAclPrincipal(request.principal()));
-    who = {request.principal()};
-  }
-  if (!request.groups().empty())
-    who.groups = {request.groups().begin(), request.groups().end()};
-  if (!request.host().empty()) who.host = request.host();
-  if (who != caller)
-    RETURN_IF_ERROR(access::Check(rules, caller, v1::OPERATION_DESCRIBE,
-                                  access::Cluster()));
-  if (request.groups_size() > kGroupsMax ||
-      !std::all_of(who.groups.begin(), who.groups.end(),
-                   [](const std::string& group) {
-                     return group.starts_with(access::kGroupKind);
-                   })) {
-    return MakeError(ErrorCode::kInvalidRequest, "the groups are invalid",
-                     "name at most 200, each as Group:NAME");
-  }
-  // A question is valid if an ACL could allow it.
-  ASSIGN_OR_RETURN(const access::Acl asked,
-                   access::AclFrom(access::ToMessage(
-                       {access::kAllUsers, request.resource_type(), false,
-                        request.name(), request.operation(), request.host()})));
-  const access::Resource resource{asked.type, asked.name};
-  const access::Decision decision =
-      access::Decide(rules, who, asked.operation, resource);
-  v1::CheckAccessResponse response;
-  response.set_principal(who.principal);
-  response.set_allowed(decision.allowed);
-  response.set_reason(access::ReasonOf(who, decision));
-  response.set_mode(rules.mode);
-  if (decision.acl != nullptr)
-    *response.mutable_acl() = access::ToMessage(*decision.acl);
-  if (!decision.allowed)
-    response.set_hint(
-        access::RemedyOf(who, asked.operation, resource, decision));
   return response;
 }
 

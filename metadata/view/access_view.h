@@ -22,10 +22,6 @@ absl::Status ForEachMatching(const access::Rules& rules,
 absl::StatusOr<v1::DescribeAccessResponse> DescribeAccess(
     const image::ClusterImage& image, const v1::DescribeAccessRequest& request);
 
-absl::StatusOr<v1::CheckAccessResponse> CheckAccess(
-    const access::Rules& rules, const access::Caller& caller,
-    const v1::CheckAccessRequest& request);
-
 v1::DescribeQuotasResponse DescribeQuotas(const image::ClusterImage& image);
 
 }  // namespace barnabas::view

@@ -348,7 +348,8 @@ class Admin:
             operation=enum_number('Operation', operation),
             resource_type=enum_number('ResourceType', resource_type))
         acl = _security.decode_acl(found.acl) if found.HasField('acl') else None
-        return Decision(found.allowed, found.reason, acl, found.hint)
+        return Decision(found.allowed, found.reason, acl, found.hint,
+                        found.uncertain)
 
     def describe_access(self) -> AccessStatus:
         found = self._read('Security/DescribeAccess')

@@ -44,6 +44,8 @@ class Decision:
     acl: Acl | None
     # The command that changes a refusal.
     hint: str
+    # A fact that `reason` names, such as a group, may change the answer.
+    uncertain: bool = False
 
     def __bool__(self) -> bool:
         return self.allowed

@@ -224,7 +224,7 @@ v1::ListDenialsResponse AccessRecorder::ListDenials(
                        {denial.resource_type(), denial.name()});
     if (decision.allowed || decision.blocked ||
         (denial.operation() == v1::OPERATION_IDEMPOTENT_WRITE &&
-         access::MayWriteSomeTopic(rules, who)))
+         access::DecideWriteSomeTopic(rules, who).allowed))
       return true;
     v1::Denial& listed = *response.add_denials() = denial;
     if (decision.acl != nullptr)

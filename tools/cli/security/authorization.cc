@@ -95,6 +95,10 @@ absl::Status RunCan(Session& session, const v1::CheckAccessRequest& request) {
       {{"ALLOWED"}, {"PRINCIPAL"}, {"REASON"}},
       {{reply.allowed() ? "yes" : "no", reply.principal(), reply.reason()}}};
   RETURN_IF_ERROR(session.Print({TreeOf(reply), "", {{"", table}}}));
+  if (reply.uncertain())
+    session.WarnOnce(
+        "the answer is not certain; state what is unknown with --member-of and "
+        "--host, or ask with the credential of the user");
   if (reply.allowed()) return absl::OkStatus();
   if (reply.mode() != v1::AUTHORIZATION_MODE_ON) {
     session.WarnOnce("this is the answer of the mode on; the mode is " +
@@ -162,6 +166,7 @@ Command SecurityCan() {
                   .summary = "Show whether the rules allow an operation"};
   command.details =
       "Example: barnabas security can User:billing write topic/orders\n"
+      "The reason says if an unknown group or address changes the answer.\n"
       "Exit codes: 0 allowed, 6 not allowed.";
   command.arguments = {
       {.name = "PRINCIPAL",

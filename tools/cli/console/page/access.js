@@ -22,7 +22,7 @@ function checkForm(signal) {
     update(answer, banner({
       code: reply.allowed ? 'Allowed' : 'Not allowed', hint: reply.hint,
       message: `${reply.principal}: ${reply.reason}` + (words(reply.mode) === 'on' ? '' : '. The rules apply only when authorization is on.'),
-    }, reply.allowed ? 'good' : 'warn'),
+    }, reply.allowed && !reply.uncertain ? 'good' : 'warn'),
     command(cli('security can', [principal, operation, name ? `${type}/${name}` : type].filter(Boolean))));
   };
   return card('Check a right', el('div.stack.pad', {},
