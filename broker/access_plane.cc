@@ -34,10 +34,19 @@ absl::StatusOr<std::unique_ptr<AccessPlane>> AccessPlane::Start(
       const rpc::KnownRules known = self->Rules();
       return known.current.ok() ? known.rules : nullptr;
     };
+    const auto may_save_keys = [saved = deps.saved] {
+      return image::LevelOf(saved->image(), image::kMetadataFeature) >=
+             image::kSafeguardsLevel;
+    };
     ASSIGN_OR_RETURN(
         plane->authenticator_,
-        Authenticator::Start({config.authentication(), config.cluster().id(),
-                              context.clock, current_rules, deps.registry}));
+        Authenticator::Start(
+            {.config = config.authentication(),
+             .cluster_id = config.cluster().id(),
+             .clock = context.clock,
+             .rules = current_rules,
+             .registry = deps.registry,
+             .saved_keys = {deps.files, deps.directory, may_save_keys}}));
   }
   for (size_t i = 0; i < access::kQuotaKeys.size(); ++i) {
     deps.registry->AddCounterFunction(

@@ -9,6 +9,7 @@
 #define BARNABAS_BROKER_ACCESS_PLANE_H_
 
 #include <memory>
+#include <string>
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
@@ -34,6 +35,9 @@ class AccessPlane final : private MetadataWatcher {
     const ServiceContext* context = nullptr;
     MetadataNotifier* metadata = nullptr;
     const SavedMetadata* saved = nullptr;
+    // For the data directory.
+    env::FileSystem* files = nullptr;
+    std::string directory = {};
     Relay* relay = nullptr;
     env::Registry* registry = nullptr;
     // See rpc::kOpenPeerListener.

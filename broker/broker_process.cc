@@ -185,6 +185,8 @@ class RunningBroker final : public BrokerProcess {
                                    .context = data_->context(),
                                    .metadata = &published_state_.metadata,
                                    .saved = saved_.get(),
+                                   .files = &files_,
+                                   .directory = directory_->path(),
                                    .relay = &relay_,
                                    .registry = &registry_,
                                    .open_peer_listener =

@@ -79,8 +79,8 @@ Authenticator::Authenticator(Deps deps)
       passwords_("passwords", FairWorker::Priority::kLow),
       tokens_("tokens", FairWorker::Priority::kNormal) {
   for (const v1::TokenIssuer& issuer : config().issuers())
-    issuers_.push_back(std::make_unique<IssuerKeys>(issuer, deps_.key_intervals,
-                                                    deps_.registry));
+    issuers_.push_back(std::make_unique<IssuerKeys>(
+        issuer, deps_.key_intervals, deps_.saved_keys, deps_.registry));
 }
 
 Authenticator::~Authenticator() { Stop(); }

@@ -50,6 +50,7 @@ class Authenticator {
     // Counted from the call, so that it hides the time of hashing.
     absl::Duration failure_delay = absl::Milliseconds(200);
     IssuerKeys::Intervals key_intervals = {};
+    SavedKeys::Place saved_keys = {};
   };
   using Done = absl::AnyInvocable<void(absl::StatusOr<access::Login>)>;
 

@@ -30,9 +30,10 @@ constexpr absl::Duration kKeysFileRetry = absl::Milliseconds(100);
 }  // namespace
 
 IssuerKeys::IssuerKeys(v1::TokenIssuer config, Intervals intervals,
-                       env::Registry* registry)
+                       SavedKeys::Place place, env::Registry* registry)
     : config_(std::move(config)),
       intervals_(intervals),
+      saved_(std::move(place), config_),
       loop_({.clock = &time_->clock, .name = "issuer-keys"}) {
   if (registry != nullptr) {
     registry->AddGaugeFunction(
@@ -46,7 +47,38 @@ IssuerKeys::IssuerKeys(v1::TokenIssuer config, Intervals intervals,
         });
   }
   credentials::PrepareHttpsGet();
+  const absl::Status restored = Restore();
+  LOG_IF(WARNING, !restored.ok())
+      << "The saved keys of the issuer " << config_.issuer()
+      << " are not used: " << restored.message() << ".";
   loop_.PostAlways([this] { Load(); });
+}
+
+absl::Status IssuerKeys::Restore() {
+  ASSIGN_OR_RETURN(const auto document, saved_.Read());
+  if (!document.has_value()) return absl::OkStatus();
+  ASSIGN_OR_RETURN(std::vector<Key> keys, ParseKeys(*document, {}));
+  const absl::MutexLock lock(&mutex_);
+  snapshot_ = std::make_shared<Snapshot>(Snapshot{std::move(keys), ""});
+  return absl::OkStatus();
+}
+
+// It repeats, because a disk may recover and the feature level may rise.
+void IssuerKeys::Save() {
+  if (!document_.has_value()) return;
+  const absl::Status saved = saved_.Save(*document_);
+  loop_.Cancel(save_timer_);
+  save_timer_ = loop_.After(saved.ok() ? intervals_.file : intervals_.retry,
+                            [this] { Save(); });
+  const std::string fault =
+      saved.ok()
+          ? ""
+          : absl::StrCat("the keys of the issuer ", config_.issuer(),
+                         " cannot be saved for a restart: ", saved.message());
+  const absl::MutexLock lock(&mutex_);
+  LOG_IF(WARNING, !saved.ok() && save_fault_.empty())
+      << "Tokens: " << fault << ".";
+  save_fault_ = fault;
 }
 
 std::shared_ptr<const IssuerKeys::Snapshot> IssuerKeys::Current() const {
@@ -54,7 +86,10 @@ std::shared_ptr<const IssuerKeys::Snapshot> IssuerKeys::Current() const {
   return snapshot_;
 }
 
-std::string IssuerKeys::Fault() const { return Current()->fault; }
+std::string IssuerKeys::Fault() const {
+  const absl::MutexLock lock(&mutex_);
+  return snapshot_->fault.empty() ? save_fault_ : snapshot_->fault;
+}
 
 std::string IssuerKeys::Fingerprint() const {
   const std::shared_ptr<const Snapshot> snapshot = Current();
@@ -157,9 +192,8 @@ absl::StatusOr<std::string> IssuerKeys::Fetch() const {
   return credentials::HttpsGet(request);
 }
 
-absl::StatusOr<std::vector<IssuerKeys::Key>> IssuerKeys::LoadKeys(
-    const std::vector<Key>& before) {
-  ASSIGN_OR_RETURN(std::string document, Fetch());
+absl::StatusOr<std::vector<IssuerKeys::Key>> IssuerKeys::ParseKeys(
+    std::string document, const std::vector<Key>& before) {
   if (document == document_) return before;
   ASSIGN_OR_RETURN(const auto published, credentials::ParseKeySet(document));
   document_ = std::move(document);
@@ -200,7 +234,10 @@ void IssuerKeys::Load() {
     waiting.swap(waiting_);
   }
   const std::shared_ptr<const Snapshot> before = Current();
-  const absl::StatusOr<std::vector<Key>> keys = LoadKeys(before->keys);
+  const absl::StatusOr<std::string> document = Fetch();
+  const absl::StatusOr<std::vector<Key>> keys =
+      document.ok() ? ParseKeys(*document, before->keys) : document.status();
+  Save();
   if (stopped_) return;
   absl::Status status = keys.status();
   if (status.ok() && publications_.empty()) {

@@ -1,7 +1,7 @@
 // IssuerKeys: the current public keys of one token issuer.
 //
 // Its own thread loads them from a file, from a URL or by OIDC discovery. A
-// failed load keeps the last keys. Thread-safe.
+// failed load keeps the last keys, also after a restart. Thread-safe.
 #ifndef BARNABAS_BROKER_AUTHENTICATION_ISSUER_KEYS_H_
 #define BARNABAS_BROKER_AUTHENTICATION_ISSUER_KEYS_H_
 
@@ -17,6 +17,7 @@
 #include "absl/synchronization/mutex.h"
 #include "absl/time/time.h"
 #include "barnabas/v1/config.pb.h"
+#include "broker/authentication/saved_keys.h"
 #include "storage/env/credentials/jwt.h"
 #include "storage/env/metrics.h"
 #include "storage/env/system_clock.h"
@@ -38,7 +39,7 @@ class IssuerKeys {
 
   // `registry` may be null.
   IssuerKeys(v1::TokenIssuer config, Intervals intervals,
-             env::Registry* registry);
+             SavedKeys::Place place, env::Registry* registry);
   ~IssuerKeys() { Stop(); }
 
   const v1::TokenIssuer& config() const { return config_; }
@@ -50,7 +51,7 @@ class IssuerKeys {
       const credentials::Token& token);
   // Runs `task` after a load that begins after this call. Error: OVERLOADED.
   absl::Status AfterReload(env::Task task);
-  // Why the last load has failed, or "".
+  // Why the last load or save has failed, or "".
   std::string Fault() const;
   // A short hash of the settings that decide about tokens, and of the keys in a
   // file. Keys from a URL are left out, because brokers load them at different
@@ -79,10 +80,13 @@ class IssuerKeys {
 
   std::shared_ptr<const Snapshot> Current() const;
   void RequestLoad();
-  // These three run on the loop.
+  // These run on the loop, or before its first task.
+  absl::Status Restore();
   void Load();
+  void Save();
   absl::StatusOr<std::string> Fetch() const;
-  absl::StatusOr<std::vector<Key>> LoadKeys(const std::vector<Key>& before);
+  absl::StatusOr<std::vector<Key>> ParseKeys(std::string document,
+                                             const std::vector<Key>& before);
 
   // Constants.
   const v1::TokenIssuer config_;
@@ -94,6 +98,7 @@ class IssuerKeys {
   std::shared_ptr<const Snapshot> snapshot_ ABSL_GUARDED_BY(mutex_) =
       std::make_shared<Snapshot>();
   std::vector<env::Task> waiting_ ABSL_GUARDED_BY(mutex_);
+  std::string save_fault_ ABSL_GUARDED_BY(mutex_);
   bool requested_ ABSL_GUARDED_BY(mutex_) = false;
   absl::Duration next_request_ ABSL_GUARDED_BY(mutex_);
   std::atomic<bool> stopped_ = false;
@@ -101,6 +106,8 @@ class IssuerKeys {
   // State of the loop.
   std::vector<std::shared_ptr<const void>> publications_;
   std::optional<std::string> document_;
+  SavedKeys saved_;
+  env::TimerId save_timer_ = 0;
   absl::Duration backoff_;
   env::TimerId timer_ = 0;
   env::ThreadEventLoop loop_;

@@ -5,6 +5,7 @@
 
 #include "tests/broker/authentication/login_fixture.h"
 #include "tests/storage/env/credentials/https_server.h"
+#include "tests/support/fault_files.h"
 #include "tests/support/matchers.h"
 
 namespace barnabas::broker {
@@ -35,6 +36,7 @@ class IssuerKeysTest : public testing::Test, public LoginFixture {
   void AwaitLoad() { server_.AwaitRequests(3); }
   void ChangeKey() { key = credentials::MakeSigningKey().value(); }
 
+  support::FaultFiles files_;
   credentials::HttpsServer server_;
   v1::TokenIssuer& issuer_ = *deps.config.mutable_issuers(0);
 };
@@ -123,6 +125,25 @@ TEST_F(IssuerKeysTest, ASilentIssuerDelaysNeitherOthersNorStop) {
   EXPECT_OK(Bearer(Token({{"iss", R"("bare")"}})));
   authenticator->Stop();
   EXPECT_THAT(waiting.get(), HasErrorCode(ErrorCode::kShuttingDown));
+}
+
+TEST_F(IssuerKeysTest, ARestartInAnOutageKeepsOnlyTheLastKeys) {
+  ASSERT_OK(files_.CreateDirectory("/d"));
+  deps.saved_keys = {&files_, "/d", [] { return true; }};
+  Restart();
+  const std::string withdrawn = Token();
+  ASSERT_OK(Bearer(withdrawn));
+  ChangeKey();
+  server_.Serve("/keys", key.public_jwks);
+  ASSERT_OK(Bearer(Token()));
+  authenticator->Stop();
+  server_.Serve("/keys", "", "503 Unavailable");
+  Restart();
+  EXPECT_OK(Bearer(Token()));
+  EXPECT_FALSE(Bearer(withdrawn).ok());
+  issuer_.set_keys_url(server_.Url("/keys"));
+  Restart();
+  EXPECT_THAT(Bearer(Token()), HasErrorCode(ErrorCode::kBrokerNotAvailable));
 }
 
 }  // namespace

@@ -369,7 +369,7 @@ spec:
             severity: ticket
           annotations:
             summary: "A broker cannot load the keys of a token issuer."
-            description: "Failures to load the keys of issuers: {{ $value | humanize }} (cluster {{ $labels.barnabas_cluster }}). What users notice: Tokens with a new key are refused, and those with a withdrawn key still work. After a restart, the broker accepts no token of this issuer."
+            description: "Failures to load the keys of issuers: {{ $value | humanize }} (cluster {{ $labels.barnabas_cluster }}). What users notice: Tokens with a new key are refused, and those with a withdrawn key still work. A broker without saved keys accepts no token of this issuer."
             runbook: |-
               1. Do not restart the broker: it keeps its last keys. `barnabas cluster health` names the broker, the issuer and the cause.
               2. Repair the issuer, the network, or the files that `authentication.issuers` names. The broker tries again by itself.
