@@ -181,6 +181,11 @@ class CallersTest(SecureTest):
                 (messages.Topic('orders'), 0, 0), replica_id=OTHER)))
         self.assert_errors(reply, 'TOPIC_AUTHORIZATION_FAILED')
 
+    def test_listeners_name_their_cas(self):
+        for listener in ('kafka', 'http'):
+            self.assertIn('Acceptable client certificate CA names',
+                          self.cluster.handshake_text(listener))
+
     def test_last_administrator_and_its_password_stay(self):
         bob = self.cluster.client('', HOME, basic('bob', PASSWORD))
         second = {'role': 'admin', 'member': 'User:bob'}

@@ -2,6 +2,7 @@
 
 import base64
 import collections
+import hashlib
 import itertools
 import json
 import subprocess
@@ -161,6 +162,16 @@ class SecureCluster(tls_cluster.Cluster):
             self.issue_user(name)
         return [(self.folder / name / file).read_bytes()
                 for file in ('tls.key', 'tls.crt')]
+
+    def thumbprint(self, name):
+        """Returns the value that binds a token to a certificate."""
+        der = self._openssl('x509', '-outform', 'DER',
+                            feed=self._certificate(name)[1])
+        return _base64url(hashlib.sha256(der).digest())
+
+    def handshake_text(self, listener):
+        return self._openssl('s_client', '-connect',
+                             self.address(HOME, listener)).decode()
 
     def client(self, name, node=HOME, *headers, listener='client'):
         """Returns a client with the certificate `name`; '' has none."""

@@ -154,6 +154,87 @@ class SessionsTest(SecureTest):
         self.assert_all_fail(streams, 'CREDENTIALS_EXPIRED')
         self.assert_errors(client.attempt('WhoAmI'), 'UNAUTHENTICATED')
 
+    def block(self, name, blocked=True):
+        self.cluster.change('AlterUsers',
+                            changes=[{'name': name, 'blocked': blocked}])
+
+    def test_blocked_member_of_an_admin_group_loses_everything(self):
+        self.cluster.change('AlterRoles', changes=[
+            {'role': 'admin', 'member': 'Group:sso:ops'}])
+        login = bearer(self.cluster.token('gone', groups=['ops']))
+        client = self.cluster.client('', HOME, login)
+        streams = self.readers('', login) | {
+            'JoinSession': self.join(client, topics=['a']),
+            'ProduceStream': self.opened(client, 'ProduceStream', 'ready',
+                                         {'open': {}}),
+            'WatchMetadata': self.opened(client, 'WatchMetadata', 'snapshot',
+                                         {'topics': ['absent']})}
+        self.block('sso:gone')
+        for name, stream in streams.items():
+            self.assertRegex(stream.read().text, 'is blocked|may not', name)
+        wait_for('an empty group', lambda: not self.members())
+        self.assert_errors(client.attempt('DescribeAccess'), 'UNAUTHENTICATED')
+        self.block('sso:gone', False)
+        self.assert_errors(client.attempt('DescribeAccess'))
+
+    @needs_kafka
+    def test_blocked_certificate_loses_its_connections(self):
+        watch = self.opened(self.client(CONTROLLER), 'WatchMetadata',
+                            'snapshot', {})
+        with self.cluster.kafka(self.name) as connection:
+            connection.call('ListGroups')
+            self.block(f'CN={self.name}')
+            self.assertEqual(b'', connection.socket.recv(1))
+        self.assert_errors(watch.read(), 'UNAUTHENTICATED')
+        self.assert_errors(self.client().attempt('WhoAmI'), 'UNAUTHENTICATED')
+
+    def kafka_login(self, certificate, token):
+        with self.cluster.kafka(certificate) as connection:
+            connection.call('SaslHandshake', mechanism='PLAIN')
+            return kafka_reply(connection.call(
+                'SaslAuthenticate', auth_bytes=f'\0token\0{token}'))
+
+    @needs_kafka
+    def test_blocked_user_cannot_log_in(self):
+        self.block(f'sso:{self.name}')
+        self.assert_errors(self.kafka_login('', self.cluster.token(self.name)),
+                           'SASL_AUTHENTICATION_FAILED')
+
+    @needs_kafka
+    def test_bound_token_needs_its_certificate(self):
+        self.cluster.allow('User:sso:bound', read('a'), self.groups)
+        token = self.cluster.token(
+            'bound', cnf={'x5t#S256': self.cluster.thumbprint(self.name)})
+        self.consume(self.cluster.client(self.name, OTHER, bearer(token)))
+        self.assert_errors(self.kafka_login(self.name, token))
+        for other in ('', 'user'):
+            client = self.cluster.client(other, OTHER, bearer(token))
+            self.assert_errors(client.attempt('WhoAmI'), 'UNAUTHENTICATED')
+            self.assert_errors(self.kafka_login(other, token),
+                               'SASL_AUTHENTICATION_FAILED')
+        stream = self.consume(self.cluster.client(
+            '', OTHER, bearer(self.cluster.token('bound'))))
+        stream.send(renew={'token': token})
+        self.assert_errors(stream.read(), 'UNAUTHENTICATED')
+
+    @needs_kafka
+    def test_rules_for_both_spellings_of_a_certificate_apply(self):
+        self.cluster.allow(r'User:CN=a\=b', read('a'), self.groups)
+        self.cluster.allow('User:CN=a=b', read('c'))
+        self.readers('a=b')
+        with self.cluster.kafka('a=b') as connection:
+            for topic in 'ac':
+                self.assert_errors(kafka_reply(connection.call(
+                    'Fetch', 12,
+                    **messages.fetch((messages.Topic(topic), 0, 0)))))
+        question = {'operation': 'OPERATION_READ', 'name': 'a',
+                    'resource_type': 'RESOURCE_TYPE_TOPIC'}
+        self.assertTrue(
+            self.cluster.client('a=b').call('CheckAccess', **question).allowed)
+        with_token = self.cluster.client(
+            'a=b', HOME, bearer(self.cluster.token('stranger')))
+        self.assertFalse(with_token.call('CheckAccess', **question).allowed)
+
     def test_renewal_must_keep_the_principal(self):
         self.cluster.allow('Group:sso:readers', read('a'), self.groups)
         first, second = (self.cluster.token(name, groups=['readers'])

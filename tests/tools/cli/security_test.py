@@ -190,6 +190,32 @@ class IdentityTest(programs.ProgramTest):
     def test_an_unknown_first_administrator_gets_a_warning(self) -> None:
         self.assertIn('--node-file', TYPO[0])
 
+    def test_commands_name_a_group_of_administrators(self) -> None:
+        run(f'{SECURITY} role add admin Group:i:ops')
+        self.addCleanup(run, f'{SECURITY} role remove admin Group:i:ops')
+        for command in (
+                'acl create --deny User:i:a --operation all --cluster --dry-run',
+                'role remove admin User:i:a', 'can User:i:a alter cluster'):
+            done = run(f'{SECURITY} {command}', check=False)
+            self.assertIn('Group:i:ops', done.stdout + done.stderr)
+
+    def test_a_block_holds_until_it_is_removed(self) -> None:
+        user = 'User:CN=' + 'long' * 100
+        can = f'{SECURITY} can {user} read topic/b'
+        run(f'{ACL} create --allow {user} --operation read --topic b && '
+            f'{SECURITY} user block {user}')
+        self.assertEqual([user], ask('security status')['blocked'])
+        self.assertIn('it is blocked', run(can, check=False).stdout)
+        run(f'{SECURITY} user unblock {user} && {can}')
+        self.assert_fails(f'{SECURITY} user unblock {user}', 4)
+
+    def test_a_block_leaves_an_administrator(self) -> None:
+        grantor = new_user('grantor')
+        run(f'{ACL} create --allow User:grantor --operation alter --cluster')
+        for flags, cause in (('', 'itself'), (grantor, 'last administrator')):
+            done = run(f'{SECURITY} user block User:ops {flags}', check=False)
+            self.assertIn(cause, done.stdout + done.stderr)
+
     def test_roles(self) -> None:
         run(f'{SECURITY} role add team User:a Group:b && '
             f'{SECURITY} role remove team User:a')
