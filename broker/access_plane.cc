@@ -7,6 +7,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "barnabas/v1/cluster_admin.pb.h"
+#include "broker/cluster/saved_keys.h"
 #include "broker/requests/topic_lookup.h"
 #include "client/serving/access/security_calls.h"
 #include "metadata/image/features.h"
@@ -38,15 +39,17 @@ absl::StatusOr<std::unique_ptr<AccessPlane>> AccessPlane::Start(
       return image::LevelOf(saved->image(), image::kMetadataFeature) >=
              image::kSafeguardsLevel;
     };
-    ASSIGN_OR_RETURN(
-        plane->authenticator_,
-        Authenticator::Start(
-            {.config = config.authentication(),
-             .cluster_id = config.cluster().id(),
-             .clock = context.clock,
-             .rules = current_rules,
-             .registry = deps.registry,
-             .saved_keys = {deps.files, deps.directory, may_save_keys}}));
+    const SavedKeys::Place place{deps.files, deps.directory, may_save_keys};
+    const auto key_store = [place](const v1::TokenIssuer& issuer) {
+      return std::make_unique<SavedKeys>(place, issuer);
+    };
+    ASSIGN_OR_RETURN(plane->authenticator_,
+                     Authenticator::Start({.config = config.authentication(),
+                                           .cluster_id = config.cluster().id(),
+                                           .clock = context.clock,
+                                           .rules = current_rules,
+                                           .registry = deps.registry,
+                                           .key_store = key_store}));
   }
   for (size_t i = 0; i < access::kQuotaKeys.size(); ++i) {
     deps.registry->AddCounterFunction(

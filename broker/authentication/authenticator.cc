@@ -80,7 +80,9 @@ Authenticator::Authenticator(Deps deps)
       tokens_("tokens", FairWorker::Priority::kNormal) {
   for (const v1::TokenIssuer& issuer : config().issuers())
     issuers_.push_back(std::make_unique<IssuerKeys>(
-        issuer, deps_.key_intervals, deps_.saved_keys, deps_.registry));
+        issuer, deps_.key_intervals,
+        deps_.key_store == nullptr ? nullptr : deps_.key_store(issuer),
+        deps_.registry));
 }
 
 Authenticator::~Authenticator() { Stop(); }

@@ -50,7 +50,9 @@ class Authenticator {
     // Counted from the call, so that it hides the time of hashing.
     absl::Duration failure_delay = absl::Milliseconds(200);
     IssuerKeys::Intervals key_intervals = {};
-    SavedKeys::Place saved_keys = {};
+    // Without it, keys do not survive a restart.
+    std::function<std::unique_ptr<IssuerKeys::Store>(const v1::TokenIssuer&)>
+        key_store = nullptr;
   };
   using Done = absl::AnyInvocable<void(absl::StatusOr<access::Login>)>;
 

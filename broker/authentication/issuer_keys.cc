@@ -30,10 +30,10 @@ constexpr absl::Duration kKeysFileRetry = absl::Milliseconds(100);
 }  // namespace
 
 IssuerKeys::IssuerKeys(v1::TokenIssuer config, Intervals intervals,
-                       SavedKeys::Place place, env::Registry* registry)
+                       std::unique_ptr<Store> store, env::Registry* registry)
     : config_(std::move(config)),
       intervals_(intervals),
-      saved_(std::move(place), config_),
+      store_(std::move(store)),
       loop_({.clock = &time_->clock, .name = "issuer-keys"}) {
   if (registry != nullptr) {
     registry->AddGaugeFunction(
@@ -55,7 +55,8 @@ IssuerKeys::IssuerKeys(v1::TokenIssuer config, Intervals intervals,
 }
 
 absl::Status IssuerKeys::Restore() {
-  ASSIGN_OR_RETURN(const auto document, saved_.Read());
+  if (store_ == nullptr) return absl::OkStatus();
+  ASSIGN_OR_RETURN(const auto document, store_->Read());
   if (!document.has_value()) return absl::OkStatus();
   ASSIGN_OR_RETURN(std::vector<Key> keys, ParseKeys(*document, {}));
   const absl::MutexLock lock(&mutex_);
@@ -65,8 +66,8 @@ absl::Status IssuerKeys::Restore() {
 
 // It repeats, because a disk may recover and the feature level may rise.
 void IssuerKeys::Save() {
-  if (!document_.has_value()) return;
-  const absl::Status saved = saved_.Save(*document_);
+  if (store_ == nullptr || !document_.has_value()) return;
+  const absl::Status saved = store_->Save(*document_);
   loop_.Cancel(save_timer_);
   save_timer_ = loop_.After(saved.ok() ? intervals_.file : intervals_.retry,
                             [this] { Save(); });

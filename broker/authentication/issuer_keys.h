@@ -17,7 +17,6 @@
 #include "absl/synchronization/mutex.h"
 #include "absl/time/time.h"
 #include "barnabas/v1/config.pb.h"
-#include "broker/authentication/saved_keys.h"
 #include "storage/env/credentials/jwt.h"
 #include "storage/env/metrics.h"
 #include "storage/env/system_clock.h"
@@ -37,9 +36,18 @@ class IssuerKeys {
   // Expires when the issuer withdraws the key.
   using Publication = std::weak_ptr<const void>;
 
-  // `registry` may be null.
+  // Keeps the last JWK set for the next start. Its calls may block.
+  class Store {
+   public:
+    virtual ~Store() = default;
+    virtual absl::StatusOr<std::optional<std::string>> Read() = 0;
+    // It is called repeatedly with the same keys.
+    virtual absl::Status Save(const std::string& keys) = 0;
+  };
+
+  // `store` and `registry` may be null.
   IssuerKeys(v1::TokenIssuer config, Intervals intervals,
-             SavedKeys::Place place, env::Registry* registry);
+             std::unique_ptr<Store> store, env::Registry* registry);
   ~IssuerKeys() { Stop(); }
 
   const v1::TokenIssuer& config() const { return config_; }
@@ -106,7 +114,7 @@ class IssuerKeys {
   // State of the loop.
   std::vector<std::shared_ptr<const void>> publications_;
   std::optional<std::string> document_;
-  SavedKeys saved_;
+  const std::unique_ptr<Store> store_;
   env::TimerId save_timer_ = 0;
   absl::Duration backoff_;
   env::TimerId timer_ = 0;

@@ -38,6 +38,8 @@ inline constexpr std::string_view kCleanedSuffix = ".cleaned";
 inline constexpr std::string_view kSwapSuffix = ".swap";
 // A small file that is not renamed yet.
 inline constexpr std::string_view kTemporarySuffix = ".tmp";
+// The files in which a broker keeps the keys of token issuers.
+inline constexpr char kIssuerKeysPrefix[] = "issuer-keys-";
 
 inline constexpr std::string_view kEpochFileName = "leader-epoch-checkpoint";
 inline constexpr std::string_view kDurablePointFileName = "durable-point";

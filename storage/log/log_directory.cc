@@ -45,6 +45,7 @@ bool IsOurs(std::string_view name) {
          name == kFirstStartFileName || name == SpareSpace::kFileName ||
          name == kJournalFileName || name == kJournalDamageFileName ||
          name == kJournalSaltFileName || name == kDamagedJournalFileName ||
+         name.starts_with(kIssuerKeysPrefix) ||
          name.ends_with(kTemporarySuffix);
 }
 

@@ -3,6 +3,7 @@
 
 #include <string>
 
+#include "broker/cluster/saved_keys.h"
 #include "tests/broker/authentication/login_fixture.h"
 #include "tests/storage/env/credentials/https_server.h"
 #include "tests/support/fault_files.h"
@@ -129,7 +130,10 @@ TEST_F(IssuerKeysTest, ASilentIssuerDelaysNeitherOthersNorStop) {
 
 TEST_F(IssuerKeysTest, ARestartInAnOutageKeepsOnlyTheLastKeys) {
   ASSERT_OK(files_.CreateDirectory("/d"));
-  deps.saved_keys = {&files_, "/d", [] { return true; }};
+  deps.key_store = [this](const v1::TokenIssuer& issuer) {
+    return std::make_unique<SavedKeys>(
+        SavedKeys::Place{&files_, "/d", [] { return true; }}, issuer);
+  };
   Restart();
   const std::string withdrawn = Token();
   ASSERT_OK(Bearer(withdrawn));

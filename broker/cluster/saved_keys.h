@@ -8,8 +8,8 @@
 //   checksum=<see log::SealText>
 //
 // One thread at a time uses the object. Its calls block.
-#ifndef BARNABAS_BROKER_AUTHENTICATION_SAVED_KEYS_H_
-#define BARNABAS_BROKER_AUTHENTICATION_SAVED_KEYS_H_
+#ifndef BARNABAS_BROKER_CLUSTER_SAVED_KEYS_H_
+#define BARNABAS_BROKER_CLUSTER_SAVED_KEYS_H_
 
 #include <functional>
 #include <optional>
@@ -18,14 +18,14 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "barnabas/v1/config.pb.h"
+#include "broker/authentication/issuer_keys.h"
 #include "storage/env/file.h"
 
 namespace barnabas::broker {
 
-class SavedKeys {
+class SavedKeys final : public IssuerKeys::Store {
  public:
   struct Place {
-    // If null, nothing is saved.
     env::FileSystem* files = nullptr;
     std::string directory = {};
     // Whether the feature level permits the file. Called from any thread.
@@ -36,10 +36,10 @@ class SavedKeys {
 
   // Returns nullopt without a file. Errors: CORRUPT_LOG, UNSUPPORTED_FORMAT,
   // and those of env::FileSystem.
-  absl::StatusOr<std::optional<std::string>> Read();
+  absl::StatusOr<std::optional<std::string>> Read() override;
   // Does nothing if the file has these keys, or is not permitted yet. After a
   // failure it removes the file, because that may contain withdrawn keys.
-  absl::Status Save(const std::string& keys);
+  absl::Status Save(const std::string& keys) override;
 
  private:
   // Constants.
@@ -52,4 +52,4 @@ class SavedKeys {
 
 }  // namespace barnabas::broker
 
-#endif  // BARNABAS_BROKER_AUTHENTICATION_SAVED_KEYS_H_
+#endif  // BARNABAS_BROKER_CLUSTER_SAVED_KEYS_H_

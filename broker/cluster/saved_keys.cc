@@ -1,4 +1,4 @@
-#include "broker/authentication/saved_keys.h"
+#include "broker/cluster/saved_keys.h"
 
 #include <utility>
 
@@ -9,6 +9,7 @@
 #include "storage/env/credentials/scram.h"
 #include "storage/log/checkpoint_file.h"
 #include "storage/log/file_names.h"
+#include "storage/log/format.h"
 
 namespace barnabas::broker {
 namespace {
@@ -20,7 +21,7 @@ std::string KeysFileNameOf(const v1::TokenIssuer& issuer) {
       credentials::Digest(credentials::Hash::kSha256,
                           absl::StrCat(issuer.issuer(), "\n", issuer.keys_url(),
                                        "\n", issuer.keys_file()));
-  return "issuer-keys-" + absl::BytesToHexString(hash.substr(0, 8));
+  return log::kIssuerKeysPrefix + absl::BytesToHexString(hash.substr(0, 8));
 }
 
 }  // namespace
@@ -29,7 +30,6 @@ SavedKeys::SavedKeys(Place place, const v1::TokenIssuer& issuer)
     : place_(std::move(place)), name_(KeysFileNameOf(issuer)) {}
 
 absl::StatusOr<std::optional<std::string>> SavedKeys::Read() {
-  if (place_.files == nullptr) return std::nullopt;
   const std::string path = log::JoinPath(place_.directory, name_);
   ASSIGN_OR_RETURN(const auto text, log::ReadSmallFile(place_.files, path));
   if (!text.has_value()) return std::nullopt;
@@ -46,7 +46,7 @@ absl::StatusOr<std::optional<std::string>> SavedKeys::Read() {
 }
 
 absl::Status SavedKeys::Save(const std::string& keys) {
-  if (place_.files == nullptr || saved_ == keys) return absl::OkStatus();
+  if (saved_ == keys) return absl::OkStatus();
   const std::string path = log::JoinPath(place_.directory, name_);
   if (!saved_.has_value() && !place_.permitted()) return absl::OkStatus();
   // A JWK set may contain private keys by mistake.

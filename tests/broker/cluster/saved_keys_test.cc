@@ -1,4 +1,4 @@
-#include "broker/authentication/saved_keys.h"
+#include "broker/cluster/saved_keys.h"
 
 #include <optional>
 
