@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <string>
 #include <utility>
+#include <variant>
 
 #include "absl/strings/str_cat.h"
 #include "metadata/command/seeded_random.h"
@@ -26,6 +27,18 @@ absl::Status OutcomeUnknown() {
   return MakeError(ErrorCode::kRequestTimedOut,
                    "this controller stopped before the change was committed",
                    "check whether the change took effect before you try again");
+}
+
+// Writes are refused for so long after this controller has begun to hand over.
+constexpr absl::Duration kHandoverMax = absl::Seconds(2);
+
+bool RemovesVoter(const active::AdminRequest& request, NodeId node) {
+  const auto* const next = std::get_if<internal::v1::VotersRecord>(&request);
+  return next != nullptr &&
+         std::none_of(next->voters().begin(), next->voters().end(),
+                      [node](const auto& voter) {
+                        return voter.node_id() == node.value();
+                      });
 }
 
 active::Options CoreOptions(const ActiveDriver::Deps& deps) {
@@ -56,7 +69,7 @@ void ActiveDriver::DrainForTransfer(absl::AnyInvocable<bool()> transfer) {
 
 void ActiveDriver::NotifyDrained() {
   if (waiting_.empty() && !transfers_.empty()) {
-    transferring_until_ = deps_.loop->clock().Monotonic() + absl::Seconds(2);
+    transferring_until_ = deps_.loop->clock().Monotonic() + kHandoverMax;
     for (auto& transfer : std::exchange(transfers_, {})) {
       // The quorum may be the caller, so it is not called from here.
       deps_.loop->PostAlways([this, transfer = std::move(transfer)]() mutable {
@@ -101,6 +114,19 @@ void ActiveDriver::Submit(active::AdminRequest request, Done done,
       return (*shared)(MakeError(ErrorCode::kNotController,
                                  "this controller transfers its leadership",
                                  "try again"));
+    // A leader steps down when its removal is committed, so the outcome of each
+    // later write would be unknown.
+    if (RemovesVoter(request, deps_.self)) {
+      transferring_until_ = absl::InfiniteDuration();
+      *shared = [this, done = std::move(*shared)](
+                    absl::StatusOr<active::AdminResponse> answer) mutable {
+        transferring_until_ =
+            answer.ok() && leading()
+                ? deps_.loop->clock().Monotonic() + kHandoverMax
+                : -absl::InfiniteDuration();
+        done(std::move(answer));
+      };
+    }
     const active::CorrelationId id(next_id_++);
     waiting_.emplace(id, std::move(*shared));
     Step(active::Request{id, std::move(request), caller});

@@ -57,7 +57,7 @@ def kill_leaders():
 
 
 def transfer_during_changes():
-    """A planned transfer leaves no change with an unknown outcome."""
+    """A transfer or removal leaves no change with an unknown outcome."""
     run('barnabas topic create t')
     [broker, *_] = [node['endpoint'] for node in ask('dev status')['nodes']
                     if int(node['id']) >= 100]
@@ -78,6 +78,13 @@ def transfer_during_changes():
         try:
             for heir in (1, 2, 3) * 2:
                 run('barnabas quorum transfer-leader %d' % heir)
+            addresses = {int(node['id']): node['endpoint']
+                         for node in ask('dev status')['nodes']}
+            for _ in range(4):
+                old = wait_for('a leader', leader_but)['leaderId']
+                run('barnabas quorum remove %d --yes' % old)
+                wait_for('another leader', lambda old=old: leader_but(old))
+                run('barnabas quorum add %d@%s' % (old, addresses[old]))
         finally:
             ended.set()
     for each in changing:
