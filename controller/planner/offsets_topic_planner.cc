@@ -113,10 +113,10 @@ PlanOffsetsTopic(const PlanContext& context, const std::string& name) {
   if (context.image.FindTopic(std::string_view(wanted->name)) == nullptr) {
     v1::TopicResult result;
     RETURN_IF_ERROR(creation.AddWithAnyName(
-        DescribeTopic(
-            context.image, wanted->name,
-            std::min(wanted->partitions, context.offsets_partitions),
-            std::clamp(image::LiveBrokerCount(context.image), 1, kReplicas)),
+        DescribeTopic(context.image, wanted->name,
+                      std::min(wanted->partitions, context.offsets_partitions),
+                      std::clamp(image::PlacementBrokerCount(context.image), 1,
+                                 kReplicas)),
         result));
   }
   return FinishPlan(context, /*validate_only=*/false, creation.TakeRecords(),

@@ -1,6 +1,6 @@
 // Plans the internal topics: their creation, replicas and settings.
 //
-// Each partition has 3 replicas, or one on every live broker that is not
+// Each partition has 3 replicas, or one on every registered broker that is not
 // draining if there are fewer. min.insync.replicas is 2 with 3 replicas and
 // otherwise 1, so groups survive the loss of one broker in every cluster of two
 // or more. Until the default of that setting follows the replicas of each

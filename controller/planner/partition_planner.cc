@@ -37,10 +37,6 @@ absl::Status CheckReplicaList(const image::ClusterImage& image, int index,
       return BadAssignment(absl::StrCat(where, " name broker ", id,
                                         ", which is not registered"));
     }
-    if (broker->stopping) {
-      return BadAssignment(
-          absl::StrCat(where, " name broker ", id, ", which is stopping"));
-    }
     if (broker->draining) {
       return BadAssignment(
           absl::StrCat(where, " name broker ", id, ", which drains"));
@@ -54,12 +50,15 @@ absl::Status CheckReplicaList(const image::ClusterImage& image, int index,
 }
 
 // Returns for example "3 live brokers (1 more drains)".
-std::string CandidateText(int32_t live, int32_t draining) {
+std::string CandidateText(int32_t live, int32_t draining, int32_t down) {
   std::string text = absl::StrCat(live, " live broker", live == 1 ? "" : "s");
   if (draining > 0) {
     absl::StrAppend(&text, " that take", live == 1 ? "s" : "", " replicas (",
                     draining, " more drain", draining == 1 ? "s" : "", ")");
   }
+  if (down > 0)
+    absl::StrAppend(&text, " and ", down, " that ", down == 1 ? "is" : "are",
+                    " down");
   return text;
 }
 
@@ -71,14 +70,14 @@ absl::StatusOr<placement::Assignment> PlaceReplicas(
   placement::PlacementRequest request;
   int32_t draining = 0;
   image.ForEachBroker([&](const image::BrokerState& broker) {
-    if (!broker.IsEligible()) return;
     if (broker.draining) {
-      ++draining;
+      if (broker.IsEligible()) ++draining;
       return;
     }
-    request.candidates.push_back({broker.id, broker.rack, true});
+    request.candidates.push_back({broker.id, broker.rack, broker.IsEligible()});
   });
-  const int32_t live = static_cast<int32_t>(request.candidates.size());
+  const int32_t live = image::LiveBrokerCount(image);
+  const int32_t down = static_cast<int32_t>(request.candidates.size()) - live;
   if (live == 0) {
     return WithRetryAfter(
         MakeError(ErrorCode::kBrokerNotAvailable,
@@ -94,10 +93,10 @@ absl::StatusOr<placement::Assignment> PlaceReplicas(
                                   " is not in 1…", kReplicationFactorMax),
                      kPartitionHint);
   }
-  if (factor > live) {
+  if (factor > live + down) {
     return MakeError(ErrorCode::kInvalidReplicationFactor,
                      absl::StrCat("replication factor ", factor, " > ",
-                                  CandidateText(live, draining)),
+                                  CandidateText(live, draining, down)),
                      kPartitionHint);
   }
   request.partitions = partitions;

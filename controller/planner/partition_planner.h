@@ -31,7 +31,9 @@ namespace barnabas::planner {
 using ManualAssignment =
     google::protobuf::RepeatedPtrField<v1::ReplicaAssignment>;
 
-// Assigns replicas for `partitions` new partitions to live brokers.
+// Assigns replicas for `partitions` new partitions to the brokers that are not
+// draining. A broker that is down gets replicas where the number of replicas or
+// the racks need it, and copies them when it returns.
 absl::StatusOr<placement::Assignment> PlaceReplicas(
     const image::ClusterImage& image, int32_t partitions, int32_t factor,
     uint64_t seed);

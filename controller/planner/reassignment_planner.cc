@@ -289,9 +289,9 @@ absl::StatusOr<std::set<BrokerId>> SelectBrokers(
   return brokers;
 }
 
-// Moves all replicas that are on `off` to other brokers.
-void MoveOff(const image::ClusterImage& image, const std::set<BrokerId>& off,
-             const Topics& topics, Moves& moves) {
+// Returns the brokers other than `off`, with the replicas of all topics.
+Spread SpreadWithout(const image::ClusterImage& image,
+                     const std::set<BrokerId>& off) {
   std::set<BrokerId> others;
   image.ForEachBroker([&](const image::BrokerState& broker) {
     if (off.count(broker.id) == 0) others.insert(broker.id);
@@ -302,6 +302,36 @@ void MoveOff(const image::ClusterImage& image, const std::set<BrokerId>& off,
       for (BrokerId id : TargetOf(partition)) spread.Count(id, 1);
     }
   });
+  return spread;
+}
+
+// Adds replicas to the partitions of `topics` that have fewer than `replicas`.
+void AddReplicas(const image::ClusterImage& image, int32_t replicas,
+                 const Topics& topics, Moves& moves) {
+  Spread spread = SpreadWithout(image, {});
+  for (const image::TopicState* topic : topics) {
+    for (int32_t i = 0; i < std::ssize(topic->partitions); ++i) {
+      MoveBrokers wanted = TargetOf(topic->partitions[i]);
+      if (std::ssize(wanted) >= replicas) continue;
+      while (std::ssize(wanted) < replicas) {
+        const BrokerId next = spread.Choose(wanted);
+        if (next == kNoBroker) break;
+        spread.Count(next, 1);
+        wanted.push_back(next);
+      }
+      if (std::ssize(wanted) < replicas) {
+        moves.AddFailure(topic->name, i, TooFewBrokers(replicas));
+      } else {
+        moves.Add(*topic, i, wanted, /*named=*/false);
+      }
+    }
+  }
+}
+
+// Moves all replicas that are on `off` to other brokers.
+void MoveOff(const image::ClusterImage& image, const std::set<BrokerId>& off,
+             const Topics& topics, Moves& moves) {
+  Spread spread = SpreadWithout(image, off);
   for (const image::TopicState* topic : topics) {
     for (size_t i = 0; i < topic->partitions.size(); ++i) {
       const auto index = static_cast<int32_t>(i);
@@ -482,11 +512,13 @@ absl::Status CheckRequest(const image::ClusterImage& image,
   }
   const int ways = (request.partitions().empty() ? 0 : 1) +
                    (request.off_brokers().empty() ? 0 : 1) +
-                   (request.over_brokers().empty() ? 0 : 1);
-  if (ways != 1) {
+                   (request.over_brokers().empty() ? 0 : 1) +
+                   (request.min_replicas() == 0 ? 0 : 1);
+  if (ways != 1 || request.min_replicas() < 0) {
     return MakeError(ErrorCode::kInvalidRequest,
                      "a request needs either partitions, or brokers to move "
-                     "replicas off, or brokers to distribute them over",
+                     "replicas off, or brokers to distribute them over, or a "
+                     "positive number of replicas",
                      "barnabas partition reassign --help");
   }
   if (request.partitions().empty()) return absl::OkStatus();
@@ -516,6 +548,8 @@ PlanReassignment(const PlanContext& context,
                      SelectBrokers(image, request.over_brokers()));
     if (!off.empty()) {
       MoveOff(image, off, topics, moves);
+    } else if (request.min_replicas() > 0) {
+      AddReplicas(image, request.min_replicas(), topics, moves);
     } else {
       RETURN_IF_ERROR(MoveOver(image, over, topics, moves));
     }

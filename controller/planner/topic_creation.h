@@ -2,7 +2,7 @@
 //
 // Topics are checked one after the other, each against the image and the topics
 // planned before it. Defaults: num.partitions partitions;
-// default.replication.factor replicas, but at most the number of live brokers
+// default.replication.factor replicas, but at most the number of brokers
 // and of replicas that can be in sync. Until the default of
 // min.insync.replicas follows the number of replicas, a topic with more than
 // two in-sync replicas records the value 2, unless the cluster has a value. A

@@ -195,7 +195,7 @@ FlushMode FlushModeOf(const v1::TopicConfig& topic) {
 }
 
 int32_t DefaultReplicationFactor(const image::ClusterImage& image) {
-  return std::clamp(image::LiveBrokerCount(image), 1,
+  return std::clamp(image::PlacementBrokerCount(image), 1,
                     ClusterConfigOf(image).default_replication_factor());
 }
 

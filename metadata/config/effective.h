@@ -74,8 +74,8 @@ v1::TopicConfig NewTopicConfigOf(const image::ClusterImage& image,
 FlushMode FlushModeOf(const v1::TopicConfig& topic);
 
 // The replicas of a new topic whose request names no number:
-// default.replication.factor, but at most the number of brokers that take new
-// replicas, and at least 1.
+// default.replication.factor, but at most the number of registered brokers that
+// are not draining, and at least 1.
 int32_t DefaultReplicationFactor(const image::ClusterImage& image);
 
 enum class TimestampMode { kCreateTime, kLogAppendTime };

@@ -131,4 +131,12 @@ int32_t LiveBrokerCount(const ClusterImage& image) {
   return live;
 }
 
+int32_t PlacementBrokerCount(const ClusterImage& image) {
+  int32_t count = 0;
+  image.ForEachBroker([&](const BrokerState& broker) {
+    if (!broker.draining) ++count;
+  });
+  return count;
+}
+
 }  // namespace barnabas::image

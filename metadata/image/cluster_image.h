@@ -104,6 +104,9 @@ class ClusterImage {
 
 // The number of brokers that take new replicas.
 int32_t LiveBrokerCount(const ClusterImage& image);
+// The number of brokers that get replicas of new partitions: all that are
+// registered and not draining, also if they are down.
+int32_t PlacementBrokerCount(const ClusterImage& image);
 
 }  // namespace barnabas::image
 

@@ -129,7 +129,8 @@ std::string CauseText(image::RecordLoss::Cause cause) {
            "(flush=os)";
   }
   if (cause == internal::v1::RecordLoss::CAUSE_UNCLEAN_ELECTION) {
-    return "the leader was not in sync when it was elected";
+    return "the leader was not in sync when it was elected, or has given up "
+           "damaged records";
   }
   return "the last in-sync replica came back with an older log, or without "
          "one, or with a damaged journal";
@@ -219,6 +220,33 @@ void AddLoss(const image::ClusterImage& image, const LostRecords& loss,
                    " was not in sync when it was elected as leader"),
       "produce the missing records again if their source still has them",
       findings);
+}
+
+// Earlier versions gave a new topic no replica on a broker that was down. The
+// metadata does not tell these topics from those that were created so on
+// purpose.
+void AddReplicaNotes(const image::ClusterImage& image,
+                     v1::CheckHealthResponse& response) {
+  if (!image::Replicates(image)) return;
+  const int32_t usual = config::DefaultReplicationFactor(image);
+  image.ForEachTopic([&](const image::TopicState& topic) {
+    // The controller adds the replicas of internal topics.
+    if (topic.IsInternal() || response.notes_size() == kItemsPerCallMax) return;
+    std::vector<int32_t> fewer;
+    for (int32_t i = 0; i < std::ssize(topic.partitions); ++i) {
+      const int64_t replicas = std::ssize(topic.partitions[i].replicas);
+      if (replicas > 1 && replicas < usual) fewer.push_back(i);
+    }
+    if (fewer.empty()) return;
+    v1::HealthFinding& note = *response.add_notes();
+    note.set_subject(absl::StrCat("topic ", topic.name));
+    note.set_message(absl::StrCat(
+        Of(fewer, topic.partitions.size()), " with fewer than the default of ",
+        usual,
+        " replicas, perhaps because a broker was down at their creation"));
+    note.set_hint(absl::StrCat("barnabas partition reassign --topic ",
+                               topic.name, " --min-replicas ", usual));
+  });
 }
 
 void AddLevels(const image::ClusterImage& image,
@@ -531,6 +559,7 @@ v1::CheckHealthResponse CheckHealth(const image::ClusterImage& image,
                    });
   v1::CheckHealthResponse response;
   response.set_healthy(findings.empty());
+  AddReplicaNotes(image, response);
   for (v1::HealthFinding& finding : findings) {
     if (response.findings_size() == kItemsPerCallMax) {
       response.set_unlisted(response.unlisted() + 1);

@@ -120,6 +120,14 @@ TEST_F(OffsetsTopicTest, ItIsCreatedOnce) {
             version.value());
 }
 
+TEST_F(OffsetsTopicTest, ItHasThreeReplicasAlsoIfABrokerIsDown) {
+  Register(rig_, 3);
+  rig_.Commit();
+  CreateOn(2);
+  EXPECT_THAT(ReplicaCounts(), ElementsAre(3));
+  EXPECT_EQ(Config().min_insync_replicas(), 2);
+}
+
 TEST_F(OffsetsTopicTest, ItGrowsToThreeReplicasAsBrokersJoin) {
   CreateOn(1);
   Start(2);

@@ -44,6 +44,17 @@ TEST(PartitionPlanner, ReplicasGoToLiveBrokersOnly) {
   }
 }
 
+TEST(PartitionPlanner, ABrokerThatIsDownGetsTheReplicasThatNeedIt) {
+  ImageBuilder builder;
+  builder.Broker(100).FencedBroker(101).Broker(102);
+  ASSERT_OK_AND_ASSIGN(const placement::Assignment assignment,
+                       PlaceReplicas(builder.image(), 4, 3, 9));
+  for (const auto& replicas : assignment)
+    EXPECT_EQ(replicas.back(), BrokerId(101));
+  EXPECT_EQ(PlaceReplicas(builder.image(), 1, 4, 9).status().message(),
+            "replication factor 4 > 2 live brokers and 1 that is down");
+}
+
 TEST(PartitionPlanner, FactorsAreBoundedByLiveBrokers) {
   ImageBuilder builder;
   EXPECT_THAT(PlaceReplicas(builder.image(), 1, 1, 1),

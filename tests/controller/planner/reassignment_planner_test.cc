@@ -192,5 +192,17 @@ TEST(ReassignmentPlanner, TooFewBrokersFailEachPartition) {
   EXPECT_EQ(FirstPartition(builder).replicas, Ids({1, 2, 3}));
 }
 
+TEST(ReassignmentPlanner, OnlyPartitionsWithTooFewReplicasGetMore) {
+  ImageBuilder builder = ReplicatedCluster();
+  builder.Topic("two", {{3, 1}});
+  v1::ReassignPartitionsRequest request;
+  request.set_min_replicas(3);
+  const auto response = Plan(builder, request);
+  ASSERT_EQ(response.results_size(), 1);
+  EXPECT_THAT(response.results(0).replicas(), ElementsAre(3, 1, 2));
+  request.set_min_replicas(4);
+  EXPECT_TRUE(Plan(builder, request).results(0).has_error());
+}
+
 }  // namespace
 }  // namespace barnabas::planner

@@ -66,7 +66,7 @@ TEST(Effective, TheTypedValuesAreTheDefaultsOfTheTable) {
 TEST(Effective, NewTopicsGetNoMoreReplicasThanThereAreBrokers) {
   ImageBuilder builder;
   EXPECT_EQ(DefaultReplicationFactor(builder.image()), 1);
-  builder.Broker(1).Broker(2).FencedBroker(3);
+  builder.Broker(1).FencedBroker(3);
   EXPECT_EQ(DefaultReplicationFactor(builder.image()), 2);
   builder.Broker(4).Broker(5);
   EXPECT_EQ(DefaultReplicationFactor(builder.image()), 3);

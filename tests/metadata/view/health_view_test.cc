@@ -299,5 +299,17 @@ TEST(HealthView, ARecordedLossIsReportedForAnHour) {
       CheckHealth(builder.image(), {.now_ms = kLossReportedMs + 5}).healthy());
 }
 
+TEST(HealthView, NotesTopicsWithTwoReplicasAndStaysHealthy) {
+  ImageBuilder builder(image::kReleasedLevel);
+  builder.Broker(1).Broker(2).Topic("one", {{1}}).Topic("two", {{1, 2}});
+  EXPECT_EQ(CheckHealth(builder.image(), {}).notes_size(), 0);
+  builder.Broker(3).Topic("three", {{1, 2, 3}});
+  const v1::CheckHealthResponse health = CheckHealth(builder.image(), {});
+  EXPECT_TRUE(health.healthy());
+  ASSERT_EQ(health.notes_size(), 1);
+  EXPECT_EQ(health.notes(0).hint(),
+            "barnabas partition reassign --topic two --min-replicas 3");
+}
+
 }  // namespace
 }  // namespace barnabas::view

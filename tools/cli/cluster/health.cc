@@ -63,6 +63,10 @@ absl::Status Show(Session& session, const v1::CheckHealthResponse& health) {
   if (health.unlisted() > 0) {
     session.PrintLine(absl::StrCat("and ", health.unlisted(), " more"));
   }
+  for (const v1::HealthFinding& note : health.notes()) {
+    session.PrintLine(absl::StrCat("note: ", note.subject(), ": ",
+                                   note.message(), "; try: ", note.hint()));
+  }
   session.PrintLine(health.healthy() ? "healthy" : "not healthy");
   return absl::OkStatus();
 }

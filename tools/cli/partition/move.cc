@@ -31,6 +31,7 @@ struct MoveFlags {
   std::vector<int32_t> replicas;
   std::vector<int32_t> off;
   std::vector<int32_t> over;
+  std::optional<int32_t> min_replicas;
   std::vector<std::string> topics;
 };
 
@@ -194,11 +195,14 @@ absl::Status RunMove(Session& session, const MoveFlags& flags) {
 }
 
 absl::Status RunReassign(Session& session, const MoveFlags& flags) {
-  if (flags.off.empty() == flags.over.empty()) {
-    return UsageError("either --off or --over is needed",
+  if (!flags.off.empty() + !flags.over.empty() +
+          flags.min_replicas.has_value() !=
+      1) {
+    return UsageError("either --off, --over or --min-replicas is needed",
                       "barnabas partition reassign --off 101");
   }
   v1::ReassignPartitionsRequest request;
+  request.set_min_replicas(flags.min_replicas.value_or(0));
   for (int32_t id : flags.off) request.add_off_brokers(id);
   for (int32_t id : flags.over) request.add_over_brokers(id);
   for (const std::string& topic : flags.topics) {
@@ -299,6 +303,10 @@ Command PartitionReassign() {
                     .help = "Distribute the replicas over these brokers.",
                     .set = AddIntegers(&flags->over),
                     .completes = CompletionKind::kBroker},
+                   {.names = "--min-replicas",
+                    .value = "N",
+                    .help = "Add replicas to partitions that have fewer.",
+                    .set = SetInteger(&flags->min_replicas, 1, INT32_MAX)},
                    {.names = "--topic",
                     .value = "NAME",
                     .help = "Only this topic. Can be repeated.",

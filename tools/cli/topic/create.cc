@@ -127,7 +127,7 @@ Command TopicCreate() {
       {.names = "-r,--replicas",
        .value = "N",
        .help = "Number of replicas; default default.replication.factor, but at "
-               "most the number of running brokers.",
+               "most the number of registered brokers.",
        .set = SetInteger(&flags->replicas, 1, INT32_MAX),
        .hidden_names = "--replication-factor"},
       {.names = "-c,--config",
