@@ -70,6 +70,12 @@ absl::Status CompactionPass::Begin() {
   // durable.
   RETURN_IF_ERROR(work_.files->SyncDirectory(work_.directory));
   ASSIGN_OR_RETURN(bool taken, work_.marks->Raise(work_.era, work_.point));
+  if (taken && repairs()) {
+    for (size_t i = 0; i < segments().size(); ++i)
+      groups_.emplace_back(i, i + 1);
+    state_ = State::kRewrite;
+    return absl::OkStatus();
+  }
   // From now on there may be gaps between offsets. The file states this.
   // A compacted log without the file of the floor comes from a program that did
   // not write it, so the floor must exist first.
@@ -184,7 +190,24 @@ absl::Status CompactionPass::BeginGroup() {
   return ScanSegment(std::nullopt);
 }
 
+absl::Status CompactionPass::ReplaceDamage() {
+  for (; replacement_ < work_.replacements.size(); ++replacement_) {
+    const auto& [span, batches] = work_.replacements[replacement_];
+    if (span.segment != segments()[at_] || span.position != scan_->position())
+      break;
+    for (const std::string& batch : batches) {
+      before_ = *record::BatchHeader::Parse(batch);
+      RETURN_IF_ERROR(Write({before_, batch}));
+    }
+    scan_.emplace(span.segment->file(), span.position + span.size,
+                  span.segment->size());
+    changed_ = true;
+  }
+  return absl::OkStatus();
+}
+
 absl::Status CompactionPass::RewriteNextPart() {
+  RETURN_IF_ERROR(ReplaceDamage());
   ASSIGN_OR_RETURN(const std::optional<record::BatchView> batch, NextBatch());
   const size_t end = groups_[group_].second;
   if (!batch.has_value()) {
@@ -195,6 +218,7 @@ absl::Status CompactionPass::RewriteNextPart() {
   }
   run_bytes_ += batch->header.SizeBytes();
   report_.bytes_read += batch->header.SizeBytes();
+  if (repairs()) return Write(*batch);
   const bool last =
       at_ + 1 == end && scan_->position() == segments()[at_]->size();
   ASSIGN_OR_RETURN(std::optional<record::BatchView> stays,
@@ -307,6 +331,10 @@ absl::Status CompactionPass::Settle() {
 absl::Status CompactionPass::NextGroup() {
   if (++group_ < groups_.size()) {
     state_ = State::kRewrite;
+    return absl::OkStatus();
+  }
+  if (repairs()) {
+    state_ = State::kOver;
     return absl::OkStatus();
   }
   ASSIGN_OR_RETURN(const bool taken,

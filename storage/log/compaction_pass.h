@@ -33,6 +33,7 @@
 #include "storage/log/durability_checkpoints.h"
 #include "storage/log/log_config.h"
 #include "storage/log/log_maintenance.h"
+#include "storage/log/replacement_batches.h"
 #include "storage/log/segment_list.h"
 
 namespace barnabas::log {
@@ -60,6 +61,11 @@ class CompactionPass : public CompactionJob {
     DurablePoint point;
     // That of the log.
     Offset tombstone_floor;
+    // If there are any, the pass does not compact. It rewrites each segment by
+    // itself, with these batches in place of the damaged ones.
+    std::vector<Replacement> replacements;
+    // It exists as long as the pass does.
+    std::shared_ptr<void> token = std::make_shared<bool>();
   };
 
   explicit CompactionPass(Work work);
@@ -96,6 +102,9 @@ class CompactionPass : public CompactionJob {
   absl::Status Begin();
   absl::Status ScanNextPart();
   absl::Status RewriteNextPart();
+  bool repairs() const { return !work_.replacements.empty(); }
+  // Writes the replacements of the spans at the position of the scan.
+  absl::Status ReplaceDamage();
   absl::Status BeginGroup();
   absl::Status FinishGroup();
   absl::Status RecordTombstoneFloor(Offset floor);
@@ -118,6 +127,7 @@ class CompactionPass : public CompactionJob {
   CompactionFilter filter_;
   std::vector<std::pair<size_t, size_t>> groups_;
   size_t group_ = 0;
+  size_t replacement_ = 0;
   // The present segment and the position in it.
   size_t at_ = 0;
   std::optional<BatchScan> scan_;

@@ -66,6 +66,9 @@ struct LogConfig {
   // Whether batches that keep their offsets may leave some out. A follower of a
   // compacted log receives such batches.
   bool offset_gaps = false;
+  // The log opens although durable batches are damaged, if it can restore its
+  // producers and epochs. The caller then gives these batches up.
+  bool opens_damaged = false;
   CompactionConfig compaction;
   // Whether the records of every produced batch are checked.
   bool validates = true;

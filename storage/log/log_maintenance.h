@@ -1,5 +1,5 @@
-// LogMaintenance: compaction, closing of segments, and removal of deleted
-// files.
+// LogMaintenance: compaction, repair, closing of segments, and removal of
+// deleted files.
 //
 // This is the maintenance interface of a PartitionLog. A compaction consists of
 // many short runs on a worker thread, with a step on the log's writer after
@@ -26,6 +26,7 @@
 #include <cstdint>
 #include <memory>
 #include <optional>
+#include <string_view>
 
 #include "absl/functional/any_invocable.h"
 #include "absl/status/status.h"
@@ -37,6 +38,9 @@
 #include "storage/log/key_hash.h"
 
 namespace barnabas::log {
+
+class DamageScan;
+struct DamagedSpan;
 
 struct CompactionRequest {
   // Records at or above stay unchanged (the last stable offset).
@@ -92,6 +96,19 @@ class LogMaintenance {
       const CompactionRequest& request) = 0;
   virtual absl::StatusOr<bool> AdvanceCompaction(CompactionJob* job,
                                                  const absl::Status& ran) = 0;
+
+  // The repair of damaged batches. Call all three on the writer.
+  virtual std::unique_ptr<DamageScan> StartDamageScan() const = 0;
+  // Writes the intact batches of another replica over the beginning of `span`,
+  // durably. Returns the rest of the span, whose size may be 0. INVALID_RECORD
+  // if their offsets, epochs or sizes do not fit.
+  virtual absl::StatusOr<DamagedSpan> RestoreBatches(
+      const DamagedSpan& span, std::string_view batches) = 0;
+  // Returns a job that gives up the spans of a complete scan, which must have
+  // one. Run it like a compaction. It is null until the damaged segments are
+  // closed and synced, and while another job exists: call again then.
+  virtual absl::StatusOr<std::unique_ptr<CompactionJob>> StartDamageRemoval(
+      const DamageScan& scan) = 0;
 
   // Closes the active segment unless it is empty. Returns the offset below
   // which all segments are closed; they can be compacted when they are durable.

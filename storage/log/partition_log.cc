@@ -34,7 +34,8 @@ absl::StatusOr<std::unique_ptr<PartitionLog>> PartitionLog::Open(
           options.files, options.clock, options.directory,
           options.config.index_interval_bytes, options.clean,
           options.config.offset_gaps, options.config.compaction.enabled,
-          journal == nullptr ? 0 : journal->NewEra() << kRoundBits}));
+          journal == nullptr ? 0 : journal->NewEra() << kRoundBits,
+          options.config.opens_damaged}));
   Options opened = options;
   if (journal != nullptr && journal->has_old_entries()) {
     // Recovery may have dropped batches that the journal still has.

@@ -27,8 +27,8 @@
 //
 // Invariants: L1 offsets strictly increase, with gaps where compaction removed
 // batches; L2 epochs never decrease; L3 start <= durable <= end; L4 an index
-// entry points to the first byte of a batch; L5 a sealed segment never changes,
-// compaction replaces it as a whole.
+// entry points to the first byte of a batch; L5 the intact batches of a sealed
+// segment never change, compaction replaces it as a whole.
 #ifndef BARNABAS_STORAGE_LOG_PARTITION_LOG_H_
 #define BARNABAS_STORAGE_LOG_PARTITION_LOG_H_
 

@@ -312,7 +312,8 @@ absl::StatusOr<RecoveredLog> Recover(const RecoveryOptions& options) {
   RETURN_IF_ERROR(FinishSwaps(options.files, options.directory));
   RecoveryScan scan(options.files, options.directory,
                     options.index_interval_bytes, options.clock->WallMs(),
-                    options.offset_gaps, options.compacts);
+                    options.offset_gaps, options.compacts,
+                    options.opens_damaged);
   ASSIGN_OR_RETURN(RecoveryPlan plan, scan.Run());
   Recovery recovery(options, std::move(plan));
   ASSIGN_OR_RETURN(RecoveredLog recovered, recovery.Run());

@@ -74,6 +74,8 @@ struct RecoveryOptions {
   bool compacts = false;
   // The round of the durable point if the log has none.
   int64_t first_round = 0;
+  // See LogConfig.
+  bool opens_damaged = false;
 };
 
 absl::StatusOr<RecoveredLog> Recover(const RecoveryOptions& options);

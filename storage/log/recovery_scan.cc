@@ -65,12 +65,13 @@ bool SeemsChanged(const Segment& segment, const BatchWalk::Step& step,
 
 RecoveryScan::RecoveryScan(env::FileSystem* files, std::string directory,
                            int64_t index_interval_bytes, int64_t now_ms,
-                           bool offset_gaps, bool compacts)
+                           bool offset_gaps, bool compacts, bool opens_damaged)
     : files_(files),
       directory_(std::move(directory)),
       index_interval_bytes_(index_interval_bytes),
       now_ms_(now_ms),
       offset_gaps_(offset_gaps),
+      opens_damaged_(opens_damaged),
       expects_gaps_(compacts) {}
 
 absl::StatusOr<RecoveryPlan> RecoveryScan::Run() {
@@ -167,8 +168,7 @@ absl::Status RecoveryScan::OpenTrusted(size_t i) {
   }
   segment->SetExtent(0, base);
   segment->index().Reset();
-  RETURN_IF_ERROR(
-      AsCorruptLog(segment->AdoptUntil(size, index_interval_bytes_)));
+  RETURN_IF_ERROR(AdoptDurable(segment.get(), size, next));
   if (segment->next() != next) {
     return Refuse(segment->file()->path(), size,
                   absl::StrCat("it ends at offset ", segment->next().value(),
@@ -221,6 +221,17 @@ absl::StatusOr<TimeEntry> RecoveryScan::CheckSealed(const Segment& segment,
   return *max;
 }
 
+absl::Status RecoveryScan::AdoptDurable(Segment* segment, int64_t size,
+                                        Offset next) const {
+  const absl::Status adopted = segment->AdoptUntil(size, index_interval_bytes_);
+  if (!opens_damaged_ || CodeOf(adopted) != ErrorCode::kCorruptRecord ||
+      segment->next() >= next) {
+    return AsCorruptLog(adopted);
+  }
+  segment->SetExtent(size, next);
+  return absl::OkStatus();
+}
+
 absl::Status RecoveryScan::OpenAtPoint(Segment* segment) {
   ASSIGN_OR_RETURN(const int64_t size, segment->file()->Size());
   if (size < point_.position) {
@@ -241,8 +252,7 @@ absl::Status RecoveryScan::OpenAtPoint(Segment* segment) {
   }
   ++plan_.indexes_rebuilt;
   segment->index().Reset();
-  RETURN_IF_ERROR(AsCorruptLog(
-      segment->AdoptUntil(point_.position, index_interval_bytes_)));
+  RETURN_IF_ERROR(AdoptDurable(segment, point_.position, point_.end));
   if (segment->next() != point_.end) {
     return Refuse(segment->file()->path(), point_.position,
                   absl::StrCat("expected offset ", segment->next().value(),
@@ -256,6 +266,7 @@ absl::Status RecoveryScan::OpenAtPoint(Segment* segment) {
 // Checks that the batches between the last index entry and the point are valid
 // and end at the point.
 absl::Status RecoveryScan::CheckTail(const Segment& segment) const {
+  if (opens_damaged_) return absl::OkStatus();
   const absl::StatusOr<std::optional<OffsetEntry>> last =
       segment.index().FindOffset();
   int64_t from = last.ok() && last->has_value() ? (*last)->position : 0;

@@ -72,11 +72,11 @@ struct RecoveryPlan {
 
 class RecoveryScan {
  public:
-  // `offset_gaps` is that of LogConfig. `compacts` says that the topic is
-  // compacted.
+  // `offset_gaps` and `opens_damaged` are those of LogConfig. `compacts` says
+  // that the topic is compacted.
   RecoveryScan(env::FileSystem* files, std::string directory,
                int64_t index_interval_bytes, int64_t now_ms, bool offset_gaps,
-               bool compacts = false);
+               bool compacts = false, bool opens_damaged = false);
 
   absl::StatusOr<RecoveryPlan> Run();
 
@@ -89,6 +89,8 @@ class RecoveryScan {
   // are valid.
   absl::StatusOr<TimeEntry> CheckSealed(const Segment& segment, int64_t size,
                                         Offset next) const;
+  // Rebuilds the indexes of the durable bytes [0, size), which end at `next`.
+  absl::Status AdoptDurable(Segment* segment, int64_t size, Offset next) const;
   absl::Status OpenAtPoint(Segment* segment);
   absl::Status CheckTail(const Segment& segment) const;
   absl::Status ScanFrom(size_t i);
@@ -106,6 +108,7 @@ class RecoveryScan {
   const int64_t index_interval_bytes_;
   const int64_t now_ms_;
   const bool offset_gaps_;
+  const bool opens_damaged_;
   // The topic is compacted, or the scan has met a gap.
   bool expects_gaps_;
 

@@ -427,7 +427,14 @@ absl::StatusOr<std::unique_ptr<CompactionJob>> SegmentedLog::StartCompaction(
   RETURN_IF_ERROR(shut_);
   const CompactionRange range = PreviewCompaction(request.limit);
   if (range.segments == 0) return nullptr;
+  if (!damage_removal_.expired()) {
+    return MakeError(
+        ErrorCode::kOverloaded,
+        absl::StrCat("the log ", options_.directory, " is being repaired"),
+        "compact it again later");
+  }
   CompactionPass::Work work;
+  compaction_ = work.token;
   work.files = options_.files;
   work.directory = options_.directory;
   work.config = config_;

@@ -93,6 +93,11 @@ class SegmentedLog : public PartitionLog, private LogMaintenance {
       const CompactionRequest& request) override;
   absl::StatusOr<bool> AdvanceCompaction(CompactionJob* job,
                                          const absl::Status& ran) override;
+  std::unique_ptr<DamageScan> StartDamageScan() const override;
+  absl::StatusOr<DamagedSpan> RestoreBatches(const DamagedSpan& span,
+                                             std::string_view batches) override;
+  absl::StatusOr<std::unique_ptr<CompactionJob>> StartDamageRemoval(
+      const DamageScan& scan) override;
   absl::StatusOr<Offset> RollActive(RollWhen when) override;
   void RewriteAbortedFiles(Offset from) override;
   absl::AnyInvocable<void()> TakeDeleted() override;
@@ -178,6 +183,9 @@ class SegmentedLog : public PartitionLog, private LogMaintenance {
   std::vector<std::string_view> parts_;
   DeletedSegments deleted_;
   Offset clean_end_;
+  // The tokens of jobs. The two kinds would write files with the same names.
+  std::weak_ptr<void> compaction_;
+  std::weak_ptr<void> damage_removal_;
 };
 
 }  // namespace barnabas::log

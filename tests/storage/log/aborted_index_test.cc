@@ -15,6 +15,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "storage/log/checkpoint_file.h"
+#include "storage/log/damage_scan.h"
 #include "storage/log/file_names.h"
 #include "storage/log/format.h"
 #include "storage/log/partition_log.h"
@@ -326,6 +327,36 @@ TEST(AbortedFileTest, EveryFlippedBitAndEveryCutIsDetected) {
     EXPECT_FALSE(DecodeAborted(damaged).has_value()) << i;
     EXPECT_FALSE(DecodeAborted(bytes.substr(0, i)).has_value()) << i;
   }
+}
+
+TEST_F(LogTransactionsTest, GivingUpDamagedMarkersChangesNoOutcome) {
+  std::vector<int64_t> markers;
+  for (const bool commit : {false, true, false, true}) {
+    Put(1, "key", commit ? "committed" : "aborted");
+    markers.push_back(log_->facts().size_bytes);
+    Mark(1, commit);
+  }
+  Put(1, "key", "open");
+  for (const int64_t position : markers)
+    files_.FlipBits("log/" + FileName(Offset(0), kLogSuffix), position + 70, 1);
+  LogMaintenance& cleaning = log_->cleaning();
+  const std::unique_ptr<DamageScan> scan = cleaning.StartDamageScan();
+  while (!scan->over()) ASSERT_OK(scan->Run());
+  ASSERT_EQ(scan->spans().size(), 4u);
+  ASSERT_EQ(cleaning.StartDamageRemoval(*scan).value(), nullptr);
+  ASSERT_OK(Flush(log_.get()));
+  ASSERT_OK_AND_ASSIGN(const auto job, cleaning.StartDamageRemoval(*scan));
+  ASSERT_NE(job, nullptr);
+  EXPECT_FALSE(cleaning.StartCompaction({.limit = End()}).ok());
+  while (!cleaning.AdvanceCompaction(job.get(), job->Run()).value()) continue;
+  Reopen(false);
+  // A follower knows the outcomes only from the batches.
+  ASSERT_OK_AND_ASSIGN(const auto batches, ReadAll(*log_));
+  ASSERT_OK(log_->Restart(Offset(0), Offset(0)));
+  for (const StoredBatch& batch : batches)
+    ASSERT_OK(FollowTo(log_.get(), batch.bytes));
+  EXPECT_THAT(Committed(), ElementsAre("committed", "committed"));
+  EXPECT_EQ(Stable(), Offset(8));
 }
 
 }  // namespace

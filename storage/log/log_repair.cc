@@ -1,0 +1,110 @@
+// The part of SegmentedLog that repairs damaged batches.
+#include <algorithm>
+#include <memory>
+#include <optional>
+#include <string_view>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "proto/types/error.h"
+#include "proto/types/status_macros.h"
+#include "storage/log/compaction_pass.h"
+#include "storage/log/damage_scan.h"
+#include "storage/log/segmented_log.h"
+#include "storage/record/batch_check.h"
+#include "storage/record/batch_reader.h"
+
+namespace barnabas::log {
+namespace {
+
+absl::Status CopyDoesNotFit(const DamagedSpan& span) {
+  return MakeError(ErrorCode::kInvalidRecord,
+                   absl::StrCat("the batches are not those that ",
+                                span.segment->file()->path(),
+                                " had at position ", span.position),
+                   "use the copy of another replica");
+}
+
+}  // namespace
+
+std::unique_ptr<DamageScan> SegmentedLog::StartDamageScan() const {
+  const SegmentList segments = Segments();
+  return std::make_unique<DamageScan>(
+      segments, published_.WholeSnapshot().epochs,
+      ReplacementBatches(producers_.Entries(),
+                         published_.aborted()->EndedIn(
+                             {segments.front()->base(), facts().log_end})));
+}
+
+absl::StatusOr<DamagedSpan> SegmentedLog::RestoreBatches(
+    const DamagedSpan& span, std::string_view batches) {
+  RETURN_IF_ERROR(shut_);
+  const SegmentList segments = Segments();
+  if (std::count(segments.begin(), segments.end(), span.segment) == 0)
+    return CopyDoesNotFit(span);
+  const bool gaps = config_.compaction.enabled;
+  DamagedSpan rest = span;
+  record::BatchReader reader(batches);
+  while (true) {
+    ASSIGN_OR_RETURN(const std::optional<record::BatchView> batch,
+                     reader.Next());
+    if (!batch.has_value()) break;
+    ASSIGN_OR_RETURN(const record::BatchHeader header,
+                     record::CheckBatch({&batch->bytes, 1}));
+    if (!rest.offsets.Contains(header.base_offset) ||
+        (header.base_offset > rest.offsets.begin && !gaps) ||
+        header.NextOffset() > rest.offsets.end ||
+        EpochAt(header.LastOffset()) != header.leader_epoch) {
+      return CopyDoesNotFit(span);
+    }
+    rest.offsets.begin = header.NextOffset();
+    rest.position += header.SizeBytes();
+    rest.size -= header.SizeBytes();
+  }
+  const bool whole =
+      rest.size == 0 && (rest.offsets.Empty() ||
+                         (gaps && rest.offsets.end < span.segment->next()));
+  // A copy that is less compacted may have keys whose tombstones are gone here.
+  const bool part = rest.size > 0 && !rest.offsets.Empty() &&
+                    facts().tombstone_floor <= span.offsets.begin;
+  if (rest.size == span.size || (!whole && !part)) return CopyDoesNotFit(span);
+  env::File& file = *span.segment->file();
+  RETURN_IF_ERROR(
+      file.WriteAt(span.position, {batches.substr(0, span.size - rest.size)}));
+  const absl::Status synced = file.Sync();
+  if (!synced.ok()) return Fail(synced);
+  return rest;
+}
+
+absl::StatusOr<std::unique_ptr<CompactionJob>> SegmentedLog::StartDamageRemoval(
+    const DamageScan& scan) {
+  RETURN_IF_ERROR(shut_);
+  const std::shared_ptr<Segment>& last = scan.spans().back().segment;
+  if (last == active_) RETURN_IF_ERROR(Roll(options_.clock->WallMs()));
+  const DurablePoint point = DurablePointAfterSealed();
+  if (point.segment_base < last->next() || !compaction_.expired() ||
+      !damage_removal_.expired()) {
+    return nullptr;
+  }
+  CompactionPass::Work work;
+  ASSIGN_OR_RETURN(work.replacements, scan.replacements().Build(
+                                          scan.spans(), published_.epochs()));
+  for (const DamagedSpan& span : scan.spans()) {
+    if (work.segments.empty() || work.segments.back() != span.segment)
+      work.segments.push_back(span.segment);
+  }
+  work.files = options_.files;
+  work.directory = options_.directory;
+  work.config = config_;
+  work.range.dirty_begin = clean_end_;
+  work.filter.now_ms = options_.clock->WallMs();
+  work.tombstone_floor = facts().tombstone_floor;
+  work.run_bytes_max = CompactionRequest().run_bytes_max;
+  work.marks = ledger_.shared_marks();
+  work.era = work.marks->era();
+  work.point = point;
+  damage_removal_ = work.token;
+  return std::make_unique<CompactionPass>(std::move(work));
+}
+
+}  // namespace barnabas::log

@@ -1,0 +1,88 @@
+// ReplacementBatches: makes the batches that replace damaged ones for good.
+//
+// They have the same offsets and leader epochs, and no records, like the empty
+// batches of compaction. Markers of transactions are made again from what the
+// open log knows. Without its marker, a transaction would get the outcome of
+// the producer's next one on each replica that copies the log.
+//
+// Call NoteIntact for all intact batches of the log in order, and then Build.
+// One thread at a time; it does not access the disk.
+#ifndef BARNABAS_STORAGE_LOG_REPLACEMENT_BATCHES_H_
+#define BARNABAS_STORAGE_LOG_REPLACEMENT_BATCHES_H_
+
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "proto/types/offsets.h"
+#include "storage/log/aborted_index.h"
+#include "storage/log/epoch_history.h"
+#include "storage/log/producer_window.h"
+#include "storage/log/segment.h"
+#include "storage/record/batch_header.h"
+#include "storage/record/marker.h"
+
+namespace barnabas::log {
+
+// Bytes of a segment that are not intact batches.
+struct DamagedSpan {
+  std::shared_ptr<Segment> segment;
+  OffsetRange offsets;
+  int64_t position = 0;
+  int64_t size = 0;
+  // These belong to the last intact batch before the span.
+  LeaderEpoch epoch_before;
+  int64_t timestamp_before_ms = -1;
+};
+
+struct Replacement {
+  DamagedSpan span;
+  std::vector<std::string> batches;
+};
+
+// Returns a batch without records that covers `offsets`.
+std::string BuildEmptyBatch(OffsetRange offsets, LeaderEpoch epoch,
+                            int64_t timestamp_ms);
+
+class ReplacementBatches {
+ public:
+  // Both arguments describe the log at the end of the batches that are noted.
+  ReplacementBatches(const std::vector<ProducerEntry>& producers,
+                     AbortedList aborted);
+
+  void NoteIntact(const record::BatchHeader& header);
+
+  // CORRUPT_LOG if the spans have no offset for a marker that is missing.
+  absl::StatusOr<std::vector<Replacement>> Build(
+      const std::vector<DamagedSpan>& spans, const EpochHistory& epochs) const;
+
+ private:
+  // A marker that has not been seen, and the offsets at which it can be.
+  struct MissingMarker {
+    record::Marker marker;
+    OffsetRange offsets;
+  };
+
+  record::Marker MarkerOf(ProducerId producer, ProducerEpoch epoch,
+                          bool commit) const;
+  absl::StatusOr<std::map<Offset, record::Marker>> PlaceMarkers(
+      const std::vector<DamagedSpan>& spans) const;
+
+  // Constant after construction.
+  std::map<ProducerId, ProducerEntry> producers_;
+  AbortedBatches aborted_;
+
+  // The abort markers that have not been seen, by offset.
+  std::map<Offset, record::Marker> aborts_;
+  // The producers whose last batch belongs to a committed transaction.
+  std::map<ProducerId, MissingMarker> awaited_commits_;
+  // The commits whose producers have gone on without a marker.
+  std::vector<MissingMarker> lost_commits_;
+};
+
+}  // namespace barnabas::log
+
+#endif  // BARNABAS_STORAGE_LOG_REPLACEMENT_BATCHES_H_
