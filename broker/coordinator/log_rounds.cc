@@ -4,12 +4,14 @@
 
 #include "absl/strings/str_cat.h"
 #include "proto/types/error.h"
+#include "proto/types/status_macros.h"
 #include "storage/record/batch_builder.h"
 
 namespace barnabas::broker {
 namespace {
 
 constexpr int64_t kRetryMs = 25;
+constexpr size_t kSavedRowBytes = 512 * 1024;
 
 }  // namespace
 
@@ -132,6 +134,9 @@ void LogRounds::BeginRound() {
   // The table may be unusable although its notification has not run yet.
   OnTableChanged();
   if (state_ != State::kIdle) return;
+  const absl::StatusOr<bool> saving = StoreRowsAgain();
+  if (!saving.ok()) return OnReadFailed(saving.status());
+  if (*saving) return;
   auto plan = Plan();
   if (!plan.ok()) return OnReadFailed(plan.status());
   if (!plan->has_value()) {
@@ -150,6 +155,30 @@ void LogRounds::BeginRound() {
           done(end);
         });
   });
+}
+
+absl::StatusOr<bool> LogRounds::StoreRowsAgain() {
+  if (unsaved_from_.has_value() && !partition_->GivesUpDamage())
+    unsaved_from_.reset();
+  if (!unsaved_from_.has_value()) return false;
+  Batch rows;
+  size_t bytes = 0;
+  RETURN_IF_ERROR(Stored().scan(
+      "", *unsaved_from_, [&](std::string_view key, std::string_view value) {
+        bytes += key.size() + value.size();
+        if (bytes > kSavedRowBytes && !rows.empty()) return false;
+        rows.push_back({std::string(key), std::string(value)});
+        return true;
+      }));
+  if (rows.empty()) {
+    unsaved_from_.reset();
+    return false;
+  }
+  saving_until_ = rows.back().key + '\0';
+  state_ = State::kStoring;
+  batches_.push_back(std::move(rows));
+  AppendNextBatch();
+  return true;
 }
 
 void LogRounds::AppendNextBatch() {
@@ -182,6 +211,11 @@ void LogRounds::OnReadFailed(const absl::Status& cause) {
 }
 
 void LogRounds::EndRound() {
+  if (saving_until_.has_value()) {
+    unsaved_from_ = std::exchange(saving_until_, std::nullopt);
+    state_ = State::kIdle;
+    return ScheduleRound();
+  }
   absl::StatusOr<env::Task> reply = Complete();
   if (!reply.ok()) return OnReadFailed(reply.status());
   state_ = State::kIdle;
@@ -192,6 +226,7 @@ void LogRounds::EndRound() {
 void LogRounds::Halt() {
   state_ = State::kStopped;
   batches_.clear();
+  saving_until_.reset();
 }
 
 }  // namespace barnabas::broker

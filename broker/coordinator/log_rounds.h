@@ -96,6 +96,9 @@ class LogRounds : public std::enable_shared_from_this<LogRounds> {
   void AskPartition(absl::AnyInvocable<void(Partition&, PartitionDone)> work);
   void OnPartitionDone(State asked_in, const absl::StatusOr<Offset>& end);
   void BeginRound();
+  // Begins a round that stores the next rows of the table again. Returns false
+  // if none are left.
+  absl::StatusOr<bool> StoreRowsAgain();
   void AppendNextBatch();
   void EndRound();
   void OnReadFailed(const absl::Status& cause);
@@ -113,6 +116,11 @@ class LogRounds : public std::enable_shared_from_this<LogRounds> {
   Offset awaited_;
   // The batches of this round that are not appended yet.
   std::deque<Batch> batches_;
+  // If the log gives up damaged records, the table may still have them. The
+  // rows from this key on are appended again, so that all replicas get them.
+  std::optional<std::string> unsaved_from_ = "";
+  // Set during such a round: the key after its rows.
+  std::optional<std::string> saving_until_;
 };
 
 }  // namespace barnabas::broker

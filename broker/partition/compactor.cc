@@ -80,8 +80,10 @@ void Compactor::RunNext() {
 
 void Compactor::ScanPartitions() {
   absl::erase_if(passed_over_, [](const auto& entry) {
-    const std::shared_ptr<const Partition> partition = entry.second.lock();
-    return partition == nullptr || !partition->Log().ok();
+    const std::shared_ptr<const Partition> partition =
+        entry.second.partition.lock();
+    return partition == nullptr || !partition->Log().ok() ||
+           partition->repairs() != entry.second.repairs;
   });
   passed_over_count_->Set(static_cast<double>(passed_over_.size()));
   std::vector<std::shared_ptr<Partition>> all = deps_.partitions();
@@ -187,7 +189,9 @@ void Compactor::Ended(const Partition& partition,
   }
   failed_->Increment();
   const bool stays = Stays(result.status);
-  if (stays) passed_over_[partition.key()] = partition.weak_from_this();
+  if (stays)
+    passed_over_[partition.key()] = {partition.weak_from_this(),
+                                     partition.repairs()};
   passed_over_count_->Set(static_cast<double>(passed_over_.size()));
   LOG(WARNING) << "Partition " << partition.key() << " (" << partition.topic()
                << ") could not be compacted and is as it was"

@@ -98,9 +98,12 @@ class Compactor {
   // Accessed on the control loop only.
   std::deque<Wanted> waiting_;
   // Skipped until the broker restarts, their compaction is requested, or their
-  // log is replaced.
-  absl::flat_hash_map<TopicPartition, std::weak_ptr<const Partition>>
-      passed_over_;
+  // log is replaced or repaired.
+  struct PassedOver {
+    std::weak_ptr<const Partition> partition;
+    int64_t repairs = 0;
+  };
+  absl::flat_hash_map<TopicPartition, PassedOver> passed_over_;
   // Whether a run or scan is in progress.
   bool busy_ = false;
   env::TimerId rest_ = 0;

@@ -22,6 +22,8 @@ bool DiskGuard::Measured(const env::FileSystem::Space& space,
   budget_.store(
       facts_.full ? 0 : std::max<int64_t>(1, space.free_bytes - reserve),
       std::memory_order_relaxed);
+  const int64_t half = std::min(reserve, space.free_bytes) / 2;
+  if (!was_full || half < allowance_) allowance_ = half;
   return facts_.full != was_full;
 }
 

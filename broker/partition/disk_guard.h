@@ -55,11 +55,17 @@ class DiskGuard {
     budget_.fetch_sub(bytes, std::memory_order_relaxed);
   }
 
+  // Followers may write half of the space that was free when the disk became
+  // full, so that transactions can end. Returns whether some of that is left.
+  bool HasAllowance() const { return allowance_ > 0; }
+  void UseAllowance(int64_t bytes) { allowance_ -= bytes; }
+
   // State at the last measurement.
   Facts facts() const;
 
  private:
   std::atomic<int64_t> budget_{std::numeric_limits<int64_t>::max()};
+  std::atomic<int64_t> allowance_{0};
 
   mutable absl::Mutex mutex_;
   Facts facts_ ABSL_GUARDED_BY(mutex_);

@@ -11,6 +11,7 @@
 #include "proto/types/error.h"
 #include "proto/types/error_proto.h"
 #include "proto/types/status_macros.h"
+#include "storage/log/replacement_batches.h"
 
 namespace barnabas::broker {
 
@@ -35,7 +36,22 @@ void FollowerRole::Stop() {
   ++session_;
   held_.clear();
   source_.reset();
+  wanted_ = copy_ = nullptr;
   state_ = State::kIdle;
+}
+
+absl::Status FollowerRole::CheckDisk() const {
+  return deps_.disk == nullptr ? absl::OkStatus() : deps_.disk->Check();
+}
+
+bool FollowerRole::MayUseReserve() const {
+  if (CheckDisk().ok() || !owner_->causes().below_minimum ||
+      !deps_.disk->HasAllowance() || deps_.syncer->lent()) {
+    return false;
+  }
+  // A transaction holds readers back until its marker is committed.
+  return !log_->producers().open().empty() ||
+         log_->StableEnd(high_watermark_).held_by.has_value();
 }
 
 void FollowerRole::Connect() {
@@ -44,7 +60,8 @@ void FollowerRole::Connect() {
   // A replica that cannot store anything would join the in-sync replicas and
   // leave them again with each batch.
   absl::Status usable = deps_.syncer->CheckUsable();
-  if (usable.ok() && deps_.disk != nullptr) usable = deps_.disk->Check();
+  if (usable.ok() && !owner_->IsInSyncHere() && !MayUseReserve())
+    usable = CheckDisk();
   // It must not be in sync when its log is replaced by an empty one.
   if (owner_->IsDamaged())
     usable = MakeError(ErrorCode::kCorruptLog, "the log is damaged");
@@ -71,10 +88,20 @@ void FollowerRole::Compare() {
       return owner->ContinueFromSetAside(log);
     });
   }
+  if (blocked_at_ == facts.log_end && wanted_ != nullptr) {
+    copy_ = std::exchange(wanted_, nullptr);
+    return ChangeLog([owner = owner_, copy = copy_](log::PartitionLog*) {
+      ASSIGN_OR_RETURN(
+          *copy->mutable_encoded(),
+          owner->ReadIntact({Offset(copy->begin()), Offset(copy->end())}));
+      return absl::OkStatus();
+    });
+  }
   stream_->Compare({.begin = facts.log_start,
                     .log_end = facts.log_end,
                     .last_epoch = facts.last_epoch,
-                    .tombstone_floor = facts.tombstone_floor});
+                    .tombstone_floor = facts.tombstone_floor},
+                   std::exchange(copy_, nullptr));
 }
 
 void FollowerRole::OnAnswer(uint64_t session, const ReplicaAnswer& answer) {
@@ -108,6 +135,9 @@ void FollowerRole::OnAgreed(const internal::v1::ReplicaMark& mark) {
     first_start_ = Offset(mark.log_start());
   }
   refused_.clear();
+  wanted_ = mark.has_wanted()
+                ? std::make_shared<internal::v1::WantedBatches>(mark.wanted())
+                : nullptr;
   retries_ = 0;
   VLOG(1) << "Partition " << source_->key << ": copies from broker "
           << source_->leader << " in epoch " << source_->epoch
@@ -282,11 +312,9 @@ void FollowerRole::Append(const CopiedBatches& batches) {
                                " on, but the log ends at ", begin.value())));
   }
   absl::Status status;
-  if (deps_.disk != nullptr) status = deps_.disk->Check();
   for (const CopiedBatches::Batch& batch : batches.batches) {
     if (!status.ok()) break;
-    status = log_->AppendAsFollower(
-        {.header = batch.header, .slices = batch.slices});
+    status = AppendBatch(batch);
   }
   // Also after an error, because earlier batches may have been appended.
   deps_.syncer->OnAppended();
@@ -296,6 +324,27 @@ void FollowerRole::Append(const CopiedBatches& batches) {
   SetMarks(batches.high_watermark, batches.log_start);
   // The leader counts only what is synced, and the end of the sync reports it.
   if (!deps_.syncer->IsSyncingForAcks()) Report();
+}
+
+absl::Status FollowerRole::AppendBatch(const CopiedBatches::Batch& batch) {
+  const record::BatchHeader& header = batch.header;
+  if (absl::Status space = CheckDisk(); !space.ok() && !header.IsMarker()) {
+    if (!MayUseReserve()) return space;
+    deps_.disk->UseAllowance(header.SizeBytes());
+  }
+  if (header.record_count == 0 && !header.HasProducer()) {
+    // The leader has given up damaged batches, and this log has the first ones.
+    const Offset end = log_->facts().log_end;
+    if (header.base_offset < end && end < header.NextOffset()) {
+      const std::string rest =
+          log::BuildEmptyBatch({end, header.NextOffset()}, header.leader_epoch,
+                               header.max_timestamp_ms);
+      const std::string_view slice = rest;
+      return log_->AppendAsFollower(
+          {.header = *record::BatchHeader::Parse(rest), .slices = {&slice, 1}});
+    }
+  }
+  return log_->AppendAsFollower({.header = header, .slices = batch.slices});
 }
 
 void FollowerRole::AppendHeld() {
@@ -385,14 +434,29 @@ void FollowerRole::OnSynced(const absl::Status& result) {
   Report();
 }
 
+void FollowerRole::AwaitSpace() {
+  if (std::exchange(awaits_space_, true)) return;
+  deps_.loop->After(DiskGuard::kInterval,
+                    [this, weak = std::weak_ptr<void>(owner_->Share())] {
+                      const std::shared_ptr<void> owner = weak.lock();
+                      if (owner == nullptr) return;
+                      awaits_space_ = false;
+                      if (CheckDisk().ok()) return Report();
+                      if (state_ == State::kCopying) AwaitSpace();
+                    });
+}
+
 void FollowerRole::Report() {
   if (state_ != State::kCopying) return;
+  const bool disk_full = !CheckDisk().ok();
+  if (disk_full) AwaitSpace();
   const log::PartitionLog::Facts facts = log_->facts();
   stream_->Report({.written = facts.log_end,
                    .durable = facts.durable_end,
                    .log_start = facts.log_start,
                    .probe = probe_,
-                   .checked_start = checked_start_},
+                   .checked_start = checked_start_,
+                   .disk_full = disk_full},
                   absl::OkStatus());
 }
 

@@ -8,7 +8,12 @@
 // recorded trim or another follower confirms that.
 //
 // If the leader's next batch is damaged, the follower looks for that batch in
-// its own earlier logs in set-aside.
+// its own earlier logs in set-aside. It also sends the leader the batches that
+// the leader needs for its repair (leader_repair.h).
+//
+// With a full disk, an in-sync follower still stores markers, because readers
+// wait for them. It stores other batches only while a transaction is open that
+// cannot end without this replica.
 //
 //   state       event                  next
 //   idle        Follow                 comparing
@@ -87,6 +92,9 @@ class FollowerRole final : private CopyEvents {
     virtual bool IsCompacted() const = 0;
     // Whether damage was found in the log, so that it will be replaced.
     virtual bool IsDamaged() const = 0;
+    virtual bool IsInSyncHere() const = 0;
+    // Returns the first intact batches within `range`. Called on a worker.
+    virtual absl::StatusOr<std::string> ReadIntact(OffsetRange range) const = 0;
   };
   struct Deps {
     env::EventLoop* loop = nullptr;
@@ -136,7 +144,12 @@ class FollowerRole final : private CopyEvents {
   // Runs `work` on a worker, then compares again.
   void ChangeLog(LogSyncer::Work work);
   void Append(const CopiedBatches& batches);
+  absl::Status AppendBatch(const CopiedBatches::Batch& batch);
   void AppendHeld();
+  absl::Status CheckDisk() const;
+  bool MayUseReserve() const;
+  // Reports again when the disk is no longer full.
+  void AwaitSpace();
   void OnDamagedFrame(const absl::Status& why);
   // Connects again after a delay.
   void Retry(const absl::Status& why);
@@ -161,6 +174,7 @@ class FollowerRole final : private CopyEvents {
   int retries_ = 0;
   env::TimerId retry_timer_ = 0;
   bool log_start_armed_ = false;
+  bool awaits_space_ = false;
   // The highest marks that the leader has sent in this session.
   uint64_t probe_ = 0;
   Offset leader_high_watermark_;
@@ -178,6 +192,9 @@ class FollowerRole final : private CopyEvents {
   // set-aside was searched.
   std::optional<Offset> blocked_at_;
   std::optional<Offset> searched_at_;
+  // The batches that the leader has asked for, before and after they are read.
+  std::shared_ptr<internal::v1::WantedBatches> wanted_;
+  std::shared_ptr<internal::v1::WantedBatches> copy_;
   // The last error that was logged.
   absl::Status logged_;
   // Batches that arrived before the answer of the leader, or while the log was

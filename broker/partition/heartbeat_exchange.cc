@@ -22,10 +22,10 @@ constexpr size_t kTroublesMax = 20;
 
 // Sets all fields except the subject. `name` is "topic:partition".
 void DescribeTrouble(const ReplicaRepair::Trouble& trouble,
-                     const std::string& name,
-                     const image::PartitionState& state, BrokerId self,
-                     internal::v1::BrokerFinding* finding) {
+                     const std::string& name, const image::ClusterImage& image,
+                     BrokerId self, internal::v1::BrokerFinding* finding) {
   const UnusableLog& log = trouble.log;
+  const image::PartitionState& state = *image.FindPartition(log.key);
   const bool affects_clients = state.leader == self || !state.HasLeader();
   finding->set_level(affects_clients ? v1::HEALTH_LEVEL_CRITICAL
                                      : v1::HEALTH_LEVEL_WARNING);
@@ -38,10 +38,10 @@ void DescribeTrouble(const ReplicaRepair::Trouble& trouble,
     return;
   }
   finding->set_kind(v1::HEALTH_KIND_LOG_DAMAGED);
-  finding->set_message(
-      absl::StrCat("its replica of ", name,
-                   trouble.replaced ? " is being replaced: " : " is damaged: ",
-                   log.why.message()));
+  finding->set_message(absl::StrCat(
+      "its replica of ", name,
+      trouble.replaced ? " is being replaced: " : " is damaged: ",
+      log.repair_ended ? "its repair has failed: " : "", log.why.message()));
   if (!affects_clients) {
     finding->set_hint(
         absl::StrCat("wait until it has replicated the log from broker ",
@@ -56,8 +56,13 @@ void DescribeTrouble(const ReplicaRepair::Trouble& trouble,
       state.replicas.size() > 1
           ? "start the other replicas; if none has these records, "
           : "",
-      "restore the damaged file from a backup, or remove the records up to the "
-      "damage with barnabas topic trim; then restart this node"));
+      "restore the damaged file from a backup and restart this node, or give "
+      "up only the damaged records: ",
+      image::LevelOf(image, image::kMetadataFeature) < image::kSafeguardsLevel
+          ? "barnabas cluster features upgrade metadata, and then "
+          : "",
+      "barnabas partition elect ", image.FindTopic(log.key.topic)->name, ":",
+      log.key.partition.value(), " --unclean"));
 }
 
 }  // namespace
@@ -118,7 +123,7 @@ void HeartbeatExchange::AddTroubles(internal::v1::BrokerFaults& faults) {
       absl::StrAppend(&name, " (and ", troubles.size() - kTroublesMax,
                       " more in its log)");
     }
-    DescribeTrouble(troubles[i], name, *image.FindPartition(key), deps_.self,
+    DescribeTrouble(troubles[i], name, image, deps_.self,
                     faults.add_findings());
   }
 }

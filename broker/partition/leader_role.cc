@@ -458,7 +458,10 @@ bool LeaderRole::YieldToAny() {
   if (!state_.has_value() || deps_.reporter == nullptr) return false;
   if (handover_.has_value()) return true;
   for (const auto& [broker, connection] : followers_) {
-    if (!state_->IsInSync(broker)) continue;
+    // A follower with a full disk would hand the partition back.
+    const auto ends = state_->PositionOf(broker).ends;
+    if (!state_->IsInSync(broker) || !ends.has_value() || ends->disk_full)
+      continue;
     Yield(broker);
     return handover_.has_value();
   }

@@ -48,7 +48,8 @@ absl::Status WithRepair(const absl::Status& why, const Partition& partition,
                    " shows the damage; if no other replica has the records, "
                    "restore the folder ",
                    partition.key().ToString(),
-                   ", or give up all its records: barnabas partition elect ",
+                   ", or give up the damaged records, and all of them if files "
+                   "are missing: barnabas partition elect ",
                    partition.topic(), ":", partition.key().partition.value(),
                    " --unclean"));
 }
@@ -61,8 +62,10 @@ void LogOpener::Open(const std::shared_ptr<Partition>& partition,
   env::RunOnWorker(
       deps_.control, deps_.workers, kOpenRetry,
       [this, partition, high_watermark, round, failures] {
-        auto log = deps_.directory->OpenLog(
-            partition->key(), partition->topic(), partition->settings().log);
+        log::LogConfig config = partition->settings().log;
+        config.opens_damaged = partition->GivesUpDamage();
+        auto log = deps_.directory->OpenLog(partition->key(),
+                                            partition->topic(), config);
         if (!log.ok()) {
           log = WithRepair(log.status(), *partition, *deps_.directory);
           OnFailed(partition, high_watermark, log.status(), failures);

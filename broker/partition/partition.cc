@@ -10,6 +10,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "broker/partition/batch_verification.h"
 #include "broker/partition/core/leader_state.h"
 #include "broker/partition/log_report.h"
 #include "broker/partition/retention.h"
@@ -223,20 +224,63 @@ bool Partition::IsCutOff(const Published& now) const {
 }
 
 void Partition::ReportUnusable(const absl::Status& why, bool damaged) const {
-  if (damaged) damaged_ = true;
+  if (damaged)
+    return ReportDamage({key_, why, damaged}, /*blocks_follower=*/false);
   if (deps_.on_unusable != nullptr) deps_.on_unusable({key_, why, damaged});
 }
 
 void Partition::ReportBlockedFollower(const absl::Status& why,
                                       Offset from) const {
-  damaged_ = true;
   if (const auto range = OffsetRangeOf(why))
     damage_begin_ = range->begin.value();
+  ReportDamage({.key = key_,
+                .why = why,
+                .damaged = true,
+                .blocks_follower = from >= high_watermark()},
+               /*blocks_follower=*/true);
+}
+
+void Partition::ReportDamage(const UnusableLog& log,
+                             bool blocks_follower) const {
+  absl::MutexLock lock(&damage_mutex_);
+  damaged_ = true;
   if (deps_.on_unusable == nullptr) return;
-  deps_.on_unusable({.key = key_,
-                     .why = why,
-                     .damaged = true,
-                     .blocks_follower = from >= high_watermark()});
+  deps_.on_unusable(log);
+  deps_.loop->PostAlways(
+      [weak = weak_from_this(), why = log.why, blocks_follower] {
+        if (const auto self = weak.lock())
+          self->repair_.OnDamage(why, blocks_follower);
+      });
+}
+
+void Partition::ReportRepair(const absl::Status& result) {
+  absl::MutexLock lock(&damage_mutex_);
+  damaged_ = !result.ok();
+  if (result.ok()) ++repairs_;
+  if (deps_.on_unusable == nullptr) return;
+  deps_.on_unusable(
+      {.key = key_, .why = result, .damaged = true, .repair_ended = true});
+}
+
+absl::StatusOr<std::string> Partition::ReadIntact(OffsetRange range) const {
+  ASSIGN_OR_RETURN(const std::shared_ptr<const log::PartitionLog> log, Log());
+  const Offset from = std::max(range.begin, log->facts().log_start);
+  ASSIGN_OR_RETURN(const log::CheckOutcome checked,
+                   log->Check({.from = from, .bytes_max = kMiB}, nullptr));
+  // Later damage is not reported yet, because this log would be replaced before
+  // the leader has the intact batches.
+  if (checked.bytes == 0) {
+    RETURN_IF_ERROR(VerifyBatchesAt(*this, from, /*bytes_max=*/1));
+    return std::string();
+  }
+  std::string buffer;
+  ASSIGN_OR_RETURN(const log::ReadOutcome read,
+                   log->Read(from, std::min(range.end, checked.next_offset),
+                             kMiB, nullptr, [&buffer](size_t size) {
+                               buffer.resize(size);
+                               return buffer.data();
+                             }));
+  return std::string(read.bytes);
 }
 
 template <typename Outcome, typename ReadLog>
@@ -303,12 +347,15 @@ absl::StatusOr<log::ReadOutcome> Partition::ReadToEnd(
     absl::FunctionRef<char*(size_t)> allocate) const {
   const std::shared_ptr<const Published> now = Snapshot();
   RETURN_IF_ERROR(CheckServed(*now, epoch));
-  Offset end = now->log->facts().log_end;
+  const Offset end = now->log->facts().log_end;
   // A follower drops a frame with a damaged batch, also the batches before it.
   const Offset damage(damage_begin_.load(std::memory_order_relaxed));
-  if (from < damage) end = std::min(end, damage);
   absl::StatusOr<log::ReadOutcome> outcome =
-      now->log->Read(from, end, bytes_max, cursor, allocate);
+      now->log->Read(from, from < damage ? std::min(end, damage) : end,
+                     bytes_max, cursor, allocate);
+  // After a repair, that offset may lie inside the next batch.
+  if (from < damage && outcome.ok() && outcome->bytes.empty())
+    outcome = now->log->Read(from, end, bytes_max, cursor, allocate);
   if (CodeOf(outcome.status()) == ErrorCode::kCorruptRecord) {
     deps_.metrics->corruptions()->Increment();
     ReportBlockedFollower(outcome.status(), from);
@@ -389,11 +436,20 @@ void Partition::Open(absl::StatusOr<std::unique_ptr<log::PartitionLog>> log,
       << " were committed";
   syncer_.Attach(now_->log, now_->settings);
   ApplyLeadership();
+  if (now_->gives_up_damage) repair_.OnEpoch(/*gives_up=*/true);
 }
 
 bool Partition::BeginReopening() {
   if (opening_ || closed_ || now_->log != nullptr) return false;
   opening_ = true;
+  return true;
+}
+
+bool Partition::BeginReopeningDamaged() {
+  if (!BeginReopening()) return false;
+  Published next = *now_;
+  next.gives_up_damage = next.leadership.leading && next.leadership.unclean;
+  Replace(std::move(next));
   return true;
 }
 
@@ -403,10 +459,16 @@ void Partition::Lead(const Leadership& leadership) {
   if (leadership.leading && leadership.epoch != next.leadership.epoch) {
     SetVisible(high_watermark(), /*end_known=*/false);
   }
+  const bool next_epoch = leadership.epoch != next.leadership.epoch;
+  // The operator's decision applies only to damage that was known before.
+  const bool gives_up = next_epoch && leadership.unclean && damaged_ &&
+                        leadership.leading && next.leadership.leading;
+  if (next_epoch) next.gives_up_damage = gives_up;
   next.leadership = leadership;
   next.proven |= next.log != nullptr && IsProvenBy(leadership);
   Replace(std::move(next));
   if (now_->closed.ok()) ApplyLeadership();
+  if (next_epoch) repair_.OnEpoch(gives_up);
 }
 
 void Partition::ApplyLeadership() {

@@ -38,6 +38,7 @@
 #include "broker/partition/disk_guard.h"
 #include "broker/partition/follower_role.h"
 #include "broker/partition/high_watermark_waiters.h"
+#include "broker/partition/leader_repair.h"
 #include "broker/partition/leader_role.h"
 #include "broker/partition/log_syncer.h"
 #include "broker/partition/node_contacts.h"
@@ -78,6 +79,8 @@ struct Leadership {
   // This broker is among the in-sync replicas.
   bool in_sync_here = false;
   replica::RecordedCauses causes;
+  // An unclean election has begun this epoch.
+  bool unclean = false;
 };
 
 // Returns NOT_LEADER with the leader or, if there is none, LEADER_NOT_AVAILABLE
@@ -101,6 +104,9 @@ struct UnusableLog {
   bool lost = false;
   // A follower that has all committed records cannot get past the damage.
   bool blocks_follower = false;
+  // The leader's repair has ended, and `why` is its result. If that is OK, the
+  // log is usable again.
+  bool repair_ended = false;
 };
 
 // Work that runs as the log's writer and may move the log start. It gets the
@@ -227,6 +233,14 @@ class Partition : public std::enable_shared_from_this<Partition>,
   void ReportUnusable(const absl::Status& why, bool damaged) const;
   // Damage keeps a follower from copying the records from `from` on.
   void ReportBlockedFollower(const absl::Status& why, Offset from) const;
+  // The repair by the leader has ended with `result`.
+  void ReportRepair(const absl::Status& result);
+  // How often it has succeeded.
+  int64_t repairs() const { return repairs_; }
+  bool IsDamaged() const override { return damaged_; }
+  // Whether this broker leads its epoch in order to give up damaged batches.
+  bool GivesUpDamage() const { return Snapshot()->gives_up_damage; }
+  LeaderRepair* repair() { return &repair_; }
 
   // Readers that wait for more records, on leaders and followers. They may be
   // woken at once while the log is not open or the partition has no leader.
@@ -243,6 +257,8 @@ class Partition : public std::enable_shared_from_this<Partition>,
   // open the log again and call Open once more, and false if the partition is
   // closed.
   bool BeginReopening();
+  // The same after an unclean election of a log that is too damaged to open.
+  bool BeginReopeningDamaged();
   void Lead(const Leadership& leadership);
   void Configure(const PartitionSettings& settings);
   void Produce(ProducedBatch batch) override;
@@ -286,6 +302,7 @@ class Partition : public std::enable_shared_from_this<Partition>,
     bool opened = false;
     // The replica has been in sync with this log.
     bool proven = false;
+    bool gives_up_damage = false;
     Leadership leadership;
     PartitionSettings settings;
   };
@@ -312,6 +329,7 @@ class Partition : public std::enable_shared_from_this<Partition>,
                           Offset end, int64_t bytes_max) const;
   bool IsCutOff(const Published& now) const;
   absl::Status RunWork(LogWork work);
+  void ReportDamage(const UnusableLog& log, bool blocks_follower) const;
   // Applies the recorded trim to the log of the leader, up to `limit`. Returns
   // whether the log start has moved.
   bool ApplyTrim(Offset limit);
@@ -340,7 +358,8 @@ class Partition : public std::enable_shared_from_this<Partition>,
   void ReplaceLog(const absl::Status& why) override {
     deps_.on_unusable({.key = key_, .why = why, .outdated = true});
   }
-  bool IsDamaged() const override { return damaged_; }
+  bool IsInSyncHere() const override { return now_->leadership.in_sync_here; }
+  absl::StatusOr<std::string> ReadIntact(OffsetRange range) const override;
   bool IsCompacted() const override {
     return now_->settings.log.compaction.enabled;
   }
@@ -369,6 +388,10 @@ class Partition : public std::enable_shared_from_this<Partition>,
   // one value.
   std::atomic<int64_t> visible_{1};
   std::atomic<int64_t> confirmed_start_{0};
+  // Keeps the reports of damage and repairs in the order in which they change
+  // `damaged_`. It is held while `on_unusable` runs.
+  mutable absl::Mutex damage_mutex_;
+  std::atomic<int64_t> repairs_{0};
   // A reader has found damaged batches.
   mutable std::atomic<bool> damaged_{false};
   // Where the damage begins that a follower has met last.
@@ -383,6 +406,7 @@ class Partition : public std::enable_shared_from_this<Partition>,
   TransactionGate gate_{key_, deps_.loop, deps_.transactions, this};
   LeaderRole leader_;
   FollowerRole follower_;
+  mutable LeaderRepair repair_{this, deps_.workers};
   // The log is being opened, and Open will be called.
   bool opening_ = true;
   bool closed_ = false;

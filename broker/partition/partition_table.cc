@@ -59,6 +59,19 @@ internal::v1::LogReport::History HistoryOf(const PartitionTable::Deps& deps,
   return same_boot ? LogReport::HISTORY_CRASH : LogReport::HISTORY_POWER_CUT;
 }
 
+// Tells the controller whether an unclean election has damage to give up.
+internal::v1::LogReport LeaderReport(const Partition& partition,
+                                     LeaderEpoch epoch) {
+  using internal::v1::LogReport;
+  LogReport report;
+  report.set_topic_id(partition.key().topic.ToString());
+  report.set_partition(partition.key().partition.value());
+  report.set_leader_epoch(epoch.value());
+  report.set_condition(partition.IsDamaged() ? LogReport::CONDITION_DAMAGED
+                                             : LogReport::CONDITION_INTACT);
+  return report;
+}
+
 absl::Status TopicDeleted(const Partition& partition) {
   return MakeError(ErrorCode::kUnknownTopic,
                    absl::StrCat("topic ", partition.topic(), " was deleted"),
@@ -166,10 +179,15 @@ std::vector<OfflinePartition> PartitionTable::Offline() const {
 
 std::vector<internal::v1::LogReport> PartitionTable::LogReports() const {
   std::set<TopicPartition> keys;
+  std::set<TopicPartition> once_damaged;
   {
     absl::ReaderMutexLock lock(&mutex_);
     if (!image::ComparesLogs(image_)) return {};
     keys = leaderless_;
+    if (image::LevelOf(image_, image::kMetadataFeature) >=
+        image::kSafeguardsLevel) {
+      once_damaged = once_damaged_;
+    }
     for (const auto& [key, why] : offline_) keys.insert(key);
   }
   std::vector<internal::v1::LogReport> reports;
@@ -178,6 +196,12 @@ std::vector<internal::v1::LogReport> PartitionTable::LogReports() const {
     if (partition == nullptr) continue;
     std::optional<internal::v1::LogReport> report = partition->Report(history_);
     if (report.has_value()) reports.push_back(*std::move(report));
+  }
+  for (const TopicPartition& key : once_damaged) {
+    const std::shared_ptr<Partition> partition = Find(key);
+    if (partition == nullptr) continue;
+    const auto led = partition->Serve(std::nullopt);
+    if (led.ok()) reports.push_back(LeaderReport(*partition, led->epoch));
   }
   return reports;
 }
@@ -204,7 +228,13 @@ void PartitionTable::OnClockChanged() {
 }
 
 void PartitionTable::OnUnusable(const UnusableLog& log) {
-  deps_.control->PostAlways([this, log] { repair_.Add(log); });
+  deps_.control->PostAlways([this, log] {
+    if (log.damaged) {
+      absl::MutexLock lock(&mutex_);
+      if (partitions_.contains(log.key)) once_damaged_.insert(log.key);
+    }
+    repair_.Add(log);
+  });
 }
 
 void PartitionTable::SetOffline(const TopicPartition& key,
@@ -360,6 +390,7 @@ void PartitionTable::Remove(const absl::Status& reason,
   {
     absl::MutexLock lock(&mutex_);
     partitions_.erase(key);
+    once_damaged_.erase(key);
     offline_.erase(key);
   }
   LOG(INFO) << "Partition " << key << " (" << partition->topic()
@@ -473,6 +504,19 @@ bool PartitionTable::CopyAgain(const UnusableLog& log) {
     absl::ReaderMutexLock lock(&mutex_);
     if (leaderless_.contains(key)) return false;
   }
+  // A leader first tries to keep its intact batches. If the log still does not
+  // open, it is reported again.
+  const image::ClusterImage now = image();
+  if (log.lost && now.FindPartition(key)->leader == deps_.self &&
+      !missing_.contains(key) && !partition->GivesUpDamage() &&
+      image::LevelOf(now, image::kMetadataFeature) >= image::kSafeguardsLevel) {
+    partition->loop()->PostAlways([this, partition] {
+      if (!partition->BeginReopeningDamaged()) return;
+      opener_.Open(partition, partition->CommittedMark().end, nullptr,
+                   /*failures=*/1);
+    });
+    return true;
+  }
   copying_again_.insert(key);
   earlier_marks_[key] = partition->CommittedMark();
   if (!log.outdated) deps_.metrics->replaced_logs()->Increment();
@@ -572,6 +616,9 @@ Leadership PartitionTable::LeadershipOf(const image::ClusterImage& image,
   }
   if (!image::Replicates(image)) return leadership;
   leadership.replicated = true;
+  leadership.unclean =
+      state.loss.epoch == state.leader_epoch &&
+      state.loss.cause == internal::v1::RecordLoss::CAUSE_UNCLEAN_ELECTION;
   leadership.in_sync_here = HoldsRecords(state, deps_.self);
   leadership.causes = {.available = image::ComparesLogs(image),
                        .trimmed = state.log_start,

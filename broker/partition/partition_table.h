@@ -218,6 +218,8 @@ class PartitionTable {
       ABSL_GUARDED_BY(mutex_);
   image::ClusterImage image_ ABSL_GUARDED_BY(mutex_);
   std::set<TopicPartition> leaderless_ ABSL_GUARDED_BY(mutex_);
+  // The partitions in which damage has been found.
+  std::set<TopicPartition> once_damaged_ ABSL_GUARDED_BY(mutex_);
 
   // Accessed on the control loop only.
   bool applying_ = false;

@@ -69,7 +69,10 @@ class CopySession {
   virtual ~CopySession() = default;
 
   // Asks the leader to compare the logs. Repeat it after each truncation.
-  virtual void Compare(const replica::LogSummary& log) = 0;
+  // `copy` has batches that the leader has asked for, and may be null.
+  virtual void Compare(
+      const replica::LogSummary& log,
+      std::shared_ptr<const internal::v1::WantedBatches> copy) = 0;
   // Reports positions. With an error, the session ends.
   virtual void Report(const replica::ReplicaEnds& ends,
                       const absl::Status& error) = 0;

@@ -23,6 +23,13 @@ bool Contains(const std::vector<BrokerId>& list, BrokerId broker) {
 
 void ReplicaRepair::Add(const UnusableLog& log) {
   if (deps_.reporter == nullptr) return;
+  if (log.repair_ended) {
+    LOG_IF(INFO, log.why.ok())
+        << "The log of partition " << log.key << " is intact again";
+    // After a failure, the entry gets its cause.
+    replicas_.erase(log.key);
+    if (log.why.ok()) return Publish();
+  }
   const auto [found, added] = replicas_.try_emplace(log.key);
   Replica& replica = found->second;
   const bool worse = log.damaged && !replica.log.damaged;

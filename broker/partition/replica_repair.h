@@ -14,9 +14,10 @@
 // A log is replaced only while another broker leads, or after an unclean
 // election has chosen it. The last in-sync replica keeps leading with a log
 // that can be opened, until another one has caught up, or the damage keeps an
-// eligible one from that. A log that only refuses writes is not copied again:
-// after the election, it stays as it is until the broker starts with a working
-// disk.
+// eligible one from that, or it has repaired the log (leader_repair.h).
+//
+// A log that only refuses writes is not copied again: after the election, it
+// stays as it is until the broker starts with a working disk.
 //
 // Troubles is thread-safe.
 // All other methods are called on the control loop.

@@ -55,6 +55,26 @@ absl::StatusOr<Offset> BatchAt(const Partition& partition, LeaderEpoch epoch,
   return header.has_value() ? header->base_offset : offset;
 }
 
+// Takes the batches that a follower with an agreeing log has sent for the
+// repair of this log, and asks for the next ones.
+void ExchangeCopies(const std::shared_ptr<Partition>& partition,
+                    const internal::v1::ReplicaStart& start,
+                    internal::v1::ReplicaMark* agreed) {
+  if (!start.copy().encoded().empty()) {
+    partition->loop()->PostAlways([partition, start] {
+      if (!partition->Serve(LeaderEpoch(start.leader_epoch())).ok()) return;
+      partition->repair()->OnCopy(Offset(start.copy().begin()),
+                                  start.copy().encoded());
+    });
+  }
+  const std::optional<OffsetRange> wanted = partition->repair()->Wanted(
+      Offset(start.log_end()),
+      start.has_copy() ? Offset(start.copy().begin()) : kNoOffset);
+  if (!wanted.has_value()) return;
+  agreed->mutable_wanted()->set_begin(wanted->begin.value());
+  agreed->mutable_wanted()->set_end(wanted->end.value());
+}
+
 absl::Status OutOfOrder(std::string_view what) {
   return MakeError(ErrorCode::kProtocolError, what, "open a new stream");
 }
@@ -225,6 +245,7 @@ absl::Status LeaderFeed::Compare(const internal::v1::ReplicaStart& start,
   answer->mutable_agreed()->set_session(start.session());
   answer->mutable_agreed()->set_high_watermark(now->high_watermark.value());
   answer->mutable_agreed()->set_log_start(now->log_start.value());
+  ExchangeCopies(partition, start, answer->mutable_agreed());
   env::TaskGroup::PostAlways(
       partition->loop(),
       [partition, epoch, follower_id = *follower_, self = shared_from_this(),
@@ -258,7 +279,8 @@ void LeaderFeed::OnPosition(const internal::v1::ReplicaPosition& position) {
       .durable = Offset(position.durable_end()),
       .log_start = Offset(position.log_start()),
       .probe = position.probe(),
-      .checked_start = Offset(position.checked_start())};
+      .checked_start = Offset(position.checked_start()),
+      .disk_full = position.disk_full()};
   const std::shared_ptr<Partition> partition = found->second.partition;
   env::TaskGroup::RunOrPost(
       partition->loop(),

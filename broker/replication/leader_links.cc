@@ -20,6 +20,7 @@
 #include "proto/types/error.h"
 #include "proto/types/error_proto.h"
 #include "proto/types/text.h"
+#include "proto/types/units.h"
 #include "storage/env/task_group.h"
 
 namespace barnabas::broker {
@@ -30,6 +31,8 @@ using internal::v1::FollowResponse;
 using internal::v1::ReplicaAnswer;
 
 constexpr BackoffRange kRedial = {absl::Milliseconds(50), absl::Seconds(1)};
+
+constexpr size_t kCopyAfterBytesMax = 16 * kKiB;
 
 // Where the events of a session go.
 struct Receiver {
@@ -171,7 +174,8 @@ class LeaderLinks::Link final : public rpc::ByteStreamEvents {
   void Add(uint32_t id, const CopySource& source, Receiver receiver);
   void Drop(uint32_t id);
   void Compare(uint32_t id, const CopySource& source,
-               const replica::LogSummary& log);
+               const replica::LogSummary& log,
+               const internal::v1::WantedBatches* copy);
   void Report(uint32_t id, const replica::ReplicaEnds& ends,
               const absl::Status& error);
   void OnEpochChanged();
@@ -319,7 +323,8 @@ void LeaderLinks::Link::CancelTimers() {
 }
 
 void LeaderLinks::Link::Compare(uint32_t id, const CopySource& source,
-                                const replica::LogSummary& log) {
+                                const replica::LogSummary& log,
+                                const internal::v1::WantedBatches* copy) {
   if (!sessions_.contains(id)) return;
   internal::v1::ReplicaStart* start = adds_.mutable_add()->add_replicas();
   start->set_session(id);
@@ -329,6 +334,9 @@ void LeaderLinks::Link::Compare(uint32_t id, const CopySource& source,
   start->set_last_epoch(log.last_epoch.value());
   start->set_log_end(log.log_end.value());
   start->set_tombstone_floor(log.tombstone_floor.value());
+  // A frame has room for one large batch. The leader asks again for the others.
+  if (copy != nullptr && adds_.ByteSizeLong() < kCopyAfterBytesMax)
+    *start->mutable_copy() = *copy;
   Flush();
 }
 
@@ -341,6 +349,7 @@ void LeaderLinks::Link::Report(uint32_t id, const replica::ReplicaEnds& ends,
   position.set_durable_end(ends.durable.value());
   position.set_log_start(ends.log_start.value());
   position.set_probe(ends.probe);
+  position.set_disk_full(ends.disk_full);
   position.set_checked_start(ends.checked_start.value());
   if (!error.ok()) *position.mutable_error() = ToProto(error);
   // The positions of other partitions in the group go into the same frame.
@@ -484,9 +493,11 @@ class LeaderLinks::Session final : public CopySession {
     OnLink([](Link& link, uint32_t id) { link.Drop(id); });
   }
 
-  void Compare(const replica::LogSummary& log) override {
-    OnLink([source = source_, log](Link& link, uint32_t id) {
-      link.Compare(id, source, log);
+  void Compare(
+      const replica::LogSummary& log,
+      std::shared_ptr<const internal::v1::WantedBatches> copy) override {
+    OnLink([source = source_, log, copy](Link& link, uint32_t id) {
+      link.Compare(id, source, log, copy.get());
     });
   }
   void Report(const replica::ReplicaEnds& ends,

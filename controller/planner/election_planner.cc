@@ -73,6 +73,11 @@ class Election {
     result.set_leader(partition.replicas[0].value());
     if (partition.HasLeader()) result.set_previous(partition.leader.value());
     const TopicPartition key{topic.id, PartitionIndex(index)};
+    if (unclean_ && partition.isr.size() == 1 &&
+        LeaderReports(key, partition,
+                      internal::v1::LogReport::CONDITION_DAMAGED)) {
+      return GiveUpDamage(key, partition, std::move(result));
+    }
     if (unclean_ ? HasLeaderWithLog(key, partition)
                  : partition.leader == partition.replicas[0]) {
       if (unclean_) result.set_leader(partition.leader.value());
@@ -113,16 +118,40 @@ class Election {
     return context_.logs_of(key);
   }
 
-  bool HasLeaderWithLog(const TopicPartition& key,
-                        const image::PartitionState& partition) const {
+  bool LeaderReports(const TopicPartition& key,
+                     const image::PartitionState& partition,
+                     internal::v1::LogReport::Condition condition) const {
     for (const ReplicaLog& log : LogsOf(key)) {
       if (log.live && log.broker == partition.leader &&
-          log.report->condition() ==
-              internal::v1::LogReport::CONDITION_MISSING) {
-        return false;
+          log.report->condition() == condition) {
+        return true;
       }
     }
-    return partition.HasLeader();
+    return false;
+  }
+
+  bool HasLeaderWithLog(const TopicPartition& key,
+                        const image::PartitionState& partition) const {
+    return partition.HasLeader() &&
+           !LeaderReports(key, partition,
+                          internal::v1::LogReport::CONDITION_MISSING);
+  }
+
+  // The leader stays, and gives up its damaged batches when it sees the loss.
+  void GiveUpDamage(const TopicPartition& key,
+                    const image::PartitionState& before,
+                    v1::ElectionResult result) {
+    image::PartitionState after = before;
+    after.leader_epoch = before.leader_epoch.Next();
+    after.loss = NewLoss(context_.image, after.leader_epoch,
+                         internal::v1::RecordLoss::CAUSE_UNCLEAN_ELECTION,
+                         context_.now_ms);
+    AddDifference(key, before, after, records_);
+    result.set_leader(before.leader.value());
+    result.set_unclean(true);
+    result.set_gives_up_damage(true);
+    response_.set_elected(response_.elected() + 1);
+    Keep(std::move(result));
   }
 
   absl::Status ElectAny(const TopicPartition& key,

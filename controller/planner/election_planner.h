@@ -16,7 +16,8 @@
 // whose leader has lost its log. Any live replica may lead them, also an empty
 // one that a move has added, and records that it lacks are lost. The request
 // must name the partitions, and the cluster must be at level 3 of the feature
-// "metadata".
+// "metadata". A leader that is the only in-sync replica and reports a damaged
+// log is elected again with a loss, and then gives up the damaged batches.
 //
 // Errors of the request: UNKNOWN_TOPIC, UNKNOWN_PARTITION, LIMIT_EXCEEDED,
 // INVALID_REQUEST, UNSUPPORTED_FEATURE.

@@ -4,8 +4,8 @@
 
 The RocksDB folder of a stopped broker is deleted, replaced by an old copy, and
 damaged. Each time the broker starts, the coordinator is killed, and this broker
-must give the same answers. Before, the topic grows from one replica to three,
-and refuses what would lose offsets.
+must give the same answers. Before, the topic gives up a damaged commit, grows
+from one replica to three, and refuses what would lose offsets.
 """
 
 import glob
@@ -55,15 +55,33 @@ def committed():
     return run('barnabas group offsets export %s' % GROUP).stdout.split()
 
 
+def give_up_last_commit():
+    """The table has this commit, so later replicas must get it too."""
+    name = '%s:%d' % (OFFSETS, GROUP_PARTITION)
+    [path] = glob.glob('%s/broker-%d/data/*-%d/*.log' % (
+        ask('dev status')['data'], COORDINATOR, GROUP_PARTITION))
+    with open(path, 'r+b') as file:
+        file.seek(file.read().rindex(GROUP.encode()))
+        file.write(b'#')
+    assert run('barnabas partition verify ' + name, check=False).returncode
+    repair = 'barnabas partition elect %s --unclean' % name
+    wait_for('the advice', lambda: repair in run(
+        'barnabas cluster health', check=False).stdout)
+    assert 'gives up its damaged' in run(repair + ' --yes').stdout
+
+
 def create_on_one_broker():
     for broker in BROKERS[1:]:
-        stop(broker)
+        run('barnabas broker drain %d' % broker)
     run('barnabas topic create orders -p 2')
     for partition in (0, 1):
         run('seq 10 | barnabas produce orders -p %d' % partition)
         commit(partition, 3)
     assert all(len(each['replicas']) == 1 for each in partitions())
-    resume(*BROKERS[1:])
+    give_up_last_commit()
+    for broker in BROKERS[1:]:
+        run('barnabas broker undrain %d' % broker)
+    resume()
     # Brokers are elected in this order.
     run('barnabas partition move %s:%d --replicas %d,%d,%d' % (
         OFFSETS, GROUP_PARTITION, *BROKERS))

@@ -63,6 +63,8 @@ struct ReplicaEnds {
   uint64_t probe = 0;
   // A follower has checked that the records below may be deleted.
   Offset checked_start{0};
+  // The disk of a follower has reached its reserve.
+  bool disk_full = false;
 
   bool operator==(const ReplicaEnds&) const = default;
 };

@@ -89,5 +89,14 @@ TEST(DiskGuardTest, WithoutAReserveOnlyAFullDiskIsFull) {
   EXPECT_OK(guard.Check());
 }
 
+TEST(DiskGuardTest, TheAllowanceIsNotRenewedWhileTheDiskIsFull) {
+  DiskGuard guard;
+  guard.Measured({.total_bytes = 1000, .free_bytes = 80}, kTenPercent);
+  EXPECT_TRUE(guard.HasAllowance());
+  guard.UseAllowance(40);
+  guard.Measured({.total_bytes = 1000, .free_bytes = 40}, kTenPercent);
+  EXPECT_FALSE(guard.HasAllowance());
+}
+
 }  // namespace
 }  // namespace barnabas::broker

@@ -13,6 +13,7 @@
 #include "broker/replication/catch_up_limit.h"
 #include "broker/replication/isr_reporter.h"
 #include "proto/types/error.h"
+#include "storage/record/marker.h"
 #include "tests/broker/replication/copying_cluster.h"
 #include "tests/support/batches.h"
 #include "tests/support/matchers.h"
@@ -412,6 +413,45 @@ TEST(FollowTest, ALeaderWithAFullDiskHandsOver) {
   cluster.RunFor(absl::Milliseconds(100));
   EXPECT_OK(cluster.AnswerTo(ticket));
   EXPECT_EQ(cluster.state().isr.size(), 3u);
+}
+
+TEST(FollowTest, FollowersWithFullDisksLetATransactionEnd) {
+  for (const bool behind : {false, true}) {
+    SCOPED_TRACE(behind ? "they have refused a batch" : "they are in sync");
+    CopyingCluster cluster(15, 3, {{"min.insync.replicas", "2"}});
+    const std::shared_ptr<Partition> leader = cluster.PartitionOn(1);
+    // There is no coordinator, so the batches go to the log directly. The next
+    // epoch makes the followers connect again.
+    const auto append = [&](const std::string& batch) {
+      leader->loop()->PostAlways([&] {
+        EXPECT_OK(leader->RunOnLog(
+            [&](const PartitionSettings&, Offset, log::PartitionLog* log) {
+              const std::string_view slice = batch;
+              return log
+                  ->AppendAsLeader({support::HeaderOf(batch), {&slice, 1}},
+                                   cluster.state().leader_epoch)
+                  .status();
+            }));
+        leader->Checkpoint([] {});
+      });
+      cluster.RunFor(absl::Milliseconds(100));
+      cluster.Change([](auto& change) { change.set_leader(1); });
+      cluster.RunFor(absl::Seconds(5));
+    };
+    const ProducerId id = TransactionalProducerId(1, PartitionIndex(0));
+    const int64_t now_ms = cluster.scheduler()->clock()->WallMs();
+    append(support::BatchOf({{now_ms, "key", "value", {}}},
+                            record::Codec::kNone, {id, ProducerEpoch(0), 0}));
+    ASSERT_EQ(leader->Serve(std::nullopt)->stable_end, Offset(0));
+    for (const int32_t broker : {1, 2, 3}) cluster.SetDiskFull(broker, true);
+    if (behind) append(support::SimpleBatch(5, now_ms));
+    append(record::BuildMarker(
+        {id, ProducerEpoch(0), TransactionNumber(1), true}, now_ms));
+    EXPECT_EQ(leader->Serve(std::nullopt)->stable_end, Offset(behind ? 7 : 2));
+    cluster.Produce(1, 1);
+    cluster.RunFor(absl::Milliseconds(100));
+    EXPECT_THAT(cluster.AnswerTo(1), HasErrorCode(ErrorCode::kDiskFull));
+  }
 }
 
 TEST(FollowTest, AReplicaThatMissedTombstonesIsCopiedAgain) {

@@ -406,6 +406,31 @@ TEST(LostPartitionTest, AnUncleanElectionStartsItOnTheReplicaThatAMoveAdds) {
   }
 }
 
+TEST(UncleanElection, OnlyTheLastInSyncReplicaGivesUpDamage) {
+  for (const bool alone : {true, false}) {
+    image::ImageBuilder builder(image::kSafeguardsLevel);
+    builder.Broker(1).Broker(2).Broker(3).Topic("t", {{1, 2, 3}});
+    if (alone) SetRoles({.isr = {1}, .leader = 1}, builder);
+    LogReport log;
+    log.set_condition(LogReport::CONDITION_DAMAGED);
+    PlanContext context = ContextOf(builder);
+    context.logs_of = [&log](const TopicPartition&) {
+      return std::vector<ReplicaLog>{{BrokerId(1), true, &log}};
+    };
+    v1::ElectLeadersRequest request;
+    request.set_unclean(true);
+    request.add_topics()->mutable_topic()->set_name("t");
+    request.mutable_topics(0)->add_partitions(0);
+    ASSERT_OK_AND_ASSIGN(const auto planned, PlanElection(context, request));
+    EXPECT_EQ(planned.response.results(0).gives_up_damage(), alone);
+    ASSERT_EQ(planned.records.empty(), !alone);
+    if (!alone) continue;
+    Apply(planned.records, builder);
+    EXPECT_EQ(FirstPartition(builder).loss.epoch,
+              FirstPartition(builder).leader_epoch);
+  }
+}
+
 }  // namespace
 
 }  // namespace barnabas::planner

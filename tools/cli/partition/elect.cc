@@ -52,11 +52,16 @@ absl::StatusOr<v1::ElectLeadersRequest> RequestOf(Session& session,
 }
 
 std::string ElectionMessageOf(const v1::ElectionResult& result) {
+  if (result.gives_up_damage()) {
+    return absl::StrCat("broker ", result.leader(),
+                        " gives up its damaged records and keeps all others");
+  }
   if (result.has_previous() && result.previous() == result.leader()) {
     if (result.unclean()) {
       return absl::StrCat(
-          "begins again empty on broker ", result.leader(),
-          ", which cannot open its log; all records are given up");
+          "broker ", result.leader(),
+          " cannot open its log and gives up the damaged records; if it "
+          "cannot find the others, all records are given up");
     }
     return absl::StrCat("led by broker ", result.leader(), " already");
   }
@@ -185,7 +190,8 @@ Command PartitionElect() {
        .set = SetSwitch(&flags->preferred)},
       {.names = "--unclean",
        .help = "Any live replica, for partitions without a leader; "
-               "acknowledged records may be lost.",
+               "acknowledged records may be lost. The only in-sync replica "
+               "gives up its damaged records.",
        .set = SetSwitch(&flags->unclean)},
   };
   command.arguments = {

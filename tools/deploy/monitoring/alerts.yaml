@@ -104,7 +104,7 @@ groups:
           runbook: |-
             1. `barnabas cluster health` names the broker, the file and the offsets. Start every node that is down, with its data directory. As soon as another replica is in sync, it leads, and the damaged log is copied again.
             2. `barnabas partition verify TOPIC:PARTITION` shows which replicas are intact. While one is, restore no backup and delete no folder: a backup lacks the newer records.
-            3. If no replica has the records, copy the folder of the partition. `barnabas consume TOPIC --skip-damaged` reads the other records. To give up everything up to the end of the damage, run `barnabas topic trim TOPIC`, and restart the broker.
+            3. If no replica has the records, copy the folder of the partition. `barnabas consume TOPIC --skip-damaged` reads the other records. To give up only the damaged records, run `barnabas partition elect TOPIC:PARTITION --unclean`.
             4. If only the oldest segments are missing and no other replica exists, stop the broker, run `barnabas partition accept-loss FOLDER`, and start the broker. The other records remain.
             5. If the log cannot be opened and no other replica exists, stop the broker, restore the folder from a backup, and start the broker. The records after the backup are lost. Without a backup, `barnabas partition elect TOPIC:PARTITION --unclean` gives up the records of the partition.
       - alert: BarnabasCertificateExpiring

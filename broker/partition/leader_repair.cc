@@ -1,0 +1,245 @@
+#include "broker/partition/leader_repair.h"
+
+#include <glog/logging.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "broker/partition/partition.h"
+#include "proto/types/error.h"
+#include "proto/types/status_macros.h"
+
+namespace barnabas::broker {
+namespace {
+
+constexpr absl::Duration kRepairPause = absl::Milliseconds(50);
+
+}  // namespace
+
+absl::Duration LeaderRepair::Now() const {
+  return partition_->loop()->clock().Monotonic();
+}
+
+void LeaderRepair::OnEpoch(bool gives_up) {
+  ++attempts_;
+  attempt_ = Attempt();
+  attempt_.active = attempt_.gives_up = gives_up;
+  PublishWanted();
+  Continue();
+}
+
+void LeaderRepair::OnDamage(const absl::Status& why, bool blocks_follower) {
+  const LeaderRole& leader = *partition_->leader();
+  if (!leader.leading() || leader.state().members().isr.size() > 1) return;
+  // A reader may report damage that was repaired while it was reading.
+  attempt_.active |= blocks_follower || partition_->repairs() > 0;
+  const std::optional<OffsetRange> range = OffsetRangeOf(why);
+  if (attempt_.active && range.has_value() &&
+      attempt_.reported.size() < kScansMax) {
+    attempt_.reported.insert(range->begin);
+  }
+  Continue();
+}
+
+bool LeaderRepair::TakeFurtherDamage() {
+  bool further = false;
+  for (const Offset offset : std::exchange(attempt_.reported, {})) {
+    const bool known = std::any_of(
+        attempt_.spans.begin(), attempt_.spans.end(),
+        [offset](const auto& span) { return span.offsets.Contains(offset); });
+    further |= !known && attempt_.scanned_for.size() < kScansMax &&
+               attempt_.scanned_for.insert(offset).second;
+  }
+  return further;
+}
+
+void LeaderRepair::Continue() {
+  if (!attempt_.active || attempt_.ended || attempt_.busy) return;
+  const auto positions = partition_->Serve(std::nullopt);
+  if (!positions.ok() || !partition_->leader()->leading()) return;
+  if (attempt_.scan == nullptr || TakeFurtherDamage()) {
+    const absl::Status begun = partition_->RunOnLog(
+        [this](const PartitionSettings&, Offset, log::PartitionLog* log) {
+          Scan(log->cleaning().StartDamageScan());
+          return absl::OkStatus();
+        });
+    if (!begun.ok()) Fail(begun);
+    return;
+  }
+  std::erase_if(attempt_.spans, [&](const log::DamagedSpan& span) {
+    return span.offsets.end <= positions->log_start;
+  });
+  PublishWanted();
+  if (attempt_.spans.empty()) return Finish();
+  if (!attempt_.gives_up) return;
+  const bool followed = partition_->leader()->state().members().live.size() > 1;
+  if (followed && Now() < attempt_.progressed_at + kFollowerWait)
+    return ContinueLater();
+  if (!attempt_.restored) return BeginRemoval();
+  // The restored batches may belong to transactions.
+  attempt_.scan = nullptr;
+  ContinueLater();
+}
+
+void LeaderRepair::Scan(const std::shared_ptr<log::DamageScan>& scan) {
+  attempt_.scan = nullptr;
+  RunOnWorker([scan] { return scan->Run(); },
+              [this, scan](const absl::Status& ran) {
+                if (!ran.ok()) return Fail(ran);
+                if (!scan->over()) return Scan(scan);
+                attempt_.scan = scan;
+                attempt_.spans = scan->spans();
+                attempt_.restored = false;
+                attempt_.progressed_at = Now();
+                Continue();
+              });
+}
+
+void LeaderRepair::OnCopy(Offset begin, std::string_view batches) {
+  const auto span = std::find_if(
+      attempt_.spans.begin(), attempt_.spans.end(),
+      [begin](const auto& each) { return each.offsets.begin == begin; });
+  if (attempt_.scan == nullptr || span == attempt_.spans.end()) return;
+  const absl::Status restored = partition_->RunOnLog(
+      [&](const PartitionSettings&, Offset, log::PartitionLog* log) {
+        ASSIGN_OR_RETURN(*span, log->cleaning().RestoreBatches(*span, batches));
+        return absl::OkStatus();
+      });
+  // The follower has compacted these batches differently.
+  if (CodeOf(restored) == ErrorCode::kInvalidRecord) return;
+  if (!restored.ok()) return Fail(restored);
+  LOG(WARNING) << "Partition " << partition_->key() << " ("
+               << partition_->topic() << ") has restored the damaged offsets ["
+               << begin << ", " << span->offsets.begin << ") from a follower";
+  if (span->size == 0) attempt_.spans.erase(span);
+  attempt_.restored = true;
+  attempt_.progressed_at = Now();
+  PublishWanted();
+  Continue();
+}
+
+void LeaderRepair::BeginRemoval() {
+  std::shared_ptr<log::CompactionJob> job;
+  const absl::Status begun = partition_->RunOnLog(
+      [&](const PartitionSettings&, Offset, log::PartitionLog* log) {
+        ASSIGN_OR_RETURN(job,
+                         log->cleaning().StartDamageRemoval(*attempt_.scan));
+        return absl::OkStatus();
+      });
+  if (!begun.ok()) return Fail(begun);
+  if (job == nullptr) return ContinueLater();
+  const replica::LeaderState& state = partition_->leader()->state();
+  for (const replica::Member& member : state.members().live) {
+    const auto ends = state.PositionOf(member.broker).ends;
+    attempt_.follower_has_more |=
+        ends.has_value() &&
+        attempt_.spans.front().offsets.begin < ends->written;
+  }
+  attempt_.scan = nullptr;
+  Remove(job);
+}
+
+void LeaderRepair::Remove(const std::shared_ptr<log::CompactionJob>& job) {
+  RunOnWorker(
+      [job] { return job->Run(); },
+      [this, job](const absl::Status& ran) {
+        bool over = false;
+        const absl::Status advanced = partition_->RunOnLog(
+            [&](const PartitionSettings&, Offset, log::PartitionLog* log) {
+              ASSIGN_OR_RETURN(
+                  over, log->cleaning().AdvanceCompaction(job.get(), ran));
+              return absl::OkStatus();
+            });
+        // Retention has deleted one of the segments.
+        if (CodeOf(advanced) == ErrorCode::kOverloaded) return ContinueLater();
+        if (!advanced.ok()) return Fail(advanced);
+        if (over) return OnRemoved();
+        Remove(job);
+      });
+}
+
+void LeaderRepair::OnRemoved() {
+  for (const log::DamagedSpan& span : attempt_.spans) {
+    LOG(WARNING) << "Partition " << partition_->key() << " ("
+                 << partition_->topic()
+                 << ") has given up the damaged offsets [" << span.offsets.begin
+                 << ", " << span.offsets.end << ")";
+  }
+  // The log then still counts as damaged, and is copied again when that
+  // follower has caught up.
+  attempt_.ended = attempt_.follower_has_more;
+  attempt_.gives_up = false;
+  attempt_.spans.clear();
+  PublishWanted();
+  if (!attempt_.ended) Finish();
+}
+
+void LeaderRepair::Finish() {
+  const LeaderEpoch epoch = partition_->leader()->state().epoch();
+  const absl::Status intact = partition_->RunOnLog(
+      [epoch](const PartitionSettings&, Offset, log::PartitionLog* log) {
+        if (log->facts().last_epoch <= epoch) return log->CheckFiles();
+        return MakeError(ErrorCode::kCorruptLog,
+                         "its last leader epoch is above that of the metadata",
+                         "restore the log from a backup");
+      });
+  if (!intact.ok()) return Fail(intact);
+  attempt_ = Attempt();
+  partition_->ReportRepair(absl::OkStatus());
+}
+
+void LeaderRepair::Fail(const absl::Status& why) {
+  ++attempts_;
+  attempt_ = Attempt();
+  attempt_.ended = true;
+  PublishWanted();
+  if (partition_->Log().ok()) partition_->ReportRepair(why);
+}
+
+void LeaderRepair::RunOnWorker(std::function<absl::Status()> work,
+                               std::function<void(const absl::Status&)> done) {
+  attempt_.busy = true;
+  env::RunOnWorker(
+      partition_->loop(), workers_, kRepairPause,
+      [this, owner = partition_->shared_from_this(), attempt = attempts_,
+       work = std::move(work), done = std::move(done)] {
+        owner->loop()->PostAlways([this, owner, attempt, done, ran = work()] {
+          if (attempt != attempts_ || !owner->Log().ok()) return;
+          attempt_.busy = false;
+          done(ran);
+        });
+      });
+}
+
+void LeaderRepair::ContinueLater() {
+  attempt_.busy = true;
+  partition_->loop()->After(
+      kRepairPause,
+      [this, weak = partition_->weak_from_this(), attempt = attempts_] {
+        const std::shared_ptr<Partition> owner = weak.lock();
+        if (owner == nullptr || attempt != attempts_) return;
+        attempt_.busy = false;
+        Continue();
+      });
+}
+
+void LeaderRepair::PublishWanted() {
+  absl::MutexLock lock(&mutex_);
+  wanted_.clear();
+  for (const log::DamagedSpan& span : attempt_.spans)
+    wanted_.push_back(span.offsets);
+}
+
+std::optional<OffsetRange> LeaderRepair::Wanted(Offset follower_end,
+                                                Offset after) const {
+  absl::MutexLock lock(&mutex_);
+  std::optional<OffsetRange> first;
+  for (const OffsetRange& range : wanted_) {
+    if (range.begin >= follower_end) break;
+    if (range.begin > after) return range;
+    first = first.value_or(range);
+  }
+  return first;
+}
+
+}  // namespace barnabas::broker

@@ -1,0 +1,125 @@
+// LeaderRepair: repairs the log of a leader that no replica can replace.
+//
+// Usually another replica leads, and a damaged log is copied again
+// (replica_repair.h). That fails if the leader is the only in-sync replica and
+// no follower can get past the damage. The leader then finds all damaged
+// batches, and takes from its followers those that they have. It gives up the
+// others only when an operator has asked for that with an unclean election.
+//
+//   state     event                                        next
+//   idle      a follower is blocked; the election          scanning
+//   scanning  done                                         waiting
+//   waiting   further damage                               scanning
+//             no damage remains                            idle
+//             after the election, no follower sends more   removing
+//   removing  done                                         idle
+//   any       another leader epoch                         idle
+//             an error, which `cluster health` shows       ended
+//
+// A Partition owns one object. Wanted is thread-safe, and all other methods are
+// called on the partition's loop. Scans and removals run on the workers, a few
+// MiB at a time, while producers and readers go on.
+#ifndef BARNABAS_BROKER_PARTITION_LEADER_REPAIR_H_
+#define BARNABAS_BROKER_PARTITION_LEADER_REPAIR_H_
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <set>
+#include <string_view>
+#include <vector>
+
+#include "absl/base/thread_annotations.h"
+#include "absl/status/status.h"
+#include "absl/synchronization/mutex.h"
+#include "absl/time/time.h"
+#include "proto/types/offsets.h"
+#include "storage/env/event_loop.h"
+#include "storage/log/damage_scan.h"
+#include "storage/log/log_maintenance.h"
+
+namespace barnabas::broker {
+
+class Partition;
+
+class LeaderRepair {
+ public:
+  // Batches are given up when no follower has sent one for so long.
+  static constexpr absl::Duration kFollowerWait = absl::Seconds(4);
+  // Reports of further damage cause at most so many scans in a leader epoch.
+  static constexpr size_t kScansMax = 1000;
+
+  LeaderRepair(Partition* partition, env::WorkerPool* workers)
+      : partition_(partition), workers_(workers) {}
+
+  // The partition has another leader epoch. With `gives_up`, this broker leads
+  // and must give up the damaged batches.
+  void OnEpoch(bool gives_up);
+  // Somebody has found the damage `why`.
+  void OnDamage(const absl::Status& why, bool blocks_follower);
+  // A follower whose log agrees with this one has sent what Wanted asked for.
+  void OnCopy(Offset begin, std::string_view batches);
+
+  // Returns damaged offsets that begin below `follower_end`. It prefers those
+  // above `after`, so that a follower is asked for all of them in turn.
+  std::optional<OffsetRange> Wanted(Offset follower_end, Offset after) const;
+
+ private:
+  // The state in one leader epoch.
+  struct Attempt {
+    bool active = false;
+    // Nothing more is tried in this epoch.
+    bool ended = false;
+    bool gives_up = false;
+    // A worker or a timer continues the attempt.
+    bool busy = false;
+    // The last complete scan. Null if the log must be scanned.
+    std::shared_ptr<log::DamageScan> scan;
+    // The spans of that scan that are still damaged.
+    std::vector<log::DamagedSpan> spans;
+    // Batches were restored since the scan.
+    bool restored = false;
+    absl::Duration progressed_at;
+    // A follower has some of the records that are given up.
+    bool follower_has_more = false;
+    // Reported offsets that are not compared with the spans yet, and those that
+    // have caused a scan.
+    std::set<Offset> reported;
+    std::set<Offset> scanned_for;
+  };
+
+  void Continue();
+  // Whether damage was reported that the scan has not found.
+  bool TakeFurtherDamage();
+  void Scan(const std::shared_ptr<log::DamageScan>& scan);
+  void BeginRemoval();
+  void Remove(const std::shared_ptr<log::CompactionJob>& job);
+  void OnRemoved();
+  void Finish();
+  void Fail(const absl::Status& why);
+  // Runs `work` on a worker, and then `done` on the loop if the attempt is
+  // still the same.
+  void RunOnWorker(std::function<absl::Status()> work,
+                   std::function<void(const absl::Status&)> done);
+  void ContinueLater();
+  void PublishWanted();
+  absl::Duration Now() const;
+
+  // Collaborators (not owned).
+  Partition* const partition_;
+  env::WorkerPool* const workers_;
+
+  // State of the loop.
+  Attempt attempt_;
+  uint64_t attempts_ = 0;
+
+  // No other lock is taken while this one is held.
+  mutable absl::Mutex mutex_;
+  std::vector<OffsetRange> wanted_ ABSL_GUARDED_BY(mutex_);
+};
+
+}  // namespace barnabas::broker
+
+#endif  // BARNABAS_BROKER_PARTITION_LEADER_REPAIR_H_
