@@ -17,6 +17,7 @@
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
 #include "broker/coordinator/coordinator.h"
+#include "broker/kafka/awaited_batches.h"
 #include "broker/requests/broker_context.h"
 #include "metadata/access/caller.h"
 #include "storage/env/event_loop.h"
@@ -42,6 +43,7 @@ struct KafkaContext : BrokerContext {
   // The number of the newest connection. All listeners share it.
   std::shared_ptr<std::atomic<uint64_t>> connections =
       std::make_shared<std::atomic<uint64_t>>(0);
+  std::shared_ptr<AwaitedBatches> awaited = std::make_shared<AwaitedBatches>();
 };
 
 }  // namespace barnabas::broker

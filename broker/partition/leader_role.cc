@@ -206,6 +206,11 @@ void LeaderRole::DrainGathered() {
 }
 
 void LeaderRole::AppendOne(ProducedBatch batch) {
+  if (batch.any_first_sequence && batch.header.HasProducer() &&
+      !log_->FindProducer(batch.header.producer_id).has_value()) {
+    const absl::Status first = batch.sink->CheckFirst(batch.ticket);
+    if (!first.ok()) return acks_.Refuse(batch, first);
+  }
   absl::StatusOr<log::AppendOutcome> outcome =
       log_->AppendAsLeader({.header = batch.header,
                             .slices = batch.slices,

@@ -46,6 +46,11 @@ class ProduceSink {
                       const absl::StatusOr<ProduceReceipt>& receipt) = 0;
   // No more responses follow for now, so they can be sent.
   virtual void OnResponsesEnd() = 0;
+  // Called before a batch with `any_first_sequence` becomes the first one of
+  // its producer in the log. An error refuses the batch.
+  virtual absl::Status CheckFirst(uint64_t /*ticket*/) {
+    return absl::OkStatus();
+  }
 };
 
 // Passes the result of one batch to a callback.

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "absl/base/thread_annotations.h"
+#include "absl/hash/hash.h"
 #include "absl/strings/str_cat.h"
 #include "absl/synchronization/mutex.h"
 #include "broker/kafka/api/record_apis.h"
@@ -51,18 +52,49 @@ kafka::ProduceResponse ResponseFor(const kafka::ProduceRequest& request,
   return response;
 }
 
+// Returns the producer and the sequence of each batch, by ticket.
+std::vector<AwaitedBatches::Batch> SequencesOf(
+    const kafka::ProduceRequest& request) {
+  std::vector<AwaitedBatches::Batch> batches;
+  for (const kafka::ProduceRequest::Topic& topic : request.topic_data) {
+    const size_t topic_hash = absl::HashOf(topic.name, topic.topic_id);
+    for (const auto& partition : topic.partition_data) {
+      AwaitedBatches::Batch& batch = batches.emplace_back();
+      if (const auto header = record::BatchHeader::Parse(
+              partition.records.value_or(kafka::Records()).bytes))
+        batch = {{header->producer_id.value(), header->producer_epoch.value(),
+                  topic_hash, partition.index},
+                 header->base_sequence};
+    }
+  }
+  return batches;
+}
+
+// Whether Kafka's clients send a batch again after this error.
+bool IsBatchRetried(kafka::Error error) {
+  using enum kafka::Error;
+  return error == kNotLeaderOrFollower || error == kUnknownTopicOrPartition ||
+         error == kUnknownTopicId || error == kFencedLeaderEpoch ||
+         error == kUnknownLeaderEpoch || error == kNotEnoughReplicas ||
+         error == kRequestTimedOut || error == kKafkaStorageError ||
+         error == kCorruptMessage || error == kConcurrentTransactions;
+}
+
 // Collects the results of one request. It answers when it has all of them, or
 // at the timeout of the request.
 class ProduceCall final : public ProduceSink,
                           public std::enable_shared_from_this<ProduceCall> {
  public:
   ProduceCall(KafkaCallPtr call, kafka::ProduceResponse response,
-              size_t partitions, bool answered)
+              std::vector<AwaitedBatches::Batch> batches, bool answered)
       : answered_(answered),
+        batches_(std::move(batches)),
+        awaited_(call->context().awaited),
+        clock_(call->context().clock),
         call_(std::move(call)),
         response_(std::move(response)),
-        open_(partitions) {
-    results_.reserve(partitions);
+        open_(batches_.size()) {
+    results_.reserve(batches_.size());
     for (auto& topic : response_.responses) {
       for (auto& partition : topic.partition_responses)
         results_.push_back({&topic, &partition});
@@ -76,12 +108,16 @@ class ProduceCall final : public ProduceSink,
     --open_;
     Result& result = results_[ticket];
     result.known = true;
-    if (!receipt.ok()) return Refuse(result, receipt.status());
+    if (!receipt.ok()) return Refuse(ticket, receipt.status());
     result.partition->base_offset = receipt->base_offset.value();
     result.partition->log_append_time_ms = receipt->append_time_ms.value_or(-1);
   }
 
   void OnResponsesEnd() override { Finish(/*timed_out=*/false); }
+
+  absl::Status CheckFirst(uint64_t ticket) override {
+    return awaited_->CheckFirst(batches_[ticket], clock_->Monotonic());
+  }
 
   // Call it after the batches were posted. Most requests have ended by then.
   void LimitTime(absl::Duration timeout) {
@@ -99,12 +135,16 @@ class ProduceCall final : public ProduceSink,
     bool known = false;
   };
 
-  void Refuse(const Result& result, const absl::Status& why)
+  void Refuse(size_t ticket, const absl::Status& why)
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
+    const Result& result = results_[ticket];
     kafka::ProduceResponse::Partition& partition = *result.partition;
     partition.error_code =
         call_->ErrorOf(why, call_->version() >= kProduceByTopicId);
     partition.base_offset = -1;
+    awaited_->OnRefused(batches_[ticket],
+                        answered_ && IsBatchRetried(partition.error_code),
+                        clock_->Monotonic());
     // A response has at most as many explanations as one error may have.
     if (explanations_left_-- > 0) partition.error_message = KafkaMessageOf(why);
     for (RecordError& record : RecordErrorsOf(why)) {
@@ -127,10 +167,10 @@ class ProduceCall final : public ProduceSink,
     if (call_ == nullptr || (open_ > 0 && !timed_out)) return;
     for (size_t i = 0; open_ > 0 && i < results_.size(); ++i) {
       if (results_[i].known) continue;
-      Refuse(results_[i], MakeError(ErrorCode::kRequestTimedOut,
-                                    "the batch was not acknowledged within the "
-                                    "timeout of the request, and may be stored",
-                                    "send it again with the same sequence"));
+      Refuse(i, MakeError(ErrorCode::kRequestTimedOut,
+                          "the batch was not acknowledged within the "
+                          "timeout of the request, and may be stored",
+                          "send it again with the same sequence"));
     }
     const KafkaCallPtr call = std::exchange(call_, nullptr);
     const kafka::ProduceResponse response = std::move(response_);
@@ -147,6 +187,9 @@ class ProduceCall final : public ProduceSink,
 
   // False with acks=0.
   const bool answered_;
+  const std::vector<AwaitedBatches::Batch> batches_;
+  const std::shared_ptr<AwaitedBatches> awaited_;
+  const env::Clock* const clock_;
 
   absl::Mutex mutex_;
   // Null after the call has ended.
@@ -181,11 +224,8 @@ absl::StatusOr<RoutedBatch> RouteProduced(
   ASSIGN_OR_RETURN(const Partition::Positions now,
                    routed.partition->Serve(std::nullopt));
   result->log_start_offset = now.log_start.value();
-  // Kafka's clients cannot recover when a log has forgotten them. A new log has
-  // forgotten nobody, so there the second batch must not overtake the first. A
-  // topic that was created again begins above epoch 0.
-  routed.batch.any_first_sequence =
-      now.log_end > Offset(0) || now.epoch > LeaderEpoch(0);
+  // Kafka's clients cannot recover when a log has forgotten them.
+  routed.batch.any_first_sequence = true;
   return routed;
 }
 
@@ -259,7 +299,7 @@ void ProduceChecks::Run() && {
 
 void ProduceChecks::Post() {
   const auto results = std::make_shared<ProduceCall>(
-      std::move(call_), std::move(response_), ticket_,
+      std::move(call_), std::move(response_), SequencesOf(request_),
       /*answered=*/acks_ != v1::ACKS_NONE);
   for (const auto& [ticket, why] : refused_) results->Answer(ticket, why);
   if (batches_.empty()) return results->OnResponsesEnd();

@@ -313,13 +313,52 @@ std::string BatchAt(int32_t sequence, int64_t producer = 1) {
       1, 1000, {ProducerId(producer), ProducerEpoch(0), sequence});
 }
 
-TEST_F(ProduceTest, AnUnknownProducerBeginsAnywhereUnlessTheLogIsNew) {
+TEST_F(ProduceTest, AnUnknownProducerBeginsAnywhere) {
   Send(ProduceOf(BatchAt(1)));
-  EXPECT_EQ(TakeProduce().error_code, kafka::Error::kOutOfOrderSequenceNumber);
-  Send(ProduceOf(BatchAt(0)));
   EXPECT_EQ(TakeProduce().error_code, kafka::Error::kNone);
   Send(ProduceOf(BatchAt(17, /*producer=*/2)));
   EXPECT_EQ(TakeProduce().error_code, kafka::Error::kNone);
+}
+
+// The batch with sequence 0 has arrived before its topic.
+class RefusedFirstBatchTest : public ListenerTest {
+ protected:
+  RefusedFirstBatchTest() {
+    EXPECT_EQ(Offer(0), kafka::Error::kUnknownTopicOrPartition);
+    cluster_.builder().Topic("u", {{1}});
+    listener_.ApplyMetadata();
+    Append(support::SimpleBatch(1), "u");
+  }
+
+  kafka::Error Offer(int32_t sequence, size_t bytes = 1) {
+    Send(
+        ProduceOf(support::BatchOf({{1000, "k", std::string(bytes, 'v'), {}}},
+                                   record::Codec::kNone,
+                                   {ProducerId(1), ProducerEpoch(0), sequence}),
+                  "u"));
+    listener_.RunFor(absl::Milliseconds(50));
+    return TakeProduce().error_code;
+  }
+};
+
+TEST_F(RefusedFirstBatchTest, IsNotOvertaken) {
+  EXPECT_EQ(Offer(1), kafka::Error::kNotEnoughReplicas);
+  listener_.RunFor(AwaitedBatches::kPatience);
+  EXPECT_EQ(Offer(2), kafka::Error::kNotEnoughReplicas);
+  for (const int32_t sequence : {0, 1, 2})
+    EXPECT_EQ(Offer(sequence), kafka::Error::kNone);
+}
+
+TEST_F(RefusedFirstBatchTest, IsNotAwaitedAfterAPermanentError) {
+  EXPECT_EQ(Offer(0, 2 * kMiB), kafka::Error::kMessageTooLarge);
+  EXPECT_EQ(Offer(1), kafka::Error::kNone);
+}
+
+TEST_F(RefusedFirstBatchTest, IsNotAwaitedIfTheClientHasGivenItUp) {
+  EXPECT_EQ(Offer(1), kafka::Error::kNotEnoughReplicas);
+  EXPECT_EQ(Offer(1), kafka::Error::kNotEnoughReplicas);
+  listener_.RunFor(AwaitedBatches::kPatience);
+  EXPECT_EQ(Offer(1), kafka::Error::kNone);
 }
 
 TEST_F(ProduceTest, AnOvertakenBatchIsNeverReportedAsStored) {

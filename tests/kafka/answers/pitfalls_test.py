@@ -122,7 +122,9 @@ class OneBrokerTest(cluster.WireTest):
 
     def test_the_second_batch_does_not_overtake_the_first(self):
         topic = self.topic()
-        self.assertEqual(['OUT_OF_ORDER_SEQUENCE_NUMBER', 0, 1], [
+        damaged = batch(producer=(1, 0, 0))[:-1] + b'?'
+        self.assertEqual('CORRUPT_MESSAGE', self.produce(topic, damaged))
+        self.assertEqual(['NOT_ENOUGH_REPLICAS', 0, 1], [
             self.produce(topic, batch(producer=(1, 0, number)))
             for number in (1, 0, 1)])
 
