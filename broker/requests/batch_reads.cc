@@ -9,6 +9,7 @@
 #include "proto/types/status_macros.h"
 #include "storage/env/file.h"
 #include "storage/record/batch_header.h"
+#include "storage/record/marker.h"
 
 namespace barnabas::broker {
 namespace {
@@ -34,6 +35,30 @@ int64_t RemoveEmptyBatches(char* batches, size_t size) {
 // A batch without records is only a header.
 bool HasNoRecords(const BatchRead& read) {
   return read.size() <= int64_t{record::kBatchHeaderBytes};
+}
+
+// Replaces a result that is one empty batch. After such a response, kafka-go
+// reads the partition again from its beginning.
+void ReplaceWithMarker(BatchRead& read) {
+  const record::BatchHeader empty = *record::BatchHeader::Parse(
+      {read.few_bytes.empty() ? read.records.buffer->bytes()
+                              : read.few_bytes.data(),
+       record::kBatchHeaderBytes});
+  read.records = {};
+  read.few_bytes = record::BuildMarker(
+      {kNoProducer, kNoProducerEpoch, TransactionNumber(0), /*commit=*/true},
+      empty.max_timestamp_ms);
+  const std::string_view marker = read.few_bytes;
+  record::BatchHeader header = *record::BatchHeader::Parse(marker);
+  header.leader_epoch = empty.leader_epoch;
+  header.base_offset =
+      read.shows_markers ? read.from.Plus(-1) : empty.LastOffset();
+  header.last_offset_delta = static_cast<int32_t>(
+      std::min<int64_t>(empty.LastOffset().value() - header.base_offset.value(),
+                        std::numeric_limits<int32_t>::max()));
+  header.Write(read.few_bytes.data());
+  header.crc = record::BatchCrc({&marker, 1});
+  header.Write(read.few_bytes.data());
 }
 
 }  // namespace
@@ -63,13 +88,15 @@ void BatchReads::ReadFromDisk() {
 absl::Status BatchReads::Read(BatchRead& read) {
   const int64_t bytes_max = std::min(read.bytes_max, bytes_left_);
   if (bytes_ > 0 && bytes_max <= 0) return absl::OkStatus();
-  BatchRead result{read.partition, read.source, read.from,
-                   read.bytes_max, read.cursor, read.isolation};
+  BatchRead result{read.partition,    read.source, read.from,
+                   read.bytes_max,    read.cursor, read.isolation,
+                   read.shows_markers};
   for (Offset before = kNoOffset;
        result.next > before && copies_left_ > 0 && HasNoRecords(result);) {
     before = result.next;
     RETURN_IF_ERROR(ReadOnce(result, std::max<int64_t>(bytes_max, 1)));
   }
+  if (result.size() > 0 && HasNoRecords(result)) ReplaceWithMarker(result);
   if (bytes_ > 0 && result.size() > bytes_max) return absl::OkStatus();
   bytes_ += result.size();
   bytes_left_ -= result.size();

@@ -7,8 +7,8 @@
 // reported, and gives the error of ReplicaFallback.
 //
 // Batches from which compaction has removed all records are left out, because
-// kafka-go fails on two in a row. If there are no others, the last one is
-// returned, so that the client moves past them.
+// kafka-go fails on two in a row. If there are no others, a commit marker
+// without a producer takes their place, so that the client moves past them.
 #ifndef BARNABAS_BROKER_REQUESTS_BATCH_READS_H_
 #define BARNABAS_BROKER_REQUESTS_BATCH_READS_H_
 
@@ -44,6 +44,8 @@ struct BatchRead {
   // It moves only if there is a result.
   log::ReadCursor cursor;
   Isolation isolation = Isolation::kUncommitted;
+  // The client may take a marker for a record, unless it is below `from`.
+  bool shows_markers = false;
 
   // The result is in `few_bytes` if it is small, and otherwise in `records`. It
   // is empty if the next batch exceeds a limit.

@@ -20,6 +20,8 @@
 namespace barnabas::broker {
 namespace {
 
+// The version of the Reader of kafka-go 0.4, which returns markers as records.
+constexpr kafka::Version kFetchOfKafkaGo = 10;
 constexpr kafka::Version kFetchByTopicId = 13;
 constexpr int64_t kFetchResponseBytesMax = 55 * kMiB;
 constexpr absl::Duration kFetchWaitMax = absl::Seconds(30);
@@ -175,7 +177,8 @@ void FetchCall::Read(std::vector<FetchedPartition*> readable) {
   wanted.reserve(readable.size());
   for (const FetchedPartition* const each : readable)
     wanted.push_back({each->partition, each->source, each->offset,
-                      each->bytes_max, each->cursor, isolation_});
+                      each->bytes_max, each->cursor, isolation_,
+                      call_->version() == kFetchOfKafkaGo});
   BatchReads reads(
       &call_->context(), std::move(wanted),
       std::min(bytes_max_, AllowanceOf(call_->context(), call_->caller(),

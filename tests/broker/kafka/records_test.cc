@@ -192,6 +192,32 @@ TEST_F(FetchTest, LeavesOutBatchesThatCompactionHasEmptied) {
   }
 }
 
+TEST_F(FetchTest, SendsAMarkerInPlaceOfTheLastEmptyBatch) {
+  cluster_.SetTopic("cleanup.policy", "compact");
+  cluster_.SetTopic("delete.retention.ms", "0");
+  listener_.RunFor(absl::Milliseconds(100));
+  Append(support::BatchOf({{1000, "a", "1", {}}}));
+  Append(support::BatchOf({{1000, "b", "1", {}}}));
+  Append(support::BatchOf({{1000, "b", std::nullopt, {}}}));
+  for (int pass = 0; pass < 2; ++pass) {
+    cluster_.Compact(1);
+    listener_.RunFor(absl::Seconds(1));
+  }
+  for (const kafka::Version version : {10, 12}) {
+    Send(FetchOf(1), version);
+    const std::string_view bytes =
+        OnlyPartitionOf(
+            Take<kafka::FetchResponse, kafka::FetchRequest>(version))
+            .records->bytes;
+    const record::BatchHeader header =
+        record::BatchHeader::Parse(bytes).value();
+    EXPECT_TRUE(header.IsControl());
+    EXPECT_EQ(header.crc, record::BatchCrc({&bytes, 1}));
+    EXPECT_EQ(header.base_offset, Offset(version == 10 ? 0 : 2));
+    EXPECT_EQ(header.NextOffset(), Offset(3));
+  }
+}
+
 TEST_F(FetchTest, DoesNotSendADamagedBatch) {
   Append(BatchWith(100));
   Append(BatchWith(100));
