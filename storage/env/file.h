@@ -47,10 +47,12 @@ class File {
     return ReadAt(position, size, buffer);
   }
 
-  // Whether the first and the last byte of a range are in the page cache.
+  // Whether all bytes of a range are in the page cache.
   virtual bool IsCached(int64_t /*position*/, int64_t /*size*/) const {
     return false;
   }
+  // How often ReadAt and IsCached have missed bytes in the page cache.
+  virtual int64_t cache_misses() const { return 0; }
   // For sendfile; -1 if the file is not one of the operating system.
   virtual int descriptor() const { return -1; }
 

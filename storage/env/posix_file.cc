@@ -3,6 +3,7 @@
 #include <dirent.h>
 #include <fcntl.h>
 #include <sys/file.h>
+#include <sys/mman.h>
 #include <sys/resource.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
@@ -20,6 +21,7 @@
 #include <cstring>
 #include <memory>
 #include <utility>
+#include <vector>
 
 #include "absl/strings/str_cat.h"
 #include "proto/types/error.h"
@@ -95,19 +97,17 @@ class PosixFile final : public File {
     size_t done = 0;
     while (done < size) {
       const int64_t at = position + static_cast<int64_t>(done);
-      ssize_t got = 0;
-      if (cached_only != nullptr) {
-        got = cached_only->missed()
-                  ? -1
-                  : ReadCached(at, size - done, buffer + done);
-        if (got < 0) {
-          cached_only->Miss();
-          return MakeError(ErrorCode::kOverloaded,
-                           absl::StrCat(path_, " is not in the page cache"));
-        }
+      const bool skips = cached_only != nullptr && cached_only->missed();
+      ssize_t got = skips ? -1 : ReadCached(at, size - done, buffer + done);
+      // A read that has ended early has started the disk for the rest.
+      if (!skips && (got < 0 || (got > 0 && done > 0))) ++cache_misses_;
+      if (got < 0 && cached_only != nullptr) {
+        cached_only->Miss();
+        return MakeError(ErrorCode::kOverloaded,
+                         absl::StrCat(path_, " is not in the page cache"));
       }
       // Linux 5.9 and 5.10 may report the end of the file too early.
-      if (got == 0) {
+      if (got <= 0) {
         got = Uninterrupted(
             [&] { return pread(fd_.get(), buffer + done, size - done, at); });
       }
@@ -119,10 +119,23 @@ class PosixFile final : public File {
   }
 
   bool IsCached(int64_t position, int64_t size) const override {
-    char byte = 0;
-    return ReadCached(position, 1, &byte) == 1 &&
-           ReadCached(position + size - 1, 1, &byte) == 1;
+    // Unlike a read, this does not bring the bytes into the page cache.
+    const int64_t page = sysconf(_SC_PAGESIZE);
+    const int64_t length = size + position % page;
+    void* const mapped = mmap(nullptr, length, PROT_READ, MAP_SHARED, fd_.get(),
+                              position - position % page);
+    if (mapped == MAP_FAILED) return false;
+    std::vector<unsigned char> pages((length + page - 1) / page);
+    const bool cached =
+        mincore(mapped, length, pages.data()) == 0 &&
+        std::all_of(pages.begin(), pages.end(),
+                    [](unsigned char each) { return (each & 1) != 0; });
+    munmap(mapped, length);
+    if (!cached) ++cache_misses_;
+    return cached;
   }
+
+  int64_t cache_misses() const override { return cache_misses_; }
 
   int descriptor() const override { return fd_.get(); }
 
@@ -286,6 +299,7 @@ class PosixFile final : public File {
   const std::shared_ptr<PendingWrites> pending_;
   // Where WriteBack continues. Sync does not depend on it.
   std::atomic<int64_t> written_back_ = 0;
+  mutable std::atomic<int64_t> cache_misses_ = 0;
 };
 
 class PosixFileLock final : public FileLock {

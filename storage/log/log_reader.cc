@@ -54,6 +54,15 @@ absl::Status Unreadable(const Segment& segment, Offset offset,
       {offset, end});
 }
 
+// The search for `offset` reads the segment. A fast disk can complete even a
+// read that does not wait, so only a probe before it shows the miss.
+void DistrustUnlessCached(const Segment& segment, Offset offset) {
+  const std::optional<OffsetEntry> hint =
+      segment.index().FindOffset(offset).value_or(std::nullopt);
+  if (!segment.file()->IsCached(hint.has_value() ? hint->position : 0, 1))
+    segment.trusted().Clear();
+}
+
 }  // namespace
 
 absl::Status OutOfRange(Offset offset, const PartitionLog::Facts& facts) {
@@ -113,18 +122,25 @@ absl::StatusOr<RangeOutcome> LogReader::ReadRange(
     absl::FunctionRef<char*(size_t)> allocate) const {
   end = std::min(end, snapshot_.end);
   if (from >= end) return RangeOutcome{{{}, from}};
+  const SegmentList& segments = *snapshot_.segments;
+  if (cursor == nullptr || cursor->next != from)
+    DistrustUnlessCached(*segments[FindSegment(segments, from)], from);
   ASSIGN_OR_RETURN(const Place place, PlaceOf(from, cursor));
   const Segment& segment = *place.segment;
   const int64_t begin = place.position;
+  const env::File& file = *segment.file();
+  const int64_t probed = std::min(segment.size() - begin, limits.bytes_max);
   if (segment.size() - begin >= limits.range_bytes_min &&
-      segment.trusted().Contains(begin, begin + 1)) {
+      segment.trusted().Contains(begin, begin + 1) &&
+      file.IsCached(begin, probed)) {
     // After an error, the read below describes it.
     const absl::StatusOr<Segment::Extent> extent =
         segment.ExtentFrom(begin, end, limits.bytes_max);
     const int64_t size = extent.ok() ? extent->size - begin : 0;
+    segment.trusted().NoteCacheMisses(file.cache_misses());
     if (size >= limits.range_bytes_min &&
         segment.trusted().Contains(begin, begin + size) &&
-        segment.file()->IsCached(begin, size)) {
+        (size <= probed || file.IsCached(begin, size))) {
       Advance(place, size, extent->next, cursor);
       return RangeOutcome{{{}, extent->next},
                           FileRange{segment.file(), begin, size, nullptr}};
@@ -141,6 +157,7 @@ absl::StatusOr<RangeOutcome> LogReader::ReadRange(
     if (size == 0)
       return Damaged(segment, begin, "the checksum of the batch is wrong");
   }
+  segment.trusted().NoteCacheMisses(file.cache_misses());
   segment.trusted().AddChecked(begin, begin + size);
   Advance(place, size, intact.next_offset, cursor);
   return RangeOutcome{intact};

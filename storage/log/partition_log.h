@@ -245,7 +245,8 @@ class PartitionLog {
   // Like Read, for receivers that do not check checksums. It returns the place
   // of the batches instead of their bytes if they have at least
   // `range_bytes_min`, are in the page cache, and were written or checked since
-  // the log was opened. It checks the checksums of all bytes that it returns.
+  // their segment was last read from the disk. It checks the checksums of all
+  // bytes that it returns.
   virtual absl::StatusOr<RangeOutcome> ReadRange(
       Offset from, Offset end, const RangeLimits& limits, ReadCursor* cursor,
       absl::FunctionRef<char*(size_t)> allocate) const = 0;

@@ -30,6 +30,13 @@ class TrustedBytes {
   void AddChecked(int64_t begin, int64_t end);
   // Call it when damage is found in the segment.
   void Clear();
+  // Takes File::cache_misses. A new miss ends all trust, because the kernel
+  // reads more from the disk than was asked for.
+  void NoteCacheMisses(int64_t misses) {
+    if (misses == cache_misses_) return;
+    Clear();
+    cache_misses_ = misses;
+  }
 
   bool Contains(int64_t begin, int64_t end) const;
 
@@ -37,6 +44,7 @@ class TrustedBytes {
   static constexpr int64_t kNowhere = std::numeric_limits<int64_t>::max();
 
   std::atomic<int64_t> written_begin_ = kNowhere;
+  std::atomic<int64_t> cache_misses_ = 0;
   mutable absl::Mutex mutex_;
   // The end of each range by its beginning. The ranges do not touch.
   std::map<int64_t, int64_t> checked_ ABSL_GUARDED_BY(mutex_);

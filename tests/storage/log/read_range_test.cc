@@ -32,9 +32,10 @@ class ReadRangeTest : public testing::Test {
   }
 
   void SetUp() override {
-    if (!files_.Open(FirstSegment(), env::OpenMode::kRead)
-             .value()
-             ->IsCached(0, 1)) {
+    const auto file = files_.Open(FirstSegment(), env::OpenMode::kRead).value();
+    char byte = 0;
+    ASSERT_OK(file->ReadAt(0, 1, &byte));
+    if (file->cache_misses() > 0) {
       GTEST_SKIP() << "this file system cannot say what is in the page cache";
     }
   }
@@ -128,6 +129,19 @@ TEST_F(ReadRangeTest, StopsTrustingASegmentInWhichACheckFindsDamage) {
   EXPECT_FALSE(log_->Check({.from = Offset(0)}, nullptr)->damage.ok());
   EXPECT_THAT(Read(Offset(0)),
               support::HasErrorCode(ErrorCode::kCorruptRecord));
+}
+
+TEST_F(ReadRangeTest, ChecksWrittenBatchesThatComeFromTheDisk) {
+  const auto file =
+      files_.Open(FirstSegment(), env::OpenMode::kReadWrite).value();
+  ASSERT_OK(file->Sync());
+  ASSERT_EQ(posix_fadvise(file->descriptor(), 0, 0, POSIX_FADV_DONTNEED), 0);
+  if (file->IsCached(0, 1))
+    GTEST_SKIP() << "this file system keeps its files in memory";
+  ASSERT_OK_AND_ASSIGN(const RangeOutcome first, Read(Offset(0), 1000));
+  EXPECT_FALSE(first.range.has_value());
+  // The first read has brought these batches into the page cache too.
+  EXPECT_FALSE(Read(first.next_offset, 1000)->range.has_value());
 }
 
 TEST_F(ReadRangeTest, ARangeOutlivesRetentionButNotTruncation) {
