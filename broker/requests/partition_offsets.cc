@@ -1,10 +1,26 @@
 #include "broker/requests/partition_offsets.h"
 
+#include <algorithm>
+
 #include "broker/requests/partition_entries.h"
 #include "broker/requests/partition_reader.h"
 #include "proto/types/status_macros.h"
 
 namespace barnabas::broker {
+namespace {
+
+// A part of the log that cannot be read counts as records. Its readers get the
+// error.
+bool HasNothingToRead(const Partition& partition, int64_t position,
+                      const v1::PartitionOffsets& offsets) {
+  const OffsetRange unread{Offset(std::max(position, offsets.log_start())),
+                           Offset(offsets.high_watermark())};
+  if (unread.begin >= unread.end) return unread.begin == unread.end;
+  const auto log = partition.Log();
+  return log.ok() && !(*log)->MayHaveRecords(unread).value_or(true);
+}
+
+}  // namespace
 
 absl::Status DescribeOffsets(const Partition& partition,
                              v1::PartitionOffsets* offsets) {
@@ -45,6 +61,11 @@ absl::Status ListOffsets(const BrokerContext& context,
   return FillEntries(context, caller, request, response,
                      [&](const auto& partition, auto* entry) -> absl::Status {
                        RETURN_IF_ERROR(DescribeOffsets(*partition, entry));
+                       const auto position =
+                           request.positions().find(entry->partition());
+                       if (position != request.positions().end())
+                         entry->set_nothing_to_read(HasNothingToRead(
+                             *partition, position->second, *entry));
                        if (!request.include_epochs()) return absl::OkStatus();
                        return AddEpochStarts(*partition, entry);
                      });

@@ -1,6 +1,7 @@
 // Returns log start, high watermark and log end of partitions.
 //
-// The functions are thread-safe and do not access the disk.
+// The functions are thread-safe. Only a request with `positions` reads the
+// disk.
 #ifndef BARNABAS_BROKER_REQUESTS_PARTITION_OFFSETS_H_
 #define BARNABAS_BROKER_REQUESTS_PARTITION_OFFSETS_H_
 

@@ -30,6 +30,12 @@ class RangeLookup : public std::enable_shared_from_this<RangeLookup> {
         deadline_(deadline),
         done_(std::move(done)) {}
 
+  // Call it before Begin, to get `nothing_to_read`.
+  void SetPosition(const v1::PartitionLag& partition) {
+    (*requests_[partition.topic()].mutable_positions())[partition.partition()] =
+        partition.committed_offset();
+  }
+
   void Begin(const RangeQueries& queries) {
     const image::ClusterImage image = context_->table->image();
     for (const auto& [query, partitions] : queries) {
@@ -120,9 +126,9 @@ class RangeLookup : public std::enable_shared_from_this<RangeLookup> {
   }
 
   void AskRange(BrokerId id) {
-    v1::ListOffsetsRequest request;
-    request.set_include_epochs(
-        leaders_.at(id).queries.begin()->first.with_epochs);
+    const RangeQuery& query = leaders_.at(id).queries.begin()->first;
+    v1::ListOffsetsRequest request = requests_[query.topic];
+    request.set_include_epochs(query.with_epochs);
     Ask(id, request, &ListOffsets,
         [](auto* stub, auto... arguments) { stub->ListOffsets(arguments...); });
   }
@@ -133,6 +139,7 @@ class RangeLookup : public std::enable_shared_from_this<RangeLookup> {
       auto& range = ranges_[query][found.partition()];
       range = LogRange{found.log_start(), found.high_watermark(),
                        found.high_watermark()};
+      range->nothing_to_read = found.nothing_to_read();
       if (found.has_last_stable_offset())
         range->stable_end = found.last_stable_offset();
       if (found.has_blocking_producer_id())
@@ -186,6 +193,8 @@ class RangeLookup : public std::enable_shared_from_this<RangeLookup> {
   const absl::Duration deadline_;
   const std::function<void(const LogRanges&)> done_;
 
+  // By topic.
+  std::map<std::string, v1::ListOffsetsRequest> requests_;
   std::map<BrokerId, Leader> leaders_;
   LogRanges ranges_;
 };
@@ -211,7 +220,9 @@ void SetLag(const absl::StatusOr<LogRange>& range,
     return;
   }
   const int64_t next = std::max(partition.committed_offset(), range->log_start);
-  partition.set_lag(std::max<int64_t>(0, range->high_watermark - next));
+  partition.set_lag(range->nothing_to_read
+                        ? 0
+                        : std::max<int64_t>(0, range->high_watermark - next));
 }
 
 }  // namespace
@@ -237,10 +248,9 @@ void DescribeGroupWithLag(const RoutingContext* context,
         for (const v1::PartitionLag& partition : described->partitions()) {
           queries[{.topic = partition.topic()}].insert(partition.partition());
         }
-        AskLogRanges(
-            context, caller, queries, deadline,
-            [done,
-             group = *std::move(described)](const LogRanges& ranges) mutable {
+        const auto lookup = std::make_shared<RangeLookup>(
+            context, caller, deadline,
+            [done, group = *described](const LogRanges& ranges) mutable {
               for (v1::PartitionLag& partition : *group.mutable_partitions()) {
                 SetLag(ranges.at({.topic = partition.topic()})
                            .at(partition.partition()),
@@ -248,6 +258,9 @@ void DescribeGroupWithLag(const RoutingContext* context,
               }
               done(std::move(group));
             });
+        for (const v1::PartitionLag& partition : described->partitions())
+          lookup->SetPosition(partition);
+        lookup->Begin(queries);
       });
 }
 

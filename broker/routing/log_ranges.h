@@ -40,6 +40,7 @@ struct LogRange {
   // As in PartitionOffsets.
   int64_t stable_end = high_watermark;
   std::optional<int64_t> blocking_producer = std::nullopt;
+  bool nothing_to_read = false;
   // The last leader epochs by their first offsets, if the query asks for them.
   std::map<int64_t, int32_t> epochs = {};
 };

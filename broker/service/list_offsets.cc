@@ -32,10 +32,38 @@ void AddFollowers(const image::ClusterImage& image, Partition& partition,
   }
 }
 
+// For lookups that may wait for the disk.
+template <auto LookUp, typename Request, typename Response>
+void LookUpOnReadingLoop(const ServiceContext* context,
+                         const access::Caller& caller, Request request,
+                         const ResultCallback<Response>& done) {
+  const bool taken =
+      context->reading->At(context->streams->NewId())
+          ->Post([context, caller, request = std::move(request), done] {
+            Response response;
+            const absl::Status status =
+                LookUp(*context, caller, request, &response);
+            if (!status.ok()) return done(status);
+            done(std::move(response));
+          });
+  if (taken) return;
+  done(MakeError(ErrorCode::kOverloaded, "the broker is overloaded",
+                 "try again later"));
+}
+
 void ListOffsetsHere(const ServiceContext* context,
                      const access::Caller& caller,
                      v1::ListOffsetsRequest request,
                      const ResultCallback<v1::ListOffsetsResponse>& done) {
+  if (!request.positions().empty()) {
+    if (!request.include_followers())
+      return LookUpOnReadingLoop<&ListOffsets>(context, caller,
+                                               std::move(request), done);
+    return done(
+        MakeError(ErrorCode::kInvalidRequest,
+                  "the request has both positions and include_followers",
+                  "make two calls"));
+  }
   const auto response = std::make_shared<v1::ListOffsetsResponse>();
   const auto kept =
       std::make_shared<v1::ListOffsetsRequest>(std::move(request));
@@ -57,23 +85,6 @@ void ListOffsetsHere(const ServiceContext* context,
   };
   OffsetsCall::Run(context, caller, kept.get(), response.get(), describe,
                    finish);
-}
-
-void FindTimesHere(const ServiceContext* context, const access::Caller& caller,
-                   v1::OffsetsForTimesRequest request,
-                   const ResultCallback<v1::OffsetsForTimesResponse>& done) {
-  const bool taken =
-      context->reading->At(context->streams->NewId())
-          ->Post([context, caller, request = std::move(request), done] {
-            v1::OffsetsForTimesResponse response;
-            const absl::Status status =
-                OffsetsForTimes(*context, caller, request, &response);
-            if (!status.ok()) return done(status);
-            done(std::move(response));
-          });
-  if (taken) return;
-  done(MakeError(ErrorCode::kOverloaded, "the broker is overloaded",
-                 "try again later"));
 }
 
 template <typename Request, typename Response, typename Here>
@@ -106,7 +117,10 @@ grpc::ServerUnaryReactor* StartOffsetsForTimes(
     const ServiceContext* context, grpc::CallbackServerContext* call,
     const v1::OffsetsForTimesRequest* request,
     v1::OffsetsForTimesResponse* response) {
-  return StartLookup(context, call, *request, response, &FindTimesHere);
+  return StartLookup(
+      context, call, *request, response,
+      &LookUpOnReadingLoop<&OffsetsForTimes, v1::OffsetsForTimesRequest,
+                           v1::OffsetsForTimesResponse>);
 }
 
 }  // namespace barnabas::broker

@@ -389,6 +389,36 @@ absl::StatusOr<LogReader::Filled> LogReader::Fill(
   return Filled{bytes.substr(0, used), next};
 }
 
+absl::StatusOr<bool> LogReader::MayHaveRecords() const {
+  constexpr int kBatchesMax = 10'000;
+  ReadCursor cursor;
+  Offset next = snapshot_.start;
+  for (int i = 0; i < kBatchesMax && next < snapshot_.end; ++i) {
+    ASSIGN_OR_RETURN(const Place place,
+                     PlaceOf(next, i == 0 ? nullptr : &cursor));
+    ASSIGN_OR_RETURN(const record::BatchHeader header,
+                     place.segment->HeaderAt(place.position));
+    if (header.base_offset >= snapshot_.end) return false;
+    const bool aborted = snapshot_.aborted != nullptr &&
+                         AbortedBatches(snapshot_.aborted->Overlapping(
+                                            {next, header.NextOffset()}))
+                             .Contains(header);
+    if (header.record_count > 0 && !header.IsControl() && !aborted) {
+      if (header.base_offset >= next ||
+          header.record_count > header.last_offset_delta)
+        return true;
+      // Compaction may have removed the rest of the batch.
+      ASSIGN_OR_RETURN(const std::optional<TimeMatch> first,
+                       PickRecord(*place.segment, header, place.position,
+                                  Pick::kFirstAtOrAfter, INT64_MIN));
+      if (first.has_value()) return true;
+    }
+    next = header.NextOffset();
+    Advance(place, header.SizeBytes(), next, &cursor);
+  }
+  return next < snapshot_.end;
+}
+
 absl::StatusOr<std::optional<TimeMatch>> LogReader::FindTime(
     int64_t timestamp_ms) const {
   for (const auto& segment : *snapshot_.segments) {

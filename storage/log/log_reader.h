@@ -80,6 +80,9 @@ class LogReader {
   absl::StatusOr<std::optional<PartitionLog::TimeMatch>> FindTime(
       LargestTime) const;
 
+  // Like PartitionLog::MayHaveRecords, for the whole snapshot.
+  absl::StatusOr<bool> MayHaveRecords() const;
+
  private:
   // Position of a batch in a segment.
   struct Place {

@@ -276,6 +276,10 @@ class PartitionLog {
   virtual absl::StatusOr<std::optional<TimeMatch>> FindTime(
       LargestTime) const = 0;
 
+  // Returns false if `range` has only markers, aborted records and offsets that
+  // compaction has emptied. It examines a limited number of batches.
+  virtual absl::StatusOr<bool> MayHaveRecords(OffsetRange range) const = 0;
+
   // Returns nullptr if everything is durable, or if the log's own files are
   // needed and being synced. Data that the round does not include belongs to
   // the next one.

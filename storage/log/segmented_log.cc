@@ -315,6 +315,15 @@ absl::StatusOr<std::optional<PartitionLog::TimeMatch>> SegmentedLog::FindTime(
   return LogReader(std::move(snapshot)).FindTime(largest);
 }
 
+absl::StatusOr<bool> SegmentedLog::MayHaveRecords(OffsetRange range) const {
+  absl::ReaderMutexLock cut_lock(&cut_mutex_);
+  ASSIGN_OR_RETURN(LogReader::Snapshot snapshot,
+                   published_.SnapshotFor(range.begin));
+  snapshot.start = range.begin;
+  snapshot.end = std::min(snapshot.end, range.end);
+  return LogReader(std::move(snapshot)).MayHaveRecords();
+}
+
 DurablePoint SegmentedLog::CurrentDurablePoint() const {
   return DurablePoint{0, active_->next(), active_->base(), active_->size(),
                       active_->index().mark()};

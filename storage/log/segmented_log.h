@@ -58,6 +58,7 @@ class SegmentedLog : public PartitionLog, private LogMaintenance {
       int64_t timestamp_ms) const override;
   absl::StatusOr<std::optional<TimeMatch>> FindTime(
       LargestTime largest) const override;
+  absl::StatusOr<bool> MayHaveRecords(OffsetRange range) const override;
   std::unique_ptr<FlushJob> StartFlush() override;
   std::unique_ptr<FlushJob> StartCheckpoint() override;
   void FinishFlush(const FlushJob& job, const absl::Status& result) override;

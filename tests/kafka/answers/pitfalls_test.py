@@ -148,6 +148,17 @@ class OneBrokerTest(cluster.WireTest):
             self.produce(topic, batch(producer=(1, 0, number)))
             for number in (1, 0)])
 
+    def test_a_marker_is_no_lag(self):
+        topic = self.topic()
+        run(f'barnabas produce {topic.name} --transactional-id t', feed='a\n')
+        wait_for('the marker', lambda: partition_of(self.call(
+            'Fetch', **fetch((topic, 0, 0)))).high_watermark == 2)
+        for offset, code in ((0, 7), (1, 0)):
+            self.call('OffsetCommit',
+                      **messages.commit('lag', (topic, 0, offset)))
+            self.assertEqual(code, run('barnabas group lag lag --fail-above 0',
+                                       check=False).returncode)
+
     def test_topics_take_the_settings_of_common_programs(self):
         for settings in (
                 {'cleanup.policy': 'compact,delete', 'segment.ms': '600000',

@@ -7,6 +7,7 @@
 
 #include "storage/record/batch_check.h"
 #include "storage/record/batch_reader.h"
+#include "storage/record/marker.h"
 #include "tests/storage/log/log_fixture.h"
 #include "tests/support/matchers.h"
 #include "tests/support/memory_disk.h"
@@ -182,6 +183,23 @@ TEST_F(SegmentedLogTest, AStepOfTheWallClockExpiresNoProducer) {
       absl::Milliseconds(2 * options_.config.producer_expiration_ms));
   EXPECT_TRUE(log_->FindProducer(ProducerId(1)).has_value());
   EXPECT_OK(AppendTo(log_.get(), Produced(1, 1)).status());
+}
+
+TEST_F(SegmentedLogTest, MarkersAndAbortedBatchesAreNoRecords) {
+  const ProducerId id = TransactionalProducerId(1, PartitionIndex(0));
+  for (const int32_t number : {0, 1}) {
+    ASSERT_OK(AppendTo(log_.get(), Produced(id.value(), 2 * number, 2)));
+    ASSERT_OK(AppendTo(
+        log_.get(),
+        record::BuildMarker({id, ProducerEpoch(0), TransactionNumber(number),
+                             /*commit=*/number == 0},
+                            1000)));
+    ASSERT_OK(log_->cleaning().RollActive(RollWhen::kAlways));
+  }
+  AppendMany(1);
+  EXPECT_TRUE(log_->MayHaveRecords({Offset(1), Offset(6)}).value());
+  EXPECT_FALSE(log_->MayHaveRecords({Offset(2), Offset(6)}).value());
+  EXPECT_TRUE(log_->MayHaveRecords({Offset(2), Offset(8)}).value());
 }
 
 TEST_F(SegmentedLogTest, TheAppendTimeIsWrittenAndReturned) {
