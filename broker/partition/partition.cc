@@ -537,6 +537,15 @@ void Partition::FollowLogStart() {
   if (ApplyTrim(high_watermark())) leader_.OnLogStartAdvanced();
 }
 
+void Partition::ExpireProducers() {
+  if (!now_->closed.ok() || syncer_.lent()) return;
+  const Leadership& leadership = now_->leadership;
+  now_->log->cleaning().ExpireProducers(
+      leadership.leader.broker != kNoBroker &&
+      leadership.in_sync >= leadership.needed &&
+      (deps_.disk == nullptr || deps_.disk->Check().ok()));
+}
+
 Offset Partition::ExpiredEnd(Offset wanted) const {
   std::optional<int64_t> now_ms;
   if (deps_.clock == nullptr || deps_.clock->MayDeleteByAge()) {

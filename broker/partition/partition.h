@@ -265,6 +265,8 @@ class Partition : public std::enable_shared_from_this<Partition>,
   // Deletes the records below the recorded trim, and those that the leader has
   // deleted and that have expired here too. Call it periodically.
   void FollowLogStart();
+  // Forgets idle producers, in any role. Call it periodically.
+  void ExpireProducers();
   // Calls `done` once on the loop, perhaps before it returns. OK means that no
   // other broker had begun to lead when this function was called, unless by an
   // unclean election: all replicas that may lead next have answered since.

@@ -29,6 +29,7 @@ void RetentionTimer::Start() {
 
 void RetentionTimer::Retain(Partition* partition,
                             std::optional<int64_t> now_ms) {
+  partition->ExpireProducers();
   const bool leads = partition->Serve(std::nullopt).ok();
   if (!leads && !partition->follows()) return;
   partition->FollowLogStart();

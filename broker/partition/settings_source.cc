@@ -5,6 +5,7 @@
 #include "barnabas/v1/config.pb.h"
 #include "metadata/config/effective.h"
 #include "metadata/image/features.h"
+#include "storage/env/memory.h"
 #include "storage/record/compression.h"
 
 namespace barnabas::broker {
@@ -66,6 +67,11 @@ PartitionSettings SettingsOf(const image::ClusterImage& image,
   settings.log.validates = of_topic.validates;
   settings.log.compression = CompressionFor(of_topic.compression);
   settings.log.producer_expiration_ms = of_broker.producer_id_expiration_ms();
+  settings.log.producer_retry_ms = of_broker.producer_retry_window_ms();
+  static const int64_t kMemoryBytes = env::MemoryLimitBytes();
+  settings.log.producer_bytes_max = of_broker.producer_state_max_bytes() < 0
+                                        ? kMemoryBytes / 16
+                                        : of_broker.producer_state_max_bytes();
   settings.min_insync_replicas = of_topic.min_insync_replicas;
   if (of_topic.cleanup.deletes) {
     settings.retention_ms = of_topic.retention_ms;

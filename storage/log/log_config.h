@@ -61,6 +61,10 @@ struct LogConfig {
   FlushMode flush = FlushMode::kDisk;
   // Time after which the state of an idle producer is removed.
   int64_t producer_expiration_ms = kDayMs;
+  // Time after its last batch in which a producer may send a batch again.
+  int64_t producer_retry_ms = 600'000;
+  // The memory for the producers of all logs of the broker.
+  int64_t producer_bytes_max = std::numeric_limits<int64_t>::max();
   // Delay before the files of deleted segments are removed; 0 for none.
   int64_t file_delete_delay_ms = 0;
   // Whether batches that keep their offsets may leave some out. A follower of a

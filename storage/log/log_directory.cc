@@ -21,6 +21,7 @@
 #include "storage/log/format.h"
 #include "storage/log/journal_replay.h"
 #include "storage/log/log_files.h"
+#include "storage/log/producer_budget.h"
 #include "storage/log/set_aside.h"
 #include "storage/log/spare_space.h"
 
@@ -167,6 +168,8 @@ class DiskLogDirectory final : public LogDirectory {
   Uuid first_start_id_;
 
   SpareSpace spare_;
+  const std::shared_ptr<ProducerUse> producer_use_ =
+      std::make_shared<ProducerUse>();
   JournalReplay replay_;
   Journal journal_;
 
@@ -263,6 +266,7 @@ absl::StatusOr<std::unique_ptr<PartitionLog>> DiskLogDirectory::OpenLog(
   log.spare = &spare_;
   log.journal = &journal_;
   log.key = partition;
+  log.producer_use = producer_use_;
   return PartitionLog::Open(log);
 }
 

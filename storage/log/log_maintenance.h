@@ -114,6 +114,11 @@ class LogMaintenance {
   // which all segments are closed; they can be compacted when they are durable.
   virtual absl::StatusOr<Offset> RollActive(RollWhen when) = 0;
 
+  // Forgets idle producers (producer_budget.h). Call it periodically on the
+  // writer. Producers cannot retry unless the partition is `writable`, so their
+  // time for retries begins again afterwards.
+  virtual void ExpireProducers(bool writable) = 0;
+
   // Writes the `.txnindex` files from this offset on again, from memory. Call
   // on the writer.
   virtual void RewriteAbortedFiles(Offset from) = 0;

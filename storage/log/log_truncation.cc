@@ -126,6 +126,7 @@ absl::Status SegmentedLog::CutTo(const Segment::Extent& extent) {
   // The file of the last segment may be gone.
   indexed_end_ = std::min({indexed_end_, restored->indexed_end, extent.base});
   producers_ = std::move(restored->window);
+  inherited_ms_ = ProducerTimeMs(*options_.clock);
   published_.SetTransactions(producers_, restored->closed,
                              std::move(restored->aborted));
   if (StoreAborted(segments, {indexed_end_, end.end})) indexed_end_ = end.end;

@@ -62,6 +62,7 @@
 namespace barnabas::log {
 
 class Journal;
+struct ProducerUse;
 
 // A batch to append, which has passed CheckBatch and CheckProduced.
 struct AppendInput {
@@ -213,6 +214,8 @@ class PartitionLog {
     Journal* journal = nullptr;
     // The name of the log in the journal.
     TopicPartition key = {};
+    // The logs of a broker share it. May be null.
+    std::shared_ptr<ProducerUse> producer_use = nullptr;
   };
 
   // Opens a log, or creates it in an empty directory. An invalid end above the

@@ -160,16 +160,8 @@ ProducerEntry* ProducerWindow::Touch(ProducerId id, int64_t now_ms) {
     recency_.splice(recency_.end(), recency_, found->second);
     return &found->second->entry;
   }
-  if (by_id_.size() >= kProducersPerPartitionMax) {
-    const auto idle = std::find_if(
-        recency_.begin(), recency_.end(),
-        [](const ActiveProducer& each) { return !each.entry.IsOpen(); });
-    // Leaders keep the open transactions below half of the limit.
-    if (idle != recency_.end()) {
-      by_id_.erase(idle->entry.id);
-      recency_.erase(idle);
-    }
-  }
+  if (const ProducerEntry* const evicted = NextEvicted())
+    recency_.erase(by_id_.extract(evicted->id).mapped());
   ProducerEntry entry;
   entry.id = id;
   entry.epoch = kNoProducerEpoch;
@@ -178,16 +170,27 @@ ProducerEntry* ProducerWindow::Touch(ProducerId id, int64_t now_ms) {
   return &recency_.back().entry;
 }
 
-void ProducerWindow::Expire(int64_t before_ms) {
+const ProducerEntry* ProducerWindow::NextEvicted() const {
+  if (by_id_.size() < kProducersPerPartitionMax) return nullptr;
+  const auto idle = std::find_if(
+      recency_.begin(), recency_.end(),
+      [](const ActiveProducer& each) { return !each.entry.IsOpen(); });
+  // Leaders keep the open transactions below half of the limit.
+  return idle == recency_.end() ? nullptr : &idle->entry;
+}
+
+void ProducerWindow::Expire(int64_t before_ms, int64_t count_max) {
   for (auto each = recency_.begin();
-       each != recency_.end() && each->heard_ms < before_ms;) {
+       each != recency_.end() && each->heard_ms < before_ms && count_max > 0;) {
     if (each->entry.IsOpen()) {
       ++each;
     } else {
       by_id_.erase(each->entry.id);
       each = recency_.erase(each);
+      --count_max;
     }
   }
+  if (by_id_.size() < by_id_.capacity() / 8) by_id_.rehash(0);
 }
 
 void ProducerWindow::Clear() {

@@ -15,7 +15,8 @@
 // active is removed first, and Expire removes idle ones. Activity is measured
 // with this process's clock, because timestamps of records can be years old. It
 // uses no clock or I/O itself, and the owner provides the locking. A producer
-// with an open transaction is never removed.
+// with an open transaction is never removed. Leaders stay below the limit with
+// ProducerBudget.
 //
 // Within an epoch, sequences increase without gaps (I2), and a repetition of
 // any of the last five batches gets the original offsets (I3).
@@ -111,8 +112,12 @@ class ProducerWindow {
       const record::BatchHeader& header, int64_t now_ms,
       const std::optional<record::Marker>& marker = std::nullopt);
 
-  // Removes producers that were last active before `before_ms`.
-  void Expire(int64_t before_ms);
+  // Removes producers that were last active before `before_ms`, but at most
+  // `count_max`.
+  void Expire(int64_t before_ms, int64_t count_max = kProducersPerPartitionMax);
+  // Returns the producer that a new one would replace, or null if there is
+  // room.
+  const ProducerEntry* NextEvicted() const;
   void Clear();
 
   // Returns null for an unknown producer, and for one that was last active

@@ -35,6 +35,7 @@ SegmentedLog::SegmentedLog(const Options& options, RecoveredLog recovered)
       link_(options.journal, options.key, recovered.point.end),
       deleted_(options.files, options.directory),
       clean_end_(recovered.clean_end) {
+  producer_budget_.SetProducers(producers_.size());
   if (recovered.checkpoints_outdated) ledger_.NoteEpochsChanged();
 }
 
@@ -47,8 +48,7 @@ absl::StatusOr<AppendOutcome> SegmentedLog::AppendAsLeader(
   const bool stamp =
       config_.timestamp_type == record::TimestampType::kLogAppendTime &&
       !header.IsControl();
-  producers_.Expire(ProducerTimeMs(*options_.clock) -
-                    config_.producer_expiration_ms);
+  ExpireProducers(/*writable=*/true);
   const Facts before = facts();
   const bool strict = options_.strict_sequences && !input.any_first_sequence;
   ASSIGN_OR_RETURN(const std::optional<ProducerBatch> repeated,
@@ -66,6 +66,7 @@ absl::StatusOr<AppendOutcome> SegmentedLog::AppendAsLeader(
                                   before.last_epoch.value()),
                      "refresh the metadata");
   }
+  RETURN_IF_ERROR(AdmitProducer(header));
   GatherParts(input.slices);
   if (stamp) {
     StampAppendTime(absl::MakeConstSpan(parts_).subspan(1), now_ms, &header);
@@ -85,7 +86,37 @@ absl::Status SegmentedLog::AppendAsFollower(const AppendInput& input) {
   RETURN_IF_ERROR(CheckFollows(input.header, before.log_end, before.last_epoch,
                                config_.offset_gaps));
   GatherParts(input.slices);
-  return Write(input, input.header, options_.clock->WallMs());
+  RETURN_IF_ERROR(Write(input, input.header, options_.clock->WallMs()));
+  inherited_ms_ = ProducerTimeMs(*options_.clock);
+  return absl::OkStatus();
+}
+
+void SegmentedLog::ExpireProducers(bool writable) {
+  const int64_t now_ms = ProducerTimeMs(*options_.clock);
+  if (!writable) unwritable_ms_ = now_ms;
+  producers_.Expire(now_ms - config_.producer_expiration_ms);
+  producer_budget_.SetProducers(producers_.size());
+  const int64_t before_ms = now_ms - config_.producer_retry_ms;
+  if (unwritable_ms_ >= before_ms) return;
+  producers_.Expire(before_ms, producer_budget_.Surplus(config_));
+  producer_budget_.SetProducers(producers_.size());
+}
+
+absl::Status SegmentedLog::AdmitProducer(const record::BatchHeader& header) {
+  if (!header.HasProducer() || FindEntry(header.producer_id) != nullptr)
+    return absl::OkStatus();
+  const ProducerEntry* const evicted = producers_.NextEvicted();
+  // Transactions must be able to end.
+  if (evicted == nullptr && header.IsControl()) return absl::OkStatus();
+  // A full window that was read from the log would admit nobody for a long
+  // time. Only the timestamps show the age of its producers.
+  if (evicted != nullptr &&
+      producers_.Find(evicted->id, inherited_ms_ + 1) == nullptr &&
+      evicted->timestamp_ms < std::clamp<int64_t>(header.max_timestamp_ms, 0,
+                                                  options_.clock->WallMs()) -
+                                  config_.producer_retry_ms)
+    return absl::OkStatus();
+  return producer_budget_.Admit(config_, ProducerTimeMs(*options_.clock));
 }
 
 void SegmentedLog::GatherParts(absl::Span<const std::string_view> slices) {
@@ -128,6 +159,7 @@ absl::Status SegmentedLog::Write(const AppendInput& input,
   if (!status.ok()) return OnWriteFailed(status);
   const TransactionChange change =
       producers_.Note(header, ProducerTimeMs(*options_.clock), marker);
+  producer_budget_.SetProducers(producers_.size());
   ledger_.NoteAppended(header.SizeBytes());
   link_.NoteWritten(header, journaled ? &entry : nullptr, parts_);
   snapshots_.NoteAppended(header.SizeBytes());
@@ -544,6 +576,7 @@ std::optional<PartitionLog::LastProduced> SegmentedLog::FindProducer(
 }
 
 absl::Status SegmentedLog::Close() {
+  producer_budget_.SetProducers(0);
   RETURN_IF_ERROR(shut_);
   active_->index().NoteEnd();
   const DurablePoint end = CurrentDurablePoint();

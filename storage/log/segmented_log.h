@@ -29,6 +29,7 @@
 #include "storage/log/journal_link.h"
 #include "storage/log/log_maintenance.h"
 #include "storage/log/partition_log.h"
+#include "storage/log/producer_budget.h"
 #include "storage/log/producer_snapshots.h"
 #include "storage/log/producer_window.h"
 #include "storage/log/published_log.h"
@@ -102,6 +103,10 @@ class SegmentedLog : public PartitionLog, private LogMaintenance {
   absl::StatusOr<Offset> RollActive(RollWhen when) override;
   void RewriteAbortedFiles(Offset from) override;
   absl::AnyInvocable<void()> TakeDeleted() override;
+  void ExpireProducers(bool writable) override;
+
+  // Refuses the batch of a new producer while there is no room for it.
+  absl::Status AdmitProducer(const record::BatchHeader& header);
 
   // `input` has the batch as it arrived, and `header` as it is stored.
   absl::Status Write(const AppendInput& input,
@@ -175,6 +180,12 @@ class SegmentedLog : public PartitionLog, private LogMaintenance {
   absl::Status shut_;
   std::shared_ptr<Segment> active_;
   ProducerWindow producers_;
+  ProducerBudget producer_budget_{options_.producer_use};
+  // When the log was last opened, truncated or appended to as a follower. The
+  // producers that it had then may have been idle for longer than it knows.
+  int64_t inherited_ms_ = ProducerTimeMs(*options_.clock);
+  // The last time at which the partition was not writable.
+  int64_t unwritable_ms_ = inherited_ms_;
   ProducerSnapshots snapshots_;
   const AbortedFiles aborted_files_;
   // These files are complete below this offset.

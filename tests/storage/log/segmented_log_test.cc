@@ -5,6 +5,7 @@
 #include <memory>
 #include <string>
 
+#include "storage/log/producer_budget.h"
 #include "storage/record/batch_check.h"
 #include "storage/record/batch_reader.h"
 #include "storage/record/marker.h"
@@ -175,6 +176,74 @@ TEST_F(SegmentedLogTest, ProducersExpireByTheClock) {
       absl::Milliseconds(options_.config.producer_expiration_ms + 1));
   EXPECT_THAT(AppendTo(log_.get(), Produced(1, 2)),
               HasErrorCode(ErrorCode::kUnknownProducerId));
+}
+
+class ProducerLimitTest : public SegmentedLogTest {
+ protected:
+  ProducerLimitTest() {
+    options_.producer_use = std::make_shared<ProducerUse>();
+  }
+
+  // Adds producers until one is refused, and returns their number.
+  int Fill(PartitionLog* log) {
+    for (int count = 0; count <= kProducersPerPartitionMax; ++count) {
+      const auto appended = AppendTo(log, Produced(next_id_++, 0));
+      if (appended.ok()) continue;
+      EXPECT_THAT(appended, HasErrorCode(ErrorCode::kOverloaded));
+      return count;
+    }
+    return -1;
+  }
+  void LimitBrokerTo(int64_t producers) {
+    options_.config.producer_bytes_max =
+        producers * ProducerBudget::kProducerBytes;
+    log_->SetConfig(options_.config);
+  }
+  void PassWindow() {
+    clock_.Advance(absl::Milliseconds(options_.config.producer_retry_ms + 1));
+  }
+
+  int64_t next_id_ = 1;
+};
+
+TEST_F(ProducerLimitTest, NewProducersAreSlowedAndNoneIsForgotten) {
+  EXPECT_EQ(Fill(log_.get()), 9002);
+  clock_.Advance(absl::Seconds(1));
+  EXPECT_EQ(Fill(log_.get()), 2);
+  EXPECT_TRUE(AppendTo(log_.get(), Produced(1, 0)).value().duplicate);
+  EXPECT_OK(AppendTo(log_.get(), Produced(1, 1)));
+}
+
+TEST_F(ProducerLimitTest, TheLogsOfABrokerShareALimit) {
+  LimitBrokerTo(100);
+  EXPECT_EQ(Fill(log_.get()), 91);
+  options_.directory += "2";
+  ASSERT_OK_AND_ASSIGN(const auto other, PartitionLog::Open(options_));
+  EXPECT_EQ(Fill(other.get()), ProducerBudget::kReservedProducers);
+  PassWindow();
+  log_->cleaning().ExpireProducers(/*writable=*/true);
+  EXPECT_EQ(options_.producer_use->producers.load(), 75);
+  EXPECT_GT(Fill(other.get()), 0);
+  log_.reset();
+  EXPECT_EQ(options_.producer_use->producers.load(), other->producers().size());
+}
+
+TEST_F(ProducerLimitTest, TheTimeForRetriesBeginsAgainAfterAnOutage) {
+  LimitBrokerTo(100);
+  Fill(log_.get());
+  PassWindow();
+  log_->cleaning().ExpireProducers(/*writable=*/false);
+  EXPECT_TRUE(AppendTo(log_.get(), Produced(1, 0)).value().duplicate);
+}
+
+TEST_F(ProducerLimitTest, ANewLeaderWithAFullWindowReplacesOnlyOldProducers) {
+  for (int64_t i = 0; i < kProducersPerPartitionMax; ++i)
+    ASSERT_OK(FollowTo(log_.get(), support::Stored(Produced(next_id_++, 0),
+                                                   Offset(i), LeaderEpoch(0))));
+  EXPECT_EQ(Fill(log_.get()), 0);
+  EXPECT_OK(AppendTo(log_.get(),
+                     SimpleBatch(1, clock_.WallMs(),
+                                 {ProducerId(next_id_), ProducerEpoch(0), 0})));
 }
 
 TEST_F(SegmentedLogTest, AStepOfTheWallClockExpiresNoProducer) {
