@@ -6,7 +6,7 @@
 // the later batches meanwhile. A client that only repeats those for kPatience
 // has given up the first one, and may continue.
 //
-// All listeners share one object. It is thread-safe. Times are monotonic.
+// Each listener has one object. It is thread-safe. Times are monotonic.
 #ifndef BARNABAS_BROKER_KAFKA_AWAITED_BATCHES_H_
 #define BARNABAS_BROKER_KAFKA_AWAITED_BATCHES_H_
 

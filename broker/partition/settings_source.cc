@@ -44,7 +44,8 @@ PartitionSettings SettingsOf(const image::ClusterImage& image,
   PartitionSettings settings;
   settings.log.segment_bytes = of_topic.segment_bytes;
   settings.log.segment_ms = of_topic.segment_ms;
-  settings.log.segment_jitter_ms = of_topic.segment_jitter_ms;
+  settings.log.segment_jitter_ms =
+      std::min(of_topic.segment_jitter_ms, of_topic.segment_ms);
   settings.log.segment_index_bytes = of_topic.segment_index_bytes;
   settings.log.index_interval_bytes = of_topic.index_interval_bytes;
   settings.log.message_bytes_max = of_topic.message_bytes_max;

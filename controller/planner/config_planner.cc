@@ -17,6 +17,7 @@
 #include "metadata/config/effective.h"
 #include "metadata/config/quantity.h"
 #include "metadata/config/validate.h"
+#include "metadata/image/features.h"
 #include "metadata/image/scope_name.h"
 #include "metadata/image/topic_state.h"
 #include "metadata/view/setting_scope.h"
@@ -97,7 +98,11 @@ absl::StatusOr<LogIndex> PlanItem(const PlanContext& context, const Item& item,
       context.image.Settings(scope.target.scope, scope.key);
   ASSIGN_OR_RETURN(
       const std::vector<config::SettingChange> wanted,
-      config::ValidateChanges(scope.target, current, item.settings));
+      config::ValidateChanges(
+          scope.target, current, item.settings,
+          item.kafka_rules &&
+              image::LevelOf(context.image, image::kMetadataFeature) >=
+                  image::kSafeguardsLevel));
   RETURN_IF_ERROR(
       config::CheckLevelOfChanges(context.image, scope.target.scope, wanted));
   if (!item.kafka_rules) RETURN_IF_ERROR(CheckMinInSync(scope, wanted));

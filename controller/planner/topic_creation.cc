@@ -10,6 +10,7 @@
 #include "metadata/access/authorizer.h"
 #include "metadata/config/effective.h"
 #include "metadata/config/quantity.h"
+#include "metadata/image/features.h"
 #include "proto/types/error.h"
 #include "proto/types/ids.h"
 #include "proto/types/limits.h"
@@ -142,8 +143,11 @@ absl::StatusOr<std::vector<config::SettingChange>> TopicCreation::CheckSettings(
     const v1::CreateTopic& topic, int32_t factor) const {
   ASSIGN_OR_RETURN(
       std::vector<config::SettingChange> changes,
-      config::ValidateChanges({image::ConfigScope::kTopic, topic.name()}, {},
-                              topic.settings()));
+      config::ValidateChanges(
+          {image::ConfigScope::kTopic, topic.name()}, {}, topic.settings(),
+          kafka_rules_ &&
+              image::LevelOf(context_.image, image::kMetadataFeature) >=
+                  image::kSafeguardsLevel));
   RETURN_IF_ERROR(config::CheckLevelOfChanges(
       context_.image, image::ConfigScope::kTopic, changes));
   bool given = false;

@@ -133,7 +133,8 @@ absl::Status UnknownKey(const SettingTarget& target, const std::string& key) {
 }
 
 absl::StatusOr<SettingChange> ValidateOne(const SettingTarget& target,
-                                          const v1::SettingValue& asked) {
+                                          const v1::SettingValue& asked,
+                                          bool as_kafka) {
   const Setting* setting = FindSetting(target.scope, asked.key());
   if (setting == nullptr) return UnknownKey(target, asked.key());
   if (setting->change != v1::CHANGE_LIVE) {
@@ -142,6 +143,12 @@ absl::StatusOr<SettingChange> ValidateOne(const SettingTarget& target,
                  SettingDetail{setting->key, asked.value(), ""});
   }
   if (!asked.has_value()) return SettingChange{setting->key, std::nullopt};
+  if (!as_kafka && setting->key == "cleanup.policy" && asked.value().empty()) {
+    return Fault(
+        "setting \"cleanup.policy\" is empty; retention.ms=-1 keeps all "
+        "records",
+        SettingDetail{setting->key, "", ""});
+  }
   absl::StatusOr<std::string> value = CanonicalValue(*setting, asked.value());
   if (!value.ok()) return value.status();
   return SettingChange{setting->key, *std::move(value)};
@@ -157,7 +164,7 @@ std::optional<int64_t> NumberIn(const image::SettingMap& values,
 }
 
 // Checks rules between settings, with the values after the change.
-void CheckTogether(const image::SettingMap& after,
+void CheckTogether(const image::SettingMap& after, bool checks_jitter,
                    std::vector<absl::Status>& faults) {
   const int64_t least = NumberIn(after, "min.compaction.lag.ms").value_or(0);
   const int64_t most = NumberIn(after, "max.compaction.lag.ms").value_or(0);
@@ -167,7 +174,7 @@ void CheckTogether(const image::SettingMap& after,
                            " > max.compaction.lag.ms ", most),
               SettingDetail{"min.compaction.lag.ms", absl::StrCat(least), ""}));
   }
-  if (after.count("segment.jitter.ms") == 0) return;
+  if (!checks_jitter || after.count("segment.jitter.ms") == 0) return;
   const int64_t jitter = NumberIn(after, "segment.jitter.ms").value_or(0);
   const int64_t age = NumberIn(after, "segment.ms").value_or(0);
   if (jitter > age) {
@@ -196,6 +203,12 @@ absl::Status Join(const SettingTarget& target,
 
 }  // namespace
 
+bool IsObsoleteKey(std::string_view key) {
+  return key == "message.format.version" ||
+         key == "message.downconversion.enable" ||
+         key == "message.timestamp.difference.max.ms";
+}
+
 std::string SettingTarget::ToString() const {
   const std::string kind(image::NameOf(scope));
   if (scope == ConfigScope::kCluster || name.empty()) return kind;
@@ -220,7 +233,7 @@ absl::StatusOr<std::string> CanonicalValue(const Setting& setting,
   }
   if (setting.kind == ValueKind::kRatio) return CanonicalRatio(setting, text);
   const std::vector<std::string>& choices = setting.choices;
-  if (choices.empty() ||
+  if (choices.empty() || (text.empty() && setting.key == "cleanup.policy") ||
       std::find(choices.begin(), choices.end(), text) != choices.end()) {
     return std::string(text);
   }
@@ -231,7 +244,7 @@ absl::StatusOr<std::string> CanonicalValue(const Setting& setting,
 
 absl::StatusOr<std::vector<SettingChange>> ValidateChanges(
     const SettingTarget& target, const image::SettingMap& current,
-    const SettingList& asked) {
+    const SettingList& asked, bool as_kafka) {
   std::vector<SettingChange> changes;
   std::vector<absl::Status> faults;
   std::set<std::string> seen;
@@ -244,7 +257,9 @@ absl::StatusOr<std::vector<SettingChange>> ValidateChanges(
                 SettingDetail{one.key(), one.value(), ""}));
       continue;
     }
-    absl::StatusOr<SettingChange> change = ValidateOne(target, one);
+    if (target.scope == ConfigScope::kTopic && IsObsoleteKey(one.key()))
+      continue;
+    absl::StatusOr<SettingChange> change = ValidateOne(target, one, as_kafka);
     if (!change.ok()) {
       faults.push_back(change.status());
       continue;
@@ -256,7 +271,10 @@ absl::StatusOr<std::vector<SettingChange>> ValidateChanges(
     }
     changes.push_back(*std::move(change));
   }
-  if (target.scope == ConfigScope::kTopic) CheckTogether(after, faults);
+  const bool checks_jitter = !as_kafka && (seen.contains("segment.ms") ||
+                                           seen.contains("segment.jitter.ms"));
+  if (target.scope == ConfigScope::kTopic)
+    CheckTogether(after, checks_jitter, faults);
   if (!faults.empty()) return Join(target, faults);
   return changes;
 }

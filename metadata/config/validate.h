@@ -41,16 +41,21 @@ struct SettingTarget {
   std::string ToString() const;
 };
 
+// Whether Kafka 3 has this topic setting and Kafka 4 has removed it. It is not
+// stored, so that MirrorMaker does not copy it to Kafka 4.
+bool IsObsoleteKey(std::string_view key);
+
 // Returns `text` in the form that is recorded.
 absl::StatusOr<std::string> CanonicalValue(const Setting& setting,
                                            std::string_view text);
 
 // Returns the changes that `asked` makes to the overrides `current`. Resetting
 // a key that is not set is permitted. Also checks the rules between settings on
-// the result.
+// the result. Obsolete keys give no change. `as_kafka` permits an empty
+// cleanup.policy, and a segment.jitter.ms above segment.ms.
 absl::StatusOr<std::vector<SettingChange>> ValidateChanges(
     const SettingTarget& target, const image::SettingMap& current,
-    const SettingList& asked);
+    const SettingList& asked, bool as_kafka = false);
 
 // Returns UNSUPPORTED_FEATURE if one of the validated `changes` needs a higher
 // level of the feature "metadata" than the cluster has. A broker of an earlier

@@ -193,7 +193,7 @@ class AdminTest(dev_cluster.ClusterTest):
             'topics': [{'name': 'placed', 'partitions': [0, 1]}]}]).results
         self.assertEqual([0, NO_REPLICA], codes(topic.partitions))
 
-    def test_alter_configs_keeps_the_durability(self):
+    def test_alter_configs_keeps_only_what_kafka_does_not_know(self):
         run('barnabas config set cluster flush=os')
         self.addCleanup(self.change, '', (DELETE, 'flush', None), kind=BROKER)
         self.create('safe', [100, 101, 102], settings={
@@ -201,7 +201,7 @@ class AdminTest(dev_cluster.ClusterTest):
         self.assertEqual([0], codes(self.call('AlterConfigs', resources=[
             resource('safe', configs=pairs({'retention.ms': '7'}))]).responses))
         self.assertEqual(
-            {'flush': 'disk', 'min.insync.replicas': '3', 'retention.ms': '7'},
+            {'flush': 'disk', 'retention.ms': '7'},
             {key: value for key, (value, source) in
              self.settings('safe').items() if source == OF_TOPIC})
 

@@ -1,8 +1,9 @@
 // AlterConfigs and IncrementalAlterConfigs.
 //
 // AlterConfigs sets the settings that it names, and resets the others. It keeps
-// `flush` and min.insync.replicas, so that an old tool does not lower the
-// durability. Deleting a setting that does not exist succeeds, because
+// `flush`, which Kafka's tools do not know.
+//
+// Deleting a setting that does not exist succeeds, because
 // MirrorMaker deletes every setting that has its default at the source.
 #include <algorithm>
 #include <map>
@@ -135,8 +136,7 @@ void ResetOtherSettings(v1::ScopeKind kind, SettingChanges& changes) {
       : kind == v1::SCOPE_KIND_BROKER ? image::ConfigScope::kBroker
                                       : image::ConfigScope::kCluster;
   for (const config::Setting* setting : config::SettingsOf(scope)) {
-    if (!IsDescribedAsReadOnly(*setting) &&
-        setting->key != config::kMinInSyncKey) {
+    if (!IsDescribedAsReadOnly(*setting)) {
       changes.Reset(*setting);
     }
   }

@@ -1,6 +1,7 @@
 #include "broker/kafka/api/setting_names.h"
 
-#include <limits>
+#include <algorithm>
+#include <cstdint>
 #include <set>
 #include <utility>
 
@@ -49,6 +50,22 @@ constexpr BrokerSettingName kBrokerSettingNames[] = {
     {"segment.ms", "log.roll.ms"},
 };
 
+struct KafkaRange {
+  std::string_view key;
+  int64_t minimum;
+  int64_t maximum;
+};
+
+// The ranges that are wider in Kafka 3 or 4 than ours.
+constexpr KafkaRange kWiderRanges[] = {
+    {"file.delete.delay.ms", 0, INT64_MAX},
+    {"max.message.bytes", 0, INT32_MAX},
+    {"min.insync.replicas", 1, INT32_MAX},
+    {"retention.bytes", INT64_MIN, INT64_MAX},
+    {"segment.bytes", 14, INT32_MAX},
+    {"segment.index.bytes", 4, INT32_MAX},
+};
+
 std::string PlainValueOf(const config::Setting& setting,
                          std::string_view value) {
   absl::string_view text = absl::StripAsciiWhitespace(AsAbsl(value));
@@ -60,10 +77,11 @@ std::string PlainValueOf(const config::Setting& setting,
     return ToUtf8(absl::StrJoin(ElementsOfList(AsStd(text)), ","));
   }
   if (setting.kind != config::ValueKind::kText) absl::ConsumePrefix(&text, "+");
-  if (setting.key == "max.message.bytes") {
-    const int64_t bytes = config::ParseInteger(AsStd(text)).value_or(0);
-    if (bytes > setting.maximum && bytes <= std::numeric_limits<int32_t>::max())
-      return absl::StrCat(setting.maximum);
+  const std::optional<int64_t> number = config::ParseInteger(AsStd(text));
+  for (const auto& [key, minimum, maximum] : kWiderRanges) {
+    if (key == setting.key && number >= minimum && number <= maximum)
+      return absl::StrCat(
+          std::clamp(*number, setting.minimum, setting.maximum));
   }
   const std::string lower = absl::AsciiStrToLower(text);
   return lower == "true" || lower == "false" ? lower : ToUtf8(AsStd(text));
@@ -173,6 +191,9 @@ std::string KafkaValueOf(const config::Setting& setting, std::string value) {
 }
 
 void SettingChanges::Set(std::string_view name, std::string_view value) {
+  if (config::IsObsoleteKey(
+          of_topic_ ? name : AsStd(absl::StripPrefix(AsAbsl(name), "log."))))
+    return;
   if (const config::Setting* setting = FindKafkaSetting(of_topic_, name)) {
     changes_[setting->key] = PlainValueOf(*setting, value);
   } else if (!std::exchange(has_unknown_, true)) {

@@ -80,8 +80,8 @@ class SettingChanges {
   explicit SettingChanges(bool of_topic) : of_topic_(of_topic) {}
 
   // Accepts what Kafka accepts: spaces around values and elements of lists, and
-  // booleans in any case. A max.message.bytes above our limit becomes that
-  // limit, because programs set large values to mean "as much as possible".
+  // booleans in any case. A number that only Kafka permits becomes our nearest
+  // limit, and obsolete settings are left out.
   void Set(std::string_view name, std::string_view value);
   // Does nothing if the setting has a change.
   void Reset(const config::Setting& setting);

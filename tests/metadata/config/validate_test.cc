@@ -174,6 +174,12 @@ TEST(Validate, JitterMayNotExceedTheAgeItIsTakenFrom) {
       support::IsOk());
 }
 
+TEST(Validate, ObsoleteKeysOfTopicsGiveNoChange) {
+  EXPECT_TRUE(Validate(ConfigScope::kTopic, {{"message.format.version", "2.8"}})
+                  .value()
+                  .empty());
+}
+
 TEST(Validate, TargetsAreWrittenAsInCommands) {
   EXPECT_EQ((SettingTarget{ConfigScope::kTopic, "orders"}.ToString()),
             "topic/orders");
