@@ -181,7 +181,8 @@ void Coordinator::Serve(std::shared_ptr<const transaction::Call> call,
   // The caller has newer metadata.
   if (call->has_mark() && !ready.ok()) ready = CoordinatorNotAvailable(ready);
   if (call->has_stage())
-    ready.Update(group::CheckGroupName(call->stage().request().group()));
+    ready.Update(
+        group::CheckExistingGroupName(call->stage().request().group()));
   if (!ready.ok()) return done(ready);
   const CallTarget target = TargetOf(metadata_.image, *call);
   if (target.internal == nullptr) return AppendMarker(*call, done);

@@ -48,7 +48,9 @@ int32_t PageSizeOf(const v1::ListGroupsRequest& request) {
 void GroupCore::On(const Called& event) {
   const auto answer = [this](const auto& request) -> absl::StatusOr<Response> {
     if constexpr (requires { request.group(); }) {
-      RETURN_IF_ERROR(CheckGroupName(request.group()));
+      RETURN_IF_ERROR(CheckExistingGroupName(request.group()));
+      if (!Use(request.group()).exists())
+        RETURN_IF_ERROR(CheckGroupName(request.group()));
       // The call sees the effects of the earlier events of this round.
       Settle(Use(request.group()));
     }

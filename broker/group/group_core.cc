@@ -148,10 +148,10 @@ void GroupCore::Settle(Group& group) {
 absl::StatusOr<GroupOffsets::List<v1::RefusedOffset>> GroupCore::Commit(
     Group& group, const GroupOffsets::List<v1::GroupOffset>& offsets,
     const std::optional<GroupOffsets::Committer>& committer,
-    GroupOffsets::Negative negative) {
-  ASSIGN_OR_RETURN(
-      auto refused,
-      OffsetsOf(group).Commit(offsets, committer, negative, now_.wall_ms));
+    GroupOffsets::Negative negative, int64_t retention_ms) {
+  ASSIGN_OR_RETURN(auto refused,
+                   OffsetsOf(group).Commit(offsets, committer, negative,
+                                           now_.wall_ms, retention_ms));
   if (staged_.Has(group.name())) {
     std::set<StagedOffsets::Place> places;
     for (const v1::GroupOffset& offset : offsets)
@@ -241,7 +241,8 @@ void GroupCore::Sweep() {
     Group& group = Use(swept_group_);
     // It finds the topics of classic members.
     if (group.members().empty()) Settle(group);
-    const auto [expired, kept] = OffsetsOf(group).Expire(oldest_ms);
+    const auto [expired, kept] =
+        OffsetsOf(group).Expire(oldest_ms, now_.wall_ms);
     if (expired > 0)
       replies_.expired_offsets.emplace_back(group.name(), expired);
     // The last rebalance of an empty group is the one that made it empty.

@@ -180,7 +180,8 @@ class GroupCore {
   absl::StatusOr<GroupOffsets::List<v1::RefusedOffset>> Commit(
       Group& group, const GroupOffsets::List<v1::GroupOffset>& offsets,
       const std::optional<GroupOffsets::Committer>& committer,
-      GroupOffsets::Negative negative = GroupOffsets::Negative::kIsRefused);
+      GroupOffsets::Negative negative = GroupOffsets::Negative::kIsRefused,
+      int64_t retention_ms = -1);
   // Also removes the staged offsets of these partitions.
   absl::StatusOr<int32_t> DeleteOffsets(
       Group& group, const GroupOffsets::List<v1::PartitionList>& topics);

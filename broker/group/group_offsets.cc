@@ -113,7 +113,7 @@ RecordKey GroupOffsets::KeyOf(const std::string& topic,
 absl::StatusOr<GroupOffsets::List<v1::RefusedOffset>> GroupOffsets::Commit(
     const List<v1::GroupOffset>& offsets,
     const std::optional<Committer>& committer, Negative negative,
-    int64_t now_ms) {
+    int64_t now_ms, int64_t retention_ms) {
   if (offsets.size() > kPartitionsPerGroupMax) {
     return MakeError(
         ErrorCode::kLimitExceeded,
@@ -130,7 +130,7 @@ absl::StatusOr<GroupOffsets::List<v1::RefusedOffset>> GroupOffsets::Commit(
         CheckOffset(*group_, offset, topic, committer, negative);
     if (checked.ok()) {
       table_->PermitSplit();
-      Store(offset, topic->id, now_ms);
+      Store(offset, topic->id, now_ms, retention_ms);
     } else {
       *refused.Add() = RefusalOf(offset, checked);
     }
@@ -157,7 +157,7 @@ std::vector<v1::GroupOffset> GroupOffsets::Check(
 }
 
 void GroupOffsets::Store(const v1::GroupOffset& offset, TopicId topic,
-                         int64_t now_ms) {
+                         int64_t now_ms, int64_t retention_ms) {
   group_->Create();
   const RecordKey key = KeyOf(offset.topic(), offset.partition());
   if (offset.offset() < 0) return table_->Delete(key);
@@ -168,6 +168,7 @@ void GroupOffsets::Store(const v1::GroupOffset& offset, TopicId topic,
   value.metadata = offset.metadata();
   value.commit_time_ms = now_ms;
   value.topic = topic;
+  value.retention_ms = retention_ms;
   table_->Put(key, value);
 }
 
@@ -252,7 +253,7 @@ int32_t GroupOffsets::DeleteAll() {
   return deleted;
 }
 
-GroupOffsets::Expiry GroupOffsets::Expire(int64_t time_ms) {
+GroupOffsets::Expiry GroupOffsets::Expire(int64_t time_ms, int64_t now_ms) {
   group_->ForgetTopics(time_ms);
   // Classic members may have read topics without showing it.
   const ClassicGroup& classic = group_->classic();
@@ -266,7 +267,8 @@ GroupOffsets::Expiry GroupOffsets::Expire(int64_t time_ms) {
         const bool subscribed = group_->value().topics.contains(value.topic) ||
                                 group_->MayRead(value.topic) || recently_empty;
         if (image_->FindTopic(value.topic) != nullptr &&
-            (subscribed || value.commit_time_ms > time_ms)) {
+            (subscribed || value.commit_time_ms > time_ms ||
+             now_ms - value.commit_time_ms < value.retention_ms)) {
           ++expiry.kept;
         } else {
           ++expiry.expired;

@@ -43,7 +43,7 @@ class GroupOffsets {
   absl::StatusOr<List<v1::RefusedOffset>> Commit(
       const List<v1::GroupOffset>& offsets,
       const std::optional<Committer>& committer, Negative negative,
-      int64_t now_ms);
+      int64_t now_ms, int64_t retention_ms = -1);
 
   // Checks offsets as Commit does, but stores none. Returns those that pass,
   // with their topic ids, and adds the others to `refused`.
@@ -52,7 +52,8 @@ class GroupOffsets {
                                      Negative negative,
                                      List<v1::RefusedOffset>* refused) const;
   // Commits an offset that has passed Check.
-  void Store(const v1::GroupOffset& offset, TopicId topic, int64_t now_ms);
+  void Store(const v1::GroupOffset& offset, TopicId topic, int64_t now_ms,
+             int64_t retention_ms = -1);
 
   std::optional<OffsetValue> Find(const std::string& topic,
                                   const TopicPartition& key);
@@ -68,8 +69,8 @@ class GroupOffsets {
     int32_t kept = 0;
   };
   // Deletes the offsets of deleted topics, and those that had neither a commit
-  // nor a subscription after `time_ms` (G10).
-  Expiry Expire(int64_t time_ms);
+  // nor a subscription after `time_ms` (G10) and whose own retention is over.
+  Expiry Expire(int64_t time_ms, int64_t now_ms);
 
  private:
   RecordKey KeyOf(const std::string& topic, int32_t partition) const;

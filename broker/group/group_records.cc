@@ -18,6 +18,7 @@ constexpr int16_t kClassicVersion = 3;
 
 // Kafka has at most one tagged field in each structure.
 constexpr uint32_t kKafkaTag = 0;
+constexpr uint32_t kRetentionTag = 10000;
 constexpr uint32_t kKnownTopicsTag = 10000;
 constexpr uint32_t kRebalancesTag = 10001;
 constexpr uint32_t kSessionTimeoutTag = 10000;
@@ -140,6 +141,7 @@ void ReadFields(Reader& in, OffsetValue& value) {
   value.commit_time_ms = in.Int<int64_t>();
   in.EndStructure([&](size_t tag, Reader& field) {
     if (tag == kKafkaTag) value.topic = field.Id();
+    if (tag == kRetentionTag) value.retention_ms = field.Int<int64_t>();
   });
 }
 
@@ -274,6 +276,7 @@ std::string EncodeValue(const OffsetValue& value) {
   out.Int(value.commit_time_ms);
   Writer::Tags tags;
   if (!value.topic.IsNil()) tags[kKafkaTag].Id(value.topic);
+  if (value.retention_ms > 0) tags[kRetentionTag].Int(value.retention_ms);
   return Finish(out, tags);
 }
 

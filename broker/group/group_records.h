@@ -5,6 +5,7 @@
 // which Kafka's tools skip.
 //
 //   record   tag    content
+//   kOffset  10000  i64 retention ms
 //   kGroup   10000  array of {uuid topic, string name, i32 first partitions,
 //                   i32 partitions, i64 unsubscribed ms or -1, tagged fields}
 //   kGroup   10001  array of bytes, each a barnabas.v1.Rebalance
@@ -75,6 +76,8 @@ struct OffsetValue {
   std::string metadata;
   int64_t commit_time_ms = 0;
   TopicId topic;
+  // If positive, the client has asked to keep the offset at least this long.
+  int64_t retention_ms = -1;
 };
 
 // A topic to which members of a group subscribe, or subscribed earlier.

@@ -8,9 +8,11 @@
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "broker/group/assignor.h"
+#include "metadata/image/features.h"
 #include "metadata/view/topic_ref.h"
 #include "proto/types/error.h"
 #include "proto/types/limits.h"
+#include "proto/types/offsets_topic.h"
 #include "proto/types/status_macros.h"
 #include "proto/types/text.h"
 
@@ -95,6 +97,25 @@ absl::Status CheckGroupName(std::string_view name) {
   if (!name.empty()) return CheckLabel("group name", name);
   return MakeError(ErrorCode::kInvalidRequest, "the group name is empty",
                    "name a group");
+}
+
+absl::Status CheckExistingGroupName(std::string_view name) {
+  if (!name.empty() && name.size() <= kKafkaGroupIdBytesMax && IsUtf8(name))
+    return absl::OkStatus();
+  return CheckGroupName(name);
+}
+
+std::optional<std::string> GroupOfKafkaId(const image::ClusterImage& image,
+                                          const std::string& id) {
+  static_assert(OffsetsPartitionOf(kNamelessGroup) == OffsetsPartitionOf(""),
+                "requests are routed by the id");
+  if (CheckGroupName(id).ok()) return id;
+  // A coordinator of an earlier version would not find the offsets.
+  if (image::LevelOf(image, image::kMetadataFeature) < image::kSafeguardsLevel)
+    return std::nullopt;
+  if (id.empty()) return kNamelessGroup;
+  if (CheckExistingGroupName(id).ok()) return id;
+  return std::nullopt;
 }
 
 bool IsMemberOfConsumer(std::string_view member_id,

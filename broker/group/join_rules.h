@@ -8,6 +8,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -15,6 +16,7 @@
 #include "absl/status/statusor.h"
 #include "barnabas/v1/groups.pb.h"
 #include "broker/group/group_records.h"
+#include "metadata/image/cluster_image.h"
 #include "proto/types/limits.h"
 #include "proto/types/units.h"
 
@@ -24,6 +26,14 @@ inline constexpr int32_t kTimeoutMsMin = 1000;
 inline constexpr int32_t kSessionTimeoutMsMax = 30 * kMinuteMs;
 
 absl::Status CheckGroupName(std::string_view name);
+// Also accepts the names that only Kafka's clients can give to a group: longer
+// ones, and those with control characters.
+absl::Status CheckExistingGroupName(std::string_view name);
+// The group that has the offsets of Kafka's empty group id.
+inline constexpr char kNamelessGroup[] = "__nameless_group";
+// Returns the group that a Kafka client means, or nullopt if `id` is invalid.
+std::optional<std::string> GroupOfKafkaId(const image::ClusterImage& image,
+                                          const std::string& id);
 // Checks a text that appears in logs and descriptions. It may be empty.
 absl::Status CheckLabel(std::string_view what, std::string_view text);
 // Returns the beginning of any text in a form that CheckLabel accepts.

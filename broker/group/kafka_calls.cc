@@ -1,12 +1,14 @@
 // The part of GroupCore that answers Kafka's calls about offsets, and those
 // that describe, list and delete groups.
 #include <string>
+#include <type_traits>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "broker/group/group_core.h"
 #include "broker/group/join_rules.h"
 #include "broker/group/kafka_view.h"
+#include "metadata/image/features.h"
 #include "proto/kafka/consumer_protocol.h"
 #include "proto/types/error.h"
 #include "proto/types/status_macros.h"
@@ -21,6 +23,13 @@ using kafka::Error;
 // in commits.
 constexpr kafka::Version kCommitWithEpochSince = 9;
 constexpr kafka::Version kDescribeNotFoundSince = 6;
+
+// As in Kafka, the empty group id can have offsets, but no members.
+template <typename Body>
+constexpr bool kTakesEmptyId = std::is_same_v<Body, KafkaCommit> ||
+                               std::is_same_v<Body, KafkaOffsetLookup> ||
+                               std::is_same_v<Body, ClassicGroupLookup> ||
+                               std::is_same_v<Body, KafkaGroupDeletion>;
 
 // Returns null unless the member sends ConsumerGroupHeartbeat.
 const Member* FindKafkaMember(const Group& group, const std::string& id) {
@@ -37,7 +46,10 @@ void GroupCore::On(const KafkaCalled& event) {
       [&](const auto& body) {
         Group* group = nullptr;
         if constexpr (requires { body.group_id; }) {
-          if (CheckGroupName(body.group_id).ok()) group = &Use(body.group_id);
+          const auto name = GroupOfKafkaId(metadata_.image, body.group_id);
+          if (name.has_value() && (!body.group_id.empty() ||
+                                   kTakesEmptyId<std::decay_t<decltype(body)>>))
+            group = &Use(*name);
         }
         // The call sees the effects of the earlier events of this round.
         // Heartbeats do not need that, and so share one rebalance.
@@ -85,8 +97,12 @@ GroupCore::KafkaAnswer GroupCore::Answer(const KafkaCalled& event, Group* group,
     replies_.refused_offsets += request.offsets.size();
     return refuse(error);
   }
+  const bool retains =
+      image::LevelOf(metadata_.image, image::kMetadataFeature) >=
+      image::kSafeguardsLevel;
   auto refused = Commit(*group, request.offsets, committer,
-                        GroupOffsets::Negative::kDeletes);
+                        GroupOffsets::Negative::kDeletes,
+                        retains ? request.retention_ms : -1);
   // The only error is the limit on the number of offsets.
   if (!refused.ok()) return refuse(Error::kInvalidCommitOffsetSize);
   return KafkaCommitted{.refused = *std::move(refused)};

@@ -45,6 +45,8 @@ struct KafkaCommit {
   KafkaSender sender = {};
   // A negative offset deletes the stored one.
   google::protobuf::RepeatedPtrField<v1::GroupOffset> offsets = {};
+  // See OffsetValue.
+  int64_t retention_ms = -1;
 };
 struct KafkaCommitted {
   // If set, nothing was committed.

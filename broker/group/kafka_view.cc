@@ -4,6 +4,7 @@
 #include <utility>
 #include <vector>
 
+#include "broker/group/join_rules.h"
 #include "proto/kafka/consumer_protocol.h"
 
 namespace barnabas::group {
@@ -63,7 +64,7 @@ kafka::MemberAssignment KafkaAssignmentOf(const Member& member) {
 }
 
 kafka::ListGroupsResponse::Group ListingOf(const Group& group) {
-  return {.group_id = group.name(),
+  return {.group_id = group.name() == kNamelessGroup ? "" : group.name(),
           .protocol_type = group.IsClassic() ? group.classic().protocol_type()
                                              : kafka::kConsumerProtocolType,
           .group_state = KafkaStateOf(group),
@@ -89,7 +90,8 @@ kafka::DescribeGroupsResponse::Group DescribeAsClassic(const Group& group) {
          stable ? member.assignment : ""});
   }
   for (const auto& [id, member] : group.members()) {
-    kafka::ConsumerAssignment assignment;
+    // Some clients cannot decode null as user data.
+    kafka::ConsumerAssignment assignment{.user_data = ""};
     for (Described::Topic& topic :
          WithNames(group, KafkaAssignmentOf(member).topic_partitions)
              .topic_partitions) {
@@ -100,8 +102,8 @@ kafka::DescribeGroupsResponse::Group DescribeAsClassic(const Group& group) {
     view.members.push_back(
         {id, NullIfEmpty(value.instance_id), value.client_name,
          KafkaHostOf(value.host),
-         kafka::EncodeConsumerBytes(
-             kafka::ConsumerSubscription{.topics = value.topics}),
+         kafka::EncodeConsumerBytes(kafka::ConsumerSubscription{
+             .topics = value.topics, .user_data = ""}),
          kafka::EncodeConsumerBytes(assignment)});
   }
   return view;

@@ -29,7 +29,7 @@ absl::Status CheckGroupOf(const group::Request& request) {
   return std::visit(
       [](const auto& message) {
         if constexpr (requires { message.group(); })
-          return group::CheckGroupName(message.group());
+          return group::CheckExistingGroupName(message.group());
         return absl::OkStatus();
       },
       request);

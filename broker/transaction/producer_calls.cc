@@ -10,6 +10,7 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
 #include "broker/transaction/transaction_core.h"
+#include "metadata/image/features.h"
 #include "proto/types/error.h"
 #include "proto/types/limits.h"
 #include "proto/types/status_macros.h"
@@ -159,6 +160,12 @@ absl::Status TransactionCore::CheckJoining(
 absl::StatusOr<TransactionCore::Reply> TransactionCore::Init(Producer& producer,
                                                              const Call& call) {
   if (!call.init().has_write()) RETURN_IF_ERROR(CheckNotReserved(producer.id));
+  // Brokers of earlier versions refuse longer ids.
+  constexpr size_t kFormerIdBytesMax = 255;
+  if (producer.id.size() > kFormerIdBytesMax)
+    RETURN_IF_ERROR(
+        image::RequireLevel(metadata_.image, image::kSafeguardsLevel,
+                            "a transactional id of more than 255 bytes"));
   const int32_t timeout_ms = call.init().timeout_ms();
   if (timeout_ms <= 0 || timeout_ms > metadata_.timeout_ms_max) {
     return MakeError(

@@ -71,6 +71,8 @@ inline constexpr int32_t kMembersPerGroupMax = 1000;
 inline constexpr int32_t kPartitionsPerGroupMax = 20 * 1000;
 // Names of groups, members, instances, racks and clients.
 inline constexpr int32_t kGroupNameBytesMax = 255;
+// The ids of groups that Kafka's clients create.
+inline constexpr int32_t kKafkaGroupIdBytesMax = 1024;
 inline constexpr int32_t kConsumerIdBytesMax = 64;
 // The text that an application stores with a committed offset.
 inline constexpr int32_t kCommitMetadataBytesMax = 4096;
@@ -79,7 +81,7 @@ inline constexpr int32_t kGroupSessionsMax = 10 * 1000;
 inline constexpr int32_t kRelayedConsumersMax = 1000;
 // Calls that one broker has passed to other leaders.
 inline constexpr int32_t kRelayedCallsMax = 16 * 1024;
-inline constexpr int32_t kTransactionalIdBytesMax = 255;
+inline constexpr int32_t kTransactionalIdBytesMax = 1024;
 // The partitions and groups of one transaction.
 inline constexpr int32_t kParticipantsMax = 20 * 1000;
 // Transactions of one id that are open or lack markers.

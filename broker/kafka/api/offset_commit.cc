@@ -105,7 +105,8 @@ void ServeOffsetCommit(const KafkaCallPtr& call,
       .group_id = std::move(request.group_id),
       .sender = {std::move(request.member_id),
                  request.group_instance_id.value_or(""),
-                 request.generation_id_or_member_epoch}};
+                 request.generation_id_or_member_epoch},
+      .retention_ms = request.retention_time_ms};
   kafka::OffsetCommitResponse response;
   commit.offsets = OffsetsIn(
       *call, request, by_id,
@@ -141,13 +142,15 @@ void ServeTxnOffsetCommit(const KafkaCallPtr& call,
   kafka::TxnOffsetCommitResponse response;
   *stage->mutable_request()->mutable_offsets() =
       OffsetsIn(*call, request, /*by_id=*/false, allowed, response);
-  if (!group::CheckGroupName(request.group_id).ok()) {
+  const auto name =
+      group::GroupOfKafkaId(call->context().table->image(), request.group_id);
+  if (!name.has_value()) {
     AddCommitResult(*call, {call->Count(kafka::Error::kInvalidGroupId)},
                     response);
     return call->Reply(response);
   }
   if (stage->request().offsets().empty()) return call->Reply(response);
-  stage->mutable_request()->set_group(request.group_id);
+  stage->mutable_request()->set_group(*name);
   CallTransactionCoordinator(
       call, std::move(staging),
       [call, response = std::move(response)](const auto& answer) mutable {

@@ -111,14 +111,16 @@ void ServeAddOffsetsToTxn(const KafkaCallPtr& call,
   if (!allowed.ok())
     return call->Reply(
         kafka::AddOffsetsToTxnResponse{.error_code = call->ErrorOf(allowed)});
-  if (!group::CheckGroupName(request.group_id).ok())
+  const auto name =
+      group::GroupOfKafkaId(call->context().table->image(), request.group_id);
+  if (!name.has_value())
     return call->Reply(kafka::AddOffsetsToTxnResponse{
         .error_code = call->Count(kafka::Error::kInvalidGroupId)});
   transaction::Call admit =
       ProducerCall(*call, request.transactional_id, request.producer_id,
                    request.producer_epoch, /*old_client=*/true);
   admit.mutable_admit()->set_add(true);
-  admit.mutable_admit()->add_participants()->set_group(request.group_id);
+  admit.mutable_admit()->add_participants()->set_group(*name);
   CallTransactionCoordinator(
       call, std::move(admit), [call](const auto& answer) {
         call->Reply(kafka::AddOffsetsToTxnResponse{

@@ -405,6 +405,26 @@ TEST_F(ClassicGroupTest, G10OffsetsExpireOnlyAfterTheMembersHaveLeft) {
   }
 }
 
+TEST_F(ClassicGroupTest, OffsetsOfAnyGroupIdStayAsLongAsTheCommitAsks) {
+  for (const std::string& id :
+       {std::string(), std::string("g\n"), std::string(1000, 'g')}) {
+    v1::CommitOffsetsRequest all;
+    Ask<KafkaCommitted>(KafkaCommit{id,
+                                    {"", "", -1},
+                                    FillAll(all, 5).offsets(),
+                                    /*retention_ms=*/60'000},
+                        2);
+    MoveCoordinator();
+    Pass(59);
+    EXPECT_EQ(Ask<KafkaOffsets>(KafkaOffsetLookup{id}, 2).offsets.size(), 4);
+    EXPECT_EQ(
+        Ask<kafka::ListGroupsResponse>(KafkaListing(), 0).groups.at(0).group_id,
+        id);
+    Pass(13);
+    EXPECT_TRUE(rows_.empty());
+  }
+}
+
 TEST_F(ClassicGroupTest, OffsetDeleteAnswersEachPartition) {
   AddTopic("other", 1);
   MakeStable();

@@ -134,6 +134,18 @@ TEST_F(ConsumerHeartbeatTest, AGrpcMemberSharesTheGroup) {
                                    v1::GROUP_PROTOCOL_KAFKA_CONSUMER));
   const auto old_view =
       Ask<kafka::DescribeGroupsResponse::Group>(ClassicGroupLookup{"g"}, 5);
+  for (const auto& member : old_view.members) {
+    EXPECT_EQ(kafka::DecodeConsumerBytes<kafka::ConsumerSubscription>(
+                  member.member_metadata)
+                  .value()
+                  .user_data,
+              "");
+    EXPECT_EQ(kafka::DecodeConsumerBytes<kafka::ConsumerAssignment>(
+                  member.member_assignment)
+                  .value()
+                  .user_data,
+              "");
+  }
   EXPECT_EQ(kafka::DecodeConsumerBytes<kafka::ConsumerAssignment>(
                 old_view.members.at(1).member_assignment)
                 .value()

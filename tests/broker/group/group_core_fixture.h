@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "broker/group/group_core.h"
+#include "metadata/image/features.h"
 #include "tests/metadata/image/image_builder.h"
 #include "tests/support/matchers.h"
 
@@ -183,7 +184,7 @@ class GroupCoreTest : public testing::Test {
   }
   int Has(SessionId id) { return got_[id].assignment.partitions_size(); }
 
-  image::ImageBuilder cluster_;
+  image::ImageBuilder cluster_{image::kSafeguardsLevel};
   std::map<std::string, std::string> rows_;
   std::optional<GroupCore> core_;
   Instant now_ = {absl::Seconds(1), 1'000'000};

@@ -496,7 +496,7 @@ void AddSendFlags(ProduceFlags* flags, std::vector<Flag>* table) {
       {.names = "--transactional-id",
        .value = "ID",
        .help = "Commit all of the input or nothing, in one transaction.",
-       .set = SetName(&flags->transactional_id)});
+       .set = SetName(&flags->transactional_id, kTransactionalIdBytesMax)});
   table->push_back(
       {.names = "--transaction-timeout",
        .value = "TIME",

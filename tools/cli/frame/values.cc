@@ -172,14 +172,14 @@ Setter SetText(std::optional<std::string>* target) {
   };
 }
 
-Setter SetName(std::string* target) {
-  return [target](const std::string& text) {
-    if (text.empty() || text.size() > kGroupNameBytesMax || !IsUtf8(text)) {
+Setter SetName(std::string* target, size_t bytes_max) {
+  return [target, bytes_max](const std::string& text) {
+    if (text.empty() || text.size() > bytes_max || !IsUtf8(text)) {
       return UsageError(
           text.empty()   ? "a name is empty"
           : IsUtf8(text) ? "a name is too long"
                          : "a name is not UTF-8",
-          absl::StrCat("use 1 to ", kGroupNameBytesMax, " bytes of UTF-8"));
+          absl::StrCat("use 1 to ", bytes_max, " bytes of UTF-8"));
     }
     *target = text;
     return absl::OkStatus();

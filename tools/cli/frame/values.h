@@ -17,6 +17,7 @@
 
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
+#include "proto/types/limits.h"
 #include "tools/cli/frame/command.h"
 
 namespace barnabas::cli {
@@ -42,8 +43,8 @@ absl::StatusOr<std::string> JoinPatterns(
 Setter SetSwitch(bool* target);
 Setter SetText(std::string* target);
 Setter SetText(std::optional<std::string>* target);
-// The name of a group or member: 1 to 255 bytes of UTF-8.
-Setter SetName(std::string* target);
+// The name of a group or member: 1 to `bytes_max` bytes of UTF-8.
+Setter SetName(std::string* target, size_t bytes_max = kGroupNameBytesMax);
 Setter AddText(std::vector<std::string>* target);
 Setter SetInteger(std::optional<int64_t>* target, int64_t min, int64_t max);
 Setter SetInteger(std::optional<int32_t>* target, int32_t min, int32_t max);

@@ -486,7 +486,8 @@ Argument GroupsArgument(std::vector<std::string>* groups) {
           .max = -1,
           .set =
               [groups](const std::string& text) {
-                return SetName(&groups->emplace_back())(text);
+                return SetName(&groups->emplace_back(),
+                               kKafkaGroupIdBytesMax)(text);
               },
           .completes = CompletionKind::kGroup};
 }
@@ -589,7 +590,7 @@ Command GroupDelete() {
 Argument GroupArgument(std::string* group) {
   return {.name = "GROUP",
           .help = "The group.",
-          .set = SetName(group),
+          .set = SetName(group, kKafkaGroupIdBytesMax),
           .completes = CompletionKind::kGroup};
 }
 

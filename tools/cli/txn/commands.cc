@@ -183,7 +183,9 @@ absl::Status AbortTransaction(Session& session, const TxnFlags& flags) {
 }
 
 Argument IdArgument(std::string* id) {
-  return {.name = "ID", .help = "The transactional id.", .set = SetName(id)};
+  return {.name = "ID",
+          .help = "The transactional id.",
+          .set = SetName(id, kTransactionalIdBytesMax)};
 }
 
 }  // namespace
