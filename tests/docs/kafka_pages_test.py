@@ -15,6 +15,7 @@ from kafka import installed
 
 README = Path('README.md').read_text('utf-8')
 PAGE = Path('docs/kafka-clients.md').read_text('utf-8')
+MOVING = Path('docs/moving-from-kafka.md').read_text('utf-8')
 LIST_TOPICS = Path('tests/docs/ListTopics.java').absolute()
 
 
@@ -52,6 +53,15 @@ class KafkaPagesTest(unittest.TestCase):
         with dev_cluster.running('--data versions'):
             self.assertEqual(served_versions(dev_cluster.kafka_bootstrap()),
                              listed)
+
+    def test_the_move_has_the_same_client_settings_in_both_directions(self):
+        settings = block(MOVING, 'properties')
+        kafka, barnabas = (
+            re.findall(rf'^{name}\.((?:consumer|producer)\..*)', settings, re.M)
+            for name in ('kafka', 'barnabas'))
+        self.assertEqual(kafka, barnabas)
+        self.assertIn('consumer.isolation.level=read_committed', kafka)
+        self.assertIn('producer.compression.type=zstd', kafka)
 
     def test_the_program_of_the_readme_prints_records(self):
         jars = [installed.clients_jar(), *installed.JARS.glob('slf4j-api-*')]

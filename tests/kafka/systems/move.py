@@ -79,7 +79,7 @@ def move(recipe, shop, settings, source, target):
                 lambda: '"orders"' in output('kcat', '-L', '-b', target))
     shop.trade(source)
 
-    recipe.wait('the last records are the same',
+    recipe.wait('all records are the same',
                 lambda: run(recipe.command('diff'), check=False).stdout, '')
     describe = recipe.command('kafka-consumer').replace(BARNABAS, target)
     recipe.wait(f'the group has no lag on {NAMES[target]}',
@@ -98,6 +98,7 @@ def move(recipe, shop, settings, source, target):
 def check(cache):
     recipe = Recipe('moving-from-kafka.md')
     run('barnabas dev start --brokers 3')
+    recipe.run('barnabas config')
     run([software.KAFKA, 'start'])
     run(f'kafka-topics.sh --bootstrap-server {KAFKA} --create --topic orders '
         f'--partitions {len(PARTITIONS)} --config {RETENTION}')
