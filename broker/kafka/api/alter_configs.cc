@@ -1,7 +1,7 @@
 // AlterConfigs and IncrementalAlterConfigs.
 //
 // AlterConfigs sets the settings that it names, and resets the others. It keeps
-// `flush`, which Kafka's tools do not know.
+// those that Kafka's tools do not know, such as `flush`.
 //
 // Deleting a setting that does not exist succeeds, because
 // MirrorMaker deletes every setting that has its default at the source.
