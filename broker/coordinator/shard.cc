@@ -111,6 +111,16 @@ void Shard::Call(std::shared_ptr<const transaction::Call> call,
   *admit.mutable_producer() = call->producer();
   admit.mutable_admit()->add_participants()->set_group(name);
   admit.mutable_admit()->set_add(call->stage().add());
+  if (call->has_connection()) {
+    auto* const origin = admit.mutable_admit()->mutable_origin();
+    *origin->mutable_connection() = call->connection();
+    origin->set_use(internal::v1::RequestOrigin::USE_OFFSETS);
+    origin->set_arrival(absl::ToInt64Nanoseconds(Now().monotonic));
+    for (const v1::GroupOffset& offset : call->stage().request().offsets())
+      origin->set_fingerprint(
+          origin->fingerprint() +
+          std::hash<std::string>()(offset.SerializeAsString()));
+  }
   deps_.transactions->Call(
       std::move(admit), TransactionGate::kAdmissionPatience,
       [this, weak = weak_from_this(), id, call](const auto& answer) {

@@ -4,6 +4,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "broker/coordinator/log_rounds.h"
+#include "broker/transaction/client_connections.h"
 #include "proto/types/error.h"
 #include "proto/types/host_port.h"
 
@@ -52,6 +53,8 @@ CallTarget TargetOf(const image::ClusterImage& image,
 
 void TransactionRouter::Call(transaction::Call call, absl::Duration timeout,
                              TransactionDone done) {
+  if (call.admit().has_origin())
+    call.mutable_admit()->mutable_origin()->set_broker_id(deps_.self.value());
   Routed routed{std::make_shared<transaction::Call>(std::move(call)),
                 deps_.loop->clock().Monotonic() + timeout, std::move(done)};
   deps_.loop->PostAlways([this, routed = std::move(routed)]() mutable {
@@ -110,6 +113,7 @@ void TransactionRouter::OnResult(uint64_t id, uint64_t attempt,
       code != ErrorCode::kRequestTimedOut &&
       code != ErrorCode::kNotCoordinator && code != ErrorCode::kOverloaded &&
       (result.ok() || !routed.call->has_mark())) {
+    if (result.ok() && result->must_repeat()) result = transaction::MayBeLate();
     return calls_.extract(found).mapped().done(std::move(result));
   }
   routed.attempt = 0;

@@ -76,6 +76,10 @@ struct BatchTransaction {
   // The batch adds its partition to the transaction. Kafka's old clients do
   // that themselves.
   bool adds = true;
+  // For a Kafka client, the number of its connection, and the highest number
+  // when the request arrived. Otherwise 0.
+  uint64_t connection = 0;
+  uint64_t newest_connection = 0;
 
   // For markers: their number, and the epoch of the transaction's batches.
   TransactionNumber number = kNoTransaction;

@@ -99,6 +99,7 @@ TransactionGate::Verdict TransactionGate::CheckMarker(
   for (auto each = begin;
        each != admissions_.end() && each->first.first == producer;) {
     each->second.marked = marker.number;
+    each->second.number.reset();
     each =
         each->second.held.empty() ? admissions_.erase(each) : std::next(each);
   }
@@ -148,7 +149,9 @@ TransactionGate::Verdict TransactionGate::Check(ProducedBatch* batch) {
   admission.used = true;
   admission.lowest_sequence =
       std::min(admission.lowest_sequence, batch->header.base_sequence);
-  if (admission.number.has_value()) {
+  const uint64_t connection = batch->transaction->connection;
+  if (admission.number.has_value() && admission.held.empty() &&
+      admission.connection == connection) {
     // A client that gets a new epoch for each transaction begins with 0.
     if (batch->transaction->adds ||
         batch->header.base_sequence > admission.lowest_sequence)
@@ -163,6 +166,15 @@ TransactionGate::Verdict TransactionGate::Check(ProducedBatch* batch) {
     *call.mutable_admit()->add_participants() =
         transaction::Participant{key_}.ToMessage();
     call.mutable_admit()->set_add(batch->transaction->adds);
+    if (connection != 0) {
+      auto* const origin = call.mutable_admit()->mutable_origin();
+      origin->mutable_connection()->set_number(connection);
+      origin->mutable_connection()->set_newest(
+          batch->transaction->newest_connection);
+      origin->set_use(internal::v1::RequestOrigin::USE_BATCHES);
+      origin->set_fingerprint(batch->header.base_sequence);
+      origin->set_arrival(absl::ToInt64Nanoseconds(batch->arrived));
+    }
     const bool known = log_->FindEntry(key.first) != nullptr;
     call.mutable_admit()->set_log_is_open(known &&
                                           log_->FindEntry(key.first)->IsOpen());
@@ -185,6 +197,7 @@ TransactionGate::Verdict TransactionGate::Check(ProducedBatch* batch) {
 void TransactionGate::OnAdmitted(
     const Key& key, const absl::StatusOr<transaction::Answer>& answer) {
   Admission& admission = admissions_.at(key);
+  const uint64_t connection = admission.held.front().transaction->connection;
   absl::Status refusal = answer.status();
   if (answer.ok()) {
     const TransactionNumber number(answer->transaction_number());
@@ -198,7 +211,10 @@ void TransactionGate::OnAdmitted(
            .marked_end = Offset(answer->marked_end().offset())},
           answer->first_admission());
       if (term != term_) return;
-      if (refusal.ok()) admission.number = number;
+      if (refusal.ok()) {
+        admission.number = number;
+        admission.connection = connection;
+      }
     } else {
       Compare(CoordinatorOfProducer(key.first));
       refusal = MakeError(
@@ -217,7 +233,7 @@ void TransactionGate::OnAdmitted(
                   HintOf(refusal));
   }
   for (ProducedBatch& batch : std::exchange(admission.held, {})) {
-    if (refusal.ok()) {
+    if (refusal.ok() || batch.transaction->connection != connection) {
       owner_->Produce(std::move(batch));
     } else {
       owner_->Refuse(batch, refusal);

@@ -88,6 +88,8 @@ class TransactionGate {
   struct Admission {
     // Absent until the coordinator has answered.
     std::optional<TransactionNumber> number;
+    // A batch on another connection may be late, so it asks again (T7).
+    uint64_t connection = 0;
     // Not empty while the coordinator is asked.
     std::vector<ProducedBatch> held;
     // A marker that has arrived meanwhile.

@@ -58,11 +58,13 @@ struct RoutedBatch {
 
 // Returns null for an empty id.
 inline std::shared_ptr<const BatchTransaction> TransactionOf(
-    const std::string& id, bool adds = true) {
+    const std::string& id, bool adds = true, uint64_t connection = 0,
+    uint64_t newest_connection = 0) {
   if (id.empty()) return nullptr;
   // A longer id is refused all the same.
   return std::make_shared<BatchTransaction>(
-      BatchTransaction{id.substr(0, kTransactionalIdBytesMax + 1), adds});
+      BatchTransaction{id.substr(0, kTransactionalIdBytesMax + 1), adds,
+                       connection, newest_connection});
 }
 
 // The intended partition of a batch, as far as it was found.

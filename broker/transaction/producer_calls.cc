@@ -1,6 +1,7 @@
 // The part of TransactionCore that answers producers and participants.
 #include <algorithm>
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <string>
 #include <utility>
@@ -73,6 +74,7 @@ void TransactionCore::Decide(Producer& producer, bool commit,
   const Incarnation ended = value.producer();
   const bool raises = successor != Successor::kSameEpoch;
   if (raises) {
+    value.clear_connections();
     *value.mutable_producer() =
         ended.epoch() < kEpochMax && successor != Successor::kNextId
             ? IncarnationOf(ended.producer_id(), ended.epoch() + 1)
@@ -90,6 +92,13 @@ void TransactionCore::Decide(Producer& producer, bool commit,
   if (successor != Successor::kOtherProducer)
     *last->mutable_next() = value.producer();
   if (open == nullptr) return;
+  // A participant that lacks an earlier marker was not admitted (T14), so it
+  // has nothing to abort. Attempts to write to it therefore do not accumulate.
+  for (const Transaction& earlier : producer.transactions) {
+    if (commit || !open->admitted.has_value() || &earlier == open) break;
+    for (const auto& [participant, progress] : earlier.participants)
+      open->participants.erase(participant);
+  }
   open->value.set_decision(
       commit ? internal::v1::TransactionValue::DECISION_COMMIT
              : internal::v1::TransactionValue::DECISION_ABORT);
@@ -104,13 +113,15 @@ void TransactionCore::Decide(Producer& producer, bool commit,
 }
 
 absl::Status TransactionCore::CheckRoom(const Producer& producer) const {
-  if (producer.transactions.size() < kUnfinishedPerIdMax &&
+  const int32_t limit =
+      HasSafeguards() ? kTransactionSlots : kUnfinishedPerIdMax;
+  if (std::ssize(producer.transactions) < limit &&
       unfinished_ < kUnfinishedPerShardMax)
     return absl::OkStatus();
   return MakeError(
       ErrorCode::kTransactionBusy,
       unfinished_ < kUnfinishedPerShardMax
-          ? absl::StrCat(kUnfinishedPerIdMax, " transactions of ", producer.id,
+          ? absl::StrCat(limit, " transactions of ", producer.id,
                          " lack markers, which is the limit")
           : absl::StrCat("partition ", index_.value(), " of ",
                          kTransactionsTopic, " has ", kUnfinishedPerShardMax,
@@ -120,7 +131,13 @@ absl::Status TransactionCore::CheckRoom(const Producer& producer) const {
 
 TransactionCore::Transaction& TransactionCore::Begin(Producer& producer) {
   const TransactionNumber number = producer.NextFreeNumber();
+  int32_t slot = number.value() % kUnfinishedPerIdMax;
+  std::string key = TransactionKey(producer.id, slot);
+  while (std::any_of(producer.transactions.begin(), producer.transactions.end(),
+                     [&](const Transaction& each) { return each.key == key; }))
+    key = TransactionKey(producer.id, ++slot % kTransactionSlots);
   Transaction& transaction = producer.transactions.emplace_back();
+  transaction.key = std::move(key);
   transaction.value.set_number(number.value());
   *transaction.value.mutable_producer() = producer.value.producer();
   transaction.value.set_start_ms(now_.wall_ms);
@@ -212,7 +229,13 @@ absl::StatusOr<TransactionCore::Reply> TransactionCore::Init(Producer& producer,
   if (call.init().has_write()) return BeginWrite(producer, call);
   Answer answer;
   *answer.mutable_producer() = value.producer();
-  return Reply{.answer = answer, .before = producer.NextFreeNumber()};
+  // A new producer may rely on reading what its predecessor has committed. A
+  // missing marker of an abort hides nothing of that.
+  return Reply{.answer = answer,
+               .before = producer.NextFreeNumber(),
+               .optional = std::none_of(
+                   producer.transactions.begin(), producer.transactions.end(),
+                   [](const Transaction& each) { return each.IsCommit(); })};
 }
 
 absl::StatusOr<TransactionCore::Reply> TransactionCore::BeginWrite(
@@ -229,14 +252,37 @@ absl::StatusOr<TransactionCore::Reply> TransactionCore::BeginWrite(
   return Reply{.answer = answer};
 }
 
+std::optional<RequestOrigin> TransactionCore::OriginOf(const Producer& producer,
+                                                       const Call& call) const {
+  RequestOrigin origin = call.admit().origin();
+  if (call.has_connection()) {
+    origin.set_broker_id(self_.value());
+    *origin.mutable_connection() = call.connection();
+  } else if (!origin.has_connection() || !producer.value.has_connections()) {
+    return std::nullopt;
+  }
+  if (!HasSafeguards()) return std::nullopt;
+  if (const auto* broker =
+          metadata_.image.FindBroker(BrokerId(origin.broker_id())))
+    origin.set_broker_epoch(broker->epoch.value());
+  for (const auto& participant : call.admit().participants())
+    origin.set_fingerprint(
+        origin.fingerprint() +
+        std::hash<std::string>()(participant.SerializeAsString()));
+  return origin;
+}
+
 std::optional<TransactionCore::Reply> TransactionCore::AdmitStored(
-    Producer& producer, const Call& call) {
+    Producer& producer, const Call& call) const {
   // A partition finds out by the number that a deposed coordinator has
   // answered. A group cannot, so its admission is confirmed in a round.
   const Transaction* const open = producer.Open();
   if (open == nullptr || call.has_connection() ||
       call.admit().participants().empty() ||
       !IsSame(call.producer(), open->value.producer()))
+    return std::nullopt;
+  const std::optional<RequestOrigin> origin = OriginOf(producer, call);
+  if (origin.has_value() && !IsTrusted(producer.value.connections(), *origin))
     return std::nullopt;
   std::vector<Participant> participants =
       ParticipantsIn(call.admit().participants());
@@ -264,6 +310,18 @@ absl::StatusOr<TransactionCore::Reply> TransactionCore::Admit(
       ParticipantsIn(call.admit().participants());
   if (participants.empty()) return Reply();
   Transaction* open = producer.Open();
+  const std::optional<RequestOrigin> origin = OriginOf(producer, call);
+  if (origin.has_value() && (open != nullptr || call.admit().add()) &&
+      !IsTrusted(producer.value.connections(), *origin)) {
+    producer.changed = true;
+    if (!TryTrust(*origin, producer.value.mutable_connections())) {
+      if (call.has_connection()) return MayBeLate();
+      // After an error, the participant's broker would repeat the call itself.
+      Answer answer;
+      answer.set_must_repeat(true);
+      return Reply{.answer = answer};
+    }
+  }
   if (call.admit().add()) {
     RETURN_IF_ERROR(CheckJoining(open, call.admit().participants()));
     if (open == nullptr) {
@@ -355,6 +413,9 @@ absl::StatusOr<TransactionCore::Reply> TransactionCore::End(Producer& producer,
     }
     Decide(producer, end.commit(),
            end.keeps_epoch() ? Successor::kSameEpoch : Successor::kNextEpoch);
+    if (const std::optional<RequestOrigin> origin = OriginOf(producer, call))
+      OnTransactionEnded(*origin, end.commit(),
+                         producer.value.mutable_connections());
     *reply.answer->mutable_producer() = producer.value.producer();
   } else {
     ASSIGN_OR_RETURN(*reply.answer, RepeatEnd(producer, call));

@@ -4,6 +4,7 @@
 #include <string_view>
 
 #include "absl/strings/str_cat.h"
+#include "metadata/image/features.h"
 #include "proto/types/error.h"
 #include "proto/types/limits.h"
 #include "proto/types/status_macros.h"
@@ -50,6 +51,11 @@ void TransactionCore::Enqueue(CallId id, std::shared_ptr<const Call> call,
   queue_.emplace_back(id, std::move(call));
 }
 
+bool TransactionCore::HasSafeguards() const {
+  return image::LevelOf(metadata_.image, image::kMetadataFeature) >=
+         image::kSafeguardsLevel;
+}
+
 void TransactionCore::Load() {
   loaded_ = true;
   if (const auto bytes = table_.Read(SerialKey())) {
@@ -65,6 +71,7 @@ void TransactionCore::Load() {
                 if (!value.has_value()) return false;
                 Producer& producer = Use(std::string(IdInKey(key)));
                 Transaction& transaction = producer.transactions.emplace_back();
+                transaction.key = key;
                 for (const auto& participant : value->participants())
                   transaction.participants[Participant::From(participant)] =
                       Progress::kStored;
@@ -223,9 +230,8 @@ void TransactionCore::AddRecords() {
       TransactionValue value = transaction.value;
       for (const auto& [participant, progress] : transaction.participants)
         *value.add_participants() = participant.ToMessage();
-      const std::string key = TransactionKey(id, transaction.number());
-      finished_.erase(key);
-      table_.Add({key, value.SerializeAsString()});
+      finished_.erase(transaction.key);
+      table_.Add({transaction.key, value.SerializeAsString()});
     }
   }
 }
@@ -357,16 +363,28 @@ bool TransactionCore::IsMarked(const Producer& producer, const Reply& reply) {
 }
 
 void TransactionCore::Advance(Producer& producer) {
-  while (!producer.transactions.empty() &&
-         producer.transactions.front().decision_stored &&
-         producer.transactions.front().participants.empty()) {
-    finished_.insert(
-        TransactionKey(producer.id, producer.transactions.front().number()));
-    producer.transactions.pop_front();
-    --unfinished_;
+  auto& transactions = producer.transactions;
+  for (auto each = transactions.begin(); each != transactions.end();) {
+    if (each->decision_stored && each->participants.empty()) {
+      finished_.insert(each->key);
+      each = transactions.erase(each);
+      --unfinished_;
+    } else {
+      each = HasSafeguards() ? std::next(each) : transactions.end();
+    }
   }
+  const Transaction* const open = producer.Open();
   for (Reply& reply : std::exchange(producer.waiting, {})) {
-    if (IsMarked(producer, reply)) {
+    // An abort sends no marker to a participant that waits for its admission.
+    if (!reply.participants.empty() &&
+        (open == nullptr || open->number() != *reply.before)) {
+      effects_.answers.emplace_back(
+          reply.call, MakeError(ErrorCode::kInvalidProducerEpoch,
+                                "the transaction has ended before the "
+                                "partition or group could join it",
+                                "abort the transaction, which tells whether "
+                                "the producer may continue"));
+    } else if (IsMarked(producer, reply)) {
       reply.answer->set_visible(true);
       effects_.answers.emplace_back(reply.call, std::move(reply.answer));
     } else {

@@ -15,6 +15,9 @@
 //   decided      the decision is stored; markers are sent   marking
 //   marking      all participants have acknowledged         none
 //
+// From level 11 on, the transactions of an id finish in any order, so a marker
+// that cannot be stored delays only its own participant.
+//
 // Each call gets one answer. An answer that depends on markers waits for them
 // for up to kMarkerPatience.
 #ifndef BARNABAS_BROKER_TRANSACTION_TRANSACTION_CORE_H_
@@ -34,6 +37,7 @@
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
 #include "broker/table/round_table.h"
+#include "broker/transaction/client_connections.h"
 #include "broker/transaction/marked_ends.h"
 #include "broker/transaction/transaction_records.h"
 #include "metadata/image/cluster_image.h"
@@ -118,6 +122,7 @@ class TransactionCore {
              internal::v1::TransactionValue::DECISION_COMMIT;
     }
 
+    std::string key;
     // Without its participants.
     internal::v1::TransactionValue value;
     // Those that have not acknowledged a marker.
@@ -164,6 +169,7 @@ class TransactionCore {
     std::vector<Reply> waiting;
   };
 
+  bool HasSafeguards() const;
   void Load();
   // Returns the id, and makes it a part of this round.
   Producer& Use(const std::string& id);
@@ -187,7 +193,10 @@ class TransactionCore {
   static absl::StatusOr<Answer> RepeatEnd(const Producer& producer,
                                           const Call& call);
   // Returns the reply to an `admit` that needs no round.
-  static std::optional<Reply> AdmitStored(Producer& producer, const Call& call);
+  std::optional<Reply> AdmitStored(Producer& producer, const Call& call) const;
+  // Returns nullopt unless the client keeps its epoch for many transactions.
+  std::optional<RequestOrigin> OriginOf(const Producer& producer,
+                                        const Call& call) const;
   static absl::Status CheckConnection(Transaction& transaction,
                                       const Call& call);
   absl::Status CheckJoining(

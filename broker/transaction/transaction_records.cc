@@ -26,10 +26,8 @@ std::string KeyOfType(int16_t type) {
 
 std::string IdKey(std::string_view id) { return KeyOfType(kIdType).append(id); }
 
-std::string TransactionKey(std::string_view id, TransactionNumber number) {
-  return (TransactionKeyPrefix() +
-          static_cast<char>(number.value() % kUnfinishedPerIdMax))
-      .append(id);
+std::string TransactionKey(std::string_view id, int32_t slot) {
+  return (TransactionKeyPrefix() + static_cast<char>(slot)).append(id);
 }
 
 std::string TransactionKeyPrefix() { return KeyOfType(kTransactionType); }

@@ -6,12 +6,13 @@
 //
 //   type   rest of the key                  value
 //   10000  the id                           TransactionalIdValue
-//   10001  u8 number mod 4, then the id     TransactionValue
+//   10001  u8 slot, then the id             TransactionValue
 //   10002  nothing                          ProducerSerialValue
 //   10003  a Participant with a partition   MarkedEnd
 //
 // The keys of transactions are used again, so that tombstones do not grow with
-// the rate of transactions.
+// the rate of transactions. The slot is the number mod 4. From level 11 on it
+// is the next free slot if that one is in use.
 #ifndef BARNABAS_BROKER_TRANSACTION_TRANSACTION_RECORDS_H_
 #define BARNABAS_BROKER_TRANSACTION_TRANSACTION_RECORDS_H_
 
@@ -34,7 +35,8 @@ using Answer = internal::v1::TransactionAnswer;
 using internal::v1::Incarnation;
 
 std::string IdKey(std::string_view id);
-std::string TransactionKey(std::string_view id, TransactionNumber number);
+inline constexpr int32_t kTransactionSlots = 256;
+std::string TransactionKey(std::string_view id, int32_t slot);
 // The bytes with which all keys of transactions begin.
 std::string TransactionKeyPrefix();
 std::string SerialKey();

@@ -84,7 +84,7 @@ inline constexpr int32_t kRelayedCallsMax = 16 * 1024;
 inline constexpr int32_t kTransactionalIdBytesMax = 1024;
 // The partitions and groups of one transaction.
 inline constexpr int32_t kParticipantsMax = 20 * 1000;
-// Transactions of one id that are open or lack markers.
+// Transactions of one id that are open or lack markers, below level 11.
 inline constexpr int32_t kUnfinishedPerIdMax = 4;
 // The same in one partition of __transaction_state.
 inline constexpr int32_t kUnfinishedPerShardMax = 10 * 1000;

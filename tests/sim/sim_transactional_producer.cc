@@ -212,11 +212,11 @@ void SimTransactionalProducer::Produce(size_t index) {
       builder.Finish({ProducerId(producer_.producer_id()),
                       ProducerEpoch(static_cast<int16_t>(producer_.epoch())),
                       sequences_[key]++}));
-  const auto named = std::make_shared<const broker::BatchTransaction>(
-      broker::BatchTransaction{id_->name, !old_client_});
+  const broker::BatchTransaction named{id_->name, !old_client_};
   Request(
       [key](const image::ClusterImage& image) { return LeaderIn(image, key); },
-      [key, bytes, named](BrokerNode& node, uint64_t, const Reply& reply) {
+      [key, bytes, named, shared = deps_.shared](
+          BrokerNode& node, uint64_t connection, const Reply& reply) {
         broker::ProducedBatch batch;
         batch.sink = std::make_shared<broker::CallbackSink>(
             [reply](const absl::StatusOr<broker::ProduceReceipt>& receipt) {
@@ -229,7 +229,9 @@ void SimTransactionalProducer::Produce(size_t index) {
         batch.slices = {*bytes};
         batch.keeper = bytes;
         batch.any_first_sequence = true;
-        batch.transaction = named;
+        batch.transaction =
+            std::make_shared<broker::BatchTransaction>(broker::BatchTransaction{
+                named.id, named.adds, connection, shared->connections});
         node.Produce(key, std::move(batch));
       },
       [this, index](const Result& result) {

@@ -238,7 +238,9 @@ class ProduceChecks {
         request_(std::move(request)),
         acks_(acks),
         transaction_(TransactionOf(request_.transactional_id.value_or(""),
-                                   call_->version() >= kProduceAddsPartition)),
+                                   call_->version() >= kProduceAddsPartition,
+                                   call_->caller().connection,
+                                   *call_->context().connections)),
         response_(ResponseFor(request_)) {}
 
   void Run() &&;

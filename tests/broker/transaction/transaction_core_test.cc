@@ -128,6 +128,33 @@ class TransactionCoreTest : public testing::Test {
     entry->set_last_number(last_number);
     ASSERT_OK(Send(call));
   }
+  // Whether a participant on broker 2 may take a request of this connection.
+  bool MayJoin(uint64_t connection, uint64_t fingerprint, int64_t arrival) {
+    Call call;
+    call.mutable_admit()->add_participants()->set_group("g");
+    RequestOrigin* const origin = call.mutable_admit()->mutable_origin();
+    origin->set_broker_id(2);
+    origin->set_use(RequestOrigin::USE_OFFSETS);
+    origin->mutable_connection()->set_number(connection);
+    origin->mutable_connection()->set_newest(connection);
+    origin->set_fingerprint(fingerprint);
+    origin->set_arrival(arrival);
+    const auto own = std::exchange(connection_, std::nullopt);
+    const bool refused = Send(call).value().must_repeat();
+    connection_ = own;
+    return !refused;
+  }
+  void EndAndBegin(bool commit) {
+    ASSERT_OK(End(commit));
+    AcknowledgeMarkers();
+    ASSERT_OK(Admit());
+  }
+  // Aborts a transaction whose marker is not acknowledged.
+  void AbortWithUnavailable() {
+    EXPECT_OK(Admit("down"));
+    producer_ = End(false)->producer();
+    markers_.clear();
+  }
   void UseConnection(uint64_t number, uint64_t newest) {
     connection_.emplace().set_number(number);
     connection_->set_newest(newest);
@@ -218,6 +245,73 @@ TEST_F(TransactionCoreTest, ADelayedRequestDoesNotEndTheNextTransaction) {
   EXPECT_THAT(markers_, IsEmpty());
   UseConnection(3, 3);
   EXPECT_OK(End(false));
+}
+
+TEST_F(TransactionCoreTest, AfterAnAbortOnlyARepeatedRequestJoins) {
+  UseConnection(1, 1);
+  ASSERT_OK(Admit());
+  EXPECT_TRUE(MayJoin(5, 0, 1));
+  EndAndBegin(/*commit=*/false);
+  EndAndBegin(/*commit=*/true);
+  MoveCoordinator();
+  for (int request = 1; request < 20; ++request)
+    EXPECT_FALSE(MayJoin(5, request, 2));
+  EXPECT_FALSE(MayJoin(5, 1, 2)) << "only the broker has repeated it";
+  EXPECT_TRUE(MayJoin(5, 1, 3));
+  EXPECT_TRUE(MayJoin(5, 20, 4));
+}
+
+TEST_F(TransactionCoreTest, ARefusedRequestMayComeAgainOnANewConnection) {
+  UseConnection(1, 1);
+  ASSERT_OK(Admit());
+  EndAndBegin(/*commit=*/false);
+  EXPECT_FALSE(MayJoin(5, 0, 1));
+  EXPECT_TRUE(MayJoin(6, 0, 2));
+}
+
+TEST_F(TransactionCoreTest, AfterACommitOnlyAReplacedConnectionIsRefused) {
+  UseConnection(1, 1);
+  ASSERT_OK(Admit());
+  EXPECT_TRUE(MayJoin(5, 0, 1));
+  EXPECT_TRUE(MayJoin(6, 1, 2));
+  EndAndBegin(/*commit=*/true);
+  EXPECT_FALSE(MayJoin(5, 1, 3));
+  EXPECT_TRUE(MayJoin(6, 2, 4));
+}
+
+TEST_F(TransactionCoreTest, ADelayedRequestBeginsNoTransaction) {
+  UseConnection(2, 2);
+  ASSERT_OK(Admit());
+  ASSERT_OK(End(true));
+  AcknowledgeMarkers();
+  UseConnection(1, 2);
+  EXPECT_THAT(Admit(), HasErrorCode(ErrorCode::kTransactionBusy));
+  EXPECT_EQ(core_->OldestStartMs(), std::nullopt);
+}
+
+TEST_F(TransactionCoreTest, AMissingMarkerStopsNoOtherTransaction) {
+  AbortWithUnavailable();
+  for (int i = 0; i <= kTransactionSlots; ++i) {
+    ASSERT_EQ(Admit("down").status(), absl::UnknownError("it waits"));
+    producer_ = End(false)->producer();
+    ASSERT_THAT(answers_.at(calls_ - 1),
+                HasErrorCode(ErrorCode::kInvalidProducerEpoch));
+    ASSERT_OK(Admit());
+    producer_ = End(true)->producer();
+    AcknowledgeMarkers();
+  }
+  Pass(absl::Seconds(1));
+  MoveCoordinator();
+  RunRounds();
+  ASSERT_THAT(markers_, SizeIs(1));
+  EXPECT_EQ(markers_[0].mark().participant().group(), "down");
+}
+
+TEST_F(TransactionCoreTest, ANewProducerStartsWithoutTheMarkerOfAnAbort) {
+  AbortWithUnavailable();
+  EXPECT_EQ(Init().status(), absl::UnknownError("it waits"));
+  Pass(TransactionCore::kMarkerPatience);
+  EXPECT_OK(LastAnswer());
 }
 
 TEST_F(TransactionCoreTest, AnIdExpiresOnlyWithoutAnUnfinishedTransaction) {

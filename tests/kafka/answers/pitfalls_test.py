@@ -175,6 +175,45 @@ class OneBrokerTest(cluster.WireTest):
                  'max.message.bytes': '10485760'}):
             self.assert_is_served(self.topic(1, settings))
 
+    def test_late_requests_do_not_join_the_next_transaction(self):
+        topic, given_up, used = self.topic(), self.connect(), self.connect()
+        given_up.call('ApiVersions', 0)
+        begun = used.call('InitProducerId', transactional_id='late',
+                          transaction_timeout_ms=60_000)
+        ids = {'transactional_id': 'late', 'producer_id': begun.producer_id,
+               'producer_epoch': begun.producer_epoch}
+
+        def add(connection):
+            return errors.of(connection.call('AddOffsetsToTxn', group_id='late',
+                                             **ids))
+
+        def write(connection, sequence):
+            records = batch(attributes=batches.TRANSACTIONAL, producer=(
+                begun.producer_id, begun.producer_epoch, sequence))
+            return errors.of(partition_of(connection.call(
+                'Produce', 11, transactional_id='late',
+                **produce((topic, 0, records)))))
+
+        self.assertEqual('NONE', add(used))
+        used.call('EndTxn', 4, committed=False, **ids)
+        self.assertEqual(['CONCURRENT_TRANSACTIONS', 'NONE'],
+                         [add(given_up), add(used)])
+        used.call(
+            'AddPartitionsToTxn',
+            v3_and_below_topics=[{'name': topic.name, 'partitions': [0]}],
+            **{f'v3_and_below_{name}': value for name, value in ids.items()})
+        staged = given_up.call(
+            'TxnOffsetCommit', 4, group_id='late', **ids,
+            topics=[{'name': topic.name,
+                     'partitions': [{'committed_offset': 1}]}])
+        self.assertEqual('COORDINATOR_LOAD_IN_PROGRESS',
+                         errors.of(staged.topics[0].partitions[0]))
+        self.assertEqual(
+            ['NOT_ENOUGH_REPLICAS', 'NONE', 'NOT_ENOUGH_REPLICAS'],
+            [write(given_up, 0), write(used, 0), write(given_up, 1)])
+        # A repetition shows that the client still reads the connection.
+        self.assertEqual('NONE', write(given_up, 1))
+
 
 class FailoverTest(cluster.WireTest):
     """Broker 100 stays, and the leadership moves between the others."""
