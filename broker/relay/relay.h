@@ -28,10 +28,11 @@ namespace barnabas::broker {
 class RelayClient;
 class RelayedConsumer;
 
-// Commits outputs and offsets in one transaction. The callback may run on any
-// thread.
-using WriteOutputs =
-    std::function<void(v1::WriteRequest, std::function<void(absl::Status)>)>;
+// Commits outputs and offsets in one transaction, as TransactionWriter::Write.
+// The callbacks may run on any thread.
+using WriteOutputs = std::function<void(
+    const v1::WriteRequest&, std::function<bool()> keep_waiting,
+    std::function<void(absl::Status)> done)>;
 
 class Relay {
  public:

@@ -36,8 +36,11 @@ constexpr int64_t kFrameBytesMax = 3 * kMiB;
 constexpr size_t kPartitionsPerFrameMax = 10 * 1000;
 // At this number of waiting frames or confirmations, their source pauses.
 constexpr size_t kBacklogMax = 1024;
-// The same for the outputs that wait for a commit.
+// The same for the memory of the outputs that wait for a commit.
 constexpr int64_t kOutputBytesMax = 8 * kMiB;
+// The memory of a parsed batch, record or header, without its content.
+constexpr int64_t kOutputElementBytes = 128;
+constexpr absl::Duration kThrottleReportGap = absl::Seconds(1);
 
 template <typename Number>
 Number Limited(Number wanted, Number by_default, Number most) {
@@ -134,7 +137,7 @@ void RelayedConsumer::Wake() {
 }
 
 void RelayedConsumer::OnRequest(absl::StatusOr<v1::ConsumeRequest> request) {
-  Post([this, request = std::move(request)] {
+  Post([this, request = std::move(request)]() mutable {
     if (phase_ == Phase::kLeaving) return;
     needs_request_ = true;
     const absl::Status taken =
@@ -149,6 +152,7 @@ void RelayedConsumer::OnRequestsEnded() {
 
 void RelayedConsumer::GoAway(const absl::Status& why) {
   Post([this, why] {
+    going_away_ = true;
     if (phase_ != Phase::kOpening && phase_ != Phase::kReading) return;
     status_ = why;
     phase_ = Phase::kDraining;
@@ -156,7 +160,7 @@ void RelayedConsumer::GoAway(const absl::Status& why) {
   });
 }
 
-absl::Status RelayedConsumer::TakeRequest(const v1::ConsumeRequest& request) {
+absl::Status RelayedConsumer::TakeRequest(v1::ConsumeRequest& request) {
   if (request.has_open() != (phase_ == Phase::kOpening)) {
     return MakeError(ErrorCode::kProtocolError,
                      request.has_open() ? "the stream has sent `open` twice"
@@ -182,7 +186,7 @@ absl::Status RelayedConsumer::TakeRequest(const v1::ConsumeRequest& request) {
     case v1::ConsumeRequest::kOpen:
       return Open(request.open());
     case v1::ConsumeRequest::kDone:
-      return TakeDone(request.done());
+      return TakeDone(*request.mutable_done());
     case v1::ConsumeRequest::kRelease:
       return window_.OnRelease(request.release().sequence());
     case v1::ConsumeRequest::kCommit:
@@ -207,7 +211,7 @@ absl::Status RelayedConsumer::TakeRequest(const v1::ConsumeRequest& request) {
   return absl::OkStatus();
 }
 
-absl::Status RelayedConsumer::TakeDone(const v1::ConsumeDone& done) {
+absl::Status RelayedConsumer::TakeDone(v1::ConsumeDone& done) {
   if (!done.outputs().empty() && deps_.write == nullptr) {
     return MakeError(ErrorCode::kProtocolError,
                      "a `done` of a Consume stream has outputs",
@@ -226,8 +230,15 @@ absl::Status RelayedConsumer::TakeDone(const v1::ConsumeDone& done) {
         "a `done` has outputs, but reports no new record",
         "send outputs with the `done` of the records that they result from");
   }
-  outputs_.mutable_batches()->MergeFrom(done.outputs());
-  output_bytes_ += static_cast<int64_t>(done.ByteSizeLong());
+  const auto bytes = static_cast<int64_t>(done.ByteSizeLong());
+  int64_t elements = done.outputs_size();
+  for (v1::ProduceBatch& batch : *done.mutable_outputs()) {
+    for (const v1::Record& record : batch.structured().records())
+      elements += 1 + record.headers_size();
+    *outputs_.add_batches() = std::move(batch);
+  }
+  output_bytes_ += bytes;
+  output_memory_ += bytes + elements * kOutputElementBytes;
   return absl::OkStatus();
 }
 
@@ -372,7 +383,7 @@ void RelayedConsumer::Advance() {
     if (leave_sent_ && reader_->HasLeft()) return End();
   } else if (needs_request_ && !deps_.client->IsFull() &&
              window_.waiting_confirmations() < kBacklogMax &&
-             output_bytes_ < kOutputBytesMax) {
+             output_memory_ < kOutputBytesMax) {
     needs_request_ = false;
     deps_.client->ReadRequest();
   }
@@ -403,6 +414,8 @@ void RelayedConsumer::CheckTimeouts() {
     Leave(status_);
   }
   if (phase_ != Phase::kReading) return;
+  // The next `done` is not read meanwhile.
+  if (output_memory_ >= kOutputBytesMax) owed_since_ = now;
   if (window_.outstanding() > 0 &&
       now - owed_since_ >= absl::Milliseconds(open_.done_timeout_ms())) {
     return Leave(MakeError(
@@ -445,7 +458,7 @@ void RelayedConsumer::AdvanceCommits() {
 
 void RelayedConsumer::CommitOutputs(const FrameWindow::Commit& commit) {
   commit_ = 0;
-  output_bytes_ = 0;
+  output_bytes_ = output_memory_ = 0;
   v1::WriteRequest request = std::exchange(outputs_, {});
   request.set_group(open_.group());
   request.set_member_id(reader_->membership()->member_id());
@@ -461,7 +474,19 @@ void RelayedConsumer::CommitOutputs(const FrameWindow::Commit& commit) {
             : reader_->consumer().EpochBefore(offset.partition, offset.offset);
     if (epoch >= 0) added->set_leader_epoch(epoch);
   }
-  deps_.write(std::move(request),
+  v1::ConsumePartition first;
+  if (!commit.offsets.empty()) {
+    first.set_topic(commit.offsets[0].partition.topic);
+    first.set_partition(commit.offsets[0].partition.partition);
+  }
+  const auto keep_waiting = [weak = weak_from_this(), first] {
+    const std::shared_ptr<RelayedConsumer> self = weak.lock();
+    if (self == nullptr) return false;
+    self->Post(
+        [consumer = self.get(), first] { consumer->OnThrottled(first); });
+    return true;
+  };
+  deps_.write(request, keep_waiting,
               [weak = weak_from_this(),
                releases = commit.releases](const absl::Status& status) {
                 const std::shared_ptr<RelayedConsumer> self = weak.lock();
@@ -472,6 +497,26 @@ void RelayedConsumer::CommitOutputs(const FrameWindow::Commit& commit) {
                     consumer->reader_->Release();
                 });
               });
+}
+
+void RelayedConsumer::OnThrottled(const v1::ConsumePartition& partition) {
+  if (phase_ == Phase::kLeaving && status_.ok() && !going_away_)
+    phase_until_ = Now() + kLeavePatience;
+  if (Now() - throttle_reported_at_ < kThrottleReportGap ||
+      deps_.client->IsCongested())
+    return;
+  throttle_reported_at_ = Now();
+  v1::ConsumeResponse response;
+  *response.mutable_delay()->mutable_partition() = partition;
+  *response.mutable_delay()->mutable_error() =
+      ToProto(MakeError(ErrorCode::kQuotaExceeded,
+                        "the outputs wait for the quota producer_byte_rate",
+                        "keep the stream open, or see `barnabas quota list`"));
+  Send(response);
+}
+
+int64_t RelayedConsumer::OutputRate() const {
+  return deps_.write == nullptr ? INT64_MAX : deps_.client->OutputRate();
 }
 
 void RelayedConsumer::Abandon(const absl::Status& why) {
@@ -533,7 +578,8 @@ absl::Status RelayedConsumer::Deliver() {
     for (const v1::ConsumePartition& one : next.notice.assignment().revoked())
       frame.revoked.push_back({one.topic(), one.partition()});
     SendFrame(std::move(frame), &next.notice);
-  } else if (reader_->membership()->MayRead(Now())) {
+  } else if (reader_->membership()->MayRead(Now()) &&
+             output_bytes_ <= OutputRate()) {
     SendRecords(&next);
   } else {
     return absl::OkStatus();
@@ -655,12 +701,15 @@ void RelayedConsumer::SendRecords(Unsent* unsent) {
   fetched->set_leader_epoch(source.leader_epoch());
   auto* list = fetched->mutable_structured()->mutable_records();
   FrameWindow::Frame frame{records.front().offset.value(), unsent->end};
+  // A full window takes one second of a quota if the client copies its records.
+  const int64_t bytes_max =
+      std::min(open_.bytes_max(), OutputRate() / open_.frames_max());
   int64_t bytes = 0;
   for (const record::RecordView& view : records) {
     v1::Record* record = list->Add();
     FillRecord(view, record);
     bytes += BytesAsSent(*record);
-    if (bytes > open_.bytes_max() && list->size() > 1) {
+    if (bytes > bytes_max && list->size() > 1) {
       list->RemoveLast();
       frame.end->offset = view.offset.value();
       frame.end->leader_epoch = reader_->consumer().EpochBefore(

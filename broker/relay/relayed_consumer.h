@@ -6,7 +6,8 @@
 //
 // In a Process stream, offsets with outputs are committed by a transaction.
 // After a failed commit or a loss of partitions, the stream ends and commits no
-// more.
+// more. Under a quota, it sends records only as fast as their outputs are
+// committed, and the wait for the quota counts for no timeout of the stream.
 //
 //   phase       event                                        next phase
 //   kOpening    `open`                                       kReading
@@ -48,6 +49,8 @@ class RelayClient {
   virtual bool IsCongested() const = 0;
   // The same for the answers to requests.
   virtual bool IsFull() const = 0;
+  // The bytes a second that the client may produce.
+  virtual int64_t OutputRate() const = 0;
   // Asks for the next call of OnRequest.
   virtual void ReadRequest() = 0;
   // Ends the stream after the responses so far. It is the last call.
@@ -100,9 +103,9 @@ class RelayedConsumer : public std::enable_shared_from_this<RelayedConsumer> {
 
   // Runs `task` and then Advance on the loop, unless the consumer has ended.
   void Post(env::Task task);
-  absl::Status TakeRequest(const v1::ConsumeRequest& request);
+  absl::Status TakeRequest(v1::ConsumeRequest& request);
   absl::Status Open(const v1::ConsumeOpen& open);
-  absl::Status TakeDone(const v1::ConsumeDone& done);
+  absl::Status TakeDone(v1::ConsumeDone& done);
   absl::Status TakeCommit(const v1::ConsumeCommit& commit);
   absl::Status TakeControl(const v1::ConsumeControl& control);
   absl::Status Control(const v1::ConsumeControl& control,
@@ -118,6 +121,9 @@ class RelayedConsumer : public std::enable_shared_from_this<RelayedConsumer> {
   void CheckTimeouts();
   void AdvanceCommits();
   void CommitOutputs(const FrameWindow::Commit& commit);
+  // The commit with an offset of `partition` waits for a quota.
+  void OnThrottled(const v1::ConsumePartition& partition);
+  int64_t OutputRate() const;
   // Ends a Process stream whose later offsets must not be committed.
   void Abandon(const absl::Status& why);
   void Confirm(const absl::Status& status);
@@ -148,6 +154,8 @@ class RelayedConsumer : public std::enable_shared_from_this<RelayedConsumer> {
   // The outputs that belong to the next commit.
   v1::WriteRequest outputs_;
   int64_t output_bytes_ = 0;
+  int64_t output_memory_ = 0;
+  bool going_away_ = false;
   bool abandoned_ = false;
   bool needs_request_ = false;
   bool leave_sent_ = false;
@@ -158,6 +166,7 @@ class RelayedConsumer : public std::enable_shared_from_this<RelayedConsumer> {
   absl::Duration phase_until_;
   absl::Duration owed_since_;
   absl::Duration sent_at_;
+  absl::Duration throttle_reported_at_ = -absl::InfiniteDuration();
   env::TimerId timer_ = 0;
 };
 

@@ -61,6 +61,11 @@ class ConsumeStream final : public RawStream, public RelayClient {
     return backlog().messages >= kQueuedResponsesMax;
   }
 
+  int64_t OutputRate() const override {
+    return AllowanceOf(*context_, caller_, access::QuotaKind::kProducerBytes)
+        .per_second;
+  }
+
   void ReadRequest() override { ReadNext(); }
 
   void Close(const absl::Status& why) override {

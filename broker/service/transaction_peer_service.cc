@@ -8,6 +8,8 @@
 #include "absl/status/statusor.h"
 #include "barnabas/internal/v1/transaction_state.grpc.pb.h"
 #include "broker/routing/group_router.h"
+#include "broker/routing/write_charge.h"
+#include "broker/service/grpc_call.h"
 #include "broker/service/raw_stream.h"
 #include "broker/service/transactions_service.h"
 #include "client/rpc/frame_codec.h"
@@ -81,7 +83,8 @@ class ExchangeStream final : public RawStream {
 
 class TransactionPeerService final
     : public internal::v1::TransactionPeer::WithRawCallbackMethod_Exchange<
-          internal::v1::TransactionPeer::Service> {
+          internal::v1::TransactionPeer::WithCallbackMethod_Charge<
+              internal::v1::TransactionPeer::Service>> {
  public:
   explicit TransactionPeerService(const ServiceContext* context)
       : context_(context),
@@ -94,6 +97,15 @@ class TransactionPeerService final
         std::make_shared<ExchangeStream>(context_, calls_, call);
     stream->Begin();
     return stream.get();
+  }
+
+  grpc::ServerUnaryReactor* Charge(
+      grpc::CallbackServerContext* call,
+      const internal::v1::ChargeRequest* request,
+      internal::v1::ChargeResponse* response) override {
+    grpc::ServerUnaryReactor* const reactor = call->DefaultReactor();
+    FinishWith(*context_, reactor, response)(ServeCharge(*context_, *request));
+    return reactor;
   }
 
  private:

@@ -28,6 +28,9 @@
 namespace barnabas::broker {
 namespace {
 
+// For a Write without a deadline. Only a quota makes it wait so long.
+constexpr absl::Duration kWriteCallTimeout = absl::Minutes(10);
+
 using Transactions = v1::Transactions;
 using UnaryTransactionCalls = Transactions::WithCallbackMethod_Write<
     Transactions::WithCallbackMethod_AddOffsets<
@@ -110,7 +113,8 @@ class TransactionsService final
     held->Add(3 * static_cast<int64_t>(request->ByteSizeLong()));
     context_->writer->Write(
         context_, rpc::CallerOf(*call), *request,
-        DeadlineOf(*context_, *call, TransactionWriter::kTimeout),
+        DeadlineOf(*context_, *call, kWriteCallTimeout),
+        [call] { return !call->IsCancelled(); },
         [held, finish = FinishWith(*context_, reactor, response)](
             absl::StatusOr<v1::WriteResponse> result) {
           finish(std::move(result));
@@ -123,13 +127,14 @@ class TransactionsService final
     return StartProcess(
         context_, relay_, streams_, call,
         [context = context_, caller = rpc::CallerOf(*call)](
-            v1::WriteRequest request, std::function<void(absl::Status)> done) {
-          context->writer->Write(
-              context, caller, std::move(request),
-              context->clock->Monotonic() + TransactionWriter::kTimeout,
-              [done = std::move(done)](const auto& result) {
-                done(result.status());
-              });
+            const v1::WriteRequest& request, KeepWaiting keep_waiting,
+            std::function<void(absl::Status)> done) {
+          context->writer->Write(context, caller, request,
+                                 absl::InfiniteDuration(),
+                                 std::move(keep_waiting),
+                                 [done = std::move(done)](const auto& result) {
+                                   done(result.status());
+                                 });
         });
   }
 

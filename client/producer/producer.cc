@@ -492,13 +492,26 @@ absl::Status Check(const ProducerOptions& options) {
   return absl::OkStatus();
 }
 
+// A record that waits for a quota must not abort its transaction early.
+ProducerOptions WithTransactionTimeout(ProducerOptions options) {
+  if (options.transactional_id.empty()) return options;
+  const ProducerOptions defaults;
+  for (const auto limit :
+       {&ProducerOptions::delivery_timeout, &ProducerOptions::max_block}) {
+    if (options.*limit == defaults.*limit)
+      options.*limit = std::max(options.*limit, options.transaction_timeout);
+  }
+  return options;
+}
+
 }  // namespace
 
 absl::StatusOr<std::unique_ptr<Producer>> Producer::Create(
     const ProducerOptions& options) {
   RETURN_IF_ERROR(Check(options));
   ASSIGN_OR_RETURN(auto channels, OpenChannels(options.client));
-  auto producer = std::make_unique<StreamProducer>(options);
+  auto producer =
+      std::make_unique<StreamProducer>(WithTransactionTimeout(options));
   const absl::Status status = producer->Start(std::move(channels));
   if (!status.ok()) {
     producer->Close(absl::ZeroDuration()).IgnoreError();

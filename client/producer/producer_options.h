@@ -71,7 +71,8 @@ struct ProducerOptions {
   // Makes all records part of transactions; see Producer::Commit. Create fences
   // earlier producers with this id.
   std::string transactional_id;
-  // The broker aborts a transaction that is open for longer.
+  // The broker aborts a transaction that is open for longer. The defaults of
+  // max_block and delivery_timeout are raised to this time.
   absl::Duration transaction_timeout = absl::Minutes(1);
 };
 
