@@ -95,6 +95,8 @@ class ConsumeStream:
         self._delay_log_at = 0.0
         # Until then, a partition cannot be read.
         self.delayed_until = 0.0
+        # When a commit last waited for a quota.
+        self.throttled_at = 0.0
         self.ready = False
         self.has_controls = False
         # Set by the first assignment, which comes even if it is empty.
@@ -297,7 +299,9 @@ class ConsumeStream:
             self._on_urgent()
         elif kind == 'delay':
             self.delayed_until = now + _DELAY_S
-            if now >= self._delay_log_at:
+            if response.delay.error.code == ErrorCode.QUOTA_EXCEEDED:
+                self.throttled_at = now
+            elif now >= self._delay_log_at:
                 self._delay_log_at = now + _DELAY_LOG_S
                 LOG.warning('The consumer waits for a partition: %s',
                             _errors.from_message(response.delay.error))

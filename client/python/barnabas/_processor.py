@@ -196,9 +196,12 @@ class Processor:
         error = None
         if stream.joined:
             request = stream.confirm()
+            asked_at = time.monotonic()
             with self._monitor:
-                self._monitor.wait_for(
-                    lambda: request.answered or stream.error, _CLOSE_S)
+                while not (request.answered or stream.error) and (
+                        time.monotonic() - max(asked_at, stream.throttled_at)
+                        < _CLOSE_S):
+                    self._monitor.wait(_CHECK_S)
             error = request.error if request.answered else (
                 stream.error or _errors.no_answer('the broker', 'too slow'))
         stream.leave()

@@ -130,6 +130,8 @@ class ProducerCore:
         serializer, key and value are bytes, str or None.
         """
         # Each further call in this function costs a tenth of the throughput.
+        if self._writer.in_block:
+            self._writer.warn_if_in_block(3 if self._FOR_ASYNCIO else 2)
         if timestamp_ms is None:
             now = time.time()
             begin, end, fields = self._clock

@@ -5,6 +5,7 @@ import os
 import threading
 import time
 import uuid
+import warnings
 from collections.abc import Callable
 from typing import Any
 
@@ -20,8 +21,23 @@ from ._errors import (
 )
 from ._outputs import Headers, Outputs, Serializers
 
-# A broker needs at most 10 s for a write.
+# A broker needs at most 10 s for a write. A large one gets more time, for its
+# transfer and for a quota.
 _ATTEMPT_S = 11.0
+_BYTES_PER_S = 100_000
+# After these errors, the call has not begun a transaction.
+_ID_UNUSABLE = (ErrorCode.COORDINATOR_NOT_AVAILABLE, ErrorCode.TRANSACTION_BUSY)
+
+
+def _new_id() -> str:
+    return f'python-{uuid.uuid4()}'
+
+
+def _thread_or_task() -> object:
+    try:
+        return asyncio.current_task() or threading.current_thread()
+    except RuntimeError:
+        return threading.current_thread()
 
 
 class Writer:
@@ -32,21 +48,30 @@ class Writer:
         self._lock = threading.Lock()
         # The ids that no write uses now, with their process and last sequence.
         self._idle: list[tuple[int, str, int]] = []
+        # The threads and tasks that are within a block, once for each block.
+        self.in_block: list[object] = []
 
-    def write(self, batches: list[dict[str, Any]], name: str | None,
+    def warn_if_in_block(self, stacklevel: int) -> None:
+        if _thread_or_task() in self.in_block:
+            warnings.warn(
+                'producer.send is not part of the open transaction, so its '
+                'record is stored even if the block fails; call '
+                'transaction.send within `with producer.transaction() as '
+                'transaction`', RuntimeWarning, stacklevel=stacklevel + 1)
+
+    def write(self, outputs: Outputs, name: str | None,
               sequence: int | None, timeout: float) -> Message:
         if name is not None:
-            return self._repeat(timeout, transactional_id=name,
-                                sequence=sequence, batches=batches)
+            return self._repeat(outputs, name, sequence, timeout, False)[0]
         with self._lock:
             process, name, last = self._idle.pop() if self._idle else (0, '', 0)
         if process != os.getpid():
-            name, last = f'python-{uuid.uuid4()}', 0
+            name, last = _new_id(), 0
         # After an error the id is not used again, so that an attempt that is
         # still on its way cannot be taken for the next write.
         try:
-            response = self._repeat(timeout, transactional_id=name,
-                                    sequence=last + 1, batches=batches)
+            response, name = self._repeat(outputs, name, last + 1, timeout,
+                                          True)
         except PermissionDeniedError as error:
             raise _errors.granted_by(
                 error, '--operation write', [('transactional-id', 'python-*')],
@@ -55,9 +80,12 @@ class Writer:
             self._idle.append((os.getpid(), name, last + 1))
         return response
 
-    def _repeat(self, timeout: float, **fields: Any) -> Message:
+    def _repeat(self, outputs: Outputs, name: str, sequence: int | None,
+                timeout: float, generated: bool) -> tuple[Message, str]:
+        """Also returns the id, because it may replace a generated one."""
         cluster = self._cluster()
         deadline = time.monotonic() + timeout
+        attempt = _ATTEMPT_S + min(outputs.size / _BYTES_PER_S, timeout / 2)
         in_doubt = False
         failures = 0
         while True:
@@ -65,10 +93,17 @@ class Writer:
             try:
                 address = cluster.find_broker(deadline)
                 left = max(deadline - time.monotonic(), 0.1)
-                return cluster.call_at(address, 'Transactions/Write',
-                                       min(left, _ATTEMPT_S), **fields)
+                return cluster.call_at(
+                    address, 'Transactions/Write', min(left, attempt),
+                    transactional_id=name, sequence=sequence,
+                    batches=outputs.batches), name
             except Error as error:
-                in_doubt |= bool(address) and error.code in _errors.IN_DOUBT
+                if error.code not in _ID_UNUSABLE:
+                    in_doubt |= bool(address) and error.code in _errors.IN_DOUBT
+                elif generated and not in_doubt:
+                    name = _new_id()
+                # Other clients may keep the debt of the quota this high.
+                attempt += 2 * error.retry_after
                 failures += 1
                 delay = max(backoff(failures), error.retry_after)
                 passes = (isinstance(error, UnavailableError) or
@@ -101,6 +136,7 @@ class Transaction:
         self._timeout = timeout
         self._serializers = serializers
         self._outputs: Outputs | None = None
+        self._owner: object = None
         # After the block: whether an earlier attempt has committed it.
         self.duplicate = False
 
@@ -116,20 +152,29 @@ class Transaction:
 
     def __enter__(self) -> 'Transaction':
         self._outputs = Outputs(self._serializers)
+        self._owner = _thread_or_task()
+        self._writer.in_block.append(self._owner)
         return self
+
+    def _leave_block(self) -> None:
+        if self._owner is not None:
+            self._writer.in_block.remove(self._owner)
+            self._owner = None
 
     def __exit__(self, kind: object, raised: BaseException | None,
                  traceback: object) -> None:
+        self._leave_block()
         outputs, self._outputs = self._outputs, None
         if raised is None and outputs is not None:
             outputs.check_size('the records of the transaction',
                                'use several transactions')
             self.duplicate = self._writer.write(
-                outputs.batches, *self._identity, self._timeout).duplicate
+                outputs, *self._identity, self._timeout).duplicate
 
     async def __aenter__(self) -> 'Transaction':
         return self.__enter__()
 
     async def __aexit__(self, kind: object, raised: BaseException | None,
                         traceback: object) -> None:
+        self._leave_block()
         await asyncio.to_thread(self.__exit__, kind, raised, traceback)

@@ -9,7 +9,9 @@ import os
 import random
 import signal
 import threading
+import time
 import unittest
+import warnings
 
 import barnabas
 import live_cluster
@@ -181,6 +183,56 @@ class TransactionsTest(unittest.TestCase):
                 transaction.send(self.name, 'a')
         asyncio.run(write())
         self.assertEqual(['a'], committed_values(self.name))
+
+    def test_a_plain_send_warns_only_in_the_thread_of_a_block(self):
+        with (warnings.catch_warnings(record=True, action='always',
+                                      category=RuntimeWarning) as caught,
+              concurrent.futures.ThreadPoolExecutor() as pool):
+            with self.producer.transaction():
+                pool.submit(self.producer.send, self.name, 'beside').result()
+                self.producer.send(self.name, 'within')
+            self.producer.send(self.name, 'after')
+        self.assertEqual([__file__], [each.filename for each in caught])
+        self.assertIn('transaction.send', str(caught[0].message))
+
+    def test_a_plain_send_warns_only_in_the_task_of_a_block(self):
+        async def write():
+            async with (barnabas.AsyncProducer(self.address) as producer,
+                        producer.transaction()):
+                await asyncio.create_task(producer.send(self.name, 'beside'))
+                await producer.send(self.name, 'within')
+        with warnings.catch_warnings(record=True, action='always',
+                                     category=RuntimeWarning) as caught:
+            asyncio.run(write())
+        self.assertEqual([__file__], [each.filename for each in caught])
+
+    def test_a_quota_slows_transactions_and_aborts_none(self):
+        self.admin.set_quota({'producer_byte_rate': 10_000}, client_id='slow')
+        run('barnabas topic create paced -p 1 -c max.message.bytes=2000')
+        run(f'barnabas produce {self.name}', feed='1\n' * 30)
+
+        def write(address, records, timeout):
+            with (barnabas.Producer(address, client_name='slow') as producer,
+                  producer.transaction(timeout=timeout) as transaction):
+                for _ in range(records):
+                    transaction.send('paced', bytes(1000))
+
+        began = time.monotonic()
+        with (self.assertNoLogs('barnabas', 'WARNING'),
+              self.processor(client_name='slow') as processor):
+            for _ in itertools.islice(processor, 30):
+                processor.send('paced', bytes(1000))
+        self.assertGreater(time.monotonic() - began, 1.5)
+        # This takes 100 s of the quota at the leader, whichever is called.
+        write(self.address, 1000, timeout=10)
+        for address in BROKERS.values():
+            with self.assertRaisesRegex(barnabas.Error, 'QUOTA_EXCEEDED'):
+                write(address, 1, timeout=10)
+        # The loop has not asked for a record after its last one.
+        self.assertEqual(1029, len(committed_values('paced')))
+        self.assertEqual(1029, len(run(
+            "barnabas consume paced -o start -e --read-uncommitted -f '%o\\n'"
+        ).stdout.split()))
 
     def test_the_bank_of_the_manual_while_processes_are_killed(self):
         setup, bank = live_cluster.programs_of('docs/transactions.md',
