@@ -7,7 +7,7 @@ import unittest
 import grpc
 from access.calls import METHODS, Client, Reply
 from harness import dev_cluster
-from harness.commands import run
+from harness.commands import ask, run
 from harness.memory import memory_mib
 
 LIMIT_MIB = 768
@@ -36,9 +36,9 @@ class MemoryTest(unittest.TestCase):
             raise unittest.SkipTest('a private mount is not permitted')
         cls.enterClassContext(dev_cluster.running('', LIMITED))
         run('barnabas topic create small -p 4')
-        cls.broker = dev_cluster.nodes()[1][-1]
+        cls.broker = ask('dev status')['nodes'][-1]
         cls.channel = cls.enterClassContext(
-            grpc.insecure_channel(cls.broker['address']))
+            grpc.insecure_channel(cls.broker['endpoint']))
 
     def tearDown(self):
         self.assertLess(memory_mib(self.broker['pid'], 'VmHWM'), LIMIT_MIB)
