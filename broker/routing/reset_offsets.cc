@@ -93,7 +93,7 @@ RangeQuery QueryOf(const std::string& topic, const PlannedReset& planned) {
 }
 
 // The result may be outside of the range.
-int64_t TargetOf(const PlannedReset& planned, const LogRange& range) {
+int64_t ResetTargetOf(const PlannedReset& planned, const LogRange& range) {
   const v1::Position& position = planned.reset->position();
   switch (position.at_case()) {
     case v1::Position::kStart:
@@ -128,9 +128,9 @@ absl::StatusOr<v1::ResetOffsetsResponse> ChangesOf(const ResetPlan& plan,
     change->set_partition(partition);
     if (planned.committed.has_value())
       change->set_old_offset(*planned.committed);
-    change->set_new_offset(
-        std::max(range->log_start,
-                 std::min(TargetOf(planned, *range), range->high_watermark)));
+    change->set_new_offset(std::max(
+        range->log_start,
+        std::min(ResetTargetOf(planned, *range), range->high_watermark)));
     change->set_log_start(range->log_start);
     change->set_high_watermark(range->high_watermark);
   }
