@@ -105,8 +105,12 @@ void LeaderRepair::OnCopy(Offset begin, std::string_view batches) {
         ASSIGN_OR_RETURN(*span, log->cleaning().RestoreBatches(*span, batches));
         return absl::OkStatus();
       });
-  // The follower has compacted these batches differently.
-  if (CodeOf(restored) == ErrorCode::kInvalidRecord) return;
+  // The follower has compacted these batches differently, or they do not fit on
+  // the disk now. It sends them again.
+  if (CodeOf(restored) == ErrorCode::kInvalidRecord ||
+      CodeOf(restored) == ErrorCode::kDiskFull) {
+    return;
+  }
   if (!restored.ok()) return Fail(restored);
   LOG(WARNING) << "Partition " << partition_->key() << " ("
                << partition_->topic() << ") has restored the damaged offsets ["

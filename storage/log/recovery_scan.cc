@@ -413,7 +413,10 @@ absl::Status RecoveryScan::RestoreEpochs() {
   stored.TruncateEnd(point_.end);
   stored.TruncateStart(plan_.log_start);
   if (stored_epochs_.has_value()) {
-    const absl::StatusOr<bool> match = EpochsMatch(stored);
+    absl::StatusOr<bool> match = EpochsMatch(stored);
+    // A damaged header hides batches, so only the file knows their epochs.
+    if (opens_damaged_ && CodeOf(match.status()) == ErrorCode::kCorruptRecord)
+      match = true;
     RETURN_IF_ERROR(AsCorruptLog(match.status()));
     if (*match) {
       plan_.epochs = std::move(stored);

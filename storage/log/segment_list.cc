@@ -49,6 +49,8 @@ absl::Status WalkBatches(
         visit) {
   for (size_t i = FindSegment(segments, from); i < segments.size(); ++i) {
     const Segment& segment = *segments[i];
+    // Damage below `from` does not matter then.
+    if (segment.next() <= from) continue;
     int64_t position = 0;
     if (segment.base() < from) {
       ASSIGN_OR_RETURN(position, segment.Locate(from));

@@ -122,7 +122,7 @@ TEST_F(LeaderRepairTest, ALogThatDoesNotOpenKeepsItsIntactBatches) {
   cluster_.RunFor(absl::Seconds(1));
   cluster_.Kill(1);
   ASSERT_OK(cluster_.FilesOf(1)->RemoveFile("d/journal"));
-  Damage(4);
+  Damage(4, kMagicByte);
   cluster_.Start(1);
   cluster_.RunFor(absl::Seconds(1));
   ASSERT_FALSE(cluster_.PartitionOn(1)->Log().ok());
