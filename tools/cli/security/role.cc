@@ -52,9 +52,10 @@ absl::Status ChangeMembers(Session& session, const RoleArguments& given,
     if (!remove) WarnAboutPrincipal(session, member);
   }
   ASSIGN_OR_RETURN(const auto admin, ConnectSecurityAdmin(session));
+  std::string note;
   if (remove) {
-    RETURN_IF_ERROR(
-        WarnAboutGroupsOfRole(session, *admin, given.role, given.members));
+    ASSIGN_OR_RETURN(note,
+                     NoteOnGroupsOfRole(*admin, given.role, given.members));
   } else if (given.role == access::kAdminRole) {
     RETURN_IF_ERROR(WarnAboutAdministrators(session, *admin, given.members));
   } else if (absl::EqualsIgnoreCase(given.role, access::kAdminRole)) {
@@ -72,8 +73,12 @@ absl::Status ChangeMembers(Session& session, const RoleArguments& given,
                       remove ? "was not a member" : "is already a member"));
     if (remove && outcome.status.ok() && !reply.results(i).changed()) {
       outcome.status = NothingToDelete(
-          session, "it is not listed in the role " + given.role, kRoleListHint);
+          session,
+          absl::StrCat("it is not listed in the role ", given.role,
+                       note.empty() ? "" : ", but ", note),
+          kRoleListHint);
     }
+    if (outcome.status.ok() && !note.empty()) session.WarnOnce(note);
   }
   return PrintOutcomes(session, "member", verb, outcomes, TreeOf(reply),
                        "results");

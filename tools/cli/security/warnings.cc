@@ -8,6 +8,7 @@
 #include "absl/status/status.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
 #include "metadata/access/principal.h"
 #include "proto/types/status_macros.h"
 
@@ -110,20 +111,18 @@ absl::Status WarnAboutDenies(Session& session, client::SecurityAdmin& admin,
   return absl::OkStatus();
 }
 
-absl::Status WarnAboutGroupsOfRole(Session& session,
-                                   client::SecurityAdmin& admin,
-                                   const std::string& role,
-                                   const std::vector<std::string>& removed) {
-  if (std::all_of(removed.begin(), removed.end(), access::IsSubject))
-    return absl::OkStatus();
-  ASSIGN_OR_RETURN(const auto members, VisibleMembers(admin, role));
-  for (const std::string& member : members) {
-    if (member.starts_with(access::kGroupKind) &&
-        std::count(removed.begin(), removed.end(), member) == 0)
-      session.WarnOnce(absl::StrCat("the members of ", member,
-                                    " keep the role ", role, kBlockAdvice));
-  }
-  return absl::OkStatus();
+absl::StatusOr<std::string> NoteOnGroupsOfRole(
+    client::SecurityAdmin& admin, const std::string& role,
+    const std::vector<std::string>& removed) {
+  if (std::all_of(removed.begin(), removed.end(), access::IsSubject)) return "";
+  ASSIGN_OR_RETURN(auto groups, VisibleMembers(admin, role));
+  std::erase_if(groups, [&](const std::string& member) {
+    return !member.starts_with(access::kGroupKind) ||
+           std::count(removed.begin(), removed.end(), member) > 0;
+  });
+  if (groups.empty()) return "";
+  return absl::StrCat("the members of ", absl::StrJoin(groups, " and "),
+                      " keep the role ", role, kBlockAdvice);
 }
 
 absl::Status WarnAboutAdministrators(Session& session,

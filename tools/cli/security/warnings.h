@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "absl/status/status.h"
+#include "absl/status/statusor.h"
 #include "client/admin/security_admin.h"
 #include "metadata/access/acl.h"
 #include "tools/cli/frame/session.h"
@@ -20,11 +21,11 @@ void WarnAboutAcl(Session& session, const access::Acl& acl);
 absl::Status WarnAboutDenies(Session& session, client::SecurityAdmin& admin,
                              const std::vector<access::Acl>& acls);
 
-// Warns if the removed members may keep the role through a group.
-absl::Status WarnAboutGroupsOfRole(Session& session,
-                                   client::SecurityAdmin& admin,
-                                   const std::string& role,
-                                   const std::vector<std::string>& removed);
+// Names the groups through which the removed members may keep the role, or
+// returns "".
+absl::StatusOr<std::string> NoteOnGroupsOfRole(
+    client::SecurityAdmin& admin, const std::string& role,
+    const std::vector<std::string>& removed);
 
 // Warns if the first administrators may be unable to log in. Call it before
 // they are added.
