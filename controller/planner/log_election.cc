@@ -201,8 +201,7 @@ class Comparison {
   const ReplicaLog& Winner() const {
     // The metadata does not say which of several copies is the newest.
     if (trusted_.empty() ||
-        (std::all_of(complete_.begin(), complete_.end(), IsRestored) &&
-         std::all_of(complete_.begin(), complete_.end(), IsIntact))) {
+        std::all_of(complete_.begin(), complete_.end(), IsRestored)) {
       return Longest(complete_.empty() ? usable_ : complete_);
     }
     Logs trusted = trusted_;

@@ -165,7 +165,9 @@ ClusterAdminService::Reactor* ClusterAdminService::CheckHealth(
     v1::CheckHealthResponse* response) {
   return WhereLeading(context, [this, response](Reactor* reactor) {
     // All other findings would come from the outdated metadata.
-    if (const absl::Status& why = deps_.driver->suspension(); !why.ok()) {
+    absl::Status why = deps_.driver->suspension();
+    why.Update(deps_.guard->CheckNoNodeIsAwaited());
+    if (!why.ok()) {
       *response->add_findings() = OutdatedFinding(why);
       return reactor->Finish(grpc::Status::OK);
     }

@@ -273,6 +273,8 @@ TEST_F(LogElectionTest, RestoredLogsWaitForTheNewestCopy) {
   EXPECT_THAT(Elect(3600), HasSubstr("broker 3 may have newer records"));
   Report(3, {{1, 300}, {0, 200}}).set_restored(true);
   EXPECT_THAT(Elect(), HasSubstr("led by 3"));
+  reports_[1].set_condition(LogReport::CONDITION_DAMAGED);
+  EXPECT_THAT(Elect(), HasSubstr("led by 3"));
 }
 
 TEST_F(LogElectionTest, AnElectionWithoutOneCopyIsALoss) {
