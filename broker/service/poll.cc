@@ -22,6 +22,32 @@
 namespace barnabas::broker {
 namespace {
 
+// Smaller responses need no reservation; ConnectionWatch bounds their number.
+constexpr int64_t kUnreservedPollBytes = kMiB;
+// A structured record in a response: about its least size on the wire, and the
+// memory of its objects.
+constexpr int64_t kPolledRecordWireBytes = 16;
+constexpr int64_t kPolledRecordObjectBytes = 160;
+
+// Reserves memory for a large response, or makes the response smaller.
+rpc::Reservation FitResponse(const grpc::CallbackServerContext& call,
+                             v1::PollRequest* request) {
+  while (request->bytes_max() > kUnreservedPollBytes) {
+    const int64_t bytes = std::min(request->bytes_max(), kBatchBytesMax);
+    int64_t records = request->lane() == v1::LANE_ENCODED
+                          ? 0
+                          : bytes / kPolledRecordWireBytes;
+    if (request->records_max() > 0)
+      records = std::min<int64_t>(records, request->records_max());
+    const absl::StatusOr<rpc::Reservation> memory = rpc::ReserveForResponse(
+        call, 2 * bytes + records * kPolledRecordObjectBytes);
+    if (memory.ok() && (*memory == nullptr || !(*memory)->scarce))
+      return *memory;
+    request->set_bytes_max(std::max(bytes / 2, kUnreservedPollBytes));
+  }
+  return nullptr;
+}
+
 class PollCall : public grpc::ServerUnaryReactor,
                  public DrainableStream,
                  public std::enable_shared_from_this<PollCall> {
@@ -34,7 +60,8 @@ class PollCall : public grpc::ServerUnaryReactor,
         deadline_(DeadlineOf(*context, *call, absl::InfiniteDuration())),
         named_topic_(request->topic()),
         request_(*request),
-        response_(response) {}
+        response_(response),
+        memory_(FitResponse(*call, &request_)) {}
 
   // `deadline` limits the time for reading committed offsets.
   void Begin(absl::Duration deadline) {
@@ -134,6 +161,8 @@ class PollCall : public grpc::ServerUnaryReactor,
       *response_ = std::move(*response);
       // The response and its encoded form.
       held_->Add(2 * static_cast<int64_t>(response_->ByteSizeLong()));
+      for (const v1::FetchedPartition& part : response_->partitions())
+        held_->Add(part.structured().records_size() * kPolledRecordObjectBytes);
     } else if (cancel != nullptr) {
       cancel();
     }
@@ -147,6 +176,7 @@ class PollCall : public grpc::ServerUnaryReactor,
   const v1::TopicRef named_topic_;
   v1::PollRequest request_;
   v1::PollResponse* const response_;
+  const rpc::Reservation memory_;
 
   std::shared_ptr<PollCall> self_;
   std::string topic_;

@@ -49,7 +49,10 @@ absl::StatusOr<Reservation> RequestBudget::Reserve(const std::string& client,
   const auto found = clients_.find(client);
   const int64_t own = bytes + (found == clients_.end() ? 0 : found->second);
   const int64_t total = bytes + total_bytes_;
-  const int64_t extra = relayed ? total_bytes_max_ / 4 : 0;
+  const bool modest = own <= total_bytes_max_ / 32;
+  const int64_t extra = relayed  ? total_bytes_max_ / 4
+                        : modest ? total_bytes_max_ / 8
+                                 : 0;
   const bool above_own = own > client_bytes_max_ + extra;
   if (bytes > kSmallBytes && (above_own || total > total_bytes_max_ + extra)) {
     return MakeError(
@@ -63,7 +66,8 @@ absl::StatusOr<Reservation> RequestBudget::Reserve(const std::string& client,
   clients_[client] = own;
   total_bytes_ = total;
   const auto entry = std::make_shared<Entry>(shared_from_this(), client, bytes);
-  entry->scarce = own > client_bytes_max_ / 2 || total > total_bytes_max_ / 2;
+  entry->scarce = own > client_bytes_max_ / 2 ||
+                  total > total_bytes_max_ / (modest ? 1 : 2);
   return Reservation(entry);
 }
 

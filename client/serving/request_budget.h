@@ -3,7 +3,8 @@
 // A request reserves memory before it is parsed, and keeps it until it is
 // answered. One client may use a quarter of the memory limit, and all clients
 // together a third. Calls that another node has passed on may use some more:
-// otherwise full brokers would refuse each other, and no call could end.
+// otherwise full brokers would refuse each other, and no call could end. So
+// may a client that uses little, so that others cannot shut it out.
 // Small requests are counted but never refused, so heartbeats and commits
 // continue. ConnectionWatch bounds their number.
 //

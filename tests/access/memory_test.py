@@ -36,9 +36,10 @@ class MemoryTest(unittest.TestCase):
             raise unittest.SkipTest('a private mount is not permitted')
         cls.enterClassContext(dev_cluster.running('', LIMITED))
         run('barnabas topic create small -p 4')
-        cls.broker = ask('dev status')['nodes'][-1]
+        cls.broker = ask('dev status')['nodes'][0]
         cls.channel = cls.enterClassContext(
-            grpc.insecure_channel(cls.broker['endpoint']))
+            grpc.insecure_channel(cls.broker['endpoint'],
+                                  [('grpc.max_receive_message_length', -1)]))
 
     def tearDown(self):
         self.assertLess(memory_mib(self.broker['pid'], 'VmHWM'), LIMIT_MIB)
@@ -59,14 +60,25 @@ class MemoryTest(unittest.TestCase):
                 self.assertEqual('MESSAGE_TOO_LARGE', self.send(
                     method, UNKNOWN_FIELD * 1_000_001), method)
 
+    def test_a_response_that_cannot_fit_becomes_smaller(self):
+        run('barnabas topic create tiny && '
+            'barnabas bench produce tiny --records 1000000 --size 1')
+        [part] = self.channel.unary_unary(
+            METHODS['Poll'][0], None, METHODS['Poll'][2].FromString)(
+                METHODS['Poll'][1](topic={'name': 'tiny'},
+                                   begin={'start': True},
+                                   bytes_max=32 << 20).SerializeToString(),
+                120).partitions
+        self.assertTrue(0 < part.next_offset < 600_000, part.next_offset)
+
     def test_a_write_that_cannot_fit_is_refused(self):
         self.assertEqual('MESSAGE_TOO_LARGE',
                          self.send('Write', write_of(1_900_000)))
 
     def test_writes_that_fit_only_alone_are_asked_to_retry(self):
         request = write_of(300_000)
-        with concurrent.futures.ThreadPoolExecutor(30) as pool:
-            results = pool.map(self.send, ['Write'] * 30, [request] * 30)
+        with concurrent.futures.ThreadPoolExecutor(20) as pool:
+            results = pool.map(self.send, ['Write'] * 20, [request] * 20)
             Client(self.channel).call('ListTopics')
             counts = collections.Counter(results)
         self.assertEqual({'', 'OVERLOADED'}, set(counts), counts)

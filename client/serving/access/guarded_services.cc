@@ -129,9 +129,14 @@ class GuardedMethod final : public MethodHandler {
                                       const Pieces& request) const {
     ASSIGN_OR_RETURN(const int64_t bytes,
                      MeasureRequest(*prototype_->GetDescriptor(), request));
+    return ReserveBytes(caller, kRequestCopies * bytes);
+  }
+
+  absl::StatusOr<Reservation> ReserveBytes(const access::Caller& caller,
+                                           int64_t bytes) const {
     return guards_.budget->Reserve(
-        absl::StrCat(caller.host, " ", caller.principal),
-        kRequestCopies * bytes, guards_.relayed);
+        absl::StrCat(caller.host, " ", caller.principal), bytes,
+        guards_.relayed);
   }
 
  private:
@@ -278,6 +283,13 @@ absl::StatusOr<Reservation> ReserveForMessage(
     pieces.emplace_back(reinterpret_cast<const char*>(slice.begin()),
                         slice.size());
   return guarded->method->Reserve(guarded->caller, pieces);
+}
+
+absl::StatusOr<Reservation> ReserveForResponse(
+    const grpc::CallbackServerContext& call, int64_t bytes) {
+  const auto* const guarded = dynamic_cast<const GuardedCall*>(&call);
+  if (guarded == nullptr || guarded->method == nullptr) return Reservation();
+  return guarded->method->ReserveBytes(guarded->caller, bytes);
 }
 
 }  // namespace barnabas::rpc

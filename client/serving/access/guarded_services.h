@@ -45,6 +45,9 @@ const access::Caller& CallerOf(const grpc::CallbackServerContext& call);
 // service without a guard. Errors: MESSAGE_TOO_LARGE, OVERLOADED.
 absl::StatusOr<Reservation> ReserveForMessage(
     const grpc::CallbackServerContext& call, const grpc::ByteBuffer& message);
+// Reserves memory for the response of a call. The results are the same.
+absl::StatusOr<Reservation> ReserveForResponse(
+    const grpc::CallbackServerContext& call, int64_t bytes);
 
 }  // namespace barnabas::rpc
 

@@ -47,6 +47,14 @@ TEST_F(RequestBudgetTest, SmallAndRelayedRequestsPassAFullBudget) {
               HasErrorCode(ErrorCode::kOverloaded));
 }
 
+TEST_F(RequestBudgetTest, OthersCannotShutOutAClientThatUsesLittle) {
+  const auto first = Reserve("a", 300);
+  EXPECT_FALSE(Reserve("c", 12).value()->scarce);
+  const auto second = Reserve("b", 100);
+  EXPECT_OK(Reserve("c", 12));
+  EXPECT_THAT(Reserve("c", 13), HasErrorCode(ErrorCode::kOverloaded));
+}
+
 TEST_F(RequestBudgetTest, MemoryIsScarceAboveHalfOfABound) {
   const auto held = Reserve("a", 150);
   EXPECT_FALSE(held.value()->scarce);
