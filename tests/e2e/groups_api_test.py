@@ -178,12 +178,37 @@ class GroupsApiTest(unittest.TestCase):
 
     def test_commits_name_the_epoch_of_the_record_before_them(self):
         for command in ('consume orders -g epoch -o end -e',
-                        'consume orders -g epoch -n 7',
                         'group seek epoch -t orders --to 7 --yes'):
             run('barnabas ' + command)
-            offset, = call('GetOffsets', group='epoch').offsets
+            offset = call('GetOffsets', group='epoch').offsets[0]
             self.assertTrue(offset.HasField('leader_epoch'), command)
             call('DeleteGroup', group='epoch')
+
+    def test_a_commit_inside_a_frame_names_its_epoch(self):
+        for group in ('done', 'manual'):
+            outgoing = queue.Queue()
+            outgoing.put({'open': {'group': group, 'topics': ['orders'],
+                                   'manual_commit': group == 'manual'}})
+            with connect(101) as channel:
+                for reply in channel.stream_stream(
+                        '/barnabas.v1.Consumer/Consume',
+                        lambda fields: consumer.ConsumeRequest(
+                            **fields).SerializeToString(),
+                        consumer.ConsumeResponse.FromString)(
+                            iter(outgoing.get, None), timeout=TIMEOUT_S):
+                    if not reply.records.structured.records:
+                        if reply.sequence:
+                            outgoing.put({'done': {'sequence': reply.sequence}})
+                        continue
+                    outgoing.put(
+                        {'done': {'sequence': reply.sequence, 'next_offset': 1}}
+                        if group == 'done' else {'commit': {'offsets': [
+                            {'topic': 'orders', 'offset': 1}]}})
+                    outgoing.put(None)
+            offset = call('GetOffsets', group=group).offsets[0]
+            self.assertEqual(1, offset.offset, group)
+            self.assertTrue(offset.HasField('leader_epoch'), group)
+            call('DeleteGroup', group=group)
 
     def test_a_session_answers_more_frames_than_it_reads_ahead(self):
         def attempt():

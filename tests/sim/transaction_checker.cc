@@ -107,6 +107,16 @@ void TransactionChecker::CheckPosition(int64_t position) {
 }
 
 void TransactionChecker::CheckOrphans(BrokerNode& broker) {
+  internal::v1::BrokerHeartbeat heartbeat;
+  broker.table().losses().Fill(/*stores=*/true, absl::ZeroDuration(),
+                               heartbeat);
+  for (const auto& loss : heartbeat.losses()) {
+    // The reports of orphans have no subject.
+    if (!loss.subject().empty())
+      Break(absl::StrCat("T18: nothing is lost, but broker ",
+                         broker.id().value(), " reports for ", loss.subject(),
+                         ": ", loss.message()));
+  }
   const auto last = broker.table().orphans().Last();
   if (!last.has_value() ||
       !seen_orphans_.emplace(last->producer, last->aborted_at).second)

@@ -332,6 +332,7 @@ TEST_F(TransactionCoreTest, AnIdWithForgottenTransactionsGetsANewProducerId) {
   AcknowledgeMarkers();
   Compare(producer_, 1);
   EXPECT_THAT(forgotten_, IsEmpty());
+  Pass(absl::Seconds(1));
   const auto copy = rows_;
   for (const int32_t later_epochs : {0, 1}) {
     rows_ = copy;
