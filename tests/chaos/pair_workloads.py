@@ -19,7 +19,7 @@ from harness.commands import wait_for
 from harness.machines import BROKERS
 from harness.view_kills import stored
 from kafka import clients
-from pair_cluster import ADMIN, PATIENCE_S, Need, PairCluster
+from pair_cluster import ADMIN, PATIENCE_S, SPARE, Need, PairCluster
 from transaction_history import (
     BALANCES,
     COMMITTED,
@@ -208,8 +208,12 @@ class Processor(Workload):
     rights = (f'--consumer --topic {ENTRIES} --group processor',
               '--operation write --topic copies')
     producer_byte_rate = '4KiB'
-    # An id can have four unfinished transactions.
-    rise = 6
+
+    @property
+    def rise(self):
+        # A transaction that waits for SPARE may block an id only after four
+        # further ones.
+        return 6 if SPARE in self.cluster.away else 2
 
     def start(self):
         self.add_topic('copies')
@@ -436,7 +440,7 @@ class LongTransactions(OwnTransactions):
     """In each protocol, one that is open from the start to the end."""
 
     name = 'long'
-    TIMEOUT_MS = 3600000
+    TIMEOUT_MS = 900000
 
     def start(self):
         super().start()
