@@ -250,6 +250,12 @@ absl::StatusOr<command::Planned<BrokerHeartbeatReply>> PlanHeartbeat(
       *reply.add_yields() = std::move(yield);
     }
   }
+  // Records of one plan must not change a partition twice. The next heartbeat
+  // repeats the faults.
+  if (planned.records.empty() && heartbeat.faults().disk_full() &&
+      image::Replicates(context.image)) {
+    PlanOffline(context, id, heartbeat.faults(), planned.records);
+  }
   PlanReportedLosses(context, id, heartbeat, planned.records);
   reply.set_last_stored_loss(heartbeat.last_loss());
   return planned;

@@ -1,6 +1,7 @@
 #include "controller/planner/partition_planner.h"
 
 #include <algorithm>
+#include <optional>
 #include <set>
 #include <string>
 #include <utility>
@@ -60,6 +61,26 @@ std::string CandidateText(int32_t live, int32_t draining, int32_t down) {
     absl::StrAppend(&text, " and ", down, " that ", down == 1 ? "is" : "are",
                     " down");
   return text;
+}
+
+// Removes `broker` as leader and from the in-sync set of one partition, if
+// another replica can lead.
+void PlanTakeover(const PlanContext& context, BrokerId broker,
+                  const TopicPartition& key, ElectionSettings& settings,
+                  Records& records) {
+  const image::ClusterImage& image = context.image;
+  const auto may_lead = [&](BrokerId id) {
+    return id != broker && IsLive(image, id) &&
+           (context.is_stalled == nullptr || !context.is_stalled(id));
+  };
+  const image::PartitionState& before = *image.FindPartition(key);
+  if (!before.HasLeader() || !Contains(before.isr, broker)) return;
+  const BrokerId next_leader = ChooseNextLeader(image, before, may_lead);
+  if (next_leader == kNoBroker) return;
+  image::PartitionState after = before;
+  LeaveInSync(broker, settings.MinInSync(key.topic, before), after);
+  if (after.leader == broker) after.leader = next_leader;
+  AddDifference(key, before, after, records);
 }
 
 }  // namespace
@@ -188,20 +209,25 @@ void PlanLeaving(const image::ClusterImage& image, BrokerId broker,
 
 void PlanStalled(const PlanContext& context, BrokerId broker,
                  Records& records) {
-  const image::ClusterImage& image = context.image;
-  const auto may_lead = [&](BrokerId id) {
-    return id != broker && IsLive(image, id) && !context.is_stalled(id);
-  };
-  ElectionSettings settings(image);
-  for (const TopicPartition& key : image.PartitionsOn(broker)) {
-    const image::PartitionState& before = *image.FindPartition(key);
-    if (!before.HasLeader() || !Contains(before.isr, broker)) continue;
-    const BrokerId next_leader = ChooseNextLeader(image, before, may_lead);
-    if (next_leader == kNoBroker) continue;
-    image::PartitionState after = before;
-    LeaveInSync(broker, settings.MinInSync(key.topic, before), after);
-    if (after.leader == broker) after.leader = next_leader;
-    AddDifference(key, before, after, records);
+  ElectionSettings settings(context.image);
+  for (const TopicPartition& key : context.image.PartitionsOn(broker))
+    PlanTakeover(context, broker, key, settings, records);
+}
+
+void PlanOffline(const PlanContext& context, BrokerId broker,
+                 const internal::v1::BrokerFaults& faults, Records& records) {
+  std::set<TopicPartition> keys;
+  for (const internal::v1::OfflinePartitions& offline : faults.offline()) {
+    const std::optional<TopicId> topic = TopicId::Parse(offline.topic_id());
+    if (!topic.has_value()) continue;
+    for (const int32_t index : offline.partitions())
+      keys.insert({*topic, PartitionIndex(index)});
+  }
+  ElectionSettings settings(context.image);
+  for (const TopicPartition& key : keys) {
+    // The topic may have been deleted since the heartbeat was sent.
+    if (context.image.FindPartition(key) != nullptr)
+      PlanTakeover(context, broker, key, settings, records);
   }
 }
 

@@ -72,6 +72,11 @@ void PlanLeaving(const image::ClusterImage& image, BrokerId broker,
 // a live replica with a working disk remains.
 void PlanStalled(const PlanContext& context, BrokerId broker, Records& records);
 
+// Does what PlanStalled does, but only for the partitions whose logs the broker
+// cannot open. Without a log, a leader cannot hand its partition over itself.
+void PlanOffline(const PlanContext& context, BrokerId broker,
+                 const internal::v1::BrokerFaults& faults, Records& records);
+
 // Elects leaders for partitions without one that `broker` may lead, as if it
 // was live. From level 6 on, these elections compare logs instead.
 void PlanReturning(const image::ClusterImage& image, BrokerId broker,

@@ -527,17 +527,27 @@ class Topics(Workload):
             return
         assert len(replicas) == 3, f'{topic} was created on {replicas}'
         brokers = self.cluster.writable_brokers()
-        if len(brokers) >= 3 and not (self._write(topic) and self._move(
-                topic, replicas, brokers) and self._read(topic)):
+        if len(brokers) >= 3 and not (
+                self._write(topic, brokers) and
+                self._move(topic, replicas, brokers) and self._read(topic)):
             return
         self._written.discard(topic)
         if self._try('topic', 'delete', topic, '-y') is not None:
             self._deleted.add(topic)
 
-    def _write(self, topic):
-        if self._try('produce', topic, str(self._input),
-                     '--no-create') is not None:
+    def _await_while_writable(self, brokers, what, condition):
+        return wait_for(what, lambda: (
+            self.cluster.writable_brokers() != brokers or
+            not self.cluster.has_quorum() or condition()), PATIENCE_S)
+
+    def _write(self, topic, brokers):
+        words = ('produce', topic, str(self._input), '--no-create')
+        if self._try(*words) is not None:
             self._written.add(topic)
+        else:
+            # Its content is unknown now, but it must become writable.
+            self._await_while_writable(brokers, f'a write to {topic}', lambda: (
+                self._try(*words) is not None))
         return topic in self._written
 
     def _move(self, topic, replicas, brokers):
@@ -547,10 +557,9 @@ class Topics(Workload):
         if self._try('partition', 'move', f'{topic}:0', '--replicas',
                      ','.join(map(str, target))) is None:
             return False
-        return wait_for(f'the move of {topic} to {target}', lambda: (
-            self._replicas(topic) == set(target) or
-            not self.cluster.has_quorum() or
-            self.cluster.writable_brokers() != brokers), PATIENCE_S)
+        return self._await_while_writable(
+            brokers, f'the move of {topic} to {target}',
+            lambda: self._replicas(topic) == set(target))
 
     def _read(self, topic):
         read = self._try('consume', topic, '--from-beginning', '-e', '-q')

@@ -361,6 +361,31 @@ TEST_F(LogElectionTest, TheWaitBeginsAgainWithEachReplicaThatReturns) {
   EXPECT_THAT(plan_at(23), testing::SizeIs(1));
 }
 
+TEST_F(LogElectionTest, AReplicaWithoutSpaceForItsLogLeavesUnlessItIsTheLast) {
+  SetRoles({.isr = {1, 2, 3}, .leader = 1}, builder_);
+  const auto report = [&](int32_t id, int32_t partition) {
+    const PlanContext context = ContextOf(builder_);
+    internal::v1::BrokerHeartbeat heartbeat;
+    heartbeat.set_broker_epoch(
+        context.image.FindBroker(BrokerId(id))->epoch.value());
+    heartbeat.mutable_faults()->set_disk_full(true);
+    auto* const offline = heartbeat.mutable_faults()->add_offline();
+    context.image.ForEachTopic([&](const image::TopicState& topic) {
+      offline->set_topic_id(topic.id.ToString());
+    });
+    offline->add_partitions(partition);
+    Apply(
+        PlanHeartbeat(context, BrokerId(id), heartbeat, false).value().records,
+        builder_);
+    return TextOf(FirstPartition(builder_));
+  };
+  EXPECT_EQ(report(1, 99), "isr 1 2 3, led by 1");
+  EXPECT_EQ(report(1, 0), "isr 2 3, led by 2");
+  const std::string last = report(3, 0);
+  EXPECT_THAT(FirstPartition(builder_).isr, testing::ElementsAre(BrokerId(2)));
+  EXPECT_EQ(report(2, 0), last);
+}
+
 TEST_F(LogElectionTest, AStalledLeaderStaysOnlyWithoutAWorkingFollower) {
   SetRoles({.isr = {1, 2, 3}, .leader = 1}, builder_);
   for (const int32_t broker : {1, 3}) {
