@@ -34,8 +34,10 @@ void ProducerBudget::SetProducers(int64_t count) {
 int64_t ProducerBudget::Surplus(const LogConfig& config) const {
   const int64_t of_broker =
       broker_->producers - config.producer_bytes_max / kProducerBytes * 3 / 4;
+  // Idle producers leave a part of the reserve free, because the reserves of
+  // all logs together may exceed the limit.
   return std::max(own_.producers - kProducersPerPartitionMax * 3 / 4,
-                  std::min(of_broker, own_.producers - kReservedProducers));
+                  std::min(of_broker, own_.producers - kReservedProducers / 2));
 }
 
 absl::Status ProducerBudget::Admit(const LogConfig& config, int64_t now_ms) {

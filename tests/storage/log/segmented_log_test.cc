@@ -228,6 +228,13 @@ TEST_F(ProducerLimitTest, TheLogsOfABrokerShareALimit) {
   EXPECT_EQ(options_.producer_use->producers.load(), other->producers().size());
 }
 
+TEST_F(ProducerLimitTest, NoLimitStopsNewProducersForEver) {
+  LimitBrokerTo(0);
+  EXPECT_EQ(Fill(log_.get()), ProducerBudget::kReservedProducers);
+  PassWindow();
+  EXPECT_GT(Fill(log_.get()), 0);
+}
+
 TEST_F(ProducerLimitTest, TheTimeForRetriesBeginsAgainAfterAnOutage) {
   LimitBrokerTo(100);
   Fill(log_.get());
