@@ -44,6 +44,7 @@ class AwaitedBatches {
   struct Batch {
     Sender sender = {};
     int32_t sequence = -1;
+    int32_t records = 0;
   };
 
   // `retried` says whether clients send a batch again after this refusal.

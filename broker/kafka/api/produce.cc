@@ -64,15 +64,18 @@ std::vector<AwaitedBatches::Batch> SequencesOf(
               partition.records.value_or(kafka::Records()).bytes))
         batch = {{header->producer_id.value(), header->producer_epoch.value(),
                   topic_hash, partition.index},
-                 header->base_sequence};
+                 header->base_sequence,
+                 header->record_count};
     }
   }
   return batches;
 }
 
 // Whether Kafka's clients send a batch again after this error.
-bool IsBatchRetried(kafka::Error error) {
+bool IsBatchRetried(kafka::Error error, int32_t records) {
   using enum kafka::Error;
+  // Java splits the batch, and sends the parts with the same sequences.
+  if (error == kMessageTooLarge) return records > 1;
   return error == kNotLeaderOrFollower || error == kUnknownTopicOrPartition ||
          error == kUnknownTopicId || error == kFencedLeaderEpoch ||
          error == kUnknownLeaderEpoch || error == kNotEnoughReplicas ||
@@ -143,7 +146,8 @@ class ProduceCall final : public ProduceSink,
         call_->ErrorOf(why, call_->version() >= kProduceByTopicId);
     partition.base_offset = -1;
     awaited_->OnRefused(batches_[ticket],
-                        answered_ && IsBatchRetried(partition.error_code),
+                        answered_ && IsBatchRetried(partition.error_code,
+                                                    batches_[ticket].records),
                         clock_->Monotonic());
     // A response has at most as many explanations as one error may have.
     if (explanations_left_-- > 0) partition.error_message = KafkaMessageOf(why);

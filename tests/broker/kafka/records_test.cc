@@ -380,6 +380,20 @@ TEST_F(RefusedFirstBatchTest, IsNotAwaitedAfterAPermanentError) {
   EXPECT_EQ(Offer(1), kafka::Error::kNone);
 }
 
+TEST_F(RefusedFirstBatchTest, IsAwaitedIfTheClientCanSplitIt) {
+  const std::string value(600 * kKiB, 'v');
+  Send(ProduceOf(
+      support::BatchOf({{1000, "a", value, {}}, {1000, "b", value, {}}},
+                       record::Codec::kNone,
+                       {ProducerId(1), ProducerEpoch(0), 0}),
+      "u"));
+  listener_.RunFor(absl::Milliseconds(50));
+  EXPECT_EQ(TakeProduce().error_code, kafka::Error::kMessageTooLarge);
+  EXPECT_EQ(Offer(2), kafka::Error::kNotEnoughReplicas);
+  for (const int32_t sequence : {0, 1, 2})
+    EXPECT_EQ(Offer(sequence), kafka::Error::kNone);
+}
+
 TEST_F(RefusedFirstBatchTest, IsNotAwaitedIfTheClientHasGivenItUp) {
   EXPECT_EQ(Offer(1), kafka::Error::kNotEnoughReplicas);
   EXPECT_EQ(Offer(1), kafka::Error::kNotEnoughReplicas);
