@@ -60,6 +60,19 @@ bool IsInUse(const ClientConnections& known, const RequestOrigin& origin) {
   return compared ? newer : !known.has_aborted();
 }
 
+// The batches of a request are refused together. After any error, kafkajs uses
+// the sequences of all of them for other records, which would be dropped as
+// duplicates of a stored batch.
+bool IsPartOfRefused(const ClientConnections& known,
+                     const RequestOrigin& origin) {
+  return origin.arrival() != 0 &&
+         std::any_of(known.refused().begin(), known.refused().end(),
+                     [&](const RequestOrigin& each) {
+                       return IsSameConnection(origin, each) &&
+                              each.arrival() == origin.arrival();
+                     });
+}
+
 void Trust(RequestOrigin origin, ClientConnections* known) {
   std::set<uint64_t> replaced;
   for (const RequestOrigin& trusted : known->trusted()) {
@@ -81,6 +94,7 @@ void Trust(RequestOrigin origin, ClientConnections* known) {
 }  // namespace
 
 bool IsTrusted(const ClientConnections& known, const RequestOrigin& origin) {
+  if (IsPartOfRefused(known, origin)) return false;
   return std::any_of(known.trusted().begin(), known.trusted().end(),
                      [&](const RequestOrigin& each) {
                        return IsSameConnection(origin, each) &&
@@ -92,7 +106,7 @@ bool TryTrust(const RequestOrigin& origin, ClientConnections* known) {
   if (IsTrusted(*known, origin)) return true;
   if (IsInUse(*known, origin)) {
     Trust(origin, known);
-    return true;
+    return !IsPartOfRefused(*known, origin);
   }
   // The first ones stay, because a client repeats its requests in order.
   int count = 0;

@@ -282,6 +282,9 @@ void ProduceChecks::Run() && {
                         &response_.responses[t].partition_responses[p]);
       if (routed.ok()) {
         routed->batch.acks = acks_;
+        // A coordinator recognises the batches of one request by this time.
+        if (!batches_.empty())
+          routed->batch.arrived = batches_.front().batch.arrived;
         if (routed->batch.header.InTransaction())
           routed->batch.transaction = transaction_;
         routed->batch.ticket = ticket_;

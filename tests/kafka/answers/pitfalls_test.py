@@ -214,6 +214,34 @@ class OneBrokerTest(cluster.WireTest):
         # A repetition shows that the client still reads the connection.
         self.assertEqual('NONE', write(given_up, 1))
 
+    def test_after_an_abort_a_request_is_refused_as_a_whole(self):
+        # Otherwise kafkajs uses the sequences of the stored batches again.
+        topic, control, data = self.topic(12), self.connect(), self.connect()
+        data.call('ApiVersions', 0)
+        begun = control.call('InitProducerId', transactional_id='whole',
+                             transaction_timeout_ms=60_000)
+        ids = {'transactional_id': 'whole', 'producer_id': begun.producer_id,
+               'producer_epoch': begun.producer_epoch}
+        records = batch(attributes=batches.TRANSACTIONAL, producer=(
+            begun.producer_id, begun.producer_epoch, 0))
+
+        def write(partitions):
+            answer = data.call(
+                'Produce', 7, transactional_id='whole',
+                **produce(*((topic, each, records) for each in partitions)))
+            return {errors.of(each) for part in answer.responses
+                    for each in part.partition_responses}
+
+        control.call('AddOffsetsToTxn', group_id='whole', **ids)
+        control.call('EndTxn', 4, committed=False, **ids)
+        control.call(
+            'AddPartitionsToTxn', v3_and_below_topics=[
+                {'name': topic.name, 'partitions': list(range(12))}],
+            **{f'v3_and_below_{name}': value for name, value in ids.items()})
+        self.assertEqual({'NOT_ENOUGH_REPLICAS'}, write([11]))
+        self.assertIn(write(range(12)), ({'NOT_ENOUGH_REPLICAS'}, {'NONE'}))
+        self.assertEqual({'NONE'}, write(range(12)))
+
 
 class FailoverTest(cluster.WireTest):
     """Broker 100 stays, and the leadership moves between the others."""
