@@ -196,11 +196,12 @@ class ProducerCore:
 
     def transaction(self, transactional_id: str | None = None,
                     sequence: int | None = None, *,
-                    timeout: float = 60) -> Transaction:
+                    timeout: float | None = None) -> Transaction:
         """Returns a block whose records are committed together or not at all.
 
         With an id and a sequence, a program that was restarted can repeat a
-        transaction, and it is committed once.
+        transaction, and it is committed once. Without a `timeout`, the commit
+        may take 60 s in addition to its wait for a quota.
         """
         return Transaction(self._writer, transactional_id, sequence, timeout,
                            (self._key_serializer, self._value_serializer))

@@ -21,6 +21,7 @@ from ._errors import (
 )
 from ._outputs import Headers, Outputs, Serializers
 
+_TIMEOUT_S = 60.0
 # A broker needs at most 10 s for a write. A large one gets more time, for its
 # transfer and for a quota.
 _ATTEMPT_S = 11.0
@@ -60,7 +61,7 @@ class Writer:
                 'transaction`', RuntimeWarning, stacklevel=stacklevel + 1)
 
     def write(self, outputs: Outputs, name: str | None,
-              sequence: int | None, timeout: float) -> Message:
+              sequence: int | None, timeout: float | None) -> Message:
         if name is not None:
             return self._repeat(outputs, name, sequence, timeout, False)[0]
         with self._lock:
@@ -81,9 +82,11 @@ class Writer:
         return response
 
     def _repeat(self, outputs: Outputs, name: str, sequence: int | None,
-                timeout: float, generated: bool) -> tuple[Message, str]:
+                timeout: float | None, generated: bool) -> tuple[Message, str]:
         """Also returns the id, because it may replace a generated one."""
         cluster = self._cluster()
+        awaits_quota = timeout is None
+        timeout = timeout or _TIMEOUT_S
         deadline = time.monotonic() + timeout
         attempt = _ATTEMPT_S + min(outputs.size / _BYTES_PER_S, timeout / 2)
         in_doubt = False
@@ -106,6 +109,11 @@ class Writer:
                 attempt += 2 * error.retry_after
                 failures += 1
                 delay = max(backoff(failures), error.retry_after)
+                if awaits_quota and error.code == ErrorCode.QUOTA_EXCEEDED:
+                    # The next call waits at the broker, which notices when the
+                    # quota is raised.
+                    deadline += 2 * error.retry_after
+                    delay = backoff(failures)
                 passes = (isinstance(error, UnavailableError) or
                           error.code == ErrorCode.TRANSACTION_ABORTED)
                 if passes and time.monotonic() + delay < deadline:
@@ -124,9 +132,10 @@ class Transaction:
     """Use it with `with` or `async with`. An exception discards the records."""
 
     def __init__(self, writer: Writer, transactional_id: str | None,
-                 sequence: int | None, timeout: float,
+                 sequence: int | None, timeout: float | None,
                  serializers: Serializers) -> None:
-        check_positive(timeout=timeout)
+        if timeout is not None:
+            check_positive(timeout=timeout)
         if (transactional_id is None) != (sequence is None):
             raise ValueError('pass transactional_id and sequence, or neither')
         if transactional_id == '':

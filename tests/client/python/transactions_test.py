@@ -234,6 +234,24 @@ class TransactionsTest(unittest.TestCase):
             "barnabas consume paced -o start -e --read-uncommitted -f '%o\\n'"
         ).stdout.split()))
 
+    def test_a_block_without_a_timeout_waits_for_a_long_debt(self):
+        self.admin.set_quota({'producer_byte_rate': 1000}, client_id='debtor')
+        producer = self.enterContext(
+            barnabas.Producer(self.address, client_name='debtor'))
+
+        def write(size, **options):
+            with producer.transaction(**options) as transaction:
+                transaction.send(self.name, 'x' * size, partition=0)
+
+        write(100_000, timeout=6)
+        with concurrent.futures.ThreadPoolExecutor() as pool:
+            waiting = pool.submit(write, 1)
+            self.assertRaises(TimeoutError, waiting.result, 1)
+            self.admin.set_quota({'producer_byte_rate': 10**9},
+                                 client_id='debtor')
+            waiting.result(PATIENCE_S)
+        self.assertEqual(2, len(committed_values(self.name)))
+
     def test_the_bank_of_the_manual_while_processes_are_killed(self):
         setup, bank = live_cluster.programs_of('docs/transactions.md',
                                                self.address)
