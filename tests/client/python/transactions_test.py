@@ -85,6 +85,21 @@ class TransactionsTest(unittest.TestCase):
                     transaction.send('narrow', sent[-1], headers=headers)
         self.assertEqual(sorted(sent), committed_values('narrow'))
 
+    def test_compression_applies_through_every_broker(self):
+        run('barnabas topic create packed -p 1 -c compression.type=gzip')
+        value = 'x' * 100_000
+        for address in BROKERS.values():
+            with (barnabas.Producer(address) as producer,
+                  producer.transaction() as transaction):
+                transaction.send('packed', value)
+        run(f'barnabas produce {self.name}', feed='1\n2\n')
+        with self.processor() as processor:
+            for _ in itertools.islice(processor, 2):
+                processor.send('packed', value)
+        self.assertEqual([value] * 4, committed_values('packed'))
+        partition = ask('partition describe packed:0')
+        self.assertIn(int(partition['sizeBytes']), range(1, len(value)))
+
     def test_a_block_above_the_limit_is_refused(self):
         with (self.assertRaisesRegex(barnabas.Error, 'MESSAGE_TOO_LARGE'),
               self.producer.transaction(timeout=5) as transaction):
