@@ -95,4 +95,11 @@ void LeaderLinks::Close() {
   for (auto& [endpoint, link] : links_) link->Close();
 }
 
+bool LeaderLinks::AnyEnding() const {
+  for (const auto& [endpoint, link] : links_) {
+    if (link->IsEnding()) return true;
+  }
+  return false;
+}
+
 }  // namespace barnabas::client

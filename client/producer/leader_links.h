@@ -65,6 +65,8 @@ class LeaderLinks {
 
   // Half-closes all streams.
   void Close();
+  // Whether a broker may still be reading frames after Close.
+  bool AnyEnding() const;
 
  private:
   // Topic id and index.

@@ -88,6 +88,10 @@ class ProduceLink final : public rpc::ByteStreamEvents {
   int64_t credit_bytes() const { return session_.credit_total; }
   // Whether no frame is waiting for its result.
   bool IsIdle() const { return session_.frames.empty(); }
+  // Whether the stream has sent frames, is half-closed, and has not yet ended.
+  bool IsEnding() const {
+    return state_ == State::kLeaving && session_.next_sequence > 1;
+  }
   // How long the last frame with a result has waited for it.
   absl::Duration answer_time() const { return answer_time_; }
   bool IsSilent() const { return Now() >= SilentAt(); }

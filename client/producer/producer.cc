@@ -432,8 +432,12 @@ absl::Status StreamProducer::Close(absl::Duration timeout) {
   topics_.Shut();
   memory_.Shut();
   if (sender_ == nullptr) return absl::OkStatus();
+  const absl::Duration deadline = loop_->clock().Monotonic() + timeout;
   absl::Status status = Flush(timeout);
   RunOnLoop(loop_.get(), [&] { sender_->Stop(Closed()); });
+  // A cancelled stream loses the frames that its broker has not yet read.
+  if (options_.acks == Acks::kNone)
+    sender_->AwaitStreams(deadline - loop_->clock().Monotonic());
   // Records that Stop failed also count as errors.
   const absl::Status rest = ledger_.Wait(absl::ZeroDuration());
   if (status.ok()) status = rest;

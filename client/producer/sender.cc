@@ -586,6 +586,7 @@ void Sender::OnRetriable(ProducerPartition* partition,
 }
 
 void Sender::OnLinkClosed(ProduceLink* link, const absl::Status& status) {
+  NotifyIfStreamsEnded();
   if (stopped_) return;
   VLOG_IF(1, link->failures() <= 1)
       << "stream to broker " << link->endpoint() << " ended: " << status;
@@ -696,6 +697,12 @@ void Sender::Stop(const absl::Status& why) {
   for (ProducerPartition* partition : partitions_) FailAll(partition, why);
   RunCallbacks();
   links_.Close();
+  NotifyIfStreamsEnded();
+}
+
+void Sender::NotifyIfStreamsEnded() {
+  if (stopped_ && !links_.AnyEnding() && !streams_ended_.HasBeenNotified())
+    streams_ended_.Notify();
 }
 
 }  // namespace barnabas::client

@@ -25,6 +25,7 @@
 #include "absl/container/flat_hash_map.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "absl/synchronization/notification.h"
 #include "absl/time/time.h"
 #include "client/cluster_view.h"
 #include "client/producer/identity_source.h"
@@ -76,6 +77,10 @@ class Sender final : public ProduceLinkEvents {
   void SetIdentity(const ProducerIdentity& identity);
   // Fails all remaining batches and ends the streams.
   void Stop(const absl::Status& why);
+  // Waits, on another thread, until the brokers have ended these streams.
+  void AwaitStreams(absl::Duration timeout) const {
+    streams_ended_.WaitForNotificationWithTimeout(timeout);
+  }
 
  private:
   void OnLinkWritable(ProduceLink* link) override;
@@ -123,6 +128,7 @@ class Sender final : public ProduceLinkEvents {
                    const absl::Status& status);
   void Complete(PendingBatchPtr batch, const absl::StatusOr<Delivery>& outcome);
   void RunCallbacks();
+  void NotifyIfStreamsEnded();
   // Completes a batch that was not acknowledged because of `why`.
   void Fail(PendingBatchPtr batch, const absl::Status& why);
   // Takes all batches of `partition`, sent or not.
@@ -160,6 +166,7 @@ class Sender final : public ProduceLinkEvents {
   std::vector<std::pair<PendingBatchPtr, absl::StatusOr<Delivery>>> completed_;
   bool urgent_ = false;
   bool stopped_ = false;
+  absl::Notification streams_ended_;
 };
 
 }  // namespace barnabas::client

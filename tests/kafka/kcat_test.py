@@ -3,7 +3,7 @@
 import json
 
 from harness import dev_cluster
-from harness.commands import ask, output
+from harness.commands import ask, output, run, wait_for
 
 from kafka.fixture import KafkaTest, numbered
 
@@ -33,6 +33,15 @@ class KcatTest(KafkaTest):
                     '-f', '%k %h %v'))
                 self.assertEqual([codec], [
                     batch['codec'] for batch in self.batches(codec, 0)])
+
+    def test_records_without_acks_are_stored_although_the_client_ends(self):
+        topic = self.create_topic('no-acks', 1, '-c compression.type=zstd '
+                                  '-c compression.zstd.level=12')
+        lines = ''.join(f'{number ** 5}\n' for number in range(20_000))
+        self.kcat('-P', '-t', topic, '-X', 'acks=0', feed=lines)
+        run(f'barnabas produce {topic} --acks none', feed=lines)
+        wait_for('all records', lambda: self.kcat(
+            '-Q', '-t', f'{topic}:0:-1').stdout.split()[-1] == '40000')
 
     def test_it_reads_to_the_end_and_finds_an_offset_by_time(self):
         topic = self.create_topic('read', 1)
