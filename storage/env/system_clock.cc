@@ -23,7 +23,11 @@ int64_t AskForMs() {
 
 SystemClock::SystemClock() : begin_(std::chrono::steady_clock::now()) {}
 
-absl::Time SystemClock::Wall() const { return absl::Now(); }
+// absl::Now extrapolates, and misses a step of the clock for up to 2 s. Wall
+// and WallMs would then differ by the whole step.
+absl::Time SystemClock::Wall() const {
+  return absl::FromChrono(std::chrono::system_clock::now());
+}
 
 absl::Duration SystemClock::Monotonic() const {
   return absl::FromChrono(std::chrono::steady_clock::now() - begin_);
