@@ -70,7 +70,8 @@ def apply_conditions(shared, conditions, choice):
         states = [new or old for new, old in zip(steps, states, strict=True)]
         waits.append(await_progress(shared, ' and '.join(states), True))
         writable += shared.cluster.offers(Need.WRITES)
-    for condition in choice.sample(conditions, 2):
+    for condition in sorted(choice.sample(conditions, 2),
+                            key=lambda each: each.ends_last):
         condition.end()
     recovery = await_progress(shared, 'the conditions have ended')
     return (f'{writable} of {len(waits)} stages writable; progress in '

@@ -25,6 +25,8 @@ class Condition:
 
     # Whether the workloads must make progress between `prepare` and `steps`.
     needs_later_work = False
+    # Otherwise the seed decides which of two conditions ends first.
+    ends_last = False
 
     def __init__(self, cluster, broker, random):
         self.cluster = cluster
@@ -129,6 +131,10 @@ class UnrelatedPartition(Condition):
 class ClockStep(Condition):
     """It steps ahead and back. Certificates are not valid in the past."""
 
+    # A broker takes the second step for a correction only if a controller has
+    # found its clock wrong. Otherwise health warns for a day.
+    ends_last = True
+
     def __init__(self, *arguments):
         super().__init__(*arguments)
         self.cluster.set_clock(self.broker, 0)
@@ -139,6 +145,7 @@ class ClockStep(Condition):
         yield f'the clock of {self.broker} is ahead'
 
     def end(self):
+        self.cluster.await_finding('CLOCK_DIFFERS', self.broker)
         self.cluster.set_clock(self.broker, 0)
 
 
