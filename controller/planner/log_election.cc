@@ -103,7 +103,10 @@ class Comparison {
     if (!AllowsUnclean()) RETURN_IF_ERROR(CheckNoNewerCopyIsAbsent());
     RETURN_IF_ERROR(CheckWaited());
     ASSIGN_OR_RETURN(const std::optional<RecordLoss::Cause> loss, FindLoss());
-    Install(Winner().broker, loss, after);
+    const ReplicaLog& winner = Winner();
+    if (loss.has_value() && !AllowsUnclean())
+      RETURN_IF_ERROR(CheckLeadsWithoutPermission(winner, *loss));
+    Install(winner.broker, loss, after);
     return absl::OkStatus();
   }
 
@@ -180,6 +183,56 @@ class Comparison {
           absl::StrCat("start ", BrokersText(absent_)));
     }
     return absl::OkStatus();
+  }
+
+  // Whether all in-sync logs were restored, while another replica was not. What
+  // they have committed without that replica may be in no log.
+  bool OnlyMembersWereRestored() const {
+    bool member = false;
+    bool other = false;
+    for (const ReplicaLog* log : usable_) {
+      if (!IsMember(log->broker)) {
+        other |= !IsRestored(log);
+      } else if (IsRestored(log)) {
+        member = true;
+      } else {
+        return false;
+      }
+    }
+    return member && other;
+  }
+
+  // Whether the replica has lost records after a clean stop, but not its mark.
+  bool HasExactMark(const ReplicaLog& log) const {
+    return log.report->history() == LogReport::HISTORY_CLEAN_STOP &&
+           !IsRestored(&log) && !Has(log, log);
+  }
+
+  // An out-of-sync winner needs permission, because the operator may have a
+  // newer copy of an in-sync log. New records would take its offsets.
+  absl::Status CheckLeadsWithoutPermission(const ReplicaLog& winner,
+                                           RecordLoss::Cause loss) const {
+    // The metadata does not say which of several copies is the newest.
+    if (IsMember(winner.broker) ||
+        std::all_of(election_.logs.begin(), election_.logs.end(),
+                    [&](const ReplicaLog& log) {
+                      return IsRestored(&log) ||
+                             (&log != &winner && !IsMember(log.broker));
+                    }))
+      return absl::OkStatus();
+    for (const ReplicaLog& log : election_.logs) {
+      if (!IsMember(log.broker)) continue;
+      if (HasExactMark(log) && IsComplete(winner)) return absl::OkStatus();
+      // With flush=os, replicas leave the in-sync set as they return from a
+      // power cut, and no copy has the unsynced records.
+      if (loss == RecordLoss::CAUSE_POWER_CUT && IsUsable(*log.report) &&
+          !IsRestored(&log))
+        return absl::OkStatus();
+    }
+    return Unavailable(
+        absl::StrCat("the in-sync replicas have lost records, and broker ",
+                     winner.broker.value(), " was not in sync"),
+        absl::StrCat("restore the newest copy of ", BrokersText(state_.isr)));
   }
 
   bool AllowsUnclean() const {
@@ -259,7 +312,10 @@ class Comparison {
   absl::StatusOr<std::optional<RecordLoss::Cause>> FindLoss() const {
     if (!CheckNoNewerCopyIsAbsent().ok())
       return RecordLoss::CAUSE_UNCLEAN_ELECTION;
-    if (!trusted_.empty()) return std::nullopt;
+    std::optional<RecordLoss::Cause> by_restore;
+    if (OnlyMembersWereRestored())
+      by_restore = RecordLoss::CAUSE_INCOMPLETE_LOGS;
+    if (!trusted_.empty()) return by_restore;
     const absl::Status permitted = CheckLossIsUnavoidable();
     if (!permitted.ok() && !AllowsUnclean()) return permitted;
     if (!permitted.ok()) return RecordLoss::CAUSE_UNCLEAN_ELECTION;
@@ -272,8 +328,7 @@ class Comparison {
       const LogReport& report = *log.report;
       power_cut |= MayLackUnsynced(log) && !syncs;
       if (report.condition() == LogReport::CONDITION_MISSING) {
-        exact &= report.history() == LogReport::HISTORY_CLEAN_STOP &&
-                 report.committed().end() > 0;
+        exact &= HasExactMark(log);
       } else {
         exact &= IsComplete(log) && !MayLackSynced(log);
       }
@@ -284,7 +339,7 @@ class Comparison {
           return IsMember(log->broker) && !MayLackSynced(*log);
         });
     if (exact || (state_.unproven && has_member && !complete_.empty()))
-      return std::nullopt;
+      return by_restore;
     return RecordLoss::CAUSE_INCOMPLETE_LOGS;
   }
 

@@ -27,8 +27,8 @@
 //
 // If no log is both complete and trusted, records may be lost. The metadata
 // records that. Such an election needs permission (an unclean election) while
-// an in-sync or eligible replica is absent, or if synced records are known to
-// be missing.
+// an in-sync or eligible replica is absent, if synced records are known to be
+// missing, or if the winner was out of sync and may lack some.
 //
 // After a recovery no log is trusted. An absent in-sync replica needs no
 // permission then if another one has been open all the time, or if fewer than

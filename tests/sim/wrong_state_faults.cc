@@ -1,8 +1,10 @@
 #include "tests/sim/wrong_state_faults.h"
 
 #include <algorithm>
+#include <utility>
 #include <vector>
 
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "barnabas/v1/cluster_admin.pb.h"
 #include "broker/partition/batch_verification.h"
@@ -22,6 +24,24 @@ constexpr int kStalledLeader = -1;
 
 bool IsAmong(const std::vector<BrokerId>& brokers, BrokerId id) {
   return std::count(brokers.begin(), brokers.end(), id) > 0;
+}
+
+// Acts as the operator where an election waits only for the permission to elect
+// an out-of-sync replica. The checker still demands every committed record.
+void PermitOutOfSyncLeaders(ControllerNode& controller) {
+  const active::ActiveController& core = controller.driver().core();
+  const auto health = core.DescribeHealth();
+  for (const auto& [key, obstacle] : health.elections) {
+    const image::TopicState* const topic = core.latest().FindTopic(key.topic);
+    if (topic == nullptr ||
+        !absl::EndsWith(obstacle.message(), "was not in sync"))
+      continue;
+    v1::ElectLeadersRequest request;
+    request.set_unclean(true);
+    request.add_topics()->mutable_topic()->set_name(topic->name);
+    request.mutable_topics(0)->add_partitions(key.partition.value());
+    controller.driver().Submit(std::move(request), [](const auto&) {});
+  }
 }
 
 }  // namespace
@@ -385,6 +405,7 @@ void WrongStateFaults::CheckHealth() {
       !leader->driver().core().CheckReady().ok()) {
     return problems_.clear();
   }
+  if (healed_) PermitOutOfSyncLeaders(*leader);
   const active::ActiveController& core = leader->driver().core();
   const std::set<std::pair<int, std::string>> problems =
       Problems(core.latest());

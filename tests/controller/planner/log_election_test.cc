@@ -136,9 +136,43 @@ TEST_F(LogElectionTest, AnUntrustedLogWinsIfItKnowsCommittedRecords) {
   Report(1, {{4, 10}});
   Report(2, {{4, 10}});
   Report(3, {{5, 20}, {4, 10}}, {5, 15});
+  EXPECT_THAT(Elect(3600), HasSubstr("broker 3 was not in sync"));
+  election_.forced = true;
   EXPECT_EQ(Elect(), "isr 3, led by 3");
   EXPECT_EQ(after_.loss.cause, RecordLoss::CAUSE_INCOMPLETE_LOGS)
       << "broker 1 may have committed more";
+}
+
+TEST_F(LogElectionTest, AnOutOfSyncLogReplacesALostOneOnlyWithAnExactMark) {
+  state_.elr.clear();
+  Report(2, {{0, 50}});
+  Report(3, {{0, 40}});
+  for (const auto condition :
+       {LogReport::CONDITION_MISSING, LogReport::CONDITION_INTACT}) {
+    LogReport& lost = Report(1, {}, {0, 50});
+    lost.set_condition(condition);
+    EXPECT_THAT(Elect(3600), HasSubstr("broker 2 was not in sync"));
+    lost.set_history(LogReport::HISTORY_CLEAN_STOP);
+    EXPECT_EQ(Elect(), "isr 2, led by 2");
+    lost.set_restored(true);
+    EXPECT_THAT(Elect(3600), HasSubstr("broker 2 was not in sync"));
+  }
+  Set("unclean.leader.election.enable", "true");
+  EXPECT_EQ(Elect(), "isr 2, led by 2");
+}
+
+TEST_F(LogElectionTest, ARestoreOfOnlyTheLastInSyncReplicaIsALoss) {
+  state_.elr.clear();
+  for (const bool recovered : {false, true}) {
+    state_.unproven = recovered;
+    Report(1, {{0, 50}}).set_restored(true);
+    Report(2, {{0, 50}});
+    Report(3, {{0, 40}});
+    EXPECT_EQ(Elect(), "isr 1, led by 1");
+    EXPECT_EQ(after_.loss.cause, RecordLoss::CAUSE_INCOMPLETE_LOGS);
+    Report(2, {{0, 60}});
+    EXPECT_THAT(Elect(3600), HasSubstr("broker 2 was not in sync"));
+  }
 }
 
 TEST_F(LogElectionTest, OtherRecordsBelowAMarkMakeALogIncomplete) {
