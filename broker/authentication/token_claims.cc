@@ -46,9 +46,10 @@ absl::StatusOr<std::vector<std::string>> GroupsOfToken(
     const credentials::Token& token, const v1::TokenIssuer& issuer) {
   const std::string& pointer = issuer.groups_claim();
   const std::string claim = pointer.substr(0, pointer.find('/', 1));
+  ASSIGN_OR_RETURN(auto groups, token.Texts(pointer));
   // OpenID Connect Core, section 5.6.2, and the two short forms of Entra ID.
   if (token.Has("/_claim_names" + claim) ||
-      (claim == "/groups" && !token.Has(claim) &&
+      (claim == "/groups" && groups.empty() &&
        (token.Has("/hasgroups") || token.Has("/groups:src1")))) {
     return MakeError(
         ErrorCode::kUnauthenticated,
@@ -59,7 +60,6 @@ absl::StatusOr<std::vector<std::string>> GroupsOfToken(
   }
   if (issuer.groups_required() && !token.Has(pointer))
     return RefusedClaim(pointer, "is missing");
-  ASSIGN_OR_RETURN(auto groups, token.Texts(pointer));
   // No rule can name these groups.
   std::erase_if(groups, [&](const std::string& group) {
     return group.empty() ||

@@ -158,6 +158,8 @@ TEST_F(AuthenticatorTest, RefusesInvalidClaims) {
   for (const auto& claim : cases)
     EXPECT_THAT(Bearer(Token({claim})), IsRefused())
         << claim.first << claim.second;
+  EXPECT_THAT(Bearer(Token({{"hasgroups", "true"}, {"groups", "[]"}})),
+              IsRefused());
 }
 
 TEST_F(AuthenticatorTest, AnIssuerWithoutPrefixCannotNameOthers) {
