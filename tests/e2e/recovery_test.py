@@ -312,9 +312,11 @@ class RecoveryTest(unittest.TestCase):
         start([stray])
         self.check_cluster()
 
-    def restore_all_and_start_without(self, newest):
+    def restore_all_and_start_without(self, newest, deleted=None):
         """Restores copies from different times; `newest` has the last one."""
         self.begin()
+        if deleted:
+            run(f'barnabas topic create {deleted} -p 1')
         others = [node for node in self.controllers + self.brokers
                   if node is not newest]
         stop(others + [newest])
@@ -322,6 +324,8 @@ class RecoveryTest(unittest.TestCase):
             shutil.copytree(node.data, node.copy)
         start(others + [newest])
         run('barnabas cluster health --exit-when-healthy --timeout 60s')
+        if deleted:
+            run(f'barnabas topic delete {deleted} --yes')
         if newest.role == 'broker':
             self.produce('early')
         stop([newest], signal.SIGTERM)
@@ -335,9 +339,11 @@ class RecoveryTest(unittest.TestCase):
         self.check_finding(self.direct)
 
     def test_restored_nodes_wait_for_the_broker_with_the_newest_copy(self):
-        self.restore_all_and_start_without(self.brokers[2])
+        self.restore_all_and_start_without(self.brokers[2], deleted='gone')
         start(self.brokers[2:])
-        self.assertEqual(ask('quorum recover --yes')['source'], 102)
+        plan = ask('quorum recover --yes')
+        self.assertEqual(plan['source'], 102)
+        self.assertNotIn('lost: topic', ' '.join(plan['losses']))
         self.check_cluster()
 
     def test_restored_nodes_wait_for_the_controller_with_the_newest_copy(self):

@@ -222,6 +222,21 @@ QuorumRecovery::AbsentNodes() const {
   return absent;
 }
 
+// Whether both histories have the same change at `offset`.
+bool ShareEntry(const internal::v1::MetadataHistory& first,
+                const internal::v1::MetadataHistory& second, int64_t offset) {
+  const auto span_in = [offset](const internal::v1::MetadataHistory& history)
+      -> std::optional<std::pair<int64_t, uint64_t>> {
+    for (const internal::v1::HistorySpan& span : history.spans()) {
+      if (span.begin() <= offset && offset <= span.last())
+        return std::pair(span.begin(), span.id());
+    }
+    return std::nullopt;
+  };
+  const auto span = span_in(first);
+  return span.has_value() && span == span_in(second);
+}
+
 std::set<std::string> QuorumRecovery::UnknownTopics() const {
   std::map<std::string, std::string> names;
   for (const auto& [id, node] : survey_.nodes()) {
@@ -229,11 +244,18 @@ std::set<std::string> QuorumRecovery::UnknownTopics() const {
       names[topic] = "with id " + topic;
     }
   }
+  const internal::v1::MetadataHistory source = image::HistoryOf(inputs_.source);
+  // The source has these topics, or has deleted them.
+  std::set<std::string> known;
   for (const image::ClusterImage& other : inputs_.others) {
+    const internal::v1::MetadataHistory history = image::HistoryOf(other);
     other.ForEachTopic([&](const image::TopicState& topic) {
       names[topic.id.ToString()] = topic.name;
+      if (ShareEntry(source, history, topic.version.value()))
+        known.insert(topic.id.ToString());
     });
   }
+  for (const std::string& id : known) names.erase(id);
   inputs_.source.ForEachTopic([&](const image::TopicState& topic) {
     names.erase(topic.id.ToString());
   });
