@@ -111,8 +111,15 @@ void TransactionChecker::CheckOrphans(BrokerNode& broker) {
   broker.table().losses().Fill(/*stores=*/true, absl::ZeroDuration(),
                                heartbeat);
   for (const auto& loss : heartbeat.losses()) {
+    const bool expected =
+        std::any_of(with_unknown_id_.begin(), with_unknown_id_.end(),
+                    [&](PartitionIndex index) {
+                      return loss.message().starts_with(absl::StrCat(
+                          "partition ", index.value(),
+                          " has lost transactions of unknown ids"));
+                    });
     // The reports of orphans have no subject.
-    if (!loss.subject().empty())
+    if (!expected && !loss.subject().empty())
       Break(absl::StrCat("T18: nothing is lost, but broker ",
                          broker.id().value(), " reports for ", loss.subject(),
                          ": ", loss.message()));

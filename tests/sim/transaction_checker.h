@@ -98,6 +98,8 @@ class TransactionChecker {
   }
   // Some markers of this producer will be lost.
   void ExpectOrphans(ProducerId producer) { orphaned_.insert(producer); }
+  // The run has stored a producer id that this coordinator did not give out.
+  void ExpectUnknownId(PartitionIndex index) { with_unknown_id_.insert(index); }
   void CheckOrphans(BrokerNode& broker);
   // The broker has acknowledged the marker in `call`.
   void OnMarked(BrokerNode& broker, const transaction::Call& call);
@@ -135,6 +137,7 @@ class TransactionChecker {
   // The committed markers that any replica has had.
   std::map<TopicPartition, std::set<Offset>> markers_;
   std::set<ProducerId> orphaned_;
+  std::set<PartitionIndex> with_unknown_id_;
   std::set<std::pair<ProducerId, absl::Duration>> seen_orphans_;
   TransactionCounts counts_;
 };

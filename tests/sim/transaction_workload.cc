@@ -70,6 +70,7 @@ void TransactionWorkload::StoreNearLimits(const Id& id) {
   transaction::Call call;
   call.set_transactional_id(id.name);
   const broker::CallTarget target = broker::TargetOf(replicas_.image(), call);
+  checker_.ExpectUnknownId(target.partition);
   internal::v1::TransactionalIdValue value;
   const auto shortly = [this] {
     return static_cast<int32_t>(decisions_.Draw(0, 5));
