@@ -124,6 +124,18 @@ absl::Status FetchCall::Examine(const image::ClusterImage& image,
   const bool follows =
       state != nullptr && state->leader != context.self &&
       std::count(state->isr.begin(), state->isr.end(), context.self) > 0;
+  // A follower that has left the in-sync replicas refers its readers to the
+  // leader. After an error, franz-go would find unchanged metadata, and ask
+  // this broker again for 30 minutes.
+  if (state != nullptr && !follows && state->leader != context.self &&
+      fetched.epoch.value_or(state->leader_epoch) == state->leader_epoch &&
+      LiveEndpointOf(*call_, image.FindBroker(state->leader)) != nullptr) {
+    fetched.preferred_replica = state->leader;
+    fetched.positions.log_start = kNoOffset;
+    fetched.positions.high_watermark = kNoOffset;
+    fetched.positions.stable_end = kNoOffset;
+    return absl::OkStatus();
+  }
   fetched.source = follows ? ReadFrom::kAnyReplica : ReadFrom::kLeader;
   const absl::StatusOr<Partition::Positions> now =
       fetched.partition->Serve(fetched.epoch, fetched.source);

@@ -274,6 +274,19 @@ TEST_F(ReplicatedFetchTest,
             kafka::Error::kNotLeaderOrFollower);
 }
 
+TEST_F(ReplicatedFetchTest, AFollowerThatIsNotInSyncRefersToTheLeader) {
+  Append(support::SimpleBatch(2));
+  cluster_.Isolate(2, true);
+  cluster_.Elect(2, {2, 3});
+  listener_.RunFor(absl::Milliseconds(20));
+  kafka::FetchRequest request = FetchOf(0, /*wait_ms=*/10'000);
+  request.rack_id = "a";
+  Send(request);
+  const kafka::FetchResponse response = TakeFetch();
+  EXPECT_EQ(OnlyPartitionOf(response).error_code, kafka::Error::kNone);
+  EXPECT_EQ(OnlyPartitionOf(response).preferred_read_replica, 2);
+}
+
 TEST_F(FetchSessionTest, ReturnsOnlyThePartitionThatHasChanged) {
   Send(Next(/*wait_ms=*/500));
   Append(support::SimpleBatch(1), "u", 42);
