@@ -4,7 +4,6 @@
 #include <glog/logging.h>
 #include <grpc/grpc.h>
 #include <grpc/support/log.h>
-#include <grpcpp/health_check_service_interface.h>
 #include <grpcpp/server.h>
 #include <grpcpp/server_builder.h>
 #include <grpcpp/support/server_interceptor.h>
@@ -19,10 +18,10 @@
 #include "client/serving/connection_acceptors.h"
 #include "client/serving/connection_watch.h"
 #include "client/serving/gate.h"
+#include "client/serving/health_service.h"
 #include "client/serving/reflection.h"
 #include "client/serving/server_credentials.h"
 #include "client/serving/socket_counts.h"
-#include "grpc/health/v1/health.pb.h"
 #include "proto/types/error.h"
 #include "proto/types/status_macros.h"
 #include "storage/env/allocator.h"
@@ -91,14 +90,6 @@ std::shared_ptr<Gate> GateFor(const ListenerOptions& options,
                                 std::move(refusals));
 }
 
-// Debian's gRPC registers its health service without a descriptor, so
-// reflection could not describe it. Referring to our descriptor links it.
-std::string HealthServiceName() {
-  const auto* const request =
-      grpc::health::v1::HealthCheckRequest::descriptor();
-  return request->file()->service(0)->full_name();
-}
-
 void InitPlugins() {
   static std::once_flag once;
   std::call_once(once, [] {
@@ -106,7 +97,6 @@ void InitPlugins() {
     // seconds for a poller with a client that does not read.
     grpc_init();
     gpr_set_log_function(LogGrpcLine);
-    grpc::EnableDefaultHealthCheckService(true);
   });
 }
 
@@ -175,7 +165,9 @@ class GrpcListener final : public Listener {
         std::make_unique<ConnectionAcceptors>(name_, &builder, credentials);
     SetBounds(options, &builder);
     SetKeepalive(options.keepalive, &builder);
-    std::vector<std::string> names = {HealthServiceName()};
+    std::vector<std::string> names = {
+        grpc::health::v1::Health::service_full_name()};
+    builder.RegisterService(&health_service_);
     for (const ServedService& served : options.services) {
       builder.RegisterService(served.service);
       names.push_back(served.name);
@@ -196,11 +188,11 @@ class GrpcListener final : public Listener {
                        "gRPC could not create the server of listener " + name_,
                        "the log lines before this one contain the reason");
     }
-    if (health_ != nullptr && server_->GetHealthCheckService() != nullptr) {
+    if (health_ != nullptr) {
       for (const ServedService& served : options.services) {
         health_->SetService(served.name, true);
       }
-      health_->Attach(server_->GetHealthCheckService());
+      health_->Attach(&health_service_);
     }
     acceptor_->Start(
         [this](int descriptor, const env::OpenConnection& connection) {
@@ -229,8 +221,8 @@ class GrpcListener final : public Listener {
     trust_.reset();
     if (server_ == nullptr || shut_) return;
     shut_ = true;
-    if (health_ != nullptr && server_->GetHealthCheckService() != nullptr) {
-      health_->Detach(server_->GetHealthCheckService());
+    if (health_ != nullptr) {
+      health_->Detach(&health_service_);
     }
     const auto deadline = gpr_time_add(
         gpr_now(GPR_CLOCK_MONOTONIC),
@@ -254,6 +246,7 @@ class GrpcListener final : public Listener {
   // Accessed by the acceptor's thread only.
   SocketCounts counts_;
   ConnectionWatch watch_;
+  HealthService health_service_;
   std::unique_ptr<grpc::Service> reflection_;
   // Members are destroyed from the last to the first: first the thread of the
   // TcpAcceptor ends, then those of the ConnectionAcceptors, so that no

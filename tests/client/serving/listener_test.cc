@@ -357,6 +357,39 @@ TEST_F(ListenerTest, ClosesAConnectionThroughItsSocket) {
       << "the channel dials again";
 }
 
+TEST_F(ListenerTest, AWatchOfHealthGetsEachChange) {
+  using Response = grpc::health::v1::HealthCheckResponse;
+  StartListener();
+  auto stub = grpc::health::v1::Health::NewStub(Dial());
+  grpc::ClientContext context;
+  SetDeadline(&context);
+  grpc::health::v1::HealthCheckRequest request;
+  request.set_service("later");
+  auto watch = stub->Watch(&context, request);
+  for (const auto expected :
+       {Response::SERVICE_UNKNOWN, Response::SERVING, Response::NOT_SERVING}) {
+    Response response;
+    ASSERT_TRUE(watch->Read(&response));
+    EXPECT_EQ(response.status(), expected);
+    board_.SetService("later", expected == Response::SERVICE_UNKNOWN);
+  }
+}
+
+TEST_F(ListenerTest, AWatchOfHealthKeepsNoLargeRequest) {
+  StartListener();
+  auto stub = grpc::health::v1::Health::NewStub(Dial());
+  grpc::ClientContext context;
+  SetDeadline(&context);
+  grpc::health::v1::HealthCheckRequest request;
+  // An unknown field of 8 KiB.
+  ASSERT_TRUE(request.ParseFromString("\x7a\x80\x40" + std::string(8192, 'x')));
+  auto watch = stub->Watch(&context, request);
+  grpc::health::v1::HealthCheckResponse response;
+  ASSERT_FALSE(watch->Read(&response));
+  EXPECT_NE(watch->Finish().error_message().find("4096 bytes"),
+            std::string::npos);
+}
+
 TEST_F(ListenerTest, StopsAcceptingAndShutsDownInTime) {
   StartListener();
   auto stub = grpc::health::v1::Health::NewStub(Dial());
