@@ -253,7 +253,7 @@ class Comparison {
 
   const ReplicaLog& Winner() const {
     // The metadata does not say which of several copies is the newest.
-    if (trusted_.empty() ||
+    if (trusted_.empty() || OnlyMembersWereRestored() ||
         std::all_of(complete_.begin(), complete_.end(), IsRestored)) {
       return Longest(complete_.empty() ? usable_ : complete_);
     }

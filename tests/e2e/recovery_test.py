@@ -316,7 +316,8 @@ class RecoveryTest(unittest.TestCase):
         """Restores copies from different times; `newest` has the last one."""
         self.begin()
         if deleted:
-            run(f'barnabas topic create {deleted} -p 1')
+            run(f'barnabas topic create {deleted} --replica-assignment '
+                f'<(echo "[[{newest.id}]]")')
         others = [node for node in self.controllers + self.brokers
                   if node is not newest]
         stop(others + [newest])

@@ -170,6 +170,8 @@ TEST_F(LogElectionTest, ARestoreOfOnlyTheLastInSyncReplicaIsALoss) {
     Report(3, {{0, 40}});
     EXPECT_EQ(Elect(), "isr 1, led by 1");
     EXPECT_EQ(after_.loss.cause, RecordLoss::CAUSE_INCOMPLETE_LOGS);
+    Report(2, {{1, 60}, {0, 50}});
+    EXPECT_THAT(Elect(3600), HasSubstr("broker 2 was not in sync"));
     Report(2, {{0, 60}});
     EXPECT_THAT(Elect(3600), HasSubstr("broker 2 was not in sync"));
   }
