@@ -172,6 +172,8 @@ func franzConsume(o options) {
 	settings := []kgo.Opt{
 		kgo.ConsumerGroup(o.Group), kgo.ConsumeTopics(o.Topics...),
 		kgo.Rack(o.Rack), kgo.DisableAutoCommit(), kgo.BlockRebalanceOnPoll(),
+		// By default it waits 30 minutes for a follower that is down.
+		kgo.RecheckPreferredReplicaInterval(milliseconds(10000)),
 		kgo.SessionTimeout(milliseconds(o.SessionTimeoutMs)),
 		kgo.HeartbeatInterval(milliseconds(o.HeartbeatMs)),
 		kgo.OnPartitionsAssigned(offsets.listener("assigned")),
