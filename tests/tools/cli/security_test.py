@@ -194,7 +194,8 @@ class IdentityTest(programs.ProgramTest):
         run(f'{SECURITY} role add admin Group:i:ops')
         self.addCleanup(run, f'{SECURITY} role remove admin Group:i:ops')
         for command in (
-                'acl create --deny User:i:a --operation all --cluster --dry-run',
+                'acl create --deny User:i:a --operation all --cluster '
+                '--dry-run',
                 'role remove admin User:i:a', 'can User:i:a alter cluster'):
             done = run(f'{SECURITY} {command}', check=False)
             self.assertIn('Group:i:ops', done.stdout + done.stderr)
