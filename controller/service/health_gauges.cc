@@ -22,8 +22,14 @@ HealthGauges::HealthGauges(const Deps& deps) : deps_(deps) {
 
 void HealthGauges::Start() {
   if (gauges_.empty()) return;
-  timer_ = deps_.loop->After(kInterval, [this] {
-    Renew();
+  timer_ = deps_.loop->After(absl::Seconds(1), [this] {
+    const absl::Duration now = deps_.loop->clock().Monotonic();
+    const LogIndex version = deps_.driver->image().version();
+    if (version != renewed_version_ || now - renewed_at_ >= kInterval) {
+      renewed_version_ = version;
+      renewed_at_ = now;
+      Renew();
+    }
     Start();
   });
 }

@@ -1,8 +1,9 @@
 // HealthGauges: publishes the findings of `cluster health` as metrics.
 //
 // barnabas_health_findings has one series for each kind of finding, so that
-// alerts can watch every kind. The values are renewed every kInterval. They are
-// 0 on controllers that are not active. Start and Stop run on the loop.
+// alerts can watch every kind. The values are renewed every kInterval, and
+// within a second after a change of the metadata, such as a loss. They are 0 on
+// controllers that are not active. Start and Stop run on the loop.
 #ifndef BARNABAS_CONTROLLER_SERVICE_HEALTH_GAUGES_H_
 #define BARNABAS_CONTROLLER_SERVICE_HEALTH_GAUGES_H_
 
@@ -41,6 +42,8 @@ class HealthGauges {
   const Deps deps_;
   std::map<v1::HealthKind, env::Gauge*> gauges_;
   env::TimerId timer_ = 0;
+  LogIndex renewed_version_;
+  absl::Duration renewed_at_ = -absl::InfiniteDuration();
 };
 
 }  // namespace barnabas::controller
