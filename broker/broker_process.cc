@@ -173,7 +173,8 @@ class RunningBroker final : public BrokerProcess {
         .controllers = &connections_.controllers,
         .tls = {security_->to_clients(), security_->to_peers()},
         .loop_watch = &loop_watch_,
-        .peer_channels = &connections_.peer_channels});
+        .peer_channels = &connections_.peer_channels,
+        .restored = restore_->restored()});
     data_->SetCoordinator(groups_->router(),
                           groups_->router()->coordinator().transactions(),
                           groups_->writer());
@@ -218,7 +219,10 @@ class RunningBroker final : public BrokerProcess {
             .certificate_fault = [this] { return security_->Fault(); },
             .on_ready = [this] { OnReady(); },
             .add_findings =
-                std::bind_front(&AccessPlane::AddFindings, access_.get())});
+                [this](internal::v1::BrokerFaults* faults) {
+                  access_->AddFindings(faults);
+                  groups_->router()->coordinator().AddFindings(faults);
+                }});
     replication_ =
         std::make_unique<ReplicationService>(ReplicationService::Deps{
             .context = data_->context(),

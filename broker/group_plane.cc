@@ -29,7 +29,8 @@ GroupPlane::GroupPlane(const Deps& deps)
                      discard);
                },
            .create_topic = std::bind_front(&GroupPlane::CreateTopic, this),
-           .network = &peers_}),
+           .network = &peers_,
+           .restored = deps.restored}),
       router_(loop_, &coordinator_, deps.context->table, deps.tls),
       lag_(deps.context) {}
 

@@ -42,6 +42,8 @@ class GroupPlane final : private MetadataWatcher {
     env::LoopWatch* loop_watch = nullptr;
     // For the peer listeners of other brokers.
     rpc::ChannelPool* peer_channels = nullptr;
+    // The data directory is a copy.
+    bool restored = false;
   };
 
   explicit GroupPlane(const Deps& deps);

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
+#include "barnabas/v1/cluster_admin.pb.h"
 #include "broker/group/join_rules.h"
 #include "broker/requests/topic_lookup.h"
 #include "metadata/config/effective.h"
@@ -102,7 +103,43 @@ void Coordinator::Tick() {
   });
   const int64_t oldest_seconds = (now_ms - oldest_ms) / kSecondMs;
   transaction_metrics_.oldest_age->Set(static_cast<double>(oldest_seconds));
+  if (checks_restore_) WatchComparisons();
   deps_.loop->After(group::GroupCore::kTick, [this] { Tick(); });
+}
+
+void Coordinator::WatchComparisons() {
+  // Other brokers repeat a comparison within 5 s (TransactionGate), and report
+  // its result with their next heartbeat.
+  constexpr absl::Duration kComparisonTime = absl::Seconds(7);
+  bool delayed = router_.TakeComparisonDelayed();
+  transactions_.ForEach<TransactionShard>(
+      [&](const TransactionShard& shard) { delayed |= !shard.started(); });
+  metadata_.image.ForEachTopic([&](const image::TopicState& topic) {
+    for (const image::PartitionState& partition : topic.partitions)
+      delayed |= !partition.HasLeader();
+  });
+  const absl::Duration now = deps_.loop->clock().Monotonic();
+  undelayed_since_ = delayed ? now : std::min(undelayed_since_, now);
+  if (now - undelayed_since_ >= kComparisonTime) checks_restore_ = false;
+}
+
+void Coordinator::AddFindings(internal::v1::BrokerFaults* faults) {
+  if (!checks_restore_) return;
+  const image::ClusterImage image = deps_.partitions->image();
+  // The broker stays fenced until it has applied an image.
+  if (image.FindBroker(deps_.self) == nullptr) return;
+  if (image.FindTopic(kTransactionsTopic) == nullptr) {
+    checks_restore_ = false;
+    return;
+  }
+  internal::v1::BrokerFinding* const finding = faults->add_findings();
+  finding->set_level(v1::HEALTH_LEVEL_WARNING);
+  // A new kind would crash earlier versions of the command line.
+  finding->set_kind(v1::HEALTH_KIND_UNDER_REPLICATED);
+  finding->set_message(
+      "was restored from a copy, and its transactions are still being checked");
+  finding->set_hint(
+      "wait; the check ends about 10 s after all partitions are available");
 }
 
 absl::StatusOr<std::shared_ptr<Shard>> Coordinator::Find(PartitionIndex index) {

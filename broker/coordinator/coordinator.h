@@ -15,6 +15,7 @@
 #ifndef BARNABAS_BROKER_COORDINATOR_COORDINATOR_H_
 #define BARNABAS_BROKER_COORDINATOR_COORDINATOR_H_
 
+#include <atomic>
 #include <functional>
 #include <map>
 #include <memory>
@@ -24,6 +25,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
+#include "barnabas/internal/v1/controller.pb.h"
 #include "broker/coordinator/offset_applier.h"
 #include "broker/coordinator/shard.h"
 #include "broker/coordinator/shard_set.h"
@@ -60,6 +62,8 @@ class Coordinator {
     PeerNetwork* network = nullptr;
     // See TransactionCalls. Simulations shorten it.
     absl::Duration inquiry_interval = absl::Seconds(10);
+    // The data directory is a copy.
+    bool restored = false;
   };
 
   explicit Coordinator(Deps deps);
@@ -94,9 +98,14 @@ class Coordinator {
 
   OffsetApplier& applier() { return applier_; }
 
+  // Adds a warning while a restore may have torn transactions that are not
+  // reported yet (T18). Unlike the other methods, it is thread-safe.
+  void AddFindings(internal::v1::BrokerFaults* faults);
+
  private:
   void UpdateShards();
   void Tick();
+  void WatchComparisons();
   // Returns the shard if it accepts requests.
   absl::StatusOr<std::shared_ptr<Shard>> Find(PartitionIndex index);
   void AppendMarker(const transaction::Call& call,
@@ -119,6 +128,9 @@ class Coordinator {
   bool ticking_ = false;
   // The error of Kafka's calls after EndKafkaCalls.
   absl::Status ended_;
+  std::atomic<bool> checks_restore_{deps_.restored};
+  // Nothing has delayed a comparison of transactions since then.
+  absl::Duration undelayed_since_ = absl::InfiniteDuration();
 };
 
 }  // namespace barnabas::broker

@@ -14,6 +14,11 @@ namespace {
 constexpr absl::Duration kRouterTick = absl::Milliseconds(20);
 // Longer than a coordinator waits for markers.
 constexpr absl::Duration kAttemptTimeout = absl::Seconds(7);
+constexpr absl::Duration kSlowComparison = absl::Seconds(1);
+
+bool IsComparison(const transaction::Call& call) {
+  return transaction::IsProbe(call) || call.has_compare();
+}
 
 const image::PartitionState* StateOf(const CallTarget& target) {
   const int32_t index = target.partition.value();
@@ -105,10 +110,12 @@ void TransactionRouter::OnResult(uint64_t id, uint64_t attempt,
   const auto found = calls_.find(id);
   if (found == calls_.end() || found->second.attempt != attempt) return;
   Routed& routed = found->second;
-  // There can be many of these, so their senders repeat them less often.
-  if (transaction::IsProbe(*routed.call) || routed.call->has_compare())
-    return calls_.extract(found).mapped().done(std::move(result));
   const ErrorCode code = CodeOf(result.status());
+  // There can be many of these, so their senders repeat them less often.
+  if (IsComparison(*routed.call)) {
+    comparison_failed_ |= IsRetriable(code);
+    return calls_.extract(found).mapped().done(std::move(result));
+  }
   if (!absl::IsUnavailable(result.status()) &&
       code != ErrorCode::kRequestTimedOut &&
       code != ErrorCode::kNotCoordinator && code != ErrorCode::kOverloaded &&
@@ -181,6 +188,17 @@ void TransactionRouter::Tick() {
   }
   ticking_ = !calls_.empty();
   if (ticking_) deps_.loop->After(kRouterTick, [this] { Tick(); });
+}
+
+bool TransactionRouter::TakeComparisonDelayed() {
+  if (std::exchange(comparison_failed_, false)) return true;
+  const absl::Duration now = deps_.loop->clock().Monotonic();
+  for (const auto& [id, routed] : calls_) {
+    if (IsComparison(*routed.call) &&
+        now - routed.attempted_at > kSlowComparison)
+      return true;
+  }
+  return false;
 }
 
 void TransactionRouter::Stop() {

@@ -69,6 +69,9 @@ class TransactionRouter final : public TransactionCalls {
   absl::Duration inquiry_interval() const override {
     return deps_.inquiry_interval;
   }
+  // Whether a probe or a `compare` is slow, or has failed since the last call
+  // of this method and will be repeated.
+  bool TakeComparisonDelayed();
   // Present and later calls fail.
   void Stop();
 
@@ -101,6 +104,7 @@ class TransactionRouter final : public TransactionCalls {
   uint64_t last_number_ = 0;
   bool ticking_ = false;
   bool stopped_ = false;
+  bool comparison_failed_ = false;
 };
 
 }  // namespace barnabas::broker

@@ -60,6 +60,7 @@ class TransactionShard final : public LogRounds {
   void EndOverdueCalls() override;
   void Stop(const absl::Status& error) override;
 
+  bool started() const { return core_ != nullptr; }
   // See TransactionCore.
   std::optional<int64_t> OldestStartMs() const {
     return core_ == nullptr ? std::nullopt : core_->OldestStartMs();

@@ -10,6 +10,7 @@
 namespace barnabas::broker {
 namespace {
 
+// Coordinator::WatchComparisons must wait longer than this.
 constexpr absl::Duration kComparePauseMax = absl::Seconds(5);
 
 TransactionNumber LastMarkerOf(const log::ProducerEntry* entry) {

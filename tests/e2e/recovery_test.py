@@ -463,6 +463,35 @@ class RecoveryTest(unittest.TestCase):
         run("barnabas cluster confirm-loss 'topic late' --yes")
         run('barnabas cluster health --exit-when-healthy --timeout 60s')
 
+    def test_a_restore_that_tears_transactions_is_never_healthy(self):
+        self.begin()
+        alone = self.brokers[0]
+        run('barnabas topic create ledger '
+            f"--replica-assignment <(echo '[[{alone.id}]]')")
+        commit = 'echo a | barnabas produce ledger --transactional-id bank'
+        run(commit)
+        stop([alone])
+        shutil.copytree(alone.data, alone.copy)
+        start([alone])
+        # The second commit stores what the first one has marked.
+        run(f'{commit} && {commit}')
+        stop([alone], signal.SIGTERM)
+        alone.restore()
+        start([alone])
+        seen = []
+
+        def is_reported_and_checked():
+            health = run('barnabas cluster health', check=False)
+            self.assertEqual(health.returncode, 7, health.stderr)
+            seen.append(health.stdout)
+            return 'RECORDS_LOST' in seen[-1] and 'restored' not in seen[-1]
+
+        wait_for('the end of the check', is_reported_and_checked)
+        self.assertIn('still being checked', ''.join(seen))
+        run('barnabas cluster confirm-loss --all --yes')
+        run(commit)
+        self.check_cluster()
+
     def test_replaced_controllers_are_rejected_and_can_be_added_again(self):
         self.begin()
         *absent, survivor = self.controllers
