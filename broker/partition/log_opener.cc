@@ -43,15 +43,14 @@ absl::Status WithRepair(const absl::Status& why, const Partition& partition,
                         const log::LogDirectory& directory) {
   if (!HintOf(why).starts_with("barnabas storage verify")) return why;
   return WithHint(
-      why,
-      absl::StrCat("barnabas storage verify ", directory.path(),
-                   " shows the damage; if no other replica has the records, "
-                   "restore the folder ",
-                   partition.key().ToString(),
-                   ", or give up the damaged records, and all of them if files "
-                   "are missing: barnabas partition elect ",
-                   partition.topic(), ":", partition.key().partition.value(),
-                   " --unclean"));
+      why, absl::StrCat(
+               "barnabas storage verify ", directory.path(),
+               " shows the damage; if no other replica has the records, "
+               "restore the folder ",
+               partition.key().ToString(),
+               ", or give up the damaged records: barnabas partition elect ",
+               partition.topic(), ":", partition.key().partition.value(),
+               " --unclean"));
 }
 
 }  // namespace

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "glog/logging.h"
 #include "proto/types/error.h"
 #include "proto/types/status_macros.h"
 #include "storage/log/aborted_files.h"
@@ -22,6 +23,7 @@ namespace {
 // A marker has 78 bytes.
 constexpr int64_t kMarkerBytesMax = 1024;
 constexpr int64_t kCheckedOffsets = 1000;
+constexpr size_t kProducerReplayWindow = 4096;
 
 absl::StatusOr<record::Marker> MarkerAt(const Segment& segment,
                                         const BatchWalk::Step& step) {
@@ -80,11 +82,129 @@ bool HasTransactionsBelow(const ProducerSource& source,
   return found;
 }
 
+// Adds the batches after the snapshot to the restored state.
+class ProducerReplay {
+ public:
+  ProducerReplay(const ProducerSource& source, int64_t now_ms,
+                 RestoredProducers* restored)
+      : source_(source),
+        now_ms_(now_ms),
+        from_(restored->indexed_end),
+        restored_(restored) {}
+
+  absl::Status Run(const SegmentList& segments) {
+    return WalkBatches(
+        segments, from_,
+        [this](const Segment& segment, const BatchWalk::Step& step) {
+          return NoteStored(segment, step);
+        });
+  }
+
+  absl::Status RunAround(const SegmentList& segments,
+                         const std::vector<DamagedSpan>& lost) {
+    auto span = lost.begin();
+    for (const std::shared_ptr<Segment>& segment : segments) {
+      int64_t position = 0;
+      for (; span != lost.end() && span->segment == segment; ++span) {
+        RETURN_IF_ERROR(NoteBytes(*segment, position, span->position));
+        RETURN_IF_ERROR(NoteLost(*span));
+        position = span->position + span->size;
+      }
+      RETURN_IF_ERROR(NoteBytes(*segment, position, segment->size()));
+    }
+    return absl::OkStatus();
+  }
+
+ private:
+  absl::Status NoteBytes(const Segment& segment, int64_t begin, int64_t end) {
+    if (segment.next() <= from_) return absl::OkStatus();
+    BatchWalk walk(segment.file().get(), begin, end, WalkDepth::kHeaders,
+                   kProducerReplayWindow);
+    while (true) {
+      ASSIGN_OR_RETURN(const std::optional<BatchWalk::Step> step, walk.Next());
+      if (!step.has_value()) return absl::OkStatus();
+      RETURN_IF_ERROR(NoteStored(segment, *step));
+    }
+  }
+
+  absl::Status NoteStored(const Segment& segment, const BatchWalk::Step& step) {
+    // The first batch may begin before `from_` and is then part of the
+    // snapshot.
+    if (step.header.base_offset < from_) return absl::OkStatus();
+    std::optional<record::Marker> marker;
+    if (step.header.IsMarker()) {
+      ASSIGN_OR_RETURN(marker, MarkerAt(segment, step));
+    }
+    Note(step.header, marker);
+    return absl::OkStatus();
+  }
+
+  // Without an abort, the producer's next commit could expose aborted records.
+  absl::Status NoteLost(const DamagedSpan& span) {
+    if (span.offsets.end <= from_) return absl::OkStatus();
+    Offset next = std::max(span.offsets.begin, from_);
+    for (const ProducerEntry& entry : restored_->window.Entries()) {
+      if (!entry.IsOpen() || IsOpenAt(entry, span.offsets.end)) continue;
+      if (next == span.offsets.end) {
+        return MakeError(
+            ErrorCode::kCorruptRecord,
+            absl::StrCat(span.segment->file()->path(), " at position ",
+                         span.position,
+                         ": the damage hides which transactions end here"),
+            "restore the log from a backup");
+      }
+      LOG(WARNING) << "The transaction at offset "
+                   << entry.transaction_first_offset << " of "
+                   << source_.directory
+                   << " counts as aborted, because its marker may be lost";
+      const record::Marker marker{entry.id, entry.epoch,
+                                  TransactionNumber(entry.coordinator_epoch),
+                                  /*commit=*/false};
+      record::BatchHeader header = *record::BatchHeader::Parse(
+          record::BuildMarker(marker, entry.timestamp_ms));
+      header.base_offset = std::exchange(next, next.Next());
+      Note(header, marker);
+    }
+    return absl::OkStatus();
+  }
+
+  // Whether a snapshot shows that the transaction of `entry` reaches `offset`.
+  bool IsOpenAt(const ProducerEntry& entry, Offset offset) const {
+    const std::vector<Offset>& all = source_.snapshots;
+    const auto later = std::lower_bound(all.begin(), all.end(), offset);
+    if (later == all.end()) return false;
+    const std::optional<ProducerSnapshot> snapshot =
+        ReadUsableSnapshot(source_, *later);
+    return snapshot.has_value() &&
+           std::any_of(snapshot->entries.begin(), snapshot->entries.end(),
+                       [&entry](const ProducerEntry& each) {
+                         return each.id == entry.id &&
+                                each.transaction_first_offset ==
+                                    entry.transaction_first_offset;
+                       });
+  }
+
+  void Note(const record::BatchHeader& header,
+            const std::optional<record::Marker>& marker) {
+    const TransactionChange change =
+        restored_->window.Note(header, now_ms_, marker);
+    if (change.closed.has_value())
+      restored_->closed.push_back({*change.closed, header.base_offset});
+    if (change.aborted.has_value())
+      restored_->aborted.push_back(*change.aborted);
+  }
+
+  const ProducerSource& source_;
+  const int64_t now_ms_;
+  const Offset from_;
+  RestoredProducers* const restored_;
+};
+
 }  // namespace
 
-absl::StatusOr<RestoredProducers> RestoreProducers(const ProducerSource& source,
-                                                   const SegmentList& segments,
-                                                   int64_t now_ms) {
+absl::StatusOr<RestoredProducers> RestoreProducers(
+    const ProducerSource& source, const SegmentList& segments, int64_t now_ms,
+    const std::vector<DamagedSpan>& lost) {
   RestoredProducers restored;
   ProducerWindow& window = restored.window;
   Offset from = segments.empty() ? source.trusted : segments.front()->base();
@@ -118,24 +238,9 @@ absl::StatusOr<RestoredProducers> RestoreProducers(const ProducerSource& source,
   }
   restored.indexed_end = from;
   if (segments.empty()) return restored;
-  RETURN_IF_ERROR(WalkBatches(
-      segments, from,
-      [&](const Segment& segment, const BatchWalk::Step& step) -> absl::Status {
-        // The first batch may begin before `from` and is then part of the
-        // snapshot.
-        if (step.header.base_offset < from) return absl::OkStatus();
-        std::optional<record::Marker> marker;
-        if (step.header.IsMarker()) {
-          ASSIGN_OR_RETURN(marker, MarkerAt(segment, step));
-        }
-        const TransactionChange change =
-            window.Note(step.header, now_ms, marker);
-        if (change.closed.has_value())
-          restored.closed.push_back({*change.closed, step.header.base_offset});
-        if (change.aborted.has_value())
-          restored.aborted.push_back(*change.aborted);
-        return absl::OkStatus();
-      }));
+  ProducerReplay replay(source, now_ms, &restored);
+  RETURN_IF_ERROR(lost.empty() ? replay.Run(segments)
+                               : replay.RunAround(segments, lost));
   return restored;
 }
 

@@ -18,6 +18,7 @@
 #include "proto/types/offsets.h"
 #include "storage/env/file.h"
 #include "storage/log/producer_window.h"
+#include "storage/log/replacement_batches.h"
 #include "storage/log/segment_list.h"
 
 namespace barnabas::log {
@@ -45,9 +46,12 @@ struct RestoredProducers {
   std::vector<OffsetRange> closed;
 };
 
-absl::StatusOr<RestoredProducers> RestoreProducers(const ProducerSource& source,
-                                                   const SegmentList& segments,
-                                                   int64_t now_ms);
+// The spans of `lost` are skipped. A transaction whose marker may have been in
+// one counts as aborted there; CORRUPT_RECORD if it has too few offsets for
+// that.
+absl::StatusOr<RestoredProducers> RestoreProducers(
+    const ProducerSource& source, const SegmentList& segments, int64_t now_ms,
+    const std::vector<DamagedSpan>& lost = {});
 
 // Writes a snapshot at `offset` and returns the file, which is not synced yet.
 absl::StatusOr<std::shared_ptr<env::File>> WriteSnapshot(

@@ -15,9 +15,11 @@
 #include "storage/log/aborted_files.h"
 #include "storage/log/checkpoint_file.h"
 #include "storage/log/cut_file.h"
+#include "storage/log/damage_scan.h"
 #include "storage/log/file_names.h"
 #include "storage/log/format.h"
 #include "storage/log/log_files.h"
+#include "storage/log/lost_bytes.h"
 #include "storage/log/offset_file.h"
 #include "storage/log/producer_restore.h"
 #include "storage/log/recovery_scan.h"
@@ -130,6 +132,15 @@ absl::Status Recovery::RestoreWindow() {
       floor.ok() ? floor->value_or(Offset(0)) : plan_.trusted_end};
   absl::StatusOr<RestoredProducers> restored =
       RestoreProducers(source, plan_.segments, ProducerTimeMs(*options_.clock));
+  if (options_.opens_damaged &&
+      CodeOf(restored.status()) == ErrorCode::kCorruptRecord) {
+    DamageScan scan(plan_.segments,
+                    std::make_shared<EpochHistory>(plan_.epochs),
+                    ReplacementBatches({}, {}));
+    while (!scan.over()) RETURN_IF_ERROR(scan.Run());
+    restored = RestoreProducers(source, plan_.segments,
+                                ProducerTimeMs(*options_.clock), scan.spans());
+  }
   if (CodeOf(restored.status()) == ErrorCode::kCorruptRecord) {
     return MakeError(ErrorCode::kCorruptLog, AsStd(restored.status().message()),
                      "barnabas storage verify DIR");
@@ -310,6 +321,8 @@ absl::Status Recovery::RecordMarks() {
 absl::StatusOr<RecoveredLog> Recover(const RecoveryOptions& options) {
   const absl::Duration begin = options.clock->Monotonic();
   RETURN_IF_ERROR(FinishSwaps(options.files, options.directory));
+  if (options.opens_damaged)
+    RETURN_IF_ERROR(MarkLostBytes(options.files, options.directory));
   RecoveryScan scan(options.files, options.directory,
                     options.index_interval_bytes, options.clock->WallMs(),
                     options.offset_gaps, options.compacts,

@@ -168,7 +168,13 @@ absl::Status RecoveryScan::OpenTrusted(size_t i) {
   }
   segment->SetExtent(0, base);
   segment->index().Reset();
-  RETURN_IF_ERROR(AdoptDurable(segment.get(), size, next));
+  ASSIGN_OR_RETURN(const bool intact, AdoptDurable(segment.get(), size, next));
+  if (!intact) {
+    // Only the stored index leads to the batches between damaged parts.
+    segment->index().OpenSealed(segment->index().max());
+    plan_.segments.push_back(std::move(segment));
+    return absl::OkStatus();
+  }
   if (segment->next() != next) {
     return Refuse(segment->file()->path(), size,
                   absl::StrCat("it ends at offset ", segment->next().value(),
@@ -221,15 +227,21 @@ absl::StatusOr<TimeEntry> RecoveryScan::CheckSealed(const Segment& segment,
   return *max;
 }
 
-absl::Status RecoveryScan::AdoptDurable(Segment* segment, int64_t size,
-                                        Offset next) const {
+absl::StatusOr<bool> RecoveryScan::AdoptDurable(Segment* segment, int64_t size,
+                                                Offset next) const {
   const absl::Status adopted = segment->AdoptUntil(size, index_interval_bytes_);
-  if (!opens_damaged_ || CodeOf(adopted) != ErrorCode::kCorruptRecord ||
-      segment->next() >= next) {
-    return AsCorruptLog(adopted);
+  if (!opens_damaged_ || CodeOf(adopted) != ErrorCode::kCorruptRecord)
+    RETURN_IF_ERROR(AsCorruptLog(adopted));
+  if (!opens_damaged_) return true;
+  // Bytes after the last batch are removed when the segment is sealed.
+  if (segment->next() == next &&
+      (adopted.ok() || !segment->HeaderAt(segment->size()).ok())) {
+    return true;
   }
+  // A damaged offset may have reached the indexes.
+  if (segment->next() >= next) segment->index().Reset();
   segment->SetExtent(size, next);
-  return absl::OkStatus();
+  return false;
 }
 
 absl::Status RecoveryScan::OpenAtPoint(Segment* segment) {
@@ -252,7 +264,7 @@ absl::Status RecoveryScan::OpenAtPoint(Segment* segment) {
   }
   ++plan_.indexes_rebuilt;
   segment->index().Reset();
-  RETURN_IF_ERROR(AdoptDurable(segment, point_.position, point_.end));
+  RETURN_IF_ERROR(AdoptDurable(segment, point_.position, point_.end).status());
   if (segment->next() != point_.end) {
     return Refuse(segment->file()->path(), point_.position,
                   absl::StrCat("expected offset ", segment->next().value(),

@@ -90,7 +90,9 @@ class RecoveryScan {
   absl::StatusOr<TimeEntry> CheckSealed(const Segment& segment, int64_t size,
                                         Offset next) const;
   // Rebuilds the indexes of the durable bytes [0, size), which end at `next`.
-  absl::Status AdoptDurable(Segment* segment, int64_t size, Offset next) const;
+  // Returns false if it has accepted damage.
+  absl::StatusOr<bool> AdoptDurable(Segment* segment, int64_t size,
+                                    Offset next) const;
   absl::Status OpenAtPoint(Segment* segment);
   absl::Status CheckTail(const Segment& segment) const;
   absl::Status ScanFrom(size_t i);

@@ -299,6 +299,8 @@ class DamageTest(unittest.TestCase):
         self.assertIn(elect, health)
         self.assertIn('all records are given up', run(elect + ' --yes').stdout)
         run(f'echo again | barnabas produce {self.topic}')
+        kept = self.consume('-o start --skip-damaged').stdout.split()
+        self.assertEqual(VALUES[:300] + ['again'], kept)
 
     def test_no_loss_is_accepted_while_other_replicas_have_the_records(self):
         self.fill()

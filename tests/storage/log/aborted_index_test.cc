@@ -11,6 +11,7 @@
 #include <memory>
 #include <random>
 #include <string>
+#include <tuple>
 #include <vector>
 
 #include "absl/strings/str_cat.h"
@@ -18,6 +19,7 @@
 #include "storage/log/damage_scan.h"
 #include "storage/log/file_names.h"
 #include "storage/log/format.h"
+#include "storage/log/log_files.h"
 #include "storage/log/partition_log.h"
 #include "storage/log/producer_snapshot_codec.h"
 #include "storage/log/verify.h"
@@ -39,11 +41,12 @@ class LogTransactionsTest : public testing::Test {
     Reopen(false);
   }
 
-  void Reopen(bool clean) {
+  void Reopen(bool clean, bool damaged = false) {
     if (log_ != nullptr) ASSERT_OK(clean ? log_->Close() : Flush(log_.get()));
     log_.reset();
     PartitionLog::Options options = OptionsOn(&files_, &clock_);
     options.config.compaction.delete_retention_ms = 1000;
+    options.config.opens_damaged = damaged;
     options.clean = clean;
     ASSERT_OK_AND_ASSIGN(log_, PartitionLog::Open(options));
   }
@@ -358,6 +361,84 @@ TEST_F(LogTransactionsTest, GivingUpDamagedMarkersChangesNoOutcome) {
   EXPECT_THAT(Committed(), ElementsAre("committed", "committed"));
   EXPECT_EQ(Stable(), Offset(8));
 }
+
+// The parameters are the number of a segment, the bytes that it keeps (-1 if it
+// is deleted), and whether the snapshots and the indexes of aborts are lost.
+class LostSegmentTest
+    : public LogTransactionsTest,
+      public testing::WithParamInterface<std::tuple<int, int, bool>> {
+ protected:
+  // Writes four segments. The value of a committed record is its offset.
+  void Fill() {
+    for (int i = 0; log_->facts().segments < 4 || i % 3 != 0; ++i) {
+      const bool commit = i % 2 == 1;
+      Put(1, "key", commit ? End().ToString() : "aborted");
+      Mark(1, commit);
+    }
+    Put(1, "key", "aborted");
+    Mark(1, false);
+  }
+
+  void RemoveOutcomes() {
+    const std::vector<std::string> names = files_.List("log").value();
+    for (const std::string& name : names) {
+      if (!name.ends_with("snapshot") && !name.ends_with("txnindex")) continue;
+      ASSERT_OK(files_.RemoveFile("log/" + name));
+    }
+  }
+
+  void GiveUpDamage() {
+    LogMaintenance& cleaning = log_->cleaning();
+    const std::unique_ptr<DamageScan> scan = cleaning.StartDamageScan();
+    while (!scan->over()) ASSERT_OK(scan->Run());
+    if (scan->spans().empty()) return;
+    ASSERT_OK(cleaning.StartDamageRemoval(*scan));
+    ASSERT_OK(Flush(log_.get()));
+    ASSERT_OK_AND_ASSIGN(const auto job, cleaning.StartDamageRemoval(*scan));
+    ASSERT_NE(job, nullptr);
+    while (!cleaning.AdvanceCompaction(job.get(), job->Run()).value()) continue;
+  }
+};
+
+TEST_P(LostSegmentTest, OtherSegmentsStayAndNoAbortedRecordIsRead) {
+  const auto [number, bytes, outcomes_lost] = GetParam();
+  Fill();
+  std::vector<std::string> expected = Committed();
+  std::vector<Offset> bases = ListLogFiles(&files_, "log")->segments;
+  bases.push_back(End());
+  ASSERT_OK(log_->Close());
+  log_.reset();
+  const std::string path = "log/" + FileName(bases[number], kLogSuffix);
+  ASSERT_OK(bytes < 0 ? files_.RemoveFile(path)
+                      : files_.Open(path, env::OpenMode::kReadWrite)
+                            .value()
+                            ->Truncate(bytes));
+  if (outcomes_lost) RemoveOutcomes();
+  const OffsetRange lost{bases[number].Plus(outcomes_lost ? -1 : 0),
+                         bases[number + 1]};
+  std::erase_if(expected, [lost](const std::string& value) {
+    return lost.Contains(Offset(std::stoi(value)));
+  });
+  ASSERT_NO_FATAL_FAILURE(Reopen(/*clean=*/true, /*damaged=*/true));
+  ASSERT_NO_FATAL_FAILURE(GiveUpDamage());
+  const std::vector<std::string> kept = Committed();
+  EXPECT_THAT(kept, testing::IsSupersetOf(expected));
+  EXPECT_THAT(kept, testing::Each(testing::Ne("aborted")));
+  // A follower knows the outcomes only from the batches.
+  ASSERT_OK(log_->Close());
+  log_.reset();
+  RemoveOutcomes();
+  ASSERT_NO_FATAL_FAILURE(Reopen(/*clean=*/true));
+  EXPECT_EQ(Committed(), kept);
+  EXPECT_EQ(Stable(), bases.back());
+  EXPECT_TRUE(VerifyLog(&files_, "log")->IsUndamaged());
+}
+
+// A batch with an aborted record has 78 bytes, and so has a marker.
+INSTANTIATE_TEST_SUITE_P(All, LostSegmentTest,
+                         testing::Combine(testing::Range(0, 4),
+                                          testing::Values(-1, 0, 78, 100),
+                                          testing::Bool()));
 
 }  // namespace
 }  // namespace barnabas::log

@@ -1,0 +1,167 @@
+#include "storage/log/lost_bytes.h"
+
+#include <algorithm>
+#include <cstdint>
+#include <limits>
+#include <memory>
+#include <optional>
+#include <utility>
+#include <vector>
+
+#include "glog/logging.h"
+#include "proto/types/error.h"
+#include "proto/types/status_macros.h"
+#include "proto/types/units.h"
+#include "storage/log/aborted_files.h"
+#include "storage/log/batch_walk.h"
+#include "storage/log/durable_point.h"
+#include "storage/log/file_names.h"
+#include "storage/log/format.h"
+#include "storage/log/log_files.h"
+#include "storage/log/offset_file.h"
+
+namespace barnabas::log {
+namespace {
+
+// So many zeros stand for batches whose size is not known.
+constexpr int64_t kLostPartBytes = record::kBatchHeaderBytes;
+constexpr size_t kLostPartWindow = 64 * kKiB;
+
+class LostBytes {
+ public:
+  LostBytes(env::FileSystem* files, std::string directory)
+      : files_(files), directory_(std::move(directory)) {}
+
+  absl::Status Mark();
+
+ private:
+  // Returns the base of the first segment that recovery will check itself.
+  absl::StatusOr<Offset> MarkBelowPoint(Offset log_start);
+  // Makes all segments but the last one durable, and returns its base.
+  absl::StatusOr<Offset> MovePointToLastSegment(int64_t round);
+  // `offsets` reaches from the base of a segment to that of the next one.
+  absl::Status MarkAfterSegment(OffsetRange offsets);
+  absl::Status CreateSegments(OffsetRange missing);
+  // Creates or extends a segment, so that it has at least `size` bytes.
+  absl::Status Extend(Offset base, int64_t size);
+  std::string PathOf(Offset base) const {
+    return JoinPath(directory_, FileName(base, kLogSuffix));
+  }
+
+  env::FileSystem* const files_;
+  const std::string directory_;
+  LogFiles listing_;
+};
+
+absl::Status LostBytes::Mark() {
+  const auto stored = ReadOffsetFile(files_, directory_, kLogStartFileName);
+  if (CodeOf(stored.status()) != ErrorCode::kCorruptLog)
+    RETURN_IF_ERROR(stored.status());
+  const Offset start = stored.value_or(std::nullopt).value_or(Offset(0));
+  ASSIGN_OR_RETURN(listing_, ListLogFiles(files_, directory_));
+  ASSIGN_OR_RETURN(const Offset sealed_end, MarkBelowPoint(start));
+  ASSIGN_OR_RETURN(listing_, ListLogFiles(files_, directory_));
+  const std::vector<Offset>& bases = listing_.segments;
+  if (bases.empty()) return absl::OkStatus();
+  for (size_t i = 1; i < bases.size() && bases[i] <= sealed_end; ++i) {
+    if (bases[i] > start)
+      RETURN_IF_ERROR(MarkAfterSegment({bases[i - 1], bases[i]}));
+  }
+  RETURN_IF_ERROR(files_->SyncDirectory(directory_));
+  if (stored.ok() && bases.front() <= start) return absl::OkStatus();
+  LOG(WARNING) << "The log " << directory_ << " now begins at offset "
+               << bases.front() << ", because it has no earlier segment";
+  return WriteOffsetFile(files_, directory_, kLogStartFileName, bases.front());
+}
+
+absl::StatusOr<Offset> LostBytes::MarkBelowPoint(Offset log_start) {
+  const auto stored = DurablePointFile::Read(files_, directory_);
+  if (CodeOf(stored.status()) == ErrorCode::kCorruptLog) {
+    RETURN_IF_ERROR(
+        files_->RemoveFile(JoinPath(directory_, kDurablePointFileName)));
+    return log_start;
+  }
+  RETURN_IF_ERROR(stored.status());
+  if (!stored->has_value() || (*stored)->end <= log_start) return log_start;
+  const DurablePoint& point = **stored;
+  // Above the point, recovery removes all segments after the first lost byte.
+  if (!listing_.segments.empty() &&
+      point.segment_base < listing_.segments.back())
+    return MovePointToLastSegment(point.round);
+  RETURN_IF_ERROR(Extend(point.segment_base, point.position));
+  return point.segment_base;
+}
+
+absl::StatusOr<Offset> LostBytes::MovePointToLastSegment(int64_t round) {
+  for (const Offset base : listing_.segments) {
+    ASSIGN_OR_RETURN(const std::unique_ptr<env::File> file,
+                     files_->Open(PathOf(base), env::OpenMode::kReadWrite));
+    RETURN_IF_ERROR(file->Sync());
+  }
+  RETURN_IF_ERROR(files_->SyncDirectory(directory_));
+  DurablePoint point;
+  point.round = round;
+  point.end = point.segment_base = listing_.segments.back();
+  RETURN_IF_ERROR(DurablePointFile::Create(files_, directory_, point));
+  return point.end;
+}
+
+absl::Status LostBytes::MarkAfterSegment(OffsetRange offsets) {
+  const Offset base = offsets.begin;
+  ASSIGN_OR_RETURN(const std::unique_ptr<env::File> file,
+                   files_->Open(PathOf(base), env::OpenMode::kRead));
+  ASSIGN_OR_RETURN(const int64_t size, file->Size());
+  BatchWalk walk(file.get(), 0, size, WalkDepth::kHeaders, kLostPartWindow);
+  OffsetRange missing = offsets;
+  while (true) {
+    const auto step = walk.Next();
+    // Readers stop at this damage already.
+    if (CodeOf(step.status()) == ErrorCode::kCorruptRecord)
+      return absl::OkStatus();
+    RETURN_IF_ERROR(step.status());
+    if (!step->has_value()) break;
+    if ((*step)->header.base_offset < missing.begin) return absl::OkStatus();
+    missing.begin = (*step)->header.NextOffset();
+  }
+  if (missing.begin >= missing.end) return absl::OkStatus();
+  // The index of aborted transactions counts only if its segment keeps its end.
+  const std::optional<AbortedFile> aborted = ReadAbortedFile(
+      files_, JoinPath(directory_, FileName(base, kAbortedIndexSuffix)));
+  if (aborted.has_value() && aborted->end > missing.begin) {
+    RETURN_IF_ERROR(CreateSegments({aborted->end, missing.end}));
+    return Extend(base, size + kLostPartBytes);
+  }
+  return CreateSegments(missing);
+}
+
+absl::Status LostBytes::CreateSegments(OffsetRange missing) {
+  for (const std::string& name : listing_.orphans) {
+    const std::optional<Offset> base = ParseFileName(name, kAbortedIndexSuffix);
+    if (base.has_value() && missing.Contains(*base))
+      RETURN_IF_ERROR(Extend(*base, kLostPartBytes));
+  }
+  // The offsets within a segment have 32 bits.
+  for (Offset base = missing.begin; base < missing.end;
+       base = base.Plus(std::numeric_limits<int32_t>::max())) {
+    RETURN_IF_ERROR(Extend(base, kLostPartBytes));
+  }
+  return absl::OkStatus();
+}
+
+absl::Status LostBytes::Extend(Offset base, int64_t size) {
+  ASSIGN_OR_RETURN(const std::unique_ptr<env::File> file,
+                   files_->Open(PathOf(base), env::OpenMode::kCreate));
+  ASSIGN_OR_RETURN(const int64_t present, file->Size());
+  if (present >= size) return absl::OkStatus();
+  RETURN_IF_ERROR(file->Truncate(size));
+  return file->Sync();
+}
+
+}  // namespace
+
+absl::Status MarkLostBytes(env::FileSystem* files,
+                           const std::string& directory) {
+  return LostBytes(files, directory).Mark();
+}
+
+}  // namespace barnabas::log
