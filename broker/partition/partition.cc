@@ -544,6 +544,9 @@ void Partition::ExpireProducers() {
       leadership.leader.broker != kNoBroker &&
       leadership.in_sync >= leadership.needed &&
       (deps_.disk == nullptr || deps_.disk->Check().ok()));
+  // An idle log has no other sync that could store its remaining producers.
+  const log::PartitionLog::Facts facts = now_->log->facts();
+  if (facts.synced_end == facts.log_end) syncer_.Checkpoint([] {});
 }
 
 Offset Partition::ExpiredEnd(Offset wanted) const {

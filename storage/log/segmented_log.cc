@@ -94,12 +94,24 @@ absl::Status SegmentedLog::AppendAsFollower(const AppendInput& input) {
 void SegmentedLog::ExpireProducers(bool writable) {
   const int64_t now_ms = ProducerTimeMs(*options_.clock);
   if (!writable) unwritable_ms_ = now_ms;
+  const size_t known = producers_.size();
   producers_.Expire(now_ms - config_.producer_expiration_ms);
   producer_budget_.SetProducers(producers_.size());
   const int64_t before_ms = now_ms - config_.producer_retry_ms;
-  if (unwritable_ms_ >= before_ms) return;
-  producers_.Expire(before_ms, producer_budget_.Surplus(config_));
-  producer_budget_.SetProducers(producers_.size());
+  if (unwritable_ms_ < before_ms) {
+    producers_.Expire(before_ms, producer_budget_.Surplus(config_));
+    producer_budget_.SetProducers(producers_.size());
+  }
+  forgotten_since_snapshot_ += known - producers_.size();
+}
+
+bool SegmentedLog::IsSnapshotOutdated() const {
+  // An eighth more than 75 % of a limit does not yet slow down new producers.
+  // The snapshot at the start of a segment may be the only one, so it stays.
+  return forgotten_since_snapshot_ >
+             std::max<size_t>(ProducerBudget::kReservedProducers,
+                              producers_.size() / 8) &&
+         active_->next() > active_->base();
 }
 
 absl::Status SegmentedLog::AdmitProducer(const record::BatchHeader& header) {
@@ -248,6 +260,7 @@ void SegmentedLog::RewriteAbortedFiles(Offset from) {
 
 bool SegmentedLog::TakeSnapshot(Offset end, const SegmentList& segments) {
   if (StoreAborted(segments, {indexed_end_, end})) indexed_end_ = end;
+  forgotten_since_snapshot_ = 0;
   std::shared_ptr<env::File> file = snapshots_.Take(producers_, end, segments);
   if (file == nullptr) return false;
   ledger_.AddDirty({std::move(file)});
@@ -367,7 +380,8 @@ std::unique_ptr<FlushJob> SegmentedLog::StartFlush() {
     return std::make_unique<RefusedFlush>(shut_, before.log_end);
   }
   if (before.durable_end == before.log_end) return nullptr;
-  if (link_.IsJournaled()) return link_.StartFlush();
+  if (link_.IsJournaled() && (ledger_.in_flight() || !IsSnapshotOutdated()))
+    return link_.StartFlush();
   return StartRound(/*background=*/config_.flush == FlushMode::kOs);
 }
 
@@ -375,7 +389,8 @@ std::unique_ptr<FlushJob> SegmentedLog::StartCheckpoint() {
   if (!shut_.ok()) {
     return std::make_unique<RefusedFlush>(shut_, facts().log_end);
   }
-  if (ledger_.point().end == active_->next()) return nullptr;
+  if (ledger_.point().end == active_->next() && !IsSnapshotOutdated())
+    return nullptr;
   return StartRound(/*background=*/true);
 }
 
@@ -383,7 +398,8 @@ std::unique_ptr<FlushJob> SegmentedLog::StartRound(bool background) {
   if (ledger_.in_flight()) return nullptr;
   // An incomplete index only causes more work at the next start.
   active_->index().WritePending().IgnoreError();
-  if (snapshots_.IsDue() && TakeSnapshot(active_->next(), Segments()))
+  if ((snapshots_.IsDue() || IsSnapshotOutdated()) &&
+      TakeSnapshot(active_->next(), Segments()))
     ledger_.NoteNamesChanged();
   link_.NoteSyncStarted();
   const Journal* const journal = options_.journal;

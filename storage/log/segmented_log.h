@@ -105,6 +105,8 @@ class SegmentedLog : public PartitionLog, private LogMaintenance {
   absl::AnyInvocable<void()> TakeDeleted() override;
   void ExpireProducers(bool writable) override;
 
+  // Whether a crash would bring back many producers that were forgotten.
+  bool IsSnapshotOutdated() const;
   // Refuses the batch of a new producer while there is no room for it.
   absl::Status AdmitProducer(const record::BatchHeader& header);
 
@@ -186,6 +188,7 @@ class SegmentedLog : public PartitionLog, private LogMaintenance {
   int64_t inherited_ms_ = ProducerTimeMs(*options_.clock);
   // The last time at which the partition was not writable.
   int64_t unwritable_ms_ = inherited_ms_;
+  size_t forgotten_since_snapshot_ = 0;
   ProducerSnapshots snapshots_;
   const AbortedFiles aborted_files_;
   // These files are complete below this offset.

@@ -235,6 +235,24 @@ TEST_F(ProducerLimitTest, NoLimitStopsNewProducersForEver) {
   EXPECT_GT(Fill(log_.get()), 0);
 }
 
+TEST_F(ProducerLimitTest, ForgottenProducersDoNotReturnAfterACrash) {
+  options_.config.segment_bytes = kMiB;
+  const auto run = [this](const std::unique_ptr<FlushJob>& job) {
+    ASSERT_NE(job, nullptr);
+    log_->FinishFlush(*job, job->Run());
+  };
+  LimitBrokerTo(400);
+  EXPECT_EQ(Fill(log_.get()), 361);
+  run(log_->StartFlush());
+  PassWindow();
+  log_->cleaning().ExpireProducers(/*writable=*/true);
+  run(log_->StartCheckpoint());
+  EXPECT_EQ(log_->StartCheckpoint(), nullptr);
+  Reopen();
+  EXPECT_EQ(log_->producers().size(), 300);
+  EXPECT_TRUE(AppendTo(log_.get(), Produced(361, 0)).value().duplicate);
+}
+
 TEST_F(ProducerLimitTest, TheTimeForRetriesBeginsAgainAfterAnOutage) {
   LimitBrokerTo(100);
   Fill(log_.get());
