@@ -8,6 +8,7 @@
 #include "absl/strings/str_cat.h"
 #include "proto/types/error.h"
 #include "proto/types/status_macros.h"
+#include "storage/env/memory.h"
 #include "storage/log/append_rules.h"
 #include "storage/log/batch_encoding.h"
 
@@ -19,6 +20,16 @@ namespace {
 constexpr int64_t kExpectedRatio = 8;
 // Preparing a codec takes about as long as decompressing so many bytes.
 constexpr int64_t kCodecSetupBytes = 8 * kKiB;
+
+// Nobody repeats a request without acks. Such requests therefore have a larger
+// limit of their own, which follows the memory of the process.
+std::atomic<int64_t> waiting_bytes_without_acks = 0;
+
+int64_t WaitingBytesMax(bool acknowledged) {
+  static const int64_t kMemoryBytes = env::MemoryLimitBytes();
+  return std::max(BatchValidator::kWaitingBytesMax,
+                  acknowledged ? 0 : kMemoryBytes / 4);
+}
 
 absl::Status ValidationOverloaded() {
   return MakeError(
@@ -60,6 +71,8 @@ struct BatchValidator::Job {
   std::vector<RoutedBatch> batches;
   Done done;
   int64_t bytes = 0;
+  // The sum that includes `bytes`.
+  std::atomic<int64_t>* waiting = nullptr;
   absl::Duration worked;
 };
 
@@ -94,9 +107,13 @@ void BatchValidator::ValidateOnWorker(std::vector<RoutedBatch> batches,
   const auto job = std::make_shared<Job>();
   for (const RoutedBatch& routed : batches)
     job->bytes += routed.batch.header.SizeBytes();
+  const bool acknowledged =
+      batches.empty() || batches.front().batch.acks != v1::ACKS_NONE;
+  job->waiting = acknowledged ? &waiting_bytes_ : &waiting_bytes_without_acks;
   job->batches = std::move(batches);
   job->done = std::move(done);
-  if ((waiting_bytes_ += job->bytes) > kWaitingBytesMax) return Finish(*job);
+  if ((*job->waiting += job->bytes) > WaitingBytesMax(acknowledged))
+    return Finish(*job);
   Enqueue(job);
 }
 
@@ -131,7 +148,7 @@ void BatchValidator::Finish(Job& job) {
       overloaded = routed.refusal;
     routed.refusal.Update(overloaded);
   }
-  waiting_bytes_ -= job.bytes;
+  *job.waiting -= job.bytes;
   job.done(std::move(job.batches));
 }
 

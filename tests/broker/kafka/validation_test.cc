@@ -1,6 +1,7 @@
 // Tests BatchValidator behind a listener, with simulated workers.
 #include <gtest/gtest.h>
 
+#include <map>
 #include <string>
 #include <vector>
 
@@ -61,6 +62,33 @@ TEST_F(ValidationTest, BatchesGetTheCodecOfTheTopic) {
   EXPECT_EQ(StoredCodecOf(Packed(Codec::kGzip)), Codec::kNone);
   Set("compression.type.earlier", "true");
   EXPECT_EQ(StoredCodecOf(Packed(Codec::kGzip)), Codec::kGzip);
+}
+
+TEST_F(ValidationTest, RequestsWithoutAcksWaitBeyondTheLimitOfOthers) {
+  const std::string large = Packed(Codec::kNone, kMiB - 200);
+  support::SimWorkerPool workers(cluster_.scheduler());
+  BatchValidator validator(&workers, cluster_.scheduler()->clock());
+  std::map<v1::Acks, int> accepted;
+  for (const v1::Acks acks : {v1::ACKS_NONE, v1::ACKS_ALL}) {
+    for (int request = 0; request < 9; ++request) {
+      std::vector<RoutedBatch> batches(32);
+      for (RoutedBatch& routed : batches) {
+        routed.partition = cluster_.TableOf(1).All().at(0);
+        routed.batch.header = support::HeaderOf(large);
+        routed.batch.slices = {large};
+        routed.batch.acks = acks;
+        routed.checked = false;
+      }
+      validator.ValidateOnWorker(
+          std::move(batches),
+          [&, acks](const std::vector<RoutedBatch>& checked) {
+            accepted[acks] += checked.back().refusal.ok();
+          });
+    }
+  }
+  listener_.RunFor(absl::Seconds(1));
+  EXPECT_EQ(accepted[v1::ACKS_NONE], 9);
+  EXPECT_EQ(accepted[v1::ACKS_ALL], 8);
 }
 
 TEST_F(ValidationTest, SmallBatchesGrowOnlyUpToTheLimitOfMemory) {
