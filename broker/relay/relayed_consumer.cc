@@ -239,7 +239,14 @@ absl::Status RelayedConsumer::TakeDone(v1::ConsumeDone& done) {
   }
   output_bytes_ += bytes;
   output_memory_ += bytes + elements * kOutputElementBytes;
+  if (rpc::Reservation memory = deps_.client->RequestMemory())
+    output_reservations_.push_back(std::move(memory));
   return absl::OkStatus();
+}
+
+bool RelayedConsumer::HasEnoughOutputs() const {
+  return output_memory_ >= kOutputBytesMax ||
+         (!output_reservations_.empty() && output_reservations_.back()->scarce);
 }
 
 absl::Status RelayedConsumer::Open(const v1::ConsumeOpen& open) {
@@ -383,7 +390,7 @@ void RelayedConsumer::Advance() {
     if (leave_sent_ && reader_->HasLeft()) return End();
   } else if (needs_request_ && !deps_.client->IsFull() &&
              window_.waiting_confirmations() < kBacklogMax &&
-             output_memory_ < kOutputBytesMax) {
+             !HasEnoughOutputs()) {
     needs_request_ = false;
     deps_.client->ReadRequest();
   }
@@ -415,7 +422,7 @@ void RelayedConsumer::CheckTimeouts() {
   }
   if (phase_ != Phase::kReading) return;
   // The next `done` is not read meanwhile.
-  if (output_memory_ >= kOutputBytesMax) owed_since_ = now;
+  if (HasEnoughOutputs() || deps_.client->AwaitsMemory()) owed_since_ = now;
   if (window_.outstanding() > 0 &&
       now - owed_since_ >= absl::Milliseconds(open_.done_timeout_ms())) {
     return Leave(MakeError(
@@ -488,6 +495,7 @@ void RelayedConsumer::CommitOutputs(const FrameWindow::Commit& commit) {
   };
   deps_.write(request, keep_waiting,
               [weak = weak_from_this(),
+               memory = std::exchange(output_reservations_, {}),
                releases = commit.releases](const absl::Status& status) {
                 const std::shared_ptr<RelayedConsumer> self = weak.lock();
                 if (self == nullptr) return;

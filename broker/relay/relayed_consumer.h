@@ -28,12 +28,14 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "absl/status/statusor.h"
 #include "barnabas/v1/consumer.pb.h"
 #include "broker/relay/frame_window.h"
 #include "broker/relay/relay.h"
 #include "client/group/group_reader.h"
+#include "client/serving/request_budget.h"
 #include "metadata/access/caller.h"
 
 namespace barnabas::broker {
@@ -53,6 +55,10 @@ class RelayClient {
   virtual int64_t OutputRate() const = 0;
   // Asks for the next call of OnRequest.
   virtual void ReadRequest() = 0;
+  // The memory of the last request, until ReadRequest. May be null.
+  virtual rpc::Reservation RequestMemory() const = 0;
+  // Whether the next request has arrived, and waits for memory.
+  virtual bool AwaitsMemory() const = 0;
   // Ends the stream after the responses so far. It is the last call.
   virtual void Close(const absl::Status& status) = 0;
 };
@@ -124,6 +130,8 @@ class RelayedConsumer : public std::enable_shared_from_this<RelayedConsumer> {
   // The commit with an offset of `partition` waits for a quota.
   void OnThrottled(const v1::ConsumePartition& partition);
   int64_t OutputRate() const;
+  // Whether no request is read until the next commit begins.
+  bool HasEnoughOutputs() const;
   // Ends a Process stream whose later offsets must not be committed.
   void Abandon(const absl::Status& why);
   void Confirm(const absl::Status& status);
@@ -155,6 +163,7 @@ class RelayedConsumer : public std::enable_shared_from_this<RelayedConsumer> {
   v1::WriteRequest outputs_;
   int64_t output_bytes_ = 0;
   int64_t output_memory_ = 0;
+  std::vector<rpc::Reservation> output_reservations_;
   bool going_away_ = false;
   bool abandoned_ = false;
   bool needs_request_ = false;

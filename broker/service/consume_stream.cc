@@ -28,7 +28,8 @@ class ConsumeStream final : public RawStream, public RelayClient {
  public:
   ConsumeStream(const ServiceContext* context, rpc::CallSeries* calls,
                 grpc::CallbackServerContext* call)
-      : RawStream(context->streams, context->held, calls, call),
+      : RawStream(context->streams, context->held, calls, call,
+                  context->reading->At(0)),
         context_(context),
         caller_(rpc::CallerOf(*call)),
         timers_(context->reading->At(0)) {}
@@ -67,6 +68,8 @@ class ConsumeStream final : public RawStream, public RelayClient {
   }
 
   void ReadRequest() override { ReadNext(); }
+  rpc::Reservation RequestMemory() const override { return reservation(); }
+  bool AwaitsMemory() const override { return awaits_memory(); }
 
   void Close(const absl::Status& why) override {
     const absl::Status status = ForCaller(*context_, why);

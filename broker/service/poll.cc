@@ -39,7 +39,7 @@ rpc::Reservation FitResponse(const grpc::CallbackServerContext& call,
                           : bytes / kPolledRecordWireBytes;
     if (request->records_max() > 0)
       records = std::min<int64_t>(records, request->records_max());
-    const absl::StatusOr<rpc::Reservation> memory = rpc::ReserveForResponse(
+    const absl::StatusOr<rpc::Reservation> memory = rpc::ReserveForCall(
         call, 2 * bytes + records * kPolledRecordObjectBytes);
     if (memory.ok() && (*memory == nullptr || !(*memory)->scarce))
       return *memory;

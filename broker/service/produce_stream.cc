@@ -45,7 +45,8 @@ absl::Status ProduceProtocolError(std::string_view what,
 ProduceStream::ProduceStream(const ServiceContext* context,
                              grpc::CallbackServerContext* call)
     : RawStream(context->streams, context->held,
-                context->metrics->produce_streams(), call),
+                context->metrics->produce_streams(), call,
+                context->reading->At(0)),
       context_(context),
       caller_(rpc::CallerOf(*call)),
       id_(context->streams->NewId()),
@@ -399,7 +400,7 @@ void ProduceStream::WriteHeartbeat() {
     absl::MutexLock lock(&mutex_);
     failed = failed_;
     if (!closing_ && !reading_paused_ && !throttled_.has_value() &&
-        ++idle_.silences > kHeartbeatsMissed) {
+        !awaits_memory() && ++idle_.silences > kHeartbeatsMissed) {
       silent = SilentFor(heartbeat_);
     }
     const bool idle = !std::exchange(idle_.wrote, false) && control_.empty();

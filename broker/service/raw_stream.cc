@@ -3,8 +3,18 @@
 #include <utility>
 
 #include "client/rpc/status_bridge.h"
+#include "proto/types/error.h"
+#include "storage/env/memory.h"
 
 namespace barnabas::broker {
+namespace {
+
+constexpr absl::Duration kMemoryRetry = absl::Milliseconds(20);
+
+// The size of the unparsed messages that wait in all streams of the process.
+std::atomic<int64_t> waiting_message_bytes = 0;
+
+}  // namespace
 
 void RawStream::Begin() {
   self_ = shared_from_this();
@@ -19,8 +29,53 @@ void RawStream::OnReadDone(bool ok) {
     OnHalfClose();
     return;
   }
+  const absl::StatusOr<int64_t> bytes =
+      rpc::MemoryForMessage(*grpc_call_, incoming_);
+  if (!bytes.ok()) return Deliver(bytes.status());
   absl::StatusOr<rpc::Reservation> reserved =
-      rpc::ReserveForMessage(*grpc_call_, incoming_);
+      rpc::ReserveForCall(*grpc_call_, *bytes);
+  if (CodeOf(reserved.status()) == ErrorCode::kOverloaded && TryBeginWait())
+    return ReserveLater(*bytes);
+  Deliver(std::move(reserved));
+}
+
+bool RawStream::TryBeginWait() {
+  if (retries_ == nullptr) return false;
+  static const int64_t kWaitingBytesMax = env::MemoryLimitBytes() / 8;
+  const auto length = static_cast<int64_t>(incoming_.Length());
+  Hold(length);
+  awaits_memory_ = true;
+  if ((waiting_message_bytes += length) <= kWaitingBytesMax) return true;
+  EndWait();
+  return false;
+}
+
+void RawStream::EndWait() {
+  const auto length = static_cast<int64_t>(incoming_.Length());
+  Hold(-length);
+  waiting_message_bytes -= length;
+  awaits_memory_ = false;
+}
+
+void RawStream::ReserveLater(int64_t bytes) {
+  retries_->After(kMemoryRetry, [this, self = shared_from_this(), bytes] {
+    // The call exists while this lock keeps the stream from ending.
+    absl::ReleasableMutexLock lock(&mutex_);
+    if (ending_ || broken_) {
+      lock.Release();
+      EndWait();
+      return incoming_.Clear();
+    }
+    absl::StatusOr<rpc::Reservation> reserved =
+        rpc::ReserveForCall(*grpc_call_, bytes);
+    lock.Release();
+    if (!reserved.ok()) return ReserveLater(bytes);
+    EndWait();
+    Deliver(std::move(reserved));
+  });
+}
+
+void RawStream::Deliver(absl::StatusOr<rpc::Reservation> reserved) {
   if (!reserved.ok()) {
     incoming_.Clear();
     return OnRefused(reserved.status());

@@ -16,6 +16,7 @@
 #include <grpcpp/support/byte_buffer.h>
 #include <grpcpp/support/server_callback.h>
 
+#include <atomic>
 #include <cstdint>
 #include <deque>
 #include <memory>
@@ -29,6 +30,7 @@
 #include "client/serving/access/guarded_services.h"
 #include "client/serving/call_metrics.h"
 #include "client/serving/peer_memory_usage.h"
+#include "storage/env/event_loop.h"
 
 namespace barnabas::broker {
 
@@ -37,10 +39,13 @@ class RawStream
       public DrainableStream,
       public std::enable_shared_from_this<RawStream> {
  public:
-  // `calls` counts this call.
+  // `calls` counts this call. With `retries`, a message may wait on that loop
+  // for free memory, and OnMessage may run there.
   RawStream(OpenStreams* streams, rpc::PeerMemoryUsage* held,
-            rpc::CallSeries* calls, grpc::CallbackServerContext* call)
+            rpc::CallSeries* calls, grpc::CallbackServerContext* call,
+            env::EventLoop* retries = nullptr)
       : streams_(streams),
+        retries_(retries),
         held_(held->Open(call->peer())),
         grpc_call_(call),
         record_(calls),
@@ -87,6 +92,8 @@ class RawStream
   // The memory for the last message; may be null. ReadNext releases it, so a
   // stream that keeps the message for longer also keeps a copy of this.
   const rpc::Reservation& reservation() const { return reservation_; }
+  // Whether a message waits for memory. The client is then not silent.
+  bool awaits_memory() const { return awaits_memory_; }
 
   void ReadNext();
   // Adds a message, and counts it as held memory. Call WriteNext afterwards.
@@ -102,10 +109,17 @@ class RawStream
   void Abort() { call_.Cancel(); }
 
  private:
+  // Passes on the message that was read, or the reason for its refusal.
+  void Deliver(absl::StatusOr<rpc::Reservation> reserved);
+  // Returns false if the message may not wait.
+  bool TryBeginWait();
+  void EndWait();
+  void ReserveLater(int64_t bytes);
   // Writes until there are no messages. The caller has set writing_.
   void WriteOn();
 
   OpenStreams* const streams_;
+  env::EventLoop* const retries_;
   const std::unique_ptr<rpc::PeerMemoryUsage::Share> held_;
   // Valid until OnDone.
   const grpc::CallbackServerContext* const grpc_call_;
@@ -115,6 +129,7 @@ class RawStream
 
   grpc::ByteBuffer incoming_;
   rpc::Reservation reservation_;
+  std::atomic<bool> awaits_memory_ = false;
   grpc::ByteBuffer outgoing_;
 
   CancellableCall call_;

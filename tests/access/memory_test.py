@@ -2,6 +2,7 @@
 
 import collections
 import concurrent.futures
+import queue
 import unittest
 
 import grpc
@@ -74,6 +75,40 @@ class MemoryTest(unittest.TestCase):
     def test_a_write_that_cannot_fit_is_refused(self):
         self.assertEqual('MESSAGE_TOO_LARGE',
                          self.send('Write', write_of(1_900_000)))
+
+    def test_outputs_keep_their_memory_and_other_streams_wait_for_it(self):
+        run('barnabas topic create input -p 1 && echo | barnabas produce input')
+        run("barnabas quota set 'user=<default>' producer_byte_rate=1000")
+        self.assertEqual('', self.send('Write', write_of(10_000)))
+        path, request, response = METHODS['Process']
+        outputs = METHODS['Write'][1].FromString(write_of(300_000)).batches
+
+        def process(group):
+            requests = queue.SimpleQueue()
+            self.addCleanup(requests.put, None)
+            requests.put(request(open={'group': group, 'topics': ['input']}))
+            stream = self.channel.stream_stream(
+                path, request.SerializeToString, response.FromString)(
+                    iter(requests.get, None), 120)
+            for frame in stream:
+                done = {'sequence': frame.sequence}
+                if frame.HasField('records'):
+                    requests.put(request(
+                        done={**done, 'outputs': outputs, 'confirm': True}))
+                    break
+                if frame.sequence:
+                    requests.put(request(done=done))
+            return stream
+
+        first = process('first')
+        self.assertTrue(any(frame.HasField('delay') for frame in first))
+        # It would report a delay if it had reached the quota.
+        second = process('second')
+        waiting = next(second).WhichOneof('frame')
+        run("barnabas quota set 'user=<default>' producer_byte_rate=100GiB")
+        self.assertEqual('heartbeat', waiting)
+        last = next(frame for frame in second if frame.HasField('committed'))
+        self.assertFalse(last.committed.HasField('error'), last)
 
     def test_writes_that_fit_only_alone_are_asked_to_retry(self):
         request = write_of(300_000)

@@ -125,11 +125,10 @@ class GuardedMethod final : public MethodHandler {
                                 });
   }
 
-  absl::StatusOr<Reservation> Reserve(const access::Caller& caller,
-                                      const Pieces& request) const {
+  absl::StatusOr<int64_t> MemoryFor(const Pieces& request) const {
     ASSIGN_OR_RETURN(const int64_t bytes,
                      MeasureRequest(*prototype_->GetDescriptor(), request));
-    return ReserveBytes(caller, kRequestCopies * bytes);
+    return kRequestCopies * bytes;
   }
 
   absl::StatusOr<Reservation> ReserveBytes(const access::Caller& caller,
@@ -161,7 +160,8 @@ class GuardedMethod final : public MethodHandler {
 
   absl::Status Admit(GuardedCall* call, grpc_byte_buffer* bytes) const {
     if (bytes != nullptr) {
-      ASSIGN_OR_RETURN(call->memory, Reserve(call->caller, PiecesOf(bytes)));
+      ASSIGN_OR_RETURN(const int64_t needed, MemoryFor(PiecesOf(bytes)));
+      ASSIGN_OR_RETURN(call->memory, ReserveBytes(call->caller, needed));
     }
     return guards_.admission->Authorize(right_, ParseForAudit(bytes).get(),
                                         &call->caller);
@@ -271,21 +271,21 @@ const access::Caller& CallerOf(const grpc::CallbackServerContext& call) {
   return guarded == nullptr ? *anonymous : guarded->caller;
 }
 
-absl::StatusOr<Reservation> ReserveForMessage(
+absl::StatusOr<int64_t> MemoryForMessage(
     const grpc::CallbackServerContext& call, const grpc::ByteBuffer& message) {
   const auto* const guarded = dynamic_cast<const GuardedCall*>(&call);
   if (guarded == nullptr || guarded->method == nullptr || !message.Valid())
-    return Reservation();
+    return 0;
   std::vector<grpc::Slice> slices;
   RETURN_IF_ERROR(FromGrpc(message.Dump(&slices)));
   Pieces pieces;
   for (const grpc::Slice& slice : slices)
     pieces.emplace_back(reinterpret_cast<const char*>(slice.begin()),
                         slice.size());
-  return guarded->method->Reserve(guarded->caller, pieces);
+  return guarded->method->MemoryFor(pieces);
 }
 
-absl::StatusOr<Reservation> ReserveForResponse(
+absl::StatusOr<Reservation> ReserveForCall(
     const grpc::CallbackServerContext& call, int64_t bytes) {
   const auto* const guarded = dynamic_cast<const GuardedCall*>(&call);
   if (guarded == nullptr || guarded->method == nullptr) return Reservation();

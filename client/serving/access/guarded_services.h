@@ -41,12 +41,13 @@ class GuardedServices {
 // anonymous.
 const access::Caller& CallerOf(const grpc::CallbackServerContext& call);
 
-// A stream calls this before it parses a message. The result is null for a
-// service without a guard. Errors: MESSAGE_TOO_LARGE, OVERLOADED.
-absl::StatusOr<Reservation> ReserveForMessage(
+// Returns the memory that a stream must reserve before it parses `message`.
+// Error: MESSAGE_TOO_LARGE.
+absl::StatusOr<int64_t> MemoryForMessage(
     const grpc::CallbackServerContext& call, const grpc::ByteBuffer& message);
-// Reserves memory for the response of a call. The results are the same.
-absl::StatusOr<Reservation> ReserveForResponse(
+// Reserves memory for a message or a response. The result is null for a service
+// without a guard. Errors: MESSAGE_TOO_LARGE, OVERLOADED.
+absl::StatusOr<Reservation> ReserveForCall(
     const grpc::CallbackServerContext& call, int64_t bytes);
 
 }  // namespace barnabas::rpc
