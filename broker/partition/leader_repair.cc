@@ -70,7 +70,12 @@ void LeaderRepair::Continue() {
     return span.offsets.end <= positions->log_start;
   });
   PublishWanted();
-  if (attempt_.spans.empty()) return Finish();
+  if (attempt_.spans.empty()) {
+    const auto log = partition_->Log();
+    // The removal also writes deleted files again.
+    if (!attempt_.gives_up || !log.ok() || (*log)->CheckFiles().ok())
+      return Finish();
+  }
   if (!attempt_.gives_up) return;
   const bool followed = partition_->leader()->state().members().live.size() > 1;
   if (followed && Now() < attempt_.progressed_at + kFollowerWait)
@@ -136,7 +141,7 @@ void LeaderRepair::BeginRemoval() {
   for (const replica::Member& member : state.members().live) {
     const auto ends = state.PositionOf(member.broker).ends;
     attempt_.follower_has_more |=
-        ends.has_value() &&
+        ends.has_value() && !attempt_.spans.empty() &&
         attempt_.spans.front().offsets.begin < ends->written;
   }
   attempt_.scan = nullptr;

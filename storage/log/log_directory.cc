@@ -255,7 +255,13 @@ absl::StatusOr<std::unique_ptr<PartitionLog>> DiskLogDirectory::OpenLog(
   // delete a topic.
   RETURN_IF_ERROR(env::CheckSpareDescriptors());
   RETURN_IF_ERROR(PrepareDirectory(partition, topic_name));
-  RETURN_IF_ERROR(replay_.Complete(partition));
+  const absl::Status replayed = replay_.Complete(partition);
+  if (config.opens_damaged && CodeOf(replayed) == ErrorCode::kCorruptLog) {
+    // Without the log's checkpoints, the journal's batches cannot be placed.
+    replay_.Forget(partition);
+  } else {
+    RETURN_IF_ERROR(replayed);
+  }
   PartitionLog::Options log;
   log.files = options_.files;
   log.clock = options_.clock;

@@ -4,12 +4,15 @@
 #include <optional>
 #include <string_view>
 #include <utility>
+#include <vector>
 
 #include "absl/strings/str_cat.h"
 #include "proto/types/error.h"
 #include "proto/types/status_macros.h"
 #include "storage/log/compaction_pass.h"
 #include "storage/log/damage_scan.h"
+#include "storage/log/file_names.h"
+#include "storage/log/format.h"
 #include "storage/log/segmented_log.h"
 #include "storage/record/batch_check.h"
 #include "storage/record/batch_reader.h"
@@ -79,7 +82,27 @@ absl::StatusOr<DamagedSpan> SegmentedLog::RestoreBatches(
 absl::StatusOr<std::unique_ptr<CompactionJob>> SegmentedLog::StartDamageRemoval(
     const DamageScan& scan) {
   RETURN_IF_ERROR(shut_);
-  const std::shared_ptr<Segment>& last = scan.spans().back().segment;
+  std::vector<DamagedSpan> spans = scan.spans();
+  // A segment whose file was deleted is still open. An empty span has it
+  // written again.
+  for (const std::shared_ptr<Segment>& segment : Segments()) {
+    if (segment->size() == 0 ||
+        options_.files->Exists(JoinPath(options_.directory,
+                                        FileName(segment->base(), kLogSuffix))))
+      continue;
+    const auto later = std::find_if(
+        spans.begin(), spans.end(), [&segment](const DamagedSpan& span) {
+          return span.segment->base() >= segment->base();
+        });
+    DamagedSpan& empty = *spans.emplace(later);
+    empty.segment = segment;
+    empty.offsets = {segment->base(), segment->base()};
+  }
+  if (spans.empty()) {
+    RETURN_IF_ERROR(CheckFiles());
+    return nullptr;
+  }
+  const std::shared_ptr<Segment>& last = spans.back().segment;
   if (last == active_) RETURN_IF_ERROR(Roll(options_.clock->WallMs()));
   const DurablePoint point = DurablePointAfterSealed();
   if (point.segment_base < last->next() || !compaction_.expired() ||
@@ -87,9 +110,9 @@ absl::StatusOr<std::unique_ptr<CompactionJob>> SegmentedLog::StartDamageRemoval(
     return nullptr;
   }
   CompactionPass::Work work;
-  ASSIGN_OR_RETURN(work.replacements, scan.replacements().Build(
-                                          scan.spans(), published_.epochs()));
-  for (const DamagedSpan& span : scan.spans()) {
+  ASSIGN_OR_RETURN(work.replacements,
+                   scan.replacements().Build(spans, published_.epochs()));
+  for (const DamagedSpan& span : spans) {
     if (work.segments.empty() || work.segments.back() != span.segment)
       work.segments.push_back(span.segment);
   }

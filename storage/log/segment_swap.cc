@@ -108,7 +108,9 @@ absl::Status SwapIn(env::FileSystem* files, const std::string& directory,
   const Offset base = replaced.front();
   RETURN_IF_ERROR(Move(files, directory, base, kCleanedSuffix, kSwapSuffix));
   for (const Offset old : replaced) {
-    RETURN_IF_ERROR(SetSegmentAside(files, directory, old));
+    // A repair replaces segments that another program has deleted.
+    const absl::Status moved = SetSegmentAside(files, directory, old);
+    if (!absl::IsNotFound(moved)) RETURN_IF_ERROR(moved);
   }
   return Move(files, directory, base, kSwapSuffix, "");
 }

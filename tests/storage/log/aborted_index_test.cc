@@ -391,7 +391,7 @@ class LostSegmentTest
     LogMaintenance& cleaning = log_->cleaning();
     const std::unique_ptr<DamageScan> scan = cleaning.StartDamageScan();
     while (!scan->over()) ASSERT_OK(scan->Run());
-    if (scan->spans().empty()) return;
+    if (scan->spans().empty() && log_->CheckFiles().ok()) return;
     ASSERT_OK(cleaning.StartDamageRemoval(*scan));
     ASSERT_OK(Flush(log_.get()));
     ASSERT_OK_AND_ASSIGN(const auto job, cleaning.StartDamageRemoval(*scan));
@@ -432,6 +432,19 @@ TEST_P(LostSegmentTest, OtherSegmentsStayAndNoAbortedRecordIsRead) {
   EXPECT_EQ(Committed(), kept);
   EXPECT_EQ(Stable(), bases.back());
   EXPECT_TRUE(VerifyLog(&files_, "log")->IsUndamaged());
+}
+
+using DeletedSegmentTest = LostSegmentTest;
+
+TEST_F(DeletedSegmentTest, AnOpenLogWritesItsFilesAgain) {
+  Fill();
+  const std::vector<std::string> before = Committed();
+  const std::vector<Offset> bases = ListLogFiles(&files_, "log")->segments;
+  for (const Offset base : {bases[1], bases.back()})
+    ASSERT_OK(files_.RemoveFile("log/" + FileName(base, kLogSuffix)));
+  ASSERT_NO_FATAL_FAILURE(GiveUpDamage());
+  ASSERT_NO_FATAL_FAILURE(Reopen(/*clean=*/true));
+  EXPECT_EQ(Committed(), before);
 }
 
 // A batch with an aborted record has 78 bytes, and so has a marker.

@@ -250,6 +250,20 @@ TEST_F(JournalTest, DamageInOneSlotOfTheDurablePointCostsNoBatch) {
   }
 }
 
+TEST_F(JournalTest, TheRepairOfADamagedDurablePointKeepsTheSyncedBatches) {
+  Store(0, 2);
+  Checkpoint(0);
+  Store(0, 1);
+  CutPower();
+  for (const int64_t slot : {0, 512})
+    files_->FlipBits(Folder(0) + "/durable-point", slot + 20, 1);
+  Start();
+  ASSERT_FALSE(directory_->OpenLog(Key(0), "t", config_).ok());
+  config_.opens_damaged = true;
+  EXPECT_EQ(End(0), 2);
+  EXPECT_OK(directory_->StartJournal());
+}
+
 TEST_F(JournalTest, DamageBeforeTheLastRoundIsReportedUntilItIsCleared) {
   Store(0, 2);
   Store(1, 2);
