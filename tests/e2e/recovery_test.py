@@ -5,6 +5,7 @@
 Each test has three controllers and three brokers on its own loopback address.
 """
 
+import contextlib
 import http.client
 import json
 import os
@@ -79,6 +80,13 @@ class Node:
             return 'not listening'
         finally:
             connection.close()
+
+    def metrics(self):
+        connection = http.client.HTTPConnection(
+            self.host, HTTP_PORT_BASE + self.id, timeout=PATIENCE_S)
+        with contextlib.closing(connection):
+            connection.request('GET', '/metrics')
+            return connection.getresponse().read().decode()
 
     def wait_until(self, words):
         wait_for(f'{self.id} says {words}', lambda: (
@@ -324,6 +332,9 @@ class RecoveryTest(unittest.TestCase):
         for node in others:
             shutil.copytree(node.data, node.copy)
         start(others + [newest])
+        # A broker that still starts would move the deleted topic to set-aside.
+        for node in self.brokers:
+            node.wait_until('ready')
         run('barnabas cluster health --exit-when-healthy --timeout 60s')
         if deleted:
             run(f'barnabas topic delete {deleted} --yes')
@@ -488,6 +499,9 @@ class RecoveryTest(unittest.TestCase):
 
         wait_for('the end of the check', is_reported_and_checked)
         self.assertIn('still being checked', ''.join(seen))
+        wait_for('the gauge of the alert', lambda: any(
+            '{kind="RECORDS_LOST"} 1' in node.metrics()
+            for node in self.controllers), patience_s=3)
         run('barnabas cluster confirm-loss --all --yes')
         run(commit)
         self.check_cluster()
