@@ -239,14 +239,13 @@ absl::Status RelayedConsumer::TakeDone(v1::ConsumeDone& done) {
   }
   output_bytes_ += bytes;
   output_memory_ += bytes + elements * kOutputElementBytes;
-  if (rpc::Reservation memory = deps_.client->RequestMemory())
-    output_reservations_.push_back(std::move(memory));
+  output_reservations_.push_back(deps_.client->RequestMemory());
   return absl::OkStatus();
 }
 
 bool RelayedConsumer::HasEnoughOutputs() const {
   return output_memory_ >= kOutputBytesMax ||
-         (!output_reservations_.empty() && output_reservations_.back()->scarce);
+         (!output_reservations_.empty() && output_reservations_.back().scarce);
 }
 
 absl::Status RelayedConsumer::Open(const v1::ConsumeOpen& open) {

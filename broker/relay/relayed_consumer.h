@@ -35,7 +35,6 @@
 #include "broker/relay/frame_window.h"
 #include "broker/relay/relay.h"
 #include "client/group/group_reader.h"
-#include "client/serving/request_budget.h"
 #include "metadata/access/caller.h"
 
 namespace barnabas::broker {
@@ -43,6 +42,12 @@ namespace barnabas::broker {
 // The stream to the client. The consumer calls it on its loop.
 class RelayClient {
  public:
+  struct Memory {
+    // The memory is reserved while this exists.
+    std::shared_ptr<const void> reservation;
+    bool scarce = false;
+  };
+
   virtual ~RelayClient() = default;
 
   virtual void Send(const v1::ConsumeResponse& response) = 0;
@@ -55,8 +60,8 @@ class RelayClient {
   virtual int64_t OutputRate() const = 0;
   // Asks for the next call of OnRequest.
   virtual void ReadRequest() = 0;
-  // The memory of the last request, until ReadRequest. May be null.
-  virtual rpc::Reservation RequestMemory() const = 0;
+  // The memory of the last request, until ReadRequest.
+  virtual Memory RequestMemory() const = 0;
   // Whether the next request has arrived, and waits for memory.
   virtual bool AwaitsMemory() const = 0;
   // Ends the stream after the responses so far. It is the last call.
@@ -163,7 +168,7 @@ class RelayedConsumer : public std::enable_shared_from_this<RelayedConsumer> {
   v1::WriteRequest outputs_;
   int64_t output_bytes_ = 0;
   int64_t output_memory_ = 0;
-  std::vector<rpc::Reservation> output_reservations_;
+  std::vector<RelayClient::Memory> output_reservations_;
   bool going_away_ = false;
   bool abandoned_ = false;
   bool needs_request_ = false;

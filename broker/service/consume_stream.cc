@@ -68,7 +68,9 @@ class ConsumeStream final : public RawStream, public RelayClient {
   }
 
   void ReadRequest() override { ReadNext(); }
-  rpc::Reservation RequestMemory() const override { return reservation(); }
+  Memory RequestMemory() const override {
+    return {reservation(), reservation() != nullptr && reservation()->scarce};
+  }
   bool AwaitsMemory() const override { return awaits_memory(); }
 
   void Close(const absl::Status& why) override {

@@ -45,12 +45,12 @@ class MemoryTest(unittest.TestCase):
     def tearDown(self):
         self.assertLess(memory_mib(self.broker['pid'], 'VmHWM'), LIMIT_MIB)
 
-    def send(self, method, request):
+    def send(self, method, request, timeout=120):
         """Returns the errors of a call of any kind."""
         reply = Reply()
         try:
             list(self.channel.stream_stream(METHODS[method][0])(
-                iter([request]), 120))
+                iter([request]), timeout))
         except grpc.RpcError as error:
             reply.fail(error)
         return ' '.join(reply.errors)
@@ -79,7 +79,7 @@ class MemoryTest(unittest.TestCase):
     def test_outputs_keep_their_memory_and_other_streams_wait_for_it(self):
         run('barnabas topic create input -p 1 && echo | barnabas produce input')
         run("barnabas quota set 'user=<default>' producer_byte_rate=1000")
-        self.assertEqual('', self.send('Write', write_of(10_000)))
+        self.assertEqual('', self.send('Write', write_of(10_000), timeout=10))
         path, request, response = METHODS['Process']
         outputs = METHODS['Write'][1].FromString(write_of(300_000)).batches
 
