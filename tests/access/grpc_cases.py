@@ -8,7 +8,7 @@ from access.secure_cluster import CONTROLLER, HOME, STRICT, Right, batch
 NODES_ONLY = {
     'BrokerSession', 'FollowMetadata', 'AllocateProducerIds', 'AlterPartitions',
     'CreateOffsetsTopic', 'Peer', 'Follow', 'Exchange', 'BeginQuorum',
-    'DescribeMetadata', 'InstallMetadata'}
+    'DescribeMetadata', 'InstallMetadata', 'Charge'}
 
 _ANY = {'routing': 'ROUTING_ANY_BROKER'}
 _START = {'begin': {'start': True}}

@@ -369,7 +369,7 @@ class GroupCommandsTest(unittest.TestCase):
         self.assertEqual(offers, [self.name + '\t0 members'])
 
     def test_bench_commit_removes_its_groups(self):
-        self.create(0, 3)
+        self.create(60, 3)
         bench = 'bench commit $N --calls 10 --groups 3 --clients 2'
         self.assertEqual(ask(bench)['records'], '30')
         self.fails('group lag -r "bench-commit-.*"', 4, 'no group matches')

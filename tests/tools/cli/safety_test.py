@@ -35,7 +35,8 @@ CHANGES = {
     'security role delete': 'r', 'security role remove': 'r User:u',
     'security token create': 'u --keys keys', 'security token init': 'keys2',
     'security user alter': 'u --iterations 5000', 'security user create': 'v',
-    'security user delete': 'u',
+    'security user delete': 'u', 'security user block': 'User:u',
+    'security user unblock': 'User:w',
     'security certs init': 'ca2',
     'security certs issue node': f'node --ca ca --host a --cluster-id '
                                  f'{programs.CLUSTER_ID}',
@@ -53,6 +54,7 @@ def setUpModule():
         '; barnabas consume t -g g -e; echo t,0,1 > offsets.csv; '
         f'barnabas context create spare; {programs.CERTS} init ca')
     for command in ('user create u', 'role add r User:u', 'token init keys',
+                    'user block User:w',
                     'acl create --allow User:u --producer --topic t'):
         run(f'barnabas security {command}')
     run('barnabas quota set user=u request_percentage=1')
