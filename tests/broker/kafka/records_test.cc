@@ -203,7 +203,7 @@ TEST_F(FetchTest, SendsAMarkerInPlaceOfTheLastEmptyBatch) {
     cluster_.Compact(1);
     listener_.RunFor(absl::Seconds(1));
   }
-  for (const kafka::Version version : {10, 12}) {
+  for (const kafka::Version version : std::vector<kafka::Version>{10, 12}) {
     Send(FetchOf(1), version);
     const std::string_view bytes =
         OnlyPartitionOf(
