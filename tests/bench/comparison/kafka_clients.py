@@ -25,6 +25,7 @@ from throughput import PARTITIONS
 SMALL_RECORD = 100
 CONNECTIONS = 16
 REQUEST_SECONDS = 1
+PREPARED_SECONDS = 2
 END_TO_END_RATE = 10000
 END_TO_END_SECONDS = 2
 FETCHED_PARTITIONS = 1000
@@ -147,18 +148,27 @@ class Side:
                                   f'records of {load.size} bytes')
         return _bulk_figures(result, records * load.size)
 
+    def send_requests(self, seconds: float, load: Load,
+                      partitions: int = PARTITIONS,
+                      connections: int = CONNECTIONS) -> Figures:
+        """Sends prepared requests. `load.records` is only an estimate."""
+        # With one replica, acks=1 promises as much, and is cheaper for Kafka.
+        acks = 1 if len(self.cluster.ports()) == 1 else -1
+        with self.topic(partitions, load.flush) as topic:
+            ports = [one['port'] for one in self.cluster.partitions(topic)]
+            self.settle(load.records * load.size)
+            result = machine.json_of(self.cluster.call(
+                'requests', topic, load.size, acks, connections, seconds,
+                *ports, SERVER_PIDS=self.server_pids, CODEC=load.codec or ''),
+                'kafka_request_client')
+            self.check_stored(topic, result['acked'])
+        return result
+
     def send_small_requests(self, seconds: float, partitions: int = PARTITIONS,
                             flush: str | None = 'os',
                             connections: int = CONNECTIONS) -> Figures:
-        # With one replica, acks=1 promises as much, and is cheaper for Kafka.
-        acks = 1 if len(self.cluster.ports()) == 1 else -1
-        with self.topic(partitions, flush) as topic:
-            ports = [one['port'] for one in self.cluster.partitions(topic)]
-            self.settle()
-            result = machine.json_of(self.cluster.call(
-                'requests', topic, SMALL_RECORD, acks, connections, seconds,
-                *ports, SERVER_PIDS=self.server_pids), 'kafka_request_client')
-            self.check_stored(topic, result['acked'])
+        result = self.send_requests(seconds, Load(SMALL_RECORD, 0, flush),
+                                    partitions, connections)
         millions = result['requests'] / 1e6
         return {'rate': result['requests/s'], 'cpu': result['cpu s'] / millions,
                 'client cpu': result['client cpu s'] / millions}
@@ -253,6 +263,16 @@ def produce(bench: Bench, load: Load) -> Samples:
             return side.fill(topic, load)
 
     return take_turns(bench, sides_of(bench, load.replicas, load.tls), measure)
+
+
+def produce_prepared(bench: Bench, codec: str) -> Samples:
+    load = Load(1024, 1000000, codec=codec)
+
+    def measure(side: Side) -> Figures:
+        result = side.send_requests(_scaled(bench, PREPARED_SECONDS), load)
+        return _bulk_figures(result, int(result['records']) * load.size)
+
+    return take_turns(bench, sides_of(bench), measure)
 
 
 def produce_with_java(bench: Bench, load: Load) -> Samples:

@@ -42,6 +42,7 @@
 #include <unistd.h>
 
 #include "clocks.h"
+#include "sample_text.h"
 
 enum { kTimeoutMs = 60000, kPartitionsMax = 10000, kBatch = 10000 };
 
@@ -142,18 +143,6 @@ static int produce_many(rd_kafka_topic_t* t, char* payload, int size, int count)
 
 // It is larger than a batch, so no codec finds a repeated record.
 enum { kTextBytes = 4 << 20 };
-
-// Returns at least `size` bytes of JSON, as the log of a service has them.
-static char* make_text(long size) {
-  enum { kLineMax = 256 };
-  char* text = malloc(size + kLineMax);
-  for (long at = 0, id = 0; at < size; id++)
-    at += snprintf(text + at, kLineMax,
-                   "{\"id\":%ld,\"level\":\"INFO\",\"service\":\"checkout\","
-                   "\"path\":\"/api/orders/%ld\",\"status\":200,\"ms\":%ld}\n",
-                   id, random() % 100000, random() % 500);
-  return text;
-}
 
 static int produce(rd_kafka_conf_t* c, const char* topic, long count, int size,
                    const char* acks, long keys) {

@@ -8,22 +8,34 @@
 // the partitions. Connections take the partitions in turn. Each has one request
 // in flight. ACKS is 1 or -1. The client checks every response, and prints one
 // JSON line.
+//
+// With CODEC=lz4 or CODEC=zstd in the environment, a request has 960 records.
+// With 1 KiB each, that is a full batch of librdkafka. They are compressed
+// before the time begins.
 #include <arpa/inet.h>
+#include <lz4frame.h>
 #include <netinet/tcp.h>
 #include <stdint.h>
 #include <string.h>
 #include <sys/epoll.h>
 #include <sys/socket.h>
 #include <unistd.h>
+#include <zstd.h>
 
 #include "clocks.h"
+#include "sample_text.h"
 
 enum { kConnectionsMax = 256, kValueMax = 4096, kTopicMax = 249 };
 enum { kProduceVersion = 7, kTimeoutMs = 30000, kCorrelationAt = 8 };
+enum { kLz4 = 3, kZstd = 4, kCompressedRecords = 960 };
+
+struct shape {
+  int codec, records, value_size;
+};
 
 struct buffer {
-  unsigned char bytes[kValueMax + 512];
   int size;
+  unsigned char bytes[kCompressedRecords * (kValueMax + 512)];
 };
 
 struct connection {
@@ -80,39 +92,71 @@ static uint32_t crc32c(const unsigned char* bytes, int size) {
   return ~crc;
 }
 
-static void put_batch(struct buffer* b, int value_size) {
-  struct buffer record = {.size = 0};
-  put(&record, 1, 0);       // attributes
-  put_varint(&record, 0);   // timestamp delta
-  put_varint(&record, 0);   // offset delta
-  put_varint(&record, -1);  // no key
+static void put_record(struct buffer* b, int index, const char* value,
+                       int value_size) {
+  static struct buffer record;
+  record.size = 0;
+  put(&record, 1, 0);          // attributes
+  put_varint(&record, 0);      // timestamp delta
+  put_varint(&record, index);  // offset delta
+  put_varint(&record, -1);     // no key
   put_varint(&record, value_size);
-  for (int i = 0; i < value_size; i++) put(&record, 1, 'x');
+  for (int i = 0; i < value_size; i++) put(&record, 1, value[i]);
   put_varint(&record, 0);  // headers
+  put_varint(b, record.size);
+  for (int i = 0; i < record.size; i++) put(b, 1, record.bytes[i]);
+}
 
+// Both codecs have the default levels of Kafka's clients.
+static void put_compressed(struct buffer* b, int codec,
+                           const struct buffer* plain) {
+  const LZ4F_preferences_t independent = {.frameInfo.blockMode =
+                                              LZ4F_blockIndependent};
+  void* to = b->bytes + b->size;
+  size_t room = sizeof b->bytes - b->size;
+  size_t size = codec == kLz4 ? LZ4F_compressFrame(to, room, plain->bytes,
+                                                   plain->size, &independent)
+                              : ZSTD_compress(to, room, plain->bytes,
+                                              plain->size, ZSTD_CLEVEL_DEFAULT);
+  require(codec == kLz4 ? !LZ4F_isError(size) : !ZSTD_isError(size),
+          "the batch was not compressed");
+  b->size += size;
+}
+
+static void put_records(struct buffer* b, struct shape shape) {
+  static struct buffer plain;
+  plain.size = 0;
+  char* text = make_text(shape.records * shape.value_size);
+  for (int i = 0; i < shape.records; i++)
+    put_record(shape.codec ? &plain : b, i, text + i * shape.value_size,
+               shape.value_size);
+  free(text);
+  if (shape.codec) put_compressed(b, shape.codec, &plain);
+}
+
+static void put_batch(struct buffer* b, struct shape shape) {
   put(b, 8, 0);  // base offset
   int counted = put(b, 4, 0);
   put(b, 4, -1);  // leader epoch
   put(b, 1, 2);   // format
   int checked = put(b, 4, 0);
-  put(b, 2, 0);  // attributes
-  put(b, 4, 0);  // last offset delta
+  put(b, 2, shape.codec);        // attributes
+  put(b, 4, shape.records - 1);  // last offset delta
   int64_t time_ms = seconds_of(CLOCK_REALTIME) * 1000;
   put(b, 8, time_ms);  // first timestamp
   put(b, 8, time_ms);  // largest timestamp
   put(b, 8, -1);       // producer id
   put(b, 2, -1);       // producer epoch
   put(b, 4, -1);       // sequence
-  put(b, 4, 1);        // records
-  put_varint(b, record.size);
-  for (int i = 0; i < record.size; i++) put(b, 1, record.bytes[i]);
+  put(b, 4, shape.records);
+  put_records(b, shape);
   close_length(b, counted);
   store(b->bytes + checked - 4, 4,
         crc32c(b->bytes + checked, b->size - checked));
 }
 
 static void put_request(struct buffer* b, const char* topic, int partition,
-                        int value_size, int acks) {
+                        struct shape shape, int acks) {
   int frame = put(b, 4, 0);
   put(b, 2, 0);  // Produce
   put(b, 2, kProduceVersion);
@@ -126,7 +170,7 @@ static void put_request(struct buffer* b, const char* topic, int partition,
   put(b, 4, 1);  // partitions
   put(b, 4, partition);
   int records = put(b, 4, 0);
-  put_batch(b, value_size);
+  put_batch(b, shape);
   close_length(b, records);
   close_length(b, frame);
 }
@@ -182,14 +226,23 @@ int main(int n, char** a) {
   require(topic_size <= kTopicMax && value_size >= 0 &&
               value_size <= kValueMax && count > 0 && count <= kConnectionsMax,
           "the limits are 4,096 bytes in a record and 256 connections");
-  static struct connection connections[kConnectionsMax];
+  struct shape shape = {.records = 1, .value_size = value_size};
+  const char* codec = getenv("CODEC");
+  if (codec && *codec) {
+    require(!strcmp(codec, "lz4") || !strcmp(codec, "zstd"),
+            "CODEC is lz4 or zstd");
+    shape.codec = strcmp(codec, "lz4") ? kZstd : kLz4;
+    shape.records = kCompressedRecords;
+  }
+  struct connection* connections = calloc(count, sizeof *connections);
+  require(connections != NULL, "there is no memory for the connections");
   int poller = epoll_create1(0);
   for (int i = 0; i < count; i++) {
     struct connection* c = &connections[i];
     int partition = i % (n - 6);
     c->socket = connect_to(atoi(a[6 + partition]));
     c->last_offset = -1;
-    put_request(&c->request, topic, partition, value_size, atoi(a[3]));
+    put_request(&c->request, topic, partition, shape, atoi(a[3]));
     struct epoll_event event = {EPOLLIN, {.ptr = c}};
     require(!epoll_ctl(poller, EPOLL_CTL_ADD, c->socket, &event),
             "epoll refused a connection");
@@ -224,8 +277,10 @@ int main(int n, char** a) {
   double took = now() - begin;
   printf(
       "{\"requests/s\":%.0f,\"requests\":%ld,\"acked\":%ld,\"cpu s\":%.6f,"
-      "\"client cpu s\":%.6f}\n",
-      answered / took, answered, answered + count, server_cpu_seconds() - cpu,
-      seconds_of(CLOCK_PROCESS_CPUTIME_ID) - own_cpu);
+      "\"client cpu s\":%.6f,\"records\":%ld,\"records/s\":%.0f}\n",
+      answered / took, answered, (answered + count) * shape.records,
+      server_cpu_seconds() - cpu,
+      seconds_of(CLOCK_PROCESS_CPUTIME_ID) - own_cpu, answered * shape.records,
+      answered * shape.records / took);
   return 0;
 }
