@@ -223,7 +223,7 @@ class TransactionsTest(unittest.TestCase):
 
     def test_a_quota_slows_transactions_and_aborts_none(self):
         self.admin.set_quota({'producer_byte_rate': 10_000}, client_id='slow')
-        run('barnabas topic create paced -p 1 -c max.message.bytes=2000')
+        run('barnabas topic create paced -p 1 -c max.message.bytes=200000')
         run(f'barnabas produce {self.name}', feed='1\n' * 30)
 
         def write(address, records, timeout):
