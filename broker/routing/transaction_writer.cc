@@ -21,6 +21,7 @@
 #include "broker/routing/group_rights.h"
 #include "broker/routing/leader_connections.h"
 #include "broker/routing/routed_produce.h"
+#include "glog/logging.h"
 #include "proto/types/error.h"
 #include "proto/types/error_proto.h"
 #include "proto/types/limits.h"
@@ -35,7 +36,7 @@ namespace {
 constexpr absl::Duration kAbortPatience = absl::Seconds(2);
 // Of one Produce with several batches. It may be relayed in one message.
 constexpr size_t kWriteStepBytesMax = kMessageBytesMax / 2;
-// Bounds the copy of structured records from which a batch is encoded.
+// Bounds the copy of structured records that Encode makes.
 constexpr int64_t kWriteBatchBytesMax = 2 * kMiB;
 constexpr absl::Duration kRefusedBatchPause = absl::Milliseconds(100);
 
@@ -47,7 +48,9 @@ int64_t EncodedBytesMax(const v1::Record& record) {
       record::BatchBuilder::RecordBytesMax(std::nullopt, std::nullopt, {}));
 }
 
+// The leader makes the batch, so its clock decides about all timestamps.
 struct EncodedOutput {
+  // A v1::RecordBatch. It takes far less memory than the parsed message.
   std::string bytes;
   int32_t base_sequence = 0;
 };
@@ -178,6 +181,8 @@ class TransactionWriter::Running
       if (topic == nullptr || topic->id != key.topic) {
         topic = image.FindTopic(key.topic);
         config = SettingsOf(image, *topic, context_->self).log;
+        config.timestamp_before_max_ms = INT64_MAX;
+        config.timestamp_after_max_ms = INT64_MAX;
       }
       const absl::Status encoded = Encode(config, output);
       if (!encoded.ok())
@@ -235,7 +240,6 @@ class TransactionWriter::Running
     const int64_t now_ms = context_->clock->WallMs();
     const std::vector<const v1::Record*> records = std::move(output.records);
     v1::RecordBatch part;
-    record::BatchBuilder builder;
     for (size_t next = 0; next < records.size(); part.Clear()) {
       const auto first = static_cast<int32_t>(next);
       for (int64_t bytes = record::kBatchHeaderBytes; next < records.size();
@@ -245,8 +249,7 @@ class TransactionWriter::Running
         *part.add_records() = *records[next];
       }
       RETURN_IF_ERROR(CheckStructured(part, config, now_ms).status());
-      AppendRecords(part, now_ms, &builder);
-      output.batches.push_back({builder.Finish(), first});
+      output.batches.push_back({part.SerializeAsString(), first});
     }
     return absl::OkStatus();
   }
@@ -370,17 +373,17 @@ class TransactionWriter::Running
     for (auto& [key, output] : outputs_) {
       if (output.batches.empty() || sent.size() == kBatchesPerFrameMax)
         continue;
-      EncodedOutput& next = output.batches.front();
+      const EncodedOutput& next = output.batches.front();
       bytes += next.bytes.size();
       if (bytes > kWriteStepBytesMax && !sent.empty()) break;
-      record::Restamp(&next.bytes,
-                      {ProducerId(producer_.producer_id()),
-                       ProducerEpoch(static_cast<int16_t>(producer_.epoch())),
-                       next.base_sequence});
       v1::ProduceBatch* const batch = produce_.add_batches();
       batch->mutable_topic()->set_id(key.topic.ToString());
       batch->set_partition(key.partition.value());
-      batch->mutable_encoded()->swap(next.bytes);
+      batch->mutable_producer()->set_producer_id(producer_.producer_id());
+      batch->mutable_producer()->set_producer_epoch(producer_.epoch());
+      batch->mutable_producer()->set_base_sequence(next.base_sequence);
+      CHECK(batch->mutable_structured()->ParseFromString(next.bytes))
+          << "Encode has written a valid message";
       sent.push_back(&output);
     }
     if (sent.empty()) return EndStep();
@@ -405,8 +408,6 @@ class TransactionWriter::Running
         if (!output.result.has_value()) output.result = result;
         output.result->set_last_offset(result.last_offset());
       } else if (MayRepeatAfter(CodeOf(error))) {
-        output.batches.front().bytes.swap(
-            *produce_.mutable_batches(i)->mutable_encoded());
         repeats = true;
       } else {
         producing_.Update(
