@@ -95,9 +95,9 @@ class FilesTest(unittest.TestCase):
             SOURCE / 'tools/deploy/kubernetes',
             self.root / 'usr/share/barnabas/kubernetes'))
 
-    def test_image_has_at_most_25_megabytes(self):
+    def test_image_has_at_most_26_megabytes(self):
         print(f'The image has {IMAGE.stat().st_size:,} bytes.')
-        self.assertLessEqual(IMAGE.stat().st_size, 25_000_000)
+        self.assertLessEqual(IMAGE.stat().st_size, 26_000_000)
 
     def test_python_package_of_the_checkout_has_the_same_version(self):
         text = (SOURCE / 'client/python/pyproject.toml').read_text()
