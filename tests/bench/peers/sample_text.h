@@ -8,7 +8,7 @@
 // Returns at least `size` bytes of JSON, as the log of a service has them.
 static inline char* make_text(long size) {
   enum { kLineMax = 256 };
-  char* text = malloc(size + kLineMax);
+  char* text = (char*)malloc(size + kLineMax);
   for (long at = 0, id = 0; at < size; id++)
     at += snprintf(text + at, kLineMax,
                    "{\"id\":%ld,\"level\":\"INFO\",\"service\":\"checkout\","
