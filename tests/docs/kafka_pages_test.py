@@ -1,17 +1,23 @@
 """Checks the parts of the pages about Kafka clients that are not commands."""
 
+import json
 import os
 import re
 import shutil
 import socket
 import struct
 import subprocess
+import sys
+import time
 import unittest
 from pathlib import Path
 
 from harness import dev_cluster
 from harness.commands import output, run, wait_for
 from kafka import installed
+
+sys.path.append(str(installed.PYTHON_SITE))
+import confluent_kafka  # noqa: E402
 
 README = Path('README.md').read_text('utf-8')
 PAGE = Path('docs/kafka-clients.md').read_text('utf-8')
@@ -62,6 +68,38 @@ class KafkaPagesTest(unittest.TestCase):
         self.assertEqual(kafka, barnabas)
         self.assertIn('consumer.isolation.level=read_committed', kafka)
         self.assertIn('producer.compression.type=zstd', kafka)
+
+    def test_the_check_of_the_move_hides_no_difference(self):
+        Path('records.sh').write_text(block(MOVING, 'bash'))
+        with dev_cluster.running('--data move'):
+            address = dev_cluster.kafka_bootstrap()
+
+            def lines(topic):
+                return output('bash', 'records.sh', address, topic).splitlines()
+
+            run('barnabas topic create orders -p 1')
+            producer = confluent_kafka.Producer(
+                {'bootstrap.servers': address, 'transactional.id': 'move'})
+            producer.init_transactions(60)
+            producer.begin_transaction()
+            now = int(time.time() * 1000)
+            sent = [('b\n1', '\0a'), ('a', None), ('', 'NULL'), (None, '')]
+            for value, header in sent:
+                producer.produce('orders', value, timestamp=now,
+                                 headers=[('h', header and header.encode())])
+            self.assertEqual(producer.flush(60), 0)
+            self.assertIn(f'{address} has an open transaction',
+                          ''.join(lines('orders')))
+            producer.commit_transaction(60)
+            wait_for('the commit',
+                     lambda: len(lines('orders')) == len(sent), 60)
+            self.assertEqual(
+                [json.loads(line) for line in lines('orders')],
+                [{'topic': 'orders', 'partition': 0, 'ts': now, 'key': None,
+                  'payload': value, 'headers': ['h', header]}
+                 for value, header in sent])
+            self.assertEqual(lines('no/topic'),
+                             [f'{address} could not be read'])
 
     def test_the_program_of_the_readme_prints_records(self):
         jars = [installed.clients_jar(), *installed.JARS.glob('slf4j-api-*')]
