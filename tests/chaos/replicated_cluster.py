@@ -153,6 +153,9 @@ class ReplicatedCluster(machines.Cluster):
         self.create_topic(PARTITIONS, **settings)
 
     def create_topic(self, partitions, **settings):
+        # A broker that is still fenced would get replicas, but lead none.
+        for broker in self.brokers:
+            self.await_probe(broker, 'readyz')
         self._create(TOPIC, ['-p', str(partitions), '-r', '3'], settings)
         wait_for('all replicas in sync', self.in_sync, PATIENCE)
 
