@@ -154,10 +154,14 @@ class ReplicatedCluster(machines.Cluster):
 
     def create_topic(self, partitions, **settings):
         # A broker that is still fenced would get replicas, but lead none.
-        for broker in self.brokers:
-            self.await_probe(broker, 'readyz')
+        wait_for('running brokers', self._all_brokers_run, PATIENCE)
         self._create(TOPIC, ['-p', str(partitions), '-r', '3'], settings)
         wait_for('all replicas in sync', self.in_sync, PATIENCE)
+
+    def _all_brokers_run(self):
+        brokers = (self.ask('broker', 'list') or {}).get('brokers', [])
+        return sum(each['state'] == 'BROKER_STATE_RUNNING'
+                   for each in brokers) == len(self.brokers)
 
     def create_topic_beside(self, topic, **settings):
         """Creates a topic with the replicas and leaders of the main one."""
