@@ -2,6 +2,7 @@
 
 import collections
 import concurrent.futures
+import os
 import queue
 import unittest
 
@@ -110,6 +111,8 @@ class MemoryTest(unittest.TestCase):
         last = next(frame for frame in second if frame.HasField('committed'))
         self.assertFalse(last.committed.HasField('error'), last)
 
+    @unittest.skipIf('BARNABAS_SANITIZER' in os.environ,
+                     "the sanitizer's own memory exceeds the broker's limit")
     def test_writes_that_fit_only_alone_are_asked_to_retry(self):
         request = write_of(300_000)
         with concurrent.futures.ThreadPoolExecutor(20) as pool:
