@@ -103,7 +103,7 @@ void RegisterNodeMetrics(const NodeMetricsSource& source,
   registry
       ->AddGauge(
           "barnabas_build_info", "Always 1; the labels describe the build.",
-          {{"version", kVersion}, {"revision", kRevision}, {"role", "broker"}})
+          {{"version", kVersion}, {"revision", Revision()}, {"role", "broker"}})
       ->Set(1);
   const rpc::HealthRegistry* health = source.health;
   registry->AddGaugeFunction(

@@ -86,7 +86,7 @@ void RegisterNode(const MetricsSource& source, env::Registry* registry) {
       ->AddGauge("barnabas_build_info",
                  "Always 1; the labels describe the build.",
                  {{"version", kVersion},
-                  {"revision", kRevision},
+                  {"revision", Revision()},
                   {"role", "controller"}})
       ->Set(1);
   source.listener->RegisterMetrics(registry);

@@ -43,7 +43,7 @@ grpc::ServerUnaryReactor* DiscoveryService::GetServerInfo(
   response->set_node_id(context_->self.value());
   response->set_role(v1::ROLE_BROKER);
   response->set_version(kVersion);
-  response->set_revision(kRevision);
+  response->set_revision(Revision());
   response->set_message_bytes_max(kMessageBytesMax);
   response->set_batch_bytes_max(kBatchBytesMax);
   response->set_produce_credit_bytes(kProduceCreditBytes);

@@ -33,7 +33,7 @@ DiscoveryService::Reactor* DiscoveryService::GetServerInfo(
   response->set_node_id(deps_.self.value());
   response->set_role(v1::ROLE_CONTROLLER);
   response->set_version(kVersion);
-  response->set_revision(kRevision);
+  response->set_revision(Revision());
   response->set_message_bytes_max(kMessageBytesMax);
   response->set_batch_bytes_max(kBatchBytesMax);
   for (const char* feature : kFeatures) response->add_features(feature);

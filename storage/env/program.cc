@@ -128,7 +128,7 @@ void Describe(const std::string& about) {
   std::call_once(once, [&] { absl::SetProgramUsageMessage(about); });
   absl::FlagsUsageConfig config;
   config.version_string = [] {
-    return absl::StrCat(kVersion, " (", kRevision, ")\n");
+    return absl::StrCat(kVersion, " (", Revision(), ")\n");
   };
   // Only flags of this program, not those of its libraries.
   config.contains_help_flags = [](absl::string_view file) {

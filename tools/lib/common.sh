@@ -16,6 +16,21 @@ fail() {
 # on_terminal: whether stderr is a terminal.
 on_terminal() { [ -t 2 ] && [ "${CI:-}" != true ]; }
 
+# source_revision: prints the commit, with "-dirty" if a tracked file differs.
+source_revision() {
+  # shellcheck disable=SC2016  # `git archive` replaces this text
+  local archived='$Format:%H$'
+  if [ -n "${BARNABAS_REVISION:-}" ]; then
+    echo "$BARNABAS_REVISION"
+  elif [[ $archived != *Format* ]]; then
+    echo "${archived:0:12}"
+  elif [ ! -e "$ROOT/.git" ] ||
+    ! git -C "$ROOT" describe --always --dirty --abbrev=12 --exclude='*'; then
+    say 'The commit is unknown, so the revision is "dev"; set BARNABAS_REVISION.'
+    echo dev
+  fi
+}
+
 # bazel_ COMMAND ARGS…: runs Bazel in the workspace, with the output base in
 # BARNABAS_OUTPUT_BASE if that is set. On a terminal it updates one progress
 # line; in a log it prints a line every 15 seconds.

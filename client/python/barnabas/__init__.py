@@ -49,7 +49,7 @@ from ._security import (
 from ._tls import Tls
 from ._transaction import Transaction
 
-__version__ = '0.1.0'
+__version__ = '0.2.0'
 
 # Stubs that a program generates itself are named barnabas.v1. This keeps them
 # importable from other folders of sys.path.

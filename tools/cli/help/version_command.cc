@@ -16,7 +16,7 @@ constexpr absl::Duration kProbeTime = absl::Seconds(1);
 Tree ClientTree() {
   Tree tree = Tree::Object();
   tree.Add("version", Tree::Text(kVersion))
-      .Add("revision", Tree::Text(kRevision));
+      .Add("revision", Tree::Text(Revision()));
   return tree;
 }
 
@@ -34,7 +34,7 @@ absl::StatusOr<v1::GetServerInfoResponse> AskServer(Session& session) {
 
 absl::Status RunVersion(Session& session, bool client_only) {
   Table table{{{"PART"}, {"VERSION"}, {"REVISION"}, {"NODE", true}},
-              {{"client", kVersion, kRevision, ""}}};
+              {{"client", kVersion, Revision(), ""}}};
   Tree tree = Tree::Object();
   tree.Add("client", ClientTree());
   if (!client_only) {

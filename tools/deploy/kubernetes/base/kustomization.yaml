@@ -11,7 +11,7 @@ resources:
 images:
   - name: barnabas
     newName: barnabas
-    newTag: 0.1.0
+    newTag: 0.2.0
 # The generated names depend on the content, so a change restarts the pods.
 configMapGenerator:
   - name: barnabas-controller

@@ -15,7 +15,7 @@ spec:
     seccompProfile: {type: RuntimeDefault}
   containers:
     - name: shop
-      image: barnabas:0.1.0
+      image: barnabas:0.2.0
       command: [barnabas, bench, produce, orders, --rate=10, --duration=10m]
       env:
         - name: BARNABAS_BOOTSTRAP
