@@ -160,7 +160,16 @@ std::string ValidityText(absl::Time time) {
 
 std::string SystemCaFile() {
   const char* chosen = secure_getenv(X509_get_default_cert_file_env());
-  return chosen != nullptr ? chosen : "/etc/ssl/certs/ca-certificates.crt";
+  if (chosen != nullptr) return chosen;
+  // The paths of Debian, Red Hat (two) and SUSE.
+  constexpr const char* kPaths[] = {
+      "/etc/ssl/certs/ca-certificates.crt", "/etc/pki/tls/certs/ca-bundle.crt",
+      "/etc/pki/ca-trust/extracted/pem/tls-ca-bundle.pem",
+      "/etc/ssl/ca-bundle.pem"};
+  for (const char* path : kPaths) {
+    if (access(path, F_OK) == 0) return path;
+  }
+  return kPaths[0];
 }
 
 absl::StatusOr<std::vector<Certificate>> DescribeAll(const PemFile& file) {
