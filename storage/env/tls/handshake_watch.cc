@@ -80,18 +80,6 @@ void OnProtocolMessage(int sent, int, int type, const void* message,
   }
 }
 
-void OnCreated(void* parent, void*, CRYPTO_EX_DATA* slots, int index, long,
-               void*) {
-  Handshake* const handshake = NextHandshake().release();
-  if (handshake == nullptr) return;
-  CHECK(CRYPTO_set_ex_data(slots, index, handshake) == 1)
-      << "OpenSSL could not allocate memory";
-  // gRPC gives no other access to the connection.
-  TuneServerConnection(static_cast<SSL*>(parent));
-  SSL_set_msg_callback(static_cast<SSL*>(parent), OnProtocolMessage);
-  SSL_set_msg_callback_arg(static_cast<SSL*>(parent), handshake);
-}
-
 void OnFreed(void*, void* watched, CRYPTO_EX_DATA*, int, long, void*) {
   const std::unique_ptr<Handshake> handshake(static_cast<Handshake*>(watched));
   if (handshake == nullptr || handshake->succeeded) return;
@@ -104,13 +92,22 @@ void OnFreed(void*, void* watched, CRYPTO_EX_DATA*, int, long, void*) {
 }  // namespace
 
 HandshakeWatch::HandshakeWatch(Events events) {
-  static const int index =
-      SSL_get_ex_new_index(0, nullptr, OnCreated, nullptr, OnFreed);
-  CHECK_GE(index, 0) << "OpenSSL could not allocate memory";
   NextHandshake() = std::make_unique<Handshake>();
   NextHandshake()->events = std::move(events);
 }
 
 HandshakeWatch::~HandshakeWatch() { NextHandshake() = nullptr; }
+
+void HandshakeWatch::Attach(SSL* connection) {
+  if (connection == nullptr || NextHandshake() == nullptr) return;
+  static const int index =
+      SSL_get_ex_new_index(0, nullptr, nullptr, nullptr, OnFreed);
+  Handshake* const handshake = NextHandshake().release();
+  CHECK(index >= 0 && SSL_set_ex_data(connection, index, handshake) == 1)
+      << "OpenSSL could not allocate memory";
+  TuneServerConnection(connection);
+  SSL_set_msg_callback(connection, OnProtocolMessage);
+  SSL_set_msg_callback_arg(connection, handshake);
+}
 
 }  // namespace barnabas::tls

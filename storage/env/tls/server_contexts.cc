@@ -63,7 +63,9 @@ SSL* ServerContexts::NewConnection(
     return nullptr;
   }
   const HandshakeWatch watch({nullptr, std::move(failed)});
-  return SSL_new(context_->get());
+  SSL* const connection = SSL_new(context_->get());
+  HandshakeWatch::Attach(connection);
+  return connection;
 }
 
 }  // namespace barnabas::tls
