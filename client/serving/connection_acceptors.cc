@@ -1,6 +1,7 @@
 #include "client/serving/connection_acceptors.h"
 
 #include <grpcpp/security/server_credentials.h>
+#include <grpcpp/version_info.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -8,6 +9,15 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+
+#if GRPC_CPP_VERSION_MAJOR != 1 || GRPC_CPP_VERSION_MINOR != 51
+#error \
+    "The servers need gRPC 1.51; build them on Debian 12 or 13. Newer versions \
+differ silently. (1) They accept no connection without a valid listener_fd. \
+(2) They call SSL_new outside of HandleNewConnection, so HandshakeWatch does \
+not attach, and our TLS rules do not apply. (3) They run callbacks on other \
+threads than CallbackThreads assumes."
+#endif
 
 namespace barnabas::rpc {
 namespace {
@@ -63,16 +73,18 @@ ConnectionAcceptors::ConnectionAcceptors(
 }
 
 void ConnectionAcceptors::AddConnection(
-    int descriptor, std::optional<tls::HandshakeWatch::Events> handshake) {
+    int listener, int descriptor,
+    std::optional<tls::HandshakeWatch::Events> handshake) {
   AcceptorThread* entrance =
       &*std::min_element(entrances_.begin(), entrances_.end(),
                          [](const AcceptorThread& a, const AcceptorThread& b) {
                            return a.callers.load() < b.callers.load();
                          });
   [[maybe_unused]] const bool taken = entrance->loop->Post(
-      [entrance, handshake = std::move(handshake),
+      [entrance, listener, handshake = std::move(handshake),
        caller = PendingConnection(descriptor, &entrance->callers)]() mutable {
         Acceptor::NewConnectionParameters parameters;
+        parameters.listener_fd = listener;
         parameters.fd = caller.Release();
         if (!handshake.has_value())
           return entrance->acceptor->HandleNewConnection(&parameters);

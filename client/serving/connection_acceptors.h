@@ -42,9 +42,9 @@ class ConnectionAcceptors {
       const std::string& name, grpc::ServerBuilder* builder,
       const std::function<std::shared_ptr<grpc::ServerCredentials>()>& tls);
 
-  // Takes ownership of a connected file descriptor. With `handshake`, the
-  // connection uses TLS.
-  void AddConnection(int descriptor,
+  // Takes ownership of a connected file descriptor, which `listener` has
+  // accepted. With `handshake`, the connection uses TLS.
+  void AddConnection(int listener, int descriptor,
                      std::optional<tls::HandshakeWatch::Events> handshake);
 
  private:

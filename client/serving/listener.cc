@@ -195,8 +195,10 @@ class GrpcListener final : public Listener {
       health_->Attach(&health_service_);
     }
     acceptor_->Start(
-        [this](int descriptor, const env::OpenConnection& connection) {
-          entrances_->AddConnection(descriptor, HandshakeOf(connection));
+        [this, listener = acceptor_->descriptor()](
+            int descriptor, const env::OpenConnection& connection) {
+          entrances_->AddConnection(listener, descriptor,
+                                    HandshakeOf(connection));
         },
         [this](const env::TrafficRound& round) {
           return watch_.OnRound(round);

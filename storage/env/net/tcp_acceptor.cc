@@ -73,6 +73,7 @@ class EpollAcceptor final : public TcpAcceptor {
   void Start(Take take, Watch watch) override;
   void StopAccepting() override;
   int32_t port() const override { return port_; }
+  int descriptor() const override { return listening_; }
   AcceptorFacts facts() const override;
   std::vector<OpenConnection> Connections() const override;
   bool Shut(uint64_t connection) override;

@@ -139,6 +139,8 @@ class TcpAcceptor {
   virtual void StopAccepting() = 0;
 
   virtual int32_t port() const = 0;
+  // The listening socket, or -1. Call it before Start.
+  virtual int descriptor() const { return -1; }
   virtual AcceptorFacts facts() const = 0;
   virtual std::vector<OpenConnection> Connections() const = 0;
   // Closes one connection and discards its unread data. Returns false if it
