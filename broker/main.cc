@@ -9,6 +9,7 @@
 #include "client/rpc/callback_threads.h"
 #include "metadata/config/node_file.h"
 #include "proto/types/status_macros.h"
+#include "storage/env/crash_trace.h"
 #include "storage/env/log_flags.h"
 #include "storage/env/logging.h"
 #include "storage/env/program.h"
@@ -52,6 +53,7 @@ absl::Status Serve(int argc, char** argv) {
     barnabas::env::OpenStandardStreams;
 
 int main(int argc, char** argv) {
+  barnabas::env::TraceCrashes();
   const absl::Status served = barnabas::broker::Serve(argc, argv);
   if (served.ok()) return EXIT_SUCCESS;
   return barnabas::env::EndProgram("barnabas-broker", served);

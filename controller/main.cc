@@ -8,6 +8,7 @@
 #include "controller/controller_process.h"
 #include "metadata/config/node_file.h"
 #include "proto/types/status_macros.h"
+#include "storage/env/crash_trace.h"
 #include "storage/env/log_flags.h"
 #include "storage/env/logging.h"
 #include "storage/env/program.h"
@@ -48,6 +49,7 @@ absl::Status Serve(int argc, char** argv) {
     barnabas::env::OpenStandardStreams;
 
 int main(int argc, char** argv) {
+  barnabas::env::TraceCrashes();
   const absl::Status served = barnabas::controller::Serve(argc, argv);
   if (served.ok()) return EXIT_SUCCESS;
   return barnabas::env::EndProgram("barnabas-controller", served);

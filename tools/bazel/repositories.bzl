@@ -1,9 +1,10 @@
 """The repositories that Barnabas needs, here and in a workspace that uses it.
 
-Every third-party package is named once, here. All of them are Debian 12
+Every third-party package is named once, here. All of them are Debian
 packages (tools/setup installs them); nothing is downloaded by a build.
 """
 
+load(":static_libraries.bzl", "static_libraries")
 load(":system_library.bzl", "system_library")
 
 def _bundled_impl(ctx):
@@ -67,6 +68,8 @@ def barnabas_repositories():
         build_file_content = 'exports_files(["status"])',
         path = "/var/lib/dpkg",
     )
+
+    _declare(static_libraries, name = "barnabas_static")
 
     _declare(
         system_library,

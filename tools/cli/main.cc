@@ -14,6 +14,7 @@
 
 #include "client/rpc/callback_threads.h"
 #include "storage/env/allocator.h"
+#include "storage/env/crash_trace.h"
 #include "storage/env/lock_checks.h"
 #include "storage/env/program.h"
 #include "storage/env/system_clock.h"
@@ -48,6 +49,7 @@ std::string Ask(const std::string& question) {
     barnabas::env::OpenStandardStreams;
 
 int main(int argc, char** argv) {
+  barnabas::env::TraceCrashes();
   barnabas::env::TuneAllocator();
   barnabas::rpc::ReserveCallbackThread();
   barnabas::env::StopLockChecks();
