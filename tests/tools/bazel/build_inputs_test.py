@@ -15,14 +15,17 @@ AWK, SETUP, _, PRECOMPILED = map(pathlib.Path, sys.argv[1:])
 
 def used(packages):
     status = ''.join(f'Package: {name}\nVersion: 1\n\n' for name in packages)
-    return output('awk', '-f', AWK, feed=status).split()[::2]
+    status += 'Package: clang\nVersion: 1:19.0-63\n'
+    return sorted(output('awk', '-f', AWK, feed=status).split()[::2])
 
 
 class BuildInputsTest(unittest.TestCase):
 
     def test_each_library_of_the_build_is_an_input(self):
         names = re.search(r'BUILD_PACKAGES=\((.*?)\)', SETUP.read_text(), re.S)
-        libraries = re.findall(r'\S+-dev\b', names[1])
+        # This package is empty, and depends on the one with a version.
+        names = names[1].replace('libclang-rt-dev', 'libclang-rt-19-dev')
+        libraries = sorted(['clang-19', *re.findall(r'\S+-dev\b', names)])
         self.assertIn('librocksdb-dev', libraries)
         self.assertEqual(libraries, used(libraries),
                          f'add the missing package to {AWK.name}')

@@ -7,4 +7,14 @@ BEGIN {
     "rocksdb|snappy|sqlite3|ssl|stdc[+][+]-[0-9]+|yaml-cpp|zstd)-dev)$"
 }
 /^Package:/ { name = $2 }
-/^Version:/ && name ~ used { print name, $2 }
+/^Version:/ && name ~ used { lines[name " " $2] }
+# The version of the package clang, such as 1:14.0-55, names the default Clang.
+/^Version:/ && name == "clang" {
+  major = $2
+  gsub(/^[0-9]+:|[.].*/, "", major)
+}
+END {
+  for (line in lines) {
+    if (line !~ /clang/ || line ~ "^[a-z-]+-" major "[- ]") print line
+  }
+}
