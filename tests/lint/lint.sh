@@ -11,7 +11,7 @@ PYTHON_TOOLS=$HOME/.cache/barnabas/python
 # tools/setup that installs the program.
 need() {
   command -v "$1" > /dev/null || {
-    echo "$1 is missing; run tools/setup ${2:---tests}" >&2
+    echo "$1 is missing; run tools/setup ${2:---tests} on Debian 12" >&2
     exit 1
   }
 }

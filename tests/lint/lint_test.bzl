@@ -13,5 +13,5 @@ def lint_test(name, size = "small", tags = []):
         size = size,
         srcs = [name + ".sh"],
         data = ["lint.sh", "new_files.sh"],
-        tags = ["external", "local"] + tags,
+        tags = ["debian12", "external", "local"] + tags,
     )

@@ -8,7 +8,7 @@ export BARNABAS_SANITIZER=$1
 shift
 here=${TEST_SRCDIR:?}/${TEST_WORKSPACE:?}/tests/sanitize
 reports=$(mktemp -d "${TEST_UNDECLARED_OUTPUTS_DIR:?}/sanitizer.XXXXXX")
-symbolizer=$(command -v llvm-symbolizer-14 || command -v addr2line)
+symbolizer=$(command -v llvm-symbolizer || command -v addr2line)
 
 # The caller's options override the defaults, but not the place of the reports.
 output="log_path='$reports/report' log_exe_name=1"

@@ -16,6 +16,12 @@ fail() {
 # on_terminal: whether stderr is a terminal.
 on_terminal() { [ -t 2 ] && [ "${CI:-}" != true ]; }
 
+# on_debian_12: whether this system has the linters in the versions that the
+# project uses. The tests of these commands set BARNABAS_OS_RELEASE.
+on_debian_12() {
+  grep -qsx VERSION_CODENAME=bookworm "${BARNABAS_OS_RELEASE:-/etc/os-release}"
+}
+
 # source_revision: prints the commit, with "-dirty" if a tracked file differs.
 source_revision() {
   # shellcheck disable=SC2016  # `git archive` replaces this text

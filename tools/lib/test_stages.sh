@@ -5,7 +5,7 @@
 source "$ROOT/tools/lib/output_base.sh"
 
 options=()
-stage_folder='' installer='' last_failed=''
+stage_folder='' installer='' last_failed='' remarks=''
 summary_options=()
 event_files=()
 
@@ -38,11 +38,17 @@ stage() {
 
 has_failed() { [ -n "$last_failed" ]; }
 
+# add_remark TEXT: adds a line to the summary.
+add_remark() { remarks+=${remarks:+$'\n'}$1; }
+
 # finish [REMARK]: prints the summary and ends the command.
 finish() {
+  # tools/setup has failed before it could install Python, and has said why.
+  command -v python3 > /dev/null || exit 1
+  [ $# -eq 0 ] || add_remark "$1"
   mkdir -p "$ROOT/out"
   python3 -B "$ROOT/tools/lib/test_summary.py" "${summary_options[@]}" \
-    --table "$ROOT/out/test-times.tsv" --remark "${1:-}" \
+    --table "$ROOT/out/test-times.tsv" --remark "$remarks" \
     --expected-skips "${BARNABAS_EXPECTED_SKIPS:-}" "${event_files[@]}"
   exit
 }

@@ -3,6 +3,7 @@
 import fcntl
 import os
 import pathlib
+import re
 import shutil
 import signal
 import subprocess
@@ -41,15 +42,20 @@ class StagesTest(unittest.TestCase):
         shutil.copytree('tools', self.root / 'tools')
         (self.root / '.cache/barnabas').mkdir(parents=True)
         (self.root / 'calls').touch()
+        self.set_system('bookworm')
         for name, text in (('bazel', BAZEL), ('tools/setup', '#!/bin/sh\n'),
                            ('tools/package', '#!/bin/sh\n')):
             (self.root / name).write_text(text)
             (self.root / name).chmod(0o755)
 
+    def set_system(self, name):
+        (self.root / 'os-release').write_text(f'VERSION_CODENAME={name}\n')
+
     def start(self, *words, tool='tools/test', **variables):
         return self.enterContext(subprocess.Popen(
             ['env', '--default-signal', self.root / tool, *words],
             env={'HOME': self.root, 'PATH': f'{self.root}:/usr/bin:/bin',
+                 'BARNABAS_OS_RELEASE': self.root / 'os-release',
                  'BARNABAS_OUTPUT_BASE': self.root / 'base', **variables},
             stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
             start_new_session=True))
@@ -91,6 +97,25 @@ class StagesTest(unittest.TestCase):
         code, line = self.result('--full', '--test_tag_filters=x')
         self.assertEqual((1, []), (code, self.calls()))
         self.assertIn('--full chooses its own', line)
+
+    def test_debian_12_leaves_out_no_linter(self):
+        self.assertNotIn('Left out', self.start().stdout.read())
+        self.assertNotIn('debian12', str(self.calls()))
+
+    def test_other_system_leaves_out_the_linters_and_says_so(self):
+        self.set_system('trixie')
+        for words in ([], ['--quick'], ['//...']):
+            self.assertRegex(self.start(*words).stdout.read(),
+                             r'(?s)\nLeft out: the linters.* 0 failed\n$')
+        for call in self.calls():
+            filters = re.findall(r'--test_tag_filters=(\S+)', call)
+            self.assertIn('-debian12', filters[-1].split(','))
+
+    def test_other_system_refuses_the_full_tier(self):
+        self.set_system('trixie')
+        code, line = self.result('--full')
+        self.assertEqual((1, []), (code, self.calls()))
+        self.assertIn('--full needs Debian 12', line)
 
     def test_build_locks_its_output_base(self):
         command = self.start(tool='tools/build', WAIT_AT='build')
