@@ -2,6 +2,7 @@
 
 #include <fcntl.h>
 #include <glog/logging.h>
+#include <sys/file.h>
 #include <sys/utsname.h>
 #include <unistd.h>
 
@@ -11,6 +12,7 @@
 #include <memory>
 #include <mutex>
 #include <string_view>
+#include <thread>
 
 #include "absl/flags/flag.h"
 #include "absl/flags/parse.h"
@@ -36,6 +38,9 @@ ABSL_FLAG(std::string, config, "", "Path of the node file (YAML).");
 ABSL_FLAG(std::string, set, "",
           "Overrides one value of the node file: --set "
           "listeners.http.bind=127.0.0.1:9294; may be given again.");
+ABSL_FLAG(std::string, owner_lock, "",
+          "Ends the process when no other process has an exclusive flock on "
+          "this file; for `barnabas dev run`.");
 
 namespace barnabas::env {
 namespace {
@@ -121,6 +126,21 @@ absl::StatusOr<std::string> ReadNodeFile(const std::string& path) {
       "give the path of a readable node file");
 }
 
+// The kernel releases a lock however its owner ends. The process then ends
+// without a clean stop, which would wait for nodes that are ending too.
+absl::Status EndWithOwnerOf(const std::string& path) {
+  if (path.empty()) return absl::OkStatus();
+  const int lock = ::open(path.c_str(), O_RDONLY | O_CLOEXEC);
+  if (lock < 0) return PosixError(errno, "open", path);
+  std::thread([lock, path] {
+    while (flock(lock, LOCK_SH) != 0) PCHECK(errno == EINTR) << path;
+    LOG(WARNING) << "The process ends, because the owner of " << path
+                 << " has ended.";
+    _exit(1);
+  }).detach();
+  return absl::OkStatus();
+}
+
 // Sets the texts of --version and --help.
 void Describe(const std::string& about) {
   // Abseil ends a process that sets them twice.
@@ -183,6 +203,7 @@ absl::StatusOr<ProgramArguments> BeginProgram(int argc, char** argv,
                      absl::StrCat("\"", rest[1], "\" is not a flag"),
                      "see --help");
   }
+  RETURN_IF_ERROR(EndWithOwnerOf(absl::GetFlag(FLAGS_owner_lock)));
   ASSIGN_OR_RETURN(ProgramArguments result,
                    ReadNodeSettings(absl::GetFlag(FLAGS_config)));
   result.overrides = std::move(overrides);
