@@ -21,7 +21,7 @@ constexpr absl::Duration kRetryPause = absl::Milliseconds(200);
 // Whether JSON was requested. Used for errors that occur before the flags are
 // parsed.
 bool WantsJson(const std::vector<std::string>& words) {
-  for (size_t i = 0; i < words.size(); ++i) {
+  for (size_t i = 0; i < words.size() && words[i] != "--"; ++i) {
     if (words[i] == "-ojson" || words[i] == "--output=json") return true;
     if ((words[i] == "-o" || words[i] == "--output") && i + 1 < words.size() &&
         words[i + 1].starts_with("json")) {

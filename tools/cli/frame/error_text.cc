@@ -2,7 +2,9 @@
 
 #include <utility>
 
+#include "absl/strings/cord.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_split.h"
 #include "barnabas/v1/error.pb.h"
 #include "proto/types/error.h"
 #include "proto/types/error_proto.h"
@@ -14,11 +16,23 @@
 namespace barnabas::cli {
 namespace {
 
+constexpr char kLineBreaksUrl[] = "barnabas.cli/line-breaks";
+
 bool HasOwnCode(const absl::Status& status) {
   return status.GetPayload("type.googleapis.com/barnabas.v1.Error").has_value();
 }
 
 std::string OneLine(absl::string_view text) { return Visible(AsStd(text)); }
+
+std::string MessageLines(const absl::Status& status) {
+  if (!status.GetPayload(kLineBreaksUrl)) return OneLine(status.message());
+  std::string text;
+  for (const absl::string_view line :
+       absl::StrSplit(status.message(), '\n', absl::SkipEmpty())) {
+    absl::StrAppend(&text, text.empty() ? "" : "\n  ", OneLine(line));
+  }
+  return text;
+}
 
 // Returns a hint for errors that do not come from a server.
 std::string HintFor(const absl::Status& status) {
@@ -32,6 +46,11 @@ std::string HintFor(const absl::Status& status) {
 
 }  // namespace
 
+absl::Status WithLineBreaks(absl::Status status) {
+  status.SetPayload(kLineBreaksUrl, absl::Cord("true"));
+  return status;
+}
+
 std::string ReasonOf(const absl::Status& status) {
   if (HasOwnCode(status)) return std::string(NameOf(CodeOf(status)));
   return absl::StatusCodeToString(status.code());
@@ -41,7 +60,7 @@ std::string ErrorText(const absl::Status& status, const std::string& request_id,
                       bool colour) {
   if (status.ok()) return "";
   std::string out = absl::StrCat(Painted("error:", Colour::kRed, colour), " ",
-                                 OneLine(status.message()), "\n",
+                                 MessageLines(status), "\n",
                                  "reason: ", ReasonOf(status), "\n");
   const std::string hint = HintFor(status);
   if (!hint.empty()) absl::StrAppend(&out, "try: ", OneLine(hint), "\n");

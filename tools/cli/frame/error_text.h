@@ -11,6 +11,10 @@
 
 namespace barnabas::cli {
 
+// Returns the same status, marked so that ErrorText keeps the line breaks of
+// its message. It is for messages that quote a log.
+absl::Status WithLineBreaks(absl::Status status);
+
 // Each line ends with a newline. There is no request id line if `request_id` is
 // empty.
 std::string ErrorText(const absl::Status& status, const std::string& request_id,

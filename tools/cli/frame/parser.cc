@@ -172,6 +172,23 @@ absl::Status Distribute(const Command& command,
   return absl::OkStatus();
 }
 
+// An argument with a name like "-- COMMAND" must follow the dashes. Otherwise
+// the flags among its words would count as flags of this program.
+absl::Status CheckDashes(const Command& command,
+                         const std::vector<std::string>& before_dashes,
+                         bool ends_with_dashes) {
+  if (command.arguments.empty()) return absl::OkStatus();
+  const std::string& name = command.arguments.front().name;
+  if (!name.starts_with("-- ")) return absl::OkStatus();
+  if (!before_dashes.empty()) {
+    return UsageError(
+        absl::StrCat("\"", before_dashes.front(), "\" is not expected"),
+        "write two dashes before it: " + name);
+  }
+  if (!ends_with_dashes) return absl::OkStatus();
+  return UsageError("nothing follows --", "check that the variable is set");
+}
+
 std::string FlagNameOf(const std::string& word) {
   return word.substr(0, word.find('='));
 }
@@ -366,6 +383,7 @@ absl::Status ParseCommandLine(const Command& root,
   for (const CLI::App* at = leaf; at != &app; at = at->get_parent()) {
     RETURN_IF_ERROR(CallSetters(nodes.at(at), home));
   }
+  RETURN_IF_ERROR(CheckDashes(command, arguments, words.end() - dashes == 1));
   if (dashes != words.end()) {
     arguments.insert(arguments.end(), dashes + 1, words.end());
   }
