@@ -8,8 +8,8 @@ Command DevCommands() {
   dev.details =
       "Example: barnabas dev start; barnabas topic create orders -p 6; "
       "barnabas dev stop";
-  dev.children = {DevStart(),  DevStatus(), DevStop(), DevKill(),
-                  DevResume(), DevAdd(),    DevLogs(), DevPurge()};
+  dev.children = {DevStart(),  DevRun(), DevStatus(), DevStop(), DevKill(),
+                  DevResume(), DevAdd(), DevLogs(),   DevPurge()};
   return dev;
 }
 

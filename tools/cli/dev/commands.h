@@ -12,6 +12,7 @@
 namespace barnabas::cli {
 
 Command DevStart();
+Command DevRun();
 Command DevStatus();
 Command DevStop();
 Command DevKill();

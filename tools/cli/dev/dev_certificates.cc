@@ -8,6 +8,7 @@
 #include "proto/types/status_macros.h"
 #include "storage/env/posix_file.h"
 #include "storage/env/tls/certificate_maker.h"
+#include "tools/cli/dev/dev_listeners.h"
 
 namespace barnabas::cli {
 namespace {
@@ -29,7 +30,7 @@ std::map<std::string, tls::CertificateRequest> WantedCertificates(
         .name = absl::StrCat("node-", node.id),
         .for_servers = true,
         .for_clients = true,
-        .hosts = {"localhost", "127.0.0.1"},
+        .hosts = HostsOf(cluster, node),
         .uris = {tls::NodeUri(cluster.cluster_id, node.id)}};
   }
   return wanted;
@@ -108,7 +109,7 @@ client::ClientOptions PeerOptionsOf(const DevCluster& cluster,
                                     const DevNode& node) {
   client::ClientOptions options;
   options.client_name = "barnabas-dev";
-  options.bootstrap = {absl::StrCat("localhost:", cluster.PeerPort(node))};
+  options.bootstrap = {cluster.Address(cluster.PeerPort(node))};
   options.credentials.node_id = node.id;
   if (cluster.tls) options.tls = TlsOfFolder(CertificateFolder(cluster, node));
   return options;

@@ -1,5 +1,6 @@
 #include "tools/cli/dev/dev_nodes.h"
 
+#include <poll.h>
 #include <signal.h>
 #include <unistd.h>
 
@@ -23,6 +24,7 @@
 #include "proto/types/error.h"
 #include "proto/types/json_string.h"
 #include "proto/types/status_macros.h"
+#include "storage/env/net/connect_probe.h"
 #include "storage/env/net/port_holder.h"
 #include "storage/env/net/socket_address.h"
 #include "storage/env/posix_file.h"
@@ -30,7 +32,9 @@
 #include "storage/env/system_clock.h"
 #include "storage/log/identity.h"
 #include "tools/cli/dev/dev_certificates.h"
+#include "tools/cli/dev/dev_listeners.h"
 #include "tools/cli/dev/node_process.h"
+#include "tools/cli/frame/error_text.h"
 #include "tools/cli/frame/exit_code.h"
 
 namespace barnabas::cli {
@@ -39,19 +43,23 @@ namespace {
 namespace fs = std::filesystem;
 
 constexpr absl::Duration kStep = absl::Milliseconds(20);
+// The step of `dev run` while a node is likely to become ready at any moment.
+constexpr absl::Duration kShortStep = absl::Milliseconds(3);
 // Interval in which a node that is not ready is asked for the reason.
 constexpr absl::Duration kDiagnosisPeriod = absl::Milliseconds(500);
 constexpr absl::Duration kStopPatience = absl::Seconds(30);
 constexpr int kTailLines = 5;
+// `dev run` may delete the log, so its errors have room for a stack trace.
+constexpr int kForegroundTailLines = 40;
 // The ports of a killed process may remain in use slightly longer than the
 // process exists.
 constexpr absl::Duration kPortPatience = absl::Seconds(1);
-constexpr char kOtherPorts[] =
-    "stop the other process, or choose other ports: barnabas dev stop; "
-    "barnabas dev start --port-base PORT";
-constexpr char kOtherKafkaPort[] =
-    "stop the other process, or choose another port: barnabas dev start "
-    "--kafka-port PORT";
+
+std::string OtherPortsHint(const DevCluster& cluster) {
+  return absl::StrCat("stop the other process, or choose other ports: ",
+                      cluster.foreground ? "" : "barnabas dev stop; ",
+                      cluster.StartCommand(), " --port-base PORT");
+}
 
 std::string DataOf(const DevCluster& cluster, const DevNode& node) {
   return cluster.Folder(node) + "/data";
@@ -59,11 +67,6 @@ std::string DataOf(const DevCluster& cluster, const DevNode& node) {
 
 std::string NodeFileOf(const DevCluster& cluster, const DevNode& node) {
   return cluster.Folder(node) + "/node.yaml";
-}
-
-std::string Listener(std::string_view name, int32_t port) {
-  return absl::StrCat("  ", std::string(name), ": {bind: \"127.0.0.1:", port,
-                      "\", advertised: \"localhost:", port, "\"}\n");
 }
 
 std::string NodeFileText(const DevCluster& cluster, const DevNode& node) {
@@ -74,17 +77,19 @@ std::string NodeFileText(const DevCluster& cluster, const DevNode& node) {
   const std::string rack = cluster.RackOf(node);
   if (!rack.empty()) absl::StrAppend(&text, "  rack: ", rack, "\n");
   if (node.controller) {
-    absl::StrAppend(&text, "  data_dir: \"", DataOf(cluster, node), "\"\n");
+    absl::StrAppend(&text, "  data_dir: ", JsonQuoted(DataOf(cluster, node)),
+                    "\n");
   } else {
-    absl::StrAppend(&text, "  data_dirs: [\"", DataOf(cluster, node), "\"]\n");
+    absl::StrAppend(&text, "  data_dirs: [", JsonQuoted(DataOf(cluster, node)),
+                    "]\n");
   }
   absl::StrAppend(&text, "cluster:\n  id: \"", cluster.cluster_id,
                   "\"\n  controllers: [");
   std::string separator;
   for (const DevNode& other : cluster.nodes) {
     if (!other.controller) continue;
-    absl::StrAppend(&text, separator, "\"", other.id,
-                    "@localhost:", cluster.PeerPort(other), "\"");
+    absl::StrAppend(&text, separator, "\"", other.id, "@",
+                    cluster.Address(cluster.PeerPort(other)), "\"");
     separator = ", ";
   }
   absl::StrAppend(&text, "]\n");
@@ -101,16 +106,15 @@ std::string NodeFileText(const DevCluster& cluster, const DevNode& node) {
     absl::StrAppend(&text, "authentication: {passwords: true",
                     cluster.secure ? "" : ", anonymous: true", "}\n");
   }
+  if (!node.controller && !cluster.tls && !cluster.addresses.bind.empty()) {
+    absl::StrAppend(&text, "insecure: true\n");
+  }
   absl::StrAppend(&text, "listeners:\n");
-  if (!node.controller) {
-    absl::StrAppend(&text, Listener("client", cluster.ClientPort(node)));
+  for (const DevListener& listener : ListenersOf(cluster, node)) {
+    absl::StrAppend(&text, "  ", listener.name, ": {bind: \"",
+                    listener.bind.ToString(), "\", advertised: \"",
+                    listener.advertised.ToString(), "\"}\n");
   }
-  if (node.kafka_port != 0) {
-    absl::StrAppend(&text, "  kafka: {bind: \"", node.KafkaAddress(),
-                    "\", advertised: \"", node.KafkaAddress(), "\"}\n");
-  }
-  absl::StrAppend(&text, Listener("peer", cluster.PeerPort(node)),
-                  Listener("http", cluster.HttpPort(node)));
   return text;
 }
 
@@ -120,7 +124,7 @@ std::vector<quorum::Voter> FirstVoters(const DevCluster& cluster) {
     if (!node.controller || node.directory_id.empty()) continue;
     voters.push_back({NodeId(node.id),
                       Uuid::Parse(node.directory_id).value_or(Uuid()),
-                      "localhost", cluster.PeerPort(node)});
+                      cluster.Host(), cluster.PeerPort(node)});
   }
   return voters;
 }
@@ -153,22 +157,24 @@ absl::Status FormatNode(const DevCluster& cluster, const DevNode& node) {
   return quorum::FormatController(options, voters).status();
 }
 
-absl::Status PortTaken(const DevNode& node, int32_t port,
-                       const std::string& holder) {
+absl::Status PortTaken(const DevCluster& cluster, const DevNode& node,
+                       int32_t port, const std::string& holder) {
   return WithExitCode(
       MakeError(
           ErrorCode::kAddressInUse,
           absl::StrCat("port ", port, " of ", node.Role(), " ", node.id,
                        " is in use", holder.empty() ? "" : " by ", holder),
-          node.slot == 0 && port == node.kafka_port ? kOtherKafkaPort
-                                                    : kOtherPorts),
+          node.slot == 0 && port == node.kafka_port
+              ? "stop the other process, or choose another port: " +
+                    cluster.StartCommand() + " --kafka-port PORT"
+              : OtherPortsHint(cluster)),
       static_cast<int>(ExitCode::kConflict));
 }
 
 // Nodes listen on 127.0.0.1. Clients connect to "localhost", which may be ::1
 // first, so a process that listens only there would get their calls.
-bool IsPortFree(int32_t port) {
-  for (const char* host : {"127.0.0.1", "::1"}) {
+bool IsPortFree(int32_t port, const char* bind = "127.0.0.1") {
+  for (const char* host : {bind, "::1"}) {
     const absl::StatusOr<int> socket = env::OpenListeningSocket(host, port);
     if (socket.ok()) {
       ::close(*socket);
@@ -180,27 +186,22 @@ bool IsPortFree(int32_t port) {
 }
 
 // Returns false if the port is still in use after kPortPatience.
-bool AwaitFreePort(const Session& session, int32_t port) {
+bool AwaitFreePort(const Session& session, int32_t port,
+                   const char* bind = "127.0.0.1") {
   const absl::Duration until = session.clock().Monotonic() + kPortPatience;
-  while (!IsPortFree(port)) {
+  while (!IsPortFree(port, bind)) {
     if (session.clock().Monotonic() > until) return false;
     session.interrupt().WaitFor(kStep);
   }
   return true;
 }
 
-std::vector<int32_t> PortsOf(const DevCluster& cluster, const DevNode& node) {
-  std::vector<int32_t> ports = {cluster.PeerPort(node), cluster.HttpPort(node)};
-  if (!node.controller) ports.insert(ports.begin(), cluster.ClientPort(node));
-  if (node.kafka_port != 0) ports.push_back(node.kafka_port);
-  return ports;
-}
-
 absl::Status CheckPorts(const Session& session, const DevCluster& cluster,
                         const DevNode& node) {
-  for (const int32_t port : PortsOf(cluster, node)) {
-    if (!AwaitFreePort(session, port)) {
-      return PortTaken(node, port, env::PortHolder(port));
+  for (const DevListener& listener : ListenersOf(cluster, node)) {
+    const int32_t port = listener.bind.port;
+    if (!AwaitFreePort(session, port, listener.bind.host.c_str())) {
+      return PortTaken(cluster, node, port, env::PortHolder(port));
     }
   }
   return absl::OkStatus();
@@ -212,6 +213,8 @@ int32_t NextKafkaPort(const Session& session, const DevCluster& cluster,
   if (broker.slot != 0) return own;
   if (cluster.chosen_kafka_port != 0) return cluster.chosen_kafka_port;
   if (cluster.port_base != kDevPortBase) return own;
+  // A container publishes fixed ports.
+  if (!cluster.addresses.bind.empty()) return kUsualKafkaPort;
   // Only the broker's own last process is worth waiting for.
   const bool free = broker.kafka_port == kUsualKafkaPort
                         ? AwaitFreePort(session, kUsualKafkaPort)
@@ -222,8 +225,7 @@ int32_t NextKafkaPort(const Session& session, const DevCluster& cluster,
 // Returns the address for health checks: the peer port of a controller, the
 // client port of a broker.
 std::string HealthEndpoint(const DevCluster& cluster, const DevNode& node) {
-  return absl::StrCat("localhost:", node.controller ? cluster.PeerPort(node)
-                                                    : cluster.ClientPort(node));
+  return LocalEndpoint(cluster, node, node.controller ? "peer" : "client");
 }
 
 // A controller that is not a voter (yet, or any more) follows no leader and is
@@ -250,7 +252,7 @@ absl::Status CheckIdentity(client::Admin& server, const std::string& endpoint,
                 absl::StrCat(endpoint, " of ", node.Role(), " ", node.id,
                              " is answered by node ", info->node_id(),
                              " of another cluster, ", info->cluster_id()),
-                kOtherPorts),
+                OtherPortsHint(cluster)),
       static_cast<int>(ExitCode::kConflict));
 }
 
@@ -306,12 +308,35 @@ absl::Status CheckNotOutdated(const DevCluster& cluster, const DevNode& node) {
                                   : "barnabas quorum recover");
 }
 
-absl::Status EndedEarly(const DevCluster& cluster, const DevNode& node) {
-  return MakeError(ErrorCode::kBrokerNotAvailable,
-                   absl::StrCat(node.Role(), " ", node.id,
-                                " has ended. The last lines of its log:\n",
-                                TailOf(cluster.LogFile(node), kTailLines)),
-                   absl::StrCat("barnabas dev logs ", node.id));
+// Returns an error that quotes the end of the node's log.
+absl::Status NodeError(ErrorCode code, const DevCluster& cluster,
+                       const DevNode& node, const std::string& what) {
+  return WithLineBreaks(MakeError(
+      code,
+      absl::StrCat(
+          node.Role(), " ", node.id, " ", what,
+          ". The last lines of its log:\n",
+          TailOf(cluster.LogFile(node),
+                 cluster.foreground ? kForegroundTailLines : kTailLines)),
+      cluster.foreground ? "to end a node on purpose, use barnabas dev kill; "
+                           "dev run --data DIR keeps the whole logs"
+                         : absl::StrCat("barnabas dev logs ", node.id)));
+}
+
+// After a refused connection, gRPC waits longer than a node needs to start.
+// This function waits for the port instead, but no longer than kPortPatience.
+void AwaitListener(const Session& session, const DevNode& node,
+                   const std::string& endpoint) {
+  const config::HostPort address = config::ParseHostPort(endpoint).value();
+  const absl::Duration until = session.clock().Monotonic() + kPortPatience;
+  while (env::ProbeConnect(address.host, address.port, kStep) ==
+         env::ProbeOutcome::kRefused) {
+    if (StateOf(node) == ProcessState::kDead ||
+        session.clock().Monotonic() > until ||
+        session.interrupt().WaitFor(kShortStep)) {
+      return;
+    }
+  }
 }
 
 void EndNode(Session& session, DevNode* node) {
@@ -327,13 +352,26 @@ void EndNode(Session& session, DevNode* node) {
                        absl::FormatDuration(kStopPatience), " and was killed"));
       SignalNode(*node, SIGKILL);
     }
-    session.interrupt().WaitFor(kStep);
+    // Interrupt::WaitFor does not wait after the signal that stops `dev run`.
+    poll(nullptr, 0, static_cast<int>(absl::ToInt64Milliseconds(kShortStep)));
   }
   node->pid = 0;
   node->start_ticks = 0;
 }
 
 }  // namespace
+
+absl::Status EndedEarly(const DevCluster& cluster, const DevNode& node) {
+  return NodeError(ErrorCode::kBrokerNotAvailable, cluster, node, "has ended");
+}
+
+bool HasFreePorts(const DevCluster& cluster) {
+  return std::ranges::all_of(cluster.nodes, [&](const DevNode& node) {
+    const int32_t first = cluster.ClientPort(node);
+    return IsPortFree(first) && IsPortFree(cluster.PeerPort(node)) &&
+           IsPortFree(cluster.HttpPort(node)) && IsPortFree(first + 3);
+  });
+}
 
 absl::Status AssignKafkaPorts(const Session& session, DevCluster* cluster) {
   if (!cluster->kafka) return absl::OkStatus();
@@ -342,14 +380,15 @@ absl::Status AssignKafkaPorts(const Session& session, DevCluster* cluster) {
     if (!node.controller && StateOf(node) == ProcessState::kDead) {
       node.kafka_port = NextKafkaPort(session, *cluster, node);
     }
-    users +=
-        std::ranges::count(PortsOf(*cluster, node), cluster->chosen_kafka_port);
+    for (const DevListener& listener : ListenersOf(*cluster, node)) {
+      if (listener.bind.port == cluster->chosen_kafka_port) ++users;
+    }
   }
   if (users <= 1) return absl::OkStatus();
   return UsageError(
       absl::StrCat("the local cluster needs the Kafka port ",
                    cluster->chosen_kafka_port, " for another listener"),
-      "barnabas dev start --kafka-port PORT");
+      cluster->StartCommand() + " --kafka-port PORT");
 }
 
 absl::Status CheckNode(const Session& session, const DevCluster& cluster,
@@ -422,13 +461,18 @@ absl::Status StartNode(const Session& session, const DevCluster& cluster,
       const std::string program,
       FindProgram(session.world().environment, "barnabas-" + node->Role()));
   RETURN_IF_ERROR(PrepareNode(cluster, *node));
-  return Spawn({program, "--config", NodeFileOf(cluster, *node)},
-               cluster.LogFile(*node), node);
+  std::vector<std::string> words = {program, "--config",
+                                    NodeFileOf(cluster, *node)};
+  if (cluster.foreground)
+    words.push_back("--owner_lock=" + RunLockFile(cluster.data));
+  node->killed = false;
+  return Spawn(words, cluster.LogFile(*node), node);
 }
 
 absl::Status AwaitReady(Session& session, const DevCluster& cluster,
                         const DevNode& node, absl::Duration patience) {
   const std::string endpoint = HealthEndpoint(cluster, node);
+  if (cluster.foreground) AwaitListener(session, node, endpoint);
   client::ClientOptions options = PeerOptionsOf(cluster, node);
   options.request_timeout = absl::Seconds(1);
   if (!node.controller) {
@@ -443,6 +487,7 @@ absl::Status AwaitReady(Session& session, const DevCluster& cluster,
   constexpr int kServing = 1;
   const absl::Duration until = session.clock().Monotonic() + patience;
   absl::Duration diagnosis_due = session.clock().Monotonic() + kDiagnosisPeriod;
+  const absl::Duration short_steps_until = diagnosis_due;
   while (session.clock().Monotonic() < until) {
     if (StateOf(node) == ProcessState::kDead) return EndedEarly(cluster, node);
     const absl::StatusOr<int> answer = health->CheckHealth("readiness");
@@ -461,17 +506,15 @@ absl::Status AwaitReady(Session& session, const DevCluster& cluster,
       // The repair needs the brokers, so they are started too.
       if (!current.ok()) return node.controller ? absl::OkStatus() : current;
     }
-    if (session.interrupt().WaitFor(kStep)) {
+    const bool soon =
+        cluster.foreground && session.clock().Monotonic() < short_steps_until;
+    if (session.interrupt().WaitFor(soon ? kShortStep : kStep)) {
       return SilentExit(static_cast<int>(ExitCode::kInterrupted));
     }
   }
   return WithExitCode(
-      MakeError(ErrorCode::kRequestTimedOut,
-                absl::StrCat(node.Role(), " ", node.id, " is not ready after ",
-                             absl::FormatDuration(patience),
-                             ". The last lines of its log:\n",
-                             TailOf(cluster.LogFile(node), kTailLines)),
-                absl::StrCat("barnabas dev logs ", node.id)),
+      NodeError(ErrorCode::kRequestTimedOut, cluster, node,
+                "is not ready after " + absl::FormatDuration(patience)),
       static_cast<int>(ExitCode::kConditionNotMet));
 }
 

@@ -15,6 +15,10 @@
 
 namespace barnabas::cli {
 
+// Returns the error for a node that has ended, with the end of its log.
+absl::Status EndedEarly(const DevCluster& cluster, const DevNode& node);
+// Whether the ports that follow from the port base are free. Does not wait.
+bool HasFreePorts(const DevCluster& cluster);
 // Gives each stopped broker its Kafka port, if the cluster has such listeners.
 // The first broker gets the chosen port, or else, with the default port base,
 // the usual one if that is free. A usage error if the chosen port is another

@@ -64,8 +64,10 @@ absl::Status SecureCluster(Session& session, const DevCluster& cluster,
     if (!node.controller)
       RETURN_IF_ERROR(AwaitEnforcement(session, cluster, node));
   }
-  session.PrintLine("  authorization is on; the context is the administrator " +
-                    user.principal());
+  session.PrintLine(
+      absl::StrCat("  authorization is on; the ",
+                   cluster.foreground ? "client certificate" : "context",
+                   " is the administrator ", user.principal()));
   return absl::OkStatus();
 }
 

@@ -1,5 +1,10 @@
 #include "tools/cli/dev/dev_state.h"
 
+#include <fcntl.h>
+#include <sys/file.h>
+#include <unistd.h>
+
+#include <cerrno>
 #include <cstdlib>
 #include <filesystem>
 #include <fstream>
@@ -13,6 +18,8 @@
 #include "metadata/config/address.h"
 #include "proto/types/error.h"
 #include "proto/types/status_macros.h"
+#include "storage/env/posix_file.h"
+#include "tools/cli/dev/dev_listeners.h"
 #include "tools/cli/output/tree.h"
 
 namespace barnabas::cli {
@@ -124,18 +131,19 @@ std::vector<std::string> DevCluster::Bootstrap() const {
   std::vector<std::string> endpoints;
   for (const DevNode& node : nodes) {
     if (!node.controller) {
-      endpoints.push_back(absl::StrCat("localhost:", ClientPort(node)));
+      endpoints.push_back(LocalEndpoint(*this, node, "client"));
     }
   }
   return endpoints;
 }
 
 std::string DevCluster::KafkaBootstrap() const {
-  std::vector<std::string> addresses;
+  std::vector<std::string> endpoints;
   for (const DevNode& node : nodes) {
-    if (node.kafka_port != 0) addresses.push_back(node.KafkaAddress());
+    if (node.kafka_port != 0)
+      endpoints.push_back(LocalEndpoint(*this, node, "kafka"));
   }
-  return absl::StrJoin(addresses, ",");
+  return absl::StrJoin(endpoints, ",");
 }
 
 std::string DefaultDevData(const DevEnvironment& environment) {
@@ -163,6 +171,13 @@ absl::StatusOr<std::optional<DevCluster>> LoadCluster(const std::string& data) {
   cluster.access = TextOf(*tree, "access") == "true";
   cluster.chosen_kafka_port =
       static_cast<int32_t>(NumberOf(*tree, "kafkaPort"));
+  if (const Tree* run = tree->Find("run")) {
+    cluster.foreground = true;
+    cluster.ready = TextOf(*run, "ready") == "true";
+    cluster.addresses = {TextOf(*run, "bind"), TextOf(*run, "advertised"),
+                         TextOf(*run, "kafkaAdvertised"),
+                         TextOf(*run, "networkHost")};
+  }
   const Tree* nodes = tree->Find("nodes");
   if (cluster.cluster_id.empty() || nodes == nullptr) {
     return NotOurs(path, "clusterId and nodes are missing");
@@ -175,6 +190,7 @@ absl::StatusOr<std::optional<DevCluster>> LoadCluster(const std::string& data) {
     node.directory_id = TextOf(item, "directoryId");
     node.pid = NumberOf(item, "pid");
     node.start_ticks = NumberOf(item, "startTicks");
+    node.killed = TextOf(item, "killed") == "true";
     if (const auto kafka = config::ParseHostPort(TextOf(item, "kafka"))) {
       node.kafka_port = kafka->port;
       cluster.kafka = true;
@@ -196,6 +212,7 @@ absl::Status SaveCluster(const DevCluster& cluster) {
         .Add("startTicks", Tree::Number(node.start_ticks));
     if (node.kafka_port != 0)
       item.Add("kafka", Tree::Text(node.KafkaAddress()));
+    if (node.killed) item.Add("killed", Tree::Bool(true));
     nodes.items.push_back(std::move(item));
   }
   Tree tree = Tree::Object();
@@ -209,11 +226,42 @@ absl::Status SaveCluster(const DevCluster& cluster) {
       .Add("access", Tree::Bool(cluster.access))
       .Add("kafkaPort", Tree::Number(cluster.chosen_kafka_port))
       .Add("nodes", std::move(nodes));
+  if (cluster.foreground) {
+    Tree run = Tree::Object();
+    run.Add("ready", Tree::Bool(cluster.ready))
+        .Add("bind", Tree::Text(cluster.addresses.bind))
+        .Add("advertised", Tree::Text(cluster.addresses.advertised))
+        .Add("kafkaAdvertised", Tree::Text(cluster.addresses.kafka_advertised))
+        .Add("networkHost", Tree::Text(cluster.addresses.network_host));
+    tree.Add("run", std::move(run));
+  }
   return WriteText(cluster.data + kClusterFile, ToJson(tree, true) + "\n");
+}
+
+absl::Status SaveNode(const DevCluster& cluster, const DevNode& node) {
+  const int lock = ::open(cluster.data.c_str(), O_RDONLY | O_CLOEXEC);
+  if (lock < 0) return env::PosixError(errno, "open", cluster.data);
+  absl::Status status = [&]() -> absl::Status {
+    if (flock(lock, LOCK_EX) != 0)
+      return env::PosixError(errno, "lock", cluster.data);
+    ASSIGN_OR_RETURN(const auto saved, LoadCluster(cluster.data));
+    DevCluster current = saved.value_or(cluster);
+    if (DevNode* const entry = current.Find(node.id)) *entry = node;
+    return SaveCluster(current);
+  }();
+  ::close(lock);
+  return status;
+}
+
+std::string RunLockFile(const std::string& data) {
+  return data + "/dev-run.lock";
 }
 
 absl::Status DeleteCluster(const DevCluster& cluster) {
   std::error_code error;
+  fs::remove(RunLockFile(cluster.data), error);
+  if (error)
+    return env::PosixError(error.value(), "remove", RunLockFile(cluster.data));
   if (!fs::remove(cluster.data + kClusterFile, error) && error) {
     return MakeError(ErrorCode::kDirectoryUnusable,
                      absl::StrCat(cluster.data, kClusterFile,
@@ -240,6 +288,19 @@ absl::StatusOr<DevCluster> LoadRunning(const DevEnvironment& environment) {
   }
   return MakeError(ErrorCode::kBrokerNotRegistered,
                    "no local cluster was started", "barnabas dev start");
+}
+
+absl::StatusOr<DevCluster> LoadAddressed(const DevEnvironment& environment) {
+  const std::string data = environment(kDevDataVariable).value_or("");
+  if (data.empty()) return LoadRunning(environment);
+  ASSIGN_OR_RETURN(std::optional<DevCluster> cluster,
+                   LoadCluster(DataDirectory(data)));
+  if (cluster.has_value()) return *std::move(cluster);
+  return MakeError(
+      ErrorCode::kBrokerNotRegistered,
+      absl::StrCat(kDevDataVariable, " names ", data,
+                   ", which contains no local cluster"),
+      "check that `barnabas dev run` still runs, or unset the variable");
 }
 
 absl::Status SetRunning(const DevEnvironment& environment,

@@ -31,6 +31,22 @@ inline constexpr int32_t kDevPortBase = 9292;
 // The port at which Kafka's clients expect a broker by default.
 inline constexpr int32_t kUsualKafkaPort = 9092;
 
+// Names the data directory of the cluster that `dev kill` and others address.
+inline constexpr char kDevDataVariable[] = "BARNABAS_DEV_DATA";
+
+// How clients outside a container reach the only broker of `dev run`. All
+// fields are empty without --bind.
+struct DevAddresses {
+  // The host of the listeners "external" and "kafka_external".
+  std::string bind;
+  // What these listeners advertise; empty for the address that they bind.
+  std::string advertised;
+  std::string kafka_advertised;
+  // The host that the listeners "client" and "kafka" advertise. If it is empty,
+  // they stay on loopback.
+  std::string network_host;
+};
+
 struct DevNode {
   int32_t id = 0;
   bool controller = false;
@@ -45,6 +61,8 @@ struct DevNode {
   int64_t start_ticks = 0;
   // The port of the Kafka listener; 0 if the node has none.
   int32_t kafka_port = 0;
+  // Whether `dev kill` has ended this process of `dev run`.
+  bool killed = false;
 
   std::string Role() const { return controller ? "controller" : "broker"; }
   // For example "127.0.0.1:9092", or empty.
@@ -75,8 +93,22 @@ struct DevCluster {
   bool kafka = false;
   // The first broker's Kafka port if the user has chosen it, or else 0.
   int32_t chosen_kafka_port = 0;
+  // Whether `dev run` started the cluster last.
+  bool foreground = false;
+  // Whether that run has completed its start, including the topics.
+  bool ready = false;
+  DevAddresses addresses;
   std::vector<DevNode> nodes;
 
+  // A container may have no hosts file, so `dev run` uses no name.
+  std::string Host() const { return foreground ? "127.0.0.1" : "localhost"; }
+  std::string Address(int32_t port) const {
+    return Host() + ":" + std::to_string(port);
+  }
+  // The command that hints name.
+  std::string StartCommand() const {
+    return foreground ? "barnabas dev run" : "barnabas dev start";
+  }
   int32_t ClientPort(const DevNode& node) const {
     return port_base + 10 * node.slot;
   }
@@ -107,8 +139,13 @@ std::string DefaultDevData(const DevEnvironment& environment);
 // Returns the cluster in a data directory, or nullopt.
 absl::StatusOr<std::optional<DevCluster>> LoadCluster(const std::string& data);
 absl::Status SaveCluster(const DevCluster& cluster);
+// Saves one node, and keeps what other commands have saved about the others.
+absl::Status SaveNode(const DevCluster& cluster, const DevNode& node);
 // Deletes DATA/cluster.json, and also DATA if it is then empty.
 absl::Status DeleteCluster(const DevCluster& cluster);
+
+// The file that `dev run` locks while it uses the directory `data`.
+std::string RunLockFile(const std::string& data);
 
 // Returns a unique text for a directory: absolute, without ".", ".." and a
 // slash at the end.
@@ -116,6 +153,9 @@ std::string DataDirectory(const std::string& text);
 
 // Returns the cluster that was started and not stopped, or NotFound (exit 4).
 absl::StatusOr<DevCluster> LoadRunning(const DevEnvironment& environment);
+// Returns the cluster of BARNABAS_DEV_DATA, or without that variable the result
+// of LoadRunning.
+absl::StatusOr<DevCluster> LoadAddressed(const DevEnvironment& environment);
 absl::Status SetRunning(const DevEnvironment& environment,
                         const std::string& data);
 absl::Status SetStopped(const DevEnvironment& environment,

@@ -3,6 +3,7 @@
 #include <fcntl.h>
 #include <signal.h>
 #include <spawn.h>
+#include <sys/auxv.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -12,9 +13,11 @@
 #include <filesystem>
 #include <fstream>
 #include <optional>
+#include <set>
 #include <sstream>
 #include <system_error>
 
+#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "proto/types/error.h"
@@ -28,6 +31,8 @@ namespace fs = std::filesystem;
 // The fields of /proc/PID/stat.
 struct ProcStat {
   char state = 'X';
+  int64_t parent = 0;
+  int64_t session = 0;
   int64_t start_ticks = 0;
   int64_t resident_pages = 0;
 };
@@ -49,6 +54,8 @@ std::optional<ProcStat> ReadStat(int64_t pid) {
   if (fields.size() < 22) return std::nullopt;
   ProcStat stat;
   stat.state = fields[0][0];
+  stat.parent = std::stoll(fields[1]);
+  stat.session = std::stoll(fields[3]);
   stat.start_ticks = std::stoll(fields[19]);
   stat.resident_pages = std::stoll(fields[21]);
   return stat;
@@ -86,6 +93,11 @@ absl::StatusOr<std::string> FindProgram(const DevEnvironment& environment,
   if (!error && IsProgram(self.parent_path() / name)) {
     return (self.parent_path() / name).string();
   }
+  // Bazel's runfiles are links to files in different directories.
+  const fs::path link = reinterpret_cast<const char*>(getauxval(AT_EXECFN));
+  if (IsProgram(link.parent_path() / name)) {
+    return fs::absolute(link.parent_path() / name).string();
+  }
   for (const auto& folder :
        absl::StrSplit(environment("PATH").value_or(""), ':')) {
     const fs::path path = fs::path(std::string(folder)) / name;
@@ -96,6 +108,15 @@ absl::StatusOr<std::string> FindProgram(const DevEnvironment& environment,
       absl::StrCat("the program ", name, " is neither in the directory of ",
                    self.string(), " nor in PATH"),
       "build the programs with tools/build");
+}
+
+std::vector<char*> PointersTo(const std::vector<std::string>& words) {
+  std::vector<char*> arguments;
+  for (const std::string& word : words) {
+    arguments.push_back(const_cast<char*>(word.c_str()));
+  }
+  arguments.push_back(nullptr);
+  return arguments;
 }
 
 absl::Status Spawn(const std::vector<std::string>& words,
@@ -111,20 +132,14 @@ absl::Status Spawn(const std::vector<std::string>& words,
   posix_spawnattr_t attributes;
   posix_spawnattr_init(&attributes);
   posix_spawnattr_setflags(&attributes, POSIX_SPAWN_SETSID);
-  std::vector<char*> arguments;
-  for (const std::string& word : words) {
-    arguments.push_back(const_cast<char*>(word.c_str()));
-  }
-  arguments.push_back(nullptr);
   pid_t pid = 0;
   const int error = posix_spawn(&pid, words[0].c_str(), &actions, &attributes,
-                                arguments.data(), environ);
+                                PointersTo(words).data(), environ);
   posix_spawn_file_actions_destroy(&actions);
   posix_spawnattr_destroy(&attributes);
   if (error != 0) return CannotStart(words[0], error);
   node->pid = pid;
-  const std::optional<ProcStat> stat = ReadStat(pid);
-  node->start_ticks = stat.has_value() ? stat->start_ticks : 0;
+  node->start_ticks = StartTicksOf(pid);
   return absl::OkStatus();
 }
 
@@ -137,6 +152,50 @@ ProcessState StateOf(const DevNode& node) {
 bool SignalNode(const DevNode& node, int signal) {
   if (!StatOf(node).has_value()) return false;
   return kill(static_cast<pid_t>(node.pid), signal) == 0;
+}
+
+void KillNode(const DevNode& node) {
+  // A zombie is included, because its other threads may still run.
+  if (node.start_ticks == 0 || StartTicksOf(node.pid) != node.start_ticks)
+    return;
+  kill(static_cast<pid_t>(node.pid), SIGKILL);
+  TEMP_FAILURE_RETRY(waitpid(static_cast<pid_t>(node.pid), nullptr, 0));
+}
+
+int64_t StartTicksOf(int64_t pid) {
+  return ReadStat(pid).value_or(ProcStat()).start_ticks;
+}
+
+std::vector<ProcessIdentity> SignalProcessTree(ProcessIdentity process,
+                                               int signal) {
+  const auto [pid, start_ticks] = process;
+  const std::optional<ProcStat> root = ReadStat(pid);
+  if (!root.has_value() || root->start_ticks != start_ticks) return {};
+  // A stopped process starts no further children, and remains their parent.
+  kill(static_cast<pid_t>(pid), SIGSTOP);
+  std::set<int64_t> tree = {pid};
+  for (size_t known = 0; known != tree.size();) {
+    known = tree.size();
+    std::error_code error;
+    for (fs::directory_iterator entry("/proc", error), end; entry != end;
+         entry.increment(error)) {
+      pid_t other = 0;
+      if (!absl::SimpleAtoi(entry->path().filename().string(), &other))
+        continue;
+      const std::optional<ProcStat> stat = ReadStat(other);
+      if (stat.has_value() && stat->session == root->session &&
+          tree.contains(stat->parent) && kill(other, SIGSTOP) == 0) {
+        tree.insert(other);
+      }
+    }
+  }
+  std::vector<ProcessIdentity> members;
+  for (const int64_t member : tree) {
+    members.push_back({member, StartTicksOf(member)});
+    kill(static_cast<pid_t>(member), signal);
+    kill(static_cast<pid_t>(member), SIGCONT);
+  }
+  return members;
 }
 
 std::string TailOf(const std::string& path, int lines) {

@@ -18,8 +18,8 @@
 
 namespace barnabas::cli {
 
-// Finds a program like "barnabas-broker" in the directory of this program, or
-// else in PATH.
+// Finds a program like "barnabas-broker" in the directory of this program, in
+// that of the link through which this program was started, or else in PATH.
 absl::StatusOr<std::string> FindProgram(const DevEnvironment& environment,
                                         const std::string& name);
 
@@ -33,6 +33,25 @@ ProcessState StateOf(const DevNode& node);
 
 // Returns false if the process has ended.
 bool SignalNode(const DevNode& node, int signal);
+
+// Kills the process unless it has ended, and reaps it if it is a child.
+void KillNode(const DevNode& node);
+
+// Returns the start time of a process, or 0 if there is no such process.
+int64_t StartTicksOf(int64_t pid);
+
+struct ProcessIdentity {
+  int64_t pid = 0;
+  int64_t start_ticks = 0;
+};
+
+// Sends a signal to a process and its descendants, and returns them. Daemons,
+// which have their own session, are left out.
+std::vector<ProcessIdentity> SignalProcessTree(ProcessIdentity process,
+                                               int signal);
+
+// Returns pointers to `words` and a null pointer, as posix_spawn takes them.
+std::vector<char*> PointersTo(const std::vector<std::string>& words);
 
 // Returns the last `lines` lines of a file.
 std::string TailOf(const std::string& path, int lines);

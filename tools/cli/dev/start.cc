@@ -1,4 +1,6 @@
 // `dev start` and `dev add`.
+#include "tools/cli/dev/start.h"
+
 #include <algorithm>
 #include <memory>
 #include <optional>
@@ -21,6 +23,7 @@
 #include "tools/cli/dev/dev_security.h"
 #include "tools/cli/dev/dev_state.h"
 #include "tools/cli/dev/node_process.h"
+#include "tools/cli/dev/run_directory.h"
 #include "tools/cli/frame/exit_code.h"
 #include "tools/cli/frame/session.h"
 #include "tools/cli/frame/values.h"
@@ -34,20 +37,6 @@ constexpr int32_t kFirstController = 1;
 constexpr int64_t kBrokersMax = 16;
 constexpr int64_t kControllersMax = 9;
 constexpr absl::Duration kReadyPatience = absl::Seconds(60);
-
-struct StartFlags {
-  std::optional<int64_t> brokers;
-  std::optional<int64_t> controllers;
-  std::string data;
-  std::optional<int64_t> port_base;
-  std::optional<int32_t> kafka_port;
-  int64_t snapshot_bytes = 0;
-  std::optional<int64_t> racks;
-  std::optional<int32_t> metadata_level;
-  bool tls = false;
-  bool no_tls = false;
-  bool secure = false;
-};
 
 int64_t Count(const DevCluster& cluster, bool controllers) {
   return std::count_if(
@@ -117,8 +106,9 @@ absl::Status Grow(const StartFlags& flags, DevCluster* cluster) {
   const int64_t have = Count(*cluster, /*controllers=*/false);
   const int64_t want = flags.brokers.value_or(have);
   if (want < have) {
-    return HoldsOther(*cluster, have, want, "brokers",
-                      absl::StrCat("barnabas dev start --brokers ", have));
+    return HoldsOther(
+        *cluster, have, want, "brokers",
+        absl::StrCat(cluster->StartCommand(), " --brokers ", have));
   }
   for (int64_t i = have; i < want; ++i) AddNode(cluster, false);
   if (flags.racks.has_value()) {
@@ -130,10 +120,9 @@ absl::Status Grow(const StartFlags& flags, DevCluster* cluster) {
   return absl::OkStatus();
 }
 
-// Returns the cluster in the data directory. Creates it if there is none, and
-// adds brokers if more are requested.
-absl::StatusOr<DevCluster> WantedCluster(Session& session,
-                                         const StartFlags& flags) {
+// Returns the data directory of `dev start`, unless another cluster is running.
+absl::StatusOr<std::string> WantedDirectory(Session& session,
+                                            const StartFlags& flags) {
   const DevEnvironment& environment = session.world().environment;
   const absl::StatusOr<DevCluster> running = LoadRunning(environment);
   std::string data = flags.data;
@@ -152,10 +141,8 @@ absl::StatusOr<DevCluster> WantedCluster(Session& session,
           static_cast<int>(ExitCode::kConflict));
     }
   }
-  ASSIGN_OR_RETURN(std::optional<DevCluster> found, LoadCluster(data));
-  if (!found.has_value()) return NewCluster(data, flags);
-  RETURN_IF_ERROR(Grow(flags, &*found));
-  return *std::move(found);
+  RETURN_IF_ERROR(CheckNoRunUses(data));
+  return data;
 }
 
 // Applies --tls, --secure or --no-tls. Without them, a cluster keeps its
@@ -167,12 +154,13 @@ absl::Status ChooseProtocol(const Session& session, const StartFlags& flags,
       std::exchange(global.enabled, false) || flags.tls || flags.secure;
   if (global.used()) {
     return UsageError("a local cluster creates its own certificates",
-                      "barnabas dev start --tls");
+                      cluster->StartCommand() + " --tls");
   }
   if (session.flags().login.used() || !session.flags().node_file.empty()) {
     return UsageError(
         "a local cluster starts without a password, token or node file",
-        "barnabas dev start, and then barnabas security user create NAME");
+        cluster->StartCommand() +
+            ", and then barnabas security user create NAME");
   }
   if (flags.no_tls && (flags.secure || cluster->secure)) {
     return UsageError(
@@ -230,6 +218,7 @@ absl::Status ChooseKafkaPort(const StartFlags& flags, DevCluster* cluster) {
 }
 
 absl::Status SelectContext(Session& session, const DevCluster& cluster) {
+  if (cluster.foreground) return absl::OkStatus();
   const std::string path = ContextsPath(session.world().environment);
   ASSIGN_OR_RETURN(Contexts contexts,
                    LoadContexts(session.world().environment));
@@ -263,6 +252,7 @@ void Announce(Session& session, const DevCluster& cluster,
       brokers.size() == 1 ? " broker " : " brokers ",
       absl::StrJoin(brokers, ","), " ready   ",
       absl::ToInt64Milliseconds(took) / 100 / 10.0, " s"));
+  if (cluster.foreground) return;
   session.PrintLine(absl::StrCat(
       "  bootstrap ", absl::StrJoin(cluster.Bootstrap(), ","), "   metrics ",
       cluster.tls ? "https" : "http", "://localhost:", http_port,
@@ -291,7 +281,9 @@ absl::Status StartNodes(Session& session, DevCluster* cluster) {
     RETURN_IF_ERROR(CheckNode(session, *cluster, node));
   }
   RETURN_IF_ERROR(SaveCluster(*cluster));
-  RETURN_IF_ERROR(SetRunning(session.world().environment, cluster->data));
+  if (!cluster->foreground) {
+    RETURN_IF_ERROR(SetRunning(session.world().environment, cluster->data));
+  }
   RETURN_IF_ERROR(PrepareCertificates(session, *cluster));
   // Brokers need a controller to start.
   for (const bool controllers : {true, false}) {
@@ -320,14 +312,8 @@ absl::Status StartNodes(Session& session, DevCluster* cluster) {
 // "metadata".
 absl::StatusOr<int32_t> RaiseFeatures(Session& session,
                                       const DevCluster& cluster) {
-  client::ClientOptions options;
-  options.client_name = "barnabas-cli";
-  options.bootstrap = cluster.Bootstrap();
-  options.tls = ClientTlsOf(cluster);
-  // Access rules may refuse the user of the context.
-  if (cluster.access) options = PeerOptionsOf(cluster, cluster.nodes.front());
   ASSIGN_OR_RETURN(const std::shared_ptr<client::Admin> admin,
-                   session.world().dialing.admin(options));
+                   session.world().dialing.admin(AdminOptionsOf(cluster)));
   ASSIGN_OR_RETURN(const v1::DescribeFeaturesResponse present,
                    admin->cluster().DescribeFeatures({}));
   v1::UpdateFeaturesRequest request;
@@ -389,19 +375,13 @@ absl::Status AddBrokerFeatures(Session& session, int32_t level, bool in_use,
 
 absl::Status RunStart(Session& session, const StartFlags& flags) {
   const absl::Duration begin = session.clock().Monotonic();
-  ASSIGN_OR_RETURN(DevCluster cluster, WantedCluster(session, flags));
-  RETURN_IF_ERROR(ChooseProtocol(session, flags, &cluster));
-  RETURN_IF_ERROR(ChooseKafkaPort(flags, &cluster));
+  ASSIGN_OR_RETURN(const std::string data, WantedDirectory(session, flags));
+  ASSIGN_OR_RETURN(DevCluster cluster, PlanCluster(session, flags, data));
   if (session.dry_run()) {
     session.PrintDone("would start the cluster in " + cluster.data);
     return absl::OkStatus();
   }
-  const bool in_use = HasRunningBroker(cluster);
-  RETURN_IF_ERROR(StartNodes(session, &cluster));
-  ASSIGN_OR_RETURN(const int32_t level, RaiseFeatures(session, cluster));
-  if (!cluster.kafka || !cluster.access) {
-    RETURN_IF_ERROR(AddBrokerFeatures(session, level, in_use, &cluster));
-  }
+  RETURN_IF_ERROR(StartCluster(session, &cluster));
   Announce(session, cluster, session.clock().Monotonic() - begin);
   if (cluster.secure)
     RETURN_IF_ERROR(SecureCluster(session, cluster, flags.secure));
@@ -411,8 +391,12 @@ absl::Status RunStart(Session& session, const StartFlags& flags) {
 absl::Status RunAdd(Session& session, const std::string& role) {
   const absl::Duration begin = session.clock().Monotonic();
   ASSIGN_OR_RETURN(DevCluster cluster,
-                   LoadRunning(session.world().environment));
+                   LoadAddressed(session.world().environment));
+  RETURN_IF_ERROR(CheckRunContinues(cluster));
   const bool controller = role == "controller";
+  if (!controller && !cluster.addresses.bind.empty()) {
+    return UsageError("a cluster with --bind has only one broker");
+  }
   const int64_t most = controller ? kControllersMax : kBrokersMax;
   if (Count(cluster, controller) >= most) {
     return UsageError(
@@ -424,22 +408,46 @@ absl::Status RunAdd(Session& session, const std::string& role) {
   if (controller) {
     session.PrintLine(absl::StrCat(
         "  controller ", id, " is not a voter yet: barnabas quorum add ", id,
-        "@localhost:", cluster.PeerPort(*cluster.Find(id))));
+        "@", cluster.Address(cluster.PeerPort(*cluster.Find(id)))));
   }
   return absl::OkStatus();
 }
 
 }  // namespace
 
-Command DevStart() {
-  auto flags = std::make_shared<StartFlags>();
-  Command command{
-      .name = "start",
-      .summary =
-          "Start a local cluster, or those of its nodes that are not running"};
-  command.details = "Example: barnabas dev start --controllers 3 --brokers 3";
-  command.writes = Writes{.dry_run = true};
-  command.flags = {
+client::ClientOptions AdminOptionsOf(const DevCluster& cluster) {
+  client::ClientOptions options;
+  options.client_name = "barnabas-cli";
+  options.bootstrap = cluster.Bootstrap();
+  options.tls = ClientTlsOf(cluster);
+  // Access rules may refuse the user of the context.
+  if (cluster.access) options = PeerOptionsOf(cluster, cluster.nodes.front());
+  return options;
+}
+
+absl::StatusOr<DevCluster> PlanCluster(const Session& session,
+                                       const StartFlags& flags,
+                                       const std::string& data) {
+  ASSIGN_OR_RETURN(const std::optional<DevCluster> found, LoadCluster(data));
+  DevCluster cluster = found.has_value() ? *found : NewCluster(data, flags);
+  cluster.foreground = flags.foreground;
+  cluster.addresses = {};
+  if (found.has_value()) RETURN_IF_ERROR(Grow(flags, &cluster));
+  RETURN_IF_ERROR(ChooseProtocol(session, flags, &cluster));
+  RETURN_IF_ERROR(ChooseKafkaPort(flags, &cluster));
+  return cluster;
+}
+
+absl::Status StartCluster(Session& session, DevCluster* cluster) {
+  const bool in_use = HasRunningBroker(*cluster);
+  RETURN_IF_ERROR(StartNodes(session, cluster));
+  ASSIGN_OR_RETURN(const int32_t level, RaiseFeatures(session, *cluster));
+  if (cluster->kafka && cluster->access) return absl::OkStatus();
+  return AddBrokerFeatures(session, level, in_use, cluster);
+}
+
+std::vector<Flag> StartFlagTable(StartFlags* flags) {
+  return {
       {.names = "--brokers",
        .value = "N",
        .help =
@@ -457,11 +465,16 @@ Command DevStart() {
        .set = SetInteger(&flags->racks, 0, kBrokersMax)},
       {.names = "--data",
        .value = "DIR",
-       .help = "Data directory (default: ~/.local/share/barnabas/dev).",
+       .help = flags->foreground
+                   ? "Data directory, which is kept (default: a temporary one)."
+                   : "Data directory (default: ~/.local/share/barnabas/dev).",
        .set = SetText(&flags->data)},
       {.names = "--port-base",
        .value = "PORT",
-       .help = "First port (default: 9292); each node uses ten ports.",
+       .help = flags->foreground
+                   ? "First port (default: a free one, or 9292 with --bind); "
+                     "each node uses ten ports."
+                   : "First port (default: 9292); each node uses ten ports.",
        .set = SetInteger(&flags->port_base, 1024, 65000)},
       {.names = "--kafka-port",
        .value = "PORT",
@@ -476,7 +489,8 @@ Command DevStart() {
       {.names = "--secure",
        .help =
            "Use TLS, accept certificates and passwords, and turn authorization "
-           "on; the context is an administrator. Later starts keep this.",
+           "on; the client certificate is an administrator. Later starts keep "
+           "this.",
        .set = SetSwitch(&flags->secure)},
       {.names = "--no-tls",
        .help = "Return to plaintext.",
@@ -491,6 +505,17 @@ Command DevStart() {
        .set = SetInteger(&flags->metadata_level, 1, quorum::kMetadataLevelMax),
        .hidden_names = "--metadata-level"},
   };
+}
+
+Command DevStart() {
+  auto flags = std::make_shared<StartFlags>();
+  Command command{
+      .name = "start",
+      .summary =
+          "Start a local cluster, or those of its nodes that are not running"};
+  command.details = "Example: barnabas dev start --controllers 3 --brokers 3";
+  command.writes = Writes{.dry_run = true};
+  command.flags = StartFlagTable(flags.get());
   command.run = [flags](Session& session) { return RunStart(session, *flags); };
   return command;
 }

@@ -1,17 +1,19 @@
 // `dev status` and `dev logs`.
-#include <filesystem>
-#include <fstream>
 #include <memory>
 #include <optional>
-#include <system_error>
+#include <vector>
 
 #include "absl/strings/str_cat.h"
 #include "proto/types/error.h"
 #include "proto/types/status_macros.h"
 #include "tools/cli/dev/commands.h"
 #include "tools/cli/dev/dev_certificates.h"
+#include "tools/cli/dev/dev_listeners.h"
 #include "tools/cli/dev/dev_state.h"
+#include "tools/cli/dev/node_logs.h"
 #include "tools/cli/dev/node_process.h"
+#include "tools/cli/dev/run_directory.h"
+#include "tools/cli/frame/exit_code.h"
 #include "tools/cli/frame/session.h"
 #include "tools/cli/frame/values.h"
 #include "tools/cli/output/units.h"
@@ -35,8 +37,15 @@ std::string StateText(ProcessState state) {
 
 absl::Status RunStatus(Session& session) {
   ASSIGN_OR_RETURN(const DevCluster cluster,
-                   LoadRunning(session.world().environment));
-  return session.Print(DevStatusOf(cluster));
+                   LoadAddressed(session.world().environment));
+  RETURN_IF_ERROR(session.Print(DevStatusOf(cluster)));
+  // The health check of a container relies on this.
+  RETURN_IF_ERROR(CheckRunContinues(cluster));
+  if (!cluster.foreground || cluster.ready) return absl::OkStatus();
+  return WithExitCode(
+      MakeError(ErrorCode::kBrokerNotAvailable,
+                "`barnabas dev run` is not ready yet", "barnabas dev logs"),
+      static_cast<int>(ExitCode::kConditionNotMet));
 }
 
 struct LogFlags {
@@ -45,55 +54,25 @@ struct LogFlags {
   int64_t lines = 50;
 };
 
-// Prints the lines added to a log file since `position`, and returns the new
-// position.
-std::streamoff Gained(Session& session, const std::string& path,
-                      std::streamoff position, const std::string& prefix) {
-  std::ifstream in(path);
-  in.seekg(position);
-  for (std::string line; std::getline(in, line);) {
-    // Wait until the last line is complete.
-    if (in.eof()) break;
-    position = in.tellg();
-    session.out().Write(absl::StrCat(prefix, line, "\n"));
-  }
-  return position;
-}
-
 absl::Status RunLogs(Session& session, const LogFlags& flags) {
-  ASSIGN_OR_RETURN(const DevCluster cluster,
-                   LoadRunning(session.world().environment));
-  std::vector<std::pair<std::string, std::string>> files;
-  std::vector<std::streamoff> positions;
-  for (const DevNode& node : cluster.nodes) {
-    if (flags.id.has_value() && node.id != *flags.id) continue;
-    const std::string prefix =
-        flags.id.has_value() ? "" : absl::StrCat(node.id, " | ");
-    files.emplace_back(cluster.LogFile(node), prefix);
-    std::error_code error;
-    const auto size = std::filesystem::file_size(files.back().first, error);
-    positions.push_back(error ? 0 : static_cast<std::streamoff>(size));
-  }
-  if (files.empty()) {
+  ASSIGN_OR_RETURN(DevCluster cluster,
+                   LoadAddressed(session.world().environment));
+  std::erase_if(cluster.nodes, [&](const DevNode& node) {
+    return node.id != flags.id.value_or(node.id);
+  });
+  if (cluster.nodes.empty()) {
     return MakeError(ErrorCode::kBrokerNotRegistered,
                      absl::StrCat("the local cluster has no node ", *flags.id),
                      "barnabas dev status");
   }
-  for (const auto& [path, prefix] : files) {
-    const std::string tail = TailOf(path, static_cast<int>(flags.lines));
-    size_t begin = 0;
-    for (size_t end = tail.find('\n'); end != std::string::npos;
-         begin = end + 1, end = tail.find('\n', begin)) {
-      session.out().Write(
-          absl::StrCat(prefix, tail.substr(begin, end - begin), "\n"));
-    }
-  }
+  NodeLogs logs(cluster, /*with_ids=*/!flags.id.has_value());
+  session.out().Write(logs.Tails(cluster, static_cast<int>(flags.lines)));
   RETURN_IF_ERROR(session.out().Flush());
   while (flags.follow && !session.interrupt().WaitFor(kFollowStep)) {
-    for (size_t i = 0; i < files.size(); ++i) {
-      positions[i] =
-          Gained(session, files[i].first, positions[i], files[i].second);
-    }
+    logs.ReadNew(cluster, [&](const std::string& line) {
+      session.out().Write(line);
+      return true;
+    });
     RETURN_IF_ERROR(session.out().Flush());
   }
   return absl::OkStatus();
@@ -115,18 +94,17 @@ Document DevStatusOf(const DevCluster& cluster) {
   Tree nodes = Tree::List();
   for (const DevNode& node : cluster.nodes) {
     const ProcessState state = StateOf(node);
-    const int32_t port =
-        node.controller ? cluster.PeerPort(node) : cluster.ClientPort(node);
-    const std::string endpoint = absl::StrCat("localhost:", port);
-    const std::string http = absl::StrCat("localhost:", cluster.HttpPort(node));
+    const std::string endpoint =
+        LocalEndpoint(cluster, node, node.controller ? "peer" : "client");
+    const std::string http = LocalEndpoint(cluster, node, "http");
+    const std::string kafka = LocalEndpoint(cluster, node, "kafka");
     const int64_t pid = state == ProcessState::kDead ? 0 : node.pid;
     table.rows.push_back({absl::StrCat(node.id), node.Role(), StateText(state),
                           pid == 0 ? "-" : absl::StrCat(pid),
                           ByteText(MemoryOf(node)), endpoint, http,
                           cluster.LogFile(node)});
     if (cluster.kafka) {
-      table.rows.back().push_back(node.kafka_port == 0 ? "-"
-                                                       : node.KafkaAddress());
+      table.rows.back().push_back(node.kafka_port == 0 ? "-" : kafka);
     }
     Tree item = Tree::Object();
     item.Add("id", Tree::Number(node.id))
@@ -136,7 +114,7 @@ Document DevStatusOf(const DevCluster& cluster) {
         .Add("memoryBytes", Tree::Number(MemoryOf(node)))
         .Add("endpoint", Tree::Text(endpoint))
         .Add("http", Tree::Text(http))
-        .Add("kafka", Tree::Text(node.KafkaAddress()))
+        .Add("kafka", Tree::Text(kafka))
         .Add("log", Tree::Text(cluster.LogFile(node)));
     nodes.items.push_back(std::move(item));
   }

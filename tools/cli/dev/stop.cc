@@ -17,6 +17,7 @@
 #include "tools/cli/dev/dev_nodes.h"
 #include "tools/cli/dev/dev_state.h"
 #include "tools/cli/dev/node_process.h"
+#include "tools/cli/dev/run_directory.h"
 #include "tools/cli/frame/exit_code.h"
 #include "tools/cli/frame/session.h"
 #include "tools/cli/frame/values.h"
@@ -47,12 +48,17 @@ absl::Status RestoreContext(Session& session) {
 
 absl::Status RunStop(Session& session) {
   ASSIGN_OR_RETURN(DevCluster cluster,
-                   LoadRunning(session.world().environment));
+                   LoadAddressed(session.world().environment));
+  RETURN_IF_ERROR(CheckNoRunUses(cluster.data));
   // Brokers notify the controller when they stop, so it stops last.
   RETURN_IF_ERROR(EndNodes(session, &cluster, /*controllers=*/false));
   RETURN_IF_ERROR(EndNodes(session, &cluster, /*controllers=*/true));
-  RETURN_IF_ERROR(RestoreContext(session));
-  RETURN_IF_ERROR(SetStopped(session.world().environment, cluster.data));
+  ASSIGN_OR_RETURN(const std::string last,
+                   LastStarted(session.world().environment));
+  if (last == cluster.data) {
+    RETURN_IF_ERROR(RestoreContext(session));
+    RETURN_IF_ERROR(SetStopped(session.world().environment, cluster.data));
+  }
   session.PrintLine(
       absl::StrCat("stopped; the data is still in ", cluster.data));
   return absl::OkStatus();
@@ -67,8 +73,14 @@ constexpr int kPauseLooksMax = 500;
 
 absl::Status RunKill(Session& session, const KillFlags& flags) {
   ASSIGN_OR_RETURN(DevCluster cluster,
-                   LoadRunning(session.world().environment));
+                   LoadAddressed(session.world().environment));
   ASSIGN_OR_RETURN(DevNode* const node, FindNode(&cluster, flags.id));
+  if (cluster.foreground && !flags.pause &&
+      StateOf(*node) != ProcessState::kDead) {
+    // `dev run` must find the mark when it notices the end of the process.
+    node->killed = true;
+    RETURN_IF_ERROR(SaveNode(cluster, *node));
+  }
   if (!SignalNode(*node, flags.pause ? SIGSTOP : SIGKILL)) {
     return WithExitCode(
         MakeError(ErrorCode::kBrokerNotAvailable,
@@ -97,23 +109,27 @@ absl::Status RunKill(Session& session, const KillFlags& flags) {
 
 absl::Status RunResume(Session& session, int64_t id) {
   ASSIGN_OR_RETURN(DevCluster cluster,
-                   LoadRunning(session.world().environment));
+                   LoadAddressed(session.world().environment));
+  RETURN_IF_ERROR(CheckRunContinues(cluster));
   ASSIGN_OR_RETURN(DevNode* const node, FindNode(&cluster, id));
   RETURN_IF_ERROR(CheckNode(session, cluster, *node));
   RETURN_IF_ERROR(PrepareCertificates(session, cluster));
   const absl::Status started = StartNode(session, cluster, node);
-  RETURN_IF_ERROR(SaveCluster(cluster));
+  RETURN_IF_ERROR(cluster.foreground ? SaveNode(cluster, *node)
+                                     : SaveCluster(cluster));
   RETURN_IF_ERROR(started);
   RETURN_IF_ERROR(AwaitReady(session, cluster, *node, kResumePatience));
   session.PrintLine(absl::StrCat(node->Role(), " ", node->id, " ready"));
   return absl::OkStatus();
 }
 
-// Returns the directory of --data, or that of the cluster that was started
-// last.
+// Returns the directory of --data or BARNABAS_DEV_DATA, or that of the cluster
+// that was started last.
 absl::StatusOr<std::string> PurgedDirectory(const DevEnvironment& environment,
                                             const std::string& data_flag) {
   if (!data_flag.empty()) return DataDirectory(data_flag);
+  const std::string addressed = environment(kDevDataVariable).value_or("");
+  if (!addressed.empty()) return DataDirectory(addressed);
   ASSIGN_OR_RETURN(std::string last, LastStarted(environment));
   if (!last.empty()) return last;
   const std::string usual = DefaultDevData(environment);
@@ -136,6 +152,7 @@ absl::Status RunPurge(Session& session, const std::string& data_flag) {
     session.PrintLine(absl::StrCat(data, " contains no local cluster"));
     return absl::OkStatus();
   }
+  RETURN_IF_ERROR(CheckNoRunUses(data));
   for (const DevNode& node : cluster->nodes) {
     if (StateOf(node) == ProcessState::kDead) continue;
     return WithExitCode(MakeError(ErrorCode::kInvalidRequest,
