@@ -8,6 +8,7 @@ KAFKA_JARS=(
 KAFKA_TOOL_JARS=(
   org.apache.kafka:kafka-tools:4.3.1 org.slf4j:slf4j-simple:1.7.36
 )
+PYTEST_WHEELS=(pytest==9.2.0 pytest-xdist==3.9.0 confluent-kafka==2.16.1)
 KAFKA_DRIVERS=$ROOT/tests/kafka/drivers
 # rustup adds this folder to the PATH of login shells only.
 PATH+=:${CARGO_HOME:-$HOME/.cargo}/bin
@@ -22,17 +23,36 @@ fetch_go() { fetch_modules "$ROOT/client/examples/go"; }
 
 fetch_kafka_go() { fetch_modules "$KAFKA_DRIVERS/go"; }
 
-# Maven fetches protoc only when it builds. Without the _remote files, it uses
-# the libraries whatever mirror they came from.
+fetch_go-test() { fetch_modules "$ROOT/client/examples/go-test"; }
+
+# fetch_maven ARGUMENT…: what Maven needs for this command. Without the _remote
+# files, it uses the libraries whatever mirror they came from.
+fetch_maven() {
+  MAVEN_OPTS="${MAVEN_OPTS:-} -XX:TieredStopAtLevel=1" \
+    mvn -B -q "-Dmaven.repo.local=$PWD/repository" "$@" &&
+    find repository -name _remote.repositories -delete
+}
+
+# Maven fetches protoc only when it builds.
 fetch_java() {
   mkdir -p tree/client/examples/java &&
     cp -r "$ROOT/proto" tree &&
     cp "$ROOT/client/examples/java/pom.xml" tree/client/examples/java &&
-    MAVEN_OPTS="${MAVEN_OPTS:-} -XX:TieredStopAtLevel=1" \
-      mvn -B -q -f tree/client/examples/java -Dmaven.main.skip \
-      "-Dmaven.repo.local=$PWD/repository" compile &&
-    find repository -name _remote.repositories -delete &&
+    fetch_maven -f tree/client/examples/java -Dmaven.main.skip compile &&
     rm -r tree
+}
+
+# Maven fetches the launcher of JUnit only if there is a test. No test has the
+# tag "none", so no test runs.
+fetch_junit() {
+  cp -r "$ROOT/client/examples/junit" tree &&
+    fetch_maven -f tree -Dgroups=none test &&
+    rm -r tree
+}
+
+fetch_pytest() {
+  /usr/bin/python3 -m pip download --no-input --disable-pip-version-check \
+    --no-cache-dir --quiet --only-binary :all: -d wheels "${PYTEST_WHEELS[@]}"
 }
 
 fetch_kafka_java() {
@@ -77,20 +97,23 @@ prepare_example() {
   prepare_client "$1" "$(sha256sum < "$ROOT/client/examples/$1/$2")"
 }
 
-# The tools of these languages are optional. The test of a language without a
-# file `path` is skipped.
+# The tools of all languages but Python are optional. The test of a language
+# without a file `path` is skipped.
 prepare_languages() {
+  fetch_client pytest "${PYTEST_WHEELS[*]}"
   if at_least 1.26 go version; then
     prepare_example go go.sum
+    prepare_example go-test go.sum
     prepare_client kafka_go "$(sha256sum < "$KAFKA_DRIVERS/go/go.sum")"
   else
-    rm -f "$CACHE"/clients/{go,kafka_go}/path
+    rm -f "$CACHE"/clients/{go,go-test,kafka_go}/path
   fi
   if at_least 17 javac -version && command -v mvn > /dev/null; then
     prepare_example java pom.xml
+    prepare_example junit pom.xml
     prepare_client kafka_java "${KAFKA_JARS[*]} ${KAFKA_TOOL_JARS[*]}"
   else
-    rm -f "$CACHE"/clients/{java,kafka_java}/path
+    rm -f "$CACHE"/clients/{java,junit,kafka_java}/path
   fi
   if at_least 18 node --version && command -v npm > /dev/null; then
     prepare_example node package-lock.json
