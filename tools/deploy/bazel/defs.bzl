@@ -18,9 +18,14 @@ _PATH_FUNCTIONS = {
 }
 
 _SCRIPT = """#!/bin/sh
+if [ ! -x {folder}/barnabas ]; then
+  echo "The runfiles lack the program barnabas. If the tarball is unpacked in" \\
+    "/tmp, which the sandbox hides, move it to another folder." >&2
+  exit 1
+fi
 PATH="$PWD"/{folder}${{PATH:+:$PATH}}
 export PATH
-exec barnabas dev run {flags} -- {command} "$@"
+exec "$PWD"/{folder}/barnabas dev run {flags} -- {command} "$@"
 """
 
 def _expand_call(ctx, call, targets):
