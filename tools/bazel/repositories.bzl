@@ -4,6 +4,7 @@ Every third-party package is named once, here. All of them are Debian
 packages (tools/setup installs them); nothing is downloaded by a build.
 """
 
+load(":clang_warnings.bzl", "clang_warnings")
 load(":static_libraries.bzl", "static_libraries")
 load(":system_library.bzl", "system_library")
 
@@ -69,6 +70,7 @@ def barnabas_repositories():
         path = "/var/lib/dpkg",
     )
 
+    _declare(clang_warnings, name = "barnabas_warnings")
     _declare(static_libraries, name = "barnabas_static")
 
     _declare(

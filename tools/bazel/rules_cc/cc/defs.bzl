@@ -11,6 +11,8 @@ file spends most of its time on headers and templates that its neighbours need
 as well. Names in unnamed namespaces must therefore differ within a folder.
 """
 
+load("@barnabas_warnings//:options.bzl", "WARNING_OPTIONS")
+
 # The repository of Barnabas. repositories.bzl replaces it in other workspaces,
 # whose own targets get neither precompiled headers nor units.
 _PROJECT = "@"
@@ -131,6 +133,7 @@ def _in_units(attributes):
 def _adapted(attributes, is_test = False):
     if native.repository_name() != _PROJECT:
         return attributes
+    attributes["copts"] = WARNING_OPTIONS + attributes.get("copts", [])
     package = native.package_name()
     is_test_code = is_test or (_is_below(package, ["tests"]) and not _is_below(package, _COMPUTING))
     suffix = "_test" if is_test_code and "optimised" not in attributes.get("tags", []) else ""
