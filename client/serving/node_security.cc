@@ -143,15 +143,15 @@ void NodeSecurity::RegisterMetrics(env::Registry* registry) const {
     registry->AddGaugeFunction(
         "barnabas_tls_certificate_expiry_timestamp_seconds",
         "Time at which the certificate in use or its CA expires.",
-        {{"folder", folder}}, [source = source] {
+        {{"folder", folder}}, [files = source] {
           return static_cast<double>(
-              absl::ToUnixSeconds(source->current()->not_after));
+              absl::ToUnixSeconds(files->current()->not_after));
         });
     registry->AddGaugeFunction("barnabas_tls_files_invalid",
                                "1 while the files in the folder are refused "
                                "and earlier ones are used.",
-                               {{"folder", folder}}, [source = source] {
-                                 return source->fault().ok() ? 0.0 : 1.0;
+                               {{"folder", folder}}, [files = source] {
+                                 return files->fault().ok() ? 0.0 : 1.0;
                                });
   }
 }
