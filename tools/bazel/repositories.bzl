@@ -4,7 +4,7 @@ Every third-party package is named once, here. All of them are Debian
 packages (tools/setup installs them); nothing is downloaded by a build.
 """
 
-load(":clang_warnings.bzl", "clang_warnings")
+load(":clang_version.bzl", "clang_version")
 load(":static_libraries.bzl", "static_libraries")
 load(":system_library.bzl", "system_library")
 
@@ -70,7 +70,7 @@ def barnabas_repositories():
         path = "/var/lib/dpkg",
     )
 
-    _declare(clang_warnings, name = "barnabas_warnings")
+    _declare(clang_version, name = "barnabas_clang")
     _declare(static_libraries, name = "barnabas_static")
 
     _declare(

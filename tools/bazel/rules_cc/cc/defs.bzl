@@ -11,8 +11,6 @@ file spends most of its time on headers and templates that its neighbours need
 as well. Names in unnamed namespaces must therefore differ within a folder.
 """
 
-load("@barnabas_warnings//:options.bzl", "WARNING_OPTIONS")
-
 # The repository of Barnabas. repositories.bzl replaces it in other workspaces,
 # whose own targets get neither precompiled headers nor units.
 _PROJECT = "@"
@@ -44,6 +42,19 @@ PIC_OPTIONS = select({
     "@rules_cc//cc/pch:optimised": ["-fPIC"],
     "@rules_cc//cc/pch:optimised_without_pic": [],
     "//conditions:default": [],
+})
+
+# Warnings are errors only with Clang 14, which checks each change. Newer versions
+# warn about each field that a designated initializer omits. With -Xclang, these
+# options override those of .bazelrc, which come later.
+_LENIENT = ["-Xclang", "-Wno-error", "-Xclang", "-Wno-missing-field-initializers"]
+
+CLANG_OPTIONS = select({
+    "@barnabas_clang//:14": [],
+    "@barnabas_clang//:15_to_17": _LENIENT,
+    # Clang 18 mangles some templates differently from GCC, which has compiled the
+    # libraries. The linker would not find absl::Cord(std::string&&).
+    "@barnabas_clang//:18_or_later": _LENIENT + ["-fclang-abi-compat=17"],
 })
 
 # With more files in a unit, a change of one file takes too long to compile.
@@ -133,7 +144,7 @@ def _in_units(attributes):
 def _adapted(attributes, is_test = False):
     if native.repository_name() != _PROJECT:
         return attributes
-    attributes["copts"] = WARNING_OPTIONS + attributes.get("copts", [])
+    attributes["copts"] = CLANG_OPTIONS + attributes.get("copts", [])
     package = native.package_name()
     is_test_code = is_test or (_is_below(package, ["tests"]) and not _is_below(package, _COMPUTING))
     suffix = "_test" if is_test_code and "optimised" not in attributes.get("tags", []) else ""

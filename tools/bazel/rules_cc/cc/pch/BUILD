@@ -1,4 +1,4 @@
-load("//cc:defs.bzl", "GENERATED_MESSAGES", "PIC_OPTIONS", "PLAIN_OPTIONS", "TEST_OPTIONS")
+load("//cc:defs.bzl", "CLANG_OPTIONS", "GENERATED_MESSAGES", "PIC_OPTIONS", "PLAIN_OPTIONS", "TEST_OPTIONS")
 load(":pch.bzl", "precompiled_header")
 
 package(default_visibility = ["//visibility:public"])
@@ -104,26 +104,26 @@ TEST = [
 
 precompiled_header(
     name = "plain",
-    copts = PIC_OPTIONS + PLAIN_OPTIONS,
+    copts = CLANG_OPTIONS + PIC_OPTIONS + PLAIN_OPTIONS,
     headers = PLAIN,
 )
 
 precompiled_header(
     name = "plain_test",
     testonly = True,
-    copts = PIC_OPTIONS + TEST_OPTIONS,
+    copts = CLANG_OPTIONS + PIC_OPTIONS + TEST_OPTIONS,
     headers = PLAIN + TEST,
 )
 
 precompiled_header(
     name = "protobuf",
-    copts = PIC_OPTIONS,
+    copts = CLANG_OPTIONS + PIC_OPTIONS,
     headers = PLAIN + MESSAGES,
 )
 
 precompiled_header(
     name = "rpc",
-    copts = PIC_OPTIONS,
+    copts = CLANG_OPTIONS + PIC_OPTIONS,
     headers = PLAIN + MESSAGES + RPC,
     messages = GENERATED_MESSAGES,
 )
@@ -131,7 +131,7 @@ precompiled_header(
 precompiled_header(
     name = "rpc_test",
     testonly = True,
-    copts = PIC_OPTIONS + TEST_OPTIONS,
+    copts = CLANG_OPTIONS + PIC_OPTIONS + TEST_OPTIONS,
     headers = PLAIN + MESSAGES + RPC + TEST,
     messages = GENERATED_MESSAGES,
 )
