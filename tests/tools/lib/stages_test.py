@@ -111,6 +111,12 @@ class StagesTest(unittest.TestCase):
             filters = re.findall(r'--test_tag_filters=(\S+)', call)
             self.assertIn('-debian12', filters[-1].split(','))
 
+    def test_only_debian_12_runs_thread_sanitizer(self):
+        self.assertEqual((0, '2 passed, 0 failed'), self.result('--sanitizers'))
+        self.set_system('trixie')
+        self.assertRegex(self.start('--sanitizers').stdout.read(),
+                         'Left out: ThreadSanitizer.*\n1 passed')
+
     def test_other_system_refuses_the_full_tier(self):
         self.set_system('trixie')
         code, line = self.result('--full')
