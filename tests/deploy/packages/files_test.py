@@ -1,11 +1,14 @@
 """Checks the files of tools/package without installing them."""
 
+import base64
 import filecmp
 import gzip
+import hashlib
 import os
 import re
 import tomllib
 import unittest
+import zipfile
 
 from packaged import (
     IMAGE,
@@ -29,6 +32,9 @@ class FilesTest(unittest.TestCase):
         cls.root = temporary_folder()
         for deb in DEBS:
             run('dpkg-deb', '--extract', deb, cls.root)
+        cls.tarball = temporary_folder()
+        run('tar', 'xzf', *PACKAGES.glob('*.tar.gz'), '--strip-components=1',
+            '-C', cls.tarball)
 
     def test_lintian_finds_no_error(self):
         # Lintian needs minutes for the many sections of a static C++ library,
@@ -95,9 +101,77 @@ class FilesTest(unittest.TestCase):
             SOURCE / 'tools/deploy/kubernetes',
             self.root / 'usr/share/barnabas/kubernetes'))
 
-    def test_image_has_at_most_26_megabytes(self):
+    def test_static_libraries_are_listed_and_have_notices(self):
+        static = {'grpc': 'libgrpc-dev', 'abseil': 'libabsl-dev',
+                  'rocksdb': 'librocksdb-dev', 'cli11': 'libcli11-dev'}
+        image = temporary_folder()
+        run('tar', 'xf', IMAGE, '-C', image)
+        for layer in run('jq', '-r', '.[0].Layers[]',
+                         image / 'manifest.json').split():
+            run('tar', 'xzf', image / layer, '-C', image)
+        notices = self.tarball / 'share/doc/barnabas/notices'
+        for source, package in static.items():
+            version = run('dpkg-query', '-Wf', '${source:Version}', package)
+            for deb in DEBS[:2]:
+                self.assertIn(f'{source} (= {version})',
+                              run('dpkg-deb', '--field', deb, 'Built-Using'))
+            for file in notices / 'packages.txt', image / 'var/lib/dpkg/status':
+                self.assertIn(f'Source: {source} ({version})', file.read_text())
+            for folder in (notices, image / 'usr/share/doc',
+                           self.root / 'usr/share/doc/barnabas/notices'):
+                run('cmp', folder / package / 'copyright',
+                    f'/usr/share/doc/{package}/copyright')
+        for name in ('libssl3/copyright', 'common-licenses/Apache-2.0'):
+            self.assertIn('Apache', (notices / name).read_text())
+
+    def test_tarball_has_the_same_programs_and_complete_protos(self):
+        run('diff', '-r', self.root / 'usr/bin', self.tarball / 'bin')
+        run('sh', '-c', 'protoc -o /dev/null barnabas/v1/*.proto',
+            cwd=self.tarball / 'proto')
+
+    def test_wheel_records_its_files_and_loads_its_own_libraries(self):
+        (file,) = PACKAGES.glob('barnabas_server-*-manylinux_2_34_*.whl')
+        record = f'barnabas_server-{VERSION}.dist-info/RECORD'
+        expected = [f'{record},,']
+        with zipfile.ZipFile(file) as wheel:
+            for name in set(wheel.namelist()) - {record}:
+                data = wheel.read(name)
+                text = base64.urlsafe_b64encode(hashlib.sha256(data).digest())
+                expected += [f'{name},sha256={text[:43].decode()},{len(data)}']
+            self.assertCountEqual(expected, wheel.read(record).decode().split())
+        fresh = temporary_folder()
+        run('python3', '-m', 'venv', '--without-pip', fresh)
+        run('python3', '-m', 'pip', '--python', fresh / 'bin/python', 'install',
+            '--no-index', file)
+        self.assertIn(VERSION, run(fresh / 'bin/barnabas-broker', '--version'))
+        self.assertCountEqual(['libc', 'libm', 'libgcc_s'], re.findall(
+            r'(\S+)\.so\S* => (?!.*/lib/barnabas/)',
+            run('ldd', fresh / 'bin/barnabas-broker')))
+
+    def test_programs_that_do_not_match_the_labels_are_refused(self):
+        programs, output = temporary_folder(), temporary_folder()
+        for name in ('barnabas', 'barnabas-broker'):
+            (programs / name).symlink_to(self.root / 'usr/bin' / name)
+        good = (self.root / 'usr/bin/barnabas-controller').read_bytes()
+        stamp = f'@(#)barnabas {VERSION} '.encode()
+        changed = programs / 'barnabas-controller'
+        changed.touch(0o755)
+        for message, old, new in (
+                ('controller needs GLIBC_2.38', b'GLIBC_2.34', b'GLIBC_2.38'),
+                ('so.6 needs GLIBC_2.36', b'libcrypto.so.3', b'libstdc++.so.6'),
+                ('does not search', b'$ORIGIN/..', b'$ORIGIN/xx'),
+                ('is not a program for', good[:18], good[:18] + b'\2'),
+                ('is not version', stamp, stamp + b'X')):
+            begin = good.index(old)
+            changed.write_bytes(good[:begin] + new + good[begin + len(new):])
+            with self.assertRaisesRegex(AssertionError, message):
+                run(PACKAGE, '--programs', programs, '--output', output,
+                    '--library', SOURCE / 'out/library')
+        self.assertEqual([], list(output.iterdir()))
+
+    def test_image_has_at_most_36_megabytes(self):
         print(f'The image has {IMAGE.stat().st_size:,} bytes.')
-        self.assertLessEqual(IMAGE.stat().st_size, 26_000_000)
+        self.assertLessEqual(IMAGE.stat().st_size, 36_000_000)
 
     def test_python_package_of_the_checkout_has_the_same_version(self):
         text = (SOURCE / 'client/python/pyproject.toml').read_text()
@@ -114,18 +188,20 @@ class FilesTest(unittest.TestCase):
             env={**os.environ, 'TZ': 'JST-9', 'SOURCE_DATE_EPOCH': str(time),
                  'DEBFULLNAME': name, 'DEBEMAIL': address})
         files = list(again.iterdir())
-        self.assertEqual(5, len(files))
+        self.assertEqual(7, len(files))
         for file in files:
             self.assertTrue(filecmp.cmp(file, PACKAGES / file.name, False),
                             f'{file.name} differs')
 
     def test_wrong_arguments_are_refused(self):
         empty, old = temporary_folder(), temporary_folder()
-        (old / 'barnabas').write_text('#!/bin/sh\necho 0.0.1\n')
+        (old / 'barnabas').write_text('@(#)barnabas 0.0.1 dev\0')
         (old / 'barnabas').chmod(0o755)
         for message, *arguments in (
                 ('unknown argument', '--image'),
                 ('needs a folder', '--programs'),
+                ('needs a name', '--arch'),
+                ('cannot build for', '--arch', 'sparc'),
                 ('has no program', '--programs', empty),
                 ('is not version', '--programs', old),
                 ('has no library.a', '--programs', self.root / 'usr/bin',

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Builds one Debian package. tools/package calls it, with VERSION and
-# SOURCE_DATE_EPOCH in the environment.
+# SOURCE_DATE_EPOCH in the environment, and the variables of libraries.py. The
+# program barnabas in the folder NATIVE writes the man pages and completions.
 #
 #   build.sh barnabas|barnabas-server PROGRAMS OUTPUT
 #   build.sh libbarnabas-dev LIBRARY OUTPUT
@@ -10,6 +11,7 @@ here=$(dirname "$(readlink -f "${BASH_SOURCE[0]}")")
 source "$here/../../lib/common.sh"
 
 package=$1 input=$2 output=$3
+strip=$DEB_HOST_MULTIARCH-strip
 maintainer="${DEBFULLNAME:-Barnabas} <${DEBEMAIL:-packages@barnabas.invalid}>"
 
 # Debian's tools expect the folder of a source package.
@@ -26,17 +28,24 @@ put() {
 }
 
 add_programs() {
-  local name
+  local name sources libraries=(/usr/bin/python3 -I "$here/../libraries.py")
   mkdir -p "$tree/usr/bin"
+  # The names of functions remain, for the trace of a crash.
   for name in "$@"; do
-    strip -R .comment -o "$tree/usr/bin/$name" "$input/$name"
+    "$strip" --strip-debug -R .comment --wildcard -N 'GCC_except_table*' \
+      -o "$tree/usr/bin/$name" "$input/$name"
   done
-  dpkg-shlibdeps --warnings=0 "$tree"/usr/bin/*
+  put "usr/share/lintian/overrides/$package" < "$here/lintian-overrides"
+  dpkg-shlibdeps --warnings=0 "-l$SYSROOT"{,/usr}"/lib/$DEB_HOST_MULTIARCH" \
+    "$tree"/usr/bin/*
+  "${libraries[@]}" notices "$tree/usr/share/doc/$package/notices"
+  sources=$("${libraries[@]}" built-using)
+  echo "static:Sources=$sources" >> debian/substvars
 }
 
 add_command_line() {
   local barnabas=(env -i "HOME=$work" "SOURCE_DATE_EPOCH=$SOURCE_DATE_EPOCH"
-    "$input/barnabas")
+    "$NATIVE/barnabas")
   add_programs barnabas
   mkdir -p "$tree/usr/share/man/man1"
   "${barnabas[@]}" man "$tree/usr/share/man/man1" > /dev/null
@@ -83,10 +92,10 @@ add_servers() {
 
 add_library() {
   local folder flag flags links=() owners
-  folder=usr/lib/$(dpkg-architecture -q DEB_HOST_MULTIARCH)
+  folder=usr/lib/$DEB_HOST_MULTIARCH
   read -ra flags < "$input/link_flags"
   put "$folder/libbarnabas.a" < "$input/library.a"
-  strip -D --strip-debug -R .comment "$tree/$folder/libbarnabas.a"
+  "$strip" -D --strip-debug -R .comment "$tree/$folder/libbarnabas.a"
   mkdir -p "$tree/usr/include"
   cp -r "$input/include" "$tree/usr/include/barnabas"
   sed "s|@version@|$VERSION|; s|@libdir@|/$folder|; s|@libs@|${flags[*]}|" \
@@ -96,10 +105,12 @@ add_library() {
   # The package depends on the owners of the libraries that it names. Those
   # without a link, such as librt, are part of the C library.
   for flag in "${flags[@]}"; do
-    if [ -e "/$folder/lib${flag#-l}.so" ]; then
-      links+=("/$folder/lib${flag#-l}.so")
+    if [ -e "$SYSROOT/$folder/lib${flag#-l}.so" ]; then
+      links+=("$SYSROOT/$folder/lib${flag#-l}.so")
     fi
   done
+  # The archive needs this release of Abseil, whose symbols contain its version.
+  links+=("$(realpath "$SYSROOT/$folder/libabsl_base.so")")
   owners=$(dpkg-query -S "${links[@]}" | cut -d: -f1 | sort -u | paste -sd,)
   echo "libraries:Depends=$owners" > debian/substvars
 }

@@ -30,8 +30,8 @@ class Entry:
 Tree = dict[str, Entry]
 
 
-def _tar(tree: Tree) -> bytes:
-    # All times are zero, so that releases share a layer that has not changed.
+def tar(tree: Tree, time: int = 0) -> bytes:
+    # Layers have time zero, so that releases share one that has not changed.
     parents = {str(parent): Entry(mode=0o755) for path in tree
                for parent in pathlib.PurePath(path).parents[:-1]}
     result = io.BytesIO()
@@ -39,6 +39,7 @@ def _tar(tree: Tree) -> bytes:
         for path, entry in sorted((parents | tree).items()):
             member = tarfile.TarInfo(path)
             member.mode = entry.mode
+            member.mtime = time
             member.uid = member.gid = entry.owner
             if entry.content is not None:
                 member.size = len(entry.content)
@@ -75,7 +76,7 @@ def pack(name: str, tag: str, architecture: str, created: int, config: dict,
 
     platform = {'architecture': architecture, 'os': 'linux'}
     time = datetime.datetime.fromtimestamp(created, datetime.UTC).isoformat()
-    archives = [_tar(layer) for layer in layers]
+    archives = [tar(layer) for layer in layers]
     layer_blobs = [
         add_blob('layer.v1.tar+gzip', gzip.compress(archive, 7, mtime=0))
         for archive in archives]
@@ -98,4 +99,4 @@ def pack(name: str, tag: str, architecture: str, created: int, config: dict,
     files['manifest.json'] = Entry(_json([{
         'Config': _path(config_blob), 'RepoTags': [f'{name}:{tag}'],
         'Layers': [_path(blob) for blob in layer_blobs]}]))
-    return _tar(files)
+    return tar(files)
