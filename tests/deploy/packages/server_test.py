@@ -130,8 +130,11 @@ class OneServerTest(unittest.TestCase):
 
 class ThreeServersTest(unittest.TestCase):
 
+    def new_server(self):
+        return Server(self)
+
     def connected_servers(self):
-        servers = {n: Server(self) for n in (1, 2, 3)}
+        servers = {n: self.new_server() for n in (1, 2, 3)}
         servers[1].shell('ip link add lan up type bridge')
         for n in (2, 3):
             run(*f'ip link add to{n} netns {servers[1].pid()} type veth '
