@@ -36,7 +36,7 @@ class MemoryTest(unittest.TestCase):
     def setUpClass(cls):
         if run(LIMITED + ' version', check=False).returncode != 0:
             raise unittest.SkipTest('a private mount is not permitted')
-        cls.enterClassContext(dev_cluster.running('', LIMITED))
+        cls.enterClassContext(dev_cluster.temporary('', LIMITED))
         run('barnabas topic create small -p 4')
         cls.broker = ask('dev status')['nodes'][0]
         cls.channel = cls.enterClassContext(

@@ -126,7 +126,7 @@ def main():
     parts = {each.__name__: each for each in (sql, search, newest, topics)}
     chosen = [parts[name] for name in sys.argv[4:] or parts]
     os.chdir(commands.prepare(sys.argv[1:4]))
-    with dev_cluster.running('--brokers 3'), Console() as console:
+    with dev_cluster.temporary('--brokers 3'), Console() as console:
         for part in chosen:
             part(console)
 

@@ -25,7 +25,7 @@ def prepare(programs):
     os.environ['PATH'] = folder + ':' + os.environ['PATH']
     os.environ['HOME'] = home
     for name in ('XDG_CONFIG_HOME', 'XDG_DATA_HOME', 'XDG_STATE_HOME',
-                 'BARNABAS_BOOTSTRAP'):
+                 'BARNABAS_BOOTSTRAP', 'BARNABAS_DEV_DATA'):
         os.environ.pop(name, None)
     return home
 

@@ -5,6 +5,7 @@ import errno
 import json
 import os
 import socket
+import subprocess
 import sys
 import unittest
 
@@ -21,11 +22,12 @@ def _reserve(base):
 
     Tests outside the sandbox share the ports, and those of a stopped node look
     free. An abstract socket belongs to a network namespace, as a port does.
+    `dev run` uses the same names.
     """
     if base not in _reservations:
         with socket.socket(socket.AF_UNIX) as holder:
             try:
-                holder.bind('\0barnabas-test-ports-%d' % base)
+                holder.bind('\0barnabas-dev-ports-%d' % base)
             except OSError as error:
                 if error.errno != errno.EADDRINUSE:
                     raise
@@ -68,6 +70,29 @@ def running(flags, program='barnabas'):
         yield base
     finally:
         run('barnabas dev stop')
+
+
+@contextlib.contextmanager
+def temporary(flags='', program='barnabas'):
+    """Yields the JSON line of `dev run`, and sets its variables meanwhile.
+
+    It fails if a node ends without `dev kill`. A test that needs a context or
+    an earlier release, or stops the whole cluster, uses `running` instead.
+    """
+    with subprocess.Popen(
+            ['bash', '-c',
+             f'{program} dev run -q --until-stdin-closes {flags}'],
+            stdin=subprocess.PIPE, stdout=subprocess.PIPE) as process:
+        line = process.stdout.readline()
+        assert line, 'the cluster did not start'
+        ready = json.loads(line)
+        os.environ.update(ready['environment'])
+        try:
+            yield ready
+        finally:
+            for name in ready['environment']:
+                del os.environ[name]
+    assert process.returncode == 0, f'dev run ended with {process.returncode}'
 
 
 def _state(data):

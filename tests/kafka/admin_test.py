@@ -390,8 +390,8 @@ class AdminTest(dev_cluster.ClusterTest):
 
 class LevelTest(unittest.TestCase):
     def test_new_settings_and_limits_wait_for_the_level(self):
-        self.enterContext(dev_cluster.running(
-            '--brokers 3 --metadata-level 6 --data "$HOME/level"'))
+        self.enterContext(dev_cluster.temporary(
+            '--brokers 3 --metadata-level 6'))
         upgrade = 'barnabas cluster features upgrade metadata'
         run('barnabas topic create old')
         commands = [f'barnabas topic create new -c retention.ms={LARGEST}',

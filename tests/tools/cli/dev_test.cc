@@ -6,10 +6,14 @@
 #include <fstream>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "storage/env/net/socket_address.h"
 #include "tests/tools/cli/command_fixture.h"
+#include "tools/cli/dev/dev_listeners.h"
 #include "tools/cli/dev/dev_state.h"
+#include "tools/cli/dev/port_block.h"
+#include "tools/cli/dev/run_flags.h"
 
 namespace barnabas::cli {
 namespace {
@@ -114,6 +118,60 @@ TEST_F(DevTest, StartKeepsFoldersOfOthers) {
   EXPECT_EQ(ran.code, 5) << ran.err;
   EXPECT_NE(ran.err.find("did not create"), std::string::npos) << ran.err;
   EXPECT_FALSE(Exists(data + "/cluster.json"));
+}
+
+TEST_F(DevTest, RunRefusesWrongUseBeforeItCreatesAnything) {
+  for (Words words :
+       std::vector<Words>{{"pytest", "-q"},
+                          {"--"},
+                          {"--topic", "t:0"},
+                          {"--until-stdin-closes", "--", "true"},
+                          {"--advertised", "host:1"},
+                          {"--bind", "127.0.0.1:1"},
+                          {"--bind", "127.0.0.1", "--brokers", "2"},
+                          {"--bind", "127.0.0.1", "--advertised", "host"}}) {
+    words.insert(words.begin(), {"dev", "run", "--data", home_});
+    EXPECT_EQ(Run(words).code, 2) << words.back();
+    EXPECT_FALSE(Exists(home_));
+  }
+}
+
+TEST(DevRunTest, ReservesPortsOnWhichNothingListens) {
+  DevCluster first;
+  first.nodes.emplace_back();
+  DevCluster second = first;
+  PortBlock blocks[2];
+  ASSERT_TRUE(blocks[0].Choose(/*seed=*/7, &first).ok());
+  ASSERT_TRUE(blocks[1].Choose(/*seed=*/7, &second).ok());
+  EXPECT_NE(first.port_base, second.port_base);
+}
+
+TEST(DevRunTest, BindsOnlyTheListenersOfClients) {
+  DevCluster cluster;
+  cluster.foreground = true;
+  cluster.addresses = {"0.0.0.0", "", "host:1", "name"};
+  DevNode broker;
+  broker.kafka_port = kUsualKafkaPort;
+  Words found;
+  for (const DevListener& each : ListenersOf(cluster, broker)) {
+    found.push_back(each.name + " " + each.bind.ToString() + " " +
+                    each.advertised.ToString());
+  }
+  EXPECT_EQ(found, (Words{"external 0.0.0.0:9292 127.0.0.1:9292",
+                          "client 0.0.0.0:19292 name:19292",
+                          "kafka_external 0.0.0.0:9092 host:1",
+                          "kafka 0.0.0.0:19092 name:19092",
+                          "peer 127.0.0.1:9293 127.0.0.1:9293",
+                          "http 127.0.0.1:9294 127.0.0.1:9294"}));
+}
+
+TEST(DevRunTest, AnAddressFileNeedsBothAddresses) {
+  EXPECT_FALSE(ApplyAddressFile({}, "ADVERTISED=a:1\n").ok());
+  const auto both =
+      ApplyAddressFile({}, "KAFKA_ADVERTISED=b:2\r\nADVERTISED=a:1\r\n");
+  ASSERT_TRUE(both.ok()) << both.status();
+  EXPECT_EQ(both->advertised, "a:1");
+  EXPECT_EQ(both->kafka_advertised, "b:2");
 }
 
 }  // namespace

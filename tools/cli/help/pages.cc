@@ -168,6 +168,9 @@ constexpr char kExitCodes[] =
 
 health: 0 serving, 1 wrong usage, 2 no connection, 3 call failed or unknown
 service, 4 not serving (like grpc_health_probe).
+
+dev run -- COMMAND: the code of the command; 126 if it cannot be executed,
+127 if it is not found, 128 + N if the signal N has ended it.
 )";
 
 }  // namespace

@@ -94,7 +94,10 @@ std::string CommonSections() {
               Entry("BARNABAS_TLS, BARNABAS_CACERT, BARNABAS_SERVER_NAME",
                     "The defaults of --tls, --cacert and --server-name.") +
               Entry("BARNABAS_CERT, BARNABAS_KEY",
-                    "The defaults of --cert and --key.")),
+                    "The defaults of --cert and --key.") +
+              Entry("BARNABAS_DEV_DATA",
+                    "The directory of the cluster that dev kill, resume, add, "
+                    "logs and status address.")),
       SectionOf("FILES",
                 Entry("~/.config/barnabas/contexts.yaml",
                       "The contexts. XDG_CONFIG_HOME replaces ~/.config.")),
