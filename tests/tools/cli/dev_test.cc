@@ -136,6 +136,17 @@ TEST_F(DevTest, RunRefusesWrongUseBeforeItCreatesAnything) {
   }
 }
 
+TEST_F(DevTest, RunKeepsThePortsOfSeveralControllers) {
+  DevCluster cluster;
+  cluster.data = home_;
+  cluster.cluster_id = "a cluster";
+  for (int i = 0; i < 3; ++i) cluster.nodes.emplace_back().controller = true;
+  ASSERT_TRUE(SaveCluster(cluster).ok());
+  const Ran ran =
+      Run({"dev", "run", "--data", home_, "--port-base=5000", "--dry-run"});
+  EXPECT_EQ(ran.code, 5) << ran.err;
+}
+
 TEST(DevRunTest, ReservesPortsOnWhichNothingListens) {
   DevCluster first;
   first.nodes.emplace_back();

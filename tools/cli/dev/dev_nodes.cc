@@ -323,22 +323,6 @@ absl::Status NodeError(ErrorCode code, const DevCluster& cluster,
                          : absl::StrCat("barnabas dev logs ", node.id)));
 }
 
-// After a refused connection, gRPC waits longer than a node needs to start.
-// This function waits for the port instead, but no longer than kPortPatience.
-void AwaitListener(const Session& session, const DevNode& node,
-                   const std::string& endpoint) {
-  const config::HostPort address = config::ParseHostPort(endpoint).value();
-  const absl::Duration until = session.clock().Monotonic() + kPortPatience;
-  while (env::ProbeConnect(address.host, address.port, kStep) ==
-         env::ProbeOutcome::kRefused) {
-    if (StateOf(node) == ProcessState::kDead ||
-        session.clock().Monotonic() > until ||
-        session.interrupt().WaitFor(kShortStep)) {
-      return;
-    }
-  }
-}
-
 void EndNode(Session& session, DevNode* node) {
   if (StateOf(*node) == ProcessState::kPaused) SignalNode(*node, SIGCONT);
   SignalNode(*node, SIGTERM);
@@ -360,6 +344,21 @@ void EndNode(Session& session, DevNode* node) {
 }
 
 }  // namespace
+
+void AwaitListener(const Session& session, const DevCluster& cluster,
+                   const DevNode& node) {
+  const config::HostPort address =
+      config::ParseHostPort(HealthEndpoint(cluster, node)).value();
+  const absl::Duration until = session.clock().Monotonic() + kPortPatience;
+  while (env::ProbeConnect(address.host, address.port, kStep) ==
+         env::ProbeOutcome::kRefused) {
+    if (StateOf(node) == ProcessState::kDead ||
+        session.clock().Monotonic() > until ||
+        session.interrupt().WaitFor(kShortStep)) {
+      return;
+    }
+  }
+}
 
 absl::Status EndedEarly(const DevCluster& cluster, const DevNode& node) {
   return NodeError(ErrorCode::kBrokerNotAvailable, cluster, node, "has ended");
@@ -472,7 +471,7 @@ absl::Status StartNode(const Session& session, const DevCluster& cluster,
 absl::Status AwaitReady(Session& session, const DevCluster& cluster,
                         const DevNode& node, absl::Duration patience) {
   const std::string endpoint = HealthEndpoint(cluster, node);
-  if (cluster.foreground) AwaitListener(session, node, endpoint);
+  if (cluster.foreground) AwaitListener(session, cluster, node);
   client::ClientOptions options = PeerOptionsOf(cluster, node);
   options.request_timeout = absl::Seconds(1);
   if (!node.controller) {

@@ -36,6 +36,10 @@ absl::Status DeleteNode(const DevCluster& cluster, const DevNode& node);
 // Starts the server unless it is running. Continues a paused one.
 absl::Status StartNode(const Session& session, const DevCluster& cluster,
                        DevNode* node);
+// Waits up to a second for the port of the server. After a refused connection,
+// gRPC would wait longer than a server needs to start.
+void AwaitListener(const Session& session, const DevCluster& cluster,
+                   const DevNode& node);
 // Waits until the server is ready or has ended, at most for `patience`. Fails
 // if a node of another cluster answers on its port.
 absl::Status AwaitReady(Session& session, const DevCluster& cluster,

@@ -27,8 +27,10 @@ class PortBlock {
   // free.
   absl::Status Choose(uint64_t seed, DevCluster* cluster);
 
- private:
+  // Reserves the present ports of the cluster. Returns whether they were free.
   bool TryReserve(const DevCluster& cluster);
+
+ private:
   void Release();
 
   std::vector<int> sockets_;

@@ -58,6 +58,12 @@ absl::Status PrepareProcess(const Session& session) {
   return absl::OkStatus();
 }
 
+// Controllers reach each other at the addresses in their metadata.
+bool HasFixedPorts(const std::optional<DevCluster>& saved) {
+  return saved.has_value() &&
+         std::ranges::count_if(saved->nodes, &DevNode::controller) > 1;
+}
+
 absl::StatusOr<DevCluster> PlanRun(const Session& session,
                                    const RunFlags& flags,
                                    const std::string& data) {
@@ -68,6 +74,15 @@ absl::StatusOr<DevCluster> PlanRun(const Session& session,
     return UsageError(
         "--bind (BARNABAS_DEV_BIND) permits only one broker",
         "start one broker, or leave out the flag and make the variable empty");
+  }
+  ASSIGN_OR_RETURN(const auto saved, LoadCluster(data));
+  if (HasFixedPorts(saved) && saved->port_base != cluster.port_base) {
+    return WithExitCode(
+        MakeError(ErrorCode::kInvalidRequest,
+                  "the controllers in " + data + " cannot change their ports",
+                  absl::StrCat("--port-base ", saved->port_base,
+                               ", or another --data")),
+        static_cast<int>(ExitCode::kConflict));
   }
   // A restarted container uses the process ids of the last run again.
   for (DevNode& node : cluster.nodes) node.pid = node.start_ticks = 0;
@@ -174,9 +189,12 @@ absl::Status MakeReady(Session& session, const RunFlags& flags,
   if (!flags.address_file.empty()) {
     ASSIGN_OR_RETURN(cluster->addresses, AwaitAddressFile(session, flags));
   }
-  RETURN_IF_ERROR(flags.start.port_base.has_value()
-                      ? StartCluster(session, cluster)
-                      : StartOnFreePorts(session, is_new, ports, cluster));
+  const bool fixed = flags.start.port_base.has_value() || HasFixedPorts(saved);
+  // Fixed ports may share a block with another cluster. StartCluster checks
+  // them.
+  if (fixed) ports->TryReserve(*cluster);
+  RETURN_IF_ERROR(fixed ? StartCluster(session, cluster)
+                        : StartOnFreePorts(session, is_new, ports, cluster));
   ASSIGN_OR_RETURN(const auto admin,
                    session.world().dialing.admin(AdminOptionsOf(*cluster)));
   if (is_new && cluster->metadata_level == 0) {
@@ -192,7 +210,13 @@ absl::Status MakeReady(Session& session, const RunFlags& flags,
 
 absl::Status StopCleanly(Session& session, DevCluster* cluster) {
   // A stopping broker waits for the other nodes, so none may stay paused.
-  for (const DevNode& node : cluster->nodes) SignalNode(node, SIGCONT);
+  int controller_majority = 0;
+  for (const DevNode& node : cluster->nodes) {
+    const bool runs = SignalNode(node, SIGCONT);
+    if (node.controller) controller_majority += runs ? 1 : -1;
+  }
+  // Without a quorum it would wait in vain. The next start recovers its logs.
+  if (controller_majority <= 0) std::ranges::for_each(cluster->nodes, KillNode);
   RETURN_IF_ERROR(EndNodes(session, cluster, /*controllers=*/false));
   return EndNodes(session, cluster, /*controllers=*/true);
 }

@@ -273,6 +273,21 @@ void Announce(Session& session, const DevCluster& cluster,
       absl::StrCat("  data ", cluster.data, "   stop with: barnabas dev stop"));
 }
 
+absl::Status AwaitNodes(Session& session, const DevCluster& cluster,
+                        bool controllers) {
+  for (const DevNode& node : cluster.nodes) {
+    if (node.controller != controllers) continue;
+    const absl::Status ready =
+        AwaitReady(session, cluster, node, kReadyPatience);
+    // `quorum recover` needs the context.
+    if (CodeOf(ready) == ErrorCode::kVersionMismatch) {
+      RETURN_IF_ERROR(SelectContext(session, cluster));
+    }
+    RETURN_IF_ERROR(ready);
+  }
+  return absl::OkStatus();
+}
+
 // Starts the stopped nodes and waits for all. After a process may have been
 // started, the state is saved in any case, so that `dev stop` finds it.
 absl::Status StartNodes(Session& session, DevCluster* cluster) {
@@ -285,7 +300,10 @@ absl::Status StartNodes(Session& session, DevCluster* cluster) {
     RETURN_IF_ERROR(SetRunning(session.world().environment, cluster->data));
   }
   RETURN_IF_ERROR(PrepareCertificates(session, *cluster));
-  // Brokers need a controller to start.
+  // Brokers need a controller to start. A single one elects itself while they
+  // open their directories, so `dev run` waits only for its port.
+  const bool overlaps =
+      cluster->foreground && Count(*cluster, /*controllers=*/true) == 1;
   for (const bool controllers : {true, false}) {
     for (DevNode& node : cluster->nodes) {
       if (node.controller != controllers) continue;
@@ -293,16 +311,20 @@ absl::Status StartNodes(Session& session, DevCluster* cluster) {
       RETURN_IF_ERROR(SaveCluster(*cluster));
       RETURN_IF_ERROR(started);
     }
-    for (const DevNode& node : cluster->nodes) {
-      if (node.controller != controllers) continue;
-      const absl::Status ready =
-          AwaitReady(session, *cluster, node, kReadyPatience);
-      // `quorum recover` needs the context.
-      if (CodeOf(ready) == ErrorCode::kVersionMismatch) {
-        RETURN_IF_ERROR(SelectContext(session, *cluster));
+    if (overlaps && controllers) {
+      for (const DevNode& node : cluster->nodes) {
+        if (node.controller) {
+          AwaitListener(session, *cluster, node);
+        } else {
+          RETURN_IF_ERROR(PrepareNode(*cluster, node));
+        }
       }
-      RETURN_IF_ERROR(ready);
+      continue;
     }
+    if (overlaps) {
+      RETURN_IF_ERROR(AwaitNodes(session, *cluster, /*controllers=*/true));
+    }
+    RETURN_IF_ERROR(AwaitNodes(session, *cluster, controllers));
   }
   return SelectContext(session, *cluster);
 }
