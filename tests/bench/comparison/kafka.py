@@ -129,11 +129,14 @@ class Kafka(Cluster):
     def setup(self):
         self.call('setup')
 
+    def choose_ports(self):
+        self.base = machine.free_base(_PORTS, os.getpid() + 100)
+        self.environment['KAFKA_PORT'] = str(self.base)
+
     def start(self, nodes, tls=False):
         """Replaces the running cluster by a new one with so many nodes."""
         self.stop()
-        self.base = machine.free_base(_PORTS, os.getpid() + 100)
-        self.environment['KAFKA_PORT'] = str(self.base)
+        self.choose_ports()
         self.call('start', nodes, KAFKA_TLS='1' if tls else '')
         self.nodes = nodes
 

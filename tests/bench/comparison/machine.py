@@ -86,6 +86,9 @@ class Dialogue:
         with contextlib.suppress(BrokenPipeError):
             # The missing answer reports a program that has ended.
             os.write(self.process.stdin.fileno(), line.encode() + b'\n')
+        return self.read(seconds)
+
+    def read(self, seconds):
         if not select.select([self.process.stdout], [], [], seconds)[0]:
             raise Trouble('the client did not answer in %d s' % seconds)
         answer = self.process.stdout.readline()

@@ -14,6 +14,7 @@ import kafka_clients
 import latency
 import processor
 import replicated
+import startup
 import throughput
 import transactions
 from verdict import AT_LEAST, AT_MOST, Aim
@@ -336,7 +337,19 @@ TRANSACTION_ROWS = (
         transactions.failover, (_share('gap', 0.1, 'gap', 's'),)),
 )
 
-ROWS = GRPC_ROWS + KAFKA_ROWS + DEFAULT_ROWS + TRANSACTION_ROWS
+START_ROWS = (
+    Row('dev-run', 'librdkafka: from no cluster to the first record of a group',
+        startup.new_cluster,
+        (_share('time', 1 / 5, 'first', 's'),
+         _share('memory', 1 / 8, 'memory', 'MiB'),
+         _beside('memory without mapped files', 'anonymous', 'MiB'),
+         _beside('until clients can connect', 'ready', 's'))),
+    Row('command', 'one command, from its start to its end', startup.command,
+        (_told('info: --version', '--version', 'ms'),
+         _told('info: topic list', 'topic list', 'ms'))),
+)
+
+ROWS = GRPC_ROWS + START_ROWS + KAFKA_ROWS + DEFAULT_ROWS + TRANSACTION_ROWS
 NAMES = tuple(row.name for row in ROWS)
 
 
