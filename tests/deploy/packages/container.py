@@ -42,9 +42,10 @@ class Container:
     """Runs a process until it ends, or until the end of `test`.
 
     `root`, `process` and `mounts` are parts of the OCI runtime configuration.
+    `output` may name files for `stdout` and `stderr`.
     """
 
-    def __init__(self, test, root, process, mounts):
+    def __init__(self, test, root, process, mounts, **output):
         bundle = temporary_folder()
         self._id = f'barnabas-test-{uuid.uuid4().hex}'
         self._runc = ('runc', '--root', bundle / 'state')
@@ -58,7 +59,7 @@ class Container:
         (bundle / 'config.json').write_text(json.dumps(config))
         self.process = subprocess.Popen(
             [*self._runc, 'run', '--keep', self._id], cwd=bundle,
-            stdin=subprocess.DEVNULL)
+            stdin=subprocess.DEVNULL, **output)
         self._children = [self.process]
         test.addCleanup(self._delete)
 
@@ -72,6 +73,11 @@ class Container:
         self._children.append(subprocess.Popen(
             [*self._runc, 'exec', self._id, *command],
             stdin=subprocess.DEVNULL))
+
+    def stop(self, signal):
+        """Sends a signal to process 1, and returns its exit code."""
+        run(*self._runc, 'kill', self._id, signal)
+        return self.process.wait(120)
 
     def pid(self):
         return json.loads(run(*self._runc, 'state', self._id))['pid']
