@@ -34,7 +34,7 @@ def test_marks_combine_and_all_clients_log_in(barnabas_cluster):
     assert 'BARNABAS_USER' not in os.environ
     assert cluster.run('topic', 'list', '-o', 'name') == 'orders\n'
     with Admin(cluster.bootstrap, tls=cluster.tls) as admin:
-        assert admin.who_am_i().principal == 'User:admin'
+        assert admin.list_roles()['admin'] == [admin.who_am_i().principal]
     producer = confluent_kafka.Producer(cluster.kafka_config)
     assert 'orders' in producer.list_topics(timeout=60).topics
 

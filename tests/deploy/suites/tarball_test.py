@@ -63,6 +63,7 @@ class ExamplesTest(unittest.TestCase):
 
     def shell(self, command, path=os.defpath, **variables):
         temporary = temporary_folder()
+        command = f'exec 2>&1; {command}'
         output = run('bash', '-ec', command, cwd=self.folder, env={
             'PATH': f'{UNPACKED}/bin:{path}', 'TMPDIR': temporary, **variables})
         self.assertEqual([], os.listdir(temporary))
