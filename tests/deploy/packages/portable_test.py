@@ -21,9 +21,12 @@ class Debian13Test(server_test.ThreeServersTest):
     def new_server(self):
         server = Server(self, base=DEBIAN_13 / 'root')
         # With its sources, apt finds the packages that tools/setup downloaded.
+        # It may not download others.
         shutil.copy(DEBIAN_13 / 'root/etc/apt/sources.list',
                     server.root / 'etc/apt')
-        server.shell('cat > /etc/apt/apt.conf', 'APT::Install-Recommends "0";')
+        (server.root / 'etc/apt/apt.conf').write_text(
+            'APT::Install-Recommends "false";\n'
+            'Dir::Bin::Methods { http "false"; https "false"; };\n')
         self.assertRegex(server.shell('dpkg-query -W libssl3t64'), r'\t3\.5\.')
         return server
 
