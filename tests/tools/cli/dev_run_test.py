@@ -78,11 +78,12 @@ class DevRunTest(programs.ProgramTest):
         contexts = pathlib.Path('user/.config/barnabas/contexts.yaml')
         contexts.parent.mkdir(parents=True)
         contexts.write_text('[invalid')
+        script = (f'barnabas produce t -q; {READ}; '
+                  'barnabas dev run -- barnabas topic create t >&2')
         done = run([
             'env', 'HOME=user', 'BARNABAS_TOKEN_FILE=missing',
             'BARNABAS_DEV_TOPICS=t:3', *RUN, '--secure', '--', 'sh', '-ec',
-            f'barnabas produce t -q; {READ}; '
-            'barnabas dev run -- barnabas topic create t >&2'], feed='record\n')
+            script], feed='record\n')
         self.assertEqual('record', done.stdout)
         self.assertEqual(['.config'], os.listdir('user'))
         self.assertEqual('[invalid', contexts.read_text())

@@ -8,6 +8,7 @@
 #include <string>
 #include <vector>
 
+#include "absl/strings/str_cat.h"
 #include "storage/env/net/socket_address.h"
 #include "tests/tools/cli/command_fixture.h"
 #include "tools/cli/dev/dev_listeners.h"
@@ -165,8 +166,8 @@ TEST(DevRunTest, BindsOnlyTheListenersOfClients) {
   broker.kafka_port = kUsualKafkaPort;
   Words found;
   for (const DevListener& each : ListenersOf(cluster, broker)) {
-    found.push_back(each.name + " " + each.bind.ToString() + " " +
-                    each.advertised.ToString());
+    found.push_back(absl::StrCat(each.name, " ", each.bind.ToString(), " ",
+                                 each.advertised.ToString()));
   }
   EXPECT_EQ(found, (Words{"external 0.0.0.0:9292 127.0.0.1:9292",
                           "client 0.0.0.0:19292 name:19292",

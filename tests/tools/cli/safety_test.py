@@ -17,7 +17,7 @@ CHANGES = {
     'config set': 'topic/t flush=os', 'config unset': 'topic/t retention.ms',
     'context create': 'other --use', 'context delete': 'dev',
     'context use': 'spare', 'dev purge': '', 'dev start': '--data elsewhere',
-    'dev run': '--data elsewhere -- touch ran',
+    'dev run': '--data elsewhere --until-stdin-closes',
     'group delete': 'g', 'group offsets delete': 'g t',
     'group offsets import': 'g offsets.csv', 'group remove-member': 'g m',
     'group seek': 'g --to start', 'man': 'pages',

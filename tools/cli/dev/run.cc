@@ -34,6 +34,7 @@ namespace barnabas::cli {
 namespace {
 
 constexpr int kPortAttemptsMax = 5;
+constexpr int kFreeMibMin = 4;
 constexpr absl::Duration kAddressFilePatience = absl::Minutes(5);
 constexpr absl::Duration kAddressFileStep = absl::Milliseconds(10);
 // An address file that has not changed for this time is complete.
@@ -172,10 +173,24 @@ absl::Status CreateMissingTopics(client::Admin& admin, const RunFlags& flags) {
   return absl::OkStatus();
 }
 
+// On a full disk, new nodes would wait for space until the start times out.
+absl::Status CheckFreeSpace(const std::string& data) {
+  std::error_code error;
+  const auto space = std::filesystem::space(data, error);
+  if (error || space.capacity == 0 || space.available >> 20 >= kFreeMibMin) {
+    return absl::OkStatus();
+  }
+  return MakeError(ErrorCode::kDirectoryUnusable,
+                   absl::StrCat("the disk of ", data, " has less than ",
+                                kFreeMibMin, " MiB of free space"),
+                   "free some space, or choose another directory with --data");
+}
+
 absl::Status MakeReady(Session& session, const RunFlags& flags,
                        PortBlock* ports, DevCluster* cluster) {
   ASSIGN_OR_RETURN(auto saved, LoadCluster(cluster->data));
   const bool is_new = !saved.has_value();
+  if (is_new) RETURN_IF_ERROR(CheckFreeSpace(cluster->data));
   if (!is_new && saved->ready) {
     saved->ready = false;
     RETURN_IF_ERROR(SaveCluster(*saved));
@@ -274,9 +289,10 @@ Command DevRun() {
       .name = "run",
       .summary = "Run a cluster in the foreground, for a test or a container"};
   command.details =
-      "The cluster uses free ports and no context, and ends with this process. "
-      "A command gets BARNABAS_BOOTSTRAP, KAFKA_BOOTSTRAP_SERVERS and "
-      "BARNABAS_DEV_DATA, and its exit code is returned. Without a command, "
+      "The cluster uses free ports and no context, and ends with this "
+      "process.\n"
+      "A command gets BARNABAS_BOOTSTRAP, KAFKA_BOOTSTRAP_SERVERS and\n"
+      "BARNABAS_DEV_DATA, and its exit code is returned. Without a command,\n"
       "one line of JSON gives the addresses when the cluster is ready.\n"
       "Example: barnabas dev run --topic orders:6 -- go test ./...";
   command.writes = Writes{.dry_run = true};

@@ -6,6 +6,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include <bit>
 #include <cerrno>
 #include <climits>
 #include <csignal>
@@ -50,7 +51,7 @@ void ReleaseStartMemory() {
           const uintptr_t begin = (address + page - 1) / page * page;
           const uintptr_t end = (address + segment.p_filesz) / page * page;
           if (begin < end)
-            madvise(reinterpret_cast<void*>(begin), end - begin, MADV_DONTNEED);
+            madvise(std::bit_cast<void*>(begin), end - begin, MADV_DONTNEED);
         }
         return 0;
       },
