@@ -1,8 +1,6 @@
 #include "tools/cli/dev/run_watch.h"
 
-#include <link.h>
 #include <poll.h>
-#include <sys/mman.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -10,9 +8,7 @@
 #include <cerrno>
 #include <climits>
 #include <csignal>
-#include <cstdint>
 #include <optional>
-#include <span>
 #include <utility>
 
 #include "absl/strings/ascii.h"
@@ -35,28 +31,6 @@ namespace {
 // Signals, including SIGCHLD, end a step early.
 constexpr absl::Duration kWatchStep = absl::Milliseconds(200);
 constexpr int kLinesAfterFailedCommand = 10;
-
-// Watching needs little of the code that has started the cluster. The kernel
-// maps a page of a read-only segment again if it is used.
-void ReleaseStartMemory() {
-  env::TrimAllocator();
-  dl_iterate_phdr(
-      [](dl_phdr_info* file, size_t, void*) {
-        for (const auto& segment :
-             std::span(file->dlpi_phdr, file->dlpi_phnum)) {
-          if (segment.p_type != PT_LOAD || (segment.p_flags & PF_W) != 0)
-            continue;
-          const uintptr_t page = getpagesize();
-          const uintptr_t address = file->dlpi_addr + segment.p_vaddr;
-          const uintptr_t begin = (address + page - 1) / page * page;
-          const uintptr_t end = (address + segment.p_filesz) / page * page;
-          if (begin < end)
-            madvise(std::bit_cast<void*>(begin), end - begin, MADV_DONTNEED);
-        }
-        return 0;
-      },
-      nullptr);
-}
 
 absl::Status ReloadState(DevCluster* cluster) {
   ASSIGN_OR_RETURN(std::optional<DevCluster> saved, LoadCluster(cluster->data));
@@ -154,7 +128,7 @@ absl::Status WatchUntilStopped(Session& session, bool until_stdin_closes,
                                NodeLogs* logs, DevCluster* cluster) {
   RelayLogs(session, *cluster, logs);
   RETURN_IF_ERROR(PrintReadyLine(session, *cluster));
-  ReleaseStartMemory();
+  env::TrimAllocator();
   while (!AwaitStopRequest(session, until_stdin_closes, kWatchStep)) {
     // Process 1 of a container inherits all orphans.
     while (waitpid(-1, nullptr, WNOHANG) > 0) {
@@ -175,7 +149,7 @@ absl::Status WatchCommand(Session& session,
   // This signal arrived before the forwarding began.
   if (session.interrupt().Raised())
     kill(command->pid(), session.interrupt().signal());
-  ReleaseStartMemory();
+  env::TrimAllocator();
   while (!command->Poll().has_value()) {
     poll(nullptr, 0, static_cast<int>(absl::ToInt64Milliseconds(kWatchStep)));
     RETURN_IF_ERROR(CheckNodesRun(cluster));
