@@ -35,7 +35,8 @@ class ProgramsTest(unittest.TestCase):
 
     def start(self, variables=''):
         self.addCleanup(run, 'barnabas dev stop')
-        dev_cluster.start('', f'ulimit -c 0; {variables} {self.folder}/barnabas')
+        dev_cluster.start(
+            '', f'ulimit -c 0; {variables} {self.folder}/barnabas')
 
     def crash(self, node, number):
         pid = dev_cluster.pid_of(node)
