@@ -4,6 +4,7 @@ import json
 import os
 import pathlib
 import pty
+import shutil
 import signal
 import socket
 import subprocess
@@ -159,6 +160,12 @@ class DevRunTest(programs.ProgramTest):
             run('echo kept | barnabas produce t')
             for verb in (f'run {flags}', f'start {flags}', 'stop', 'purge -y'):
                 self.assert_fails(f'barnabas dev {verb}', 5, 'barnabas dev run')
+            copy = tempfile.mkdtemp(dir=os.getcwd())
+            shutil.copy(f'{self.folder}/cluster.json', copy)
+            for verb in ('run --until-stdin-closes', 'start'):
+                self.assert_fails(f'barnabas dev {verb} --data "{copy}"', 5,
+                                  'another copy')
+            self.assertEqual('kept', run(READ).stdout)
         host, port = ready['bootstrap'].split(':')
         with (socket.create_server((host, int(port))),
               dev_cluster.temporary(flags + ' --topic t')):

@@ -13,6 +13,7 @@
 #include "tests/tools/cli/command_fixture.h"
 #include "tools/cli/dev/dev_listeners.h"
 #include "tools/cli/dev/dev_state.h"
+#include "tools/cli/dev/node_process.h"
 #include "tools/cli/dev/port_block.h"
 #include "tools/cli/dev/run_flags.h"
 
@@ -146,6 +147,20 @@ TEST_F(DevTest, RunKeepsThePortsOfSeveralControllers) {
   const Ran ran =
       Run({"dev", "run", "--data", home_, "--port-base=5000", "--dry-run"});
   EXPECT_EQ(ran.code, 5) << ran.err;
+}
+
+TEST_F(DevTest, RunRefusesACopyOfTheClusterInTheBackground) {
+  DevCluster cluster;
+  cluster.data = home_ + "/original";
+  cluster.cluster_id = absl::StrCat("cluster of ", getpid());
+  DevNode& node = cluster.nodes.emplace_back();
+  node.pid = getpid();
+  node.start_ticks = StartTicksOf(node.pid);
+  ASSERT_TRUE(SaveCluster(cluster).ok());
+  ASSERT_TRUE(SetRunning(Environment(), cluster.data).ok());
+  EXPECT_TRUE(PortBlock().ExcludeCopies(Environment(), cluster).ok());
+  cluster.data = home_ + "/copy";
+  EXPECT_FALSE(PortBlock().ExcludeCopies(Environment(), cluster).ok());
 }
 
 TEST(DevRunTest, ReservesPortsOnWhichNothingListens) {

@@ -87,6 +87,13 @@ int64_t NumberOf(const Tree& tree, std::string_view key) {
   return absl::SimpleAtoi(TextOf(tree, key), &number) ? number : 0;
 }
 
+// A directory that was moved, or that has another path here, is not a copy.
+bool IsCopyOf(const std::string& original, const std::string& data) {
+  std::error_code error;
+  return original != data && fs::exists(original, error) &&
+         !fs::equivalent(original, data, error);
+}
+
 std::string PointerPath(const DevEnvironment& environment) {
   return DefaultDevData(environment) + "-running.json";
 }
@@ -171,7 +178,9 @@ absl::StatusOr<std::optional<DevCluster>> LoadCluster(const std::string& data) {
   cluster.access = TextOf(*tree, "access") == "true";
   cluster.chosen_kafka_port =
       static_cast<int32_t>(NumberOf(*tree, "kafkaPort"));
+  bool is_copy = false;
   if (const Tree* run = tree->Find("run")) {
+    is_copy = IsCopyOf(TextOf(*run, "data"), data);
     cluster.foreground = true;
     cluster.ready = TextOf(*run, "ready") == "true";
     cluster.addresses = {TextOf(*run, "bind"), TextOf(*run, "advertised"),
@@ -190,6 +199,8 @@ absl::StatusOr<std::optional<DevCluster>> LoadCluster(const std::string& data) {
     node.directory_id = TextOf(item, "directoryId");
     node.pid = NumberOf(item, "pid");
     node.start_ticks = NumberOf(item, "startTicks");
+    // These processes belong to the original.
+    if (is_copy) node.pid = node.start_ticks = 0;
     node.killed = TextOf(item, "killed") == "true";
     if (const auto kafka = config::ParseHostPort(TextOf(item, "kafka"))) {
       node.kafka_port = kafka->port;
@@ -229,6 +240,7 @@ absl::Status SaveCluster(const DevCluster& cluster) {
   if (cluster.foreground) {
     Tree run = Tree::Object();
     run.Add("ready", Tree::Bool(cluster.ready))
+        .Add("data", Tree::Text(cluster.data))
         .Add("bind", Tree::Text(cluster.addresses.bind))
         .Add("advertised", Tree::Text(cluster.addresses.advertised))
         .Add("kafkaAdvertised", Tree::Text(cluster.addresses.kafka_advertised))

@@ -20,7 +20,13 @@ class PortBlock {
   PortBlock() = default;
   PortBlock(const PortBlock&) = delete;
   PortBlock& operator=(const PortBlock&) = delete;
-  ~PortBlock() { Release(); }
+  ~PortBlock();
+
+  // Reserves the cluster id, or returns DIRECTORY_LOCKED if a copy of the data
+  // is running. Nodes also call the earlier ports in their metadata, and cannot
+  // distinguish a copy on those ports from their own cluster.
+  absl::Status ExcludeCopies(const DevEnvironment& environment,
+                             const DevCluster& cluster);
 
   // Gives the cluster a port base with free ports, and reserves them. It
   // prefers the base of an earlier run. Returns ADDRESS_IN_USE if no block is
@@ -34,6 +40,7 @@ class PortBlock {
   void Release();
 
   std::vector<int> sockets_;
+  std::vector<int> identity_sockets_;
 };
 
 }  // namespace barnabas::cli

@@ -242,6 +242,7 @@ absl::Status RunInDirectory(Session& session, const RunFlags& flags,
                    PlanRun(session, flags, directory.path()));
   NodeLogs logs(cluster, /*with_ids=*/true);
   PortBlock ports;
+  RETURN_IF_ERROR(ports.ExcludeCopies(session.world().environment, cluster));
   absl::Status status = MakeReady(session, flags, &ports, &cluster);
   // The explanation of a failed call must not read the user's contexts.
   session.UseClientOptions(AdminOptionsOf(cluster));

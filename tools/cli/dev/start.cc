@@ -23,6 +23,7 @@
 #include "tools/cli/dev/dev_security.h"
 #include "tools/cli/dev/dev_state.h"
 #include "tools/cli/dev/node_process.h"
+#include "tools/cli/dev/port_block.h"
 #include "tools/cli/dev/run_directory.h"
 #include "tools/cli/frame/exit_code.h"
 #include "tools/cli/frame/session.h"
@@ -399,6 +400,8 @@ absl::Status RunStart(Session& session, const StartFlags& flags) {
   const absl::Duration begin = session.clock().Monotonic();
   ASSIGN_OR_RETURN(const std::string data, WantedDirectory(session, flags));
   ASSIGN_OR_RETURN(DevCluster cluster, PlanCluster(session, flags, data));
+  RETURN_IF_ERROR(
+      PortBlock().ExcludeCopies(session.world().environment, cluster));
   if (session.dry_run()) {
     session.PrintDone("would start the cluster in " + cluster.data);
     return absl::OkStatus();
