@@ -148,6 +148,17 @@ class DevRunTest(programs.ProgramTest):
         self.assertEqual(3, process.returncode)
         self.assert_nothing_remains([child, *pids.values()])
 
+    def test_a_node_is_killed_and_resumed_on_a_full_disk(self):
+        small = ['unshare', '--mount', 'sh', '-ec',
+                 'mount -t tmpfs -o size=100m none "$0"; "$@"', self.folder]
+        if run([*small, 'true'], check=False).returncode:
+            self.skipTest('needs the right to mount a file system')
+        script = ('echo kept | barnabas produce t -q; '
+                  '! cat /dev/zero > "$TEST_TMPDIR/filler"; '
+                  f'barnabas dev kill 100; barnabas dev resume 100; {READ}')
+        self.assertEqual(
+            'kept', run([*small, *RUN, '--', 'sh', '-ec', script]).stdout)
+
     def test_a_failed_start_quotes_the_log_in_lines(self):
         done = run(['env', 'BARNABAS_CFG_LOG__VERBOSITY=loud', *RUN], False)
         self.assertEqual((3, ''), (done.returncode, done.stdout))

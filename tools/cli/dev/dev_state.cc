@@ -6,6 +6,7 @@
 
 #include <cerrno>
 #include <cstdlib>
+#include <cstring>
 #include <filesystem>
 #include <fstream>
 #include <sstream>
@@ -28,6 +29,7 @@ namespace {
 namespace fs = std::filesystem;
 
 constexpr char kClusterFile[] = "/cluster.json";
+constexpr char kSpareFile[] = "/cluster.json.spare";
 // Fields of the pointer file. Earlier versions know only the first.
 constexpr char kRunning[] = "data";
 constexpr char kStopped[] = "stopped";
@@ -55,9 +57,10 @@ absl::Status WriteText(const std::string& path, const std::string& text) {
     out << text;
     out.flush();
     if (!out) {
-      return MakeError(ErrorCode::kDirectoryUnusable,
-                       absl::StrCat(temporary, " cannot be written"),
-                       "choose another directory with --data");
+      return MakeError(
+          ErrorCode::kDirectoryUnusable,
+          absl::StrCat(temporary, " cannot be written: ", std::strerror(errno)),
+          "choose another directory with --data");
     }
   }
   fs::rename(temporary, path, error);
@@ -68,6 +71,20 @@ absl::Status WriteText(const std::string& path, const std::string& text) {
         "choose another directory with --data");
   }
   return absl::OkStatus();
+}
+
+// A test may fill the disk and then kill a node, which must be recorded. A
+// spare file keeps the space for that.
+absl::Status WriteRunState(const std::string& data, const std::string& text) {
+  const std::string spare = data + kSpareFile;
+  std::error_code error;
+  absl::Status status = WriteText(data + kClusterFile, text);
+  if (!status.ok() && fs::remove(spare, error))
+    status = WriteText(data + kClusterFile, text);
+  // If there is no space for the spare file, the next call tries again.
+  if (status.ok() && (fs::file_size(spare, error) == 0 || error))
+    std::ofstream(spare) << text;
+  return status;
 }
 
 absl::Status NotOurs(const std::string& path, const std::string& why) {
@@ -247,7 +264,9 @@ absl::Status SaveCluster(const DevCluster& cluster) {
         .Add("networkHost", Tree::Text(cluster.addresses.network_host));
     tree.Add("run", std::move(run));
   }
-  return WriteText(cluster.data + kClusterFile, ToJson(tree, true) + "\n");
+  const std::string text = ToJson(tree, true) + "\n";
+  return cluster.foreground ? WriteRunState(cluster.data, text)
+                            : WriteText(cluster.data + kClusterFile, text);
 }
 
 absl::Status SaveNode(const DevCluster& cluster, const DevNode& node) {
@@ -271,9 +290,11 @@ std::string RunLockFile(const std::string& data) {
 
 absl::Status DeleteCluster(const DevCluster& cluster) {
   std::error_code error;
-  fs::remove(RunLockFile(cluster.data), error);
-  if (error)
-    return env::PosixError(error.value(), "remove", RunLockFile(cluster.data));
+  for (const std::string& path :
+       {RunLockFile(cluster.data), cluster.data + kSpareFile}) {
+    fs::remove(path, error);
+    if (error) return env::PosixError(error.value(), "remove", path);
+  }
   if (!fs::remove(cluster.data + kClusterFile, error) && error) {
     return MakeError(ErrorCode::kDirectoryUnusable,
                      absl::StrCat(cluster.data, kClusterFile,
