@@ -20,9 +20,10 @@ def portable_program(name, deps, **attributes):
         linkopts = _if_portable(STATIC_OPTIONS + [
             # Merging equal functions makes the container image smaller.
             "-Wl,--icf=safe",
-            # The tarball and the wheel have the C libraries in this folder. The
+            # The tarball and the wheel have the C libraries in these folders. The
             # old kind of path also applies to the libraries that these load.
             "-Wl,--disable-new-dtags,-rpath,$$ORIGIN/../lib/barnabas",
+            "-Wl,-rpath,$$ORIGIN/../libexec/barnabas",
         ]),
         deps = deps + _if_portable(["//storage/env:arc4random"]),
         **attributes

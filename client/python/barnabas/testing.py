@@ -46,10 +46,12 @@ def _find_program(program: str | os.PathLike[str] | None) -> str:
     candidates = [os.fspath(program or 'barnabas')]
     if not program:
         # PATH lacks the programs of a virtual environment that is not active.
+        # After `pip install --target`, the recorded path is wrong.
         candidates[:0] = [
-            str(file.locate()) for wheel in
+            str(wheel.locate_file(file)) for wheel in
             importlib.metadata.distributions(name='barnabas_server')
-            for file in wheel.files or () if file.name == 'barnabas']
+            for file in ['bin/barnabas', *map(str, wheel.files or ())]
+            if os.path.basename(file) == 'barnabas']
     for candidate in candidates:
         if found := shutil.which(candidate):
             return os.path.abspath(found)

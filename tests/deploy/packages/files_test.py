@@ -6,6 +6,8 @@ import gzip
 import hashlib
 import os
 import re
+import shutil
+import sys
 import tomllib
 import unittest
 import zipfile
@@ -144,9 +146,19 @@ class FilesTest(unittest.TestCase):
         run('python3', '-m', 'pip', '--python', fresh / 'bin/python', 'install',
             '--no-index', file)
         self.assertIn(VERSION, run(fresh / 'bin/barnabas-broker', '--version'))
-        self.assertCountEqual(['libc', 'libm', 'libgcc_s'], re.findall(
-            r'(\S+)\.so\S* => (?!.*/lib/barnabas/)',
-            run('ldd', fresh / 'bin/barnabas-broker')))
+        target = temporary_folder()
+        run('python3', '-m', 'pip', 'install', '--no-index', '--no-deps',
+            '--no-compile', '--target', target, *PACKAGES.glob('*.whl'))
+        run(sys.executable, '-c',
+            'from barnabas.testing import Cluster; Cluster().close()',
+            cwd=target, env={'PATH': '/nonexistent'})
+        # uv can install links to the files of the unpacked wheel.
+        unpacked = temporary_folder()
+        shutil.unpack_archive(file, unpacked, 'zip')
+        for root in (fresh, target, unpacked):
+            self.assertCountEqual(['libc', 'libm', 'libgcc_s'], re.findall(
+                r'(\S+)\.so\S* => (?!.*/libexec/barnabas/)',
+                run('ldd', *root.rglob('barnabas-broker'))))
 
     def test_programs_that_do_not_match_the_labels_are_refused(self):
         programs, output = temporary_folder(), temporary_folder()

@@ -29,6 +29,9 @@ _VERSIONS_MAX = {'GLIBC': (2, 34), 'GCC': (11, 0, 0)}
 # These libraries must match the system's loader, so the system provides them.
 _OF_THE_SYSTEM = re.compile(r'ld-linux|lib(c|m|dl|rt|pthread|resolv|gcc_s)\.so')
 _LIBRARIES = 'lib/barnabas'
+# `pip install --target` discards the folder lib.
+_WHEEL_LIBRARIES = 'libexec/barnabas'
+_SEARCH_PATH = f'$ORIGIN/../{_LIBRARIES}:$ORIGIN/../{_WHEEL_LIBRARIES}'
 _NOTICES = 'share/doc/barnabas/notices'
 
 
@@ -51,8 +54,8 @@ def check(programs: list[Path]) -> None:
                 sys.exit(f'error: {file} needs {library}_{version}, but the '
                          'tarball and the wheel are for glibc 2.34; build them '
                          'on Debian 12, or leave them out with --image-only')
-        if file in programs and f'rpath: [$ORIGIN/../{_LIBRARIES}]' not in text:
-            sys.exit(f'error: {file} does not search {_LIBRARIES} for its '
+        if file in programs and f'rpath: [{_SEARCH_PATH}]' not in text:
+            sys.exit(f'error: {file} does not search {_SEARCH_PATH} for its '
                      'libraries; build it with tools/build')
 
 
@@ -112,8 +115,10 @@ def _write_wheel(folder: Path, runtime: Tree) -> None:
     major, minor = _VERSIONS_MAX['GLIBC']
     machine = libraries.MULTIARCH.partition('-')[0]
     tag = f'py3-none-manylinux_{major}_{minor}_{machine}'
-    # Installers put `scripts` into PREFIX/bin and `data` into PREFIX.
-    tree = {f'{name}.data/data/{path}'.replace('/data/bin/', '/scripts/'): entry
+    # Installers put `data` into PREFIX. The programs are not `scripts`, because
+    # uv can link to the unpacked wheel, where they must find the libraries too.
+    prefix = f'{name}.data/data/'
+    tree = {prefix + path.replace(_LIBRARIES, _WHEEL_LIBRARIES): entry
             for path, entry in sorted(runtime.items())}
     tree[f'{name}.dist-info/METADATA'] = Entry(
         f'Metadata-Version: 2.1\nName: barnabas-server\nVersion: {_VERSION}\n'
