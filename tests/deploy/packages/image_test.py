@@ -88,6 +88,14 @@ class ImageTest(unittest.TestCase):
     def test_has_no_entry_point(self):
         self.assertNotIn('Entrypoint', configuration(OCI)['config'])
 
+    def test_any_user_can_use_the_data_folder(self):
+        container = Container(self, {'path': str(self.root)}, {
+            'args': [*configuration(OCI)['config']['Cmd'], '--', 'barnabas',
+                     'cluster', 'health'],
+            'env': ['PATH=/usr/bin'], 'cwd': '/', 'capabilities': {},
+            'user': {'uid': 12345, 'gid': 12345}}, [])
+        self.assertEqual(0, container.process.wait(120))
+
     def test_recipes_name_this_version(self):
         for file in (MANUAL, COMPOSE):
             self.assertEqual({VERSION}, set(re.findall(

@@ -48,7 +48,8 @@ def _system_layer(shared: list[Path], packages: set[str]) -> Tree:
         file.read_bytes().strip() + b'\n' for file in sorted(authorities)))
     tree['usr/lib/ssl/cert.pem'] = Entry(target='/' + _CA_BUNDLE)
     tree['tmp'] = Entry(mode=0o1777)
-    tree[_DATA[1:]] = Entry(mode=0o755, owner=_USER)
+    # OpenShift and `docker run --user` choose another user.
+    tree[_DATA[1:]] = Entry(mode=0o1777, owner=_USER)
     return tree
 
 
