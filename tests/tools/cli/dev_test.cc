@@ -151,7 +151,7 @@ TEST_F(DevTest, RunKeepsThePortsOfSeveralControllers) {
 
 TEST_F(DevTest, RunRefusesACopyOfTheClusterInTheBackground) {
   DevCluster cluster;
-  cluster.data = home_ + "/original";
+  cluster.data = DataDirectory(home_ + "/original");
   cluster.cluster_id = absl::StrCat("cluster of ", getpid());
   DevNode& node = cluster.nodes.emplace_back();
   node.pid = getpid();
