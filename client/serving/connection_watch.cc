@@ -15,6 +15,8 @@ using Burden = ConnectionGuard::Burden;
 
 // Time for gRPC to free the memory of a closed connection.
 constexpr absl::Duration kAfterShut = absl::Milliseconds(500);
+// On an overloaded machine, gRPC needs much longer.
+constexpr absl::Duration kAfterShutMax = absl::Seconds(20);
 // Interval for checking each connection while memory is short.
 constexpr absl::Duration kRecheckInterval = absl::Milliseconds(500);
 // The allocator keeps the memory of closed connections. Below this size, or for
@@ -42,6 +44,8 @@ bool ConnectionWatch::OnRound(const env::TrafficRound& round) {
     trim_at_ = absl::InfiniteDuration();
     trimmed_ = round.now;
     deps_.trim();
+    if (round.now < shut_at_ + kAfterShutMax && deps_.memory() > kTrimAbove)
+      TrimLater(round.now + kTrimEvery);
   }
   return is_short || trim_at_ != absl::InfiniteDuration();
 }
@@ -149,6 +153,7 @@ void ConnectionWatch::Shut(uint64_t id, absl::Duration now,
   deps_.shut(id);
   guard_.Forget(id);
   known_[id].shut = true;
+  shut_at_ = now;
   TrimLater(now + kAfterShut);
 }
 

@@ -90,6 +90,8 @@ class ConnectionWatch {
   // Time at which to return memory to the kernel, or infinite.
   absl::Duration trim_at_ = absl::InfiniteDuration();
   absl::Duration trimmed_ = -absl::InfiniteDuration();
+  // Time at which this class last closed a connection.
+  absl::Duration shut_at_ = -absl::InfiniteDuration();
   std::atomic<int64_t> offenders_ = 0;
 };
 

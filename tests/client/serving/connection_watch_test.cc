@@ -80,6 +80,16 @@ TEST_F(ConnectionWatchTest, ClosesAnAbusiveConnectionOnceAndThenTrimsMemory) {
   EXPECT_GE(rounds, 5) << "gRPC needs its time to free";
 }
 
+TEST_F(ConnectionWatchTest, TrimsAgainIfAnAbusiveConnectionIsFreedLate) {
+  memory_ = 500 * kMiB;
+  Round({{1, kMiB}});
+  ASSERT_EQ(shut_, std::vector<uint64_t>{1});
+  Round({}, {1});
+  int rounds = 0;
+  while (Round({})) ASSERT_LT(++rounds, 1000);
+  EXPECT_EQ(trims_, 3);
+}
+
 TEST_F(ConnectionWatchTest, KeepsConnectionsThatCannotBeInspected) {
   unknown_ = true;
   memory_ = kMemoryMax + 1;
