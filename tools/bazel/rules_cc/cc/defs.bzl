@@ -57,6 +57,13 @@ CLANG_OPTIONS = select({
     "@barnabas_clang//:18_or_later": _LENIENT + ["-fclang-abi-compat=17"],
 })
 
+# Bazel links with gold, which newer systems lack. It would then use GNU ld, which
+# is slower and has no --icf.
+_LINKER_OPTIONS = select({
+    "@barnabas_clang//:14": [],
+    "//conditions:default": ["-fuse-ld=lld"],
+})
+
 # With more files in a unit, a change of one file takes too long to compile.
 _FILES_PER_UNIT = 24
 
@@ -150,14 +157,19 @@ def _adapted(attributes, is_test = False):
     suffix = "_test" if is_test_code and "optimised" not in attributes.get("tags", []) else ""
     return _with_header(_in_units(attributes), suffix)
 
+def _with_linker(attributes):
+    if native.repository_name() == _PROJECT:
+        attributes["linkopts"] = _LINKER_OPTIONS + attributes.get("linkopts", [])
+    return attributes
+
 def cc_library(**kwargs):
     native.cc_library(**_adapted(kwargs))
 
 def cc_binary(**kwargs):
-    native.cc_binary(**_adapted(kwargs))
+    native.cc_binary(**_with_linker(_adapted(kwargs)))
 
 def cc_test(**kwargs):
-    native.cc_test(**_adapted(kwargs, is_test = True))
+    native.cc_test(**_with_linker(_adapted(kwargs, is_test = True)))
 
 cc_import = native.cc_import
 cc_toolchain = native.cc_toolchain
