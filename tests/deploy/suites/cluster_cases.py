@@ -4,7 +4,6 @@ import json
 import multiprocessing
 import os
 import signal
-import time
 
 import confluent_kafka
 import pytest
@@ -73,9 +72,8 @@ def test_a_forked_child_uses_the_cluster_but_does_not_stop_it(barnabas_cluster):
 def test_close_reports_a_crash():
     cluster = Cluster()
     os.kill(int(broker_of(cluster)['pid']), signal.SIGKILL)
-    deadline = time.monotonic() + 120
-    while cluster.data.exists() and time.monotonic() < deadline:
-        time.sleep(0.05)
+    cluster._process.wait(timeout=120)
+    assert not cluster.data.exists()
     with pytest.raises(ClusterError, match='broker 100'):
         cluster.close()
 

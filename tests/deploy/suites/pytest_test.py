@@ -21,13 +21,13 @@ INSTALL, PYTEST = COMMANDS.splitlines()
 
 # The child outlives pytest, and the broker is not a child of `dev run`.
 HANGING = '''
-import os, pathlib, time
+import os, pathlib, signal
 def test_hangs(barnabas_cluster):
     barnabas_cluster.kill(100)
     barnabas_cluster.resume(100)
     if os.fork() == 0:
         pathlib.Path('ready').touch()
-    time.sleep(600)
+    assert signal.sigtimedwait([signal.SIGTERM], 600), "it was not killed"
 '''
 FAILING = '''
 def test_fails(barnabas_cluster):
