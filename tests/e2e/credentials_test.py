@@ -13,7 +13,7 @@ import unittest
 
 from harness import dev_cluster
 from harness.commands import PATIENCE_S, ask, run, wait_for
-from harness.token_issuer import TokenIssuer
+from harness.token_issuer import SHORT_LIFE_S, TokenIssuer
 
 HOME = pathlib.Path(os.environ['TEST_TMPDIR'])
 SECRET = ' pässword: secret'
@@ -153,7 +153,7 @@ class PlaintextTest(AccessCase):
         allow = 'security acl create --allow User:test:brief --topic brief'
         self.change('topic create brief -p 2', f'{allow} --producer',
                     f'{allow} --consumer --group brief')
-        token = saved('brief', self.issuer.sign('brief', 5))
+        token = saved('brief', self.issuer.sign('brief', SHORT_LIFE_S))
         member = Background(self, 'member', 'barnabas consume brief -g brief '
                             f'--token-file {token}')
         producer = Background(self, 'producer', 'barnabas produce brief -K : '
@@ -163,14 +163,14 @@ class PlaintextTest(AccessCase):
         def send():
             # The write empties the file first, which is an error at the start.
             if member.lines():
-                token.write_text(self.issuer.sign('brief', 5))
+                token.write_text(self.issuer.sign('brief', SHORT_LIFE_S))
             for key in range(20):
                 sent.append(str(len(sent)))
                 producer.send(f'{key}:{sent[-1]}')
             return member.lines()
 
         wait_for('the first record', send)
-        expired = time.monotonic() + 7
+        expired = time.monotonic() + SHORT_LIFE_S + 2
         wait_for('the expiry', lambda: send() and time.monotonic() > expired,
                  brief=True)
         token.write_text(self.issuer.sign('brief'))

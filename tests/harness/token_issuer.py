@@ -11,6 +11,10 @@ import time
 
 from harness.commands import output
 
+# The life of a token whose renewal a test observes. Clients renew after a third
+# of it, and the rest must cover the longest stall of a busy machine.
+SHORT_LIFE_S = 18
+
 
 def _encoded(content):
     return base64.urlsafe_b64encode(content).decode().rstrip('=')

@@ -239,10 +239,10 @@ class AccessTest(KafkaTest):
 
     def test_after_the_expiry_only_a_login_continues(self) -> None:
         idle, busy = self.connect(), self.connect()
-        token = self.token('--valid-for 4s')
+        token = self.token('--valid-for 12s')
         for connection in (idle, busy):
             answer = log_in(connection, 'token', token)
-            self.assertIn(answer.session_lifetime_ms, range(1, 5000))
+            self.assertIn(answer.session_lifetime_ms, range(1, 13000))
         wait_for('the expiry', lambda: not is_served(busy), brief=True)
         log_in(idle, 'token', self.token())
         self.assertTrue(is_served(idle))

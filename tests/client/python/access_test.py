@@ -22,7 +22,7 @@ from barnabas import (
 )
 from harness import commands, dev_cluster
 from harness.commands import ask, run, wait_for
-from harness.token_issuer import TokenIssuer
+from harness.token_issuer import SHORT_LIFE_S, TokenIssuer
 from live_cluster import PATIENCE_S, code_blocks
 
 GUIDE = pathlib.Path('client/python/README.md').absolute()
@@ -137,13 +137,13 @@ class AccessTest(unittest.TestCase):
             self.produce(credentials=lambda: self.issuer.sign('root', -100),
                          send_timeout=0.1)
 
-    def test_tokens_of_5_s_cost_no_record_and_no_rebalance(self):
+    def test_short_tokens_cost_no_record_and_no_rebalance(self):
         self.admin.create_topic('in', 2)
         self.admin.create_topic('out', 2)
         self.admin.create_acls(Acl('User:test:short', 'all', kind, '*')
                                for kind in ('topic', 'group'))
         self.settle()
-        user = {'credentials': lambda: self.issuer.sign('short', 5)}
+        user = {'credentials': lambda: self.issuer.sign('short', SHORT_LIFE_S)}
         changes = []
         with (Producer(self.address, **user) as producer,
               Processor(self.address, 'in', group='a', **user) as processor,
@@ -164,7 +164,7 @@ class AccessTest(unittest.TestCase):
                 return [len(changes), *(self.admin.describe_group(group).epoch
                                         for group in 'ab')]
             pass_record()
-            before, end = state(), time.monotonic() + 7
+            before, end = state(), time.monotonic() + SHORT_LIFE_S + 2
             while time.monotonic() < end:
                 pass_record()
             self.assertEqual(before, state())
