@@ -31,6 +31,8 @@ class OrdersTest {
   @Test
   void recordsSurviveACrash() throws Exception {
     Map<String, Object> config = Map.of("bootstrap.servers", cluster.kafkaBootstrap(),
+        // By default, the client forgets its topics while all brokers are down, and send blocks.
+        "metadata.recovery.strategy", "none",
         "group.id", "billing", "auto.offset.reset", "earliest");
     var serializer = new StringSerializer();
     try (var producer = new KafkaProducer<>(config, serializer, serializer)) {
