@@ -82,9 +82,12 @@ class Listeners(unittest.TestCase):
                     f'{self.source}: .*{cause}')
             wait_for(line, lambda node=node, line=line: re.search(
                 line, self.cluster.log(node)), PATIENCE_S)
-            # A client that tries again is not logged again.
+            # A client that tries again is not logged again. Earlier lines may
+            # name its port, because the kernel reuses ports.
+            earlier = len(self.cluster.log(node))
             self.assertFalse(self.served(node, listener, context, name))
-            self.assertNotIn(f'{self.source}: ', self.cluster.log(node))
+            self.assertNotIn(f'{self.source}: ',
+                             self.cluster.log(node)[earlier:])
 
     def expect_explained(self, flags, cause):
         done = self.cluster.run('topic', 'list', *flags, '-b',
