@@ -11,8 +11,8 @@ import time
 
 from harness.commands import output
 
-# The life of a token whose renewal a test observes. Clients renew after a third
-# of it, and the rest must cover the longest stall of a busy machine.
+# The lifetime of a token in tests of renewal. A client must be able to renew it
+# in time even if a busy machine stalls the client for several seconds.
 SHORT_LIFE_S = 18
 
 
