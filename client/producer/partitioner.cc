@@ -1,23 +1,22 @@
 #include "client/producer/partitioner.h"
 
-#include "client/rpc/murmur2.h"
 #include "proto/types/split_mix.h"
 
 namespace barnabas::client {
 
 std::optional<int32_t> Partitioner::Fixed(
     const std::optional<int32_t>& given,
-    const std::optional<std::string_view>& key, int32_t partitions) {
+    const std::optional<std::string_view>& key, int32_t partitions,
+    KeyHash hash) {
   if (given.has_value()) return given;
-  if (key.has_value()) return rpc::PartitionOfKey(*key, partitions);
-  return std::nullopt;
+  return PartitionByHash(hash, key, partitions);
 }
 
 int32_t Partitioner::Choose(const std::optional<int32_t>& given,
                             const std::optional<std::string_view>& key,
                             int64_t record_bytes, int32_t partitions,
                             absl::Span<const int32_t> available) {
-  const std::optional<int32_t> fixed = Fixed(given, key, partitions);
+  const std::optional<int32_t> fixed = Fixed(given, key, partitions, hash_);
   if (fixed.has_value()) return *fixed;
   return ChooseSticky(record_bytes, partitions, available);
 }

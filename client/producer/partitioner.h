@@ -13,19 +13,22 @@
 #include <string_view>
 
 #include "absl/types/span.h"
+#include "client/producer/key_hash.h"
 
 namespace barnabas::client {
 
 class Partitioner {
  public:
-  Partitioner(uint64_t seed, int64_t sticky_bytes)
-      : state_(seed), sticky_bytes_(sticky_bytes) {}
+  Partitioner(uint64_t seed, int64_t sticky_bytes,
+              KeyHash hash = KeyHash::kMurmur2)
+      : state_(seed), sticky_bytes_(sticky_bytes), hash_(hash) {}
 
   // Returns the partition of a record with a given partition or key, otherwise
   // nullopt.
   static std::optional<int32_t> Fixed(
       const std::optional<int32_t>& given,
-      const std::optional<std::string_view>& key, int32_t partitions);
+      const std::optional<std::string_view>& key, int32_t partitions,
+      KeyHash hash = KeyHash::kMurmur2);
 
   // `available` contains the partitions with a leader, in any order, for
   // records without a key. All partitions if empty.
@@ -41,6 +44,7 @@ class Partitioner {
 
   uint64_t state_;
   const int64_t sticky_bytes_;
+  const KeyHash hash_;
   // -1 before the first record without a key.
   int32_t current_ = -1;
   int64_t current_bytes_ = 0;

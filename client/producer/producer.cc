@@ -173,6 +173,7 @@ TopicTable::Options StreamProducer::TopicOptions() {
                               ? static_cast<size_t>(kBatchesPerProducer)
                               : kInFlightUnnumbered;
   options.seed = env::RandomSeed();
+  options.key_hash = options_.key_hash;
   options.ask = [this](const std::string& topic) {
     loop_->PostAlways([this, topic] { sender_->WatchTopic(topic); });
   };

@@ -19,6 +19,7 @@
 #include "absl/time/time.h"
 #include "client/client_options.h"
 #include "client/producer/delivery.h"
+#include "client/producer/key_hash.h"
 #include "storage/record/batch_header.h"
 
 namespace barnabas::client {
@@ -74,6 +75,8 @@ struct ProducerOptions {
   // The broker aborts a transaction that is open for longer. The defaults of
   // max_block and delivery_timeout are raised to this time.
   absl::Duration transaction_timeout = absl::Minutes(1);
+  // Assigns keys to partitions where `partitioner` does not choose one.
+  KeyHash key_hash = KeyHash::kMurmur2;
 };
 
 }  // namespace barnabas::client

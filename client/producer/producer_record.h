@@ -15,7 +15,7 @@ struct ProducerRecord {
   std::string_view topic;
   std::optional<std::string_view> key;
   std::optional<std::string_view> value;
-  // By default, the partition depends on the key (murmur2, as in Kafka).
+  // By default, the partition depends on the key (ProducerOptions::key_hash).
   // Records without a key fill one partition after the other.
   std::optional<int32_t> partition;
   // The present time if absent.

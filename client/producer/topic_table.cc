@@ -23,7 +23,7 @@ class TopicTable::Topic {
       : name_(std::move(name)),
         options_(options),
         partitioner_(options.seed ^ std::hash<std::string>()(name_),
-                     options.queue.accumulator.batch_bytes) {}
+                     options.queue.accumulator.batch_bytes, options.key_hash) {}
 
   const std::string& name() const { return name_; }
 
@@ -52,7 +52,7 @@ class TopicTable::Topic {
                                     partitions - 1, ", not ", *given));
     }
     const std::optional<int32_t> fixed =
-        Partitioner::Fixed(given, key, partitions);
+        Partitioner::Fixed(given, key, partitions, options_.key_hash);
     if (fixed.has_value()) return PartitionAt(*fixed);
     absl::MutexLock lock(&mutex_);
     return PartitionAt(

@@ -84,6 +84,7 @@ class TopicTable {
     PartitionQueue::Options queue;
     size_t in_flight_max = 5;
     uint64_t seed = 0;
+    KeyHash key_hash = KeyHash::kMurmur2;
     // Requests the metadata of a topic. Must not block. Called without locks.
     std::function<void(const std::string&)> ask;
   };
