@@ -35,7 +35,7 @@ std::optional<std::string> Environment(const std::string& name) {
 }
 
 std::string Ask(const std::string& question) {
-  std::cerr << question << std::flush;
+  std::cerr << barnabas::cli::TerminalSafe(question) << std::flush;
   std::string answer;
   std::getline(std::cin, answer);
   return answer;

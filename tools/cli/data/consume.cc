@@ -168,7 +168,7 @@ class Run {
       }
       if (done) Finish(at);
     }
-    session_.out().Write(text);
+    session_.out().WriteVerbatim(text);
     RETURN_IF_ERROR(session_.out().Flush());
     for (const Partition& partition : outcome.at_end) {
       // A log may end with records that are never returned.
@@ -273,7 +273,8 @@ absl::Status Consume(Session& session, Flags flags) {
     flags.wish.offsets.from = OffsetPoint{OffsetPoint::Kind::kStart};
   }
   ASSIGN_OR_RETURN(RecordPrinter printer,
-                   RecordPrinter::Make(flags.format, flags.meta_only));
+                   RecordPrinter::Make(flags.format, flags.meta_only,
+                                       session.world().terminal.out_is_tty));
   client::ConsumerOptions options;
   ASSIGN_OR_RETURN(options.client, ClientOptionsFor(session));
   options.follow_topics = FollowsTopics(flags.wish);

@@ -199,7 +199,7 @@ class RunProduce {
     if (so_far.ok() && signal == 0) {
       RETURN_IF_ERROR(producer_.Commit(/*await_visible=*/true));
       absl::MutexLock lock(&print_);
-      session_.out().Write(uncommitted_output_);
+      session_.out().WriteVerbatim(uncommitted_output_);
       session_.PrintLine(absl::StrCat(
           report_.Line(session_.clock().Monotonic() - begin_, true),
           "; committed"));
@@ -303,6 +303,10 @@ class RunProduce {
       session_.out().Write(line);
       return absl::OkStatus();
     }
+    if (session_.world().terminal.out_is_tty) {
+      session_.out().Write(line);
+      return session_.out().Flush();
+    }
     // At a closed pipe, Write would end the process with its transaction open.
     while (!line.empty() && !session_.interrupt().Raised()) {
       ASSIGN_OR_RETURN(const size_t written, session_.out().WriteSome(line));
@@ -323,7 +327,7 @@ class RunProduce {
     printed_->Print(*record, &text);
     absl::MutexLock lock(&print_);
     if (flags_.transactional_id.empty()) {
-      session_.out().Write(text);
+      session_.out().WriteVerbatim(text);
     } else {
       uncommitted_output_ += text;
     }
@@ -361,7 +365,9 @@ absl::Status Produce(Session& session, const ProduceFlags& flags) {
   ASSIGN_OR_RETURN(const InputShape shape, ShapeOf(flags));
   std::optional<RecordPrinter> printed;
   if (!flags.echo.format.empty()) {
-    ASSIGN_OR_RETURN(printed, RecordPrinter::Make(flags.echo.format, false));
+    ASSIGN_OR_RETURN(printed,
+                     RecordPrinter::Make(flags.echo.format, /*meta_only=*/false,
+                                         session.world().terminal.out_is_tty));
   }
   ASSIGN_OR_RETURN(const client::ProducerOptions options,
                    OptionsOf(session, flags));

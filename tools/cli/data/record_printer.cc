@@ -4,6 +4,7 @@
 
 #include "proto/types/status_macros.h"
 #include "tools/cli/formats/record_json.h"
+#include "tools/cli/output/terminal.h"
 #include "tools/cli/records/record_decoder.h"
 
 namespace barnabas::cli {
@@ -21,8 +22,10 @@ FormatRecord Copy(const client::ConsumedRecords& batch,
 }  // namespace
 
 absl::StatusOr<RecordPrinter> RecordPrinter::Make(const std::string& format,
-                                                  bool meta_only) {
+                                                  bool meta_only,
+                                                  bool terminal) {
   RecordPrinter printer;
+  printer.terminal_ = terminal;
   printer.meta_only_ = meta_only;
   if (format == "json" || (format.empty() && meta_only)) {
     printer.kind_ = Kind::kJson;
@@ -51,11 +54,15 @@ void RecordPrinter::Print(const FormatRecord& record, std::string* out) const {
     case Kind::kRaw:
       out->append(record.value.value_or(""));
       return;
-    case Kind::kJson:
+    case Kind::kJson: {
+      const size_t begin = out->size();
       AppendRecordJson(record, meta_only_, out);
+      if (terminal_)
+        out->replace(begin, out->size(), TerminalSafe(out->substr(begin)));
       return;
+    }
     case Kind::kFormat:
-      format_->Print(record, out);
+      format_->Print(record, out, terminal_);
       return;
   }
 }

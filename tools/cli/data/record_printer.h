@@ -20,9 +20,10 @@ namespace barnabas::cli {
 class RecordPrinter {
  public:
   // `format` is "json", "raw" or a record format. `meta_only` omits keys,
-  // values and headers.
+  // values and headers. For a `terminal`, all formats but raw escape control
+  // characters, so write the result with TextSink::WriteVerbatim.
   static absl::StatusOr<RecordPrinter> Make(const std::string& format,
-                                            bool meta_only);
+                                            bool meta_only, bool terminal);
 
   void Print(const client::ConsumedRecords& batch,
              const record::RecordView& record, std::string* out) const;
@@ -33,6 +34,7 @@ class RecordPrinter {
 
   Kind kind_ = Kind::kFormat;
   bool meta_only_ = false;
+  bool terminal_ = false;
   std::optional<RecordFormat> format_;
 };
 

@@ -118,6 +118,7 @@ void RelayLogs(const Session& session, const DevCluster& cluster,
     // A fixture may never read its pipe. A writable pipe takes PIPE_BUF bytes.
     pollfd output{STDERR_FILENO, POLLOUT, 0};
     if (poll(&output, 1, 0) <= 0 || output.revents != POLLOUT) return false;
+    if (session.world().terminal.err_is_tty) line = TerminalSafe(line);
     if (line.size() > PIPE_BUF)
       line.replace(PIPE_BUF - 4, line.size(), "...\n");
     return session.world().err->WriteSome(line).ok();

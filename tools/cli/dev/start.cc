@@ -247,7 +247,7 @@ void Announce(Session& session, const DevCluster& cluster,
   }
   const std::string tick =
       Painted("✔", Colour::kGreen, session.world().terminal.err_colour);
-  session.PrintLine(absl::StrCat(
+  session.PrintPainted(absl::StrCat(
       tick, controllers.size() == 1 ? " controller " : " controllers ",
       absl::StrJoin(controllers, ","), " ready   ", tick,
       brokers.size() == 1 ? " broker " : " brokers ",

@@ -11,6 +11,7 @@
 #include "tools/cli/formats/field_text.h"
 #include "tools/cli/frame/exit_code.h"
 #include "tools/cli/frame/values.h"
+#include "tools/cli/output/terminal.h"
 
 namespace barnabas::cli {
 namespace {
@@ -159,8 +160,10 @@ absl::StatusOr<RecordFormat> RecordFormat::Compile(std::string_view pattern) {
   return format;
 }
 
-void RecordFormat::Print(const FormatRecord& record, std::string* out) const {
+void RecordFormat::Print(const FormatRecord& record, std::string* out,
+                         bool terminal) const {
   for (const Element& element : elements_) {
+    const size_t begin = out->size();
     switch (element.field) {
       case Field::kLiteral:
         out->append(element.text);
@@ -200,6 +203,9 @@ void RecordFormat::Print(const FormatRecord& record, std::string* out) const {
       case Field::kProducerId:
         out->append(NumberText(record.producer_id));
         break;
+    }
+    if (terminal && element.field != Field::kLiteral) {
+      out->replace(begin, out->size(), TerminalSafe(out->substr(begin)));
     }
   }
 }

@@ -73,8 +73,10 @@ class RecordFormat {
 
   static absl::StatusOr<RecordFormat> Compile(std::string_view pattern);
 
-  // Appends the record to `out`.
-  void Print(const FormatRecord& record, std::string* out) const;
+  // Appends the record to `out`. For a `terminal` it escapes the fields, but
+  // not the text of the pattern.
+  void Print(const FormatRecord& record, std::string* out,
+             bool terminal = false) const;
 
   // Checks that fields can be separated when parsing; necessary before `Parse`.
   // Adds `delimiter` to a pattern that does not end with text. With

@@ -103,8 +103,11 @@ void PrintError(const absl::Status& status, bool json, Session& session) {
   const bool colour =
       world.terminal.err_colour && !session.flags().talk.no_colour;
   const std::string& id = session.used_request_id();
-  world.err->Write(json ? ErrorJson(status, id)
-                        : ErrorText(status, id, colour));
+  if (json) {
+    world.err->Write(ErrorJson(status, id));
+  } else {
+    world.err->WriteVerbatim(ErrorText(status, id, colour));
+  }
   world.err->Flush().IgnoreError();
 }
 

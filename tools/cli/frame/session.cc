@@ -18,33 +18,44 @@ Session::Session(const CommandEnvironment* world, const GlobalFlags* flags,
 absl::Status Session::Print(const Document& document) {
   FormOptions form = form_.value_or(flags_.form);
   form.colour = world_.terminal.out_colour && !flags_.talk.no_colour;
+  form.terminal = world_.terminal.out_is_tty;
   absl::StatusOr<std::string> formatted = Format(document, form);
   if (!formatted.ok() && changes_) {
     PrintLine(absl::StrCat("warning: ", formatted.status().message(),
                            "; the result follows as JSON"));
-    formatted = Format(document, {.form = Form::kJson});
+    formatted =
+        Format(document, {.form = Form::kJson, .terminal = form.terminal});
   }
   ASSIGN_OR_RETURN(const std::string text, std::move(formatted));
   if (flags_.watch > absl::ZeroDuration()) {
     if (text == shown_) return absl::OkStatus();
     const bool clears = world_.terminal.out_is_tty &&
                         (form.form == Form::kTable || form.form == Form::kWide);
-    if (clears) world_.out->Write("\033[H\033[2J");
+    if (clears) world_.out->WriteVerbatim("\033[H\033[2J");
     shown_ = text;
   }
-  world_.out->Write(text);
+  world_.out->WriteVerbatim(text);
   return world_.out->Flush();
 }
 
 void Session::PrintLine(std::string_view line) {
+  PrintPainted(world_.terminal.err_is_tty ? TerminalSafe(line)
+                                          : std::string(line));
+}
+
+void Session::PrintPainted(std::string_view line) {
   if (flags_.talk.quiet) return;
   absl::MutexLock lock(&say_);
-  world_.err->Write(absl::StrCat(AsAbsl(line), "\n"));
+  world_.err->WriteVerbatim(absl::StrCat(AsAbsl(line), "\n"));
   world_.err->Flush().IgnoreError();
 }
 
 void Session::WarnOnce(const std::string& warning) const {
-  if (warning.empty() || flags_.talk.quiet) return;
+  if (!flags_.talk.quiet) WarnDespiteQuiet(warning);
+}
+
+void Session::WarnDespiteQuiet(const std::string& warning) const {
+  if (warning.empty()) return;
   absl::MutexLock lock(&say_);
   if (!warnings_.insert(warning).second) return;
   world_.err->Write(absl::StrCat("warning: ", warning, "\n"));

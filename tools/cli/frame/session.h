@@ -85,11 +85,15 @@ class Session {
   void ExpectChanges() { changes_ = true; }
   // Prints a result in the format of -o.
   absl::Status Print(const Document& document);
-  // Prints a line on stderr, unless -q is given. Adds colour and newline.
+  // Prints a line on stderr, unless -q is given. Adds the newline.
   void PrintLine(std::string_view line);
+  // Like PrintLine, but escapes nothing, so that `line` keeps its colours.
+  void PrintPainted(std::string_view line);
   // Prints a warning, unless it is empty, was printed before, or -q is given.
   // Thread-safe.
   void WarnOnce(const std::string& warning) const;
+  // Like WarnOnce, but also with -q. Use it where data may be wrong or lost.
+  void WarnDespiteQuiet(const std::string& warning) const;
   // Prints a line on stderr if -v was given at least `level` times.
   void PrintVerbose(int level, std::string_view line);
 

@@ -52,7 +52,8 @@ absl::StatusOr<std::string> Tables(const Document& document,
     ASSIGN_OR_RETURN(const Table table, Shape(section.table, all, shape));
     if (document.sections.size() > 1) {
       if (!out.empty()) out.push_back('\n');
-      if (!section.title.empty()) absl::StrAppend(&out, section.title, "\n");
+      if (!section.title.empty())
+        absl::StrAppend(&out, TerminalSafe(section.title), "\n");
     }
     out.append(Render(table, !shape.no_headers, options.colour));
   }
@@ -60,8 +61,8 @@ absl::StatusOr<std::string> Tables(const Document& document,
 }
 
 // Without an `item`, it only checks the form of the pattern.
-absl::StatusOr<std::string> FillIn(const std::string& pattern,
-                                   const Tree* item) {
+absl::StatusOr<std::string> FillIn(const std::string& pattern, const Tree* item,
+                                   bool terminal) {
   std::string out;
   for (size_t at = 0; at < pattern.size(); ++at) {
     if (pattern.compare(at, 2, "{{") == 0 ||
@@ -92,17 +93,18 @@ absl::StatusOr<std::string> FillIn(const std::string& pattern,
       }
       value = inner;
     }
-    out.append(value->Plain());
+    out.append(terminal ? TerminalSafe(value->Plain()) : value->Plain());
   }
   return out;
 }
 
 absl::StatusOr<std::string> Template(const Document& document,
-                                     const std::string& pattern) {
-  ASSIGN_OR_RETURN(const std::string text, Unescape(pattern));
+                                     const FormOptions& options) {
+  ASSIGN_OR_RETURN(const std::string text, Unescape(options.pattern));
   std::string out;
   for (const Tree& item : ItemsOf(document)) {
-    ASSIGN_OR_RETURN(const std::string line, FillIn(text, &item));
+    ASSIGN_OR_RETURN(const std::string line,
+                     FillIn(text, &item, options.terminal));
     out.append(line);
   }
   return out;
@@ -129,24 +131,27 @@ std::string Names(const Document& document) {
 absl::StatusOr<std::string> Format(const Document& given,
                                    const FormOptions& options) {
   ASSIGN_OR_RETURN(const Document document, Arranged(given, options.shape));
+  const auto shown = [&](const std::string& text) {
+    return options.terminal ? TerminalSafe(text) : text;
+  };
   switch (options.form) {
     case Form::kTable:
     case Form::kWide:
       return Tables(document, options);
     case Form::kJson:
-      return absl::StrCat(ToJson(document.tree, true), "\n");
+      return absl::StrCat(shown(ToJson(document.tree, true)), "\n");
     case Form::kYaml:
-      return ToYaml(document.tree);
+      return shown(ToYaml(document.tree));
     case Form::kName:
       return Names(document);
     case Form::kTemplate:
-      return Template(document, options.pattern);
+      return Template(document, options);
     case Form::kJsonl:
       break;
   }
   std::string out;
   for (const Tree& item : ItemsOf(document)) {
-    absl::StrAppend(&out, ToJson(item, false), "\n");
+    absl::StrAppend(&out, shown(ToJson(item, false)), "\n");
   }
   return out;
 }
@@ -155,7 +160,7 @@ absl::Status CheckForm(const FormOptions& options,
                        const std::vector<std::string>& columns) {
   if (options.form == Form::kTemplate) {
     ASSIGN_OR_RETURN(const std::string text, Unescape(options.pattern));
-    RETURN_IF_ERROR(FillIn(text, nullptr).status());
+    RETURN_IF_ERROR(FillIn(text, nullptr, /*terminal=*/false).status());
   }
   if (columns.empty()) return absl::OkStatus();
   Table table;

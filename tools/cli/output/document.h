@@ -42,6 +42,8 @@ struct FormOptions {
   std::string pattern = {};
   ShapeOptions shape = {};
   bool colour = false;
+  // Whether to escape all values for a terminal. Tables always do.
+  bool terminal = false;
 };
 
 absl::StatusOr<std::string> Format(const Document& document,

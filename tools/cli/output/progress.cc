@@ -32,7 +32,7 @@ void Progress::Update(absl::Duration now, int64_t count) {
   last_ = now;
   const double seconds = absl::ToDoubleSeconds(now - begun_);
   const double rate = seconds > 0 ? static_cast<double>(count) / seconds : 0;
-  std::string line = what_;
+  std::string line = Visible(what_);
   if (total_ > 0) {
     const double part =
         std::min(1.0, static_cast<double>(count) / static_cast<double>(total_));
@@ -51,7 +51,7 @@ void Progress::Update(absl::Duration now, int64_t count) {
         " left");
   }
   if (DisplayWidth(line) > columns_ + 10) return;
-  sink_->Write(absl::StrCat("\r\033[K", line));
+  sink_->WriteVerbatim(absl::StrCat("\r\033[K", line));
   sink_->Flush().IgnoreError();
   drawn_ = true;
 }
@@ -59,7 +59,7 @@ void Progress::Update(absl::Duration now, int64_t count) {
 void Progress::Done() {
   if (!drawn_) return;
   drawn_ = false;
-  sink_->Write("\r\033[K");
+  sink_->WriteVerbatim("\r\033[K");
   sink_->Flush().IgnoreError();
 }
 

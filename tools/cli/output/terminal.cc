@@ -4,10 +4,13 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <bit>
 #include <cstddef>
+#include <cstdint>
 #include <cstdlib>
 #include <cwchar>
 
+#include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "proto/types/text.h"
@@ -33,6 +36,45 @@ const char* CodeOf(Colour colour) {
       return "36";
   }
   return "0";
+}
+
+// Whether a character beyond ASCII is a C1 control, a separator of lines or
+// paragraphs, or an embedding, override or isolate (Unicode annex 9, section
+// 2). The marks of direction stay, because they have the effect of a letter.
+bool IsWideControl(uint32_t code) {
+  return code < 0xa0 || (code >= 0x2028 && code <= 0x202e) ||
+         (code >= 0x2066 && code <= 0x2069);
+}
+
+std::string EscapeControls(std::string_view text, bool keep_layout) {
+  std::string out;
+  out.reserve(text.size());
+  while (!text.empty()) {
+    const auto byte = static_cast<unsigned char>(text.front());
+    std::string_view character = text.substr(0, 1);
+    // The first byte of a character in UTF-8 tells its length.
+    const std::string_view wide = text.substr(0, std::countl_one(byte));
+    const bool layout = byte == '\n' || byte == '\t';
+    if (absl::ascii_isprint(byte) ||
+        (keep_layout && (layout || text.starts_with("\r\n")))) {
+      out.append(character);
+    } else if (layout) {
+      out.append(byte == '\n' ? "\\n" : "\\t");
+    } else if (wide.empty() || !IsUtf8(wide)) {
+      absl::StrAppendFormat(&out, "\\x%02x", byte);
+    } else {
+      character = wide;
+      uint32_t code = byte & 0x7f >> wide.size();
+      for (const char next : wide.substr(1)) code = code << 6 | (next & 0x3f);
+      if (IsWideControl(code)) {
+        absl::StrAppendFormat(&out, "\\u%04x", code);
+      } else {
+        out.append(character);
+      }
+    }
+    text.remove_prefix(character.size());
+  }
+  return out;
 }
 
 }  // namespace
@@ -76,24 +118,12 @@ int DisplayWidth(std::string_view text) {
   return width;
 }
 
+std::string TerminalSafe(std::string_view text) {
+  return EscapeControls(text, /*keep_layout=*/true);
+}
+
 std::string Visible(std::string_view text) {
-  std::string out;
-  for (const char c : text) {
-    if (c == '\n') {
-      out.append("\\n");
-    } else if (c == '\t') {
-      out.append("\\t");
-    } else if (static_cast<unsigned char>(c) < 0x20 || c == 0x7f) {
-      absl::StrAppendFormat(&out, "\\x%02x", static_cast<unsigned char>(c));
-    } else if (out.ends_with('\xc2') && (c & 0xe0) == 0x80) {
-      // U+0080 to U+009F are control characters too.
-      out.pop_back();
-      absl::StrAppendFormat(&out, "\\u%04x", static_cast<unsigned char>(c));
-    } else {
-      out.push_back(c);
-    }
-  }
-  return out;
+  return EscapeControls(text, /*keep_layout=*/false);
 }
 
 std::string Painted(std::string_view text, Colour colour, bool on) {

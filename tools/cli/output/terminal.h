@@ -27,7 +27,13 @@ Terminal DetectTerminal();
 // Returns the width of `text` in columns.
 int DisplayWidth(std::string_view text);
 
-// Returns the text with visible control characters ("\n" as "\\n"), for tables.
+// Returns `text` with escapes for all that could control a terminal: \xNN for
+// control bytes and invalid UTF-8, and \uNNNN for C1 controls and for the
+// characters that override the direction of text. Tabs and line ends stay, and
+// JSON keeps its meaning.
+std::string TerminalSafe(std::string_view text);
+
+// Like TerminalSafe, but also escapes tabs and line ends, for tables.
 std::string Visible(std::string_view text);
 
 enum class Colour { kNone, kBold, kDim, kRed, kGreen, kYellow, kCyan };

@@ -13,6 +13,7 @@
 #include "absl/strings/str_cat.h"
 #include "proto/types/error.h"
 #include "tools/cli/frame/exit_code.h"
+#include "tools/cli/output/terminal.h"
 
 namespace barnabas::cli {
 namespace {
@@ -38,10 +39,16 @@ absl::Status CannotWrite(int descriptor, int fault) {
 
 class DescriptorSink final : public TextSink {
  public:
-  explicit DescriptorSink(int descriptor) : descriptor_(descriptor) {}
+  explicit DescriptorSink(int descriptor)
+      : descriptor_(descriptor), terminal_(isatty(descriptor) == 1) {}
   ~DescriptorSink() override { Flush().IgnoreError(); }
 
   void Write(std::string_view text) override {
+    if (terminal_) return WriteVerbatim(TerminalSafe(text));
+    WriteVerbatim(text);
+  }
+
+  void WriteVerbatim(std::string_view text) override {
     buffer_.append(text);
     if (buffer_.size() >= kBufferBytes) Drain();
   }
@@ -87,6 +94,7 @@ class DescriptorSink final : public TextSink {
   }
 
   const int descriptor_;
+  const bool terminal_;
   std::string buffer_;
   absl::Status status_;
 };

@@ -19,12 +19,17 @@ namespace barnabas::cli {
 class TextSink {
  public:
   virtual ~TextSink() = default;
+  // A terminal gets TerminalSafe(text), so `text` must end with a whole
+  // character. Files and pipes get the bytes.
   virtual void Write(std::string_view text) = 0;
+  // Writes the bytes also to a terminal, for colours and `-f raw`. The caller
+  // escapes text that comes from records or from other clients.
+  virtual void WriteVerbatim(std::string_view text) { Write(text); }
   virtual absl::Status Flush() = 0;
 
-  // For callers that must know what was written. Makes one write without the
-  // buffer and returns its number of bytes, which may be 0 after a signal. A
-  // closed pipe is an error, if the process ignores SIGPIPE.
+  // For callers that must know what was written. Makes one verbatim write
+  // without the buffer and returns its number of bytes, which may be 0 after a
+  // signal. A closed pipe is an error, if the process ignores SIGPIPE.
   virtual absl::StatusOr<size_t> WriteSome(std::string_view text) {
     Write(text);
     return text.size();
