@@ -7,6 +7,7 @@
 #include "proto/types/status_macros.h"
 #include "tools/cli/config/commands.h"
 #include "tools/cli/config/config_scope.h"
+#include "tools/cli/config/deletion_warnings.h"
 #include "tools/cli/frame/connect.h"
 #include "tools/cli/frame/exit_code.h"
 #include "tools/cli/frame/outcomes.h"
@@ -41,16 +42,24 @@ absl::Status Send(Session& session, v1::AlterConfig change,
   }
   ASSIGN_OR_RETURN(const std::shared_ptr<client::Admin> admin,
                    Connect(session));
+  DeletionWarnings deletions(&session);
+  RETURN_IF_ERROR(deletions.Forecast(request.changes(0)));
   ASSIGN_OR_RETURN(const v1::AlterConfigResponse reply,
                    admin->AlterConfig(request));
+  Tree tree = TreeOf(reply);
   for (const v1::AlterConfigResult& result : reply.results()) {
     Outcome outcome{ScopeText(result.scope()), absl::OkStatus(), note};
-    if (result.has_error()) outcome.status = FromProto(result.error());
+    if (result.has_error()) {
+      outcome.status = FromProto(result.error());
+    } else {
+      tree.Find("results")->items[outcomes.size()].Add(
+          "deletions", deletions.Report(result.scope().name()));
+    }
     ApplyExistsFlags(session, &outcome);
     outcomes.push_back(std::move(outcome));
   }
   return PrintOutcomes(session, "settings of", "changed", outcomes,
-                       TreeOf(reply), "results");
+                       std::move(tree), "results");
 }
 
 absl::Status RunSet(Session& session, WriteWords words) {
@@ -82,6 +91,9 @@ Command MakeWrite(const char* name, const char* summary, const char* argument,
                           .expect_version = true,
                           .if_exists = true,
                           .columns = OutcomeColumns()};
+  command.details =
+      "If the change deletes stored records, a warning says how many.\n"
+      "Use --dry-run to see this warning before anything is deleted.";
   command.arguments = {{.name = argument,
                         .help = "SCOPE is cluster, broker/ID or topic/NAME.",
                         .min = 1,

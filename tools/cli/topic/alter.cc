@@ -8,6 +8,7 @@
 #include "absl/strings/str_cat.h"
 #include "proto/types/error_proto.h"
 #include "proto/types/status_macros.h"
+#include "tools/cli/config/deletion_warnings.h"
 #include "tools/cli/frame/connect.h"
 #include "tools/cli/frame/exit_code.h"
 #include "tools/cli/frame/outcomes.h"
@@ -83,13 +84,25 @@ class Results {
     }
   }
 
+  void AddDeletions(const std::string& name, Tree deletions) {
+    const auto found = index_.find(name);
+    if (found != index_.end()) deletions_[found->second] = std::move(deletions);
+  }
+
   std::vector<Outcome>& outcomes() { return outcomes_; }
-  Tree tree() const { return TreeOf(merged_); }
+  Tree tree() const {
+    Tree tree = TreeOf(merged_);
+    for (const auto& [index, deletions] : deletions_) {
+      tree.Find("results")->items[index].Add("deletions", deletions);
+    }
+    return tree;
+  }
 
  private:
   std::map<std::string, size_t> index_;
   std::vector<Outcome> outcomes_;
   v1::AlterTopicsResponse merged_;
+  std::map<size_t, Tree> deletions_;
 };
 
 absl::StatusOr<v1::AddPartitionsResponse> AddPartitions(
@@ -135,13 +148,23 @@ absl::StatusOr<Versions> AlterSettings(Session& session, client::Admin& admin,
   ASSIGN_OR_RETURN(const v1::AlterTopicsRequest request,
                    MakeAlterRequest(session, names, flags));
   if (names.empty()) return Versions();
+  DeletionWarnings deletions(&session);
+  for (const v1::AlterTopic& topic : request.topics()) {
+    v1::AlterConfig change;
+    change.mutable_scope()->set_kind(v1::SCOPE_KIND_TOPIC);
+    change.mutable_scope()->set_name(topic.name());
+    *change.mutable_settings() = topic.settings();
+    RETURN_IF_ERROR(deletions.Forecast(change));
+  }
   ASSIGN_OR_RETURN(const v1::AlterTopicsResponse reply,
                    admin.AlterTopics(request));
   const std::optional<int64_t> expected = session.flags().writes.expect_version;
   Versions rest;
   for (const v1::TopicResult& result : reply.results()) {
     results->Add(result, "settings changed", reply.metadata_version());
-    if (result.has_error() || !growing.contains(result.name())) continue;
+    if (result.has_error()) continue;
+    results->AddDeletions(result.name(), deletions.Report(result.name()));
+    if (!growing.contains(result.name())) continue;
     // The new settings have raised the version.
     const bool raised = expected.has_value() && !session.dry_run();
     rest.emplace_back(result.name(), raised ? result.version() : expected);
@@ -205,6 +228,9 @@ Command TopicAlter() {
                           .if_exists = true,
                           .regex = true,
                           .columns = OutcomeColumns()};
+  command.details =
+      "If the change deletes stored records, a warning says how many.\n"
+      "Use --dry-run to see this warning before anything is deleted.";
   command.flags = {
       {.names = "-c,--config",
        .value = "KEY=VALUE",
