@@ -24,6 +24,9 @@ namespace {
 // The preface of an HTTP/2 client with an empty SETTINGS frame (RFC 9113, 3.4).
 constexpr std::string_view kClientPreface(
     "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n\0\0\0\4\0\0\0\0\0", 33);
+// Kafka's ApiVersions request of version 0, which needs no login. The answer
+// repeats the correlation id "port" after its length.
+constexpr std::string_view kKafkaRequest("\0\0\0\12\0\22\0\0port\0\0", 14);
 constexpr unsigned char kHttp2Alpn[] = {2, 'h', '2'};
 // Long enough for one repetition of a lost SYN.
 constexpr absl::Duration kProbeConnectMax = absl::Milliseconds(1200);
@@ -31,6 +34,12 @@ constexpr int kProbeReadBytes = 4096;
 
 // An HTTP/2 server begins with a short frame, whose length has three bytes.
 bool BeginsHttp2(const std::string& bytes) { return bytes.starts_with('\0'); }
+
+// Returns the name of the protocol of an answer, or "" if it is unknown.
+std::string OtherProtocolOf(const std::string& answer) {
+  if (answer.starts_with("HTTP/")) return "HTTP";
+  return answer.find("port") == 4 ? "Kafka's protocol" : "";
+}
 
 // One TCP connection at a time. All of them share a deadline.
 class ProbeSocket {
@@ -185,7 +194,7 @@ class ProbeHandshake {
         "use a certificate together with its own key");
   }
 
-  ProbeResult Run() {
+  ProbeResult Run(std::string_view greeting = kClientPreface) {
     ERR_clear_error();
     ssl_.reset(SSL_new(context_.get()));
     SSL* ssl = ssl_.get();
@@ -195,12 +204,16 @@ class ProbeHandshake {
       SSL_set1_host(ssl, name);
       SSL_set_tlsext_host_name(ssl, name);
     }
-    std::string answer(1, '\0');
+    std::string answer(kProbeReadBytes, '\0');
     if (Complete([&] { return SSL_connect(ssl); }) &&
-        SSL_write(ssl, kClientPreface.data(), kClientPreface.size()) > 0 &&
-        Complete([&] { return SSL_read(ssl, answer.data(), 1); })) {
-      result_.finding = BeginsHttp2(answer) ? ProbeFinding::kAccepted
-                                            : ProbeFinding::kOtherProtocol;
+        SSL_write(ssl, greeting.data(), static_cast<int>(greeting.size())) >
+            0 &&
+        Complete(
+            [&] { return SSL_read(ssl, answer.data(), kProbeReadBytes); })) {
+      result_.detail = OtherProtocolOf(answer);
+      result_.finding = BeginsHttp2(answer) && result_.detail.empty()
+                            ? ProbeFinding::kAccepted
+                            : ProbeFinding::kOtherProtocol;
     } else if (result_.finding == ProbeFinding::kUnknown) {
       OnClosed();
     }
@@ -286,8 +299,9 @@ ProbeResult ProbeAsPlaintextClient(ProbeSocket* socket,
       !handshake->Run().chain.empty()) {
     return ResultWith(ProbeFinding::kTlsPort);
   }
-  return ResultWith(answer.empty() ? ProbeFinding::kUnknown
-                                   : ProbeFinding::kOtherProtocol);
+  return ResultWith(
+      answer.empty() ? ProbeFinding::kUnknown : ProbeFinding::kOtherProtocol,
+      OtherProtocolOf(answer));
 }
 
 ProbeResult ProbeAsTlsClient(ProbeSocket* socket, ProbeHandshake* handshake) {
@@ -298,7 +312,28 @@ ProbeResult ProbeAsTlsClient(ProbeSocket* socket, ProbeHandshake* handshake) {
   const std::string answer = socket->Exchange(kClientPreface);
   if (BeginsHttp2(answer)) return ResultWith(ProbeFinding::kPlaintextPort);
   if (answer.empty() || answer[0] == SSL3_RT_ALERT) return result;
-  return ResultWith(ProbeFinding::kOtherProtocol);
+  return ResultWith(ProbeFinding::kOtherProtocol, OtherProtocolOf(answer));
+}
+
+// A Kafka listener closes the connection of a gRPC client without an answer,
+// which looks like a refused certificate. Returns `result` for other servers.
+ProbeResult ProbeAsKafkaClient(ProbeSocket* socket, ProbeHandshake* handshake,
+                               ProbeResult result) {
+  const bool closed = result.finding == ProbeFinding::kUnknown ||
+                      result.finding == ProbeFinding::kCertificateRequired ||
+                      result.finding == ProbeFinding::kCertificateRefused;
+  if (!closed || socket->TimedOut() || socket->Connect() != 0) return result;
+  std::string protocol;
+  if (result.chain.empty()) {
+    protocol = OtherProtocolOf(socket->Exchange(kKafkaRequest));
+  } else if (const ProbeResult again = handshake->Run(kKafkaRequest);
+             again.finding == ProbeFinding::kOtherProtocol) {
+    protocol = again.detail;
+  }
+  if (protocol.empty()) return result;
+  result.finding = ProbeFinding::kOtherProtocol;
+  result.detail = protocol;
+  return result;
 }
 
 }  // namespace
@@ -323,9 +358,11 @@ absl::StatusOr<ProbeResult> Probe(const ProbeRequest& request) {
   }
   ProbeHandshake handshake(
       &socket, request.server_name.empty() ? host : request.server_name);
-  if (!request.tls) return ProbeAsPlaintextClient(&socket, &handshake);
-  RETURN_IF_ERROR(handshake.LoadFiles(request));
-  return ProbeAsTlsClient(&socket, &handshake);
+  if (request.tls) RETURN_IF_ERROR(handshake.LoadFiles(request));
+  return ProbeAsKafkaClient(&socket, &handshake,
+                            request.tls
+                                ? ProbeAsTlsClient(&socket, &handshake)
+                                : ProbeAsPlaintextClient(&socket, &handshake));
 }
 
 }  // namespace barnabas::tls

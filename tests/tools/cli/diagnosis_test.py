@@ -11,6 +11,7 @@ import threading
 import warnings
 
 import programs
+from harness import dev_cluster
 from harness.commands import run, wait_for
 from programs import CERTS, CLUSTER_ID, EXPIRED
 
@@ -63,6 +64,7 @@ class DiagnosisTest(programs.ProgramTest):
             f'{node} new --not-before {later} && '
             f'{CERTS} issue user u user --ca ca')
         secure = 'barnabas topic list --cacert ca/ca.crt -b '
+        kafka = dev_cluster.kafka_bootstrap()
         closed = self.closed_port()
         self.assert_all_fail([
             (secure + broker['endpoint'], 6, 'is a plaintext port'),
@@ -75,7 +77,12 @@ class DiagnosisTest(programs.ProgramTest):
              'requires a client certificate'),
             (f'{secure}{closed},{self.serve("old")},{closed}', 6, 'expired'),
             (secure + closed, 3, 'cannot reach ' + closed),
-            ('barnabas topic list -b ' + broker['http'], 3, 'not with gRPC')])
+            ('barnabas topic list -b ' + broker['http'], 3, 'not with gRPC',
+             'serves HTTP'),
+            (secure + kafka, 3, "Kafka's protocol"),
+            ('barnabas topic list -b ' + kafka, 3, "Kafka's protocol", '9292'),
+            ('echo a | barnabas produce t -b ' + kafka, 3, "Kafka's protocol"),
+            ('barnabas consume t -e -b ' + kafka, 3, "Kafka's protocol")])
 
     def test_unreachable_advertised_addresses(self):
         if run('barnabas dev status', check=False).returncode != 0:

@@ -30,6 +30,11 @@ class ClusterTest(programs.ProgramTest):
         self.assertIn('orders', done.stdout)
         self.assertEqual('', done.stderr)
 
+    def test_the_kafka_port_is_not_taken_for_a_refused_certificate(self):
+        kafka = ask('dev status')['kafkaBootstrap']
+        self.assert_fails(f'barnabas topic list -b {kafka} {flags_of(USER)}', 3,
+                          "serves Kafka's protocol")
+
     def test_all_kinds_of_commands_use_the_context(self):
         for command, text in {
                 'consume orders -o start -e': 'one',

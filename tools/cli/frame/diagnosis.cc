@@ -119,9 +119,12 @@ absl::Status ErrorOfProbe(const tls::ProbeRequest& request,
           absl::StrCat("no connection to ", node, ": ", result.detail),
           "check the address, and the log of the node");
     case ProbeFinding::kOtherProtocol:
-      return MakeError(ErrorCode::kBrokerNotAvailable,
-                       absl::StrCat(node, " answers, but not with gRPC"),
-                       "use the client port of a broker, by default 9292");
+      return MakeError(
+          ErrorCode::kBrokerNotAvailable,
+          absl::StrCat(node, " answers, but not with gRPC",
+                       result.detail.empty() ? "" : ": this port serves ",
+                       result.detail),
+          "use the client port of a broker, by default 9292");
     case ProbeFinding::kPlaintextPort:
       return TlsError(node + " is a plaintext port, but this command uses TLS",
                       "omit the TLS flags, variables and context, or set "
