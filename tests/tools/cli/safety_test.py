@@ -206,6 +206,21 @@ class ContextsTest(programs.ProgramTest):
         self.addCleanup(CONTEXTS.write_text, CONTEXTS.read_text())
         CONTEXTS.write_text(text)
 
+    def test_each_change_of_the_selection_is_reported(self):
+        self.write(CONTEXTS.read_text())
+        run('barnabas context create prod -b 127.0.0.1:1')
+        for command, selected in (
+                ('barnabas context create prod --if-not-exists --use', 'prod'),
+                ('barnabas dev start --data data', 'dev'),
+                ('barnabas dev stop', 'prod'),
+                ('barnabas dev start --data data', 'dev'),
+                ('barnabas context delete dev', 'prod'),
+                ('EDITOR="sed -i /^current/s/prod/spare/" '
+                 'barnabas context edit', 'spare')):
+            self.assertIn(f'context "{selected}" selected', run(command).stderr)
+        self.assertIn('no context is selected',
+                      run('barnabas context delete spare').stderr)
+
     def test_typed_values_work(self):
         self.write('current: a\nprevious: ~\ncontexts:\n  a:\n    tls: FALSE\n'
                    '    bootstrap: host:1\n    cacert: ~/ca/ca.crt\n')

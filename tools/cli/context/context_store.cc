@@ -10,6 +10,7 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
 #include "metadata/config/yaml_document.h"
 #include "proto/types/error.h"
@@ -164,6 +165,16 @@ absl::Status Unwritable(const std::string& path, const std::string& why) {
 }
 
 }  // namespace
+
+std::string Contexts::SelectionText() const {
+  if (current.empty()) return "no context is selected now";
+  const auto found = named.find(current);
+  return absl::StrCat("context \"", current, "\" selected",
+                      found == named.end()
+                          ? ""
+                          : "; its cluster is at " +
+                                absl::StrJoin(found->second.bootstrap, ","));
+}
 
 absl::Status Contexts::Use(const std::string& name) {
   const std::string wanted = name == "-" ? previous : name;

@@ -54,6 +54,8 @@ struct Contexts {
   absl::Status Use(const std::string& name);
   // Returns the context, or NotFound with the most similar name.
   absl::StatusOr<NamedContext> Get(const std::string& name) const;
+  // Tells the user which cluster the next commands use.
+  std::string SelectionText() const;
 };
 
 // Reads an environment variable.

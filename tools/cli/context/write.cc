@@ -93,7 +93,11 @@ absl::Status RunCreate(Session& session, const CreateFlags& flags) {
       if (session.flags().writes.if_not_exists) {
         session.PrintLine(
             absl::StrCat("context \"", flags.name, "\" already exists"));
-        return flags.use ? contexts->Use(flags.name) : absl::OkStatus();
+        if (flags.use) {
+          RETURN_IF_ERROR(contexts->Use(flags.name));
+          session.PrintDone(contexts->SelectionText());
+        }
+        return absl::OkStatus();
       }
       return WithExitCode(
           MakeError(ErrorCode::kInvalidRequest,
@@ -125,11 +129,12 @@ absl::Status RunDelete(Session& session, const std::string& name) {
                                               : found.status();
     }
     contexts->named.erase(name);
+    session.PrintDone(absl::StrCat("context \"", name, "\" deleted"));
     if (contexts->previous == name) contexts->previous.clear();
     if (contexts->current == name) {
       contexts->current = std::exchange(contexts->previous, "");
+      session.PrintDone(contexts->SelectionText());
     }
-    session.PrintDone(absl::StrCat("context \"", name, "\" deleted"));
     return absl::OkStatus();
   });
 }
@@ -142,6 +147,7 @@ absl::Status RunEdit(Session& session) {
     RETURN_IF_ERROR(SaveContexts(path, Contexts()));
   }
   const Environment& environment = session.world().environment;
+  const absl::StatusOr<Contexts> before = LoadContexts(environment);
   std::string editor = environment("EDITOR").value_or("");
   if (editor.empty()) editor = environment("VISUAL").value_or("vi");
   const int ended = std::system(absl::StrCat(editor, " '", path, "'").c_str());
@@ -149,7 +155,11 @@ absl::Status RunEdit(Session& session) {
     return UsageError(absl::StrCat("the editor \"", editor, "\" failed"),
                       "set EDITOR to one that works");
   }
-  return LoadContexts(session.world().environment).status();
+  ASSIGN_OR_RETURN(const Contexts after, LoadContexts(environment));
+  if (!before.ok() || before->SelectionText() != after.SelectionText()) {
+    session.PrintLine(after.SelectionText());
+  }
+  return absl::OkStatus();
 }
 
 }  // namespace

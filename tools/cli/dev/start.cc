@@ -228,10 +228,15 @@ absl::Status SelectContext(Session& session, const DevCluster& cluster) {
   context.tls = ClientTlsOf(cluster);
   context.login = {};
   context.description = "the local cluster of `barnabas dev`";
-  if (contexts.current != kContext) {
-    RETURN_IF_ERROR(contexts.Use(kContext));
+  const std::string before = contexts.current;
+  if (before != kContext) RETURN_IF_ERROR(contexts.Use(kContext));
+  RETURN_IF_ERROR(SaveContexts(path, contexts));
+  // The start may still fail, and then prints no summary with the context.
+  if (before != kContext && !before.empty()) {
+    session.PrintLine(absl::StrCat("context \"", kContext,
+                                   "\" selected instead of \"", before, "\""));
   }
-  return SaveContexts(path, contexts);
+  return absl::OkStatus();
 }
 
 void Announce(Session& session, const DevCluster& cluster,

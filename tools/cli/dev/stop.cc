@@ -43,7 +43,9 @@ absl::Status RestoreContext(Session& session) {
                    LoadContexts(session.world().environment));
   if (contexts.current != kDevContext) return absl::OkStatus();
   contexts.current = std::exchange(contexts.previous, "");
-  return SaveContexts(path, contexts);
+  RETURN_IF_ERROR(SaveContexts(path, contexts));
+  session.PrintLine(contexts.SelectionText());
+  return absl::OkStatus();
 }
 
 absl::Status RunStop(Session& session) {
