@@ -39,8 +39,8 @@ def page_test(name, page, brokers = 1, **kwargs):
 
     Args:
       name: the target.
-      page: a page of the manual, or a text file with commands.
-      brokers: the number of brokers; 0 if the page starts its own cluster.
+      page: a text file with commands, their output and their exit codes.
+      brokers: the number of brokers.
       **kwargs: as for python_test.
     """
     python_test(

@@ -1,0 +1,121 @@
+"""Follows the pages of the manual one after another, on one cluster.
+
+    manual_test.py BARNABAS BROKER CONTROLLER [PAGE…]
+
+Without a page, it follows all pages in the order of docs/README.md.
+"""
+
+import os
+import re
+import sys
+import time
+import unittest
+import zipfile
+from pathlib import Path
+
+from harness import pages
+from harness.commands import prepare, run
+
+ROOT = Path.cwd()
+CLIENTS = Path.home() / '.cache/barnabas/clients'
+README = 'README.md'
+TUTORIAL = 'docs/tutorial.md'
+
+# The guides that cannot run on a local cluster: what each needs, and the folder
+# of the tests that provide it.
+EXCLUDED = {
+    'client/examples/README.md':
+        'four other toolchains (tests/client/examples)',
+    'docs/containers.md': 'the image (tests/deploy/packages)',
+    'docs/cpp-client.md': 'the installed library (tests/deploy/packages)',
+    'docs/install.md': 'servers (tests/deploy/packages)',
+    'docs/kafka-recipes.md': 'Connect and Flink (tests/kafka/systems)',
+    'docs/kubernetes-lost-disk.md': 'Kubernetes (tests/deploy/kubernetes)',
+    'docs/kubernetes.md': 'Kubernetes (tests/deploy/kubernetes)',
+    'docs/moving-from-kafka.md': 'a Kafka cluster (tests/kafka/systems)',
+}
+
+
+def text_of(page: str) -> str:
+    return (ROOT / page).read_text('utf-8')
+
+
+def guides() -> list[str]:
+    """Returns the pages in the tables of the index, except the reference."""
+    index = text_of('docs/README.md').partition('\n## Reference\n')[0]
+    rows = '\n'.join(re.findall(r'(?m)^\|.*', index))
+    return list(dict.fromkeys(
+        os.path.normpath('docs/' + link)
+        for link in re.findall(r'\]\(([^)#]+\.md)', rows)))
+
+
+def has_commands(page: str) -> bool:
+    return any(isinstance(example, pages.Command)
+               for example in pages.examples(text_of(page)))
+
+
+def install_python(home: Path) -> None:
+    """Provides what the pages tell their readers to install with pip."""
+    site = home / '.site'
+    for wheel in (CLIENTS / 'pytest/wheels').glob('*.whl'):
+        with zipfile.ZipFile(wheel) as archive:
+            archive.extractall(site)
+    (home / 'bin/python3').symlink_to(sys.executable)
+    pytest = home / 'bin/pytest'
+    pytest.write_text('#!/bin/sh\nexec python3 -m pytest "$@"\n')
+    pytest.chmod(0o755)
+    os.environ.update(
+        PYTHONPATH=f'{ROOT}/client/python:{site}:{CLIENTS}/arrow',
+        PYTHONPYCACHEPREFIX=str(home / '.bytecode'),
+        PYTEST_PLUGINS='pytest_barnabas')
+
+
+def shared_state() -> dict[str, str]:
+    """Returns what each page must leave as it found it."""
+    run('barnabas cluster health --exit-when-healthy --timeout 60s')
+    return {command: run('barnabas ' + command).stdout for command in (
+        'cluster id', 'broker list --columns ID,STATE', 'quota list',
+        'config list cluster', 'security whoami -o name',
+        'security status -o template={mode}')}
+
+
+class ManualTest(unittest.TestCase):
+
+    maxDiff = None
+
+    def test_pages_work_one_after_another(self) -> None:
+        self.addCleanup(run, 'barnabas dev stop', check=False)
+        state = None
+        for page in sys.argv[4:] or filter(has_commands, guides()):
+            # These two pages start their clusters themselves. The cluster of
+            # the tutorial stays for all later pages.
+            if state is None and page not in (README, TUTORIAL):
+                run('barnabas dev start --brokers 3')
+                state = shared_state()
+            begin = time.monotonic()
+            with self.subTest(page):
+                self.assertTrue(has_commands(page))
+                pages.follow(text_of(page))
+            print(f'{page}: {time.monotonic() - begin:.1f} s', flush=True)
+            if page == TUTORIAL:
+                state = shared_state()
+            elif page != README:
+                self.assertEqual(state, shared_state(), f'after {page}')
+
+
+class IndexTest(unittest.TestCase):
+
+    def test_each_guide_is_either_run_or_excluded(self) -> None:
+        written = {f'docs/{page.name}' for page in ROOT.glob('docs/*.md')}
+        no_guides = {'docs/README.md', 'docs/glossary.md',
+                     'docs/performance.md'}
+        followed = set(filter(has_commands, guides()))
+        self.assertEqual(set(EXCLUDED),
+                         {*written, *guides()} - no_guides - followed)
+
+
+if __name__ == '__main__':
+    os.chdir(prepare(sys.argv[1:4]))
+    install_python(Path.home())
+    unittest.main(argv=sys.argv[:1],
+                  defaultTest='ManualTest' if sys.argv[4:] else None)
