@@ -32,6 +32,7 @@
 #include "proto/types/text.h"
 #include "proto/types/units.h"
 #include "storage/env/posix_file.h"
+#include "tools/cli/console/memory_limit.h"
 #include "tools/cli/frame/exit_code.h"
 #include "tools/cli/frame/session.h"
 #include "tools/cli/frame/text_decoder.h"
@@ -47,6 +48,27 @@ constexpr char kQueryCommand[] = "__console-query";
 constexpr int kQuerySecondsMax = 60;
 constexpr int64_t kQueryRowsMax = 10'000;
 constexpr int64_t kQueryOutputBytesMax = 32 * kMiB;
+constexpr int64_t kQueryMemoryBytesMax = 256 * kMiB;
+constexpr size_t kQueryErrorBytesMax = 4 * kKiB;
+
+absl::Status QueryMemoryError() {
+  return MakeError(
+      ErrorCode::kLimitExceeded,
+      "the query is out of memory: the console gives each query 256 MiB",
+      "select fewer or smaller values, or use barnabas sql, which has no "
+      "limit");
+}
+
+// SQLite quotes whole values in some errors, and the console holds each line of
+// the child in its own memory.
+absl::Status ShownQueryError(const absl::Status& status) {
+  if (status.message().size() > kQueryErrorBytesMax)
+    return UsageError(
+        absl::StrCat(status.message().substr(0, kQueryErrorBytesMax), "…"),
+        HintOf(status));
+  return AsStd(status.message()).ends_with("out of memory") ? QueryMemoryError()
+                                                            : status;
+}
 
 // The texts of the options, by their names in the input of the child.
 std::map<std::string, std::string*> TextsOf(client::ClientOptions& options) {
@@ -161,7 +183,8 @@ absl::Status RunQueryChild(Session& session) {
   const rlimit file_bytes = {1024 * kMiB, 1024 * kMiB};
   // It fails only if the limit is lower already.
   setrlimit(RLIMIT_FSIZE, &file_bytes);
-  sqlite3_hard_heap_limit64(256 * kMiB);
+  // This limit also holds where LimitProcessMemory has no effect.
+  sqlite3_hard_heap_limit64(kQueryMemoryBytesMax);
   TextSink& out = session.out();
   int64_t read = 0;
   const auto report = [&](const char* done) {
@@ -172,6 +195,7 @@ absl::Status RunQueryChild(Session& session) {
   SqlAccess access;
   ASSIGN_OR_RETURN(access.reading.client, ChildOptions(input));
   ASSIGN_OR_RETURN(access.admin, client::Admin::Create(access.reading.client));
+  RETURN_IF_ERROR(LimitProcessMemory(kQueryMemoryBytesMax));
   access.warn = access.reading.on_deleted = [&](const std::string& message) {
     out.Write(absl::StrCat("{\"notice\":", JsonQuoted(ToUtf8(message)), "}\n"));
   };
@@ -247,6 +271,8 @@ absl::Status RunQueryProcess(const ApiCall& call) {
   int outcome = 0;
   while (waitpid(*child, &outcome, 0) < 0 && errno == EINTR) continue;
   if (!relayed.ok() || outcome == 0) return relayed;
+  if (WIFEXITED(outcome) && WEXITSTATUS(outcome) == kOutOfMemoryExitCode)
+    return QueryMemoryError();
   const int signal = WIFSIGNALED(outcome) ? WTERMSIG(outcome) : 0;
   return MakeError(
       ErrorCode::kLimitExceeded,
@@ -261,7 +287,8 @@ absl::Status RunQueryProcess(const ApiCall& call) {
 Command ConsoleQueryCommand() {
   return {.name = kQueryCommand, .run = [](Session& session) {
             const absl::Status status = RunQueryChild(session);
-            if (!status.ok()) session.out().Write(StatusLine("error", status));
+            if (!status.ok())
+              session.out().Write(StatusLine("error", ShownQueryError(status)));
             return absl::OkStatus();
           }};
 }

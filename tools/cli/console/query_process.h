@@ -1,7 +1,7 @@
 // The request /api/sql.
 //
 // Each query has a process of its own, so that its limits do not depend on
-// other queries: 60 s, 256 MiB for SQLite, 10,000 rows, and only SELECT. The
+// other queries: 60 s, 256 MiB of memory, 10,000 rows, and only SELECT. The
 // child gets the user's credentials on its standard input.
 #ifndef BARNABAS_TOOLS_CLI_CONSOLE_QUERY_PROCESS_H_
 #define BARNABAS_TOOLS_CLI_CONSOLE_QUERY_PROCESS_H_
