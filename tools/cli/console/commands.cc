@@ -118,15 +118,18 @@ absl::StatusOr<std::shared_ptr<tls::CertificateSource>> OpenConsoleTls(
 
 absl::StatusOr<std::unique_ptr<WebServer>> StartWeb(WebServer::Options web,
                                                     bool any_port) {
-  web.headers = {
-      {"Content-Security-Policy",
-       "default-src 'self'; frame-ancestors 'none'; base-uri 'none'; "
-       "form-action 'none'; require-trusted-types-for 'script'"},
-      {"X-Content-Type-Options", "nosniff"},
-      {"Cross-Origin-Opener-Policy", "same-origin"},
-      {"Cache-Control", "no-store"},
-      // Makes nginx pass streams on at once.
-      {"X-Accel-Buffering", "no"}};
+  web.headers = {{"Content-Security-Policy",
+                  // The hash permits the script in index.html.
+                  "default-src 'self'; script-src 'self' "
+                  "'sha256-9YzSHwjex0EQUud+TZwowLvV2/78iASwdpO8jKMs/s8='; "
+                  "frame-ancestors 'none'; base-uri 'none'; "
+                  "form-action 'none'; require-trusted-types-for 'script'"},
+                 {"X-Content-Type-Options", "nosniff"},
+                 {"Cross-Origin-Opener-Policy", "same-origin"},
+                 // A proxy that compresses a stream holds its lines back.
+                 {"Cache-Control", "no-store, no-transform"},
+                 // Makes nginx pass streams on at once.
+                 {"X-Accel-Buffering", "no"}};
   auto server = WebServer::Start(web);
   const auto is_taken = [&] {
     return !server.ok() && CodeOf(server.status()) == ErrorCode::kAddressInUse;
@@ -223,7 +226,7 @@ Command ConsoleCommand() {
        .set = SetSwitch(&flags->behind_proxy)},
       {.names = "--public-url",
        .value = "URL",
-       .help = "A further address that browsers use; may be repeated.",
+       .help = "An address that browsers use, with its path; may be repeated.",
        .set = AddText(&flags->public_urls)}};
   command.writes =
       Writes{.instead_of_dry_run = "--read-only refuses all changes"};

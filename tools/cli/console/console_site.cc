@@ -78,22 +78,27 @@ void ConsoleSite::Handle(const WebRequest& request, WebReply& reply) {
 }
 
 absl::Status ConsoleSite::Route(const WebRequest& request, WebReply& reply) {
+  const std::string local_path = options_.guard.LocalPath(request);
+  absl::string_view path = local_path;
   // Probes use the address of the pod.
-  if (request.path == "/livez") return reply.Write("{}\n");
+  if (path == "/livez") return reply.Write("{}\n");
   RETURN_IF_ERROR(options_.guard.CheckSite(request));
-  absl::string_view path = request.path;
   if (absl::ConsumePrefix(&path, "/api/"))
     return CallApi(std::string(path), request, reply);
   if (path == "/mode")
     return reply.Write(
-        absl::StrCat("{\"shared\":", shared() ? "true" : "false", "}\n"));
+        ToJson(Tree::Object()
+                   .Add("shared", Tree::Bool(shared()))
+                   .Add("proxyPassword", Tree::Bool(HasProxyPassword(request))),
+               false) +
+        "\n");
   const std::string_view name =
       path.size() <= 1 ? "index.html" : AsStd(path.substr(1));
   if (PageFile(name).empty()) {
     reply.SetHead(404, "text/plain");
     return reply.Write(
-        "The console is at /. A proxy must remove its own prefix from the "
-        "path.\n");
+        "The console has no such page. If a proxy serves it below a path, "
+        "start it with --public-url and the whole address.\n");
   }
   reply.SetHead(200, TypeOfFile(name));
   return reply.Write(PageFile(name));

@@ -5,6 +5,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/ascii.h"
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "client/credentials.h"
 #include "proto/types/error.h"
@@ -13,6 +14,18 @@
 #include "tools/cli/frame/exit_code.h"
 
 namespace barnabas::cli {
+namespace {
+
+// The port is free, because a tunnel may change it.
+std::string WithoutPort(const std::string& host) {
+  return host.ends_with(']') ? host : host.substr(0, host.rfind(':'));
+}
+
+}  // namespace
+
+bool HasProxyPassword(const WebRequest& request) {
+  return absl::StartsWithIgnoreCase(request.Header("authorization"), "Basic ");
+}
 
 absl::Status RequestGuard::AddPublicUrl(const std::string& url) {
   std::string scheme;
@@ -25,6 +38,9 @@ absl::Status RequestGuard::AddPublicUrl(const std::string& url) {
     return UsageError(
         absl::StrCat("\"", url, "\" is no address of a page"),
         "write it as in the browser, such as https://console.example.org/");
+  std::string prefix = url.substr(scheme.size() + host.size() + port.size());
+  while (prefix.ends_with('/')) prefix.pop_back();
+  prefixes.insert(prefix);
   hosts.insert(host);
   origins.insert(
       absl::StrCat(scheme, host,
@@ -32,24 +48,43 @@ absl::Status RequestGuard::AddPublicUrl(const std::string& url) {
   return absl::OkStatus();
 }
 
+std::string RequestGuard::LocalPath(const WebRequest& request) const {
+  std::string path = request.path;
+  // The longest match comes last. The prefix itself may be "/api".
+  for (const std::string& prefix : prefixes) {
+    if ((request.path + "/")
+            .starts_with(prefix + (request.is_post ? "/api/" : "/")))
+      path = request.path.substr(prefix.size());
+  }
+  return path;
+}
+
 absl::Status RequestGuard::CheckSite(const WebRequest& request) const {
   const std::string host = absl::AsciiStrToLower(request.Header("host"));
   const std::string origin = absl::AsciiStrToLower(request.Header("origin"));
-  constexpr char kHint[] =
-      "open the address that the console has printed, or start it with "
-      "--public-url";
-  // The port is free, because a tunnel may change it.
-  if (!hosts.contains(host.ends_with(']') ? host
-                                          : host.substr(0, host.rfind(':'))))
+  const std::string forwarded =
+      absl::AsciiStrToLower(request.Header("x-forwarded-host"));
+  const bool known = hosts.contains(WithoutPort(host));
+  // A proxy may replace Host with the address or name under which it reaches
+  // the console. A page whose name resolves to the console can forge
+  // X-Forwarded-Host, but not the Origin that each call of the API has.
+  const bool proxied =
+      !origins.empty() &&
+      (RE2::FullMatch(WithoutPort(host), R"([\d.]+|\[[0-9a-f:.]+\])") ||
+       hosts.contains(WithoutPort(forwarded.substr(0, forwarded.find(',')))));
+  if (!known && !proxied)
     return MakeError(
         ErrorCode::kPermissionDenied,
         absl::StrCat("the console does not have the name \"", host, "\""),
-        kHint);
+        "start it with --public-url and the address that the browser shows; a "
+        "proxy must pass that name on in Host or X-Forwarded-Host");
   if (origin.empty() || origins.contains(origin) ||
-      origin == "http://" + host || origin == "https://" + host)
+      (known && (origin == "http://" + host || origin == "https://" + host)))
     return absl::OkStatus();
-  return MakeError(ErrorCode::kPermissionDenied,
-                   "the console takes no requests from " + origin, kHint);
+  return MakeError(
+      ErrorCode::kPermissionDenied,
+      "the console takes no requests from " + origin,
+      "if that is your proxy, start the console with --public-url " + origin);
 }
 
 absl::StatusOr<std::string> RequestGuard::Identify(
@@ -61,7 +96,8 @@ absl::StatusOr<std::string> RequestGuard::Identify(
     return MakeError(ErrorCode::kPermissionDenied,
                      "the API takes only POST with application/json",
                      "use the page");
-  const std::string header = request.Header("authorization");
+  const std::string header = request.Header(
+      HasProxyPassword(request) ? "x-barnabas-authorization" : "authorization");
   if (key.empty()) {
     if (header.empty())
       return MakeError(ErrorCode::kUnauthenticated, "the request has no token",

@@ -26,6 +26,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/ascii.h"
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/synchronization/mutex.h"
 #include "proto/types/status_macros.h"
@@ -154,12 +155,35 @@ class WebExchange final : public WebReply {
   bool cancelled_ ABSL_GUARDED_BY(mutex_) = false;
 };
 
+// HTTP/1.0 has no chunks, so only the end of the connection can end a streamed
+// reply. With keep-alive, libevent would announce an empty body instead.
+// HTTP/1.1 keeps its connection without this header.
+void IgnoreKeepAlive(evhttp_request* native) {
+  evkeyvalq* const headers = evhttp_request_get_input_headers(native);
+  while (const char* const value = evhttp_find_header(headers, "Connection")) {
+    if (!absl::StartsWithIgnoreCase(value, "keep-alive")) return;
+    evhttp_remove_header(headers, "Connection");
+  }
+}
+
+// A proxy that replaces "/prefix" with "/" sends "//app.js", which libevent
+// takes for the name of a host.
+std::string RequestPath(evhttp_request* native) {
+  const char* target = evhttp_request_get_uri(native);
+  if (target[0] != '/')
+    target = evhttp_uri_get_path(evhttp_request_get_evhttp_uri(native));
+  std::string path = "/";
+  for (const char c : std::string_view(target == nullptr ? "" : target)) {
+    if (c == '?') break;
+    if (c != '/' || path.back() != '/') path.push_back(c);
+  }
+  return path;
+}
+
 WebRequest RequestFrom(evhttp_request* native) {
   WebRequest request;
   request.is_post = evhttp_request_get_command(native) == EVHTTP_REQ_POST;
-  if (const char* path =
-          evhttp_uri_get_path(evhttp_request_get_evhttp_uri(native)))
-    request.path = path;
+  request.path = RequestPath(native);
   for (const evkeyval* header =
            evhttp_request_get_input_headers(native)->tqh_first;
        header != nullptr; header = header->next.tqe_next) {
@@ -178,8 +202,10 @@ class EventWebServer final : public WebServer {
   EventWebServer(Options options, int listening)
       : options_(std::move(options)),
         port_(env::LocalAddress(listening).port()) {
-    evhttp_set_allowed_methods(http_, EVHTTP_REQ_GET | EVHTTP_REQ_POST);
-    evhttp_set_max_headers_size(http_, 16 * kKiB);
+    evhttp_set_allowed_methods(
+        http_, EVHTTP_REQ_GET | EVHTTP_REQ_HEAD | EVHTTP_REQ_POST);
+    // A sign-on proxy adds large cookies and tokens.
+    evhttp_set_max_headers_size(http_, 64 * kKiB);
     evhttp_set_max_body_size(http_, 2 * kMiB);
     evhttp_set_timeout_tv(http_, &kWebPatience);
     evhttp_set_bevcb(
@@ -276,6 +302,7 @@ class EventWebServer final : public WebServer {
   }
 
   void OnRequest(evhttp_request* native) {
+    IgnoreKeepAlive(native);
     for (const auto& [name, value] : options_.headers)
       evhttp_add_header(evhttp_request_get_output_headers(native), name.c_str(),
                         value.c_str());

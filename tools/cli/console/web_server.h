@@ -1,7 +1,8 @@
-// WebServer: HTTP/1.1 with libevent, for handlers that block and stream.
+// WebServer: HTTP/1.0 and 1.1 with libevent, for handlers that block and
+// stream.
 //
-// It accepts GET and POST with 16 KiB of headers and 2 MiB of body. Beyond 256
-// connections, it closes the oldest one that has no running request.
+// It accepts GET, HEAD and POST with 64 KiB of headers and 2 MiB of body.
+// Beyond 256 connections, it closes the oldest one that has no running request.
 #ifndef BARNABAS_TOOLS_CLI_CONSOLE_WEB_SERVER_H_
 #define BARNABAS_TOOLS_CLI_CONSOLE_WEB_SERVER_H_
 
@@ -20,6 +21,7 @@ namespace barnabas::cli {
 
 struct WebRequest {
   bool is_post = false;
+  // It has no query and no repeated slashes.
   std::string path;
   // The names are in lower case. Repeated headers are joined with commas.
   std::map<std::string, std::string> headers;

@@ -4,6 +4,10 @@
 
 export const session = {changes: false, cluster: '', principal: '', flags: /** @type {string[]} */ ([])};
 
+/** @type {Promise<{shared: boolean, proxyPassword: boolean}>} */
+export const mode = fetch('mode').then(response => response.json());
+
+const TOO_LARGE = {message: 'a proxy has refused the size of the request', hint: 'raise its limit to 2 MiB, or use the command line'};
 const LOST = {
   code: 'UNAVAILABLE',
   message: 'the console does not answer',
@@ -15,11 +19,12 @@ async function post(path, body, signal) {
   const secret = sessionStorage.getItem('secret');
   const blob = new Blob([JSON.stringify(body)], {type: 'application/json'});
   if (blob.size > 2 << 20) throw {message: 'the request has more than 2 MiB', hint: 'use the command line'};
+  const header = (await mode).proxyPassword ? 'X-Barnabas-Authorization' : 'Authorization';
   const response = await fetch('api/' + path, {
-    method: 'POST', body: blob, signal, headers: secret ? {Authorization: 'Bearer ' + secret} : {},
+    method: 'POST', body: blob, signal, headers: secret ? {[header]: 'Bearer ' + secret} : {},
   }).catch(() => Promise.reject(LOST));
   if (response.ok) return response;
-  const {error = {...LOST, code: `HTTP ${response.status}`}} = await response.json().catch(() => ({}));
+  const {error = {...response.status === 413 ? TOO_LARGE : LOST, code: `HTTP ${response.status}`}} = await response.json().catch(() => ({}));
   if (response.status === 401 && secret === sessionStorage.getItem('secret')) {
     dispatchEvent(new CustomEvent('refused', {detail: error}));
   }

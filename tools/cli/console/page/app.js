@@ -1,6 +1,6 @@
 // Starts the page: the login, the navigation, and the screen of the address.
 import {access} from './access.js';
-import {call, session} from './api.js';
+import {call, mode, session} from './api.js';
 import {el, escaped} from './dom.js';
 import {address} from './format.js';
 import {group} from './group.js';
@@ -23,7 +23,6 @@ const SECTIONS = [
 ];
 
 const tabs = new BroadcastChannel('barnabas ' + location.pathname);
-const mode = fetch('mode').then(response => response.json());
 let screen = new AbortController();
 let admitted = false;
 
