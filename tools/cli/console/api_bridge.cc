@@ -10,22 +10,34 @@
 #include "google/protobuf/util/json_util.h"
 #include "proto/types/error.h"
 #include "proto/types/status_macros.h"
+#include "storage/env/system_clock.h"
+#include "tools/cli/config/deletion_forecast.h"
 #include "tools/cli/frame/exit_code.h"
+#include "tools/cli/output/tree.h"
 #include "tools/cli/rpc/method_table.h"
 
 namespace barnabas::cli {
 namespace {
 
-constexpr const char* kPageMethods[] = {
-    "ClusterAdmin/CheckHealth",  "ConfigAdmin/DescribeConfig",
-    "Discovery/DescribeCluster", "Groups/DeleteGroup",
-    "Groups/DescribeGroup",      "Groups/ListGroups",
-    "Groups/RemoveMember",       "Groups/ResetOffsets",
-    "Security/CheckAccess",      "Security/DescribeAccess",
-    "Security/WhoAmI",           "TopicAdmin/AddPartitions",
-    "TopicAdmin/AlterTopics",    "TopicAdmin/CreateTopics",
-    "TopicAdmin/DeleteTopics",   "TopicAdmin/DescribeTopic",
-    "TopicAdmin/ListTopics",     "Transactions/ListTransactions"};
+constexpr const char* kPageMethods[] = {"ClusterAdmin/CheckHealth",
+                                        "ConfigAdmin/AlterConfig",
+                                        "ConfigAdmin/DescribeConfig",
+                                        "Discovery/DescribeCluster",
+                                        "Groups/DeleteGroup",
+                                        "Groups/DescribeGroup",
+                                        "Groups/ListGroups",
+                                        "Groups/RemoveMember",
+                                        "Groups/ResetOffsets",
+                                        "Security/CheckAccess",
+                                        "Security/DescribeAccess",
+                                        "Security/WhoAmI",
+                                        "TopicAdmin/AddPartitions",
+                                        "TopicAdmin/AlterTopics",
+                                        "TopicAdmin/CreateTopics",
+                                        "TopicAdmin/DeleteTopics",
+                                        "TopicAdmin/DescribeTopic",
+                                        "TopicAdmin/ListTopics",
+                                        "Transactions/ListTransactions"};
 
 std::unique_ptr<google::protobuf::Message> NewMessage(
     const google::protobuf::Descriptor* type) {
@@ -33,6 +45,15 @@ std::unique_ptr<google::protobuf::Message> NewMessage(
       google::protobuf::MessageFactory::generated_factory()
           ->GetPrototype(type)
           ->New());
+}
+
+absl::Status ParsePageMessage(const std::string& json,
+                              google::protobuf::Message& message) {
+  const auto parsed =
+      google::protobuf::util::JsonStringToMessage(json, &message);
+  if (parsed.ok()) return absl::OkStatus();
+  return UsageError("a field is invalid: " + parsed.message().as_string(),
+                    "correct the form");
 }
 
 absl::Status WriteMessage(const google::protobuf::Message& message,
@@ -59,11 +80,7 @@ absl::Status CallMethod(const google::protobuf::MethodDescriptor& method,
                         const std::string& json, client::RawClient& raw,
                         const ApiCall& call) {
   const auto request = NewMessage(method.input_type());
-  if (const auto parsed =
-          google::protobuf::util::JsonStringToMessage(json, request.get());
-      !parsed.ok())
-    return UsageError("a field is invalid: " + parsed.message().as_string(),
-                      "correct the form");
+  RETURN_IF_ERROR(ParsePageMessage(json, *request));
   const auto write = [&](const auto& merged) {
     return merged.ok() ? WriteMessage(*merged, call.reply) : merged.status();
   };
@@ -87,6 +104,18 @@ absl::Status CallMethod(const google::protobuf::MethodDescriptor& method,
       },
       [] { return false; }));
   return WriteMessage(*response, call.reply);
+}
+
+absl::Status PreviewDeletions(const std::string& json, const ApiCall& call) {
+  v1::AlterConfig change;
+  RETURN_IF_ERROR(ParsePageMessage(json, change));
+  client::ClientOptions options = call.options;
+  options.request_timeout = kForecastTimeout;
+  ASSIGN_OR_RETURN(const auto admin, client::Admin::Create(options));
+  const Tree deletions = DeletionsTree(
+      ForecastDeletions(*admin, change, env::SystemClock().Wall()));
+  return call.reply.Write(
+      ToJson(Tree::Object().Add("deletions", deletions), false) + "\n");
 }
 
 }  // namespace barnabas::cli

@@ -22,6 +22,10 @@ absl::Status CallMethod(const google::protobuf::MethodDescriptor& method,
                         const std::string& json, client::RawClient& raw,
                         const ApiCall& call);
 
+// The request /api/deletions. It takes a v1::AlterConfig, and replies with the
+// stored records that this change would delete.
+absl::Status PreviewDeletions(const std::string& json, const ApiCall& call);
+
 }  // namespace barnabas::cli
 
 #endif  // BARNABAS_TOOLS_CLI_CONSOLE_API_BRIDGE_H_

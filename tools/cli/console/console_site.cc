@@ -144,6 +144,9 @@ absl::Status ConsoleSite::CallApi(const std::string& name,
     return RunRead(principal, [&] { return StreamRecords(call); });
   if (name == "sql")
     return RunRead(principal, [&] { return RunQueryProcess(call); });
+  if (name == "deletions")
+    return RunRead(principal,
+                   [&] { return PreviewDeletions(request.body, call); });
   if (name == "produce") {
     RETURN_IF_ERROR(CheckMayChange());
     return RunRead(principal, [&] { return ProduceRecord(call); });

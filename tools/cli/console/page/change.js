@@ -9,6 +9,7 @@ import {banner, button, command, field, form, showDialog, slot, toast} from './w
  * @property {string | Node} preview
  * @property {string} command
  * @property {() => Promise<string>} apply Returns what was done.
+ * @property {boolean} [deletes] Whether stored records may be lost as a side effect.
  * @property {Record<string, string>} [next] The route to open afterwards.
  */
 
@@ -35,6 +36,7 @@ export function change(title, fields, prepare, typedName) {
   const show = (next, ...content) => {
     plan = next;
     submit.textContent = !plan ? 'Preview' : typedName ? 'Delete' : 'Apply';
+    submit.classList.toggle('danger', !!(typedName || plan?.deletes));
     result.replaceChildren(...content);
   };
   /** @param {Record<string, string>} values */

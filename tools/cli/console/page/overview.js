@@ -5,7 +5,7 @@ import {Rates, addLags, lagOf, listGroups, listTopics} from './cluster.js';
 import {el, update} from './dom.js';
 import {cli, count, counted, size, sum, words} from './format.js';
 import {Table} from './table.js';
-import {badge, banner, bar, card, command, heading, poll, slot, stats} from './widgets.js';
+import {badge, banner, bar, card, command, heading, link, poll, slot, stats} from './widgets.js';
 
 /** @typedef {import('./api.js').Message} Message */
 
@@ -20,7 +20,7 @@ function brokerCard(broker, scale) {
   const [used, free] = [Number(broker.diskUsedBytes), Number(broker.diskFreeBytes)];
   const [endpoint] = broker.endpoints;
   return el(runs(broker) ? 'section.card.broker' : 'section.card.broker.down', {},
-    el('header', {}, el('h2', {}, 'Broker ', broker.id), broker.draining && badge('draining', 'warn'),
+    el('header', {}, el('h2', {}, link({view: 'settings', broker: broker.id}, `Broker ${broker.id}`)), broker.draining && badge('draining', 'warn'),
       badge(words(broker.state), runs(broker) ? 'good' : 'bad')),
     el('div.stack', {},
       el('p.dim', {}, [endpoint && `${endpoint.host}:${endpoint.port}`, broker.rack, broker.version].filter(Boolean).join(' · ')),

@@ -1,19 +1,17 @@
 // The screen of one topic, with its tabs.
-import {call} from './api.js';
 import {changeButton} from './change.js';
 import {Chart} from './chart.js';
 import {Rates, describeTopic} from './cluster.js';
 import {el, update} from './dom.js';
-import {address, cli, count, duration, size, sum, words} from './format.js';
+import {address, cli, count, size, sum} from './format.js';
 import {groupList} from './groups.js';
 import {produce} from './produce.js';
 import {records} from './records.js';
+import {settingList} from './settings.js';
 import {firstQuery} from './sql.js';
 import {Table, numbers} from './table.js';
-import {addPartitions, changeSetting, deleteTopic} from './topic_changes.js';
+import {addPartitions, deleteTopic} from './topic_changes.js';
 import {badge, button, card, command, heading, link, poll, slot, stats} from './widgets.js';
-
-/** @typedef {import('./api.js').Message} Message */
 
 const partitionTable = () => new Table([
   numbers('Partition', each => each.partition.partition, String),
@@ -28,24 +26,7 @@ const partitionTable = () => new Table([
 ], '');
 
 /** @type {import('./widgets.js').Screen} */
-function settings({topic: name}, signal) {
-  /** @param {Message} each */
-  const own = each => each.origin === 'ORIGIN_TOPIC';
-  /** @param {Message} each */
-  const readable = ({key, value}) => value >= 1024 && value < 1e15 &&
-    (key.endsWith('.ms') ? duration(+value) : key.endsWith('.bytes') && size(value));
-  const table = new Table([
-    {name: 'Setting', style: 'wrap', show: each => [el('code', {}, each.key), el('p.dim.minor', {}, el('small', {}, each.doc))]},
-    {name: 'Value', show: each => [el('code', {}, each.value), ' ', readable(each) && badge(readable(each))]},
-    {name: 'From', show: each => badge(words(each.origin, 1), own(each) ? 'name' : 'dim')},
-    {name: '', show: each => changeButton('Change', () => changeSetting(name, each))},
-  ], '');
-  return [poll(signal, async () => {
-    /** @type {{settings: Message[]}} */
-    const reply = await call('ConfigAdmin/DescribeConfig', {scope: {kind: 'SCOPE_KIND_TOPIC', name}}, signal);
-    table.set(reply.settings.sort((a, b) => +own(b) - +own(a)));
-  }, () => update(table.node)), card('', table.node), command(cli('topic describe', [name]))];
-}
+const settings = (route, signal) => settingList({kind: 'SCOPE_KIND_TOPIC', name: route.topic}, route, signal);
 
 /** @type {import('./widgets.js').Screen} */
 export function topic(route, signal) {

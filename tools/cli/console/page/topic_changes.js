@@ -46,22 +46,6 @@ export function createTopic() {
   });
 }
 
-/** @param {string} name @param {import('./api.js').Message} setting */
-export function changeSetting(name, {key, doc, value: shown}) {
-  change('Change ' + key, [el('p.dim', {}, doc), field('Value; empty for the default', 'value', shown)], async values => {
-    const value = values.value.trim() || undefined;
-    const {version, settings: [now]} = await call('ConfigAdmin/DescribeConfig',
-      {scope: {kind: 'SCOPE_KIND_TOPIC', name}, keys: [key]});
-    const {result, apply} = await validated('AlterTopics',
-      {name, settings: [{key, value}], expectedVersion: version}, `Changed ${key}`);
-    return {
-      apply,
-      preview: `${key} of ${name} changes from ${now.value} to ${value ?? 'its default'}. ${result.warning}`,
-      command: cli('topic alter', [name], value ? {'-c': `${key}=${value}`} : {'--delete-config': key}),
-    };
-  });
-}
-
 /** @param {string} name */
 export function addPartitions(name) {
   change('Add partitions', [
