@@ -66,6 +66,11 @@ absl::Status ProduceRecord(const ApiCall& call) {
     ASSIGN_OR_RETURN(
         record.partition,
         ParseInteger(call.Field("partition"), 0, topic.partitions_size() - 1));
+  } else if (call.Field("fromTopic") == topic.name()) {
+    // Another partitioner may have placed the key, or the topic has grown.
+    ASSIGN_OR_RETURN(record.partition,
+                     ParseInteger(call.Field("fromPartition"), 0,
+                                  topic.partitions_size() - 1));
   } else if (record.key.has_value()) {
     record.partition =
         rpc::PartitionOfKey(*record.key, topic.partitions_size());

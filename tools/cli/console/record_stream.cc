@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <set>
 #include <string>
@@ -14,7 +15,6 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "absl/time/time.h"
-#include "client/rpc/murmur2.h"
 #include "proto/types/error.h"
 #include "proto/types/json_string.h"
 #include "proto/types/status_macros.h"
@@ -23,6 +23,7 @@
 #include "re2/re2.h"
 #include "storage/env/system_clock.h"
 #include "tools/cli/console/record_pager.h"
+#include "tools/cli/formats/field_text.h"
 #include "tools/cli/formats/offset_spec.h"
 #include "tools/cli/formats/record_json.h"
 #include "tools/cli/frame/exit_code.h"
@@ -48,11 +49,16 @@ Tree ShownTree(std::optional<std::string_view> bytes, size_t bytes_max,
                bool indent) {
   if (!bytes.has_value()) return {};
   const ShownBytes shown = ShowBytes(*bytes, bytes_max, indent);
-  return std::move(Tree::Object()
-                       .Add("format", Tree::Text(shown.format))
-                       .Add("text", Tree::Text(shown.text))
-                       .Add("size", NumberText(std::ssize(*bytes)))
-                       .Add("cut", Tree::Bool(shown.cut)));
+  Tree tree = Tree::Object();
+  tree.Add("format", Tree::Text(shown.format))
+      .Add("text", Tree::Text(shown.text))
+      .Add("size", NumberText(std::ssize(*bytes)))
+      .Add("cut", Tree::Bool(shown.cut));
+  // The page needs the stored bytes to show them in another format.
+  if (std::string_view(shown.format) != "hex" &&
+      (shown.cut ? !bytes->starts_with(shown.text) : *bytes != shown.text))
+    tree.Add("hex", Tree::Text(HexText(bytes->substr(0, bytes_max))));
+  return tree;
 }
 
 std::string RecordLine(const ReadChunk& chunk, const record::RecordView& record,
@@ -126,6 +132,13 @@ class RecordStream {
                         "change one of the two times");
     if (call_.Field("search").empty()) return absl::OkStatus();
     const std::string match = call_.Field("match");
+    if (match == "key-hex") {
+      for (const auto hex : absl::StrSplit(call_.Field("search"), ',')) {
+        ASSIGN_OR_RETURN(std::string key, HexBytes(AsStd(hex)));
+        keys_.insert(std::move(key));
+      }
+      return absl::OkStatus();
+    }
     ASSIGN_OR_RETURN(
         filter_, RecordFilter::Make(match == "regex"           ? Kind::kPattern
                                     : match.starts_with("key") ? Kind::kKey
@@ -134,25 +147,18 @@ class RecordStream {
     return absl::OkStatus();
   }
 
-  // An empty result means all.
-  absl::StatusOr<std::set<int32_t>> ChoosePartitions(int32_t count) {
-    if (!call_.Field("partitions").empty()) {
-      ASSIGN_OR_RETURN(const auto list,
-                       ParseIntegerList(call_.Field("partitions")));
-      if (std::ranges::any_of(list,
-                              [&](int32_t each) { return each >= count; }))
-        return MakeError(
-            ErrorCode::kUnknownPartition,
-            absl::StrCat("the topic has only the partitions 0 to ", count - 1),
-            "name some of these, or none for all");
-      return std::set(list.begin(), list.end());
-    }
-    if (call_.Field("match") != "key" || call_.Field("search").empty() ||
-        count < 2)
-      return std::set<int32_t>();
-    const int32_t of_key = rpc::PartitionOfKey(call_.Field("search"), count);
-    absl::StrAppend(&out_, "{\"keyPartition\":", of_key, "}\n");
-    return std::set{of_key};
+  // An empty result means all. A key does not narrow the choice, because its
+  // partition depends on the producer and on the size of the topic at the time.
+  absl::StatusOr<std::set<int32_t>> ChoosePartitions(int32_t count) const {
+    if (call_.Field("partitions").empty()) return std::set<int32_t>();
+    ASSIGN_OR_RETURN(const auto list,
+                     ParseIntegerList(call_.Field("partitions")));
+    if (std::ranges::any_of(list, [&](int32_t each) { return each >= count; }))
+      return MakeError(
+          ErrorCode::kUnknownPartition,
+          absl::StrCat("the topic has only the partitions 0 to ", count - 1),
+          "name some of these, or none for all");
+    return std::set(list.begin(), list.end());
   }
 
   // A cursor is "TOPIC-ID PARTITION:BEGIN:END ...". If a live view has not
@@ -236,7 +242,9 @@ class RecordStream {
     return !chunk.malformed.empty() ||
            (record.timestamp_ms >= since_ms_ &&
             (record.timestamp_ms < until_ms_ || until_ms_ == INT64_MAX) &&
-            filter_.Matches(record));
+            (keys_.empty()
+                 ? filter_.Matches(record)
+                 : record.key.has_value() && keys_.contains(*record.key)));
   }
 
   absl::StatusOr<RangeReader::Polled> Poll() {
@@ -380,6 +388,8 @@ class RecordStream {
   // What is wanted.
   std::string topic_id_;
   RecordFilter filter_;
+  // If there are any, they replace the filter.
+  std::set<std::string, std::less<>> keys_;
   int64_t since_ms_ = 0;
   int64_t until_ms_ = 0;
   // The partitions whose leaders have not answered.

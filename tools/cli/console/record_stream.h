@@ -1,10 +1,14 @@
 // The requests /api/records and /api/produce.
 //
 // Fields of /api/records; all but the first are optional:
-//   topic, partitions ("0,4-7"), begin and end (offsets), since and until
-//   (times) search, and match: text, regex, key or key-anywhere mode: newest or
-//   oldest (a page of `limit` records), record (one, in detail),
-//         live, or download (the lines of `consume -f json`)
+//   topic
+//   partitions: for example "0,4-7"
+//   begin, end: offsets
+//   since, until: times
+//   search, match: what to find, as text, regex, key, or key-hex (any of
+//       several keys in hex, with commas between them)
+//   mode: newest or oldest (a page of `limit` records), record (one, in
+//       detail), live, or download (the lines of `consume -f json`)
 //   cursor: continues an earlier request
 //
 // The lines of the reply have "record", "problem" (a partition that cannot be
@@ -23,6 +27,7 @@ absl::Status StreamRecords(const ApiCall& call);
 // Sends a record to `topic`, and to `partition` if that is given. It is
 // `record`, a line of `produce -f json`, or a copy of the stored one at
 // `fromTopic`, `fromPartition` and `fromOffset`, with the present time.
+// By default, a copy within one topic keeps its partition.
 // `validateOnly` sends nothing.
 absl::Status ProduceRecord(const ApiCall& call);
 

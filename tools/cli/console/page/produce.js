@@ -1,18 +1,25 @@
 // The dialogs that send a record. It gets the present time.
 import {call} from './api.js';
 import {change} from './change.js';
+import {CODECS, encode, fromJson, toBase64} from './codecs.js';
 import {el} from './dom.js';
 import {cli, quoted} from './format.js';
 import {choice, field} from './widgets.js';
 
-/** @typedef {string | {base64: string} | null} Bytes As in `consume -f json`. */
+/** @typedef {import('./codecs.js').Bytes} Bytes */
 
 // It carries any bytes, and tells absent from empty.
 const COPY_FORMAT = '%k{json}\\t%v{json}\\t%h{json}\\n';
 
+const KINDS = [['text', 'Text'], ['base64', 'Base64'], ['absent', 'Absent'],
+  ...[...CODECS].map(([name, {label}]) => [name, name === 'uuid' ? 'UUID (16 bytes)' : label])];
+
+/** @param {Bytes} bytes */
+const base64Of = bytes => typeof bytes === 'string' ? toBase64(fromJson(bytes)) : bytes?.base64;
+
 /** @param {string} topic */
 const target = topic => el('div.fields', {}, field('Topic', 'topic', topic, {required: true, size: 34}),
-  field('Partition', 'partition', '', {type: 'number', min: 0, placeholder: 'by key'}));
+  field('Partition', 'partition', '', {type: 'number', min: 0, placeholder: 'automatic'}));
 
 /**
  * @param {Record<string, string>} values @param {object} content
@@ -24,7 +31,7 @@ async function planSending({topic, partition}, content, source, format, remark =
   const planned = await call('produce', {...request, validateOnly: true});
   return {
     preview: `One record goes to ${planned.partition < 0 ? 'any partition' : 'partition ' + planned.partition} of ${topic}. ${remark}`,
-    command: `${source} | ${cli('produce', [topic], {'-p': partition, '-f': format, '--no-create': true})}`,
+    command: `${source} | ${cli('produce', [topic], {'-p': planned.partition >= 0 && planned.partition, '-f': format, '--no-create': true})}`,
     apply: () => call('produce', request).then(
       stored => `Stored in ${topic}, partition ${stored.partition}, at offset ${stored.offset}`),
   };
@@ -40,21 +47,33 @@ export function sendAgain(fromTopic, fromPartition, fromOffset, consume) {
       `It has the key, value and headers of the original in partition ${fromPartition}.`));
 }
 
-/** @param {string} label @param {Bytes} bytes @param {number} rows */
-function bytesEditor(label, bytes, rows) {
-  const original = typeof bytes === 'string' ? bytes : bytes?.base64 ?? '';
+/**
+ * @param {string} label @param {Bytes} bytes @param {number} rows
+ * @param {string} format The editor begins with this format if it reproduces the bytes.
+ */
+function bytesEditor(label, bytes, rows, format) {
+  const shownWith = CODECS.get(format);
+  const decoded = bytes ? shownWith?.read(fromJson(bytes)) : undefined;
+  const exact = shownWith && decoded && toBase64(encode(shownWith, decoded)) === base64Of(bytes);
+  const original = exact ? decoded : typeof bytes === 'string' ? bytes : bytes?.base64 ?? '';
+  // Kafka's serializer writes a UUID as text.
+  const kindOfNew = shownWith && format !== 'uuid' ? format : 'text';
   const text = field(label, label.toLowerCase(), original, {rows});
-  const kind = choice(`${label} is`, label.toLowerCase() + 'Kind', [['text'], ['base64'], ['absent']],
-    bytes === null ? 'absent' : typeof bytes === 'string' ? 'text' : 'base64');
+  const kind = choice(`${label} is`, label.toLowerCase() + 'Kind', KINDS,
+    exact ? format : bytes === null ? 'absent' : typeof bytes === 'string' ? 'text' : 'base64');
+  let unset = !bytes;
+  kind.onchange = () => unset = false;
   // The control replaces carriage returns, so an edited text gets the original's first line ending.
   const untouched = text.control.value;
   text.oninput = () => {
-    if (kind.control.value === 'absent') kind.control.value = 'text';
+    if (unset || kind.control.value === 'absent') kind.control.value = kindOfNew;
   };
   /** @returns {Bytes} */
   const read = () => {
     const now = text.control.value === untouched ? original :
       text.control.value.replaceAll('\n', /\r\n?|\n/.exec(original)?.[0] ?? '\n');
+    const codec = CODECS.get(kind.control.value);
+    if (codec) return {base64: toBase64(encode(codec, now))};
     return kind.control.value === 'absent' ? null : kind.control.value === 'text' ? now : {base64: now};
   };
   return {node: el('div.fields', {}, text, kind), read};
@@ -76,18 +95,24 @@ function headerJson(line) {
   return line.startsWith('{') ? line : JSON.stringify({name, value: value.length ? value.join('=') : null});
 }
 
-/** @param {string} topic @param {import('./api.js').Message} original */
-export function produce(topic, original = {key: null, value: '', headers: []}) {
+/** @param {import('./widgets.js').Route} route @param {import('./api.js').Message} original */
+export function produce({topic, keyAs, valueAs}, original = {key: null, value: '', headers: []}) {
   if (JSON.stringify(original).length > 2 << 20) {
     throw {message: 'a record of more than 2 MiB cannot be edited here', hint: 'send it again unchanged, or download it'};
   }
-  const [key, value] = [bytesEditor('Key', original.key, 1), bytesEditor('Value', original.value, 7)];
+  const [key, value] = [bytesEditor('Key', original.key, 1, keyAs), bytesEditor('Value', original.value, 7, valueAs)];
   change('Produce a record', [target(topic), key.node, value.node,
     field('Headers, one NAME=VALUE in each line', 'headers', original.headers.map(headerLine).join('\n'), {rows: 2}),
   ], values => {
     const record = `{"key":${JSON.stringify(key.read())},"value":${JSON.stringify(value.read())},` +
       `"headers":[${values.headers.split('\n').filter(Boolean).map(headerJson)}]}`;
-    return planSending(values, {record}, `printf '%s\\n' ${quoted(record)}`, 'json',
-      value.read() === null ? 'It is a tombstone, which deletes its key from a compacted topic.' : '');
+    // The records of a key must stay in one partition, whichever partitioner has chosen it.
+    const stays = values.topic === original.topic && base64Of(key.read()) === base64Of(original.key);
+    const partition = values.partition || (stays ? String(original.partition) : '');
+    return planSending({...values, partition}, {record}, `printf '%s\\n' ${quoted(record)}`, 'json', [
+      stays && `The original is in partition ${original.partition}.`,
+      !partition && key.read() !== null && 'Kafka\'s Java client puts this key there too; other clients may not.',
+      value.read() === null && 'It is a tombstone: in a compacted topic, it deletes its key from this partition only.',
+    ].filter(Boolean).join(' '));
   });
 }

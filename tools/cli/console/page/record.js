@@ -1,14 +1,61 @@
 // The screen of one record, and how keys and values are shown.
 import {changeButton} from './change.js';
 import {readLines} from './cluster.js';
+import {CODECS, fromHex, fromJson, fromText, toText} from './codecs.js';
 import {el, textNodes, update} from './dom.js';
 import {cli, size, utc} from './format.js';
 import {produce, sendAgain} from './produce.js';
 import {Table} from './table.js';
-import {badge, banner, button, card, command, copy, heading, link, save, slot, stats} from './widgets.js';
+import {badge, banner, button, card, choice, command, copy, heading, link, remember, save, slot, stats} from './widgets.js';
 
 /** @typedef {import('./api.js').Message} Message */
-/** @typedef {{format: string, text: string, size: string, cut: boolean} | null} Shown */
+/**
+ * `hex` has the stored bytes if `text` does not give them. `misfit` names a chosen format that the bytes do not have.
+ * @typedef {{format: string, text: string, size: string, cut: boolean, hex?: string, misfit?: string} | null} Shown
+ */
+
+const FORMATS = [['', 'Automatic'], ['text', 'Text'], ['json', 'JSON'], ...[...CODECS].map(([name, {label}]) => [name, label])];
+
+/**
+ * A menu of the formats, which keeps its choice in the address.
+ * @param {string} label @param {string} name @param {import('./widgets.js').Route} route @param {() => void} draw
+ */
+export function formatChoice(label, name, route, draw) {
+  const node = choice(label, name, FORMATS, route[name]);
+  node.onchange = () => {
+    remember(route, {[name]: node.control.value});
+    draw();
+  };
+  return node;
+}
+
+/** @param {string} text */
+function isJson(text) {
+  try {
+    JSON.parse(text);
+    return true;
+  } catch {
+    return false;
+  }
+}
+
+/**
+ * Converts what the server has sent to the chosen format.
+ * @param {Shown} shown @param {string} format @returns {Shown}
+ */
+export function shownAs(shown, format) {
+  if (!shown?.text || !format || format === shown.format) return shown;
+  const binary = shown.format === 'hex';
+  if (format === 'json') {
+    const fits = !binary && (shown.cut ? /^\s*[[{"]/.test(shown.text) : isJson(shown.text));
+    return fits ? {...shown, format} : {...shown, misfit: 'JSON'};
+  }
+  const bytes = binary || shown.hex ? fromHex(shown.hex ?? shown.text) : fromText(shown.text);
+  if (format === 'text') return {...shown, format, text: toText(bytes), misfit: binary ? 'UTF-8' : undefined};
+  const codec = CODECS.get(format);
+  const text = codec?.read(bytes);
+  return text === undefined ? {...shown, misfit: codec?.label} : {...shown, format, text};
+}
 
 /**
  * Colours the tokens of JSON without parsing them.
@@ -37,34 +84,34 @@ function hexDump(hex) {
 export function preview(shown, absent, length = 200) {
   if (!shown || !shown.text) return badge(shown ? 'empty' : absent);
   const text = shown.text.slice(0, length);
-  return el('code', {}, shown.format === 'hex' && [badge('hex'), ' '],
+  return el('code', {}, shown.misfit && [badge('not ' + shown.misfit, 'warn'), ' '], shown.format === 'hex' && [badge('hex'), ' '],
     shown.format === 'json' ? coloured(text, false) : text, (shown.cut || text !== shown.text) && '…');
 }
 
 /**
- * @param {string} title @param {Shown} shown @param {string} absent
+ * @param {string} title @param {Shown} stored @param {string} chosen The format. @param {string} absent
  * @param {() => Promise<string | {base64: string}>} whole Fetches the stored bytes.
  */
-function part(title, shown, absent, whole) {
-  const name = title.toLowerCase();
+function part(title, stored, chosen, absent, whole) {
+  const [name, shown] = [title.toLowerCase(), shownAs(stored, chosen)];
   if (!shown?.text) return card('', el('header', {}, el('h2', {}, title), preview(shown, absent)));
-  const {format, text, cut} = shown;
+  const {format, text, cut, misfit} = shown;
+  const codec = format === chosen ? CODECS.get(format) : undefined;
   return card('',
     el('header', {}, el('h2', {}, title, ' ', badge(format, 'name'), badge(size(shown.size)),
-      cut && badge('only the first 1 MiB is shown', 'warn')),
-    button(format === 'hex' ? `Copy ${name} as base64` : `Copy ${name}`,
-      () => whole().then(bytes => copy(typeof bytes === 'string' ? bytes : bytes.base64))),
+      misfit && badge('not ' + misfit, 'warn'), cut && badge('only the first 1 MiB is shown', 'warn')),
+    button(!codec && stored?.format === 'hex' ? `Copy ${name} as base64` : `Copy ${name}`,
+      () => whole().then(bytes => copy(codec?.read(fromJson(bytes)) ?? (typeof bytes === 'string' ? bytes : bytes.base64)))),
     button(`Download ${name}`, async () => {
       const bytes = await whole();
-      if (typeof bytes === 'string') return save(`${name}.txt`, [bytes]);
-      const raw = atob(bytes.base64);
-      save(`${name}.bin`, [new Uint8Array(raw.length).map((_, i) => raw.charCodeAt(i))]);
+      save(name + (typeof bytes === 'string' ? '.txt' : '.bin'), [fromJson(bytes)]);
     })),
     el('pre', {}, format === 'json' ? coloured(text, true) : textNodes(format === 'hex' ? hexDump(text) : text, true)));
 }
 
 /** @type {import('./widgets.js').Screen} */
-export function record({topic = '', partition = '0', offset}, signal) {
+export function record(route, signal) {
+  const {topic = '', partition = '0', offset} = route;
   if (!/^\d+$/.test(offset)) return banner({message: 'the address has no valid offset'});
   const end = String(BigInt(offset) + 1n);
   /** @param {string} mode @returns {Promise<Message>} */
@@ -83,20 +130,25 @@ export function record({topic = '', partition = '0', offset}, signal) {
   read('record').then(({record: found}) => {
     if (found.malformed) throw {code: 'CORRUPT_RECORD', message: found.malformed};
     const local = new Date(Number(found.timestampMs)).toLocaleString(undefined, {timeZoneName: 'short'});
+    const parts = slot();
+    const draw = () => parts.replaceChildren(
+      part('Key', found.key, route.keyAs, 'no key', async () => (await read('download')).key),
+      part('Value', found.value, route.valueAs, 'tombstone', async () => (await read('download')).value));
+    draw();
     body.append(
       stats({'Partition': partition, 'Offset': offset, 'Time (UTC)': el('small', {}, utc(found.timestampMs)),
         'Local time': el('small', {}, found.timestampMs === '-1' ? 'none' : local)}),
-      part('Key', found.key, 'no key', async () => (await read('download')).key),
-      part('Value', found.value, 'tombstone', async () => (await read('download')).value),
+      el('div.fields', {}, formatChoice('Key as', 'keyAs', route, draw), formatChoice('Value as', 'valueAs', route, draw)),
+      parts,
       card(found.headerCount > found.headers.length ? `The first headers of ${found.headerCount}` : 'Headers', new Table([
         {name: 'Name', show: each => preview(each.name, '', Infinity)},
         {name: 'Value', style: 'wrap.wide', show: each => preview(each.value, 'no value', Infinity)},
       ], 'The record has no headers.').set(found.headers).node));
   }).catch(error => update(body, banner(error)));
   return [
-    heading([link({view: 'topics'}, 'Topics'), link({view: 'topic', topic}, topic), 'Record'],
+    heading([link({view: 'topics'}, 'Topics'), link({view: 'topic', topic, keyAs: route.keyAs, valueAs: route.valueAs}, topic), 'Record'],
       button('Copy link', () => copy(location.href)),
-      changeButton('Edit and send', async () => produce(topic, await read('download'))),
+      changeButton('Edit and send', async () => produce(route, await read('download'))),
       changeButton('Send again', () => sendAgain(topic, partition, offset, consume), 'primary')),
     body, command(consume('json'))];
 }

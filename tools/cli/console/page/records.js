@@ -1,9 +1,10 @@
 // The tab Records of a topic: pages, search, the live view and the download.
 import {rest, stream} from './api.js';
 import {readLines} from './cluster.js';
+import {storedForms} from './codecs.js';
 import {el, update} from './dom.js';
-import {cli, count, utc} from './format.js';
-import {preview} from './record.js';
+import {cli, count, quoted, utc} from './format.js';
+import {formatChoice, preview, shownAs} from './record.js';
 import {Table} from './table.js';
 import {badge, banner, button, card, choice, command, field, form, link, remember, save, slot, toast} from './widgets.js';
 
@@ -13,9 +14,10 @@ import {badge, banner, button, card, choice, command, field, form, link, remembe
 const LIVE_ROWS_MAX = 1000;
 
 /** @param {Route} route */
-function requestOf({topic, from, at, until, partitions, search, match}) {
+function requestOf({topic, from, at, until, partitions, search, match, keyAs}) {
+  const keys = search && match === 'key' ? storedForms(keyAs, search) : undefined;
   return {
-    topic, partitions, search, match, limit: search ? 500 : 50,
+    topic, partitions, search: keys?.join() ?? search, match: keys ? 'key-hex' : match, limit: search ? 500 : 50,
     mode: !from ? 'newest' : from === 'live' ? 'live' : 'oldest',
     begin: from === 'offset' ? at?.replace(/[,\s]/g, '') : undefined,
     since: from === 'time' ? at : undefined,
@@ -43,8 +45,6 @@ class Listing {
    * @type {Map<string, Message>}
    */
   problems = new Map();
-  /** @type {number | undefined} */
-  keyPartition;
   cursor = '';
   complete = false;
   counts = {read: 0n, skipped: 0n, found: 0};
@@ -59,10 +59,10 @@ class Listing {
       {name: 'Time (UTC)', style: 'dim.minor', show: each => el('code', {}, utc(each.timestampMs))},
       {name: 'Partition', style: 'number.minor', show: each => each.partition},
       {name: 'Offset', style: 'number', show: ({partition, offset}) =>
-        link({view: 'record', topic: route.topic, partition, offset}, offset)},
-      {name: 'Key', show: each => !each.malformed && preview(each.key, 'no key')},
-      {name: 'Value', style: 'wide', show: each =>
-        each.malformed ? [badge('cannot be decoded', 'bad'), ' ', each.malformed] : preview(each.value, 'tombstone')},
+        link({view: 'record', topic: route.topic, partition, offset, keyAs: route.keyAs, valueAs: route.valueAs}, offset)},
+      {name: 'Key', show: each => !each.malformed && preview(shownAs(each.key, route.keyAs), 'no key')},
+      {name: 'Value', style: 'wide', show: each => each.malformed ? [badge('cannot be decoded', 'bad'), ' ', each.malformed] :
+        preview(shownAs(each.value, route.valueAs), 'tombstone')},
     ], '', {opens: true});
     this.notes = slot();
     this.status = el('header');
@@ -103,7 +103,6 @@ class Listing {
       if (line.record) arrived.push(line.record);
       if (line.problem) problems.set(line.problem.message, line.problem);
       if (line.notice) problems.set(line.notice, {message: line.notice});
-      this.keyPartition ??= line.keyPartition;
       if (!line.progress) return;
       this.problems = problems;
       this.cursor = line.progress.cursor;
@@ -129,15 +128,19 @@ class Listing {
 
   commandText() {
     const {topic, partitions, search, match = '', begin, since, until} = this.request;
-    const flag = match === 'regex' ? '--grep-regex' : match.startsWith('key') ? '--grep-key' : '--grep';
+    const flag = match === 'regex' ? '--grep-regex' : match === 'key' ? '--grep-key' : '--grep';
     // The command refuses a partition that ends before the offset.
     const reached = begin && [...new Set([...this.rows.map(each => each.partition),
       ...this.cursor.split(' ').slice(1).map(each => parseInt(each))])].sort((a, b) => a - b).join();
-    return cli('consume', [topic], {
-      '-p': reached || partitions || this.keyPartition,
+    const range = {
+      '-p': reached || partitions,
       '-o': this.live ? [] : [begin || (since ? '@' + since : 'start'), until && 'e@' + until],
-      '-e': !this.live, [flag]: search, '-f': 'json',
-    });
+      '-e': !this.live,
+    };
+    if (match !== 'key-hex') return cli('consume', [topic], {...range, [flag]: search, '-f': 'json'});
+    // An argument of a command cannot contain a zero byte.
+    return cli('consume', [topic], {...range, '-f': '%k{hex} %p %o %v{json}\\n'}) +
+      ` | grep -E ${quoted(`^(${search.replaceAll(',', '|')}) `)}`;
   }
 
   draw(withRows = true) {
@@ -151,10 +154,6 @@ class Listing {
     const problems = [...this.problems.values()];
     update(this.notes, problems.slice(0, 5).map(each => banner(each, each.code ? 'bad' : 'warn')),
       problems.length > 5 && banner({message: 'Also: ' + problems.slice(5).map(each => each.message.split(':')[0]).join(', ')}),
-      this.keyPartition !== undefined && banner({message: [
-        `Only partition ${this.keyPartition} is read, where the default partitioner puts this key. `,
-        'It may be elsewhere if partitions were added. ',
-        link({...this.route, match: 'key-anywhere'}, 'Search all partitions')]}, 'name'),
       searches && !running && !this.live && this.cursor && banner({message: unreadText(this.cursor)}, 'warn'));
     update(this.status,
       el('span.dim', {}, this.live && this.cursor && [
@@ -177,12 +176,19 @@ addEventListener('changed', () => kept = undefined);
 
 /** @type {import('./widgets.js').Screen} */
 export function records(route, signal) {
+  // Saved links may have this name for the search by key.
+  if (route.match === 'key-anywhere') route.match = 'key';
   const result = slot();
-  /** @type {Listing} */
+  /** @type {Listing | undefined} */
   let listing;
   const search = () => {
     listing?.stop();
-    listing = new Listing({...route});
+    try {
+      listing = new Listing({...route});
+    } catch (error) {
+      listing = undefined;
+      return result.replaceChildren(banner(error));
+    }
     kept = {visit: Math.random(), secret: sessionStorage.getItem('secret'), listing};
     history.replaceState(kept.visit, '');
     result.replaceChildren(...listing.nodes);
@@ -192,12 +198,21 @@ export function records(route, signal) {
     ['offset', 'From an offset'], ['time', 'From a time'], ['live', 'Live']], route.from);
   const at = field('At', 'at', route.at, {size: 14});
   const until = field('Until (UTC)', 'until', route.until, {size: 14, placeholder: '2026-01-31T12:00'});
+  /** @param {string} label @param {string} name */
+  const format = (label, name) => formatChoice(label, name, route, () => {
+    // The format of keys also says which bytes a search by key looks for.
+    if (!listing || (name === 'keyAs' && route.search && route.match === 'key')) return search();
+    listing.route[name] = route[name];
+    listing.draw();
+    history.replaceState(kept?.visit, '');
+  });
   const controls = form('fields', values => {
     remember(route, values);
     search();
   }, from, at, until, field('Partitions', 'partitions', route.partitions, {size: 5, placeholder: 'all'}),
+  format('Keys as', 'keyAs'), format('Values as', 'valueAs'),
   field('Search the whole topic', 'search', route.search, {type: 'search', placeholder: 'Key, value or header'}),
-  choice('As', 'match', [['', 'Text'], ['regex', 'Pattern (RE2)'], ['key', 'Exact key'], ['key-anywhere', 'Key, anywhere']], route.match),
+  choice('As', 'match', [['', 'Text'], ['regex', 'Pattern (RE2)'], ['key', 'Exact key']], route.match),
   el('button', {}, 'Search'));
   const adapt = () => {
     at.hidden = !['offset', 'time'].includes(from.control.value);
@@ -212,12 +227,13 @@ export function records(route, signal) {
   // A hidden tab gives up its connection, and later continues at the cursor.
   let suspended = false;
   document.addEventListener('visibilitychange', () => {
+    if (!listing) return;
     if (suspended) listing.start();
     suspended = document.hidden && listing.live && !listing.control.signal.aborted;
     if (suspended) listing.stop();
   }, {signal});
   addEventListener('changed', () => route.from || route.search || search(), {signal});
-  signal.addEventListener('abort', () => listing.stop());
+  signal.addEventListener('abort', () => listing?.stop());
   adapt();
   if (kept && kept.visit === history.state && kept.secret === sessionStorage.getItem('secret')) {
     ({listing} = kept);

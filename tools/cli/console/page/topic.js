@@ -53,7 +53,7 @@ export function topic(route, signal) {
       tab === 'partitions' && changeButton('Add partitions', () => addPartitions(name)),
       tab === 'settings' && changeButton('Delete topic', () => deleteTopic(name), 'danger'),
       button('Query with SQL', () => location.assign(address(firstQuery(name)))),
-      changeButton('Produce', () => produce(name), 'primary')),
+      changeButton('Produce', () => produce(route), 'primary')),
     errors, totals,
     el('nav.tabs', {'aria-label': 'Topic'}, [...tabs.keys()].map(each => el('a',
       {'href': address({view: 'topic', topic: name, tab: each}), 'aria-current': each === tab && 'page'},
