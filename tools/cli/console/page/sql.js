@@ -26,6 +26,7 @@ async function runQuery(statement, result, control) {
   /** @type {import('./api.js').Message[]} */
   const lines = [];
   const [begin, status, output] = [performance.now(), el('span.dim', {}, 'Running…'), slot()];
+  const warnings = () => lines.filter(line => line.notice).map(line => banner({code: 'Warning', message: line.notice}, 'warn'));
   let read = '';
   output.append(card('', el('header', {}, status, button('Stop', () => control.abort()))));
   result.replaceChildren(output, command(cli('sql', [statement])));
@@ -35,13 +36,14 @@ async function runQuery(statement, result, control) {
       else lines.push(line);
     });
   } catch (error) {
-    return output.replaceChildren(control.signal.aborted ? banner({message: 'The query was stopped.'}, 'warn') : banner(error));
+    return output.replaceChildren(
+      control.signal.aborted ? banner({message: 'The query was stopped.'}, 'warn') : banner(error), ...warnings());
   }
   const [head, ...rows] = lines.filter(line => 'csv' in line);
   update(status, `${counted(rows.length, 'row')} · ${read} · ${((performance.now() - begin) / 1000).toFixed(2)} s`);
   // Spreadsheets need the byte-order mark to recognise UTF-8.
   const download = () => save('result.csv', ['\ufeff', ...[head, ...rows].map(line => line.csv + '\r\n')]);
-  output.replaceChildren(...lines.filter(line => line.notice).map(line => banner({message: line.notice}, 'warn')),
+  output.replaceChildren(...warnings(),
     card('', el('header', {}, status, button('Download CSV', download)), resultTable(head.columns, rows.map(line => line.row))));
 }
 
