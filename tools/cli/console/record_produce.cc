@@ -7,14 +7,15 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
+#include "client/producer/key_hash.h"
 #include "client/producer/producer.h"
-#include "client/rpc/murmur2.h"
 #include "proto/types/error.h"
 #include "proto/types/limits.h"
 #include "proto/types/status_macros.h"
 #include "proto/types/units.h"
 #include "tools/cli/console/record_stream.h"
 #include "tools/cli/formats/record_json.h"
+#include "tools/cli/frame/exit_code.h"
 #include "tools/cli/frame/values.h"
 #include "tools/cli/records/range_reader.h"
 #include "tools/cli/records/record_decoder.h"
@@ -62,18 +63,22 @@ absl::Status ProduceRecord(const ApiCall& call) {
   record.value = given.value;
   for (const auto& [name, value] : given.headers)
     record.headers.push_back({name, value});
+  const std::string hash = call.Field("partitioner");
+  if (!hash.empty() && hash != "murmur2" && hash != "crc32")
+    return UsageError("unknown partitioner: " + hash, "use murmur2 or crc32");
   if (!call.Field("partition").empty()) {
     ASSIGN_OR_RETURN(
         record.partition,
         ParseInteger(call.Field("partition"), 0, topic.partitions_size() - 1));
-  } else if (call.Field("fromTopic") == topic.name()) {
+  } else if (hash.empty() && call.Field("fromTopic") == topic.name()) {
     // Another partitioner may have placed the key, or the topic has grown.
     ASSIGN_OR_RETURN(record.partition,
                      ParseInteger(call.Field("fromPartition"), 0,
                                   topic.partitions_size() - 1));
-  } else if (record.key.has_value()) {
-    record.partition =
-        rpc::PartitionOfKey(*record.key, topic.partitions_size());
+  } else {
+    record.partition = client::PartitionByHash(
+        hash == "crc32" ? client::KeyHash::kCrc32 : client::KeyHash::kMurmur2,
+        record.key, topic.partitions_size());
   }
   client::Delivery delivery{.partition = record.partition.value_or(-1)};
   if (call.Field("validateOnly") != "true") {

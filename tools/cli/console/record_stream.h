@@ -27,7 +27,8 @@ absl::Status StreamRecords(const ApiCall& call);
 // Sends a record to `topic`, and to `partition` if that is given. It is
 // `record`, a line of `produce -f json`, or a copy of the stored one at
 // `fromTopic`, `fromPartition` and `fromOffset`, with the present time.
-// By default, a copy within one topic keeps its partition.
+// A copy within one topic keeps its partition, unless `partitioner` names a
+// hash: murmur2, which is the default for other records, or crc32.
 // `validateOnly` sends nothing.
 absl::Status ProduceRecord(const ApiCall& call);
 

@@ -19,15 +19,16 @@ const base64Of = bytes => typeof bytes === 'string' ? toBase64(fromJson(bytes)) 
 
 /** @param {string} topic */
 const target = topic => el('div.fields', {}, field('Topic', 'topic', topic, {required: true, size: 34}),
-  field('Partition', 'partition', '', {type: 'number', min: 0, placeholder: 'automatic'}));
+  field('Partition', 'partition', '', {type: 'number', min: 0, placeholder: 'automatic'}),
+  choice('Partitioner', 'partitioner', [['', 'Automatic'], ['murmur2', 'murmur2 (Java)'], ['crc32', 'crc32 (librdkafka)']]));
 
 /**
  * @param {Record<string, string>} values @param {object} content
  * @param {string} source A command that prints the record. @param {string} format
  * @returns {Promise<import('./change.js').Plan>}
  */
-async function planSending({topic, partition}, content, source, format, remark = '') {
-  const request = {topic, partition, ...content};
+async function planSending({topic, partition, partitioner}, content, source, format, remark = '') {
+  const request = {topic, partition, partitioner, ...content};
   const planned = await call('produce', {...request, validateOnly: true});
   return {
     preview: `One record goes to ${planned.partition < 0 ? 'any partition' : 'partition ' + planned.partition} of ${topic}. ${remark}`,
@@ -108,10 +109,11 @@ export function produce({topic, keyAs, valueAs}, original = {key: null, value: '
       `"headers":[${values.headers.split('\n').filter(Boolean).map(headerJson)}]}`;
     // The records of a key must stay in one partition, whichever partitioner has chosen it.
     const stays = values.topic === original.topic && base64Of(key.read()) === base64Of(original.key);
-    const partition = values.partition || (stays ? String(original.partition) : '');
+    const partition = values.partition || (stays && !values.partitioner ? String(original.partition) : '');
     return planSending({...values, partition}, {record}, `printf '%s\\n' ${quoted(record)}`, 'json', [
       stays && `The original is in partition ${original.partition}.`,
-      !partition && key.read() !== null && 'Kafka\'s Java client puts this key there too; other clients may not.',
+      !partition && !values.partitioner && key.read() !== null &&
+        'Kafka\'s Java client puts this key there too; other clients may not.',
       value.read() === null && 'It is a tombstone: in a compacted topic, it deletes its key from this partition only.',
     ].filter(Boolean).join(' '));
   });
