@@ -2,7 +2,8 @@
 
 No screen may be wider than its window, and each control needs a name. If
 SCREENSHOTS names a folder, it gets pictures in two widths, light and dark. The
-manual has busy-records-1280-light.png and failing-overview-1280-dark.png.
+manual has busy-records-1280-light.png, busy-preview-1280-light.png and
+failing-overview-1280-dark.png.
 """
 
 import concurrent.futures
@@ -27,6 +28,8 @@ SCREENS = {
     'groups': ({'view': 'groups'}, 'Protocol'),
     'transactions': ({'view': 'transactions'}, 'Coordinator'),
     'access': ({'view': 'access'}, 'Permission'),
+    'cluster': ({'view': 'settings'}, 'num.partitions'),
+    'broker': ({'view': 'settings', 'broker': 102}, 'disk.reserve.bytes'),
     'records': (ORDERS, '50 shown'),
     'partitions': (ORDERS | {'tab': 'partitions'}, 'High watermark'),
     'settings': (ORDERS | {'tab': 'settings'}, 'retention.ms'),
@@ -123,6 +126,12 @@ class ScreensTest(dev_cluster.ClusterTest):
         self.page.press('Preview')
         self.page.see('One record goes')
         self.look('busy-produce')
+        self.page.go(view='settings', filter='retention')
+        self.page.find('td code', 'retention.ms').find_element(
+            'xpath', 'ancestor::tr//button').click()
+        self.page.fill(value='30\n')
+        self.page.see('orders', 'dialog .banner.bad')
+        self.look('busy-preview')
         self.page.go(view='transactions')
         self.page.see('checkout')
         self.page.check_log()

@@ -1,7 +1,10 @@
 """The guards and limits of the console's server, without a browser."""
 
+import http.client
+import os
 import pathlib
 import socket
+import zlib
 
 from harness import dev_cluster
 from harness.commands import ask, run, wait_for
@@ -10,12 +13,13 @@ from harness.memory import memory_mib
 
 READS = {'CheckHealth', 'DescribeConfig', 'DescribeCluster', 'DescribeGroup',
          'ListGroups', 'CheckAccess', 'DescribeAccess', 'WhoAmI', 'records',
-         'DescribeTopic', 'ListTopics', 'ListTransactions', 'session', 'sql'}
+         'DescribeTopic', 'ListTopics', 'ListTransactions', 'session', 'sql',
+         'deletions'}
 ENDLESS = 'WITH r(n) AS (SELECT 1 UNION ALL SELECT n + 1 FROM r) '
 
 
 def all_paths():
-    return ['session', 'records', 'sql', 'produce',
+    return ['session', 'records', 'sql', 'produce', 'deletions',
             *(each['method'] for each in ask('rpc --list')['methods'])]
 
 
@@ -66,6 +70,74 @@ class ServerTest(dev_cluster.ClusterTest):
                 ENDLESS + "SELECT (SELECT 1 FROM json_each(n)) FROM r"})
         self.assertEqual(10000, sum('row' in line for line in lines))
         self.assertIn('cut after 10,000', lines[-2]['notice'])
+
+    def test_memory_outside_of_sqlite_counts_for_a_query(self):
+        def error(statement):
+            return self.console.error('sql', {'statement': statement})
+
+        self.assertEqual('', error('SELECT length(randomblob(200000000))'))
+        self.assertIn('256 MiB', error('SELECT length(randomblob(300000000))'))
+        self.assertLess(len(error(
+            "SELECT json_extract('1', hex(zeroblob(1000000)))")), 5000)
+        if 'BARNABAS_SANITIZER' not in os.environ:
+            # RE2 allocates several MiB for each of these compiled patterns.
+            self.assertIn('256 MiB', error(
+                'SELECT length(zeroblob(110000000) || 1), ' + ', '.join(
+                    f"'a' REGEXP '{n}' || printf('%.100000c', '.')"
+                    for n in range(50))))
+
+    def test_http_1_0_with_keep_alive_gets_the_whole_reply(self):
+        with socket.create_connection(('127.0.0.1', self.console.port),
+                                      20) as connection:
+            connection.sendall(b'GET / HTTP/1.0\r\nHost: localhost\r\n'
+                               b'Connection: Keep-Alive\r\n\r\n')
+            response = http.client.HTTPResponse(connection)
+            response.begin()
+            self.assertIn(b'</html>', response.read())
+
+    def test_a_proxy_may_change_the_path_and_the_headers(self):
+        with Console('--public-url https://a.example/Tools/b/') as console:
+            connection = http.client.HTTPConnection('127.0.0.1', console.port)
+            self.addCleanup(connection.close)
+            for method, path, kind in [
+                    ('HEAD', '/', 'html'), ('GET', '/Tools/b?a=1', 'html'),
+                    ('GET', '/Tools/b/app.js', 'javascript'),
+                    ('GET', '//app.js', 'javascript'),
+                    ('GET', '/Tools/bapp.js', 'plain')]:
+                connection.request(method, path)
+                response = connection.getresponse()
+                response.read()
+                self.assertIn(kind, response.headers['Content-Type'], path)
+            renamed = {'Host': 'upstream', 'X-Forwarded-Host': 'a.example'}
+            for headers in (
+                    renamed, {'Host': '127.0.0.2:80'}, {'Cookie': 'c' * 30000},
+                    {'Authorization': 'Basic YTpi',
+                     'X-Barnabas-Authorization': 'Bearer ' + console.key}):
+                self.assertEqual('', console.error(
+                    'session', Origin='https://a.example', **headers))
+            for headers, text in [
+                    ({'Host': 'upstream'}, 'does not have the name'),
+                    (renamed | {'Origin': 'http://upstream'}, 'no requests'),
+                    ({'Authorization': 'Basic YTpi'}, 'lacks the key')]:
+                self.assertIn(text, console.error('session', **headers))
+
+    def test_a_key_is_found_and_sent_again_in_any_partition(self):
+        run('barnabas topic create placed -p 3 && for p in 0 1 2; do '
+            r"echo k v | barnabas produce placed -f '%k %v\n' -p $p; done")
+        for partition in range(3):
+            self.assertEqual(
+                [{'partition': partition, 'offset': '1'}],
+                self.console.call('produce', {
+                    'topic': 'placed', 'fromTopic': 'placed',
+                    'fromPartition': partition, 'fromOffset': 0}))
+        lines = self.console.call(
+            'records', {'topic': 'placed', 'match': 'key', 'search': 'k'})
+        self.assertEqual(6, sum('record' in line for line in lines))
+        for key in 'abcdef':
+            [sent] = self.console.call('produce', {
+                'topic': 'placed', 'partitioner': 'crc32',
+                'record': {'key': key, 'value': None}})
+            self.assertEqual(zlib.crc32(key.encode()) % 3, sent['partition'])
 
     def test_a_query_ends_with_its_request(self):
         def children():

@@ -61,6 +61,19 @@ class SharedTest(dev_cluster.ClusterTest):
             ('User:test:ann', 'write', 'allowed'),
             ('User:test:bob', 'describe', 'refused')})
 
+    def test_settings_and_their_preview_need_rights(self):
+        change = {'scope': {'kind': 'SCOPE_KIND_CLUSTER'},
+                  'settings': [{'key': 'retention.ms', 'value': '1'}]}
+        self.assertIn('User:test:bob may not', str(self.console.call(
+            'ConfigAdmin/AlterConfig', {'changes': [change]},
+            **self.header('bob'))))
+        change['scope'] = {'kind': 'SCOPE_KIND_TOPIC', 'name': 'bob'}
+        for user, visible in (('bob', 1), ('ann', 0)):
+            [reply] = self.console.call('deletions', change,
+                                        **self.header(user))
+            self.assertEqual(visible, sum(int(each['stored'])
+                                          for each in reply['deletions']))
+
     def test_changes_need_the_flag_and_a_user_has_four_reads(self):
         ann, live = self.header('ann'), {'topic': 'ann', 'mode': 'live'}
         with Console('--shared --behind-proxy '

@@ -2,9 +2,11 @@
 
 import http.server
 import json
+import struct
 import subprocess
 import threading
 import time
+import uuid
 
 from harness import dev_cluster
 from harness.browser import Browser
@@ -165,6 +167,79 @@ class StoryTest(dev_cluster.ClusterTest):
         self.page.see('1 shown')
         self.assertEqual('a\r\nc', json.loads(
             run(self.page.text('.command code')).stdout)['value'])
+
+    def test_settings_of_the_cluster_and_of_a_broker_can_be_changed(self):
+        key = 'log.cleaner.backoff.ms'
+
+        def values():
+            return [int(run(f'barnabas config get broker/{each} {key}').stdout)
+                    for each in (100, 101)]
+
+        self.page.go(view='settings', filter=key)
+        self.change('Change', value='20s')
+        self.page.go(view='settings', broker=101, filter=key)
+        command = self.change('Change', value='30s')
+        wait_for('both values', lambda: values() == [20000, 30000])
+        self.change('Change', value='')
+        wait_for('the inherited value', lambda: values() == [20000, 20000])
+        self.page.press('Change')
+        self.page.fill(value='1\n')
+        self.page.see('INVALID_SETTING', 'dialog')
+        self.page.fill(value='40s\n')
+        self.page.find('button', 'Apply')
+        run(command)
+        self.page.press('Apply')
+        self.page.see('VERSION_MISMATCH', 'dialog')
+        wait_for('the value of the command', lambda: values() == [20000, 30000])
+
+    def test_a_preview_and_a_query_show_their_warnings(self):
+        produce('warned', [{'value': {'n': 1}}] * 6 + [{'value': 'text'}])
+        self.page.go(view='topic', topic='warned', tab='settings',
+                     filter='retention.ms')
+        self.page.press('Change')
+        self.page.fill(value='30\n')
+        self.page.see('to 30 (30 ms)', 'dialog')
+        self.page.see('7 records', 'dialog .banner.bad')
+        self.page.go(view='sql', statement='SELECT sum(n) FROM warned')
+        self.assertEqual([['6']], self.page.rows())
+        self.page.see('JSON', '.banner.warn')
+
+    def test_each_format_is_shown_found_and_edited_in_its_partition(self):
+        page, name = self.page, uuid.UUID(int=2**127 + 5)
+        cases = [('short', struct.pack('>h', -2), '-2'),
+                 ('integer', b'{  }', '2065703037'),
+                 ('long', struct.pack('>q', 2**53 + 1), '9007199254740993'),
+                 ('float', struct.pack('>f', 0.1), '0.1'),
+                 ('double', struct.pack('>d', -1.5e300), '-1.5e+300'),
+                 ('uuid', name.bytes, str(name))]
+        run('barnabas topic create typed -p 3')
+        produce('typed', [{'key': stored, 'value': stored}
+                          for _, stored, _ in cases], '-p', '2')
+        for kind, _, text in cases:
+            page.go(view='topic', topic='typed', keyAs=kind, valueAs=kind,
+                    match='key', search=text)
+            self.assertEqual([[text, text]], [row[3:] for row in page.rows()])
+            page.press('', 'tbody a')
+            page.find('pre', text)
+            self.change('Edit and send', value=text)
+        self.assertEqual(contents('typed')[:6] * 2, contents('typed', '-p2'))
+        produce('typed', [{'key': str(name), 'value': 'abc'}])
+        page.go(view='topic', topic='typed', keyAs='uuid', match='key',
+                search=str(name).upper())
+        page.see('3 found')
+        self.assertEqual(3, run(page.text('.command code')).stdout.count('\n'))
+        page.fill(valueAs='Long')
+        page.see('not Long (8 bytes) abc')
+        page.fill(keyAs='Short', search='32768\n')
+        page.see('from -32768 to 32767')
+
+    def test_the_page_loads_below_a_prefix_without_a_final_slash(self):
+        with Console('--public-url http://localhost/a/b') as console:
+            self.page.driver.get(f'{console.url}a/b#key={console.key}')
+            self.page.see('Brokers running')
+            self.page.driver.get(self.console.address)
+        self.page.see('Brokers running')
+        self.page.driver.get_log('browser')
 
     def test_a_value_of_30_mib_is_cut_and_downloaded(self):
         value = 'ä123456\n'.encode() * (30 * 2**20 // 9)
