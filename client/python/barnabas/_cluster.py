@@ -29,7 +29,7 @@ from ._api import (
 from ._channels import Channels
 from ._diagnosis import diagnose
 from ._error_code import ErrorCode
-from ._errors import Error, TlsError, UnavailableError
+from ._errors import Error, UnavailableError
 from ._login import Credential, Login
 from ._tls import Credentials, Tls, tls_error
 
@@ -315,7 +315,7 @@ class Cluster:
             rounds += 1
             self.pause(backoff(rounds))
 
-    def _diagnose(self, addresses: list[str]) -> dict[str, TlsError]:
+    def _diagnose(self, addresses: list[str]) -> dict[str, Error]:
         return {address: error for address in addresses[:_CAUSES_MAX]
                 if (error := diagnose(
                     address, self._credentials,

@@ -1,15 +1,20 @@
-"""Connects again after a failure, because gRPC does not name TLS causes."""
+"""Connects again after a failure, because gRPC does not name its cause."""
 
 import socket
 import ssl
 from collections.abc import Callable
 
-from ._errors import TlsError
+from ._error_code import ErrorCode
+from ._errors import Error, KafkaPortError, TlsError
 from ._tls import Credentials, tls_error, unusual_key
 
 _TIMEOUT_S = 2.0
 # The preface of an HTTP/2 client with an empty SETTINGS frame (RFC 9113, 3.4).
 _PREFACE = b'PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n\0\0\0\4\0\0\0\0\0'
+# Kafka's ApiVersions request in version 0, which needs no login: length, API
+# key, version, correlation id and an empty client id.
+_CORRELATION_ID = b'port'
+_API_VERSIONS = b'\0\0\0\x0a\0\x12\0\0' + _CORRELATION_ID + b'\0\0'
 # OpenSSL's X509_V_ERR codes.
 _UNKNOWN_CA = (2, 7, 18, 19, 20, 21)
 _WRONG_NAME = (62, 64)
@@ -36,6 +41,20 @@ def _first_byte(connection: socket.socket) -> bytes:
 def _accepts_plaintext(address: str) -> bool:
     with _connect(address) as connection:
         return _first_byte(connection) == b'\0'
+
+
+def _serves_kafka(address: str, own: Credentials | None) -> bool:
+    try:
+        with (_connect(address) as plain,
+              own.for_ssl.wrap_socket(
+                  plain, server_hostname=own.server_name or _host(address))
+              if own else plain as connection,
+              connection.makefile('rb') as answer):
+            connection.sendall(_API_VERSIONS)
+            return answer.read(8)[4:] == _CORRELATION_ID
+    except OSError:
+        # Other servers close the connection, or wait for more bytes.
+        return False
 
 
 def _diagnose_plaintext(address: str) -> TlsError | None:
@@ -115,12 +134,18 @@ def _diagnose_tls(address: str, own: Credentials,
 
 
 def diagnose(address: str, own: Credentials | None,
-             connect_again: Callable[[], str]) -> TlsError | None:
-    """Returns why TLS prevents a connection, if it does.
+             connect_again: Callable[[], str]) -> Error | None:
+    """Returns the cause if TLS or Kafka's protocol prevents a connection.
 
     `connect_again` returns why a new connection of gRPC fails, if it does.
     """
     try:
+        if _serves_kafka(address, own) or (
+                own and _serves_kafka(address, None)):
+            return KafkaPortError(
+                ErrorCode.BROKER_NOT_AVAILABLE,
+                f"{address} serves Kafka's protocol, but this client uses gRPC",
+                "pass the broker's gRPC port, which is 9292 by default")
         return (_diagnose_tls(address, own, connect_again) if own
                 else _diagnose_plaintext(address))
     except (OSError, UnicodeError):

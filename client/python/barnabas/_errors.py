@@ -40,6 +40,10 @@ class UnavailableError(Error):
     """The cluster cannot serve the request now. It may be repeated."""
 
 
+class KafkaPortError(UnavailableError):
+    """The address serves Kafka's protocol, so a retry cannot succeed."""
+
+
 class OutcomeUnknownError(Error):
     """The record or change was sent, and may or may not have been stored."""
 
@@ -90,6 +94,11 @@ _GRANT = re.compile(
 IN_DOUBT = frozenset({
     ErrorCode.UNSPECIFIED, ErrorCode.INTERNAL, ErrorCode.REQUEST_TIMED_OUT,
     ErrorCode.STORAGE_ERROR, ErrorCode.COORDINATOR_NOT_AVAILABLE})
+
+
+def is_temporary(error: Error) -> bool:
+    return (isinstance(error, UnavailableError) and
+            not isinstance(error, KafkaPortError))
 
 
 def from_message(error: Message) -> Error:

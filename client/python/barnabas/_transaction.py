@@ -13,12 +13,7 @@ from . import _errors
 from ._api import Message, check_positive
 from ._cluster import Cluster, backoff
 from ._error_code import ErrorCode
-from ._errors import (
-    Error,
-    OutcomeUnknownError,
-    PermissionDeniedError,
-    UnavailableError,
-)
+from ._errors import Error, OutcomeUnknownError, PermissionDeniedError
 from ._outputs import Headers, Outputs, Serializers
 
 _TIMEOUT_S = 60.0
@@ -114,7 +109,7 @@ class Writer:
                     # quota is raised.
                     deadline += 2 * error.retry_after
                     delay = backoff(failures)
-                passes = (isinstance(error, UnavailableError) or
+                passes = (_errors.is_temporary(error) or
                           error.code == ErrorCode.TRANSACTION_ABORTED)
                 if passes and time.monotonic() + delay < deadline:
                     cluster.avoid(address)
