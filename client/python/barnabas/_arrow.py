@@ -7,6 +7,7 @@ import warnings
 from collections.abc import Callable, Iterator, Mapping
 from typing import Any
 
+from ._columns import Column, convert
 from ._records import Deserializer, Record
 
 # The first offset and the end, by partition.
@@ -50,21 +51,16 @@ def _text(value: Any) -> str:
     return str(value).encode(errors='backslashreplace').decode()
 
 
-def _type_of(value: Any) -> type:
-    kind = type(value)
-    if kind is int:
-        return int if -2**63 <= value < 2**63 else str
-    return kind if kind in (bool, float) else str
-
-
-def _common_type(kinds: set[type]) -> type:
-    if kinds == {int, float}:
-        return float
-    return next(iter(kinds)) if len(kinds) == 1 else str
+def _warn_of_errors(count: int, example: str) -> None:
+    warnings.warn(f'{count} of the records so far could not be decoded '
+                  f'({example}); see the column _error', stacklevel=1)
 
 
 class ArrowSource:
-    """Each stream reads the same records again, with connections of its own."""
+    """Fixed records of a topic, for any library that takes an Arrow stream.
+
+    Each stream reads the same records again, with connections of its own.
+    """
 
     def __init__(self, read: Callable[[Ranges], Iterator[Record]],
                  ranges: Ranges, types: Mapping[str, type],
@@ -79,8 +75,10 @@ class ArrowSource:
                         if begin < end}
         self._decode_key = key_deserializer or bytes
         self._decode_value = value_deserializer
-        self._types = self._sample_types() | dict(types)
-        self.schema = self._make_schema()
+        self._chosen = frozenset(types)
+        self._types = self._find_types() | dict(types)
+        # The columns, as a `pyarrow.Schema`.
+        self.schema: Any = self._make_schema()
 
     def _fields_of(self, record: Record) -> Mapping[str, Any] | str:
         """Returns the fields of the value, or why it has none."""
@@ -102,22 +100,37 @@ class ArrowSource:
             if end - share > begin:
                 yield from self._read({number: (end - share, end)})
 
-    def _sample_types(self) -> dict[str, type]:
-        kinds: dict[str, set[type]] = {}
-        for fields in map(self._fields_of, self._sample()):
+    def _examine(self, records: Iterator[Record],
+                 columns: dict[str, Column]) -> None:
+        for fields in map(self._fields_of, records):
             for name, value in ({} if isinstance(fields, str)
                                 else fields).items():
-                if len(kinds) + len(_OWN_COLUMNS) < _COLUMNS_MAX:
-                    kinds.setdefault(name, set())
-                if value is not None and name in kinds:
-                    kinds[name].add(_type_of(value))
-        return {name: _common_type(each) for name, each in kinds.items()}
+                if (name not in columns and
+                        len(columns) + len(_OWN_COLUMNS) < _COLUMNS_MAX):
+                    columns[name] = Column()
+                if name in columns:
+                    columns[name].add(value)
+
+    def _find_types(self) -> dict[str, type]:
+        columns: dict[str, Column] = {}
+        self._examine(self._sample(), columns)
+        if any(columns[name].needs_all_values()
+               for name in columns.keys() - self._chosen):
+            self._examine(self._read(self._ranges), columns)
+        for name, column in columns.items():
+            if name not in self._chosen and (value := column.obstacle()):
+                warnings.warn(
+                    f'the column {name!r} is text because of the value '
+                    f'{value!r}, so its numbers compare and sort as text; '
+                    f'choose its type with reader.arrow({{{name!r}: float}}) '
+                    f'or reader.arrow({{{name!r}: str}})', stacklevel=1)
+        return {name: column.kind() for name, column in columns.items()}
 
     def _make_schema(self) -> Any:
         arrow = self._arrow
         text = arrow.string()
         columns = list(zip(_OWN_COLUMNS, (
-            arrow.int32(), arrow.int64(), arrow.timestamp('ms'), text,
+            arrow.int32(), arrow.int64(), arrow.timestamp('ms', 'UTC'), text,
             arrow.binary(), text, text), strict=True))
         types = {int: arrow.int64(), float: arrow.float64(),
                  bool: arrow.bool_(), str: text}
@@ -145,15 +158,9 @@ class ArrowSource:
                 pass
             elif kind is str:
                 value = _text(value)
-            elif kind is float and _type_of(value) is int:
-                if float(value) != value:
-                    error = (f'{name!r} is rounded; use '
-                             f'reader.arrow({{{name!r}: str}})')
-                value = float(value)
-            elif _type_of(value) is not kind:
-                wider = _common_type({kind, _type_of(value)}).__name__
-                value, error = None, (f'{name!r} is no {kind.__name__}; use '
-                                      f'reader.arrow({{{name!r}: {wider}}})')
+            else:
+                value, cause = convert(name, value, kind, name in self._chosen)
+                error = cause or error
             cells.append(value)
         time = record.timestamp_ms
         return (
@@ -165,7 +172,6 @@ class ArrowSource:
 
     def _batches(self) -> Iterator[Any]:
         records = self._read(self._ranges) if self._ranges else iter(())
-        failed, example = 0, None
         while True:
             rows, size = [], 0
             for record in itertools.islice(records, _BATCH_RECORDS):
@@ -175,15 +181,23 @@ class ArrowSource:
                     break
             if not rows:
                 break
-            batch = self._arrow.record_batch(list(zip(*rows, strict=True)),
-                                             schema=self.schema)
+            yield self._arrow.record_batch(list(zip(*rows, strict=True)),
+                                           schema=self.schema)
+
+    def _batches_with_warnings(self) -> Iterator[Any]:
+        """Warns at the first error, because a query may end the scan early."""
+        failed, reported, example = 0, 0, ''
+        for batch in self._batches():
             if errors := batch['_error'].drop_null().to_pylist():
                 failed, example = failed + len(errors), errors[0]
+                if not reported:
+                    reported = failed
+                    _warn_of_errors(failed, example)
             yield batch
-        if failed:
-            warnings.warn(f'{failed} of the records could not be decoded '
-                          f'({example}); see the column _error', stacklevel=1)
+        if failed > reported:
+            _warn_of_errors(failed, example)
 
     def __arrow_c_stream__(self, requested_schema: object = None) -> object:
-        return self._arrow.RecordBatchReader.from_batches(
-            self.schema, self._batches()).__arrow_c_stream__(requested_schema)
+        reader = self._arrow.RecordBatchReader.from_batches(
+            self.schema, self._batches_with_warnings())
+        return reader.__arrow_c_stream__(requested_schema)
