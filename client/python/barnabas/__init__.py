@@ -32,7 +32,7 @@ from ._login import Password, TokenFile
 from ._member import OffsetReset, Rebalance
 from ._offsets import OffsetRange
 from ._partitions import TopicPartition, partition_for_key
-from ._processor import Processor
+from ._processor import AsyncProcessor, Processor
 from ._producer import AsyncProducer, Producer
 from ._reader import AsyncReader, Reader
 from ._records import Record
@@ -57,13 +57,14 @@ __path__ = pkgutil.extend_path(__path__, __name__)
 
 __all__ = [
     'DEFAULT', 'AccessStatus', 'Acl', 'Admin', 'AlreadyExistsError',
-    'AsyncAdmin', 'AsyncConsumer', 'AsyncProducer', 'AsyncReader',
-    'AuthenticationError', 'BufferFullError', 'Caller', 'CommitError',
-    'Consumer', 'Decision', 'Delivery', 'Denial', 'DeserializationError',
-    'Error', 'ErrorCode', 'Group', 'Member', 'NodeDenials', 'NotFoundError',
-    'OffsetChange', 'OffsetRange', 'OffsetReset', 'OutcomeUnknownError',
-    'Partition', 'PartitionLag', 'Password', 'PermissionDeniedError',
-    'Processor', 'Producer', 'Quota', 'Reader', 'Rebalance', 'Receipt',
-    'Record', 'Tls', 'TlsError', 'TokenFile', 'Topic', 'TopicPartition',
-    'Transaction', 'UnavailableError', 'partition_for_key',
+    'AsyncAdmin', 'AsyncConsumer', 'AsyncProcessor', 'AsyncProducer',
+    'AsyncReader', 'AuthenticationError', 'BufferFullError', 'Caller',
+    'CommitError', 'Consumer', 'Decision', 'Delivery', 'Denial',
+    'DeserializationError', 'Error', 'ErrorCode', 'Group', 'Member',
+    'NodeDenials', 'NotFoundError', 'OffsetChange', 'OffsetRange',
+    'OffsetReset', 'OutcomeUnknownError', 'Partition', 'PartitionLag',
+    'Password', 'PermissionDeniedError', 'Processor', 'Producer', 'Quota',
+    'Reader', 'Rebalance', 'Receipt', 'Record', 'Tls', 'TlsError', 'TokenFile',
+    'Topic', 'TopicPartition', 'Transaction', 'UnavailableError',
+    'partition_for_key',
 ]

@@ -1,11 +1,16 @@
 """The fields of records to send, and Outputs: the records of a transaction."""
 
+import time
 from collections.abc import Callable, Iterable, Mapping
 from typing import Any
 
+from . import _errors
 from ._api import message_class
+from ._cluster import Cluster, backoff
 from ._error_code import ErrorCode
-from ._errors import Error
+from ._errors import Error, NotFoundError
+from ._offsets import NOT_FOUND_S
+from ._partitions import CRC32, Partitioner, partition_for_key
 
 Value = bytes | str | None
 Headers = Mapping[str, Value] | Iterable[tuple[str, Value]]
@@ -39,11 +44,36 @@ def header_fields(headers: Headers) -> list[dict[str, Any]]:
     return fields
 
 
+def count_partitions(cluster: Cluster, topics: Iterable[str],
+                     timeout: float) -> dict[str, int]:
+    """Returns the number of partitions of each topic. It blocks."""
+    counts: dict[str, int] = {}
+    deadline = time.monotonic() + min(NOT_FOUND_S, timeout)
+    failures = 0
+    for topic in topics:
+        while topic not in counts:
+            [found] = cluster.call('Discovery/DescribeTopics', timeout,
+                                   topics=[{'name': topic}]).topics
+            if not (error := _errors.from_item(found)):
+                counts[topic] = len(found.topic.partitions)
+            elif (isinstance(error, NotFoundError) and
+                  time.monotonic() < deadline):
+                failures += 1
+                cluster.pause(backoff(failures))
+            else:
+                raise _errors.for_producer(error, topic)
+    return counts
+
+
 class Outputs:
     """Collects records as ProduceBatch messages, in their order."""
 
-    def __init__(self, serializers: Serializers) -> None:
+    def __init__(self, serializers: Serializers,
+                 partitioner: Partitioner) -> None:
         self._serializers = serializers
+        self._partitioner = partitioner
+        # The topics that need `place`. A broker applies murmur2 by itself.
+        self.unplaced: set[str] = set()
         self.batches: list[dict[str, Any]] = []
         # At least the encoded size of the batches.
         self.size = 0
@@ -66,11 +96,34 @@ class Outputs:
         last = self.batches[-1] if self.batches else None
         if not last or (last['topic']['name'],
                         last['partition']) != (topic, partition):
-            last = {'topic': {'name': topic}, 'partition': partition,
-                    'structured': {'records': []}}
-            self.batches.append(last)
-            self.size += _FRAMING_BYTES + len(topic)
+            last = self._add_batch(topic, partition)
         last['structured']['records'].append(record)
+        if key and partition is None and self._partitioner in CRC32:
+            self.unplaced.add(topic)
+
+    def _add_batch(self, topic: str, partition: int | None) -> dict[str, Any]:
+        self.batches.append({'topic': {'name': topic}, 'partition': partition,
+                             'structured': {'records': []}})
+        self.size += _FRAMING_BYTES + len(topic)
+        return self.batches[-1]
+
+    def place(self, counts: Mapping[str, int]) -> None:
+        """Selects the partitions of keys, given their number in each topic."""
+        batches, self.batches = self.batches, []
+        for batch in batches:
+            topic = batch['topic']['name']
+            if batch['partition'] is not None or topic not in self.unplaced:
+                self.batches.append(batch)
+                continue
+            parts: dict[int | None, dict[str, Any]] = {}
+            for record in batch['structured']['records']:
+                key = record['key']
+                partition = None if not key else partition_for_key(
+                    key, counts[topic], self._partitioner)
+                if partition not in parts:
+                    parts[partition] = self._add_batch(topic, partition)
+                parts[partition]['structured']['records'].append(record)
+        self.unplaced.clear()
 
     def check_size(self, what: str, hint: str) -> None:
         """A broker may close the connection instead of naming this cause."""

@@ -1,7 +1,12 @@
-"""Names partitions, and selects the partition of a key as Kafka does."""
+"""Names partitions, and selects the partition of a key as Kafka's clients do."""
 
 import struct
-from typing import NamedTuple
+import zlib
+from typing import Literal, NamedTuple, get_args
+
+# The last two are librdkafka's names for the first two.
+Partitioner = Literal['murmur2', 'crc32', 'murmur2_random', 'consistent_random']
+CRC32 = ('crc32', 'consistent_random')
 
 _SEED = 0x9747b28c
 _FACTOR = 0x5bd1e995
@@ -13,8 +18,24 @@ class TopicPartition(NamedTuple):
     partition: int
 
 
-def partition_for_key(key: bytes, partitions: int) -> int:
-    """Returns the positive murmur2 hash of `key` modulo `partitions`."""
+def check_partitioner(partitioner: Partitioner) -> None:
+    if partitioner not in get_args(Partitioner):
+        raise ValueError(
+            f"partitioner is {partitioner!r}; pass 'murmur2' to agree with "
+            "Kafka's Java client, or 'crc32' to agree with librdkafka")
+
+
+def partition_for_key(key: bytes, partitions: int,
+                      partitioner: Partitioner = 'murmur2') -> int:
+    """Returns the partition of `key` in a topic with that many partitions.
+
+    `'murmur2'` agrees with Kafka's Java client, and `'crc32'` with librdkafka.
+    With `'crc32'`, producers may send an empty key to any partition.
+    """
+    if partitioner in CRC32:
+        return zlib.crc32(key) % partitions
+    if partitioner != 'murmur2':
+        check_partitioner(partitioner)
     words, rest = divmod(len(key), 4)
     state = _SEED ^ len(key)
     for word in struct.unpack_from(f'<{words}I', key):

@@ -19,6 +19,7 @@ from ._errors import BufferFullError, Error
 from ._login import Credential
 from ._monitor import blocking, run
 from ._outputs import Headers, Value, header_fields, to_bytes
+from ._partitions import CRC32, Partitioner, check_partitioner
 from ._process import EngineSlot
 from ._record_batch import BatchEncoder, Compression
 from ._sender import Sender, SenderOptions
@@ -79,6 +80,7 @@ class ProducerCore:
                  buffer_bytes: int = 32 << 20, send_timeout: float = 60,
                  request_timeout: float = 10, delivery_timeout: float = 120,
                  producer_id: int | None = None,
+                 partitioner: Partitioner = 'murmur2',
                  compression: Compression | None = None,
                  key_serializer: Serializer | None = None,
                  value_serializer: Serializer | None = None,
@@ -93,12 +95,14 @@ class ProducerCore:
             request_timeout=request_timeout, delivery_timeout=delivery_timeout)
         check_callable(key_serializer=key_serializer,
                        value_serializer=value_serializer)
+        check_partitioner(partitioner)
         if linger >= delivery_timeout:
             raise ValueError('linger must be below delivery_timeout')
         self._options = options = SenderOptions(
             linger=linger, batch_bytes=batch_bytes, buffer_bytes=buffer_bytes,
             send_timeout=send_timeout, request_timeout=request_timeout,
             delivery_timeout=delivery_timeout, producer_id=producer_id,
+            partitioner=partitioner,
             encoder=None if compression is None else BatchEncoder(compression))
         self._key_serializer = key_serializer
         self._value_serializer = value_serializer
@@ -118,7 +122,7 @@ class ProducerCore:
             return sender, sender.release
         # No function refers to `self`, so that a dropped producer is released.
         slot = self._slot = EngineSlot(create)
-        self._writer = Writer(lambda: slot.get().cluster)
+        self._writer = Writer(lambda: slot.get().cluster, partitioner)
 
     def _send(self, topic: str, value: Any, key: Any = None,
               partition: int | None = None, headers: Headers = (),
@@ -153,6 +157,9 @@ class ProducerCore:
                 size += length
                 fields += (_KEYS[length] if length < _SHORT
                            else KEY.prefix(length)) + key
+                if not length and self._options.partitioner in CRC32:
+                    # librdkafka places it like a record without a key.
+                    key = None
         if headers:
             encoded = _encode_headers(headers)
             size += len(encoded)

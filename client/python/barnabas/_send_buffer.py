@@ -15,7 +15,7 @@ from ._batch import Batch, Delivery, OnDelivery, Receipt
 from ._error_code import ErrorCode
 from ._errors import Error, NotFoundError
 from ._monitor import Monitor
-from ._partitions import partition_for_key
+from ._partitions import CRC32, Partitioner, partition_for_key
 from ._send_queue import SendQueue
 from ._wire import parse_records
 
@@ -45,11 +45,12 @@ class Topic:
 class SendBuffer:
 
     def __init__(self, monitor: Monitor, batch_bytes: int, buffer_bytes: int,
-                 resumes: bool) -> None:
+                 resumes: bool, partitioner: Partitioner) -> None:
         self._monitor = monitor
         self._lock = monitor.lock
         self._batch_bytes = batch_bytes
         self._resumes = resumes
+        self._partitioner = partitioner
 
         self.accepting = True
         self.topics: dict[str, Topic] = {}
@@ -107,7 +108,8 @@ class SendBuffer:
             return delivery
 
     def _queue_of_key(self, topic: Topic, key: bytes) -> SendQueue:
-        queue = topic.queues[partition_for_key(key, len(topic.queues))]
+        queue = topic.queues[
+            partition_for_key(key, len(topic.queues), self._partitioner)]
         if len(key) <= _KEY_BYTES_MAX:
             self._remembered_keys += 1
             if self._remembered_keys > _KEYS_MAX:
@@ -231,10 +233,12 @@ class SendBuffer:
                     parse_records(batch.records).records):
                 if index in batch.pinned:
                     partition = old
-                elif not record.HasField('key'):
+                elif not (record.key if self._partitioner in CRC32
+                          else record.HasField('key')):
                     partition = old % count
                 else:
-                    partition = partition_for_key(record.key, count)
+                    partition = partition_for_key(record.key, count,
+                                                  self._partitioner)
                 if partition < count and partition not in targets:
                     targets[partition] = batch.sibling()
                     topic.queues[partition].batches.append(targets[partition])

@@ -32,6 +32,7 @@ from ._errors import (
 )
 from ._monitor import Monitor
 from ._offsets import NOT_FOUND_S
+from ._partitions import Partitioner
 from ._record_batch import BatchEncoder
 from ._send_buffer import SendBuffer, Topic, no_partition
 from ._send_queue import Identity, SendQueue
@@ -59,6 +60,7 @@ class SenderOptions:
     request_timeout: float
     delivery_timeout: float
     producer_id: int | None
+    partitioner: Partitioner
     encoder: BatchEncoder | None
 
 
@@ -87,7 +89,8 @@ class Sender:
         self.monitor = Monitor(for_asyncio)
         self.buffer = SendBuffer(
             self.monitor, min(options.batch_bytes, _CALL_BYTES_MAX),
-            options.buffer_bytes, options.producer_id is not None)
+            options.buffer_bytes, options.producer_id is not None,
+            options.partitioner)
         self.callbacks = DeliveryCallbacks(self.monitor, self.buffer)
 
         self._threads: list[threading.Thread] = []

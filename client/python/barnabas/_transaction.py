@@ -14,7 +14,8 @@ from ._api import Message, check_positive
 from ._cluster import Cluster, backoff
 from ._error_code import ErrorCode
 from ._errors import Error, OutcomeUnknownError, PermissionDeniedError
-from ._outputs import Headers, Outputs, Serializers
+from ._outputs import Headers, Outputs, Serializers, count_partitions
+from ._partitions import Partitioner
 
 _TIMEOUT_S = 60.0
 # A broker needs at most 10 s for a write. A large one gets more time, for its
@@ -39,8 +40,10 @@ def _thread_or_task() -> object:
 class Writer:
     """Repeats a write until its outcome is known. Thread-safe."""
 
-    def __init__(self, cluster: Callable[[], Cluster]) -> None:
+    def __init__(self, cluster: Callable[[], Cluster],
+                 partitioner: Partitioner) -> None:
         self._cluster = cluster
+        self.partitioner = partitioner
         self._lock = threading.Lock()
         # The ids that no write uses now, with their process and last sequence.
         self._idle: list[tuple[int, str, int]] = []
@@ -57,6 +60,11 @@ class Writer:
 
     def write(self, outputs: Outputs, name: str | None,
               sequence: int | None, timeout: float | None) -> Message:
+        if outputs.unplaced:
+            outputs.place(count_partitions(self._cluster(), outputs.unplaced,
+                                           timeout or _TIMEOUT_S))
+        outputs.check_size('the records of the transaction',
+                           'use several transactions')
         if name is not None:
             return self._repeat(outputs, name, sequence, timeout, False)[0]
         with self._lock:
@@ -155,7 +163,7 @@ class Transaction:
         self._outputs.add(topic, value, key, partition, headers, timestamp_ms)
 
     def __enter__(self) -> 'Transaction':
-        self._outputs = Outputs(self._serializers)
+        self._outputs = Outputs(self._serializers, self._writer.partitioner)
         self._owner = _thread_or_task()
         self._writer.in_block.append(self._owner)
         return self
@@ -170,8 +178,6 @@ class Transaction:
         self._leave_block()
         outputs, self._outputs = self._outputs, None
         if raised is None and outputs is not None:
-            outputs.check_size('the records of the transaction',
-                               'use several transactions')
             self.duplicate = self._writer.write(
                 outputs, *self._identity, self._timeout).duplicate
 
