@@ -12,6 +12,7 @@ from ._admin import (
     PartitionLag,
     Topic,
 )
+from ._arrow import ArrowSource
 from ._batch import Delivery, Receipt
 from ._consumer import AsyncConsumer, Consumer
 from ._error_code import ErrorCode
@@ -57,9 +58,9 @@ __path__ = pkgutil.extend_path(__path__, __name__)
 
 __all__ = [
     'DEFAULT', 'AccessStatus', 'Acl', 'Admin', 'AlreadyExistsError',
-    'AsyncAdmin', 'AsyncConsumer', 'AsyncProcessor', 'AsyncProducer',
-    'AsyncReader', 'AuthenticationError', 'BufferFullError', 'Caller',
-    'CommitError', 'Consumer', 'Decision', 'Delivery', 'Denial',
+    'ArrowSource', 'AsyncAdmin', 'AsyncConsumer', 'AsyncProcessor',
+    'AsyncProducer', 'AsyncReader', 'AuthenticationError', 'BufferFullError',
+    'Caller', 'CommitError', 'Consumer', 'Decision', 'Delivery', 'Denial',
     'DeserializationError', 'Error', 'ErrorCode', 'Group', 'Member',
     'NodeDenials', 'NotFoundError', 'OffsetChange', 'OffsetRange',
     'OffsetReset', 'OutcomeUnknownError', 'Partition', 'PartitionLag',

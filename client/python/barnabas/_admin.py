@@ -45,6 +45,7 @@ _PROTOCOLS = {0: 'grpc', 1: 'grpc', 2: 'kafka-consumer', 3: 'kafka-classic'}
 
 @dataclasses.dataclass(frozen=True)
 class Partition:
+    """The leader, the replicas and the in-sync replicas of one partition."""
     partition: int
     leader: int | None
     replicas: list[int]
@@ -53,15 +54,17 @@ class Partition:
 
 @dataclasses.dataclass(frozen=True)
 class Topic:
+    """The result of `Admin.describe_topic`."""
     name: str
     id: str
     partitions: list[Partition]
-    # Those that differ from the default.
+    # The settings that differ from the default.
     settings: dict[str, str]
 
 
 @dataclasses.dataclass(frozen=True)
 class Member:
+    """One member of a `Group`, with the partitions that it reads."""
     member_id: str
     instance_id: str
     client_name: str
@@ -74,6 +77,7 @@ class Member:
 
 @dataclasses.dataclass(frozen=True)
 class Group:
+    """The result of `Admin.describe_group`."""
     name: str
     # 'empty', 'reconciling' or 'stable'.
     state: str
@@ -91,16 +95,18 @@ class Group:
 
 @dataclasses.dataclass(frozen=True)
 class PartitionLag:
+    """How far a group is behind the end of one partition."""
     committed: int | None
-    # Both are None if the leader did not answer, and `error` says why. The lag
-    # is also None if the committed offset is beyond the end.
+    # None if the leader did not answer, and `error` says why.
     high_watermark: int | None
+    # None without a high watermark, or if the committed offset is beyond it.
     lag: int | None
     error: Error | None
 
 
 @dataclasses.dataclass(frozen=True)
 class OffsetChange:
+    """The committed offset of a partition before and after a reset."""
     old_offset: int | None
     new_offset: int
 
@@ -125,8 +131,9 @@ def _key(item: Message) -> TopicPartition:
 
 
 class Admin:
-    """Thread-safe. Each call retries on other brokers for `timeout` seconds.
+    """Manages topics, groups, offsets, access rules and quotas.
 
+    It is thread-safe. Each call retries on other brokers for `timeout` seconds.
     A change whose answer is lost raises OutcomeUnknownError.
     """
 
@@ -145,6 +152,7 @@ class Admin:
         self._slot = EngineSlot(create)
 
     def close(self) -> None:
+        """Closes the connections. Later calls raise an Error."""
         self._slot.get().close()
         self._slot.on_closed()
 
@@ -179,6 +187,10 @@ class Admin:
     def create_topic(self, name: str, partitions: int | None = None, *,
                      replication_factor: int | None = None,
                      settings: Settings | None = None) -> None:
+        """Creates a topic, or raises AlreadyExistsError.
+
+        The cluster's defaults apply to the arguments that are left out.
+        """
         self._change_topic('CreateTopics', name=name, partitions=partitions,
                            replication_factor=replication_factor,
                            settings=_encode_settings(settings or {}))
@@ -195,6 +207,7 @@ class Admin:
                 return names
 
     def describe_topic(self, name: str) -> Topic:
+        """Returns the partitions and settings, or raises NotFoundError."""
         topic = self._read('TopicAdmin/DescribeTopic', topic={'name': name})
         return Topic(
             topic.name, topic.id,
@@ -209,9 +222,15 @@ class Admin:
                            settings=_encode_settings(settings))
 
     def add_partitions(self, name: str, *, total: int) -> None:
+        """Raises the number of partitions to `total`.
+
+        Stored records stay where they are, but a key may select another
+        partition from then on.
+        """
         self._change_topic('AddPartitions', name=name, total=total)
 
     def delete_topic(self, name: str) -> None:
+        """Deletes the topic with all its records."""
         self._change_topic('DeleteTopics', topic={'name': name})
 
     def get_offset_ranges(self, topic: str) -> dict[int, OffsetRange]:
@@ -235,6 +254,7 @@ class Admin:
                 return names
 
     def describe_group(self, group: str) -> Group:
+        """Returns the state, the members and the last rebalances of a group."""
         found = self._read('Groups/DescribeGroup', group=group)
         members = [
             Member(member.member_id, member.instance_id, member.client_name,
@@ -251,6 +271,7 @@ class Admin:
                      found.protocol_type)
 
     def get_lag(self, group: str) -> dict[TopicPartition, PartitionLag]:
+        """Returns how far the group is behind in each partition."""
         found = self._read('Groups/DescribeGroup', group=group,
                            include_lag=True)
         return {
@@ -304,15 +325,16 @@ class Admin:
 
     def delete_offsets(self, group: str, topic: str, *,
                        partitions: Iterable[int] | None = None) -> int:
-        """Returns the number of deleted offsets."""
+        """Deletes committed offsets of a group, and returns their number."""
         return self._change_group('DeleteOffsets', group, topics=[
             _encode_partitions(topic, partitions)]).deleted
 
     def delete_group(self, group: str) -> None:
+        """Deletes a group without members, and its committed offsets."""
         self._change_group('DeleteGroup', group)
 
     def remove_member(self, group: str, member: str) -> None:
-        """`member` is a member id or an instance id."""
+        """Removes a member, given its member id or its instance id."""
         self._change_group('RemoveMember', group, member=member)
 
     # Identity, access rules and quotas.
@@ -334,6 +356,7 @@ class Admin:
         return results
 
     def who_am_i(self) -> Caller:
+        """Returns the identity that the cluster sees for this client."""
         found = self._read('Security/WhoAmI')
         return Caller(found.principal, list(found.groups), list(found.roles),
                       found.host, optional(found, 'expiry_time_ms'))
@@ -352,6 +375,7 @@ class Admin:
                         found.uncertain)
 
     def describe_access(self) -> AccessStatus:
+        """Returns the mode of authorization, and who may grant rights."""
         found = self._read('Security/DescribeAccess')
         return AccessStatus(enum_word('AuthorizationMode', found.mode),
                             list(found.administrators), list(found.grantors),
@@ -359,12 +383,15 @@ class Admin:
                             list(found.blocked))
 
     def set_authorization(self, mode: Mode, *, force: bool = False) -> None:
-        """`force` permits 'on' although a peer listener accepts plaintext."""
+        """Sets whether the cluster ignores, observes or enforces its ACLs.
+
+        `force` permits 'on' although a peer listener accepts plaintext.
+        """
         self._change('Security/SetAuthorization', force=force,
                      mode=enum_number('AuthorizationMode', mode))
 
     def create_acls(self, acls: Iterable[Acl]) -> int:
-        """Returns the number of rules that are new."""
+        """Adds access rules, and returns how many of them are new."""
         items = [_security.encode_acl(acl) for acl in acls]
         return sum(each.changed for each in self._change_access(
             'CreateAcls', acls=items)) if items else 0
@@ -372,7 +399,10 @@ class Admin:
     def list_acls(self, *, principal: str | None = None,
                   resource_type: str | None = None,
                   name: str | None = None) -> list[Acl]:
-        """`name` selects the rules that apply to it, also by prefix or '*'."""
+        """Returns the access rules that match all given arguments.
+
+        `name` selects the rules that apply to it, also by prefix or '*'.
+        """
         wanted: dict[str, Any] = {'principal': principal}
         if resource_type is not None:
             wanted['resource_type'] = enum_number('ResourceType', resource_type)
@@ -401,37 +431,46 @@ class Admin:
 
     def create_user(self, name: str, password: str, *,
                     iterations: int | None = None) -> None:
+        """Creates a user with a password, or raises AlreadyExistsError.
+
+        `iterations` is the iteration count of the stored SCRAM verifiers.
+        """
         self._store_password(password, name=name, iterations=iterations,
                              must_exist=False)
 
     def set_password(self, name: str, password: str, *,
                      iterations: int | None = None) -> None:
+        """Replaces the password of a user, or raises NotFoundError."""
         self._store_password(password, name=name, iterations=iterations,
                              must_exist=True)
 
     def list_users(self) -> list[str]:
+        """Returns the names of the users that have a password."""
         found = self._read('Security/DescribeAccess', include_users=True)
         return [user.name for user in found.users]
 
     def delete_user(self, name: str) -> None:
-        """Ends the sessions of the user. Its ACLs and roles remain."""
+        """Deletes a user and ends its sessions. Its ACLs and roles remain."""
         self._change_access('AlterUsers', changes=[
             {'name': name, 'remove': True, 'must_exist': True}])
 
     def block_user(self, principal: str) -> None:
-        """Ends its sessions and refuses its calls, whatever its roles."""
+        """Ends a user's sessions and refuses its calls, whatever its roles."""
         self._change_access('AlterUsers', changes=[
             {'name': principal.removeprefix('User:'), 'blocked': True}])
 
     def unblock_user(self, principal: str) -> None:
+        """Undoes `block_user`."""
         self._change_access('AlterUsers', changes=[
             {'name': principal.removeprefix('User:'), 'blocked': False}])
 
     def add_role_member(self, role: str, principal: str) -> None:
+        """Gives a role to a principal, such as 'User:alice'."""
         self._change_access('AlterRoles', changes=[
             {'role': role, 'member': principal}])
 
     def remove_role_member(self, role: str, principal: str) -> None:
+        """Takes a role from a principal."""
         self._change_access('AlterRoles', changes=[
             {'role': role, 'member': principal, 'remove': True}])
 
@@ -472,6 +511,7 @@ class Admin:
                        for key, value in limits.items()]}])
 
     def list_quotas(self) -> list[Quota]:
+        """Returns all quotas of users and clients."""
         return [_security.decode_quota(each)
                 for each in self._read('Security/DescribeQuotas').quotas]
 

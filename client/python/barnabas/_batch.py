@@ -86,6 +86,7 @@ class Delivery:
         return batch, index
 
     def done(self) -> bool:
+        """Returns whether the record has a result. It does not wait."""
         return self._locate()[0].outcome is not None
 
     def exception(self, timeout: float | None = None) -> Error | None:

@@ -83,10 +83,12 @@ class _ConsumerCore(Iterating[Member]):
 
     @property
     def assignment(self) -> list[TopicPartition]:
+        """The partitions that the group has given to this consumer."""
         return sorted(self._slot.get().assignment)
 
     @property
     def paused(self) -> list[TopicPartition]:
+        """The partitions that `pause` holds back."""
         return sorted(self._slot.get().paused)
 
     def pause(self, partitions: Iterable[TopicPartition] | None = None) -> None:
@@ -150,7 +152,10 @@ class _ConsumerCore(Iterating[Member]):
 
 
 class Consumer(_ConsumerCore, BlockingLoops[Member]):
-    """Delivers each record at least once to the group. For one thread."""
+    """Reads as a member of a group, which gets each record at least once.
+
+    One thread at a time may use it, except where a method says otherwise.
+    """
 
     seek = blocking(_ConsumerCore._seek)
     commit = blocking(_ConsumerCore._commit)

@@ -12,16 +12,19 @@ from ._error_code import RETRIABLE, ErrorCode
 
 
 class Error(Exception):
-    """`code` is for programs. `message` and the next step `hint` are text."""
+    """The base class of the exceptions of all clients."""
 
     # The seconds to wait after QUOTA_EXCEEDED.
-    retry_after = 0.0
+    retry_after: float = 0.0
 
     def __init__(self, code: ErrorCode, message: str, hint: str = '') -> None:
         super().__init__(code, message, hint)
-        self.code = code
-        self.message = message
-        self.hint = hint
+        # What programs compare.
+        self.code: ErrorCode = code
+        # What has happened, for people.
+        self.message: str = message
+        # The next step, for people.
+        self.hint: str = hint
 
     def __str__(self) -> str:
         hint = f' (hint: {self.hint})' if self.hint else ''

@@ -194,7 +194,11 @@ class BlockingLoops(Iterating[_S]):
 
     def records(self, *, limit: int | None = None,
                 timeout: float | None = None) -> Iterator[Record]:
-        """Ends after `limit` records, or `timeout` seconds without one."""
+        """Yields the records one by one.
+
+        The loop ends after `limit` records, or after `timeout` seconds without
+        a new record.
+        """
         loop = _Loop(self, False, limit, timeout)
         while records := run(loop.next_records()):
             yield from loop.take_each(records)
@@ -215,7 +219,11 @@ class AsyncLoops(Iterating[_S]):
 
     async def records(self, *, limit: int | None = None,
                       timeout: float | None = None) -> AsyncIterator[Record]:
-        """Ends after `limit` records, or `timeout` seconds without one."""
+        """Yields the records one by one, for `async for`.
+
+        The loop ends after `limit` records, or after `timeout` seconds without
+        a new record.
+        """
         loop = _Loop(self, False, limit, timeout)
         while records := await loop.next_records():
             for record in loop.take_each(records):

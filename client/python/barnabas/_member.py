@@ -34,6 +34,7 @@ OnPartitions = Callable[[list[TopicPartition]], object]
 
 @dataclasses.dataclass(frozen=True)
 class Rebalance:
+    """A change of a consumer's partitions, as `on_rebalance` gets it."""
     assigned: list[TopicPartition]
     # The next owner gets these after the callback has returned.
     revoked: list[TopicPartition]
@@ -44,6 +45,7 @@ class Rebalance:
 
 @dataclasses.dataclass(frozen=True)
 class OffsetReset:
+    """Tells `on_reset` that reading does not continue at a committed offset."""
     topic: str
     partition: int
     # The offset that is outside of the log; None if nothing was committed.

@@ -1,4 +1,4 @@
-"""Names partitions, and selects the partition of a key as Kafka's clients do."""
+"""Names partitions, and selects the partition of a key."""
 
 import struct
 import zlib
@@ -14,6 +14,7 @@ _WORD = 0xffffffff
 
 
 class TopicPartition(NamedTuple):
+    """One partition of a topic. Partitions are numbered from 0."""
     topic: str
     partition: int
 

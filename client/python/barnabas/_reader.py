@@ -28,7 +28,10 @@ class _ReaderCore(Iterating[Poller]):
                  credentials: Credential | None = None,
                  allow_plaintext: bool = False,
                  client_name: str = 'python') -> None:
-        """Finds `begin` and `end` in `with`, or else on first use."""
+        """Finds `begin` and `end` in `with`, or else on first use.
+
+        docs/python-reading.md explains the options.
+        """
         check_positive(reconnect_timeout=reconnect_timeout)
         if not isinstance(topic, str):
             raise TypeError('a reader has one topic; pass its name')
@@ -68,6 +71,7 @@ class _ReaderCore(Iterating[Poller]):
 
     @property
     def paused(self) -> list[int]:
+        """The partitions that `pause` holds back."""
         return sorted(self._slot.get().paused)
 
     def pause(self, partitions: Iterable[int] | None = None) -> None:
@@ -118,6 +122,7 @@ class _ReaderCore(Iterating[Poller]):
             read, poller.unread(), types or {}, *self._deserializers))
 
     async def _close(self) -> None:
+        """Ends the loop and closes the connections."""
         self.stop()
         poller = self._slot.get()
         poller.closed = True
@@ -133,7 +138,10 @@ class _ReaderCore(Iterating[Poller]):
 
 
 class Reader(_ReaderCore, BlockingLoops[Poller]):
-    """Reads each record once, in the order of its partition. For one thread."""
+    """Reads one topic without a group, in the order of each partition.
+
+    One thread at a time may use it, except where a method says otherwise.
+    """
 
     seek = blocking(_ReaderCore._seek)
     get_offset_ranges = blocking(_ReaderCore._get_offset_ranges)

@@ -13,11 +13,12 @@ Deserializer = Callable[[bytes], Any]
 
 
 class Record(NamedTuple):
+    """A stored record, as a loop gets it."""
     topic: str
     partition: int
     offset: int
     timestamp_ms: int
-    # Both are None if absent, and otherwise bytes or what a deserializer made.
+    # Key and value are bytes, what a deserializer made, or None if absent.
     key: Any
     value: Any
     headers: list[tuple[str, bytes | None]]

@@ -28,6 +28,7 @@ class Acl:
 
 @dataclasses.dataclass(frozen=True)
 class Caller:
+    """The result of `Admin.who_am_i`."""
     principal: str
     groups: list[str]
     roles: list[str]
@@ -37,7 +38,7 @@ class Caller:
 
 @dataclasses.dataclass(frozen=True)
 class Decision:
-    """It is true if it allows the access."""
+    """The result of `Admin.check_access`. It is true if access is allowed."""
 
     allowed: bool
     reason: str
@@ -53,6 +54,7 @@ class Decision:
 
 @dataclasses.dataclass(frozen=True)
 class AccessStatus:
+    """The result of `Admin.describe_access`."""
     # 'off', 'observe' or 'on'.
     mode: str
     administrators: list[str]
@@ -65,6 +67,7 @@ class AccessStatus:
 
 @dataclasses.dataclass(frozen=True)
 class Denial:
+    """An access that the rules do not allow, and how often it was tried."""
     # The rule that would allow it, unless `deny` has matched.
     missing: Acl
     deny: Acl | None
@@ -76,6 +79,7 @@ class Denial:
 
 @dataclasses.dataclass(frozen=True)
 class NodeDenials:
+    """The denials that one node has counted."""
     denials: list[Denial]
     # When the node began to count; None if it did not answer.
     since_ms: int | None
@@ -95,6 +99,7 @@ DEFAULT = Default.DEFAULT
 
 @dataclasses.dataclass(frozen=True)
 class Quota:
+    """The limits of a user, of a client id, or of a pair of both."""
     user: str | Default | None
     client_id: str | Default | None
     limits: dict[str, float]

@@ -132,7 +132,11 @@ class Writer:
 
 
 class Transaction:
-    """Use it with `with` or `async with`. An exception discards the records."""
+    """Collects records, and commits them together at the end of its block.
+
+    `Producer.transaction` returns it. An exception in the block discards the
+    records.
+    """
 
     def __init__(self, writer: Writer, transactional_id: str | None,
                  sequence: int | None, timeout: float | None,
@@ -150,7 +154,7 @@ class Transaction:
         self._outputs: Outputs | None = None
         self._owner: object = None
         # After the block: whether an earlier attempt has committed it.
-        self.duplicate = False
+        self.duplicate: bool = False
 
     def send(self, topic: str, value: Any, key: Any = None,
              partition: int | None = None, headers: Headers = (),

@@ -107,7 +107,8 @@ class Cluster:
         # The ids of the nodes.
         self.brokers: list[int] = ready['brokers']
         self.controllers: list[int] = ready['controllers']
-        self.data = pathlib.Path(ready['data'])
+        # The data directory.
+        self.data: pathlib.Path = pathlib.Path(ready['data'])
         # The option `tls` for the clients of this package.
         self.tls: Tls | None = None
         if folder := ready.get('certificates'):
