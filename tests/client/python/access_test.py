@@ -3,8 +3,6 @@
 import asyncio
 import os
 import pathlib
-import subprocess
-import sys
 import time
 import unittest
 
@@ -23,9 +21,8 @@ from barnabas import (
 from harness import commands, dev_cluster
 from harness.commands import ask, run, wait_for
 from harness.token_issuer import SHORT_LIFE_S, TokenIssuer
-from live_cluster import PATIENCE_S, code_blocks
+from live_cluster import PATIENCE_S
 
-GUIDE = pathlib.Path('client/python/README.md').absolute()
 ROOT = TokenFile('admin.token')
 SECRET = 'pässword: secret'
 
@@ -259,13 +256,6 @@ class AccessTest(unittest.TestCase):
             {Acl('User:d', 'create', 'topic', 'd'),
              Acl('User:d', 'delete', 'group', 'd')},
             {each.missing for node in nodes for each in node.denials})
-
-    def test_the_programs_of_the_guide(self):
-        for program in code_blocks(GUIDE, 'py')[1:]:
-            subprocess.check_call([
-                sys.executable, '-c',
-                program.replace('localhost:9292', self.address)])
-            self.settle()
 
 
 if __name__ == '__main__':

@@ -1,12 +1,9 @@
 """A Reader as the source of DuckDB, Polars and pandas."""
 
 import asyncio
-import contextlib
-import io
 import os
-import pathlib
-import re
 import sys
+import warnings
 
 sys.path.append(os.environ['CLIENTS'] + '/arrow')
 import duckdb
@@ -23,16 +20,56 @@ class ArrowTest(dev_cluster.ClusterTest):
         return self.enterContext(
             Reader(f'localhost:{self.base}', topic, **options))
 
-    def test_the_manual_gives_the_sum_of_barnabas_sql(self):
+    def csv(self, topic, *lines):
+        run(f'barnabas produce {topic} -f csv', feed='\n'.join(lines))
+        return self.reader(topic)
+
+    def test_the_sum_is_that_of_barnabas_sql(self):
         run('barnabas topic create orders -p 3')
         produce('orders', [{'key': str(i), 'value': {'amount': i}}
                            for i in range(25000)], '--transactional-id', 't')
-        program = re.search(r'(?s)```python\n(.*?)```',
-                            pathlib.Path('docs/sql.md').read_text())[1]
-        with contextlib.redirect_stdout(io.StringIO()) as printed:
-            exec(program.replace('9292', str(self.base)), {})
-        [(total,)] = query('SELECT sum(amount) FROM orders')
-        self.assertEqual(f'{total}\n' * 3, printed.getvalue())
+        duckdb.register('orders', self.reader('orders'))
+        statement = 'SELECT sum(amount) FROM orders'
+        self.assertEqual(query(statement), duckdb.sql(statement).fetchall())
+
+    def test_a_new_record_is_recent_in_any_time_zone(self):
+        duckdb.register('recent', self.csv('recent', 'a', '1'))
+        duckdb.sql("SET TimeZone = 'Asia/Tokyo'")
+        self.assertEqual([(1,)], duckdb.sql(
+            'SELECT a FROM recent WHERE _time > now() - INTERVAL 1 HOUR'
+        ).fetchall())
+
+    def test_numbers_of_csv_are_numbers_and_codes_are_text(self):
+        reader = self.csv('cells', 'n,x,code,id,word', '9,-1.10,007,1,a',
+                          f',1e-05,12,{2**53 + 1},', '10,3,13,2,b')
+        with warnings.catch_warnings(action='error'):
+            table = pyarrow.table(reader)
+        self.assertEqual(
+            [[9, None, 10], [-1.1, 1e-5, 3], ['007', '12', '13'],
+             ['1', str(2**53 + 1), '2'], ['a', '', 'b']],
+            [each.to_pylist() for each in table.columns[-5:]])
+        table = pyarrow.table(reader.arrow({'x': str, 'code': int}))
+        self.assertEqual(('-1.10', 7),
+                         (table['x'][0].as_py(), table['code'][0].as_py()))
+
+    def test_a_cell_outside_of_the_sample_decides_the_type(self):
+        usual = ['1,1,'] * 1100
+        table = pyarrow.table(
+            self.csv('middle', 'x,code,rare', *usual, '0.5,007,4', *usual))
+        self.assertEqual([0.5, '007', 4],
+                         [each[1100].as_py() for each in table.columns[-3:]])
+
+    def test_numbers_that_stay_text_are_reported(self):
+        reader = self.csv('mixed', 'a,b', '9,"1,5"', 'NA,"10,5"', 'NA,')
+        with self.assertWarnsRegex(UserWarning, "'a' is text .* 'NA'"):
+            reader.arrow({'b': str})
+        with self.assertWarnsRegex(UserWarning, "'b' is text .* '1,5'"):
+            reader.arrow({'a': str})
+
+    def test_a_scan_that_ends_early_reports_its_errors(self):
+        source = self.csv('early', 'a', 'NA').arrow({'a': int})
+        with self.assertWarnsRegex(UserWarning, '^1 of the records'):
+            pyarrow.RecordBatchReader.from_stream(source).read_next_batch()
 
     def test_each_scan_has_the_same_records(self):
         produce('same', [{'value': {'n': n}} for n in range(5)])

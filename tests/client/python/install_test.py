@@ -14,7 +14,8 @@ from harness import commands
 from live_cluster import PATIENCE_S, TEMPORARY, code_blocks
 
 GUIDE = 'client/python/README.md'
-PAGES = [GUIDE, 'docs/python-producing.md', 'docs/python-reading.md']
+PAGES = [GUIDE, 'docs/python-producing.md', 'docs/python-reading.md',
+         'docs/transactions.md']
 CHECKOUT = TEMPORARY / 'checkout'
 CLIENTS = pathlib.Path(os.environ['CLIENTS'])
 BROKERS = {}
@@ -26,11 +27,11 @@ SHOP = '''
 from barnabas import Producer
 
 producer = Producer({address!r}, linger=100)
-producer.send('orders', 'preloaded')
+producer.send('parcels', 'preloaded')
 producer.flush()
 
 def application(request, start_response):
-    producer.send('orders', request['PATH_INFO'], key=request['PATH_INFO'])
+    producer.send('parcels', request['PATH_INFO'], key=request['PATH_INFO'])
     start_response('200 OK', [])
     return [b'accepted']
 '''
@@ -81,7 +82,7 @@ class InstallTest(unittest.TestCase):
         (CHECKOUT / 'shop.py').write_text(SHOP.format(address=address))
         (CHECKOUT / 'pool.py').write_text(code_blocks(
             PAGES[2], 'python')[-1].replace('localhost:9292', address))
-        commands.run('barnabas topic create orders -p 3')
+        commands.run('barnabas topic create parcels -p 3')
         with socket.create_server(('127.0.0.1', 0)) as port, subprocess.Popen(
                 [TEMPORARY / environment / 'bin/gunicorn', '--preload', '-w2',
                  f'--bind=fd://{port.fileno()}', 'shop:application'],
@@ -96,12 +97,12 @@ class InstallTest(unittest.TestCase):
             finally:
                 server.terminate()
         self.assertCountEqual(['preloaded', *map('/{}'.format, range(150))],
-                              live_cluster.stored_values('orders'))
+                              live_cluster.stored_values('parcels'))
         self.assertEqual(151, len(set(
             run('python pool.py', environment).splitlines())))
         self.assertEqual('', run('python pool.py', environment))
         commands.run('barnabas group delete pool --yes && '
-                     'barnabas topic delete orders --yes')
+                     'barnabas topic delete parcels --yes')
 
     def test_the_extras_install_the_codecs(self):
         run("pip install './client/python[snappy,lz4,zstd]'")

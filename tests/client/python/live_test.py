@@ -7,8 +7,8 @@ import datetime
 import os
 import signal
 import socket
-import subprocess
 import threading
+import time
 import unittest
 import unittest.mock
 
@@ -18,9 +18,8 @@ import live_cluster
 from barnabas import ErrorCode
 from harness import commands, dev_cluster, kafka_connection
 from harness.commands import run, wait_for
-from live_cluster import PATIENCE_S, TEMPORARY, programs_of, stored_values
+from live_cluster import PATIENCE_S, programs_of, stored_values
 
-GUIDE = 'client/python/README.md'
 BROKERS = {}
 
 
@@ -387,28 +386,25 @@ class LiveTest(unittest.TestCase):
                                    group=self.name) as consumer:
                 self.assertEqual(6, len(list(consumer.records(limit=6))))
 
-    def test_the_programs_of_the_guide_run(self):
-        def output(program):
-            return subprocess.check_output(program, cwd=TEMPORARY, text=True,
-                                           timeout=PATIENCE_S)
-        produce, _, with_asyncio = programs_of(GUIDE, self.address)
-        report, resume = programs_of('docs/python-producing.md', self.address)
-        read, copy, pool = programs_of('docs/python-reading.md', self.address)
-        output(produce)
-        self.addCleanup(self.delete_everywhere, 'orders')
-        self.assertIn('one more', output(with_asyncio))
-        for lines in ('a\nb\n', 'a\nb\nc\n', 'a\nb\nc\n'):
-            (TEMPORARY / 'orders.txt').write_text(lines)
-            output(resume)
-        self.assertEqual(['a', 'b', 'c'],
-                         [v for v in stored_values('orders') if len(v) == 1])
-        self.assertIn('Receipt', output(report))
-        self.assertIn('{"item": "tea"}', output(read))
-        self.admin.create_topic('archive')
-        output(copy)
-        self.assertCountEqual(stored_values('orders'), stored_values('archive'))
-        self.assertEqual(15, len(output(pool).splitlines()))
-        self.assertEqual(15, sum(self.admin.get_offsets('pool').values()))
+    def test_each_client_names_the_port_of_kafka_at_once(self):
+        address = dev_cluster.kafka_bootstrap()
+
+        def commit(producer):
+            with producer.transaction() as transaction:
+                transaction.send('t', 'v')
+
+        began = time.monotonic()
+        for client, use in (
+                (barnabas.Admin(address), barnabas.Admin.list_topics),
+                (barnabas.Producer(address), lambda one: one.send('t', 'v')),
+                (barnabas.Producer(address), commit),
+                (barnabas.Reader(address, 't'), list),
+                (barnabas.Consumer(address, 't', group='g'), list),
+                (barnabas.Processor(address, 't', group='g'), list)):
+            with self.assertRaisesRegex(barnabas.UnavailableError,
+                                        "Kafka's protocol.*9292"), client:
+                use(client)
+        self.assertLess(time.monotonic() - began, 50)
 
     def test_the_readme_consumer_survives_the_kill_of_its_broker(self):
         self.admin.create_topic('orders', 3)
@@ -417,7 +413,6 @@ class LiveTest(unittest.TestCase):
         # The only address that the program has is also its coordinator.
         broker = self.admin.describe_group('billing').coordinator
         [program] = programs_of('README.md', BROKERS[broker])
-        self.assertIn(program, programs_of(GUIDE, BROKERS[broker]))
         expected = []
         with (live_cluster.Program(program) as consumer,
               barnabas.Producer(self.address) as producer):

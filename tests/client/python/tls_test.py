@@ -6,8 +6,6 @@ import contextlib
 import dataclasses
 import os
 import pathlib
-import subprocess
-import sys
 import threading
 import unittest
 
@@ -18,9 +16,8 @@ from barnabas._api import message_class
 from barnabas._cluster import Cluster
 from harness import commands, dev_cluster
 from harness.commands import ask, run, wait_for
-from live_cluster import PATIENCE_S, code_blocks
+from live_cluster import PATIENCE_S
 
-GUIDE = pathlib.Path('client/python/README.md').absolute()
 CERTS = 'barnabas security certs'
 CA = 'data/dev-tls/ca'
 EXPIRED = '--not-before 2020-01-01 --valid-for 1d'
@@ -63,7 +60,7 @@ class TlsTest(unittest.TestCase):
         self.addCleanup(server.stop, None)
         return f'127.0.0.1:{port}'
 
-    def test_blocking_clients_and_the_program_of_the_guide(self):
+    def test_blocking_clients(self):
         with Admin(self.address, tls=self.tls) as admin:
             admin.create_topic('orders')
         with Producer(self.address, tls=self.tls) as producer:
@@ -71,10 +68,11 @@ class TlsTest(unittest.TestCase):
         with Consumer(self.address, 'orders', group='a',
                       tls=self.tls) as consumer:
             self.assertEqual(b'one', next(iter(consumer)).value)
-        program = code_blocks(GUIDE, 'py')[0]
-        self.assertIn(b'orders', subprocess.check_output([
-            sys.executable, '-c',
-            program.replace('localhost:9292', self.address)]))
+
+    def test_the_port_of_kafka_is_named(self):
+        with (self.assertRaisesRegex(barnabas.UnavailableError, 'Kafka'),
+              Admin(dev_cluster.kafka_bootstrap(), tls=self.tls) as admin):
+            admin.list_topics()
 
     def test_asyncio_clients(self):
         async def round_trip(address, tls):

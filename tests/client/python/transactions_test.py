@@ -268,8 +268,8 @@ class TransactionsTest(unittest.TestCase):
         self.assertEqual(2, len(committed_values(self.name)))
 
     def test_the_bank_of_the_manual_while_processes_are_killed(self):
-        setup, bank = live_cluster.programs_of('docs/transactions.md',
-                                               self.address)
+        setup, bank, _ = live_cluster.programs_of('docs/transactions.md',
+                                                  self.address)
         run(setup)
         self.assertEqual(['+10', '-10'], committed_values('bookings'))
         expected = [('alice', -10), ('bob', 10)]
