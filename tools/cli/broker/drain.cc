@@ -218,7 +218,8 @@ Command BrokerDecommission() {
       Make("decommission", "Remove a stopped broker that has no replicas",
            RunDecommission);
   command.details =
-      "Before this, drain the broker, delete its topics and stop its process.\n"
+      "Before this, drain the broker, move its replicas away with\n"
+      "`barnabas partition reassign --off ID`, and stop its process.\n"
       "Its id can be registered again.";
   return command;
 }
