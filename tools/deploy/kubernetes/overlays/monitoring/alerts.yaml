@@ -431,7 +431,7 @@ spec:
             description: "Failed lookups of the lag: {{ $value | humanize }} (cluster {{ $labels.barnabas_cluster }}, instance {{ $labels.instance }}). What users notice: Dashboards lack the lag of these groups, and your own alerts on it cannot fire."
             runbook: |-
               1. `barnabas cluster health` shows partitions without a leader, and `barnabas group lag GROUP` repeats the lookup.
-              2. Check that each broker reaches the advertised peer addresses of the others, and below feature level 10 their client addresses.
+              2. Check that each broker reaches the advertised peer addresses of the others.
         - alert: BarnabasTransactionOld
           expr: |-
             (barnabas_transaction_oldest_age_seconds{job="barnabas"}) > 900
