@@ -2,11 +2,14 @@
 
 #include <algorithm>
 #include <array>
+#include <bit>
 #include <cerrno>
 #include <cstring>
 #include <fstream>
 #include <iostream>
+#include <utility>
 
+#include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "proto/types/error.h"
 #include "proto/types/limits.h"
@@ -26,6 +29,24 @@ constexpr std::string_view kWideBigMark("\0\0\xfe\xff", 4);
 // is UTF-16. A shorter file needs at least two characters.
 constexpr size_t kGuessBytes = 8;
 constexpr size_t kGuessBytesMin = 4;
+
+// The characters of the bytes 0x80 to 0x9f in Windows-1252, with '?' where it
+// has none. All other bytes are the same as in Latin-1.
+constexpr std::u16string_view kWindowsCharacters =
+    u"€?‚ƒ„…†‡ˆ‰Š‹Œ?Ž??‘’“”•–—˜™š›œ?žŸ";
+static_assert(kWindowsCharacters.size() == 32);
+
+// In lower case and without punctuation.
+constexpr std::pair<std::string_view, TextEncoding> kEncodingNames[] = {
+    {"utf8", TextEncoding::kUtf8},
+    {"utf16", TextEncoding::kUtf16},
+    {"utf16le", TextEncoding::kUtf16Little},
+    {"utf16be", TextEncoding::kUtf16Big},
+    {"windows1252", TextEncoding::kWindows1252},
+    {"cp1252", TextEncoding::kWindows1252},
+    {"latin1", TextEncoding::kLatin1},
+    {"iso88591", TextEncoding::kLatin1},
+};
 
 // A file format that is not text, by its first bytes.
 struct PackedFormat {
@@ -85,6 +106,19 @@ uint32_t UnitAt(std::string_view bytes, size_t at, bool little) {
 
 }  // namespace
 
+absl::StatusOr<TextEncoding> ParseTextEncoding(const std::string& name) {
+  std::string plain = absl::AsciiStrToLower(name);
+  std::erase_if(plain, [](char c) { return c == '-' || c == '_'; });
+  for (const auto& [known, encoding] : kEncodingNames) {
+    if (plain == known) return encoding;
+  }
+  return UsageError(absl::StrCat("\"", name,
+                                 "\" is not one of utf-8, windows-1252, "
+                                 "latin-1, utf-16, utf-16le, utf-16be"),
+                    absl::StrCat("convert the file first: iconv -f ", name,
+                                 " -t UTF-8 FILE > NEW"));
+}
+
 void AppendUtf8(uint32_t code, std::string* out) {
   const auto put = [out](uint32_t byte) {
     out->push_back(static_cast<char>(byte));
@@ -129,32 +163,38 @@ absl::Status TextDecoder::Detect(bool at_end) {
     return absl::OkStatus();
   }
   if (start.starts_with(kUtf8Mark)) {
-    encoding_ = Encoding::kBytes;
+    encoding_ = TextEncoding::kUtf8;
     pending_.erase(0, kUtf8Mark.size());
   } else if (start.starts_with(kLittleMark) || start.starts_with(kBigMark)) {
-    encoding_ = start.starts_with(kLittleMark) ? Encoding::kUtf16Little
-                                               : Encoding::kUtf16Big;
+    encoding_ = start.starts_with(kLittleMark) ? TextEncoding::kUtf16Little
+                                               : TextEncoding::kUtf16Big;
     decoded_ = static_cast<int64_t>(kLittleMark.size());
     pending_.erase(0, kLittleMark.size());
+  } else if (declared_ == TextEncoding::kUtf16Little ||
+             declared_ == TextEncoding::kUtf16Big) {
+    encoding_ = declared_;
+  } else if (declared_ == TextEncoding::kUtf16) {
+    encoding_ = start.starts_with('\0') ? TextEncoding::kUtf16Big
+                                        : TextEncoding::kUtf16Little;
   } else {
     const std::string_view guessed = start.substr(0, kGuessBytes);
     // Do not wait for more input if the first line is empty.
     const bool little = !guessed.starts_with('\n') && MayBeUtf16(guessed, 1);
     if (!little && !MayBeUtf16(guessed, 0)) {
-      encoding_ = Encoding::kBytes;
+      encoding_ = declared_.value_or(TextEncoding::kUtf8);
     } else if (guessed.size() == kGuessBytes ||
                (at_end && guessed.size() >= kGuessBytesMin)) {
       return NotReadable("UTF-16 without a byte-order mark",
                          little ? "UTF-16LE" : "UTF-16BE");
     } else if (at_end) {
-      encoding_ = Encoding::kBytes;
+      encoding_ = declared_.value_or(TextEncoding::kUtf8);
     }
   }
   return absl::OkStatus();
 }
 
-absl::Status TextDecoder::DecodePending(bool at_end, std::string* out) {
-  const bool little = encoding_ == Encoding::kUtf16Little;
+absl::Status TextDecoder::DecodeUtf16(bool at_end, std::string* out) {
+  const bool little = encoding_ == TextEncoding::kUtf16Little;
   size_t at = 0;
   const auto malformed = [&](const char* what) {
     return MakeError(ErrorCode::kInvalidRecord,
@@ -176,39 +216,77 @@ absl::Status TextDecoder::DecodePending(bool at_end, std::string* out) {
       return malformed("has half a surrogate pair");
     }
     AppendUtf8(code, out);
+    has_ascii_ |= code < 0x80;
     at += size;
   }
   if (at_end && at < pending_.size())
     return malformed("ends inside a character");
+  // Text in any script has line ends, digits or spaces.
+  if (at_end && declared_.has_value() && decoded_ > 2 && !has_ascii_) {
+    doubt_ = "as UTF-16 the text has no line end, digit or space";
+  }
   decoded_ += static_cast<int64_t>(at);
   pending_.erase(0, at);
   return absl::OkStatus();
 }
 
-absl::Status TextDecoder::Decode(std::string_view bytes, std::string* out) {
-  if (encoding_ == Encoding::kBytes) {
-    out->append(bytes);
-    return absl::OkStatus();
+absl::Status TextDecoder::DecodeSingleBytes(std::string* out) {
+  for (size_t at = 0; at < pending_.size(); ++at, ++decoded_) {
+    const auto byte = static_cast<unsigned char>(pending_[at]);
+    uint32_t code = byte;
+    if (byte >= 0x80 && std::exchange(only_ascii_, false) &&
+        IsUtf8(pending_.substr(at, std::countl_one(byte)))) {
+      doubt_ = "the text looks like UTF-8";
+    }
+    if (byte >= 0x80 && byte < 0xa0) {
+      if (encoding_ == TextEncoding::kWindows1252) {
+        code = kWindowsCharacters[byte - 0x80];
+      } else if (doubt_.empty()) {
+        doubt_ = "the text looks like Windows-1252";
+      }
+      if (code == '?') {
+        return MakeError(
+            ErrorCode::kInvalidRecord,
+            absl::StrCat("Windows-1252 has no character 0x", absl::Hex(byte),
+                         ", which is at byte ", decoded_),
+            "save the file again as UTF-8");
+      }
+    }
+    AppendUtf8(code, out);
   }
-  pending_.append(bytes);
-  if (encoding_ == Encoding::kUnknown) {
-    RETURN_IF_ERROR(Detect(/*at_end=*/false));
-    if (encoding_ == Encoding::kUnknown) return absl::OkStatus();
-  }
-  if (encoding_ != Encoding::kBytes) return DecodePending(false, out);
-  out->append(pending_);
   pending_.clear();
   return absl::OkStatus();
 }
 
-absl::Status TextDecoder::End(std::string* out) {
-  if (encoding_ == Encoding::kUnknown) {
-    RETURN_IF_ERROR(Detect(/*at_end=*/true));
+absl::Status TextDecoder::DecodePending(bool at_end, std::string* out) {
+  if (!encoding_.has_value()) RETURN_IF_ERROR(Detect(at_end));
+  if (!encoding_.has_value()) return absl::OkStatus();
+  switch (*encoding_) {
+    case TextEncoding::kUtf16:
+    case TextEncoding::kUtf16Little:
+    case TextEncoding::kUtf16Big:
+      return DecodeUtf16(at_end, out);
+    case TextEncoding::kWindows1252:
+    case TextEncoding::kLatin1:
+      return DecodeSingleBytes(out);
+    case TextEncoding::kUtf8:
+      break;
   }
-  if (encoding_ != Encoding::kBytes) return DecodePending(true, out);
-  out->append(pending_);
-  pending_.clear();
+  out->append(std::exchange(pending_, {}));
   return absl::OkStatus();
+}
+
+absl::Status TextDecoder::Decode(std::string_view bytes, std::string* out) {
+  if (encoding_ == TextEncoding::kUtf8) {
+    out->append(bytes);
+    return absl::OkStatus();
+  }
+  pending_.append(bytes);
+  return DecodePending(/*at_end=*/false, out);
+}
+
+absl::Status TextDecoder::End(std::string* out) {
+  return DecodePending(/*at_end=*/true, out);
 }
 
 absl::StatusOr<std::string> DecodeText(std::string_view bytes) {
