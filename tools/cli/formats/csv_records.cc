@@ -17,6 +17,7 @@
 #include "proto/types/text.h"
 #include "re2/re2.h"
 #include "tools/cli/formats/field_text.h"
+#include "tools/cli/formats/number_text.h"
 #include "tools/cli/frame/exit_code.h"
 #include "tools/cli/output/tree.h"
 
@@ -27,10 +28,7 @@ constexpr size_t kSampleRows = 20;
 // The header must end within this part of the text.
 constexpr size_t kSampleBytes = kMiB;
 constexpr char kHeaderHint[] =
-    "name the columns in a line above the data; --header-line N selects it";
-constexpr char kEncodingHint[] =
-    "save the file as CSV in UTF-8, or convert it: iconv -f WINDOWS-1252 -t "
-    "UTF-8 FILE";
+    "--names A,B,C if the file has no header, or --header-line N to select it";
 
 // Returns the most frequent number of cells, the larger one in a tie, and the
 // number of rows that have it.
@@ -120,6 +118,17 @@ bool IsData(const CsvRow& row) {
       [](const std::string& cell) { return RE2::FullMatch(cell, kNumber); });
 }
 
+// Whether the cell is a number, an amount, a time, an address or JSON.
+bool LooksLikeValue(const std::string& cell) {
+  static const RE2 kValue(
+      R"([-+.$€£\s]*\d[-+\d\s.,:/TZ%€]*|\S+@\S+\.\w+|https?://.*|\[|\[?\{.*)");
+  return RE2::FullMatch(cell, kValue);
+}
+
+bool FitsNumericColumn(const std::string& cell) {
+  return cell.empty() || IsNumberText(cell);
+}
+
 // Appends `cell` as a JSON string, in pieces, because escapes make a text up to
 // six times as long. It stops above kBatchBytesMax.
 void AppendCsvCell(std::string_view cell, std::string* out) {
@@ -144,15 +153,23 @@ absl::StatusOr<std::optional<CsvRecords>> CsvRecords::Begin(
   const bool declared = sample.starts_with("sep=") && sample.size() > 5 &&
                         (sample[5] == '\r' || sample[5] == '\n');
   const bool guessing =
-      !options.separator.has_value() || !options.header_line.has_value();
-  const size_t rows_max =
-      options.header_line.value_or(0) + (guessing ? kSampleRows : 0);
+      options.typed || !options.separator.has_value() ||
+      (!options.header_line.has_value() && options.names.empty());
+  const size_t rows_max = std::max<size_t>(
+      1, options.header_line.value_or(0) + (guessing ? kSampleRows : 0));
   const char separator = options.separator.value_or(
       declared ? sample[4] : GuessSeparator(sample, whole, rows_max));
   std::vector<CsvRow> rows =
       LeadingCsvRows(sample, whole, CsvSplitter(separator), rows_max);
   if (rows.size() < rows_max && !complete) return std::nullopt;
   if (declared && !rows.empty()) rows.front() = {};
+  if (!options.names.empty() && !options.header_line.has_value()) {
+    CsvRecords records(separator,
+                       {.line = declared ? 1 : 0, .cells = options.names});
+    RETURN_IF_ERROR(records.NameColumns(options));
+    records.ExamineSample(rows, /*header_guessed=*/false);
+    return records;
+  }
   auto header = rows.begin() + static_cast<std::ptrdiff_t>(GuessHeader(rows));
   if (options.header_line.has_value()) {
     header = std::find_if(rows.begin(), rows.end(), [&](const CsvRow& row) {
@@ -184,23 +201,60 @@ absl::StatusOr<std::optional<CsvRecords>> CsvRecords::Begin(
   }
   const bool titled = !std::all_of(
       rows.begin(), header, [](const CsvRow& row) { return row.IsBlank(); });
-  CsvRecords records(separator, std::move(*header));
+  CsvRecords records(separator, *header);
   if (titled && !options.header_line.has_value()) {
-    records.notice_ =
+    records.notices_.push_back(
         absl::StrCat(place,
                      " is the header, and the lines above it are not sent; "
-                     "--header-line N selects another");
+                     "--header-line N selects another"));
   }
-  RETURN_IF_ERROR(WithPrefix(records.NameColumns(options.key_column), place));
+  RETURN_IF_ERROR(WithPrefix(records.NameColumns(options), place));
+  records.ExamineSample(rows, !options.header_line.has_value());
   return records;
 }
 
-absl::Status CsvRecords::NameColumns(const std::string& key_column) {
+void CsvRecords::ExamineSample(const std::vector<CsvRow>& rows,
+                               bool header_guessed) {
+  const std::vector<std::string>& names = header_.cells;
+  std::string value;
+  for (const std::string& name : names) {
+    if (value.empty() && LooksLikeValue(name)) value = name;
+  }
+  for (const CsvRow& row : rows) {
+    if (Skips(row) || row.cells.size() > fields_.size()) continue;
+    for (size_t i = 0; i < row.cells.size(); ++i) {
+      fields_[i].numeric =
+          fields_[i].numeric && FitsNumericColumn(row.cells[i]);
+      // A name is rarely a value of its own column.
+      if (value.empty() && i < names.size() && row.cells[i] == names[i])
+        value = names[i];
+    }
+  }
+  if (!header_guessed || value.empty()) return;
+  notices_.push_back(absl::StrCat(
+      "line ", header_.line, " is taken as the header and is not sent, but ",
+      JsonQuoted(ToUtf8(value.substr(0, 40))), " looks like data; pass ",
+      kHeaderHint));
+}
+
+std::set<std::string> CsvRecords::TextColumns() const {
+  std::set<std::string> names;
+  for (const Field& field : fields_) {
+    if (!field.numeric) names.insert(field.name);
+  }
+  return names;
+}
+
+absl::Status CsvRecords::NameColumns(const CsvOptions& options) {
+  const std::string& key_column = options.key_column;
+  const std::vector<std::string>& given =
+      options.names.empty() ? header_.cells : options.names;
+  width_min_ = given.size();
   std::vector<std::string> names;
   std::set<std::string> seen;
-  for (size_t i = 0; i < header_.width; ++i) {
+  for (size_t i = 0; i < std::max(header_.width, given.size()); ++i) {
     std::string name;
-    if (i < header_.cells.size()) name = header_.cells[i];
+    if (i < given.size()) name = given[i];
     absl::StripAsciiWhitespace(&name);
     if (!IsUtf8(name))
       return UsageError("the text is not UTF-8", kEncodingHint);
@@ -212,7 +266,10 @@ absl::Status CsvRecords::NameColumns(const std::string& key_column) {
       while (seen.contains(name));
     }
     seen.insert(name);
-    fields_.push_back({JsonQuoted(name), named});
+    const std::string quoted = JsonQuoted(name);
+    fields_.push_back(
+        {quoted, named,
+         options.typed && !options.text_columns.contains(quoted)});
     names.push_back(std::move(name));
   }
   if (key_column.empty()) return absl::OkStatus();
@@ -233,8 +290,12 @@ absl::Status CsvRecords::NameColumns(const std::string& key_column) {
   return absl::OkStatus();
 }
 
-absl::StatusOr<FormatRecord> CsvRecords::RecordOf(CsvRow row) const {
-  RETURN_IF_ERROR(row.fault);
+bool CsvRecords::Skips(const CsvRow& row) const {
+  return row.line <= header_.line || row.IsBlank() || IsPadding(row) ||
+         RepeatsHeader(row, header_);
+}
+
+absl::Status CsvRecords::CheckWidth(const CsvRow& row) {
   if (row.cells.size() > fields_.size()) {
     return MakeError(
         ErrorCode::kInvalidRecord,
@@ -243,6 +304,28 @@ absl::StatusOr<FormatRecord> CsvRecords::RecordOf(CsvRow row) const {
         "put cells with the separator in quotes, or check "
         "--separator and --header-line");
   }
+  // Some programs omit the empty cells at the end of each row.
+  if (row.width >= width_min_ || std::exchange(has_short_rows_, true)) {
+    return absl::OkStatus();
+  }
+  const std::string cells =
+      absl::StrCat(row.width, " of ", width_min_, " cells");
+  if (!row.has_line_end) {
+    return MakeError(
+        ErrorCode::kInvalidRecord,
+        absl::StrCat("the input ends after ", cells,
+                     ", so it seems to be cut off"),
+        "copy the file again, or end the line if the row is complete");
+  }
+  notices_.push_back(
+      absl::StrCat("line ", row.line, " has only ", cells,
+                   "; missing cells count as empty, also in later rows"));
+  return absl::OkStatus();
+}
+
+absl::StatusOr<FormatRecord> CsvRecords::RecordOf(CsvRow row) {
+  RETURN_IF_ERROR(row.fault);
+  RETURN_IF_ERROR(CheckWidth(row));
   row.cells.resize(fields_.size());
   FormatRecord record;
   std::string& value = record.value.emplace("{");
@@ -256,7 +339,18 @@ absl::StatusOr<FormatRecord> CsvRecords::RecordOf(CsvRow row) const {
           kEncodingHint);
     }
     absl::StrAppend(&value, value.size() > 1 ? "," : "", fields_[i].name, ":");
-    AppendCsvCell(cell, &value);
+    if (fields_[i].numeric && !FitsNumericColumn(cell)) {
+      fields_[i].numeric = false;
+      notices_.push_back(absl::StrCat(
+          "column ", fields_[i].name, " has text in line ", row.line,
+          ", so its cells are strings from there on; pass a file instead of a "
+          "pipe to get one type"));
+    }
+    if (fields_[i].numeric) {
+      value.append(cell.empty() ? "null" : cell);
+    } else {
+      AppendCsvCell(cell, &value);
+    }
   }
   value.push_back('}');
   if (static_cast<int64_t>(value.size()) > kBatchBytesMax) {
@@ -272,10 +366,7 @@ absl::StatusOr<FormatRecord> CsvRecords::RecordOf(CsvRow row) const {
 absl::StatusOr<std::optional<FormatRecord>> CsvRecords::Next(
     std::string_view* text, bool at_end) {
   while (std::optional<CsvRow> row = splitter_.Next(text, at_end)) {
-    if (row->line <= header_.line || row->IsBlank() || IsPadding(*row) ||
-        RepeatsHeader(*row, header_)) {
-      continue;
-    }
+    if (Skips(*row)) continue;
     line_ = row->line;
     ASSIGN_OR_RETURN(FormatRecord record, RecordOf(*std::move(row)));
     return record;

@@ -1,8 +1,8 @@
 // CsvRecords: converts the rows of CSV to records, for `produce -f csv`.
 //
 // The value of a record is a JSON object with the names of the header. Every
-// cell is a string, so "007" and "1,50" stay as they are. Blank rows and
-// repetitions of the header are skipped.
+// cell is a string, so "007" and "1,50" stay as they are, unless the options
+// ask for types. Blank rows and repetitions of the header are skipped.
 //
 // The first 20 rows determine the separator (comma, semicolon, tab or bar) and
 // the header, unless the options name both. Rows above the header are titles if
@@ -19,6 +19,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -36,6 +37,13 @@ struct CsvOptions {
   std::optional<char> separator = {};
   // From 1.
   std::optional<int64_t> header_line = {};
+  // The names of the columns. Without `header_line`, the text has no header.
+  std::vector<std::string> names = {};
+  // Writes numbers without quotes and empty cells as null, except in columns of
+  // text. These are the `text_columns`, and those in which the first rows or
+  // the rows so far have any other cell.
+  bool typed = false;
+  std::set<std::string> text_columns = {};
 
   bool operator==(const CsvOptions&) const = default;
 };
@@ -53,8 +61,10 @@ class CsvRecords {
 
   // The line of the row that Next returned or refused last.
   int64_t line() const { return line_; }
-  // What the user should know about the header. May be empty.
-  const std::string& notice() const { return notice_; }
+  // Returns new warnings about text that may have been misread.
+  std::vector<std::string> TakeNotices() { return std::exchange(notices_, {}); }
+  // The value for CsvOptions::text_columns that fits the rows so far.
+  std::set<std::string> TextColumns() const;
 
  private:
   struct Field {
@@ -62,19 +72,27 @@ class CsvRecords {
     std::string name;
     // A column without a name appears only in rows that have a value in it.
     bool named = true;
+    bool numeric = false;
   };
 
   CsvRecords(char separator, CsvRow header)
       : splitter_(separator), header_(std::move(header)) {}
 
-  absl::Status NameColumns(const std::string& key_column);
-  absl::StatusOr<FormatRecord> RecordOf(CsvRow row) const;
+  absl::Status NameColumns(const CsvOptions& options);
+  // Finds the columns of text, and warns if the header looks like data.
+  void ExamineSample(const std::vector<CsvRow>& rows, bool header_guessed);
+  bool Skips(const CsvRow& row) const;
+  absl::Status CheckWidth(const CsvRow& row);
+  absl::StatusOr<FormatRecord> RecordOf(CsvRow row);
 
   CsvSplitter splitter_;
   CsvRow header_;
   std::vector<Field> fields_;
   std::optional<size_t> key_;
-  std::string notice_;
+  // The number of cells up to the last column with a name.
+  size_t width_min_ = 0;
+  bool has_short_rows_ = false;
+  std::vector<std::string> notices_;
   int64_t line_ = 0;
 };
 

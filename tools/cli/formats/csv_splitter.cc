@@ -27,6 +27,7 @@ std::optional<CsvRow> CsvSplitter::Next(std::string_view* text, bool at_end) {
   if (state_ == State::kQuoted) {
     row_.fault = OpenQuote(line_ - (last_ == '\n' || last_ == '\r' ? 1 : 0));
   }
+  row_.has_line_end = false;
   return EndRow();
 }
 

@@ -35,6 +35,8 @@ struct CsvRow {
   // INVALID_RECORD for an open quote or more than kCsvColumnsMax cells, and
   // BATCH_TOO_LARGE for more than kBatchBytesMax bytes.
   absl::Status fault = {};
+  // False if the text ends within this row.
+  bool has_line_end = true;
 
   bool IsBlank() const { return cells.empty() && fault.ok(); }
 };

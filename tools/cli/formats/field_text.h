@@ -20,6 +20,10 @@ namespace barnabas::cli {
 // The most headers of a record in the input. Each needs 100 bytes of memory.
 inline constexpr size_t kInputHeadersMax = 100'000;
 
+// The hint for input that is not UTF-8.
+inline constexpr char kEncodingHint[] =
+    "name the encoding of the input, such as --encoding windows-1252";
+
 using HeaderList =
     std::vector<std::pair<std::string, std::optional<std::string>>>;
 

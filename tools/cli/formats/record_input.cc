@@ -8,7 +8,11 @@
 #include "proto/types/json_string.h"
 #include "proto/types/limits.h"
 #include "proto/types/status_macros.h"
+#include "proto/types/text.h"
+#include "re2/re2.h"
+#include "tools/cli/formats/field_text.h"
 #include "tools/cli/formats/record_json.h"
+#include "tools/cli/output/json_reader.h"
 #include "tools/cli/output/tree.h"
 
 namespace barnabas::cli {
@@ -45,14 +49,17 @@ RecordInput::RecordInput(InputShape shape)
       streams_(shape_.format.has_value() && !shape_.format->ReadsLines()),
       in_lines_(!shape_.delimiter.has_value() && !streams_),
       record_end_(RecordEndOf(shape_, streams_)),
-      plain_time_(HasPlainTime(shape_.format)) {}
+      plain_time_(HasPlainTime(shape_.format)),
+      decodes_(!shape_.delimiter.has_value() || shape_.encoding.has_value()),
+      documents_(shape_.key_field),
+      decoder_(shape_.encoding) {}
 
 void RecordInput::Add(std::string_view bytes) {
-  if (!undecodable_.ok()) return;
+  if (!undecodable_.ok() || state_ == State::kLost) return;
   buffer_.erase(0, begin_);
   searched_ -= std::min(searched_, begin_);
   begin_ = 0;
-  if (shape_.delimiter.has_value()) {
+  if (!decodes_) {
     buffer_.append(bytes);
   } else {
     undecodable_ = decoder_.Decode(bytes, &buffer_);
@@ -61,10 +68,11 @@ void RecordInput::Add(std::string_view bytes) {
 
 void RecordInput::End() {
   if (!undecodable_.ok()) return;
-  if (!shape_.delimiter.has_value()) undecodable_ = decoder_.End(&buffer_);
+  if (decodes_) undecodable_ = decoder_.End(&buffer_);
   if (!undecodable_.ok()) return;
   at_end_ = true;
-  if (in_lines_ && begin_ < buffer_.size() && !buffer_.ends_with('\n')) {
+  if (in_lines_ && !shape_.csv.has_value() && begin_ < buffer_.size() &&
+      !buffer_.ends_with('\n')) {
     buffer_.push_back('\n');
     line_feed_added_ = true;
   }
@@ -152,6 +160,35 @@ RecordInput::Result RecordInput::Parse(std::string_view piece) {
                    "make every record KEY DELIM VALUE, or omit -K");
 }
 
+absl::Status RecordInput::Examine(std::string_view piece) {
+  if (!encoding_noticed_ && !IsUtf8(piece)) {
+    if (shape_.encoding.has_value()) {
+      return MakeError(ErrorCode::kInvalidRecord, "the text is not UTF-8",
+                       kEncodingHint);
+    }
+    encoding_noticed_ = true;
+    notices_.push_back(absl::StrCat(
+        "line ", place_, " is not UTF-8, and its bytes are not converted; ",
+        kEncodingHint, ", or pass -D '\\n' for binary data"));
+  }
+  if (!(blank_ || single_list_) || IsBlank(piece)) return absl::OkStatus();
+  single_list_ = false;
+  if (!std::exchange(blank_, false) || !shape_.IsPlain())
+    return absl::OkStatus();
+  static const RE2 kJsonStart(R"(^\s*([\[{]\s*)+("|$|[-\d.,\s\]]+,\s*$))");
+  static const RE2 kListOfObjects(R"(^\s*\[\s*\{)");
+  if (!RE2::PartialMatch(piece, kJsonStart)) return absl::OkStatus();
+  if (CheckJson(piece).ok()) {
+    single_list_ = RE2::PartialMatch(piece, kListOfObjects);
+  } else {
+    notices_.push_back(
+        absl::StrCat("line ", place_,
+                     " is not complete JSON, but each line is one record; -f "
+                     "documents reads lists and indented JSON"));
+  }
+  return absl::OkStatus();
+}
+
 RecordInput::Result RecordInput::ReadPiece() {
   for (;;) {
     const std::optional<std::string_view> piece = Cut();
@@ -159,16 +196,22 @@ RecordInput::Result RecordInput::ReadPiece() {
       if (buffer_.size() - begin_ > static_cast<size_t>(kBatchBytesMax)) {
         return TooLarge();
       }
+      if (at_end_ && std::exchange(single_list_, false)) {
+        notices_.emplace_back(
+            "the JSON list is one record; -f documents sends one record for "
+            "each of its items");
+      }
       return Wait();
     }
     ++place_;
     if (line_feed_added_ && place_ == 1 &&
         piece->find('\r') < piece->size() - 1) {
-      notice_ =
+      notices_.emplace_back(
           "the input has carriage returns and no line feed, so it is one "
-          "record; use -D '\\r' for one record per line";
+          "record; use -D '\\r' for one record per line");
     }
     if (IsBlank(*piece) && !Parse(*piece).ok()) continue;
+    if (decodes_) RETURN_IF_ERROR(Examine(*piece));
     return Parse(*piece);
   }
 }
@@ -206,9 +249,9 @@ void RecordInput::ConvertSeconds(const char* field, FormatRecord* record) {
   const int64_t time = record->timestamp_ms.value_or(0);
   if (time < kSecondsMin || time >= kSecondsEnd) return;
   if (!std::exchange(seconds_noticed_, true)) {
-    notice_ = absl::StrCat("times such as ", time,
-                           " are interpreted as seconds since 1970; ", field,
-                           " is in milliseconds");
+    notices_.push_back(absl::StrCat("times such as ", time,
+                                    " are interpreted as seconds since 1970; ",
+                                    field, " is in milliseconds"));
   }
   record->timestamp_ms = time * 1000;
 }
@@ -223,7 +266,6 @@ absl::StatusOr<bool> RecordInput::Prepare() {
       CsvRecords::Begin(buffer_, at_end_ || !undecodable_.ok(), *shape_.csv));
   if (!begun.has_value()) return false;
   csv_.emplace(*std::move(begun));
-  notice_ = csv_->notice();
   return true;
 }
 
@@ -244,10 +286,26 @@ RecordInput::Result RecordInput::ReadCsv() {
   return record;
 }
 
+RecordInput::Result RecordInput::ReadDocument() {
+  std::string_view rest = std::string_view(buffer_).substr(begin_);
+  Result record = documents_.Next(&rest, at_end_);
+  begin_ = buffer_.size() - rest.size();
+  place_ = documents_.line();
+  if (documents_.lost()) return GiveUp(record.status());
+  if (!record.ok()) return record;
+  if (!record->has_value()) return Wait();
+  Adjust(&**record);
+  return record;
+}
+
 // Called without a complete record in the buffer.
 RecordInput::Result RecordInput::Wait() {
   if (undecodable_.ok()) return std::nullopt;
   ++place_;
+  if (shape_.csv.has_value() || shape_.documents ||
+      shape_.encoding.has_value()) {
+    return GiveUp(undecodable_);
+  }
   return GiveUp(
       WithHint(undecodable_,
                absl::StrCat(HintOf(undecodable_),
@@ -264,9 +322,23 @@ RecordInput::Result RecordInput::Next() {
   }
   if (state_ == State::kLost) return std::nullopt;
   if (shape_.csv.has_value()) return ReadCsv();
+  if (shape_.documents) return ReadDocument();
   return streams_ ? ReadStream() : ReadPiece();
 }
 
-std::string RecordInput::TakeNotice() { return std::exchange(notice_, {}); }
+std::string RecordInput::TakeNotice() {
+  if (!decoder_.doubt().empty() && !std::exchange(encoding_noticed_, true)) {
+    return absl::StrCat(AsAbsl(decoder_.doubt()),
+                        ", so --encoding is probably wrong");
+  }
+  if (csv_.has_value()) {
+    for (std::string& notice : csv_->TakeNotices())
+      notices_.push_back(std::move(notice));
+  }
+  if (notices_.empty()) return "";
+  std::string notice = std::move(notices_.front());
+  notices_.pop_front();
+  return notice;
+}
 
 }  // namespace barnabas::cli

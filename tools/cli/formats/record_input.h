@@ -3,7 +3,7 @@
 // Without a delimiter, records are lines of text. Text may have any usual form:
 // a byte-order mark is removed, UTF-16 is decoded, and lines end with a line
 // feed or with carriage return and line feed. With a delimiter, all bytes are
-// kept.
+// kept, unless the shape names an encoding.
 //
 // The last delimiter may be missing. Blank lines are skipped if they cannot be
 // a record, which is the case with a key delimiter, JSON, or a format with
@@ -19,12 +19,14 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <deque>
 #include <optional>
 #include <string>
 #include <string_view>
 
 #include "absl/status/statusor.h"
 #include "tools/cli/formats/csv_records.h"
+#include "tools/cli/formats/json_documents.h"
 #include "tools/cli/formats/record_format.h"
 #include "tools/cli/frame/text_decoder.h"
 
@@ -44,6 +46,17 @@ struct InputShape {
   std::optional<CsvOptions> csv = {};
   // Whether empty keys and values count as absent.
   bool null_empty = false;
+  // Each record is a document (json_documents.h). It excludes a delimiter.
+  bool documents = false;
+  // The field of a document that is its key, or empty.
+  std::string key_field = {};
+  std::optional<TextEncoding> encoding = {};
+
+  // Whether nothing but lines of text was asked for.
+  bool IsPlain() const {
+    return !delimiter.has_value() && key_delimiter.empty() &&
+           !format.has_value() && !json && !csv.has_value() && !documents;
+  }
 };
 
 class RecordInput {
@@ -67,8 +80,10 @@ class RecordInput {
   int64_t place() const { return place_; }
   bool in_lines() const { return in_lines_; }
 
-  // Returns a notice for the user about the interpretation of the input, or "".
-  // It is returned only once.
+  // Absent for other formats, and before the header is known.
+  const std::optional<CsvRecords>& csv() const { return csv_; }
+
+  // Returns the next warning about input that may have been misread, or "".
   std::string TakeNotice();
 
  private:
@@ -81,6 +96,10 @@ class RecordInput {
   Result ReadPiece();
   Result ReadStream();
   Result ReadCsv();
+  Result ReadDocument();
+  // Warns about a piece that is probably not meant as a record. Returns an
+  // error if it contradicts the declared encoding.
+  absl::Status Examine(std::string_view piece);
   Result Wait();
   Result Parse(std::string_view piece);
   Result ParseLine(std::string_view piece);
@@ -98,8 +117,10 @@ class RecordInput {
   const std::string record_end_;
   // Whether a number in the format's time field may be in seconds.
   const bool plain_time_;
+  const bool decodes_;
 
   std::optional<CsvRecords> csv_;
+  JsonDocuments documents_;
   TextDecoder decoder_;
   absl::Status undecodable_;
   std::string buffer_;
@@ -111,9 +132,14 @@ class RecordInput {
   // The last line had no line feed.
   bool line_feed_added_ = false;
   bool seconds_noticed_ = false;
+  bool encoding_noticed_ = false;
+  // Whether all lines so far were blank.
+  bool blank_ = true;
+  // The only line so far is a JSON list of objects.
+  bool single_list_ = false;
   State state_ = State::kReading;
   int64_t place_ = 0;
-  std::string notice_;
+  std::deque<std::string> notices_;
 };
 
 }  // namespace barnabas::cli

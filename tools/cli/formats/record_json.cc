@@ -57,7 +57,7 @@ absl::Status TakeField(const std::string& name, std::string_view value,
     return NotARecord(
         absl::StrCat("a record has no field ", JsonQuoted(name.substr(0, 40))),
         "the fields are key, value, headers and timestampMs; to send JSON "
-        "documents as values, leave -f json out");
+        "documents as values, use -f documents");
   }
   return WithContext(status, JsonQuoted(name));
 }
@@ -86,13 +86,14 @@ absl::StatusOr<FormatRecord> ParseRecordJson(std::string_view text,
                                              bool* has_offset) {
   const absl::StatusOr<std::string_view> object = CheckJson(text);
   if (!object.ok()) {
-    return NotARecord(
-        absl::StrCat("the line is ", object.status().message()),
-        "write one JSON object a line, as consume -f json and jq -c do");
+    return NotARecord(absl::StrCat("the line is ", object.status().message()),
+                      "write one JSON object a line, as consume -f json and jq "
+                      "-c do; -f documents reads lists and indented JSON");
   }
   if (KindOfJson(*object) != Tree::Kind::kObject) {
     return NotARecord("the line is JSON, but not an object",
-                      "write one JSON object a line: {\"value\":\"...\"}");
+                      "write one JSON object a line: {\"value\":\"...\"}; -f "
+                      "documents reads lists");
   }
   FormatRecord record;
   bool has_value = false;

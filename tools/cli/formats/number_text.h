@@ -1,0 +1,16 @@
+// Decides which texts are numbers, for `produce --typed` and for SQL.
+#ifndef BARNABAS_TOOLS_CLI_FORMATS_NUMBER_TEXT_H_
+#define BARNABAS_TOOLS_CLI_FORMATS_NUMBER_TEXT_H_
+
+#include <string_view>
+
+namespace barnabas::cli {
+
+// Whether `text` is a number of JSON that is unlikely to be a code or an id.
+// "1.10" and "1e-05" are numbers. "007", "12E3" and whole numbers beyond 2^53,
+// which a double would round, are not.
+bool IsNumberText(std::string_view text);
+
+}  // namespace barnabas::cli
+
+#endif  // BARNABAS_TOOLS_CLI_FORMATS_NUMBER_TEXT_H_
