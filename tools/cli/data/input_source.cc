@@ -10,6 +10,7 @@
 #include <cstring>
 #include <utility>
 
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "proto/types/error.h"
 #include "proto/types/status_macros.h"
@@ -18,8 +19,8 @@
 namespace barnabas::cli {
 
 InputSource::InputSource(std::string path, const InputShape* shape,
-                         Interrupt* interrupt)
-    : path_(std::move(path)), shape_(*shape), interrupt_(*interrupt) {}
+                         const Session* session)
+    : path_(std::move(path)), shape_(*shape), session_(*session) {}
 
 absl::Status InputSource::Unreadable(int error) const {
   return UsageError(
@@ -34,9 +35,19 @@ absl::Status InputSource::Check() {
       return Unreadable(errno);
     }
     if (S_ISDIR(found.st_mode)) return Unreadable(EISDIR);
+    if (S_ISREG(found.st_mode)) start_ = 0;
+  } else if (::fstat(STDIN_FILENO, &found) == 0 && S_ISREG(found.st_mode)) {
+    // The caller may have read a part, such as a title.
+    start_ = ::lseek(STDIN_FILENO, 0, SEEK_CUR);
+  }
+  if (shape_.IsPlain() && absl::EndsWithIgnoreCase(path_, ".csv")) {
+    session_.WarnDespiteQuiet(
+        absl::StrCat(path_,
+                     ": each line is one record of text, also a header; pass "
+                     "-f csv for columns, or -f %v for lines"));
   }
   // A pipe may stay silent for long, so only CSV waits for it.
-  if (!shape_.csv.has_value() && !S_ISREG(found.st_mode)) {
+  if (!shape_.csv.has_value() && !is_file()) {
     return absl::OkStatus();
   }
   for (bool more = true; more;) {
@@ -48,8 +59,39 @@ absl::Status InputSource::Check() {
     }
     if (*prepared) break;
   }
-  if (S_ISREG(found.st_mode)) Close();
+  return is_file() ? Rewind() : absl::OkStatus();
+}
+
+absl::Status InputSource::Scan(
+    absl::FunctionRef<void(absl::StatusOr<FormatRecord>)> take) {
+  for (bool more = true; more;) {
+    ASSIGN_OR_RETURN(more, Read());
+    for (;;) {
+      absl::StatusOr<std::optional<FormatRecord>> next = input().Next();
+      if (!next.ok()) {
+        take(next.status());
+        continue;
+      }
+      std::optional<FormatRecord>& record = *next;
+      if (!record.has_value()) break;
+      take(*std::move(record));
+    }
+  }
   return absl::OkStatus();
+}
+
+absl::Status InputSource::Rewind() {
+  Close();
+  if (path_ == "-" && ::lseek(STDIN_FILENO, start_, SEEK_SET) < 0)
+    return Unreadable(errno);
+  return absl::OkStatus();
+}
+
+void InputSource::PrintNotices() {
+  for (std::string notice; !(notice = input().TakeNotice()).empty();) {
+    session_.WarnDespiteQuiet(path_ == "-" ? notice
+                                           : absl::StrCat(path_, ": ", notice));
+  }
 }
 
 absl::StatusOr<bool> InputSource::Read() {
@@ -60,7 +102,7 @@ absl::StatusOr<bool> InputSource::Read() {
     if (descriptor_ < 0) return Unreadable(errno);
   }
   std::array<char, size_t{64} * 1024> buffer;
-  while (!interrupt_.Raised()) {
+  while (!session_.interrupt().Raised()) {
     pollfd wait{descriptor_, POLLIN, 0};
     if (poll(&wait, 1, 200) <= 0) continue;
     const ssize_t got = ::read(descriptor_, buffer.data(), buffer.size());

@@ -2,26 +2,29 @@
 // RecordInput.
 //
 // Check reads the start of the input before anything is sent, so that a wrong
-// header or a compressed file is a usage error. A regular file is then closed
-// and read again later; what was read from a pipe is kept. Use an object on one
-// thread at a time.
+// header or a compressed file is a usage error. What it has read from a pipe is
+// kept. A regular file can be read several times, also as standard input. Use
+// an object on one thread at a time.
 #ifndef BARNABAS_TOOLS_CLI_DATA_INPUT_SOURCE_H_
 #define BARNABAS_TOOLS_CLI_DATA_INPUT_SOURCE_H_
 
+#include <cstdint>
 #include <memory>
 #include <string>
 
+#include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "tools/cli/formats/record_input.h"
-#include "tools/cli/frame/interrupt.h"
+#include "tools/cli/frame/session.h"
 
 namespace barnabas::cli {
 
 class InputSource {
  public:
   // `path` is "-" for standard input. The others must outlive the object.
-  InputSource(std::string path, const InputShape* shape, Interrupt* interrupt);
+  InputSource(std::string path, const InputShape* shape,
+              const Session* session);
   InputSource(const InputSource&) = delete;
   InputSource& operator=(const InputSource&) = delete;
   ~InputSource() { Close(); }
@@ -35,6 +38,15 @@ class InputSource {
   // Releases the descriptor and the buffers.
   void Close();
 
+  // Whether Check has found a regular file.
+  bool is_file() const { return start_ >= 0; }
+  // Passes all records of a regular file, or their errors, to `take`.
+  absl::Status Scan(absl::FunctionRef<void(absl::StatusOr<FormatRecord>)> take);
+  // Makes the next Read of a regular file begin at its start again.
+  absl::Status Rewind();
+  // Prints the warnings of input(), also with -q.
+  void PrintNotices();
+
   RecordInput& input();
   // The name in messages.
   std::string name() const { return path_ == "-" ? "the input" : path_; }
@@ -44,8 +56,10 @@ class InputSource {
 
   const std::string path_;
   const InputShape& shape_;
-  Interrupt& interrupt_;
+  const Session& session_;
 
+  // Where the input begins in a regular file, otherwise -1.
+  int64_t start_ = -1;
   int descriptor_ = -1;
   bool ended_ = false;
   std::unique_ptr<RecordInput> input_;

@@ -1,8 +1,8 @@
+#include <algorithm>
 #include <atomic>
 #include <csignal>
 #include <deque>
 #include <memory>
-#include <set>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -15,9 +15,11 @@
 #include "tools/cli/data/access_hint.h"
 #include "tools/cli/data/commands.h"
 #include "tools/cli/data/delivery_report.h"
+#include "tools/cli/data/file_check.h"
 #include "tools/cli/data/input_source.h"
 #include "tools/cli/data/record_printer.h"
 #include "tools/cli/data/topic_check.h"
+#include "tools/cli/data/topic_rules.h"
 #include "tools/cli/formats/record_input.h"
 #include "tools/cli/frame/connect.h"
 #include "tools/cli/frame/diagnosis.h"
@@ -47,6 +49,9 @@ struct ProduceFlags {
   std::string codec = "none";
   std::string format;
   CsvOptions csv;
+  std::optional<TextEncoding> encoding;
+  std::string partitioner;
+  bool skip_invalid = false;
   Echo echo;
   bool null_empty = false;
   bool no_create = false;
@@ -69,6 +74,14 @@ absl::StatusOr<client::ProducerOptions> OptionsOf(const Session& session,
   options.compression =
       record::CodecOf(flags.codec).value_or(record::Codec::kNone);
   options.max_request_bytes = kBatchBytesMax;
+  if (flags.partitioner == "crc32" || flags.partitioner == "consistent_random")
+    options.key_hash = client::KeyHash::kCrc32;
+  if (!flags.partitioner.empty() && flags.partition.has_value())
+    return UsageError("-p and --partitioner exclude each other",
+                      "omit one of them");
+  if (flags.skip_invalid && !flags.transactional_id.empty())
+    return UsageError("a transaction stores all of the input or nothing",
+                      "omit --skip-invalid or --transactional-id");
   options.transactional_id = flags.transactional_id;
   if (!flags.transactional_id.empty() && !options.idempotence)
     return UsageError(
@@ -102,6 +115,7 @@ absl::StatusOr<InputShape> ShapeOf(const ProduceFlags& flags) {
   }
   ASSIGN_OR_RETURN(shape.key_delimiter, Unescape(flags.key_delimiter));
   shape.null_empty = flags.null_empty;
+  shape.encoding = flags.encoding;
   if (flags.format == "csv") {
     if (flags.delimiter.has_value() || !flags.key_delimiter.empty()) {
       return UsageError("-D and -K are not for CSV",
@@ -110,9 +124,18 @@ absl::StatusOr<InputShape> ShapeOf(const ProduceFlags& flags) {
     shape.csv = flags.csv;
     return shape;
   }
-  if (flags.csv != CsvOptions()) {
-    return UsageError("--key-column, --separator and --header-line are for CSV",
-                      "add -f csv");
+  shape.documents = flags.format == "documents";
+  if (shape.documents) shape.key_field = flags.csv.key_column;
+  if (flags.csv != CsvOptions{.key_column = shape.key_field}) {
+    return UsageError(
+        "--key-column, --separator, --header-line, --names and --typed are for "
+        "CSV",
+        "add -f csv; --key-column also works with -f documents");
+  }
+  if (shape.documents) {
+    if (!flags.delimiter.has_value() && flags.key_delimiter.empty())
+      return shape;
+    return UsageError("-D and -K are not for documents", "--key-column NAME");
   }
   if (flags.format.empty()) return shape;
   if (!flags.key_delimiter.empty()) {
@@ -140,13 +163,39 @@ bool ConcernsRecord(const absl::Status& status) {
          code == ErrorCode::kUnknownPartition;
 }
 
+// Adds what the flags say to `record`. The result refers to both.
+client::ProducerRecord CompleteRecord(const ProduceFlags& flags,
+                                      FormatRecord* record) {
+  if (flags.key.has_value() && !record->key.has_value()) {
+    record->key = flags.key;
+  }
+  if (flags.partition.has_value()) record->partition = flags.partition;
+  for (const auto& [name, value] : flags.headers) {
+    record->headers.emplace_back(name, value);
+  }
+  client::ProducerRecord out;
+  out.topic = flags.topic;
+  out.key = record->key;
+  out.value = record->value;
+  out.partition = record->partition;
+  out.timestamp_ms = record->timestamp_ms;
+  for (const auto& [name, value] : record->headers) {
+    out.headers.push_back({name, value});
+  }
+  return out;
+}
+
 // One run: reads the input, sends the records, and reports the results.
 class RunProduce {
  public:
+  // Records that break the `rules` are not sent, because the broker would
+  // refuse their whole batch. `rules` may be null.
   RunProduce(Session* session, const ProduceFlags* flags,
-             client::Producer* producer, std::optional<RecordPrinter> printed)
+             const TopicRules* rules, client::Producer* producer,
+             std::optional<RecordPrinter> printed)
       : session_(*session),
         flags_(*flags),
+        rules_(rules),
         producer_(*producer),
         printed_(std::move(printed)),
         begin_(session->clock().Monotonic()),
@@ -161,10 +210,10 @@ class RunProduce {
     report_.AddSource(first_place_, input->in_lines() ? "line" : "record",
                       source->name());
     for (bool more = true; more;) {
-      RETURN_IF_ERROR(WithContext(Send(input), source->name()));
+      RETURN_IF_ERROR(WithContext(Send(source), source->name()));
       ASSIGN_OR_RETURN(more, source->Read());
     }
-    RETURN_IF_ERROR(Send(input));
+    RETURN_IF_ERROR(Send(source));
     source->Close();
     return absl::OkStatus();
   }
@@ -219,7 +268,8 @@ class RunProduce {
 
   // Sends all complete records. A record that cannot be read or sent is
   // reported, and the others are sent.
-  absl::Status Send(RecordInput* input) {
+  absl::Status Send(InputSource* source) {
+    RecordInput* const input = &source->input();
     while (!session_.interrupt().Raised()) {
       absl::StatusOr<std::optional<FormatRecord>> record = input->Next();
       const int64_t place = first_place_ + input->place() - 1;
@@ -235,10 +285,7 @@ class RunProduce {
       if (!status.ok()) report_.Take(status, place);
       if (flags_.rate > 0) RETURN_IF_ERROR(CheckFirstRecords());
     }
-    const std::string notice = input->TakeNotice();
-    if (!notice.empty() && notices_.insert(notice).second) {
-      session_.PrintLine(absl::StrCat("warning: ", notice));
-    }
+    source->PrintNotices();
     return CheckFirstRecords();
   }
 
@@ -264,25 +311,11 @@ class RunProduce {
       session_.interrupt().WaitFor(due - session_.clock().Monotonic());
     }
     ++sent_;
-    if (flags_.key.has_value() && !record.key.has_value()) {
-      record.key = flags_.key;
-    }
-    if (flags_.partition.has_value()) record.partition = flags_.partition;
-    for (const auto& [name, value] : flags_.headers) {
-      record.headers.emplace_back(name, value);
-    }
+    const client::ProducerRecord out = CompleteRecord(flags_, &record);
     if (flags_.echo.tee) {
       RETURN_IF_ERROR(Echo(absl::StrCat(record.value.value_or(""), "\n")));
     }
-    client::ProducerRecord out;
-    out.topic = flags_.topic;
-    out.key = record.key;
-    out.value = record.value;
-    out.partition = record.partition;
-    out.timestamp_ms = record.timestamp_ms;
-    for (const auto& [name, value] : record.headers) {
-      out.headers.push_back({name, value});
-    }
+    if (rules_ != nullptr) RETURN_IF_ERROR(rules_->Check(out));
     if (!printed_.has_value()) {
       return producer_.Send(
           out, [this, place](const absl::StatusOr<client::Delivery>& delivery) {
@@ -335,6 +368,7 @@ class RunProduce {
 
   Session& session_;
   const ProduceFlags& flags_;
+  const TopicRules* const rules_;
   client::Producer& producer_;
   const std::optional<RecordPrinter> printed_;
   const absl::Duration begin_;
@@ -349,8 +383,6 @@ class RunProduce {
   // and after its last one so far.
   int64_t first_place_ = 1;
   int64_t next_place_ = 1;
-  // Notices already printed, because several files may cause the same one.
-  std::set<std::string> notices_;
   absl::Mutex print_;
   // The records of a transaction are printed after its commit.
   std::string uncommitted_output_ ABSL_GUARDED_BY(print_);
@@ -361,8 +393,52 @@ absl::Status FeedAll(std::deque<InputSource>* sources, RunProduce* run) {
   return absl::OkStatus();
 }
 
+// Checks the regular files against the rules of the topic, and returns these.
+absl::StatusOr<TopicRules> CheckAgainstTopic(Session& session,
+                                             const ProduceFlags& flags,
+                                             record::Codec codec,
+                                             std::deque<InputSource>* sources) {
+  ASSIGN_OR_RETURN(TopicRules rules,
+                   TopicRules::Load(session, flags.topic, codec));
+  if (flags.skip_invalid && !session.dry_run()) return rules;
+  const absl::Status status =
+      CheckInputFiles(session, sources, [&](FormatRecord* record) {
+        return rules.Check(CompleteRecord(flags, record));
+      });
+  if (status.ok()) return rules;
+  if (!flags.transactional_id.empty()) return status;
+  const std::string hint = HintOf(status);
+  return WithHint(status,
+                  absl::StrCat(hint, hint.empty() ? "" : "; ",
+                               "--skip-invalid sends only the valid records"));
+}
+
+// Creates a missing topic, unless a file is invalid. Returns the rules of the
+// topic if the input needs them.
+absl::StatusOr<std::optional<TopicRules>> PrepareTopic(
+    Session& session, const ProduceFlags& flags, record::Codec codec,
+    std::deque<InputSource>* sources) {
+  const RequiredTopic topic{.topic = flags.topic,
+                            .create = !flags.no_create,
+                            .partition = flags.partition};
+  const bool checks =
+      flags.skip_invalid ||
+      std::any_of(sources->begin(), sources->end(),
+                  [](const InputSource& source) { return source.is_file(); });
+  const bool may_create = topic.create && topic.partition.value_or(0) == 0;
+  if (!checks || !may_create) RETURN_IF_ERROR(CheckTopic(session, topic));
+  if (!checks) return std::nullopt;
+  ASSIGN_OR_RETURN(TopicRules rules,
+                   CheckAgainstTopic(session, flags, codec, sources));
+  if (may_create) RETURN_IF_ERROR(CheckTopic(session, topic));
+  if (!rules.known() && !session.dry_run()) {
+    ASSIGN_OR_RETURN(rules, CheckAgainstTopic(session, flags, codec, sources));
+  }
+  return rules;
+}
+
 absl::Status Produce(Session& session, const ProduceFlags& flags) {
-  ASSIGN_OR_RETURN(const InputShape shape, ShapeOf(flags));
+  ASSIGN_OR_RETURN(InputShape shape, ShapeOf(flags));
   std::optional<RecordPrinter> printed;
   if (!flags.echo.format.empty()) {
     ASSIGN_OR_RETURN(printed,
@@ -374,14 +450,18 @@ absl::Status Produce(Session& session, const ProduceFlags& flags) {
   std::deque<InputSource> sources;
   for (const std::string& path :
        flags.files.empty() ? std::vector<std::string>{"-"} : flags.files) {
-    RETURN_IF_ERROR(
-        sources.emplace_back(path, &shape, &session.interrupt()).Check());
+    RETURN_IF_ERROR(sources.emplace_back(path, &shape, &session).Check());
   }
-  RETURN_IF_ERROR(CheckTopic(session, {.topic = flags.topic,
-                                       .create = !flags.no_create,
-                                       .partition = flags.partition}));
-  if (!session.flags().writes.dry_run.empty()) {
-    session.PrintLine("topic and flags are valid; nothing was sent (dry run)");
+  if (shape.csv.has_value() && shape.csv->typed) {
+    ASSIGN_OR_RETURN(shape.csv->text_columns, FindTextColumns(&sources));
+  }
+  ASSIGN_OR_RETURN(const std::optional<TopicRules> rules,
+                   PrepareTopic(session, flags, options.compression, &sources));
+  if (session.dry_run()) {
+    for (InputSource& source : sources) source.PrintNotices();
+    session.PrintLine(
+        absl::StrCat(sources.front().is_file() ? "files, " : "",
+                     "topic and flags are valid; nothing was sent (dry run)"));
     return absl::OkStatus();
   }
   ASSIGN_OR_RETURN(const std::unique_ptr<client::Producer> producer,
@@ -392,7 +472,8 @@ absl::Status Produce(Session& session, const ProduceFlags& flags) {
     session.interrupt().ArmForHangup();
     std::signal(SIGPIPE, SIG_IGN);
   }
-  RunProduce run(&session, &flags, producer.get(), std::move(printed));
+  RunProduce run(&session, &flags, rules.has_value() ? &*rules : nullptr,
+                 producer.get(), std::move(printed));
   return run.Finish(FeedAll(&sources, &run));
 }
 
@@ -417,12 +498,26 @@ void AddRecordFlags(ProduceFlags* flags, std::vector<Flag>* table) {
                     .value = "NAME=VALUE",
                     .help = "A header of every record; may be repeated.",
                     .set = AddKeyValue(&flags->headers)});
-  table->push_back({.names = "-f,--format",
-                    .value = "FORMAT",
-                    .help = "Format of the input: json, csv, or a pattern "
-                            "(barnabas help formats).",
-                    .set = SetText(&flags->format),
-                    .may_be_empty = true});
+  table->push_back(
+      {.names = "-f,--format",
+       .value = "FORMAT",
+       .help = "Format of the input: json, csv, documents, or a pattern "
+               "(barnabas help formats).",
+       .set = SetText(&flags->format),
+       .may_be_empty = true});
+  table->push_back({.names = "--encoding",
+                    .value = "NAME",
+                    .help = "Convert the input to UTF-8 from windows-1252, "
+                            "latin-1, utf-16, utf-16le or utf-16be.",
+                    .set = [flags](const std::string& name) -> absl::Status {
+                      ASSIGN_OR_RETURN(flags->encoding,
+                                       ParseTextEncoding(name));
+                      return absl::OkStatus();
+                    }});
+  table->push_back({.names = "--skip-invalid",
+                    .help = "Send the valid records of a file that has invalid "
+                            "ones; default: send nothing.",
+                    .set = SetSwitch(&flags->skip_invalid)});
   table->push_back({.names = "-Z,--null-empty",
                     .help = "Treat empty keys and values as absent.",
                     .set = SetSwitch(&flags->null_empty)});
@@ -432,6 +527,14 @@ void AddRecordFlags(ProduceFlags* flags, std::vector<Flag>* table) {
        .help =
            "Send to this partition; default: selected by the key, or in turn.",
        .set = SetInteger(&flags->partition, 0, INT32_MAX)});
+  table->push_back(
+      {.names = "--partitioner",
+       .value = "NAME",
+       .help = "How keys select partitions: murmur2 (default) as in Kafka's "
+               "Java client, or crc32 as in librdkafka.",
+       .set = SetChoice(
+           &flags->partitioner,
+           {"murmur2", "crc32", "murmur2_random", "consistent_random"})});
 }
 
 Setter SetSeparator(std::optional<char>* target) {
@@ -447,11 +550,25 @@ Setter SetSeparator(std::optional<char>* target) {
   };
 }
 
+Setter SetColumnNames(std::vector<std::string>* target) {
+  return [target](const std::string& text) -> absl::Status {
+    const std::vector<CsvRow> rows =
+        LeadingCsvRows(text, /*at_end=*/true, CsvSplitter(','), /*rows_max=*/2);
+    if (rows.size() != 1 || rows.front().cells.empty()) {
+      return UsageError(absl::StrCat("\"", text, "\" is not a list of names"),
+                        "--names id,item,price");
+    }
+    *target = rows.front().cells;
+    return absl::OkStatus();
+  };
+}
+
 void AddCsvFlags(CsvOptions* csv, std::vector<Flag>* table) {
-  table->push_back({.names = "--key-column",
-                    .value = "NAME",
-                    .help = "With -f csv: the column with the keys.",
-                    .set = SetText(&csv->key_column)});
+  table->push_back(
+      {.names = "--key-column",
+       .value = "NAME",
+       .help = "With -f csv or documents: the column or field with the keys.",
+       .set = SetText(&csv->key_column)});
   table->push_back({.names = "--separator",
                     .value = "CHAR",
                     .help = "With -f csv: the character between cells, or tab; "
@@ -462,6 +579,17 @@ void AddCsvFlags(CsvOptions* csv, std::vector<Flag>* table) {
                     .help = "With -f csv: the line with the names of the "
                             "columns; default: the first below a title.",
                     .set = SetInteger(&csv->header_line, 1, 1000)});
+  table->push_back(
+      {.names = "--names",
+       .value = "A,B,C",
+       .help =
+           "With -f csv: the names of the columns, if the input has no header.",
+       .set = SetColumnNames(&csv->names)});
+  table->push_back(
+      {.names = "--typed",
+       .help = "With -f csv: store columns of numbers as JSON numbers, and "
+               "their empty cells as null; default: strings.",
+       .set = SetSwitch(&csv->typed)});
 }
 
 void AddSendFlags(ProduceFlags* flags, std::vector<Flag>* table) {
@@ -524,8 +652,8 @@ Command ProduceCommand() {
       "decoded,\n"
       "and lines may end as on Windows. The end of a file ends its last "
       "record.\n"
-      "Refused records are reported with file and line; the others are "
-      "stored.\n"
+      "Files are checked first: if a record is invalid, nothing is sent.\n"
+      "From a pipe, invalid records are reported and the others are sent.\n"
       "With --transactional-id, one refused record aborts them all.\n"
       "\n"
       "Examples: printf 'a:1\\nb:2\\n' | barnabas produce orders -K :\n"

@@ -87,8 +87,12 @@ key, value, headers and time. A key or value that is an object, a list or a
 number is stored as it was typed. consume -f raw prints only the values.
 
 produce -f csv sends each row as a JSON object with the names of the header.
-All cells are strings. It finds the separator (, ; | or tab) and skips a title
-above the header; --separator and --header-line overrule it.
+All cells are strings, unless --typed is given. It finds the separator (, ; |
+or tab) and skips a title above the header; --separator and --header-line
+overrule it. --names is for a file without a header.
+
+produce -f documents reads JSON in any layout. Each item of a list, or each
+object outside a list, becomes the value of one record.
 
 To read records, produce needs text between the fields, or lengths before them:
 '%K %V %k%v\n'. Times of ten digits are read as seconds.
