@@ -118,7 +118,7 @@ class KafkaPagesTest(unittest.TestCase):
     def test_java_connects_with_the_tls_settings_of_the_page(self):
         Path('tls.properties').write_text(
             block(PAGE.split('\n## TLS')[1].split('\n## ')[0], 'properties'))
-        with dev_cluster.running('--data secure --tls'):
+        with dev_cluster.running('--data kafka-tls --tls'):
             run('barnabas topic create orders')
             run(re.search(r'^    \$ (cat .*)', PAGE, re.M)[1])
             self.assertEqual('orders\n', output(*java(

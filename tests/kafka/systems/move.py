@@ -34,12 +34,12 @@ class Shop:
         numbers = range(self._next, self._next + STEP)
         self._next += STEP
         for partition in PARTITIONS:
-            run(f'kcat -P -b {address} -t orders -p {partition} -K : -z lz4 '
+            run(f'kcat -P -b {address} -t trades -p {partition} -K : -z lz4 '
                 f'-H origin={NAMES[address]} -X enable.idempotence=true',
                 feed=''.join(f'key {n}:{n}\n' for n in numbers))
-        lines = output('kcat', '-b', address, '-G', 'billing', '-e', '-q',
+        lines = output('kcat', '-b', address, '-G', 'settler', '-e', '-q',
                        '-X', f'auto.offset.reset={reset}', '-f', r'%p %o %s\n',
-                       'orders').splitlines()
+                       'trades').splitlines()
         records = sorted(tuple(map(int, line.split())) for line in lines)
         expect(f'what the group reads on {NAMES[address]}',
                [(partition, value) for partition, _, value in records],
@@ -49,7 +49,7 @@ class Shop:
 
 
 def trim(address, offset):
-    starts = [{'topic': 'orders', 'partition': partition, 'offset': offset}
+    starts = [{'topic': 'trades', 'partition': partition, 'offset': offset}
               for partition in PARTITIONS]
     pathlib.Path('trim.json').write_text(
         json.dumps({'version': 1, 'partitions': starts}))
@@ -61,14 +61,14 @@ def trim(address, offset):
 
 def content(address):
     """Returns the records of each partition, without their offsets."""
-    lines = output('kcat', '-C', '-b', address, '-t', 'orders', '-e', '-q',
+    lines = output('kcat', '-C', '-b', address, '-t', 'trades', '-e', '-q',
                    '-f', r'%p|%T|%k|%s|%h\n').splitlines()
     return sorted(lines, key=lambda line: line.split('|')[0])
 
 
 def lags(command):
     table = run(command, check=False).stdout
-    return re.findall(r'^billing +orders +\d+ +\d+ +\d+ +(\d+)', table, re.M)
+    return re.findall(r'^settler +trades +\d+ +\d+ +\d+ +(\d+)', table, re.M)
 
 
 def move(recipe, shop, settings, source, target):
@@ -76,7 +76,7 @@ def move(recipe, shop, settings, source, target):
                           f'{settings}.log')
     # The comparison of the page would create the topic on first use.
     recipe.wait(f'{NAMES[target]} has the topic',
-                lambda: '"orders"' in output('kcat', '-L', '-b', target))
+                lambda: '"trades"' in output('kcat', '-L', '-b', target))
     shop.trade(source)
 
     recipe.wait('all records are the same',
@@ -89,7 +89,7 @@ def move(recipe, shop, settings, source, target):
     copied = content(target)
     expect('the copy', copied, content(source))
     topic = output('kafka-topics.sh', '--bootstrap-server', target,
-                   '--describe', '--topic', 'orders')
+                   '--describe', '--topic', 'trades')
     expect(f'{RETENTION} in {topic}', RETENTION in topic, True)
     say(f'ok: the copy has the same {len(copied)} records, and {RETENTION}')
     shop.trade(target)
@@ -100,7 +100,7 @@ def check(cache):
     run('barnabas dev start --brokers 3')
     recipe.run('barnabas config')
     run([software.KAFKA, 'start'])
-    run(f'kafka-topics.sh --bootstrap-server {KAFKA} --create --topic orders '
+    run(f'kafka-topics.sh --bootstrap-server {KAFKA} --create --topic trades '
         f'--partitions {len(PARTITIONS)} --config {RETENTION}')
     shop = Shop()
     shop.trade(KAFKA, reset='earliest')

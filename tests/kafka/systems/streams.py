@@ -16,14 +16,15 @@ def check(cache):
     recipe = Recipe('kafka-recipes.md')
     os.symlink(cache / 'streams', 'libs')
     run('barnabas dev start --brokers 3')
-    recipe.run('barnabas topic create orders')
+    recipe.run('barnabas topic create purchases')
     ordered, counts = collections.Counter(), {}
     with Reader(GRPC, 'products') as reader:
         for products in (7, 11):
             with Producer(GRPC) as producer:
                 for number in range(1000):
                     product = f'product {number % products}'
-                    producer.send('orders', product, key=f'customer {number}')
+                    producer.send('purchases', product,
+                                  key=f'customer {number}')
                     ordered[product] += 1
             program = recipe.start('java', 'streams.log')
             recipe.wait(f'the counts of {ordered.total()} orders are right',

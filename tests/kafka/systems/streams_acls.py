@@ -16,7 +16,7 @@ from recipe import Recipe, expect
 
 SOFTWARE = ('streams',)
 RULES = (('app', 'all', '--topic counter* --group counter*'),
-         ('app', 'read', '--topic orders'),
+         ('app', 'read', '--topic purchases'),
          ('app', 'write', '--topic products --transactional-id counter*'))
 
 
@@ -36,9 +36,9 @@ def check(cache):
         json.dumps(settings, separators=(',', ','))[1:-1]))
     secured.start('app')
     secured.allow(*RULES)
-    recipe.run('barnabas topic create orders')
+    recipe.run('barnabas topic create purchases')
     for count in ('100', '200'):
-        run('barnabas produce orders', feed='tea\nmilk\n' * 100)
+        run('barnabas produce purchases', feed='tea\nmilk\n' * 100)
         program = recipe.start('java', 'streams.log')
         recipe.wait(f'the counts are {count}', counts,
                     {'tea': count, 'milk': count})

@@ -26,14 +26,14 @@ def check(cache):
     recipe = Recipe('kafka-recipes.md')
     os.symlink(cache / 'streams', 'libs')
     run('barnabas dev start --brokers 3')
-    recipe.run('barnabas topic create orders')
+    recipe.run('barnabas topic create purchases')
     ordered, counts = collections.Counter(), {}
 
     def order():
         with Producer(GRPC) as producer:
             for number in range(10000):
                 product = f'product {number % 11}'
-                producer.send('orders', product, key=f'customer {number}')
+                producer.send('purchases', product, key=f'customer {number}')
                 ordered[product] += 1
 
     def order_until_counted():
