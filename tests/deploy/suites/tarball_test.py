@@ -12,7 +12,9 @@ from packaged import PACKAGES, SOURCE, code_blocks, run, temporary_folder
 PAGE = 'docs/testing.md'
 CLIENTS = Path.home() / '.cache/barnabas/clients'
 UNPACKED = temporary_folder()
-COMMAND, SCRIPT = code_blocks(PAGE, 'One cluster for any suite')
+[SCRIPT] = code_blocks(PAGE, 'One cluster for any suite')
+[COMMAND] = re.findall(r'\$ (barnabas dev run .*)',
+                       (SOURCE / PAGE).read_text('utf-8'))
 # Bazel 4 would download these repositories for its own sh_test.
 OFFLINE = [
     '--experimental_repository_disable_download',
@@ -86,7 +88,7 @@ class ExamplesTest(unittest.TestCase):
                           **variables)
 
     def test_script(self):
-        write_script(self.folder / 'orders_test.sh', SCRIPT)
+        write_script(self.folder / 'tickets_test.sh', SCRIPT)
         self.assertIn('broker 100 killed', self.shell(COMMAND))
 
     def test_go(self):
@@ -129,7 +131,7 @@ class BazelTest(unittest.TestCase):
         (cls.workspace / 'more').mkdir()
         for name, text in files.items():
             (cls.workspace / name).write_text(text)
-        write_script(cls.workspace / 'orders_test.sh', SCRIPT)
+        write_script(cls.workspace / 'tickets_test.sh', SCRIPT)
         write_script(cls.workspace / 'more/show.sh', SHOW)
         # The exit code 3 means that the build succeeded and a test failed.
         cls.output = run(
@@ -145,7 +147,7 @@ class BazelTest(unittest.TestCase):
         return re.findall('^> (.*)', log.read_text(), re.M)
 
     def test_ten_lines_test_against_a_cluster_and_compile_nothing(self):
-        self.assertRegex(self.output, '//:orders_test +PASSED')
+        self.assertRegex(self.output, '//:tickets_test +PASSED')
         lines = ''.join(code_blocks(PAGE, 'Bazel')).splitlines()
         self.assertLessEqual(len(lines), 10)
         self.assertEqual([], list((self.workspace / 'bazel-out').rglob('*.o')))
