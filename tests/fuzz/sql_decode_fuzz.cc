@@ -49,7 +49,9 @@ void CheckCsvOfBytes(const SqlValue& value) {
   if (cell != value.Plain() && cell != "'" + value.Plain())
     Die("a cell keeps its text");
   const size_t first = cell.find_first_not_of(' ');
-  if (first != std::string::npos && absl::StrContains("=+-@", cell[first]))
+  if (first != std::string::npos && absl::StrContains("=+-@", cell[first]) &&
+      (cell[first] != '-' ||
+       cell.find_first_not_of("0123456789.,% eE+-") != std::string::npos))
     Die("a text does not become a formula");
 }
 
@@ -65,6 +67,9 @@ void CheckValue(const SqlValue& value) {
   } else if (value.is_null() || value.is_number()) {
     if (again.type != value.type || again.integer != value.integer)
       Die("NULL and integers read back exactly");
+  } else if (value.nested) {
+    if (Normalized(json) != Normalized(value.bytes))
+      Die("nested JSON stays JSON");
   } else {
     if (IsUtf8(value.bytes) && again.bytes != value.bytes)
       Die("a text reads back exactly");

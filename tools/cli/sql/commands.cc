@@ -133,7 +133,10 @@ class SqlRun {
         answer.Add(kRecordColumnNames[i],
                    Tree::Text(i <= kOffsetColumn ? "integer" : "text"));
       for (const auto& field : tables->columns().fields())
-        answer.Add(field.column, Tree::Text(absl::StrJoin(field.types, ", ")));
+        answer.Add(field.column,
+                   Tree::Text(field.is_numeric() && field.types.contains("text")
+                                  ? NameOf(field.type)
+                                  : absl::StrJoin(field.types, ", ")));
       columns = "key AS name, value AS type";
     } else if (command == ".tables") {
       ASSIGN_OR_RETURN(const auto topics,

@@ -14,68 +14,16 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
-#include "absl/time/clock.h"
 #include "proto/types/error.h"
 #include "proto/types/status_macros.h"
 #include "proto/types/text.h"
 #include "proto/types/units.h"
 #include "re2/re2.h"
 #include "tools/cli/frame/exit_code.h"
-#include "tools/cli/frame/values.h"
-#include "tools/cli/output/units.h"
-#include "tools/cli/records/record_decoder.h"
+#include "tools/cli/sql/sql_functions.h"
 
 namespace barnabas::cli {
 namespace {
-
-void AgoFunction(sqlite3_context* context, int, sqlite3_value** arguments) {
-  const std::string text = SqlValue::Of(arguments[0]).Plain();
-  const auto age = ParseDuration(text);
-  // The user may mean months by "1M", and anything by "5".
-  if (!age.ok() || !absl::ascii_islower(text.back()))
-    return sqlite3_result_error(
-        context, "ago() takes a time such as '90s', '15m', '1h' or '7d'", -1);
-  SqlValue::Text(TimeText(absl::ToUnixMillis(absl::Now() - *age)))
-      .SetResult(context);
-}
-
-void FieldFunction(sqlite3_context* context, int, sqlite3_value** arguments) {
-  const std::string wanted = SqlValue::Of(arguments[1]).Plain();
-  std::string_view found;
-  const absl::Status decoded =
-      DecodeFields(SqlValue::Of(arguments[0]).bytes,
-                   [&](const std::string& name, std::string_view json) {
-                     if (name == wanted) found = json;
-                   });
-  std::string buffer;
-  if (decoded.ok()) SqlValue::OfJson(found, &buffer).SetResult(context);
-}
-
-void ToJsonFunction(sqlite3_context* context, int, sqlite3_value** arguments) {
-  SqlValue::Text(SqlValue::Of(arguments[0]).Json()).SetResult(context);
-}
-
-void RegexpFunction(sqlite3_context* context, int, sqlite3_value** arguments) {
-  const SqlValue text = SqlValue::Of(arguments[1]);
-  if (text.is_null() || SqlValue::Of(arguments[0]).is_null()) return;
-  std::unique_ptr<RE2> compiled;
-  const auto* pattern = static_cast<RE2*>(sqlite3_get_auxdata(context, 0));
-  if (pattern == nullptr) {
-    compiled =
-        std::make_unique<RE2>(SqlValue::Of(arguments[0]).Plain(), RE2::Quiet);
-    pattern = compiled.get();
-  }
-  if (!pattern->ok())
-    return sqlite3_result_error(context,
-                                ("REGEXP: " + pattern->error()).c_str(), -1);
-  sqlite3_result_int(
-      context,
-      RE2::PartialMatch(
-          text.is_number() ? text.Plain() : std::string(text.bytes), *pattern));
-  if (compiled == nullptr) return;
-  sqlite3_set_auxdata(context, 0, compiled.release(),
-                      [](void* kept) { delete static_cast<RE2*>(kept); });
-}
 
 const char* HintForSqlError(const std::string& message) {
   constexpr std::pair<const char*, const char*> kHints[] = {
@@ -171,19 +119,12 @@ absl::StatusOr<std::unique_ptr<Database>> Database::Open(
       SQLITE_OPEN_READWRITE | SQLITE_OPEN_CREATE | SQLITE_OPEN_NOMUTEX,
       nullptr)));
   sqlite3* const handle = database->handle_;
-  const auto add = [handle](const char* name, int arguments, auto function) {
-    // A statement then computes ago() once, and not for each row.
-    return sqlite3_create_function(handle, name, arguments,
-                                   SQLITE_UTF8 | SQLITE_DETERMINISTIC, nullptr,
-                                   function, nullptr, nullptr);
-  };
   // Without DQS, a mistyped name in double quotes is an error and not a text.
   for (const int code :
        {sqlite3_db_config(handle, SQLITE_DBCONFIG_DQS_DML, 0, nullptr),
         sqlite3_db_config(handle, SQLITE_DBCONFIG_DQS_DDL, 0, nullptr),
-        sqlite3_busy_timeout(handle, 30'000), add("ago", 1, AgoFunction),
-        add("field", 2, FieldFunction), add("to_json", 1, ToJsonFunction),
-        add("regexp", 2, RegexpFunction)}) {
+        sqlite3_busy_timeout(handle, 30'000),
+        AddSqlFunctions(handle, &database->checks_)}) {
     RETURN_IF_ERROR(database->StatusFor(code));
   }
   RETURN_IF_ERROR(

@@ -17,6 +17,7 @@
 #include "absl/status/statusor.h"
 #include "absl/types/span.h"
 #include "tools/cli/sql/sql_value.h"
+#include "tools/cli/sql/value_checks.h"
 
 namespace barnabas::cli {
 
@@ -24,6 +25,9 @@ class Database;
 
 class Statement {
  public:
+  // By column of the result: where its values may come from.
+  using Sources = std::vector<std::vector<const ValueWatch*>>;
+
   Statement(Database* database, sqlite3_stmt* handle)
       : database_(database), handle_(handle, sqlite3_finalize) {}
 
@@ -38,13 +42,17 @@ class Statement {
   std::vector<std::string> ColumnNames() const;
   // Valid until the next step.
   SqlValue operator[](int column) const {
-    return SqlValue::Of(sqlite3_column_value(handle(), column));
+    sqlite3_value* const value = sqlite3_column_value(handle(), column);
+    if (column >= std::ssize(sources_)) return SqlValue::Of(value);
+    return RestoreValue(SqlValue::OfMarked(value), sources_[column]);
   }
+  void SetSources(Sources sources) { sources_ = std::move(sources); }
   sqlite3_stmt* handle() const { return handle_.get(); }
 
  private:
   Database* database_;
   std::unique_ptr<sqlite3_stmt, int (*)(sqlite3_stmt*)> handle_;
+  Sources sources_;
 };
 
 class Database {
@@ -71,6 +79,7 @@ class Database {
   int CodeFor(const absl::Status& status);
   absl::Status StatusFor(int code);
   sqlite3* handle() const { return handle_; }
+  ValueChecks& checks() { return checks_; }
 
  private:
   explicit Database(std::string path) : path_(std::move(path)) {}
@@ -78,6 +87,7 @@ class Database {
   const std::string path_;
   sqlite3* handle_ = nullptr;
   absl::Status callback_error_;
+  ValueChecks checks_;
 };
 
 // Splits a script into statements, without the comments between them.

@@ -67,9 +67,11 @@ int64_t FirstTimeAtLeast(std::string_view text) {
   return low;
 }
 
-RecordRows::RecordRows(const TopicColumns* columns, RecordTally* undecodable,
-                       Source source)
+RecordRows::RecordRows(const TopicColumns* columns,
+                       const std::vector<ValueWatch*>* watches,
+                       RecordTally* undecodable, Source source)
     : columns_(*columns),
+      watches_(*watches),
       undecodable_(*undecodable),
       source_(std::move(source)),
       fields_(columns->fields().size()),
@@ -119,6 +121,10 @@ SqlValue RecordRows::Time() {
 }
 
 SqlValue RecordRows::Get(int column) {
+  return watches_[column]->Pass(Read(column));
+}
+
+SqlValue RecordRows::Read(int column) {
   switch (static_cast<RecordColumn>(std::min<int>(column, kFirstFieldColumn))) {
     case kPartitionColumn:
       return SqlValue::Integer(chunks_[chunk_].partition.partition);
@@ -140,8 +146,19 @@ SqlValue RecordRows::Get(int column) {
   }
   Decode();
   if (!error_.empty()) return {};
-  return SqlValue::OfJson(fields_[column - kFirstFieldColumn],
-                          &buffers_[column]);
+  const TopicColumns::Field& field =
+      columns_.fields()[column - kFirstFieldColumn];
+  const std::string_view json = fields_[column - kFirstFieldColumn];
+  if (json == R"("")" && field.is_numeric()) {
+    ValueWatch& watch = *watches_[column];
+    if (field.type == FieldType::kEmpty &&
+        !watch.IsUsed(ValueWatch::kOrdered | ValueWatch::kComputed |
+                      ValueWatch::kTestedForNull |
+                      ValueWatch::kComparedWithNumber))
+      return SqlValue::Text("");
+    watch.Note(ValueWatch::kBlank, "");
+  }
+  return field.ValueOf(json, &buffers_[column]);
 }
 
 }  // namespace barnabas::cli

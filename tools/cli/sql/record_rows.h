@@ -42,7 +42,9 @@ class RecordRows final : public RowCursor {
   // Returns further records, and none at the end.
   using Source = std::function<absl::StatusOr<std::vector<ReadChunk>>()>;
 
-  RecordRows(const TopicColumns* columns, RecordTally* undecodable,
+  // `watches` has one element for each column.
+  RecordRows(const TopicColumns* columns,
+             const std::vector<ValueWatch*>* watches, RecordTally* undecodable,
              Source source);
 
   absl::StatusOr<bool> Next() override;
@@ -51,9 +53,11 @@ class RecordRows final : public RowCursor {
  private:
   void Decode();
   SqlValue Time();
+  SqlValue Read(int column);
 
   // Not owned.
   const TopicColumns& columns_;
+  const std::vector<ValueWatch*>& watches_;
   RecordTally& undecodable_;
   const Source source_;
 

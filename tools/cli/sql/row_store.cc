@@ -41,7 +41,9 @@ class StoredRows final : public RowCursor {
   }
 
   absl::StatusOr<bool> Next() override { return statement_.Step(); }
-  SqlValue Get(int column) override { return statement_[column]; }
+  SqlValue Get(int column) override {
+    return store_->Marked(statement_[column], column);
+  }
 
  private:
   const std::shared_ptr<RowStore> store_;
@@ -103,6 +105,12 @@ absl::Status RowStore::Add(RowCursor& rows) {
   }
 }
 
+SqlValue RowStore::Marked(SqlValue value, int column) const {
+  if (!value.BeginsAsNested()) return value;
+  options_.watches[column]->AddUses(ValueWatch::kPrintedUnmarked);
+  return RestoreValue(value, {options_.watches[column]});
+}
+
 absl::StatusOr<Statement> RowStore::PrepareLookup(
     const std::vector<int>& columns) {
   std::string sql =
@@ -139,6 +147,11 @@ absl::StatusOr<std::unique_ptr<RowCursor>> RowStore::Scan(
     values.push_back(value);
   }
   std::vector<Statement>& idle = idle_[columns];
+  // A rollback may have removed the index.
+  if (!columns.empty() && !idle.empty() &&
+      sqlite3_stmt_status(idle.back().handle(), SQLITE_STMTSTATUS_FULLSCAN_STEP,
+                          0) > 0)
+    idle.clear();
   if (idle.empty()) {
     ASSIGN_OR_RETURN(Statement statement, PrepareLookup(columns));
     idle.push_back(std::move(statement));

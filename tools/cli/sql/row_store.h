@@ -24,6 +24,8 @@ class RowStore : public std::enable_shared_from_this<RowStore> {
     Database* database = nullptr;
     std::string topic;
     std::vector<std::string> columns;
+    // By column. They know which texts are nested JSON.
+    std::vector<ValueWatch*> watches;
     // The other columns are not stored.
     ColumnMask used;
     // If set, the store has only the last record of each key, and counts the
@@ -36,6 +38,8 @@ class RowStore : public std::enable_shared_from_this<RowStore> {
 
   // The rows of each partition must come in order.
   absl::Status Add(RowCursor& rows);
+  // Restores the mark of JSON, which a table does not keep.
+  SqlValue Marked(SqlValue value, int column) const;
   // The cursor keeps the store alive.
   absl::StatusOr<std::unique_ptr<RowCursor>> Scan(
       const ScanConditions& conditions);

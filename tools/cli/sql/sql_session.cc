@@ -37,7 +37,10 @@ absl::StatusOr<SqlAccess> SqlSession::Connect() {
   ASSIGN_OR_RETURN(access.reading.client, ClientOptionsFor(session_));
   access.warn = [this](const std::string& message) {
     if (progress_.has_value()) progress_->Done();
-    session_.PrintLine("warning: " + Visible(message));
+    // These warnings say that a result may be wrong, so -q does not hide them.
+    // WarnDespiteQuiet would not repeat one for a later statement.
+    session_.world().err->Write("warning: " + Visible(message) + "\n");
+    session_.world().err->Flush().IgnoreError();
   };
   access.on_read = [this](int64_t records) {
     if (session_.interrupt().Raised() || PromptWasInterrupted())

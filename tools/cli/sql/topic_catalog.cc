@@ -21,6 +21,7 @@
 #include "proto/types/units.h"
 #include "re2/re2.h"
 #include "tools/cli/frame/exit_code.h"
+#include "tools/cli/sql/statement_uses.h"
 
 namespace barnabas::cli {
 
@@ -107,6 +108,14 @@ absl::StatusOr<Statement> TopicCatalog::Prepare(const std::string& sql) {
     return UsageError(
         "the statement has a parameter such as ? or $name, which would be NULL",
         "write the value, or put the name of a column in double quotes");
+  ASSIGN_OR_RETURN(const bool watched,
+                   WatchStatement(database_, *statement, watches_,
+                                  options_.mode != Mode::kView));
+  if (!watched && !topics_.empty())
+    access().warn(
+        "the statement is too large for the check of types, so text that is "
+        "used as a number or a time gets no warning; put long lists into a "
+        "topic, and join it");
   return statement;
 }
 
@@ -221,12 +230,13 @@ absl::StatusOr<TopicTables*> TopicCatalog::Find(const std::string& name) {
     ASSIGN_OR_RETURN(columns, TopicColumns::Sample(sampling, extent.ranges));
     if (options_.earlier_columns.contains(topic)) {
       for (const auto& field : options_.earlier_columns.at(topic).fields())
-        columns.Add(field.name);
+        columns.Add(field.name, field.type);
     }
     for (const auto& [owner, fields] : options_.choices.fields) {
       if (owner != topic && owner != name) continue;
       for (const auto field : absl::StrSplit(fields, ','))
-        columns.Add(std::string(absl::StripAsciiWhitespace(field)));
+        columns.Add(std::string(absl::StripAsciiWhitespace(field)),
+                    FieldType::kReal);
     }
   }
   if (columns.fields().size() == TopicColumns::kFieldsMax)
@@ -234,8 +244,8 @@ absl::StatusOr<TopicTables*> TopicCatalog::Find(const std::string& name) {
                   " has reached 2,000 columns; field(_value, 'NAME') reads "
                   "further fields");
   return &topics_
-              .try_emplace(topic, &access(), topic, std::move(extent),
-                           std::move(columns))
+              .try_emplace(topic, &access(), &database_.checks(), &watches_,
+                           topic, std::move(extent), std::move(columns))
               .first->second;
 }
 
@@ -249,11 +259,15 @@ absl::Status TopicCatalog::Clear() {
   tables_.clear();
   names_.clear();
   topics_.clear();
+  watches_.clear();
+  database_.checks() = ValueChecks();
   return absl::OkStatus();
 }
 
 void TopicCatalog::ReportRecords() {
   for (auto& [topic, tables] : topics_) tables.ReportRecords();
+  for (const std::string& warning : database_.checks().TakeWarnings())
+    access().warn(warning);
 }
 
 }  // namespace barnabas::cli

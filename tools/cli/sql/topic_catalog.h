@@ -59,6 +59,7 @@ class TopicCatalog {
   // Removes all topics, so that the next statement sees later records. No
   // statement may exist.
   absl::Status Clear();
+  // Warns about records and values that may have made a result wrong.
   void ReportRecords();
 
   const SqlAccess& access() const { return options_.access; }
@@ -78,6 +79,7 @@ class TopicCatalog {
   Database& database_;
   const Options options_;
 
+  TableWatches watches_;
   std::map<std::string, TopicTables> topics_;
   // The names that were tried, and the tables that were created.
   std::set<std::string> names_;

@@ -17,6 +17,7 @@
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_replace.h"
 #include "absl/time/time.h"
+#include "proto/types/error.h"
 #include "proto/types/status_macros.h"
 #include "proto/types/text.h"
 #include "proto/types/units.h"
@@ -42,6 +43,29 @@ const char* TypeOfJson(std::string_view json) {
   return value.type == SqlValue::Type::kInteger ? "integer" : "real";
 }
 
+constexpr const char* kFieldTypeNames[] = {
+    "stored", "integer", "real", "empty", "text", "boolean", "json", "mixed"};
+
+FieldType FieldTypeOf(std::string_view json) {
+  if (KindOfJson(json) == Tree::Kind::kBool) return FieldType::kBoolean;
+  std::string buffer;
+  SqlValue value = SqlValue::OfJson(json, &buffer);
+  if (value.nested) return FieldType::kJson;
+  if (value.bytes.empty()) return FieldType::kEmpty;
+  if (!value.is_number()) value = SqlValue::OfCell(value.bytes);
+  if (!value.is_number()) return FieldType::kText;
+  return value.type == SqlValue::Type::kReal ? FieldType::kReal
+                                             : FieldType::kInteger;
+}
+
+// During sampling, kStored means that the field has had no value.
+FieldType CommonType(FieldType a, FieldType b) {
+  if (a > b) std::swap(a, b);
+  if (a == b || a == FieldType::kStored || a == FieldType::kEmpty) return b;
+  if (b == FieldType::kEmpty) return a;
+  return b <= FieldType::kText ? b : FieldType::kMixed;
+}
+
 const char* FlinkType(const std::set<std::string>& types) {
   const std::string all = absl::StrJoin(types, ",");
   if (all == "integer") return "BIGINT";
@@ -54,6 +78,49 @@ std::string FlinkName(const std::string& name) {
 }
 
 }  // namespace
+
+const char* NameOf(FieldType type) {
+  return kFieldTypeNames[static_cast<int>(type)];
+}
+
+absl::StatusOr<FieldType> FieldTypeNamed(std::string_view name) {
+  for (int i = 0; i < std::ssize(kFieldTypeNames); ++i) {
+    if (name == kFieldTypeNames[i]) return static_cast<FieldType>(i);
+  }
+  return MakeError(ErrorCode::kUnsupportedFormat,
+                   absl::StrCat("a column has the unknown type ", AsAbsl(name)),
+                   "use the version of barnabas that has written the file");
+}
+
+SqlValue TopicColumns::Field::ValueOf(std::string_view json,
+                                      std::string* buffer) const {
+  SqlValue value = SqlValue::OfJson(json, buffer);
+  if (type == FieldType::kStored) value.nested = false;
+  if (!is_numeric() || !json.starts_with('"')) return value;
+  return value.bytes.empty() ? SqlValue() : SqlValue::OfCell(value.bytes);
+}
+
+std::string TopicColumns::Serialize() const {
+  Tree object = Tree::Object();
+  for (const Field& field : fields_)
+    object.Add(field.name, Tree::Text(NameOf(field.type)));
+  return ToJson(object, false);
+}
+
+absl::StatusOr<TopicColumns> TopicColumns::Parse(const std::string& json) {
+  ASSIGN_OR_RETURN(const Tree tree, ParseJson(json));
+  TopicColumns columns;
+  for (size_t i = 0; i < tree.items.size(); ++i) {
+    if (tree.kind == Tree::Kind::kList) {
+      columns.Add(tree.items[i].text);
+    } else {
+      ASSIGN_OR_RETURN(const FieldType type,
+                       FieldTypeNamed(tree.items[i].text));
+      columns.Add(tree.keys[i], type);
+    }
+  }
+  return columns;
+}
 
 absl::StatusOr<TopicColumns> TopicColumns::Sample(
     const RangeReader::Options& options, const ReadRanges& ranges) {
@@ -90,9 +157,16 @@ absl::StatusOr<TopicColumns> TopicColumns::Sample(
   TopicColumns all;
   for (auto& [partition, columns] : of_partitions) {
     for (Field& field : columns.fields_) {
-      if (Field* const merged = all.Add(field.name))
-        merged->types.merge(field.types);
+      Field* const merged = all.Add(field.name);
+      if (merged == nullptr) continue;
+      merged->types.merge(field.types);
+      merged->type = CommonType(merged->type, field.type);
     }
+  }
+  for (Field& field : all.fields_) {
+    if (field.type == FieldType::kStored) field.type = FieldType::kReal;
+    if (field.type == FieldType::kText && field.types.size() > 1)
+      field.type = FieldType::kMixed;
   }
   return all;
 }
@@ -107,12 +181,14 @@ void TopicColumns::AddFieldsOf(std::string_view value) {
   if (!decoded.ok()) return;
   for (const auto& [name, json] : found) {
     Field* const field = Add(name);
-    if (field != nullptr && json != "null")
-      field->types.insert(TypeOfJson(json));
+    if (field == nullptr || json == "null") continue;
+    field->types.insert(TypeOfJson(json));
+    field->type = CommonType(field->type, FieldTypeOf(json));
   }
 }
 
-TopicColumns::Field* TopicColumns::Add(const std::string& name) {
+TopicColumns::Field* TopicColumns::Add(const std::string& name,
+                                       FieldType type) {
   if (const int known = Find(name); known >= 0) return &fields_[known];
   if (fields_.size() >= kFieldsMax) return nullptr;
   std::string stem = ToUtf8(std::string_view(name).substr(0, 255));
@@ -121,7 +197,7 @@ TopicColumns::Field* TopicColumns::Add(const std::string& name) {
   for (int n = 2; !taken_.insert(absl::AsciiStrToLower(column)).second; ++n)
     column = absl::StrCat(stem, "_", n);
   indexes_[name] = static_cast<int>(fields_.size());
-  fields_.push_back({name, column});
+  fields_.push_back({name, column, {}, type});
   return &fields_.back();
 }
 
@@ -137,9 +213,40 @@ std::string TopicColumns::Declaration() const {
       "_partition INTEGER, _offset INTEGER, _time TEXT, _key TEXT, _value TEXT",
       fields_.empty() ? "" : " HIDDEN",
       ", _headers TEXT HIDDEN, _error TEXT HIDDEN");
-  for (const Field& field : fields_)
+  for (const Field& field : fields_) {
     absl::StrAppend(&text, ", ", SqlName(field.column));
+    if (field.type == FieldType::kText) text += " TEXT";
+    if (!field.is_numeric()) continue;
+    text += " NUMERIC";
+    // SQLite sorts integers faster without a collation.
+    if (field.type != FieldType::kInteger)
+      absl::StrAppend(&text, " COLLATE ", kNumberCollation);
+  }
   return text;
+}
+
+std::vector<ValueWatch*> TopicColumns::AddWatches(const std::string& topic,
+                                                  ValueChecks& checks) const {
+  using enum ValueWatch::Source;
+  std::vector<ValueWatch*> watches;
+  const auto add = [&](const std::string& column, ValueWatch::Source source) {
+    watches.push_back(
+        checks.AddWatch(absl::StrCat(topic, ".", column), source));
+  };
+  for (const char* const name : kRecordColumnNames) add(name, kOtherColumn);
+  // A wrong condition on these columns may prevent that any record is read.
+  watches[kPartitionColumn]->Note(ValueWatch::kInteger, "0");
+  watches[kOffsetColumn]->Note(ValueWatch::kInteger, "0");
+  watches[kTimeColumn]->Note(ValueWatch::kIsoTime, kTimeExample);
+  for (const Field& field : fields_) {
+    add(field.column, !field.is_numeric()                 ? kOtherColumn
+                      : field.type == FieldType::kInteger ? kIntegerColumn
+                                                          : kRealColumn);
+    // A view reads rows of `latest` that an earlier run has observed.
+    if (field.type == FieldType::kJson)
+      watches.back()->Note(ValueWatch::kNested, "{}");
+  }
+  return watches;
 }
 
 std::string FlinkDdl(const std::string& topic, const TopicColumns& columns,

@@ -15,6 +15,28 @@
 
 namespace barnabas::cli {
 
+// How the values of a field become values of SQL.
+enum class FieldType {
+  // Each value has its type of JSON, and nested values are plain text. Views
+  // of format 1 depend on this.
+  kStored,
+  // Strings that are numbers become numbers, and empty strings become NULL.
+  kInteger,
+  kReal,
+  // The sample had only empty strings. This is kReal, but an empty string is
+  // NULL only if the statement orders, counts or computes with the column.
+  kEmpty,
+  // With these, each value has its type of JSON.
+  kText,
+  kBoolean,
+  kJson,
+  kMixed,
+};
+
+// The files of views store these names.
+const char* NameOf(FieldType type);
+absl::StatusOr<FieldType> FieldTypeNamed(std::string_view name);
+
 class TopicColumns {
  public:
   // SQLite has at most 2,000 columns.
@@ -26,14 +48,26 @@ class TopicColumns {
     std::string column;
     // Of the sampled values: "integer", "real", "boolean", "text" or "json".
     std::set<std::string> types = {};
+    FieldType type = FieldType::kStored;
+
+    bool is_numeric() const {
+      return type == FieldType::kInteger || type == FieldType::kReal ||
+             type == FieldType::kEmpty;
+    }
+    // As SqlValue::OfJson, with the conversions of `type`.
+    SqlValue ValueOf(std::string_view json, std::string* buffer) const;
   };
 
   // Reads the oldest and the newest 1,000 records, shared among the partitions.
   static absl::StatusOr<TopicColumns> Sample(
       const RangeReader::Options& options, const ReadRanges& ranges);
 
+  // The names and types as JSON. Parse also reads a list of names, as kStored.
+  std::string Serialize() const;
+  static absl::StatusOr<TopicColumns> Parse(const std::string& json);
+
   // Returns the new or known field, or null beyond kFieldsMax.
-  Field* Add(const std::string& name);
+  Field* Add(const std::string& name, FieldType type = FieldType::kStored);
   // Returns the index in fields(), or -1.
   int Find(const std::string& name) const {
     const auto found = indexes_.find(name);
@@ -43,6 +77,9 @@ class TopicColumns {
   // The names of all columns, in the order of RecordColumn.
   std::vector<std::string> Names() const;
   std::string Declaration() const;
+  // Adds a watch for each column, in the order of Names.
+  std::vector<ValueWatch*> AddWatches(const std::string& topic,
+                                      ValueChecks& checks) const;
 
  private:
   void AddFieldsOf(std::string_view value);

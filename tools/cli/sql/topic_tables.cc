@@ -39,6 +39,10 @@ class TopicTables::Table final : public TableSource {
     return tables_.columns_.Declaration();
   }
 
+  void OnConnected(const std::string& name) override {
+    tables_.connected_[name] = tables_.watches_;
+  }
+
   // The costs make a batch, or else the largest topic, the outer loop of a
   // join, because the inner tables are copied.
   absl::StatusOr<Costs> OnPlanned(ColumnMask columns) override {
@@ -67,7 +71,6 @@ class TopicTables::Table final : public TableSource {
 
   absl::StatusOr<std::unique_ptr<RowCursor>> Scan(
       const ScanConditions& conditions) override {
-    tables_.WarnAboutTypes(conditions);
     return tables_.Scan(kind_, conditions);
   }
 
@@ -76,12 +79,15 @@ class TopicTables::Table final : public TableSource {
   const Kind kind_;
 };
 
-TopicTables::TopicTables(const SqlAccess* access, std::string topic,
+TopicTables::TopicTables(const SqlAccess* access, ValueChecks* checks,
+                         TableWatches* connected, std::string topic,
                          TopicExtent extent, TopicColumns columns)
     : access_(*access),
+      connected_(*connected),
       topic_(std::move(topic)),
       extent_(std::move(extent)),
       columns_(std::move(columns)),
+      watches_(columns_.AddWatches(topic_, *checks)),
       latest_reader_(std::make_shared<RangeReader>(access->reading)) {}
 
 TableSource* TopicTables::Source(Kind kind) {
@@ -105,7 +111,7 @@ absl::Status TopicTables::AddToLatest(const ReadRanges& ranges,
   if (latest_ == nullptr) {
     ASSIGN_OR_RETURN(
         latest_, RowStore::Open(
-                     {database, topic_, columns_.Names(),
+                     {database, topic_, columns_.Names(), watches_,
                       database == nullptr ? used_[Kind::kLatest] : ColumnMask(),
                       &keyless_}));
   }
@@ -143,25 +149,6 @@ TopicTables::Bounds TopicTables::BoundsOf(const ScanConditions& conditions) {
   return bounds;
 }
 
-// These comparisons are valid SQL, but hardly ever give the intended rows.
-void TopicTables::WarnAboutTypes(const ScanConditions& conditions) {
-  for (const auto& [column, relation, value] : conditions.comparisons) {
-    const char* warning = nullptr;
-    if (column == kTimeColumn &&
-        (value.is_number() ||
-         value.bytes.find_first_of(" +") != std::string::npos))
-      warning =
-          "_time is compared as text in UTC; write '2026-01-31T12:00' or "
-          "ago('1h'), or compare datetime(_time)";
-    if (column == kKeyColumn && value.is_number() && conditions.repeated)
-      warning =
-          "_key is text and equals no field that is a number; write _key = "
-          "CAST(field AS TEXT)";
-    if (warning != nullptr && !std::exchange(warned_about_types_, true))
-      access_.warn(warning);
-  }
-}
-
 absl::StatusOr<std::unique_ptr<RowCursor>> TopicTables::Scan(
     Kind kind, const ScanConditions& conditions) {
   if (kind == Kind::kLatest) {
@@ -183,7 +170,7 @@ absl::StatusOr<std::unique_ptr<RowCursor>> TopicTables::Scan(
   if (copy_ == nullptr || copied_ != bounds) {
     copied_ = bounds;
     ASSIGN_OR_RETURN(copy_, RowStore::Open({nullptr, topic_, columns_.Names(),
-                                            used_[kind]}));
+                                            watches_, used_[kind]}));
     ASSIGN_OR_RETURN(const auto rows, read());
     RETURN_IF_ERROR(copy_->Add(*rows));
   }
@@ -215,7 +202,7 @@ absl::StatusOr<std::unique_ptr<RowCursor>> TopicTables::ReadLog(
 
 std::unique_ptr<RowCursor> TopicTables::ReadBatch() {
   return std::make_unique<RecordRows>(
-      &columns_, &undecodable_,
+      &columns_, &watches_, &undecodable_,
       [rest = batch_]() mutable { return std::exchange(rest, {}); });
 }
 
@@ -238,7 +225,8 @@ std::unique_ptr<RowCursor> TopicTables::RowsFrom(
     }
     return chunks;
   };
-  return std::make_unique<RecordRows>(&columns_, &undecodable_, next);
+  return std::make_unique<RecordRows>(&columns_, &watches_, &undecodable_,
+                                      next);
 }
 
 }  // namespace barnabas::cli

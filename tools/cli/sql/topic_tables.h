@@ -19,6 +19,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "tools/cli/sql/row_store.h"
+#include "tools/cli/sql/value_flow.h"
 
 namespace barnabas::cli {
 
@@ -56,7 +57,9 @@ class TopicTables {
     kAmbiguous,
   };
 
-  TopicTables(const SqlAccess* access, std::string topic, TopicExtent extent,
+  // Each table enters its watches in `connected` when SQLite connects to it.
+  TopicTables(const SqlAccess* access, ValueChecks* checks,
+              TableWatches* connected, std::string topic, TopicExtent extent,
               TopicColumns columns);
 
   // Valid as long as this object.
@@ -94,7 +97,6 @@ class TopicTables {
   };
 
   static Bounds BoundsOf(const ScanConditions& conditions);
-  void WarnAboutTypes(const ScanConditions& conditions);
   absl::StatusOr<std::unique_ptr<RowCursor>> Scan(
       Kind kind, const ScanConditions& conditions);
   absl::StatusOr<std::unique_ptr<RowCursor>> ReadLog(const Bounds& bounds);
@@ -102,16 +104,17 @@ class TopicTables {
   std::unique_ptr<RowCursor> RowsFrom(std::shared_ptr<RangeReader> reader);
 
   const SqlAccess& access_;
+  TableWatches& connected_;
   const std::string topic_;
   const TopicExtent extent_;
   const TopicColumns columns_;
+  const std::vector<ValueWatch*> watches_;
 
   std::map<Kind, std::unique_ptr<TableSource>> sources_;
   std::map<Kind, ColumnMask> used_;
   RecordTally undecodable_;
   RecordTally keyless_;
   std::map<int32_t, RecordMark> marks_;
-  bool warned_about_types_ = false;
 
   std::vector<ReadChunk> batch_;
   int batch_scans_ = 0;

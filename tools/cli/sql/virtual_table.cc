@@ -2,6 +2,7 @@
 
 #include <sqlite3.h>
 
+#include <array>
 #include <cstdint>
 #include <memory>
 #include <optional>
@@ -53,8 +54,12 @@ int ConnectTable(sqlite3* handle, void* argument, int, const char* const*,
   const int code = sqlite3_declare_vtab(
       handle, absl::StrCat("CREATE TABLE x(", state->source->Declaration(), ")")
                   .c_str());
-  if (code == SQLITE_OK) *table = new OpenTable{{}, state};
-  return code;
+  if (code != SQLITE_OK) return code;
+  *table = new OpenTable{{}, state};
+  std::array<char, 32> name;
+  state->source->OnConnected(
+      sqlite3_snprintf(name.size(), name.data(), "vtab:%p", *table));
+  return SQLITE_OK;
 }
 
 std::optional<Relation> RelationOf(sqlite3_index_info* index, int i) {
@@ -73,8 +78,10 @@ std::optional<Relation> RelationOf(sqlite3_index_info* index, int i) {
     if (op == SQLITE_INDEX_CONSTRAINT_LE || op == SQLITE_INDEX_CONSTRAINT_LT)
       relation = Relation::kAtMost;
   }
-  if (relation.has_value() &&
-      !absl::EqualsIgnoreCase(sqlite3_vtab_collation(index, i), "BINARY"))
+  if (!relation.has_value()) return relation;
+  const char* const collation = sqlite3_vtab_collation(index, i);
+  if (!absl::EqualsIgnoreCase(collation, "BINARY") &&
+      !absl::EqualsIgnoreCase(collation, kNumberCollation))
     return std::nullopt;
   return relation;
 }

@@ -42,7 +42,7 @@ def reference_of(topic):
     """Returns plain SQLite with the output of `consume`."""
     database = sqlite3.connect(':memory:')
     columns = ('(_partition INTEGER, _offset INTEGER, _time TEXT, _key TEXT, '
-               '_value TEXT, n, c)')
+               '_value TEXT, n NUMERIC, c TEXT)')
     database.executescript(f"ATTACH '' AS latest; CREATE TABLE r{columns}; "
                            f'CREATE TABLE latest.r{columns}')
     database.executemany(
@@ -148,7 +148,7 @@ class SqlTest(dev_cluster.ClusterTest):
                      '"_key":true,"a\\");--":"=1+1","o":{"x":1.10},"":""}'}])
         self.assertEqual(
             [({'base64': '/w=='}, '18446744073709551615', 9007199254740993, 1,
-              '{"x":1.10}', 'v')],
+              {'x': 1.1}, 'v')],
             query("SELECT _key, id, ID_2, _key_2, o, _headers ->> 'h' "
                   'FROM "A-B.C"'))
         self.assertEqual("'=1+1,\"\",,-1\n", output(

@@ -1,0 +1,206 @@
+#include "tools/cli/sql/sql_functions.h"
+
+#include <sqlite3.h>
+
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <string_view>
+
+#include "absl/status/status.h"
+#include "absl/strings/ascii.h"
+#include "absl/time/clock.h"
+#include "proto/types/units.h"
+#include "re2/re2.h"
+#include "tools/cli/frame/values.h"
+#include "tools/cli/output/units.h"
+#include "tools/cli/records/record_decoder.h"
+
+namespace barnabas::cli {
+namespace {
+
+// Fails the call unless so many copies of a value fit into the heap limit.
+bool HasRoomFor(sqlite3_context* context, sqlite3_value* value,
+                int64_t copies) {
+  const int type = sqlite3_value_type(value);
+  if (type != SQLITE_TEXT && type != SQLITE_BLOB) return true;
+  const int64_t bytes = copies * sqlite3_value_bytes(value);
+  if (bytes < kMiB) return true;
+  const int64_t limit = sqlite3_hard_heap_limit64(-1);
+  if (limit == 0 || sqlite3_memory_used() + bytes <= limit) return true;
+  sqlite3_result_error_nomem(context);
+  return false;
+}
+
+void AgoFunction(sqlite3_context* context, int, sqlite3_value** arguments) {
+  if (!HasRoomFor(context, arguments[0], 16)) return;
+  const std::string text = SqlValue::Of(arguments[0]).Plain();
+  const auto age = ParseDuration(text);
+  // The user may mean months by "1M", and anything by "5".
+  if (!age.ok() || !absl::ascii_islower(text.back()))
+    return sqlite3_result_error(
+        context, "ago() takes a time such as '90s', '15m', '1h' or '7d'", -1);
+  SqlValue::Text(TimeText(absl::ToUnixMillis(absl::Now() - *age)))
+      .SetResult(context);
+}
+
+void FieldFunction(sqlite3_context* context, int, sqlite3_value** arguments) {
+  if (!HasRoomFor(context, arguments[0], 8) ||
+      !HasRoomFor(context, arguments[1], 16))
+    return;
+  const std::string wanted = SqlValue::Of(arguments[1]).Plain();
+  std::string_view found;
+  const absl::Status decoded =
+      DecodeFields(SqlValue::Of(arguments[0]).bytes,
+                   [&](const std::string& name, std::string_view json) {
+                     if (name == wanted) found = json;
+                   });
+  auto& checks = *static_cast<ValueChecks*>(sqlite3_user_data(context));
+  if (!decoded.ok()) return;
+  std::string buffer;
+  SqlValue value = SqlValue::OfJson(found, &buffer);
+  checks.OnPathResult("field", wanted, value);
+  // With the mark, json_object() would give other results in existing views.
+  value.nested = false;
+  value.SetResult(context);
+}
+
+void ToJsonFunction(sqlite3_context* context, int, sqlite3_value** arguments) {
+  // An escape has six bytes, and the result is copied as it grows.
+  if (!HasRoomFor(context, arguments[0], 24)) return;
+  SqlValue::Text(SqlValue::Of(arguments[0]).Json()).SetResult(context);
+}
+
+void RegexpFunction(sqlite3_context* context, int, sqlite3_value** arguments) {
+  const SqlValue text = SqlValue::Of(arguments[1]);
+  if (text.is_null() || SqlValue::Of(arguments[0]).is_null()) return;
+  std::unique_ptr<RE2> compiled;
+  const auto* pattern = static_cast<RE2*>(sqlite3_get_auxdata(context, 0));
+  if (pattern == nullptr) {
+    // RE2 limits its program, but not the parsed pattern.
+    if (!HasRoomFor(context, arguments[0], 4096)) return;
+    compiled =
+        std::make_unique<RE2>(SqlValue::Of(arguments[0]).Plain(), RE2::Quiet);
+    pattern = compiled.get();
+  }
+  if (!pattern->ok())
+    return sqlite3_result_error(context,
+                                ("REGEXP: " + pattern->error()).c_str(), -1);
+  const std::string number = text.is_number() ? text.Plain() : "";
+  const std::string_view subject = text.is_number() ? number : text.bytes;
+  sqlite3_result_int(
+      context, RE2::PartialMatch({subject.data(), subject.size()}, *pattern));
+  if (compiled == nullptr) return;
+  sqlite3_set_auxdata(context, 0, compiled.release(),
+                      [](void* kept) { delete static_cast<RE2*>(kept); });
+}
+
+void NumberFunction(sqlite3_context* context, int, sqlite3_value** arguments) {
+  // The conversion changes the value, which SQLite may use again.
+  sqlite3_value* const copy = sqlite3_value_dup(arguments[0]);
+  if (copy == nullptr) return sqlite3_result_error_nomem(context);
+  const int type = sqlite3_value_numeric_type(copy);
+  if (type == SQLITE_INTEGER || type == SQLITE_FLOAT)
+    SqlValue::Of(copy).SetResult(context);
+  sqlite3_value_free(copy);
+}
+
+// Replaces a function of SQLite that fails the whole statement for one value
+// that is not JSON. Only another connection can still call the original.
+class PathFunction {
+ public:
+  PathFunction(const char* name, const char* sql, ValueChecks* checks)
+      : name_(name), sql_(sql), checks_(*checks) {}
+  ~PathFunction() {
+    sqlite3_finalize(original_);
+    sqlite3_close(connection_);
+  }
+  PathFunction(const PathFunction&) = delete;
+  PathFunction& operator=(const PathFunction&) = delete;
+
+  void Call(sqlite3_context* context, sqlite3_value** arguments) {
+    if (!HasRoomFor(context, arguments[1], 8)) return;
+    const int code = RunOriginal(arguments);
+    if (code == SQLITE_ROW) {
+      sqlite3_value* const result = sqlite3_column_value(original_, 0);
+      const SqlValue value = SqlValue::OfMarked(result);
+      checks_.OnPathResult(name_, SqlValue::Of(arguments[1]).Plain(), value);
+      sqlite3_result_value(context, result);
+      sqlite3_result_subtype(context, sqlite3_value_subtype(result));
+    } else if (const char* const message = sqlite3_errmsg(connection_);
+               std::string_view(message) == "malformed JSON") {
+      checks_.OnMalformedJson(SqlValue::Of(arguments[0]).bytes);
+    } else {
+      sqlite3_result_error(context, message, -1);
+    }
+    sqlite3_reset(original_);
+  }
+
+ private:
+  int RunOriginal(sqlite3_value** arguments) {
+    int code = SQLITE_OK;
+    if (connection_ == nullptr)
+      code =
+          sqlite3_open_v2(":memory:", &connection_,
+                          SQLITE_OPEN_READWRITE | SQLITE_OPEN_NOMUTEX, nullptr);
+    if (code == SQLITE_OK && original_ == nullptr)
+      code = sqlite3_prepare_v2(connection_, sql_, -1, &original_, nullptr);
+    for (int i = 0; i < 2 && code == SQLITE_OK; ++i)
+      code = sqlite3_bind_value(original_, i + 1, arguments[i]);
+    return code == SQLITE_OK ? sqlite3_step(original_) : code;
+  }
+
+  const char* const name_;
+  const char* const sql_;
+  ValueChecks& checks_;
+
+  sqlite3* connection_ = nullptr;
+  sqlite3_stmt* original_ = nullptr;
+};
+
+// The sorter also calls this on a thread of its own.
+int CompareAsNumbers(void* checks, int a_bytes, const void* a_data, int b_bytes,
+                     const void* b_data) {
+  const std::string_view a(static_cast<const char*>(a_data), a_bytes);
+  const std::string_view b(static_cast<const char*>(b_data), b_bytes);
+  return static_cast<ValueChecks*>(checks)->collates_numbers()
+             ? CompareSpelled(a, b)
+             : a.compare(b);
+}
+
+}  // namespace
+
+int AddSqlFunctions(sqlite3* handle, ValueChecks* checks) {
+  // A statement then computes ago() once, and not for each row.
+  constexpr int kFlags = SQLITE_UTF8 | SQLITE_DETERMINISTIC;
+  // SQLITE_RESULT_SUBTYPE, which SQLite ignores before version 3.45.
+  constexpr int kSetsSubtype = 0x1000000;
+  const auto add = [&](const char* name, int arguments, auto function) {
+    return sqlite3_create_function(handle, name, arguments, kFlags, checks,
+                                   function, nullptr, nullptr);
+  };
+  const auto replace = [&](const char* name, const char* sql) {
+    return sqlite3_create_function_v2(
+        handle, name, 2, kFlags | SQLITE_INNOCUOUS | kSetsSubtype,
+        new PathFunction(name, sql, checks),
+        [](sqlite3_context* context, int, sqlite3_value** arguments) {
+          static_cast<PathFunction*>(sqlite3_user_data(context))
+              ->Call(context, arguments);
+        },
+        nullptr, nullptr,
+        [](void* own) { delete static_cast<PathFunction*>(own); });
+  };
+  for (const int code :
+       {add("ago", 1, AgoFunction), add("field", 2, FieldFunction),
+        add("number", 1, NumberFunction), add("to_json", 1, ToJsonFunction),
+        add("regexp", 2, RegexpFunction), replace("->", "SELECT ? -> ?"),
+        replace("->>", "SELECT ? ->> ?"),
+        replace("json_extract", "SELECT json_extract(?, ?)"),
+        sqlite3_create_collation(handle, kNumberCollation, SQLITE_UTF8, checks,
+                                 CompareAsNumbers)}) {
+    if (code != SQLITE_OK) return code;
+  }
+  return SQLITE_OK;
+}
+
+}  // namespace barnabas::cli

@@ -1,0 +1,19 @@
+// The functions and the collation that Barnabas adds to SQLite.
+//
+// The functions fail with "out of memory" if their copies of an argument would
+// exceed SQLite's hard heap limit.
+#ifndef BARNABAS_TOOLS_CLI_SQL_SQL_FUNCTIONS_H_
+#define BARNABAS_TOOLS_CLI_SQL_SQL_FUNCTIONS_H_
+
+#include <sqlite3.h>
+
+#include "tools/cli/sql/value_checks.h"
+
+namespace barnabas::cli {
+
+// Returns a code of SQLite. `checks` must outlive the statements of `handle`.
+int AddSqlFunctions(sqlite3* handle, ValueChecks* checks);
+
+}  // namespace barnabas::cli
+
+#endif  // BARNABAS_TOOLS_CLI_SQL_SQL_FUNCTIONS_H_

@@ -1,0 +1,65 @@
+// ValueChecks: the watches of the statements of one database, and their
+// warnings.
+#ifndef BARNABAS_TOOLS_CLI_SQL_VALUE_CHECKS_H_
+#define BARNABAS_TOOLS_CLI_SQL_VALUE_CHECKS_H_
+
+#include <cstdint>
+#include <deque>
+#include <map>
+#include <set>
+#include <string>
+#include <string_view>
+#include <tuple>
+#include <utility>
+#include <vector>
+
+#include "tools/cli/sql/value_watch.h"
+
+namespace barnabas::cli {
+
+class ValueChecks {
+ public:
+  // Watches are valid as long as this object.
+  ValueWatch* AddWatch(std::string name, ValueWatch::Source source);
+  // Watches what a function such as ->> returns for a path.
+  ValueWatch* WatchPath(const std::string& function, const std::string& path);
+  void AddComparison(const ValueWatch* a, const ValueWatch* b,
+                     ValueWatch::Comparison how) {
+    comparisons_.emplace_back(a, b, how);
+  }
+
+  void OnPathResult(std::string function, std::string path,
+                    const SqlValue& result);
+  void OnMalformedJson(std::string_view text);
+
+  // Returns the warnings that no earlier call has returned, and at most one
+  // for each watch.
+  std::vector<std::string> TakeWarnings();
+
+  // Whether kNumberCollation orders by value. Otherwise it is the default
+  // collation, because CAST(column AS TEXT) inherits it.
+  bool collates_numbers() const { return collates_numbers_; }
+  void CollateNumbers() { collates_numbers_ = true; }
+
+ private:
+  std::deque<ValueWatch> watches_;
+  // By function and path.
+  std::map<std::pair<std::string, std::string>, ValueWatch*> paths_;
+  std::vector<
+      std::tuple<const ValueWatch*, const ValueWatch*, ValueWatch::Comparison>>
+      comparisons_;
+  bool collates_numbers_ = false;
+
+  std::set<std::string> warned_;
+  int64_t malformed_ = 0;
+  std::string malformed_example_;
+};
+
+// Restores in a value what SQLite does not keep: that it is nested JSON, or a
+// number that was passed as text. It comes from one of `sources`.
+SqlValue RestoreValue(SqlValue value,
+                      const std::vector<const ValueWatch*>& sources);
+
+}  // namespace barnabas::cli
+
+#endif  // BARNABAS_TOOLS_CLI_SQL_VALUE_CHECKS_H_
