@@ -54,20 +54,24 @@ def has_commands(page: str) -> bool:
                for example in pages.examples(text_of(page)))
 
 
-def install_python(home: Path) -> None:
-    """Provides what the pages tell their readers to install with pip."""
+def install_package(home: Path) -> None:
+    """Stands for `pip install ./client/python`, which needs a network."""
+    (home / 'bin/python3').symlink_to(sys.executable)
+    os.environ.update(PYTHONPATH=f'{ROOT}/client/python',
+                      PYTHONDONTWRITEBYTECODE='1')
+
+
+def install_libraries(home: Path) -> None:
+    """Provides the further libraries of the guides, from `setup --full`."""
     site = home / '.site'
     for wheel in (CLIENTS / 'pytest/wheels').glob('*.whl'):
         with zipfile.ZipFile(wheel) as archive:
             archive.extractall(site)
-    (home / 'bin/python3').symlink_to(sys.executable)
     pytest = home / 'bin/pytest'
     pytest.write_text('#!/bin/sh\nexec python3 -m pytest "$@"\n')
     pytest.chmod(0o755)
-    os.environ.update(
-        PYTHONPATH=f'{ROOT}/client/python:{site}:{CLIENTS}/arrow',
-        PYTHONPYCACHEPREFIX=str(home / '.bytecode'),
-        PYTEST_PLUGINS='pytest_barnabas')
+    os.environ['PYTHONPATH'] += f':{site}:{CLIENTS}/arrow'
+    os.environ['PYTEST_PLUGINS'] = 'pytest_barnabas'
 
 
 def shared_state() -> dict[str, str]:
@@ -76,6 +80,7 @@ def shared_state() -> dict[str, str]:
     return {command: run('barnabas ' + command).stdout for command in (
         'cluster id', 'broker list --columns ID,STATE', 'quota list',
         'config list cluster', 'security whoami -o name',
+        *(f'config list broker/{broker}' for broker in (100, 101, 102)),
         'security status -o template={mode}')}
 
 
@@ -107,8 +112,7 @@ class IndexTest(unittest.TestCase):
 
     def test_each_guide_is_either_run_or_excluded(self) -> None:
         written = {f'docs/{page.name}' for page in ROOT.glob('docs/*.md')}
-        no_guides = {'docs/README.md', 'docs/glossary.md',
-                     'docs/performance.md'}
+        no_guides = {'docs/README.md', 'docs/glossary.md'}
         followed = set(filter(has_commands, guides()))
         self.assertEqual(set(EXCLUDED),
                          {*written, *guides()} - no_guides - followed)
@@ -116,6 +120,8 @@ class IndexTest(unittest.TestCase):
 
 if __name__ == '__main__':
     os.chdir(prepare(sys.argv[1:4]))
-    install_python(Path.home())
+    install_package(Path.home())
+    if sys.argv[4:] != [README, TUTORIAL]:
+        install_libraries(Path.home())
     unittest.main(argv=sys.argv[:1],
                   defaultTest='ManualTest' if sys.argv[4:] else None)
