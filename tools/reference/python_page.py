@@ -131,9 +131,10 @@ def _class(name: str, kind: type, blocking: type | None) -> Iterator[str]:
     if uses := [use for each, use in _PROTOCOLS.items() if each in members]:
         yield f'It supports {", ".join(uses)}.'
     yield _field_table(kind)
-    public = {each: member for each, member in members.items()
-              if not each.startswith('_') and (
-                  inspect.isfunction(member) or isinstance(member, property))}
+    public: dict[str, Any] = {
+        each: member for each, member in members.items()
+        if not each.startswith('_') and (
+            inspect.isfunction(member) or isinstance(member, property))}
     if blocking:
         other = blocking.__name__
         awaited = ', '.join(f'`{each}`' for each, member in public.items()

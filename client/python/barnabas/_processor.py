@@ -103,8 +103,9 @@ class _ProcessorCore:
         # The rest of the first frame of the stream.
         self._records: Iterator[_Held] = iter(())
         self._held: _Held | None = None
-        # What is handled but not reported, and the size of its outputs.
-        self._handled: list[_Held] = []
+        # The sequence, offset and output batches of each record that is handled
+        # but not reported, and the size of all those batches.
+        self._handled: list[tuple[int, int, list[dict[str, Any]]]] = []
         self._size = 0
 
     def send(self, topic: str, value: Any, key: Any = None,
@@ -172,7 +173,7 @@ class _ProcessorCore:
             self._held = None
 
     def _on_handled(self, held: _Held) -> None:
-        record, _, outputs = held
+        record, sequence, outputs = held
         if self._size + outputs.size > _REPORT_BYTES:
             self._report()
             outputs.check_size(
@@ -180,7 +181,7 @@ class _ProcessorCore:
                 f'{record.topic}/{record.partition}',
                 'send less for one record')
         # One step adds offset and outputs, so Ctrl-C cannot separate them.
-        self._handled.append(held)
+        self._handled.append((sequence, record.offset, outputs.batches))
         self._size += outputs.size
         self._held = None
 
@@ -232,13 +233,13 @@ class _ProcessorCore:
         if finished:
             done = {'sequence': finished.response.sequence}
         elif handled:
-            done = {'sequence': handled[-1].sequence,
-                    'next_offset': handled[-1].record.offset + 1}
+            sequence, offset, _ = handled[-1]
+            done = {'sequence': sequence, 'next_offset': offset + 1}
         else:
             return
         if self._stream and not self._stream.error:
             self._stream.send(done={**done, 'outputs': [
-                batch for each in handled for batch in each.outputs.batches]})
+                batch for _, _, batches in handled for batch in batches]})
 
     async def _await_frame(self) -> ConsumeStream | None:
         """Returns None after `idle_timeout` or `stop`."""
