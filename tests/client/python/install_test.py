@@ -27,11 +27,11 @@ SHOP = '''
 from barnabas import Producer
 
 producer = Producer({address!r}, linger=100)
-producer.send('parcels', 'preloaded')
+producer.send('letters', 'preloaded')
 producer.flush()
 
 def application(request, start_response):
-    producer.send('parcels', request['PATH_INFO'], key=request['PATH_INFO'])
+    producer.send('letters', request['PATH_INFO'], key=request['PATH_INFO'])
     start_response('200 OK', [])
     return [b'accepted']
 '''
@@ -82,7 +82,7 @@ class InstallTest(unittest.TestCase):
         (CHECKOUT / 'shop.py').write_text(SHOP.format(address=address))
         (CHECKOUT / 'pool.py').write_text(code_blocks(
             PAGES[2], 'python')[-1].replace('localhost:9292', address))
-        commands.run('barnabas topic create parcels -p 3')
+        commands.run('barnabas topic create letters -p 3')
         with socket.create_server(('127.0.0.1', 0)) as port, subprocess.Popen(
                 [TEMPORARY / environment / 'bin/gunicorn', '--preload', '-w2',
                  f'--bind=fd://{port.fileno()}', 'shop:application'],
@@ -97,12 +97,12 @@ class InstallTest(unittest.TestCase):
             finally:
                 server.terminate()
         self.assertCountEqual(['preloaded', *map('/{}'.format, range(150))],
-                              live_cluster.stored_values('parcels'))
+                              live_cluster.stored_values('letters'))
         self.assertEqual(151, len(set(
             run('python pool.py', environment).splitlines())))
         self.assertEqual('', run('python pool.py', environment))
         commands.run('barnabas group delete pool --yes && '
-                     'barnabas topic delete parcels --yes')
+                     'barnabas topic delete letters --yes')
 
     def test_the_extras_install_the_codecs(self):
         run("pip install './client/python[snappy,lz4,zstd]'")
