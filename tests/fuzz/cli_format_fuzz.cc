@@ -138,6 +138,8 @@ void TryInput(FuzzInput* input) {
       break;
     }
     default:
+      shape.documents = !shape.delimiter.has_value() && input->Below(2) == 0;
+      if (input->Below(2) == 0) shape.encoding = cli::TextEncoding::kLatin1;
       break;
   }
   const size_t cut = input->Below(100);

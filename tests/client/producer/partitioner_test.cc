@@ -25,6 +25,13 @@ TEST(PartitionerTest, KeysDecideAsKafkasClientsDo) {
             rpc::PartitionOfKey("", 12));
 }
 
+TEST(PartitionerTest, Crc32TreatsAnEmptyKeyAsNoKey) {
+  Partitioner partitioner(1, 100, KeyHash::kCrc32);
+  EXPECT_EQ(partitioner.Choose({}, "", 10, 12, {3}), 3);
+  EXPECT_EQ(partitioner.Choose({}, "", 10, 12, {3}),
+            partitioner.Choose({}, {}, 10, 12, {3}));
+}
+
 TEST(PartitionerTest, RecordsWithoutKeyStickUntilABatchIsFull) {
   Partitioner partitioner(7, 100);
   int32_t before = -1;

@@ -1,0 +1,182 @@
+"""Tests how `produce` reads and checks its input, on a real cluster."""
+
+import json
+import os
+import pathlib
+import subprocess
+import sys
+import unittest
+import zlib
+
+from harness import commands, dev_cluster
+from harness.commands import run
+
+Done = subprocess.CompletedProcess[str]
+
+
+def setUpModule() -> None:
+    unittest.addModuleCleanup(run, 'barnabas dev stop', check=False)
+    dev_cluster.start('--data data')
+
+
+class ProduceTest(unittest.TestCase):
+    """Each test has its own topic."""
+
+    def setUp(self) -> None:
+        self.topic = self.id().rpartition('.')[2]
+
+    def create(self, flags: str) -> None:
+        run(f'barnabas topic create {self.topic} {flags}')
+
+    def produce(self, data: str | bytes, flags: str, before: str = '') -> Done:
+        """Writes `data` to the file "in". The output has the stored values."""
+        pathlib.Path('in').write_bytes(
+            data.encode() if isinstance(data, str) else data)
+        line = f'{before} barnabas produce {self.topic} -q {flags}'
+        return subprocess.run(
+            ['bash', '-c', line + r" --output-format '%v\n'"], check=False,
+            capture_output=True, encoding='utf-8', errors='replace',
+            timeout=commands.PATIENCE_S)
+
+    def assert_stored(self, done: Done, *values: str) -> None:
+        self.assertEqual((0, '', [*values, '']), (
+            done.returncode, done.stderr, done.stdout.split('\n')))
+
+    def assert_refused(self, done: Done, pattern: str) -> None:
+        self.assertNotEqual(0, done.returncode)
+        self.assertEqual('', done.stdout)
+        self.assertRegex(done.stderr, 'nothing was sent.*' + pattern)
+
+
+class CheckTest(ProduceTest):
+
+    def test_a_late_fault_sends_nothing_and_creates_no_topic(self) -> None:
+        pathlib.Path('good').write_text('a,b\n1,2\n')
+        data = b'a,b\n' + b'1,2\n' * 30_000 + b'\xe9,2\n'
+        for files in ('in', '< in', 'good in', 'good - < in', 'in --dry-run'):
+            with self.subTest(files):
+                self.assert_refused(self.produce(data, '-f csv ' + files),
+                                    'line 30002')
+        self.assertNotIn(self.topic, run('barnabas topic list').stdout)
+
+    def test_standard_input_continues_at_its_position(self) -> None:
+        self.assert_stored(
+            self.produce('title\nk:v\n', '-K :', 'exec < in; read -r;'), 'v')
+
+    def test_rules_of_the_topic_refuse_the_file_or_one_record(self) -> None:
+        self.create('-c cleanup.policy=compact -c max.message.bytes=2000')
+        good = '0,1700000000000,k,good\n'
+        for line, cause in (('1,1700000000000,k,v', 'partitions 0 to 0'),
+                            ('0,99000000000000,k,v', 'after.max.ms'),
+                            ('0,1700000000000,,v', 'no key'),
+                            ('0,1700000000000,k,' + 'v' * 2000, 'is 2000')):
+            with self.subTest(cause):
+                data = good * 20 + line + '\n' + good * 20
+                flags = 'in -Z -f %p,%d,%k,%v'
+                self.assert_refused(self.produce(data, flags),
+                                    'line 21 of in.*' + cause)
+                done = self.produce(data, flags + ' --skip-invalid')
+                self.assertEqual('good\n' * 40, done.stdout)
+                self.assertIn('1 of 41 records not stored', done.stderr)
+
+    def test_the_size_limit_is_that_of_the_broker(self) -> None:
+        self.create('-c max.message.bytes=2000')
+        fits = 'x' * 1925
+        flags = '-k k -H a=b'
+        self.assert_stored(self.produce(f'a\n{fits}\nb', flags + ' in'),
+                           'a', fits, 'b')
+        self.assert_refused(self.produce(fits + 'x', flags + ' in'), '2001')
+        self.assertIn('BATCH_TOO_LARGE',
+                      self.produce(fits + 'x', flags, 'cat in |').stderr)
+        self.assert_stored(self.produce(fits * 9, 'in -z zstd'), fits * 9)
+
+    def test_the_size_counts_in_the_codec_of_the_topic(self) -> None:
+        self.create('-c max.message.bytes=2000 '
+                    '-c compression.type=uncompressed')
+        self.assert_refused(self.produce('a\n' + 'x' * 3000, 'in -z zstd'),
+                            'line 2')
+
+    def test_a_missing_topic_has_the_limits_of_the_cluster(self) -> None:
+        self.assert_refused(self.produce('a\n' + 'x' * 2**20, 'in'), 'line 2')
+        self.assertNotIn(self.topic, run('barnabas topic list').stdout)
+
+
+class FormatTest(ProduceTest):
+
+    def test_encodings_agree_with_python(self) -> None:
+        upper = bytes(range(0x80, 0x100)).decode('cp1252', 'ignore')
+        for name, text in (('Windows-1252', upper), ('ISO-8859-1', upper[-96:]),
+                           ('utf-16le', '茶😀'), ('utf-16be', '茶😀'),
+                           ('utf-16', '茶😀')):
+            with self.subTest(name):
+                self.assert_stored(self.produce(f'{text}\r\n'.encode(name),
+                                                f'in --encoding {name}'), text)
+
+    def test_doubtful_input_warns_despite_quiet(self) -> None:
+        for data, flags, warning in (
+                (b'\n[\n {"a": 1}\n]\n', '', '-f documents'),
+                (b'{"a": 1,\n "b": 2}\n', '', '-f documents'),
+                (b'[{"a": 1}, {"a": 2}]', '', 'list is one record'),
+                (b'a\ncaf\xe9\n', '', 'line 2 is not UTF-8'),
+                (b'caf\xc3\xa9\n', '--encoding cp1252', 'like UTF-8'),
+                (b'5 \x80\n', '--encoding latin1', 'like Windows-1252'),
+                (b'a,b\n1,2\n', '--encoding utf-16', 'probably wrong'),
+                (b'tea,12\nmilk,5\n', '-f csv', '--names'),
+                (b'ann,Bern\nbob,Bern\n', '-f csv', '--names'),
+                (b'a,b\n1\n2,3\n', '-f csv', 'line 2 has only 1 of 2')):
+            for file, pipe in (('in', ''), ('', 'cat in |')):
+                with self.subTest(data=data, pipe=pipe):
+                    done = self.produce(data, f'{file} {flags}', pipe)
+                    self.assertEqual(0, done.returncode)
+                    self.assertEqual(1, done.stderr.count(warning), done.stderr)
+
+    def test_ordinary_lines_do_not_warn(self) -> None:
+        for line in ('[INFO] up', '[2026-01-13 10:00] up', '[{"a": 1}]', '{}'):
+            self.assert_stored(self.produce(f'{line}\n' * 2, 'in'), line, line)
+
+    def test_damaged_input_is_refused(self) -> None:
+        for data, flags, cause in (
+                (b'a,b,c\n1,2,3\n4,5', '-f csv', 'line 3.*cut off'),
+                (b'[{"a": 1},', '-f documents', 'cut off'),
+                (b'[{},\n{"a": 1 000}]', '-f documents', 'line 2.*not JSON'),
+                (b'{"a":1}{}', '-f documents --key-column a', 'no field'),
+                (b'a\n\x81\n', '--encoding cp1252', 'line 2.*0x81'),
+                (b'a\n\xe9\n', '--encoding utf-8', 'line 2.*not UTF-8')):
+            with self.subTest(data):
+                self.assert_refused(self.produce(data, 'in ' + flags), cause)
+
+    def test_names_supply_or_replace_the_header(self) -> None:
+        flags = 'in -f csv --names a,b'
+        rows = '{"a":"1","b":"2"}', '{"a":"3","b":"4"}'
+        self.assert_stored(self.produce('1;2\n3;4', flags), *rows)
+        self.assert_stored(
+            self.produce('x;y\n1;2\n3;4', flags + ' --header-line 1'), *rows)
+
+    def test_documents_do_not_depend_on_their_layout(self) -> None:
+        items = [{'a ]': ['" }\\', {}]}, [1, [2]], 'x, y', None, 1.5] * 2000
+        values = [json.dumps(item, separators=(',', ':')) for item in items]
+        for indent in (None, 2):
+            self.assert_stored(self.produce(json.dumps(items, indent=indent),
+                                            'in -f documents'), *values)
+
+    def test_a_typed_column_has_one_type_in_the_whole_file(self) -> None:
+        data = 'n,code,id\n' + '1.10,7,1\n' * 30 + f',007,{2**53 + 1}\n'
+        self.assert_stored(self.produce(data, 'in -f csv --typed'),
+                           *['{"n":1.10,"code":"7","id":"1"}'] * 30,
+                           '{"n":null,"code":"007","id":"9007199254740993"}')
+        self.assertIn('column "code" has text in line 32',
+                      self.produce(data, '-f csv --typed', 'cat in |').stderr)
+
+    def test_crc32_assigns_keys_as_librdkafka_does(self) -> None:
+        self.create('-p 7')
+        keys = [f'clé{i}' for i in range(50)]
+        done = run(f'barnabas produce {self.topic} -K : --partitioner crc32 '
+                   r"--output-format '%k %p\n'", feed=':\n'.join([*keys, '']))
+        self.assertCountEqual(
+            [f'{key} {zlib.crc32(key.encode()) % 7}' for key in keys],
+            done.stdout.splitlines())
+
+
+if __name__ == '__main__':
+    os.chdir(commands.prepare(sys.argv[1:4]))
+    unittest.main(argv=sys.argv[:1] + sys.argv[4:])
