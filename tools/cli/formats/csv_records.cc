@@ -125,6 +125,22 @@ bool LooksLikeValue(const std::string& cell) {
   return RE2::FullMatch(cell, kValue);
 }
 
+bool HasValue(const CsvRow* row) {
+  return std::any_of(row->cells.begin(), row->cells.end(), LooksLikeValue);
+}
+
+bool IsTotal(const CsvRow& row) {
+  for (const std::string& cell : row.cells) {
+    if (cell.empty()) continue;
+    for (const char* label :
+         {"total", "total:", "totals", "grand total", "sum"}) {
+      if (absl::EqualsIgnoreCase(cell, label)) return true;
+    }
+    break;
+  }
+  return false;
+}
+
 bool FitsNumericColumn(const std::string& cell) {
   return cell.empty() || IsNumberText(cell);
 }
@@ -216,12 +232,14 @@ absl::StatusOr<std::optional<CsvRecords>> CsvRecords::Begin(
 void CsvRecords::ExamineSample(const std::vector<CsvRow>& rows,
                                bool header_guessed) {
   const std::vector<std::string>& names = header_.cells;
+  std::vector<const CsvRow*> data;
   std::string value;
   for (const std::string& name : names) {
     if (value.empty() && LooksLikeValue(name)) value = name;
   }
   for (const CsvRow& row : rows) {
     if (Skips(row) || row.cells.size() > fields_.size()) continue;
+    data.push_back(&row);
     for (size_t i = 0; i < row.cells.size(); ++i) {
       fields_[i].numeric =
           fields_[i].numeric && FitsNumericColumn(row.cells[i]);
@@ -229,6 +247,14 @@ void CsvRecords::ExamineSample(const std::vector<CsvRow>& rows,
       if (value.empty() && i < names.size() && row.cells[i] == names[i])
         value = names[i];
     }
+  }
+  if (data.size() > 2 && !HasValue(data.front()) &&
+      std::all_of(data.begin() + 1, data.end(), HasValue)) {
+    notices_.push_back(
+        absl::StrCat("line ", data.front()->line,
+                     " is sent as a record, but it looks like names or units; "
+                     "remove it, or make it the header with --header-line ",
+                     data.front()->line));
   }
   if (!header_guessed || value.empty()) return;
   notices_.push_back(absl::StrCat(
@@ -368,8 +394,15 @@ absl::StatusOr<std::optional<FormatRecord>> CsvRecords::Next(
   while (std::optional<CsvRow> row = splitter_.Next(text, at_end)) {
     if (Skips(*row)) continue;
     line_ = row->line;
+    ends_with_total_ = IsTotal(*row);
     ASSIGN_OR_RETURN(FormatRecord record, RecordOf(*std::move(row)));
     return record;
+  }
+  if (at_end && std::exchange(ends_with_total_, false)) {
+    notices_.push_back(
+        absl::StrCat("line ", line_,
+                     " is sent as a record, but it looks like a total, which "
+                     "sums over the topic would count too"));
   }
   return std::nullopt;
 }

@@ -92,6 +92,7 @@ class CsvRecords {
   // The number of cells up to the last column with a name.
   size_t width_min_ = 0;
   bool has_short_rows_ = false;
+  bool ends_with_total_ = false;
   std::vector<std::string> notices_;
   int64_t line_ = 0;
 };

@@ -123,6 +123,8 @@ class FormatTest(ProduceTest):
                 (b'a,b\n1,2\n', '--encoding utf-16', 'probably wrong'),
                 (b'tea,12\nmilk,5\n', '-f csv', '--names'),
                 (b'ann,Bern\nbob,Bern\n', '-f csv', '--names'),
+                (b'a,b\nx,1\nTotal,1\n', '-f csv', 'like a total'),
+                (b'a,b\n,kg\nx,1\ny,2\n', '-f csv', 'names or units'),
                 (b'a,b\n1\n2,3\n', '-f csv', 'line 2 has only 1 of 2')):
             for file, pipe in (('in', ''), ('', 'cat in |')):
                 with self.subTest(data=data, pipe=pipe):

@@ -63,6 +63,8 @@ class TerminalTest(unittest.TestCase):
                 f'group describe no{NAME}', f'group describe no{NAME} -o json'):
             with self.subTest(command):
                 shown = on_terminal(command + ' --no-color').decode()
+                # The progress line erases itself.
+                shown = shown.replace('\r\x1b[K', '')
                 self.assertIn('mark', shown)
                 self.assertNotRegex(shown, '[\x1b\x07\r\x9b\u202e]')
 
