@@ -192,6 +192,24 @@ class Installation:
         self._follow('Try it')
         self._use_from_outside(1)
         self._use_with_kafka(1)
+        self._view()
+
+    def _view(self):
+        """A new pod continues the count, although its records are deleted."""
+        kubectl = self._namespace.kubectl
+        barnabas = ('exec', '-i', 'svc/barnabas', '--', 'barnabas')
+        kubectl(*barnabas, 'topic', 'create', 'clicks')
+        for count in (1, 2):
+            self._edit('overlays/view/view.sql', r'\Z',
+                       f'CREATE INDEX index_{count} ON counts(n);\n')
+            kubectl('apply', '-k', self._folder / 'overlays/view')
+            kubectl('rollout', 'status', 'deployment/barnabas-view')
+            kubectl(*barnabas, 'produce', 'clicks', '-k', 'home', stdin='x\n')
+            wait_for('the published count', lambda n=count: f'"n":{n}' in (
+                kubectl(*barnabas, 'consume', 'click-counts', '-o', 'start',
+                        '-e', check=False).stdout), TIMEOUT_S)
+            kubectl(*barnabas, 'topic', 'trim', 'clicks', '-o', str(count),
+                    '--yes')
 
     def first_start(self):
         """Installs with a wrong image first, then as the page says."""

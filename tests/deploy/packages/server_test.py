@@ -64,6 +64,7 @@ class OneServerTest(unittest.TestCase):
         self.assert_record_is_there()
         self.assertEqual({'0'}, self.both('NRestarts'))
         self.check_watchdog()
+        self.run_view()
         self.crash()
         self.upgrade()
         server.shell('cp /etc/barnabas/*.yaml .')
@@ -79,6 +80,15 @@ class OneServerTest(unittest.TestCase):
         eventually(lambda: self.assertFalse(
             before & self.both('WatchdogTimestampMonotonic')))
         self.assertEqual(processes, self.both('MainPID'))
+
+    def run_view(self):
+        server = self.server
+        server.shell('cat > shop.sql', 'CREATE TABLE counts(k PRIMARY KEY); '
+                     'INSERT INTO counts SELECT _value FROM new.greetings')
+        server.shell(code_blocks('docs/views.md', 'With systemd')[0])
+        server.wait_for('barnabas consume shop-counts -o start -e | grep hello')
+        # A purge keeps the files of the user. The runner has read them.
+        server.shell('rm -r /etc/barnabas/views')
 
     def crash(self):
         self.server.shell(f'systemctl kill --signal=KILL {UNITS}')
@@ -103,6 +113,7 @@ class OneServerTest(unittest.TestCase):
         for process in processes:
             server.shell(f'test ! -e /proc/{process}')
         self.assertEqual({'inactive'}, self.both('ActiveState'))
+        self.assertNotEqual('active', server.unit('view@shop', 'ActiveState'))
         server.shell('cmp broker.yaml /etc/barnabas/broker.yaml')
         data = server.shell(CHECKSUMS)
         server.shell('apt purge barnabas-server barnabas')

@@ -77,6 +77,8 @@ add_servers() {
     put "etc/barnabas/$role.yaml" < "$here/../systemd/$role.yaml"
     echo "/etc/barnabas/$role.yaml" >> "$tree/DEBIAN/conffiles"
   done
+  put lib/systemd/system/barnabas-view@.service \
+    < "$here/../systemd/view.service"
   cp "$here"/{postinst,prerm,postrm} "$tree/DEBIAN"
   (cd "$ROOT/docs" && find . -name '*.md' -o -name '*.svg') |
     while read -r file; do
@@ -84,7 +86,7 @@ add_servers() {
     done
   # Selected by name, because a user may have put keys beside the manifests.
   (cd "$here/.." && find kubernetes monitoring -type f -regextype egrep \
-    -regex '.*\.(ya?ml|json|md)') |
+    -regex '.*\.(ya?ml|json|md|sql)') |
     while read -r file; do
       put "usr/share/barnabas/$file" < "$here/../$file"
     done
