@@ -16,7 +16,7 @@ from harness.sql_topics import consume, produce, query
 TOTALS = ('SELECT substr(_time, 1, 13), customer, sum(amount) FROM %s '
           'GROUP BY 1, 2')
 RUN = ('barnabas view run sales.sql --db sales.db --publish hourly=hourly '
-       '--no-progress').split()
+       '--dead-letter refused --no-progress').split()
 
 
 def stored(path, statement):
@@ -30,6 +30,7 @@ def send_sales(chance):
         'timestampMs': 1_767_225_600_000 + chance.randrange(10**8),
         'value': {'customer': chance.choice('abcd'),
                   'amount': chance.randrange(1, 100)}} for _ in range(300)])
+    produce('refunds', [{'value': {'amount': None}}])
 
 
 def kill_runner_and_brokers(kills, chance):
@@ -64,7 +65,9 @@ def check_totals(kills):
     pathlib.Path('sales.sql').write_text(
         'CREATE TABLE hourly(hour, customer, total, PRIMARY KEY(hour, customer)'
         f'); INSERT INTO hourly {TOTALS % "new.sales"} '
-        'ON CONFLICT DO UPDATE SET total = total + excluded.total')
+        'ON CONFLICT DO UPDATE SET total = total + excluded.total; '
+        'CREATE TABLE refunded(amount NOT NULL); '
+        'INSERT INTO refunded SELECT amount FROM new.refunds')
     # Without compaction, a repeated change stays visible.
     run('barnabas topic create sales hourly -p 3 -c retention.ms=-1')
     send_sales(chance)
@@ -93,6 +96,9 @@ def check_totals(kills):
         total = json.loads(record['value'])['total']
         assert total > last.get(record['key'], 0), f'repeated: {record}'
         last[record['key']] = total
+    assert query('SELECT _offset FROM refunds') == query(
+        "SELECT CAST(_headers ->> '$.\"barnabas.offset\"' AS INT) FROM refused"
+    ), 'a dead letter is missing or repeated'
     [(records,)] = query('SELECT count(*) FROM sales')
     print(f'{records} records give {len(rows)} equal rows after {kills} kills '
           f'of the runner and {kills // 5} of brokers')

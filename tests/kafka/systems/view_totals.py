@@ -29,7 +29,7 @@ def check(_):
     select = re.findall(r'(?s)```sql\n(.*?)```',
                         (ROOT / 'docs/views.md').read_text())[-1]
     pathlib.Path('job.sql').write_text(
-        table + SINK + select.replace('orders', 'sales'))
+        table + SINK + select.replace('shop_orders', 'sales'))
     job = Recipe('views.md').start_server('sql-client.sh -f job.sql', 'job.log')
     expect('the exit code of Flink', job.wait(PATIENCE_S), 0)
     expect('the totals of Flink',

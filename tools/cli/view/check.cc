@@ -21,7 +21,8 @@
 #include "tools/cli/output/units.h"
 #include "tools/cli/sql/sql_session.h"
 #include "tools/cli/view/commands.h"
-#include "tools/cli/view/view_file.h"
+#include "tools/cli/view/view_batch.h"
+#include "tools/cli/view/view_schema.h"
 
 namespace barnabas::cli {
 namespace {
@@ -58,8 +59,10 @@ absl::StatusOr<std::vector<ReadChunk>> ReadOldest(TopicCatalog& catalog,
 }
 
 absl::Status ApplyBatch(ViewFile& file, const std::vector<ReadChunk>& batch) {
-  for (auto& [topic, tables] : file.catalog().topics()) tables.SetBatch(batch);
-  return file.Apply();
+  const auto stop = [](const FailedRecord& failed) {
+    return WithPrefix(failed.cause, failed.Label());
+  };
+  return ViewBatch(&file, &batch, stop).Apply();
 }
 
 // The order of additions changes the last digits of a real number.
@@ -74,7 +77,7 @@ absl::Status CompareTable(const std::string& table, ViewFile& whole,
   const std::string select = "SELECT * FROM " + SqlName(table);
   ASSIGN_OR_RETURN(const Statement unordered, whole.database().Prepare(select));
   const std::vector<std::string> columns = unordered.ColumnNames();
-  ASSIGN_OR_RETURN(auto order, whole.KeyOf(table));
+  ASSIGN_OR_RETURN(auto order, PrimaryKeyOf(whole.database(), table));
   if (order.empty()) order = columns;
   for (std::string& column : order) column = SqlName(column);
   const std::string sql =

@@ -4,6 +4,7 @@
 #include <memory>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "absl/status/status.h"
 #include "absl/strings/match.h"
@@ -21,6 +22,7 @@
 #include "tools/cli/frame/text_decoder.h"
 #include "tools/cli/frame/values.h"
 #include "tools/cli/sql/sql_session.h"
+#include "tools/cli/view/dead_letters.h"
 #include "tools/cli/view/view_publisher.h"
 
 namespace barnabas::cli {
@@ -32,17 +34,28 @@ struct ViewFlags {
   std::string name;
   TableChoices choices;
   ViewPublisher::Targets targets;
+  std::string dead_letter;
+  bool skip_failed = false;
+  bool skip_deleted = false;
   bool rebuild = false;
   bool until_end = false;
 };
 
-bool NeedsRebuild(const absl::Status& status) {
+// Returns the next step if a source topic no longer fits the file, or null.
+const char* HintForSource(const absl::Status& status) {
   const ErrorCode code = CodeOf(status);
-  return !absl::StartsWith(status.message(), "--publish") &&
-         (code == ErrorCode::kVersionMismatch ||
-          code == ErrorCode::kInconsistentTopicId ||
-          code == ErrorCode::kOffsetOutOfRange ||
-          code == ErrorCode::kLogTruncated);
+  // Errors of the topics that the view writes begin with their flag.
+  if (absl::StartsWith(status.message(), "--")) return nullptr;
+  if (code == ErrorCode::kOffsetOutOfRange &&
+      absl::StrContains(status.message(), "deleted unread records"))
+    return "--skip-deleted keeps the tables and continues without these "
+           "records; --rebuild computes the tables again from the records that "
+           "the topics have now";
+  if (code == ErrorCode::kInconsistentTopicId ||
+      code == ErrorCode::kOffsetOutOfRange || code == ErrorCode::kLogTruncated)
+    return "the tables keep their rows; --rebuild computes them again from the "
+           "records that the topics have now";
+  return nullptr;
 }
 
 bool MayPass(const absl::Status& status) {
@@ -66,52 +79,58 @@ class ViewRunner {
         sql_(session) {}
 
   absl::Status Run() {
-    ASSIGN_OR_RETURN(const SqlAccess access, sql_.Connect());
+    ASSIGN_OR_RETURN(access_, sql_.Connect());
+    if (flags_.skip_deleted) access_.reading.on_deleted = access_.warn;
     ASSIGN_OR_RETURN(groups_, ConnectGroups(session_));
     // A wrong address is reported at once.
-    RETURN_IF_ERROR(access.admin->GetServerInfo().status());
-    session_.interrupt().Arm();
+    RETURN_IF_ERROR(access_.admin->GetServerInfo().status());
+    // Ctrl-C must end the question of --rebuild.
+    if (!flags_.rebuild) session_.interrupt().Arm();
     advanced_at_ = session_.clock().Monotonic();
     const absl::Duration patience = session_.flags().timeout.value_or(
         flags_.until_end ? absl::Minutes(1) : absl::InfiniteDuration());
     do {
-      const absl::Status status = RunFromFile(access);
+      const absl::Status status = RunFromFile();
       sql_.EndProgress();
       if (status.ok()) return status;
       if (session_.interrupt().Raised()) break;
-      if (NeedsRebuild(status))
-        return WithHint(status,
-                        "the tables keep their rows; --rebuild computes them "
-                        "again from the records that the topics have now");
+      if (const char* hint = HintForSource(status))
+        return WithHint(status, hint);
       if (!MayPass(status) ||
           session_.clock().Monotonic() - advanced_at_ > patience)
         return status;
       if (status != std::exchange(reported_, status))
-        access.warn(absl::StrCat(status.message(), "; trying again"));
+        access_.warn(absl::StrCat(status.message(), "; trying again"));
     } while (!session_.interrupt().WaitFor(absl::Milliseconds(500)));
     return flags_.until_end ? SilentExit(128 + session_.interrupt().signal())
                             : absl::OkStatus();
   }
 
  private:
-  absl::Status RunFromFile(const SqlAccess& access) {
+  absl::Status RunFromFile() {
     ASSIGN_OR_RETURN(
         const auto file,
-        ViewFile::Open(flags_.database, definition_, access, flags_.rebuild));
-    ViewPublisher publisher(file.get(), flags_.name);
-    RETURN_IF_ERROR(publisher.Prepare(flags_.targets));
+        ViewFile::Open(flags_.database, definition_, access_, flags_.rebuild));
+    RETURN_IF_ERROR(CheckOutputs(file->catalog()));
+    RETURN_IF_ERROR(ConfirmLoss(file->lost_history()));
+    ViewPublisher publisher(file.get(), flags_.name, flags_.targets);
+    RETURN_IF_ERROR(publisher.Prepare());
+    DeadLetters letters(file.get(), flags_.name, flags_.dead_letter);
+    RETURN_IF_ERROR(letters.Prepare());
     BatchFeed feed(&file->catalog(), {.positions = file->positions(),
                                       .bounded = flags_.until_end,
                                       .database = &file->database()});
-    RETURN_IF_ERROR(file->Commit(feed.positions()));
-    flags_.rebuild = false;
+    RETURN_IF_ERROR(file->Commit(feed.positions(), {}));
+    if (std::exchange(flags_.rebuild, false)) session_.interrupt().Arm();
+    for (const std::string& warning : file->warnings()) access_.warn(warning);
     if (reported_.ok())
       session_.PrintLine(
           absl::StrCat("view \"", flags_.name, "\" updates ", flags_.database));
     sql_.BeginProgress();
     absl::Status status = publisher.Drain();
+    if (status.ok()) status = letters.Drain();
     while (status.ok() && !feed.done())
-      status = RunBatch(*file, feed, publisher);
+      status = RunBatch(*file, feed, publisher, letters);
     file->catalog().ReportRecords();
     if (status.ok() || absl::IsCancelled(status))
       ShowLag(file->positions().batch);
@@ -119,18 +138,64 @@ class ViewRunner {
   }
 
   absl::Status RunBatch(ViewFile& file, BatchFeed& feed,
-                        ViewPublisher& publisher) {
+                        ViewPublisher& publisher, DeadLetters& letters) {
     ASSIGN_OR_RETURN(const auto batch, feed.Collect());
     RETURN_IF_ERROR(file.database().Execute("BEGIN IMMEDIATE"));
     RETURN_IF_ERROR(feed.Present(batch));
-    if (!batch.empty()) RETURN_IF_ERROR(file.Apply());
-    RETURN_IF_ERROR(file.Commit(feed.positions()));
+    const auto on_failure = [&](const FailedRecord& failed) {
+      return OnFailedRecord(failed, letters);
+    };
+    RETURN_IF_ERROR(ViewBatch(&file, &batch, on_failure).Apply());
+    RETURN_IF_ERROR(file.Commit(feed.positions(), batch));
     RETURN_IF_ERROR(publisher.Drain());
+    RETURN_IF_ERROR(letters.Drain());
     advanced_at_ = session_.clock().Monotonic();
     if (!std::exchange(reported_, {}).ok())
       session_.PrintLine("the view continues");
     if (advanced_at_ >= show_lag_at_) ShowLag(feed.positions().batch);
     return absl::OkStatus();
+  }
+
+  absl::Status CheckOutputs(TopicCatalog& catalog) const {
+    std::multiset<std::string> outputs = {flags_.dead_letter};
+    for (const auto& [table, topic] : flags_.targets) outputs.insert(topic);
+    for (const std::string& topic : outputs) {
+      if (!topic.empty() &&
+          (outputs.count(topic) > 1 || catalog.topics().contains(topic)))
+        return UsageError(
+            absl::StrCat("the view already uses the topic \"", topic, "\""),
+            "give --dead-letter and each --publish a topic of its own");
+    }
+    return absl::OkStatus();
+  }
+
+  absl::Status ConfirmLoss(const std::vector<std::string>& losses) {
+    if (losses.empty() || std::exchange(loss_confirmed_, true))
+      return absl::OkStatus();
+    for (const std::string& loss : losses)
+      access_.warn("--rebuild loses history: " + loss);
+    const Terminal& terminal = session_.world().terminal;
+    if (!terminal.in_is_tty || !terminal.err_is_tty) return absl::OkStatus();
+    return session_.Confirm(
+        "Drop the tables, and compute them without these records?");
+  }
+
+  absl::Status OnFailedRecord(const FailedRecord& failed,
+                              DeadLetters& letters) {
+    const bool sends = !flags_.dead_letter.empty();
+    if (!sends && !flags_.skip_failed) {
+      // The general hint of SQL says nothing about this failure.
+      const std::string hint = HintOf(failed.cause);
+      return WithHint(
+          WithPrefix(failed.cause, failed.Label()),
+          absl::StrCat(
+              hint.ends_with("--help") ? "correct the statement" : hint,
+              "; or continue without such records with --skip-failed or "
+              "--dead-letter TOPIC"));
+    }
+    access_.warn(
+        absl::StrCat("skipped ", failed.Label(), ": ", failed.cause.message()));
+    return sends ? letters.Add(failed) : absl::OkStatus();
   }
 
   // The view never reads these offsets, so a failure only gives a warning.
@@ -164,10 +229,12 @@ class ViewRunner {
 
   ViewFlags flags_;
   SqlSession sql_;
+  SqlAccess access_;
   std::unique_ptr<client::GroupAdmin> groups_;
   BatchFeed::Offsets shown_;
   absl::Duration show_lag_at_;
   absl::Duration advanced_at_;
+  bool loss_confirmed_ = false;
   // The failure since the last batch.
   absl::Status reported_;
 };
@@ -206,7 +273,9 @@ Command ViewRunCommand() {
       .summary = "Keep the tables of a SQL file up to date from topics"};
   command.details =
       "CREATE statements run once. The others run for each batch of records,\n"
-      "which is new.TOPIC. Each record counts once, also after a crash.\n\n"
+      "which is new.TOPIC. Each record counts once, also after a crash.\n"
+      "Changed statements apply from now on, and the tables keep their "
+      "rows.\n\n"
       "  CREATE TABLE counts(key PRIMARY KEY, n);\n"
       "  INSERT INTO counts SELECT _key, count(*) FROM new.orders GROUP BY 1\n"
       "    ON CONFLICT DO UPDATE SET n = n + excluded.n;\n\n"
@@ -229,8 +298,20 @@ Command ViewRunCommand() {
        .value = "NAME",
        .help = "The group view.NAME shows the lag; default: the name of --db.",
        .set = SetName(&flags->name)},
+      {.names = "--skip-failed",
+       .help = "Warn about a record on which a statement fails, and continue.",
+       .set = SetSwitch(&flags->skip_failed)},
+      {.names = "--dead-letter",
+       .value = "TOPIC",
+       .help = "Like --skip-failed, and send each such record to this topic.",
+       .set = SetText(&flags->dead_letter),
+       .completes = CompletionKind::kTopic},
+      {.names = "--skip-deleted",
+       .help = "Warn about records that were deleted unread, and continue.",
+       .set = SetSwitch(&flags->skip_deleted)},
       {.names = "--rebuild",
-       .help = "Drop the tables, and begin at the oldest records.",
+       .help = "Drop the tables, and begin at the oldest records. Asks on a "
+               "terminal if that loses history.",
        .set = SetSwitch(&flags->rebuild)},
       {.names = "-e,--exit-at-end",
        .help = "Stop at the present end of the topics.",

@@ -5,51 +5,38 @@
 #include <algorithm>
 #include <cstdint>
 #include <filesystem>
-#include <map>
 #include <memory>
 #include <set>
 #include <string>
-#include <string_view>
 #include <utility>
 #include <vector>
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/ascii.h"
-#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
-#include "absl/strings/str_format.h"
-#include "absl/strings/str_join.h"
 #include "proto/types/error.h"
 #include "proto/types/status_macros.h"
-#include "proto/types/text.h"
-#include "re2/re2.h"
 #include "tools/cli/frame/exit_code.h"
-#include "tools/cli/output/tree.h"
+#include "tools/cli/view/view_history.h"
+#include "tools/cli/view/view_inputs.h"
+#include "tools/cli/view/view_schema.h"
 
 namespace barnabas::cli {
 namespace {
 
-constexpr char kViewFormat[] = "1";
+constexpr char kViewFormat[] = "2";
 
-std::string DefinitionText(const ViewDefinition& definition) {
-  std::string text =
-      absl::StrCat(absl::StrJoin(definition.creations, ";\n"), ";\n",
-                   absl::StrJoin(definition.changes, ";\n"), ";");
-  for (const auto& [name, topic] : std::set(definition.choices.aliases.begin(),
-                                            definition.choices.aliases.end()))
-    absl::StrAppend(&text, "\n--table ", name, "=", topic);
-  return text;
-}
-
-absl::Status InStatement(const absl::Status& status, std::string_view sql) {
-  if (status.ok()) return status;
-  return WithPrefix(
-      status,
-      absl::StrCat("in \"",
-                   ToUtf8(sql.substr(0, std::min<size_t>(sql.find('\n'), 40))),
-                   "...\""));
-}
+// A file of format 1 may lack these tables.
+constexpr char kAddedViewTables[] = R"(
+    CREATE TABLE IF NOT EXISTS _view_counts(
+        topic, part, records, PRIMARY KEY(topic, part));
+    CREATE TABLE IF NOT EXISTS _view_failed(
+        topic, part INT, pos INT, hash,
+        PRIMARY KEY(topic, part, pos, hash)) WITHOUT ROWID;
+    CREATE TABLE IF NOT EXISTS _view_letters(
+        topic, part INT, pos INT, hash, record,
+        UNIQUE(topic, part, pos, hash)))";
 
 absl::StatusOr<std::vector<std::string>> FirstCells(
     const absl::StatusOr<Database::TextRows>& rows) {
@@ -61,32 +48,6 @@ absl::StatusOr<std::vector<std::string>> FirstCells(
 
 }  // namespace
 
-absl::StatusOr<ViewDefinition> ViewDefinition::Parse(
-    const std::string& script) {
-  ASSIGN_OR_RETURN(const auto statements, SplitStatements(script));
-  ViewDefinition definition;
-  for (const std::string& sql : statements) {
-    if (RE2::PartialMatch(
-            sql, R"((?i)^CREATE\s+(TABLE|INDEX|UNIQUE|VIEW|TRIGGER)\b)")) {
-      definition.creations.push_back(sql);
-    } else if (RE2::PartialMatch(
-                   sql, R"((?i)^(INSERT|REPLACE|UPDATE|DELETE|WITH)\b)")) {
-      definition.changes.push_back(sql);
-    } else {
-      return InStatement(
-          UsageError("a view has only CREATE TABLE, INDEX, VIEW and TRIGGER, "
-                     "and INSERT, UPDATE and DELETE",
-                     "barnabas view run --help has an example"),
-          sql);
-    }
-  }
-  if (definition.changes.empty())
-    return UsageError("the view has no INSERT, UPDATE or DELETE",
-                      "end each statement with a semicolon; barnabas view run "
-                      "--help has an example");
-  return definition;
-}
-
 absl::StatusOr<std::unique_ptr<ViewFile>> ViewFile::Open(
     const std::string& path, const ViewDefinition& definition,
     const SqlAccess& access, bool rebuild) {
@@ -97,16 +58,17 @@ absl::StatusOr<std::unique_ptr<ViewFile>> ViewFile::Open(
   const bool resumes = exists && !rebuild;
   TopicCatalog::Options options{TopicCatalog::Mode::kView, access,
                                 definition.choices};
+  bool changed = true;
   if (resumes) {
     ASSIGN_OR_RETURN(const std::string stored, file->Get("definition"));
-    if (stored != DefinitionText(definition))
-      return MakeError(
-          ErrorCode::kVersionMismatch,
-          path + " was built from other statements, or with another --table");
-    ASSIGN_OR_RETURN(options.columns, file->StoredColumns());
+    changed = !definition.Matches(stored);
+    ASSIGN_OR_RETURN(options.columns, LoadInputs(database));
+    if (changed) {
+      ASSIGN_OR_RETURN(options.columns, WithNewFields(options, definition));
+    }
   } else if (exists) {
     // The topics may be empty now.
-    ASSIGN_OR_RETURN(options.earlier_columns, file->StoredColumns());
+    ASSIGN_OR_RETURN(options.earlier_columns, LoadInputs(database));
   }
   // With WAL, others read meanwhile. What is published must be on the disk.
   // REPLACE runs the triggers of DELETE only with recursive_triggers.
@@ -116,9 +78,20 @@ absl::StatusOr<std::unique_ptr<ViewFile>> ViewFile::Open(
   ASSIGN_OR_RETURN(file->catalog_,
                    TopicCatalog::Open(&database, std::move(options)));
   RETURN_IF_ERROR(database.Execute("BEGIN IMMEDIATE"));
-  if (exists && rebuild) RETURN_IF_ERROR(file->DropAll());
-  if (resumes) RETURN_IF_ERROR(file->PrepareChanges(definition));
-  RETURN_IF_ERROR(resumes ? file->Resume() : file->Create(definition));
+  RETURN_IF_ERROR(database.Execute(kAddedViewTables));
+  if (exists && rebuild) {
+    ASSIGN_OR_RETURN(
+        file->lost_history_,
+        FindLostHistory(database, access, !file->began_in_format_1_));
+    RETURN_IF_ERROR(file->DropAll());
+  }
+  if (!resumes) RETURN_IF_ERROR(file->Create());
+  if (changed) RETURN_IF_ERROR(file->Define(definition));
+  RETURN_IF_ERROR(file->PrepareChanges(definition));
+  RETURN_IF_ERROR(file->Resume());
+  for (const auto& [topic, tables] : file->catalog_->topics()) {
+    if (changed) RETURN_IF_ERROR(StoreInput(database, tables));
+  }
   return file;
 }
 
@@ -144,24 +117,14 @@ absl::StatusOr<bool> ViewFile::CheckFormat(const std::string& path) {
     return UsageError(path + " is a database that no view has created",
                       "name a new file with --db");
   ASSIGN_OR_RETURN(const std::string format, Get("format"));
-  if (format == kViewFormat) return true;
+  ASSIGN_OR_RETURN(const std::string created, Get("created with format"));
+  began_in_format_1_ = created.empty();
+  if (format == "1" || format == kViewFormat) return true;
   return MakeError(
       ErrorCode::kUnsupportedFormat,
       absl::StrCat(path, " has format ", format,
-                   ", and this program knows format ", kViewFormat),
+                   ", and this program knows formats up to ", kViewFormat),
       "use the version of barnabas that has written it");
-}
-
-absl::StatusOr<std::map<std::string, TopicColumns>> ViewFile::StoredColumns() {
-  ASSIGN_OR_RETURN(const auto rows,
-                   database_->Query("SELECT topic, fields FROM _view_topics"));
-  std::map<std::string, TopicColumns> all;
-  for (const auto& row : rows) {
-    TopicColumns& columns = all[row[0]];
-    ASSIGN_OR_RETURN(const Tree fields, ParseJson(row[1]));
-    for (const Tree& field : fields.items) columns.Add(field.text);
-  }
-  return all;
 }
 
 absl::Status ViewFile::DropAll() {
@@ -170,17 +133,17 @@ absl::Status ViewFile::DropAll() {
       database_->Query("SELECT type, name FROM _view_objects UNION ALL SELECT "
                        "'table', '_latest_' || topic FROM _view_topics"));
   for (const auto& object : objects) {
-    RETURN_IF_ERROR(database_->Execute(
-        absl::StrCat(object[0] == "view" ? "DROP VIEW" : "DROP TABLE",
-                     " IF EXISTS main.", SqlName(object[1]))));
+    RETURN_IF_ERROR(database_->Execute(absl::StrCat(
+        "DROP ", object[0], " IF EXISTS main.", SqlName(object[1]))));
   }
   return database_->Execute(
       "DROP TABLE _view_marks; DROP TABLE _view; DROP TABLE _view_objects; "
       "DROP TABLE _view_topics; "
-      "DROP TABLE _view_offsets; DROP TABLE _view_outbox");
+      "DROP TABLE _view_offsets; DROP TABLE _view_outbox; DELETE FROM "
+      "_view_counts");
 }
 
-absl::Status ViewFile::Create(const ViewDefinition& definition) {
+absl::Status ViewFile::Create() {
   RETURN_IF_ERROR(database_->Execute(R"(
       CREATE TABLE _view(name TEXT PRIMARY KEY, value TEXT);
       CREATE TABLE _view_objects(type, name);
@@ -190,67 +153,24 @@ absl::Status ViewFile::Create(const ViewDefinition& definition) {
       CREATE TABLE _view_marks(topic, part, last, hash,
                                PRIMARY KEY(topic, part));
       CREATE TABLE _view_outbox(topic, key, value, fresh, UNIQUE(topic, key));
-      CREATE TEMP TABLE _view_earlier AS SELECT name FROM sqlite_master)"));
-  RETURN_IF_ERROR(Set("format", kViewFormat));
-  RETURN_IF_ERROR(Set("definition", DefinitionText(definition)));
-  for (const std::string& sql : definition.creations) {
-    absl::Status status = InStatement(database_->Execute(sql), sql);
-    if (absl::StrContains(status.message(), "no such table"))
-      return WithHint(status,
-                      "CREATE runs once and reads no topic; list the columns, "
-                      "and fill the table with INSERT");
-    RETURN_IF_ERROR(status);
-  }
-  RETURN_IF_ERROR(database_->Execute(R"(
-      INSERT INTO _view_objects SELECT type, name FROM sqlite_master
-      WHERE type IN ('table', 'view') AND name NOT GLOB 'sqlite_*'
-        AND name NOT IN _view_earlier)"));
-  ASSIGN_OR_RETURN(const auto tables, Tables());
-  for (const std::string& table : tables)
-    RETURN_IF_ERROR(MakeNullKeysEqual(table));
-  RETURN_IF_ERROR(PrepareChanges(definition));
-  for (const auto& [topic, input] : catalog_->topics()) {
-    Tree fields = Tree::List();
-    for (const auto& field : input.columns().fields())
-      fields.items.push_back(Tree::Text(field.name));
-    RETURN_IF_ERROR(
-        database_
-            ->Query("INSERT INTO _view_topics VALUES(?, ?, ?)",
-                    {SqlValue::Text(topic), SqlValue::Text(input.extent().id),
-                     SqlValue::Text(ToJson(fields, false))})
-            .status());
-  }
-  return absl::OkStatus();
+  )"));
+  began_in_format_1_ = false;
+  RETURN_IF_ERROR(Set("created with format", kViewFormat));
+  return Set("catching up", "1");
 }
 
-// GROUP BY takes NULLs as equal, but a primary key does not. Each batch with a
-// missing field would add another row instead of updating one.
-absl::Status ViewFile::MakeNullKeysEqual(const std::string& table) {
-  ASSIGN_OR_RETURN(const auto key, KeyOf(table));
-  if (key.empty()) return absl::OkStatus();
-  ASSIGN_OR_RETURN(
-      const auto numbered,
-      database_->Query("SELECT 1 FROM sqlite_master WHERE name = ?1 AND sql "
-                       "NOT LIKE '%AUTOINCREMENT%' AND 'pk' NOT IN (SELECT "
-                       "origin FROM pragma_index_list(?1))",
-                       {SqlValue::Text(table)}));
-  if (!numbered.empty())
-    return UsageError(
-        absl::StrCat("the table \"", table,
-                     "\" has an INTEGER PRIMARY KEY, in which SQLite turns a "
-                     "missing field into some number"),
-        "write INT PRIMARY KEY; or add AUTOINCREMENT if you want such numbers");
-  std::vector<std::string> terms;
-  std::vector<std::string> nulls;
-  for (const std::string& column : key) {
-    nulls.push_back(SqlName(column) + " IS NULL");
-    terms.push_back(
-        absl::StrCat(nulls.back(), ", ifnull(", SqlName(column), ", 0)"));
-  }
-  return database_->Execute(absl::StrCat(
-      "CREATE UNIQUE INDEX ", SqlName("NULL in the key of " + table), " ON ",
-      SqlName(table), "(", absl::StrJoin(terms, ", "), ") WHERE ",
-      absl::StrJoin(nulls, " OR ")));
+absl::Status ViewFile::Define(const ViewDefinition& definition) {
+  ASSIGN_OR_RETURN(const std::string earlier, Get("definition"));
+  ASSIGN_OR_RETURN(const SchemaChanges changes,
+                   UpdateSchema(*database_, definition, earlier));
+  tables_differ_ = changes.tables_differ;
+  warnings_.insert(changes.warnings.begin(), changes.warnings.end());
+  if (!earlier.empty())
+    AddWarning(
+        "the changed statements apply from now on, and the tables keep their "
+        "rows; --rebuild also applies them to earlier records");
+  RETURN_IF_ERROR(Set("format", kViewFormat));
+  return Set("definition", definition.Text());
 }
 
 absl::Status ViewFile::PrepareChanges(const ViewDefinition& definition) {
@@ -278,66 +198,42 @@ absl::Status ViewFile::PrepareChanges(const ViewDefinition& definition) {
 }
 
 absl::Status ViewFile::Resume() {
-  ASSIGN_OR_RETURN(const auto topics,
-                   database_->Query("SELECT topic, id FROM _view_topics"));
-  for (const auto& row : topics) {
-    const auto found = catalog_->topics().find(row[0]);
-    if (found == catalog_->topics().end() ||
-        found->second.extent().id != row[1])
-      return MakeError(
-          ErrorCode::kInconsistentTopicId,
-          absl::StrCat("the view was built from another topic \"", row[0],
-                       "\": it was created again, or this is another cluster"));
+  for (const auto& [topic, tables] : catalog_->topics()) {
+    RETURN_IF_ERROR(
+        CheckSameLog(*database_, catalog_->access(), topic, tables.extent()));
   }
-  RETURN_IF_ERROR(CheckMarks());
+  ASSIGN_OR_RETURN(const std::string catching_up, Get("catching up"));
+  catching_up_ = !catching_up.empty();
   ASSIGN_OR_RETURN(
       Statement row,
-      database_->Prepare("SELECT kind, topic, part, next FROM _view_offsets "
-                         "JOIN _view_topics USING(topic)"));
+      database_->Prepare("SELECT kind, topic, part, next FROM _view_offsets"));
   return row.ForEachRow([&] {
-    BatchFeed::Offsets& offsets =
-        row[0].bytes == "new" ? positions_.batch : positions_.latest;
-    offsets[{row[1].Plain(), static_cast<int32_t>(row[2].integer)}] =
-        row[3].integer;
+    const bool is_new = row[0].bytes == "new";
+    const auto input = catalog_->topics().find(row[1].Plain());
+    // The file keeps the offsets of a topic that the statements no longer read.
+    // No record then counts twice if they read that topic again.
+    if (input != catalog_->topics().end() &&
+        input->second.IsRead(is_new ? TopicTables::Kind::kBatch
+                                    : TopicTables::Kind::kLatest)) {
+      BatchFeed::Offsets& offsets =
+          is_new ? positions_.batch : positions_.latest;
+      offsets[{input->first, static_cast<int32_t>(row[2].integer)}] =
+          row[3].integer;
+    }
     return absl::OkStatus();
   });
 }
 
-absl::Status ViewFile::CheckMarks() {
-  ReadRanges ranges;
-  std::map<client::ConsumerPartition, int64_t> hashes;
-  ASSIGN_OR_RETURN(
-      Statement row,
-      database_->Prepare("SELECT topic, part, last, hash FROM _view_marks JOIN "
-                         "_view_topics USING(topic)"));
-  RETURN_IF_ERROR(row.ForEachRow([&] {
-    const client::ConsumerPartition at{row[0].Plain(),
-                                       static_cast<int32_t>(row[1].integer)};
+bool ViewFile::IsAtEnd(const BatchFeed::Offsets& offsets) const {
+  for (const auto& [at, next] : offsets) {
     const ReadRanges& stored = catalog_->topics().at(at.topic).extent().ranges;
-    if (stored.contains(at))
-      ranges[at] = {std::max(row[2].integer, stored.at(at).begin),
-                    std::min(row[2].integer + 1, stored.at(at).end)};
-    hashes[at] = row[3].integer;
-    return absl::OkStatus();
-  }));
-  RangeReader reader({catalog_->access().reading.client, kMiB});
-  RETURN_IF_ERROR(reader.Begin(ranges));
-  while (!reader.done()) {
-    ASSIGN_OR_RETURN(const auto chunks, reader.PollAll(absl::Seconds(1)));
-    for (const ReadChunk& chunk : chunks) {
-      const RecordMark now = RecordMark::Of(chunk.records.front());
-      if (now.hash != hashes[chunk.partition])
-        return MakeError(
-            ErrorCode::kLogTruncated,
-            absl::StrCat(PartitionLabel(chunk.partition),
-                         " has lost records that the view has read: offset ",
-                         now.offset, " has another record now"));
-    }
+    if (stored.contains(at) && next < stored.at(at).end) return false;
   }
-  return absl::OkStatus();
+  return true;
 }
 
-absl::Status ViewFile::Apply() {
+absl::Status ViewFile::Apply(const std::vector<ReadChunk>& batch) {
+  for (auto& [topic, tables] : catalog_->topics()) tables.SetBatch(batch);
   for (Statement& statement : changes_) {
     const absl::Status status = statement.Run();
     RETURN_IF_ERROR(InStatement(status, sqlite3_sql(statement.handle())));
@@ -345,7 +241,8 @@ absl::Status ViewFile::Apply() {
   return absl::OkStatus();
 }
 
-absl::Status ViewFile::Commit(const BatchFeed::Positions& positions) {
+absl::Status ViewFile::Commit(const BatchFeed::Positions& positions,
+                              const std::vector<ReadChunk>& batch) {
   ASSIGN_OR_RETURN(
       Statement store,
       database_->Prepare("REPLACE INTO _view_offsets VALUES(?, ?, ?, ?)"));
@@ -367,6 +264,17 @@ absl::Status ViewFile::Commit(const BatchFeed::Positions& positions) {
           {SqlValue::Text(topic), SqlValue::Integer(partition),
            SqlValue::Integer(mark.offset), SqlValue::Integer(mark.hash)}));
     }
+  }
+  ASSIGN_OR_RETURN(store, database_->Prepare(
+                              "INSERT INTO _view_counts VALUES(?1, ?2, ?3) ON "
+                              "CONFLICT DO UPDATE SET records = records + ?3"));
+  for (const ReadChunk& chunk : batch)
+    RETURN_IF_ERROR(store.Run({SqlValue::Text(chunk.partition.topic),
+                               SqlValue::Integer(chunk.partition.partition),
+                               SqlValue::Integer(std::ssize(chunk.records))}));
+  if (catching_up_ && IsAtEnd(positions.batch)) {
+    catching_up_ = false;
+    RETURN_IF_ERROR(Set("catching up", ""));
   }
   RETURN_IF_ERROR(database_->Execute("COMMIT"));
   positions_ = positions;
@@ -390,13 +298,6 @@ absl::Status ViewFile::Set(const std::string& name, const std::string& value) {
 absl::StatusOr<std::vector<std::string>> ViewFile::Tables() {
   return FirstCells(
       database_->Query("SELECT name FROM _view_objects WHERE type = 'table'"));
-}
-
-absl::StatusOr<std::vector<std::string>> ViewFile::KeyOf(
-    const std::string& table) {
-  return FirstCells(database_->Query(
-      "SELECT name FROM pragma_table_info(?, 'main') WHERE pk ORDER BY pk",
-      {SqlValue::Text(table)}));
 }
 
 }  // namespace barnabas::cli

@@ -1,89 +1,100 @@
 // ViewFile: the database of a view, with its statements.
 //
 // Results and offsets change in one transaction, so each record counts once.
-// Besides the tables of the definition, a file of format 1 has these:
+// Besides the tables of the definition, a file of format 2 has these:
 //
-//   _view(name, value)                        format, definition, publishing
-//   _view_objects(type, name)                 what the definition has created
-//   _view_topics(topic, id, fields)           the inputs; fields as a JSON list
-//   _view_offsets(kind, topic, part, next)    kind is 'new' or 'latest'
-//   _view_marks(topic, part, last, hash)      see RecordMark
-//   _view_outbox(topic, key, value, fresh)    unpublished changes; `fresh` if
-//                                             the topic lacks the key
-//   _latest_TOPIC                             see sql/row_store.h
+//   _view(name, value)                      format, definition, publishing
+//   _view_objects(type, name)               what the definition has created
+//   _view_topics(topic, id, fields)         see view_inputs.h
+//   _view_offsets(kind, topic, part, next)  kind is 'new' or 'latest'
+//   _view_marks(topic, part, last, hash)    see RecordMark
+//   _view_outbox(topic, key, value, fresh)  unpublished changes; `fresh` if
+//                                           the topic lacks the key
+//   _view_counts(topic, part, records)      how many records `new` has had
+//   _view_failed(topic, part, pos, hash)    the sources of dead letters
+//   _view_letters(the same, record)         unsent ones, as v1::Record
+//   _latest_TOPIC                           see sql/row_store.h
 //
-// A changed definition is VERSION_MISMATCH, and a topic that was created again
-// INCONSISTENT_TOPIC_ID.
+// A file of format 1 gets format 2 when its statements change. Until a rebuild,
+// it keeps the types of its fields and the form of its published rows, and its
+// counts are incomplete.
 #ifndef BARNABAS_TOOLS_CLI_VIEW_VIEW_FILE_H_
 #define BARNABAS_TOOLS_CLI_VIEW_VIEW_FILE_H_
 
-#include <map>
 #include <memory>
+#include <set>
 #include <string>
 #include <vector>
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "absl/strings/str_format.h"
 #include "tools/cli/sql/batch_feed.h"
+#include "tools/cli/view/view_definition.h"
 
 namespace barnabas::cli {
 
-struct ViewDefinition {
-  static absl::StatusOr<ViewDefinition> Parse(const std::string& script);
-
-  // They run once.
-  std::vector<std::string> creations;
-  // They run for each batch.
-  std::vector<std::string> changes;
-  TableChoices choices;
-};
-
 class ViewFile {
  public:
-  // Creates the tables, or checks that the file belongs to the definition and
-  // to the present topics. `rebuild` first drops what an earlier view created.
-  // A transaction stays open until Commit, so a failure changes nothing.
+  // Creates the tables or adapts them to the definition, and checks that the
+  // file belongs to the present topics. `rebuild` first drops what an earlier
+  // view created. A transaction stays open until Commit, so a failure changes
+  // nothing.
   static absl::StatusOr<std::unique_ptr<ViewFile>> Open(
       const std::string& path, const ViewDefinition& definition,
       const SqlAccess& access, bool rebuild);
 
-  // Runs the statements on the batch that the catalog has.
-  absl::Status Apply();
-  // Commits the open transaction with these positions.
-  absl::Status Commit(const BatchFeed::Positions& positions);
+  // Runs the statements on these records.
+  absl::Status Apply(const std::vector<ReadChunk>& batch);
+  // Commits the open transaction with the positions after `batch`.
+  absl::Status Commit(const BatchFeed::Positions& positions,
+                      const std::vector<ReadChunk>& batch);
 
   // The entries of the table _view; a missing one is empty.
   absl::StatusOr<std::string> Get(const std::string& name);
   absl::Status Set(const std::string& name, const std::string& value);
   // The tables of the definition.
   absl::StatusOr<std::vector<std::string>> Tables();
-  // The columns of a table's primary key, in order.
-  absl::StatusOr<std::vector<std::string>> KeyOf(const std::string& table);
+
+  // Adds a warning that applies once the first transaction is committed.
+  void AddWarning(const std::string& warning) { warnings_.insert(warning); }
 
   Database& database() { return *database_; }
   TopicCatalog& catalog() { return *catalog_; }
   // As committed.
   const BatchFeed::Positions& positions() const { return positions_; }
+  const std::set<std::string>& warnings() const { return warnings_; }
+  // What the dropped tables had, and the rebuild cannot compute again.
+  const std::vector<std::string>& lost_history() const { return lost_history_; }
+  bool began_in_format_1() const { return began_in_format_1_; }
+  // Whether Open has created or changed a table.
+  bool tables_differ() const { return tables_differ_; }
+  // Whether the file is new, rebuilt or known to be an older copy, and has not
+  // reached the end of its topics since then.
+  bool catching_up() const { return catching_up_; }
 
  private:
   ViewFile() = default;
 
   // Returns whether the file has a view.
   absl::StatusOr<bool> CheckFormat(const std::string& path);
-  absl::StatusOr<std::map<std::string, TopicColumns>> StoredColumns();
   absl::Status DropAll();
-  absl::Status Create(const ViewDefinition& definition);
-  absl::Status Resume();
-  // LOG_TRUNCATED if records that the view has read were replaced.
-  absl::Status CheckMarks();
+  absl::Status Create();
+  absl::Status Define(const ViewDefinition& definition);
   absl::Status PrepareChanges(const ViewDefinition& definition);
-  absl::Status MakeNullKeysEqual(const std::string& table);
+  absl::Status Resume();
+  bool IsAtEnd(const BatchFeed::Offsets& offsets) const;
 
   std::unique_ptr<Database> database_;
   std::unique_ptr<TopicCatalog> catalog_;
   std::vector<Statement> changes_;
   BatchFeed::Positions positions_;
+  bool catching_up_ = false;
+
+  // What Open has found.
+  std::set<std::string> warnings_;
+  std::vector<std::string> lost_history_;
+  bool began_in_format_1_ = false;
+  bool tables_differ_ = false;
 };
 
 }  // namespace barnabas::cli

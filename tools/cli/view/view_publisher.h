@@ -1,21 +1,19 @@
 // ViewPublisher: sends the changed rows of a view to compacted topics, once.
 //
-// Triggers fill an outbox in the transaction of each batch. The first rows of
-// the outbox go out with Transactions.Write and a stored sequence. They are
-// removed together with the increase of that sequence. After a crash the same
-// rows thus have the same sequence, and the broker recognises the repetition.
+// Triggers fill an outbox in the transaction of each batch. If the file does
+// not know what the topics contain, the publisher reads them and queues the
+// differences. A new or rebuilt file first catches up with its sources, because
+// its tables are older than the published rows until then.
 #ifndef BARNABAS_TOOLS_CLI_VIEW_VIEW_PUBLISHER_H_
 #define BARNABAS_TOOLS_CLI_VIEW_VIEW_PUBLISHER_H_
 
-#include <map>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "client/admin/node_caller.h"
-#include "tools/cli/view/view_file.h"
+#include "tools/cli/view/view_sender.h"
 
 namespace barnabas::cli {
 
@@ -25,13 +23,12 @@ class ViewPublisher {
   using Targets = std::vector<std::pair<std::string, std::string>>;
 
   // `file` must outlive the publisher. `name` is that of the view.
-  ViewPublisher(ViewFile* file, std::string name);
+  ViewPublisher(ViewFile* file, std::string name, Targets targets);
 
-  // Creates missing topics and the triggers. If the targets have changed, it
-  // queues all rows, and a tombstone for each key that only the topic has. Call
-  // it within a transaction, also without targets.
-  absl::Status Prepare(Targets targets);
-  // Sends the whole outbox. Call it outside a transaction, before each batch.
+  // Creates missing topics and the triggers. Call it within a transaction, also
+  // without targets.
+  absl::Status Prepare();
+  // Sends the changes. Call it outside a transaction, before each batch.
   absl::Status Drain();
 
  private:
@@ -47,18 +44,25 @@ class ViewPublisher {
                                      const std::string& row);
   absl::Status CreateTriggers(const std::string& table,
                               const std::string& topic);
-  absl::StatusOr<v1::TopicInfo> OpenTopic(const std::string& topic);
-  absl::Status QueueAll(const std::string& table, const std::string& topic);
-  // Returns whether the outbox had rows.
-  absl::StatusOr<bool> SendSome();
+
+  // The declared type of a column, or the type that its name implies.
+  std::string PublishedType(const std::string& column,
+                            const std::string& declared);
+  // Puts the last record of each key into _view_sent, and returns whether there
+  // is any.
+  absl::StatusOr<bool> LoadSent();
+  // Replaces the outbox with the differences between _view_sent and the tables.
+  absl::Status QueueDifferences();
 
   ViewFile& file_;
-  const SqlAccess& access_;
   const std::string name_;
+  Targets targets_;
 
-  client::NodeCaller caller_;
-  std::map<std::string, std::string> topic_ids_;
-  bool may_repeat_ = true;
+  ViewSender sender_;
+  // Identifies the targets in the file.
+  std::string destination_;
+  // Whether nothing is sent until the file has caught up.
+  bool waiting_ = false;
 };
 
 }  // namespace barnabas::cli
