@@ -38,6 +38,21 @@ absl::Status ShrinkNewStacks() {
                     : env::PosixError(fault, "set", "the size of stacks");
 }
 
+// When malloc fails, gRPC aborts or writes through the null pointer. Any other
+// crash goes to the previous handler, which prints the stack.
+template <int kSignal>
+void ExitIfOutOfMemoryOn() {
+  static struct sigaction previous;
+  struct sigaction action = {};
+  action.sa_flags = SA_ONSTACK;
+  action.sa_handler = [](int) {
+    if (errno == ENOMEM) _exit(kOutOfMemoryExitCode);
+    sigaction(kSignal, &previous, nullptr);
+    raise(kSignal);
+  };
+  sigaction(kSignal, &action, &previous);
+}
+
 }  // namespace
 
 absl::Status LimitProcessMemory(int64_t bytes) {
@@ -47,10 +62,8 @@ absl::Status LimitProcessMemory(int64_t bytes) {
   mallopt(M_MMAP_THRESHOLD, static_cast<int>(4 * kMiB));
   mallopt(M_TRIM_THRESHOLD, static_cast<int>(16 * kMiB));
   std::set_new_handler([] { _exit(kOutOfMemoryExitCode); });
-  // gRPC aborts when malloc fails. Any other abort continues after the handler.
-  std::signal(SIGABRT, [](int) {
-    if (errno == ENOMEM) _exit(kOutOfMemoryExitCode);
-  });
+  ExitIfOutOfMemoryOn<SIGABRT>();
+  ExitIfOutOfMemoryOn<SIGSEGV>();
   ASSIGN_OR_RETURN(const std::string status, ReadTextFile("/proc/self/status"));
   int64_t mapped_kib = 0;
   if (!RE2::PartialMatch(status, R"(VmData:\s*(\d+) kB)", &mapped_kib))

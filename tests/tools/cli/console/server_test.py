@@ -80,11 +80,17 @@ class ServerTest(dev_cluster.ClusterTest):
         self.assertLess(len(error(
             "SELECT json_extract('1', hex(zeroblob(1000000)))")), 5000)
         if 'BARNABAS_SANITIZER' not in os.environ:
-            # RE2 allocates several MiB for each of these compiled patterns.
+            # RE2 allocates the memory for these compiled patterns.
             self.assertIn('256 MiB', error(
                 'SELECT length(zeroblob(110000000) || 1), ' + ', '.join(
-                    f"'a' REGEXP '{n}' || printf('%.100000c', '.')"
-                    for n in range(50))))
+                    f"'a' REGEXP '{n}' || printf('%.20000c', '.')"
+                    for n in range(100))))
+            # This leaves gRPC too little memory, unless it reads slowly.
+            run('barnabas topic create filling -p 24 -r 1 && '
+                'barnabas bench produce filling --size 1000 --records 40000')
+            self.assertRegex(error(
+                'SELECT count(*) FROM filling '
+                'WHERE _value < zeroblob(125000000) || 1'), '^$|256 MiB')
 
     def test_http_1_0_with_keep_alive_gets_the_whole_reply(self):
         with socket.create_connection(('127.0.0.1', self.console.port),
