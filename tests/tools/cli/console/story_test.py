@@ -199,7 +199,7 @@ class StoryTest(dev_cluster.ClusterTest):
         self.page.press('Change')
         self.page.fill(value='30\n')
         self.page.see('to 30 (30 ms)', 'dialog')
-        self.page.see('7 records', 'dialog .banner.bad')
+        self.page.see('up to 7', 'dialog .banner.bad')
         self.page.go(view='sql', statement='SELECT sum(n) FROM warned')
         self.assertEqual([['6']], self.page.rows())
         self.page.see('JSON', '.banner.warn')

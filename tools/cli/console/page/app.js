@@ -20,7 +20,7 @@ const SECTIONS = [
   {title: 'Groups', screens: {groups, group}, icon: 'M9 3h6v6H9zM2 16h6v5H2zM16 16h6v5h-6zM12 9v3M5 16v-4h14v4'},
   {title: 'SQL', screens: {sql}, icon: 'M2 4h20v16H2zM6 9l4 3-4 3M13 15h5'},
   {title: 'Transactions', screens: {transactions}, icon: 'M3 8h17l-4-4M21 16H4l4 4'},
-  {title: 'Settings', screens: {settings}, icon: 'M3 6h18M3 12h18M3 18h18M8 3v6M16 9v6M10 15v6'},
+  {title: 'Cluster settings', screens: {settings}, icon: 'M3 6h18M3 12h18M3 18h18M8 3v6M16 9v6M10 15v6'},
   {title: 'Access', screens: {access}, icon: 'M5 11h14v10H5zM8 11V7a4 4 0 0 1 8 0v4M12 15v2'},
 ];
 

@@ -138,7 +138,7 @@ export function record(route, signal) {
     body.append(
       stats({'Partition': partition, 'Offset': offset, 'Time (UTC)': el('small', {}, utc(found.timestampMs)),
         'Local time': el('small', {}, found.timestampMs === '-1' ? 'none' : local)}),
-      el('div.fields', {}, formatChoice('Key as', 'keyAs', route, draw), formatChoice('Value as', 'valueAs', route, draw)),
+      el('div.row.formats', {}, formatChoice('Key as', 'keyAs', route, draw), formatChoice('Value as', 'valueAs', route, draw)),
       parts,
       card(found.headerCount > found.headers.length ? `The first headers of ${found.headerCount}` : 'Headers', new Table([
         {name: 'Name', show: each => preview(each.name, '', Infinity)},

@@ -210,7 +210,6 @@ export function records(route, signal) {
     remember(route, values);
     search();
   }, from, at, until, field('Partitions', 'partitions', route.partitions, {size: 5, placeholder: 'all'}),
-  format('Keys as', 'keyAs'), format('Values as', 'valueAs'),
   field('Search the whole topic', 'search', route.search, {type: 'search', placeholder: 'Key, value or header'}),
   choice('As', 'match', [['', 'Text'], ['regex', 'Pattern (RE2)'], ['key', 'Exact key']], route.match),
   el('button', {}, 'Search'));
@@ -242,5 +241,5 @@ export function records(route, signal) {
   } else {
     search();
   }
-  return [controls, result];
+  return [controls, el('div.row.formats', {}, format('Keys as', 'keyAs'), format('Values as', 'valueAs')), result];
 }

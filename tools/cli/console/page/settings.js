@@ -113,7 +113,7 @@ export function settings(route, signal) {
     const {brokers} = await call('Discovery/DescribeCluster', {}, signal);
     update(tabs, tab(''), brokers.map(each => tab(String(each.id))));
   });
-  return [heading('Settings'), errors, tabs,
+  return [heading('Cluster settings'), errors, tabs,
     el('p.dim', {}, broker ? 'A value that you set here applies only to this broker, and overrides the value of the cluster.' :
       'These values also apply to each topic and each broker that has no value of its own.'),
     settingList({kind: broker ? 'SCOPE_KIND_BROKER' : 'SCOPE_KIND_CLUSTER', name: broker}, route, signal)];
