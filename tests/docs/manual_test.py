@@ -49,9 +49,11 @@ def guides() -> list[str]:
         for link in re.findall(r'\]\(([^)#]+\.md)', rows)))
 
 
-def has_commands(page: str) -> bool:
-    return any(isinstance(example, pages.Command)
-               for example in pages.examples(text_of(page)))
+def can_run(page: str) -> bool:
+    # An excluded page may have commands that act on the user's own servers.
+    return page not in EXCLUDED and any(
+        isinstance(example, pages.Command)
+        for example in pages.examples(text_of(page)))
 
 
 def install_package(home: Path) -> None:
@@ -91,7 +93,7 @@ class ManualTest(unittest.TestCase):
     def test_pages_work_one_after_another(self) -> None:
         self.addCleanup(run, 'barnabas dev stop', check=False)
         state = None
-        for page in sys.argv[4:] or filter(has_commands, guides()):
+        for page in sys.argv[4:] or filter(can_run, guides()):
             # These two pages start their clusters themselves. The cluster of
             # the tutorial stays for all later pages.
             if state is None and page not in (README, TUTORIAL):
@@ -99,7 +101,7 @@ class ManualTest(unittest.TestCase):
                 state = shared_state()
             begin = time.monotonic()
             with self.subTest(page):
-                self.assertTrue(has_commands(page))
+                self.assertTrue(can_run(page), 'excluded, or has no command')
                 pages.follow(text_of(page))
             print(f'{page}: {time.monotonic() - begin:.1f} s', flush=True)
             if page == TUTORIAL:
@@ -113,7 +115,7 @@ class IndexTest(unittest.TestCase):
     def test_each_guide_is_either_run_or_excluded(self) -> None:
         written = {f'docs/{page.name}' for page in ROOT.glob('docs/*.md')}
         no_guides = {'docs/README.md', 'docs/glossary.md'}
-        followed = set(filter(has_commands, guides()))
+        followed = set(filter(can_run, guides()))
         self.assertEqual(set(EXCLUDED),
                          {*written, *guides()} - no_guides - followed)
 
