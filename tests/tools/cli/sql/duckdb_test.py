@@ -1,0 +1,120 @@
+"""SQL on generated files gives DuckDB's answers, or a warning."""
+
+import csv
+import datetime
+import json
+import os
+import pathlib
+import random
+import sys
+from typing import Any
+
+sys.path.append(os.path.expanduser('~/.cache/barnabas/clients/arrow'))
+import duckdb
+from harness import dev_cluster
+from harness.commands import run
+from harness.seed import SEED
+
+QUERIES = [
+    'SELECT id, price, code, day FROM t ORDER BY price NULLS FIRST, id',
+    'SELECT count(*), count(price), min(price), max(price), avg(price) FROM t',
+    "SELECT id, price FROM t WHERE price > '30' OR price < -2.5 ORDER BY 1",
+    'SELECT id FROM t WHERE price IS NULL ORDER BY 1',
+    'SELECT id, price FROM t WHERE price IN (1, 2.5, 30, 7.25) ORDER BY 1',
+    'SELECT id, price FROM t WHERE coalesce(price, 0) < 9 ORDER BY 1',
+    'SELECT price, abs(price), price * n FROM t ORDER BY id',
+    'SELECT price, CASE WHEN n > 9 THEN price ELSE n END > 5 FROM t ORDER BY id',
+    'SELECT DISTINCT price FROM t ORDER BY 1 DESC',
+    'SELECT price, count(*) FROM t GROUP BY 1 ORDER BY 1 DESC',
+    'SELECT count(DISTINCT price), max(price), count(DISTINCT code) FROM t',
+    'SELECT city, max(price) FROM t GROUP BY 1 ORDER BY 2, 1',
+    'SELECT n, min(price) FROM t GROUP BY 1 HAVING min(price) < 0 ORDER BY 1',
+    'SELECT code, sum(n) FROM t GROUP BY 1 ORDER BY 1',
+    'SELECT id, price FROM t WHERE price > (SELECT avg(price) FROM t) '
+    'ORDER BY 1',
+    'SELECT id, price FROM t WHERE price IN (SELECT n FROM t) ORDER BY 1',
+    'SELECT a.price, b.n FROM t a JOIN t b ON a.price = b.n ORDER BY 1, 2',
+    'SELECT id, price FROM t JOIN (SELECT city, max(price) AS top FROM t '
+    'GROUP BY 1) m ON m.city = t.city AND top = price ORDER BY 1',
+    'SELECT price, rank() OVER (PARTITION BY city ORDER BY price DESC), '
+    'lag(price) OVER (ORDER BY id) < price FROM t ORDER BY id',
+    'SELECT max(price) OVER (ORDER BY id ROWS 3 PRECEDING) FROM t ORDER BY id',
+    'SELECT price, count(*) OVER (ORDER BY price RANGE 2 PRECEDING) FROM t '
+    'WHERE price > 0 ORDER BY id',
+    "SELECT min(day), count(*) FROM t WHERE day >= '2026-03-01'",
+    'SELECT day FROM t ORDER BY day LIMIT 5',
+    'SELECT count(*) FROM t WHERE n > 9 AND paid = true',
+] + [
+    query.format(f'SELECT price FROM t WHERE n > 5 {operator} '
+                 f'SELECT {other} FROM t WHERE n < 9')
+    for query in ('{} ORDER BY 1 DESC', 'SELECT max(price), count(*) FROM ({})')
+    for operator in ('UNION', 'UNION ALL', 'INTERSECT', 'EXCEPT')
+    for other in ('price', 'n', 'price + 1')]
+
+
+def generated_rows() -> list[dict[str, Any]]:
+    print('seed', SEED)
+    chance = random.Random(SEED)
+    return [{'id': i, 'n': chance.randrange(20),
+             'price': chance.randint(-40, 500) / 4 if i % 9 else None,
+             'code': f'{i % 30 * 7:03}', 'city': chance.choice('ABCD'),
+             'day': datetime.date(2025, 11, 1) + datetime.timedelta(i),
+             'paid': i % 3 == 0} for i in range(300)]
+
+
+def comparable(rows: Any) -> list[list[Any]]:
+    return [[round(cell, 6) if isinstance(cell, float) else
+             str(cell) if isinstance(cell, datetime.date) else cell
+             for cell in row] for row in rows]
+
+
+class DuckdbTest(dev_cluster.ClusterTest):
+
+    def setUp(self) -> None:
+        super().setUp()
+        self.rows = generated_rows()
+        self.file = pathlib.Path(os.environ['TEST_TMPDIR']) / 'rows'
+        self.file.write_text(''.join(
+            json.dumps(row, default=str) + '\n' for row in self.rows))
+        self.oracle = duckdb.connect()
+        self.oracle.sql(f"CREATE TABLE t AS FROM read_json('{self.file}')")
+
+    def produce_csv(self, topic: str, as_spreadsheet: bool) -> None:
+        with self.file.open('w', newline='') as out:
+            writer = csv.DictWriter(out, list(self.rows[0]))
+            writer.writeheader()
+            for row in self.rows:
+                price = '' if row['price'] is None else format(
+                    row['price'], '.2f' if row['id'] % 2 else 'g')
+                writer.writerow(row | (
+                    {'price': price.replace('.', ','),
+                     'day': f"{row['day']:%d.%m.%Y}"} if as_spreadsheet else
+                    {'price': price, 'paid': int(row['paid'])}))
+        run(f'barnabas produce {topic} -f csv < {self.file}')
+
+    def check(self, topic: str, may_warn: bool = False) -> None:
+        for query in QUERIES:
+            done = run(['barnabas', 'sql', '-ojson', f'--table=t={topic}', query])
+            if may_warn and 'warning: ' in done.stderr:
+                continue
+            with self.subTest(query):
+                self.assertEqual('', done.stderr)
+                self.assertEqual(
+                    comparable(self.oracle.sql(query).fetchall()),
+                    comparable(row.values() for row in json.loads(done.stdout)))
+
+    def test_json_gives_equal_answers_without_warnings(self) -> None:
+        run(f'barnabas produce lines < {self.file}')
+        self.check('lines')
+
+    def test_csv_gives_equal_answers_without_warnings(self) -> None:
+        self.produce_csv('cells', as_spreadsheet=False)
+        self.check('cells')
+
+    def test_a_spreadsheet_gives_equal_answers_or_warnings(self) -> None:
+        self.produce_csv('sheet', as_spreadsheet=True)
+        self.check('sheet', may_warn=True)
+
+
+if __name__ == '__main__':
+    dev_cluster.main()
