@@ -59,7 +59,7 @@ class DeletionsTest(programs.ProgramTest):
         self.assertNotIn('warning', done.stderr)
 
     def test_the_age_of_historic_records_is_not_claimed(self) -> None:
-        create('historic', [1000, 2000])
+        create('historic', [1000, 2000], '-c retention.ms=-1')
         found = forecasts('topic alter historic -c retention.ms=1d')
         self.assertRegex(found['historic']['message'],
                          'may delete up to 2 .*before 2000')
