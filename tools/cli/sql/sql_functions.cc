@@ -2,8 +2,10 @@
 
 #include <sqlite3.h>
 
+#include <algorithm>
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -105,6 +107,31 @@ void NumberFunction(sqlite3_context* context, int, sqlite3_value** arguments) {
   sqlite3_value_free(copy);
 }
 
+// Answers the common case of ->> without a second statement: a top-level name
+// whose value is an integer or a string, in an object without escapes.
+std::optional<SqlValue> TrySimplePath(std::string_view json,
+                                      std::string_view path) {
+  if (path.starts_with("$.")) path.remove_prefix(2);
+  const auto is_word = [](char c) {
+    return absl::ascii_isalnum(c) || c == '_';
+  };
+  if (path.empty() || absl::ascii_isdigit(path[0]) ||
+      !std::ranges::all_of(path, is_word) || json.size() > kMiB ||
+      !json.starts_with('{') || json.find('\\') != std::string_view::npos)
+    return std::nullopt;
+  std::string_view found;
+  const absl::Status decoded =
+      DecodeFields(json, [&](const std::string& name, std::string_view item) {
+        if (found.empty() && name == path) found = item;
+      });
+  if (!decoded.ok()) return std::nullopt;
+  if (found.starts_with('"'))
+    return SqlValue::Text(found.substr(1, found.size() - 2));
+  const SqlValue number = SqlValue::OfNumber(found);
+  if (number.type != SqlValue::Type::kInteger) return std::nullopt;
+  return number;
+}
+
 // Replaces a function of SQLite that fails the whole statement for one value
 // that is not JSON. Only another connection can still call the original.
 class PathFunction {
@@ -120,6 +147,14 @@ class PathFunction {
 
   void Call(sqlite3_context* context, sqlite3_value** arguments) {
     if (!HasRoomFor(context, arguments[1], 8)) return;
+    const std::string_view path = SqlValue::Of(arguments[1]).bytes;
+    if (name_ == "->>" || (name_ == "json_extract" && path.starts_with('$'))) {
+      if (const auto value =
+              TrySimplePath(SqlValue::Of(arguments[0]).bytes, path)) {
+        checks_.OnPathResult(name_, path, *value);
+        return value->SetResult(context);
+      }
+    }
     const int code = RunOriginal(arguments);
     if (code == SQLITE_ROW) {
       sqlite3_value* const result = sqlite3_column_value(original_, 0);
@@ -150,7 +185,7 @@ class PathFunction {
     return code == SQLITE_OK ? sqlite3_step(original_) : code;
   }
 
-  const char* const name_;
+  const std::string_view name_;
   const char* const sql_;
   ValueChecks& checks_;
 

@@ -58,6 +58,7 @@ class UseFinder {
     }
     // SQLite sorts once if GROUP BY and ORDER BY have the same terms.
     if (has_order_by && !sorts_) Use(grouped_, kOrdered);
+    for (int i = static_cast<int>(program_.size()); i-- > 0;) OnCleanedText(i);
     for (const Origins& column : results_) OnResult(column);
   }
 
@@ -178,7 +179,11 @@ class UseFinder {
 
   // `is_lower_bound` says that the test is `watch >= other`, or its negation.
   void AddOperand(ValueWatch& watch, ValueWatch& other, bool is_lower_bound) {
-    watch.AddUses(kCompared);
+    // Equality with a word is common, and does not depend on the kind of a
+    // text.
+    if (other.source() != Source::kLiteral ||
+        !other.HasSeen(ValueWatch::kOtherText))
+      watch.AddUses(kCompared);
     Link(&watch, &other);
     if (other.source() != Source::kLiteral) return;
     watch.AddBoundary(other, is_lower_bound);
@@ -195,6 +200,11 @@ class UseFinder {
       if (at.Is("Ge") && at.p5 == 0 &&
           HasLiteral(values(at.p1), ValueWatch::kEmpty))
         return NeedNumbers(values(at.p3));
+      // NOT IN searches for NULL in this way.
+      if (at.Is("Ne") && at.p5 == 0 && address > 1 &&
+          program_[address - 1].Is("Column") &&
+          program_[address - 2].Is("Rewind"))
+        return;
       Compare(values(at.p3), values(at.p1), at, at.p4);
     } else if (at.Is("Add Subtract Multiply Divide And Or Remainder BitAnd "
                      "BitOr ShiftLeft ShiftRight")) {
@@ -255,7 +265,7 @@ class UseFinder {
     } else if (at.Is("Filter FilterAdd") && absl::SimpleAtoi(at.p4, &count)) {
       for (int i = 0; i < count; ++i) NeedNumbers(values(at.p3 + i));
     } else if (at.Is("MakeRecord Affinity")) {
-      for (int i = 0; i < std::min<int>(at.p2, std::ssize(at.p4)); ++i) {
+      for (int i = 0; i < at.p2 && i < at.p4.size(); ++i) {
         if (at.p4[i] < 'B') continue;
         for (ValueWatch* const watch : Spellable(values(at.p1 + i)))
           watch->AddUses(at.p4[i] == 'B' ? kReadAsText : kConverted);
@@ -346,6 +356,17 @@ class UseFinder {
       for (const auto& origin : all) {
         if (origin.unmarked) origin.watch->AddUses(kEmbeddedUnmarked);
       }
+    }
+  }
+
+  // Numbers that trim() or replace() has cleaned are still ordered as text.
+  void OnCleanedText(int address) {
+    const Instruction& at = program_[address];
+    if (!at.is_call() || !IsOneOf(at.function(), "trim ltrim rtrim replace"))
+      return;
+    for (const auto& result : flow_.Values(address + 1, at.p3)) {
+      if (result.watch->IsUsed(kOrdered))
+        Use(flow_.Values(address, at.p2), kOrdered);
     }
   }
 

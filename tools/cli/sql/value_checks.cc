@@ -18,17 +18,19 @@ ValueWatch* ValueChecks::AddWatch(std::string name, ValueWatch::Source source) {
 
 ValueWatch* ValueChecks::WatchPath(const std::string& function,
                                    const std::string& path) {
-  ValueWatch*& watch = paths_[{function, path}];
+  ValueWatch*& watch = paths_[function][path];
   if (watch == nullptr)
     watch = AddWatch("the field " + SqlText(path),
                      ValueWatch::Source::kOtherColumn);
   return watch;
 }
 
-void ValueChecks::OnPathResult(std::string function, std::string path,
+void ValueChecks::OnPathResult(std::string_view function, std::string_view path,
                                const SqlValue& result) {
-  const auto found = paths_.find({std::move(function), std::move(path)});
-  if (found != paths_.end()) found->second->Observe(result);
+  const auto paths = paths_.find(function);
+  if (paths == paths_.end()) return;
+  const auto found = paths->second.find(path);
+  if (found != paths->second.end()) found->second->Observe(result);
 }
 
 void ValueChecks::OnMalformedJson(std::string_view text) {

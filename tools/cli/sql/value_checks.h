@@ -5,12 +5,12 @@
 
 #include <cstdint>
 #include <deque>
+#include <functional>
 #include <map>
 #include <set>
 #include <string>
 #include <string_view>
 #include <tuple>
-#include <utility>
 #include <vector>
 
 #include "tools/cli/sql/value_watch.h"
@@ -28,7 +28,7 @@ class ValueChecks {
     comparisons_.emplace_back(a, b, how);
   }
 
-  void OnPathResult(std::string function, std::string path,
+  void OnPathResult(std::string_view function, std::string_view path,
                     const SqlValue& result);
   void OnMalformedJson(std::string_view text);
 
@@ -44,7 +44,8 @@ class ValueChecks {
  private:
   std::deque<ValueWatch> watches_;
   // By function and path.
-  std::map<std::pair<std::string, std::string>, ValueWatch*> paths_;
+  using Paths = std::map<std::string, ValueWatch*, std::less<>>;
+  std::map<std::string, Paths, std::less<>> paths_;
   std::vector<
       std::tuple<const ValueWatch*, const ValueWatch*, ValueWatch::Comparison>>
       comparisons_;

@@ -246,6 +246,12 @@ ValueFlow::Origins ValueFlow::ResultOfCall(int address) {
     }
     return result;
   }
+  if (function == "strftime" && !arguments.empty()) {
+    if (arguments[0].empty()) return result;
+    if (arguments[0].begin()->watch->name() == "%s")
+      return Unobserved("the result of strftime('%s')",
+                        ValueWatch::kIntegerText, "1769860800");
+  }
   constexpr struct {
     std::string_view functions;
     ValueWatch::Kind kind;

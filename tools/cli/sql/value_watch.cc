@@ -60,7 +60,7 @@ ValueWatch::Kind KindOfShape(const std::string& shape) {
        ValueWatch::kOtherDate},
       {{R"(([-+('\x{2212}\pZ\p{Sc}]|[A-Z]{3} )*[.,]?9+)"
         R"(([.,'_\x{2019}\pZ]9{2,3})*([.,]9+)?([eE][+-]?9+)?)"
-        R"(([-)%\pZ\p{Sc}]|\pZ\pL{1,3})*)"},
+        R"(([-)%\pZ\p{Sc}])*(\x{b0}?[a-zA-Z]{1,3})?)"},
        ValueWatch::kFormatted}};
   for (const auto& [pattern, kind] : kShapes) {
     if (RE2::FullMatch(shape, pattern)) return kind;
@@ -97,7 +97,7 @@ void ValueWatch::AddBoundary(const ValueWatch& literal, bool is_lower_bound) {
   constexpr size_t kBoundariesMax = 32;
   if (literal.HasSeen(kEmpty)) uses_ |= kComparedWithEmpty;
   if (literal.HasSeen(kAnyNumber)) uses_ |= kComparedWithNumber;
-  if (literal.HasSeen(kIsoTime | kTruthWord) &&
+  if (literal.HasSeen(kIsoTime | kTruthWord | kOtherText) &&
       boundaries_.size() < kBoundariesMax)
     boundaries_.try_emplace(literal.ExampleOf(kAnyText), true).first->second &=
         is_lower_bound;
@@ -134,7 +134,9 @@ void ValueWatch::Observe(const SqlValue& value) {
   } else if (value.BeginsAsNested()) {
     if (!HasSeen(kLikeNested))
       Note(CheckJson(value.bytes).ok() ? kLikeNested : kOtherText, value.bytes);
-  } else if (uses_ >= kCompared || HasSeen(kAnyNumber) || !HasSeen(kAnyText)) {
+  } else if (uses_ >= kCompared || value.bytes.front() == ' ' ||
+             value.bytes.back() == ' ' || HasSeen(kAnyNumber) ||
+             !HasSeen(kAnyText)) {
     ObserveText(value.bytes);
   }
 }
@@ -163,11 +165,12 @@ void ValueWatch::ObserveText(std::string_view text) {
   if (!missed_.first.empty()) return;
   for (const auto& [boundary, is_lower_bound] : boundaries_) {
     if (is_lower_bound && text >= boundary) continue;
-    const bool same = kind == kIsoTime
-                          ? WithoutZeros(text) == WithoutZeros(boundary)
-                          : absl::EqualsIgnoreCase(AsAbsl(text), boundary);
+    const absl::string_view word = absl::StripAsciiWhitespace(AsAbsl(text));
+    bool same = word == boundary;
+    if (kind == kIsoTime) same = WithoutZeros(text) == WithoutZeros(boundary);
+    if (kind == kTruthWord) same = absl::EqualsIgnoreCase(word, boundary);
     if (same && !boundaries_.contains(text))
-      missed_ = {std::string(text), boundary};
+      missed_ = {ToUtf8(text.substr(0, kExampleBytesMax)), boundary};
   }
 }
 
@@ -246,6 +249,11 @@ std::string ValueWatch::ExplainUses() const {
     return absl::StrCat("the date functions give NULL for ", Describe(kinds),
                         "; ", kAdviceForTimes);
   if (source_ == Source::kLiteral) return "";
+  if (IsUsed(kReadAsTime) && HasSeen(kInteger) &&
+      ExampleOf(kInteger).size() > 12)
+    return absl::StrCat(
+        "the date functions give NULL for ", Describe(kInteger),
+        "; for milliseconds, write datetime(COLUMN / 1000, 'unixepoch')");
   if (IsUsed(kReadAsJulianDay) && HasSeen(kAnyNumber | kConvertible))
     return absl::StrCat("the date functions read ",
                         Describe(kAnyNumber | kConvertible),
@@ -290,10 +298,12 @@ std::string ValueWatch::ExplainTimes(const ValueWatch& other) const {
     return "";
   const uint32_t kinds = other.source_ == Source::kLiteral
                              ? kAnyText & ~(kEmpty | kMissing)
-                             : kAnyDate;
+                             : kAnyDate | kIntegerText;
   if (!other.HasSeen(kinds)) return "";
   const std::string_view mine = ExampleOf(kAnyDate);
   const std::string_view theirs = other.ExampleOf(kinds);
+  // Most functions that return text have no example.
+  if (theirs.empty()) return "";
   // Such dates differ in length, and ExplainOrder warns about their order.
   if (HasSeen(kOtherDate) && other.HasSeen(kOtherDate)) return "";
   const size_t common = std::min(mine.size(), theirs.size());

@@ -23,7 +23,8 @@ QUERIES = [
     'SELECT id, price FROM t WHERE price IN (1, 2.5, 30, 7.25) ORDER BY 1',
     'SELECT id, price FROM t WHERE coalesce(price, 0) < 9 ORDER BY 1',
     'SELECT price, abs(price), price * n FROM t ORDER BY id',
-    'SELECT price, CASE WHEN n > 9 THEN price ELSE n END > 5 FROM t ORDER BY id',
+    'SELECT price, CASE WHEN n > 9 THEN price ELSE n END > 5 FROM t '
+    'ORDER BY id',
     'SELECT DISTINCT price FROM t ORDER BY 1 DESC',
     'SELECT price, count(*) FROM t GROUP BY 1 ORDER BY 1 DESC',
     'SELECT count(DISTINCT price), max(price), count(DISTINCT code) FROM t',
@@ -94,7 +95,8 @@ class DuckdbTest(dev_cluster.ClusterTest):
 
     def check(self, topic: str, may_warn: bool = False) -> None:
         for query in QUERIES:
-            done = run(['barnabas', 'sql', '-ojson', f'--table=t={topic}', query])
+            done = run(
+                ['barnabas', 'sql', '-ojson', f'--table=t={topic}', query])
             if may_warn and 'warning: ' in done.stderr:
                 continue
             with self.subTest(query):

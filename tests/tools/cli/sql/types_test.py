@@ -22,7 +22,9 @@ COLUMNS: dict[str, list[object]] = {
     'flag': ['TRUE', 'FALSE', 'TRUE', 'TRUE'],
     'truth': [True, False, True, True],
     'note': ['a', '', '=1+1', '-1+2'],
-    'title': ['1984', 'Emma', 'Ulysses', 'Dune'],
+    'title': ['1984', 'Emma', 'Ulysses', ' Dune'],
+    'unit': ['5kg', '12kg', None, None],
+    'ms': [1_767_225_600_000] * 4,
     'o': [{'a': '35', 'b': [1]}, 'text', {'a': '4'}, None],
     'list': [[1], [2], None, None],
     'string': ['[1]', '[2]', None, None],
@@ -41,7 +43,8 @@ class TypesTest(dev_cluster.ClusterTest):
              'value': {name: cells[i] for name, cells in COLUMNS.items()}}
             for i in range(4)])
 
-    def assert_answers(self, answers: dict[str, str], form: str = 'csv') -> None:
+    def assert_answers(self, answers: dict[str, str],
+                       form: str = 'csv') -> None:
         """Each statement prints these lines, and no warning."""
         for rest, lines in answers.items():
             with self.subTest(rest):
@@ -67,12 +70,14 @@ class TypesTest(dev_cluster.ClusterTest):
                 '-9.50 1.10 10',
             '* FROM (SELECT v FROM t ORDER BY v LIMIT 1)': '-9.50',
             'v FROM t WHERE v IN (1.1, 2, 3)': '1.10 1.1',
+            'v FROM t WHERE v NOT IN (SELECT n FROM t)': '1.10 1.1 -9.50',
             'min(v), max(v) FROM t': '-9.50,10',
             "n FROM t WHERE v LIKE '%.10'": '1',
             "n FROM t WHERE CAST(v AS TEXT) = '1.1'": '2'})
         self.assert_answers({
             'v, code, gene, big FROM t LIMIT 1':
-                '{"v":1.10,"code":"007","gene":"1e5","big":"9007199254740993"}'},
+                '{"v":1.10,"code":"007","gene":"1e5",'
+                '"big":"9007199254740993"}'},
             'jsonl')
 
     def test_right_answers_have_no_warning(self) -> None:
@@ -84,7 +89,8 @@ class TypesTest(dev_cluster.ClusterTest):
             'n FROM t WHERE big = 9007199254740993': '1',
             "n FROM t WHERE huge = '18446744073709551614'": '2',
             "n FROM t WHERE code = '007' OR na = 'NA'": '1 2',
-            'min(code), max(title), min(slash) FROM t': '007,Ulysses,2025/12/31',
+            'min(code), max(title), min(slash) FROM t':
+                '007,Ulysses,2025/12/31',
             'count(*) FROM t GROUP BY comma, us': '1 1 1 1',
             'max(number(na)), sum(padded) FROM t': '30,30',
             "sum(number(replace(comma, ',', '.'))) FROM t": '16.75',
@@ -96,7 +102,8 @@ class TypesTest(dev_cluster.ClusterTest):
             "count(*) FROM t WHERE _time > ago('1s')": '0'})
 
     def test_misjudged_values_get_a_warning(self) -> None:
-        for column in ('na', 'comma', 'money', 'padded', 'huge', '_key'):
+        for column in ('na', 'comma', 'money', 'padded', 'huge', 'unit',
+                       '_key'):
             self.assert_warnings({
                 f'1 FROM t WHERE {column} > 6': f't.{column}',
                 f'1 FROM latest.t ORDER BY {column}': f't.{column}'})
@@ -107,6 +114,8 @@ class TypesTest(dev_cluster.ClusterTest):
             'max(us) FROM t': 'not by time',
             'max(zoned) FROM t': 'not by time',
             "strftime('%Y', slash) FROM t": 'give NULL',
+            'max(trim(padded)) FROM t': 'ordered as text',
+            "date(ms, 'unixepoch') FROM t": 'milliseconds',
             'date(n) FROM t': 'Julian',
             'count(note) FROM t': 'empty text',
             'v / 4 FROM t': 'remainder',
@@ -124,6 +133,8 @@ class TypesTest(dev_cluster.ClusterTest):
                 "_time > '2026-01-01T00:00:00.000+01:00'": 'times differently',
                 "_time > datetime('now')": 'times differently',
                 "_time = '2026-01-01T00:00'": 'differs',
+                "_time > strftime('%s')": 'times differently',
+                "title = 'Dune'": 'differs',
                 '_time > 9767225600': 't._time',
                 "strftime('%Y', _time) = 2026": 'strftime',
                 "o ->> 'a' > 5": "the field 'a'",
@@ -134,7 +145,8 @@ class TypesTest(dev_cluster.ClusterTest):
         self.assert_warnings({
             "1 FROM latin WHERE _value LIKE 'caf%'": 'not UTF-8',
             "1 FROM latin WHERE _key = 'café'": 'not UTF-8'})
-        self.assert_answers({"length(_value) FROM latin WHERE _key > x'00'": '4'})
+        self.assert_answers({
+            "length(_value) FROM latin WHERE _key > x'00'": '4'})
 
     def test_values_outside_the_sample(self) -> None:
         usual = [{'value': {'n': '1', 'code': '7', 'rare': ''}}] * 1000
