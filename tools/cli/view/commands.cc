@@ -62,6 +62,7 @@ bool MayPass(const absl::Status& status) {
   const ErrorCode code = CodeOf(status);
   if (code == ErrorCode::kUnknownTopic || code == ErrorCode::kStorageError ||
       code == ErrorCode::kCorruptRecord ||
+      code == ErrorCode::kVersionMismatch ||
       code == ErrorCode::kOutOfOrderSequence)
     return false;
   return IsRetriable(code) || code == ErrorCode::kTransactionAborted ||

@@ -58,6 +58,7 @@ class ViewTest(dev_cluster.ClusterTest):
         done = view(name, flags, script, check=False)
         self.assertNotEqual(0, done.returncode)
         self.assertIn(text, done.stderr)
+        self.assertNotRegex(done.stderr, re.escape(text) + '.*trying again')
         self.assertEqual(before, table(name))
 
     def test_totals_survive_kills(self):
@@ -105,7 +106,7 @@ class ViewTest(dev_cluster.ClusterTest):
         self.assertEqual(
             '', run('barnabas view run other.sql --db layout.db -e -q').stderr)
         self.assertIn('from now on',
-                      view('layout', '-q', STRICT.replace('!', '! ')).stderr)
+                      view('layout', '-q', STRICT.replace("'!", "' !")).stderr)
         [offset] = ask('group describe view.layout')['partitions']
         self.assertEqual('1', offset['committedOffset'])
 
@@ -327,7 +328,7 @@ class ViewTest(dev_cluster.ClusterTest):
         self.assert_stops('has lost records', 'lost')
 
     def test_keys_and_files_that_would_lose_rows_are_refused(self):
-        send('mix', [1, '1'])
+        send('mix', [1, '1', 'a'])
         view('mix')
         self.assert_stops('INT PRIMARY', 'mix', '--rebuild',
                           COUNTS.replace('k PRIMARY', 'k INTEGER PRIMARY'))
