@@ -1,5 +1,7 @@
 #include "tools/cli/view/commands.h"
 
+#include <algorithm>
+#include <cstdint>
 #include <filesystem>
 #include <memory>
 #include <string>
@@ -16,6 +18,7 @@
 #include "proto/types/status_macros.h"
 #include "proto/types/text.h"
 #include "storage/env/posix_file.h"
+#include "tools/cli/formats/offset_spec.h"
 #include "tools/cli/frame/connect.h"
 #include "tools/cli/frame/exit_code.h"
 #include "tools/cli/frame/session.h"
@@ -23,6 +26,7 @@
 #include "tools/cli/frame/values.h"
 #include "tools/cli/sql/sql_session.h"
 #include "tools/cli/view/dead_letters.h"
+#include "tools/cli/view/view_history.h"
 #include "tools/cli/view/view_publisher.h"
 
 namespace barnabas::cli {
@@ -34,6 +38,7 @@ struct ViewFlags {
   std::string name;
   TableChoices choices;
   ViewPublisher::Targets targets;
+  std::vector<std::pair<std::string, std::string>> resume_at;
   std::string dead_letter;
   bool skip_failed = false;
   bool skip_deleted = false;
@@ -53,9 +58,35 @@ const char* HintForSource(const absl::Status& status) {
            "the topics have now";
   if (code == ErrorCode::kInconsistentTopicId ||
       code == ErrorCode::kOffsetOutOfRange || code == ErrorCode::kLogTruncated)
-    return "the tables keep their rows; --rebuild computes them again from the "
-           "records that the topics have now";
+    return "--resume-at TOPIC=start, =end or =@TIME keeps the tables and "
+           "continues at the first record that they lack; --rebuild computes "
+           "them again from the records that the topics have now";
   return nullptr;
+}
+
+absl::StatusOr<ViewFile::ResumeTimes> ResumeTimesOf(const ViewFlags& flags,
+                                                    absl::Time now) {
+  if (flags.rebuild && !flags.resume_at.empty())
+    return UsageError("--resume-at keeps the tables, but --rebuild drops them",
+                      "pass only one of these flags");
+  ViewFile::ResumeTimes times;
+  for (const auto& [topic, place] : flags.resume_at) {
+    if (times.contains(topic))
+      return UsageError(absl::StrCat("--resume-at names ", topic, " twice"),
+                        "give each topic one position");
+    if (place == "start" || place == "end") {
+      times[topic] = place == "start" ? kResumeAtStart : kResumeAtEnd;
+    } else if (place.starts_with('@')) {
+      ASSIGN_OR_RETURN(const int64_t time_ms,
+                       ParseTimePoint(place.substr(1), now));
+      times[topic] = std::max(time_ms, kResumeAtStart);
+    } else {
+      return UsageError(
+          absl::StrCat("--resume-at: \"", place, "\" is not a position"),
+          "write start, end, or a time such as @2026-01-31T12:00:00Z");
+    }
+  }
+  return times;
 }
 
 bool MayPass(const absl::Status& status) {
@@ -80,6 +111,9 @@ class ViewRunner {
         sql_(session) {}
 
   absl::Status Run() {
+    ASSIGN_OR_RETURN(
+        resume_at_,
+        ResumeTimesOf(flags_, absl::FromUnixMillis(session_.clock().WallMs())));
     ASSIGN_OR_RETURN(access_, sql_.Connect());
     if (flags_.skip_deleted) access_.reading.on_deleted = access_.warn;
     ASSIGN_OR_RETURN(groups_, ConnectGroups(session_));
@@ -109,9 +143,9 @@ class ViewRunner {
 
  private:
   absl::Status RunFromFile() {
-    ASSIGN_OR_RETURN(
-        const auto file,
-        ViewFile::Open(flags_.database, definition_, access_, flags_.rebuild));
+    ASSIGN_OR_RETURN(const auto file,
+                     ViewFile::Open(flags_.database, definition_, access_,
+                                    flags_.rebuild, resume_at_));
     RETURN_IF_ERROR(CheckOutputs(file->catalog()));
     RETURN_IF_ERROR(ConfirmLoss(file->lost_history()));
     ViewPublisher publisher(file.get(), flags_.name, flags_.targets);
@@ -122,6 +156,8 @@ class ViewRunner {
                                       .bounded = flags_.until_end,
                                       .database = &file->database()});
     RETURN_IF_ERROR(file->Commit(feed.positions(), {}));
+    // The positions say nothing about a later loss.
+    resume_at_.clear();
     if (std::exchange(flags_.rebuild, false)) session_.interrupt().Arm();
     for (const std::string& warning : file->warnings()) access_.warn(warning);
     if (reported_.ok())
@@ -231,6 +267,7 @@ class ViewRunner {
   ViewFlags flags_;
   SqlSession sql_;
   SqlAccess access_;
+  ViewFile::ResumeTimes resume_at_;
   std::unique_ptr<client::GroupAdmin> groups_;
   BatchFeed::Offsets shown_;
   absl::Duration show_lag_at_;
@@ -310,6 +347,11 @@ Command ViewRunCommand() {
       {.names = "--skip-deleted",
        .help = "Warn about records that were deleted unread, and continue.",
        .set = SetSwitch(&flags->skip_deleted)},
+      {.names = "--resume-at",
+       .value = "TOPIC=POSITION",
+       .help = "Keep the tables after a topic was created again or restored, "
+               "and continue at start, end or @TIME; may be repeated.",
+       .set = AddKeyValue(&flags->resume_at)},
       {.names = "--rebuild",
        .help = "Drop the tables, and begin at the oldest records. Asks on a "
                "terminal if that loses history.",

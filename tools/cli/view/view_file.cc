@@ -50,7 +50,7 @@ absl::StatusOr<std::vector<std::string>> FirstCells(
 
 absl::StatusOr<std::unique_ptr<ViewFile>> ViewFile::Open(
     const std::string& path, const ViewDefinition& definition,
-    const SqlAccess& access, bool rebuild) {
+    const SqlAccess& access, bool rebuild, const ResumeTimes& resume_at) {
   std::unique_ptr<ViewFile> file(new ViewFile);
   ASSIGN_OR_RETURN(file->database_, Database::Open(path));
   Database& database = *file->database_;
@@ -69,6 +69,7 @@ absl::StatusOr<std::unique_ptr<ViewFile>> ViewFile::Open(
   } else if (exists) {
     // The topics may be empty now.
     ASSIGN_OR_RETURN(options.earlier_columns, LoadInputs(database));
+    ASSIGN_OR_RETURN(options.columns, InputsForRebuild(options));
   }
   // With WAL, others read meanwhile. What is published must be on the disk.
   // REPLACE runs the triggers of DELETE only with recursive_triggers.
@@ -88,6 +89,7 @@ absl::StatusOr<std::unique_ptr<ViewFile>> ViewFile::Open(
   if (!resumes) RETURN_IF_ERROR(file->Create());
   if (changed) RETURN_IF_ERROR(file->Define(definition));
   RETURN_IF_ERROR(file->PrepareChanges(definition));
+  RETURN_IF_ERROR(file->MoveOffsets(resume_at));
   RETURN_IF_ERROR(file->Resume());
   for (const auto& [topic, tables] : file->catalog_->topics()) {
     if (changed) RETURN_IF_ERROR(StoreInput(database, tables));
@@ -195,6 +197,26 @@ absl::Status ViewFile::PrepareChanges(const ViewDefinition& definition) {
   return reads ? absl::OkStatus()
                : UsageError("no statement reads new.TOPIC",
                             "barnabas view run --help has an example");
+}
+
+absl::Status ViewFile::MoveOffsets(const ResumeTimes& resume_at) {
+  for (const auto& [topic, time_ms] : resume_at) {
+    if (!catalog_->topics().contains(topic))
+      return UsageError(
+          absl::StrCat("--resume-at: the view does not read the topic \"",
+                       topic, "\""),
+          "name the topic that was created again or restored");
+    ASSIGN_OR_RETURN(const auto moves,
+                     ResumeAt(*database_, catalog_->access(), topic,
+                              catalog_->topics().at(topic).extent(), time_ms));
+    for (const std::string& move : moves) AddWarning("--resume-at: " + move);
+    if (moves.empty())
+      AddWarning(absl::StrCat(
+          "--resume-at: ", topic,
+          " fits the stored offsets, so they stay; remove the flag"));
+    offsets_moved_ |= !moves.empty();
+  }
+  return absl::OkStatus();
 }
 
 absl::Status ViewFile::Resume() {

@@ -3,7 +3,8 @@
 // Results and offsets change in one transaction, so each record counts once.
 // Besides the tables of the definition, a file of format 2 has these:
 //
-//   _view(name, value)                      format, definition, publishing
+//   _view(name, value)                      format, definition, publishing,
+//                                           and topics with moved offsets
 //   _view_objects(type, name)               what the definition has created
 //   _view_topics(topic, id, fields)         see view_inputs.h
 //   _view_offsets(kind, topic, part, next)  kind is 'new' or 'latest'
@@ -21,6 +22,8 @@
 #ifndef BARNABAS_TOOLS_CLI_VIEW_VIEW_FILE_H_
 #define BARNABAS_TOOLS_CLI_VIEW_VIEW_FILE_H_
 
+#include <cstdint>
+#include <map>
 #include <memory>
 #include <set>
 #include <string>
@@ -35,13 +38,16 @@ namespace barnabas::cli {
 
 class ViewFile {
  public:
+  // By topic; see ResumeAt in view_history.h.
+  using ResumeTimes = std::map<std::string, int64_t>;
+
   // Creates the tables or adapts them to the definition, and checks that the
   // file belongs to the present topics. `rebuild` first drops what an earlier
   // view created. A transaction stays open until Commit, so a failure changes
   // nothing.
   static absl::StatusOr<std::unique_ptr<ViewFile>> Open(
       const std::string& path, const ViewDefinition& definition,
-      const SqlAccess& access, bool rebuild);
+      const SqlAccess& access, bool rebuild, const ResumeTimes& resume_at = {});
 
   // Runs the statements on these records.
   absl::Status Apply(const std::vector<ReadChunk>& batch);
@@ -68,6 +74,8 @@ class ViewFile {
   bool began_in_format_1() const { return began_in_format_1_; }
   // Whether Open has created or changed a table.
   bool tables_differ() const { return tables_differ_; }
+  // Whether Open has moved offsets because of `resume_at`.
+  bool offsets_moved() const { return offsets_moved_; }
   // Whether the file is new, rebuilt or known to be an older copy, and has not
   // reached the end of its topics since then.
   bool catching_up() const { return catching_up_; }
@@ -81,6 +89,7 @@ class ViewFile {
   absl::Status Create();
   absl::Status Define(const ViewDefinition& definition);
   absl::Status PrepareChanges(const ViewDefinition& definition);
+  absl::Status MoveOffsets(const ResumeTimes& resume_at);
   absl::Status Resume();
   bool IsAtEnd(const BatchFeed::Offsets& offsets) const;
 
@@ -95,6 +104,7 @@ class ViewFile {
   std::vector<std::string> lost_history_;
   bool began_in_format_1_ = false;
   bool tables_differ_ = false;
+  bool offsets_moved_ = false;
 };
 
 }  // namespace barnabas::cli

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cstdint>
 #include <map>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -10,8 +11,10 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_format.h"
 #include "absl/time/time.h"
 #include "proto/types/error.h"
+#include "proto/types/error_proto.h"
 #include "proto/types/status_macros.h"
 #include "proto/types/units.h"
 #include "tools/cli/output/units.h"
@@ -32,6 +35,98 @@ absl::StatusOr<bool> MayBeCompacted(client::Admin& admin,
   return std::ranges::any_of(reply->settings(), [](const auto& setting) {
     return setting.value() != "delete";
   });
+}
+
+using PartitionOffsets = std::map<client::ConsumerPartition, int64_t>;
+
+absl::StatusOr<bool> IsAnotherTopic(Database& database,
+                                    const std::string& topic,
+                                    const TopicExtent& extent) {
+  ASSIGN_OR_RETURN(const auto id,
+                   database.Query("SELECT id FROM _view_topics WHERE topic = ?",
+                                  {SqlValue::Text(topic)}));
+  return !id.empty() && id[0][0] != extent.id;
+}
+
+// Returns the last read offsets that have another record now.
+absl::StatusOr<PartitionOffsets> FindReplaced(Database& database,
+                                              const SqlAccess& access,
+                                              const std::string& topic,
+                                              const TopicExtent& extent) {
+  ReadRanges ranges;
+  std::map<client::ConsumerPartition, int64_t> hashes;
+  ASSIGN_OR_RETURN(
+      Statement row,
+      database.Prepare(
+          "SELECT part, last, hash FROM _view_marks WHERE topic = " +
+          SqlText(topic)));
+  RETURN_IF_ERROR(row.ForEachRow([&] {
+    const client::ConsumerPartition at{topic,
+                                       static_cast<int32_t>(row[0].integer)};
+    if (extent.ranges.contains(at))
+      ranges[at] = {std::max(row[1].integer, extent.ranges.at(at).begin),
+                    std::min(row[1].integer + 1, extent.ranges.at(at).end)};
+    hashes[at] = row[2].integer;
+    return absl::OkStatus();
+  }));
+  PartitionOffsets replaced;
+  RETURN_IF_ERROR(ForEachChunk(access, ranges, [&](const ReadChunk& chunk) {
+    const RecordMark now = RecordMark::Of(chunk.records.front());
+    if (now.hash != hashes[chunk.partition])
+      replaced[chunk.partition] = now.offset;
+    return absl::OkStatus();
+  }));
+  return replaced;
+}
+
+// Returns the partitions in which the view cannot continue at its offsets.
+absl::StatusOr<std::set<client::ConsumerPartition>> FindMisfits(
+    Database& database, const SqlAccess& access, const std::string& topic,
+    const TopicExtent& extent) {
+  ASSIGN_OR_RETURN(const bool another, IsAnotherTopic(database, topic, extent));
+  ASSIGN_OR_RETURN(const auto replaced,
+                   FindReplaced(database, access, topic, extent));
+  std::set<client::ConsumerPartition> misfits;
+  for (const auto& [at, range] : extent.ranges) {
+    if (another || replaced.contains(at)) misfits.insert(at);
+  }
+  ASSIGN_OR_RETURN(
+      Statement row,
+      database.Prepare("SELECT part, next FROM _view_offsets WHERE topic = " +
+                       SqlText(topic)));
+  RETURN_IF_ERROR(row.ForEachRow([&] {
+    const client::ConsumerPartition at{topic,
+                                       static_cast<int32_t>(row[0].integer)};
+    if (!extent.ranges.contains(at) ||
+        row[1].integer > extent.ranges.at(at).end)
+      misfits.insert(at);
+    return absl::OkStatus();
+  }));
+  return misfits;
+}
+
+// RangesSince would give the oldest offset after an error, and records would
+// then count twice.
+absl::StatusOr<PartitionOffsets> OffsetsAtTime(client::Admin& admin,
+                                               const std::string& topic,
+                                               const TopicExtent& extent,
+                                               int64_t time_ms) {
+  PartitionOffsets offsets;
+  v1::OffsetsForTimesRequest request;
+  for (const auto& [at, range] : extent.ranges) {
+    offsets[at] = time_ms == kResumeAtStart ? range.begin : range.end;
+    request.add_partitions(at.partition);
+  }
+  if (time_ms == kResumeAtStart || time_ms == kResumeAtEnd) return offsets;
+  request.mutable_topic()->set_name(topic);
+  request.set_timestamp_ms(time_ms);
+  ASSIGN_OR_RETURN(const auto reply, admin.leaders().OffsetsForTimes(request));
+  for (const v1::PartitionTimeOffset& one : reply.partitions()) {
+    if (one.has_error()) return FromProto(one.error());
+    int64_t& offset = offsets[{topic, one.partition()}];
+    if (one.has_offset()) offset = std::min(offset, one.offset());
+  }
+  return offsets;
 }
 
 // The functions below return "" if nothing is lost.
@@ -135,39 +230,64 @@ absl::Status ForEachChunk(
 
 absl::Status CheckSameLog(Database& database, const SqlAccess& access,
                           const std::string& topic, const TopicExtent& extent) {
-  ASSIGN_OR_RETURN(const auto id,
-                   database.Query("SELECT id FROM _view_topics WHERE topic = ?",
-                                  {SqlValue::Text(topic)}));
-  if (!id.empty() && id[0][0] != extent.id)
+  ASSIGN_OR_RETURN(const bool another, IsAnotherTopic(database, topic, extent));
+  if (another)
     return MakeError(
         ErrorCode::kInconsistentTopicId,
         absl::StrCat("the view was built from another topic \"", topic,
                      "\": it was created again, or this is another cluster"));
-  ReadRanges ranges;
-  std::map<client::ConsumerPartition, int64_t> hashes;
+  ASSIGN_OR_RETURN(const auto replaced,
+                   FindReplaced(database, access, topic, extent));
+  if (replaced.empty()) return absl::OkStatus();
+  const auto& [partition, offset] = *replaced.begin();
+  return MakeError(
+      ErrorCode::kLogTruncated,
+      absl::StrCat(PartitionLabel(partition),
+                   " has lost records that the view has read: offset ", offset,
+                   " has another record now"));
+}
+
+absl::StatusOr<std::vector<std::string>> ResumeAt(Database& database,
+                                                  const SqlAccess& access,
+                                                  const std::string& topic,
+                                                  const TopicExtent& extent,
+                                                  int64_t time_ms) {
+  RETURN_IF_ERROR(extent.CheckComplete());
+  ASSIGN_OR_RETURN(const auto misfits,
+                   FindMisfits(database, access, topic, extent));
+  std::vector<std::string> moves;
+  if (misfits.empty()) return moves;
+  ASSIGN_OR_RETURN(auto offsets,
+                   OffsetsAtTime(*access.admin, topic, extent, time_ms));
   ASSIGN_OR_RETURN(
-      Statement row,
-      database.Prepare(
-          "SELECT part, last, hash FROM _view_marks WHERE topic = " +
-          SqlText(topic)));
-  RETURN_IF_ERROR(row.ForEachRow([&] {
-    const client::ConsumerPartition at{topic,
-                                       static_cast<int32_t>(row[0].integer)};
-    if (extent.ranges.contains(at))
-      ranges[at] = {std::max(row[1].integer, extent.ranges.at(at).begin),
-                    std::min(row[1].integer + 1, extent.ranges.at(at).end)};
-    hashes[at] = row[2].integer;
-    return absl::OkStatus();
-  }));
-  return ForEachChunk(access, ranges, [&](const ReadChunk& chunk) {
-    const RecordMark now = RecordMark::Of(chunk.records.front());
-    if (now.hash == hashes[chunk.partition]) return absl::OkStatus();
-    return MakeError(
-        ErrorCode::kLogTruncated,
-        absl::StrCat(PartitionLabel(chunk.partition),
-                     " has lost records that the view has read: offset ",
-                     now.offset, " has another record now"));
-  });
+      const auto kinds,
+      database.Query("SELECT DISTINCT kind FROM _view_offsets WHERE topic = ?",
+                     {SqlValue::Text(topic)}));
+  for (const client::ConsumerPartition& at : misfits) {
+    RETURN_IF_ERROR(database.Execute(absl::StrFormat(
+        "DELETE FROM _view_marks WHERE topic = %1$s AND part = %2$d;"
+        "DELETE FROM _view_offsets WHERE topic = %1$s AND part = %2$d",
+        SqlText(topic), at.partition)));
+    if (!extent.ranges.contains(at)) {
+      moves.push_back(PartitionLabel(at) + " no longer exists");
+      continue;
+    }
+    for (const auto& kind : kinds) {
+      // Reading a record again does not count it twice in `latest`.
+      const int64_t next =
+          kind[0] == "new" ? offsets[at] : extent.ranges.at(at).begin;
+      RETURN_IF_ERROR(database.Execute(absl::StrFormat(
+          "INSERT INTO _view_offsets VALUES(%s, %s, %d, %d)", SqlText(kind[0]),
+          SqlText(topic), at.partition, next)));
+      moves.push_back(absl::StrCat(kind[0], ".", PartitionLabel(at),
+                                   " continues at offset ", next));
+    }
+  }
+  RETURN_IF_ERROR(database.Execute(
+      absl::StrFormat("UPDATE _view_topics SET id = %2$s WHERE topic = %1$s;"
+                      "REPLACE INTO _view VALUES('resumed ' || %1$s, %1$s)",
+                      SqlText(topic), SqlText(extent.id))));
+  return moves;
 }
 
 absl::StatusOr<std::vector<std::string>> FindLostHistory(
@@ -176,8 +296,19 @@ absl::StatusOr<std::vector<std::string>> FindLostHistory(
       const auto topics,
       database.Query(
           "SELECT DISTINCT topic FROM _view_offsets WHERE next > 0"));
+  ASSIGN_OR_RETURN(
+      const auto resumed,
+      database.Query(
+          "SELECT value FROM _view WHERE name = 'resumed ' || value"));
   std::vector<std::string> losses;
+  losses.reserve(resumed.size());
+  for (const auto& topic : resumed)
+    losses.push_back(
+        topic[0] +
+        " may lack records that the view has read before --resume-at");
   for (const auto& topic : topics) {
+    // The counts of such a topic do not belong to its present offsets.
+    if (std::ranges::count(resumed, topic) > 0) continue;
     const auto loss = LossOfTopic(database, access, topic[0], counted);
     const ErrorCode code = CodeOf(loss.status());
     if (code == ErrorCode::kUnknownTopic ||

@@ -1,10 +1,12 @@
 // Compares the records that a view has read with those that its topics have
 // now.
 //
-// The functions read the tables that view_file.h describes, and change nothing.
+// The functions read the tables that view_file.h describes. Only ResumeAt
+// changes them.
 #ifndef BARNABAS_TOOLS_CLI_VIEW_VIEW_HISTORY_H_
 #define BARNABAS_TOOLS_CLI_VIEW_VIEW_HISTORY_H_
 
+#include <cstdint>
 #include <string>
 #include <vector>
 
@@ -24,6 +26,19 @@ absl::Status ForEachChunk(
 // LOG_TRUNCATED if records that it has read were replaced.
 absl::Status CheckSameLog(Database& database, const SqlAccess& access,
                           const std::string& topic, const TopicExtent& extent);
+
+// The times that stand for the oldest record and for the end of a partition.
+inline constexpr int64_t kResumeAtStart = 0;
+inline constexpr int64_t kResumeAtEnd = INT64_MAX;
+
+// Moves the offset of each partition that no longer fits the file to its first
+// record from `time_ms` on. Returns a sentence for each of these partitions.
+// Call it within a transaction.
+absl::StatusOr<std::vector<std::string>> ResumeAt(Database& database,
+                                                  const SqlAccess& access,
+                                                  const std::string& topic,
+                                                  const TopicExtent& extent,
+                                                  int64_t time_ms);
 
 // Returns a sentence for each loss that a rebuild would cause. `counted` says
 // whether _view_counts covers all batches. It reads the topics, because offsets

@@ -39,6 +39,29 @@ absl::Status AddLatestColumn(Database& database, const std::string& table,
   });
 }
 
+// Returns new samples of the topics in `inputs` that can still be read.
+absl::StatusOr<ViewInputs> SampleAgain(const TopicCatalog::Options& options,
+                                       const ViewInputs& inputs) {
+  ViewInputs samples;
+  ASSIGN_OR_RETURN(const auto database, Database::Open(""));
+  ASSIGN_OR_RETURN(const auto catalog,
+                   TopicCatalog::Open(database.get(), options));
+  for (const auto& [topic, columns] : inputs) {
+    std::string name = topic;
+    for (const auto& [alias, aliased] : options.choices.aliases) {
+      if (aliased == topic) name = alias;
+    }
+    const absl::StatusOr<TopicTables*> sampled = catalog->Find(name);
+    // Preparing the statements reports this if they still read the topic.
+    if (CodeOf(sampled.status()) == ErrorCode::kUnknownTopic ||
+        absl::IsPermissionDenied(sampled.status()))
+      continue;
+    RETURN_IF_ERROR(sampled.status());
+    samples[topic] = (*sampled)->columns();
+  }
+  return samples;
+}
+
 }  // namespace
 
 absl::StatusOr<ViewInputs> LoadInputs(Database& database) {
@@ -58,26 +81,32 @@ absl::StatusOr<ViewInputs> WithNewFields(TopicCatalog::Options options,
   const auto is_named = [&](const std::string& name) {
     return absl::StrContains(statements, CanonicalSql(SqlName(name)));
   };
-  ASSIGN_OR_RETURN(const auto database, Database::Open(""));
-  ASSIGN_OR_RETURN(const auto catalog,
-                   TopicCatalog::Open(database.get(), std::move(options)));
-  for (auto& [topic, columns] : inputs) {
-    std::string name = topic;
-    for (const auto& [alias, aliased] : definition.choices.aliases) {
-      if (aliased == topic) name = alias;
-    }
-    const absl::StatusOr<TopicTables*> sampled = catalog->Find(name);
-    // Preparing the statements reports this if they still read the topic.
-    if (CodeOf(sampled.status()) == ErrorCode::kUnknownTopic ||
-        absl::IsPermissionDenied(sampled.status()))
-      continue;
-    RETURN_IF_ERROR(sampled.status());
-    for (const auto& field : (*sampled)->columns().fields()) {
+  ASSIGN_OR_RETURN(const ViewInputs samples, SampleAgain(options, inputs));
+  for (const auto& [topic, sample] : samples) {
+    for (const auto& field : sample.fields()) {
       // Other fields would change what SELECT * means.
-      if (is_named(field.column)) columns.Add(field.name, field.type);
+      if (is_named(field.column)) inputs[topic].Add(field.name, field.type);
     }
   }
   return inputs;
+}
+
+absl::StatusOr<ViewInputs> InputsForRebuild(
+    const TopicCatalog::Options& options) {
+  ASSIGN_OR_RETURN(ViewInputs samples,
+                   SampleAgain(options, options.earlier_columns));
+  for (auto& [topic, sample] : samples) {
+    for (const auto& earlier : options.earlier_columns.at(topic).fields()) {
+      if (earlier.type != FieldType::kInteger &&
+          earlier.type != FieldType::kReal)
+        continue;
+      TopicColumns::Field* const field = sample.Add(earlier.name, earlier.type);
+      if (field != nullptr &&
+          (field->type == FieldType::kText || field->type == FieldType::kMixed))
+        field->type = earlier.type;
+    }
+  }
+  return samples;
 }
 
 absl::Status StoreInput(Database& database, const TopicTables& input) {

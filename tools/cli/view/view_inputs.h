@@ -25,6 +25,12 @@ absl::StatusOr<ViewInputs> LoadInputs(Database& database);
 absl::StatusOr<ViewInputs> WithNewFields(TopicCatalog::Options options,
                                          const ViewDefinition& definition);
 
+// Returns the columns of the topics in `options.earlier_columns` from a new
+// sample. A column of numbers stays one if it now also has text. Otherwise a
+// single "NA" would change the results of all earlier records.
+absl::StatusOr<ViewInputs> InputsForRebuild(
+    const TopicCatalog::Options& options);
+
 // Stores the columns of a topic, and adds new ones to the rows of `latest`.
 absl::Status StoreInput(Database& database, const TopicTables& input);
 

@@ -95,6 +95,8 @@ bool ViewSender::IsOwn(const record::RecordView& record) const {
 absl::StatusOr<bool> ViewSender::Continues(const std::string& destination) {
   ASSIGN_OR_RETURN(const std::string before,
                    file_.Get(queue_.prefix + "published"));
+  // A restore of the sources may also have reset the topics of the view.
+  if (file_.offsets_moved() && !destination.empty()) return false;
   return before == destination;
 }
 

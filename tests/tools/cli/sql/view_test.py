@@ -324,8 +324,42 @@ class ViewTest(dev_cluster.ClusterTest):
         send('lost', 'b')
         view('lost')
         run(stopped % f'rm -r {data} && mv older {data}')
+        self.assert_stops('--resume-at', 'lost')
+        run('cp lost.db early.db')
+        early = 'barnabas view run lost.sql --db early.db -e'
+        run(f'{early} --resume-at lost=end')
         send('lost', 'cc')
         self.assert_stops('has lost records', 'lost')
+        view('lost', f'--resume-at lost=@{consume("lost")[1]["timestampMs"]}')
+        run(early)
+        for name in ('lost', 'early'):
+            self.assertEqual([('a', 1), ('b', 1), ('c', 2)], table(name))
+
+    def test_a_topic_that_was_created_again_adds_to_the_tables(self):
+        run('barnabas topic create anew -p 3')
+        send('anew', 'ab')
+        view('anew', '--publish t=anew-out')
+        run('barnabas topic delete anew --yes; '
+            'barnabas topic trim anew-out -o end --yes')
+        send('anew', 'a')
+        for text, flags in (('not read', 'typo=end'), ('position', 'anew=3'),
+                            ('drops them', 'anew=end --rebuild')):
+            self.assert_stops(text, 'anew', f'--resume-at {flags}')
+        for text in ('continues at offset 0', 'remove the flag'):
+            done = view('anew',
+                        '--publish t=anew-out --resume-at anew=start -q')
+            self.assertIn(text, done.stderr)
+            self.assertEqual([('a', 2), ('b', 1)], table('anew'))
+        self.assertCountEqual(table('anew'),
+                              query('SELECT k, n FROM latest."anew-out"'))
+        self.assertIn('loses history', view('anew', '--rebuild').stderr)
+
+    def test_a_rebuild_keeps_numbers_after_a_record_with_text(self):
+        for keys in (['9', '10'], ['NA']):
+            send('stray', keys)
+            view('stray')
+        view('stray', '--rebuild')
+        self.assertEqual([(9, 1), (10, 1), ('NA', 1)], table('stray'))
 
     def test_keys_and_files_that_would_lose_rows_are_refused(self):
         send('mix', [1, '1', 'a'])
