@@ -10,8 +10,32 @@
 #include "absl/status/statusor.h"
 #include "re2/re2.h"
 #include "tools/cli/frame/exit_code.h"
+#include "tools/cli/output/json_reader.h"
 
 namespace barnabas::cli {
+namespace {
+
+// Python escapes all characters beyond ASCII by default, and PHP also slashes.
+bool HasOptionalEscape(std::string_view json) {
+  return json.find("\\u") != std::string_view::npos ||
+         json.find("\\/") != std::string_view::npos;
+}
+
+// Replaces the escapes in valid JSON with their characters.
+std::string WithPlainStrings(std::string_view json) {
+  std::string plain;
+  for (size_t at = 0; at < json.size(); ++at) {
+    plain += json[at];
+    if (json[at] != '"') continue;
+    const size_t begin = at++;
+    while (json[at] != '"') at += json[at] == '\\' ? 2 : 1;
+    plain += PlainJson(json.substr(begin, at + 1 - begin));
+    plain += '"';
+  }
+  return plain;
+}
+
+}  // namespace
 
 absl::StatusOr<RecordFilter> RecordFilter::Make(Kind kind,
                                                 const std::string& text) {
@@ -25,13 +49,19 @@ absl::StatusOr<RecordFilter> RecordFilter::Make(Kind kind,
                     "use the syntax of RE2, or search for plain text");
 }
 
+bool RecordFilter::IsInBytes(std::string_view bytes) const {
+  if (pattern_ != nullptr)
+    return RE2::PartialMatch({bytes.data(), bytes.size()}, *pattern_);
+  return bytes.size() >= text_.size() &&
+         memmem(bytes.data(), bytes.size(), text_.data(), text_.size()) !=
+             nullptr;
+}
+
 bool RecordFilter::IsIn(std::optional<std::string_view> bytes) const {
   if (!bytes.has_value()) return false;
-  if (pattern_ != nullptr)
-    return RE2::PartialMatch({bytes->data(), bytes->size()}, *pattern_);
-  return bytes->size() >= text_.size() &&
-         memmem(bytes->data(), bytes->size(), text_.data(), text_.size()) !=
-             nullptr;
+  return IsInBytes(*bytes) ||
+         (HasOptionalEscape(*bytes) && CheckJson(*bytes).ok() &&
+          IsInBytes(WithPlainStrings(*bytes)));
 }
 
 bool RecordFilter::Matches(const record::RecordView& record) {

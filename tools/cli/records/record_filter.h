@@ -1,5 +1,6 @@
 // RecordFilter: the search of the console and of `consume --grep`.
 //
+// Text and patterns also find what JSON has as an escape such as \u00fc.
 // Its time is linear in the size of a record. Use it on one thread.
 #ifndef BARNABAS_TOOLS_CLI_RECORDS_RECORD_FILTER_H_
 #define BARNABAS_TOOLS_CLI_RECORDS_RECORD_FILTER_H_
@@ -34,6 +35,7 @@ class RecordFilter {
   bool Matches(const record::RecordView& record);
 
  private:
+  bool IsInBytes(std::string_view bytes) const;
   bool IsIn(std::optional<std::string_view> bytes) const;
 
   Kind kind_ = Kind::kText;
