@@ -190,9 +190,8 @@ class RunProduce {
  public:
   // Records that break the `rules` are not sent, because the broker would
   // refuse their whole batch. `rules` may be null.
-  RunProduce(Session* session, const ProduceFlags* flags,
-             const TopicRules* rules, client::Producer* producer,
-             std::optional<RecordPrinter> printed)
+  RunProduce(Session* session, const ProduceFlags* flags, TopicRules* rules,
+             client::Producer* producer, std::optional<RecordPrinter> printed)
       : session_(*session),
         flags_(*flags),
         rules_(rules),
@@ -368,7 +367,7 @@ class RunProduce {
 
   Session& session_;
   const ProduceFlags& flags_;
-  const TopicRules* const rules_;
+  TopicRules* const rules_;
   client::Producer& producer_;
   const std::optional<RecordPrinter> printed_;
   const absl::Duration begin_;
@@ -455,7 +454,7 @@ absl::Status Produce(Session& session, const ProduceFlags& flags) {
   if (shape.csv.has_value() && shape.csv->typed) {
     ASSIGN_OR_RETURN(shape.csv->text_columns, FindTextColumns(&sources));
   }
-  ASSIGN_OR_RETURN(const std::optional<TopicRules> rules,
+  ASSIGN_OR_RETURN(std::optional<TopicRules> rules,
                    PrepareTopic(session, flags, options.compression, &sources));
   if (session.dry_run()) {
     for (InputSource& source : sources) source.PrintNotices();

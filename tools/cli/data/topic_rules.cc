@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <string_view>
+#include <utility>
 
 #include "absl/strings/match.h"
 #include "absl/strings/numbers.h"
@@ -37,8 +38,8 @@ absl::StatusOr<v1::DescribeConfigResponse> SettingsOfScope(
 
 }  // namespace
 
-TopicRules::TopicRules(const env::Clock* clock, record::Codec codec)
-    : clock_(clock), codec_(codec) {
+TopicRules::TopicRules(Session* session, record::Codec codec)
+    : session_(session), codec_(codec) {
   config_.message_bytes_max = kBatchBytesMax;
   config_.timestamp_after_max_ms = INT64_MAX;
 }
@@ -46,7 +47,7 @@ TopicRules::TopicRules(const env::Clock* clock, record::Codec codec)
 absl::StatusOr<TopicRules> TopicRules::Load(Session& session,
                                             const std::string& topic,
                                             record::Codec codec) {
-  TopicRules rules(&session.clock(), codec);
+  TopicRules rules(&session, codec);
   ASSIGN_OR_RETURN(const auto admin, Connect(session));
   const absl::StatusOr<v1::TopicInfo> found = LookUpTopic(*admin, topic);
   if (found.ok()) {
@@ -61,10 +62,10 @@ absl::StatusOr<TopicRules> TopicRules::Load(Session& session,
                  : SettingsOfScope(session, v1::SCOPE_KIND_CLUSTER, "");
   if (!described.ok()) {
     if (found.ok()) {
-      session.WarnOnce(
-          absl::StrCat("keys and timestamps are not checked in advance, "
-                       "because the settings of the topic cannot be read: ",
-                       described.status().message()));
+      rules.unchecked_ = absl::StrCat(
+          "keys and timestamps are not checked in advance, "
+          "because the settings of the topic cannot be read: ",
+          described.status().message());
     }
     return rules;
   }
@@ -103,7 +104,20 @@ void TopicRules::ApplySetting(const std::string& key,
     config_.timestamp_after_max_ms = number;
 }
 
-absl::Status TopicRules::Check(const client::ProducerRecord& record) const {
+void TopicRules::WarnIfUnchecked(const client::ProducerRecord& record) {
+  if (unchecked_.empty()) return;
+  if (record.key.has_value()) {
+    seen_key_ = true;
+  } else if (!std::exchange(seen_no_key_, true)) {
+    session_->WarnOnce(unchecked_);
+  }
+  // Only such input can be stored in part.
+  if (record.timestamp_ms.has_value() || (seen_key_ && seen_no_key_))
+    session_->WarnDespiteQuiet(std::exchange(unchecked_, ""));
+}
+
+absl::Status TopicRules::Check(const client::ProducerRecord& record) {
+  WarnIfUnchecked(record);
   const int32_t partition = record.partition.value_or(0);
   if (partitions_.has_value() && (partition < 0 || partition >= *partitions_)) {
     return MakeError(
@@ -114,7 +128,7 @@ absl::Status TopicRules::Check(const client::ProducerRecord& record) const {
   }
   if (record.timestamp_ms.has_value() ||
       (config_.compaction.enabled && !record.key.has_value())) {
-    log::RecordRules rules(config_, clock_->WallMs());
+    log::RecordRules rules(config_, session_->clock().WallMs());
     rules.Check(record.timestamp_ms.value_or(-1), record.key.has_value());
     const absl::Status refusal = rules.Result();
     if (!refusal.ok()) {
@@ -161,7 +175,7 @@ absl::Status TopicRules::CheckSize(const client::ProducerRecord& record) const {
                    record::CheckBatch(slices));
   ASSIGN_OR_RETURN(
       const log::CheckedBatch checked,
-      log::CheckRecords(header, slices, config_, clock_->WallMs()));
+      log::CheckRecords(header, slices, config_, session_->clock().WallMs()));
   return log::EncodeAgain(checked, slices, config_).status();
 }
 

@@ -29,24 +29,30 @@ class TopicRules {
                                          record::Codec codec);
 
   // Returns UNKNOWN_PARTITION, INVALID_RECORD, INVALID_TIMESTAMP or
-  // BATCH_TOO_LARGE if the topic would refuse the record.
-  absl::Status Check(const client::ProducerRecord& record) const;
+  // BATCH_TOO_LARGE if the topic would refuse the record. Warns if the answer
+  // depends on a setting that could not be read.
+  absl::Status Check(const client::ProducerRecord& record);
 
   // False if the topic is missing and the defaults could not be read. Load then
   // finds more rules after the topic has been created.
   bool known() const { return partitions_.has_value(); }
 
  private:
-  TopicRules(const env::Clock* clock, record::Codec codec);
+  TopicRules(Session* session, record::Codec codec);
 
   void ApplySetting(const std::string& key, const std::string& value);
+  void WarnIfUnchecked(const client::ProducerRecord& record);
   absl::Status CheckSize(const client::ProducerRecord& record) const;
 
-  const env::Clock* clock_;
+  Session* session_;
   record::Codec codec_;
 
   std::optional<int64_t> partitions_;
   log::LogConfig config_;
+  // The warning about unreadable settings, until it is printed despite -q.
+  std::string unchecked_;
+  bool seen_key_ = false;
+  bool seen_no_key_ = false;
 };
 
 }  // namespace barnabas::cli

@@ -48,6 +48,20 @@ class ProduceTest(unittest.TestCase):
         self.assertRegex(done.stderr, 'nothing was sent.*' + pattern)
 
 
+class SearchTest(ProduceTest):
+
+    def test_grep_finds_characters_that_json_has_escaped(self) -> None:
+        values = [json.dumps({'q"': 'Köln 😀'}), r'["a\/b"]',
+                  r'"K\\u00f6ln"', r'"K\u00f6ln', r'"\ud83d"']
+        self.assert_stored(self.produce('\n'.join(values), 'in'), *values)
+        for flags, offsets in (("--grep 'Köln 😀'", '0'), ('--grep a/b', '1'),
+                               ("--grep-regex '(?i)KÖLN'", '0'),
+                               ('--grep u00f6', '023')):
+            self.assertEqual(offsets, run(
+                f'barnabas consume {self.topic} -o start -e -f %o {flags}'
+            ).stdout)
+
+
 class CheckTest(ProduceTest):
 
     def test_a_late_fault_sends_nothing_and_creates_no_topic(self) -> None:
@@ -58,6 +72,25 @@ class CheckTest(ProduceTest):
                 self.assert_refused(self.produce(data, '-f csv ' + files),
                                     'line 30002')
         self.assertNotIn(self.topic, run('barnabas topic list').stdout)
+
+    def test_unreadable_settings_are_reported_if_they_matter(self) -> None:
+        self.create('')
+        admin = '--user chief --password-file chief'
+        run('umask 077; barnabas security user create chief > chief && '
+            'barnabas security user create clerk > clerk && '
+            'barnabas security role add admin User:chief && '
+            f'barnabas security acl create {admin} --allow User:clerk '
+            f'--producer --topic {self.topic} && '
+            f'barnabas security authorization on --yes {admin}')
+        self.addCleanup(
+            run, f'barnabas security authorization off --yes {admin}')
+        keyed, plain = '{"key":1,"value":1}\n', '{"value":1}\n'
+        for data, warnings in ((keyed, 0), (plain, 0), (keyed + plain * 2, 1),
+                               ('{"value":1,"timestampMs":5}', 1)):
+            done = self.produce(
+                data, 'in -f json --user clerk --password-file clerk')
+            self.assertEqual((0, warnings), (
+                done.returncode, done.stderr.count('not checked')), data)
 
     def test_standard_input_continues_at_its_position(self) -> None:
         self.assert_stored(
