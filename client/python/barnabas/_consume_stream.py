@@ -101,6 +101,7 @@ class ConsumeStream:
         self.has_controls = False
         # Set by the first assignment, which comes even if it is empty.
         self.joined = False
+        self.ever_assigned = False
         # The frames without a `done`. The broker limits them to `frames_max`.
         self.frames: collections.deque[Frame] = collections.deque()
         # Those of the frames that change the assignment and are not finished.
@@ -336,5 +337,6 @@ class ConsumeStream:
                                  for request in self.controls)
         self.frames.append(frame)
         if kind == 'assignment':
+            self.ever_assigned |= bool(response.assignment.assigned)
             self.changes.append(frame)
             self._on_urgent()

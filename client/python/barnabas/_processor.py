@@ -271,6 +271,12 @@ class _ProcessorCore:
             if not stream.joined or now < stream.delayed_until:
                 idle_since = now
             if self._idle_timeout and now - idle_since > self._idle_timeout:
+                if not stream.ever_assigned:
+                    LOG.warning(
+                        'The processor ends without having got a partition, '
+                        'so records may remain. Other members may have all '
+                        'partitions; a crashed one keeps them until its '
+                        'session expires.')
                 break
             await self._monitor.until(self._has_news, CHECK_S)
         return None
@@ -312,8 +318,10 @@ class _ProcessorCore:
         finally:
             self._cluster.close()
         if error:
-            raise CommitError(error.code, error.message,
-                              'run the processor again; no output is doubled')
+            hint = 'run the processor again; no output is doubled'
+            if error.hint and not _errors.is_temporary(error):
+                hint = f'{error.hint}; then {hint}'
+            raise CommitError(error.code, error.message, hint)
 
     async def _exit(self, raised: BaseException | None) -> None:
         try:

@@ -57,6 +57,24 @@ class ProcessorTest(unittest.IsolatedAsyncioTestCase):
                 self.assertEqual([], list(processor))
             self.assert_committed(expected)
 
+    def test_an_idle_end_without_partitions_is_reported(self):
+        with self.create(Processor, idle_timeout=0.3) as owner:
+            wait_for('the records', lambda: list(owner), PATIENCE_S)
+            with self.assertNoLogs('barnabas', 'WARNING'):
+                list(owner)
+            with (self.create(Processor, idle_timeout=0.3) as second,
+                  self.assertLogs('barnabas', 'WARNING') as logs):
+                self.assertEqual([], list(second))
+        self.assertIn('records may remain', logs.output[0])
+
+    def test_a_refused_last_commit_names_the_remedy(self):
+        with (self.assertRaises(barnabas.CommitError) as raised,
+              self.create(Processor) as processor):
+            for record in processor:
+                processor.send('missing', record.value)
+                processor.stop()
+        self.assertRegex(raised.exception.hint, 'topic.*then run')
+
     def test_another_thread_stops_a_loop_that_waits(self):
         with (concurrent.futures.ThreadPoolExecutor() as pool,
               self.create(Processor) as processor):
