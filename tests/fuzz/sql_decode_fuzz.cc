@@ -1,6 +1,7 @@
 // Fuzzes how SQL, views and the console decode and print the value of a record.
 //
 // The first byte of an input is a limit for ShowBytes. The rest is the value.
+// It is also parsed as a statement.
 #include <cstddef>
 #include <cstdint>
 #include <cstdlib>
@@ -18,6 +19,7 @@
 #include "tools/cli/output/json_reader.h"
 #include "tools/cli/output/tree.h"
 #include "tools/cli/records/record_decoder.h"
+#include "tools/cli/sql/sql_syntax.h"
 #include "tools/cli/sql/sql_value.h"
 
 namespace barnabas::fuzz {
@@ -116,11 +118,31 @@ void CheckShown(std::string_view bytes, size_t bytes_max) {
     Die("indentation does not change JSON");
 }
 
+size_t CountNodes(const cli::SqlNode& node, int depth = 1) {
+  if (depth > cli::SqlNode::kHeightMax) Die("a tree has a bounded height");
+  if (node.kind == cli::SqlNode::Kind::kOperator && node.items.empty())
+    Die("an operator has an operand");
+  size_t count = 1;
+  for (const auto& item : node.items) count += CountNodes(item, depth + 1);
+  return count;
+}
+
+void CheckSyntax(std::string_view sql) {
+  std::string commented;
+  for (const std::string_view token : cli::SqlTokens(sql))
+    commented.append(" /* ( */ ").append(token);
+  const auto tree = cli::ParseSql(sql);
+  const auto again = cli::ParseSql(commented);
+  if ((tree ? CountNodes(*tree) : 0) != (again ? CountNodes(*again) : 0))
+    Die("comments between the tokens do not change the tree");
+}
+
 void CheckRecord(FuzzInput input) {
   const auto bytes_max = input.Number<uint8_t>();
   const std::string_view bytes = input.Rest();
   CheckValue(SqlValue::OfBytes(bytes));
   CheckFields(bytes);
+  CheckSyntax(bytes);
   CheckShown(bytes, bytes_max);
   CheckShown(bytes, bytes.size());
 }

@@ -5,404 +5,579 @@
 #include <algorithm>
 #include <cstdint>
 #include <map>
-#include <set>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
 
+#include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/ascii.h"
-#include "absl/strings/match.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
-#include "absl/strings/str_split.h"
 #include "proto/types/status_macros.h"
-#include "proto/types/units.h"
-#include "re2/re2.h"
+#include "tools/cli/sql/affinity_probe.h"
+#include "tools/cli/sql/sql_syntax.h"
+#include "tools/cli/sql/value_uses.h"
 
 namespace barnabas::cli {
 namespace {
 
-constexpr size_t kInstructionsMax = 50'000;
-constexpr size_t kLiteralBytesMax = 4 * kMiB;
-
-// Returns the collations in a key such as "k(2,B,-number)".
-std::vector<std::string> CollationsOf(const std::string& key) {
-  if (!key.starts_with("k(")) return {};
-  std::vector<std::string> collations = absl::StrSplit(key, ',');
-  collations.erase(collations.begin());
-  return collations;
-}
-
 class UseFinder {
  public:
-  using Origins = ValueFlow::Origins;
-  using Source = ValueWatch::Source;
-  using enum ValueWatch::Use;
+  UseFinder(Database* database, const TableWatches* tables)
+      : database_(*database), tables_(*tables), uses_(&database->checks()) {}
 
-  UseFinder(const std::vector<Instruction>* program, ValueFlow* flow,
-            ValueChecks* checks)
-      : program_(*program), flow_(*flow), checks_(*checks) {}
-
-  void FindUses(bool has_order_by) {
-    for (const Instruction& at : program_) {
-      if (at.Is("OpenEphemeral OpenAutoindex SorterOpen"))
-        keys_[at.p1] = CollationsOf(at.p4);
-      names_epoch_ |= at.Is("String8") && IsOneOf(absl::AsciiStrToLower(at.p4),
-                                                  "unixepoch julianday auto");
-    }
-    for (int i = 0; i < program_.size(); ++i) {
-      OnOperator(i);
-      OnRow(i);
-      if (program_[i].is_call()) OnCall(i);
-    }
-    // SQLite sorts once if GROUP BY and ORDER BY have the same terms.
-    if (has_order_by && !sorts_) Use(grouped_, kOrdered);
-    for (int i = static_cast<int>(program_.size()); i-- > 0;) OnCleanedText(i);
-    for (const Origins& column : results_) OnResult(column);
-  }
-
-  void KeepSpellings() {
-    if (collates_text_) need_numbers_.merge(collated_);
-    SpreadOverLinks(need_numbers_);
-    SpreadOverLinks(want_spelling_);
-    if (!flow_.is_complete()) return;
-    for (ValueWatch* const watch : want_spelling_) {
-      if (need_numbers_.contains(watch)) continue;
-      watch->KeepSpelling();
-      if (collated_.contains(watch)) checks_.CollateNumbers();
-    }
-  }
-
-  Statement::Sources SourcesOfResult() const {
+  absl::StatusOr<bool> Watch(const SqlNode& root, Statement& statement,
+                             bool runs_alone) {
+    const Columns results = Select(root, {});
+    RETURN_IF_ERROR(status_);
     Statement::Sources sources;
-    for (const Origins& column : results_) {
-      auto& watches = sources.emplace_back();
-      for (const auto& origin : column) watches.push_back(origin.watch);
+    for (const Column& column : results) {
+      uses_.Print(column.value);
+      sources.emplace_back(column.value.origins.begin(),
+                           column.value.origins.end());
     }
-    return sources;
+    const bool reads = sqlite3_stmt_readonly(statement.handle());
+    followed_ &=
+        uses_.Spend(0) &&
+        (!reads || results.size() == sqlite3_column_count(statement.handle()));
+    if (has_range_) uses_.NeedNumbers(window_order_);
+    TextConversions converts;
+    if (followed_ && reads && runs_alone && !tables_.empty()) {
+      ASSIGN_OR_RETURN(converts, ProbeTextConversions());
+    }
+    if (!converts.for_in) uses_.NeedNumbers(searched_);
+    uses_.Finish(/*may_keep_spellings=*/converts.for_comparisons);
+    if (followed_) statement.SetSources(std::move(sources));
+    return followed_;
   }
 
  private:
-  using Watches = std::set<ValueWatch*>;
+  using enum SqlNode::Kind;
 
-  static void Use(const Origins& origins, uint32_t uses) {
-    for (const auto& origin : origins) origin.watch->AddUses(uses);
+  struct Column {
+    SqlOperand value;
+    std::string name = {};
+    std::string table = {};
+    // Whether * leaves it out, and whether it needs the name of its table.
+    bool hidden = false;
+    bool qualified = false;
+    // The expression of a result.
+    const SqlNode* node = nullptr;
+  };
+  using Columns = std::vector<Column>;
+
+  struct CommonTables {
+    const std::vector<SqlNode>* definitions;
+    const CommonTables* outer;
+  };
+
+  struct Scope {
+    const Scope* outer = nullptr;
+    const CommonTables* common = nullptr;
+    // Set inside a view that sees only its own schema.
+    std::string schema = {};
+    Columns columns = {};
+    Columns results = {};
+    bool in_where = false;
+  };
+
+  struct SchemaEntry {
+    std::string schema;
+    std::optional<SqlNode> view;
+    Columns columns;
+  };
+
+  static bool HasWindow(const SqlNode& node) {
+    return node.kind == kWindow ||
+           (node.kind != kSelect && std::ranges::any_of(node.items, HasWindow));
   }
 
-  // The numeric columns whose spelling would arrive as text.
-  static Watches Spellable(const Origins& origins) {
-    Watches watches;
-    for (const auto& origin : origins) {
-      if (origin.watch->is_numeric() && origin.affinity != Affinity::kNumeric)
-        watches.insert(origin.watch);
+  static bool AreAlike(const SqlNode& a, const SqlNode& b) {
+    return a.kind == b.kind && a.text == b.text &&
+           std::ranges::equal(a.items, b.items, AreAlike);
+  }
+
+  // Counts a copy of a column, and returns whether the search may go on.
+  bool Spend(const SqlOperand& value, size_t bytes = 0) {
+    return uses_.Spend(sizeof(Column) + bytes +
+                       ValueUses::kStepsOfOrigin * value.origins.size());
+  }
+
+  void Append(const Column& column, Columns& columns) {
+    if (Spend(column.value, column.name.size() + column.table.size()))
+      columns.push_back(column);
+  }
+
+  Column* Named(Columns& columns, const std::string& name) {
+    if (!uses_.Spend(columns.size())) return nullptr;
+    const auto found = std::ranges::find(columns, name, &Column::name);
+    return found == columns.end() ? nullptr : &*found;
+  }
+
+  // If several columns match, the result may be any of them.
+  std::optional<SqlOperand> Match(const Columns& columns, const SqlNode& name) {
+    std::optional<SqlOperand> found;
+    if (!uses_.Spend(columns.size())) return found;
+    for (const Column& column : columns) {
+      if (column.name != name.text || !IsVisible(column, name) ||
+          !Spend(column.value))
+        continue;
+      if (!found.has_value()) found = column.value;
+      found->Merge(column.value);
     }
-    return watches;
+    return found;
   }
 
-  static bool HasLiteral(const Origins& origins, uint32_t kinds) {
-    return std::ranges::any_of(origins, [&](const auto& origin) {
-      return origin.watch->source() == Source::kLiteral &&
-             origin.watch->HasSeen(kinds);
-    });
+  static bool IsVisible(const Column& column, const SqlNode& name) {
+    return name.qualifier.empty() ? !column.qualified
+                                  : name.qualifier == column.table;
   }
 
-  void NeedNumbers(const Origins& origins) {
-    need_numbers_.merge(Spellable(origins));
+  SqlOperand Resolve(const SqlNode& name, const Scope& scope) {
+    for (const Scope* each = &scope; each != nullptr; each = each->outer) {
+      if (auto found = Match(each->columns, name)) return *found;
+      if (auto found = Match(each->results, name)) return *found;
+    }
+    if (IsOneOf(name.text, "true false"))
+      return uses_.Literal({kNumber, name.text == "true" ? "1" : "0"});
+    followed_ &= IsOneOf(name.text, "rowid oid _rowid_");
+    return uses_.Unobserved("a row id");
   }
 
-  void ReadAsText(const Origins& origins) {
-    Use(origins, kReadAsText);
-    want_spelling_.merge(Spellable(origins));
+  SqlOperand Value(const SqlNode& node, const Scope& scope) {
+    SqlOperand value;
+    if (++depth_ > SqlNode::kHeightMax || !uses_.Spend(node.text.size())) {
+      followed_ = false;
+    } else if (node.kind == kColumn) {
+      value = Resolve(node, scope);
+    } else if (node.kind == kNumber || node.kind == kString ||
+               node.kind == kBlob) {
+      value = uses_.Literal(node);
+    } else if (node.kind == kCast) {
+      value = uses_.Cast(Value(node.items[0], scope), node.text);
+    } else if (node.kind == kCase) {
+      value = Case(node, scope);
+    } else if (node.kind == kSelect) {
+      const Columns row = Row(node, scope);
+      if (!row.empty()) value = row[0].value;
+      value.collation = SqlOperand::Collation::kOther;
+    } else if (node.kind == kOperator &&
+               IsOneOf(node.text, "= is in between < <= > >=")) {
+      Comparison(node, scope);
+      value = uses_.Number();
+    } else if (node.kind == kOperator || node.kind == kCall) {
+      std::vector<SqlOperand> arguments;
+      for (const SqlNode& item :
+           node.kind == kCall ? node.Clause(kList) : node.items) {
+        arguments.push_back(Value(item, scope));
+        if (node.kind == kCall && node.Find(kDistinct))
+          uses_.Collate(arguments.back());
+      }
+      if (node.kind == kCall) Modifiers(node, scope);
+      value = uses_.Call(node.text, arguments);
+    } else {
+      followed_ &= node.kind == kNull;
+    }
+    --depth_;
+    Spend(value);
+    return value;
   }
 
-  void SpreadOverLinks(Watches& watches) const {
-    std::vector<ValueWatch*> pending(watches.begin(), watches.end());
-    while (!pending.empty()) {
-      ValueWatch* const next = pending.back();
-      pending.pop_back();
-      for (auto link = links_.lower_bound({next, nullptr});
-           link != links_.end() && link->first == next; ++link) {
-        if (watches.insert(link->second).second)
-          pending.push_back(link->second);
+  Columns Row(const SqlNode& node, const Scope& scope) {
+    if (node.kind == kSelect) {
+      uses_.MayStoreSubqueries();
+      return Select(node, {&scope, scope.common, scope.schema});
+    }
+    if (node.kind != kRow) return {{Value(node, scope)}};
+    Columns row;
+    for (const SqlNode& item : node.items) {
+      row.push_back({Value(item, scope)});
+      uses_.NeedNumbers(row.back().value);
+    }
+    return row;
+  }
+
+  void Compare(const Columns& left, const Columns& right,
+               const std::string& how) {
+    for (size_t i = 0; i < std::min(left.size(), right.size()); ++i) {
+      uses_.Compare(left[i].value, right[i].value, how);
+      if (how != "in" || !uses_.Spend(0)) continue;
+      searched_.Merge(left[i].value);
+      searched_.Merge(right[i].value);
+    }
+  }
+
+  void Comparison(const SqlNode& node, const Scope& scope) {
+    const Columns left = Row(node.items[0], scope);
+    const SqlNode& right = node.items[1];
+    for (const Column& each : left) {
+      if (node.text == "is" && right.kind == kNull)
+        return ValueUses::Use(each.value, ValueWatch::kTestedForNull);
+      // IN may convert its left side, also for the later uses in a group.
+      if (node.text == "in" && !scope.in_where) uses_.NeedNumbers(each.value);
+    }
+    if (node.text == "between") {
+      Compare(left, Row(right, scope), ">=");
+      return Compare(left, Row(node.items.back(), scope), "<=");
+    }
+    if (right.kind != kList) return Compare(left, Row(right, scope), node.text);
+    for (const SqlNode& item : right.items) {
+      Columns row = Row(item, scope);
+      for (Column& each : row) each.value.affinity.reset();
+      Compare(left, row, "in");
+    }
+  }
+
+  SqlOperand Case(const SqlNode& node, const Scope& scope) {
+    Columns base;
+    SqlOperand result;
+    for (const SqlNode& part : node.items) {
+      for (const SqlNode& item : part.items) {
+        if (part.kind == kList) base = Row(item, scope);
+        if (part.kind == kResults) result.Merge(Value(item, scope).Passed());
+        if (part.kind == kWhere && !base.empty())
+          Compare(base, Row(item, scope), "=");
       }
     }
+    if (base.empty()) Conditions(node, kWhere, scope);
+    return result;
   }
 
-  void Link(ValueWatch* a, ValueWatch* b) {
-    if (a->is_numeric() && b->is_numeric()) links_.insert({{a, b}, {b, a}});
-  }
-
-  // SQLite compares these values with each other, without a conversion.
-  void Collate(const Origins& origins, const std::string& collation) {
-    Use(origins, kMatched);
-    if (!absl::StrContains(collation, kNumberCollation))
-      return NeedNumbers(origins);
-    bool uniform = true;
-    for (const auto& [watch, row, affinity, unmarked] : origins) {
-      const bool converted = affinity == Affinity::kNumeric;
-      uniform &= watch->source() == Source::kRealColumn && !converted;
-      collates_text_ |= !converted && !watch->is_numeric() &&
-                        !watch->HasSeen(ValueWatch::kAnyNumber);
-      Link(watch, origins.begin()->watch);
+  void Conditions(const SqlNode& node, SqlNode::Kind kind, const Scope& scope) {
+    for (const SqlNode& clause : node.items) {
+      if (clause.kind != kind) continue;
+      for (const SqlNode& item : clause.items)
+        ValueUses::Use(Value(item, scope), ValueWatch::kComputed);
     }
-    (uniform ? collated_ : need_numbers_).merge(Spellable(origins));
   }
 
-  void Compare(const Origins& left, const Origins& right,
-               const Instruction& how, const std::string& collation) {
-    constexpr int kAffinityBits = 0x47;
-    constexpr int64_t kWorkOfPair = 20;
-    flow_.AddWork(kWorkOfPair * std::ssize(left) * std::ssize(right));
-    if (flow_.is_exhausted()) return;
-    const bool ranges = how.Is("Lt Le Gt Ge");
-    const Affinity affinity =
-        AffinityOf(ranges || how.Is("Eq Ne") ? how.p5 & kAffinityBits : 0);
-    for (const auto& a : left) {
-      for (const auto& b : right) {
-        if (a.watch == b.watch || (a.watch->source() == Source::kLiteral &&
-                                   b.watch->source() == Source::kLiteral))
+  // Follows the clauses of a call or a window.
+  void Modifiers(const SqlNode& node, const Scope& scope) {
+    Conditions(node, kWhere, scope);
+    for (const SqlNode& item : node.Clause(kGroup))
+      uses_.Collate(Value(item, scope));
+    for (const SqlNode& item : node.Clause(kOrder)) {
+      const SqlOperand value = Value(item, scope);
+      uses_.Collate(value, ValueWatch::kOrdered);
+      window_order_.Merge(value);
+    }
+    has_range_ |= node.Find(kRange) != nullptr;
+    if (const SqlNode* window = node.Find(kWindow)) Modifiers(*window, scope);
+  }
+
+  absl::StatusOr<SchemaEntry> ReadSchema(const std::string& wanted,
+                                         const std::string& name) {
+    SchemaEntry entry{wanted.empty() ? "main" : wanted, {}, {}};
+    ASSIGN_OR_RETURN(auto schemas, database_.Query("PRAGMA database_list"));
+    // SQLite searches the temporary schema first.
+    std::ranges::stable_sort(schemas, {},
+                             [](auto& row) { return row[1] != "temp"; });
+    for (const auto& row : schemas) {
+      const std::string schema = absl::AsciiStrToLower(row[1]);
+      if (!wanted.empty() && schema != wanted) continue;
+      ASSIGN_OR_RETURN(
+          const auto found,
+          database_.Query(
+              absl::StrCat("SELECT type, sql FROM ", SqlName(schema),
+                           ".sqlite_schema WHERE name = ? COLLATE NOCASE AND "
+                           "type IN ('table', 'view')"),
+              {SqlValue::Text(name)}));
+      if (found.empty()) continue;
+      entry.schema = schema;
+      if (found[0][0] == "table") break;
+      entry.view = ParseSql(found[0][1]);
+      followed_ &= entry.view.has_value();
+      return entry;
+    }
+    const auto watches = tables_.find(entry.schema + "." + SqlName(name));
+    ASSIGN_OR_RETURN(
+        const auto rows,
+        database_.Query(absl::StrCat("PRAGMA ", SqlName(entry.schema),
+                                     ".table_xinfo(", SqlName(name), ")")));
+    for (size_t i = 0; i < rows.size(); ++i) {
+      SqlOperand value = uses_.Unobserved("a stored value");
+      if (watches != tables_.end()) value = {{watches->second.at(i)}};
+      value.affinity = AffinityOfType(rows[i][2]);
+      if ((*value.origins.begin())->source() == ValueWatch::Source::kRealColumn)
+        value.collation = SqlOperand::Collation::kNumber;
+      entry.columns.push_back(
+          {value, absl::AsciiStrToLower(rows[i][1]), "", rows[i][6] == "1"});
+    }
+    return entry;
+  }
+
+  Columns Subquery(const SqlNode& select, const Scope& scope,
+                   const std::vector<SqlNode>& names) {
+    const bool recurs = open_.contains(&select);
+    if (recurs) open_[&select].recursive = true;
+    Columns columns = recurs ? open_[&select].columns : Select(select, scope);
+    for (size_t i = 0; i < columns.size(); ++i) {
+      if (i < names.size()) columns[i].name = names[i].text;
+      columns[i].value.indirect = true;
+    }
+    return columns;
+  }
+
+  Columns Table(const SqlNode& table, const Scope& scope) {
+    if (const SqlNode* select = table.Find(kSelect))
+      return Subquery(*select, {scope.outer, scope.common, scope.schema}, {});
+    for (auto* common = scope.common;
+         common != nullptr && table.qualifier.empty(); common = common->outer) {
+      for (const SqlNode& each : *common->definitions) {
+        if (!uses_.Spend(1)) return {};
+        if (each.text != table.text) continue;
+        if (each.Find(kMaterialized)) uses_.MayStoreSubqueries();
+        return Subquery(each.items.back(), {scope.outer, common, scope.schema},
+                        each.Clause(kNames));
+      }
+    }
+    const std::pair key(
+        table.qualifier.empty() ? scope.schema : table.qualifier, table.text);
+    if (!entries_.contains(key)) {
+      const absl::StatusOr<SchemaEntry> read =
+          ReadSchema(key.first, key.second);
+      status_.Update(read.status());
+      entries_[key] = read.value_or(SchemaEntry{});
+    }
+    const auto& [schema, view, columns] = entries_[key];
+    if (!view.has_value() || view->items.empty()) return columns;
+    return Subquery(view->items.back(),
+                    {.schema = schema == "temp" ? "" : schema},
+                    view->Clause(kNames));
+  }
+
+  Columns From(const std::vector<SqlNode>& tables, const Scope& scope) {
+    if (tables.size() > 1) uses_.MayStoreSubqueries();
+    Columns columns;
+    ++depth_;
+    for (const SqlNode& table : tables) {
+      if (!uses_.Spend(0)) break;
+      const SqlNode* const nested = table.Find(kFrom);
+      Columns added = nested ? From(nested->items, scope) : Table(table, scope);
+      for (Column& right : added) {
+        right.value.indirect |= nested != nullptr;
+        const auto& names = table.Clause(kNames);
+        if (table.Find(kNatural)
+                ? right.hidden
+                : std::ranges::count(names, right.name, &SqlNode::text) == 0)
           continue;
-        checks_.AddComparison(
-            a.watch, b.watch,
-            {ranges, std::max({affinity, a.affinity, b.affinity})});
-        AddOperand(*a.watch, *b.watch, how.Is("Lt Ge"));
-        AddOperand(*b.watch, *a.watch, how.Is("Gt Le"));
+        Column* const left = Named(columns, right.name);
+        if (left == nullptr || (left->hidden && names.empty())) continue;
+        uses_.Compare(left->value, right.value, "=");
+        right.qualified = true;
+        if (!table.Find(kRightJoin)) continue;
+        left->value.Merge(right.value.Passed());
+        uses_.NeedNumbers(left->value);
+      }
+      for (Column column : added) {
+        if (!table.alias.empty()) column.table = table.alias;
+        Append(column, columns);
       }
     }
-    Origins both = left;
-    both.insert(right.begin(), right.end());
-    if (ranges) Use(both, kOrdered | kTestedForNull);
-    if (affinity == Affinity::kNumeric) return Use(both, kConverted);
-    Collate(both, collation);
+    --depth_;
+    return columns;
   }
 
-  // `is_lower_bound` says that the test is `watch >= other`, or its negation.
-  void AddOperand(ValueWatch& watch, ValueWatch& other, bool is_lower_bound) {
-    // Equality with a word is common, and does not depend on the kind of a
-    // text.
-    if (other.source() != Source::kLiteral ||
-        !other.HasSeen(ValueWatch::kOtherText))
-      watch.AddUses(kCompared);
-    Link(&watch, &other);
-    if (other.source() != Source::kLiteral) return;
-    watch.AddBoundary(other, is_lower_bound);
-    // SQLite may round a literal to another last bit than this program does.
-    if (watch.is_numeric() && other.HasSeen(ValueWatch::kReal))
-      want_spelling_.insert(&watch);
-  }
-
-  void OnOperator(int address) {
-    const Instruction& at = program_[address];
-    const auto values = [&](int i) { return flow_.Values(address, i); };
-    if (at.Is("Eq Ne Lt Le Gt Ge")) {
-      // A window with RANGE tests in this way whether a value is a number.
-      if (at.Is("Ge") && at.p5 == 0 &&
-          HasLiteral(values(at.p1), ValueWatch::kEmpty))
-        return NeedNumbers(values(at.p3));
-      // NOT IN searches for NULL in this way.
-      if (at.Is("Ne") && at.p5 == 0 && address > 1 &&
-          program_[address - 1].Is("Column") &&
-          program_[address - 2].Is("Rewind"))
-        return;
-      Compare(values(at.p3), values(at.p1), at, at.p4);
-    } else if (at.Is("Add Subtract Multiply Divide And Or Remainder BitAnd "
-                     "BitOr ShiftLeft ShiftRight")) {
-      Origins both = values(at.p1);
-      both.merge(values(at.p2));
-      // IN uses BitAnd to find NULL.
-      if (!at.Is("BitAnd")) Use(both, kComputed);
-      if (!at.Is("Add Subtract Multiply Divide And Or")) NeedNumbers(both);
-      if (at.Is("Divide") && std::ranges::all_of(both, [](const auto& each) {
-            return each.watch->source() != Source::kUnobserved &&
-                   !each.watch->HasSeen(ValueWatch::kReal);
-          }))
-        Use(both, kDivided);
-    } else if (at.Is("If IfNot Not IsTrue") ||
-               (at.Is("Cast") && at.p2 == 'E')) {
-      Use(values(at.p1), kComputed);
-    } else if (at.Is("BitNot") || (at.Is("Cast") && at.p2 > 'B')) {
-      Use(values(at.p1), kComputed);
-      NeedNumbers(values(at.p1));
-    } else if (at.Is("Cast")) {
-      for (const auto& origin : values(at.p1)) {
-        if (origin.watch->is_numeric()) ReadAsText({origin});
-      }
-    } else if (at.Is("Concat")) {
-      ReadAsText(values(at.p1));
-      ReadAsText(values(at.p2));
-    } else if (at.Is("IsNull NotNull")) {
-      // SQLite also tests for NULL before it searches an index.
-      if (!program_[address + 1].Is("Affinity Found NotFound SeekGE Filter"))
-        Use(values(at.p1), kTestedForNull);
+  void JoinConditions(const SqlNode& node, const Scope& scope) {
+    ++depth_;
+    for (const SqlNode& table : node.Clause(kFrom)) {
+      for (const SqlNode& item : table.Clause(kList))
+        uses_.NeedNumbers(Value(item, scope));
+      JoinConditions(table, scope);
     }
+    Conditions(node, kWhere, scope);
+    --depth_;
   }
 
-  void OnRow(int address) {
-    const Instruction& at = program_[address];
-    const auto values = [&](int i) { return flow_.Values(address, i); };
-    int count = 0;
-    if (at.Is("OpenEphemeral SorterOpen")) {
-      const std::vector<std::string>& key = keys_[at.p1];
-      for (int i = 0; i < key.size(); ++i)
-        Collate(flow_.ColumnValues(at.p1, i), key[i]);
-    } else if (at.Is("Sort SorterSort Last")) {
-      OnSort(address);
-    } else if (at.Is("Compare")) {
-      OnCompareRows(address);
-    } else if (at.Is("Found NotFound SeekGE SeekGT SeekLE SeekLT IdxGE IdxGT "
-                     "IdxLE IdxLT") &&
-               absl::SimpleAtoi(at.p4, &count) && count > 0) {
-      OnSearch(address, at.p3, count);
-    } else if (at.Is("IdxDelete")) {
-      OnSearch(address, at.p2, at.p3);
-    } else if (at.Is("Found NotFound") && program_[address - 1].Is("RowData")) {
-      // INTERSECT searches for whole rows.
-      const std::vector<std::string>& key = keys_[at.p1];
-      for (int i = 0; i < key.size(); ++i)
-        Compare(flow_.ColumnValues(program_[address - 1].p1, i),
-                flow_.ColumnValues(at.p1, i), at, key[i]);
-    } else if (at.Is("Filter FilterAdd") && absl::SimpleAtoi(at.p4, &count)) {
-      for (int i = 0; i < count; ++i) NeedNumbers(values(at.p3 + i));
-    } else if (at.Is("MakeRecord Affinity")) {
-      for (int i = 0; i < at.p2 && i < at.p4.size(); ++i) {
-        if (at.p4[i] < 'B') continue;
-        for (ValueWatch* const watch : Spellable(values(at.p1 + i)))
-          watch->AddUses(at.p4[i] == 'B' ? kReadAsText : kConverted);
-      }
-    } else if (at.Is("ResultRow")) {
-      results_.resize(at.p2);
-      for (int i = 0; i < at.p2; ++i) results_[i].merge(values(at.p1 + i));
-    }
-  }
-
-  void OnSearch(int address, int first, int count) {
-    const Instruction& at = program_[address];
-    const std::vector<std::string>& key = keys_[at.p1];
-    for (int i = 0; i < count; ++i) {
-      const Origins wanted = flow_.Values(address, first + i);
-      const Origins stored = flow_.ColumnValues(at.p1, i);
-      Compare(wanted, stored, at, i < key.size() ? key[i] : "");
-    }
-  }
-
-  void OnCompareRows(int address) {
-    const Instruction& at = program_[address];
-    const std::vector<std::string> key = CollationsOf(at.p4);
-    std::vector<std::string> order;
-    if (program_[address - 1].Is("Permutation"))
-      order = absl::StrSplit(program_[address - 1].p4, absl::ByAnyChar("[,]"),
-                             absl::SkipEmpty());
-    for (int i = 0; i < at.p3; ++i) {
-      int column = 0;
-      if (i >= order.size() || !absl::SimpleAtoi(order[i], &column)) column = i;
-      Origins both = flow_.Values(address, at.p1 + column);
-      both.merge(flow_.Values(address, at.p2 + column));
-      Collate(both, i < key.size() ? key[i] : "");
-    }
-  }
-
-  void OnSort(int address) {
-    // GROUP BY compares each sorted row with the row before it.
-    int next = address + 1;
-    while (program_[next].Is("SorterData Column")) ++next;
-    const bool groups = program_[next].Is("Compare");
-    sorts_ |= !groups;
-    const int cursor = program_[address].p1;
-    for (int i = 0; i < keys_[cursor].size(); ++i) {
-      Origins column = flow_.ColumnValues(cursor, i);
-      if (groups) {
-        grouped_.merge(column);
-      } else {
-        Use(column, kOrdered);
+  Columns Results(const SqlNode& core, const Scope& scope) {
+    Columns results;
+    for (const SqlNode& item : core.Clause(kResults)) {
+      if (item.kind != kStar) {
+        Append({.value = Value(item, scope),
+                .name = item.alias.empty()
+                            ? absl::StrCat("column", results.size() + 1)
+                            : item.alias,
+                .node = &item},
+               results);
+      } else if (uses_.Spend(scope.columns.size())) {
+        for (const Column& column : scope.columns) {
+          if (!column.hidden && IsVisible(column, item))
+            Append({column.value, column.name}, results);
+        }
       }
     }
+    return results;
   }
 
-  void OnCall(int address) {
-    const std::string function = program_[address].function();
-    const std::vector<Origins> arguments = flow_.Arguments(address);
-    Origins all;
-    for (const Origins& each : arguments) all.insert(each.begin(), each.end());
-    const auto is = [&](const char* names) { return IsOneOf(function, names); };
-    if (is("min max nullif")) {
-      const Instruction& before = program_[address - 1];
-      const std::string collation = before.Is("CollSeq") ? before.p4 : "";
-      if (is("min max")) Use(all, kOrdered);
-      if (is("min")) Use(all, kTestedForNull);
-      if (is("min max") && arguments.size() > 1)
-        Compare(arguments[0], arguments[1], {.opcode = "Lt"}, collation);
-      if (is("nullif") && HasLiteral(all, ValueWatch::kEmpty))
-        Use(all, kComparedWithEmpty);
-      return Collate(all, collation);
+  // Resolves a term of GROUP BY or ORDER BY. For a compound, `parts` has the
+  // results of each part.
+  SqlOperand Key(const SqlNode& term, const Scope& scope, bool orders,
+                 const std::vector<Columns>& parts = {}) {
+    if (term.kind == kOperator && term.text == "collate")
+      return uses_.Call(term.text, {Key(term.items[0], scope, orders, parts)});
+    if (size_t place = 0; term.kind == kNumber) {
+      if (absl::SimpleAtoi(term.text, &place) &&
+          place - 1 < scope.results.size() &&
+          Spend(scope.results[place - 1].value))
+        return scope.results[place - 1].value;
+      followed_ = false;
     }
-    if (is("count")) return Use(all, kTestedForNull);
-    if (is("sum total avg round")) return Use(all, kComputed);
-    if (is("number first_value last_value nth_value")) return;
-    if (is("length hex")) return want_spelling_.merge(Spellable(all));
-    if (is("like glob regexp substr substring replace trim ltrim rtrim lower "
-           "upper instr group_concat"))
-      return ReadAsText(all);
-    NeedNumbers(all);
-    if (is("abs sign floor ceil ceiling trunc sqrt pow power exp ln log log2 "
-           "log10 mod sin cos tan radians degrees"))
-      Use(all, kComputed);
-    if (const size_t time = is("strftime");
-        is("date time datetime julianday unixepoch strftime") &&
-        time < arguments.size())
-      Use(arguments[time],
-          names_epoch_ ? kReadAsTime : kReadAsTime | kReadAsJulianDay);
-    if (is("json_array json_object json_group_array json_group_object")) {
-      for (const auto& origin : all) {
-        if (origin.unmarked) origin.watch->AddUses(kEmbeddedUnmarked);
+    std::optional<SqlOperand> found;
+    if (orders && term.kind == kColumn) found = Match(scope.results, term);
+    if (parts.empty()) return found.has_value() ? *found : Value(term, scope);
+    for (const Columns& part : parts) {
+      if (found.has_value() && term.qualifier.empty() && term.kind == kColumn)
+        break;
+      for (size_t i = 0; i < part.size() && Spend(scope.results[i].value);
+           ++i) {
+        if (part[i].name != term.text &&
+            !(part[i].node && AreAlike(*part[i].node, term)))
+          continue;
+        if (!found.has_value()) found = scope.results[i].value;
+        found->Merge(scope.results[i].value);
       }
     }
+    followed_ &= found.has_value();
+    return found.value_or(SqlOperand{});
   }
 
-  // Numbers that trim() or replace() has cleaned are still ordered as text.
-  void OnCleanedText(int address) {
-    const Instruction& at = program_[address];
-    if (!at.is_call() || !IsOneOf(at.function(), "trim ltrim rtrim replace"))
-      return;
-    for (const auto& result : flow_.Values(address + 1, at.p3)) {
-      if (result.watch->IsUsed(kOrdered))
-        Use(flow_.Values(address, at.p2), kOrdered);
+  void Core(const SqlNode& core, Scope& scope) {
+    const bool windows = HasWindow(core);
+    scope.results.clear();
+    scope.columns = From(core.Clause(kFrom), scope);
+    for (Column& column : scope.columns) {
+      column.value.unmarked |= windows || core.Find(kGroup);
+    }
+    scope.results = Results(core, scope);
+    scope.in_where = true;
+    JoinConditions(core, scope);
+    scope.in_where = false;
+    Conditions(core, kHaving, scope);
+    for (const SqlNode& term : core.Clause(kGroup))
+      uses_.Collate(Key(term, scope, /*orders=*/false));
+    for (const SqlNode& window : core.Clause(kList)) Modifiers(window, scope);
+    for (Column& result : scope.results) {
+      if (core.Find(kDistinct)) uses_.Collate(result.value);
+      result.value.indirect |= windows;
     }
   }
 
-  void OnResult(const Origins& column) {
-    want_spelling_.merge(Spellable(column));
-    bool has_text = false;
-    for (const auto& [watch, row, affinity, unmarked] : column) {
-      if (unmarked) watch->AddUses(kPrintedUnmarked);
-      has_text |=
-          watch->source() == Source::kLiteral
-              ? watch->HasSeen(ValueWatch::kConvertible)
-              : !watch->is_numeric() && !watch->HasSeen(ValueWatch::kAnyNumber);
+  void Change(const SqlNode& change, Scope& scope) {
+    const SqlNode* const select = change.Find(kSelect);
+    const Columns inserted = select ? Select(*select, scope) : Columns();
+    Columns target = From({change.items[0]}, {});
+    scope.columns = target;
+    for (const Column& column : From(change.Clause(kFrom), scope))
+      Append(column, scope.columns);
+    const auto store = [&](const Columns& row,
+                           const std::vector<SqlNode>& names) {
+      for (size_t i = 0; i < std::min(row.size(), target.size()); ++i) {
+        Column* const column =
+            i < names.size() ? Named(target, names[i].text) : &target[i];
+        if (column == nullptr) continue;
+        uses_.Store(row[i].value, column->value);
+        column->value.origins = row[i].value.origins;
+      }
+    };
+    store(inserted, change.Clause(kNames));
+    for (const Column& column : target)
+      Append({column.value, column.name, "excluded", true, true},
+             scope.columns);
+    for (const SqlNode& item : change.items) {
+      if (item.kind == kDefinition)
+        store(Row(item.items.back(), scope), item.Clause(kNames));
     }
-    // The printer could not distinguish this text from a spelled number.
-    if (has_text) NeedNumbers(column);
+    JoinConditions(change, scope);
+    scope.results = Results(change, scope);
+  }
+
+  // Adds the rows of one more part to the columns of a compound.
+  void Combine(const Columns& part, bool distinct, Columns& columns) {
+    uses_.MayStoreSubqueries();
+    for (size_t i = 0; i < columns.size(); ++i) {
+      SqlOperand& value = columns[i].value;
+      value.Merge(part[i].value);
+      value.unmarked |= distinct;
+      // SQLite may convert the numbers of only one part.
+      if (value.indirect && value.collation == SqlOperand::Collation::kNumber)
+        value.collation = SqlOperand::Collation::kEither;
+      if (distinct && Spend(value)) uses_.Collate(value);
+    }
+  }
+
+  Columns Select(const SqlNode& select, Scope scope) {
+    if (depth_ >= SqlNode::kHeightMax || !uses_.Spend(0)) {
+      followed_ = false;
+      return {};
+    }
+    const bool inner = ++depth_ > 1;
+    const CommonTables common{&select.Clause(kWith), scope.common};
+    scope.common = &common;
+    auto& [columns, recursive] = open_[&select];
+    std::vector<Columns> parts;
+    // The second pass sees the values that a recursive part has added.
+    for (int pass = 0; pass <= int{recursive}; ++pass) {
+      for (const SqlNode& item : select.items) {
+        if (item.kind == kChange) Change(item, scope);
+        if (item.kind == kCore) Core(item, scope);
+        if (item.kind == kList) {
+          for (const SqlNode& limit : item.items)
+            uses_.NeedNumbers(Value(limit, scope));
+        }
+        if (item.kind != kCore && item.kind != kChange) continue;
+        if (parts.empty()) columns = scope.results;
+        followed_ &= scope.results.size() == columns.size();
+        scope.results.resize(columns.size());
+        if (!parts.empty())
+          Combine(scope.results, item.text == "distinct", columns);
+        parts.push_back(scope.results);
+        if (!uses_.Spend(0)) break;
+      }
+    }
+    if (parts.size() == 1) parts.clear();
+    scope.results = std::move(columns);
+    for (const SqlNode& term : select.Clause(kOrder))
+      uses_.Collate(Key(term, scope, /*orders=*/true, parts),
+                    ValueWatch::kOrdered);
+    const SqlNode* const core = select.Find(kCore);
+    const bool copies = select.Find(kOrder) ||
+                        (inner && (select.Find(kList) || !parts.empty() ||
+                                   (core && core->Find(kDistinct))));
+    for (Column& column : scope.results) {
+      column.value.unmarked |= copies;
+      // A compound subquery has the affinity of any of its parts.
+      if (recursive || (inner && !parts.empty() && !column.value.affinity))
+        uses_.NeedNumbers(column.value);
+    }
+    open_.erase(&select);
+    --depth_;
+    return std::move(scope.results);
   }
 
   // Not owned.
-  const std::vector<Instruction>& program_;
-  ValueFlow& flow_;
-  ValueChecks& checks_;
+  Database& database_;
+  const TableWatches& tables_;
 
-  // What the program has. The collations of keys are listed by cursor.
-  std::map<int, std::vector<std::string>> keys_;
-  std::vector<Origins> results_;
-  Origins grouped_;
-  bool sorts_ = false;
-  bool names_epoch_ = false;
+  ValueUses uses_;
+  // By schema and name, as the statement writes them.
+  std::map<std::pair<std::string, std::string>, SchemaEntry> entries_;
+  // The queries that are being followed, with their results so far.
+  struct OpenQuery {
+    Columns columns;
+    bool recursive = false;
+  };
+  std::map<const SqlNode*, OpenQuery> open_;
+  // RANGE computes with the keys of a window, which may have another name.
+  SqlOperand window_order_;
+  bool has_range_ = false;
+  // The operands of IN.
+  SqlOperand searched_;
 
-  // Numeric columns. Linked ones are compared, and must be passed in one way.
-  Watches want_spelling_;
-  Watches need_numbers_;
-  Watches collated_;
-  std::set<std::pair<ValueWatch*, ValueWatch*>> links_;
-  // Whether kNumberCollation also gets text that must be ordered as text.
-  bool collates_text_ = false;
+  int depth_ = 0;
+  bool followed_ = true;
+  absl::Status status_;
 };
 
 }  // namespace
@@ -410,27 +585,10 @@ class UseFinder {
 absl::StatusOr<bool> WatchStatement(Database& database, Statement& statement,
                                     const TableWatches& tables,
                                     bool runs_alone) {
-  if (sqlite3_stmt_isexplain(statement.handle())) return true;
-  const std::string sql = sqlite3_sql(statement.handle());
-  ASSIGN_OR_RETURN(Statement row, database.Prepare("EXPLAIN " + sql));
-  std::vector<Instruction> program;
-  const auto integer = [&](int i) { return static_cast<int>(row[i].integer); };
-  for (size_t bytes = 0;; bytes += program.back().p4.size()) {
-    ASSIGN_OR_RETURN(const bool more, row.Step());
-    // The addresses of a trigger begin at 0 again.
-    if (!more || integer(0) != program.size()) break;
-    if (program.size() == kInstructionsMax || bytes > kLiteralBytesMax)
-      return false;
-    program.push_back({row[1].Plain(), integer(2), integer(3), integer(4),
-                       row[5].Plain(), integer(6)});
-  }
-  ValueFlow flow(&program, &tables, &database.checks());
-  UseFinder finder(&program, &flow, &database.checks());
-  finder.FindUses(RE2::PartialMatch(sql, R"((?i)\bORDER\s+BY\b)"));
-  if (runs_alone && sqlite3_stmt_readonly(statement.handle()))
-    finder.KeepSpellings();
-  statement.SetSources(finder.SourcesOfResult());
-  return !flow.is_exhausted();
+  const std::optional<SqlNode> root = ParseSql(sqlite3_sql(statement.handle()));
+  if (!root.has_value()) return false;
+  if (root->kind != SqlNode::Kind::kSelect) return true;
+  return UseFinder(&database, &tables).Watch(*root, statement, runs_alone);
 }
 
 }  // namespace barnabas::cli

@@ -1,23 +1,25 @@
 // Finds how a statement uses each source of values, before it runs.
 //
-// The uses decide which kinds of values cause a warning. They also decide
-// whether a numeric column keeps its spelling. A number of SQLite cannot hold
-// the last digit of 1.10, so such a column is passed as text if each of its
-// uses treats that text as the number. Comparisons do so through the column's
-// affinity, and sorting does so through its collation. With any other use or an
-// unknown opcode, SQLite gets numbers.
+// It follows the names in the syntax tree to the columns of topics, and reports
+// each use to ValueUses. The bodies of triggers are left out.
 #ifndef BARNABAS_TOOLS_CLI_SQL_STATEMENT_USES_H_
 #define BARNABAS_TOOLS_CLI_SQL_STATEMENT_USES_H_
 
+#include <map>
+#include <string>
+#include <vector>
+
 #include "absl/status/statusor.h"
 #include "tools/cli/sql/database.h"
-#include "tools/cli/sql/value_flow.h"
 
 namespace barnabas::cli {
 
-// Adds the uses to the checks of `database`. `runs_alone` says that no other
-// statement reads these tables. Returns whether the statement was small enough
-// to be examined.
+// The watches of the columns of each table, by schema."name" in lower case.
+using TableWatches = std::map<std::string, std::vector<ValueWatch*>>;
+
+// Adds the uses to the checks of `database`, which must permit PRAGMA.
+// `runs_alone` says that no other statement reads these tables. Returns whether
+// it could follow the whole statement. If not, no column keeps its spelling.
 absl::StatusOr<bool> WatchStatement(Database& database, Statement& statement,
                                     const TableWatches& tables,
                                     bool runs_alone);

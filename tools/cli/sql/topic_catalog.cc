@@ -11,6 +11,7 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
@@ -21,7 +22,6 @@
 #include "proto/types/units.h"
 #include "re2/re2.h"
 #include "tools/cli/frame/exit_code.h"
-#include "tools/cli/sql/statement_uses.h"
 
 namespace barnabas::cli {
 
@@ -108,14 +108,17 @@ absl::StatusOr<Statement> TopicCatalog::Prepare(const std::string& sql) {
     return UsageError(
         "the statement has a parameter such as ? or $name, which would be NULL",
         "write the value, or put the name of a column in double quotes");
-  ASSIGN_OR_RETURN(const bool watched,
-                   WatchStatement(database_, *statement, watches_,
-                                  options_.mode != Mode::kView));
-  if (!watched && !topics_.empty())
+  trusted_ = true;
+  const absl::StatusOr<bool> watched = WatchStatement(
+      database_, *statement, watches_, options_.mode != Mode::kView);
+  trusted_ = false;
+  RETURN_IF_ERROR(watched.status());
+  if (!*watched && !topics_.empty())
     access().warn(
-        "the statement is too large for the check of types, so text that is "
-        "used as a number or a time gets no warning; put long lists into a "
-        "topic, and join it");
+        "the statement is too large for the check of types, or has syntax that "
+        "the check cannot follow, so text that is used as a number or a time "
+        "gets no warning; simplify the statement, or put long lists into a "
+        "topic and join it");
   return statement;
 }
 
@@ -182,6 +185,8 @@ absl::Status TopicCatalog::AddTables(const std::string& name) {
     tables_.push_back(schema + SqlName(name));
     status.Update(
         CreateVirtualTable(database_, tables_.back(), tables->Source(kind)));
+    if (status.ok())
+      watches_[absl::AsciiStrToLower(tables_.back())] = tables->watches();
   }
   trusted_ = false;
   return status.ok()
@@ -244,8 +249,8 @@ absl::StatusOr<TopicTables*> TopicCatalog::Find(const std::string& name) {
                   " has reached 2,000 columns; field(_value, 'NAME') reads "
                   "further fields");
   return &topics_
-              .try_emplace(topic, &access(), &database_.checks(), &watches_,
-                           topic, std::move(extent), std::move(columns))
+              .try_emplace(topic, &access(), &database_.checks(), topic,
+                           std::move(extent), std::move(columns))
               .first->second;
 }
 

@@ -16,6 +16,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "re2/re2.h"
+#include "tools/cli/sql/statement_uses.h"
 #include "tools/cli/sql/topic_tables.h"
 
 namespace barnabas::cli {

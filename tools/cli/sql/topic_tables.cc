@@ -39,10 +39,6 @@ class TopicTables::Table final : public TableSource {
     return tables_.columns_.Declaration();
   }
 
-  void OnConnected(const std::string& name) override {
-    tables_.connected_[name] = tables_.watches_;
-  }
-
   // The costs make a batch, or else the largest topic, the outer loop of a
   // join, because the inner tables are copied.
   absl::StatusOr<Costs> OnPlanned(ColumnMask columns) override {
@@ -80,10 +76,9 @@ class TopicTables::Table final : public TableSource {
 };
 
 TopicTables::TopicTables(const SqlAccess* access, ValueChecks* checks,
-                         TableWatches* connected, std::string topic,
-                         TopicExtent extent, TopicColumns columns)
+                         std::string topic, TopicExtent extent,
+                         TopicColumns columns)
     : access_(*access),
-      connected_(*connected),
       topic_(std::move(topic)),
       extent_(std::move(extent)),
       columns_(std::move(columns)),

@@ -19,7 +19,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "tools/cli/sql/row_store.h"
-#include "tools/cli/sql/value_flow.h"
+#include "tools/cli/sql/value_checks.h"
 
 namespace barnabas::cli {
 
@@ -57,10 +57,8 @@ class TopicTables {
     kAmbiguous,
   };
 
-  // Each table enters its watches in `connected` when SQLite connects to it.
-  TopicTables(const SqlAccess* access, ValueChecks* checks,
-              TableWatches* connected, std::string topic, TopicExtent extent,
-              TopicColumns columns);
+  TopicTables(const SqlAccess* access, ValueChecks* checks, std::string topic,
+              TopicExtent extent, TopicColumns columns);
 
   // Valid as long as this object.
   TableSource* Source(Kind kind);
@@ -82,6 +80,7 @@ class TopicTables {
   const std::string& topic() const { return topic_; }
   const TopicExtent& extent() const { return extent_; }
   const TopicColumns& columns() const { return columns_; }
+  const std::vector<ValueWatch*>& watches() const { return watches_; }
 
  private:
   class Table;
@@ -104,7 +103,6 @@ class TopicTables {
   std::unique_ptr<RowCursor> RowsFrom(std::shared_ptr<RangeReader> reader);
 
   const SqlAccess& access_;
-  TableWatches& connected_;
   const std::string topic_;
   const TopicExtent extent_;
   const TopicColumns columns_;

@@ -112,9 +112,8 @@ void ValueWatch::Note(Kind kind, std::string_view example) {
 SqlValue ValueWatch::Pass(const SqlValue& value) {
   Observe(value);
   if (!value.is_number() || value.bytes.empty()) return value;
-  // A collation orders only text, so with one the integers are text too.
   if (keeps_spelling_ &&
-      (source_ == Source::kRealColumn || value.type == SqlValue::Type::kReal))
+      (spells_integers_ || value.type == SqlValue::Type::kReal))
     return SqlValue::Text(value.bytes);
   if (IsUsed(kReadAsText) && IsRespelled(value)) Note(kRespelled, value.bytes);
   return value;
@@ -259,8 +258,11 @@ std::string ValueWatch::ExplainUses() const {
                         Describe(kAnyNumber | kConvertible),
                         " as a Julian day; add the modifier 'unixepoch' for "
                         "seconds since 1970, or 'julianday'");
+  // A view may have stored the numbers in an earlier run.
+  const bool has_numbers =
+      HasSeen(kAnyNumber) || (is_numeric() && IsUsed(kOrdered));
   if (const uint32_t kinds = IsUsed(kOrdered) ? kAnyText : kLikeNumber;
-      IsUsed(kOrdered | kMatched) && HasSeen(kAnyNumber) && HasSeen(kinds))
+      IsUsed(kOrdered | kMatched) && has_numbers && HasSeen(kinds))
     return absl::StrCat(Describe(kinds),
                         " has both text and numbers, and each text is greater "
                         "than all numbers; ",

@@ -114,7 +114,10 @@ class ValueWatch {
   // greater than the literal has the same result as an equal one.
   void AddBoundary(const ValueWatch& literal, bool is_lower_bound);
   // Makes Pass give numbers to SQLite as the text that they were stored with.
-  void KeepSpelling() { keeps_spelling_ = true; }
+  void KeepSpelling(bool of_integers) {
+    keeps_spelling_ = true;
+    spells_integers_ = of_integers;
+  }
 
   void Observe(const SqlValue& value);
   void Note(Kind kind, std::string_view example);
@@ -151,6 +154,7 @@ class ValueWatch {
   uint32_t uses_ = 0;
   std::map<std::string, bool, std::less<>> boundaries_;
   bool keeps_spelling_ = false;
+  bool spells_integers_ = false;
 
   // What was observed.
   uint32_t seen_ = 0;

@@ -2,7 +2,6 @@
 
 #include <sqlite3.h>
 
-#include <array>
 #include <cstdint>
 #include <memory>
 #include <optional>
@@ -56,9 +55,6 @@ int ConnectTable(sqlite3* handle, void* argument, int, const char* const*,
                   .c_str());
   if (code != SQLITE_OK) return code;
   *table = new OpenTable{{}, state};
-  std::array<char, 32> name;
-  state->source->OnConnected(
-      sqlite3_snprintf(name.size(), name.data(), "vtab:%p", *table));
   return SQLITE_OK;
 }
 

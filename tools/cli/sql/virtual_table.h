@@ -74,8 +74,6 @@ class TableSource {
   virtual ~TableSource() = default;
   // The columns, as in CREATE TABLE.
   virtual std::string Declaration() const = 0;
-  // Gets the name that EXPLAIN shows for the table.
-  virtual void OnConnected(const std::string& name) = 0;
   // Called while a statement is prepared that reads these columns.
   virtual absl::StatusOr<Costs> OnPlanned(ColumnMask columns) = 0;
   virtual absl::StatusOr<std::unique_ptr<RowCursor>> Scan(

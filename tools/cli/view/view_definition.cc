@@ -16,29 +16,17 @@
 #include "proto/types/text.h"
 #include "re2/re2.h"
 #include "tools/cli/frame/exit_code.h"
+#include "tools/cli/sql/sql_syntax.h"
 
 namespace barnabas::cli {
 namespace {
-
-// The tokens refer to `sql`.
-std::vector<std::string_view> DefinitionTokens(const std::string& sql) {
-  const RE2 gap(R"((?s)(?:[\s;]|--[^\n]*|/\*.*?(?:\*/|$))*)");
-  const RE2 token(R"((?s)((?:'[^']*')+|(?:"[^"]*")+|(?:`[^`]*`)+|\[[^\]]*\]|)"
-                  R"([\w$[:^ascii:]]+|.))");
-  std::vector<std::string_view> tokens;
-  re2::StringPiece rest(sql);
-  re2::StringPiece found;
-  while (RE2::Consume(&rest, gap) && RE2::Consume(&rest, token, &found))
-    tokens.emplace_back(found.data(), found.size());
-  return tokens;
-}
 
 // A conflict must not end the transaction, which belongs to the runner. The
 // runner undoes the failed batch itself, so ABORT has the intended effect.
 std::string WithoutRollback(const std::string& sql) {
   const RE2 resolution(
       R"((?i)( (insert|update) or| on conflict| raise \() rollback)");
-  const std::vector<std::string_view> tokens = DefinitionTokens(sql);
+  const std::vector<std::string_view> tokens = SqlTokens(sql);
   std::string result = sql;
   for (size_t i = 2; i < tokens.size(); ++i) {
     if (RE2::FullMatch(
@@ -55,7 +43,7 @@ std::string WithoutRollback(const std::string& sql) {
 
 std::string CanonicalSql(const std::string& sql) {
   std::string text = " ";
-  for (std::string_view token : DefinitionTokens(sql)) {
+  for (std::string_view token : SqlTokens(sql)) {
     const char first = token.front();
     if (token.size() > 1 && absl::StrContains("\"`[", first))
       token = token.substr(1, token.size() - 2);

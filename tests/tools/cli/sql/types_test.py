@@ -1,5 +1,7 @@
 """The types of columns in `barnabas sql`, and the warnings about them."""
 
+import sqlite3
+
 from harness import dev_cluster
 from harness.commands import run
 from harness.sql_topics import produce
@@ -69,8 +71,8 @@ class TypesTest(dev_cluster.ClusterTest):
             'v FROM t WHERE n = 1 UNION SELECT v FROM t WHERE n > 2':
                 '-9.50 1.10 10',
             '* FROM (SELECT v FROM t ORDER BY v LIMIT 1)': '-9.50',
-            'v FROM t WHERE v IN (1.1, 2, 3)': '1.10 1.1',
-            'v FROM t WHERE v NOT IN (SELECT n FROM t)': '1.10 1.1 -9.50',
+            'v, abs(v) / 4 FROM t WHERE n > 2': '-9.50,2.375 10,2',
+            'v FROM t WHERE abs(v) > 2': '-9.50 10',
             'min(v), max(v) FROM t': '-9.50,10',
             "n FROM t WHERE v LIKE '%.10'": '1',
             "n FROM t WHERE CAST(v AS TEXT) = '1.1'": '2'})
@@ -79,6 +81,15 @@ class TypesTest(dev_cluster.ClusterTest):
                 '{"v":1.10,"code":"007","gene":"1e5",'
                 '"big":"9007199254740993"}'},
             'jsonl')
+
+    def test_in_finds_numbers_with_any_digits(self) -> None:
+        # A later SQLite may need floating point for IN.
+        column, found, missed = (
+            ('v', '1.10 1.1', '1.10 1.1 -9.50')
+            if sqlite3.sqlite_version_info < (3, 41) else ('n', '1 2', '1 2 3'))
+        self.assert_answers({
+            f'{column} FROM t WHERE v IN (1.1, 2, 3)': found,
+            f'{column} FROM t WHERE v NOT IN (SELECT n FROM t)': missed})
 
     def test_right_answers_have_no_warning(self) -> None:
         self.assert_answers({
@@ -140,6 +151,38 @@ class TypesTest(dev_cluster.ClusterTest):
                 "o ->> 'a' > 5": "the field 'a'",
                 "field(_value, 'v') > 5": "the field 'v'"}.items()})
 
+    def test_spelling_does_not_change_an_answer(self) -> None:
+        self.assert_answers({
+            'v FROM t WHERE coalesce(v, 0) > 2': '10',
+            'v FROM t WHERE +v < 0': '-9.5',
+            'v FROM t WHERE 1.1 IN (v, n)': '1.1 1.1',
+            'v FROM t WHERE abs(v) > 2 ORDER BY 1': '-9.5 10',
+            'v FROM t UNION SELECT 2 ORDER BY v': '-9.5 1.1 2 10',
+            'DISTINCT v COLLATE nocase FROM t': '1.1 -9.5 10',
+            'v, count(*) OVER (w RANGE 9 PRECEDING) FROM t '
+            'WINDOW w AS (ORDER BY v)': '-9.5,1 1.1,2 1.1,2 10,3'})
+
+    def test_the_check_follows_names(self) -> None:
+        self.assert_warnings(dict.fromkeys((
+            'na AS n FROM t ORDER BY n',
+            'na [x y] FROM t WHERE "X Y" > 6',
+            'a.* FROM (SELECT n, na FROM t) a ORDER BY 2',
+            'n FROM t UNION ALL SELECT na FROM t ORDER BY 1',
+            '(SELECT a.na + n FROM t) FROM t a',
+            'rank() OVER w FROM t WINDOW w AS (ORDER BY na)',
+            '1; WITH c(x) AS (SELECT na FROM t) SELECT sum(x) FROM c',
+            '1; CREATE VIEW w(x) AS SELECT na FROM t; SELECT sum(x) FROM w',
+            '1; CREATE TABLE s(k PRIMARY KEY, x); INSERT INTO s(x, k) '
+            'SELECT na, 1 FROM t WHERE true '
+            'ON CONFLICT DO UPDATE SET x = x + excluded.x'), 't.na'))
+        self.assert_answers({'n AS na FROM t ORDER BY na': '1 2 3 10'})
+
+    def test_a_statement_beyond_the_check_runs_with_a_warning(self) -> None:
+        done = run(['barnabas', 'sql', '-o', 'csv',
+                    f'SELECT v FROM t WHERE n{" * 1" * 300} = 1'])
+        self.assertEqual(['v', '1.1'], done.stdout.split())
+        self.assertIn('check of types', done.stderr)
+
     def test_bytes_that_are_no_text_get_a_warning(self) -> None:
         produce('latin', [{'key': b'caf\xe9', 'value': b'caf\xe9'}])
         self.assert_warnings({
@@ -158,6 +201,7 @@ class TypesTest(dev_cluster.ClusterTest):
             'n, code, rare FROM late WHERE rare > 9': 'n/a,007,9.50 1.10,,10'})
         self.assert_warnings({
             'count(*) FROM late WHERE n > 5': "'n/a'",
+            "max(n) FROM late WHERE _value LIKE '%n/a%'": "'n/a'",
             'max(n) FROM late': "'n/a'",
             "count(*) FROM late WHERE code = '007'": "'007'"})
 
