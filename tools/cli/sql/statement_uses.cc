@@ -102,7 +102,8 @@ class UseFinder {
   // Counts a copy of a column, and returns whether the search may go on.
   bool Spend(const SqlOperand& value, size_t bytes = 0) {
     return uses_.Spend(sizeof(Column) + bytes +
-                       ValueUses::kStepsOfOrigin * value.origins.size());
+                       ValueUses::kStepsOfOrigin *
+                           (value.origins.size() + value.terms.size()));
   }
 
   void Append(const Column& column, Columns& columns) {

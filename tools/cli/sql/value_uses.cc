@@ -21,6 +21,15 @@ std::set<ValueWatch*> NumericColumns(const SqlOperand& value) {
   return watches;
 }
 
+std::set<ValueWatch*> TermsOf(const std::vector<SqlOperand>& operands) {
+  std::set<ValueWatch*> terms;
+  for (const SqlOperand& each : operands) {
+    const auto& added = each.terms.empty() ? each.origins : each.terms;
+    terms.insert(added.begin(), added.end());
+  }
+  return terms;
+}
+
 bool IsLiteral(const ValueWatch* watch) {
   return watch->source() == ValueWatch::Source::kLiteral;
 }
@@ -42,6 +51,7 @@ bool HasLiteral(const SqlOperand& value, std::string_view text) {
 
 void SqlOperand::Merge(const SqlOperand& other) {
   origins.insert(other.origins.begin(), other.origins.end());
+  if (terms != other.terms) terms.clear();
   if (affinity != other.affinity) affinity.reset();
   if (collation != other.collation) collation = Collation::kEither;
   indirect |= other.indirect;
@@ -216,6 +226,7 @@ SqlOperand ValueUses::Call(const std::string& name,
   UseArguments(name, arguments, all);
   if (is("nullif likely unlikely likelihood")) return arguments[0].Passed();
   SqlOperand result = ResultOf(name, arguments);
+  if (is("+ - * abs")) result.terms = TermsOf(arguments);
   if (is("trim ltrim rtrim replace"))
     cleaned_.emplace_back(*result.origins.begin(), arguments[0]);
   return result;
@@ -226,11 +237,12 @@ void ValueUses::UseArguments(const std::string& name,
                              const SqlOperand& all) {
   using enum ValueWatch::Use;
   const auto is = [&](const char* names) { return IsOneOf(name, names); };
-  if (is("/") && std::ranges::all_of(all.origins, [](auto* watch) {
+  if (is("/") && std::ranges::all_of(TermsOf(arguments), [](auto* watch) {
         return watch->source() != ValueWatch::Source::kUnobserved &&
                !watch->HasSeen(ValueWatch::kReal);
       }))
-    Use(all, kDivided);
+    Use({TermsOf(arguments)}, kDivided);
+  if (is("%")) Use({TermsOf(arguments)}, kTruncated);
   // These arguments are read as integers, so the text 1e-05 would count as 1.
   for (size_t i = 1; i < arguments.size() && is("round substr substring"); ++i)
     NeedNumbers(arguments[i]);

@@ -34,6 +34,9 @@ struct SqlOperand {
 
   // Where the values may come from.
   std::set<ValueWatch*> origins = {};
+  // For a sum or product, the origins of its operands. It is an integer in the
+  // rows in which all of these are.
+  std::set<ValueWatch*> terms = {};
   // Only columns and CAST have one.
   std::optional<Affinity> affinity = {};
   Collation collation = Collation::kOther;

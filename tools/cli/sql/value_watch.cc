@@ -97,7 +97,7 @@ void ValueWatch::AddBoundary(const ValueWatch& literal, bool is_lower_bound) {
   constexpr size_t kBoundariesMax = 32;
   if (literal.HasSeen(kEmpty)) uses_ |= kComparedWithEmpty;
   if (literal.HasSeen(kAnyNumber)) uses_ |= kComparedWithNumber;
-  if (literal.HasSeen(kIsoTime | kTruthWord | kOtherText) &&
+  if (literal.HasSeen(kIsoTime | kSortedDate | kTruthWord | kOtherText) &&
       boundaries_.size() < kBoundariesMax)
     boundaries_.try_emplace(literal.ExampleOf(kAnyText), true).first->second &=
         is_lower_bound;
@@ -133,9 +133,12 @@ void ValueWatch::Observe(const SqlValue& value) {
   } else if (value.BeginsAsNested()) {
     if (!HasSeen(kLikeNested))
       Note(CheckJson(value.bytes).ok() ? kLikeNested : kOtherText, value.bytes);
+  } else if (value.bytes.front() == '"' && value.bytes.back() == '"') {
+    --majority_;
+    Note(kQuoted, value.bytes);
   } else if (uses_ >= kCompared || value.bytes.front() == ' ' ||
              value.bytes.back() == ' ' || HasSeen(kAnyNumber) ||
-             !HasSeen(kAnyText)) {
+             !HasSeen(kAnyText & ~(kAnyJson | kEmpty))) {
     ObserveText(value.bytes);
   }
 }
@@ -166,7 +169,8 @@ void ValueWatch::ObserveText(std::string_view text) {
     if (is_lower_bound && text >= boundary) continue;
     const absl::string_view word = absl::StripAsciiWhitespace(AsAbsl(text));
     bool same = word == boundary;
-    if (kind == kIsoTime) same = WithoutZeros(text) == WithoutZeros(boundary);
+    if (kind & (kIsoTime | kSortedDate))
+      same = WithoutZeros(text) == WithoutZeros(boundary);
     if (kind == kTruthWord) same = absl::EqualsIgnoreCase(word, boundary);
     if (same && !boundaries_.contains(text))
       missed_ = {ToUtf8(text.substr(0, kExampleBytesMax)), boundary};
@@ -201,6 +205,9 @@ std::string ValueWatch::Describe(uint32_t kinds) const {
 
 std::string ValueWatch::AdviceForNumbers() const {
   if (HasSeen(kTruthWord)) return "write lower(COLUMN) = 'true'";
+  if (HasSeen(kIsoTime) && source_ == Source::kLiteral)
+    return absl::StrCat("unixepoch(", Describe(kIsoTime),
+                        ") gives seconds since 1970");
   if (HasSeen(kAnyDate)) return kAdviceForTimes;
   if (HasSeen(kLongId))
     return "write long ids in single quotes, and sort them by "
@@ -283,6 +290,9 @@ std::string ValueWatch::ExplainUses() const {
     return absl::StrCat(Describe(kInteger),
                         " has integers among its fractions, and a division of "
                         "integers drops the remainder; multiply by 1.0 first");
+  if (IsUsed(kTruncated) && HasSeen(kReal))
+    return absl::StrCat("% drops the fractions of ", Describe(kReal),
+                        "; mod(A, B) keeps them");
   if (HasSeen(kRespelled))
     return absl::StrCat(Describe(kRespelled),
                         " is a number, which has other digits as text; "
@@ -295,7 +305,8 @@ std::string ValueWatch::ExplainUses() const {
   return IsUsed(kOrdered) ? ExplainOrder() : "";
 }
 
-std::string ValueWatch::ExplainTimes(const ValueWatch& other) const {
+std::string ValueWatch::ExplainTimes(const ValueWatch& other,
+                                     Comparison how) const {
   if (!HasSeen(kAnyDate) || majority_ < 0 || source_ == Source::kLiteral)
     return "";
   const uint32_t kinds = other.source_ == Source::kLiteral
@@ -309,7 +320,15 @@ std::string ValueWatch::ExplainTimes(const ValueWatch& other) const {
   // Such dates differ in length, and ExplainOrder warns about their order.
   if (HasSeen(kOtherDate) && other.HasSeen(kOtherDate)) return "";
   const size_t common = std::min(mine.size(), theirs.size());
-  if (HaveSameShape(mine.substr(0, common), theirs.substr(0, common)) &&
+  // 12:00 differs from 12:00:00. A day is a usual bound for times, and
+  // ObserveText compares each value with the literals.
+  const bool misses_equal_times =
+      mine.size() != theirs.size() && other.source_ != Source::kLiteral &&
+      (!how.ranges || (!SeparatorOf(mine.substr(0, common)).empty() &&
+                       source_ != Source::kUnobserved &&
+                       other.source_ != Source::kUnobserved));
+  if (!misses_equal_times &&
+      HaveSameShape(mine.substr(0, common), theirs.substr(0, common)) &&
       ZoneOf(mine) == ZoneOf(theirs))
     return "";
   return absl::StrCat(Describe(kAnyDate), " and ", other.Describe(kinds),
@@ -331,6 +350,15 @@ std::string ValueWatch::ExplainComparison(const ValueWatch& other,
                         " are NULL and do not equal ''; write IS NULL or IS "
                         "NOT NULL");
   }
+  if (const uint32_t plain =
+          (kAnyText | kAnyNumber) & ~(kAnyJson | kEmpty | kMissing);
+      !literal && HasSeen(kAnyJson) && !HasSeen(plain) &&
+      other.HasSeen(plain) && !other.HasSeen(kAnyJson) &&
+      other.source_ != Source::kUnobserved)
+    return absl::StrCat(
+        Describe(kAnyJson), " has the quotes or brackets of JSON, unlike ",
+        other.Describe(plain),
+        "; COLUMN ->> 'NAME' reads a field, and COLUMN ->> '$' reads a string");
   // A word is rightly unequal to each number.
   uint32_t misjudged =
       how.ranges ? kAnyText : kLikeNumber | kTruthWord | kAnyDate;
@@ -341,8 +369,9 @@ std::string ValueWatch::ExplainComparison(const ValueWatch& other,
     return absl::StrCat(Describe(misjudged), " is text and ",
                         other.Describe(kAnyNumber),
                         " is a number, so they are not compared by value; ",
-                        literal ? "write a number, true or false without quotes"
-                                : AdviceForNumbers());
+                        literal && !HasSeen(kAnyDate)
+                            ? "write a number, true or false without quotes"
+                            : AdviceForNumbers());
   if (how.ranges && how.affinity != Affinity::kNumeric && majority_ > 0 &&
       !literal && HasSeen(kLikeNumber) && other.HasSeen(kLikeNumber) &&
       other.source_ != Source::kUnobserved &&
@@ -350,7 +379,7 @@ std::string ValueWatch::ExplainComparison(const ValueWatch& other,
     return absl::StrCat(Describe(kLikeNumber), " and ",
                         other.Describe(kLikeNumber), " are compared as text; ",
                         AdviceForNumbers());
-  return ExplainTimes(other);
+  return ExplainTimes(other, how);
 }
 
 }  // namespace barnabas::cli

@@ -57,12 +57,15 @@ class ValueWatch {
     kNested = 1 << 15,
     // A string that has the text of an object or a list.
     kLikeNested = 1 << 16,
-    kOtherText = 1 << 17,
+    // Text in double quotes, as JSON writes a string.
+    kQuoted = 1 << 17,
+    kOtherText = 1 << 18,
 
     kAnyNumber = kInteger | kReal,
     kAnyText = 2 * kOtherText - kEmpty,
     kConvertible = kIntegerText | kNumberText,
     kLikeNumber = kConvertible | kLongId | kFormatted,
+    kAnyJson = kNested | kLikeNested | kQuoted,
     kAnyDate = kIsoTime | kSortedDate | kOtherDate,
   };
 
@@ -85,6 +88,8 @@ class ValueWatch {
     kReadAsTime = 1 << 11,
     kReadAsJulianDay = 1 << 12,
     kComparedWithNumber = 1 << 13,
+    // An operand of %.
+    kTruncated = 1 << 14,
   };
 
   enum class Source {
@@ -145,7 +150,7 @@ class ValueWatch {
   std::string Describe(uint32_t kinds) const;
   std::string AdviceForNumbers() const;
   std::string ExplainOrder() const;
-  std::string ExplainTimes(const ValueWatch& other) const;
+  std::string ExplainTimes(const ValueWatch& other, Comparison how) const;
 
   const std::string name_;
   const Source source_;

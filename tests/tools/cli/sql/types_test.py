@@ -71,7 +71,8 @@ class TypesTest(dev_cluster.ClusterTest):
             'v FROM t WHERE n = 1 UNION SELECT v FROM t WHERE n > 2':
                 '-9.50 1.10 10',
             '* FROM (SELECT v FROM t ORDER BY v LIMIT 1)': '-9.50',
-            'v, abs(v) / 4 FROM t WHERE n > 2': '-9.50,2.375 10,2',
+            'v, abs(v) FROM t WHERE n > 2': '-9.50,9.5 10,10',
+            'v, abs(v) / 4 FROM t WHERE _offset = 3': '10,2',
             'v FROM t WHERE abs(v) > 2': '-9.50 10',
             'min(v), max(v) FROM t': '-9.50,10',
             "n FROM t WHERE v LIKE '%.10'": '1',
@@ -150,6 +151,41 @@ class TypesTest(dev_cluster.ClusterTest):
                 "strftime('%Y', _time) = 2026": 'strftime',
                 "o ->> 'a' > 5": "the field 'a'",
                 "field(_value, 'v') > 5": "the field 'v'"}.items()})
+
+    def test_equal_times_with_another_precision(self) -> None:
+        produce('clock', [{'value': {
+            'd': '2026/01/02', 'm': '2026/01/02 03:00',
+            's': '2026/01/02 03:00:00'}}])
+        self.assert_warnings({
+            '1 FROM clock a JOIN clock b ON a.m = b.s': 'times differently',
+            '1 FROM clock WHERE s > m': 'times differently',
+            "1 FROM clock WHERE s = '2026/01/02 03:00'": 'differs',
+            "1 FROM t WHERE _time = date('now')": 'times differently',
+            "1 FROM t WHERE n > '2026-01-02'": "unixepoch('2026-01-02')"})
+        self.assert_answers({
+            "1 FROM clock WHERE s >= d AND s >= '2026/01/02 03:00'": '1'})
+
+    def test_json_that_is_compared_with_plain_values(self) -> None:
+        for topic, key, path in (('quoted', '"2"', '$'),
+                                 ('wrapped', '{"id":2}', 'id')):
+            produce(topic, [{'key': key, 'value': {}}])
+            join = f'n FROM t JOIN latest.{topic} k ON n = k._key'
+            self.assert_warnings({join: 'brackets of JSON'})
+            self.assert_answers({f"{join} ->> '{path}'": '2',
+                                 f"1 FROM {topic} WHERE _key = '{key}'": '1'})
+        self.assert_warnings({
+            "1 FROM t WHERE _value -> 'title' = 'Emma'": 'brackets of JSON'})
+        produce('said', [{'value': {'s': s}} for s in ('"no"', 'yes')])
+        self.assert_answers({"s FROM said WHERE s = 'yes'": 'yes'})
+
+    def test_divisions_that_drop_fractions(self) -> None:
+        self.assert_warnings({
+            '(v + n) / 3 FROM t': 'remainder',
+            'x / n FROM (SELECT n, 100 * v AS x FROM t)': 'remainder',
+            'v % 2 FROM t': 'mod('})
+        self.assert_answers({
+            'max(1.0 * v / 4), max((n + 2) / 4), max(n % 2) FROM t': '2.5,3,1',
+            'mod(v, 2) FROM t WHERE n = 3': '-1.5'})
 
     def test_spelling_does_not_change_an_answer(self) -> None:
         self.assert_answers({
