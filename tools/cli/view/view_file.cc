@@ -91,6 +91,7 @@ absl::StatusOr<std::unique_ptr<ViewFile>> ViewFile::Open(
   RETURN_IF_ERROR(file->PrepareChanges(definition));
   RETURN_IF_ERROR(file->MoveOffsets(resume_at));
   RETURN_IF_ERROR(file->Resume());
+  RETURN_IF_ERROR(file->CheckTombstones());
   for (const auto& [topic, tables] : file->catalog_->topics()) {
     if (changed) RETURN_IF_ERROR(StoreInput(database, tables));
   }
@@ -246,6 +247,38 @@ absl::Status ViewFile::Resume() {
   });
 }
 
+absl::Status ViewFile::CheckTombstones() {
+  for (const auto& [topic, tables] : catalog_->topics()) {
+    ReadRanges unread;
+    for (const auto& [at, stored] : tables.extent().ranges) {
+      int64_t next = stored.end;
+      for (const auto* offsets : {&positions_.batch, &positions_.latest}) {
+        if (offsets->contains(at)) next = std::min(next, offsets->at(at));
+      }
+      // At offset 0, the view has no key that a tombstone could delete.
+      if (next > 0 && next < stored.end) unread[at] = {next, stored.end};
+    }
+    const absl::StatusOr<bool> missed =
+        MayHaveMissedTombstones(*database_, catalog_->access(), topic, unread);
+    // A view also runs while the controllers are down.
+    if (absl::IsUnavailable(missed.status()) ||
+        absl::IsDeadlineExceeded(missed.status())) {
+      AddWarning(
+          absl::StrCat("cannot check whether the view has missed tombstones: ",
+                       missed.status().message()));
+      break;
+    }
+    RETURN_IF_ERROR(missed.status());
+    if (*missed)
+      AddWarning(absl::StrCat(
+          "the view has read nothing for longer than delete.retention.ms of ",
+          topic,
+          ", so it may keep keys that were deleted since; --rebuild computes "
+          "the tables from the present records"));
+  }
+  return absl::OkStatus();
+}
+
 bool ViewFile::IsAtEnd(const BatchFeed::Offsets& offsets) const {
   for (const auto& [at, next] : offsets) {
     const ReadRanges& stored = catalog_->topics().at(at.topic).extent().ranges;
@@ -294,6 +327,11 @@ absl::Status ViewFile::Commit(const BatchFeed::Positions& positions,
     RETURN_IF_ERROR(store.Run({SqlValue::Text(chunk.partition.topic),
                                SqlValue::Integer(chunk.partition.partition),
                                SqlValue::Integer(std::ssize(chunk.records))}));
+  if (positions.batch != positions_.batch ||
+      positions.latest != positions_.latest)
+    RETURN_IF_ERROR(
+        database_->Execute("REPLACE INTO _view VALUES('advanced at', "
+                           "strftime('%Y-%m-%dT%H:%M:%fZ'))"));
   if (catching_up_ && IsAtEnd(positions.batch)) {
     catching_up_ = false;
     RETURN_IF_ERROR(Set("catching up", ""));

@@ -4,6 +4,7 @@
 // Besides the tables of the definition, a file of format 2 has these:
 //
 //   _view(name, value)                      format, definition, publishing,
+//                                           the time of the last progress,
 //                                           and topics with moved offsets
 //   _view_objects(type, name)               what the definition has created
 //   _view_topics(topic, id, fields)         see view_inputs.h
@@ -91,6 +92,7 @@ class ViewFile {
   absl::Status PrepareChanges(const ViewDefinition& definition);
   absl::Status MoveOffsets(const ResumeTimes& resume_at);
   absl::Status Resume();
+  absl::Status CheckTombstones();
   bool IsAtEnd(const BatchFeed::Offsets& offsets) const;
 
   std::unique_ptr<Database> database_;

@@ -22,19 +22,27 @@
 namespace barnabas::cli {
 namespace {
 
-absl::StatusOr<bool> MayBeCompacted(client::Admin& admin,
-                                    const std::string& topic) {
+// The right to read a topic does not include its settings. Without the right
+// to see them, the result is `assumed`.
+absl::StatusOr<std::string> SettingOfTopic(client::Admin& admin,
+                                           const std::string& topic,
+                                           const std::string& key,
+                                           const std::string& assumed) {
   v1::DescribeConfigRequest request;
   request.mutable_scope()->set_kind(v1::SCOPE_KIND_TOPIC);
   request.mutable_scope()->set_name(topic);
-  request.add_keys("cleanup.policy");
+  request.add_keys(key);
   const auto reply = admin.DescribeConfig(request);
-  // The right to read a topic does not include its settings.
-  if (absl::IsPermissionDenied(reply.status())) return true;
+  if (absl::IsPermissionDenied(reply.status())) return assumed;
   RETURN_IF_ERROR(reply.status());
-  return std::ranges::any_of(reply->settings(), [](const auto& setting) {
-    return setting.value() != "delete";
-  });
+  return reply->settings().empty() ? assumed : reply->settings(0).value();
+}
+
+absl::StatusOr<bool> MayBeCompacted(client::Admin& admin,
+                                    const std::string& topic) {
+  ASSIGN_OR_RETURN(const std::string policy,
+                   SettingOfTopic(admin, topic, "cleanup.policy", "compact"));
+  return policy != "delete";
 }
 
 using PartitionOffsets = std::map<client::ConsumerPartition, int64_t>;
@@ -245,6 +253,35 @@ absl::Status CheckSameLog(Database& database, const SqlAccess& access,
       absl::StrCat(PartitionLabel(partition),
                    " has lost records that the view has read: offset ", offset,
                    " has another record now"));
+}
+
+absl::StatusOr<bool> MayHaveMissedTombstones(Database& database,
+                                             const SqlAccess& access,
+                                             const std::string& topic,
+                                             const ReadRanges& unread) {
+  const auto paused_beyond = [&](const std::string& ms) {
+    return database.Query(
+        "SELECT 1 FROM _view WHERE name = 'advanced at' AND "
+        "(julianday() - julianday(value)) * 86400000 > CAST(? AS INT)",
+        {SqlValue::Text(ms)});
+  };
+  // The settings come from a controller, for which a restart should not wait.
+  ASSIGN_OR_RETURN(auto late, paused_beyond("60000"));
+  if (unread.empty() || late.empty()) return false;
+  ASSIGN_OR_RETURN(const bool compacted, MayBeCompacted(*access.admin, topic));
+  if (!compacted) return false;
+  ASSIGN_OR_RETURN(
+      const std::string kept_ms,
+      SettingOfTopic(*access.admin, topic, "delete.retention.ms", "86400000"));
+  ASSIGN_OR_RETURN(late, paused_beyond(kept_ms));
+  if (late.empty()) return false;
+  int64_t gaps = 0;
+  for (const auto& [at, range] : unread) gaps += range.end - range.begin;
+  RETURN_IF_ERROR(ForEachChunk(access, unread, [&](const ReadChunk& chunk) {
+    gaps -= std::ssize(chunk.records);
+    return absl::OkStatus();
+  }));
+  return gaps > 0;
 }
 
 absl::StatusOr<std::vector<std::string>> ResumeAt(Database& database,

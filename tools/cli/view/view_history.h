@@ -27,6 +27,13 @@ absl::Status ForEachChunk(
 absl::Status CheckSameLog(Database& database, const SqlAccess& access,
                           const std::string& topic, const TopicExtent& extent);
 
+// Returns whether the view has paused for longer than the topic keeps
+// tombstones, and some offsets of `unread` have no record.
+absl::StatusOr<bool> MayHaveMissedTombstones(Database& database,
+                                             const SqlAccess& access,
+                                             const std::string& topic,
+                                             const ReadRanges& unread);
+
 // The times that stand for the oldest record and for the end of a partition.
 inline constexpr int64_t kResumeAtStart = 0;
 inline constexpr int64_t kResumeAtEnd = INT64_MAX;

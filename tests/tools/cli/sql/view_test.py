@@ -233,6 +233,34 @@ class ViewTest(dev_cluster.ClusterTest):
         restore(1, 'marked', 'marked')
         self.assertIn('loses history', view('marked', '--rebuild').stderr)
 
+    def test_a_pause_beyond_the_life_of_tombstones_gets_a_warning(self):
+        run('barnabas config set cluster log.cleaner.backoff.ms=100 && '
+            'barnabas topic create gone -c segment.ms=1 '
+            '-c cleanup.policy=compact -c min.cleanable.dirty.ratio=0')
+
+        def put(key, flags=''):
+            run(f'barnabas produce gone -K : {flags}', feed=key + ':{"k":1}')
+
+        def after_an_hour():
+            run('sqlite3 gone.db', feed="UPDATE _view SET value = datetime("
+                "value, '-1 hour') WHERE name = 'advanced at'")
+            return view('gone', '-q').stderr
+
+        def has_no_tombstone():
+            put('b')
+            return not query("SELECT 1 FROM gone WHERE _key = 'a'")
+
+        put('a')
+        view('gone')
+        put('a', '--transactional-id gone')
+        self.assertEqual('', after_an_hour())
+        run('barnabas config set topic/gone delete.retention.ms=0')
+        run('barnabas produce gone -K : -Z', feed='a:')
+        wait_for('compaction', has_no_tombstone)
+        self.assertIn('keys that were deleted', after_an_hour())
+        put('c')
+        self.assertEqual('', after_an_hour())
+
     def test_published_values_keep_their_types(self):
         values = [{'k': k, 'o': {'a': [1]}, 'l': [1], 'b': k == 1, 's': '[1]',
                    'm': mixed} for k, mixed in enumerate(('[1]', [1], True, 7))]
