@@ -287,6 +287,7 @@ absl::StatusOr<std::vector<std::string>> PrimaryKeyOf(
           "SELECT name FROM pragma_table_info(?, 'main') WHERE pk ORDER BY pk",
           {SqlValue::Text(table)}));
   std::vector<std::string> key;
+  key.reserve(rows.size());
   for (const auto& row : rows) key.push_back(row[0]);
   return key;
 }
