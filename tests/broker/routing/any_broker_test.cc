@@ -46,8 +46,10 @@ class AnyBrokerTest : public GroupFixture {
     const auto channel = channels_.Get(brokers_[kCalled].endpoint);
     producer_ = v1::Producer::NewStub(channel);
     consumer_ = v1::Consumer::NewStub(channel);
-    ASSERT_TRUE(Eventually([this] { return LeaderOf(kPartitions - 1) >= 0; }));
-    while (LeaderOf(remote_) == kCalled) ++remote_;
+    for (int32_t partition = 0; partition < kPartitions; ++partition)
+      ASSERT_TRUE(Eventually([&] { return LeaderOf(partition) >= 0; }));
+    while (remote_ < kPartitions && LeaderOf(remote_) == kCalled) ++remote_;
+    ASSERT_LT(remote_, kPartitions);
   }
 
   // As the called broker knows it; -1 if it does not.
@@ -59,10 +61,11 @@ class AnyBrokerTest : public GroupFixture {
     v1::ListOffsetsResponse response;
     if (!consumer_->ListOffsets(e2e::Context().get(), request, &response).ok())
       return -1;
+    if (!response.partitions(0).has_error()) return kCalled;
     const v1::Error& error = response.partitions(0).error();
     return error.code() == v1::ERROR_CODE_NOT_LEADER
                ? error.leader().broker_id()
-               : kCalled;
+               : -1;
   }
 
   // Each record has its key as value. An empty text stands for no key.
