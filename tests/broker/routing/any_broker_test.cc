@@ -398,7 +398,8 @@ TEST_F(AnyBrokerTest, ProduceAndTailContinueWhileLeadersFail) {
   round();
   // The called broker gives up partitions that it has read itself.
   int32_t led = 0;
-  while (LeaderOf(led) != kCalled) ++led;
+  while (led < kPartitions && LeaderOf(led) != kCalled) ++led;
+  ASSERT_LT(led, kPartitions);
   v1::DrainBrokersRequest drain;
   drain.add_broker_ids(kCalled);
   ASSERT_OK(admin_->cluster().DrainBrokers(drain));
