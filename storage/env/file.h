@@ -24,11 +24,16 @@
 #include <utility>
 #include <vector>
 
+#include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/types/span.h"
 
 namespace barnabas::env {
+
+// Transfers that bypass the page cache need positions, sizes and addresses that
+// are multiples of this.
+inline constexpr size_t kDirectAlignment = 4096;
 
 // An open file.
 class File {
@@ -53,13 +58,25 @@ class File {
   }
   // How often ReadAt and IsCached have missed bytes in the page cache.
   virtual int64_t cache_misses() const { return 0; }
-  // For sendfile; -1 if the file is not one of the operating system.
-  virtual int descriptor() const { return -1; }
+  // Calls `use` with a descriptor that is valid only during the call, for
+  // example for sendfile. `use` must not change the file.
+  virtual absl::Status WithDescriptor(
+      absl::FunctionRef<absl::Status(int)> /*use*/) const {
+    return absl::UnimplementedError("this file has no descriptor");
+  }
 
   // Writes all `parts` in order, starting at `position`. After an error, any
   // prefix may have been written.
   virtual absl::Status WriteAt(int64_t position,
                                absl::Span<const std::string_view> parts) = 0;
+
+  // Like WriteAt, but bypasses the page cache if the file system can do so and
+  // the write has kDirectAlignment. The data still needs a Sync. From then on
+  // the file keeps two descriptors open, so only few files may use this.
+  virtual absl::Status WriteUncachedAt(int64_t position,
+                                       std::string_view bytes) {
+    return WriteAt(position, {&bytes, 1});
+  }
 
   // Makes the written data and the file size durable (fdatasync).
   virtual absl::Status Sync() = 0;
@@ -150,6 +167,15 @@ class FileSystem {
                               const std::string& to) = 0;
   // Makes the names in the directory `path` durable.
   virtual absl::Status SyncDirectory(const std::string& path) = 0;
+
+  // Whether SyncFileSystem works for the file system that contains `path`.
+  virtual bool CanSyncFileSystem(const std::string& /*path*/) { return false; }
+  // Makes all data and names of the file system that contains the directory
+  // `path` durable (syncfs). It fails if any write to that file system has
+  // failed since the first CanSyncFileSystem for it.
+  virtual absl::Status SyncFileSystem(const std::string& /*path*/) {
+    return absl::UnimplementedError("this file system syncs only single files");
+  }
 
   // Returns the sorted names (not paths) in a directory, without "." and "..".
   virtual absl::StatusOr<std::vector<std::string>> List(

@@ -4,7 +4,6 @@
 #include <fcntl.h>
 #include <sys/file.h>
 #include <sys/mman.h>
-#include <sys/resource.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
 #include <sys/types.h>
@@ -20,6 +19,7 @@
 #include <cstdlib>
 #include <cstring>
 #include <memory>
+#include <optional>
 #include <utility>
 #include <vector>
 
@@ -28,6 +28,7 @@
 #include "proto/types/status_macros.h"
 #include "proto/types/text.h"
 #include "proto/types/units.h"
+#include "storage/env/descriptor_cache.h"
 
 namespace barnabas::env {
 namespace {
@@ -37,18 +38,10 @@ constexpr int64_t kWriteBackPiece = 4 * kMiB;
 // WriteBack also writes what is appended meanwhile, up to this amount, so that
 // it ends if the disk is slower than the writer.
 constexpr int64_t kWriteBackExtraMax = 64 * kMiB;
-// Direct reads need positions, sizes and memory that are multiples of the block
-// size of the disk.
-constexpr size_t kDirectAlignment = 4 * kKiB;
-constexpr mode_t kFileMode = 0640;
 constexpr mode_t kDirectoryMode = 0750;
-// CheckSpareDescriptors requires that one in so many descriptors is free, but
-// not more than the maximum.
-constexpr int64_t kSpareDescriptorShare = 8;
-constexpr int64_t kSpareDescriptorsMax = 4096;
 constexpr char kMoreDescriptors[] =
     "raise the limit of open files (ulimit -n, LimitNOFILE) or reduce the "
-    "number of partitions and segments on this node";
+    "number of connections to this node";
 
 // Repeats `call` if a signal interrupted it.
 template <typename Call>
@@ -83,33 +76,36 @@ absl::StatusOr<Descriptor> OpenDescriptor(const std::string& path, int flags) {
 
 class PosixFile final : public File {
  public:
-  PosixFile(Descriptor fd, std::string path,
+  using Lease = DescriptorCache::Lease;
+
+  PosixFile(std::shared_ptr<DescriptorCache> descriptors,
+            std::shared_ptr<DescriptorCache::Entry> entry, std::string path,
             std::shared_ptr<absl::Mutex> write_back,
             std::shared_ptr<PendingWrites> pending)
-      : fd_(std::move(fd)),
+      : descriptors_(std::move(descriptors)),
+        entry_(std::move(entry)),
         path_(std::move(path)),
         write_back_(std::move(write_back)),
         pending_(std::move(pending)) {}
+  ~PosixFile() override { descriptors_->Release(*entry_); }
 
   absl::StatusOr<size_t> ReadAt(int64_t position, size_t size,
                                 char* buffer) const override {
     CachedReadsOnly* const cached_only = CachedReadsOnly::Current();
+    if (MustNotReopen()) return Miss();
+    ASSIGN_OR_RETURN(const Lease fd, Use());
     size_t done = 0;
     while (done < size) {
       const int64_t at = position + static_cast<int64_t>(done);
       const bool skips = cached_only != nullptr && cached_only->missed();
-      ssize_t got = skips ? -1 : ReadCached(at, size - done, buffer + done);
+      ssize_t got = skips ? -1 : ReadCached(fd, at, size - done, buffer + done);
       // A read that has ended early has started the disk for the rest.
       if (!skips && (got < 0 || (got > 0 && done > 0))) ++cache_misses_;
-      if (got < 0 && cached_only != nullptr) {
-        cached_only->Miss();
-        return MakeError(ErrorCode::kOverloaded,
-                         absl::StrCat(path_, " is not in the page cache"));
-      }
+      if (got < 0 && cached_only != nullptr) return Miss();
       // Linux 5.9 and 5.10 may report the end of the file too early.
       if (got <= 0) {
         got = Uninterrupted(
-            [&] { return pread(fd_.get(), buffer + done, size - done, at); });
+            [&] { return pread(fd.get(), buffer + done, size - done, at); });
       }
       if (got < 0) return PosixError(errno, "read", path_);
       if (got == 0) break;
@@ -119,10 +115,13 @@ class PosixFile final : public File {
   }
 
   bool IsCached(int64_t position, int64_t size) const override {
+    if (MustNotReopen()) return false;
+    const absl::StatusOr<Lease> fd = Use();
+    if (!fd.ok()) return false;
     // Unlike a read, this does not bring the bytes into the page cache.
     const int64_t page = sysconf(_SC_PAGESIZE);
     const int64_t length = size + position % page;
-    void* const mapped = mmap(nullptr, length, PROT_READ, MAP_SHARED, fd_.get(),
+    void* const mapped = mmap(nullptr, length, PROT_READ, MAP_SHARED, fd->get(),
                               position - position % page);
     if (mapped == MAP_FAILED) return false;
     std::vector<unsigned char> pages((length + page - 1) / page);
@@ -137,13 +136,16 @@ class PosixFile final : public File {
 
   int64_t cache_misses() const override { return cache_misses_; }
 
-  int descriptor() const override { return fd_.get(); }
+  absl::Status WithDescriptor(
+      absl::FunctionRef<absl::Status(int)> use) const override {
+    ASSIGN_OR_RETURN(const Lease fd, Use());
+    return use(fd.get());
+  }
 
   absl::StatusOr<size_t> ReadUncachedAt(int64_t position, size_t size,
                                         char* buffer) const override {
-    // The file may have another name by now, or none.
-    const absl::StatusOr<Descriptor> direct = OpenDescriptor(
-        absl::StrCat("/proc/self/fd/", fd_.get()), O_RDONLY | O_DIRECT);
+    ASSIGN_OR_RETURN(const Lease fd, Use());
+    const absl::StatusOr<Descriptor> direct = OpenDirect(fd, O_RDONLY);
     if (!direct.ok() || size == 0) return ReadAt(position, size, buffer);
     const size_t skip = static_cast<size_t>(position) % kDirectAlignment;
     const size_t wanted = (skip + size + kDirectAlignment - 1) /
@@ -172,6 +174,7 @@ class PosixFile final : public File {
 
   absl::Status WriteAt(int64_t position,
                        absl::Span<const std::string_view> parts) override {
+    ASSIGN_OR_RETURN(const Lease fd, Use());
     const PendingWrites::Guard pending(pending_.get());
     size_t next = 0;
     // Number of bytes of parts[next] that are already written.
@@ -192,9 +195,10 @@ class PosixFile final : public File {
         continue;
       }
       const ssize_t wrote = Uninterrupted([&] {
-        return pwritev(fd_.get(), vectors.data(), static_cast<int>(count),
+        return pwritev(fd.get(), vectors.data(), static_cast<int>(count),
                        position);
       });
+      fd.NoteWritten();
       if (wrote < 0) return PosixError(errno, "write", path_);
       if (wrote == 0) return PosixError(EIO, "write (0 bytes written)", path_);
       position += wrote;
@@ -205,22 +209,45 @@ class PosixFile final : public File {
     }
   }
 
-  absl::Status Sync() override {
-    const PendingWrites::Guard pending(pending_.get());
-    if (Uninterrupted([&] { return fdatasync(fd_.get()); }) != 0) {
-      return PosixError(errno, "sync", path_);
+  absl::Status WriteUncachedAt(int64_t position,
+                               std::string_view bytes) override {
+    if (!kept_open_.has_value()) {
+      ASSIGN_OR_RETURN(Lease fd, Use());
+      // Without this descriptor, all writes use the page cache.
+      absl::StatusOr<Descriptor> direct = OpenDirect(fd, O_WRONLY);
+      if (direct.ok()) direct_.emplace(*std::move(direct));
+      kept_open_.emplace(std::move(fd));
     }
-    return absl::OkStatus();
+    const size_t bits = static_cast<size_t>(position) | bytes.size() |
+                        reinterpret_cast<uintptr_t>(bytes.data());
+    if (direct_.has_value() && bits % kDirectAlignment == 0) {
+      const PendingWrites::Guard pending(pending_.get());
+      const ssize_t wrote = Uninterrupted([&] {
+        return pwrite(direct_->get(), bytes.data(), bytes.size(), position);
+      });
+      if (wrote >= 0) {
+        position += wrote;
+        bytes.remove_prefix(static_cast<size_t>(wrote));
+      } else if (errno == EINVAL) {
+        direct_.reset();
+      } else {
+        return PosixError(errno, "write", path_);
+      }
+    }
+    return bytes.empty() ? absl::OkStatus() : WriteAt(position, {&bytes, 1});
   }
 
+  absl::Status Sync() override { return descriptors_->Sync(*entry_); }
+
   absl::Status WriteBack() override {
+    ASSIGN_OR_RETURN(const Lease fd, Use());
     ASSIGN_OR_RETURN(int64_t size, Size());
     const int64_t end = size + kWriteBackExtraMax;
     while (written_back_ + kWriteBackPiece <= std::min(size, end)) {
       absl::MutexLock lock(write_back_.get());
       const PendingWrites::Guard pending(pending_.get());
       const int result = Uninterrupted([&] {
-        return sync_file_range(fd_.get(), written_back_, kWriteBackPiece,
+        return sync_file_range(fd.get(), written_back_, kWriteBackPiece,
                                SYNC_FILE_RANGE_WAIT_BEFORE |
                                    SYNC_FILE_RANGE_WRITE |
                                    SYNC_FILE_RANGE_WAIT_AFTER);
@@ -234,24 +261,27 @@ class PosixFile final : public File {
   }
 
   absl::Status MakePrivate() override {
-    if (fchmod(fd_.get(), S_IRUSR | S_IWUSR) == 0) return absl::OkStatus();
+    ASSIGN_OR_RETURN(const Lease fd, Use());
+    if (fchmod(fd.get(), S_IRUSR | S_IWUSR) == 0) return absl::OkStatus();
     return PosixError(errno, "chmod", path_);
   }
 
   absl::Status Truncate(int64_t size) override {
+    ASSIGN_OR_RETURN(const Lease fd, Use());
     const PendingWrites::Guard pending(pending_.get());
     if (size < written_back_) written_back_ = 0;
-    if (Uninterrupted([&] { return ftruncate(fd_.get(), size); }) != 0) {
-      return PosixError(errno, "truncate", path_);
-    }
+    const int result = Uninterrupted([&] { return ftruncate(fd.get(), size); });
+    fd.NoteWritten();
+    if (result != 0) return PosixError(errno, "truncate", path_);
     return absl::OkStatus();
   }
 
   absl::Status Allocate(int64_t size) override {
     if (size <= 0) return absl::OkStatus();
+    ASSIGN_OR_RETURN(const Lease fd, Use());
     const PendingWrites::Guard pending(pending_.get());
     const int result = Uninterrupted(
-        [&] { return fallocate(fd_.get(), FALLOC_FL_KEEP_SIZE, 0, size); });
+        [&] { return fallocate(fd.get(), FALLOC_FL_KEEP_SIZE, 0, size); });
     if (result == 0 || errno == EOPNOTSUPP || errno == ENOSYS) {
       return absl::OkStatus();
     }
@@ -259,26 +289,29 @@ class PosixFile final : public File {
   }
 
   absl::StatusOr<int64_t> Size() const override {
+    ASSIGN_OR_RETURN(const Lease fd, Use());
     struct stat status;
-    if (fstat(fd_.get(), &status) != 0) {
+    if (fstat(fd.get(), &status) != 0) {
       return PosixError(errno, "stat", path_);
     }
     return status.st_size;
   }
 
   absl::StatusOr<int64_t> ModifiedMs() const override {
+    ASSIGN_OR_RETURN(const Lease fd, Use());
     struct stat status;
-    if (fstat(fd_.get(), &status) != 0) {
+    if (fstat(fd.get(), &status) != 0) {
       return PosixError(errno, "stat", path_);
     }
     return status.st_mtim.tv_sec * 1000 + status.st_mtim.tv_nsec / 1000000;
   }
 
   absl::Status SetModifiedMs(int64_t time_ms) override {
+    ASSIGN_OR_RETURN(const Lease fd, Use());
     const timespec times[] = {
         {.tv_sec = 0, .tv_nsec = UTIME_OMIT},
         {.tv_sec = time_ms / 1000, .tv_nsec = time_ms % 1000 * 1000000}};
-    if (futimens(fd_.get(), times) != 0) {
+    if (futimens(fd.get(), times) != 0) {
       return PosixError(errno, "set the time of", path_);
     }
     return absl::OkStatus();
@@ -287,19 +320,44 @@ class PosixFile final : public File {
   const std::string& path() const override { return path_; }
 
  private:
-  // Also fails on file systems that cannot say whether they would wait.
-  ssize_t ReadCached(int64_t position, size_t size, char* buffer) const {
-    const iovec part{buffer, size};
-    return preadv2(fd_.get(), &part, 1, position, RWF_NOWAIT);
+  absl::StatusOr<Lease> Use() const { return descriptors_->Use(*entry_); }
+
+  // Opening a file may wait for the disk.
+  bool MustNotReopen() const {
+    return CachedReadsOnly::Current() != nullptr &&
+           !DescriptorCache::IsOpen(*entry_);
   }
 
-  const Descriptor fd_;
+  absl::Status Miss() const {
+    CachedReadsOnly::Current()->Miss();
+    return MakeError(ErrorCode::kOverloaded,
+                     absl::StrCat(path_, " is not in the page cache"));
+  }
+
+  // The file may have another name by now, or none.
+  static absl::StatusOr<Descriptor> OpenDirect(const Lease& fd, int flags) {
+    return OpenDescriptor(absl::StrCat("/proc/self/fd/", fd.get()),
+                          flags | O_DIRECT);
+  }
+
+  // Also fails on file systems that cannot say whether they would wait.
+  static ssize_t ReadCached(const Lease& fd, int64_t position, size_t size,
+                            char* buffer) {
+    const iovec part{buffer, size};
+    return preadv2(fd.get(), &part, 1, position, RWF_NOWAIT);
+  }
+
+  const std::shared_ptr<DescriptorCache> descriptors_;
+  const std::shared_ptr<DescriptorCache::Entry> entry_;
   const std::string path_;
   const std::shared_ptr<absl::Mutex> write_back_;
   const std::shared_ptr<PendingWrites> pending_;
   // Where WriteBack continues. Sync does not depend on it.
   std::atomic<int64_t> written_back_ = 0;
   mutable std::atomic<int64_t> cache_misses_ = 0;
+  // Set by the first WriteUncachedAt.
+  std::optional<Lease> kept_open_;
+  std::optional<Descriptor> direct_;
 };
 
 class PosixFileLock final : public FileLock {
@@ -376,29 +434,26 @@ std::string ReadBootId() {
   return got == sizeof(text) ? std::string(text, sizeof(text)) : "";
 }
 
-absl::Status CheckSpareDescriptors() {
-  rlimit limit{};
-  if (getrlimit(RLIMIT_NOFILE, &limit) != 0) return absl::OkStatus();
-  const auto most =
-      static_cast<int64_t>(std::min<rlim_t>(limit.rlim_cur, 1LL << 40));
-  const int64_t spare =
-      std::min(most / kSpareDescriptorShare, kSpareDescriptorsMax);
-  // The kernel returns the lowest free number, so all lower ones are in use.
-  ASSIGN_OR_RETURN(const Descriptor lowest, OpenDescriptor("/", O_PATH));
-  if (lowest.get() < most - spare) return absl::OkStatus();
-  return MakeError(
-      ErrorCode::kLimitExceeded,
-      absl::StrCat("of the ", most, " files that this process may open, ",
-                   spare,
-                   " are reserved for connections, and all others are in use"),
-      kMoreDescriptors);
-}
+PosixFileSystem::PosixFileSystem() : PosixFileSystem(sysconf(_SC_OPEN_MAX)) {}
+
+PosixFileSystem::PosixFileSystem(int64_t descriptor_limit)
+    : descriptors_(std::make_shared<DescriptorCache>(
+          DescriptorCache::Bounds::For(descriptor_limit),
+          [writes = pending_](int fd, const std::string& path) {
+            const PendingWrites::Guard pending(writes.get());
+            if (Uninterrupted([&] { return fdatasync(fd); }) != 0) {
+              return PosixError(errno, "sync", path);
+            }
+            return absl::OkStatus();
+          })) {}
+
+int64_t PosixFileSystem::reopened() const { return descriptors_->reopened(); }
 
 absl::StatusOr<std::unique_ptr<File>> PosixFileSystem::Open(
     const std::string& path, OpenMode mode) {
-  ASSIGN_OR_RETURN(Descriptor fd, OpenDescriptor(path, FlagsOf(mode)));
-  return std::make_unique<PosixFile>(std::move(fd), path, write_back_,
-                                     pending_);
+  ASSIGN_OR_RETURN(auto entry, descriptors_->Open(path, FlagsOf(mode)));
+  return std::make_unique<PosixFile>(descriptors_, std::move(entry), path,
+                                     write_back_, pending_);
 }
 
 absl::Status PosixFileSystem::CreateDirectory(const std::string& path) {
@@ -410,8 +465,7 @@ absl::Status PosixFileSystem::CreateDirectory(const std::string& path) {
 }
 
 absl::Status PosixFileSystem::RemoveFile(const std::string& path) {
-  if (unlink(path.c_str()) != 0) return PosixError(errno, "remove", path);
-  return absl::OkStatus();
+  return descriptors_->Remove(path);
 }
 
 absl::Status PosixFileSystem::RemoveDirectory(const std::string& path) {
@@ -424,10 +478,7 @@ absl::Status PosixFileSystem::RemoveDirectory(const std::string& path) {
 absl::Status PosixFileSystem::Rename(const std::string& from,
                                      const std::string& to) {
   const PendingWrites::Guard pending(pending_.get());
-  if (rename(from.c_str(), to.c_str()) != 0) {
-    return PosixError(errno, "rename to " + to, from);
-  }
-  return absl::OkStatus();
+  return descriptors_->Rename(from, to);
 }
 
 absl::Status PosixFileSystem::SyncDirectory(const std::string& path) {

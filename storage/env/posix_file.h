@@ -1,7 +1,9 @@
 // PosixFileSystem: the implementation of file.h for real disks.
 //
-// This is the only code that calls POSIX functions for files. It repeats
-// interrupted calls and completes partial transfers. It is thread-safe.
+// It repeats interrupted calls and completes partial transfers. It is
+// thread-safe. Any number of files may be open, because they share a bounded
+// number of descriptors (descriptor_cache.h). A file must therefore be renamed
+// and removed through the object that has opened it.
 //
 // A lock belongs to the open file, so a second Lock of the same path fails also
 // within one process. Lock files are never removed, because two processes could
@@ -9,6 +11,7 @@
 #ifndef BARNABAS_STORAGE_ENV_POSIX_FILE_H_
 #define BARNABAS_STORAGE_ENV_POSIX_FILE_H_
 
+#include <cstdint>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -23,8 +26,14 @@
 
 namespace barnabas::env {
 
+class DescriptorCache;
+
 class PosixFileSystem final : public FileSystem {
  public:
+  // Derives the bound from the present value of RLIMIT_NOFILE.
+  PosixFileSystem();
+  explicit PosixFileSystem(int64_t descriptor_limit);
+
   absl::StatusOr<std::unique_ptr<File>> Open(const std::string& path,
                                              OpenMode mode) override;
   absl::Status CreateDirectory(const std::string& path) override;
@@ -42,6 +51,8 @@ class PosixFileSystem final : public FileSystem {
 
   // How long the oldest unfinished write or sync of its files has taken.
   absl::Duration LongestWait() const { return pending_->LongestWait(); }
+  // How often a file was used after its descriptor had been closed.
+  int64_t reopened() const;
 
  private:
   const std::shared_ptr<PendingWrites> pending_ =
@@ -49,6 +60,7 @@ class PosixFileSystem final : public FileSystem {
   // Held while a file writes back one piece.
   const std::shared_ptr<absl::Mutex> write_back_ =
       std::make_shared<absl::Mutex>();
+  const std::shared_ptr<DescriptorCache> descriptors_;
 };
 
 // Returns the status described in file.h for the errno `error` of `operation`.
@@ -58,11 +70,6 @@ absl::Status PosixError(int error, std::string_view operation,
 // Returns an id that changes whenever the machine starts, or an empty text if
 // the system has none.
 std::string ReadBootId();
-
-// Fails with LIMIT_EXCEEDED unless a part of this process's file descriptors is
-// free. Check it before opening files that stay open: the last descriptors are
-// for connections and for files that are open only briefly.
-absl::Status CheckSpareDescriptors();
 
 }  // namespace barnabas::env
 

@@ -99,10 +99,12 @@ std::vector<std::string> ListSmallTree(const std::string& directory) {
 absl::Status SyncWith(int (*call)(int), const std::string& path) {
   ASSIGN_OR_RETURN(const auto file,
                    PosixFileSystem().Open(path, OpenMode::kRead));
-  while (call(file->descriptor()) != 0) {
-    if (errno != EINTR) return PosixError(errno, "sync", path);
-  }
-  return absl::OkStatus();
+  return file->WithDescriptor([&](int descriptor) {
+    while (call(descriptor) != 0) {
+      if (errno != EINTR) return PosixError(errno, "sync", path);
+    }
+    return absl::OkStatus();
+  });
 }
 
 }  // namespace

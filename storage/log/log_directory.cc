@@ -15,7 +15,6 @@
 #include "proto/types/error.h"
 #include "proto/types/status_macros.h"
 #include "proto/types/text.h"
-#include "storage/env/posix_file.h"
 #include "storage/log/checkpoint_file.h"
 #include "storage/log/file_names.h"
 #include "storage/log/format.h"
@@ -251,9 +250,6 @@ std::vector<std::string> DiskLogDirectory::Unknown() const {
 absl::StatusOr<std::unique_ptr<PartitionLog>> DiskLogDirectory::OpenLog(
     const TopicPartition& partition, const std::string& topic_name,
     const LogConfig& config) {
-  // Otherwise logs would use all descriptors, and no client could connect to
-  // delete a topic.
-  RETURN_IF_ERROR(env::CheckSpareDescriptors());
   RETURN_IF_ERROR(PrepareDirectory(partition, topic_name));
   const absl::Status replayed = replay_.Complete(partition);
   if (config.opens_damaged && CodeOf(replayed) == ErrorCode::kCorruptLog) {

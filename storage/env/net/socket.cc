@@ -13,6 +13,7 @@
 #include <cstring>
 #include <utility>
 
+#include "proto/types/status_macros.h"
 #include "storage/env/net/poller.h"
 
 namespace barnabas::env {
@@ -76,7 +77,13 @@ class TcpSocket final : public Socket {
   absl::StatusOr<size_t> SendFile(const File& file, int64_t position,
                                   size_t size) override {
     off_t at = position;
-    return Transferred(sendfile(descriptor_, file.descriptor(), &at, size));
+    size_t sent = 0;
+    RETURN_IF_ERROR(file.WithDescriptor([&](int from) -> absl::Status {
+      ASSIGN_OR_RETURN(sent,
+                       Transferred(sendfile(descriptor_, from, &at, size)));
+      return absl::OkStatus();
+    }));
+    return sent;
   }
 
   void Cork(bool corked) override {

@@ -239,20 +239,48 @@ TEST_F(PosixFileTest, SomeDescriptorsAreKeptForConnections) {
   rlimit small = before;
   small.rlim_cur = 100;
   ASSERT_EQ(setrlimit(RLIMIT_NOFILE, &small), 0);
+  PosixFileSystem files;
   std::vector<std::unique_ptr<File>> opened;
-  absl::Status status = CheckSpareDescriptors();
-  while (status.ok() && opened.size() < small.rlim_cur) {
-    opened.push_back(MustOpen("f", OpenMode::kCreate));
-    status = CheckSpareDescriptors();
+  for (int i = 0; i < 300; ++i) {
+    opened.push_back(files.Open(At("f"), OpenMode::kCreate).value());
   }
-  EXPECT_THAT(status, HasErrorCode(ErrorCode::kLimitExceeded));
-  EXPECT_GT(opened.size(), 0u);
-  for (int i = 0; i < 12; ++i) {
-    opened.push_back(MustOpen("f", OpenMode::kCreate));
-  }
-  opened.clear();
-  EXPECT_OK(CheckSpareDescriptors());
+  std::vector<int> connections;
+  while (connections.size() < 50) connections.push_back(dup(STDERR_FILENO));
+  EXPECT_GE(connections.back(), 0);
+  // A closed file can also be used when connections have all other descriptors.
+  while (connections.back() >= 0) connections.push_back(dup(STDERR_FILENO));
+  connections.pop_back();
+  EXPECT_OK(opened.front()->Sync());
+  for (const int descriptor : connections) close(descriptor);
   ASSERT_EQ(setrlimit(RLIMIT_NOFILE, &before), 0);
+}
+
+TEST_F(PosixFileTest, AThreadThatMustNotWaitDoesNotOpenAFileAgain) {
+  PosixFileSystem files(/*descriptor_limit=*/0);
+  std::vector<std::unique_ptr<File>> opened;
+  for (int i = 0; i < 30; ++i) {
+    opened.push_back(files.Open(At("f"), OpenMode::kCreate).value());
+  }
+  ASSERT_OK(opened.back()->WriteAt(0, {"a"}));
+  {
+    const CachedReadsOnly cached_only;
+    char byte = 0;
+    EXPECT_FALSE(opened.front()->IsCached(0, 1));
+    EXPECT_THAT(opened.front()->ReadAt(0, 1, &byte),
+                HasErrorCode(ErrorCode::kOverloaded));
+    EXPECT_TRUE(cached_only.missed());
+  }
+  EXPECT_EQ(Contents(*opened.front()), "a");
+  EXPECT_EQ(files.reopened(), 1);
+}
+
+TEST_F(PosixFileTest, UncachedWritesMixWithOthersAtAnyAlignment) {
+  const auto file = MustOpen("f", OpenMode::kCreate);
+  alignas(kDirectAlignment) const char block[kDirectAlignment] = "aligned";
+  ASSERT_OK(file->WriteAt(0, {"cached before"}));
+  ASSERT_OK(file->WriteUncachedAt(0, {block, sizeof(block)}));
+  ASSERT_OK(file->WriteUncachedAt(sizeof(block), "end"));
+  EXPECT_EQ(Contents(*file), std::string(block, sizeof(block)) + "end");
 }
 
 TEST_F(PosixFileTest, AShortWriteIsContinuedUntilTheRealError) {

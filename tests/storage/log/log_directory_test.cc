@@ -1,9 +1,6 @@
 #include "storage/log/log_directory.h"
 
-#include <fcntl.h>
 #include <gtest/gtest.h>
-#include <sys/resource.h>
-#include <unistd.h>
 
 #include <cerrno>
 #include <memory>
@@ -59,27 +56,6 @@ class LogDirectoryTest : public testing::Test {
   FaultFiles files_;
   support::FakeClock clock_;
 };
-
-TEST_F(LogDirectoryTest, TheLastDescriptorsAreNotUsedForLogs) {
-  ASSERT_OK_AND_ASSIGN(const auto directory, Open());
-  rlimit before;
-  ASSERT_EQ(getrlimit(RLIMIT_NOFILE, &before), 0);
-  // Of 17 descriptors, the last 2 are kept.
-  std::vector<int> held;
-  do {
-    held.push_back(open("/dev/null", O_RDONLY));
-    ASSERT_GE(held.back(), 0);
-  } while (held.back() < 15);
-  rlimit small = before;
-  small.rlim_cur = 17;
-  ASSERT_EQ(setrlimit(RLIMIT_NOFILE, &small), 0);
-  const auto refused = directory->OpenLog(Partition(1, 0), "t", {});
-  ASSERT_EQ(setrlimit(RLIMIT_NOFILE, &before), 0);
-  for (const int descriptor : held) close(descriptor);
-  EXPECT_THAT(refused, HasErrorCode(ErrorCode::kLimitExceeded));
-  EXPECT_TRUE(directory->Present().empty());
-  EXPECT_OK(directory->OpenLog(Partition(1, 0), "t", {}));
-}
 
 TEST_F(LogDirectoryTest, ANewDirectoryIsEmptyAndUnclean) {
   ASSERT_OK_AND_ASSIGN(const auto directory, Open());

@@ -135,7 +135,10 @@ TEST_F(ReadRangeTest, ChecksWrittenBatchesThatComeFromTheDisk) {
   const auto file =
       files_.Open(FirstSegment(), env::OpenMode::kReadWrite).value();
   ASSERT_OK(file->Sync());
-  ASSERT_EQ(posix_fadvise(file->descriptor(), 0, 0, POSIX_FADV_DONTNEED), 0);
+  ASSERT_OK(file->WithDescriptor([](int descriptor) {
+    EXPECT_EQ(posix_fadvise(descriptor, 0, 0, POSIX_FADV_DONTNEED), 0);
+    return absl::OkStatus();
+  }));
   if (file->IsCached(0, 1))
     GTEST_SKIP() << "this file system keeps its files in memory";
   ASSERT_OK_AND_ASSIGN(const RangeOutcome first, Read(Offset(0), 1000));
