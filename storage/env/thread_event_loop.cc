@@ -48,7 +48,7 @@ bool ThreadEventLoop::Post(Task task) {
   std::unique_lock lock(mutex_);
   if (stopped_ || counted_ >= tasks_max_) return false;
   ++counted_;
-  Enqueue(std::move(task), /*counted=*/true);
+  Enqueue(std::move(task), /*counted=*/true, std::move(lock));
   return true;
 }
 
@@ -60,7 +60,7 @@ void ThreadEventLoop::PostAlways(Task task) {
     lock.unlock();
     return;
   }
-  Enqueue(std::move(task), /*counted=*/false);
+  Enqueue(std::move(task), /*counted=*/false, std::move(lock));
 }
 
 bool ThreadEventLoop::RunNow(Task& task) {
@@ -95,16 +95,16 @@ void ThreadEventLoop::ReturnThread() {
   if (may_sleep) {
     sleep_.sleeping = true;
   } else {
-    WakeThread();
+    WakeThread(std::move(lock));
   }
 }
 
-void ThreadEventLoop::Enqueue(Task task, bool counted) {
+void ThreadEventLoop::Enqueue(Task task, bool counted, Lock lock) {
   if (queue_.empty() && lag_ != nullptr) oldest_ = clock_->Monotonic();
   queue_.push_back(Queued{std::move(task), counted});
   if (!sleep_.sleeping) return;
   sleep_.sleeping = false;
-  WakeThread();
+  WakeThread(std::move(lock));
 }
 
 TimerId ThreadEventLoop::After(absl::Duration delay, Task task) {
@@ -115,11 +115,10 @@ TimerId ThreadEventLoop::After(absl::Duration delay, Task task) {
     lock.unlock();
     return 0;
   }
-  const bool first = due < timers_.NextDue();
   const TimerId id = timers_.Add(due, std::move(task));
-  if (first && sleep_.sleeping) {
+  if (sleep_.sleeping && due < sleep_.until) {
     sleep_.sleeping = false;
-    WakeThread();
+    WakeThread(std::move(lock));
   }
   return id;
 }
@@ -148,9 +147,10 @@ void ThreadEventLoop::Stop() {
     dropped.swap(queue_);
     std::swap(timers, timers_);
     sleep_.sleeping = false;
-    WakeThread();
+    WakeThread(std::move(lock));
   }
   if (thread_.joinable()) thread_.join();
+  while (wakers_ > 0) std::this_thread::yield();
 }
 
 void ThreadEventLoop::Run() {
@@ -171,9 +171,16 @@ void ThreadEventLoop::Run() {
   }
 }
 
-void ThreadEventLoop::WakeThread() {
-  if (poller_ == nullptr || sleep_.held_up) return wake_.notify_one();
-  poller_->Wake();
+void ThreadEventLoop::WakeThread(Lock lock) {
+  const bool polls = poller_ != nullptr && !sleep_.held_up;
+  ++wakers_;
+  lock.unlock();
+  if (polls) {
+    poller_->Wake();
+  } else {
+    wake_.notify_one();
+  }
+  --wakers_;
 }
 
 void ThreadEventLoop::Sleep() {

@@ -87,11 +87,14 @@ class ThreadEventLoop final : public EventLoop {
     absl::Duration until;
   };
 
-  void Enqueue(Task task, bool counted) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  using Lock = std::unique_lock<std::mutex>;
+
+  void Enqueue(Task task, bool counted, Lock lock);
   void Run();
   // Waits until there is a task, a timer that is due, or a ready socket.
   void Sleep();
-  void WakeThread() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  // Unlocks first, because the thread would otherwise sleep again for the lock.
+  void WakeThread(Lock lock);
   // Moves the tasks from the queue to `round`.
   void TakeRound(std::vector<Queued>* round);
   void RunDueTimers();
@@ -119,6 +122,8 @@ class ThreadEventLoop final : public EventLoop {
   SleepState sleep_ ABSL_GUARDED_BY(mutex_);
   // Set with mutex_ held, read between tasks without it.
   std::atomic<bool> stopped_ = false;
+  // The threads in WakeThread. Their task may already have caused Stop.
+  std::atomic<int> wakers_ = 0;
 
   std::thread thread_;
 };
