@@ -81,6 +81,7 @@ class Reactor final
   }
 
   void Cancel() { context_.TryCancel(); }
+  std::string peer() const { return context_.peer(); }
 
   void AllowDirectEvents(bool allowed) { direct_ = allowed; }
 
@@ -187,6 +188,7 @@ class ReactorStream final : public ByteStream {
     reactor_->AllowDirectEvents(allowed);
   }
   size_t pending_writes() const override { return loop_side_->pending_writes; }
+  std::string peer() const override { return reactor_->peer(); }
 
  private:
   const std::shared_ptr<Reactor> reactor_;

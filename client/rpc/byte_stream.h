@@ -75,6 +75,8 @@ class ByteStream {
 
   // Number of writes that OnWritten has not reported yet.
   virtual size_t pending_writes() const = 0;
+  // The server's address in gRPC's format, once a message has arrived.
+  virtual std::string peer() const { return ""; }
 };
 
 }  // namespace barnabas::rpc

@@ -195,8 +195,10 @@ class GrpcListener final : public Listener {
       health_->Attach(&health_service_);
     }
     acceptor_->Start(
-        [this, listener = acceptor_->descriptor()](
-            int descriptor, const env::OpenConnection& connection) {
+        [this, listener = acceptor_->descriptor(),
+         second = options.take_second](int descriptor,
+                                       const env::OpenConnection& connection) {
+          if (connection.second_protocol) return second(descriptor, connection);
           entrances_->AddConnection(listener, descriptor,
                                     HandshakeOf(connection));
         },
@@ -308,6 +310,7 @@ absl::StatusOr<std::unique_ptr<Listener>> Listener::Start(
   accept.tls = options.security.certificates != nullptr;
   accept.refusals = std::make_shared<env::RefusalLog>(options.name);
   accept.preface = kPreface;
+  accept.second_preface = options.second_preface;
   accept.preface_timeout = options.handshake_timeout;
   accept.http1_answer = kHttp1Answer;
   accept.other_protocol =

@@ -95,6 +95,10 @@ struct ListenerOptions {
   double connection_memory_share = 1;
   // For other settings, such as completion queues and generic services.
   std::function<void(grpc::ServerBuilder*)> extend;
+  // Connections that begin with these bytes go to `take_second` instead of gRPC
+  // (see env::TcpAcceptor).
+  std::string second_preface;
+  std::function<void(int descriptor, const env::OpenConnection&)> take_second;
 };
 
 class Listener {

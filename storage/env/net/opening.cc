@@ -5,6 +5,8 @@
 #include <algorithm>
 #include <array>
 #include <cerrno>
+#include <cstring>
+#include <string>
 
 namespace barnabas::env {
 namespace {
@@ -40,6 +42,27 @@ Opening PeekOpening(int descriptor, std::string_view preface) {
   }
   if (bytes.front() == kHandshakeRecord) return Opening::kTls;
   return LooksLikeHttp1(bytes) ? Opening::kHttp1 : Opening::kOther;
+}
+
+Opening PeekAfterPreface(int descriptor, std::string_view preface) {
+  const Opening tls =
+      PeekOpening(descriptor, std::string(preface) + kHandshakeRecord);
+  if (tls == Opening::kOther) return PeekOpening(descriptor, preface);
+  return tls == Opening::kPreface ? Opening::kTls : tls;
+}
+
+bool TrySkipPreface(int descriptor, std::string_view preface) {
+  std::string skipped(preface);
+  return PeekOpening(descriptor, preface) == Opening::kPreface &&
+         recv(descriptor, skipped.data(), skipped.size(), MSG_DONTWAIT) ==
+             std::ssize(preface);
+}
+
+absl::Status SendPreface(int descriptor, std::string_view preface) {
+  // The buffer of a new connection is empty, so it takes all bytes.
+  if (send(descriptor, preface.data(), preface.size(), MSG_NOSIGNAL) < 0)
+    return absl::UnavailableError(std::strerror(errno));
+  return absl::OkStatus();
 }
 
 }  // namespace barnabas::env

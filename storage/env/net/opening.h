@@ -1,10 +1,11 @@
-// Finds the protocol of a new connection from its first bytes, without reading
-// them.
+// Finds the protocol of a new connection from its first bytes, and sends these.
 #ifndef BARNABAS_STORAGE_ENV_NET_OPENING_H_
 #define BARNABAS_STORAGE_ENV_NET_OPENING_H_
 
 #include <cstdint>
 #include <string_view>
+
+#include "absl/status/status.h"
 
 namespace barnabas::env {
 
@@ -14,9 +15,18 @@ inline constexpr int32_t kHandshakesPerSecondMax = 500;
 
 enum class Opening { kPreface, kTls, kTooFew, kHttp1, kOther, kGone };
 
-// `preface` has at most 64 bytes. An empty one matches all but TLS. Does not
-// block.
+// `preface` has at most 64 bytes. An empty one matches all but TLS. It neither
+// blocks nor consumes bytes.
 Opening PeekOpening(int descriptor, std::string_view preface);
+// The same for a protocol whose TLS begins after its preface. kPreface means
+// that another byte follows the preface.
+Opening PeekAfterPreface(int descriptor, std::string_view preface);
+// Reads the preface if the connection begins with it, and returns whether it
+// does.
+bool TrySkipPreface(int descriptor, std::string_view preface);
+
+// Sends the first bytes of a connection. An error is absl's Unavailable.
+absl::Status SendPreface(int descriptor, std::string_view preface);
 
 }  // namespace barnabas::env
 

@@ -34,13 +34,14 @@ class TcpSocket final : public Socket {
   TcpSocket(int descriptor, Poller* poller)
       : descriptor_(descriptor), poller_(poller) {}
   ~TcpSocket() override {
-    poller_->Remove(descriptor_);
+    if (started_) poller_->Remove(descriptor_);
     // The acceptor has a duplicate, which would keep the connection open.
     shutdown(descriptor_, SHUT_RDWR);
     close(descriptor_);
   }
 
   absl::Status Start(SocketEvents* events) override {
+    started_ = true;
     return poller_->Add(descriptor_, events);
   }
   void SetInterest(Interest interest) override {
@@ -96,6 +97,7 @@ class TcpSocket final : public Socket {
   const int descriptor_;
   Poller* const poller_;
   Interest interest_;
+  bool started_ = false;
 };
 
 }  // namespace

@@ -77,7 +77,7 @@ class Socket {
 };
 
 // Takes ownership of a connected, non-blocking descriptor. The process must
-// ignore SIGPIPE.
+// ignore SIGPIPE. Until Start, any thread may own the socket.
 std::unique_ptr<Socket> MakeTcpSocket(int descriptor, Poller* poller);
 
 }  // namespace barnabas::env

@@ -1,6 +1,7 @@
 #include "storage/env/net/socket_address.h"
 
 #include <arpa/inet.h>
+#include <linux/tcp.h>
 #include <netdb.h>
 #include <netinet/in.h>
 #include <unistd.h>
@@ -162,6 +163,21 @@ absl::Status Listen(int descriptor, const std::string& host) {
   if (listen(descriptor, kBacklog) == 0) return absl::OkStatus();
   const int fault = errno;
   return BindFault(host, LocalAddress(descriptor).port(), fault);
+}
+
+absl::StatusOr<int> BeginConnecting(const SocketAddress& address) {
+  const int descriptor = socket(address.storage.ss_family,
+                                SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+  const int on = 1;
+  if (descriptor >= 0 &&
+      setsockopt(descriptor, IPPROTO_TCP, TCP_NODELAY, &on, sizeof(on)) == 0 &&
+      (connect(descriptor, address.get(), address.size) == 0 ||
+       errno == EINPROGRESS)) {
+    return descriptor;
+  }
+  const int fault = errno;
+  if (descriptor >= 0) close(descriptor);
+  return absl::UnavailableError(std::strerror(fault));
 }
 
 SocketAddress LocalAddress(int descriptor) {

@@ -47,6 +47,10 @@ absl::StatusOr<int> OpenListeningSocket(const std::string& host, int32_t port,
                                         bool listens = true);
 absl::Status Listen(int descriptor, const std::string& host);
 
+// Returns a non-blocking socket, which the caller closes. It becomes writable
+// when it has connected or failed. An error is absl's Unavailable.
+absl::StatusOr<int> BeginConnecting(const SocketAddress& address);
+
 // Returns the address of a socket and that of its peer. Empty if there is none.
 SocketAddress LocalAddress(int descriptor);
 SocketAddress PeerAddress(int descriptor);

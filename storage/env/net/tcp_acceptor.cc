@@ -361,7 +361,10 @@ void EpollAcceptor::Look(uint64_t id, uint32_t events) {
     }
     return;
   }
-  switch (PeekOpening(descriptor, options_.preface)) {
+  Opening opening = PeekOpening(descriptor, options_.preface);
+  if (opening == Opening::kOther && !options_.second_preface.empty())
+    opening = PeekAfterPreface(descriptor, options_.second_preface);
+  switch (opening) {
     case Opening::kPreface:
       if (options_.plaintext) return Hand(id, descriptor, /*tls=*/false);
       RefuseProtocol(descriptor, kPlaintextRefused);
@@ -427,14 +430,16 @@ void EpollAcceptor::Hand(uint64_t id, int descriptor, bool tls) {
   const std::string peer = PeerAddress(descriptor).ToString();
   epoll_ctl(epoll_, EPOLL_CTL_DEL, descriptor, nullptr);
   connections_.HandOver(id, duplicate, peer, tls);
+  const bool second = !options_.second_preface.empty() &&
+                      TrySkipPreface(descriptor, options_.second_preface);
   epoll_event event{};
   // epoll always reports the end of both directions. Received data is reported
   // once per round, so that busy connections do not wake this thread all the
   // time.
-  if (owner_.watch != nullptr) event.events = EPOLLIN | EPOLLONESHOT;
+  if (owner_.watch != nullptr && !second) event.events = EPOLLIN | EPOLLONESHOT;
   event.data.u64 = id;
   epoll_ctl(epoll_, EPOLL_CTL_ADD, duplicate, &event);
-  owner_.take(descriptor, {id, peer, absl::ZeroDuration(), tls});
+  owner_.take(descriptor, {id, peer, absl::ZeroDuration(), tls, second});
 }
 
 void EpollAcceptor::DropLateCallers() {

@@ -63,6 +63,8 @@ struct OpenConnection {
   std::string peer;
   absl::Duration age;
   bool tls = false;
+  // Only for `take`: it has sent Options::second_preface.
+  bool second_protocol = false;
 };
 
 // Bytes that a connection has received since it was opened.
@@ -102,6 +104,9 @@ class TcpAcceptor {
     // The first bytes of the protocol. If empty, all bytes but those of TLS are
     // accepted, and only a listener with `tls` waits for them.
     std::string preface;
+    // The first bytes of another protocol, if not empty. They are consumed, and
+    // TLS begins after them. `watch` does not get the traffic of this protocol.
+    std::string second_preface;
     absl::Duration preface_timeout = absl::Seconds(5);
     // Sent to a client that uses HTTP/1 before its connection is closed. May be
     // empty.

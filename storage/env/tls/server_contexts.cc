@@ -25,11 +25,13 @@ bool NameClientCas(const std::vector<OwnedCertificate>& cas, SSL_CTX* context) {
          });
 }
 
-absl::StatusOr<OwnedContext> ServerContextOf(const Credentials& credentials) {
+}  // namespace
+
+absl::StatusOr<OwnedContext> NodeContextOf(const Credentials& credentials) {
   ASSIGN_OR_RETURN(const auto chain, ParseCertificates(credentials.chain));
   ASSIGN_OR_RETURN(const auto cas, ParseCertificates(credentials.cas));
   ASSIGN_OR_RETURN(const OwnedKey key, ParseKey(credentials.key));
-  OwnedContext owned(SSL_CTX_new(TLS_server_method()));
+  OwnedContext owned(SSL_CTX_new(TLS_method()));
   SSL_CTX* const context = owned.get();
   bool ok = context != nullptr &&
             SSL_CTX_set_min_proto_version(context, TLS1_2_VERSION) == 1 &&
@@ -50,12 +52,10 @@ absl::StatusOr<OwnedContext> ServerContextOf(const Credentials& credentials) {
   return owned;
 }
 
-}  // namespace
-
 SSL* ServerContexts::NewConnection(
     std::function<void(const std::string&)> failed) {
   if (auto newest = source_->current(); newest != used_ || !context_.ok()) {
-    context_ = ServerContextOf(*newest);
+    context_ = NodeContextOf(*newest);
     used_ = std::move(newest);
   }
   if (!context_.ok()) {

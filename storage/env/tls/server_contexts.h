@@ -19,6 +19,10 @@ namespace barnabas::tls {
 
 using OwnedContext = Owned<SSL_CTX, SSL_CTX_free>;
 
+// Its connections show the certificate and check that of the peer, as servers
+// or as clients.
+absl::StatusOr<OwnedContext> NodeContextOf(const Credentials& credentials);
+
 class ServerContexts {
  public:
   explicit ServerContexts(std::shared_ptr<const CertificateSource> source)

@@ -22,7 +22,14 @@ constexpr size_t kReadAheadBytes = 33 * kKiB;
 class TlsSocket final : public env::Socket, private env::SocketEvents {
  public:
   TlsSocket(std::unique_ptr<env::Socket> tcp, Owned<SSL, SSL_free> connection)
-      : tcp_(std::move(tcp)), connection_(std::move(connection)) {}
+      : tcp_(std::move(tcp)), connection_(std::move(connection)) {
+    SSL* const ssl = connection_.get();
+    // A repeated write has the same bytes, perhaps at another address.
+    SSL_set_mode(ssl, SSL_MODE_ACCEPT_MOVING_WRITE_BUFFER |
+                          SSL_MODE_ENABLE_PARTIAL_WRITE);
+    SSL_set_read_ahead(ssl, 1);
+    SSL_set_default_read_buffer_len(ssl, kReadAheadBytes);
+  }
   ~TlsSocket() override {
     // Tells the client that the data is complete, if the socket takes it.
     if (!failed_ && !InHandshake()) SSL_shutdown(connection_.get());
@@ -44,6 +51,8 @@ class TlsSocket final : public env::Socket, private env::SocketEvents {
   absl::StatusOr<size_t> Receive(char* buffer, size_t size) override {
     size_t done = 0;
     buffered_ = true;
+    // SSL_get_error would take an earlier error of this thread for ours.
+    ERR_clear_error();
     while (done < size) {
       size_t got = 0;
       const int result =
@@ -73,6 +82,7 @@ class TlsSocket final : public env::Socket, private env::SocketEvents {
     size_t done = 0;
     // The number of bytes of parts[0] that were sent.
     size_t skip = 0;
+    ERR_clear_error();
     while (!parts.empty()) {
       std::string_view record = parts[0].substr(skip, kTlsRecordBytes);
       if (record.size() < kTlsRecordBytes && parts.size() > 1) {
@@ -155,12 +165,25 @@ std::unique_ptr<env::Socket> TlsSockets::Make(
   if (client_certificates_)
     SSL_set_verify(ssl, SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT,
                    nullptr);
-  // A repeated write has the same bytes, perhaps at another address.
-  SSL_set_mode(
-      ssl, SSL_MODE_ACCEPT_MOVING_WRITE_BUFFER | SSL_MODE_ENABLE_PARTIAL_WRITE);
-  SSL_set_read_ahead(ssl, 1);
-  SSL_set_default_read_buffer_len(ssl, kReadAheadBytes);
   SSL_set_accept_state(ssl);
+  return std::make_unique<TlsSocket>(std::move(tcp), std::move(connection));
+}
+
+absl::StatusOr<std::unique_ptr<env::Socket>> MakeClientSocket(
+    int descriptor, env::Poller* poller, const Credentials& credentials,
+    const std::string& host) {
+  std::unique_ptr<env::Socket> tcp = env::MakeTcpSocket(descriptor, poller);
+  ASSIGN_OR_RETURN(const OwnedContext context, NodeContextOf(credentials));
+  Owned<SSL, SSL_free> connection(SSL_new(context.get()));
+  SSL* const ssl = connection.get();
+  if (ssl == nullptr || SSL_set_fd(ssl, descriptor) != 1 ||
+      (X509_VERIFY_PARAM_set1_ip_asc(SSL_get0_param(ssl), host.c_str()) != 1 &&
+       SSL_set1_host(ssl, host.c_str()) != 1)) {
+    return absl::UnavailableError(TakeOpenSslError());
+  }
+  // A trusted CA need not be a root.
+  X509_VERIFY_PARAM_set_flags(SSL_get0_param(ssl), X509_V_FLAG_PARTIAL_CHAIN);
+  SSL_set_connect_state(ssl);
   return std::make_unique<TlsSocket>(std::move(tcp), std::move(connection));
 }
 

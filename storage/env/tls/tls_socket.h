@@ -1,7 +1,7 @@
 // TlsSockets: makes sockets that are the server's side of a TLS connection.
 //
 // The handshake is a part of the first calls of Receive. No ALPN is required.
-// Use the object and its sockets on one event loop.
+// Use the object on one event loop, and each socket on that of its poller.
 #ifndef BARNABAS_STORAGE_ENV_TLS_TLS_SOCKET_H_
 #define BARNABAS_STORAGE_ENV_TLS_TLS_SOCKET_H_
 
@@ -33,6 +33,12 @@ class TlsSockets {
   const std::unique_ptr<ServerContexts> contexts_;
   const bool client_certificates_;
 };
+
+// Like env::MakeTcpSocket, for the client's side. The server needs a
+// certificate for `host`. An error closes the descriptor.
+absl::StatusOr<std::unique_ptr<env::Socket>> MakeClientSocket(
+    int descriptor, env::Poller* poller, const Credentials& credentials,
+    const std::string& host);
 
 }  // namespace barnabas::tls
 
