@@ -30,8 +30,10 @@
 #include "broker/partition/core/sync_probe.h"
 #include "broker/partition/high_watermark_file.h"
 #include "broker/relay/relay.h"
+#include "broker/replication/follow_call.h"
 #include "broker/replication/isr_reporter.h"
 #include "broker/replication/leader_links.h"
+#include "broker/replication/peer_sockets.h"
 #include "broker/replication/replication_service.h"
 #include "broker/requests/metadata_notifier.h"
 #include "broker/service/transactions_service.h"
@@ -122,6 +124,7 @@ struct NodeConnections {
   ControllerChoice controllers;
   // The epoch of the last registration, or -1.
   std::atomic<int64_t> epoch{-1};
+  std::unique_ptr<PeerSockets> sockets;
   std::unique_ptr<LeaderLinks> leaders;
   std::unique_ptr<IsrReporter> reporter;
 };
@@ -150,6 +153,7 @@ class RunningBroker final : public BrokerProcess {
                             directory_->identity().cluster_id});
     const uint64_t seed = env::RandomSeed();
     const Uuid incarnation = Uuid::FromRandom(seed, env::RandomSeed());
+    ASSIGN_OR_RETURN(connections_.sockets, StartPeerSockets());
     ConnectToNodes(seed);
     data_ = std::make_unique<DataPlane>(DataPlane::Deps{
         .self = BrokerId(config_.node().id()),
@@ -227,7 +231,8 @@ class RunningBroker final : public BrokerProcess {
         std::make_unique<ReplicationService>(ReplicationService::Deps{
             .context = data_->context(),
             .cluster_id = directory_->identity().cluster_id.ToString(),
-            .following = threads_.following()});
+            .following = threads_.following(),
+            .sockets = connections_.sockets.get()});
     RETURN_IF_ERROR(
         ListenForClients(kClientListener, config_.listeners().client()));
     if (config_.listeners().has_external()) {
@@ -259,6 +264,7 @@ class RunningBroker final : public BrokerProcess {
         Advertised("http", config_.listeners().http(), http_port()));
     membership_->Start(endpoints_);
     threads_.AddLoopsTo(&loop_watch_);
+    connections_.sockets->AddLoopsTo(&loop_watch_);
     LOG(INFO) << "Broker " << config_.node().id() << " of cluster "
               << directory_->identity().cluster_id << " listens on port "
               << client_port() << " for clients and on port "
@@ -319,6 +325,7 @@ class RunningBroker final : public BrokerProcess {
     peers_.listener.reset();
     for (GrpcServer& each : clients_) each.listener.reset();
     threads_.Stop();
+    if (connections_.sockets != nullptr) connections_.sockets->Stop();
     for (GrpcServer& each : clients_) each.services.reset();
     peers_.services.reset();
     replication_.reset();
@@ -349,6 +356,19 @@ class RunningBroker final : public BrokerProcess {
                          env::kRestoredFileName}});
   }
 
+  absl::StatusOr<std::unique_ptr<PeerSockets>> StartPeerSockets() {
+    return PeerSockets::Start(
+        {.loop = threads_.following(),
+         // A loop that has several sockets is woken less often.
+         .network_loops = (threads_.partitions().size() + 1) / 2,
+         .lag = loop_lag_,
+         .certificates =
+             security_->ForListener(config_.listeners().peer()).certificates,
+         .credentials = [tls = security_->to_peers()] {
+           return tls == nullptr ? nullptr : tls->Current(/*connecting=*/true);
+         }});
+  }
+
   void ConnectToNodes(uint64_t seed) {
     connections_.leaders = std::make_unique<LeaderLinks>(LeaderLinks::Deps{
         .self = BrokerId(config_.node().id()),
@@ -359,10 +379,9 @@ class RunningBroker final : public BrokerProcess {
                    std::shared_ptr<env::EventLoop> loop,
                    rpc::ByteStreamEvents* events,
                    std::shared_ptr<rpc::ByteStreamTap> tap) {
-              return rpc::ByteStream::Open(
-                  connections_.peer_channels.Get(endpoint),
-                  "/barnabas.internal.v1.Replication/Follow", std::move(loop),
-                  events, std::move(tap));
+              return OpenFollowCall(&connections_.peer_channels,
+                                    connections_.sockets.get(), endpoint,
+                                    std::move(loop), events, std::move(tap));
             },
         .seed = seed + 3});
     IsrReporter::Options options;
@@ -449,6 +468,9 @@ class RunningBroker final : public BrokerProcess {
     // Only nodes connect here.
     options.security.client_certificates = true;
     options.connection_memory_share = kPeerMemoryShare;
+    options.second_preface = PeerSockets::kPreface;
+    options.take_second =
+        std::bind_front(&PeerSockets::Accept, connections_.sockets.get());
     options.calls = data_->calls();
     options.held = data_->context()->held;
     absl::StatusOr<std::unique_ptr<rpc::Listener>> listener =

@@ -456,7 +456,8 @@ void FollowerRole::Report() {
                    .log_start = facts.log_start,
                    .probe = probe_,
                    .checked_start = checked_start_,
-                   .disk_full = disk_full},
+                   .disk_full = disk_full,
+                   .unread = !owner_->TakeAwaited()},
                   absl::OkStatus());
 }
 

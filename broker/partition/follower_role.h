@@ -93,6 +93,8 @@ class FollowerRole final : private CopyEvents {
     // Whether damage was found in the log, so that it will be replaced.
     virtual bool IsDamaged() const = 0;
     virtual bool IsInSyncHere() const = 0;
+    // See HighWatermarkWaiters.
+    virtual bool TakeAwaited() = 0;
     // Returns the first intact batches within `range`. Called on a worker.
     virtual absl::StatusOr<std::string> ReadIntact(OffsetRange range) const = 0;
   };

@@ -18,6 +18,7 @@ absl::Status HighWatermarkWaiters::Await(uint64_t id, Offset offset, Wake wake,
                                          Isolation isolation) {
   {
     absl::MutexLock lock(&mutex_);
+    awaited_ = true;
     Queue& queue = isolation == Isolation::kCommitted ? stable_ : all_;
     if (queue.end.has_value() && *queue.end <= offset) {
       if (queue.readers.Add(id, offset, {offset, std::move(wake)}))
@@ -61,6 +62,12 @@ void HighWatermarkWaiters::Close() {
     all_.end = stable_.end = std::nullopt;
   }
   WakeAll();
+}
+
+bool HighWatermarkWaiters::TakeAwaited() {
+  absl::MutexLock lock(&mutex_);
+  return std::exchange(awaited_,
+                       all_.readers.size() + stable_.readers.size() > 0);
 }
 
 void HighWatermarkWaiters::WakeAll() {

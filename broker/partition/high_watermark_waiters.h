@@ -52,6 +52,8 @@ class HighWatermarkWaiters {
   void WakeAll();
   // Runs all callbacks, and those added before the next Advance.
   void Close();
+  // Whether a reader waits, or has waited since the last call.
+  bool TakeAwaited();
 
  private:
   struct Reader {
@@ -69,6 +71,7 @@ class HighWatermarkWaiters {
   // Those that wait for the high watermark, and for the last stable offset.
   Queue all_ ABSL_GUARDED_BY(mutex_);
   Queue stable_ ABSL_GUARDED_BY(mutex_);
+  bool awaited_ ABSL_GUARDED_BY(mutex_) = false;
 };
 
 }  // namespace barnabas::broker

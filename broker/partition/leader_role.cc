@@ -316,14 +316,19 @@ void LeaderRole::PublishMarks() {
     published_end_known_ = end_known;
     owner_->Publish(high_watermark, end_known);
   }
-  if (confirmed > published_confirmed_start_) {
+  const bool start_rose = confirmed > published_confirmed_start_;
+  if (start_rose) {
     published_confirmed_start_ = confirmed;
     owner_->PublishConfirmedStart(confirmed);
   } else if (!rose) {
     return;
   }
   for (const auto& [broker, connection] : followers_) {
-    connection.stream->OnMarksAdvanced(connection.session);
+    if (connection.unread && !start_rose) {
+      connection.stream->OnUnreadCommit(connection.session);
+    } else {
+      connection.stream->OnMarksAdvanced(connection.session);
+    }
   }
 }
 
@@ -395,7 +400,9 @@ void LeaderRole::ArmTick() {
                       handover_.has_value() || !start_waiters_.empty() ||
                       !confirmations_.empty();
   if (!needed || std::exchange(tick_armed_, true)) return;
-  deps_.loop->After(replica::LeaderState::kCaughtUpMax / 2,
+  // The ticks of all partitions are due together, and wake their loop once.
+  const absl::Duration period = replica::LeaderState::kCaughtUpMax / 2;
+  deps_.loop->After(period - Now() % (period / 5),
                     [this, weak = std::weak_ptr<void>(owner_->Share())] {
                       const std::shared_ptr<void> owner = weak.lock();
                       if (owner != nullptr) Tick();
@@ -432,6 +439,7 @@ void LeaderRole::OnFollowerEnds(BrokerId follower, const FollowerStream* stream,
       found->second.session != session) {
     return;
   }
+  found->second.unread = ends.unread;
   state_->OnFollowerEnds(follower, ends, Now());
   Advance();
 }

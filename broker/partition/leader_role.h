@@ -160,6 +160,8 @@ class LeaderRole {
   struct Connection {
     std::shared_ptr<FollowerStream> stream;
     uint32_t session = 0;
+    // From the last report of the follower.
+    bool unread = false;
   };
   struct Handover {
     BrokerId successor;

@@ -361,6 +361,7 @@ class Partition : public std::enable_shared_from_this<Partition>,
     deps_.on_unusable({.key = key_, .why = why, .outdated = true});
   }
   bool IsInSyncHere() const override { return now_->leadership.in_sync_here; }
+  bool TakeAwaited() override { return readers_.TakeAwaited(); }
   absl::StatusOr<std::string> ReadIntact(OffsetRange range) const override;
   bool IsCompacted() const override {
     return now_->settings.log.compaction.enabled;

@@ -108,6 +108,8 @@ class FollowerStream {
   virtual void OnAppended(uint32_t session) = 0;
   // The high watermark or the log start advanced.
   virtual void OnMarksAdvanced(uint32_t session) = 0;
+  // Only the high watermark advanced, and no reader of the follower awaits it.
+  virtual void OnUnreadCommit(uint32_t session) = 0;
   // The follower shall return `probe` with its position, without delay.
   virtual void SendProbe(uint32_t session, uint64_t probe) = 0;
   // This broker no longer leads the partition in the epoch of the session.

@@ -139,7 +139,7 @@ absl::Status LeaderFeed::OnOpen(const internal::v1::FollowOpen& open) {
   credit_ = credit_max_ = open.credit_bytes();
   takes_parts_ = open.takes_parts();
   FollowResponse response;
-  response.mutable_ready();
+  response.mutable_ready()->set_socket_ticket(deps_.socket_ticket);
   Send(response);
   return absl::OkStatus();
 }
@@ -280,7 +280,8 @@ void LeaderFeed::OnPosition(const internal::v1::ReplicaPosition& position) {
       .log_start = Offset(position.log_start()),
       .probe = position.probe(),
       .checked_start = Offset(position.checked_start()),
-      .disk_full = position.disk_full()};
+      .disk_full = position.disk_full(),
+      .unread = position.unread()};
   const std::shared_ptr<Partition> partition = found->second.partition;
   env::TaskGroup::RunOrPost(
       partition->loop(),
@@ -342,6 +343,22 @@ void LeaderFeed::Notify(uint32_t session, Changes changes) {
   // The changes of other partitions in the group go into the same frame.
   env::TaskGroup::AtEnd(this, [self = shared_from_this()] {
     self->deps_.loop->RunOrPost([self] { self->TakeChanges(); });
+  });
+}
+
+void LeaderFeed::OnUnreadCommit(uint32_t session) {
+  {
+    absl::MutexLock lock(&mutex_);
+    if (!unread_.insert(session).second || unread_.size() > 1) return;
+  }
+  deps_.loop->After(kUnreadMarksDelay - kMarksDelay, [weak = weak_from_this()] {
+    const std::shared_ptr<LeaderFeed> self = weak.lock();
+    if (self == nullptr) return;
+    absl::ReleasableMutexLock lock(&self->mutex_);
+    self->marked_.insert(self->unread_.begin(), self->unread_.end());
+    self->unread_.clear();
+    lock.Release();
+    self->ArmMarks();
   });
 }
 

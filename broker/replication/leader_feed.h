@@ -37,6 +37,7 @@
 #include <vector>
 
 #include "absl/base/thread_annotations.h"
+#include "absl/container/flat_hash_set.h"
 #include "absl/status/status.h"
 #include "absl/synchronization/mutex.h"
 #include "absl/time/time.h"
@@ -60,6 +61,8 @@ class LeaderFeed final : public FollowerStream,
   static constexpr size_t kFramesAhead = 3;
   // Changes of the high watermark travel with batches, or after this time.
   static constexpr absl::Duration kMarksDelay = absl::Milliseconds(10);
+  // The same if no reader waits at the follower.
+  static constexpr absl::Duration kUnreadMarksDelay = absl::Milliseconds(100);
   // Probes wait like other marks if this many frames wait to be sent.
   static constexpr size_t kControlFramesMax = 64;
   static constexpr absl::Duration kHeartbeat = absl::Milliseconds(500);
@@ -74,6 +77,8 @@ class LeaderFeed final : public FollowerStream,
     // Shared by the streams of this broker. May be null, for no limit.
     CatchUpLimit* limit = nullptr;
     std::function<void()> wake;
+    // For the ready frame. May be empty.
+    std::string socket_ticket = {};
   };
 
   explicit LeaderFeed(Deps deps) : deps_(std::move(deps)) {}
@@ -98,6 +103,7 @@ class LeaderFeed final : public FollowerStream,
   void OnMarksAdvanced(uint32_t session) override {
     Notify(session, {.marked = true});
   }
+  void OnUnreadCommit(uint32_t session) override;
   void SendProbe(uint32_t session, uint64_t probe) override {
     Notify(session, {.probe = probe});
   }
@@ -205,6 +211,8 @@ class LeaderFeed final : public FollowerStream,
   // Ordered, so that simulations can repeat a run.
   std::map<uint32_t, Changes> changes_ ABSL_GUARDED_BY(mutex_);
   bool changes_posted_ ABSL_GUARDED_BY(mutex_) = false;
+  // Sessions that a timer will add to `marked_`.
+  absl::flat_hash_set<uint32_t> unread_ ABSL_GUARDED_BY(mutex_);
 };
 
 }  // namespace barnabas::broker

@@ -350,6 +350,7 @@ void LeaderLinks::Link::Report(uint32_t id, const replica::ReplicaEnds& ends,
   position.set_log_start(ends.log_start.value());
   position.set_probe(ends.probe);
   position.set_disk_full(ends.disk_full);
+  position.set_unread(ends.unread);
   position.set_checked_start(ends.checked_start.value());
   if (!error.ok()) *position.mutable_error() = ToProto(error);
   // The positions of other partitions in the group go into the same frame.

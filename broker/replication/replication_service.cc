@@ -21,17 +21,7 @@ class ReplicationService::Stream final : public RawStream {
         streams_(std::move(streams)) {}
 
   void Open() {
-    feed_ = std::make_shared<LeaderFeed>(
-        LeaderFeed::Deps{.self = deps_.context->self,
-                         .cluster_id = deps_.cluster_id,
-                         .loop = deps_.following.get(),
-                         .table = deps_.context->table,
-                         .buffers = deps_.context->buffers,
-                         .limit = &streams_->limit,
-                         .wake = [weak = Weak()] {
-                           if (const auto self = weak.lock()) self->WriteNext();
-                         }});
-    ArmTick();
+    OnLoop([](Stream& self) { self.CreateFeed(); });
     Begin();
   }
 
@@ -56,9 +46,11 @@ class ReplicationService::Stream final : public RawStream {
   }
 
   void OnMessage(const grpc::ByteBuffer& message) override {
-    env::Task task = [self =
-                          std::static_pointer_cast<Stream>(shared_from_this()),
-                      message] { self->Take(message); };
+    env::Task task =
+        [self = std::static_pointer_cast<Stream>(shared_from_this()), message] {
+          self->Take(message);
+          if (!self->finished_) self->ReadNext();
+        };
     deps_.following->RunOrPost(std::move(task));
   }
   void OnHalfClose() override {
@@ -68,10 +60,74 @@ class ReplicationService::Stream final : public RawStream {
     OnLoop([](Stream& self) { self.EndStream(absl::OkStatus()); });
   }
   bool NextMessage(grpc::ByteBuffer* message) override {
-    return feed_->NextMessage(message);
+    absl::MutexLock lock(&path_mutex_);
+    return in_call_ && feed_->NextMessage(message);
   }
 
   // Everything below runs on the loop.
+  class SocketSide final : public rpc::ByteStreamEvents {
+   public:
+    explicit SocketSide(Stream* stream) : stream_(*stream) {}
+
+    void OnMessage(grpc::ByteBuffer message) override {
+      if (!std::exchange(stream_.on_socket_, true)) stream_.SetInCall(false);
+      stream_.Take(message);
+      // A heartbeat may have waited for the call.
+      stream_.WriteFrames();
+    }
+    void OnWritten() override { stream_.WriteFrames(); }
+    void OnClosed(const absl::Status& status) override {
+      // A follower that has not used its socket may go on without it.
+      if (!stream_.on_socket_) return;
+      stream_.EndStream(MakeError(
+          ErrorCode::kBrokerNotAvailable,
+          absl::StrCat("the leader's socket failed: ", status.message()),
+          "open a new stream"));
+    }
+
+   private:
+    Stream& stream_;
+  };
+
+  // OnStreamClosed posts EndStream with a reference to this object, which
+  // therefore outlives the offer and the socket.
+  void CreateFeed() {
+    ticket_ =
+        deps_.sockets->Offer([this](std::unique_ptr<MessageSocket> socket) {
+          socket_ = std::move(socket);
+          socket_->SetEvents(&socket_side_);
+        });
+    feed_ = std::make_shared<LeaderFeed>(
+        LeaderFeed::Deps{.self = deps_.context->self,
+                         .cluster_id = deps_.cluster_id,
+                         .loop = deps_.following.get(),
+                         .table = deps_.context->table,
+                         .buffers = deps_.context->buffers,
+                         .limit = &streams_->limit,
+                         .wake =
+                             [weak = Weak()] {
+                               if (const auto self = weak.lock())
+                                 self->WriteFrames();
+                             },
+                         .socket_ticket = ticket_});
+    SetInCall(true);
+    ArmTick();
+  }
+
+  void SetInCall(bool in_call) {
+    absl::MutexLock lock(&path_mutex_);
+    in_call_ = in_call;
+  }
+
+  void WriteFrames() {
+    if (!on_socket_) return WriteNext();
+    grpc::ByteBuffer frame;
+    while (socket_ != nullptr && socket_->pending_writes() == 0 &&
+           feed_->NextMessage(&frame)) {
+      socket_->Write(frame);
+    }
+  }
+
   void Take(const grpc::ByteBuffer& message) {
     if (finished_) return;
     const bool opened = feed_->follower().has_value();
@@ -80,8 +136,7 @@ class ReplicationService::Stream final : public RawStream {
       status = caller_.CheckIsNode(feed_->follower()->broker.value());
     }
     if (status.ok() && !opened) status = ReplaceOlder();
-    if (!status.ok()) return EndStream(status);
-    ReadNext();
+    if (!status.ok()) EndStream(status);
   }
 
   absl::Status ReplaceOlder() {
@@ -115,6 +170,8 @@ class ReplicationService::Stream final : public RawStream {
   void EndStream(const absl::Status& status) {
     if (std::exchange(finished_, true)) return;
     feed_->Close();
+    deps_.sockets->Withdraw(ticket_);
+    socket_ = nullptr;
     VLOG(1) << "The stream of a follower ends: " << status;
     // A silent follower does not read what waits to be written.
     if (CodeOf(status) == ErrorCode::kSessionExpired) Abort();
@@ -126,6 +183,16 @@ class ReplicationService::Stream final : public RawStream {
   const std::shared_ptr<Streams> streams_;
   std::shared_ptr<LeaderFeed> feed_;
   bool finished_ = false;
+  std::string ticket_;
+  SocketSide socket_side_{this};
+  std::unique_ptr<MessageSocket> socket_;
+  // The follower has sent a frame on the socket.
+  bool on_socket_ = false;
+
+  // It is taken before the lock of the feed.
+  absl::Mutex path_mutex_;
+  // Whether gRPC's threads may take frames from the feed.
+  bool in_call_ ABSL_GUARDED_BY(path_mutex_) = false;
 };
 
 ReplicationService::ReplicationService(const Deps& deps)

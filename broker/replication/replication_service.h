@@ -4,7 +4,8 @@
 // It connects each stream of a follower with a LeaderFeed, which runs on the
 // `following` loop. A follower has one stream: a new one replaces the old one,
 // and a stream with an older broker epoch is refused with STALE_BROKER_EPOCH,
-// because it belongs to an earlier run of the follower.
+// because it belongs to an earlier run of the follower. The frames of a stream
+// move to a socket of PeerSockets if its follower opens one.
 #ifndef BARNABAS_BROKER_REPLICATION_REPLICATION_SERVICE_H_
 #define BARNABAS_BROKER_REPLICATION_REPLICATION_SERVICE_H_
 
@@ -18,6 +19,7 @@
 #include "barnabas/internal/v1/replication.grpc.pb.h"
 #include "broker/replication/catch_up_limit.h"
 #include "broker/replication/leader_feed.h"
+#include "broker/replication/peer_sockets.h"
 #include "broker/service/raw_stream.h"
 #include "broker/service/service_context.h"
 
@@ -33,6 +35,7 @@ class ReplicationService final : public RawReplication {
     std::string cluster_id;
     // Shared with streams, which may end later.
     std::shared_ptr<env::EventLoop> following;
+    PeerSockets* sockets = nullptr;
   };
 
   explicit ReplicationService(const Deps& deps);

@@ -65,6 +65,8 @@ struct ReplicaEnds {
   Offset checked_start{0};
   // The disk of a follower has reached its reserve.
   bool disk_full = false;
+  // No reader waits for the high watermark of a follower.
+  bool unread = false;
 
   bool operator==(const ReplicaEnds&) const = default;
 };
