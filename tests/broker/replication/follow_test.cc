@@ -33,7 +33,7 @@ TEST(FollowTest, AcksAllWaitsUntilEveryReplicaHasSynced) {
   CopyingCluster cluster(1);
   cluster.Produce(1, 1);
   cluster.Produce(1, 2, v1::ACKS_LEADER);
-  cluster.RunFor(absl::Milliseconds(100));
+  cluster.RunFor(2 * LeaderFeed::kUnreadMarksDelay);
   ASSERT_TRUE(cluster.IsAnswered(1));
   ASSERT_OK(cluster.AnswerTo(1));
   EXPECT_EQ(cluster.AnswerTo(1)->replicas, 3);
@@ -44,6 +44,19 @@ TEST(FollowTest, AcksAllWaitsUntilEveryReplicaHasSynced) {
     EXPECT_EQ(cluster.BytesOf(broker), cluster.BytesOf(1));
     EXPECT_EQ(cluster.PartitionOn(broker)->high_watermark(), Offset(10));
   }
+}
+
+TEST(FollowTest, OnlyAFollowerWithAReaderGetsTheHighWatermarkSoon) {
+  CopyingCluster cluster(2);
+  cluster.RunFor(absl::Seconds(1));
+  ASSERT_OK(
+      cluster.PartitionOn(2)->readers()->Await(1, Offset(0), [](bool) {}));
+  cluster.Produce(1, 1);
+  cluster.RunFor(LeaderFeed::kUnreadMarksDelay / 2);
+  EXPECT_EQ(cluster.PartitionOn(2)->high_watermark(), Offset(5));
+  EXPECT_EQ(cluster.PartitionOn(3)->high_watermark(), Offset(0));
+  cluster.RunFor(LeaderFeed::kUnreadMarksDelay);
+  EXPECT_EQ(cluster.PartitionOn(3)->high_watermark(), Offset(5));
 }
 
 TEST(FollowTest, ARepeatedBatchDoesNotHideTheHighWatermarkFromFollowers) {
