@@ -1,5 +1,11 @@
+#include <sys/resource.h>
+
+#include <algorithm>
 #include <memory>
+#include <optional>
+#include <string>
 #include <utility>
+#include <vector>
 
 #include "proto/types/limits.h"
 #include "proto/types/status_macros.h"
@@ -16,28 +22,61 @@ namespace barnabas::cli {
 namespace {
 
 constexpr int64_t kCeilingRoundTrips = 5000;
+constexpr int64_t kCeilingRecords = 5000000;
+constexpr double kPacedCeilingSeconds = 10;
+constexpr int64_t kCeilingReplicasMax = 9;
 
 struct CeilingBenchFlags {
   CeilingRunOptions beside;
   RecordShape shape;
   ResultFiles files;
   std::string flush = "os";
-  std::string work = "all";
-  int64_t records = 5000000;
+  std::string work;
+  std::optional<int64_t> records;
+  double rate = 0;
 };
+
+// Returns the processor time of all child processes that have ended.
+absl::Duration EndedChildrenTime() {
+  rusage usage = {};
+  // It fails only for invalid arguments.
+  getrusage(RUSAGE_CHILDREN, &usage);
+  return absl::DurationFromTimeval(usage.ru_utime) +
+         absl::DurationFromTimeval(usage.ru_stime);
+}
+
+absl::Status RunPacedCeiling(Session& session, const CeilingBenchFlags& flags,
+                             const CeilingRunOptions& options) {
+  if (!flags.work.empty() && flags.work != "produce") {
+    return UsageError("--rate measures only produce", "omit --work");
+  }
+  const int64_t records = flags.records.value_or(static_cast<int64_t>(
+      std::min<double>(kCeilingRecords, flags.rate * kPacedCeilingSeconds)));
+  const absl::Duration earlier = EndedChildrenTime();
+  ASSIGN_OR_RETURN(auto servers, CeilingRun::Start(options));
+  BenchResult result;
+  ASSIGN_OR_RETURN(result.run, servers->ProducePaced(&session.clock(), records,
+                                                     flags.rate, flags.shape));
+  servers.reset();
+  result.run.server_cores =
+      absl::FDivDuration(EndedChildrenTime() - earlier, result.run.elapsed);
+  return ShowResult(session, result, flags.files);
+}
 
 absl::Status RunCeilingBench(Session& session, const CeilingBenchFlags& flags) {
   RETURN_IF_ERROR(CheckFiles(flags.files));
   CeilingRunOptions options = flags.beside;
   options.sync = flags.flush == "disk";
+  if (flags.rate > 0) return RunPacedCeiling(session, flags, options);
+  const int64_t records = flags.records.value_or(kCeilingRecords);
   ASSIGN_OR_RETURN(const auto beside, CeilingRun::Start(options));
   BenchResult result;
-  ASSIGN_OR_RETURN(result.run, beside->Produce(flags.records, flags.shape));
+  ASSIGN_OR_RETURN(result.run, beside->Produce(records, flags.shape));
   if (flags.work != "produce") {
-    ASSIGN_OR_RETURN(Figures fetch, beside->Fetch(flags.records, flags.shape));
+    ASSIGN_OR_RETURN(Figures fetch, beside->Fetch(records, flags.shape));
     result.ceilings.push_back(std::move(fetch));
   }
-  if (flags.work == "all") {
+  if (flags.work.empty() || flags.work == "all") {
     ASSIGN_OR_RETURN(Figures there_and_back,
                      beside->RoundTrip(kCeilingRoundTrips, flags.shape.bytes));
     result.ceilings.push_back(std::move(there_and_back));
@@ -49,6 +88,7 @@ struct ServerFlags {
   std::string directory;
   std::string flush = "os";
   int64_t files = 1;
+  std::vector<std::string> followers;
 };
 
 }  // namespace
@@ -66,12 +106,22 @@ Command BenchCeiling() {
   command.flags = {
       {.names = "--records",
        .value = "N",
-       .help = "Transfer as many bytes as N records have; default 5000000.",
+       .help = "Transfer as many bytes as N records have; default 5000000, or "
+               "at most 10 s with --rate.",
        .set = SetInteger(&flags->records, 1, INT64_MAX / kBatchBytesMax)},
       {.names = "--size",
        .value = "SIZE",
        .help = "Size of a value; default 100.",
        .set = SetSize(&flags->shape.bytes, 1, kBatchBytesMax / 2)},
+      {.names = "--rate",
+       .value = "N",
+       .help = "Produce N records per second, and measure the latency from "
+               "when each was due.",
+       .set = SetRate(&flags->rate)},
+      {.names = "--replicas",
+       .value = "N",
+       .help = "Number of processes that store each message; default 1.",
+       .set = SetInteger(&flags->beside.replicas, 1, kCeilingReplicasMax)},
       {.names = "--message",
        .value = "SIZE",
        .help = "Size of a message; default 1MiB.",
@@ -115,6 +165,9 @@ Command BenchCeilingServer() {
   Command command{.name = "ceiling-server"};
   command.flags = {
       {.names = "--dir", .value = "DIR", .set = SetText(&flags->directory)},
+      {.names = "--follower",
+       .value = "HOST:PORT",
+       .set = AddText(&flags->followers)},
       {.names = "--files",
        .value = "N",
        .set = SetInteger(&flags->files, 1, CeilingFiles::kFilesMax)},
@@ -126,7 +179,8 @@ Command BenchCeilingServer() {
     return ServeCeiling({.program = {},
                          .directory = flags->directory,
                          .file_count = flags->files,
-                         .sync = flags->flush == "disk"});
+                         .sync = flags->flush == "disk",
+                         .followers = flags->followers});
   };
   return command;
 }

@@ -3,6 +3,7 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <cmath>
 #include <cstdlib>
 #include <optional>
 #include <utility>
@@ -11,6 +12,7 @@
 #include "proto/types/status_macros.h"
 #include "storage/env/posix_file.h"
 #include "storage/record/batch_builder.h"
+#include "tools/cli/bench/paced_ceiling.h"
 #include "tools/cli/bench/payload.h"
 #include "tools/cli/ceiling/ceiling_client.h"
 #include "tools/cli/ceiling/ceiling_files.h"
@@ -74,8 +76,11 @@ double BatchBytesPerRecord(const RecordShape& shape) {
 }
 
 CeilingRun::CeilingRun(CeilingRunOptions options,
+                       std::vector<std::unique_ptr<CeilingProcess>> followers,
                        std::unique_ptr<CeilingProcess> process)
-    : options_(std::move(options)), process_(std::move(process)) {}
+    : options_(std::move(options)),
+      followers_(std::move(followers)),
+      process_(std::move(process)) {}
 
 absl::StatusOr<std::unique_ptr<CeilingRun>> CeilingRun::Start(
     const CeilingRunOptions& options) {
@@ -87,9 +92,16 @@ absl::StatusOr<std::unique_ptr<CeilingRun>> CeilingRun::Start(
     ASSIGN_OR_RETURN(far.directory, UsualDirectory());
   }
   Settle();
+  std::vector<std::unique_ptr<CeilingProcess>> followers(options.replicas - 1);
+  for (auto& follower : followers) {
+    ASSIGN_OR_RETURN(follower, CeilingProcess::Start(far));
+  }
+  for (const auto& follower : followers) {
+    far.followers.push_back(follower->target());
+  }
   ASSIGN_OR_RETURN(auto process, CeilingProcess::Start(far));
   return std::unique_ptr<CeilingRun>(
-      new CeilingRun(options, std::move(process)));
+      new CeilingRun(options, std::move(followers), std::move(process)));
 }
 
 void CeilingRun::Settle() { sync(); }
@@ -106,6 +118,21 @@ absl::StatusOr<Figures> CeilingRun::Produce(int64_t records,
       static_cast<int64_t>(static_cast<double>(records) * batch_bytes));
   ASSIGN_OR_RETURN(const CeilingFigure moved, MeasureProduceCeiling(load));
   return CeilingFiguresOf("ceiling produce", moved, batch_bytes, shape);
+}
+
+absl::StatusOr<Figures> CeilingRun::ProducePaced(const env::Clock* clock,
+                                                 int64_t records, double rate,
+                                                 const RecordShape& shape) {
+  const int64_t record_bytes = std::llround(BatchBytesPerRecord(shape));
+  ASSIGN_OR_RETURN(Figures figures,
+                   MeasurePacedCeiling(clock,
+                                       {.target = process_->target(),
+                                        .message_bytes = options_.message_bytes,
+                                        .window_bytes = options_.window_bytes,
+                                        .total_bytes = records * record_bytes},
+                                       record_bytes, rate));
+  figures.bytes = figures.records * shape.bytes;
+  return figures;
 }
 
 absl::StatusOr<Figures> CeilingRun::Fetch(int64_t records,

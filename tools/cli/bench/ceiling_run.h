@@ -37,6 +37,8 @@ struct CeilingRunOptions {
   // Number of files, equal to the number of partitions of the run.
   int64_t file_count = 1;
   bool sync = false;
+  // Number of servers. The first one passes each message on to the others.
+  int64_t replicas = 1;
   int64_t message_bytes = 1024 * 1024;
   int64_t window_bytes = 4 * 1024 * 1024;
 };
@@ -51,6 +53,10 @@ class CeilingRun {
   static void Settle();
 
   absl::StatusOr<Figures> Produce(int64_t records, const RecordShape& shape);
+  // Sends `rate` records a second, and measures the time from when each record
+  // was due until its acknowledgement.
+  absl::StatusOr<Figures> ProducePaced(const env::Clock* clock, int64_t records,
+                                       double rate, const RecordShape& shape);
   // Reads what Produce has written.
   absl::StatusOr<Figures> Fetch(int64_t records, const RecordShape& shape);
   // Measures `count` round trips of messages with `bytes` bytes, one at a time.
@@ -58,9 +64,11 @@ class CeilingRun {
 
  private:
   CeilingRun(CeilingRunOptions options,
+             std::vector<std::unique_ptr<CeilingProcess>> followers,
              std::unique_ptr<CeilingProcess> process);
 
   const CeilingRunOptions options_;
+  const std::vector<std::unique_ptr<CeilingProcess>> followers_;
   const std::unique_ptr<CeilingProcess> process_;
 };
 

@@ -55,6 +55,9 @@ Tree TreeOf(const Figures& figures) {
   if (figures.first.has_value()) {
     tree.Add("firstMs", Decimal(absl::ToDoubleMilliseconds(*figures.first)));
   }
+  if (figures.server_cores.has_value()) {
+    tree.Add("serverCores", Decimal(*figures.server_cores));
+  }
   if (!Timed(figures)) return tree;
   const env::HistogramSnapshot& latency = figures.latency_ns;
   Tree latencies = Tree::Object();
@@ -181,6 +184,10 @@ std::string LineOf(const Figures& figures) {
                             Ms(latency.Percentile(quantile.fraction)),
                             quantile.line_name);
     }
+  }
+  if (figures.server_cores.has_value()) {
+    absl::StrAppendFormat(&line, ", %.3f cores in the servers",
+                          *figures.server_cores);
   }
   if (figures.failed > 0) {
     absl::StrAppend(&line, ", ", figures.failed, " FAILED");

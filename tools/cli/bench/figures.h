@@ -36,6 +36,8 @@ struct Figures {
   env::HistogramSnapshot latency_ns = {};
   // For a consumer, the time to the first record.
   std::optional<absl::Duration> first = {};
+  // For a paced ceiling, the processor time of its servers for each second.
+  std::optional<double> server_cores = {};
 
   double RecordsPerSecond() const;
   double MegabytesPerSecond() const;

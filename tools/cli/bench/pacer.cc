@@ -11,10 +11,17 @@ int64_t Pacer::NowNs() const {
   return absl::ToInt64Nanoseconds(clock_->Monotonic());
 }
 
+absl::Duration Pacer::DueTime(int64_t index) const {
+  return start_ + absl::Seconds(static_cast<double>(index) / rate_);
+}
+
+bool Pacer::IsDue(int64_t index) const {
+  return rate_ <= 0 || DueTime(index) <= clock_->Monotonic();
+}
+
 int64_t Pacer::WaitFor(int64_t index) {
   if (rate_ <= 0) return NowNs();
-  const absl::Duration due =
-      start_ + absl::Seconds(static_cast<double>(index) / rate_);
+  const absl::Duration due = DueTime(index);
   const absl::Duration wait = due - clock_->Monotonic();
   if (wait > absl::ZeroDuration()) {
     // Never notified; it only serves for waiting with a timeout.

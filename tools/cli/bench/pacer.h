@@ -21,9 +21,14 @@ class Pacer {
   // counts, in monotonic nanoseconds.
   int64_t WaitFor(int64_t index);
 
+  // Whether WaitFor would return at once.
+  bool IsDue(int64_t index) const;
+
   int64_t NowNs() const;
 
  private:
+  absl::Duration DueTime(int64_t index) const;
+
   const env::Clock* const clock_;
   const double rate_;
   const absl::Duration start_;

@@ -10,7 +10,9 @@
 
 #include <algorithm>
 #include <chrono>
+#include <deque>
 #include <memory>
+#include <utility>
 
 #include "absl/base/thread_annotations.h"
 #include "absl/synchronization/mutex.h"
@@ -29,13 +31,15 @@ absl::Status ToAbsl(const grpc::Status& status) {
                       status.error_message());
 }
 
-// The common part of both streams: the call, and waiting for its end.
+// The common part of all streams: the call, and waiting for its end.
 class Call : public Reactor {
  public:
   Call(const CeilingLoad& load, const char* method)
       : stub_(MakeChannel(load.target)) {
-    context_.set_deadline(std::chrono::system_clock::now() +
-                          absl::ToChronoNanoseconds(load.deadline));
+    if (load.deadline != absl::InfiniteDuration()) {
+      context_.set_deadline(std::chrono::system_clock::now() +
+                            absl::ToChronoNanoseconds(load.deadline));
+    }
     stub_.PrepareBidiStreamingCall(&context_, method, grpc::StubOptions(),
                                    this);
   }
@@ -219,7 +223,86 @@ class FetchCall : public Call {
   bool writing_ ABSL_GUARDED_BY(mutex_) = false;
 };
 
+class SenderCall final : public Call, public CeilingSender {
+ public:
+  SenderCall(const CeilingLoad& load, Callbacks callbacks)
+      : Call(load, kCeilingProduce), callbacks_(std::move(callbacks)) {
+    // Writes begin outside of gRPC's callbacks until the reads have ended.
+    AddHold();
+    StartRead(&incoming_);
+    StartCall();
+  }
+
+  // The callback `ended` has received the status.
+  ~SenderCall() override { Wait().IgnoreError(); }
+
+  void Send(const grpc::ByteBuffer& message) override {
+    absl::MutexLock lock(&mutex_);
+    queue_.push_back(message);
+    if (queue_.size() == 1) WriteNext();
+  }
+
+  void Close() override {
+    absl::MutexLock lock(&mutex_);
+    closing_ = true;
+    if (queue_.empty()) WriteNext();
+  }
+
+  void OnWriteDone(bool ok) override {
+    absl::MutexLock lock(&mutex_);
+    queue_.pop_front();
+    if (!ok) closed_ = true;
+    WriteNext();
+  }
+
+  void OnReadDone(bool ok) override {
+    if (ok) {
+      callbacks_.acknowledged(ReadCount(incoming_));
+      return StartRead(&incoming_);
+    }
+    {
+      absl::MutexLock lock(&mutex_);
+      closed_ = true;
+    }
+    RemoveHold();
+  }
+
+  void OnDone(const grpc::Status& status) override {
+    callbacks_.ended(ToAbsl(status));
+    Call::OnDone(status);
+  }
+
+ private:
+  void WriteNext() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
+    if (closed_) return;
+    if (!queue_.empty()) {
+      StartWrite(&queue_.front());
+    } else if (closing_) {
+      closed_ = true;
+      StartWritesDone();
+    }
+  }
+
+  const Callbacks callbacks_;
+  grpc::ByteBuffer incoming_;
+
+  // It is not held while one of `callbacks_` runs.
+  absl::Mutex mutex_;
+  // The first message is being written.
+  std::deque<grpc::ByteBuffer> queue_ ABSL_GUARDED_BY(mutex_);
+  bool closing_ ABSL_GUARDED_BY(mutex_) = false;
+  bool closed_ ABSL_GUARDED_BY(mutex_) = false;
+};
+
 }  // namespace
+
+std::unique_ptr<CeilingSender> CeilingSender::Open(const std::string& target,
+                                                   absl::Duration deadline,
+                                                   Callbacks callbacks) {
+  return std::make_unique<SenderCall>(
+      CeilingLoad{.target = target, .deadline = deadline},
+      std::move(callbacks));
+}
 
 absl::StatusOr<CeilingFigure> MeasureProduceCeiling(const CeilingLoad& load) {
   const env::SystemClock clock;

@@ -58,6 +58,9 @@ int Spawn(const CeilingProcess::Options& options, int in, int out,
                                     absl::StrCat(options.file_count),
                                     "--flush",
                                     options.sync ? "disk" : "os"};
+  for (const std::string& follower : options.followers) {
+    words.insert(words.end(), {"--follower", follower});
+  }
   std::vector<char*> arguments;
   for (std::string& word : words) arguments.push_back(word.data());
   arguments.push_back(nullptr);
@@ -125,6 +128,7 @@ absl::Status ServeCeiling(const CeilingProcess::Options& options) {
   served.directory = options.directory;
   served.file_count = options.file_count;
   served.sync = options.sync;
+  served.followers = options.followers;
   ASSIGN_OR_RETURN(const std::unique_ptr<CeilingServer> server,
                    CeilingServer::Start(served));
   const std::string line = absl::StrCat(server->port(), "\n");

@@ -12,6 +12,7 @@
 #include <cstdint>
 #include <memory>
 #include <string>
+#include <vector>
 
 #include "absl/status/statusor.h"
 
@@ -26,6 +27,8 @@ class CeilingProcess {
     std::string directory;
     int64_t file_count = 1;
     bool sync = false;
+    // "host:port" of the servers that must also acknowledge each message.
+    std::vector<std::string> followers;
   };
 
   static absl::StatusOr<std::unique_ptr<CeilingProcess>> Start(

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <memory>
 #include <string>
 #include <thread>
 #include <vector>
@@ -10,6 +11,7 @@
 #include "absl/status/status.h"
 #include "absl/synchronization/mutex.h"
 #include "proto/types/status_macros.h"
+#include "tools/cli/ceiling/ceiling_client.h"
 #include "tools/cli/ceiling/ceiling_wire.h"
 
 namespace barnabas::cli {
@@ -42,8 +44,23 @@ class Appender {
 
 class ProduceStream : public grpc::ServerGenericBidiReactor {
  public:
-  ProduceStream(const CeilingFiles* files, bool sync)
-      : files_(files), sync_(sync), appender_(files) {
+  ProduceStream(const CeilingFiles* files, bool sync,
+                const std::vector<std::string>& followers)
+      : files_(files),
+        sync_(sync),
+        appender_(files),
+        copied_(followers.size()),
+        open_followers_(followers.size()) {
+    absl::MutexLock lock(&mutex_);
+    for (size_t i = 0; i < followers.size(); ++i) {
+      followers_.push_back(CeilingSender::Open(
+          followers[i], absl::InfiniteDuration(),
+          {.acknowledged = [this, i](int64_t count) { OnCopied(i, count); },
+           .ended =
+               [this](const absl::Status& status) {
+                 OnFollowerEnded(status);
+               }}));
+    }
     if (sync_) syncer_ = std::thread([this] { SyncRounds(); });
     StartRead(&incoming_);
   }
@@ -54,18 +71,17 @@ class ProduceStream : public grpc::ServerGenericBidiReactor {
 
   void OnReadDone(bool ok) override {
     if (!ok) return ReadsEnded();
+    for (const auto& follower : followers_) follower->Send(incoming_);
     ReadBytes(incoming_, &bytes_);
     // Stored, so that the compiler cannot remove the checksum.
     checksum_ ^= ChecksumOf(bytes_);
     const absl::Status status = appender_.Append(bytes_);
     if (!status.ok()) return Fail(status);
-    {
-      absl::MutexLock lock(&mutex_);
-      ++appended_;
-      if (!sync_) durable_ = appended_;
-      AnswerIfIdle();
-    }
-    StartRead(&incoming_);
+    absl::MutexLock lock(&mutex_);
+    ++appended_;
+    if (!sync_) durable_ = appended_;
+    AnswerIfIdle();
+    if (!finished_) StartRead(&incoming_);
   }
 
   void OnWriteDone(bool ok) override {
@@ -93,14 +109,30 @@ class ProduceStream : public grpc::ServerGenericBidiReactor {
   void Fail(const absl::Status& status) {
     absl::MutexLock lock(&mutex_);
     ended_ = true;
-    if (!finished_) Finish(ToGrpc(status));
-    finished_ = true;
+    status_.Update(status);
+    FinishIfComplete();
+  }
+
+  void OnCopied(size_t follower, int64_t count) {
+    absl::MutexLock lock(&mutex_);
+    copied_[follower] = count;
+    AnswerIfIdle();
+  }
+
+  void OnFollowerEnded(const absl::Status& status) {
+    absl::MutexLock lock(&mutex_);
+    --open_followers_;
+    ended_ = true;
+    status_.Update(status);
+    FinishIfComplete();
   }
 
   // Sends one count at a time. The next one covers everything since then.
   void AnswerIfIdle() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
-    if (writing_ || finished_ || answered_ == durable_) return;
-    answered_ = durable_;
+    int64_t complete = durable_;
+    for (const int64_t count : copied_) complete = std::min(complete, count);
+    if (writing_ || finished_ || answered_ == complete) return;
+    answered_ = complete;
     outgoing_ = WriteCount(answered_);
     writing_ = true;
     StartWrite(&outgoing_);
@@ -108,8 +140,10 @@ class ProduceStream : public grpc::ServerGenericBidiReactor {
 
   void FinishIfComplete() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
     if (!ended_ || writing_ || finished_) return;
+    for (const auto& follower : followers_) follower->Close();
+    if (open_followers_ > 0) return;
     finished_ = true;
-    Finish(grpc::Status::OK);
+    Finish(ToGrpc(status_));
   }
 
   bool HasWork() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
@@ -154,6 +188,7 @@ class ProduceStream : public grpc::ServerGenericBidiReactor {
   Appender appender_;
   uint32_t checksum_ = 0;
 
+  // It is taken before the locks of the followers.
   absl::Mutex mutex_;
   grpc::ByteBuffer outgoing_ ABSL_GUARDED_BY(mutex_);
   int64_t appended_ ABSL_GUARDED_BY(mutex_) = 0;
@@ -162,13 +197,21 @@ class ProduceStream : public grpc::ServerGenericBidiReactor {
   bool writing_ ABSL_GUARDED_BY(mutex_) = false;
   bool ended_ ABSL_GUARDED_BY(mutex_) = false;
   bool finished_ ABSL_GUARDED_BY(mutex_) = false;
+  absl::Status status_ ABSL_GUARDED_BY(mutex_);
+  // The number of messages that each follower has acknowledged.
+  std::vector<int64_t> copied_ ABSL_GUARDED_BY(mutex_);
+  size_t open_followers_ ABSL_GUARDED_BY(mutex_);
+
+  // They are destroyed first, because their callbacks use the members above.
+  std::vector<std::unique_ptr<CeilingSender>> followers_;
 };
 
 }  // namespace
 
-grpc::ServerGenericBidiReactor* NewCeilingProduce(const CeilingFiles* files,
-                                                  bool sync) {
-  return new ProduceStream(files, sync);
+grpc::ServerGenericBidiReactor* NewCeilingProduce(
+    const CeilingFiles* files, bool sync,
+    const std::vector<std::string>& followers) {
+  return new ProduceStream(files, sync, followers);
 }
 
 }  // namespace barnabas::cli

@@ -28,12 +28,13 @@ class Refusal : public grpc::ServerGenericBidiReactor {
 
 class Service : public grpc::CallbackGenericService {
  public:
-  Service(const CeilingFiles* files, bool sync) : files_(files), sync_(sync) {}
+  Service(const CeilingFiles* files, CeilingServer::Options options)
+      : files_(files), options_(std::move(options)) {}
 
   grpc::ServerGenericBidiReactor* CreateReactor(
       grpc::GenericCallbackServerContext* context) override {
     if (context->method() == kCeilingProduce) {
-      return NewCeilingProduce(files_, sync_);
+      return NewCeilingProduce(files_, options_.sync, options_.followers);
     }
     if (context->method() == kCeilingFetch) return NewCeilingFetch(files_);
     return new Refusal;
@@ -41,13 +42,13 @@ class Service : public grpc::CallbackGenericService {
 
  private:
   const CeilingFiles* const files_;
-  const bool sync_;
+  const CeilingServer::Options options_;
 };
 
 class Server final : public CeilingServer {
  public:
-  Server(std::unique_ptr<CeilingFiles> files, bool sync)
-      : files_(std::move(files)), service_(files_.get(), sync) {
+  Server(std::unique_ptr<CeilingFiles> files, const Options& options)
+      : files_(std::move(files)), service_(files_.get(), options) {
     grpc::ServerBuilder builder;
     builder.SetMaxReceiveMessageSize(static_cast<int>(kMessageBytesMax));
     builder.SetMaxSendMessageSize(static_cast<int>(kMessageBytesMax));
@@ -81,7 +82,7 @@ absl::StatusOr<std::unique_ptr<CeilingServer>> CeilingServer::Start(
   ASSIGN_OR_RETURN(
       std::unique_ptr<CeilingFiles> files,
       CeilingFiles::Open(options.files, options.directory, options.file_count));
-  auto server = std::make_unique<Server>(std::move(files), options.sync);
+  auto server = std::make_unique<Server>(std::move(files), options);
   if (!server->listening()) {
     return MakeError(ErrorCode::kAddressInUse,
                      "cannot listen on a port of 127.0.0.1",

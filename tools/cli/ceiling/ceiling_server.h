@@ -16,6 +16,7 @@
 
 #include <memory>
 #include <string>
+#include <vector>
 
 #include "absl/status/statusor.h"
 #include "storage/env/file.h"
@@ -32,6 +33,8 @@ class CeilingServer {
     int64_t file_count = 1;
     // Whether to acknowledge only synced data.
     bool sync = false;
+    // "host:port" of the servers that must also acknowledge each message.
+    std::vector<std::string> followers;
   };
 
   // Listens on a free loopback port.

@@ -5,6 +5,7 @@
 #include <string>
 
 #include "absl/strings/str_cat.h"
+#include "proto/types/status_macros.h"
 #include "storage/env/posix_file.h"
 #include "tools/cli/ceiling/ceiling_client.h"
 #include "tools/cli/ceiling/ceiling_server.h"
@@ -32,6 +33,21 @@ class CeilingTest : public testing::TestWithParam<bool> {
     load_.total_bytes = kTotal;
   }
 
+  // Produces to a further server, which has `server_` as its follower.
+  absl::StatusOr<CeilingFigure> ProduceThroughLeader() {
+    const std::string directory =
+        absl::StrCat(std::getenv("TEST_TMPDIR"), "/leader");
+    RETURN_IF_ERROR(files_.CreateDirectory(directory));
+    ASSIGN_OR_RETURN(const auto leader,
+                     CeilingServer::Start({.files = &files_,
+                                           .directory = directory,
+                                           .sync = GetParam(),
+                                           .followers = {load_.target}}));
+    CeilingLoad load = load_;
+    load.target = absl::StrCat("127.0.0.1:", leader->port());
+    return MeasureProduceCeiling(load);
+  }
+
   env::PosixFileSystem files_;
   std::unique_ptr<CeilingServer> server_;
   CeilingLoad load_;
@@ -47,6 +63,20 @@ TEST_P(CeilingTest, AllProducedBytesAreAcknowledgedAndFetched) {
   ASSERT_TRUE(fetched.ok()) << fetched.status();
   EXPECT_EQ(fetched->bytes, kTotal);
   EXPECT_EQ(fetched->messages, 100);
+}
+
+TEST_P(CeilingTest, FollowerStoresAllAcknowledgedBytes) {
+  const auto produced = ProduceThroughLeader();
+  ASSERT_TRUE(produced.ok()) << produced.status();
+  const auto fetched = MeasureFetchCeiling(load_);
+  ASSERT_TRUE(fetched.ok()) << fetched.status();
+  EXPECT_EQ(fetched->bytes, kTotal);
+}
+
+TEST_P(CeilingTest, ProduceFailsWithoutItsFollower) {
+  server_.reset();
+  EXPECT_EQ(ProduceThroughLeader().status().code(),
+            absl::StatusCode::kUnavailable);
 }
 
 TEST_P(CeilingTest, RoundTripsAreCountedAfterTheWarmUp) {
