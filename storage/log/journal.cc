@@ -18,6 +18,12 @@ namespace {
 // A file that grows is extended with so many blocks of zeros. A sync of blocks
 // that exist takes half the time, because it writes no metadata.
 constexpr int64_t kGrowthBlocks = 64;
+// A round of so many blocks gets no zeros. They would serve few later rounds,
+// and take longer than the metadata of these.
+constexpr int64_t kLargeRoundBlocks = 8;
+constexpr int64_t kTrimsPerLap = 32;
+// Any number of multiples of the golden ratio divide a range almost evenly.
+constexpr int64_t kStaggerBytes = Journal::kCheckpointBytes * 618034 / 1000000;
 
 uint64_t RunSeed(const Journal::Options& options) {
   return SplitMix64(options.seed) ^
@@ -45,6 +51,7 @@ absl::Status Journal::Start(absl::FunctionRef<absl::Status()> announce) {
   header_.salt = SplitMix64(RunSeed(options_) ^ SplitMix64(header_.salt) ^
                             header_.previous_salt);
   RETURN_IF_ERROR(WriteHeaders(first));
+  next_trim_position_ = 0;
   old_entries_ = false;
   if (file_bytes_ > header_.shape.FileBytesMax()) {
     RETURN_IF_ERROR(file_->Truncate(header_.shape.FileBytesMax()));
@@ -65,6 +72,7 @@ absl::Status Journal::Start(absl::FunctionRef<absl::Status()> announce) {
   durable_round_ = first.round - 1;
   open_.clear();
   logs_.clear();
+  large_logs_.clear();
   stopped_ = absl::OkStatus();
   running_ = true;
   return absl::OkStatus();
@@ -102,14 +110,24 @@ absl::Status Journal::OpenFile() {
   return absl::OkStatus();
 }
 
-// One after the other, so that a torn write leaves one of them.
-absl::Status Journal::WriteHeaders(const JournalPlace& first) {
+void Journal::BeginHeaders(const JournalPlace& first) {
   ++header_.generation;
   header_.first = first;
+  outdated_headers_ = 2;
+}
+
+absl::Status Journal::WriteNextHeader() {
   const std::string bytes = header_.Encode();
   const std::string_view parts[] = {bytes};
-  for (const int64_t at : {int64_t{0}, kJournalSlotDistance}) {
-    RETURN_IF_ERROR(file_->WriteAt(at, parts));
+  --outdated_headers_;
+  return file_->WriteAt(outdated_headers_ > 0 ? 0 : kJournalSlotDistance,
+                        parts);
+}
+
+absl::Status Journal::WriteHeaders(const JournalPlace& first) {
+  BeginHeaders(first);
+  while (outdated_headers_ > 0) {
+    RETURN_IF_ERROR(WriteNextHeader());
     RETURN_IF_ERROR(file_->Sync());
   }
   return absl::OkStatus();
@@ -132,8 +150,18 @@ std::optional<Journal::Pin> Journal::Add(
   entry.Encode(open_.data() + at);
   for (const std::string_view part : batch) open_.append(part);
   const Pin pin{open_place_, open_since_};
-  std::optional<Pin>& first = logs_[entry.key];
-  if (!first.has_value()) first = pin;
+  const auto [found, is_new] = logs_.try_emplace(entry.key);
+  LogState& log = found->second;
+  if (is_new) {
+    log.bytes_until_large = kCheckpointBytes - (std::ssize(logs_) - 1) *
+                                                   kStaggerBytes %
+                                                   kCheckpointBytes;
+  }
+  if (!log.pin.has_value()) log.pin = pin;
+  if (log.bytes_until_large > 0) {
+    log.bytes_until_large -= batch_bytes;
+    if (log.bytes_until_large <= 0) large_logs_.push_back(entry.key);
+  }
   return pin;
 }
 
@@ -150,10 +178,16 @@ absl::Status Journal::Sync(int64_t round) {
     place = open_place_;
     open_place_ = {shape_.After(place.position, std::ssize(sealed_)),
                    place.round + 1};
+    if (outdated_headers_ == 0 && place.position >= next_trim_position_) {
+      next_trim_position_ = place.position + shape_.ring_bytes / kTrimsPerLap;
+      const JournalPlace first = OldestPin().value_or(place);
+      if (first.round > header_.first.round) BeginHeaders(first);
+    }
   }
   RETURN_IF_ERROR(StopOn(WriteRound(place)));
   absl::MutexLock lock(&mutex_);
   durable_round_ = place.round;
+  if (outdated_headers_ == 0) first_position_ = header_.first.position;
   return absl::OkStatus();
 }
 
@@ -166,13 +200,15 @@ absl::Status Journal::WriteRound(const JournalPlace& place) {
   const int64_t at = shape.InFile(place.position);
   int64_t padded = shape.Padded(size);
   if (at + padded > file_bytes_) {
-    padded = std::min(std::max(padded, kGrowthBlocks * shape.block_bytes),
-                      shape.FileBytesMax() - at);
+    if (padded < kLargeRoundBlocks * shape.block_bytes) {
+      padded = std::min(kGrowthBlocks * shape.block_bytes,
+                        shape.FileBytesMax() - at);
+    }
     file_bytes_ = at + padded;
   }
   sealed_.resize(static_cast<size_t>(padded));
-  const std::string_view parts[] = {sealed_};
-  RETURN_IF_ERROR(file_->WriteAt(at, parts));
+  RETURN_IF_ERROR(file_->WriteUncachedAt(at, sealed_));
+  if (outdated_headers_ > 0) RETURN_IF_ERROR(WriteNextHeader());
   return file_->Sync();
 }
 
@@ -211,7 +247,40 @@ void Journal::MovePin(const TopicPartition& key,
                       const std::optional<Pin>& pin) {
   absl::MutexLock lock(&mutex_);
   const auto found = logs_.find(key);
-  if (found != logs_.end()) found->second = pin;
+  if (found == logs_.end()) return;
+  if (found->second.bytes_until_large <= 0) std::erase(large_logs_, key);
+  found->second = {pin, kCheckpointBytes};
+}
+
+bool Journal::Pins(const TopicPartition& key, int64_t round) const {
+  absl::MutexLock lock(&mutex_);
+  const auto found = logs_.find(key);
+  if (found == logs_.end()) return false;
+  const std::optional<Pin>& pin = found->second.pin;
+  return pin.has_value() && pin->place.round <= round;
+}
+
+std::optional<TopicPartition> Journal::TakeLargeLog() {
+  absl::MutexLock lock(&mutex_);
+  if (large_logs_.empty()) return std::nullopt;
+  const TopicPartition key = large_logs_.front();
+  large_logs_.erase(large_logs_.begin());
+  logs_[key].bytes_until_large = kCheckpointBytes;
+  return key;
+}
+
+void Journal::SetDirect(const TopicPartition& key, bool direct) {
+  absl::MutexLock lock(&mutex_);
+  if (direct) {
+    direct_logs_.insert(key);
+  } else {
+    direct_logs_.erase(key);
+  }
+}
+
+int64_t Journal::direct_logs() const {
+  absl::MutexLock lock(&mutex_);
+  return std::ssize(direct_logs_);
 }
 
 bool Journal::MayHaveEntriesOf(const TopicPartition& key) const {
@@ -222,6 +291,8 @@ bool Journal::MayHaveEntriesOf(const TopicPartition& key) const {
 void Journal::Forget(const TopicPartition& key) {
   absl::MutexLock lock(&mutex_);
   logs_.erase(key);
+  std::erase(large_logs_, key);
+  direct_logs_.erase(key);
 }
 
 int64_t Journal::NewEra() {
@@ -236,6 +307,9 @@ Journal::Usage Journal::usage() const {
   usage.used_bytes = open_place_.position - first_position_;
   usage.fill = static_cast<double>(usage.used_bytes) /
                static_cast<double>(shape_.ring_bytes);
+  usage.laps = static_cast<double>(open_place_.position) /
+               static_cast<double>(shape_.ring_bytes);
+  usage.has_large_logs = !large_logs_.empty();
   return usage;
 }
 
@@ -244,7 +318,8 @@ std::vector<TopicPartition> Journal::PinnedFor(absl::Duration age) const {
   std::vector<std::pair<int64_t, TopicPartition>> pinned;
   {
     absl::MutexLock lock(&mutex_);
-    for (const auto& [key, pin] : logs_) {
+    for (const auto& [key, log] : logs_) {
+      const std::optional<Pin>& pin = log.pin;
       if (pin.has_value() && pin->since <= newest) {
         pinned.emplace_back(pin->place.round, key);
       }
@@ -259,7 +334,8 @@ std::vector<TopicPartition> Journal::PinnedFor(absl::Duration age) const {
 
 std::optional<JournalPlace> Journal::OldestPin() const {
   std::optional<JournalPlace> oldest;
-  for (const auto& [key, pin] : logs_) {
+  for (const auto& [key, log] : logs_) {
+    const std::optional<Pin>& pin = log.pin;
     if (pin.has_value() && (!oldest || pin->place.round < oldest->round)) {
       oldest = pin->place;
     }
@@ -278,10 +354,12 @@ absl::Status Journal::Trim() {
     // An idle broker needs no buffers.
     if (!oldest.has_value()) {
       open_.shrink_to_fit();
-      std::string().swap(sealed_);
+      RoundBytes().swap(sealed_);
     }
   }
-  if (first.round == header_.first.round) return absl::OkStatus();
+  if (first.round == header_.first.round && outdated_headers_ == 0) {
+    return absl::OkStatus();
+  }
   RETURN_IF_ERROR(StopOn(WriteHeaders(first)));
   absl::MutexLock lock(&mutex_);
   first_position_ = first.position;

@@ -7,8 +7,9 @@
 // writes the copies to their segments again.
 //
 // A log pins the ring from its oldest batch that only the journal has on disk.
-// When the log is synced, in a checkpoint, it releases the pin, and Trim makes
-// the space before the oldest pin reusable.
+// When the log is synced, in a checkpoint, it releases the pin. The space
+// before the oldest pin is reusable when both headers name that pin. Rounds
+// write the headers from time to time, and Trim writes them at once.
 //
 // The journal is never needed to make progress. While it is not started, is
 // full or has failed, Add refuses batches, and logs sync their own files.
@@ -19,8 +20,10 @@
 #define BARNABAS_STORAGE_LOG_JOURNAL_H_
 
 #include <atomic>
+#include <cstddef>
 #include <cstdint>
 #include <memory>
+#include <new>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -28,6 +31,7 @@
 
 #include "absl/base/thread_annotations.h"
 #include "absl/container/flat_hash_map.h"
+#include "absl/container/flat_hash_set.h"
 #include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
 #include "absl/synchronization/mutex.h"
@@ -42,6 +46,10 @@ namespace barnabas::log {
 
 class Journal {
  public:
+  // A log should get a checkpoint after so many bytes. A larger checkpoint
+  // delays the rounds for longer, and smaller ones need more syncs.
+  static constexpr int64_t kCheckpointBytes = 768 * kKiB;
+
   struct Options {
     env::FileSystem* files = nullptr;
     const env::Clock* clock = nullptr;
@@ -61,6 +69,10 @@ class Journal {
     double fill = 0;
     int64_t used_bytes = 0;
     int64_t durable_round = 0;
+    // The bytes of all rounds since the start, divided by those of the ring.
+    double laps = 0;
+    // Whether TakeLargeLog would return a log.
+    bool has_large_logs = false;
   };
 
   explicit Journal(Options options);
@@ -93,16 +105,55 @@ class Journal {
   // Returns an era (durable_point.h) that no log has got in this run.
   int64_t NewEra() ABSL_LOCKS_EXCLUDED(mutex_);
 
+  // Notes whether acknowledgements of a log wait for a sync of its own files.
+  void SetDirect(const TopicPartition& key, bool direct)
+      ABSL_LOCKS_EXCLUDED(mutex_);
+  // The number of such logs.
+  int64_t direct_logs() const ABSL_LOCKS_EXCLUDED(mutex_);
+
   Usage usage() const ABSL_LOCKS_EXCLUDED(mutex_);
   // The logs whose pins are at least `age` old, oldest first.
   std::vector<TopicPartition> PinnedFor(absl::Duration age) const
       ABSL_LOCKS_EXCLUDED(mutex_);
+  // Whether the log pins `round` or an earlier one.
+  bool Pins(const TopicPartition& key, int64_t round) const
+      ABSL_LOCKS_EXCLUDED(mutex_);
+  // Returns a log that has added kCheckpointBytes since it was last synced or
+  // returned. The first amount of each log is a different part of this, so that
+  // logs with equal traffic take turns.
+  std::optional<TopicPartition> TakeLargeLog() ABSL_LOCKS_EXCLUDED(mutex_);
   // Lets the journal begin at the oldest pin. Does nothing if it begins there.
   absl::Status Trim() ABSL_LOCKS_EXCLUDED(io_mutex_, mutex_);
   // Stops the journal if the next start would not find its file.
   absl::Status CheckFile() ABSL_LOCKS_EXCLUDED(io_mutex_, mutex_);
 
  private:
+  // Provides memory that File::WriteUncachedAt can pass to the disk.
+  template <typename T>
+  struct BlockAllocator {
+    using value_type = T;
+    static constexpr std::align_val_t kAlignment{env::kDirectAlignment};
+
+    T* allocate(size_t count) {
+      return static_cast<T*>(::operator new(count * sizeof(T), kAlignment));
+    }
+    void deallocate(T* memory, size_t /*count*/) {
+      ::operator delete(memory, kAlignment);
+    }
+    bool operator==(const BlockAllocator&) const = default;
+  };
+  using RoundBytes =
+      std::basic_string<char, std::char_traits<char>, BlockAllocator<char>>;
+  struct LogState {
+    std::optional<Pin> pin;
+    // The log is in `large_logs_` while this is not positive.
+    int64_t bytes_until_large = 0;
+  };
+
+  void BeginHeaders(const JournalPlace& first)
+      ABSL_EXCLUSIVE_LOCKS_REQUIRED(io_mutex_);
+  // A sync must follow each call, so that a torn write leaves one header.
+  absl::Status WriteNextHeader() ABSL_EXCLUSIVE_LOCKS_REQUIRED(io_mutex_);
   absl::Status OpenFile() ABSL_EXCLUSIVE_LOCKS_REQUIRED(io_mutex_);
   absl::Status WriteHeaders(const JournalPlace& first)
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(io_mutex_);
@@ -122,21 +173,26 @@ class Journal {
   std::unique_ptr<env::File> file_ ABSL_GUARDED_BY(io_mutex_);
   int64_t file_bytes_ ABSL_GUARDED_BY(io_mutex_) = 0;
   JournalHeader header_ ABSL_GUARDED_BY(io_mutex_);
+  // The number of headers in the file that are older than `header_`.
+  int outdated_headers_ ABSL_GUARDED_BY(io_mutex_) = 0;
+  // The first round from this position on looks for space to trim.
+  int64_t next_trim_position_ ABSL_GUARDED_BY(io_mutex_) = 0;
   // The round that is being written.
-  std::string sealed_ ABSL_GUARDED_BY(io_mutex_);
+  RoundBytes sealed_ ABSL_GUARDED_BY(io_mutex_);
 
   mutable absl::Mutex mutex_;
   JournalShape shape_ ABSL_GUARDED_BY(mutex_);
   // The position at which both headers let the journal begin.
   int64_t first_position_ ABSL_GUARDED_BY(mutex_) = 0;
   JournalPlace open_place_ ABSL_GUARDED_BY(mutex_);
-  std::string open_ ABSL_GUARDED_BY(mutex_);
+  RoundBytes open_ ABSL_GUARDED_BY(mutex_);
   absl::Duration open_since_ ABSL_GUARDED_BY(mutex_);
   int64_t durable_round_ ABSL_GUARDED_BY(mutex_) = 0;
   absl::Status stopped_ ABSL_GUARDED_BY(mutex_);
   // The logs that have entries in the file.
-  absl::flat_hash_map<TopicPartition, std::optional<Pin>> logs_
-      ABSL_GUARDED_BY(mutex_);
+  absl::flat_hash_map<TopicPartition, LogState> logs_ ABSL_GUARDED_BY(mutex_);
+  std::vector<TopicPartition> large_logs_ ABSL_GUARDED_BY(mutex_);
+  absl::flat_hash_set<TopicPartition> direct_logs_ ABSL_GUARDED_BY(mutex_);
   uint64_t last_era_ ABSL_GUARDED_BY(mutex_);
 };
 

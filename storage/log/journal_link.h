@@ -14,6 +14,7 @@
 
 #include "absl/status/status.h"
 #include "absl/types/span.h"
+#include "proto/types/flush_mode.h"
 #include "proto/types/offsets.h"
 #include "proto/types/topic_partition.h"
 #include "proto/types/units.h"
@@ -27,6 +28,11 @@ class JournalLink {
   // A log with so many bytes for one sync syncs them itself. That is cheaper
   // than writing them twice.
   static constexpr int64_t kDirectBytesMin = 128 * kKiB;
+  // While so many other logs do that for waiting acknowledgements, a log needs
+  // more bytes. After a stall, all logs have a backlog. A sync for each would
+  // take so long that they would have the same backlog again.
+  static constexpr int64_t kManyDirectLogs = 8;
+  static constexpr int64_t kDirectBytesAmongManyMin = 512 * kKiB;
 
   // A point in the history of the log.
   struct Progress {
@@ -58,10 +64,10 @@ class JournalLink {
       : journal_(journal), key_(key), now_{end}, durable_{end} {}
 
   // Whether the next batch should go to the journal.
-  bool Wants(int64_t batch_bytes) const;
+  bool Wants(int64_t batch_bytes, FlushMode flush) const;
   // A batch was written to its segment. `entry` is null if it was not wanted.
   void NoteWritten(const record::BatchHeader& header, const JournalEntry* entry,
-                   absl::Span<const std::string_view> batch);
+                   absl::Span<const std::string_view> batch, FlushMode flush);
   // The files were changed in a way that the journal does not record.
   void NoteDirect() { ++now_.direct; }
   // While it is set, all batches are direct.
@@ -97,8 +103,10 @@ class JournalLink {
   // What the last sync of the log's own files that has begun includes.
   Progress syncing_;
   int64_t synced_direct_ = 0;
-  // That sync had enough bytes, so the next one probably has them too.
-  bool bulk_ = false;
+  // The bytes that waited for that sync. The next one probably has as many.
+  int64_t last_sync_bytes_ = 0;
+  // Whether Journal::direct_logs includes this log.
+  bool counted_ = false;
   bool suspended_ = false;
   // The round with the newest batch.
   int64_t round_ = 0;

@@ -159,7 +159,7 @@ absl::Status SegmentedLog::Write(const AppendInput& input,
   parts_[0] = std::string_view(bytes, sizeof(bytes));
   // Reserved blocks make syncs faster, but reserving them may wait for the
   // disk. That is a gain only where acknowledgements wait for syncs.
-  const bool journaled = link_.Wants(header.SizeBytes());
+  const bool journaled = link_.Wants(header.SizeBytes(), config_.flush);
   const JournalEntry entry{options_.key, ledger_.marks().stored_round(),
                            active_->base(), active_->size()};
   const int64_t reserve_bytes_max =
@@ -173,7 +173,8 @@ absl::Status SegmentedLog::Write(const AppendInput& input,
       producers_.Note(header, ProducerTimeMs(*options_.clock), marker);
   producer_budget_.SetProducers(producers_.size());
   ledger_.NoteAppended(header.SizeBytes());
-  link_.NoteWritten(header, journaled ? &entry : nullptr, parts_);
+  link_.NoteWritten(header, journaled ? &entry : nullptr, parts_,
+                    config_.flush);
   snapshots_.NoteAppended(header.SizeBytes());
   if (published_.Append(header, Counts(), change)) ledger_.NoteEpochsChanged();
   return absl::OkStatus();

@@ -72,16 +72,14 @@ class JournalUseTest : public testing::Test {
   void Start() {
     process_ = nullptr;
     process_ = std::make_unique<Process>(&scheduler_);
-    process_->directory =
-        log::LogDirectory::Open(
-            {.files = &files_,
-             .clock = scheduler_.clock(),
-             .path = "d",
-             .node_id = NodeId(100),
-             .role = "broker",
-             .seed = scheduler_.Draw(),
-             .journal_shape = log::JournalShape{64 * kKiB, 512, 16 * kKiB}})
-            .value();
+    process_->directory = log::LogDirectory::Open({.files = &files_,
+                                                   .clock = scheduler_.clock(),
+                                                   .path = "d",
+                                                   .node_id = NodeId(100),
+                                                   .role = "broker",
+                                                   .seed = scheduler_.Draw(),
+                                                   .journal_shape = shape_})
+                              .value();
     process_->table = std::make_unique<PartitionTable>(PartitionTable::Deps{
         .self = BrokerId(100),
         .directory = process_->directory.get(),
@@ -128,8 +126,8 @@ class JournalUseTest : public testing::Test {
 
   support::FaultFiles files_;
   support::SimScheduler scheduler_{7};
-  const std::string encoded_ =
-      support::SimpleBatch(1, scheduler_.clock()->WallMs());
+  log::JournalShape shape_{64 * kKiB, 512, 16 * kKiB};
+  std::string encoded_ = support::SimpleBatch(1, scheduler_.clock()->WallMs());
   std::unique_ptr<image::ImageBuilder> builder_;
   std::unique_ptr<Process> process_;
   const std::shared_ptr<CountingSink> sink_ = std::make_shared<CountingSink>();
@@ -168,6 +166,36 @@ TEST_F(JournalUseTest, TheRingIsTrimmedBeforeItIsFull) {
     ASSERT_LT(journal().usage().fill, 0.9) << i;
   }
   EXPECT_EQ(journal().usage().durable_round, 101) << "numbers begin at 2";
+}
+
+TEST_F(JournalUseTest, APassIsSpreadOverTheRoundsThatFillTheRing) {
+  shape_.ring_bytes = 256 * kKiB;
+  Create(image::kJournalLevel);
+  while (journal().usage().laps < 2) {
+    ProduceToAll();
+    scheduler_.RunFor(absl::Milliseconds(10));
+    ASSERT_GE(std::ssize(journal().PinnedFor(absl::ZeroDuration())),
+              kPartitions - 2);
+    ASSERT_LT(journal().usage().fill, 0.8);
+  }
+}
+
+TEST_F(JournalUseTest, BusyLogsGetTheirCheckpointsInTurns) {
+  shape_ = {256 * kMiB, 512, kMiB};
+  support::TestRecord record;
+  record.timestamp_ms = scheduler_.clock()->WallMs();
+  record.value = std::string(log::Journal::kCheckpointBytes / kPartitions, 'x');
+  encoded_ = support::BatchOf({record});
+  Create(image::kJournalLevel);
+  int64_t checkpoints = 0;
+  for (int i = 0; i < kPartitions; ++i) {
+    ProduceToAll();
+    const int64_t synced =
+        kPartitions - std::ssize(journal().PinnedFor(absl::ZeroDuration()));
+    EXPECT_LE(synced, 2) << i;
+    checkpoints += synced;
+  }
+  EXPECT_EQ(checkpoints, kPartitions);
 }
 
 TEST_F(JournalUseTest, ProducersDoNotNoticeAFailureAndTheJournalReturns) {

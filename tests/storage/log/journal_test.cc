@@ -59,7 +59,7 @@ class JournalTest : public testing::Test {
                                              .node_id = NodeId(100),
                                              .role = "broker",
                                              .seed = ++starts_,
-                                             .journal_shape = kShape}));
+                                             .journal_shape = shape_}));
   }
   void Kill() {
     logs_.clear();
@@ -106,6 +106,7 @@ class JournalTest : public testing::Test {
       std::make_unique<support::FaultFiles>();
   support::FakeClock clock_;
   LogConfig config_;
+  JournalShape shape_ = kShape;
   uint64_t starts_ = 0;
   std::unique_ptr<LogDirectory> directory_;
   std::map<int32_t, std::unique_ptr<PartitionLog>> logs_;
@@ -149,6 +150,60 @@ TEST_F(JournalTest, ALargeBatchIsNotWrittenTwice) {
   CutPower();
   Start();
   EXPECT_EQ(End(0), 5);
+}
+
+TEST_F(JournalTest, ABacklogInManyLogsDoesNotCostASyncForEach) {
+  shape_ = {16 * kMiB, 512, 8 * kMiB};
+  Kill();
+  Start();
+  support::TestRecord large;
+  large.value = std::string(JournalLink::kDirectBytesMin, 'x');
+  for (int32_t i = 0; i < 20; ++i)
+    ASSERT_OK(AppendTo(Log(i), support::BatchOf({large})));
+  large.value = std::string(JournalLink::kDirectBytesAmongManyMin, 'x');
+  ASSERT_OK(AppendTo(Log(20), support::BatchOf({large})));
+  for (int32_t i = 0; i <= 20; ++i) {
+    ASSERT_OK(Flush(Log(i)));
+    EXPECT_EQ(SyncedEnd(i) == 1, i < JournalLink::kManyDirectLogs || i == 20)
+        << i;
+  }
+  EXPECT_EQ(directory_->journal().direct_logs(), 0);
+  CutPower();
+  Start();
+  for (int32_t i = 0; i <= 20; ++i) EXPECT_EQ(End(i), 1) << i;
+}
+
+TEST_F(JournalTest, RoundsTrimTheRingWithoutFurtherSyncs) {
+  Store(0, 1);
+  for (int i = 0; i < 10; ++i) {
+    Checkpoint(0);
+    const int64_t before = Syncs();
+    Store(0, 50);
+    ASSERT_EQ(Syncs() - before, 50) << i;
+  }
+  EXPECT_GT(directory_->journal().usage().laps, 3);
+  CutPower();
+  Start();
+  EXPECT_EQ(End(0), 501);
+  EXPECT_FALSE(directory_->HasJournalDamage());
+}
+
+TEST_F(JournalTest, OneHeaderIsEnoughWhileRoundsTrimANearlyFullRing) {
+  for (const int64_t slot : {int64_t{0}, kJournalSlotDistance}) {
+    for (int rounds = 1; rounds <= 8; ++rounds) {
+      const int64_t before = End(0);
+      Store(0, 124);
+      Checkpoint(0);
+      Store(0, rounds);
+      EXPECT_EQ(directory_->journal().usage().fill > 0.9, rounds == 1)
+          << "space is free when the second header is synced";
+      CutPower();
+      files_->FlipBits("d/journal", slot + 20, 1);
+      Start();
+      ASSERT_EQ(End(0), before + 124 + rounds);
+      ASSERT_FALSE(directory_->HasJournalDamage());
+    }
+  }
 }
 
 TEST_F(JournalTest, AFullRingLetsLogsSyncThemselvesUntilItIsTrimmed) {
