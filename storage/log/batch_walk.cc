@@ -50,9 +50,9 @@ absl::StatusOr<std::string_view> BatchWalk::View(int64_t position,
                       position + static_cast<int64_t>(size) <=
                           buffer_position_ + static_cast<int64_t>(buffer_size_);
   if (!inside) {
-    if (buffer_.size() < window_) buffer_.resize(window_);
     const size_t wanted = static_cast<size_t>(
-        std::min<int64_t>(skips_ ? size : buffer_.size(), end_ - position));
+        std::min<int64_t>(skips_ ? size : window_, end_ - position));
+    if (buffer_.size() < wanted) buffer_.resize(wanted);
     buffer_size_ = 0;
     ASSIGN_OR_RETURN(buffer_size_,
                      file_->ReadAt(position, wanted, buffer_.data()));

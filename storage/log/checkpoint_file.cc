@@ -52,6 +52,19 @@ absl::Status ReplaceFile(env::FileSystem* files, const std::string& directory,
   return files->SyncDirectory(directory);
 }
 
+absl::Status ReplaceFileIfDifferent(env::FileSystem* files,
+                                    const std::string& directory,
+                                    std::string_view name,
+                                    std::string_view contents) {
+  const absl::StatusOr<std::optional<std::string>> stored =
+      ReadSmallFile(files, JoinPath(directory, name));
+  if (!stored.ok() || *stored != contents) {
+    return ReplaceFile(files, directory, name, contents);
+  }
+  // An earlier replacement may have ended before its last step.
+  return files->SyncDirectory(directory);
+}
+
 absl::StatusOr<std::optional<std::string>> ReadSmallFile(
     env::FileSystem* files, const std::string& path) {
   absl::StatusOr<std::unique_ptr<env::File>> file =

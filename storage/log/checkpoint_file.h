@@ -29,6 +29,12 @@ absl::Status ReplaceFile(env::FileSystem* files, const std::string& directory,
                          std::string_view name, std::string_view contents,
                          bool secret = false);
 
+// Like ReplaceFile, but keeps a file that already has these contents.
+absl::Status ReplaceFileIfDifferent(env::FileSystem* files,
+                                    const std::string& directory,
+                                    std::string_view name,
+                                    std::string_view contents);
+
 // Returns whether an error is temporary: a full disk, or no free file
 // descriptor. Any other write error may mean lost data (S6).
 bool IsTemporary(const absl::Status& status);

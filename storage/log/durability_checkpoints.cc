@@ -106,7 +106,8 @@ absl::Status DurabilityCheckpoints::Replace(
   ++era_;
   // Data after the cut no longer exists, and files before it were not replaced.
   if (point.has_value()) raised_ = std::min(raised_, PlaceOf(*point));
-  RETURN_IF_ERROR(ReplaceFile(files_, directory_, kEpochFileName, epochs));
+  RETURN_IF_ERROR(
+      ReplaceFileIfDifferent(files_, directory_, kEpochFileName, epochs));
   if (!point.has_value()) return absl::OkStatus();
   return NoteStored(lowers ? point_.WriteBoth(*point) : point_.Write(*point));
 }

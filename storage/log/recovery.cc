@@ -28,7 +28,8 @@
 namespace barnabas::log {
 namespace {
 
-constexpr int64_t kRewriteBytes = kMiB;
+// Many logs are recovered at once, and each has such a buffer.
+constexpr int64_t kRewriteBytes = 256 * kKiB;
 
 // Carries out a recovery plan.
 class Recovery {

@@ -22,7 +22,7 @@
 namespace barnabas::log {
 namespace {
 
-constexpr size_t kScanWindow = kMiB;
+constexpr size_t kScanWindow = 256 * kKiB;
 constexpr size_t kTailWindow = 64 * kKiB;
 
 absl::Status Refuse(std::string_view path, int64_t position,
