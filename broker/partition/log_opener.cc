@@ -57,9 +57,9 @@ absl::Status WithRepair(const absl::Status& why, const Partition& partition,
 
 void LogOpener::Open(const std::shared_ptr<Partition>& partition,
                      Offset high_watermark, const std::shared_ptr<void>& round,
-                     int failures) {
+                     int failures, env::WorkerPool* workers) {
   env::RunOnWorker(
-      deps_.control, deps_.workers, kOpenRetry,
+      deps_.control, workers != nullptr ? workers : deps_.workers, kOpenRetry,
       [this, partition, high_watermark, round, failures] {
         log::LogConfig config = partition->settings().log;
         config.opens_damaged = partition->GivesUpDamage();

@@ -41,9 +41,10 @@ class LogOpener {
 
   // `high_watermark` is the one from before the last stop, `failures` the
   // number of earlier attempts. `round` is kept until the partition has the
-  // result.
+  // result. `workers` make this attempt; null means the usual ones.
   void Open(const std::shared_ptr<Partition>& partition, Offset high_watermark,
-            const std::shared_ptr<void>& round, int failures);
+            const std::shared_ptr<void>& round, int failures,
+            env::WorkerPool* workers = nullptr);
   void OnFailed(const std::shared_ptr<Partition>& partition,
                 Offset high_watermark, const absl::Status& why, int failures);
 

@@ -733,8 +733,10 @@ void Partition::Yield(LeaderEpoch epoch, BrokerId successor) {
   if (now_->leadership.epoch == epoch) leader_.Yield(successor);
 }
 
-void Partition::Close(const absl::Status& reason, LogSyncer::Done done) {
+void Partition::Close(const absl::Status& reason, LogSyncer::Done done,
+                      env::WorkerPool* workers) {
   closed_ = true;
+  if (workers != nullptr) closing_workers_ = workers;
   Published next = *now_;
   next.closed = reason;
   next.ended = true;
@@ -758,7 +760,7 @@ void Partition::CloseLog() {
     done(closed);
   };
   closing_ = nullptr;
-  if (!deps_.workers->Run(std::move(work))) {
+  if (!closing_workers_->Run(std::move(work))) {
     LOG(WARNING) << "The log of " << key_
                  << " is left unclosed: the workers have stopped";
   }

@@ -288,8 +288,10 @@ class Partition : public std::enable_shared_from_this<Partition>,
   void Yield(LeaderEpoch epoch, BrokerId successor);
   // Refuses everything from now on with `reason`, closes the log when no flush
   // is running, and calls `done` with the result on any thread. After an error,
-  // the disk may lack records.
-  void Close(const absl::Status& reason, LogSyncer::Done done);
+  // the disk may lack records. `workers` close the log; null means the usual
+  // ones.
+  void Close(const absl::Status& reason, LogSyncer::Done done,
+             env::WorkerPool* workers = nullptr);
 
  private:
   // State that other threads read. It does not change; each change publishes a
@@ -414,6 +416,7 @@ class Partition : public std::enable_shared_from_this<Partition>,
   bool opening_ = true;
   bool closed_ = false;
   LogSyncer::Done closing_;
+  env::WorkerPool* closing_workers_ = deps_.workers;
 };
 
 }  // namespace barnabas::broker

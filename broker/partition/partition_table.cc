@@ -104,9 +104,14 @@ class PartitionTable::Round {
       : control_(control), ended_(std::move(ended)) {}
   ~Round() { control_->PostAlways(std::move(ended_)); }
 
+  // The pool that opens or closes the logs of this round.
+  env::WorkerPool* workers() const { return workers_; }
+  void set_workers(env::WorkerPool* workers) { workers_ = workers; }
+
  private:
   env::EventLoop* const control_;
   env::Task ended_;
+  env::WorkerPool* workers_ = nullptr;
 };
 
 PartitionTable::PartitionTable(Deps deps)
@@ -307,6 +312,12 @@ void PartitionTable::StartRound() {
       affected.insert(key);
   }
   if (!affected.empty()) saver_.SaveSoon();
+  round->set_workers(bulk_.For(std::count_if(
+      affected.begin(), affected.end(), [&](const TopicPartition& key) {
+        if (Find(key) != nullptr) return false;
+        const image::PartitionState* state = target.FindPartition(key);
+        return state != nullptr && HasReplica(*state, deps_.self);
+      })));
   for (const TopicPartition& key : affected) {
     // It is updated when its old log is gone.
     if (copying_again_.contains(key)) continue;
@@ -482,7 +493,8 @@ void PartitionTable::Adopt(const TopicPartition& key, const std::string& topic,
         [partition, round, why] { partition->Open(why); });
     return;
   }
-  opener_.Open(partition, high_watermark, round, /*failures=*/0);
+  opener_.Open(partition, high_watermark, round, /*failures=*/0,
+               round == nullptr ? nullptr : round->workers());
 }
 
 Offset PartitionTable::FirstHighWatermark(const replica::CommitMark& mark,
@@ -679,14 +691,18 @@ void PartitionTable::Close(absl::AnyInvocable<void(bool complete)> done) {
       deps_.control, [this, ended = std::move(ended)]() mutable {
         saver_.SaveLast(std::move(ended));
       });
+  round->set_workers(bulk_.For(partitions.size()));
   const absl::Status reason =
       MakeError(ErrorCode::kShuttingDown, "the broker is stopping",
                 "refresh metadata and go to another broker");
   for (const std::shared_ptr<Partition>& partition : partitions) {
     partition->loop()->PostAlways([partition, reason, round, open] {
-      partition->Close(reason, [round, open](const absl::Status& closed) {
-        if (closed.ok()) --*open;
-      });
+      partition->Close(
+          reason,
+          [round, open](const absl::Status& closed) {
+            if (closed.ok()) --*open;
+          },
+          round->workers());
     });
   }
 }

@@ -36,6 +36,7 @@
 #include "absl/synchronization/mutex.h"
 #include "absl/time/time.h"
 #include "broker/partition/batch_cache.h"
+#include "broker/partition/bulk_workers.h"
 #include "broker/partition/checkpointer.h"
 #include "broker/partition/clock_watch.h"
 #include "broker/partition/disk_guard.h"
@@ -205,6 +206,7 @@ class PartitionTable {
   const internal::v1::LogReport::History history_;
   NodeContacts contacts_;
   SetAsideLimit set_aside_limit_{deps_.directory, deps_.workers};
+  BulkWorkers bulk_{deps_.directory, deps_.workers};
   HighWatermarkSaver saver_;
   RetentionTimer retention_;
   LogOpener opener_;

@@ -2,12 +2,15 @@
 
 #include <dirent.h>
 #include <fcntl.h>
+#include <linux/magic.h>
 #include <sys/file.h>
 #include <sys/mman.h>
 #include <sys/stat.h>
+#include <sys/statfs.h>
 #include <sys/statvfs.h>
 #include <sys/types.h>
 #include <sys/uio.h>
+#include <sys/utsname.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -19,6 +22,7 @@
 #include <cstdlib>
 #include <cstring>
 #include <memory>
+#include <mutex>
 #include <optional>
 #include <utility>
 #include <vector>
@@ -395,7 +399,66 @@ std::string HolderOf(int fd) {
   return digits.empty() ? "another process" : "process " + digits;
 }
 
+// Whether syncfs is as safe as fsync for the file system of `fd`. Before Linux
+// 5.17 it drops some errors, and a file system such as FUSE may ignore it.
+bool HasReliableSyncfs(int fd) {
+  utsname system{};
+  struct statfs status {};
+  return uname(&system) == 0 && strverscmp(system.release, "5.17") >= 0 &&
+         fstatfs(fd, &status) == 0 &&
+         (status.f_type == EXT4_SUPER_MAGIC ||
+          status.f_type == XFS_SUPER_MAGIC);
+}
+
 }  // namespace
+
+// Syncs one file system as a whole. It keeps a descriptor, because syncfs
+// reports the write errors since its descriptor was opened, and each only once.
+class FileSystemSync {
+ public:
+  bool Covers(const std::string& path) {
+    struct stat status {};
+    if (failed_ || stat(path.c_str(), &status) != 0) return false;
+    std::call_once(opened_, [&] {
+      absl::StatusOr<Descriptor> fd = OpenDescriptor(path, O_RDONLY);
+      if (fd.ok() && HasReliableSyncfs(fd->get())) fd_.emplace(*std::move(fd));
+      device_ = status.st_dev;
+    });
+    return fd_.has_value() && status.st_dev == device_;
+  }
+
+  absl::Status Run(const std::string& path, PendingWrites* writes) {
+    // Of two concurrent calls, only one would get an error.
+    absl::MutexLock lock(&mutex_);
+    constexpr std::string_view kOperation = "sync the file system of";
+    if (!Covers(path)) {
+      return PosixError(failed_ ? EIO : EOPNOTSUPP, kOperation, path);
+    }
+    // The data of other programs may take long, which is no stall of the disk.
+    if (Uninterrupted([&] { return syncfs(fd_->get()); }) == 0) {
+      // Without a journal, ext4 may write metadata after it has flushed the
+      // cache of the disk. This call flushes the cache again.
+      const PendingWrites::Guard pending(writes);
+      if (Uninterrupted([&] { return fsync(fd_->get()); }) == 0) {
+        return absl::OkStatus();
+      }
+    }
+    NoteFailure();
+    return PosixError(errno, kOperation, path);
+  }
+
+  // Only the syncs of single files can tell which data is lost (S6).
+  void NoteFailure() { failed_ = true; }
+
+ private:
+  // The two values after this flag are constant once it is set.
+  std::once_flag opened_;
+  std::optional<Descriptor> fd_;
+  dev_t device_ = 0;
+
+  absl::Mutex mutex_;
+  std::atomic<bool> failed_ = false;
+};
 
 absl::Status PosixError(int error, std::string_view operation,
                         const std::string& path) {
@@ -437,11 +500,13 @@ std::string ReadBootId() {
 PosixFileSystem::PosixFileSystem() : PosixFileSystem(sysconf(_SC_OPEN_MAX)) {}
 
 PosixFileSystem::PosixFileSystem(int64_t descriptor_limit)
-    : descriptors_(std::make_shared<DescriptorCache>(
+    : whole_(std::make_shared<FileSystemSync>()),
+      descriptors_(std::make_shared<DescriptorCache>(
           DescriptorCache::Bounds::For(descriptor_limit),
-          [writes = pending_](int fd, const std::string& path) {
+          [writes = pending_, whole = whole_](int fd, const std::string& path) {
             const PendingWrites::Guard pending(writes.get());
             if (Uninterrupted([&] { return fdatasync(fd); }) != 0) {
+              whole->NoteFailure();
               return PosixError(errno, "sync", path);
             }
             return absl::OkStatus();
@@ -486,9 +551,18 @@ absl::Status PosixFileSystem::SyncDirectory(const std::string& path) {
   ASSIGN_OR_RETURN(const Descriptor fd,
                    OpenDescriptor(path, O_RDONLY | O_DIRECTORY));
   if (Uninterrupted([&] { return fsync(fd.get()); }) != 0) {
+    whole_->NoteFailure();
     return PosixError(errno, "sync directory", path);
   }
   return absl::OkStatus();
+}
+
+bool PosixFileSystem::CanSyncFileSystem(const std::string& path) {
+  return whole_->Covers(path);
+}
+
+absl::Status PosixFileSystem::SyncFileSystem(const std::string& path) {
+  return whole_->Run(path, pending_.get());
 }
 
 absl::StatusOr<std::vector<std::string>> PosixFileSystem::List(

@@ -27,6 +27,7 @@
 namespace barnabas::env {
 
 class DescriptorCache;
+class FileSystemSync;
 
 class PosixFileSystem final : public FileSystem {
  public:
@@ -48,6 +49,10 @@ class PosixFileSystem final : public FileSystem {
   absl::StatusOr<std::unique_ptr<FileLock>> Lock(
       const std::string& path) override;
   absl::StatusOr<Space> SpaceOf(const std::string& path) override;
+  // These work for ext4 and XFS from Linux 5.17 on, only for the file system of
+  // the first path, and only until any sync fails.
+  bool CanSyncFileSystem(const std::string& path) override;
+  absl::Status SyncFileSystem(const std::string& path) override;
 
   // How long the oldest unfinished write or sync of its files has taken.
   absl::Duration LongestWait() const { return pending_->LongestWait(); }
@@ -60,6 +65,7 @@ class PosixFileSystem final : public FileSystem {
   // Held while a file writes back one piece.
   const std::shared_ptr<absl::Mutex> write_back_ =
       std::make_shared<absl::Mutex>();
+  const std::shared_ptr<FileSystemSync> whole_;
   const std::shared_ptr<DescriptorCache> descriptors_;
 };
 

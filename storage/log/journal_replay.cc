@@ -16,6 +16,7 @@
 #include "storage/log/journal_reader.h"
 #include "storage/log/log_files.h"
 #include "storage/log/offset_file.h"
+#include "storage/log/shared_syncs.h"
 
 namespace barnabas::log {
 namespace {
@@ -56,10 +57,19 @@ class LogRedo {
   // Writes the collected batches.
   void Write(bool sync) { Stop(WriteOrFail(sync)); }
 
-  absl::Status Finish() {
+  // `all_synced` says that the file system was synced after the last Write.
+  absl::Status Finish(bool all_synced) {
+    // The folder may be a link to another file system.
+    if (all_synced && files_->CanSyncFileSystem(directory_)) return status_;
     Write(/*sync=*/true);
     if (!status_.ok() || written_bytes_ == 0) return status_;
     return files_->SyncDirectory(directory_);
+  }
+
+  // Ends the replay if `status` is an error.
+  void Stop(const absl::Status& status) {
+    status_.Update(status);
+    ended_ |= !status.ok();
   }
 
   int64_t written_bytes() const { return written_bytes_; }
@@ -83,11 +93,6 @@ class LogRedo {
     durable_ = {point->segment_base, point->position};
     kept_from_ = std::max(point->end, start.value_or(Offset(0)));
     return absl::OkStatus();
-  }
-
-  void Stop(const absl::Status& status) {
-    status_.Update(status);
-    ended_ |= !status.ok();
   }
 
   absl::Status WriteOrFail(bool sync) {
@@ -142,6 +147,19 @@ LogRedo& RedoOf(std::map<TopicPartition, LogRedo>& logs, env::FileSystem* files,
   if (found != logs.end()) return found->second;
   return logs.try_emplace(key, files, JoinPath(directory, key.ToString()))
       .first->second;
+}
+
+// Writes the collected batches of many logs, and makes them durable with one
+// sync. Returns false if each log must still sync its own files.
+bool TrySyncTogether(std::map<TopicPartition, LogRedo>& logs,
+                     env::FileSystem* files, const std::string& directory) {
+  if (!ShouldShareSyncs(files, directory, logs.size())) return false;
+  for (auto& [key, redo] : logs) redo.Write(/*sync=*/false);
+  const absl::Status synced = files->SyncFileSystem(directory);
+  // The files are closed, so their own syncs might not report this error. The
+  // next attempt writes the batches again.
+  for (auto& [key, redo] : logs) redo.Stop(synced);
+  return synced.ok();
 }
 
 }  // namespace
@@ -199,10 +217,11 @@ absl::StatusOr<std::string> JournalReplay::Replay(bool only_pending) {
     collected = 0;
   };
   ASSIGN_OR_RETURN(std::string damage, ReadJournal(files_, directory_, visit));
+  const bool all_synced = TrySyncTogether(logs, files_, directory_);
   pending_.clear();
   int64_t written = 0;
   for (auto& [key, redo] : logs) {
-    const absl::Status finished = redo.Finish();
+    const absl::Status finished = redo.Finish(all_synced);
     if (!finished.ok()) pending_[key] = finished;
     written += redo.written_bytes();
     if (redo.lost_point() && damage.empty()) {

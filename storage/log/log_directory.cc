@@ -22,6 +22,7 @@
 #include "storage/log/log_files.h"
 #include "storage/log/producer_budget.h"
 #include "storage/log/set_aside.h"
+#include "storage/log/shared_syncs.h"
 #include "storage/log/spare_space.h"
 
 namespace barnabas::log {
@@ -95,6 +96,7 @@ class DiskLogDirectory final : public LogDirectory {
       : options_(options),
         identity_(std::move(identity)),
         lock_(std::move(lock)),
+        log_files_({options_.files, options_.clock, options_.path}),
         spare_(options_.files, options_.path),
         replay_(options_.files, options_.clock, options_.path),
         journal_({options_.files, options_.clock, options_.path, options_.seed,
@@ -112,6 +114,7 @@ class DiskLogDirectory final : public LogDirectory {
   absl::Status StoreFirstStartId(const Uuid& id) override {
     return WriteFirstStartId(options_.files, options_.path, id);
   }
+  SharedSyncs& shared_syncs() override { return log_files_; }
   Journal& journal() override { return journal_; }
   absl::Status StartJournal() override;
   bool HasJournalDamage() const override { return replay_.HasDamage(); }
@@ -166,6 +169,7 @@ class DiskLogDirectory final : public LogDirectory {
   std::optional<BrokerEpoch> clean_stop_epoch_;
   Uuid first_start_id_;
 
+  SharedSyncs log_files_;
   SpareSpace spare_;
   const std::shared_ptr<ProducerUse> producer_use_ =
       std::make_shared<ProducerUse>();
@@ -259,7 +263,7 @@ absl::StatusOr<std::unique_ptr<PartitionLog>> DiskLogDirectory::OpenLog(
     RETURN_IF_ERROR(replayed);
   }
   PartitionLog::Options log;
-  log.files = options_.files;
+  log.files = &log_files_;
   log.clock = options_.clock;
   log.directory = PathOf(partition.ToString());
   log.config = config;
@@ -281,11 +285,11 @@ absl::Status DiskLogDirectory::PrepareDirectory(const TopicPartition& partition,
   const std::string name = partition.ToString();
   const std::string directory = PathOf(name);
   // Without the lock, because only this partition uses the directory. Thousands
-  // of them are created at once, and the disk combines their syncs only if they
+  // of them are created at once, and they share their syncs only if they
   // are concurrent.
   if (!options_.files->IsDirectory(directory)) {
-    RETURN_IF_ERROR(options_.files->CreateDirectory(directory));
-    RETURN_IF_ERROR(options_.files->SyncDirectory(options_.path));
+    RETURN_IF_ERROR(log_files_.CreateDirectory(directory));
+    RETURN_IF_ERROR(log_files_.SyncDirectory(options_.path));
   }
   ASSIGN_OR_RETURN(
       const std::optional<std::string> metadata,
@@ -294,7 +298,7 @@ absl::Status DiskLogDirectory::PrepareDirectory(const TopicPartition& partition,
   if (metadata.has_value()) return CheckMetadata(partition, *metadata);
   // The two lines of Kafka, then our own.
   return ReplaceFile(
-      options_.files, directory, kPartitionMetadataFileName,
+      &log_files_, directory, kPartitionMetadataFileName,
       absl::StrCat("version: 0\ntopic_id: ", partition.topic.ToString(),
                    "\ntopic_name: ", topic_name, "\n", kPartitionKey,
                    partition.partition.value(), "\n"));

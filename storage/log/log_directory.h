@@ -41,6 +41,8 @@
 
 namespace barnabas::log {
 
+class SharedSyncs;
+
 class LogDirectory {
  public:
   struct Options {
@@ -95,6 +97,10 @@ class LogDirectory {
   virtual absl::StatusOr<std::unique_ptr<PartitionLog>> OpenLog(
       const TopicPartition& partition, const std::string& topic_name,
       const LogConfig& config) = 0;
+
+  // The file system of the logs. Tasks that open or close many logs run faster
+  // in its RunTogether.
+  virtual SharedSyncs& shared_syncs() = 0;
 
   // Moves the directory of a partition aside (C6). Returns the new path.
   virtual absl::StatusOr<std::string> SetAside(

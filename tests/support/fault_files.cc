@@ -300,6 +300,21 @@ absl::StatusOr<std::vector<std::string>> FaultFiles::List(
   return names;
 }
 
+bool FaultFiles::CanSyncFileSystem(const std::string& path) {
+  return syncs_whole_;
+}
+
+absl::Status FaultFiles::SyncFileSystem(const std::string& path) {
+  absl::Status status =
+      Do(FileAction::kSyncDirectory, kWholeFileSystem, [&](MemoryDisk* disk) {
+        if (!syncs_whole_) return EIO;
+        disk->SyncAll();
+        return 0;
+      });
+  if (!status.ok()) syncs_whole_ = false;
+  return status;
+}
+
 bool FaultFiles::Exists(const std::string& path) {
   std::lock_guard lock(state_->mutex);
   return state_->disk->Find(path) != nullptr;

@@ -9,6 +9,7 @@
 #ifndef BARNABAS_TESTS_SUPPORT_FAULT_FILES_H_
 #define BARNABAS_TESTS_SUPPORT_FAULT_FILES_H_
 
+#include <atomic>
 #include <cstdint>
 #include <memory>
 #include <mutex>
@@ -25,11 +26,18 @@ namespace barnabas::support {
 
 class FaultFiles final : public env::FileSystem {
  public:
+  // SyncFileSystem counts as a kSyncDirectory of this path.
+  static constexpr char kWholeFileSystem[] = "(all)";
+
   FaultFiles();
   explicit FaultFiles(std::unique_ptr<MemoryDisk> disk);
 
   // The faults, and a record of past operations. Set rules while nothing runs.
   FaultPlan* plan() { return &state_->plan; }
+
+  // Lets SyncFileSystem work until it fails once. Its users start threads, so
+  // their runs do not depend on a seed alone.
+  void AllowFileSystemSyncs() { syncs_whole_ = true; }
 
   // Returns the disk after a power cut. `seed` decides which unsynced data
   // survives. This object is not affected.
@@ -56,6 +64,8 @@ class FaultFiles final : public env::FileSystem {
   absl::StatusOr<std::unique_ptr<env::FileLock>> Lock(
       const std::string& path) override;
   absl::StatusOr<Space> SpaceOf(const std::string& path) override;
+  bool CanSyncFileSystem(const std::string& path) override;
+  absl::Status SyncFileSystem(const std::string& path) override;
 
   // Shared with open files. Tests use the methods above.
   struct State {
@@ -70,6 +80,7 @@ class FaultFiles final : public env::FileSystem {
   absl::Status Do(FileAction action, const std::string& path, Change change);
 
   const std::shared_ptr<State> state_;
+  std::atomic<bool> syncs_whole_ = false;
 };
 
 }  // namespace barnabas::support

@@ -286,6 +286,12 @@ int MemoryDisk::SyncNames(std::string_view path) {
   return 0;
 }
 
+void MemoryDisk::SyncAll() {
+  for (const NodePtr& file : UnsyncedFiles()) Sync(file.get());
+  for (const NameOperation& operation : name_operations_) Apply(operation);
+  name_operations_.clear();
+}
+
 void MemoryDisk::Write(Node* node, int64_t position, std::string_view bytes) {
   if (bytes.empty()) return;
   Put(position, bytes, &node->bytes);

@@ -73,6 +73,8 @@ class MemoryDisk {
   int Remove(std::string_view path, bool is_directory);
   int Rename(std::string_view from, std::string_view to);
   int SyncNames(std::string_view path);
+  // Syncs all files and names.
+  void SyncAll();
 
   // Changes a file. The caller has checked the disk space.
   static void Write(Node* node, int64_t position, std::string_view bytes);

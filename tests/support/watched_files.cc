@@ -4,6 +4,8 @@
 #include <cstdint>
 #include <string_view>
 
+#include "tests/support/fault_files.h"
+
 namespace barnabas::support {
 namespace {
 
@@ -86,6 +88,15 @@ absl::Status WatchedFiles::Rename(const std::string& from,
                                   const std::string& to) {
   return Notify(beneath_->Rename(from, to), FileAction::kRename, to);
 }
+bool WatchedFiles::CanSyncFileSystem(const std::string& path) {
+  return beneath_->CanSyncFileSystem(path);
+}
+
+absl::Status WatchedFiles::SyncFileSystem(const std::string& path) {
+  return Notify(beneath_->SyncFileSystem(path), FileAction::kSyncDirectory,
+                FaultFiles::kWholeFileSystem);
+}
+
 absl::Status WatchedFiles::SyncDirectory(const std::string& path) {
   return Notify(beneath_->SyncDirectory(path), FileAction::kSyncDirectory,
                 path);

@@ -40,6 +40,8 @@ class WatchedFiles final : public env::FileSystem {
   absl::StatusOr<std::unique_ptr<env::FileLock>> Lock(
       const std::string& path) override;
   absl::StatusOr<Space> SpaceOf(const std::string& path) override;
+  bool CanSyncFileSystem(const std::string& path) override;
+  absl::Status SyncFileSystem(const std::string& path) override;
 
  private:
   absl::Status Notify(absl::Status status, FileAction action,
