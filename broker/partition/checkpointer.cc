@@ -34,9 +34,20 @@ void Checkpointer::ArmTick() {
   deps_.control->After(kCheckpointTick, [this] {
     if (!pass_.has_value()) asked_ = false;
     TendJournal(nullptr);
+    WriteOverdueBatches();
     BeginPassIfDue();
     ArmTick();
   });
+}
+
+void Checkpointer::WriteOverdueBatches() {
+  log::WriteBuffers* const buffers = &deps_.directory->journal().buffers();
+  if (buffers->held_bytes() == 0 || std::exchange(writing_, true)) return;
+  env::RunOnWorker(deps_.control, deps_.workers, kBusyWorkersRetry,
+                   [this, buffers] {
+                     buffers->WriteOverdue();
+                     deps_.control->PostAlways([this] { writing_ = false; });
+                   });
 }
 
 void Checkpointer::TendJournal(std::shared_ptr<void> started) {

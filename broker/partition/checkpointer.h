@@ -69,6 +69,7 @@ class Checkpointer {
   };
 
   void ArmTick();
+  void WriteOverdueBatches();
   void TendJournal(std::shared_ptr<void> started);
   // Runs on a worker.
   void StartOrCheckJournal() const;
@@ -84,6 +85,7 @@ class Checkpointer {
 
   bool enabled_ = false;
   bool tending_ = false;
+  bool writing_ = false;
   absl::Duration next_tending_;
   // OnRound has asked for a pass. If that frees too little, for example because
   // a log has failed, it stays set until the next tick.

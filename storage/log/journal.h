@@ -40,6 +40,7 @@
 #include "proto/types/topic_partition.h"
 #include "storage/env/clock.h"
 #include "storage/env/file.h"
+#include "storage/log/buffered_file.h"
 #include "storage/log/journal_format.h"
 
 namespace barnabas::log {
@@ -76,6 +77,9 @@ class Journal {
   };
 
   explicit Journal(Options options);
+
+  // The memory in which batches of the journal wait for their segments.
+  WriteBuffers& buffers() { return *buffers_; }
 
   // The file has entries of an earlier run, which the next start replays again.
   void NoteOldEntries() { old_entries_ = true; }
@@ -165,6 +169,8 @@ class Journal {
       ABSL_SHARED_LOCKS_REQUIRED(mutex_);
 
   const Options options_;
+  const std::shared_ptr<WriteBuffers> buffers_ =
+      std::make_shared<WriteBuffers>(options_.clock, options_.shape);
   std::atomic<bool> running_ = false;
   std::atomic<bool> old_entries_ = false;
 

@@ -128,9 +128,10 @@ absl::StatusOr<RangeOutcome> LogReader::ReadRange(
   ASSIGN_OR_RETURN(const Place place, PlaceOf(from, cursor));
   const Segment& segment = *place.segment;
   const int64_t begin = place.position;
-  const env::File& file = *segment.file();
+  const BufferedFile& file = *segment.file();
   const int64_t probed = std::min(segment.size() - begin, limits.bytes_max);
   if (segment.size() - begin >= limits.range_bytes_min &&
+      file.IsWritten(begin + probed) &&
       segment.trusted().Contains(begin, begin + 1) &&
       file.IsCached(begin, probed)) {
     // After an error, the read below describes it.
@@ -138,7 +139,7 @@ absl::StatusOr<RangeOutcome> LogReader::ReadRange(
         segment.ExtentFrom(begin, end, limits.bytes_max);
     const int64_t size = extent.ok() ? extent->size - begin : 0;
     segment.trusted().NoteCacheMisses(file.cache_misses());
-    if (size >= limits.range_bytes_min &&
+    if (size >= limits.range_bytes_min && file.IsWritten(begin + size) &&
         segment.trusted().Contains(begin, begin + size) &&
         (size <= probed || file.IsCached(begin, size))) {
       Advance(place, size, extent->next, cursor);

@@ -66,6 +66,8 @@ absl::Status SegmentedLog::TruncateSuffix(Offset offset) {
 }
 
 absl::Status SegmentedLog::LeaveJournal() {
+  // A later write would restore them too.
+  RETURN_IF_ERROR(WriteDeferred());
   Journal* const journal = options_.journal;
   if (journal == nullptr || !journal->MayHaveEntriesOf(options_.key)) {
     return absl::OkStatus();

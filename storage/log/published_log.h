@@ -3,7 +3,7 @@
 // It contains the segments, epochs, positions and the era. File positions that
 // a reader remembers are valid for one era; truncations and compactions start a
 // new one. The writer changes it and any thread reads it, with a mutex that is
-// held only briefly. Data is written to the files before it is published.
+// held only briefly. Data is added to its segment before it is published.
 // SnapshotFor returns the errors of LogReader::ReadableEnd.
 #ifndef BARNABAS_STORAGE_LOG_PUBLISHED_LOG_H_
 #define BARNABAS_STORAGE_LOG_PUBLISHED_LOG_H_

@@ -26,7 +26,7 @@ Segment::Segment(env::FileSystem* files, const std::string& directory,
                  Offset base, int64_t now_ms, std::shared_ptr<env::File> file,
                  std::string_view state)
     : base_(base),
-      file_(std::move(file)),
+      file_(std::make_shared<BufferedFile>(std::move(file))),
       index_(files, directory, base, state),
       next_(base.value()) {
   age_.created_ms = age_.written_ms = now_ms;
@@ -39,29 +39,44 @@ int64_t Segment::NewestMs() const {
              : newest;
 }
 
-void Segment::Reserve(int64_t bytes, int64_t reserve_bytes_max) {
+bool Segment::Reserve(int64_t bytes, int64_t step, int64_t reserve_bytes_max) {
   const int64_t end = size() + bytes;
-  if (end <= reserved_bytes_ || reserve_bytes_max == 0) return;
-  const int64_t step = std::clamp(size(), kAllocateStepMin, kAllocateStepMax);
+  if (reserve_bytes_max == 0) return false;
+  if (end <= reserved_bytes_) return reserved_;
+  step = std::min(step, kAllocateStepMax);
   const int64_t wanted = std::max(end, std::min(end + step, reserve_bytes_max));
   // Without reserved blocks, a write may still succeed. Otherwise it returns
   // the error.
-  file_->Allocate(wanted).IgnoreError();
+  reserved_ = file_->Allocate(wanted).ok();
   reserved_bytes_ = wanted;
+  return reserved_;
 }
 
 absl::Status Segment::Append(const record::BatchHeader& header,
                              absl::Span<const std::string_view> parts,
                              int64_t index_interval_bytes,
-                             int64_t reserve_bytes_max) {
-  Reserve(header.SizeBytes(), reserve_bytes_max);
-  RETURN_IF_ERROR(file_->WriteAt(size(), parts));
+                             int64_t reserve_bytes_max, WriteBuffers* buffers) {
+  const int64_t bytes = header.SizeBytes();
+  bool defers = false;
+  if (buffers == nullptr) {
+    Reserve(bytes, std::max(size(), kAllocateStepMin), reserve_bytes_max);
+  } else if (file_->Wants(buffers, size(), bytes)) {
+    // The later write, or the replay after a crash, must succeed on a full
+    // disk. The steps are smaller, because thousands of logs may take them.
+    defers = Reserve(bytes, std::clamp(kAllocateStepMin, size() / 8, size()),
+                     reserve_bytes_max);
+  }
+  RETURN_IF_ERROR(defers ? file_->Defer(size(), parts, bytes)
+                         : file_->WriteAt(size(), parts));
   trusted_.AddWritten(size());
   Adopt(header, index_interval_bytes);
   return absl::OkStatus();
 }
 
 absl::Status Segment::RollBack() {
+  // The write of earlier batches has failed, so that of the new one never
+  // began.
+  if (!file_->IsWritten()) return absl::OkStatus();
   reserved_bytes_ = 0;
   return file_->Truncate(size());
 }

@@ -27,6 +27,7 @@
 #include "absl/types/span.h"
 #include "proto/types/offsets.h"
 #include "storage/env/file.h"
+#include "storage/log/buffered_file.h"
 #include "storage/log/segment_index.h"
 #include "storage/log/trusted_bytes.h"
 #include "storage/record/batch_header.h"
@@ -56,9 +57,12 @@ class Segment {
 
   // Writes a batch, given as consecutive parts, after the last one. Reserves
   // blocks in advance up to the size `reserve_bytes_max`; none if it is 0.
+  // With `buffers`, the batch may wait in memory (buffered_file.h), and only
+  // such a batch gets reserved blocks.
   absl::Status Append(const record::BatchHeader& header,
                       absl::Span<const std::string_view> parts,
-                      int64_t index_interval_bytes, int64_t reserve_bytes_max);
+                      int64_t index_interval_bytes, int64_t reserve_bytes_max,
+                      WriteBuffers* buffers = nullptr);
   // Removes what a failed Append has written.
   absl::Status RollBack();
   // Adds the batch that the file contains at size().
@@ -90,7 +94,7 @@ class Segment {
   Offset base() const { return base_; }
   int64_t size() const { return size_.load(std::memory_order_acquire); }
   Offset next() const { return Offset(next_.load(std::memory_order_acquire)); }
-  const std::shared_ptr<env::File>& file() const { return file_; }
+  const std::shared_ptr<BufferedFile>& file() const { return file_; }
   SegmentIndex& index() { return index_; }
   const SegmentIndex& index() const { return index_; }
   TrustedBytes& trusted() const { return trusted_; }
@@ -114,7 +118,9 @@ class Segment {
   int64_t NewestMs() const;
 
  private:
-  void Reserve(int64_t bytes, int64_t reserve_bytes_max);
+  // Returns whether the next `bytes` have reserved blocks. If it must reserve
+  // them, it includes `step` more.
+  bool Reserve(int64_t bytes, int64_t step, int64_t reserve_bytes_max);
   // Like Locate, but begins with the batch at `position`. `before` is the
   // offset after the previous batch.
   absl::StatusOr<int64_t> WalkTo(Offset offset, int64_t position, Offset before,
@@ -126,12 +132,14 @@ class Segment {
 
   // Constant after construction.
   const Offset base_;
-  const std::shared_ptr<env::File> file_;
+  const std::shared_ptr<BufferedFile> file_;
 
   // State of the writer.
   SegmentIndex index_;
   Age age_;
+  // The size that was last requested, and whether the disk had that space.
   int64_t reserved_bytes_ = 0;
+  bool reserved_ = false;
 
   // What readers see.
   std::atomic<int64_t> size_ = 0;

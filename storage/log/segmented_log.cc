@@ -157,17 +157,23 @@ absl::Status SegmentedLog::Write(const AppendInput& input,
   char bytes[record::kBatchHeaderBytes];
   header.Write(bytes);
   parts_[0] = std::string_view(bytes, sizeof(bytes));
-  // Reserved blocks make syncs faster, but reserving them may wait for the
-  // disk. That is a gain only where acknowledgements wait for syncs.
   const bool journaled = link_.Wants(header.SizeBytes(), config_.flush);
   const JournalEntry entry{options_.key, ledger_.marks().stored_round(),
                            active_->base(), active_->size()};
+  // With flush=os, a batch is acknowledged before the journal has it on disk.
+  // It must be in the page cache by then, to survive the end of the process.
+  const bool syncs = config_.flush == FlushMode::kDisk;
+  const bool may_defer = syncs && journaled &&
+                         (options_.spare == nullptr || !options_.spare->full());
+  // Reserved blocks make syncs faster, but reserving them may wait for the
+  // disk. That is a gain only where acknowledgements wait for syncs.
   const int64_t reserve_bytes_max =
-      config_.flush == FlushMode::kDisk && !journaled
+      may_defer || (syncs && !journaled)
           ? std::min(config_.segment_bytes, kSegmentBytesMax)
           : 0;
   const absl::Status status = active_->Append(
-      header, parts_, config_.index_interval_bytes, reserve_bytes_max);
+      header, parts_, config_.index_interval_bytes, reserve_bytes_max,
+      may_defer ? &options_.journal->buffers() : nullptr);
   if (!status.ok()) return OnWriteFailed(status);
   const TransactionChange change =
       producers_.Note(header, ProducerTimeMs(*options_.clock), marker);
@@ -178,6 +184,21 @@ absl::Status SegmentedLog::Write(const AppendInput& input,
   snapshots_.NoteAppended(header.SizeBytes());
   if (published_.Append(header, Counts(), change)) ledger_.NoteEpochsChanged();
   return absl::OkStatus();
+}
+
+absl::Status SegmentedLog::WriteDeferred() {
+  const absl::Status status = active_->file()->WriteDeferred();
+  return status.ok() || IsTemporary(status) ? status : Fail(status);
+}
+
+void SegmentedLog::SetConfig(const LogConfig& config) {
+  if (config.flush != config_.flush) {
+    // Batches that wait for the journal may now be acknowledged without it.
+    const absl::Status written = Segments().back()->file()->WriteDeferred();
+    LOG_IF(WARNING, !written.ok())
+        << "The last batches stay in memory: " << written.message();
+  }
+  config_ = config;
 }
 
 absl::Status SegmentedLog::OnWriteFailed(const absl::Status& status) {
@@ -200,6 +221,7 @@ absl::Status SegmentedLog::Fail(const absl::Status& why) {
 }
 
 absl::Status SegmentedLog::Roll(int64_t now_ms) {
+  RETURN_IF_ERROR(WriteDeferred());
   const Offset end = active_->next();
   absl::StatusOr<std::shared_ptr<Segment>> next =
       CreateSegment(options_.files, options_.directory, end, now_ms);
@@ -392,10 +414,19 @@ std::unique_ptr<FlushJob> SegmentedLog::StartCheckpoint() {
   }
   if (ledger_.point().end == active_->next() && !IsSnapshotOutdated())
     return nullptr;
+  // The journal keeps the batches until there is space for them.
+  if (IsTemporary(WriteDeferred())) return nullptr;
   return StartRound(/*background=*/true);
 }
 
 std::unique_ptr<FlushJob> SegmentedLog::StartRound(bool background) {
+  if (shut_.ok() && !ledger_.in_flight()) {
+    // Before the index and the snapshot, which refer to these batches.
+    const absl::Status written = WriteDeferred();
+    if (IsTemporary(written)) Fail(written).IgnoreError();
+  }
+  if (!shut_.ok())
+    return std::make_unique<RefusedFlush>(shut_, active_->next());
   if (ledger_.in_flight()) return nullptr;
   // An incomplete index only causes more work at the next start.
   active_->index().WritePending().IgnoreError();
@@ -435,6 +466,7 @@ void SegmentedLog::FinishFlush(const FlushJob& job,
 
 absl::Status SegmentedLog::SyncNow() {
   if (ledger_.point().end == active_->next()) return absl::OkStatus();
+  RETURN_IF_ERROR(Free([this] { return WriteDeferred(); }));
   const absl::Status status =
       ledger_.SyncAll(CurrentDurablePoint(), active_->file().get());
   if (!status.ok()) return Fail(status);
@@ -594,6 +626,9 @@ std::optional<PartitionLog::LastProduced> SegmentedLog::FindProducer(
 
 absl::Status SegmentedLog::Close() {
   producer_budget_.SetProducers(0);
+  // A failed log may be set aside, where no replay completes it. The caller
+  // gets the first failure.
+  if (!shut_.ok()) active_->file()->WriteDeferred().IgnoreError();
   RETURN_IF_ERROR(shut_);
   active_->index().NoteEnd();
   const DurablePoint end = CurrentDurablePoint();

@@ -84,7 +84,7 @@ class SegmentedLog : public PartitionLog, private LogMaintenance {
     return published_.StableEnd(high_watermark);
   }
   LogMaintenance& cleaning() override { return *this; }
-  void SetConfig(const LogConfig& config) override { config_ = config; }
+  void SetConfig(const LogConfig& config) override;
   absl::Status Close() override;
   Facts facts() const override { return published_.facts(); }
   const RecoveryReport& recovery() const override { return report_; }
@@ -120,6 +120,8 @@ class SegmentedLog : public PartitionLog, private LogMaintenance {
   // Sets parts_ to the space for the header and the rest of `slices`.
   void GatherParts(absl::Span<const std::string_view> slices);
   absl::Status Roll(int64_t now_ms);
+  // Writes the batches that wait in memory. Only the active segment has any.
+  absl::Status WriteDeferred();
   absl::Status OnWriteFailed(const absl::Status& status);
   // Makes the log fail and returns the status for callers.
   absl::Status Fail(const absl::Status& why);

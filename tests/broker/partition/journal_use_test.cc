@@ -126,7 +126,6 @@ class JournalUseTest : public testing::Test {
 
   support::FaultFiles files_;
   support::SimScheduler scheduler_{7};
-  log::JournalShape shape_{64 * kKiB, 512, 16 * kKiB};
   std::string encoded_ = support::SimpleBatch(1, scheduler_.clock()->WallMs());
   std::unique_ptr<image::ImageBuilder> builder_;
   std::unique_ptr<Process> process_;
@@ -146,6 +145,18 @@ TEST_F(JournalUseTest, BelowItsLevelTheDirectoryKeepsItsFormat) {
   EXPECT_FALSE(files_.Exists("d/journal"));
   EXPECT_EQ(log::ReadIdentity(&files_, "d")->format_version,
             log::kDirectoryFormatVersion);
+}
+
+TEST_F(JournalUseTest, WaitingBatchesOfIdleLogsAreWritten) {
+  Create(image::kJournalLevel);
+  // Nearly empty logs write each batch at once.
+  encoded_ = support::SimpleBatch(2000, scheduler_.clock()->WallMs());
+  ProduceToAll();
+  encoded_ = support::SimpleBatch(1, scheduler_.clock()->WallMs());
+  for (int i = 0; i < 2; ++i) ProduceToAll();
+  ASSERT_GT(journal().buffers().held_bytes(), 0);
+  scheduler_.RunFor(absl::Milliseconds(3100));
+  EXPECT_EQ(journal().buffers().held_bytes(), 0);
 }
 
 TEST_F(JournalUseTest, OldPinsAreReleased) {

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "absl/synchronization/mutex.h"
+#include "storage/log/buffered_file.h"
 #include "storage/record/batch_check.h"
 #include "storage/record/batch_reader.h"
 #include "tests/storage/log/log_fixture.h"
@@ -171,6 +172,38 @@ TEST_P(ConcurrencyTest, ReadersSeeWholeBatchesDuringWritesAndSyncs) {
   EXPECT_OK(Flush(log_.get()));
   EXPECT_EQ(log_->facts().durable_end, log_->facts().log_end);
   EXPECT_OK(log_->Close());
+}
+
+TEST(BufferedFileThreads, AReaderSeesEachByteWhileAnotherThreadWrites) {
+  support::FaultFiles files;
+  const support::FakeClock clock;
+  const auto buffers =
+      std::make_shared<WriteBuffers>(&clock, JournalShape{4096, 64, 256});
+  const auto file = std::make_shared<BufferedFile>(
+      files.Open("f", env::OpenMode::kCreate).value());
+  std::string all;
+  for (int i = 100000; i < 130000; ++i) all += std::to_string(i);
+  std::atomic<int64_t> end = 0;
+  std::thread worker([&] {
+    while (end < std::ssize(all)) EXPECT_OK(file->WriteDeferred());
+  });
+  std::thread reader([&] {
+    for (int64_t seen = 0; seen < std::ssize(all); seen = end) {
+      std::string last(std::min<int64_t>(seen, 100), '?');
+      const int64_t begin = seen - std::ssize(last);
+      ASSERT_OK(file->ReadAt(begin, last.size(), last.data()));
+      ASSERT_EQ(last, all.substr(begin, last.size()));
+    }
+  });
+  for (; end < std::ssize(all); end += 6) {
+    const std::string_view part = std::string_view(all).substr(end, 6);
+    EXPECT_OK(file->Wants(buffers.get(), end, 6) ? file->Defer(end, {part}, 6)
+                                                 : file->WriteAt(end, {part}));
+  }
+  worker.join();
+  reader.join();
+  ASSERT_OK(file->Sync());
+  EXPECT_TRUE(files.disk().Find("f")->durable == all);
 }
 
 }  // namespace
