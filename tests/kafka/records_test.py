@@ -50,6 +50,10 @@ class RecordsTest(KafkaTest):
 
     def assert_codec(self, codec, topic, places):
         """The batches at these places must be stored with that codec."""
+        last = max(offset for _, partition, offset in places if partition == 0)
+        wait_for('the batches in their segment', lambda: any(
+            int(batch['lastOffset']) >= last
+            for batch in self.batches(topic, 0)))
         self.assertEqual({codec}, {
             batch['codec'] for batch in self.batches(topic, 0)
             if (topic, 0, int(batch['baseOffset'])) in places})

@@ -127,6 +127,7 @@ class JournalUseTest : public testing::Test {
   support::FaultFiles files_;
   support::SimScheduler scheduler_{7};
   std::string encoded_ = support::SimpleBatch(1, scheduler_.clock()->WallMs());
+  log::JournalShape shape_{64 * kKiB, 512, 16 * kKiB};
   std::unique_ptr<image::ImageBuilder> builder_;
   std::unique_ptr<Process> process_;
   const std::shared_ptr<CountingSink> sink_ = std::make_shared<CountingSink>();
