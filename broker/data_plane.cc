@@ -119,6 +119,12 @@ DataPlane::DataPlane(const Deps& deps)
       idle_trim_({.loop = deps.threads->control(),
                   .events = [this] { return Events(); },
                   .trim = [this] { Trim(); }}) {
+  deps.registry->AddCounterFunction(
+      "barnabas_storage_reopened_files_total",
+      "Files that were opened again because the broker had closed them to stay "
+      "within its limit of open files.",
+      {},
+      [files = deps.files] { return static_cast<double>(files->reopened()); });
   watch_.Start();
   table_.StartRetention();
   compactor_.Start();

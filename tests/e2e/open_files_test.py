@@ -1,0 +1,72 @@
+"""A broker serves more segments and partitions than it may open files."""
+
+import glob
+import os
+import resource
+
+from harness import dev_cluster
+from harness.commands import run, wait_for
+
+LIMIT = 256
+RECORDS = 400
+KEYS = 10
+# Each record fills a segment, and is large enough for sendfile.
+VALUES = [f'{number:08}' * 9000 for number in range(RECORDS)]
+
+
+class OpenFilesTest(dev_cluster.ClusterTest):
+
+    @classmethod
+    def setUpClass(cls) -> None:
+        resource.setrlimit(resource.RLIMIT_NOFILE, (LIMIT, LIMIT))
+        super().setUpClass()
+        cls.kcat = f'kcat -b {dev_cluster.kafka_bootstrap()}'
+        cls.broker, = dev_cluster.kafka_addresses()
+
+    def segments(self) -> int:
+        return len(glob.glob(f'{self.data}/**/{"[0-9]" * 20}.log',
+                             recursive=True))
+
+    def fill(self, topic: str, settings: str = '') -> None:
+        before = self.segments()
+        run(f'barnabas topic create {topic} -p 1 -c segment.bytes=100000 '
+            + settings)
+        run(f'{self.kcat} -P -t {topic} -K: -X batch.num.messages=1 '
+            '-X message.timeout.ms=30000',
+            feed=''.join(f'{number % KEYS}:{value}\n'
+                         for number, value in enumerate(VALUES)))
+        self.assertGreater(self.segments() - before, LIMIT)
+
+    def assert_values(self, topic: str, values: list[str]) -> None:
+        for reader in (f'barnabas consume {topic} -o start -e',
+                       f'{self.kcat} -C -t {topic} -e'):
+            read = run(reader).stdout.split()
+            self.assertTrue(read == values, f'{reader}: {len(read)} records')
+        self.assertLess(
+            len(os.listdir(f'/proc/{dev_cluster.pid_of(self.broker)}/fd')),
+            LIMIT * 0.8)
+
+    def test_a_long_log_survives_a_kill_and_is_trimmed(self) -> None:
+        self.fill('long', '-c file.delete.delay.ms=0')
+        self.assert_values('long', VALUES)
+        run(f'barnabas dev kill {self.broker} && '
+            f'barnabas dev resume {self.broker}')
+        self.assert_values('long', VALUES)
+        run(f'barnabas topic trim long -p 0 --to {RECORDS - 5} --yes')
+        wait_for('removed segments', lambda: self.segments() < LIMIT)
+        self.assert_values('long', VALUES[-5:])
+
+    def test_compaction_replaces_closed_segments(self) -> None:
+        self.fill('keyed')
+        run('barnabas topic alter keyed -c cleanup.policy=compact && '
+            'barnabas topic compact keyed --wait')
+        self.assert_values('keyed', VALUES[-KEYS:])
+
+    def test_more_partitions_than_descriptors_take_records(self) -> None:
+        run(f'barnabas topic create wide -p {LIMIT + 50} && '
+            'barnabas bench produce wide --records 5000 --keys 5000 --verify '
+            '&& barnabas cluster health')
+
+
+if __name__ == '__main__':
+    dev_cluster.main()
