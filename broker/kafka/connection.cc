@@ -191,7 +191,9 @@ bool KafkaConnection::TryAdmit(std::string_view head, int64_t bytes) {
 }
 
 uint64_t KafkaConnection::AddSlot(const KafkaServer::Row* row, int64_t bytes) {
-  slots_.push_back({.request_bytes = bytes});
+  slots_.push_back(
+      {.request_bytes = bytes,
+       .produces = row != nullptr && row->traits.overlap == Overlap::kProduce});
   open_bytes_ += bytes;
   last_row_ = row;
   idle_seconds_ = arrival_seconds_ = 0;
@@ -329,6 +331,7 @@ void KafkaConnection::Reserve(int64_t bytes) {
 }
 
 void KafkaConnection::Complete(Completion completion) {
+  completion.time = loop_->clock().Monotonic();
   {
     absl::MutexLock lock(&mutex_);
     completed_.push_back(std::move(completion));
@@ -374,6 +377,10 @@ bool KafkaConnection::Collect() {
       Send();
       Close(reason);
       return false;
+    }
+    if (slots_.front().produces) {
+      server_->stages().Record(ProduceStage::kAnswer,
+                               loop_->clock().Monotonic() - first.time);
     }
     writer_.Add(std::move(first.response));
     open_bytes_ -= slots_.front().request_bytes;

@@ -60,6 +60,8 @@ class KafkaConnection final
     EncodedResponse response = {};
     // If it is set, the connection is closed instead, for this reason.
     std::optional<std::string> close = std::nullopt;
+    // The monotonic time of Complete.
+    absl::Duration time = {};
   };
 
   // `peer` is "host:port". `on_closed` runs once, on the loop.
@@ -102,6 +104,7 @@ class KafkaConnection final
   struct Slot {
     int64_t request_bytes = 0;
     std::optional<Completion> completion = std::nullopt;
+    bool produces = false;
   };
 
   void OnReady(env::Readiness readiness) override;

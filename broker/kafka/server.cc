@@ -26,6 +26,7 @@ KafkaServer::KafkaServer(KafkaContext context,
     : context_(std::move(context)),
       budget_(budget),
       registry_(registry),
+      stages_(registry),
       closed_log_(context_.listener, "closed the connection of"),
       refused_log_(context_.listener, "refused a request from") {
   // The metric exists before the first error, so that queries find it.

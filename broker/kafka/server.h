@@ -11,6 +11,7 @@
 #include "broker/kafka/buffer_budget.h"
 #include "broker/kafka/context.h"
 #include "broker/kafka/served_api.h"
+#include "broker/partition/replication_metrics.h"
 #include "storage/env/metrics.h"
 #include "storage/env/net/refusal_log.h"
 
@@ -30,6 +31,7 @@ class KafkaServer {
   // Returns null for a key that is not served.
   const Row* Find(int16_t key) const;
   void CountError(const kafka::Api& api, kafka::Error error) const;
+  const ProduceStages& stages() const { return stages_; }
   // Both limit the number of their lines.
   env::RefusalLog& closed_log() { return closed_log_; }
   env::RefusalLog& refused_log() { return refused_log_; }
@@ -38,6 +40,7 @@ class KafkaServer {
   const KafkaContext context_;
   BufferBudget* const budget_;
   env::Registry* const registry_;
+  const ProduceStages stages_;
 
   // By key.
   std::vector<Row> rows_;

@@ -622,6 +622,9 @@ absl::Status Partition::CheckProduce(const ProducedBatch& batch) const {
 }
 
 void Partition::Produce(ProducedBatch batch) {
+  // A batch of a transaction may come again after its coordinator has answered.
+  if (batch.taken == absl::ZeroDuration())
+    batch.taken = deps_.loop->clock().Monotonic();
   if (batch.header.InTransaction()) {
     batch.acks = v1::ACKS_ALL;
   } else if (batch.transaction != nullptr) {

@@ -1,5 +1,6 @@
 #include "broker/partition/partition_acks.h"
 
+#include <algorithm>
 #include <optional>
 #include <utility>
 
@@ -41,6 +42,11 @@ void PartitionAcks::Add(const ProducedBatch& batch, OffsetRange range,
   };
   metrics_->stored()->Increment();
   const absl::Duration now = clock_->Monotonic();
+  const absl::Duration posted = std::max(batch.arrived, batch.posted);
+  const absl::Duration taken = std::max(posted, batch.taken);
+  metrics_->stages().Record(ProduceStage::kCheck, posted - batch.arrived);
+  metrics_->stages().Record(ProduceStage::kQueue, taken - posted);
+  metrics_->stages().Record(ProduceStage::kAppend, now - taken);
   if (batch.acks == v1::ACKS_NONE) {
     NoteLatency(batch.acks, batch.arrived, now);
     batch.sink->Answer(batch.ticket, receipt);
@@ -58,20 +64,31 @@ void PartitionAcks::NoteLatency(v1::Acks acks, absl::Duration arrived,
       absl::ToInt64Nanoseconds(now - arrived));
 }
 
-void PartitionAcks::Release(Offset own_position, Offset high_watermark,
-                            Lookup stored) {
-  ReleaseQueue(own_, own_position, stored);
-  ReleaseQueue(all_, high_watermark, stored);
+void PartitionAcks::NoteWaits(const Pending& ack, absl::Duration now) {
+  const absl::Duration synced = std::min(ack.synced, now);
+  metrics_->stages().Record(ProduceStage::kSync, synced - ack.stored);
+  if (ack.acks == v1::ACKS_LEADER) return;
+  metrics_->stages().Record(ProduceStage::kFollowers, now - synced);
 }
 
-void PartitionAcks::ReleaseQueue(Queue& queue, Offset position, Lookup stored) {
-  std::shared_ptr<ProduceSink> last;
+void PartitionAcks::Release(Offset own_position, Offset high_watermark,
+                            Lookup stored) {
+  if (Empty()) return;
   const absl::Duration now = clock_->Monotonic();
+  all_.VisitOnce(own_position, [now](Pending& ack) { ack.synced = now; });
+  ReleaseQueue(own_, own_position, now, stored);
+  ReleaseQueue(all_, high_watermark, now, stored);
+}
+
+void PartitionAcks::ReleaseQueue(Queue& queue, Offset position,
+                                 absl::Duration now, Lookup stored) {
+  std::shared_ptr<ProduceSink> last;
   queue.Release(position, [&](Pending ack) {
     const Stored where = stored(ack.acks, ack.receipt.end_offset);
     ack.receipt.durability = where.durability;
     ack.receipt.replicas = where.replicas;
     NoteLatency(ack.acks, ack.arrived, now);
+    NoteWaits(ack, now);
     if (last != nullptr && last != ack.sink) EndResponses(std::move(last));
     ack.sink->Answer(ack.ticket, ack.receipt);
     last = std::move(ack.sink);
@@ -107,6 +124,7 @@ void PartitionAcks::AbandonExpired() {
   };
   const auto abandon = [this, &status](const Pending& ack) {
     metrics_->CountProduceError(CodeOf(status));
+    NoteWaits(ack, clock_->Monotonic());
     ack.sink->Answer(ack.ticket, status);
     ack.sink->OnResponsesEnd();
   };

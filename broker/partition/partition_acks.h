@@ -66,12 +66,16 @@ class PartitionAcks {
     absl::Duration arrived;
     absl::Duration stored;
     ProduceReceipt receipt;
+    // When the leader's own position passed a batch with acks=all.
+    absl::Duration synced = absl::InfiniteDuration();
   };
   using Queue = replica::AckQueue<Pending>;
 
   // `now` is the time of the response.
   void NoteLatency(v1::Acks acks, absl::Duration arrived, absl::Duration now);
-  void ReleaseQueue(Queue& queue, Offset position, Lookup stored);
+  void NoteWaits(const Pending& ack, absl::Duration now);
+  void ReleaseQueue(Queue& queue, Offset position, absl::Duration now,
+                    Lookup stored);
 
   const ReplicationMetrics* const metrics_;
   const env::Clock* const clock_;

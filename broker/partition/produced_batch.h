@@ -97,8 +97,12 @@ struct ProducedBatch {
   uint64_t ticket = 0;
   v1::Acks acks = v1::ACKS_ALL;
   std::optional<LeaderEpoch> leader_epoch;
-  // Monotonic time.
+  // Monotonic times: the broker has read the batch, has posted it to the loop
+  // of the partition, and that loop has taken it. Batches that the broker makes
+  // itself may lack the last two.
   absl::Duration arrived;
+  absl::Duration posted = {};
+  absl::Duration taken = {};
 
   // An encoded batch that has passed CheckBatch and CheckProduced.
   record::BatchHeader header;

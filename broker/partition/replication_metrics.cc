@@ -27,6 +27,23 @@ std::map<ErrorCode, env::Counter*> AddProduceErrors(env::Registry* registry) {
 
 }  // namespace
 
+ProduceStages::ProduceStages(env::Registry* registry) {
+  size_t next = 0;
+  for (const char* stage :
+       {"check", "queue", "append", "sync", "followers", "answer"}) {
+    histograms_[next++] = registry->AddHistogram(
+        "barnabas_produce_stage_seconds",
+        "Time that produced batches spend in each stage: check, queue, append, "
+        "sync, followers and answer.",
+        env::Scale::Seconds(), {{"stage", stage}});
+  }
+}
+
+void ProduceStages::Record(ProduceStage stage, absl::Duration time) const {
+  histograms_[static_cast<size_t>(stage)]->Record(
+      absl::ToInt64Nanoseconds(time));
+}
+
 ReplicationMetrics::ReplicationMetrics(env::Registry* registry)
     : registry_(registry),
       stored_(registry->AddCounter(
@@ -69,7 +86,8 @@ ReplicationMetrics::ReplicationMetrics(env::Registry* registry)
           env::Scale::Seconds())),
       latency_none_(Latency(registry, "none")),
       latency_leader_(Latency(registry, "leader")),
-      latency_all_(Latency(registry, "all")) {}
+      latency_all_(Latency(registry, "all")),
+      stages_(registry) {}
 
 void ReplicationMetrics::CountProduceError(ErrorCode code) const {
   const auto found = produce_errors_.find(code);

@@ -6,9 +6,11 @@
 #ifndef BARNABAS_BROKER_PARTITION_REPLICATION_METRICS_H_
 #define BARNABAS_BROKER_PARTITION_REPLICATION_METRICS_H_
 
+#include <array>
 #include <map>
 #include <string>
 
+#include "absl/time/time.h"
 #include "barnabas/v1/common.pb.h"
 #include "broker/partition/aborted_orphans.h"
 #include "broker/partition/loss_reports.h"
@@ -23,6 +25,20 @@ struct TopicCounters {
   env::Counter* produced_records = nullptr;
   env::Counter* produced_bytes = nullptr;
   env::Counter* fetched_bytes = nullptr;
+};
+
+// What a produced batch waits for, in order. docs/monitoring.md describes each.
+enum class ProduceStage { kCheck, kQueue, kAppend, kSync, kFollowers, kAnswer };
+
+// The objects of one registry use the same histograms.
+class ProduceStages {
+ public:
+  explicit ProduceStages(env::Registry* registry);
+
+  void Record(ProduceStage stage, absl::Duration time) const;
+
+ private:
+  std::array<env::Histogram*, 6> histograms_{};
 };
 
 class ReplicationMetrics {
@@ -49,6 +65,7 @@ class ReplicationMetrics {
   env::Histogram* sync_nanoseconds() const { return sync_nanoseconds_; }
   // Time from the arrival of a batch to the response.
   env::Histogram* ProduceLatency(v1::Acks acks) const;
+  const ProduceStages& stages() const { return stages_; }
 
  private:
   env::Registry* const registry_;
@@ -68,6 +85,7 @@ class ReplicationMetrics {
   env::Histogram* const latency_none_;
   env::Histogram* const latency_leader_;
   env::Histogram* const latency_all_;
+  const ProduceStages stages_;
 };
 
 }  // namespace barnabas::broker

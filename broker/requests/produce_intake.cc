@@ -260,6 +260,9 @@ void PostBatches(std::vector<RoutedBatch> batches,
   // Stable, so that the batches of a partition stay in order.
   if (batches.size() > 1)
     std::stable_sort(batches.begin(), batches.end(), by_loop);
+  if (batches.empty()) return;
+  const absl::Duration now = batches[0].partition->loop()->clock().Monotonic();
+  for (RoutedBatch& routed : batches) routed.batch.posted = now;
   const env::TaskGroup request;
   while (!batches.empty()) {
     env::EventLoop* loop = batches.back().partition->loop();

@@ -306,6 +306,8 @@ void ProduceStream::Answer(uint64_t ticket,
   absl::MutexLock lock(&mutex_);
   if (receipt.ok()) {
     ledger_.Store(SequenceOf(ticket), IndexOf(ticket), *receipt);
+    if (!unsent_since_.has_value() && ledger_.answers() > 0)
+      unsent_since_ = context_->clock->Monotonic();
     return;
   }
   const TopicPartition key =
@@ -375,6 +377,11 @@ bool ProduceStream::NextMessage(grpc::ByteBuffer* message) {
     if (response.has_ack())
       response.mutable_ack()->set_throttled_ms(
           absl::ToInt64Milliseconds(std::exchange(throttled_time_, {})));
+    if (unsent_since_.has_value() && ledger_.answers() == 0) {
+      context_->metrics->stages().Record(
+          ProduceStage::kAnswer, context_->clock->Monotonic() - *unsent_since_);
+      unsent_since_.reset();
+    }
     idle_.wrote = true;
     read = ClaimNextRead();
   }

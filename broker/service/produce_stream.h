@@ -146,6 +146,8 @@ class ProduceStream final : public RawStream, public ProduceSink {
   std::optional<ThrottledFrame> throttled_ ABSL_GUARDED_BY(mutex_);
   // For the next acknowledgement.
   absl::Duration throttled_time_ ABSL_GUARDED_BY(mutex_);
+  // When the oldest receipt that waits for a message arrived.
+  std::optional<absl::Duration> unsent_since_ ABSL_GUARDED_BY(mutex_);
 };
 
 }  // namespace barnabas::broker

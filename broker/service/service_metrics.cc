@@ -34,6 +34,7 @@ ServiceMetrics::ServiceMetrics(const std::vector<std::string>& services,
                                            "Reads for clients.")),
       streams_(registry->AddGauge("barnabas_grpc_streams",
                                   "Streams and waiting calls that are open.",
-                                  {{"kind", "all"}})) {}
+                                  {{"kind", "all"}})),
+      stages_(registry) {}
 
 }  // namespace barnabas::broker

@@ -5,6 +5,7 @@
 #include <string>
 #include <vector>
 
+#include "broker/partition/replication_metrics.h"
 #include "client/serving/call_metrics.h"
 #include "storage/env/clock.h"
 #include "storage/env/histogram.h"
@@ -29,6 +30,7 @@ class ServiceMetrics {
   env::Histogram* fetch_latency() const { return fetch_latency_; }
   env::Counter* fetch_requests() const { return fetch_requests_; }
   env::Gauge* streams() const { return streams_; }
+  const ProduceStages& stages() const { return stages_; }
 
  private:
   rpc::CallMetrics calls_;
@@ -39,6 +41,7 @@ class ServiceMetrics {
   env::Histogram* const fetch_latency_;
   env::Counter* const fetch_requests_;
   env::Gauge* const streams_;
+  const ProduceStages stages_;
 };
 
 }  // namespace barnabas::broker

@@ -16,27 +16,28 @@ PROMTOOL = shutil.which('promtool') or (
 HANDLED = 'barnabas_grpc_server_handled_total.*method='
 
 
+def scrape(port: int) -> str:
+    with urllib.request.urlopen(f'http://localhost:{port}/metrics') as reply:
+        return reply.read().decode()
+
+
 class MetricsTest(dev_cluster.ClusterTest):
 
     @classmethod
     def setUpClass(cls):
         super().setUpClass()
-        run('barnabas topic create metered -p 3 && '
+        run('barnabas topic create metered staged -p 3 && '
             'seq 1000 | barnabas produce metered')
         read = run('barnabas consume metered -o start -e').stdout
         assert len(read.split()) == 1000
         run('barnabas topic describe nosuch', check=False)
 
     def check(self, port, *lines):
-        def scrape():
-            url = f'http://localhost:{port}/metrics'
-            with urllib.request.urlopen(url) as reply:
-                return reply.read().decode()
         # A stream counts when it has ended, which may be after its client.
         for line in lines:
             wait_for(line,
-                     lambda line=line: re.search('(?m)^' + line, scrape()))
-        run([PROMTOOL, 'check', 'metrics'], feed=scrape())
+                     lambda line=line: re.search('(?m)^' + line, scrape(port)))
+        run([PROMTOOL, 'check', 'metrics'], feed=scrape(port))
 
     def test_broker(self):
         self.check(
@@ -60,6 +61,18 @@ class MetricsTest(dev_cluster.ClusterTest):
             'barnabas_raft_commit_index', 'barnabas_registered_brokers',
             'barnabas_connections{listener="peer"}',
             HANDLED + '"CreateTopics",code="OK"} 1$')
+
+    def test_both_protocols_pass_all_stages(self) -> None:
+        def counts() -> list[int]:
+            return [int(count) for count in re.findall(
+                r'barnabas_produce_stage_seconds_count\S+ (\d+)',
+                scrape(self.base + 2))]
+        for producer in ('barnabas produce',
+                         f'kcat -b {dev_cluster.kafka_bootstrap()} -P -t'):
+            before = counts()
+            run(f'echo one | {producer} staged')
+            self.assertEqual(6, len(before))
+            self.assertEqual([count + 1 for count in before], counts())
 
 
 if __name__ == '__main__':

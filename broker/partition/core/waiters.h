@@ -28,13 +28,20 @@ class AckQueue {
     waiting_.push_back(Entry{end, std::move(token)});
   }
 
+  // Calls `visit` once for each token that Release would release at `position`.
+  // The tokens continue to wait.
+  template <typename F>
+  void VisitOnce(Offset position, F&& visit) {
+    while (visited_ < waiting_.size() && waiting_[visited_].end <= position) {
+      visit(waiting_[visited_++].token);
+    }
+  }
+
   // Calls `release` with each token whose end is not above `position`.
   template <typename F>
   void Release(Offset position, F&& release) {
     while (!waiting_.empty() && waiting_.front().end <= position) {
-      T token = std::move(waiting_.front().token);
-      waiting_.pop_front();
-      release(std::move(token));
+      release(Pop());
     }
   }
 
@@ -42,9 +49,7 @@ class AckQueue {
   template <typename Condition, typename F>
   void ReleaseWhile(Condition&& condition, F&& release) {
     while (!waiting_.empty() && condition(waiting_.front().token)) {
-      T token = std::move(waiting_.front().token);
-      waiting_.pop_front();
-      release(std::move(token));
+      release(Pop());
     }
   }
 
@@ -53,6 +58,7 @@ class AckQueue {
   void ReleaseAll(F&& release) {
     std::deque<Entry> waiting;
     waiting.swap(waiting_);
+    visited_ = 0;
     for (Entry& entry : waiting) release(std::move(entry.token));
   }
 
@@ -64,7 +70,16 @@ class AckQueue {
     T token;
   };
 
+  T Pop() {
+    T token = std::move(waiting_.front().token);
+    waiting_.pop_front();
+    if (visited_ > 0) --visited_;
+    return token;
+  }
+
   std::deque<Entry> waiting_;
+  // VisitOnce has seen so many of the first entries.
+  size_t visited_ = 0;
 };
 
 template <typename T>

@@ -198,8 +198,9 @@ groups:
           summary: "A broker acknowledges batches slowly."
           description: "Produce latency, 99th percentile: {{ $value | humanizeDuration }} (cluster {{ $labels.barnabas_cluster }}, instance {{ $labels.instance }}). What users notice: Producers wait longer, and consumers see records later."
           runbook: |-
-            1. Compare the sync time and the CPU of all brokers on the cluster dashboard. With acks=all, one slow follower delays every leader.
-            2. If one broker leads too many partitions, run `barnabas partition elect --preferred --all`. If all are busy, add a broker and run `barnabas partition reassign --over ID,ID,...` with the ids of all brokers.
+            1. Find the slow stage in the panel "Stages of produce requests" of the broker dashboard.
+            2. Compare the sync time and the CPU of all brokers on the cluster dashboard. With acks=all, one slow follower delays every leader.
+            3. If one broker leads too many partitions, run `barnabas partition elect --preferred --all`. If all are busy, add a broker and run `barnabas partition reassign --over ID,ID,...` with the ids of all brokers.
       - alert: BarnabasDiskSpaceLow
         expr: |-
           (barnabas_storage_used_bytes{job="barnabas"}
