@@ -6,12 +6,14 @@ The folder of verdict.py is the first argument. The others are for unittest.
 import math
 import sys
 import unittest
+from unittest import mock
 
 sys.path.insert(0, sys.argv.pop(1))
 # pylint: disable=wrong-import-position
 import builds  # noqa: E402
 import gaps  # noqa: E402
 import machine  # noqa: E402
+import rounds  # noqa: E402
 import rows  # noqa: E402
 import verdict  # noqa: E402
 from verdict import Aim, judge  # noqa: E402
@@ -27,6 +29,14 @@ TOLD = Aim('told', 'idle', 'MiB')
 
 
 class JudgeTest(unittest.TestCase):
+
+    def test_a_target_that_the_ceiling_misses_too_does_not_apply(self):
+        aim = Aim('≤ Kafka', 'p99', 'ms', verdict.AT_MOST, 1, 'kafka p99',
+                  provided='ceiling p99')
+        for ceiling, state in (([6], verdict.TOLD), ([4], verdict.MISSED),
+                               ([], verdict.MISSED)):
+            samples = {'p99': [9], 'kafka p99': [5], 'ceiling p99': ceiling}
+            self.assertEqual(state, judge(aim, samples, KAFKA).state)
 
     def state(self, aim, samples, asked=KAFKA):
         return judge(aim, samples, asked).state
@@ -174,6 +184,13 @@ class SelectTest(unittest.TestCase):
         self.assertEqual(list(rows.GRPC_ROWS), rows.select([]))
         self.assertEqual(list(rows.KAFKA_ROWS), rows.select(['kafka-*']))
 
+    def test_the_first_matching_pattern_gives_a_row_its_scale(self):
+        self.assertEqual([0.5, 1], [row.scale for row in rows.select(
+            ['produce-1k', 'produce-*@0.5'])])
+        for word in ('cpu@', 'cpu@0', 'cpu@nan'):
+            with self.assertRaisesRegex(ValueError, 'above 0'):
+                rows.select([word])
+
     def test_a_pattern_without_a_row_is_refused(self):
         with self.assertRaisesRegex(ValueError, 'kafka-cpu'):
             rows.select(['cpu', 'kafka-cpu'])
@@ -216,6 +233,17 @@ class BuildsTest(unittest.TestCase):
         self.assertEqual([2.0], builds.ratios([1.0], [2.0]))
         self.assertEqual([], builds.ratios([1.0, 1.0], [2.0]))
         self.assertEqual([], builds.ratios([0.0], [2.0]))
+
+
+class TurnsTest(unittest.TestCase):
+
+    @mock.patch('os.sync')
+    def test_a_system_that_fails_once_loses_only_its_own_figures(self, _):
+        kafka = mock.Mock(side_effect=[{'p50': 3}, machine.Trouble('down')])
+        samples = rounds.Bench('', '', 2, 1, {}).take_named_turns({
+            'barnabas': lambda: {'p50': 1}, 'before': lambda: {'p50': 2},
+            'kafka': kafka})
+        self.assertEqual({'p50': [1, 1], 'before p50': [2, 2]}, samples)
 
 
 class GapsTest(unittest.TestCase):

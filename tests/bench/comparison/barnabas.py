@@ -39,11 +39,14 @@ class Barnabas:
         return machine.json_of(self.cli(*words, '-o', 'json', seconds=seconds),
                                machine.short(['barnabas', *words]))
 
-    def start(self):
-        os.makedirs(self.environment['HOME'], exist_ok=True)
+    def choose_ports(self):
         if self.base is None:
             self.base = machine.free_base(
                 10 * (self.broker_count + self.controller_count), os.getpid())
+
+    def start(self):
+        os.makedirs(self.environment['HOME'], exist_ok=True)
+        self.choose_ports()
         if not self.tls:
             # The variable would replace the context that has the certificates.
             self.environment['BARNABAS_BOOTSTRAP'] = ','.join(self.endpoints())
@@ -57,6 +60,9 @@ class Barnabas:
         """The client ports of the brokers, in the order of their ids."""
         return [self.base + 10 * number for number in range(self.broker_count)]
 
+    def peer_ports(self):
+        return [port + 1 for port in self.ports()]
+
     def endpoints(self):
         return ['localhost:%d' % port for port in self.ports()]
 
@@ -64,10 +70,10 @@ class Barnabas:
         return os.path.join(self.folder, 'data')
 
     def processes(self, roles=('broker', 'controller')):
-        """The process ids by node id, according to `dev status`."""
+        """The ids of the running processes by node id, from `dev status`."""
         status = self.json('dev', 'status', seconds=30)
         return {node['id']: node['pid'] for node in status['nodes']
-                if node['role'] in roles}
+                if node['role'] in roles and node.get('pid')}
 
     def broker(self):
         """The process of the first broker."""
@@ -77,11 +83,16 @@ class Barnabas:
         """Total of broker and controller, because Kafka's process is both."""
         return machine.resident_together_mib(self.processes().values())
 
-    def create(self, topic, partitions, flush='os', replicas=1):
+    def create(self, topic, partitions, flush='os', replicas=1, settings=()):
         """With `flush` None, the topic keeps the default."""
         self.cli('topic', 'create', topic, '-p', str(partitions), '-r',
                  str(replicas), *(['-c', 'flush=' + flush] if flush else []),
+                 *(word for each in settings for word in ('-c', each)),
                  '--timeout', '240s', seconds=300)
+
+    def await_health(self):
+        self.cli('cluster', 'health', '--exit-when-healthy', '--timeout',
+                 '300s')
 
     def partitions(self, topic):
         """Leader, replicas and in-sync replicas of each partition."""
@@ -131,6 +142,14 @@ class Barnabas:
         if self.up:
             self.up = False
             self.cli('dev', 'stop', seconds=120)
+
+    def discard(self):
+        """Removes the cluster without the time of a controlled stop."""
+        try:
+            for process in filter(machine.alive, self.processes().values()):
+                machine.kill(process)
+        finally:
+            self.remove()
 
     def remove(self):
         try:

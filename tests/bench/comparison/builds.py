@@ -16,6 +16,7 @@ import verdict
 HEADER = ('WORK', 'FIGURE', 'BEFORE (median, min–max)',
           'AFTER (median, min–max)', 'AFTER/BEFORE (median, min–max)')
 _NO_FIGURE = 'NO FIGURE'
+_OTHERS = ('ceiling', 'kafka', 'stream', 'before')
 
 
 def figures_of(row: rows.Row) -> list[tuple[str, str]]:
@@ -23,7 +24,7 @@ def figures_of(row: rows.Row) -> list[tuple[str, str]]:
     found: dict[str, str] = {}
     for aim in row.aims:
         for name in (aim.figure, aim.against):
-            if name and not name.startswith(('ceiling', 'kafka', 'stream')):
+            if name and not name.startswith(_OTHERS):
                 found.setdefault(name, aim.unit)
     return list(found.items())
 
@@ -56,7 +57,7 @@ def measure(row: rows.Row, builds: dict[str, str], folder: str,
         for name in names if number % 2 == 0 else names[::-1]:
             rounds.say('%s, round %d: %s' % (row.name, number + 1, name))
             bench = rounds.Bench(builds[name], os.path.join(folder, name), 1,
-                                 scale, {}, ceiling=False)
+                                 scale * row.scale, {}, ceiling=False)
             try:
                 figures = row.measure(bench)
             finally:

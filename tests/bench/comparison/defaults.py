@@ -160,10 +160,8 @@ def highest_rate(bench: Bench) -> Samples:
 
 def _evict(cluster: Barnabas) -> None:
     os.sync()
-    for path in glob.glob(os.path.join(cluster.data(), 'broker*', 'data', '*',
-                                       '*.log')):
-        with open(path, 'rb') as file:
-            os.posix_fadvise(file.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)
+    machine.evict(glob.glob(
+        os.path.join(cluster.data(), 'broker*', 'data', '*', '*.log')))
 
 
 def beside_backlog(bench: Bench) -> Samples:

@@ -16,6 +16,8 @@ _PORTS = 110
 _TLS_PORT_OFFSET = 50
 _LISTENER_PORT_OFFSET = 3
 
+# $KAFKA_VERSION overrides it.
+VERSION = '4.4.0'
 # The topic setting with which Kafka syncs every batch before it answers.
 SYNCED = 'flush.messages=1'
 
@@ -28,6 +30,7 @@ class Cluster:
 
     def __init__(self, folder):
         self.environment = dict(os.environ, PEERS_DIR=folder)
+        self.environment.setdefault('KAFKA_VERSION', VERSION)
 
     def ports(self):
         raise NotImplementedError
@@ -88,8 +91,14 @@ class Listener(Cluster):
     def resume(self, broker):
         self.cluster.cli('dev', 'resume', str(broker))
 
-    def add_topic(self, topic, partitions, flush):
-        self.cluster.create(topic, partitions, flush, len(self.ports()))
+    def add_topic(self, topic, partitions, flush, settings=()):
+        self.cluster.create(topic, partitions, flush, len(self.ports()),
+                            settings)
+
+    def segments(self, topic):
+        topic_id = self.cluster.json('topic', 'describe', topic)['id']
+        return glob.glob(os.path.join(self.cluster.data(), 'broker*', 'data',
+                                      topic_id + '-*', '*.log'))
 
     def delete(self, topic):
         topic_id = self.cluster.json('topic', 'describe', topic)['id']
@@ -133,11 +142,11 @@ class Kafka(Cluster):
         self.base = machine.free_base(_PORTS, os.getpid() + 100)
         self.environment['KAFKA_PORT'] = str(self.base)
 
-    def start(self, nodes, tls=False):
+    def start(self, nodes, tls=False, **environment):
         """Replaces the running cluster by a new one with so many nodes."""
         self.stop()
         self.choose_ports()
-        self.call('start', nodes, KAFKA_TLS='1' if tls else '')
+        self.call('start', nodes, KAFKA_TLS='1' if tls else '', **environment)
         self.nodes = nodes
 
     def stop(self):
@@ -156,11 +165,15 @@ class Kafka(Cluster):
             self.delete('warm')
         self.call('topic', topic, partitions, replicas, setting)
 
-    def add_topic(self, topic, partitions, flush):
+    def add_topic(self, topic, partitions, flush, settings=()):
         """`flush` is the value of Barnabas's setting, or None for the default.
         """
-        self.create(topic, partitions, SYNCED if flush == 'disk' else '',
-                    self.nodes)
+        settings = [*settings, *([SYNCED] if flush == 'disk' else [])]
+        self.create(topic, partitions, ' '.join(settings), self.nodes)
+
+    def segments(self, topic):
+        return glob.glob(os.path.join(self.nodes_folder, 'node*', 'data',
+                                      topic + '-*', '*.log'))
 
     def delete(self, topic):
         self.call('delete', topic)

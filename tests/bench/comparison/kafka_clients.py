@@ -14,11 +14,12 @@ import socket
 import statistics
 import struct
 import time
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Sequence
 
 import faults
 import kafka
 import machine
+import replicated
 from rounds import Bench
 from throughput import PARTITIONS
 
@@ -34,6 +35,9 @@ FETCHED_RATE = 100
 FETCHED_SECONDS = 1
 IDLE_STEPS = 9
 IDLE_CONNECTIONS_PER_STEP = 250
+# With default settings, Barnabas must reach one of these two rates.
+TIMES_KAFKA = 1.25
+SHARE_OF_DISK = 0.85
 # Kafka gets so many seconds of small Produce requests, and of small fetches.
 WARM_SECONDS = 8
 # The beginning of a run with a constant rate is not measured.
@@ -72,18 +76,18 @@ class Side:
 
     @contextlib.contextmanager
     def topic(self, partitions: int = PARTITIONS, flush: str | None = 'os',
-              name: str = '') -> Iterator[str]:
+              name: str = '', settings: Sequence[str] = ()) -> Iterator[str]:
         """Provides a new topic whose leaders answer, and deletes it."""
         topic = name or self.bench.topic()
-        self.cluster.add_topic(topic, partitions, flush)
+        self.cluster.add_topic(topic, partitions, flush, settings)
 
         try:
-            self._await_leaders(topic)
+            self.await_leaders(topic)
             yield topic
         finally:
             self.cluster.delete(topic)
 
-    def _await_leaders(self, topic: str) -> None:
+    def await_leaders(self, topic: str) -> None:
         """Brokers learn of a topic a moment after its creation."""
         limit = time.monotonic() + 30
         while True:
@@ -263,6 +267,21 @@ def produce(bench: Bench, load: Load) -> Samples:
             return side.fill(topic, load)
 
     return take_turns(bench, sides_of(bench, load.replicas, load.tls), measure)
+
+
+def produce_with_defaults(bench: Bench, size: int, records: int) -> Samples:
+    """Adds the rate at which the disk syncs, and the lower of two targets."""
+    samples = produce(bench, Load(size, records, flush=None))
+    count = bench.count(records)
+    if bench.ceiling:
+        samples |= bench.take_turns([
+            ('ceiling', lambda: count / replicated.write_and_sync(
+                bench.folder, PARTITIONS, count * size // PARTITIONS))])
+    if bench.kafka:
+        samples['kafka or disk'] = [
+            min(TIMES_KAFKA * rate, SHARE_OF_DISK * disk) for rate, disk in
+            zip(samples['kafka rate'], samples['ceiling'], strict=True)]
+    return samples
 
 
 def produce_prepared(bench: Bench, codec: str) -> Samples:

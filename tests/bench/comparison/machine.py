@@ -1,6 +1,7 @@
 """Runs programs and reads their data in /proc. Every wait has a timeout."""
 
 import contextlib
+import glob
 import json
 import mmap
 import os
@@ -175,6 +176,19 @@ def cpu_seconds(pid):
     return (int(fields[11]) + int(fields[12])) / _TICKS
 
 
+def compiler_seconds(pid):
+    """Processor time of the threads in which a JVM compiles its program."""
+    ticks = 0
+    for path in glob.glob('/proc/%d/task/*/stat' % pid):
+        # A thread may end meanwhile.
+        with contextlib.suppress(FileNotFoundError, ProcessLookupError), \
+                open(path, encoding='utf-8') as file:
+            name, fields = file.read().rsplit(')', 1)
+            if 'CompilerThre' in name:
+                ticks += sum(map(int, fields.split()[11:13]))
+    return ticks / _TICKS
+
+
 def await_quiet(pids, seconds=3):
     """Waits until the processes are nearly idle, but for `seconds` at most."""
     limit = time.monotonic() + seconds
@@ -201,6 +215,31 @@ def _io_counter(pid, name):
             if line.startswith(name + ':'):
                 return int(line.split()[1])
     raise Trouble('/proc/%d/io has no counter %s' % (pid, name))
+
+
+def thread_switches():
+    """The number of context switches of the whole machine since its start."""
+    with open('/proc/stat', encoding='ascii') as file:
+        return int(file.read().partition('\nctxt ')[2].split()[0])
+
+
+def device_bytes_written(folder):
+    """Bytes that the block device below `folder` has written, or NaN."""
+    device = os.stat(folder).st_dev
+    path = '/sys/dev/block/%d:%d/stat' % (os.major(device), os.minor(device))
+    if not os.path.exists(path):
+        return float('nan')
+    with open(path, encoding='ascii') as file:
+        return 512 * int(file.read().split()[6])
+
+
+def evict(paths):
+    """Removes the clean pages of these files from the page cache."""
+    if not paths:
+        raise Trouble('no files were found to remove from the page cache')
+    for path in paths:
+        with open(path, 'rb') as file:
+            os.posix_fadvise(file.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)
 
 
 def open_files(pid):

@@ -54,13 +54,13 @@ def produce(bench: Bench, size: int, records: int) -> Samples:
 def flush_disk(bench: Bench, size: int, records: int) -> Samples:
     records = bench.count(records)
     return bench.take_turns([
-        ('ceiling', lambda: records / _write_and_sync(
+        ('ceiling', lambda: records / write_and_sync(
             bench.folder, REPLICAS, records * size)),
         ('barnabas', lambda: _produced(bench, size, records, REPLICAS,
                                        'disk'))])
 
 
-def _write_and_sync(folder: str, files: int, size: int) -> float:
+def write_and_sync(folder: str, files: int, size: int) -> float:
     """Seconds to write and sync `size` bytes to each of several new files."""
     piece = b'x' * _SYNCED_BYTES
     failures: list[OSError] = []

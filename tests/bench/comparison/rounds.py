@@ -1,6 +1,8 @@
 """The common part of all measurements: rounds, folders and clusters."""
 
 import collections
+import contextlib
+import functools
 import os
 import sys
 import time
@@ -24,12 +26,15 @@ class Bench:
         self.round_count = rounds
         self.scale = scale
         self.kafka = peers.get('kafka')
+        # The programs of an earlier build, for rows with targets against it.
+        self.before = peers.get('before')
         self.asked = frozenset(peers)
         self.ceiling = ceiling
         self.topics = 0
         self.clusters = {}
         # The processes of clusters that have already run transactions.
         self.warmed = set()
+        self.cleanup = contextlib.ExitStack()
 
     def say(self, text):
         say(text)
@@ -58,11 +63,37 @@ class Bench:
         self.clusters.pop(name).remove()
 
     def close(self):
+        self.cleanup.close()
         for name in list(self.clusters):
             try:
                 self.drop(name)
             except (machine.Trouble, OSError) as error:
                 self.say('cleaning up %s: %s' % (name, error))
+
+    def take_named_turns(self, turns):
+        """Like `take_turns`, for functions by name with the same figures.
+
+        All names but "barnabas" become prefixes of the figures. These turns are
+        long, so the row continues if another system fails.
+        """
+        failed = set()
+
+        def turn(name):
+            prefix = '' if name == 'barnabas' else name + ' '
+            try:
+                return {prefix + key: value
+                        for key, value in turns[name]().items()}
+            except machine.Trouble as trouble:
+                if not prefix:
+                    raise
+                self.say('TROUBLE: %s: %s' % (name, trouble))
+                failed.add(prefix)
+                return {}
+
+        samples = self.take_turns([(name, functools.partial(turn, name))
+                                   for name in turns])
+        return {key: values for key, values in samples.items()
+                if not key.startswith(tuple(failed))}
 
     def take_turns(self, contestants):
         """Runs every contestant once per round and returns the samples by name.

@@ -6,6 +6,7 @@ constants are our own limits, with Kafka's figures for comparison.
 
 import dataclasses
 import fnmatch
+import re
 import typing
 
 import defaults
@@ -14,7 +15,9 @@ import kafka_clients
 import latency
 import processor
 import replicated
+import restarts
 import startup
+import steady
 import throughput
 import transactions
 from verdict import AT_LEAST, AT_MOST, Aim
@@ -26,6 +29,17 @@ class Row:
     work: str
     measure: typing.Callable
     aims: tuple
+    # It multiplies --scale for this row.
+    scale: float = 1
+
+    def scaled(self, scale):
+        return self if scale == 1 else dataclasses.replace(
+            self, scale=scale, work=f'{self.work}, SCALED BY {scale:g}')
+
+    @property
+    def measures_before(self):
+        """Whether the row itself gives the build of --before a turn."""
+        return any(aim.peer == 'before' for aim in self.aims)
 
 
 def _least(text, factor, against, figure='barnabas', unit='/s', peer=''):
@@ -191,6 +205,12 @@ def _java(*arguments, **more):
 _GIGABYTE = 'CPU for a GB'
 _GIGABYTE_BESIDE = _beside(_GIGABYTE, 'cpu', 'ms')
 _END_TO_END = (_share('p50', 0.6, 'p50', 'ms'), _share('p99', 0.4, 'p99', 'ms'))
+_KAFKA_OR_DISK = (
+    _least(f'≥ {kafka_clients.TIMES_KAFKA} × Kafka, or '
+           f'{kafka_clients.SHARE_OF_DISK} of the disk', 1, 'kafka or disk',
+           'rate', peer='kafka'),
+    _beside('against Kafka', 'rate', '/s'),
+    Aim('info: against the disk', 'rate', '/s', against='ceiling'))
 
 # The same Kafka client runs against Barnabas and Kafka. The rows with three
 # brokers come last, so that each Kafka cluster is started only once.
@@ -216,9 +236,11 @@ KAFKA_ROWS = (
     Row('kafka-synced', 'librdkafka: produce 1 KiB, both sync',
         _produce(1024, 300000, flush='disk'), (_rate(1.5),)),
     Row('kafka-defaults-100', 'librdkafka: produce 100 B, defaults',
-        _produce(100, 2000000, flush=None), (_rate(1),)),
+        lambda bench: kafka_clients.produce_with_defaults(bench, 100, 2000000),
+        _KAFKA_OR_DISK),
     Row('kafka-defaults-1k', 'librdkafka: produce 1 KiB, defaults',
-        _produce(1024, 400000, flush=None), (_rate(1),)),
+        lambda bench: kafka_clients.produce_with_defaults(bench, 1024, 400000),
+        _KAFKA_OR_DISK),
     Row('kafka-java-100', 'Java: produce 100 B', _java(100, 2000000),
         (_rate(1.1),)),
     Row('kafka-java-1k', 'Java: produce 1 KiB', _java(1024, 400000),
@@ -349,17 +371,84 @@ START_ROWS = (
          _told('info: topic list', 'topic list', 'ms'))),
 )
 
-ROWS = GRPC_ROWS + START_ROWS + KAFKA_ROWS + DEFAULT_ROWS + TRANSACTION_ROWS
+_STEADY_UNITS = {'p50': 'ms', 'p99': 'ms', 'rate': '/s', 'cores': 'cores',
+                 'switches': '/s', 'written': '×'}
+_CHEAPER = (
+    _most('CPU ≤ 0.5 of before', 0.5, 'before cores', 'cores', 'cores',
+          'before'),
+    _most('p50 ≤ before', 1, 'before p50', 'p50', 'ms', 'before'))
+_MEDIAN = _most("p50 ≤ 2 × the ceiling's", 2, 'ceiling p50', 'p50', 'ms')
+_TAIL = (_most("p99 ≤ 3 × the ceiling's", 3, 'ceiling p99', 'p99', 'ms'),
+         Aim("p99 ≤ Kafka's, if the ceiling's is", 'p99', 'ms', AT_MOST, 1,
+             'kafka p99', 'kafka', provided='ceiling p99'))
+_AHEAD = (_share('p50', 1, 'p50', 'ms'), _share('p99', 1, 'p99', 'ms'))
+
+
+def _steady(name, work, load, *aims):
+    """Returns a row that also reports all figures that have no target."""
+    with_before = any(aim.peer == 'before' for aim in aims)
+    others = [*([] if load.disturbed else ['ceiling']),
+              *(['before'] if with_before else []), 'kafka']
+    judged = {aim.against for aim in aims}
+    told = [Aim(f'info: {figure} against {other}', figure, unit,
+                against=f'{other} {figure}',
+                peer='' if other == 'ceiling' else other)
+            for other in others for figure, unit in _STEADY_UNITS.items()
+            if f'{other} {figure}' not in judged]
+    return Row(name, work,
+               lambda bench: steady.measure(bench, load, with_before),
+               (*aims, *told))
+
+
+# They share a Kafka cluster, so no other row may stand between them.
+STEADY_ROWS = (
+    _steady('steady-5000', '5,000/s of 1 KiB, 100 partitions', steady.Load(),
+            *_CHEAPER, _MEDIAN, *_TAIL),
+    _steady('steady-500', '500/s, 100 partitions', steady.Load(500), *_CHEAPER),
+    _steady('steady-50000', '50,000/s, 100 partitions', steady.Load(50000),
+            *_TAIL),
+    _steady('steady-few', '5,000/s, 6 partitions', steady.Load(partitions=6),
+            _MEDIAN),
+    _steady('steady-2ms', '5,000/s, round trip of 2 ms, both sync',
+            steady.Load(round_trip_ms=2), *_AHEAD),
+    _steady('steady-30ms', '5,000/s, round trip of 30 ms, both sync',
+            steady.Load(round_trip_ms=30), *_AHEAD),
+    _steady('steady-slow-disk', '5,000/s, syncs of 5 ms, both sync',
+            steady.Load(sync_ms=5), *_AHEAD),
+    _steady('steady-backlog', '5,000/s, reader of old records, both sync',
+            steady.Load(backlog=True), *_AHEAD,
+            _beside("the reader's rate", 'read', 'MB/s')),
+    _steady('steady-many', '5,000/s, 1,000 partitions',
+            steady.Load(partitions=1000), _MEDIAN),
+)
+
+RESTART_ROWS = (
+    Row('restarts', '10,000 partitions with 3 replicas',
+        restarts.many_partitions,
+        tuple(_most(f'{figure} ≤ 0.33 of before', 0.33, 'before ' + figure,
+                    figure, 's', 'before')
+              for figure in ('create', 'stop', 'return'))),
+)
+
+ROWS = (GRPC_ROWS + START_ROWS + KAFKA_ROWS + DEFAULT_ROWS + TRANSACTION_ROWS +
+        STEADY_ROWS + RESTART_ROWS)
 NAMES = tuple(row.name for row in ROWS)
 
 
 def select(patterns):
     """Returns the rows whose names match a pattern; without any, those of gRPC.
+
+    PATTERN@FACTOR scales these rows. The first pattern that matches counts.
     """
-    for pattern in patterns:
-        if not fnmatch.filter(NAMES, pattern):
+    scales = {}
+    for word in patterns:
+        pattern, sign, factor = word.partition('@')
+        if sign and not (re.fullmatch(r'\d*\.?\d+', factor) and float(factor)):
+            raise ValueError(f'{word} needs a number above 0 after the @')
+        names = fnmatch.filter(NAMES, pattern)
+        if not names:
             raise ValueError(f'no row is named {pattern}; --help lists them')
+        scales = dict.fromkeys(names, float(factor or 1)) | scales
     if not patterns:
         return list(GRPC_ROWS)
-    return [row for row in ROWS if any(
-        fnmatch.fnmatch(row.name, pattern) for pattern in patterns)]
+    return [row.scaled(scales[row.name]) for row in ROWS if row.name in scales]

@@ -33,7 +33,8 @@ class Aim:
 
     Without `against`, `factor` is the limit itself. Without `relation`, the
     figure and the ratio are only reported. `peer` is the system that must have
-    been requested; the names of its figures begin with its name.
+    been requested; the names of its figures begin with its name. If the
+    figure `provided` misses the target as well, the target does not apply.
     """
     text: str
     figure: str
@@ -42,6 +43,7 @@ class Aim:
     factor: float = 1
     against: str = ''
     peer: str = ''
+    provided: str = ''
 
 
 @dataclasses.dataclass(frozen=True)
@@ -93,6 +95,10 @@ def judge(aim, samples, asked):
         return Verdict(aim, TOLD, tuple(figures), base, ratio)
     bound = aim.factor if aim.against else 1
     held = ratio >= bound if aim.relation == AT_LEAST else ratio <= bound
+    if not held and aim.provided and judge(
+            dataclasses.replace(aim, figure=aim.provided, provided=''),
+            samples, asked).state == MISSED:
+        return Verdict(aim, TOLD, tuple(figures), base, ratio)
     return Verdict(aim, HOLDS if held else MISSED, tuple(figures), base, ratio)
 
 
@@ -116,6 +122,8 @@ _SCALES = {
     'ns': [(0, 1, '%.0f', 'ns')],
     'MB/s': [(1000, 1000, '%.2f', 'GB/s'), (0, 1, '%.0f', 'MB/s')],
     '%': [(0, 1, '%.2f', '%')],
+    'cores': [(0, 1, '%.3f', 'cores')],
+    '×': [(0, 1, '%.1f', '×')],
     '': [(0, 1, '%.0f', '')],
 }
 

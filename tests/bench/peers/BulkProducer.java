@@ -19,7 +19,8 @@ import org.apache.kafka.common.serialization.ByteArraySerializer;
  * <p>The answer is one JSON line. All runs share the JVM, so that only the first
  * ones pay for compiling the client. The program ends with its input, or when a
  * record fails. With the setting {@code rate=N}, it sends N records a second with
- * 100,000 keys, and answers with the latency from when a record was due.
+ * 100,000 keys, and answers with the latency from when a record was due. With
+ * {@code seconds=N} as well, it stops sending after that time even if it is behind.
  */
 public final class BulkProducer {
   public static void main(String[] arguments) throws Exception {
@@ -37,6 +38,7 @@ public final class BulkProducer {
       settings.put(setting[0], setting[1]);
     }
     Object paced = settings.remove("rate");
+    Object limit = settings.remove("seconds");
     String topic = words[1];
     long count = Long.parseLong(words[2]);
     byte[] value = new byte[Integer.parseInt(words[3])];
@@ -61,13 +63,17 @@ public final class BulkProducer {
       producer.flush();
       if (paced != null) {
         double rate = Double.parseDouble(paced.toString());
-        double[] times = sendPaced(producer, topic, value, (int) count, rate, callback);
+        double secondsMax = limit == null ? Double.MAX_VALUE : Double.parseDouble(limit.toString());
+        long begin = System.nanoTime();
+        double[] times = sendPaced(producer, topic, value, (int) count, rate, secondsMax, callback);
+        double seconds = (System.nanoTime() - begin) / 1e9;
         if (failure.get() != null) {
           throw failure.get();
         }
         Arrays.sort(times);
         return "{\"p50 ms\":" + times[times.length / 2]
             + ",\"p99 ms\":" + times[(int) (times.length * 0.99)]
+            + ",\"seconds\":" + seconds + ",\"records/s\":" + times.length / seconds
             + ",\"acked\":" + acked.get() + "}";
       }
       long begin = System.nanoTime();
@@ -91,10 +97,12 @@ public final class BulkProducer {
       byte[] value,
       int count,
       double rate,
+      double secondsMax,
       Callback callback) {
     double[] times = new double[count];
     long begin = System.nanoTime();
-    for (int i = 0; i < count; i++) {
+    int i = 0;
+    for (; i < count && (System.nanoTime() - begin) / 1e9 < secondsMax; i++) {
       int number = i;
       long due = begin + Math.round(i * 1e9 / rate);
       while (System.nanoTime() < due) {
@@ -109,6 +117,6 @@ public final class BulkProducer {
           });
     }
     producer.flush();
-    return times;
+    return Arrays.copyOf(times, i);
   }
 }

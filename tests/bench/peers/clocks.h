@@ -17,9 +17,14 @@ static double seconds_of(clockid_t clock) {
 
 static double now(void) { return seconds_of(CLOCK_MONOTONIC); }
 
+static inline struct timespec timespec_of(double seconds) {
+  time_t whole = (time_t)seconds;
+  return (struct timespec){whole, (long)((seconds - (double)whole) * 1e9)};
+}
+
 // Returns the processor time of the processes in the variable SERVER_PIDS. The
 // client reads it, because only the client knows when the measured work begins.
-static double server_cpu_seconds(void) {
+static inline double server_cpu_seconds(void) {
   char* rest = getenv("SERVER_PIDS");
   double total = 0;
   for (long pid; rest && (pid = strtol(rest, &rest, 10)) > 0;) {

@@ -24,7 +24,7 @@
 //   kafka_c_client leaders BROKER TOPIC
 //        (leader, its port, replicas and in-sync replicas of each partition)
 //   kafka_c_client count   BROKER TOPIC   (the sum of the high watermarks)
-//   kafka_c_client create  BROKER TOPIC PARTITIONS REPLICAS [SETTING=VALUE]
+//   kafka_c_client create  BROKER TOPIC PARTITIONS REPLICAS ['SETTING=VALUE …']
 //   kafka_c_client delete  BROKER TOPIC
 //
 // BROKER may be a list. CLIENT_SETTINGS in the environment has lines of the
@@ -452,13 +452,14 @@ static int await_topic_result(rd_kafka_queue_t* q) {
 }
 
 static int create_topic(rd_kafka_conf_t* c, const char* name, int partitions,
-                        int replicas, char* setting) {
+                        int replicas, char* settings) {
   char e[256];
   rd_kafka_t* k = open_producer(c);
   rd_kafka_NewTopic_t* topic =
       rd_kafka_NewTopic_new(name, partitions, replicas, e, sizeof e);
   if (!topic) fail(name, e);
-  if (setting)
+  for (char* setting = settings ? strtok(settings, " ") : NULL; setting;
+       setting = strtok(NULL, " "))
     check(rd_kafka_NewTopic_set_config(topic, setting, split_setting(setting)),
           setting);
   rd_kafka_queue_t* q = rd_kafka_queue_new(k);
