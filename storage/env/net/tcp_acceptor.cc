@@ -132,6 +132,8 @@ class EpollAcceptor final : public TcpAcceptor {
   std::set<uint64_t> handshakes_;
   absl::Duration next_handshake_;
   bool paused_ = false;
+  // New connections of the second protocol, which the next round leaves out.
+  std::set<uint64_t> unwatched_;
   uint64_t next_id_ = kFirstConnection;
   std::atomic<bool> stop_accepting_ = false;
   std::atomic<bool> stop_ = false;
@@ -240,8 +242,10 @@ void EpollAcceptor::Round(absl::Duration now) {
   round.now = now;
   round.ended = connections_.TakeEnded();
   std::vector<ConnectionTable::Active> actives = connections_.TakeActive();
+  const std::set<uint64_t> unwatched = std::exchange(unwatched_, {});
   if (owner_.watch == nullptr) return;
   for (ConnectionTable::Active& active : actives) {
+    if (unwatched.contains(active.id)) continue;
     tcp_info facts{};
     socklen_t size = sizeof(facts);
     if (getsockopt(active.descriptor, IPPROTO_TCP, TCP_INFO, &facts, &size) ==
@@ -432,6 +436,7 @@ void EpollAcceptor::Hand(uint64_t id, int descriptor, bool tls) {
   connections_.HandOver(id, duplicate, peer, tls);
   const bool second = !options_.second_preface.empty() &&
                       TrySkipPreface(descriptor, options_.second_preface);
+  if (second) unwatched_.insert(id);
   epoll_event event{};
   // epoll always reports the end of both directions. Received data is reported
   // once per round, so that busy connections do not wake this thread all the
