@@ -31,7 +31,8 @@ def render(programs: pathlib.Path, port_base: int) -> dict[pathlib.Path, str]:
             'reference/cli.md': program_pages.cli(barnabas),
             'reference/metrics.md': program_pages.metrics(barnabas, port_base),
             'throughput.svg': chart.render(performance),
-            'latency.svg': latency_chart.render(performance),
+            'latency.svg': latency_chart.by_partitions(performance),
+            'load.svg': latency_chart.by_load(performance),
         }
     return {DOCS / name: _NOTICE + text for name, text in files.items()}
 
