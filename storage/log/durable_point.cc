@@ -103,14 +103,18 @@ DurablePointFile::DurablePointFile(env::FileSystem* files,
       path_(JoinPath(directory, kDurablePointFileName)),
       round_(round) {}
 
-absl::Status DurablePointFile::Create(env::FileSystem* files,
-                                      const std::string& directory,
-                                      const DurablePoint& point) {
+std::string DurablePointFile::Contents(const DurablePoint& point) {
   const Slot slot = Encode(point);
   std::string contents(2 * kSlotDistance, '\0');
   contents.replace(0, slot.size(), slot.data(), slot.size());
   contents.replace(kSlotDistance, slot.size(), slot.data(), slot.size());
-  return ReplaceFile(files, directory, kDurablePointFileName, contents);
+  return contents;
+}
+
+absl::Status DurablePointFile::Create(env::FileSystem* files,
+                                      const std::string& directory,
+                                      const DurablePoint& point) {
+  return ReplaceFile(files, directory, kDurablePointFileName, Contents(point));
 }
 
 absl::Status DurablePointFile::Write(DurablePoint point) {

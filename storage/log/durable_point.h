@@ -63,7 +63,9 @@ class DurablePointFile {
       env::FileSystem* files, const std::string& directory,
       bool* slot_lost = nullptr);
 
-  // Creates the file atomically with `point` in both slots (S9).
+  // Returns the bytes of a file with `point` in both slots.
+  static std::string Contents(const DurablePoint& point);
+  // Creates such a file atomically (S9).
   static absl::Status Create(env::FileSystem* files,
                              const std::string& directory,
                              const DurablePoint& point);

@@ -16,6 +16,8 @@
 #include "proto/types/status_macros.h"
 #include "proto/types/text.h"
 #include "storage/log/checkpoint_file.h"
+#include "storage/log/durable_point.h"
+#include "storage/log/epoch_history.h"
 #include "storage/log/file_names.h"
 #include "storage/log/format.h"
 #include "storage/log/journal_replay.h"
@@ -33,6 +35,8 @@ constexpr std::string_view kLockName = "lock";
 constexpr std::string_view kCleanStopName = "clean-stop";
 constexpr std::string_view kSetAsideName = "set-aside";
 constexpr std::string_view kDeletedName = "deleted";
+// Ends the name of a folder until its new log is complete.
+constexpr char kCreatingSuffix[] = ".creating.tmp";
 constexpr char kPartitionKey[] = "partition: ";
 constexpr char kBrokerEpochKey[] = "broker_epoch";
 // Levels of directories in a deleted partition. There are none, but limit the
@@ -87,6 +91,14 @@ absl::StatusOr<std::optional<BrokerEpoch>> ReadCleanStop(
     return std::nullopt;
   }
   return BrokerEpoch(epoch);
+}
+
+// The two lines of Kafka, then our own.
+std::string PartitionMetadataOf(const TopicPartition& partition,
+                                const std::string& topic_name) {
+  return absl::StrCat("version: 0\ntopic_id: ", partition.topic.ToString(),
+                      "\ntopic_name: ", topic_name, "\n", kPartitionKey,
+                      partition.partition.value(), "\n");
 }
 
 class DiskLogDirectory final : public LogDirectory {
@@ -157,6 +169,11 @@ class DiskLogDirectory final : public LogDirectory {
   // Moves the partition's directory to `folder`, durably. Returns the new path.
   absl::StatusOr<std::string> MoveInto(std::string_view folder,
                                        const TopicPartition& partition);
+  // Creates the folder with a durable, empty log under another name, and then
+  // renames it. This waits for two shared syncs, and recovery of an empty
+  // folder for eight.
+  absl::Status CreateWholeLog(const TopicPartition& partition,
+                              const std::string& topic_name);
   absl::Status PrepareDirectory(const TopicPartition& partition,
                                 const std::string& topic_name);
   absl::Status CheckMetadata(const TopicPartition& partition,
@@ -198,6 +215,13 @@ absl::Status DiskLogDirectory::Start() {
   const std::string deleted = PathOf(kDeletedName);
   if (files->IsDirectory(deleted)) {
     RETURN_IF_ERROR(RemoveTree(files, deleted, kDepthMax));
+  }
+  ASSIGN_OR_RETURN(const std::vector<std::string> names,
+                   files->List(options_.path));
+  for (const std::string& name : names) {
+    if (name.ends_with(kCreatingSuffix) && files->IsDirectory(PathOf(name))) {
+      RETURN_IF_ERROR(RemoveTree(files, PathOf(name), kDepthMax));
+    }
   }
   for (const std::string& name : Unknown()) {
     LOG(INFO) << "The data directory " << options_.path << " contains " << name
@@ -254,7 +278,14 @@ std::vector<std::string> DiskLogDirectory::Unknown() const {
 absl::StatusOr<std::unique_ptr<PartitionLog>> DiskLogDirectory::OpenLog(
     const TopicPartition& partition, const std::string& topic_name,
     const LogConfig& config) {
-  RETURN_IF_ERROR(PrepareDirectory(partition, topic_name));
+  if (topic_name.find('\n') != std::string::npos) {
+    return MakeError(ErrorCode::kInvalidTopicName,
+                     "a topic name must not contain a line break");
+  }
+  const bool creates_whole =
+      log_files_.IsInTask() && !log_files_.Exists(PathOf(partition.ToString()));
+  RETURN_IF_ERROR(creates_whole ? CreateWholeLog(partition, topic_name)
+                                : PrepareDirectory(partition, topic_name));
   const absl::Status replayed = replay_.Complete(partition);
   if (config.opens_damaged && CodeOf(replayed) == ErrorCode::kCorruptLog) {
     // Without the log's checkpoints, the journal's batches cannot be placed.
@@ -267,7 +298,7 @@ absl::StatusOr<std::unique_ptr<PartitionLog>> DiskLogDirectory::OpenLog(
   log.clock = options_.clock;
   log.directory = PathOf(partition.ToString());
   log.config = config;
-  log.clean = clean_stop_epoch_.has_value();
+  log.clean = creates_whole || clean_stop_epoch_.has_value();
   log.seed = options_.seed ^ static_cast<uint64_t>(partition.partition.value());
   log.spare = &spare_;
   log.journal = &journal_;
@@ -276,12 +307,38 @@ absl::StatusOr<std::unique_ptr<PartitionLog>> DiskLogDirectory::OpenLog(
   return PartitionLog::Open(log);
 }
 
+absl::Status DiskLogDirectory::CreateWholeLog(const TopicPartition& partition,
+                                              const std::string& topic_name) {
+  DurablePoint point;
+  point.round = journal_.NewEra() << kRoundBits;
+  point.end = point.segment_base = Offset(0);
+  const std::string segment = FileName(Offset(0), kLogSuffix);
+  // Opening the log adds the indexes.
+  const std::pair<std::string_view, std::string> contents[] = {
+      {kPartitionMetadataFileName, PartitionMetadataOf(partition, topic_name)},
+      {kDurablePointFileName, DurablePointFile::Contents(point)},
+      {kEpochFileName, EpochHistory().Format()},
+      {segment, ""}};
+  const std::string directory = PathOf(partition.ToString());
+  const std::string temporary = directory + kCreatingSuffix;
+  RETURN_IF_ERROR(log_files_.CreateDirectory(temporary));
+  std::vector<std::unique_ptr<env::File>> written;
+  for (const auto& [name, bytes] : contents) {
+    ASSIGN_OR_RETURN(
+        std::unique_ptr<env::File> file,
+        log_files_.Open(JoinPath(temporary, name), env::OpenMode::kTruncate));
+    RETURN_IF_ERROR(file->WriteAt(0, {std::string_view(bytes)}));
+    written.push_back(std::move(file));
+  }
+  for (const auto& file : written) RETURN_IF_ERROR(file->Sync());
+  written.clear();
+  RETURN_IF_ERROR(log_files_.SyncDirectory(temporary));
+  RETURN_IF_ERROR(log_files_.Rename(temporary, directory));
+  return log_files_.SyncDirectory(options_.path);
+}
+
 absl::Status DiskLogDirectory::PrepareDirectory(const TopicPartition& partition,
                                                 const std::string& topic_name) {
-  if (topic_name.find('\n') != std::string::npos) {
-    return MakeError(ErrorCode::kInvalidTopicName,
-                     "a topic name must not contain a line break");
-  }
   const std::string name = partition.ToString();
   const std::string directory = PathOf(name);
   // Without the lock, because only this partition uses the directory. Thousands
@@ -296,12 +353,8 @@ absl::Status DiskLogDirectory::PrepareDirectory(const TopicPartition& partition,
       ReadSmallFile(options_.files,
                     JoinPath(directory, kPartitionMetadataFileName)));
   if (metadata.has_value()) return CheckMetadata(partition, *metadata);
-  // The two lines of Kafka, then our own.
-  return ReplaceFile(
-      &log_files_, directory, kPartitionMetadataFileName,
-      absl::StrCat("version: 0\ntopic_id: ", partition.topic.ToString(),
-                   "\ntopic_name: ", topic_name, "\n", kPartitionKey,
-                   partition.partition.value(), "\n"));
+  return ReplaceFile(&log_files_, directory, kPartitionMetadataFileName,
+                     PartitionMetadataOf(partition, topic_name));
 }
 
 absl::Status DiskLogDirectory::CheckMetadata(const TopicPartition& partition,

@@ -37,10 +37,14 @@ absl::StatusOr<std::unique_ptr<PartitionLog>> PartitionLog::Open(
           journal == nullptr ? 0 : journal->NewEra() << kRoundBits,
           options.config.opens_damaged}));
   Options opened = options;
+  const bool point_synced =
+      recovered.is_new ||
+      (recovered.report.scanned_bytes > 0 &&
+       recovered.marks->stored_round() > recovered.point.round);
   if (journal != nullptr && journal->has_old_entries()) {
     // Recovery may have dropped batches that the journal still has.
     RETURN_IF_ERROR(recovered.marks->RewritePoint(journal->NewEra()));
-  } else if (journal != nullptr && !options.clean && !recovered.is_new) {
+  } else if (journal != nullptr && !options.clean && !point_synced) {
     // Entries name the round of the point, which may be in the page cache only.
     const absl::Status stored = recovered.marks->RewritePoint(std::nullopt);
     if (!IsTemporary(stored)) RETURN_IF_ERROR(stored);

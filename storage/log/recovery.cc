@@ -218,6 +218,9 @@ absl::Status Recovery::MakeScannedDurable() {
     // is not on disk. Sync it, so that removed data does not return (S2).
     const bool is_last = i + 1 == plan_.segments.size();
     if (scanned || (is_last && !options_.clean)) {
+      // Without a change between them, this sync and that of the directory can
+      // be one (shared_syncs.h). SealAllButLast repeats a write that fails.
+      if (is_last) segment.index().WritePending().IgnoreError();
       RETURN_IF_ERROR(segment.file()->Sync());
       names_changed_ = true;
       changed_ |= scanned;

@@ -146,6 +146,8 @@ void SharedSyncs::RunTogether(std::vector<env::Task> tasks) {
   running.Wait();
 }
 
+bool SharedSyncs::IsInTask() const { return TaskOfThread().owner == this; }
+
 bool SharedSyncs::TryShare(const std::string& path) {
   // The folder of a log may be a link to another file system.
   if (!available_ || !files_->CanSyncFileSystem(path)) return false;
@@ -226,7 +228,7 @@ absl::Status SharedSyncs::Rename(const std::string& from,
 }
 
 absl::Status SharedSyncs::SyncDirectory(const std::string& path) {
-  const bool shared = TaskOfThread().owner == this && TryShare(path);
+  const bool shared = IsInTask() && TryShare(path);
   return shared ? absl::OkStatus() : files_->SyncDirectory(path);
 }
 

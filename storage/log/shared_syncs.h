@@ -59,6 +59,9 @@ class SharedSyncs final : public env::FileSystem {
   // the changes from before the task began, and those that the task has made
   // through this object.
   void RunTogether(std::vector<env::Task> tasks) ABSL_LOCKS_EXCLUDED(mutex_);
+  // Whether the caller is such a task. Syncs that it makes without a change
+  // between them cost as much as one.
+  bool IsInTask() const;
 
   absl::StatusOr<std::unique_ptr<env::File>> Open(const std::string& path,
                                                   env::OpenMode mode) override;

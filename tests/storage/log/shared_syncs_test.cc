@@ -153,6 +153,9 @@ class ManyLogsTest : public SharedSyncsTest {
   void ExpectRecords(FaultFiles* image, int logs, int records) {
     const Node node = Start(image, logs);
     EXPECT_FALSE(node.directory->HasJournalDamage());
+    EXPECT_THAT(
+        image->List("d").value(),
+        testing::Not(testing::Contains(testing::HasSubstr(".creating"))));
     for (const auto& log : node.logs) {
       ASSERT_NE(log, nullptr);
       EXPECT_GE(std::ssize(ReadAll(*log).value()), records);
