@@ -15,6 +15,8 @@ VALUES = [f'{number:08}' * 9000 for number in range(RECORDS)]
 
 
 class OpenFilesTest(dev_cluster.ClusterTest):
+    kcat: str
+    broker: int
 
     @classmethod
     def setUpClass(cls) -> None:
