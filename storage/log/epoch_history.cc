@@ -106,6 +106,8 @@ std::string EpochHistory::Format() const {
 }
 
 std::optional<EpochHistory> EpochHistory::Parse(std::string_view text) {
+  // A new log may have an empty file.
+  if (text.empty()) return EpochHistory();
   std::string_view rest = text;
   const std::optional<std::string_view> version = TakeLine(&rest);
   if (!version || *version != kVersionLine) return std::nullopt;

@@ -17,7 +17,6 @@
 #include "proto/types/text.h"
 #include "storage/log/checkpoint_file.h"
 #include "storage/log/durable_point.h"
-#include "storage/log/epoch_history.h"
 #include "storage/log/file_names.h"
 #include "storage/log/format.h"
 #include "storage/log/journal_replay.h"
@@ -317,7 +316,8 @@ absl::Status DiskLogDirectory::CreateWholeLog(const TopicPartition& partition,
   const std::pair<std::string_view, std::string> contents[] = {
       {kPartitionMetadataFileName, PartitionMetadataOf(partition, topic_name)},
       {kDurablePointFileName, DurablePointFile::Contents(point)},
-      {kEpochFileName, EpochHistory().Format()},
+      // The first record replaces this file, and freeing a block can be slow.
+      {kEpochFileName, ""},
       {segment, ""}};
   const std::string directory = PathOf(partition.ToString());
   const std::string temporary = directory + kCreatingSuffix;

@@ -69,13 +69,14 @@ TEST(EpochHistoryTest, TheTextIsThatOfKafkaAndIsReadBack) {
   EXPECT_EQ(Sample().Format(), "0\n3\n1 0\n3 10\n7 25\n");
   EXPECT_EQ(EpochHistory::Parse(Sample().Format()), Sample());
   EXPECT_EQ(EpochHistory::Parse("0\n0\n"), EpochHistory());
+  EXPECT_EQ(EpochHistory::Parse(""), EpochHistory());
 }
 
 TEST(EpochHistoryTest, OtherTextsAreRefused) {
   for (const char* text :
-       {"", "0\n", "1\n0\n", "0\n1\n", "0\n2\n1 0\n", "0\n1\n1 0",
-        "0\n1\n1 0\nx", "0\n2\n1 5\n2 5\n", "0\n2\n2 0\n1 5\n", "0\n1\n10\n",
-        "0\n1\n-1 0\n", "0\n1\n1 -2\n", "0\n1\n99999999999 0\n"}) {
+       {"0\n", "1\n0\n", "0\n1\n", "0\n2\n1 0\n", "0\n1\n1 0", "0\n1\n1 0\nx",
+        "0\n2\n1 5\n2 5\n", "0\n2\n2 0\n1 5\n", "0\n1\n10\n", "0\n1\n-1 0\n",
+        "0\n1\n1 -2\n", "0\n1\n99999999999 0\n"}) {
     EXPECT_EQ(EpochHistory::Parse(text), std::nullopt) << text;
   }
 }
