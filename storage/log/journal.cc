@@ -19,7 +19,8 @@ namespace {
 // that exist takes half the time, because it writes no metadata.
 constexpr int64_t kGrowthBlocks = 64;
 // A round of so many blocks gets no zeros. They would serve few later rounds,
-// and take longer than the metadata of these.
+// and take longer than the metadata of these. It also uses the page cache,
+// whose contiguous memory reaches the disk faster than many single pages.
 constexpr int64_t kLargeRoundBlocks = 8;
 constexpr int64_t kTrimsPerLap = 32;
 // Any number of multiples of the golden ratio divide a range almost evenly.
@@ -199,15 +200,18 @@ absl::Status Journal::WriteRound(const JournalPlace& place) {
       .Seal(sealed_.data());
   const int64_t at = shape.InFile(place.position);
   int64_t padded = shape.Padded(size);
+  const bool large = padded >= kLargeRoundBlocks * shape.block_bytes;
   if (at + padded > file_bytes_) {
-    if (padded < kLargeRoundBlocks * shape.block_bytes) {
+    if (!large) {
       padded = std::min(kGrowthBlocks * shape.block_bytes,
                         shape.FileBytesMax() - at);
     }
     file_bytes_ = at + padded;
   }
   sealed_.resize(static_cast<size_t>(padded));
-  RETURN_IF_ERROR(file_->WriteUncachedAt(at, sealed_));
+  const std::string_view parts[] = {sealed_};
+  RETURN_IF_ERROR(large ? file_->WriteAt(at, parts)
+                        : file_->WriteUncachedAt(at, sealed_));
   if (outdated_headers_ > 0) RETURN_IF_ERROR(WriteNextHeader());
   return file_->Sync();
 }
