@@ -1,8 +1,11 @@
 #include "broker/replication/leader_feed.h"
 
 #include <glog/logging.h>
+#include <google/protobuf/arena.h>
 
 #include <algorithm>
+#include <array>
+#include <cstddef>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -84,7 +87,11 @@ absl::Status OutOfOrder(std::string_view what) {
 absl::Status LeaderFeed::OnMessage(const grpc::ByteBuffer& message) {
   last_received_ = deps_.loop->clock().Monotonic();
   const env::TaskGroup group;
-  FollowRequest request;
+  // The positions of a usual frame fit into this block.
+  alignas(std::max_align_t) std::array<char, 4 * kKiB> block;
+  google::protobuf::Arena arena(block.data(), block.size());
+  FollowRequest& request =
+      *google::protobuf::Arena::CreateMessage<FollowRequest>(&arena);
   RETURN_IF_ERROR(rpc::ReadMessage(message, &request));
   if (request.has_open()) return OnOpen(request.open());
   if (!follower_.has_value()) return OutOfOrder("the first frame is no open");
@@ -363,7 +370,7 @@ void LeaderFeed::OnUnreadCommit(uint32_t session) {
 }
 
 void LeaderFeed::TakeChanges() {
-  std::map<uint32_t, Changes> changes;
+  absl::btree_map<uint32_t, Changes> changes;
   {
     absl::MutexLock lock(&mutex_);
     changes.swap(changes_);

@@ -37,6 +37,7 @@
 #include <vector>
 
 #include "absl/base/thread_annotations.h"
+#include "absl/container/btree_map.h"
 #include "absl/container/flat_hash_set.h"
 #include "absl/status/status.h"
 #include "absl/synchronization/mutex.h"
@@ -209,7 +210,7 @@ class LeaderFeed final : public FollowerStream,
   // Pump stopped because there was no space.
   bool pump_wanted_ ABSL_GUARDED_BY(mutex_) = false;
   // Ordered, so that simulations can repeat a run.
-  std::map<uint32_t, Changes> changes_ ABSL_GUARDED_BY(mutex_);
+  absl::btree_map<uint32_t, Changes> changes_ ABSL_GUARDED_BY(mutex_);
   bool changes_posted_ ABSL_GUARDED_BY(mutex_) = false;
   // Sessions that a timer will add to `marked_`.
   absl::flat_hash_set<uint32_t> unread_ ABSL_GUARDED_BY(mutex_);

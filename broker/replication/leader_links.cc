@@ -6,10 +6,10 @@
 #include <atomic>
 #include <functional>
 #include <optional>
-#include <set>
 #include <utility>
 
 #include "absl/base/thread_annotations.h"
+#include "absl/container/btree_set.h"
 #include "absl/container/flat_hash_map.h"
 #include "absl/strings/str_cat.h"
 #include "absl/synchronization/mutex.h"
@@ -112,7 +112,9 @@ class Routes final : public rpc::ByteStreamTap,
 };
 
 bool Routes::Take(grpc::ByteBuffer* message) {
-  internal::v1::ReplicatedBatches frame;
+  // Each receiving thread keeps the memory of the parts.
+  thread_local internal::v1::ReplicatedBatches frame;
+  frame.Clear();
   std::optional<rpc::Received<rpc::PayloadView>> payload =
       rpc::ReadPayloadFrame(*message, &frame);
   {
@@ -190,6 +192,8 @@ class LeaderLinks::Link final : public rpc::ByteStreamEvents {
   void OnClosed(const absl::Status& status) override;
 
  private:
+  void FlushWithGroup();
+  void FlushLater();
   void MaybeDial();
   void OnReady();
   void Tick();
@@ -205,7 +209,7 @@ class LeaderLinks::Link final : public rpc::ByteStreamEvents {
   std::unique_ptr<rpc::ByteStream> stream_;
   std::shared_ptr<Routes> routes_ = NewRoutes();
   // Sessions that a broken stream ended are not in it.
-  std::set<uint32_t> sessions_;
+  absl::btree_set<uint32_t> sessions_;
   bool ready_ = false;
   // A stream was silent, and none has worked for as long since. If only large
   // packets are lost, each new stream becomes ready and then stalls.
@@ -217,10 +221,14 @@ class LeaderLinks::Link final : public rpc::ByteStreamEvents {
   absl::Duration dial_after_;
   env::TimerId tick_ = 0;
   env::TimerId dial_timer_ = 0;
+  bool flush_posted_ = false;
   // To be written next.
   FollowRequest adds_;
   FollowRequest drops_;
-  std::map<uint32_t, internal::v1::ReplicaPosition> positions_;
+  // It is cleared in a way that keeps the memory of its parts.
+  FollowRequest report_;
+  // The parts of `report_`, by session.
+  absl::flat_hash_map<uint32_t, internal::v1::ReplicaPosition*> positions_;
 };
 
 void LeaderLinks::Shared::Flush(BrokerId leader) {
@@ -337,13 +345,15 @@ void LeaderLinks::Link::Compare(uint32_t id, const CopySource& source,
   // A frame has room for one large batch. The leader asks again for the others.
   if (copy != nullptr && adds_.ByteSizeLong() < kCopyAfterBytesMax)
     *start->mutable_copy() = *copy;
-  Flush();
+  FlushLater();
 }
 
 void LeaderLinks::Link::Report(uint32_t id, const replica::ReplicaEnds& ends,
                                const absl::Status& error) {
   if (!sessions_.contains(id)) return;
-  internal::v1::ReplicaPosition& position = positions_[id];
+  internal::v1::ReplicaPosition*& part = positions_[id];
+  if (part == nullptr) part = report_.mutable_positions()->add_replicas();
+  internal::v1::ReplicaPosition& position = *part;
   position.set_session(id);
   position.set_written_end(ends.written.value());
   position.set_durable_end(ends.durable.value());
@@ -353,7 +363,11 @@ void LeaderLinks::Link::Report(uint32_t id, const replica::ReplicaEnds& ends,
   position.set_unread(ends.unread);
   position.set_checked_start(ends.checked_start.value());
   if (!error.ok()) *position.mutable_error() = ToProto(error);
-  // The positions of other partitions in the group go into the same frame.
+  FlushWithGroup();
+}
+
+void LeaderLinks::Link::FlushWithGroup() {
+  // What other partitions in the group send goes into the same frame.
   env::TaskGroup::AtEnd(this, [shared = shared_->shared_from_this(),
                                leader = leader_] {
     if (shared->deps.loop->IsOnLoop()) return shared->Flush(leader);
@@ -366,22 +380,28 @@ void LeaderLinks::Link::Drop(uint32_t id) {
   if (sessions_.erase(id) == 0) return;
   if (sessions_.empty()) idle_since_ = loop().clock().Monotonic();
   drops_.mutable_drop()->add_sessions(id);
-  Flush();
+  FlushLater();
+}
+
+void LeaderLinks::Link::FlushLater() {
+  // Thousands of sessions may begin or end in the tasks that wait now.
+  if (std::exchange(flush_posted_, true)) return;
+  loop().PostAlways([shared = shared_->shared_from_this(), leader = leader_] {
+    shared->Flush(leader);
+  });
 }
 
 void LeaderLinks::Link::Flush() {
+  flush_posted_ = false;
   if (stream_ == nullptr || !ready_ || stream_->pending_writes() > 0) return;
   // Positions come before drops, because they may contain the error for which a
   // session ends.
   const int64_t returned_bytes = routes_->TakeReturned();
   if (!positions_.empty() || returned_bytes > 0) {
-    FollowRequest request;
-    internal::v1::ReplicaPositions* positions = request.mutable_positions();
-    positions->set_returned_bytes(returned_bytes);
-    for (auto& [id, position] : std::exchange(positions_, {})) {
-      *positions->add_replicas() = std::move(position);
-    }
-    stream_->Write(rpc::WriteMessage(request));
+    report_.mutable_positions()->set_returned_bytes(returned_bytes);
+    stream_->Write(rpc::WriteMessage(report_));
+    report_.mutable_positions()->Clear();
+    positions_.clear();
   }
   for (FollowRequest* request : {&drops_, &adds_}) {
     if (request->frame_case() == FollowRequest::FRAME_NOT_SET) continue;
@@ -457,6 +477,7 @@ void LeaderLinks::Link::Break(const absl::Status& why) {
   stream_ = nullptr;
   adds_.Clear();
   drops_.Clear();
+  report_.Clear();
   positions_.clear();
   dial_after_ = loop().clock().Monotonic() +
                 (failures_ == 0 ? absl::ZeroDuration()

@@ -8,6 +8,8 @@ namespace {
 
 // AtEnd compares so many of the last keys, to keep its cost constant.
 constexpr size_t kComparedKeysMax = 8;
+// The list for a loop begins with room for so many tasks.
+constexpr size_t kUsualTasks = 16;
 
 TaskGroup*& CurrentGroup() {
   thread_local TaskGroup* current = nullptr;
@@ -44,6 +46,7 @@ TaskGroup::Posts& TaskGroup::PostsFor(EventLoop* loop) {
     if (posts.loop == loop) return posts;
   }
   posts_.emplace_back().loop = loop;
+  posts_.back().tasks.reserve(kUsualTasks);
   return posts_.back();
 }
 

@@ -1,6 +1,7 @@
 #include "broker/partition/core/leader_state.h"
 
 #include <algorithm>
+#include <iterator>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -255,21 +256,20 @@ std::optional<IsrProposal> LeaderState::Propose(absl::Duration now) {
     open_->in_doubt = !present.has_value();
     return present;
   }
+  // This runs for every batch, and allocates memory only for a change.
+  const auto stays = [&](BrokerId broker) {
+    return broker == options_.self || !MustLeave(broker, now);
+  };
+  bool changed = !std::all_of(members_.isr.begin(), members_.isr.end(), stays);
   std::vector<BrokerId> isr;
-  bool changed = false;
-  for (const BrokerId broker : members_.isr) {
-    if (broker != options_.self && MustLeave(broker, now)) {
-      changed = true;
-    } else {
-      isr.push_back(broker);
-    }
-  }
   for (auto& [broker, follower] : followers_) {
     if (IsInSync(broker) || !MayJoin(broker, follower, now)) continue;
     isr.push_back(broker);
     changed = true;
   }
   if (!changed) return std::nullopt;
+  std::copy_if(members_.isr.begin(), members_.isr.end(),
+               std::inserter(isr, isr.begin()), stays);
   std::optional<IsrProposal> proposal = ProposalOf(isr);
   if (!proposal.has_value()) return std::nullopt;
   open_ = OpenProposal{std::move(isr), members_.partition_epoch};
