@@ -112,8 +112,10 @@ void ProduceLink::Resolve(uint64_t frame) {
   if (frames.empty() || frame < frames.front().sequence) return;
   const uint64_t index = frame - frames.front().sequence;
   if (index >= frames.size() || frames[index].unresolved == 0) return;
-  if (--frames[index].unresolved == 0)
+  if (--frames[index].unresolved == 0) {
     answer_time_ = Now() - frames[index].sent;
+    session_.fastest_answer = std::min(session_.fastest_answer, answer_time_);
+  }
   while (!frames.empty() && frames.front().unresolved == 0) frames.pop_front();
 }
 

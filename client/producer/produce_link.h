@@ -94,6 +94,8 @@ class ProduceLink final : public rpc::ByteStreamEvents {
   }
   // How long the last frame with a result has waited for it.
   absl::Duration answer_time() const { return answer_time_; }
+  // The shortest such time of this stream.
+  absl::Duration fastest_answer() const { return session_.fastest_answer; }
   bool IsSilent() const { return Now() >= SilentAt(); }
   // Consecutive streams that ended without any useful message.
   int failures() const { return failures_; }
@@ -123,6 +125,7 @@ class ProduceLink final : public rpc::ByteStreamEvents {
   };
   // State of one stream.
   struct Session {
+    absl::Duration fastest_answer = absl::InfiniteDuration();
     uint64_t next_sequence = 1;
     int64_t credit_total = 0;
     int64_t credit_left = 0;

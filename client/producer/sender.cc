@@ -20,8 +20,8 @@ namespace {
 constexpr int64_t kFrameBytes = kMiB;
 // After this many streams ended by batches of a partition, these batches fail.
 constexpr int kFailedStreamsMax = 3;
-// While earlier records are in flight, further ones accumulate for half the
-// time of a response, but within these limits.
+// While earlier records are in flight, further ones accumulate for a time
+// within these limits.
 constexpr absl::Duration kGatherMin = absl::Milliseconds(5);
 constexpr absl::Duration kGatherMax = absl::Milliseconds(100);
 // A topic that brokers report as unknown for this time was deleted. A single
@@ -265,8 +265,12 @@ void Sender::Gather(ProducerPartition* partition) {
 // the link would never be idle.
 void Sender::ArmGatherTimer(ProduceLink* link) {
   const absl::Duration since = link->gathering_since;
-  const absl::Duration due =
-      since + std::clamp(link->answer_time() / 2, kGatherMin, kGatherMax);
+  // A distant broker gets several frames in each round trip. A broker that has
+  // become slower is busy, and needs fewer and larger frames.
+  const absl::Duration answer = link->answer_time();
+  const absl::Duration time =
+      std::max(answer / 4, answer - link->fastest_answer());
+  const absl::Duration due = since + std::clamp(time, kGatherMin, kGatherMax);
   link->gathering_timer_armed = true;
   deps_.loop->After(due - Now(), [this, link, since] {
     link->gathering_timer_armed = false;
