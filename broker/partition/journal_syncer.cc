@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <iterator>
 
+#include "storage/env/disk_pacing.h"
 #include "storage/env/task_group.h"
 
 namespace barnabas::broker {
@@ -10,6 +11,12 @@ namespace {
 
 // Delay before the next attempt if the worker's queue is full.
 constexpr absl::Duration kRoundRetry = absl::Milliseconds(5);
+// A round for so many logs shows that the broker is busy. The next one then
+// begins after a multiple of its time, which saves syncs and messages. A slow
+// disk makes large rounds without a pause.
+constexpr size_t kPacedLogsMin = 4;
+constexpr int kSyncsPerPeriod = 6;
+constexpr absl::Duration kPeriodMax = absl::Milliseconds(2);
 
 }  // namespace
 
@@ -64,8 +71,9 @@ void JournalSyncer::RunRounds(const env::Clock& clock) {
     }
     const absl::Duration begin = clock.Monotonic();
     const absl::Status result = deps_.journal->Sync(round);
+    const absl::Duration sync_time = clock.Monotonic() - begin;
     deps_.metrics->sync_nanoseconds()->Record(
-        absl::ToInt64Nanoseconds(clock.Monotonic() - begin));
+        absl::ToInt64Nanoseconds(sync_time));
     const int64_t durable = deps_.journal->usage().durable_round;
     std::vector<Waiter> ended;
     {
@@ -80,8 +88,12 @@ void JournalSyncer::RunRounds(const env::Clock& clock) {
                    std::make_move_iterator(later));
       waiters_.erase(waiters_.begin(), later);
     }
+    const bool busy = ended.size() >= kPacedLogsMin;
     Notify(std::move(ended), result);
     deps_.on_round();
+    if (!busy) continue;
+    env::PauseWorker(begin + std::min(kSyncsPerPeriod * sync_time, kPeriodMax) -
+                     clock.Monotonic());
   }
 }
 

@@ -5,6 +5,7 @@
 #include "glog/logging.h"
 #include "proto/types/split_mix.h"
 #include "proto/types/status_macros.h"
+#include "storage/env/disk_pacing.h"
 
 namespace barnabas::log {
 namespace {
@@ -14,6 +15,18 @@ namespace {
 absl::Duration DeferralOf(int64_t id, int64_t position) {
   return absl::Milliseconds(
       500 + SplitMix64(static_cast<uint64_t>((id << 32) + position)) % 1000);
+}
+
+// The kernel writes all dirty pages at once when they are old or memory is
+// short, and the journal then waits behind them. So each complete piece of this
+// size goes to the disk early.
+constexpr int64_t kEarlyWriteBytes = 256 * kKiB;
+
+void WriteCompletePieces(const env::File& file, int64_t begin, int64_t end) {
+  begin -= begin % kEarlyWriteBytes;
+  end -= end % kEarlyWriteBytes;
+  // The checkpoint writes what remains, and gets the errors of the disk.
+  if (begin < end) env::BeginWriteBack(file, begin, end).IgnoreError();
 }
 
 }  // namespace
@@ -142,6 +155,7 @@ absl::Status BufferedFile::WriteBuffer() {
   }
   if (bytes.empty()) return absl::OkStatus();
   RETURN_IF_ERROR(file_->WriteAt(begin_, {&bytes, 1}));
+  WriteCompletePieces(*file_, begin_, begin_ + std::ssize(bytes));
   absl::MutexLock lock(&mutex_);
   deferred_.erase(deferred_.begin(), deferred_.begin() + std::ssize(bytes));
   begin_ = deferred_.empty() ? kNowhere : begin_ + std::ssize(bytes);
