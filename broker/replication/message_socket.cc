@@ -29,6 +29,11 @@ constexpr size_t kLengthBytes = sizeof(uint32_t);
 // large one is read into its place.
 constexpr size_t kSharedReadBytes = 32 * kKiB;
 constexpr size_t kSlicesPerSendMax = 64;
+// After so many reads, the other sockets and the tasks of the loop get a turn.
+constexpr int kReadsPerTurnMax = 16;
+// After so many bytes, a write is pending even if the socket has room. An owner
+// that writes until then would otherwise keep its loop for a whole backlog.
+constexpr size_t kDirectBytesMax = kMiB;
 // The memory of a message that waits for a loop, besides its bytes.
 constexpr int64_t kWaitingMessageBytes = 512;
 
@@ -66,6 +71,7 @@ class MessageSocket::Connection final
   // Returns false if the socket takes no more.
   absl::StatusOr<bool> Send(Outgoing& message);
   absl::Status Receive();
+  void ReceiveLater();
   // The place for the bytes that the next length or message lacks.
   absl::Span<char> Missing();
   absl::Status OnFilled(size_t bytes);
@@ -78,6 +84,7 @@ class MessageSocket::Connection final
   Deps deps_;
   // Accessed on the owner's loop.
   size_t pending_writes_ = 0;
+  size_t direct_bytes_ = 0;
   std::atomic<int64_t> undelivered_bytes_ = 0;
 
   std::deque<Outgoing> outgoing_;
@@ -86,6 +93,7 @@ class MessageSocket::Connection final
   std::optional<grpc::Slice> incoming_;
   size_t filled_ = 0;
   bool first_ = true;
+  bool receive_posted_ = false;
 };
 
 void MessageSocket::Connection::Write(const grpc::ByteBuffer& message) {
@@ -99,7 +107,9 @@ void MessageSocket::Connection::Write(const grpc::ByteBuffer& message) {
   env::Task now = [this, &outgoing] {
     if (Enqueue(std::exchange(outgoing, {}))) --pending_writes_;
   };
-  if (network().RunNow(now)) return;
+  direct_bytes_ += message.Length();
+  if (direct_bytes_ <= kDirectBytesMax && network().RunNow(now)) return;
+  direct_bytes_ = 0;
   network().PostAlways(
       [self = shared_from_this(), outgoing = std::move(outgoing)]() mutable {
         if (self->Enqueue(std::move(outgoing))) self->ReportWritten();
@@ -184,6 +194,7 @@ absl::Span<char> MessageSocket::Connection::Missing() {
 
 absl::Status MessageSocket::Connection::Receive() {
   std::array<char, kSharedReadBytes> shared;
+  int reads = 0;
   // What stays in the kernel causes another event, after the other sockets.
   do {
     if (const absl::Span<char> rest = Missing(); rest.size() >= shared.size()) {
@@ -200,8 +211,17 @@ absl::Status MessageSocket::Connection::Receive() {
       bytes.remove_prefix(copied);
       RETURN_IF_ERROR(OnFilled(copied));
     }
-  } while (deps_.socket->HasBuffered());
+  } while (deps_.socket->HasBuffered() && ++reads < kReadsPerTurnMax);
+  if (deps_.socket->HasBuffered()) ReceiveLater();
   return absl::OkStatus();
+}
+
+void MessageSocket::Connection::ReceiveLater() {
+  if (std::exchange(receive_posted_, true)) return;
+  network().PostAlways([self = shared_from_this()] {
+    self->receive_posted_ = false;
+    if (self->deps_.socket != nullptr) self->OnReady({.read = true});
+  });
 }
 
 absl::Status MessageSocket::Connection::OnFilled(size_t bytes) {

@@ -10,6 +10,9 @@
 #include <functional>
 #include <memory>
 #include <string>
+#include <string_view>
+#include <thread>
+#include <utility>
 #include <vector>
 
 #include "absl/synchronization/notification.h"
@@ -144,6 +147,70 @@ TEST_F(MessageSocketTest, LimitsWhatWaitsForABlockedOwner) {
   });
   closed_.WaitForNotification();
   EXPECT_THAT(end_, support::HasErrorCode(ErrorCode::kOverloaded));
+}
+
+// Like TLS with a fast peer, it takes all bytes and always has more to read.
+struct FastPeerSocket final : env::Socket {
+  static constexpr int kMessages = 1000;
+
+  absl::Status Start(env::SocketEvents* given) override {
+    events = given;
+    return absl::OkStatus();
+  }
+  void SetInterest(env::Interest) override {}
+  absl::StatusOr<size_t> Receive(char* buffer, size_t size) override {
+    if (++reads > kMessages) return absl::UnavailableError("it has ended");
+    return std::string_view("\0\0\0\1x", 5).copy(buffer, size);
+  }
+  bool HasBuffered() const override { return true; }
+  absl::StatusOr<size_t> Send(
+      absl::Span<const std::string_view> parts) override {
+    return parts.front().size();
+  }
+  bool sends_files() const override { return false; }
+  absl::StatusOr<size_t> SendFile(const env::File&, int64_t, size_t) override {
+    return absl::UnavailableError("it sends no files");
+  }
+
+  env::SocketEvents* events = nullptr;
+  int reads = 0;
+};
+
+class FastPeerTest : public MessageSocketTest {
+ protected:
+  void SetUp() override {
+    auto fast = std::make_unique<FastPeerSocket>();
+    fast_ = fast.get();
+    socket_ = std::make_unique<MessageSocket>(
+        MessageSocket::Deps{.network = network_,
+                            .owner = owner_,
+                            .socket = std::move(fast),
+                            .events = this});
+  }
+
+  FastPeerSocket* fast_ = nullptr;
+};
+
+TEST_F(FastPeerTest, OtherTasksRunBetweenReads) {
+  network_->PostAlways([this] {
+    fast_->events->OnReady({.read = true});
+    OnOwner([this] { EXPECT_LT(received_.size(), FastPeerSocket::kMessages); });
+  });
+  closed_.WaitForNotification();
+  // The task above needs the owner's loop until it ends.
+  network_->Stop();
+  EXPECT_EQ(received_.size(), FastPeerSocket::kMessages);
+}
+
+TEST_F(FastPeerTest, ABacklogMakesTheWriterWait) {
+  // Only a sleeping loop lets the writer send.
+  env::Task nothing = [] {};
+  while (!network_->RunNow(nothing)) std::this_thread::yield();
+  OnOwner([this] {
+    const grpc::Slice frame(std::string(kMiB / 4, 'x'));
+    for (int i = 0; i < 8; ++i) socket_->Write(grpc::ByteBuffer(&frame, 1));
+    EXPECT_GT(socket_->pending_writes(), 0);
+  });
 }
 
 }  // namespace
