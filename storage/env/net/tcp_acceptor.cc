@@ -440,8 +440,10 @@ void EpollAcceptor::Hand(uint64_t id, int descriptor, bool tls) {
   epoll_event event{};
   // epoll always reports the end of both directions. Received data is reported
   // once per round, so that busy connections do not wake this thread all the
-  // time.
-  if (owner_.watch != nullptr && !second) event.events = EPOLLIN | EPOLLONESHOT;
+  // time. The end is also reported only once, because the registration lasts
+  // until the owner has closed its descriptor too.
+  event.events = EPOLLONESHOT;
+  if (owner_.watch != nullptr && !second) event.events |= EPOLLIN;
   event.data.u64 = id;
   epoll_ctl(epoll_, EPOLL_CTL_ADD, duplicate, &event);
   owner_.take(descriptor, {id, peer, absl::ZeroDuration(), tls, second});
