@@ -138,10 +138,16 @@ bool DescriptorCache::IsOpen(const Entry& entry) {
 
 absl::Status DescriptorCache::Sync(Entry& entry) {
   // A closed file needs the sync too: another File may have written to it.
-  ASSIGN_OR_RETURN(const Lease lease, Use(entry));
+  const absl::StatusOr<Lease> lease = Use(entry);
+  if (!lease.ok()) {
+    if (NameOf(entry).has_value()) return lease.status();
+    // The file is deleted, and its writes were synced when it was closed.
+    absl::MutexLock entry_lock(&entry.mutex);
+    return entry.sync_error;
+  }
   RETURN_IF_ERROR(entry.sync_error);
   entry.written = false;
-  return sync_(lease.get(), entry.first_path);
+  return sync_(lease->get(), entry.first_path);
 }
 
 absl::StatusOr<int> DescriptorCache::OpenPath(const std::string& path,

@@ -146,6 +146,15 @@ TEST_F(DescriptorCacheTest, RemovingManyHeldFilesKeepsTheBound) {
               support::HasErrorCode(ErrorCode::kOverloaded));
 }
 
+TEST_F(DescriptorCacheTest, TheSyncOfARemovedFileNeedsNoDescriptor) {
+  OpenManyOthers();
+  for (int i = 0; i < 30; ++i) {
+    ASSERT_OK(cache_.Remove(At(absl::StrCat("other", i))));
+  }
+  ASSERT_FALSE(DescriptorCache::IsOpen(*entries_[10]));
+  EXPECT_OK(cache_.Sync(*entries_[10]));
+}
+
 TEST_F(DescriptorCacheTest, NeverReadsAFileThatAnotherProgramPutInPlace) {
   Entry& closed = Create("a");
   OpenManyOthers();
