@@ -334,7 +334,10 @@ absl::Status DiskLogDirectory::CreateWholeLog(const TopicPartition& partition,
   written.clear();
   RETURN_IF_ERROR(log_files_.SyncDirectory(temporary));
   RETURN_IF_ERROR(log_files_.Rename(temporary, directory));
-  return log_files_.SyncDirectory(options_.path);
+  absl::Status status = log_files_.SyncDirectory(options_.path);
+  // The next attempt would take the name of an existing folder for durable.
+  if (!status.ok()) status.Update(log_files_.Rename(directory, temporary));
+  return status;
 }
 
 absl::Status DiskLogDirectory::PrepareDirectory(const TopicPartition& partition,
@@ -346,7 +349,10 @@ absl::Status DiskLogDirectory::PrepareDirectory(const TopicPartition& partition,
   // are concurrent.
   if (!options_.files->IsDirectory(directory)) {
     RETURN_IF_ERROR(log_files_.CreateDirectory(directory));
-    RETURN_IF_ERROR(log_files_.SyncDirectory(options_.path));
+    absl::Status status = log_files_.SyncDirectory(options_.path);
+    // The next attempt must sync the name again.
+    if (!status.ok()) status.Update(log_files_.RemoveDirectory(directory));
+    RETURN_IF_ERROR(status);
   }
   ASSIGN_OR_RETURN(
       const std::optional<std::string> metadata,

@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include <atomic>
+#include <cerrno>
 #include <functional>
 #include <memory>
 #include <string>
@@ -188,6 +189,27 @@ TEST_F(ManyLogsTest, PowerCutsDuringCreationRecoveryAndClosingLoseNothing) {
     const auto [image, records] = std::move(images[seed]);
     ExpectRecords(image.get(), kTasks, records);
   }
+}
+
+TEST_F(ManyLogsTest, ALogIsDurableAlthoughSyncsOfItsNameHaveFailed) {
+  Node node = Start(files_.get(), /*logs=*/0);
+  const auto open = [&node] {
+    return node.directory->OpenLog({Uuid::FromRandom(3, 3), PartitionIndex(0)},
+                                   "t", LogConfig());
+  };
+  // The first sync is that of the temporary folder.
+  files_->plan()->Fail({.action = FileAction::kSyncDirectory,
+                        .after = 1,
+                        .times = 2,
+                        .error = EMFILE});
+  RunEach(node.directory->shared_syncs(), 1,
+          [&](int) { EXPECT_FALSE(open().ok()); });
+  EXPECT_THAT(node.directory->Present(), testing::IsEmpty());
+  EXPECT_FALSE(open().ok());
+  EXPECT_THAT(node.directory->Present(), testing::IsEmpty());
+  node.logs.push_back(open().value());
+  Store(node);
+  ExpectRecords(files_->Crash(1).get(), /*logs=*/1, /*records=*/1);
 }
 
 TEST_F(ManyLogsTest, TheReplayOfManyLogsIsDurableWithOneSync) {
