@@ -403,7 +403,8 @@ void LeaderLinks::Link::Flush() {
     report_.mutable_positions()->Clear();
     positions_.clear();
   }
-  for (FollowRequest* request : {&drops_, &adds_}) {
+  // The leader would keep a session whose drop came before its beginning.
+  for (FollowRequest* request : {&adds_, &drops_}) {
     if (request->frame_case() == FollowRequest::FRAME_NOT_SET) continue;
     stream_->Write(rpc::WriteMessage(*request));
     request->Clear();
