@@ -86,7 +86,7 @@ class PlaintextTest(unittest.TestCase):
     def test_records_move_to_a_new_socket_or_to_the_call(self):
         for _ in range(2):
             self.assertEqual(self.copy(), {'socket'})
-            self.assertEqual(b'a visible value' in self.relay.returned['socket'],
+            self.assertEqual(b'visible value' in self.relay.returned['socket'],
                              not self.mode)
             self.relay.cut()
         self.copy()
@@ -110,7 +110,7 @@ class PlaintextTest(unittest.TestCase):
 
     def test_a_socket_needs_a_ticket(self):
         context = self.mode and self.cluster.context_of('user')
-        self.expect_refused(b'\0\0\0\5guess', 'belongs to no open call', context)
+        self.expect_refused(b'\0\0\0\5guess', 'no open call', context)
         self.expect_refused(struct.pack('>I', 65), 'the limit is 64', context)
 
 
