@@ -1,6 +1,7 @@
 #include "storage/env/descriptor_cache.h"
 
 #include <fcntl.h>
+#include <poll.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -25,6 +26,11 @@ constexpr int64_t kSharedDescriptorsMin = 16;
 // Bound the work of one call that opens a file.
 constexpr int kEntriesExaminedMax = 64;
 constexpr int kCloseAttemptsMax = 8;
+// So many open files do not give their descriptors to new files.
+constexpr int64_t kFilesKeptOpen = 16;
+// An open without a free descriptor waits for at most 10 s.
+constexpr int kOpenAttemptsMax = 1000;
+constexpr int kOpenPauseMs = 10;
 
 // Device, inode and time of creation. File systems reuse numbers of inodes.
 using FileIdentity =
@@ -88,8 +94,12 @@ absl::StatusOr<std::shared_ptr<DescriptorCache::Entry>> DescriptorCache::Open(
     const std::string& path, int flags) {
   MakeRoom();
   auto entry = std::make_shared<Entry>();
-  // A flood of connections must not take the descriptors of all open files.
-  ASSIGN_OR_RETURN(entry->descriptor, OpenPath(path, flags, bounds_.usual / 2));
+  // A log survives if it cannot add a file, but not if it cannot sync its
+  // directory. So the last descriptors are for directories and for Reopen.
+  const int64_t kept = (flags & O_DIRECTORY) != 0
+                           ? 0
+                           : std::min(bounds_.usual / 2, kFilesKeptOpen);
+  ASSIGN_OR_RETURN(entry->descriptor, OpenPath(path, flags, kept));
   entry->first_path = path;
   entry->reopen_flags = flags & ~(O_CREAT | O_EXCL | O_TRUNC);
   absl::MutexLock lock(&mutex_);
@@ -118,7 +128,7 @@ absl::StatusOr<DescriptorCache::Lease> DescriptorCache::Use(Entry& entry) {
   if (IsOpen(entry)) return Lease(&entry, entry.descriptor);
   MakeRoom();
   absl::StatusOr<int> opened = Reopen(entry);
-  if (!opened.ok()) {
+  if (!opened.ok() && CodeOf(opened.status()) != ErrorCode::kLimitExceeded) {
     // Another thread may have been changing the name.
     absl::MutexLock no_renames(&renaming_);
     opened = Reopen(entry);
@@ -157,10 +167,15 @@ absl::StatusOr<int> DescriptorCache::OpenPath(const std::string& path,
     if (descriptor >= 0) return descriptor;
     const int error = errno;
     if (error == EINTR) continue;
-    if ((error != EMFILE && error != ENFILE) || open_ <= kept ||
-        ++attempts > kCloseAttemptsMax || !TryCloseOne(/*urgent=*/true)) {
+    if ((error != EMFILE && error != ENFILE) || (kept > 0 && open_ <= kept) ||
+        ++attempts > kOpenAttemptsMax) {
       return PosixError(error, "open", path);
     }
+    if (TryCloseOne(/*urgent=*/true)) continue;
+    if (kept > 0 || CachedReadsOnly::Current() != nullptr) {
+      return PosixError(error, "open", path);
+    }
+    poll(nullptr, 0, kOpenPauseMs);
   }
 }
 

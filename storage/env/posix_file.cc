@@ -78,6 +78,29 @@ absl::StatusOr<Descriptor> OpenDescriptor(const std::string& path, int flags) {
   return Descriptor(fd);
 }
 
+using OpenedDirectory = std::unique_ptr<DIR, int (*)(DIR*)>;
+
+// If the process has no free descriptor, this takes one from `files`.
+absl::StatusOr<OpenedDirectory> OpenDirectory(const std::string& path,
+                                              std::string_view operation,
+                                              DescriptorCache& files) {
+  // Another thread may take the descriptor first.
+  constexpr int kAttemptsMax = 100;
+  for (int attempts = 0;;) {
+    DIR* const directory = opendir(path.c_str());
+    if (directory != nullptr) return OpenedDirectory(directory, &closedir);
+    const int error = errno;
+    if (error == EINTR) continue;
+    if ((error != EMFILE && error != ENFILE) || ++attempts > kAttemptsMax) {
+      return PosixError(error, operation, path);
+    }
+    // The cache closes a file for this entry, or waits for a free descriptor.
+    ASSIGN_OR_RETURN(const auto entry,
+                     files.Open(path, O_RDONLY | O_DIRECTORY));
+    files.Release(*entry);
+  }
+}
+
 class PosixFile final : public File {
  public:
   using Lease = DescriptorCache::Lease;
@@ -548,9 +571,9 @@ absl::Status PosixFileSystem::Rename(const std::string& from,
 
 absl::Status PosixFileSystem::SyncDirectory(const std::string& path) {
   const PendingWrites::Guard pending(pending_.get());
-  ASSIGN_OR_RETURN(const Descriptor fd,
-                   OpenDescriptor(path, O_RDONLY | O_DIRECTORY));
-  if (Uninterrupted([&] { return fsync(fd.get()); }) != 0) {
+  ASSIGN_OR_RETURN(const OpenedDirectory directory,
+                   OpenDirectory(path, "open", *descriptors_));
+  if (Uninterrupted([&] { return fsync(dirfd(directory.get())); }) != 0) {
     whole_->NoteFailure();
     return PosixError(errno, "sync directory", path);
   }
@@ -567,18 +590,16 @@ absl::Status PosixFileSystem::SyncFileSystem(const std::string& path) {
 
 absl::StatusOr<std::vector<std::string>> PosixFileSystem::List(
     const std::string& path) {
-  DIR* directory = opendir(path.c_str());
-  if (directory == nullptr) return PosixError(errno, "list", path);
+  ASSIGN_OR_RETURN(const OpenedDirectory directory,
+                   OpenDirectory(path, "list", *descriptors_));
   std::vector<std::string> names;
   errno = 0;
-  while (const dirent* entry = readdir(directory)) {
+  while (const dirent* entry = readdir(directory.get())) {
     const std::string_view name = entry->d_name;
     if (name != "." && name != "..") names.emplace_back(name);
     errno = 0;
   }
-  const int error = errno;
-  closedir(directory);
-  if (error != 0) return PosixError(error, "list", path);
+  if (errno != 0) return PosixError(errno, "list", path);
   std::sort(names.begin(), names.end());
   return names;
 }

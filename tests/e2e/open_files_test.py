@@ -1,8 +1,11 @@
 """A broker serves more segments and partitions than it may open files."""
 
+import contextlib
 import glob
 import os
 import resource
+import socket
+import subprocess
 
 from harness import dev_cluster
 from harness.commands import run, wait_for
@@ -57,6 +60,29 @@ class OpenFilesTest(dev_cluster.ClusterTest):
         run(f'barnabas topic trim long -p 0 --to {RECORDS - 5} --yes')
         wait_for('removed segments', lambda: self.segments() < LIMIT)
         self.assert_values('long', VALUES[-5:])
+
+    def test_segments_roll_during_a_burst_of_connections(self) -> None:
+        run('barnabas topic create burst -p 1 -c segment.bytes=100000')
+        host, port = dev_cluster.kafka_bootstrap().rsplit(':', 1)
+        descriptors = f'/proc/{dev_cluster.pid_of(self.broker)}/fd'
+        with contextlib.ExitStack() as stack:
+            producer = stack.enter_context(subprocess.Popen(
+                f'{self.kcat} -P -t burst -X batch.num.messages=1 '
+                '-X message.timeout.ms=10000'.split(),
+                stdin=subprocess.PIPE, text=True))
+            print(*VALUES[:5], sep='\n', file=producer.stdin, flush=True)
+            wait_for('a connected producer', lambda: VALUES[0] in run(
+                'barnabas consume burst -o start -e').stdout)
+            idle = [stack.enter_context(
+                socket.create_connection((host, int(port)), timeout=30))
+                for _ in range(LIMIT // 2)]
+            self.assertEqual(b'', idle[-1].recv(1))
+            producer.communicate('\n'.join(VALUES[5:100]) + '\n')
+            self.assertEqual(0, producer.returncode)
+        wait_for('closed connections',
+                 lambda: len(os.listdir(descriptors)) < LIMIT * 0.8)
+        self.assert_values('burst', VALUES[:100])
+        run('barnabas cluster health')
 
     def test_compaction_replaces_closed_segments(self) -> None:
         self.fill('keyed')

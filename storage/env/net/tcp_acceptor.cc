@@ -45,6 +45,8 @@ constexpr int kSweepMs = 250;
 constexpr int kAcceptsPerRound = 64;
 // Descriptors reserved for segments, RocksDB and outgoing connections.
 constexpr int64_t kDescriptorsKept = 512;
+// So many of the highest descriptors go to no connection of any listener.
+constexpr int64_t kHighestDescriptorsKept = 128;
 // Turns for handshakes that were not used within this time are lost.
 constexpr absl::Duration kHandshakeBurst = absl::Milliseconds(20);
 
@@ -64,7 +66,7 @@ void Answer(int descriptor, const std::string& text) {
 
 class EpollAcceptor final : public TcpAcceptor {
  public:
-  EpollAcceptor(const Options& options, int listening);
+  EpollAcceptor(const Options& options, int listening, int64_t descriptors_end);
   ~EpollAcceptor() override;
 
   absl::Status Listen() override {
@@ -114,6 +116,9 @@ class EpollAcceptor final : public TcpAcceptor {
   const Options options_;
   RefusalLog other_protocols_{options_.name};
   const int32_t port_;
+  // Connections get only descriptors below this number. The kernel assigns the
+  // lowest free one, so this bounds all listeners of the process together.
+  const int64_t descriptors_end_;
 
   SystemClock clock_;
   ConnectionTable connections_;
@@ -140,9 +145,11 @@ class EpollAcceptor final : public TcpAcceptor {
   std::thread thread_;
 };
 
-EpollAcceptor::EpollAcceptor(const Options& options, int listening)
+EpollAcceptor::EpollAcceptor(const Options& options, int listening,
+                             int64_t descriptors_end)
     : options_(options),
       port_(LocalAddress(listening).port()),
+      descriptors_end_(descriptors_end),
       epoll_(epoll_create1(EPOLL_CLOEXEC)),
       wake_(eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK)),
       listening_(listening),
@@ -336,6 +343,12 @@ void EpollAcceptor::Admit(int descriptor) {
     close(descriptor);
     return;
   }
+  if (descriptor >= descriptors_end_) {
+    SetShedding(true);
+    ++counters_.out_of_descriptors;
+    close(descriptor);
+    return;
+  }
   ++counters_.accepted;
   const int on = 1;
   setsockopt(descriptor, IPPROTO_TCP, TCP_NODELAY, &on, sizeof(on));
@@ -424,7 +437,8 @@ void EpollAcceptor::BeginHandshakes(absl::Duration now) {
 }
 
 void EpollAcceptor::Hand(uint64_t id, int descriptor, bool tls) {
-  const int duplicate = fcntl(descriptor, F_DUPFD_CLOEXEC, 0);
+  int duplicate = fcntl(descriptor, F_DUPFD_CLOEXEC, 0);
+  if (duplicate >= descriptors_end_) close(std::exchange(duplicate, -1));
   SetShedding(duplicate < 0);
   if (duplicate < 0) {
     ++counters_.out_of_descriptors;
@@ -481,11 +495,11 @@ absl::StatusOr<std::unique_ptr<TcpAcceptor>> TcpAcceptor::Bind(
   Options bounded = options;
   // Each connection needs two descriptors: its own and the duplicate.
   const int64_t limit = RaiseDescriptorLimit();
-  if (limit > 2 * kDescriptorsKept) {
-    bounded.connections_max = static_cast<int32_t>(std::min<int64_t>(
-        bounded.connections_max, (limit - kDescriptorsKept) / 2));
-  }
-  return std::make_unique<EpollAcceptor>(bounded, listening);
+  const int64_t kept = std::min(kDescriptorsKept, limit / 2);
+  bounded.connections_max = static_cast<int32_t>(
+      std::min<int64_t>(bounded.connections_max, (limit - kept) / 2));
+  return std::make_unique<EpollAcceptor>(
+      bounded, listening, limit - std::min(kHighestDescriptorsKept, limit / 8));
 }
 
 void RegisterListenerMetrics(const std::string& name,

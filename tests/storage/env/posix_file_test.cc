@@ -251,6 +251,15 @@ TEST_F(PosixFileTest, SomeDescriptorsAreKeptForConnections) {
   while (connections.back() >= 0) connections.push_back(dup(STDERR_FILENO));
   connections.pop_back();
   EXPECT_OK(opened.front()->Sync());
+  // So can a directory.
+  const auto take_all = [&] {
+    while (connections.back() >= 0) connections.push_back(dup(STDERR_FILENO));
+    connections.pop_back();
+  };
+  take_all();
+  EXPECT_OK(files.SyncDirectory(directory_));
+  take_all();
+  EXPECT_OK(files.List(directory_));
   for (const int descriptor : connections) close(descriptor);
   ASSERT_EQ(setrlimit(RLIMIT_NOFILE, &before), 0);
 }
