@@ -501,7 +501,7 @@ TEST(FollowTest, TheHighWatermarkOfAReplicaIsNeverAboveItsLogEnd) {
                           {"segment.bytes", "65536"}});
   cluster.ProduceKeyed(1, 1, "kept", "value");
   cluster.ProduceKeyed(1, 2, "deleted", "value");
-  cluster.RunFor(absl::Milliseconds(100));
+  cluster.RunFor(2 * LeaderFeed::kUnreadMarksDelay);
   ASSERT_EQ(cluster.PartitionOn(3)->high_watermark(), Offset(2));
   cluster.Isolate(3, true);
   cluster.Elect(1, {1, 2});
@@ -618,7 +618,7 @@ TEST(FollowTest, WhatWasCommittedStaysReadableAfterARestart) {
 TEST(FollowTest, AnyReplicaServesReadersThatAskForIt) {
   CopyingCluster cluster(14);
   cluster.Produce(1, 1);
-  cluster.RunFor(absl::Milliseconds(100));
+  cluster.RunFor(2 * LeaderFeed::kUnreadMarksDelay);
   const std::shared_ptr<Partition> replica = cluster.PartitionOn(2);
   EXPECT_THAT(replica->Serve(std::nullopt),
               HasErrorCode(ErrorCode::kNotLeader));
