@@ -49,7 +49,7 @@ bool WriteBuffers::TryCharge(int64_t id, std::weak_ptr<BufferedFile> file,
   absl::MutexLock lock(&mutex_);
   if (held_bytes_ + bytes > bytes_max_) return false;
   held_bytes_ += bytes;
-  files_.try_emplace(id, std::move(file));
+  files_[id] = std::move(file);
   return true;
 }
 
