@@ -336,7 +336,7 @@ class RunningBroker final : public BrokerProcess {
     if (!closed || !epoch.has_value()) return;
     const absl::Status marked = directory_->MarkCleanStop(*epoch);
     LOG_IF(ERROR, !marked.ok())
-        << "The clean-stop marker could not be written: " << marked;
+        << "The clean-stop marker could not be written: " << marked.message();
     LOG_IF(INFO, marked.ok()) << "Stopped cleanly";
   }
 
@@ -479,7 +479,7 @@ class RunningBroker final : public BrokerProcess {
       // Earlier versions did not listen here, so the node file may name the
       // port of a controller on the same host.
       LOG(WARNING) << "The port of listeners.peer is in use, another one is "
-                   << "taken: " << listener.status();
+                   << "taken: " << listener.status().message();
       options.port = 0;
       listener = rpc::Listener::Start(options);
       config_.mutable_listeners()->mutable_peer()->clear_advertised();

@@ -36,8 +36,9 @@ absl::StatusOr<env::FileSystem::Space> DiskWatch::Measure() const {
 
 void DiskWatch::Take(const absl::StatusOr<env::FileSystem::Space>& space) {
   if (!space.ok()) {
-    LOG_IF(WARNING, !failing_) << "The disk of " << deps_.directory->path()
-                               << " cannot be examined: " << space.status();
+    LOG_IF(WARNING, !failing_)
+        << "The disk of " << deps_.directory->path()
+        << " cannot be examined: " << space.status().message();
     failing_ = true;
     return;
   }

@@ -204,7 +204,7 @@ absl::Status Membership::StoreFirstStartId(const image::ClusterImage& image) {
   // A broker with a full disk must start, so that records can be deleted.
   LOG(WARNING) << "The first start id cannot be stored until the next change "
                   "of the metadata: "
-               << stored;
+               << stored.message();
   return absl::OkStatus();
 }
 

@@ -386,7 +386,7 @@ void OffsetApplier::FinishStep(const Step& step) {
       LOG_IF(ERROR, table->failures == 0)
           << "Partition " << step.partition->key().partition << " of "
           << step.partition->topic()
-          << " cannot be applied to its table: " << step.log_status;
+          << " cannot be applied to its table: " << step.log_status.message();
       if (CodeOf(step.log_status) == ErrorCode::kCorruptRecord) {
         step.partition->ReportUnusable(step.log_status, /*damaged=*/true);
       } else {
@@ -446,7 +446,7 @@ void OffsetApplier::RetryLater(const std::shared_ptr<Table>& table) {
 void OffsetApplier::Fail(const absl::Status& why) {
   LOG_IF(ERROR, why != health_)
       << "The store of committed offsets is discarded and rebuilt from the "
-      << "logs: " << why;
+      << "logs: " << why.message();
   failures_->Increment();
   health_ = why;
   for (const auto& [index, table] : tables_) {

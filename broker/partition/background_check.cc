@@ -125,7 +125,7 @@ void BackgroundCheck::Scan(const Settings& settings, bool with_files) {
       damages_->Increment();
     } else if (!files.ok() && partition->Log().ok()) {
       LOG(WARNING) << "The files of partition " << partition->key()
-                   << " cannot be listed: " << files;
+                   << " cannot be listed: " << files.message();
     }
   }
   overdue_logs_->Set(overdue);
@@ -190,7 +190,7 @@ void BackgroundCheck::Save(const Partition& partition,
       << "The check of partition " << partition.key()
       << " will be repeated after a restart, because its progress cannot be "
          "saved: "
-      << saved;
+      << saved.message();
 }
 
 void BackgroundCheck::RecordDamage(const Partition& partition, Offset offset,

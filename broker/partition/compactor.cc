@@ -198,7 +198,7 @@ void Compactor::Ended(const Partition& partition,
                << (stays ? "; it is passed over until its log is replaced or "
                            "the broker starts again"
                          : "")
-               << ": " << result.status;
+               << ": " << result.status.message();
   if (!waiting_.empty()) return RunNext();
   Rest(absl::Milliseconds(deps_.settings().backoff_ms));
 }

@@ -486,7 +486,7 @@ void FollowerRole::OnDamagedFrame(const absl::Status& why) {
 void FollowerRole::Fail(const absl::Status& why) {
   LOG_IF(ERROR, std::exchange(logged_, why) != why)
       << "Partition " << source_->key << " cannot be copied from broker "
-      << source_->leader << ": " << why;
+      << source_->leader << ": " << why.message();
   if (log_->facts().failed) owner_->OnLogFailed(why);
   if (stream_ != nullptr) {
     const log::PartitionLog::Facts facts = log_->facts();
@@ -502,7 +502,7 @@ void FollowerRole::Fail(const absl::Status& why) {
 
 void FollowerRole::Retry(const absl::Status& why) {
   VLOG(1) << "Partition " << source_->key << ": copying from broker "
-          << source_->leader << " is interrupted: " << why;
+          << source_->leader << " is interrupted: " << why.message();
   if (CodeOf(why) == ErrorCode::kCorruptRecord)
     blocked_at_ = log_->facts().log_end;
   stream_ = nullptr;

@@ -66,7 +66,7 @@ HighWatermarkFile::HighWatermarkFile(env::FileSystem* files,
   LOG_IF(ERROR, !read.ok())
       << "The high watermarks of the last stop are unknown, and leaders with "
          "too few in-sync replicas cannot serve records yet: "
-      << read.status();
+      << read.status().message();
   if (!read.ok() || !read->has_value()) return;
   exists_ = true;
   saved_ = *std::move(read);

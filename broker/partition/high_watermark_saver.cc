@@ -47,7 +47,7 @@ void HighWatermarkSaver::Save(env::Task done) {
   const bool taken = deps_.workers->Run([this, shared, marks, boot_id] {
     const absl::Status saved = deps_.file->Save(marks, boot_id);
     LOG_IF(WARNING, !saved.ok())
-        << "The high watermarks could not be saved: " << saved;
+        << "The high watermarks could not be saved: " << saved.message();
     (*shared)();
   });
   if (!taken) (*shared)();

@@ -388,7 +388,8 @@ void LeaderRole::Send(const replica::IsrProposal& proposal) {
         loop->PostAlways([this, owner, epoch, proposed, result, in_doubt] {
           if (!state_.has_value() || state_->epoch() != epoch) return;
           VLOG(1) << "Partition " << deps_.key
-                  << ": the controller refused a proposal: " << result;
+                  << ": the controller refused a proposal: "
+                  << result.message();
           state_->OnProposalRefused(proposed, in_doubt, Now());
           Advance();
         });
@@ -453,8 +454,9 @@ void LeaderRole::RemoveFollower(BrokerId follower, const FollowerStream* stream,
     return;
   }
   followers_.erase(found);
-  LOG_IF(WARNING, !error.ok()) << "Partition " << deps_.key << ": broker "
-                               << follower << " cannot copy it: " << error;
+  LOG_IF(WARNING, !error.ok())
+      << "Partition " << deps_.key << ": broker " << follower
+      << " cannot copy it: " << error.message();
   state_->OnFollowerGone(follower, /*failed=*/!error.ok(), Now());
   Advance();
 }
@@ -563,11 +565,12 @@ void LeaderRole::RecordTrim(Offset log_start) {
   proposal.set_partition(deps_.key.partition.value());
   proposal.set_leader_epoch(state_->epoch().value());
   proposal.set_log_start(log_start.value());
-  deps_.reporter->Propose(
-      std::move(proposal), [key = deps_.key](const absl::Status& result, bool) {
-        LOG_IF(WARNING, !result.ok()) << "The trim of partition " << key
-                                      << " was not recorded: " << result;
-      });
+  deps_.reporter->Propose(std::move(proposal),
+                          [key = deps_.key](const absl::Status& result, bool) {
+                            LOG_IF(WARNING, !result.ok())
+                                << "The trim of partition " << key
+                                << " was not recorded: " << result.message();
+                          });
 }
 
 void LeaderRole::Confirm(LogSyncer::Done done) {

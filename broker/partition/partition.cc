@@ -524,9 +524,10 @@ bool Partition::ApplyTrim(Offset limit) {
   const Offset start = std::min(now_->leadership.causes.trimmed, limit);
   if (start <= now_->log->facts().log_start) return false;
   const absl::Status trimmed = now_->log->AdvanceStart(start);
-  LOG_IF(WARNING, !trimmed.ok()) << "Partition " << key_ << " (" << topic_
-                                 << ") could not be trimmed to offset " << start
-                                 << ", it will be tried again: " << trimmed;
+  LOG_IF(WARNING, !trimmed.ok())
+      << "Partition " << key_ << " (" << topic_
+      << ") could not be trimmed to offset " << start
+      << ", it will be tried again: " << trimmed.message();
   readers_.WakeAll();
   return trimmed.ok();
 }
@@ -558,7 +559,7 @@ Offset Partition::ExpiredEnd(Offset wanted) const {
       now_->log->ExpiredEnd(KeptBy(now_->settings, now_ms), wanted);
   if (end.ok()) return *end;
   LOG(WARNING) << "The age of the records of partition " << key_
-               << " cannot be checked: " << end.status();
+               << " cannot be checked: " << end.status().message();
   if (CodeOf(end.status()) == ErrorCode::kCorruptRecord) {
     ReportUnusable(end.status(), /*damaged=*/true);
   }
@@ -688,7 +689,7 @@ void Partition::PublishFollowed(Offset high_watermark) {
 void Partition::OnSynced(const absl::Status& result) {
   LOG_IF(ERROR, !result.ok()) << "Partition " << key_ << " (" << topic_
                               << ") accepts no more batches, because a sync of "
-                              << "its log failed: " << result;
+                              << "its log failed: " << result.message();
   if (!result.ok()) ReportUnusable(result, /*damaged=*/false);
   leader_.OnSynced(result);
   follower_.OnSynced(result);
@@ -758,8 +759,8 @@ void Partition::CloseLog() {
                done = std::move(closing_)]() mutable {
     const absl::Status closed =
         log == nullptr ? absl::OkStatus() : log->Close();
-    LOG_IF(WARNING, !closed.ok())
-        << "Closing the log of " << self->key_ << " failed: " << closed;
+    LOG_IF(WARNING, !closed.ok()) << "Closing the log of " << self->key_
+                                  << " failed: " << closed.message();
     done(closed);
   };
   closing_ = nullptr;

@@ -415,8 +415,9 @@ void PartitionTable::Remove(const absl::Status& reason,
                    .status()
              : deps_.directory->Delete(key);
     if (keep) set_aside_limit_.NoteGrowth();
-    LOG_IF(ERROR, !deleted.ok()) << "The directory of removed partition " << key
-                                 << " could not be removed: " << deleted;
+    LOG_IF(ERROR, !deleted.ok())
+        << "The directory of removed partition " << key
+        << " could not be removed: " << deleted.message();
   };
   partition->loop()->PostAlways([partition, reason,
                                  remove = std::move(remove)]() mutable {
@@ -599,7 +600,7 @@ void PartitionTable::MoveUnknownLogsAside(const image::ClusterImage& image) {
                    << *path;
     } else {
       LOG(ERROR) << "Unknown partition directory " << key
-                 << " could not be set aside: " << path.status();
+                 << " could not be set aside: " << path.status().message();
     }
   }
 }
@@ -676,7 +677,8 @@ void PartitionTable::ClearJournalDamage(const image::ClusterImage& image) {
   journal_damaged_ = !deps_.workers->Run([directory = deps_.directory] {
     const absl::Status cleared = directory->ClearJournalDamage();
     LOG_IF(WARNING, !cleared.ok())
-        << "The next start will assume a damaged journal again: " << cleared;
+        << "The next start will assume a damaged journal again: "
+        << cleared.message();
   });
 }
 

@@ -35,8 +35,8 @@ void ReplicaRepair::Add(const UnusableLog& log) {
   const bool worse = log.damaged && !replica.log.damaged;
   if (added || replica.replaced || worse) {
     replica = Replica{{.log = log}, std::nullopt};
-    LOG_IF(ERROR, !log.outdated)
-        << "The log of partition " << log.key << " cannot be used: " << log.why;
+    LOG_IF(ERROR, !log.outdated) << "The log of partition " << log.key
+                                 << " cannot be used: " << log.why.message();
   } else if (log.blocks_follower && !replica.log.blocks_follower) {
     replica.log.blocks_follower = true;
   } else {

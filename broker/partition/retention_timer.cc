@@ -63,7 +63,8 @@ void RetentionTimer::Retain(Partition* partition,
   }
   LOG_IF(WARNING, !result.ok())
       << "Retention of partition " << partition->key() << " ("
-      << partition->topic() << ") failed, it will be tried again: " << result;
+      << partition->topic()
+      << ") failed, it will be tried again: " << result.message();
 }
 
 }  // namespace barnabas::broker

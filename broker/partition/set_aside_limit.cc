@@ -41,7 +41,7 @@ void SetAsideLimit::Apply(const image::ClusterImage& image, BrokerId self) {
         Limit(directory_, image, self, bytes_max);
     LOG_IF(WARNING, !postponed.ok())
         << "The folder set-aside could not be limited, it will be tried again: "
-        << postponed.status();
+        << postponed.status().message();
     if (postponed.value_or(true)) due_ = true;
   });
   if (!taken) due_ = true;

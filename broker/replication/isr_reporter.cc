@@ -88,7 +88,7 @@ void IsrReporter::OnAnswer(const std::string& endpoint,
   }
   const ErrorCode code = CodeOf(answer.status());
   VLOG(1) << "Proposals for " << items.size() << " partitions failed at "
-          << endpoint << ": " << answer.status();
+          << endpoint << ": " << answer.status().message();
   // These controllers have certainly not accepted anything.
   const bool refused = code == ErrorCode::kNotController ||
                        code == ErrorCode::kBrokerNotRegistered ||

@@ -172,7 +172,7 @@ class ReplicationService::Stream final : public RawStream {
     feed_->Close();
     deps_.sockets->Withdraw(ticket_);
     socket_ = nullptr;
-    VLOG(1) << "The stream of a follower ends: " << status;
+    VLOG(1) << "The stream of a follower ends: " << status.message();
     // A silent follower does not read what waits to be written.
     if (CodeOf(status) == ErrorCode::kSessionExpired) Abort();
     End(status);

@@ -104,7 +104,7 @@ void LagReporter::Add(const v1::DescribeGroupResponse& group) {
 void LagReporter::AddFailure(const absl::Status& why) {
   if (why.ok() || CodeOf(why) == ErrorCode::kUnknownGroup) return;
   failures_->Add(1);
-  VLOG(1) << "The lag of a group is missing in the metrics: " << why;
+  VLOG(1) << "The lag of a group is missing in the metrics: " << why.message();
 }
 
 }  // namespace barnabas::broker

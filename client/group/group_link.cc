@@ -59,7 +59,7 @@ void GroupLink::Advance() {
   const MembershipEffects effects = Access()->Advance(Now());
   if (effects.close_stream) {
     VLOG(1) << "The group session with " << endpoint_
-            << " ended: " << Access()->status();
+            << " ended: " << Access()->status().message();
     stream_.reset();
     // The watch of the view reports most changes. A refresh for each attempt
     // would burden brokers that are slow already.

@@ -592,8 +592,8 @@ void Sender::OnRetriable(ProducerPartition* partition,
 void Sender::OnLinkClosed(ProduceLink* link, const absl::Status& status) {
   NotifyIfStreamsEnded();
   if (stopped_) return;
-  VLOG_IF(1, link->failures() <= 1)
-      << "stream to broker " << link->endpoint() << " ended: " << status;
+  VLOG_IF(1, link->failures() <= 1) << "stream to broker " << link->endpoint()
+                                    << " ended: " << status.message();
   view_.Refresh();
   unacknowledged_.erase(link);
   link->ready_partitions.clear();

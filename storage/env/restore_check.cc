@@ -119,7 +119,8 @@ absl::Status SyncTree(const std::string& directory) {
 RestoreCheck::RestoreCheck(std::string directory)
     : directory_(std::move(directory)) {
   const absl::StatusOr<bool> copy = IsCopy(directory_);
-  LOG_IF(WARNING, !copy.ok()) << "A restore is assumed: " << copy.status();
+  LOG_IF(WARNING, !copy.ok())
+      << "A restore is assumed: " << copy.status().message();
   restored_ = copy.value_or(true);
   if (restored_) {
     LOG(INFO) << "The data directory " << directory_
@@ -137,7 +138,7 @@ void RestoreCheck::RenewInodeFile() const {
   const absl::Status written = WriteInodeFile(directory_);
   LOG_IF(WARNING, !written.ok())
       << "The next start may not know whether the data directory is a copy: "
-      << written;
+      << written.message();
 }
 
 }  // namespace barnabas::env

@@ -439,7 +439,7 @@ absl::StatusOr<std::string> DiskLogDirectory::Retire(
                        absl::StrCat(AsAbsl(cause), "\n"));
   });
   LOG_IF(WARNING, !noted.ok())
-      << path << " stays until it is deleted by hand: " << noted;
+      << path << " stays until it is deleted by hand: " << noted.message();
   return path;
 }
 
@@ -507,7 +507,8 @@ absl::Status DiskLogDirectory::MarkCleanStop(BrokerEpoch epoch) {
   RETURN_IF_ERROR(replay_.CheckFinished());
   // The next start then reads nothing. The logs are synced in any case.
   const absl::Status trimmed = journal_.Trim();
-  LOG_IF(WARNING, !trimmed.ok()) << "The journal was not trimmed: " << trimmed;
+  LOG_IF(WARNING, !trimmed.ok())
+      << "The journal was not trimmed: " << trimmed.message();
   return ReplaceFile(options_.files, options_.path, kCleanStopName,
                      SealText({{kBrokerEpochKey, epoch.ToString()}}));
 }
