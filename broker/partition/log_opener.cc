@@ -98,7 +98,7 @@ void LogOpener::OnFailed(const std::shared_ptr<Partition>& partition,
       << "Partition " << partition->key() << " (" << partition->topic()
       << ") is offline"
       << (again ? "; it will be opened again every few seconds: " : ": ")
-      << why.message();
+      << why.message() << (HintOf(why).empty() ? "" : "; ") << HintOf(why);
   if (CodeOf(why) == ErrorCode::kCorruptLog) {
     deps_.on_unusable(
         {.key = partition->key(), .why = why, .damaged = true, .lost = true});
