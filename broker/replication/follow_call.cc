@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "barnabas/internal/v1/replication.pb.h"
+#include "broker/replication/leader_links.h"
 #include "client/rpc/frame_codec.h"
 #include "client/serving/peer_memory_usage.h"
 #include "proto/types/error.h"
@@ -106,7 +107,23 @@ class FollowCall final : public rpc::ByteStream, private rpc::ByteStreamEvents {
   void Use(Path path) {
     loop_->Cancel(timer_);
     path_ = path;
+    if (path == Path::kSocket) WatchSocket();
     events_->OnMessage(ready_);
+  }
+  // While this broker cannot serve its socket, neither end counts as silent.
+  void WatchSocket() {
+    if (socket_->WasBlocked()) {
+      internal::v1::FollowRequest request;
+      request.mutable_heartbeat();
+      if (call_->pending_writes() == 0)
+        call_->Write(rpc::WriteMessage(request));
+      // It stands for the frames that the socket has not read.
+      internal::v1::FollowResponse response;
+      response.mutable_heartbeat();
+      grpc::ByteBuffer unread = rpc::WriteMessage(response);
+      tap_->Take(&unread);
+    }
+    timer_ = loop_->After(LeaderLinks::kHeartbeat, [this] { WatchSocket(); });
   }
 
   const std::string endpoint_;

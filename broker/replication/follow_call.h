@@ -4,7 +4,8 @@
 // leader has accepted a socket, or when that has failed or taken a second. So
 // only heartbeats are on the way when the path changes. Without a socket, the
 // messages stay in the call. With one, the call stays open: its end closes the
-// socket, and the end of the socket ends the call.
+// socket, and the end of the socket ends the call. It also carries heartbeats
+// while the network loop of the socket is blocked.
 //
 // The stream runs on the loop of `sockets`. Unlike other ByteStreams, it does
 // not call OnWritten for a write that was never pending.

@@ -51,6 +51,7 @@ class MessageSocket::Connection final
   void SetEvents(rpc::ByteStreamEvents* events) { deps_.events = events; }
   size_t pending_writes() const { return pending_writes_; }
   void Write(const grpc::ByteBuffer& message);
+  bool WasBlocked();
 
   // These and all private methods run on the network loop.
   void Start();
@@ -85,6 +86,8 @@ class MessageSocket::Connection final
   // Accessed on the owner's loop.
   size_t pending_writes_ = 0;
   size_t direct_bytes_ = 0;
+  bool was_blocked_ = false;
+  std::atomic<bool> probe_waits_ = false;
   std::atomic<int64_t> undelivered_bytes_ = 0;
 
   std::deque<Outgoing> outgoing_;
@@ -114,6 +117,16 @@ void MessageSocket::Connection::Write(const grpc::ByteBuffer& message) {
       [self = shared_from_this(), outgoing = std::move(outgoing)]() mutable {
         if (self->Enqueue(std::move(outgoing))) self->ReportWritten();
       });
+}
+
+bool MessageSocket::Connection::WasBlocked() {
+  const bool blocked = probe_waits_.exchange(true);
+  if (!blocked) {
+    network().RunOrPost(
+        [self = shared_from_this()] { self->probe_waits_ = false; });
+  }
+  // The probe may run before the loop reads what has arrived meanwhile.
+  return std::exchange(was_blocked_, blocked) || blocked;
 }
 
 void MessageSocket::Connection::Start() {
@@ -304,6 +317,8 @@ void MessageSocket::SetEvents(rpc::ByteStreamEvents* events) {
 void MessageSocket::Write(const grpc::ByteBuffer& message) {
   connection_->Write(message);
 }
+
+bool MessageSocket::WasBlocked() { return connection_->WasBlocked(); }
 
 size_t MessageSocket::pending_writes() const {
   return connection_->pending_writes();

@@ -58,6 +58,10 @@ class MessageSocket {
   void Write(const grpc::ByteBuffer& message);
   // The number of writes that OnWritten has yet to report.
   size_t pending_writes() const;
+  // Whether the network loop was blocked from one of the last two calls until
+  // the next. That loop appends what it receives, so a disk can block it. The
+  // socket then carries nothing, although the peer and the network work.
+  bool WasBlocked();
 
  private:
   class Connection;

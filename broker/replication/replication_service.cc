@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "client/rpc/frame_codec.h"
 #include "client/serving/gate.h"
 #include "proto/types/error.h"
 
@@ -61,7 +62,12 @@ class ReplicationService::Stream final : public RawStream {
   }
   bool NextMessage(grpc::ByteBuffer* message) override {
     absl::MutexLock lock(&path_mutex_);
-    return in_call_ && feed_->NextMessage(message);
+    if (!std::exchange(heartbeat_due_, false))
+      return in_call_ && feed_->NextMessage(message);
+    internal::v1::FollowResponse response;
+    response.mutable_heartbeat();
+    *message = rpc::WriteMessage(response);
+    return true;
   }
 
   // Everything below runs on the loop.
@@ -161,10 +167,21 @@ class ReplicationService::Stream final : public RawStream {
     deps_.following->After(LeaderFeed::kHeartbeat, [weak = Weak()] {
       const std::shared_ptr<Stream> self = weak.lock();
       if (self == nullptr || self->finished_) return;
-      const absl::Status status = self->feed_->OnTick();
+      const absl::Status status = self->Tick();
       if (!status.ok()) return self->EndStream(status);
       self->ArmTick();
     });
+  }
+
+  // While this broker cannot serve its socket, neither end counts as silent.
+  absl::Status Tick() {
+    if (!on_socket_ || !socket_->WasBlocked()) return feed_->OnTick();
+    {
+      absl::MutexLock lock(&path_mutex_);
+      heartbeat_due_ = true;
+    }
+    WriteNext();
+    return absl::OkStatus();
   }
 
   void EndStream(const absl::Status& status) {
@@ -193,6 +210,8 @@ class ReplicationService::Stream final : public RawStream {
   absl::Mutex path_mutex_;
   // Whether gRPC's threads may take frames from the feed.
   bool in_call_ ABSL_GUARDED_BY(path_mutex_) = false;
+  // Whether the call must carry a heartbeat in place of the socket.
+  bool heartbeat_due_ ABSL_GUARDED_BY(path_mutex_) = false;
 };
 
 ReplicationService::ReplicationService(const Deps& deps)

@@ -99,6 +99,27 @@ class MessageSocketTest : public testing::Test, public rpc::ByteStreamEvents {
   absl::Notification closed_;
 };
 
+TEST_F(MessageSocketTest, ReportsABlockedNetworkLoopUntilOneCallAfterItsEnd) {
+  const auto was_blocked = [this] {
+    bool blocked = false;
+    OnOwner([&] { blocked = socket_->WasBlocked(); });
+    return blocked;
+  };
+  absl::Notification release;
+  absl::Notification continued;
+  network_->PostAlways([&] { release.WaitForNotification(); });
+  EXPECT_FALSE(was_blocked());
+  EXPECT_TRUE(was_blocked());
+  network_->PostAlways([&] { continued.Notify(); });
+  release.Notify();
+  continued.WaitForNotification();
+  EXPECT_TRUE(was_blocked());
+  absl::Notification idle;
+  network_->PostAlways([&] { idle.Notify(); });
+  idle.WaitForNotification();
+  EXPECT_FALSE(was_blocked());
+}
+
 TEST_F(MessageSocketTest, DeliversWholeMessagesButNotATornOne) {
   for (const std::string& sample : Samples()) {
     ASSERT_TRUE(SendRaw(Framed(sample).substr(0, 2)));
