@@ -2,11 +2,13 @@
 
 import collections
 import contextlib
+import pathlib
 import select
 import socket
 import socketserver
 import ssl
 import struct
+import subprocess
 import sys
 import threading
 import unittest
@@ -121,6 +123,37 @@ class TlsTest(PlaintextTest):
         self.expect_refused(b'\0\0\0\5guess', 'plaintext', None)
         self.expect_refused(b'\0\0\0\5guess', 'no certificate',
                             self.cluster.context_of(''))
+
+
+class HangingWriteTest(unittest.TestCase):
+    def test_streams_outlast_a_write_on_the_thread_of_the_sockets(self):
+        cluster = Cluster(sys.argv[1:4], 3)
+        self.addCleanup(cluster.close)
+        cluster.start_all('')
+        cluster.ask('topic', 'create', 't', '-p', '3', '-r', '3')
+
+        def copy():
+            for partition in '012':
+                cluster.run('produce', 't', '--partition', partition,
+                            *cluster.access(), feed='x\n')
+
+        copy()
+        tasks = pathlib.Path(f'/proc/{cluster.processes[LEADER].pid}/task')
+        threads = [f'-p{task.name}' for task in tasks.iterdir()
+                   if (task / 'comm').read_text().startswith('peers-')]
+        trace = cluster.folder / 'strace.log'
+        trace.touch()
+        # The delay is longer than the 2 s after which a peer counts as silent.
+        tracer = subprocess.Popen(
+            ['strace', *threads, '-o', trace, '-e', 'trace=pwritev', '-e',
+             'inject=pwritev:delay_exit=3500ms:when=1'])
+        self.addCleanup(tracer.wait)
+        self.addCleanup(tracer.terminate)
+        wait_for('a delayed write',
+                 lambda: copy() or 'DELAYED' in trace.read_text(), PATIENCE_S)
+        copy()
+        for broker in cluster.brokers:
+            self.assertNotRegex(cluster.log(broker), 'stream from .* broke')
 
 
 if __name__ == '__main__':
