@@ -106,7 +106,10 @@ void PartitionAcks::Refuse(const ProducedBatch& batch,
 
 void PartitionAcks::AbandonAll(const absl::Status& why) {
   const absl::Status status = PerhapsStored(why);
-  const auto abandon = [&status](const Pending& ack) {
+  const absl::Duration now = clock_->Monotonic();
+  const auto abandon = [this, now, &status](const Pending& ack) {
+    NoteLatency(ack.acks, ack.arrived, now);
+    NoteWaits(ack, now);
     ack.sink->Answer(ack.ticket, status);
     ack.sink->OnResponsesEnd();
   };
@@ -124,7 +127,9 @@ void PartitionAcks::AbandonExpired() {
   };
   const auto abandon = [this, &status](const Pending& ack) {
     metrics_->CountProduceError(CodeOf(status));
-    NoteWaits(ack, clock_->Monotonic());
+    const absl::Duration now = clock_->Monotonic();
+    NoteLatency(ack.acks, ack.arrived, now);
+    NoteWaits(ack, now);
     ack.sink->Answer(ack.ticket, status);
     ack.sink->OnResponsesEnd();
   };

@@ -70,5 +70,12 @@ TEST_F(ProduceStagesTest, AnExpiredBatchShowsWhatItWaitedFor) {
   EXPECT_FLOAT_EQ(SecondsIn("followers"), 40);
 }
 
+TEST_F(ProduceStagesTest, ABatchOfAFormerLeaderShowsWhatItWaitedFor) {
+  Add(1);
+  clock_.Advance(absl::Seconds(7));
+  acks_.AbandonAll(absl::UnavailableError("another broker leads"));
+  EXPECT_FLOAT_EQ(SecondsIn("sync"), 7);
+}
+
 }  // namespace
 }  // namespace barnabas::broker
