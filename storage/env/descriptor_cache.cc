@@ -188,12 +188,20 @@ absl::StatusOr<int> DescriptorCache::Reopen(const Entry& entry) {
                                   "were open to keep it for its readers"),
                      "try again");
   }
-  ASSIGN_OR_RETURN(const int descriptor,
-                   OpenPath(*path, entry.reopen_flags, /*kept=*/0));
+  const absl::StatusOr<int> opened =
+      OpenPath(*path, entry.reopen_flags, /*kept=*/0);
+  // Both errors count as damage, so that another replica serves the readers.
+  if (absl::IsNotFound(opened.status())) {
+    return MakeError(ErrorCode::kCorruptRecord,
+                     absl::StrCat("another program has removed ", *path),
+                     "find out which program deletes files of this node");
+  }
+  ASSIGN_OR_RETURN(const int descriptor, opened);
   if (IdentifyFile(descriptor, "") == entry.identity) return descriptor;
   close(descriptor);
-  return MakeError(ErrorCode::kStorageError,
-                   absl::StrCat("another program has replaced ", *path),
+  return MakeError(ErrorCode::kCorruptRecord,
+                   absl::StrCat("another program has replaced ", *path,
+                                ", which this node reads only after a restart"),
                    "restart this node, and change its files only while it is "
                    "stopped");
 }

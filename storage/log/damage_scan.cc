@@ -105,10 +105,12 @@ absl::StatusOr<DamageScan::Place> DamageScan::EndOfDamage(const Unread& part,
   // After a damaged header, readers continue only at the next index entry.
   std::string bytes(
       std::min(end.position - part.begin.position, kSearchedBytesMax), '\0');
-  ASSIGN_OR_RETURN(
-      const size_t got,
-      segment.file()->ReadAt(part.begin.position, bytes.size(), bytes.data()));
-  bytes.resize(got);
+  const absl::StatusOr<size_t> got =
+      segment.file()->ReadAt(part.begin.position, bytes.size(), bytes.data());
+  // The file is gone.
+  if (CodeOf(got.status()) == ErrorCode::kCorruptRecord) return end;
+  RETURN_IF_ERROR(got.status());
+  bytes.resize(*got);
   const OffsetRange later{part.begin.offset.Next(), end.offset};
   for (size_t at = 1; at < bytes.size(); ++at) {
     const auto header =

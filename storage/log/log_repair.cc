@@ -83,13 +83,16 @@ absl::StatusOr<std::unique_ptr<CompactionJob>> SegmentedLog::StartDamageRemoval(
     const DamageScan& scan) {
   RETURN_IF_ERROR(shut_);
   std::vector<DamagedSpan> spans = scan.spans();
-  // A segment whose file was deleted is still open. An empty span has it
-  // written again.
   for (const std::shared_ptr<Segment>& segment : Segments()) {
-    if (segment->size() == 0 ||
-        options_.files->Exists(JoinPath(options_.directory,
-                                        FileName(segment->base(), kLogSuffix))))
+    if (segment->size() == 0) continue;
+    if (options_.files->Exists(JoinPath(
+            options_.directory, FileName(segment->base(), kLogSuffix)))) {
+      // This fails for a replaced file, which may have intact records.
+      RETURN_IF_ERROR(segment->file()->Size().status());
       continue;
+    }
+    // A segment whose file was deleted may still be open. An empty span has it
+    // written again.
     const auto later = std::find_if(
         spans.begin(), spans.end(), [&segment](const DamagedSpan& span) {
           return span.segment->base() >= segment->base();

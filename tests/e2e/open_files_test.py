@@ -84,6 +84,48 @@ class OpenFilesTest(dev_cluster.ClusterTest):
         self.assert_values('burst', VALUES[:100])
         run('barnabas cluster health')
 
+    def lose_closed_segment(self, topic: str, command: str) -> None:
+        pattern = f'{self.data}/**/{1:020}.log'
+        before = set(glob.glob(pattern, recursive=True))
+        self.fill(topic)
+        path, = set(glob.glob(pattern, recursive=True)) - before
+        descriptors = f'ls -l /proc/{dev_cluster.pid_of(self.broker)}/fd'
+
+        def is_closed() -> bool:
+            run(f'barnabas consume {topic} -o 2 -e')
+            return path not in run(descriptors, check=False).stdout
+
+        wait_for('a closed segment', is_closed)
+        run(command.format(path))
+        read = run(f'barnabas consume {topic} -o start -e', check=False)
+        self.assertIn('CORRUPT_RECORD', read.stderr)
+        self.await_finding('LOG_DAMAGED')
+        run(f'barnabas partition elect {topic}:0 --unclean --yes')
+
+    def await_finding(self, text: str) -> None:
+        wait_for(text, lambda: text in run('barnabas cluster health',
+                                           check=False).stdout)
+
+    def delete(self, topic: str) -> None:
+        run(f'barnabas topic delete {topic} --yes && '
+            'barnabas cluster health --exit-when-healthy --timeout 60s')
+
+    def test_a_removed_closed_segment_is_given_up_alone(self) -> None:
+        self.lose_closed_segment('removed', 'rm {0}')
+        wait_for('the repair', lambda: run(
+            'barnabas consume removed -o start -e',
+            check=False).returncode == 0)
+        self.assert_values('removed', VALUES[:1] + VALUES[2:])
+        self.delete('removed')
+
+    def test_a_replaced_closed_segment_is_not_given_up(self) -> None:
+        self.lose_closed_segment('replaced', 'cp {0} {0}.x && mv {0}.x {0}')
+        self.await_finding('its repair has failed')
+        run(f'barnabas dev kill {self.broker} && '
+            f'barnabas dev resume {self.broker}')
+        self.assert_values('replaced', VALUES)
+        self.delete('replaced')
+
     def test_compaction_replaces_closed_segments(self) -> None:
         self.fill('keyed')
         run('barnabas topic alter keyed -c cleanup.policy=compact && '
