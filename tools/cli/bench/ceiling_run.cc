@@ -16,6 +16,7 @@
 #include "tools/cli/bench/payload.h"
 #include "tools/cli/ceiling/ceiling_client.h"
 #include "tools/cli/ceiling/ceiling_files.h"
+#include "tools/cli/frame/exit_code.h"
 
 namespace barnabas::cli {
 namespace {
@@ -90,6 +91,9 @@ absl::StatusOr<std::unique_ptr<CeilingRun>> CeilingRun::Start(
   far.sync = options.sync;
   if (far.directory.empty()) {
     ASSIGN_OR_RETURN(far.directory, UsualDirectory());
+  } else if (!env::PosixFileSystem().IsDirectory(far.directory)) {
+    return UsageError(absl::StrCat(far.directory, " is not a directory"),
+                      "create it, or omit --dir");
   }
   Settle();
   std::vector<std::unique_ptr<CeilingProcess>> followers(options.replicas - 1);

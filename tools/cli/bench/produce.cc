@@ -135,7 +135,8 @@ absl::StatusOr<ProduceReport> ProduceWatched(Session& session,
   return RunProduce(&session.clock(), *load);
 }
 
-absl::StatusOr<Figures> ProduceCeilingOf(const ProduceBenchFlags& flags,
+absl::StatusOr<Figures> ProduceCeilingOf(const env::Clock* clock,
+                                         const ProduceBenchFlags& flags,
                                          const ProduceLoad& load,
                                          const Figures& run) {
   RecordShape shape;
@@ -151,6 +152,8 @@ absl::StatusOr<Figures> ProduceCeilingOf(const ProduceBenchFlags& flags,
   options.window_bytes =
       std::max(options.window_bytes, 4 * options.message_bytes);
   ASSIGN_OR_RETURN(const auto beside, CeilingRun::Start(options));
+  if (load.rate > 0)
+    return beside->ProducePaced(clock, run.records, load.rate, shape);
   return beside->Produce(run.records, shape);
 }
 
@@ -183,8 +186,8 @@ absl::StatusOr<Outcome> RunRounds(Session& session,
     outcome.aborted.Update(report.aborted);
     Round round{.run = FiguresOf(report)};
     if (flags.ceiling) {
-      ASSIGN_OR_RETURN(round.ceiling,
-                       ProduceCeilingOf(flags, *load, round.run));
+      ASSIGN_OR_RETURN(round.ceiling, ProduceCeilingOf(&session.clock(), flags,
+                                                       *load, round.run));
     }
     rounds.push_back(std::move(round));
   }
