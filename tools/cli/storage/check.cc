@@ -10,10 +10,12 @@
 #include "proto/types/topic_partition.h"
 #include "storage/env/posix_file.h"
 #include "storage/log/file_names.h"
+#include "storage/log/format.h"
 #include "storage/log/identity.h"
 #include "storage/log/journal_format.h"
 #include "storage/log/journal_replay.h"
 #include "storage/log/log_directory.h"
+#include "storage/log/log_files.h"
 #include "storage/log/verify.h"
 #include "tools/cli/frame/exit_code.h"
 #include "tools/cli/frame/session.h"
@@ -170,6 +172,19 @@ class Verifying {
   int64_t damaged_ = 0;
 };
 
+// A wrong path, or a volume that is not mounted, must not pass as an empty log.
+absl::Status CheckHasLog(env::FileSystem* files, const std::string& directory) {
+  ASSIGN_OR_RETURN(const log::LogFiles listing,
+                   log::ListLogFiles(files, directory));
+  if (!listing.segments.empty() ||
+      files->Exists(log::JoinPath(directory, log::kDurablePointFileName)))
+    return absl::OkStatus();
+  return UsageError(
+      absl::StrCat(directory, " is neither a data directory nor a log"),
+      "name the data directory of a node, and check that its volume is "
+      "mounted");
+}
+
 absl::Status RunVerify(Session& session, const std::string& directory) {
   env::PosixFileSystem files;
   // The argument is the directory of one log or a complete data directory.
@@ -181,6 +196,7 @@ absl::Status RunVerify(Session& session, const std::string& directory) {
       VerifyJournal(&files, directory);
   Verifying verifying;
   if (!whole) {
+    RETURN_IF_ERROR(CheckHasLog(&files, directory));
     ASSIGN_OR_RETURN(const log::Verification found,
                      log::VerifyLog(&files, directory));
     verifying.Add(directory, found);
