@@ -10,7 +10,9 @@
 #include "absl/strings/str_cat.h"
 #include "proto/types/error.h"
 #include "storage/log/durable_point.h"
+#include "storage/log/file_names.h"
 #include "storage/log/format.h"
+#include "storage/log/journal_format.h"
 #include "storage/log/log_directory.h"
 #include "storage/log/verify.h"
 #include "storage/record/batch_header.h"
@@ -111,6 +113,24 @@ bool IsYoungEpoch(const Image& image, const std::string& path,
   return false;
 }
 
+// Whether `position` is in the last round of an undamaged journal.
+bool IsInLastRound(std::string_view journal, int64_t position) {
+  const auto header = log::JournalHeader::Decode(journal);
+  int64_t last = -1;
+  bool contains = false;
+  for (int64_t at = kJournalShape.InFile(0); at < std::ssize(journal);
+       at += kJournalShape.block_bytes) {
+    const auto round = log::RoundHeader::Decode(journal.substr(at));
+    if (!round.has_value() || round->salt != header.value().salt ||
+        round->number < last)
+      continue;
+    last = round->number;
+    contains = position >= at && position - at - round->entry_bytes <
+                                     int64_t{log::kRoundHeaderBytes};
+  }
+  return contains;
+}
+
 // `storage verify` must find a changed bit even where there is no checksum.
 Verdict CheckVerifyFinds(const Image& image, const std::string& path) {
   const std::string folder = path.substr(0, path.rfind('/'));
@@ -121,10 +141,11 @@ Verdict CheckVerifyFinds(const Image& image, const std::string& path) {
   return std::nullopt;
 }
 
-}  // namespace
-
+// Checks a disk on which a bit of the byte at `position` of `path` is flipped.
+// `original` is that file without the flip.
 Verdict CheckFlipped(const NodeModel& model, const Image& image,
-                     const std::string& path, int64_t position, Tally* tally) {
+                     const std::string& path, std::string_view original,
+                     int64_t position, Tally* tally) {
   if (path.ends_with(".log") && !IsYoungEpoch(image, path, position)) {
     tally->CountCheck("S4");
     if (Verdict wrong = CheckVerifyFinds(image, path)) return wrong;
@@ -146,6 +167,11 @@ Verdict CheckFlipped(const NodeModel& model, const Image& image,
     if (HashOf(image.files->disk()) == before) return std::nullopt;
     return Violation{"S3", "a refused directory was changed"};
   }
+  // The journal may have had the only copy of the last batches. Their loss must
+  // be reported, unless the damage looks like a torn write.
+  const bool may_lack_batches =
+      path == log::JoinPath(kDirectory, log::kJournalFileName) &&
+      ((*directory)->HasJournalDamage() || IsInLastRound(original, position));
   for (const TopicPartition& partition : (*directory)->Present()) {
     const std::string folder =
         absl::StrCat(kDirectory, "/", partition.ToString());
@@ -173,11 +199,13 @@ Verdict CheckFlipped(const NodeModel& model, const Image& image,
     const LogModel& expected = model.logs.at(partition);
     if (Verdict wrong = CheckWhatIsServed(expected, **log)) return wrong;
     // Everything except the batches can be rebuilt (S5).
-    if (path.ends_with(".log")) continue;
+    if (path.ends_with(".log") || may_lack_batches) continue;
     if (Verdict wrong = CheckLog(expected, log->get(), tally)) return wrong;
   }
   return std::nullopt;
 }
+
+}  // namespace
 
 std::optional<Failure> RunFlips(const RunOptions& options,
                                 const FlipPattern& pattern, Tally* tally) {
@@ -194,8 +222,9 @@ std::optional<Failure> RunFlips(const RunOptions& options,
     FaultFiles copy(at_rest->AfterPowerCut(&as_seen));
     copy.FlipBits(path, at, static_cast<uint8_t>(1 << bit));
     tally->CountImage(ImageKind::kFlippedBit);
-    const Verdict wrong = CheckFlipped(
-        *run.model(), Image{&copy, &run.workload()->clock()}, path, at, tally);
+    const Verdict wrong =
+        CheckFlipped(*run.model(), Image{&copy, &run.workload()->clock()}, path,
+                     at_rest->Find(path)->bytes, at, tally);
     if (!wrong.has_value()) return true;
     run.Fail(ImageKind::kFlippedBit,
              {wrong->invariant, absl::StrCat(wrong->what, "; flipped: ", path,

@@ -2,14 +2,13 @@
 //
 // After a workload has ended, one bit is flipped in a copy of the disk and the
 // copy is opened. Data at or below the durable point must be refused or
-// reported, never be missing or wrong (S3, S4). Everything else must be
-// rebuilt. Returns the first failure, or nullopt.
+// reported, never be missing or wrong (S3, S4). Everything except batches must
+// be rebuilt. Returns the first failure, or nullopt.
 #ifndef BARNABAS_TESTS_STORAGE_CRASH_FLIPS_H_
 #define BARNABAS_TESTS_STORAGE_CRASH_FLIPS_H_
 
 #include <cstdint>
 #include <optional>
-#include <string>
 
 #include "tests/storage/crash/invariants.h"
 #include "tests/storage/crash/run.h"
@@ -27,10 +26,6 @@ struct FlipPattern {
 
 std::optional<Failure> RunFlips(const RunOptions& options,
                                 const FlipPattern& pattern, Tally* tally);
-
-// Checks a disk on which a bit of the byte at `position` of `path` is flipped.
-Verdict CheckFlipped(const NodeModel& model, const Image& image,
-                     const std::string& path, int64_t position, Tally* tally);
 
 }  // namespace barnabas::crash
 
