@@ -254,6 +254,19 @@ TEST_F(JournalTest, AFailedCheckpointKeepsTheBatchesForTheNextStart) {
   EXPECT_EQ(End(0), 3);
 }
 
+TEST_F(JournalTest, ABatchThatArrivesDuringACheckpointStaysInTheRing) {
+  Store(0, 1);
+  const std::unique_ptr<FlushJob> job = Log(0)->StartCheckpoint();
+  ASSERT_NE(job, nullptr);
+  const absl::Status synced = job->Run();
+  Store(0, 1);
+  Log(0)->FinishFlush(*job, synced);
+  ASSERT_OK(directory_->journal().Trim());
+  CutPower();
+  Start();
+  EXPECT_EQ(End(0), 2);
+}
+
 TEST_F(JournalTest, TruncatedBatchesDoNotReturn) {
   Store(0, 5);
   ASSERT_OK(Log(0)->TruncateSuffix(Offset(2)));
