@@ -34,7 +34,9 @@ class Cluster:
         self.folder = pathlib.Path(self.cleanup.enter_context(
             tempfile.TemporaryDirectory(
                 dir=below or os.environ.get('TEST_TMPDIR'))))
-        self.environment = {'HOME': str(self.folder)}
+        self.environment = {'HOME': str(self.folder)} | {
+            name: value for name, value in os.environ.items()
+            if name.endswith('SAN_OPTIONS')}
         self.controllers = list(range(1, size + 1))
         self.brokers = list(range(FIRST_BROKER, FIRST_BROKER + size))
         self.nodes = self.controllers + self.brokers
