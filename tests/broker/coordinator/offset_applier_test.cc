@@ -195,6 +195,24 @@ TEST_F(OffsetApplierTest, AGapOfCompactionDoesNotHideADivergence) {
   EXPECT_EQ(Table(), (Rows{{"a", "1"}, {"last", "1"}}));
 }
 
+// The copy of a compacted log begins at its first remaining record.
+TEST_F(OffsetApplierTest, ATableThatEndsAtTheStartOfItsLogIsContinued) {
+  Start(1);
+  Write("a", "1");
+  applier_.reset();
+  Write("b", "1");
+  cluster_.Elect(2, {1, 2, 3});
+  Settle();
+  Write("c", "1");
+  cluster_.Trim(2, Offset(1));
+  Settle();
+  ASSERT_EQ(cluster_.FactsOf(1).log_start, Offset(1));
+  Start(1);
+  Settle();
+  EXPECT_EQ(Table(), (Rows{{"a", "1"}, {"b", "1"}, {"c", "1"}}));
+  EXPECT_EQ(Applied(), 3);
+}
+
 TEST_F(OffsetApplierTest, ATombstoneThatIsRemovedDuringARebuildRestartsIt) {
   Write("deleted", Large());
   Write("a", Large());
