@@ -166,8 +166,8 @@ absl::StatusOr<Slice> OffsetApplier::Step::Read(const log::PartitionLog& log,
   }
   // In a log that was copied after a compaction, an epoch seems to include the
   // gap before the next epoch. Only a batch proves how far it reached.
-  const Offset last = std::max(position->end.Plus(-1), facts.log_start);
-  ASSIGN_OR_RETURN(const Slice proof, ReadSlice(log, {last, facts.log_end},
+  const Offset from = std::max(position->end.Plus(-1), facts.log_start);
+  ASSIGN_OR_RETURN(const Slice proof, ReadSlice(log, {from, facts.log_end},
                                                 /*bytes_max=*/1, nullptr));
   if (!proof.last.has_value() || proof.last->leader_epoch != position->epoch) {
     mismatch = "compaction has removed the end of its last epoch";

@@ -65,6 +65,7 @@ void PartitionAcks::NoteLatency(v1::Acks acks, absl::Duration arrived,
 }
 
 void PartitionAcks::NoteWaits(const Pending& ack, absl::Duration now) {
+  NoteLatency(ack.acks, ack.arrived, now);
   const absl::Duration synced = std::min(ack.synced, now);
   metrics_->stages().Record(ProduceStage::kSync, synced - ack.stored);
   if (ack.acks == v1::ACKS_LEADER) return;
@@ -87,7 +88,6 @@ void PartitionAcks::ReleaseQueue(Queue& queue, Offset position,
     const Stored where = stored(ack.acks, ack.receipt.end_offset);
     ack.receipt.durability = where.durability;
     ack.receipt.replicas = where.replicas;
-    NoteLatency(ack.acks, ack.arrived, now);
     NoteWaits(ack, now);
     if (last != nullptr && last != ack.sink) EndResponses(std::move(last));
     ack.sink->Answer(ack.ticket, ack.receipt);
@@ -108,7 +108,6 @@ void PartitionAcks::AbandonAll(const absl::Status& why) {
   const absl::Status status = PerhapsStored(why);
   const absl::Duration now = clock_->Monotonic();
   const auto abandon = [this, now, &status](const Pending& ack) {
-    NoteLatency(ack.acks, ack.arrived, now);
     NoteWaits(ack, now);
     ack.sink->Answer(ack.ticket, status);
     ack.sink->OnResponsesEnd();
@@ -127,9 +126,7 @@ void PartitionAcks::AbandonExpired() {
   };
   const auto abandon = [this, &status](const Pending& ack) {
     metrics_->CountProduceError(CodeOf(status));
-    const absl::Duration now = clock_->Monotonic();
-    NoteLatency(ack.acks, ack.arrived, now);
-    NoteWaits(ack, now);
+    NoteWaits(ack, clock_->Monotonic());
     ack.sink->Answer(ack.ticket, status);
     ack.sink->OnResponsesEnd();
   };

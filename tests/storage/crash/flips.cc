@@ -125,8 +125,8 @@ bool IsInLastRound(std::string_view journal, int64_t position) {
         round->number < last)
       continue;
     last = round->number;
-    contains = position >= at && position - at - round->entry_bytes <
-                                     int64_t{log::kRoundHeaderBytes};
+    const int64_t size = int64_t{log::kRoundHeaderBytes} + round->entry_bytes;
+    contains = position >= at && position < at + size;
   }
   return contains;
 }
