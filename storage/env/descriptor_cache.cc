@@ -25,6 +25,9 @@ constexpr int64_t kDescriptorsOfProcess = 128;
 constexpr int64_t kSharedDescriptorsMin = 16;
 // Bound the work of one call that opens a file.
 constexpr int kEntriesExaminedMax = 64;
+// A search that may not close written files ends after so many in a row. If all
+// files are written, each open would otherwise make a full search in vain.
+constexpr int kWrittenInRowMax = 16;
 constexpr int kCloseAttemptsMax = 8;
 // So many open files do not give their descriptors to new files.
 constexpr int64_t kFilesKeptOpen = 16;
@@ -237,6 +240,7 @@ std::shared_ptr<DescriptorCache::Entry> DescriptorCache::ChooseIdle(
     bool urgent) {
   absl::MutexLock lock(&mutex_);
   Entry* chosen = nullptr;
+  int written_in_row = 0;
   for (int i = 0; i < kEntriesExaminedMax && !queue_.empty(); ++i) {
     Entry* const entry = queue_.front();
     queue_.splice(queue_.end(), queue_, queue_.begin());
@@ -247,6 +251,8 @@ std::shared_ptr<DescriptorCache::Entry> DescriptorCache::ChooseIdle(
       break;
     }
     if (urgent && (chosen == nullptr || !used)) chosen = entry;
+    written_in_row = entry->written ? written_in_row + 1 : 0;
+    if (!urgent && written_in_row == kWrittenInRowMax) break;
   }
   if (chosen == nullptr || !chosen->name.has_value()) return nullptr;
   return (*chosen->name)->second;
