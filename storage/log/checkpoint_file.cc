@@ -56,13 +56,28 @@ absl::Status ReplaceFileIfDifferent(env::FileSystem* files,
                                     const std::string& directory,
                                     std::string_view name,
                                     std::string_view contents) {
+  const std::string path = JoinPath(directory, name);
   const absl::StatusOr<std::optional<std::string>> stored =
-      ReadSmallFile(files, JoinPath(directory, name));
+      ReadSmallFile(files, path);
   if (!stored.ok() || *stored != contents) {
     return ReplaceFile(files, directory, name, contents);
   }
+  // The file may be prefilled, also by a process that was killed since.
+  ASSIGN_OR_RETURN(std::unique_ptr<env::File> kept,
+                   files->Open(path, env::OpenMode::kReadWrite));
+  RETURN_IF_ERROR(kept->Sync());
+  kept.reset();
   // An earlier replacement may have ended before its last step.
   return files->SyncDirectory(directory);
+}
+
+void PrefillEmptyFile(env::FileSystem* files, const std::string& directory,
+                      std::string_view name, std::string_view contents) {
+  const absl::StatusOr<std::unique_ptr<env::File>> file =
+      files->Open(JoinPath(directory, name), env::OpenMode::kReadWrite);
+  if (!file.ok() || (*file)->Size().value_or(-1) != 0) return;
+  // After an error the contents differ, so the file is replaced.
+  (*file)->WriteAt(0, {contents}).IgnoreError();
 }
 
 absl::StatusOr<std::optional<std::string>> ReadSmallFile(

@@ -35,6 +35,13 @@ absl::Status ReplaceFileIfDifferent(env::FileSystem* files,
                                     std::string_view name,
                                     std::string_view contents);
 
+// Writes `contents` into a file that exists and is empty, without a sync. A
+// crash may leave any part of them, so the reader must be able to rebuild the
+// file. ReplaceFileIfDifferent must follow, and reports the errors. It needs no
+// rename then, and no sync of its own if a shared sync came between the calls.
+void PrefillEmptyFile(env::FileSystem* files, const std::string& directory,
+                      std::string_view name, std::string_view contents);
+
 // Returns whether an error is temporary: a full disk, or no free file
 // descriptor. Any other write error may mean lost data (S6).
 bool IsTemporary(const absl::Status& status);

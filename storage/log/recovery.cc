@@ -74,6 +74,10 @@ absl::StatusOr<RecoveredLog> Recovery::Run() {
   RETURN_IF_ERROR(RestoreWindow());
   if (!plan_.cut_reason.empty()) RETURN_IF_ERROR(Cut());
   if (!plan_.segments.empty() && plan_.end() >= plan_.log_start) {
+    if (plan_.epochs_changed) {
+      PrefillEmptyFile(files_, options_.directory, kEpochFileName,
+                       plan_.epochs.Format());
+    }
     RETURN_IF_ERROR(MakeScannedDurable());
     RETURN_IF_ERROR(SealAllButLast());
   }

@@ -638,9 +638,10 @@ absl::Status SegmentedLog::Close() {
   ledger_.AddDirty(*std::move(sealed));
   TakeSnapshot(end.end, Segments());
   ledger_.NoteNamesChanged();
+  const std::string epochs = published_.epochs().Format();
+  PrefillEmptyFile(options_.files, options_.directory, kEpochFileName, epochs);
   absl::Status status = ledger_.SyncAll(end, active_->file().get());
-  if (status.ok())
-    status = ledger_.marks().Replace(end, published_.epochs().Format());
+  if (status.ok()) status = ledger_.marks().Replace(end, epochs);
   if (!status.ok()) return Fail(status);
   PublishAllSynced();
   shut_ = MakeError(ErrorCode::kStorageError,

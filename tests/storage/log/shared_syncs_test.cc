@@ -13,6 +13,8 @@
 #include "absl/strings/str_cat.h"
 #include "absl/synchronization/mutex.h"
 #include "storage/log/checkpoint_file.h"
+#include "storage/log/file_names.h"
+#include "storage/log/format.h"
 #include "storage/log/log_directory.h"
 #include "tests/storage/log/log_fixture.h"
 #include "tests/support/batches.h"
@@ -159,7 +161,9 @@ class ManyLogsTest : public SharedSyncsTest {
         testing::Not(testing::Contains(testing::HasSubstr(".creating"))));
     for (const auto& log : node.logs) {
       ASSERT_NE(log, nullptr);
-      EXPECT_GE(std::ssize(ReadAll(*log).value()), records);
+      const int64_t found = std::ssize(ReadAll(*log).value());
+      EXPECT_GE(found, records);
+      EXPECT_EQ(log->facts().last_epoch.value(), found - 1);
       EXPECT_EQ(log->recovery().clean,
                 node.directory->clean_stop_epoch().has_value());
     }
@@ -189,6 +193,49 @@ TEST_F(ManyLogsTest, PowerCutsDuringCreationRecoveryAndClosingLoseNothing) {
     const auto [image, records] = std::move(images[seed]);
     ExpectRecords(image.get(), kTasks, records);
   }
+}
+
+TEST_F(ManyLogsTest, RecoveryAndClosingStoreTheFirstEpochWithoutARename) {
+  std::atomic<int> temporary_uses = 0;
+  support::WatchedFiles watched(
+      files_.get(), [&](FileAction, const std::string& path) {
+        if (path.ends_with("leader-epoch-checkpoint.tmp")) ++temporary_uses;
+      });
+  const auto durable_epochs = [this](int partition, uint64_t seed) {
+    const TopicPartition key{Uuid::FromRandom(3, 3), PartitionIndex(partition)};
+    return ReadSmallFile(files_->Crash(seed).get(),
+                         JoinPath("d/" + key.ToString(), kEpochFileName))
+        .value();
+  };
+  {
+    const Node killed = Start(&watched, /*logs=*/2);
+    Store(killed);
+    ASSERT_OK(killed.logs[0]->Close());
+  }
+  Start(&watched, /*logs=*/2);
+  EXPECT_EQ(temporary_uses, 0);
+  for (uint64_t seed = 0; seed < 20; ++seed) {
+    EXPECT_EQ(durable_epochs(0, seed), "0\n1\n0 0\n") << "seed " << seed;
+    EXPECT_EQ(durable_epochs(1, seed), "0\n1\n0 0\n") << "seed " << seed;
+  }
+}
+
+TEST_F(ManyLogsTest, PowerCutsDuringTheFirstCloseLoseNoEpoch) {
+  bool closing = false;
+  uint64_t seed = 0;
+  support::WatchedFiles watched(
+      files_.get(), [&](FileAction, const std::string&) {
+        for (int i = 0; closing && i < 10; ++i) {
+          SCOPED_TRACE(absl::StrCat("seed ", ++seed));
+          ExpectRecords(files_->Crash(seed).get(), /*logs=*/1, /*records=*/2);
+        }
+      });
+  const Node node = Start(&watched, /*logs=*/1);
+  Store(node);
+  Store(node);
+  closing = true;
+  ASSERT_OK(node.logs[0]->Close());
+  EXPECT_GT(seed, 0);
 }
 
 TEST_F(ManyLogsTest, ALogIsDurableAlthoughSyncsOfItsNameHaveFailed) {
