@@ -26,7 +26,11 @@ constexpr int64_t kStretchBytes = 64 * 1024;
 int64_t StretchOf(const ProduceLoad& load) {
   // A pause is noticed only while the partition has a record to acknowledge.
   if (load.pauses != nullptr && load.rate > 0) return 1;
-  return std::max<int64_t>(1, kStretchBytes / load.record_bytes);
+  int64_t records = kStretchBytes / load.record_bytes;
+  // A slow run moves on after a millisecond, or it would use few partitions.
+  if (load.rate > 0 && load.rate / 1000 < static_cast<double>(records))
+    records = static_cast<int64_t>(load.rate / 1000);
+  return std::max<int64_t>(1, records);
 }
 
 // Large records gain nothing from sharing a call, and each needs its own
