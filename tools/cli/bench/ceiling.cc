@@ -64,6 +64,7 @@ absl::Status RunPacedCeiling(Session& session, const CeilingBenchFlags& flags,
 }
 
 absl::Status RunCeilingBench(Session& session, const CeilingBenchFlags& flags) {
+  RETURN_IF_ERROR(CheckCeilingDirectory(flags.beside.directory));
   RETURN_IF_ERROR(CheckFiles(flags.files));
   CeilingRunOptions options = flags.beside;
   options.sync = flags.flush == "disk";

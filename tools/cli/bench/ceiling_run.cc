@@ -76,6 +76,13 @@ double BatchBytesPerRecord(const RecordShape& shape) {
          static_cast<double>(records);
 }
 
+absl::Status CheckCeilingDirectory(const std::string& directory) {
+  if (directory.empty() || env::PosixFileSystem().IsDirectory(directory))
+    return absl::OkStatus();
+  return UsageError(absl::StrCat(directory, " is not a directory"),
+                    "create it, or omit --dir");
+}
+
 CeilingRun::CeilingRun(CeilingRunOptions options,
                        std::vector<std::unique_ptr<CeilingProcess>> followers,
                        std::unique_ptr<CeilingProcess> process)
@@ -91,9 +98,6 @@ absl::StatusOr<std::unique_ptr<CeilingRun>> CeilingRun::Start(
   far.sync = options.sync;
   if (far.directory.empty()) {
     ASSIGN_OR_RETURN(far.directory, UsualDirectory());
-  } else if (!env::PosixFileSystem().IsDirectory(far.directory)) {
-    return UsageError(absl::StrCat(far.directory, " is not a directory"),
-                      "create it, or omit --dir");
   }
   Settle();
   std::vector<std::unique_ptr<CeilingProcess>> followers(options.replicas - 1);

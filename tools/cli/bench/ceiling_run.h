@@ -43,6 +43,9 @@ struct CeilingRunOptions {
   int64_t window_bytes = 4 * 1024 * 1024;
 };
 
+// Checks the value of --dir. Call it before the first measurement.
+absl::Status CheckCeilingDirectory(const std::string& directory);
+
 class CeilingRun {
  public:
   static absl::StatusOr<std::unique_ptr<CeilingRun>> Start(

@@ -134,6 +134,7 @@ absl::Status Run(Session& session, Flags flags) {
     ASSIGN_OR_RETURN(flags.topic.topic,
                      TopicOfGroup(session, flags.group.group));
   }
+  RETURN_IF_ERROR(CheckCeilingDirectory(flags.beside.directory));
   RETURN_IF_ERROR(CheckFiles(flags.files));
   ASSIGN_OR_RETURN(const client::StartAt from, PlaceOf(session, flags.from));
   ASSIGN_OR_RETURN(const int32_t partitions,

@@ -62,6 +62,7 @@ absl::Status CheckProduceFlags(const ProduceBenchFlags& flags) {
   if (flags.verify && flags.rounds > 1) {
     return UsageError("--verify supports only one round", "omit --rounds");
   }
+  RETURN_IF_ERROR(CheckCeilingDirectory(flags.beside.directory));
   return CheckFiles(flags.files);
 }
 
