@@ -105,9 +105,12 @@ absl::StatusOr<Figures> MeasurePacedCeiling(const env::Clock* clock,
   }
   RETURN_IF_ERROR(window.AwaitEmpty());
   sender->Close();
+  // The last record also has its share of the time.
+  const absl::Duration planned =
+      absl::Seconds(static_cast<double>(records) / rate);
   return Figures{.work = "ceiling produce",
                  .records = records,
-                 .elapsed = clock->Monotonic() - begin,
+                 .elapsed = std::max(clock->Monotonic() - begin, planned),
                  .latency_ns = window.latency_ns()};
 }
 

@@ -226,6 +226,12 @@ absl::Status RunProduceBench(Session& session, const ProduceBenchFlags& flags) {
     outcome.result.pauses = pauses.Report();
     outcome.result.first_error = outcome.failure;
   }
+  if (flags.ceiling && load.rate > 0) {
+    session.PrintLine(absl::StrCat(
+        "the ceiling has one replica, ",
+        flags.topic.flush == "disk" ? "with" : "without",
+        " syncs; barnabas bench ceiling takes --replicas and --flush"));
+  }
   RETURN_IF_ERROR(ShowResult(session, outcome.result, flags.files));
   // The verdict already includes failed records.
   return flags.verify ? outcome.aborted : outcome.failure;

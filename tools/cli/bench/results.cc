@@ -53,7 +53,17 @@ std::string Lines(const BenchResult& result) {
   for (const Figures& ceiling : result.ceilings) {
     absl::StrAppend(&text, ceiling.work, ": ", LineOf(ceiling), "\n");
   }
-  if (result.ratio.has_value()) {
+  // A ceiling has latencies if both runs had the same, fixed rate.
+  const int64_t ceiling_median =
+      result.ratio.has_value() && !result.ceilings.empty()
+          ? result.ceilings[0].latency_ns.Percentile(0.5)
+          : 0;
+  if (ceiling_median > 0) {
+    absl::StrAppendFormat(
+        &text, "%.2f times the median latency of the ceiling\n",
+        static_cast<double>(result.run.latency_ns.Percentile(0.5)) /
+            static_cast<double>(ceiling_median));
+  } else if (result.ratio.has_value()) {
     absl::StrAppendFormat(&text, "%.2f of the ceiling", *result.ratio);
     if (result.rounds > 1 && result.ratio_range.has_value()) {
       absl::StrAppendFormat(&text, " (%.2f to %.2f in %d rounds)",
