@@ -72,6 +72,13 @@ absl::StatusOr<RecoveredLog> Recovery::Run() {
       options_.clean && plan_.scanned.bytes == 0 && plan_.cut_reason.empty();
   // Only reads, so that damage can still be reported without any change.
   RETURN_IF_ERROR(RestoreWindow());
+  LOG_IF(WARNING, options_.clean && plan_.found_point.has_value() &&
+                      (plan_.epochs_changed || plan_.indexes_rebuilt > 0))
+      << "Recovery rebuilds "
+      << (plan_.epochs_changed ? "the leader epochs" : "the indexes") << " of "
+      << options_.directory
+      << " from its batches, although the last stop was clean; check the disk, "
+         "unless these files were deleted or restored";
   if (!plan_.cut_reason.empty()) RETURN_IF_ERROR(Cut());
   if (!plan_.segments.empty() && plan_.end() >= plan_.log_start) {
     if (plan_.epochs_changed) {

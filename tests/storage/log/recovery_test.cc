@@ -1,5 +1,6 @@
 #include "storage/log/recovery.h"
 
+#include <glog/logging.h>
 #include <gtest/gtest.h>
 
 #include "storage/log/file_names.h"
@@ -151,6 +152,31 @@ TEST_F(RecoveryTest, TheEpochCheckpointIsRebuiltFromTheLog) {
         << bad;
     EXPECT_EQ(Everything().at("leader-epoch-checkpoint"), good) << bad;
   }
+}
+
+TEST_F(RecoveryTest, FilesThatAreRebuiltAfterACleanStopAreLogged) {
+  struct Lines : google::LogSink {
+    using google::LogSink::send;
+    void send(google::LogSeverity, const char*, const char*, int,
+              const google::LogMessageTime&, const char* message,
+              size_t size) override {
+      text.append(message, size);
+    }
+    std::string text;
+  };
+  const auto logged_by_open = [this] {
+    Lines lines;
+    google::AddLogSink(&lines);
+    EXPECT_OK(Open(/*clean=*/true).status());
+    google::RemoveLogSink(&lines);
+    return lines.text;
+  };
+  Fill(25, /*close=*/true);
+  EXPECT_EQ(logged_by_open(), "");
+  ASSERT_OK(ReplaceFile(&files_, "log", kEpochFileName, "nonsense"));
+  EXPECT_THAT(logged_by_open(), testing::HasSubstr("the leader epochs of log"));
+  ASSERT_OK(files_.RemoveFile("log/" + FileName(Offset(0), kTimeIndexSuffix)));
+  EXPECT_THAT(logged_by_open(), testing::HasSubstr("the indexes of log"));
 }
 
 TEST_F(RecoveryTest, ALogThatStartsAtItsDurablePointHasNoFindings) {
