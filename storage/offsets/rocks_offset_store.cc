@@ -231,10 +231,10 @@ class RocksOffsetStore final : public OffsetStore {
 absl::StatusOr<std::shared_ptr<OffsetStore>> OpenRocksOffsetStore(
     const std::string& directory, bool discard) {
   const rocksdb::Options options = MakeOptions();
+  // Without the folder, DestroyDB fails, and Open logs an error.
+  RETURN_IF_ERROR(
+      ToStatus(options.env->CreateDirIfMissing(directory), directory));
   if (discard) {
-    // DestroyDB needs the folder. A full disk may have prevented its creation.
-    RETURN_IF_ERROR(
-        ToStatus(options.env->CreateDirIfMissing(directory), directory));
     // It removes the files that have RocksDB's names, without reading them.
     RETURN_IF_ERROR(
         ToStatus(rocksdb::DestroyDB(directory, options), directory));
