@@ -17,6 +17,7 @@
 #include "proto/types/offsets_topic.h"
 #include "proto/types/status_macros.h"
 #include "proto/types/text.h"
+#include "storage/log/log_reader.h"
 
 namespace barnabas::broker {
 namespace {
@@ -29,6 +30,15 @@ constexpr size_t kReadersMax = 100 * 1000;
 // leader. So this is true only after the log was compared with another one.
 bool IsProvenBy(const Leadership& leadership) {
   return leadership.in_sync_here && leadership.leader.broker != kNoBroker;
+}
+
+// The log start that readers get. A leader with a full disk may be unable to
+// store a recorded trim, but must not serve the trimmed records (P13).
+Offset VisibleStart(const Leadership& leadership, Offset log_start,
+                    Offset high_watermark) {
+  if (!leadership.leading) return log_start;
+  return std::max(log_start,
+                  std::min(leadership.causes.trimmed, high_watermark));
 }
 
 }  // namespace
@@ -149,10 +159,12 @@ absl::StatusOr<Partition::Positions> Partition::Serve(
   RETURN_IF_ERROR(CheckServed(*now, epoch, from));
   const int64_t visible = visible_.load(std::memory_order_acquire);
   const log::PartitionLog::Facts facts = now->log->facts();
+  const Offset start =
+      VisibleStart(now->leadership, facts.log_start, Offset(visible >> 1));
   const log::PartitionLog::Stable stable =
       now->log->StableEnd(Offset(visible >> 1));
   return Positions{
-      .log_start = facts.log_start,
+      .log_start = start,
       .high_watermark = Offset(visible >> 1),
       .log_end = facts.log_end,
       .durable_end = facts.durable_end,
@@ -160,9 +172,8 @@ absl::StatusOr<Partition::Positions> Partition::Serve(
       .size_bytes = facts.size_bytes,
       .end_known = (visible & 1) != 0,
       // A trim may remove the first records of an open transaction.
-      .stable_end = stable.held_by.has_value()
-                        ? std::max(stable.end, facts.log_start)
-                        : stable.end,
+      .stable_end =
+          stable.held_by.has_value() ? std::max(stable.end, start) : stable.end,
       .held_by = stable.held_by,
   };
 }
@@ -290,6 +301,11 @@ absl::StatusOr<Outcome> Partition::ReadCommitted(Offset from, ReadFrom source,
   const std::shared_ptr<const Published> now = Snapshot();
   RETURN_IF_ERROR(CheckServed(*now, std::nullopt, source));
   Offset end = high_watermark();
+  if (from < VisibleStart(now->leadership, from, end)) {
+    log::PartitionLog::Facts facts = now->log->facts();
+    facts.log_start = VisibleStart(now->leadership, facts.log_start, end);
+    return log::OutOfRange(from, facts);
+  }
   if (isolation == Isolation::kCommitted) {
     const Offset stable = now->log->StableEnd(end).end;
     if (stable < end) end = std::max(stable, now->log->facts().log_start);
@@ -392,7 +408,10 @@ CachedBatches Partition::ReadCache(std::optional<LeaderEpoch> epoch,
   const std::shared_ptr<const Published> now = Snapshot();
   if (!CheckServed(*now, epoch).ok()) return {};
   const log::PartitionLog::Facts facts = now->log->facts();
-  if (facts.failed || from < facts.log_start) return {};
+  if (facts.failed ||
+      from < VisibleStart(now->leadership, facts.log_start, high_watermark())) {
+    return {};
+  }
   if (!epoch.has_value()) counters_.fetched_bytes->Add(read.bytes);
   deps_.metrics->cached_bytes_sent()->Add(read.bytes);
   return read;
@@ -477,11 +496,15 @@ void Partition::ApplyLeadership() {
     follower_.Stop();
     // A truncation that began as a follower ends first.
     if (syncer_.lent()) return;
+    Offset committed = high_watermark();
     if (!leader_.leading()) {
       // After a loss, the log may end below the trim, and must begin again.
       const Offset trimmed = leadership.causes.trimmed;
       if (syncer_.IsBusy() && trimmed > now_->log->facts().log_end) return;
       ApplyTrim(trimmed);
+      // A later trim would delete new records. FollowLogStart tries again.
+      if (trimmed > now_->log->facts().log_end) return;
+      committed = std::max(committed, trimmed);
       const LeaderEpoch last = now_->log->facts().last_epoch;
       if (last > leadership.epoch) {
         ReportUnusable(
@@ -498,8 +521,9 @@ void Partition::ApplyLeadership() {
     if (!leadership.replicated) {
       term.members = {.isr = {deps_.self}, .needed = 0};
     }
-    leader_.Lead(now_->log, term, high_watermark(), now_->settings);
-    return FollowLogStart();
+    leader_.Lead(now_->log, term, committed, now_->settings);
+    if (ApplyTrim(high_watermark())) leader_.OnLogStartAdvanced();
+    return;
   }
   const bool begins = leader_.leading() || !follower_.following();
   if (begins) {
@@ -534,7 +558,8 @@ bool Partition::ApplyTrim(Offset limit) {
 
 void Partition::FollowLogStart() {
   if (!now_->closed.ok()) return;
-  if (!leader_.leading()) return follower_.FollowLogStart();
+  if (!now_->leadership.leading) return follower_.FollowLogStart();
+  if (!leader_.leading()) return ApplyLeadership();
   if (ApplyTrim(high_watermark())) leader_.OnLogStartAdvanced();
 }
 

@@ -376,9 +376,11 @@ void ReplicationChecker::LookAt(BrokerNode& broker, Tracked& tracked) {
                        facts.log_end.value()));
   }
   if (same) return;
-  if (epoch != kNoLeaderEpoch && facts.log_start < tracked.trimmed) {
+  const auto served = partition->Serve(std::nullopt);
+  if (epoch != kNoLeaderEpoch && served.ok() &&
+      served->log_start < tracked.trimmed) {
     Break("P13", tracked,
-          absl::StrCat("records from ", facts.log_start.value(),
+          absl::StrCat("records from ", served->log_start.value(),
                        " on are back after trimming to ",
                        tracked.trimmed.value()));
   }

@@ -96,6 +96,29 @@ TEST_F(WrongLeaderTest, FollowersTakeOverALogStartOnlyWhenTheTrimIsRecorded) {
   EXPECT_EQ(cluster_.FactsOf(2).log_start, Offset(10));
 }
 
+TEST_F(WrongLeaderTest, ALeaderThatCannotStoreATrimHidesTheTrimmedRecords) {
+  cluster_.FilesOf(2)->plan()->Fail({.action = support::FileAction::kWrite,
+                                     .path_part = "log-start",
+                                     .times = support::FaultPlan::kForEver,
+                                     .error = ENOSPC});
+  cluster_.Change([](internal::v1::PartitionChangeRecord& change) {
+    change.set_log_start(10);
+  });
+  cluster_.Elect(2, {1, 2, 3});
+  cluster_.RunFor(absl::Seconds(2));
+  ASSERT_EQ(cluster_.FactsOf(2).log_start, Offset(0));
+  const std::shared_ptr<Partition> leader = cluster_.PartitionOn(2);
+  EXPECT_EQ(leader->Serve(std::nullopt)->log_start, Offset(10));
+  std::string buffer;
+  const auto allocate = [&buffer](size_t size) {
+    buffer.resize(size);
+    return buffer.data();
+  };
+  EXPECT_THAT(leader->Read(Offset(5), kMiB, nullptr, allocate).status(),
+              support::HasErrorCode(ErrorCode::kOffsetOutOfRange));
+  EXPECT_OK(leader->Read(Offset(10), kMiB, nullptr, allocate).status());
+}
+
 TEST_F(WrongLeaderTest, AnEmptyReplicaTakesOverALogStartInsideABatch) {
   cluster_.Kill(3);
   cluster_.RemoveLogOf(3);
