@@ -10,9 +10,9 @@
 namespace barnabas::broker {
 
 internal::v1::DescribeMetadataResponse SavedMetadataService::Describe(
-    bool with_snapshot) const {
+    const internal::v1::DescribeMetadataRequest& request) const {
   internal::v1::DescribeMetadataResponse response =
-      image::DescribeForRecovery(deps_.saved->image(), with_snapshot);
+      image::DescribeForRecovery(deps_.saved->image(), request);
   const log::Identity& identity = deps_.directory->identity();
   response.set_cluster_id(identity.cluster_id.ToString());
   response.set_node_id(identity.node_id.value());
@@ -35,7 +35,7 @@ grpc::ServerUnaryReactor* SavedMetadataService::DescribeMetadata(
     internal::v1::DescribeMetadataResponse* response) {
   grpc::ServerUnaryReactor* const reactor = context->DefaultReactor();
   const bool taken = deps_.workers->Run([this, reactor, request, response] {
-    *response = Describe(request->with_snapshot());
+    *response = Describe(*request);
     reactor->Finish(grpc::Status::OK);
   });
   if (!taken) {

@@ -32,7 +32,8 @@ class SavedMetadataService final
       internal::v1::DescribeMetadataResponse* response) override;
 
  private:
-  internal::v1::DescribeMetadataResponse Describe(bool with_snapshot) const;
+  internal::v1::DescribeMetadataResponse Describe(
+      const internal::v1::DescribeMetadataRequest& request) const;
 
   const Deps deps_;
 };

@@ -226,6 +226,16 @@ kafka::Error KafkaErrorOf(ErrorCode code, const kafka::Api& api,
                  ? Error::kTransactionalIdNotFound
                  : Error::kInvalidProducerIdMapping;
     case ErrorCode::kInternal:
+    case ErrorCode::kUnknownSubject:
+    case ErrorCode::kUnknownSchemaVersion:
+    case ErrorCode::kUnknownSchema:
+    case ErrorCode::kInvalidSubject:
+    case ErrorCode::kInvalidSchema:
+    case ErrorCode::kIncompatibleSchema:
+    case ErrorCode::kSchemaReferenced:
+    case ErrorCode::kSchemaChangeRefused:
+    case ErrorCode::kSchemaDeleted:
+    case ErrorCode::kSchemaNotDeleted:
     case ErrorCode::kIneligibleReplica:
     case ErrorCode::kVersionMismatch:
     case ErrorCode::kDuplicateBrokerRegistration:

@@ -12,6 +12,7 @@
 #include "controller/planner/offsets_topic_planner.h"
 #include "controller/planner/producer_id_planner.h"
 #include "controller/planner/reassignment_planner.h"
+#include "controller/planner/schema_planner.h"
 #include "controller/planner/topic_planner.h"
 #include "proto/types/error.h"
 
@@ -101,6 +102,9 @@ struct Planner {
   }
   auto operator()(const v1::SetAuthorizationRequest& request) const {
     return planner::PlanSetAuthorization(context, request);
+  }
+  auto operator()(const internal::v1::ChangeSchemasRequest& request) const {
+    return planner::PlanChangeSchemas(context, request);
   }
   auto operator()(const v1::AlterQuotasRequest& request) const {
     return planner::PlanAlterQuotas(context, request);

@@ -13,6 +13,7 @@
 #include "absl/status/statusor.h"
 #include "barnabas/internal/v1/cluster_record.pb.h"
 #include "barnabas/internal/v1/controller.pb.h"
+#include "barnabas/internal/v1/schema_store.pb.h"
 #include "barnabas/v1/cluster_admin.pb.h"
 #include "barnabas/v1/config_admin.pb.h"
 #include "barnabas/v1/quorum_admin.pb.h"
@@ -37,7 +38,7 @@ using AdminRequest = std::variant<
     internal::v1::CreateOffsetsTopicRequest, v1::CreateAclsRequest,
     v1::DeleteAclsRequest, planner::UserChanges, v1::AlterRolesRequest,
     v1::SetAuthorizationRequest, v1::AlterQuotasRequest,
-    v1::ConfirmLossesRequest>;
+    v1::ConfirmLossesRequest, internal::v1::ChangeSchemasRequest>;
 
 using AdminResponse = std::variant<
     v1::CreateTopicsResponse, v1::AlterTopicsResponse,
@@ -50,7 +51,7 @@ using AdminResponse = std::variant<
     internal::v1::CreateOffsetsTopicResponse, v1::CreateAclsResponse,
     v1::DeleteAclsResponse, v1::AlterUsersResponse, v1::AlterRolesResponse,
     v1::SetAuthorizationResponse, v1::AlterQuotasResponse,
-    v1::ConfirmLossesResponse>;
+    v1::ConfirmLossesResponse, internal::v1::ChangeSchemasResponse>;
 
 // `connected` returns whether a broker has an open session.
 absl::StatusOr<command::Planned<AdminResponse>> PlanRequest(

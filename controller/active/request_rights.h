@@ -2,7 +2,7 @@
 // planned, so that no rule can change in between.
 //
 // The requests of brokers need no right, because only nodes reach their
-// service.
+// service. The planner of schemas checks the rights itself.
 #ifndef BARNABAS_CONTROLLER_ACTIVE_REQUEST_RIGHTS_H_
 #define BARNABAS_CONTROLLER_ACTIVE_REQUEST_RIGHTS_H_
 
@@ -92,6 +92,7 @@ auto PlanIfAllowed(const planner::PlanContext& context, const Request& request,
   } else if constexpr (!kIsOneOf<Request,
                                  internal::v1::AllocateProducerIdsRequest,
                                  internal::v1::AlterPartitionsRequest,
+                                 internal::v1::ChangeSchemasRequest,
                                  internal::v1::CreateOffsetsTopicRequest>) {
     RETURN_IF_ERROR(access::Check(rules, context.caller,
                                   kIsOneOf<Request, v1::AlterQuotasRequest>

@@ -223,6 +223,9 @@ absl::StatusOr<command::Planned<v1::CreateAclsResponse>> PlanCreateAcls(
       [&](const access::Rules& rules, const v1::Acl& item,
           auto&) -> absl::StatusOr<AccessRecords> {
         ASSIGN_OR_RETURN(const access::Acl acl, access::AclFrom(item));
+        if (acl.type == v1::RESOURCE_TYPE_SUBJECT)
+          RETURN_IF_ERROR(image::RequireLevel(
+              context.image, image::kSchemasLevel, "an ACL for schemas"));
         if (acl.principal.size() - acl.principal.find(':') - 1 >
             access::kNameBytesMax)
           RETURN_IF_ERROR(

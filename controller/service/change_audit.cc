@@ -7,6 +7,7 @@
 #include "absl/strings/str_format.h"
 #include "absl/strings/str_join.h"
 #include "metadata/access/rules.h"
+#include "proto/types/schema_names.h"
 
 namespace barnabas::controller {
 namespace {
@@ -41,6 +42,25 @@ AuditedChange AuditedQuota(const internal::v1::QuotaRecord& record) {
           record.has_value()
               ? absl::StrFormat("%s=%.15g", record.key(), record.value())
               : "reset " + record.key()};
+}
+
+AuditedChange AuditedSchema(const internal::v1::SchemaRecord& record) {
+  if (record.has_settings()) {
+    const v1::SchemaSettings& own = record.settings();
+    return {
+        "alter-configs",
+        own.subject().empty() ? "cluster" : "subject/" + own.subject(),
+        absl::StrFormat("schema level %s, mode %s", schema::TextOf(own.level()),
+                        schema::TextOf(own.mode()))};
+  }
+  const auto& version = record.has_added()     ? record.added()
+                        : record.has_deleted() ? record.deleted()
+                                               : record.removed();
+  return {record.has_added() ? "write" : "delete",
+          "subject/" + version.subject(),
+          absl::StrFormat("version %d with id %d%s", version.version(),
+                          version.id(),
+                          record.has_removed() ? ", permanently" : "")};
 }
 
 // The record is valid, because it was replayed.
@@ -87,6 +107,8 @@ std::optional<AuditedChange> AuditedRecord(
     case Record::kBlockedUser:
       return {{"alter", "user/" + record.blocked_user().user(),
                record.blocked_user().removed() ? "unblock" : "block"}};
+    case Record::kSchema:
+      return AuditedSchema(record.schema());
     case Record::kQuota:
       return AuditedQuota(record.quota());
     case Record::kAuthorization:

@@ -18,6 +18,7 @@
 #include "controller/service/node_down_probe.h"
 #include "controller/service/quorum_admin_service.h"
 #include "controller/service/recovery_service.h"
+#include "controller/service/schema_store_service.h"
 #include "controller/service/security_service.h"
 #include "controller/service/unary_answers.h"
 #include "proto/types/host_port.h"
@@ -134,6 +135,7 @@ class RunningControllerServices final : public ControllerServices {
                  deps.cluster_id, deps.configured}),
         recovery_({deps.loop, deps.workers, deps.driver, deps.quorum, &guard_,
                    deps.self, deps.cluster_id, deps.install}),
+        schemas_(deps.driver, deps.cluster_id),
         recorder_(deps.recorder),
         clock_(&deps.loop->clock()),
         security_(
@@ -152,6 +154,7 @@ class RunningControllerServices final : public ControllerServices {
         {v1::ClusterAdmin::service_full_name(), &cluster_},
         {v1::QuorumAdmin::service_full_name(), &quorum_},
         {internal::v1::Recovery::service_full_name(), &recovery_},
+        {internal::v1::SchemaStore::service_full_name(), &schemas_},
         {kSecurityService, security_.get()},
     };
   }
@@ -246,6 +249,7 @@ class RunningControllerServices final : public ControllerServices {
   HealthGauges gauges_;
   QuorumAdminService quorum_;
   RecoveryService recovery_;
+  SchemaStoreService schemas_;
   rpc::AccessRecorder* const recorder_;
   const env::Clock* const clock_;
   const std::unique_ptr<grpc::Service> security_;

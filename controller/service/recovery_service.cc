@@ -13,6 +13,7 @@
 #include "metadata/image/snapshot_bytes.h"
 #include "proto/types/error.h"
 #include "proto/types/status_macros.h"
+#include "proto/types/units.h"
 
 namespace barnabas::controller {
 namespace {
@@ -97,13 +98,37 @@ RecoveryService::Reactor* RecoveryService::DescribeMetadata(
               // The log may have rules that are not replayed yet.
               if (!rpc::IsUnrestricted(image.rules()))
                 RETURN_IF_ERROR(rpc::CheckIsNode(rpc::CallerOf(*context)));
-              response->MergeFrom(
-                  image::DescribeForRecovery(image, request->with_snapshot()));
+              response->MergeFrom(image::DescribeForRecovery(image, *request));
               return absl::OkStatus();
             });
       });
   if (!taken) reactor->Finish(RecoveryOverloaded());
   return reactor;
+}
+
+absl::Status RecoveryService::TakePiece(
+    const internal::v1::InstallMetadataRequest& request) {
+  constexpr size_t kImageBytesMax = 512 * kMiB;
+  const absl::MutexLock lock(&mutex_);
+  if (request.snapshot_offset() == 0) {
+    transfer_id_ = request.transfer_id();
+    received_.clear();
+  }
+  if (request.transfer_id() != transfer_id_ ||
+      request.snapshot_offset() != received_.size()) {
+    return MakeError(
+        ErrorCode::kVersionMismatch,
+        "the controller has restarted or begun another recovery meanwhile",
+        "barnabas quorum status");
+  }
+  if (received_.size() > kImageBytesMax) {
+    return MakeError(ErrorCode::kLimitExceeded,
+                     "the recovered metadata has more than 512 MiB",
+                     "restore the controllers from a backup");
+  }
+  received_ += request.snapshot();
+  return request.more() ? absl::OkStatus()
+                        : Install(std::exchange(received_, {}));
 }
 
 absl::Status RecoveryService::Install(const std::string& bytes) {
@@ -164,7 +189,7 @@ RecoveryService::Reactor* RecoveryService::InstallMetadata(
       if (image.version() < LogIndex(0) || !rpc::IsUnrestricted(image.rules()))
         return node;
     }
-    return Install(request->snapshot());
+    return TakePiece(*request);
   });
   return reactor;
 }

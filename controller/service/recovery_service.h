@@ -18,6 +18,7 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "absl/synchronization/mutex.h"
 #include "barnabas/internal/v1/recovery.grpc.pb.h"
 #include "controller/quorum/metadata_quorum.h"
 #include "controller/quorum/snapshot_codec.h"
@@ -64,12 +65,17 @@ class RecoveryService final : public internal::v1::Recovery::CallbackService {
   // The fields of the response that do not depend on the image.
   internal::v1::DescribeMetadataResponse DescribeNode() const;
   absl::StatusOr<image::ClusterImage> NewestImage() const;
+  absl::Status TakePiece(const internal::v1::InstallMetadataRequest& request);
   absl::Status Install(const std::string& bytes);
 
   const Deps deps_;
 
   std::atomic<bool> started_ = false;
   std::atomic<bool> installing_ = false;
+  // The pieces of the image so far.
+  absl::Mutex mutex_;
+  uint64_t transfer_id_ ABSL_GUARDED_BY(mutex_) = 0;
+  std::string received_ ABSL_GUARDED_BY(mutex_);
 };
 
 }  // namespace barnabas::controller

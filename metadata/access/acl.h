@@ -25,6 +25,9 @@ inline Resource Topic(std::string_view name) {
 inline Resource Group(std::string_view name) {
   return {v1::RESOURCE_TYPE_GROUP, name};
 }
+inline Resource Subject(std::string_view name) {
+  return {v1::RESOURCE_TYPE_SUBJECT, name};
+}
 inline Resource TransactionalId(std::string_view name) {
   return {v1::RESOURCE_TYPE_TRANSACTIONAL_ID, name};
 }

@@ -88,6 +88,25 @@ void ForEachCovering(const Rules& rules, const std::string& principal,
   }
 }
 
+// The rights on a subject that follow from other rights.
+Decision DecideImplied(const Rules& rules, const Identity& who,
+                       v1::Operation operation, const Resource& subject) {
+  const bool reads =
+      operation == v1::OPERATION_READ || operation == v1::OPERATION_DESCRIBE;
+  if (!reads && operation != v1::OPERATION_WRITE) return {};
+  Decision implied;
+  if (reads) implied = Decide(rules, who, v1::OPERATION_WRITE, subject);
+  if (subject.name.ends_with("-key") || subject.name.ends_with("-value")) {
+    const Resource topic =
+        Topic(subject.name.substr(0, subject.name.rfind('-')));
+    if (!implied.allowed)
+      implied = Decide(rules, who, v1::OPERATION_WRITE, topic);
+    if (!implied.allowed && reads)
+      implied = Decide(rules, who, v1::OPERATION_READ, topic);
+  }
+  return implied.allowed ? implied : Decision();
+}
+
 absl::Status Refusal(v1::ResourceType type, const std::string& message,
                      const std::string& hint) {
   absl::Status status = MakeError(type == v1::RESOURCE_TYPE_TOPIC
@@ -132,6 +151,8 @@ Decision Decide(const Rules& rules, const Identity& who,
         decision = {!acl.deny, &acl};
     });
   }
+  if (decision.acl == nullptr && resource.type == v1::RESOURCE_TYPE_SUBJECT)
+    return DecideImplied(rules, who, operation, resource);
   return decision;
 }
 

@@ -246,6 +246,8 @@ EffectiveTopicConfig EffectiveTopicConfigOf(const image::ClusterImage& image,
   }
   config.flush = FlushModeOf(from);
   config.validates = from.message_validation_enable() == "true";
+  config.schema_validation = from.schema_validation();
+  config.schema_subjects = from.schema_subjects();
   config.compression = CompressionOf(image, topic, from);
   return config;
 }

@@ -123,6 +123,8 @@ struct EffectiveTopicConfig {
   TimestampMode timestamp = TimestampMode::kCreateTime;
   FlushMode flush = FlushMode::kDisk;
   bool validates = true;
+  std::string schema_validation = "none";
+  std::string schema_subjects;
   EffectiveCompression compression;
 
   bool operator==(const EffectiveTopicConfig&) const = default;

@@ -25,6 +25,7 @@ namespace {
 constexpr int64_t kSnapshotBytes = 8 * kMiB;
 constexpr int32_t kNodeIdMax = 1000 * 1000;
 constexpr int32_t kKafkaPort = 9092;
+constexpr int32_t kSchemasPort = 8081;
 constexpr int32_t kVerbosityMax = 9;
 constexpr std::string_view kVariablePrefix = "BARNABAS_CFG_";
 
@@ -112,7 +113,7 @@ bool CheckTls(Config& config, Faults& faults) {
   }
   if (!config.has_tls() && !listeners.client().has_tls() &&
       !listeners.external().has_tls() && !listeners.kafka().has_tls() &&
-      !listeners.kafka_external().has_tls())
+      !listeners.kafka_external().has_tls() && !listeners.schemas().has_tls())
     return config.insecure();
   const bool own_tls = config.has_tls();
   v1::NodeTls& tls = *config.mutable_tls();
@@ -185,15 +186,20 @@ void FollowClientListener(const v1::ListenerConfig& client, int32_t port,
   }
 }
 
-// The HTTP listener carries no records, so it may leave loopback without TLS.
-void CheckHttpListener(const v1::ListenerConfig& main, v1::ListenerConfig& http,
-                       Faults& faults) {
+// A listener for HTTP on all addresses advertises the host of `main`.
+void AdvertiseHostOf(const v1::ListenerConfig& main, v1::ListenerConfig& http) {
   const std::optional<HostPort> bind = ParseHostPort(http.bind());
   const std::optional<HostPort> node = ParseHostPort(main.advertised());
   if (http.advertised().empty() && bind.has_value() && bind->IsWildcard() &&
       node.has_value()) {
     http.set_advertised(HostPort{node->host, bind->port}.ToString());
   }
+}
+
+// The HTTP listener carries no records, so it may leave loopback without TLS.
+void CheckHttpListener(const v1::ListenerConfig& main, v1::ListenerConfig& http,
+                       Faults& faults) {
+  AdvertiseHostOf(main, http);
   CheckListener("listeners.http", "127.0.0.1:9294", /*remote=*/true, http,
                 faults);
 }
@@ -202,8 +208,8 @@ void CheckDistinctPorts(const v1::NodeListeners& listeners, Faults& faults) {
   std::set<std::string> seen;
   for (const v1::ListenerConfig* listener :
        {&listeners.client(), &listeners.peer(), &listeners.http(),
-        &listeners.external(), &listeners.kafka(),
-        &listeners.kafka_external()}) {
+        &listeners.external(), &listeners.kafka(), &listeners.kafka_external(),
+        &listeners.schemas()}) {
     const std::optional<HostPort> bind = ParseHostPort(listener->bind());
     if (!bind.has_value() || bind->port == 0) continue;
     if (!seen.insert(listener->bind()).second) {
@@ -269,6 +275,7 @@ void MakeCertificatesOptional(v1::NodeListeners& listeners) {
   if (listeners.has_kafka()) change(listeners.mutable_kafka());
   if (listeners.has_kafka_external())
     change(listeners.mutable_kafka_external());
+  if (listeners.has_schemas()) change(listeners.mutable_schemas());
 }
 
 void CheckSnapshots(v1::ControllerSnapshots& snapshots, Faults& faults) {
@@ -368,6 +375,14 @@ absl::StatusOr<v1::BrokerNodeConfig> ParseBrokerNode(const NodeFile& file) {
     CheckListener("listeners.kafka_external", "", remote,
                   *listeners.mutable_kafka_external(), faults);
   }
+  if (listeners.has_schemas()) {
+    FollowClientListener(listeners.client(), kSchemasPort,
+                         *listeners.mutable_schemas());
+    AdvertiseHostOf(listeners.client(), *listeners.mutable_schemas());
+    CheckListener("listeners.schemas",
+                  HostPort{"127.0.0.1", kSchemasPort}.ToString(), remote,
+                  *listeners.mutable_schemas(), faults);
+  }
   CheckHttpListener(listeners.client(), *listeners.mutable_http(), faults);
   CheckDistinctPorts(listeners, faults);
   CheckLog(config.log(), faults);
@@ -402,6 +417,8 @@ absl::StatusOr<v1::ControllerNodeConfig> ParseControllerNode(
     faults.Add(
         "\"listeners.kafka\" and \"listeners.kafka_external\" are only for "
         "brokers");
+  if (listeners.has_schemas())
+    faults.Add("\"listeners.schemas\" is only for brokers");
   CheckHttpListener(listeners.peer(), *listeners.mutable_http(), faults);
   CheckDistinctPorts(listeners, faults);
   CheckLog(config.log(), faults);

@@ -44,6 +44,8 @@ NodeId ClusterImage::active_controller() const {
 Term ClusterImage::term() const { return parts_->term; }
 const access::Rules& ClusterImage::rules() const { return *parts_->rules; }
 
+const SchemaState& ClusterImage::schemas() const { return parts_->schemas; }
+
 const TopicState* ClusterImage::FindTopic(std::string_view name) const {
   const TopicLink* found = parts_->topics_by_name.Find(name);
   return found == nullptr ? nullptr : found->get();

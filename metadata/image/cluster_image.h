@@ -50,6 +50,7 @@ enum class ConfigScope { kCluster, kBroker, kTopic };
 using ReportedLosses = std::vector<internal::v1::LossReportRecord>;
 
 struct ImageParts;
+class SchemaState;
 
 class ClusterImage {
  public:
@@ -68,6 +69,7 @@ class ClusterImage {
   Term term() const;
   // Valid as long as this image.
   const access::Rules& rules() const;
+  const SchemaState& schemas() const;
   // What brokers have reported and no operator has confirmed, oldest first.
   const ReportedLosses& reported_losses() const;
 

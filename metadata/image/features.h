@@ -25,6 +25,7 @@
 //                 other only on their peer listeners
 //             11: safeguards that all nodes must know; docs/upgrade.md lists
 //                 them
+//             12: schemas, and ACLs of their subjects
 //
 // A feature has level 1 until it is raised, and a node that lists no features
 // supports level 1.
@@ -63,8 +64,10 @@ inline constexpr int32_t kTransactionsLevel = 9;
 inline constexpr int32_t kAccessLevel = 10;
 // The level that the safeguards for restores, batches and access require.
 inline constexpr int32_t kSafeguardsLevel = 11;
+// The level that the schema registry requires.
+inline constexpr int32_t kSchemasLevel = 12;
 // The level of new clusters, and the highest one.
-inline constexpr int32_t kReleasedLevel = 11;
+inline constexpr int32_t kReleasedLevel = 12;
 
 using FeatureRanges = std::vector<FeatureRange>;
 using FeatureRangeList =

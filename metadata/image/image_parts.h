@@ -20,6 +20,7 @@
 #include "metadata/image/broker_state.h"
 #include "metadata/image/cluster_image.h"
 #include "metadata/image/persistent_map.h"
+#include "metadata/image/schema_state.h"
 #include "metadata/image/topic_state.h"
 #include "proto/types/ids.h"
 #include "proto/types/offsets.h"
@@ -93,6 +94,7 @@ struct ImageParts {
   PersistentMap<HostedKey, HostedLink> hosted;
   PersistentMap<SettingsKey, SettingsState> settings;
   std::shared_ptr<const access::Rules> rules = access::NoRules();
+  SchemaState schemas;
   std::shared_ptr<const ReportedLosses> reported_losses =
       std::make_shared<ReportedLosses>();
 };

@@ -93,7 +93,14 @@ absl::Status RaiseCounters(const RecoveryInputs& inputs, ImageParts& next) {
   next.term = Term(term);
   next.next_producer_id = ProducerId(producer_id + kRecoveryProducerIdMargin);
   next.version = next.version.Plus(kRecoveryOffsetMargin);
-  return absl::OkStatus();
+  if (LevelOf(inputs.source, kMetadataFeature) < kSchemasLevel)
+    return absl::OkStatus();
+  int64_t schema_id = next.schemas.next_id();
+  for (const ClusterImage& image : inputs.others)
+    schema_id = std::max(schema_id, image.schemas().next_id());
+  internal::v1::SchemaRecord record;
+  record.set_next_id(schema_id + kRecoverySchemaIdMargin);
+  return next.schemas.Apply(record);
 }
 
 }  // namespace
@@ -130,7 +137,8 @@ absl::StatusOr<ClusterImage> PlanRecoveredImage(const RecoveryInputs& inputs) {
 }
 
 internal::v1::DescribeMetadataResponse DescribeForRecovery(
-    const ClusterImage& image, bool with_snapshot) {
+    const ClusterImage& image,
+    const internal::v1::DescribeMetadataRequest& request) {
   internal::v1::DescribeMetadataResponse response;
   if (image.version() < LogIndex(0)) return response;
   *response.mutable_history() = HistoryOf(image);
@@ -149,7 +157,14 @@ internal::v1::DescribeMetadataResponse DescribeForRecovery(
     added->set_broker_id(broker.id.value());
     added->set_endpoint(JoinHostPort(endpoint->host, endpoint->port));
   });
-  if (with_snapshot) response.set_snapshot(SnapshotBytes(image));
+  if (!request.with_snapshot()) return response;
+  std::string bytes = SnapshotBytes(image);
+  if (request.has_snapshot_offset()) {
+    bytes.erase(0, request.snapshot_offset());
+    response.set_more(bytes.size() > kRecoveryPieceBytes);
+    if (response.more()) bytes.resize(kRecoveryPieceBytes);
+  }
+  response.set_snapshot(std::move(bytes));
   return response;
 }
 

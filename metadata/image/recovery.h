@@ -28,6 +28,10 @@ inline constexpr int64_t kRecoveryOffsetMargin = 10'000'000;
 // For terms, leader epochs and partition epochs.
 inline constexpr int32_t kRecoveryEpochMargin = 100'000;
 inline constexpr int64_t kRecoveryProducerIdMargin = int64_t{1} << 32;
+// Records may have the ids of schemas that the recovered metadata lacks.
+inline constexpr int64_t kRecoverySchemaIdMargin = 100'000;
+// An image can be larger than a message, so it is sent in such pieces.
+inline constexpr size_t kRecoveryPieceBytes = size_t{8} << 20;
 // Recovery keeps the producer ids below this number.
 inline constexpr int64_t kRecoveredProducerIdEnd = int64_t{1} << 46;
 
@@ -49,7 +53,8 @@ absl::StatusOr<ClusterImage> PlanRecoveredImage(const RecoveryInputs& inputs);
 
 // Returns the fields of the response that depend on the image alone.
 internal::v1::DescribeMetadataResponse DescribeForRecovery(
-    const ClusterImage& image, bool with_snapshot);
+    const ClusterImage& image,
+    const internal::v1::DescribeMetadataRequest& request);
 
 }  // namespace barnabas::image
 

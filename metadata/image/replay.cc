@@ -379,6 +379,14 @@ absl::Status Replay(const internal::v1::ProducerIdsRecord& record,
   return absl::OkStatus();
 }
 
+absl::Status Replay(const internal::v1::SchemaRecord& record, LogIndex offset,
+                    DeltaState& state) {
+  const auto level = state.next().features.find(kMetadataFeature);
+  if (level == state.next().features.end() || level->second < kSchemasLevel)
+    return Contradiction("the feature level permits no schemas");
+  return state.next().schemas.Apply(record);
+}
+
 absl::Status ReplayAccess(const ClusterRecord& record, LogIndex offset,
                           DeltaState& state) {
   const auto level = state.next().features.find(kMetadataFeature);
@@ -439,6 +447,8 @@ absl::Status ReplayRecord(const ClusterRecord& record, LogIndex offset,
       return Replay(record.producer_ids(), offset, state);
     case ClusterRecord::kLossReport:
       return Replay(record.loss_report(), offset, state);
+    case ClusterRecord::kSchema:
+      return Replay(record.schema(), offset, state);
     case ClusterRecord::kLeader:
       return Replay(record.leader(), offset, state);
     case ClusterRecord::kNoOp:

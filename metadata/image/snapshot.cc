@@ -187,6 +187,8 @@ std::vector<CommittedEntry> SnapshotOf(const ClusterImage& image) {
       });
   for (const internal::v1::LossReportRecord& loss : image.reported_losses())
     *entries.Add(parts.version)->mutable_loss_report() = loss;
+  parts.schemas.WriteRecords(
+      [&] { return entries.Add(parts.version)->mutable_schema(); });
   return entries.Finish(image);
 }
 

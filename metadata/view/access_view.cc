@@ -58,13 +58,15 @@ absl::Status ForEachMatching(
   if (exact)
     first = {filter.principal(), filter.resource_type(),
              filter.pattern() == v1::PATTERN_TYPE_PREFIXED, filter.name()};
-  rules.acls.ForEachFrom(
-      std::max(after, first), [&](const access::Acl& acl, int64_t) {
-        if (filter.has_principal() && acl.principal != filter.principal())
-          return false;
-        if (exact && acl.name != first.name) return false;
-        return !MatchesFilter(filter, acl) || acl == after || visit(acl);
-      });
+  rules.acls.ForEachFrom(std::max(after, first), [&](const access::Acl& acl,
+                                                     int64_t) {
+    if (filter.has_principal() && acl.principal != filter.principal())
+      return false;
+    if (exact && acl.name != first.name) return false;
+    if (filter.kafka_resources_only() && acl.type == v1::RESOURCE_TYPE_SUBJECT)
+      return true;
+    return !MatchesFilter(filter, acl) || acl == after || visit(acl);
+  });
   return absl::OkStatus();
 }
 

@@ -66,10 +66,11 @@ v1::BrokerInfo Describe(const image::BrokerState& broker, const Count& count,
   return message;
 }
 
-// Adds the endpoints for Kafka's clients after the caller's own.
+// Adds the endpoints for Kafka's clients and serializers after the caller's
+// own.
 void AddKafkaEndpoints(const image::BrokerState& broker, v1::BrokerInfo& to) {
   for (const char* name :
-       {image::kKafkaListener, image::kKafkaExternalListener}) {
+       {image::kKafkaListener, image::kKafkaExternalListener, "schemas"}) {
     const image::BrokerEndpoint* endpoint = broker.FindEndpoint(name);
     if (endpoint != nullptr) AddEndpoint(*endpoint, to);
   }

@@ -16,6 +16,7 @@
 #include "metadata/config/effective.h"
 #include "metadata/image/broker_state.h"
 #include "metadata/image/features.h"
+#include "metadata/image/schema_state.h"
 #include "metadata/image/topic_state.h"
 #include "metadata/view/topic_view.h"
 #include "proto/types/error.h"
@@ -143,6 +144,20 @@ std::string WithConfirmation(const image::ClusterImage& image,
     return hint;
   return absl::StrCat(hint, "; then: barnabas cluster confirm-loss '",
                       absl::StrReplaceAll(subject, {{"'", "'\\''"}}), "'");
+}
+
+void AddRegistry(const image::SchemaState& schemas, Findings& findings) {
+  const int64_t percent =
+      std::max(100 * schemas.bytes() / image::kRegistryBytesMax,
+               100 * schemas.versions() / image::kRegistryVersionsMax);
+  if (percent < 80) return;
+  Add(v1::HEALTH_LEVEL_WARNING, v1::HEALTH_KIND_REGISTRY_NEARLY_FULL, "schemas",
+      absl::StrCat("the registry is ", percent, " % full, with ",
+                   schemas.versions(), " versions and ", schemas.bytes(),
+                   " bytes"),
+      "remove versions that no record uses: barnabas schema delete SUBJECT "
+      "--permanent",
+      findings);
 }
 
 void AddTopic(const image::ClusterImage& image, const image::TopicState& topic,
@@ -549,6 +564,7 @@ v1::CheckHealthResponse CheckHealth(const image::ClusterImage& image,
   findings.insert(findings.end(), inputs.findings.begin(),
                   inputs.findings.end());
   AddAuthentication(image, inputs.brokers, findings);
+  AddRegistry(image.schemas(), findings);
   AddLevels(image, inputs.features, findings);
   AddKafkaListener(image, image::kKafkaListener, findings);
   AddKafkaListener(image, image::kKafkaExternalListener, findings);

@@ -109,6 +109,16 @@ enum class ErrorCode : int32_t {
   kUnstableOffset = 113,
   kInvalidTransactionState = 114,
   kUnknownTransaction = 115,
+  kUnknownSubject = 120,
+  kUnknownSchemaVersion = 121,
+  kUnknownSchema = 122,
+  kInvalidSubject = 123,
+  kInvalidSchema = 124,
+  kIncompatibleSchema = 125,
+  kSchemaReferenced = 126,
+  kSchemaChangeRefused = 127,
+  kSchemaDeleted = 128,
+  kSchemaNotDeleted = 129,
 };
 
 // What an error affects.

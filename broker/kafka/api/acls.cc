@@ -56,6 +56,7 @@ absl::StatusOr<v1::AclFilter> AclFilterOf(const Filter& sent) {
     return value;
   };
   v1::AclFilter filter;
+  filter.set_kafka_resources_only(true);
   filter.set_resource_type(static_cast<v1::ResourceType>(
       number(sent.resource_type_filter, v1::ResourceType_IsValid)));
   filter.set_pattern(static_cast<v1::PatternType>(
@@ -166,6 +167,11 @@ class AclCreation final
       return MakeError(ErrorCode::kInvalidRequest,
                        "the ACL lacks its host, resource name or pattern type",
                        "set all three; the host * matches every address");
+    }
+    if (sent.resource_type == v1::RESOURCE_TYPE_SUBJECT) {
+      return MakeError(ErrorCode::kInvalidRequest,
+                       "Kafka's protocol has no ACLs for schemas",
+                       "use barnabas security acl create --subject");
     }
     v1::CreateAclsRequest item;
     v1::Acl& acl = *item.add_acls();

@@ -179,7 +179,8 @@ std::vector<std::string> ElementsOfList(std::string_view list) {
 }
 
 bool IsDescribedAsReadOnly(const config::Setting& setting) {
-  return setting.key == "flush" || setting.key == "message.validation.enable";
+  return setting.key == "flush" || setting.key == "message.validation.enable" ||
+         setting.key.starts_with("schema.");
 }
 
 std::string KafkaValueOf(const config::Setting& setting, std::string value) {

@@ -66,8 +66,9 @@ bool IsListSetting(const config::Setting& setting);
 // Returns the elements without spaces, each one once.
 std::vector<std::string> ElementsOfList(std::string_view list);
 
-// Kafka does not know `flush` and `message.validation.enable`. MirrorMaker
-// would copy them there, but it skips settings that are described as read-only.
+// Kafka does not know `flush`, `message.validation.enable` and `schema.*`.
+// MirrorMaker would copy them there, but it skips settings that are described
+// as read-only.
 bool IsDescribedAsReadOnly(const config::Setting& setting);
 
 // Returns a value as Kafka writes it.

@@ -27,9 +27,10 @@ constexpr int kSurveyRoundsMax = 8;
 std::future<Described> StartDescribing(rpc::ChannelPool* channels,
                                        const std::string& endpoint,
                                        absl::Duration timeout,
-                                       bool with_snapshot) {
+                                       bool with_snapshot, size_t offset = 0) {
   internal::v1::DescribeMetadataRequest request;
   request.set_with_snapshot(with_snapshot);
+  request.set_snapshot_offset(offset);
   std::promise<Described> promise;
   std::future<Described> future = promise.get_future();
   // The service needs no header, and a client listener would refuse that of a
@@ -198,15 +199,28 @@ bool MetadataSurvey::HasReached(const NodeMetadata& node, LogIndex version) {
 
 absl::StatusOr<image::ClusterImage> MetadataSurvey::FetchImage(
     const NodeMetadata& node) {
-  const Described answer = StartDescribing(channels_, node.endpoint, timeout_,
-                                           /*with_snapshot=*/true)
-                               .get();
-  if (!answer.ok()) {
-    return WithPrefix(answer.status(),
-                      absl::StrCat("nothing was changed: the metadata of node ",
-                                   node.answer.node_id(), " cannot be read"));
+  std::string bytes;
+  std::string history;
+  for (bool more = true; more;) {
+    Described answer = StartDescribing(channels_, node.endpoint, timeout_,
+                                       /*with_snapshot=*/true, bytes.size())
+                           .get();
+    if (answer.ok() && !bytes.empty() &&
+        answer->history().SerializeAsString() != history) {
+      answer = MakeError(ErrorCode::kVersionMismatch,
+                         "it has changed meanwhile", "run the command again");
+    }
+    if (!answer.ok()) {
+      return WithPrefix(
+          answer.status(),
+          absl::StrCat("nothing was changed: the metadata of node ",
+                       node.answer.node_id(), " cannot be read"));
+    }
+    history = answer->history().SerializeAsString();
+    bytes += answer->snapshot();
+    more = answer->more();
   }
-  return image::ReadSnapshot(answer->snapshot());
+  return image::ReadSnapshot(bytes);
 }
 
 }  // namespace barnabas::cli

@@ -447,19 +447,30 @@ absl::Status QuorumRecovery::Print() {
 
 absl::Status QuorumRecovery::Install(const image::ClusterImage& recovered) {
   internal::v1::InstallMetadataRequest request;
-  request.set_snapshot(image::SnapshotBytes(recovered));
+  request.set_transfer_id(inputs_.span_id);
+  const std::string bytes = image::SnapshotBytes(recovered);
+  // Controllers of earlier levels may not know pieces.
+  const size_t piece =
+      image::LevelOf(recovered, image::kMetadataFeature) < image::kSchemasLevel
+          ? bytes.size()
+          : image::kRecoveryPieceBytes;
   // In the order of the ids, so that the first controller decides between
   // concurrent runs.
   for (const image::VoterState& voter : recovered.voters()) {
     internal::v1::Recovery::Stub stub(
         channels_->Get(JoinHostPort(voter.host, voter.port)));
-    const absl::Status installed =
-        rpc::CallAndWait<internal::v1::InstallMetadataResponse>(
-            {.timeout = access_.options.request_timeout}, request,
-            [&](auto... arguments) {
-              return stub.InstallMetadata(arguments...);
-            })
-            .status();
+    absl::Status installed;
+    for (size_t at = 0; at < bytes.size() && installed.ok(); at += piece) {
+      request.set_snapshot(bytes.substr(at, piece));
+      request.set_snapshot_offset(at);
+      request.set_more(at + piece < bytes.size());
+      installed = rpc::CallAndWait<internal::v1::InstallMetadataResponse>(
+                      {.timeout = access_.options.request_timeout}, request,
+                      [&](auto... arguments) {
+                        return stub.InstallMetadata(arguments...);
+                      })
+                      .status();
+    }
     if (installed.ok()) continue;
     return WithPrefix(
         installed,

@@ -167,6 +167,8 @@ std::vector<Flag> AclFlagTable(AclFlags* flags, bool filter) {
                    flags, CompletionKind::kGroup),
       ResourceFlag("--transactional-id", v1::RESOURCE_TYPE_TRANSACTIONAL_ID,
                    "A transactional id.", flags),
+      ResourceFlag("--subject", v1::RESOURCE_TYPE_SUBJECT,
+                   "A subject of the schema registry.", flags),
       ResourceFlag("--cluster", v1::RESOURCE_TYPE_CLUSTER, "The cluster.",
                    flags),
       ResourceFlag("--delegation-token", v1::RESOURCE_TYPE_DELEGATION_TOKEN,

@@ -46,6 +46,11 @@ bool IsEverChecked(const access::Acl& acl) {
              operation == v1::OPERATION_DELETE ||
              operation == v1::OPERATION_DESCRIBE_CONFIGS ||
              operation == v1::OPERATION_ALTER_CONFIGS;
+    case v1::RESOURCE_TYPE_SUBJECT:
+      return operation == v1::OPERATION_READ ||
+             operation == v1::OPERATION_WRITE ||
+             operation == v1::OPERATION_DELETE ||
+             operation == v1::OPERATION_ALTER_CONFIGS;
     case v1::RESOURCE_TYPE_TRANSACTIONAL_ID:
       return operation == v1::OPERATION_WRITE;
     case v1::RESOURCE_TYPE_CLUSTER:

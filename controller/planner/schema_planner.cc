@@ -1,0 +1,344 @@
+#include "controller/planner/schema_planner.h"
+
+#include <algorithm>
+#include <cstdint>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/strings/str_cat.h"
+#include "metadata/access/authorizer.h"
+#include "metadata/image/features.h"
+#include "metadata/view/schema_view.h"
+#include "proto/types/error.h"
+#include "proto/types/schema_names.h"
+#include "proto/types/status_macros.h"
+
+namespace barnabas::planner {
+namespace {
+
+class SchemaPlan {
+ public:
+  using Version = image::SubjectVersion;
+
+  explicit SchemaPlan(const PlanContext& context)
+      : context_(context),
+        view_(context.image, context.caller),
+        state_(view_.state()) {}
+
+  absl::StatusOr<v1::RegisterSchemaResponse> Register(
+      const internal::v1::CheckedSchema& checked) {
+    const v1::RegisterSchemaRequest& request = checked.request();
+    RETURN_IF_ERROR(view_.CheckMayRegister(request));
+    ASSIGN_OR_RETURN(const Version* const known, FindKnown(checked));
+    v1::RegisterSchemaResponse response;
+    if (known != nullptr) {
+      *response.mutable_registered() = view_.Describe(*known);
+      return response;
+    }
+    RETURN_IF_ERROR(CheckMode(request));
+    RETURN_IF_ERROR(CheckSameInputs(checked));
+    ASSIGN_OR_RETURN(const int32_t id, ChooseId(checked));
+    ASSIGN_OR_RETURN(const int32_t version, ChooseVersion(request));
+    internal::v1::SchemaVersionRecord& record = *Add()->mutable_added();
+    Name({request.subject(), version, id}, record);
+    record.set_deleted(request.deleted());
+    const image::StoredSchema* const stored = state_.FindSchema(id);
+    if (stored == nullptr) {
+      *record.mutable_schema() = request.schema();
+      record.mutable_schema()->DiscardUnknownFields();
+      record.set_fingerprint(checked.fingerprint());
+      record.set_guid(checked.fingerprint().substr(0, schema::kGuidBytes));
+      if (!request.guid().empty()) {
+        ASSIGN_OR_RETURN(*record.mutable_guid(),
+                         schema::GuidBytes(request.guid()));
+      }
+      for (const int32_t other : state_.IdsOfGuid(record.guid()))
+        RETURN_IF_ERROR(CheckSameSchema(other, checked, "the GUID of id "));
+    }
+    RETURN_IF_ERROR(CheckRoom(record));
+    v1::SchemaVersion& registered = *response.mutable_registered();
+    registered.set_subject(request.subject());
+    registered.set_version(version);
+    registered.set_id(id);
+    registered.set_deleted(request.deleted());
+    registered.set_guid(
+        schema::GuidText(stored == nullptr ? record.guid() : stored->guid));
+    response.set_created(true);
+    return response;
+  }
+
+  absl::StatusOr<v1::DeleteSchemasResponse> Delete(
+      const v1::DeleteSchemasRequest& request) {
+    const std::string& subject = request.subject();
+    RETURN_IF_ERROR(view_.Check(v1::OPERATION_DELETE, subject));
+    RETURN_IF_ERROR(view_.CheckWritable(subject));
+    ASSIGN_OR_RETURN(const std::vector<const Version*> versions,
+                     ChooseDeleted(request));
+    v1::DeleteSchemasResponse response;
+    for (const Version* const version : versions) {
+      RETURN_IF_ERROR(CheckUnreferenced(*version, request));
+      Name(*version, request.permanent() ? *Add()->mutable_removed()
+                                         : *Add()->mutable_deleted());
+      response.add_versions(version->version);
+    }
+    if (!request.has_version() && state_.settings().Find(subject) != nullptr)
+      Add()->mutable_settings()->set_subject(subject);
+    return response;
+  }
+
+  absl::StatusOr<v1::AlterSchemaSettingsResponse> Alter(
+      const v1::AlterSchemaSettingsRequest& request) {
+    const std::string& subject = request.subject();
+    RETURN_IF_ERROR(subject.empty()
+                        ? access::Check(context_.image.rules(), context_.caller,
+                                        v1::OPERATION_ALTER_CONFIGS,
+                                        access::Cluster())
+                        : view_.Check(v1::OPERATION_ALTER_CONFIGS, subject));
+    if (!v1::CompatibilityLevel_IsValid(request.level()) ||
+        !v1::SchemaMode_IsValid(request.mode()) ||
+        (!request.has_level() && !request.has_mode())) {
+      return MakeError(ErrorCode::kInvalidRequest,
+                       "the request has no known level or mode",
+                       "set one of them");
+    }
+    v1::AlterSchemaSettingsResponse response;
+    const v1::SchemaSettings& before = *response.mutable_before() =
+        state_.OwnSettings(subject);
+    v1::SchemaSettings own = before;
+    if (request.has_level()) own.set_level(request.level());
+    if (request.has_mode()) own.set_mode(request.mode());
+    if (own.level() == before.level() && own.mode() == before.mode())
+      return response;
+    if (own.level() != before.level())
+      RETURN_IF_ERROR(view_.CheckWritable(subject));
+    if (!subject.empty() &&
+        state_.settings().size() >= image::kRegistrySettingsMax &&
+        state_.settings().Find(subject) == nullptr) {
+      return MakeError(
+          ErrorCode::kLimitExceeded,
+          absl::StrCat("at most ", image::kRegistrySettingsMax,
+                       " subjects can have their own level or mode"),
+          "make the usual level the default: barnabas schema set-level LEVEL");
+    }
+    *Add()->mutable_settings() = own;
+    return response;
+  }
+
+  std::vector<internal::v1::ClusterRecord> TakeRecords() {
+    return std::move(records_);
+  }
+
+ private:
+  internal::v1::SchemaRecord* Add() {
+    return records_.emplace_back().mutable_schema();
+  }
+
+  static void Name(const Version& version,
+                   internal::v1::SchemaVersionRecord& record) {
+    record.set_subject(version.subject);
+    record.set_version(version.version);
+    record.set_id(version.id);
+  }
+
+  absl::Status CheckSameSchema(int32_t id,
+                               const internal::v1::CheckedSchema& checked,
+                               const char* what) const {
+    const image::StoredSchema* const stored = state_.FindSchema(id);
+    if (stored == nullptr || stored->fingerprint == checked.fingerprint())
+      return absl::OkStatus();
+    return MakeError(ErrorCode::kSchemaChangeRefused,
+                     absl::StrCat(what, id, " belongs to another schema"),
+                     "import before clients register schemas here, or delete "
+                     "that schema permanently");
+  }
+
+  // Returns the version that makes the request a repetition, or null.
+  absl::StatusOr<const Version*> FindKnown(
+      const internal::v1::CheckedSchema& checked) const {
+    const v1::RegisterSchemaRequest& request = checked.request();
+    if (request.id() == 0)
+      return view_.FindEqual(request.subject(), checked.fingerprint(), false);
+    RETURN_IF_ERROR(CheckSameSchema(request.id(), checked, "id "));
+    if (request.version() == 0)
+      return state_.FindUse(request.id(), request.subject(), request.deleted());
+    const Version* const known =
+        state_.Find(request.subject(), request.version());
+    if (known == nullptr || known->id == request.id()) return known;
+    return MakeError(
+        ErrorCode::kSchemaChangeRefused,
+        absl::StrCat("version ", known->version, " of subject ", known->subject,
+                     " has the id ", known->id, ", not ", request.id()),
+        "import before clients register schemas here, or delete that version "
+        "permanently");
+  }
+
+  absl::Status CheckMode(const v1::RegisterSchemaRequest& request) const {
+    RETURN_IF_ERROR(view_.CheckWritable(request.subject()));
+    if (request.id() != 0 ||
+        state_.EffectiveSettings(request.subject()).mode() !=
+            v1::SCHEMA_MODE_IMPORT)
+      return absl::OkStatus();
+    return MakeError(
+        ErrorCode::kSchemaChangeRefused,
+        absl::StrCat("subject ", request.subject(),
+                     " is in the mode IMPORT, so a new version needs an id"),
+        "after the import, run barnabas schema set-mode [SUBJECT] readwrite");
+  }
+
+  absl::Status CheckSameInputs(
+      const internal::v1::CheckedSchema& checked) const {
+    const v1::RegisterSchemaRequest& request = checked.request();
+    const bool imports = request.id() != 0;
+    const v1::CompatibilityLevel level =
+        imports ? v1::COMPATIBILITY_LEVEL_NONE
+                : state_.EffectiveSettings(request.subject()).level();
+    ASSIGN_OR_RETURN(std::vector<const Version*> inputs,
+                     view_.References(request.schema(), imports));
+    for (const Version* const each : view_.Compared(request.subject(), level))
+      inputs.push_back(each);
+    if (level == checked.level() &&
+        std::ranges::equal(inputs, checked.input_ids(), {}, &Version::id))
+      return absl::OkStatus();
+    return MakeError(ErrorCode::kVersionMismatch,
+                     absl::StrCat("subject ", request.subject(),
+                                  " has changed during the check"),
+                     "try again");
+  }
+
+  absl::StatusOr<int32_t> ChooseId(
+      const internal::v1::CheckedSchema& checked) const {
+    if (checked.request().id() != 0) return checked.request().id();
+    const std::vector<int32_t> equal =
+        state_.IdsOfFingerprint(checked.fingerprint());
+    if (!equal.empty()) return equal.front();
+    if (state_.next_id() <= INT32_MAX)
+      return static_cast<int32_t>(state_.next_id());
+    return MakeError(
+        ErrorCode::kLimitExceeded, "the highest id of a schema has been used",
+        "choose a free id, and add the schema with barnabas schema import");
+  }
+
+  absl::StatusOr<int32_t> ChooseVersion(
+      const v1::RegisterSchemaRequest& request) const {
+    if (request.id() != 0 && request.version() != 0) return request.version();
+    const Version* const last = state_.Latest(request.subject(), true);
+    const int64_t next = last == nullptr ? 1 : int64_t{last->version} + 1;
+    if (next <= INT32_MAX &&
+        (request.version() == 0 || request.version() == next))
+      return static_cast<int32_t>(next);
+    return MakeError(ErrorCode::kSchemaChangeRefused,
+                     absl::StrCat("the next version of subject ",
+                                  request.subject(), " would be ", next),
+                     "ask for that version, or use another subject");
+  }
+
+  absl::Status CheckRoom(
+      const internal::v1::SchemaVersionRecord& record) const {
+    if (state_.versions() < image::kRegistryVersionsMax &&
+        state_.bytes() + record.schema().ByteSizeLong() +
+                record.subject().size() <=
+            image::kRegistryBytesMax)
+      return absl::OkStatus();
+    return MakeError(
+        ErrorCode::kLimitExceeded,
+        absl::StrCat("the registry is full: it has ", state_.versions(), " of ",
+                     image::kRegistryVersionsMax, " versions, and ",
+                     state_.bytes(), " of ", image::kRegistryBytesMax,
+                     " bytes"),
+        "remove versions that no record uses: barnabas schema delete SUBJECT "
+        "--permanent");
+  }
+
+  absl::StatusOr<std::vector<const Version*>> ChooseDeleted(
+      const v1::DeleteSchemasRequest& request) const {
+    if (request.has_version() && request.version() == 0)
+      return MakeError(ErrorCode::kInvalidRequest, "versions begin at 1",
+                       "use -1 for the latest version");
+    ASSIGN_OR_RETURN(
+        const Version* const named,
+        view_.Find(request.subject(), request.version(),
+                   request.permanent() || request.version() != -1));
+    const bool deleted =
+        request.has_version()
+            ? named->deleted
+            : state_.Latest(request.subject(), false) == nullptr;
+    const std::string what = absl::StrCat(
+        request.has_version() ? absl::StrCat("version ", named->version, " of ")
+                              : "",
+        "subject ", request.subject());
+    if (deleted && !request.permanent())
+      return MakeError(ErrorCode::kSchemaDeleted, what + " is already deleted",
+                       "delete it permanently to remove it");
+    if (!deleted && request.permanent())
+      return MakeError(
+          ErrorCode::kSchemaNotDeleted,
+          what + " must be deleted before it is deleted permanently",
+          "delete it without `permanent` first");
+    if (request.has_version()) return std::vector{named};
+    std::vector<const Version*> versions;
+    state_.ForEachOf(request.subject(), [&](const Version& each) {
+      if (each.deleted == request.permanent()) versions.push_back(&each);
+      return true;
+    });
+    return versions;
+  }
+
+  // The records of a deleted version stay readable, so it keeps its references
+  // from being removed.
+  absl::Status CheckUnreferenced(
+      const Version& version, const v1::DeleteSchemasRequest& request) const {
+    for (const int32_t id : state_.Referrers(version)) {
+      bool needed = false;
+      state_.ForEachUse(id, [&](const Version& use) {
+        needed = (request.permanent() || !use.deleted) &&
+                 (request.has_version() || use.subject != version.subject);
+        return !needed;
+      });
+      if (!needed) continue;
+      return MakeError(
+          ErrorCode::kSchemaReferenced,
+          absl::StrCat("schema ", id, " refers to version ", version.version,
+                       " of subject ", version.subject),
+          absl::StrCat(
+              "delete that schema first; barnabas schema list --deleted --id ",
+              id, " shows its subjects"));
+    }
+    return absl::OkStatus();
+  }
+
+  const PlanContext& context_;
+  const view::SchemaView view_;
+  const image::SchemaState& state_;
+  std::vector<internal::v1::ClusterRecord> records_;
+};
+
+}  // namespace
+
+absl::StatusOr<command::Planned<internal::v1::ChangeSchemasResponse>>
+PlanChangeSchemas(const PlanContext& context,
+                  const internal::v1::ChangeSchemasRequest& request) {
+  RETURN_IF_ERROR(image::RequireLevel(context.image, image::kSchemasLevel,
+                                      "the schema registry"));
+  SchemaPlan plan(context);
+  internal::v1::ChangeSchemasResponse response;
+  if (request.has_registration()) {
+    ASSIGN_OR_RETURN(*response.mutable_registration(),
+                     plan.Register(request.registration()));
+  } else if (request.has_deletion()) {
+    ASSIGN_OR_RETURN(*response.mutable_deletion(),
+                     plan.Delete(request.deletion()));
+  } else {
+    ASSIGN_OR_RETURN(*response.mutable_settings(),
+                     plan.Alter(request.settings()));
+  }
+  const bool validate_only = request.registration().request().validate_only() ||
+                             request.deletion().validate_only() ||
+                             request.settings().validate_only();
+  return FinishPlan(context, validate_only, plan.TakeRecords(),
+                    std::move(response));
+}
+
+}  // namespace barnabas::planner
