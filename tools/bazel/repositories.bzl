@@ -166,6 +166,12 @@ def barnabas_repositories():
 
     _declare(
         system_library,
+        name = "com_github_nlohmann_json",
+        targets = {":json": ""},
+    )
+
+    _declare(
+        system_library,
         name = "org_sqlite",
         targets = {":sqlite3": "sqlite3"},
     )

@@ -1,0 +1,99 @@
+#include "metadata/schema/confluent_json.h"
+
+#include <algorithm>
+#include <cstdint>
+#include <string>
+
+#include "absl/status/statusor.h"
+#include "absl/strings/numbers.h"
+#include "absl/strings/str_cat.h"
+#include "metadata/schema/parsed_schema.h"
+#include "proto/types/error.h"
+#include "proto/types/schema_names.h"
+#include "proto/types/status_macros.h"
+
+namespace barnabas::schema {
+namespace {
+
+absl::StatusOr<int32_t> NumberIn(const Json& object, const char* name) {
+  const Json& value = Member(object, name);
+  int32_t number = 0;
+  if (value.is_null() ||
+      (absl::SimpleAtoi(value.is_string() ? StringOf(value) : Shown(value),
+                        &number) &&
+       number >= -1))
+    return number;
+  return InvalidSchema(absl::StrCat("\"", name, "\" is ", Shown(value)),
+                       "send a positive number of 32 bits");
+}
+
+}  // namespace
+
+Json ToConfluentJson(const v1::SchemaVersion& version) {
+  Json json;
+  json["subject"] = version.subject();
+  json["version"] = version.version();
+  json["id"] = version.id();
+  json["guid"] = version.guid();
+  json["schema"] = version.schema().text();
+  if (version.schema().type() != v1::SCHEMA_TYPE_AVRO)
+    json["schemaType"] = TextOf(version.schema().type());
+  if (version.deleted()) json["deleted"] = true;
+  for (const v1::SchemaReference& each : version.schema().references())
+    json["references"].push_back({{"name", each.name()},
+                                  {"subject", each.subject()},
+                                  {"version", each.version()}});
+  return json;
+}
+
+bool IsUnset(const Json& value) {
+  if (value.is_structured())
+    return std::all_of(value.begin(), value.end(), IsUnset);
+  return value.is_null() || value == false || value == "";
+}
+
+absl::StatusOr<v1::SchemaVersion> FromConfluentJson(const Json& json) {
+  for (const char* const name :
+       {"metadata", "ruleSet", "schemaTagsToAdd", "schemaTagsToRemove"}) {
+    if (IsUnset(Member(json, name))) continue;
+    return MakeError(
+        ErrorCode::kUnsupportedFeature,
+        absl::StrCat("\"", name,
+                     "\" belongs to data contracts, which are not supported"),
+        "register the schema without it");
+  }
+  if (!Member(json, "schema").is_string())
+    return InvalidSchema("\"schema\" is missing, or is not a string",
+                         "send the text of the schema as one string, for "
+                         "example from jq -Rs '{schema: .}' FILE");
+  v1::SchemaVersion version;
+  v1::Schema& schema = *version.mutable_schema();
+  schema.set_text(StringOf(Member(json, "schema")));
+  const Json& type_name = Member(json, "schemaType");
+  const auto type =
+      TypeNamed(IsUnset(type_name) ? "AVRO" : StringOf(type_name));
+  if (!type.ok())
+    return InvalidSchema(std::string(type.status().message()),
+                         HintOf(type.status()));
+  schema.set_type(*type);
+  RETURN_IF_ERROR(CheckSchemaSize(schema.text().size(), 0,
+                                  Member(json, "references").size()));
+  for (const Json& each : Member(json, "references")) {
+    v1::SchemaReference& reference = *schema.add_references();
+    reference.set_name(StringOf(Member(each, "name")));
+    reference.set_subject(StringOf(Member(each, "subject")));
+    ASSIGN_OR_RETURN(const int32_t number, NumberIn(each, "version"));
+    reference.set_version(number);
+  }
+  // Clients send -1 for a number that they do not know.
+  ASSIGN_OR_RETURN(const int32_t id, NumberIn(json, "id"));
+  ASSIGN_OR_RETURN(const int32_t number, NumberIn(json, "version"));
+  version.set_id(std::max(id, 0));
+  version.set_version(std::max(number, 0));
+  version.set_subject(StringOf(Member(json, "subject")));
+  version.set_guid(StringOf(Member(json, "guid")));
+  version.set_deleted(Member(json, "deleted") == true);
+  return version;
+}
+
+}  // namespace barnabas::schema

@@ -1,0 +1,425 @@
+#include "metadata/schema/protobuf_schema.h"
+
+#include <google/protobuf/compiler/parser.h>
+#include <google/protobuf/descriptor.pb.h>
+#include <google/protobuf/io/tokenizer.h>
+#include <google/protobuf/io/zero_copy_stream_impl_lite.h>
+#include <google/protobuf/stubs/logging.h>
+
+#include <algorithm>
+#include <cstdint>
+#include <list>
+#include <memory>
+#include <set>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/strings/ascii.h"
+#include "absl/strings/escaping.h"
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "absl/strings/str_split.h"
+#include "metadata/schema/protobuf_codec.h"
+#include "metadata/schema/protobuf_imports.h"
+#include "metadata/schema/value_text.h"
+#include "proto/types/error.h"
+#include "proto/types/status_macros.h"
+#include "proto/types/text.h"
+
+namespace barnabas::schema {
+namespace pb = google::protobuf;
+namespace {
+
+// Confluent's registry gives the file this name, and clients expect one.
+constexpr char kOwnFileName[] = "default";
+// libprotobuf copies the full name of a message into each of its fields, and
+// compares ranges and options in pairs.
+constexpr size_t kFullNameBytesMax = 512;
+constexpr int kRangesMax = 1000;
+
+// Parses one file, and keeps the first error of the parser or of the pool.
+class ProtoSource final : public pb::io::ErrorCollector,
+                          public pb::DescriptorPool::ErrorCollector {
+ public:
+  absl::Status Read(const std::string& text) {
+    serialized_ =
+        ProtobufSchema::FormatOf(text) == v1::SCHEMA_FORMAT_SERIALIZED;
+    if (!serialized_) {
+      RETURN_IF_ERROR(ReadSource(text));
+    } else if (std::string bytes; !absl::Base64Unescape(text, &bytes) ||
+                                  !file_.ParseFromString(bytes)) {
+      return InvalidSchema(
+          "the text is neither a .proto file nor a FileDescriptorProto in "
+          "base64");
+    }
+    if (file_.syntax() == "editions") return NoEditions();
+    file_.clear_source_code_info();
+    file_.clear_name();
+    return CheckLimits(file_, file_.package().size());
+  }
+
+  pb::FileDescriptorProto& file() { return file_; }
+  absl::Status error() const { return InvalidSchema(error_); }
+
+  void AddError(int line, pb::io::ColumnNumber column,
+                const std::string& message) override {
+    if (error_.empty())
+      error_ = absl::StrCat("line ", line + 1, ", column ", column + 1, ": ",
+                            message);
+  }
+
+  void AddError(const std::string&, const std::string& element,
+                const pb::Message* part, ErrorLocation location,
+                const std::string& message) override {
+    int line = 0;
+    int column = 0;
+    if (locations_.Find(part, location, &line, &column))
+      AddError(line, column, message);
+    if (error_.empty()) error_ = element + ": " + message;
+  }
+
+ private:
+  static absl::Status NoEditions() {
+    return InvalidSchema("editions of Protobuf are not supported",
+                         "use syntax = \"proto3\" or \"proto2\"");
+  }
+
+  static absl::Status TooLarge(const std::string& what) {
+    return MakeError(ErrorCode::kLimitExceeded, what, "simplify the schema");
+  }
+
+  absl::Status ReadSource(const std::string& text) {
+    // The parser is recursive, and has no limit of its own.
+    pb::io::ArrayInputStream counted(text.data(),
+                                     static_cast<int>(text.size()));
+    pb::io::Tokenizer words(&counted, this);
+    for (int braces = 0, angles = 0, count = 0; words.Next(); ++count) {
+      const std::string& word = words.current().text;
+      if (count == 0 && word == "edition") return NoEditions();
+      braces = std::max(0, braces + (word == "{") - (word == "}"));
+      angles = std::max(0, angles + (word == "<") - (word == ">"));
+      if (std::max(braces, angles) > kSchemaLevelsMax) return NestedTooDeeply();
+    }
+    if (!error_.empty()) return error();
+    pb::io::ArrayInputStream input(text.data(), static_cast<int>(text.size()));
+    pb::io::Tokenizer tokens(&input, this);
+    pb::compiler::Parser parser;
+    parser.RecordErrorsTo(this);
+    parser.RecordSourceLocationsTo(&locations_);
+    return parser.Parse(&tokens, &file_) ? absl::OkStatus() : error();
+  }
+
+  // The pool would report each pair of overlapping ranges.
+  static absl::Status CheckRanges(const pb::Message& part) {
+    std::vector<std::pair<int64_t, int64_t>> ranges;
+    const auto add = [&](const auto& list, int64_t inclusive) {
+      for (const auto& each : list)
+        ranges.emplace_back(each.start(), each.end() + inclusive);
+    };
+    if (const auto* const message =
+            dynamic_cast<const pb::DescriptorProto*>(&part)) {
+      add(message->reserved_range(), 0);
+      add(message->extension_range(), 0);
+    } else if (const auto* const values =
+                   dynamic_cast<const pb::EnumDescriptorProto*>(&part)) {
+      add(values->reserved_range(), 1);
+    }
+    if (ranges.size() > kRangesMax)
+      return TooLarge("a type has more than 1,000 ranges of numbers");
+    std::ranges::sort(ranges);
+    for (size_t i = 1; i < ranges.size(); ++i) {
+      if (ranges[i].first < ranges[i - 1].second)
+        return InvalidSchema(absl::StrCat(
+            "two ranges of a type contain the number ", ranges[i].first));
+    }
+    return absl::OkStatus();
+  }
+
+  absl::Status CheckLimits(const pb::Message& part, size_t name_bytes) const {
+    // Its value is a text whose nesting nobody has checked.
+    if (serialized_ &&
+        part.GetDescriptor() == pb::UninterpretedOption::descriptor())
+      return InvalidSchema("the descriptor has an uninterpreted option",
+                           "compile it with protoc, or send the source");
+    RETURN_IF_ERROR(CheckRanges(part));
+    const pb::Reflection& reflection = *part.GetReflection();
+    std::vector<const pb::FieldDescriptor*> fields;
+    reflection.ListFields(part, &fields);
+    for (const pb::FieldDescriptor* const field : fields) {
+      const std::string& name = field->name();
+      if (field->message_type() == nullptr) {
+        const bool is_name = !field->is_repeated() &&
+                             (name == "name" || name == "type_name" ||
+                              name == "extendee" || name == "name_part");
+        const size_t bytes =
+            is_name ? reflection.GetString(part, field).size() : 0;
+        if (name == "name") name_bytes += bytes;
+        if (std::max(bytes, name_bytes) > kFullNameBytesMax)
+          return TooLarge("a full name has more than 512 bytes");
+      } else if (!field->is_repeated()) {
+        RETURN_IF_ERROR(CheckLimits(reflection.GetMessage(part, field), 0));
+      } else {
+        const int count = reflection.FieldSize(part, field);
+        if (name == "name" && count > kSchemaLevelsMax)
+          return NestedTooDeeply();
+        if (name == "uninterpreted_option" && count > kRangesMax)
+          return TooLarge("an element has more than 1,000 options");
+        for (int i = 0; i < count; ++i)
+          RETURN_IF_ERROR(CheckLimits(
+              reflection.GetRepeatedMessage(part, field, i), name_bytes));
+      }
+    }
+    return absl::OkStatus();
+  }
+
+  // The library would write its warnings about the file to standard error.
+  const pb::LogSilencer silencer_;
+  bool serialized_ = false;
+  pb::FileDescriptorProto file_;
+  pb::compiler::SourceLocationTable locations_;
+  std::string error_;
+};
+
+std::string DefaultJsonName(const std::string& name) {
+  std::string result;
+  for (size_t i = 0; i < name.size(); ++i) {
+    if (name[i] != '_')
+      result +=
+          i > 0 && name[i - 1] == '_' ? absl::ascii_toupper(name[i]) : name[i];
+  }
+  return result;
+}
+
+// Some generators write the default JSON names, and others do not.
+template <typename Scope>
+void ClearDefaultJsonNames(Scope& scope) {
+  const auto clear = [](auto& fields) {
+    for (pb::FieldDescriptorProto& field : fields) {
+      if (field.json_name() == DefaultJsonName(field.name()))
+        field.clear_json_name();
+    }
+  };
+  clear(*scope.mutable_extension());
+  if constexpr (std::is_same_v<Scope, pb::DescriptorProto>) {
+    clear(*scope.mutable_field());
+    for (auto& nested : *scope.mutable_nested_type())
+      ClearDefaultJsonNames(nested);
+  } else {
+    for (auto& message : *scope.mutable_message_type())
+      ClearDefaultJsonNames(message);
+  }
+}
+
+using SourceLines = std::list<absl::string_view>;
+
+// DebugString prints nested messages before all fields. A map counts as a
+// nested message too, so that would change the indexes by which records name
+// their type. This moves each nested message behind the map that precedes it.
+// It searches from `from` on, and returns the range of the lines of `type`.
+std::pair<SourceLines::iterator, SourceLines::iterator> RestoreOrder(
+    const pb::Descriptor& type, const std::string& indent,
+    SourceLines::iterator from, SourceLines& lines) {
+  const auto begin = std::find(
+      from, lines.end(), absl::StrCat(indent, "message ", type.name(), " {"));
+  const auto last = std::find(begin, lines.end(), indent + "}");
+  if (last == lines.end()) return {from, from};
+  const std::string inner = indent + "  ";
+  auto next = std::next(begin);
+  auto target = begin;
+  for (int i = 0; i < type.nested_type_count() && target != last; ++i) {
+    if (type.nested_type(i)->options().map_entry()) {
+      target =
+          std::find_if(std::next(target), last, [&](absl::string_view line) {
+            return absl::StartsWith(line, inner + "map<");
+          });
+      continue;
+    }
+    const auto [first, end] =
+        RestoreOrder(*type.nested_type(i), inner, next, lines);
+    next = end;
+    if (target == begin || first == end) continue;
+    lines.splice(std::next(std::exchange(target, std::prev(end))), lines, first,
+                 end);
+  }
+  return {begin, std::next(last)};
+}
+
+std::string SourceOf(const pb::FileDescriptor& file) {
+  const std::string text = file.DebugString();
+  // A group is a nested message that has no lines of its own.
+  if (absl::StrContains(text, " group ") &&
+      file.syntax() == pb::FileDescriptor::SYNTAX_PROTO2)
+    return text;
+  SourceLines lines = absl::StrSplit(text, '\n');
+  auto next = lines.begin();
+  for (int i = 0; i < file.message_type_count(); ++i)
+    next = RestoreOrder(*file.message_type(i), "", next, lines).second;
+  return absl::StrJoin(lines, "\n");
+}
+
+}  // namespace
+
+v1::SchemaFormat ProtobufSchema::FormatOf(std::string_view text) {
+  const bool base64 = std::ranges::all_of(text, [](char c) {
+    return absl::ascii_isalnum(c) || absl::StrContains("+/=\r\n", c);
+  });
+  return base64 ? v1::SCHEMA_FORMAT_SERIALIZED : v1::SCHEMA_FORMAT_SOURCE;
+}
+
+absl::StatusOr<std::unique_ptr<ProtobufSchema>> ProtobufSchema::Parse(
+    const std::string& text, const Imports& imports) {
+  auto schema = std::make_unique<ProtobufSchema>();
+  std::set<std::string> open;
+  RETURN_IF_ERROR(schema->Build(kOwnFileName, text, imports, open));
+  return schema;
+}
+
+absl::StatusOr<std::vector<std::string>> ProtobufSchema::ReferenceNames(
+    const std::string& text) {
+  ProtoSource source;
+  RETURN_IF_ERROR(source.Read(text));
+  std::vector<std::string> names;
+  for (const std::string& name : source.file().dependency()) {
+    if (WellKnownFile(name) == nullptr && BuiltInText(name).empty())
+      names.push_back(name);
+  }
+  return names;
+}
+
+absl::Status ProtobufSchema::Build(const std::string& name,
+                                   const std::string& text,
+                                   const Imports& imports,
+                                   std::set<std::string>& open) {
+  if (!open.insert(name).second)
+    return InvalidSchema("the file imports itself");
+  ProtoSource source;
+  RETURN_IF_ERROR(source.Read(text));
+  source.file().set_name(name);
+  ClearDefaultJsonNames(source.file());
+  for (const std::string& each : source.file().dependency())
+    RETURN_IF_ERROR(WithContext(BuildImport(each, imports, open),
+                                "import " + Excerpt(each)));
+  files_.push_back(pool_.BuildFileCollectingErrors(source.file(), &source));
+  return files_.back() == nullptr ? source.error() : absl::OkStatus();
+}
+
+absl::Status ProtobufSchema::BuildImport(const std::string& name,
+                                         const Imports& imports,
+                                         std::set<std::string>& open) {
+  if (pool_.FindFileByName(name) != nullptr) return absl::OkStatus();
+  std::string text = BuiltInText(name);
+  if (const pb::FileDescriptor* const known = WellKnownFile(name)) {
+    pb::FileDescriptorProto file;
+    known->CopyTo(&file);
+    text = absl::Base64Escape(file.SerializeAsString());
+  } else if (const auto given =
+                 std::ranges::find(imports, name, &v1::SchemaImport::name);
+             given != imports.end()) {
+    text = given->text();
+  }
+  if (text.empty())
+    return InvalidSchema("no reference has this name",
+                         "register that file, and add a reference to it");
+  return Build(name, text, imports, open);
+}
+
+std::string ProtobufSchema::Canonical() const {
+  pb::FileDescriptorProto file;
+  files_.back()->CopyTo(&file);
+  // Printers of .proto files change these orders, which no encoding depends on.
+  const auto sort_by = [](auto* list, auto key) {
+    std::stable_sort(list->pointer_begin(), list->pointer_end(),
+                     [&](auto* a, auto* b) { return key(*a) < key(*b); });
+  };
+  if (file.public_dependency().empty() && file.weak_dependency().empty())
+    sort_by(file.mutable_dependency(), std::identity());
+  std::vector<pb::DescriptorProto*> open(
+      file.mutable_message_type()->pointer_begin(),
+      file.mutable_message_type()->pointer_end());
+  for (size_t i = 0; i < open.size(); ++i) {
+    auto* const nested = open[i]->mutable_nested_type();
+    sort_by(open[i]->mutable_field(),
+            [](const auto& field) { return field.number(); });
+    // The order decides the indexes of nested messages, so it is kept.
+    open.insert(open.end(), nested->pointer_begin(), nested->pointer_end());
+  }
+  return file.SerializeAsString();
+}
+
+std::string ProtobufSchema::TextIn(v1::SchemaFormat format) const {
+  if (format == v1::SCHEMA_FORMAT_SOURCE)
+    return ToUtf8(SourceOf(*files_.back()));
+  pb::FileDescriptorProto file;
+  files_.back()->CopyTo(&file);
+  return absl::Base64Escape(file.SerializeAsString());
+}
+
+std::string ProtobufSchema::DescriptorSet() const {
+  pb::FileDescriptorSet set;
+  for (const pb::FileDescriptor* const file : files_)
+    file->CopyTo(set.add_file());
+  return set.SerializeAsString();
+}
+
+const ValueCodec* ProtobufSchema::CodecOf(const pb::Descriptor* type) const {
+  std::unique_ptr<ValueCodec>& codec = codecs_[type];
+  if (codec == nullptr) codec = MakeProtobufCodec(type);
+  return codec.get();
+}
+
+absl::StatusOr<const ValueCodec*> ProtobufSchema::CodecAt(
+    std::string_view* indexes) const {
+  const pb::FileDescriptor& file = *files_.back();
+  const auto next = [&] { return FromZigZag(TakeVarint(indexes).value_or(1)); };
+  const int64_t count = next();
+  // The count 0 is short for the first message.
+  const int64_t first = count <= 0 ? count : next();
+  const pb::Descriptor* type = first >= 0 && first < file.message_type_count()
+                                   ? file.message_type(static_cast<int>(first))
+                                   : nullptr;
+  for (int64_t i = 1; i < count && type != nullptr; ++i) {
+    const int64_t index = next();
+    type = index >= 0 && index < type->nested_type_count()
+               ? type->nested_type(static_cast<int>(index))
+               : nullptr;
+  }
+  if (type != nullptr) return CodecOf(type);
+  return InvalidValue(
+      "its message indexes name no message of its Protobuf schema");
+}
+
+absl::StatusOr<const ValueCodec*> ProtobufSchema::CodecNamed(
+    const std::string& message) const {
+  std::vector<std::string> names;
+  // The messages at the top level come first.
+  for (const pb::Descriptor* const type : MessagesOf(*files_.back())) {
+    const std::string& name = names.emplace_back(type->full_name());
+    if (message.empty() || name == message || name.ends_with("." + message))
+      return CodecOf(type);
+  }
+  return MakeError(
+      ErrorCode::kInvalidRequest,
+      "the schema has no message " + Excerpt(message),
+      names.empty() ? "use the file that defines the message"
+                    : "use one of " + Excerpt(absl::StrJoin(names, ", "), 400));
+}
+
+std::vector<const pb::Descriptor*> MessagesOf(const pb::FileDescriptor& file) {
+  std::vector<const pb::Descriptor*> all(file.message_type_count());
+  for (int i = 0; i < file.message_type_count(); ++i)
+    all[i] = file.message_type(i);
+  for (size_t at = 0; at < all.size(); ++at) {
+    for (int i = 0; i < all[at]->nested_type_count(); ++i) {
+      if (!all[at]->nested_type(i)->options().map_entry())
+        all.push_back(all[at]->nested_type(i));
+    }
+  }
+  return all;
+}
+
+}  // namespace barnabas::schema
