@@ -71,7 +71,8 @@ absl::Status NodeSecurity::OpenFolders(const v1::NodeListeners& listeners,
                        tls::NodeUri(cluster_id_, std::nullopt)};
   for (const v1::ListenerConfig* listener :
        {&listeners.client(), &listeners.peer(), &listeners.external(),
-        &listeners.kafka(), &listeners.kafka_external()}) {
+        &listeners.kafka(), &listeners.kafka_external(),
+        &listeners.schemas()}) {
     if (listener->advertised().empty()) continue;
     wanted[FolderOf(*listener)].purpose.hosts.push_back(
         HostOfAddress(listener->advertised()));

@@ -21,6 +21,7 @@
 #include "tools/cli/quorum/commands.h"
 #include "tools/cli/quota/commands.h"
 #include "tools/cli/rpc/commands.h"
+#include "tools/cli/schema/commands.h"
 #include "tools/cli/security/commands.h"
 #include "tools/cli/sql/commands.h"
 #include "tools/cli/storage/commands.h"
@@ -35,16 +36,16 @@ Command RootCommand() {
                .summary = "Event streaming over gRPC: the command line"};
   root.details = "Start with: barnabas dev start";
   root.children = {
-      DevCommands(),      ContextCommands(),   TopicCommands(),
-      ProduceCommand(),   ConsumeCommand(),    SqlCommand(),
-      ViewCommands(),     ConsoleCommand(),    ConsoleQueryCommand(),
-      GroupCommands(),    TxnCommands(),       ConfigCommands(),
-      BrokerCommands(),   PartitionCommands(), ClusterCommands(),
-      QuorumCommands(),   InspectCommands(),   StorageCommands(),
-      SecurityCommands(), QuotaCommands(),     BenchCommands(),
-      HealthCommand(),    RpcCommand(),        CompletionCommand(),
-      CompleteCommand(),  ManCommand(),        HelpCommand(),
-      VersionCommand()};
+      DevCommands(),       ContextCommands(),   TopicCommands(),
+      ProduceCommand(),    ConsumeCommand(),    SqlCommand(),
+      ViewCommands(),      ConsoleCommand(),    ConsoleQueryCommand(),
+      GroupCommands(),     TxnCommands(),       ConfigCommands(),
+      BrokerCommands(),    PartitionCommands(), ClusterCommands(),
+      QuorumCommands(),    InspectCommands(),   StorageCommands(),
+      SchemaCommands(),    SecurityCommands(),  QuotaCommands(),
+      BenchCommands(),     HealthCommand(),     RpcCommand(),
+      CompletionCommand(), CompleteCommand(),   ManCommand(),
+      HelpCommand(),       VersionCommand()};
   for (Command& unsupported : UnsupportedCommands()) {
     root.children.push_back(std::move(unsupported));
   }

@@ -33,11 +33,6 @@ Command Refused(const UnsupportedCommand& definition) {
 
 std::vector<UnsupportedCommand> UnsupportedOperationCommands() {
   return {
-      {"schema",
-       "Schemas",
-       "send records with any bytes; brokers do not check them",
-       {},
-       {"register", "get", "list", "check", "delete"}},
       {"check",
        "Monitoring checks",
        "barnabas cluster health, barnabas security certs inspect, "

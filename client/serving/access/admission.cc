@@ -16,6 +16,7 @@
 #include "absl/strings/str_replace.h"
 #include "absl/time/time.h"
 #include "client/serving/gate.h"
+#include "client/serving/web_server.h"
 #include "metadata/access/principal.h"
 #include "proto/types/error.h"
 #include "proto/types/status_macros.h"
@@ -39,6 +40,14 @@ std::string HostOfCall(const grpc::ServerContextBase& call) {
   if (peer.starts_with('%'))
     absl::StrReplaceAll({{"%5B", "["}, {"%5D", "]"}}, &peer);
   return access::HostOfPeer(peer);
+}
+
+absl::Status UseCertificate(env::PeerCertificate peer, access::Caller* caller) {
+  ASSIGN_OR_RETURN(caller->principal,
+                   access::PrincipalOfCertificate(peer.user));
+  caller->alias = access::AliasOfCertificate(peer.alias);
+  caller->certificate = std::move(peer.fingerprint);
+  return absl::OkStatus();
 }
 
 bool HasFlag(const google::protobuf::Message& request, const char* name) {
@@ -103,10 +112,7 @@ absl::Status Admission::IdentifyConnection(const grpc::ServerContextBase& call,
          secured->FindPropertyValues(GRPC_X509_PEM_CERT_PROPERTY_NAME)) {
       ASSIGN_OR_RETURN(env::PeerCertificate peer,
                        PeerOf({text.data(), text.size()}));
-      ASSIGN_OR_RETURN(caller->principal,
-                       access::PrincipalOfCertificate(peer.user));
-      caller->alias = access::AliasOfCertificate(peer.alias);
-      caller->certificate = std::move(peer.fingerprint);
+      RETURN_IF_ERROR(UseCertificate(std::move(peer), caller));
     }
   }
   // Authorize names the peer listener to a node that has called another one.
@@ -128,8 +134,36 @@ void Admission::Identify(const grpc::ServerContextBase& call,
   caller->client_name = ToUtf8(
       agent.substr(0, std::min(agent.find(" grpc-"), access::kNameBytesMax)));
   caller->session = options_.recorder->NewSession();
-  absl::Status status = IdentifyConnection(call, right, caller);
-  const auto credential = HeaderOf(call, "authorization");
+  LogIn(IdentifyConnection(call, right, caller),
+        HeaderOf(call, "authorization"), right, caller, std::move(done));
+}
+
+void Admission::IdentifyWeb(const WebRequest& request, access::Caller* caller,
+                            Done done) {
+  caller->listener = options_.listener;
+  caller->host = access::HostOfPeer(request.peer);
+  caller->client_name =
+      ToUtf8(request.Header("user-agent").substr(0, access::kNameBytesMax));
+  caller->session = options_.recorder->NewSession();
+  absl::Status status;
+  if (request.certificate.has_value())
+    status = UseCertificate(*request.certificate, caller);
+  if (request.lacks_certificate)
+    status = MakeError(
+        ErrorCode::kUnauthenticated,
+        "this listener requires a client certificate",
+        "send one, or set tls.client_certificates of the listener to optional");
+  std::optional<std::string_view> credential;
+  if (request.headers.contains("authorization"))
+    credential = request.headers.at("authorization");
+  LogIn(status, credential, v1::Right::default_instance(), caller,
+        std::move(done));
+}
+
+void Admission::LogIn(absl::Status status,
+                      std::optional<std::string_view> credential,
+                      const v1::Right& right, access::Caller* caller,
+                      Done done) {
   if (status.ok() && credential.has_value() &&
       options_.authenticate != nullptr) {
     return options_.authenticate(

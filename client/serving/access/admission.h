@@ -12,6 +12,7 @@
 
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -29,6 +30,8 @@
 #include "storage/env/net/peer_certificate.h"
 
 namespace barnabas::rpc {
+
+struct WebRequest;
 
 // The newest rules that a node has.
 struct KnownRules {
@@ -72,6 +75,9 @@ class Admission {
   // arguments stay valid until then.
   void Identify(const grpc::ServerContextBase& call, const v1::Right& right,
                 access::Caller* caller, Done done);
+  // The same for a request of HTTP.
+  void IdentifyWeb(const WebRequest& request, access::Caller* caller,
+                   Done done);
   // Checks a right on the cluster, and whether the node can check the others.
   // `request` is null for streams.
   absl::Status Authorize(const v1::Right& right,
@@ -86,6 +92,9 @@ class Admission {
   absl::Status IdentifyConnection(const grpc::ServerContextBase& call,
                                   const v1::Right& right,
                                   access::Caller* caller);
+  // Continues with the password or token. `status` is the result so far.
+  void LogIn(absl::Status status, std::optional<std::string_view> credential,
+             const v1::Right& right, access::Caller* caller, Done done);
   absl::StatusOr<env::PeerCertificate> PeerOf(absl::string_view certificate);
   absl::Status CheckNotBlocked(const access::Caller& caller) const;
   void Throttle(const v1::Right& right, const access::Caller& caller,

@@ -40,6 +40,7 @@ struct Target {
   // Without brackets.
   std::string host;
   uint16_t port = kHttpsPort;
+  bool plain = false;
   std::string path;
   std::vector<std::pair<std::string, std::string>> headers;
 };
@@ -62,12 +63,15 @@ absl::Status GetFailure(
 absl::StatusOr<Target> TargetOf(const HttpsRequest& request) {
   const tls::Owned<evhttp_uri, evhttp_uri_free> uri(
       evhttp_uri_parse(request.url.c_str()));
-  if (!request.url.starts_with("https://") || uri == nullptr ||
+  const bool plain = request.permits_http && request.url.starts_with("http://");
+  if ((!plain && !request.url.starts_with("https://")) || uri == nullptr ||
       evhttp_uri_get_host(uri.get()) == nullptr ||
       *evhttp_uri_get_host(uri.get()) == '\0' ||
       evhttp_uri_get_userinfo(uri.get()) != nullptr)
     return GetFailure("the URL is not accepted", "use https://HOST/PATH");
   Target target;
+  target.plain = plain;
+  if (plain) target.port = 80;
   std::string authority = evhttp_uri_get_host(uri.get());
   target.host = authority.starts_with('[')
                     ? authority.substr(1, authority.size() - 2)
@@ -84,6 +88,9 @@ absl::StatusOr<Target> TargetOf(const HttpsRequest& request) {
                     {"Accept", "*/*"},
                     {"User-Agent", "barnabas"},
                     {"Connection", "close"}};
+  if (!request.basic.empty())
+    target.headers.emplace_back("Authorization",
+                                "Basic " + absl::Base64Escape(request.basic));
   if (request.bearer_file.empty()) return target;
   ASSIGN_OR_RETURN(tls::PemFile bearer, tls::ReadPemFile(request.bearer_file));
   absl::StripAsciiWhitespace(&bearer.text);
@@ -149,7 +156,6 @@ void OnResponse(evhttp_request* request, void* argument) {
 absl::Status SendGet(const Target& target, evhttp_connection* connection,
                      Response* response) {
   evhttp_connection_set_max_headers_size(connection, 64 * kKiB);
-  evhttp_connection_set_max_body_size(connection, kMiB);
   evhttp_request* const get = evhttp_request_new(OnResponse, response);
   CHECK(get != nullptr) << "no memory for a request";
   evhttp_request_set_error_cb(get,
@@ -182,10 +188,13 @@ absl::StatusOr<Response> GetFrom(const std::string& address,
        SSL_set_tlsext_host_name(ssl.get(), host) != 1))
     return GetFailure("the host name is invalid: " + tls::TakeOpenSslError());
   // The connection owns the stream, which owns a second reference to `ssl`.
-  SSL_up_ref(ssl.get());
-  bufferevent* const stream = bufferevent_openssl_socket_new(
-      base.get(), -1, ssl.get(), BUFFEREVENT_SSL_CONNECTING,
-      BEV_OPT_CLOSE_ON_FREE | BEV_OPT_DEFER_CALLBACKS);
+  if (!target.plain) SSL_up_ref(ssl.get());
+  bufferevent* const stream =
+      target.plain
+          ? bufferevent_socket_new(base.get(), -1, BEV_OPT_CLOSE_ON_FREE)
+          : bufferevent_openssl_socket_new(
+                base.get(), -1, ssl.get(), BUFFEREVENT_SSL_CONNECTING,
+                BEV_OPT_CLOSE_ON_FREE | BEV_OPT_DEFER_CALLBACKS);
   CHECK(stream != nullptr) << "no memory for a stream";
   const tls::Owned<evhttp_connection, evhttp_connection_free> connection(
       evhttp_connection_base_bufferevent_new(base.get(), nullptr, stream,
@@ -195,6 +204,7 @@ absl::StatusOr<Response> GetFrom(const std::string& address,
   CHECK(connection != nullptr && tick != nullptr &&
         event_add(tick.get(), &kCheckInterval) == 0)
       << "no memory for a connection";
+  evhttp_connection_set_max_body_size(connection.get(), request.body_bytes_max);
   RETURN_IF_ERROR(SendGet(target, connection.get(), &response));
   const env::SystemClock clock;
   while (!response.ended) {
@@ -209,18 +219,20 @@ absl::StatusOr<Response> GetFrom(const std::string& address,
   if (response.status != 0 || response.too_large) return response;
   const auto verdict = SSL_get_verify_result(ssl.get());
   if (verdict == X509_V_OK)
-    return GetFailure(
-        "the connection was refused or closed, or the server does not use "
-        "HTTPS");
+    return GetFailure(absl::StrCat(
+        "the connection was refused or closed, or the server does not use ",
+        target.plain ? "plain HTTP" : "HTTPS"));
   return MakeError(ErrorCode::kUnauthenticated,
                    absl::StrCat("the server's certificate is refused: ",
                                 X509_verify_cert_error_string(verdict)),
                    "check the host name and \"ca_file\"");
 }
 
-absl::StatusOr<std::string> GetBody(const HttpsRequest& request) {
+absl::StatusOr<HttpsResponse> GetResponse(const HttpsRequest& request) {
   ASSIGN_OR_RETURN(const Target target, TargetOf(request));
-  ASSIGN_OR_RETURN(const TlsContext context, ContextTrusting(request.ca_file));
+  ASSIGN_OR_RETURN(const TlsContext context,
+                   target.plain ? TlsContext(SSL_CTX_new(TLS_client_method()))
+                                : ContextTrusting(request.ca_file));
   ASSIGN_OR_RETURN(const auto addresses, AddressesOf(target.host));
   absl::StatusOr<Response> response = GetFailure("the host has no address");
   for (const std::string& address : addresses) {
@@ -229,13 +241,15 @@ absl::StatusOr<std::string> GetBody(const HttpsRequest& request) {
   }
   RETURN_IF_ERROR(response.status());
   if (response->too_large)
-    return GetFailure("the response is larger than 1 MiB", "check the URL");
-  if (response->status == HTTP_OK) return std::move(response->body);
-  return GetFailure(
-      absl::StrCat("the response has the status ", response->status),
-      response->status / 100 == 3
-          ? "use the final URL, because redirects are not followed"
-          : "check the server, the URL and \"bearer_file\"");
+    return GetFailure(absl::StrCat("the response is larger than ",
+                                   request.body_bytes_max / kMiB, " MiB"),
+                      "check the URL");
+  return HttpsResponse{response->status, std::move(response->body)};
+}
+
+absl::Status WithUrl(const absl::Status& status, const HttpsRequest& request) {
+  return WithContext(status,
+                     absl::CEscape(request.url.substr(0, kUrlBytesShown)));
 }
 
 }  // namespace
@@ -245,11 +259,21 @@ void PrepareHttpsGet() {
   CHECK(evthread_use_pthreads() == 0) << "libevent lacks threads";
 }
 
+absl::StatusOr<HttpsResponse> HttpsFetch(const HttpsRequest& request) {
+  absl::StatusOr<HttpsResponse> response = GetResponse(request);
+  if (response.ok()) return response;
+  return WithUrl(response.status(), request);
+}
+
 absl::StatusOr<std::string> HttpsGet(const HttpsRequest& request) {
-  absl::StatusOr<std::string> body = GetBody(request);
-  if (body.ok()) return body;
-  return WithContext(body.status(),
-                     absl::CEscape(request.url.substr(0, kUrlBytesShown)));
+  ASSIGN_OR_RETURN(HttpsResponse response, HttpsFetch(request));
+  if (response.status == HTTP_OK) return std::move(response.body);
+  return WithUrl(
+      GetFailure(absl::StrCat("the response has the status ", response.status),
+                 response.status / 100 == 3
+                     ? "use the final URL, because redirects are not followed"
+                     : "check the server, the URL and \"bearer_file\""),
+      request);
 }
 
 }  // namespace barnabas::credentials

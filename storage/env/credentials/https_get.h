@@ -7,10 +7,12 @@
 #define BARNABAS_STORAGE_ENV_CREDENTIALS_HTTPS_GET_H_
 
 #include <atomic>
+#include <cstdint>
 #include <string>
 
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
+#include "proto/types/units.h"
 
 namespace barnabas::credentials {
 
@@ -24,12 +26,24 @@ struct HttpsRequest {
   absl::Duration timeout = absl::Seconds(5);
   // Setting it ends the call, but does not interrupt the resolver. May be null.
   const std::atomic<bool>* cancelled = nullptr;
+  // "USER:PASSWORD", if the server needs them.
+  std::string basic = {};
+  // Whether the URL may begin with http://.
+  bool permits_http = false;
+  int64_t body_bytes_max = kMiB;
+};
+
+struct HttpsResponse {
+  int status = 0;
+  std::string body;
 };
 
 // Initialises libevent. Call it before starting a thread that calls HttpsGet.
 void PrepareHttpsGet();
 
-// Returns the body of a response with status 200 and at most 1 MiB.
+// Returns a response with any status.
+absl::StatusOr<HttpsResponse> HttpsFetch(const HttpsRequest& request);
+// Returns the body of a response with status 200.
 absl::StatusOr<std::string> HttpsGet(const HttpsRequest& request);
 
 }  // namespace barnabas::credentials

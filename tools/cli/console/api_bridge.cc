@@ -15,6 +15,8 @@
 #include "tools/cli/frame/exit_code.h"
 #include "tools/cli/output/tree.h"
 #include "tools/cli/rpc/method_table.h"
+#include "tools/cli/schema/commands.h"
+#include "tools/cli/schema/schema_diff.h"
 
 namespace barnabas::cli {
 namespace {
@@ -28,6 +30,9 @@ constexpr const char* kPageMethods[] = {"ClusterAdmin/CheckHealth",
                                         "Groups/ListGroups",
                                         "Groups/RemoveMember",
                                         "Groups/ResetOffsets",
+                                        "Schemas/GetSchema",
+                                        "Schemas/GetSchemaSettings",
+                                        "Schemas/ListSchemas",
                                         "Security/CheckAccess",
                                         "Security/DescribeAccess",
                                         "Security/WhoAmI",
@@ -57,7 +62,7 @@ absl::Status ParsePageMessage(const std::string& json,
 }
 
 absl::Status WriteMessage(const google::protobuf::Message& message,
-                          WebReply& reply) {
+                          rpc::WebReply& reply) {
   google::protobuf::util::JsonPrintOptions options;
   options.always_print_primitive_fields = true;
   std::string json;
@@ -104,6 +109,23 @@ absl::Status CallMethod(const google::protobuf::MethodDescriptor& method,
       },
       [] { return false; }));
   return WriteMessage(*response, call.reply);
+}
+
+absl::Status CompareSchemas(const ApiCall& call) {
+  ASSIGN_OR_RETURN(const auto admin, client::SchemaAdmin::Create(call.options));
+  std::vector<std::string> texts;
+  for (const char* const side : {"from", "to"}) {
+    ASSIGN_OR_RETURN(const int32_t version,
+                     ParseSchemaVersion(call.Field(side)));
+    ASSIGN_OR_RETURN(
+        texts.emplace_back(),
+        ComparableText(*admin, ToUtf8(call.Field("subject")), version));
+  }
+  Tree lines = Tree::List();
+  for (const std::string& line : DiffLines(texts[0], texts[1]))
+    lines.items.push_back(Tree::Text(line));
+  return call.reply.Write(
+      ToJson(Tree::Object().Add("lines", std::move(lines)), false) + "\n");
 }
 
 absl::Status PreviewDeletions(const std::string& json, const ApiCall& call) {

@@ -26,6 +26,10 @@ absl::Status CallMethod(const google::protobuf::MethodDescriptor& method,
 // stored records that this change would delete.
 absl::Status PreviewDeletions(const std::string& json, const ApiCall& call);
 
+// Replies with the lines of DiffLines for the versions "from" and "to" of a
+// "subject".
+absl::Status CompareSchemas(const ApiCall& call);
+
 }  // namespace barnabas::cli
 
 #endif  // BARNABAS_TOOLS_CLI_CONSOLE_API_BRIDGE_H_

@@ -10,9 +10,9 @@
 
 #include "absl/status/status.h"
 #include "client/admin/admin.h"
+#include "client/serving/web_server.h"
 #include "proto/types/error.h"
 #include "proto/types/text.h"
-#include "tools/cli/console/web_server.h"
 #include "tools/cli/frame/error_text.h"
 #include "tools/cli/output/tree.h"
 
@@ -22,7 +22,7 @@ struct ApiCall {
   // Both have the identity of the user.
   client::Admin& admin;
   client::ClientOptions options;
-  WebReply& reply;
+  rpc::WebReply& reply;
   // The top-level fields of the body. Objects and lists stay JSON.
   std::map<std::string, std::string> fields = {};
 

@@ -46,7 +46,7 @@ struct ConsoleFlags {
 };
 
 absl::Status CheckModes(const ConsoleFlags& flags,
-                        const WebServer::Options& web) {
+                        const rpc::WebServer::Options& web) {
   if (flags.allow_changes && flags.read_only)
     return UsageError("--allow-changes and --read-only exclude each other");
   if (flags.shared) {
@@ -116,8 +116,8 @@ absl::StatusOr<std::shared_ptr<tls::CertificateSource>> OpenConsoleTls(
                     HintOf(source.status()));
 }
 
-absl::StatusOr<std::unique_ptr<WebServer>> StartWeb(WebServer::Options web,
-                                                    bool any_port) {
+absl::StatusOr<std::unique_ptr<rpc::WebServer>> StartWeb(
+    rpc::WebServer::Options web, bool any_port) {
   web.headers = {{"Content-Security-Policy",
                   // The hash permits the script in index.html.
                   "default-src 'self'; script-src 'self' "
@@ -130,19 +130,19 @@ absl::StatusOr<std::unique_ptr<WebServer>> StartWeb(WebServer::Options web,
                  {"Cache-Control", "no-store, no-transform"},
                  // Makes nginx pass streams on at once.
                  {"X-Accel-Buffering", "no"}};
-  auto server = WebServer::Start(web);
+  auto server = rpc::WebServer::Start(web);
   const auto is_taken = [&] {
     return !server.ok() && CodeOf(server.status()) == ErrorCode::kAddressInUse;
   };
   while (any_port && is_taken() && --web.port >= kConsoleSparePort)
-    server = WebServer::Start(web);
+    server = rpc::WebServer::Start(web);
   if (!server.ok())
     return WithHint(server.status(), "name another address with --listen");
   return server;
 }
 
 absl::Status RunConsole(Session& session, const ConsoleFlags& flags) {
-  WebServer::Options web;
+  rpc::WebServer::Options web;
   web.host = "127.0.0.1";
   web.port = kConsolePort;
   if (!flags.listen.empty() &&
@@ -163,7 +163,7 @@ absl::Status RunConsole(Session& session, const ConsoleFlags& flags) {
     web.tls = tls::MakeHttpTls(certificate, /*client_certificates=*/false);
   }
   ASSIGN_OR_RETURN(const auto site, ConsoleSite::Create(options));
-  web.handle = [&site](const WebRequest& request, WebReply& reply) {
+  web.handle = [&site](const rpc::WebRequest& request, rpc::WebReply& reply) {
     site->Handle(request, reply);
   };
   std::signal(SIGPIPE, SIG_IGN);

@@ -69,7 +69,7 @@ absl::StatusOr<std::unique_ptr<ConsoleSite>> ConsoleSite::Create(
   return site;
 }
 
-void ConsoleSite::Handle(const WebRequest& request, WebReply& reply) {
+void ConsoleSite::Handle(const rpc::WebRequest& request, rpc::WebReply& reply) {
   const absl::Status status = Route(request, reply);
   if (status.ok()) return;
   reply.SetHead(HttpStatusOf(status), "application/json");
@@ -77,7 +77,8 @@ void ConsoleSite::Handle(const WebRequest& request, WebReply& reply) {
   reply.Write(StatusLine("error", status)).IgnoreError();
 }
 
-absl::Status ConsoleSite::Route(const WebRequest& request, WebReply& reply) {
+absl::Status ConsoleSite::Route(const rpc::WebRequest& request,
+                                rpc::WebReply& reply) {
   const std::string local_path = options_.guard.LocalPath(request);
   absl::string_view path = local_path;
   // Probes use the address of the pod.
@@ -105,7 +106,8 @@ absl::Status ConsoleSite::Route(const WebRequest& request, WebReply& reply) {
 }
 
 absl::Status ConsoleSite::CallApi(const std::string& name,
-                                  const WebRequest& request, WebReply& reply) {
+                                  const rpc::WebRequest& request,
+                                  rpc::WebReply& reply) {
   ASSIGN_OR_RETURN(const std::string token, options_.guard.Identify(request));
   ApiCall call{*admin_, options_.client, reply};
   std::optional<client::CallToken> scope;
@@ -144,6 +146,8 @@ absl::Status ConsoleSite::CallApi(const std::string& name,
     return RunRead(principal, [&] { return StreamRecords(call); });
   if (name == "sql")
     return RunRead(principal, [&] { return RunQueryProcess(call); });
+  if (name == "schema-diff")
+    return RunRead(principal, [&] { return CompareSchemas(call); });
   if (name == "deletions")
     return RunRead(principal,
                    [&] { return PreviewDeletions(request.body, call); });

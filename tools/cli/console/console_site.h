@@ -35,15 +35,15 @@ class ConsoleSite {
   // In shared mode, it fails unless authorization is on.
   static absl::StatusOr<std::unique_ptr<ConsoleSite>> Create(Options options);
 
-  void Handle(const WebRequest& request, WebReply& reply);
+  void Handle(const rpc::WebRequest& request, rpc::WebReply& reply);
 
  private:
   explicit ConsoleSite(Options options) : options_(std::move(options)) {}
 
   bool shared() const { return options_.guard.key.empty(); }
-  absl::Status Route(const WebRequest& request, WebReply& reply);
-  absl::Status CallApi(const std::string& name, const WebRequest& request,
-                       WebReply& reply);
+  absl::Status Route(const rpc::WebRequest& request, rpc::WebReply& reply);
+  absl::Status CallApi(const std::string& name, const rpc::WebRequest& request,
+                       rpc::WebReply& reply);
   // Returns the principal of this thread's calls, if authorization is on.
   absl::StatusOr<std::string> CheckedPrincipal();
   absl::Status CheckMayChange() const;

@@ -194,6 +194,7 @@ absl::Status RunQueryChild(Session& session) {
   };
   SqlAccess access;
   ASSIGN_OR_RETURN(access.reading.client, ChildOptions(input));
+  access.schemas = std::make_shared<SchemaCache>(access.reading.client);
   ASSIGN_OR_RETURN(access.admin, client::Admin::Create(access.reading.client));
   RETURN_IF_ERROR(LimitProcessMemory(kQueryMemoryBytesMax));
   access.warn = access.reading.on_deleted = [&](const std::string& message) {
@@ -232,7 +233,7 @@ absl::StatusOr<pid_t> SpawnQuery(const std::string& input, int output) {
 }
 
 // Relays whole lines, so that an error can follow them.
-absl::Status RelayLines(int source, WebReply& reply) {
+absl::Status RelayLines(int source, rpc::WebReply& reply) {
   std::string partial;
   std::array<char, 64 * kKiB> buffer;
   while (true) {

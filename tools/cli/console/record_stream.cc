@@ -17,6 +17,7 @@
 #include "absl/time/time.h"
 #include "proto/types/error.h"
 #include "proto/types/json_string.h"
+#include "proto/types/schema_names.h"
 #include "proto/types/status_macros.h"
 #include "proto/types/text.h"
 #include "proto/types/units.h"
@@ -28,9 +29,11 @@
 #include "tools/cli/formats/record_json.h"
 #include "tools/cli/frame/exit_code.h"
 #include "tools/cli/frame/values.h"
+#include "tools/cli/output/json_reader.h"
 #include "tools/cli/output/tree.h"
 #include "tools/cli/records/record_decoder.h"
 #include "tools/cli/records/record_filter.h"
+#include "tools/cli/records/schema_cache.h"
 
 namespace barnabas::cli {
 namespace {
@@ -61,8 +64,40 @@ Tree ShownTree(std::optional<std::string_view> bytes, size_t bytes_max,
   return tree;
 }
 
-std::string RecordLine(const ReadChunk& chunk, const record::RecordView& record,
-                       bool detail) {
+// Shows a key or value as JSON if it has a schema. "hex" has the stored bytes.
+Tree DecodedTree(SchemaCache& schemas, const record::RecordView& record,
+                 SchemaCache::Part part, size_t bytes_max, bool indent) {
+  const bool key = part == SchemaCache::Part::kKey;
+  const std::optional<std::string_view> stored =
+      key ? record.key : record.value;
+  std::string buffer;
+  const auto opened = schemas.Decode(record, part, &buffer);
+  if (!opened.ok() || !opened->framed) {
+    Tree tree = ShownTree(stored, bytes_max, indent);
+    // Many keys are binary numbers, which only look as if they had an id.
+    if (!opened.ok() && !(key && absl::IsNotFound(opened.status())))
+      tree.Add("undecodable",
+               Tree::Text(ToUtf8(AsStd(opened.status().message()))));
+    return tree;
+  }
+  const ShownBytes shown = ShowBytes(opened->payload, bytes_max, indent);
+  Tree about = Tree::Object();
+  if (opened->schema != nullptr) {
+    const v1::SchemaVersion& version = opened->schema->version;
+    about.Add("id", Tree::Number(version.id()))
+        .Add("type", Tree::Text(schema::TextOf(version.schema().type())));
+  }
+  return Tree::Object()
+      .Add("format", Tree::Text(shown.format))
+      .Add("text", Tree::Text(shown.text))
+      .Add("size", NumberText(std::ssize(*stored)))
+      .Add("cut", Tree::Bool(shown.cut || stored->size() > bytes_max))
+      .Add("hex", Tree::Text(HexText(stored->substr(0, bytes_max))))
+      .Add("schema", std::move(about));
+}
+
+std::string RecordLine(SchemaCache& schemas, const ReadChunk& chunk,
+                       const record::RecordView& record, bool detail) {
   Tree headers = Tree::List();
   for (const record::HeaderView& header :
        record.headers.subspan(0, detail ? 200 : 0)) {
@@ -75,8 +110,10 @@ std::string RecordLine(const ReadChunk& chunk, const record::RecordView& record,
   tree.Add("partition", Tree::Number(chunk.partition.partition))
       .Add("offset", NumberText(record.offset.value()))
       .Add("timestampMs", NumberText(record.timestamp_ms))
-      .Add("key", ShownTree(record.key, detail ? kMiB : 256, detail))
-      .Add("value", ShownTree(record.value, detail ? kMiB : kKiB, detail))
+      .Add("key", DecodedTree(schemas, record, SchemaCache::Part::kKey,
+                              detail ? kMiB : 256, detail))
+      .Add("value", DecodedTree(schemas, record, SchemaCache::Part::kValue,
+                                detail ? kMiB : kKiB, detail))
       .Add("headers", std::move(headers))
       .Add("headerCount", Tree::Number(std::ssize(record.headers)))
       .Add("malformed", Tree::Text(ToUtf8(chunk.malformed)));
@@ -243,8 +280,22 @@ class RecordStream {
            (record.timestamp_ms >= since_ms_ &&
             (record.timestamp_ms < until_ms_ || until_ms_ == INT64_MAX) &&
             (keys_.empty()
-                 ? filter_.Matches(record)
+                 ? filter_.Matches(record) || MatchesDecoded(record)
                  : record.key.has_value() && keys_.contains(*record.key)));
+  }
+
+  bool MatchesDecoded(const record::RecordView& stored) {
+    const auto key =
+        schemas_.Decode(stored, SchemaCache::Part::kKey, &key_json_);
+    const auto value =
+        schemas_.Decode(stored, SchemaCache::Part::kValue, &value_json_);
+    record::RecordView decoded;
+    // A user types a key that is a string without its quotes.
+    if (key.ok() && key->framed)
+      decoded.key = key_json_ = PlainJson(key->payload);
+    if (value.ok() && value->framed) decoded.value = value->payload;
+    return (decoded.key.has_value() || decoded.value.has_value()) &&
+           filter_.Matches(decoded);
   }
 
   absl::StatusOr<RangeReader::Polled> Poll() {
@@ -253,6 +304,12 @@ class RecordStream {
     for (const ReadChunk& chunk : polled.chunks) {
       read_ += std::ssize(chunk.records);
       read_bytes_ += chunk.bytes();
+      for (const auto part :
+           {SchemaCache::Part::kValue, SchemaCache::Part::kKey}) {
+        const absl::Status fetched = schemas_.Fetch(chunk.records, part);
+        if (!fetched.ok() && !std::exchange(lacks_schemas_, true))
+          Notice(ToUtf8(AsStd(fetched.message())));
+      }
     }
     for (const auto& failure : polled.failures)
       out_ += StatusLine("problem", failure.status);
@@ -287,7 +344,7 @@ class RecordStream {
                 chunk,
                 [&](const auto& record) { return Matches(chunk, record); },
                 [&](const auto& record) {
-                  return RecordLine(chunk, record, mode_ == "record");
+                  return RecordLine(schemas_, chunk, record, mode_ == "record");
                 }))
           continue;
         open.erase(chunk.partition);
@@ -334,7 +391,7 @@ class RecordStream {
         for (const record::RecordView& record : chunk.records) {
           if (!Matches(chunk, record)) continue;
           if (allowance-- > 0) {
-            out_ += RecordLine(chunk, record, false);
+            out_ += RecordLine(schemas_, chunk, record, false);
           } else {
             ++skipped_;
           }
@@ -394,6 +451,11 @@ class RecordStream {
   int64_t until_ms_ = 0;
   // The partitions whose leaders have not answered.
   ReadRanges postponed_;
+
+  SchemaCache schemas_{call_.options};
+  bool lacks_schemas_ = false;
+  std::string key_json_;
+  std::string value_json_;
 
   // The progress.
   RangeReader reader_;

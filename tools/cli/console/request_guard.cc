@@ -23,7 +23,7 @@ std::string WithoutPort(const std::string& host) {
 
 }  // namespace
 
-bool HasProxyPassword(const WebRequest& request) {
+bool HasProxyPassword(const rpc::WebRequest& request) {
   return absl::StartsWithIgnoreCase(request.Header("authorization"), "Basic ");
 }
 
@@ -48,18 +48,18 @@ absl::Status RequestGuard::AddPublicUrl(const std::string& url) {
   return absl::OkStatus();
 }
 
-std::string RequestGuard::LocalPath(const WebRequest& request) const {
+std::string RequestGuard::LocalPath(const rpc::WebRequest& request) const {
   std::string path = request.path;
   // The longest match comes last. The prefix itself may be "/api".
   for (const std::string& prefix : prefixes) {
     if ((request.path + "/")
-            .starts_with(prefix + (request.is_post ? "/api/" : "/")))
+            .starts_with(prefix + (request.method == "POST" ? "/api/" : "/")))
       path = request.path.substr(prefix.size());
   }
   return path;
 }
 
-absl::Status RequestGuard::CheckSite(const WebRequest& request) const {
+absl::Status RequestGuard::CheckSite(const rpc::WebRequest& request) const {
   const std::string host = absl::AsciiStrToLower(request.Header("host"));
   const std::string origin = absl::AsciiStrToLower(request.Header("origin"));
   const std::string forwarded =
@@ -88,10 +88,10 @@ absl::Status RequestGuard::CheckSite(const WebRequest& request) const {
 }
 
 absl::StatusOr<std::string> RequestGuard::Identify(
-    const WebRequest& request) const {
+    const rpc::WebRequest& request) const {
   // A form of another site cannot send this type, although a proxy may add a
   // token to it.
-  if (!request.is_post ||
+  if (request.method != "POST" ||
       !request.Header("content-type").starts_with("application/json"))
     return MakeError(ErrorCode::kPermissionDenied,
                      "the API takes only POST with application/json",

@@ -8,13 +8,13 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "tools/cli/console/web_server.h"
+#include "client/serving/web_server.h"
 
 namespace barnabas::cli {
 
 // Whether a proxy uses the header Authorization for a password of its own. The
 // page then sends its key or token in X-Barnabas-Authorization.
-bool HasProxyPassword(const WebRequest& request);
+bool HasProxyPassword(const rpc::WebRequest& request);
 
 struct RequestGuard {
   // Empty in shared mode, where brokers check the token of each request.
@@ -28,11 +28,11 @@ struct RequestGuard {
   // Returns a usage error unless it begins with http:// or https://.
   absl::Status AddPublicUrl(const std::string& url);
   // Returns the path without a prefix that a proxy has left in it.
-  std::string LocalPath(const WebRequest& request) const;
+  std::string LocalPath(const rpc::WebRequest& request) const;
   // PERMISSION_DENIED for an unknown Host, or for the Origin of another site.
-  absl::Status CheckSite(const WebRequest& request) const;
+  absl::Status CheckSite(const rpc::WebRequest& request) const;
   // Returns the token for the brokers, which is empty in personal mode.
-  absl::StatusOr<std::string> Identify(const WebRequest& request) const;
+  absl::StatusOr<std::string> Identify(const rpc::WebRequest& request) const;
 };
 
 }  // namespace barnabas::cli

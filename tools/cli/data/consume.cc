@@ -15,6 +15,7 @@
 #include "tools/cli/data/corrupt_batch.h"
 #include "tools/cli/data/group_member.h"
 #include "tools/cli/data/record_printer.h"
+#include "tools/cli/data/record_schemas.h"
 #include "tools/cli/frame/connect.h"
 #include "tools/cli/frame/diagnosis.h"
 #include "tools/cli/frame/error_text.h"
@@ -44,6 +45,7 @@ struct Flags {
   std::string rack;
   MemberFlags member;
   std::optional<RecordFilter> filter;
+  DecodeFlags decode;
 };
 
 // Whether to read partitions that are added to the topics later: if neither
@@ -57,10 +59,11 @@ bool FollowsTopics(const ConsumeSelection& wish) {
 class Run {
  public:
   Run(Session* session, const Flags* flags, RecordPrinter printer,
-      client::Consumer* consumer)
+      ConsumeDecoder* decoder, client::Consumer* consumer)
       : session_(*session),
         flags_(*flags),
         printer_(std::move(printer)),
+        decoder_(*decoder),
         consumer_(*consumer) {}
 
   absl::Status Assign(const std::vector<PlannedPartition>& planned) {
@@ -152,6 +155,7 @@ class Run {
         at = until_.emplace(partition, std::nullopt).first;
       }
       unconfirmed_.erase(at->first);
+      RETURN_IF_ERROR(decoder_.Prepare(*batch));
       bool done = false;
       for (const record::RecordView& record : batch->records()) {
         const int64_t offset = record.offset.value();
@@ -160,8 +164,9 @@ class Run {
           break;
         }
         if (Enough()) break;
-        if (filter_.Matches(record)) {
-          printer_.Print(*batch, record, &text);
+        const record::RecordView shown = decoder_.Decode(*batch, record);
+        if (filter_.Matches(shown)) {
+          printer_.Print(*batch, shown, &text);
           ++printed_;
         }
         done = at->second.has_value() && offset + 1 >= *at->second;
@@ -250,6 +255,7 @@ class Run {
   Session& session_;
   const Flags& flags_;
   const RecordPrinter printer_;
+  ConsumeDecoder& decoder_;
   client::Consumer& consumer_;
   RecordFilter filter_ = flags_.filter.value_or(RecordFilter());
 
@@ -284,14 +290,17 @@ absl::Status Consume(Session& session, Flags flags) {
     return UsageError(
         "--read-committed and --read-uncommitted exclude each other");
   options.read_uncommitted = flags.wish.read_uncommitted;
+  ConsumeDecoder decoder(&session, options.client);
+  RETURN_IF_ERROR(decoder.Configure(flags.decode));
   if (!flags.member.group.empty()) {
     if (flags.filter.has_value())
       return UsageError(
           "a member of a group cannot search, because it would commit records "
           "that it has not printed",
           "leave out -g");
-    return ConsumeAsMember(session, flags.member, flags.wish, options, printer,
-                           flags.count);
+    RETURN_IF_ERROR(ConsumeAsMember(session, flags.member, flags.wish, options,
+                                    printer, &decoder, flags.count));
+    return decoder.Verdict();
   }
   if (flags.member != MemberFlags()) {
     return UsageError(
@@ -311,11 +320,11 @@ absl::Status Consume(Session& session, Flags flags) {
         "--from-beginning reads the stored records");
   }
   session.interrupt().Arm();
-  Run run(&session, &flags, std::move(printer), consumer.get());
+  Run run(&session, &flags, std::move(printer), &decoder, consumer.get());
   RETURN_IF_ERROR(run.Assign(planned));
   const absl::Status status = run.Loop();
   consumer->Close().IgnoreError();
-  return status;
+  return status.ok() ? decoder.Verdict() : status;
 }
 
 void AddLaterFlags(std::vector<Flag>* table) {
@@ -387,6 +396,7 @@ void AddFlags(Flags* flags, std::vector<Flag>* table) {
                     .help = "Continue after damaged records that no replica "
                             "has; default: stop.",
                     .set = SetSwitch(&flags->wish.skip_damaged)});
+  AddDecodeFlags(&flags->decode, table);
   AddSearchFlags(flags, table);
   AddMemberFlags(&flags->member, table);
   AddLaterFlags(table);

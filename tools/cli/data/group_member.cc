@@ -205,10 +205,12 @@ class GroupEnd {
 
 class Member {
  public:
-  Member(Session* session, const RecordPrinter* printer, int64_t count,
-         std::optional<GroupEnd> end, bool skip_damaged)
+  Member(Session* session, const RecordPrinter* printer,
+         ConsumeDecoder* decoder, int64_t count, std::optional<GroupEnd> end,
+         bool skip_damaged)
       : session_(*session),
         printer_(*printer),
+        decoder_(*decoder),
         skip_damaged_(skip_damaged),
         output_(session),
         end_(std::move(end)),
@@ -375,12 +377,13 @@ class Member {
     if (!reading_.contains(partition)) return absl::OkStatus();
     const int64_t end =
         end_.has_value() ? end_->OffsetOf(partition) : INT64_MAX;
+    RETURN_IF_ERROR(decoder_.Prepare(batch));
     std::string text;
     for (const record::RecordView& record : batch.records()) {
       const int64_t offset = record.offset.value();
       if (offset >= end) return Finish(partition, offset);
       text.clear();
-      printer_.Print(batch, record, &text);
+      printer_.Print(batch, decoder_.Decode(batch, record), &text);
       output_.Add(text, {partition, offset + 1, -1, ""});
       --left_;
       if (offset + 1 == end) return Finish(partition, std::nullopt);
@@ -463,6 +466,7 @@ class Member {
 
   Session& session_;
   const RecordPrinter& printer_;
+  ConsumeDecoder& decoder_;
   const bool skip_damaged_;
 
   std::string group_;
@@ -534,7 +538,8 @@ void AddMemberFlags(MemberFlags* flags, std::vector<Flag>* table) {
 absl::Status ConsumeAsMember(Session& session, const MemberFlags& flags,
                              const ConsumeSelection& wish,
                              const client::ConsumerOptions& consumer,
-                             const RecordPrinter& printer, int64_t count) {
+                             const RecordPrinter& printer,
+                             ConsumeDecoder* decoder, int64_t count) {
   if (!wish.partitions.empty()) {
     return UsageError("a group assigns the partitions itself", "omit -p or -g");
   }
@@ -565,7 +570,8 @@ absl::Status ConsumeAsMember(Session& session, const MemberFlags& flags,
     ASSIGN_OR_RETURN(const auto admin, Connect(session));
     RETURN_IF_ERROR(admin->GetServerInfo().status());
   }
-  return Member(&session, &printer, count, std::move(end), wish.skip_damaged)
+  return Member(&session, &printer, decoder, count, std::move(end),
+                wish.skip_damaged)
       .Run(std::move(options), wish.topics);
 }
 

@@ -16,6 +16,7 @@
 #include "absl/time/time.h"
 #include "tools/cli/data/consume_plan.h"
 #include "tools/cli/data/record_printer.h"
+#include "tools/cli/data/record_schemas.h"
 #include "tools/cli/frame/session.h"
 
 namespace barnabas::cli {
@@ -37,7 +38,8 @@ void AddMemberFlags(MemberFlags* flags, std::vector<Flag>* table);
 absl::Status ConsumeAsMember(Session& session, const MemberFlags& flags,
                              const ConsumeSelection& wish,
                              const client::ConsumerOptions& consumer,
-                             const RecordPrinter& printer, int64_t count);
+                             const RecordPrinter& printer,
+                             ConsumeDecoder* decoder, int64_t count);
 
 }  // namespace barnabas::cli
 

@@ -18,6 +18,7 @@
 #include "tools/cli/data/file_check.h"
 #include "tools/cli/data/input_source.h"
 #include "tools/cli/data/record_printer.h"
+#include "tools/cli/data/record_schemas.h"
 #include "tools/cli/data/topic_check.h"
 #include "tools/cli/data/topic_rules.h"
 #include "tools/cli/formats/record_input.h"
@@ -60,6 +61,9 @@ struct ProduceFlags {
   double rate = 0;
   std::string transactional_id;
   std::optional<absl::Duration> transaction_timeout;
+  EncodeFlags encode;
+  // It is loaded when the command runs.
+  RecordEncoder encoder;
 };
 
 absl::StatusOr<client::ProducerOptions> OptionsOf(const Session& session,
@@ -164,8 +168,8 @@ bool ConcernsRecord(const absl::Status& status) {
 }
 
 // Adds what the flags say to `record`. The result refers to both.
-client::ProducerRecord CompleteRecord(const ProduceFlags& flags,
-                                      FormatRecord* record) {
+absl::StatusOr<client::ProducerRecord> CompleteRecord(const ProduceFlags& flags,
+                                                      FormatRecord* record) {
   if (flags.key.has_value() && !record->key.has_value()) {
     record->key = flags.key;
   }
@@ -173,6 +177,7 @@ client::ProducerRecord CompleteRecord(const ProduceFlags& flags,
   for (const auto& [name, value] : flags.headers) {
     record->headers.emplace_back(name, value);
   }
+  RETURN_IF_ERROR(flags.encoder.Encode(record));
   client::ProducerRecord out;
   out.topic = flags.topic;
   out.key = record->key;
@@ -304,16 +309,18 @@ class RunProduce {
 
   absl::Status SendOne(FormatRecord* taken, int64_t place) {
     FormatRecord& record = *taken;
+    if (flags_.encoder.Skips(record)) return absl::OkStatus();
     if (flags_.rate > 0) {
       const absl::Duration due =
           begin_ + absl::Seconds(static_cast<double>(sent_) / flags_.rate);
       session_.interrupt().WaitFor(due - session_.clock().Monotonic());
     }
     ++sent_;
-    const client::ProducerRecord out = CompleteRecord(flags_, &record);
     if (flags_.echo.tee) {
       RETURN_IF_ERROR(Echo(absl::StrCat(record.value.value_or(""), "\n")));
     }
+    ASSIGN_OR_RETURN(const client::ProducerRecord out,
+                     CompleteRecord(flags_, &record));
     if (rules_ != nullptr) RETURN_IF_ERROR(rules_->Check(out));
     if (!printed_.has_value()) {
       return producer_.Send(
@@ -402,7 +409,9 @@ absl::StatusOr<TopicRules> CheckAgainstTopic(Session& session,
   if (flags.skip_invalid && !session.dry_run()) return rules;
   const absl::Status status =
       CheckInputFiles(session, sources, [&](FormatRecord* record) {
-        return rules.Check(CompleteRecord(flags, record));
+        if (flags.encoder.Skips(*record)) return absl::OkStatus();
+        ASSIGN_OR_RETURN(const auto complete, CompleteRecord(flags, record));
+        return rules.Check(complete);
       });
   if (status.ok()) return rules;
   if (!flags.transactional_id.empty()) return status;
@@ -436,7 +445,7 @@ absl::StatusOr<std::optional<TopicRules>> PrepareTopic(
   return rules;
 }
 
-absl::Status Produce(Session& session, const ProduceFlags& flags) {
+absl::Status Produce(Session& session, ProduceFlags flags) {
   ASSIGN_OR_RETURN(InputShape shape, ShapeOf(flags));
   std::optional<RecordPrinter> printed;
   if (!flags.echo.format.empty()) {
@@ -451,6 +460,7 @@ absl::Status Produce(Session& session, const ProduceFlags& flags) {
        flags.files.empty() ? std::vector<std::string>{"-"} : flags.files) {
     RETURN_IF_ERROR(sources.emplace_back(path, &shape, &session).Check());
   }
+  RETURN_IF_ERROR(flags.encoder.Load(session, flags.topic, flags.encode));
   if (shape.csv.has_value() && shape.csv->typed) {
     ASSIGN_OR_RETURN(shape.csv->text_columns, FindTextColumns(&sources));
   }
@@ -663,6 +673,7 @@ Command ProduceCommand() {
   command.writes = Writes{.dry_run = true};
   AddRecordFlags(flags.get(), &command.flags);
   AddCsvFlags(&flags->csv, &command.flags);
+  AddEncodeFlags(&flags->encode, &command.flags);
   AddSendFlags(flags.get(), &command.flags);
   command.arguments = {
       {.name = "TOPIC",

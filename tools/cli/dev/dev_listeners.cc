@@ -9,6 +9,7 @@ namespace {
 constexpr char kLoopback[] = "127.0.0.1";
 constexpr int32_t kNetworkPort = 19292;
 constexpr int32_t kNetworkKafkaPort = 19092;
+constexpr int32_t kUsualSchemasPort = 8081;
 
 config::HostPort Reachable(const config::HostPort& bind) {
   return bind.IsWildcard() ? config::HostPort{kLoopback, bind.port} : bind;
@@ -42,6 +43,9 @@ std::vector<DevListener> BoundListeners(const DevCluster& cluster,
     listeners.push_back(
         internal("kafka", usual ? kNetworkKafkaPort : first + 5));
   }
+  if (cluster.schemas)
+    listeners.push_back(
+        external("schemas", usual ? kUsualSchemasPort : first + 6, ""));
   return listeners;
 }
 
@@ -59,6 +63,8 @@ std::vector<DevListener> ListenersOf(const DevCluster& cluster,
   } else if (!node.controller) {
     add("client", cluster.Host(), cluster.ClientPort(node));
     if (node.kafka_port != 0) add("kafka", kLoopback, node.kafka_port);
+    if (cluster.schemas)
+      add("schemas", kLoopback, cluster.ClientPort(node) + 4);
   }
   add("peer", cluster.Host(), cluster.PeerPort(node));
   add("http", cluster.Host(), cluster.HttpPort(node));

@@ -3,7 +3,8 @@
 // With `dev run --bind`, the usual two ports of the broker belong to the
 // listeners "external" and "kafka_external". The listeners "client" and "kafka"
 // then have the ports 19292 and 19092, or with another port base that base + 4
-// and + 5. The other listeners are always on loopback.
+// and + 5. The schema registry has port 8081, or that base + 6. The other
+// listeners are always on loopback.
 #ifndef BARNABAS_TOOLS_CLI_DEV_DEV_LISTENERS_H_
 #define BARNABAS_TOOLS_CLI_DEV_DEV_LISTENERS_H_
 

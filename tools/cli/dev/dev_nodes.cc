@@ -368,7 +368,8 @@ bool HasFreePorts(const DevCluster& cluster) {
   return std::ranges::all_of(cluster.nodes, [&](const DevNode& node) {
     const int32_t first = cluster.ClientPort(node);
     return IsPortFree(first) && IsPortFree(cluster.PeerPort(node)) &&
-           IsPortFree(cluster.HttpPort(node)) && IsPortFree(first + 3);
+           IsPortFree(cluster.HttpPort(node)) && IsPortFree(first + 3) &&
+           IsPortFree(first + 4);
   });
 }
 

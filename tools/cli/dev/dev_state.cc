@@ -161,6 +161,19 @@ std::vector<std::string> DevCluster::Bootstrap() const {
   return endpoints;
 }
 
+std::string DevCluster::SchemaRegistryUrl(const DevNode& node) const {
+  const std::string endpoint = LocalEndpoint(*this, node, "schemas");
+  return endpoint.empty() ? "" : (tls ? "https://" : "http://") + endpoint;
+}
+
+// Not all clients take a list of URLs.
+std::string DevCluster::SchemaRegistryUrl() const {
+  for (const DevNode& node : nodes) {
+    if (!node.controller) return SchemaRegistryUrl(node);
+  }
+  return "";
+}
+
 std::string DevCluster::KafkaBootstrap() const {
   std::vector<std::string> endpoints;
   for (const DevNode& node : nodes) {
@@ -193,6 +206,7 @@ absl::StatusOr<std::optional<DevCluster>> LoadCluster(const std::string& data) {
   cluster.tls = TextOf(*tree, "tls") == "true";
   cluster.secure = cluster.tls && TextOf(*tree, "secure") == "true";
   cluster.access = TextOf(*tree, "access") == "true";
+  cluster.schemas = TextOf(*tree, "schemas") == "true";
   cluster.chosen_kafka_port =
       static_cast<int32_t>(NumberOf(*tree, "kafkaPort"));
   bool is_copy = false;
@@ -252,6 +266,7 @@ absl::Status SaveCluster(const DevCluster& cluster) {
       .Add("tls", Tree::Bool(cluster.tls))
       .Add("secure", Tree::Bool(cluster.secure))
       .Add("access", Tree::Bool(cluster.access))
+      .Add("schemas", Tree::Bool(cluster.schemas))
       .Add("kafkaPort", Tree::Number(cluster.chosen_kafka_port))
       .Add("nodes", std::move(nodes));
   if (cluster.foreground) {

@@ -7,7 +7,8 @@
 // replaced atomically.
 //
 // A node in slot s listens on port_base + 10 s (clients), + 1 (peers), + 2
-// (HTTP) and + 3 (Kafka's protocol; the first broker may have another port).
+// (HTTP), + 3 (Kafka's protocol; the first broker may have another port) and
+// + 4 (schema registry).
 // Brokers have the first slots. A process id is used only together with
 // its start time, so another process with the same id never gets a signal.
 //
@@ -91,6 +92,8 @@ struct DevCluster {
   // Whether brokers get a Kafka listener when they start. It is false until the
   // feature level permits one, because earlier brokers refuse such a node file.
   bool kafka = false;
+  // The same for the REST API of the schema registry.
+  bool schemas = false;
   // The first broker's Kafka port if the user has chosen it, or else 0.
   int32_t chosen_kafka_port = 0;
   // Whether `dev run` started the cluster last.
@@ -128,6 +131,9 @@ struct DevCluster {
   std::vector<std::string> Bootstrap() const;
   // The Kafka addresses of all brokers, separated by commas, or empty.
   std::string KafkaBootstrap() const;
+  // The URL of the registry on a broker, or on the first one. It may be empty.
+  std::string SchemaRegistryUrl(const DevNode& node) const;
+  std::string SchemaRegistryUrl() const;
 };
 
 using DevEnvironment =

@@ -292,9 +292,10 @@ Command DevRun() {
   command.details =
       "The cluster uses free ports and no context, and ends with this "
       "process.\n"
-      "A command gets BARNABAS_BOOTSTRAP, KAFKA_BOOTSTRAP_SERVERS and\n"
-      "BARNABAS_DEV_DATA, and its exit code is returned. Without a command,\n"
-      "one line of JSON gives the addresses when the cluster is ready.\n"
+      "A command gets BARNABAS_BOOTSTRAP, KAFKA_BOOTSTRAP_SERVERS,\n"
+      "SCHEMA_REGISTRY_URL and BARNABAS_DEV_DATA, and its exit code is\n"
+      "returned. Without a command, one line of JSON gives the addresses when\n"
+      "the cluster is ready.\n"
       "Example: barnabas dev run --topic orders:6 -- go test ./...";
   command.writes = Writes{.dry_run = true};
   command.flags = RunFlagTable(flags.get());

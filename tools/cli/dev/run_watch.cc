@@ -78,6 +78,7 @@ Tree ReadyLineOf(const DevCluster& cluster) {
   Tree line = Tree::Object();
   line.Add("bootstrap", Tree::Text(bootstrap))
       .Add("kafkaBootstrap", Tree::Text(kafka))
+      .Add("schemaRegistryUrl", Tree::Text(cluster.SchemaRegistryUrl()))
       .Add("data", Tree::Text(cluster.data))
       .Add("brokers", std::move(brokers))
       .Add("controllers", std::move(controllers))

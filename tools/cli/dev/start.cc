@@ -75,6 +75,8 @@ DevCluster NewCluster(const std::string& data, const StartFlags& flags) {
   cluster.metadata_level = flags.metadata_level.value_or(0);
   cluster.kafka = flags.metadata_level.value_or(image::kReleasedLevel) >=
                   image::kKafkaLevel;
+  cluster.schemas = flags.metadata_level.value_or(image::kReleasedLevel) >=
+                    image::kSchemasLevel;
   cluster.access = flags.metadata_level.value_or(image::kReleasedLevel) >=
                    image::kAccessLevel;
   for (int64_t i = 0; i < flags.brokers.value_or(1); ++i) {
@@ -267,6 +269,8 @@ void Announce(Session& session, const DevCluster& cluster,
     session.PrintLine(
         absl::StrCat("  Kafka clients ", cluster.KafkaBootstrap()));
   }
+  if (cluster.schemas)
+    session.PrintLine("  schema registry " + cluster.SchemaRegistryUrl());
   if (cluster.tls) {
     session.PrintLine(
         absl::StrCat("  TLS: clients need ca.crt, tls.crt and tls.key from ",
@@ -376,7 +380,7 @@ bool HasRunningBroker(const DevCluster& cluster) {
   });
 }
 
-// Restarts the brokers of a cluster that has no Kafka listeners or passwords,
+// Restarts the brokers of a cluster that lacks listeners or passwords,
 // if `level` permits them. Brokers that ran before this command (`in_use`) are
 // left unchanged.
 absl::Status AddBrokerFeatures(Session& session, int32_t level, bool in_use,
@@ -388,16 +392,23 @@ absl::Status AddBrokerFeatures(Session& session, int32_t level, bool in_use,
                                    "\", and the cluster has level ", level));
     return absl::OkStatus();
   }
-  cluster->access = level >= image::kAccessLevel;
-  if (cluster->kafka && !cluster->access) return absl::OkStatus();
+  const bool had_access =
+      std::exchange(cluster->access, level >= image::kAccessLevel);
+  const bool schemas = level >= image::kSchemasLevel;
+  if (cluster->kafka && cluster->access == had_access && !schemas)
+    return absl::OkStatus();
   if (in_use) {
     session.PrintLine(absl::StrCat(
-        "  no ", cluster->kafka ? "passwords" : "Kafka listener",
+        "  no ",
+        !cluster->kafka ? "Kafka listener"
+        : had_access    ? "REST API for schemas"
+                        : "passwords",
         " until the brokers restart: barnabas dev stop; barnabas dev start"));
     return SaveCluster(*cluster);
   }
   RETURN_IF_ERROR(EndNodes(session, cluster, /*controllers=*/false));
   cluster->kafka = true;
+  cluster->schemas = schemas;
   return StartNodes(session, cluster);
 }
 
@@ -472,7 +483,8 @@ absl::Status StartCluster(Session& session, DevCluster* cluster) {
   const bool in_use = HasRunningBroker(*cluster);
   RETURN_IF_ERROR(StartNodes(session, cluster));
   ASSIGN_OR_RETURN(const int32_t level, RaiseFeatures(session, *cluster));
-  if (cluster->kafka && cluster->access) return absl::OkStatus();
+  if (cluster->kafka && cluster->access && cluster->schemas)
+    return absl::OkStatus();
   return AddBrokerFeatures(session, level, in_use, cluster);
 }
 

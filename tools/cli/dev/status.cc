@@ -115,6 +115,7 @@ Document DevStatusOf(const DevCluster& cluster) {
         .Add("endpoint", Tree::Text(endpoint))
         .Add("http", Tree::Text(http))
         .Add("kafka", Tree::Text(kafka))
+        .Add("schemaRegistryUrl", Tree::Text(cluster.SchemaRegistryUrl(node)))
         .Add("log", Tree::Text(cluster.LogFile(node)));
     nodes.items.push_back(std::move(item));
   }
@@ -124,6 +125,7 @@ Document DevStatusOf(const DevCluster& cluster) {
       .Add("tls", Tree::Bool(cluster.tls))
       .Add("secure", Tree::Bool(cluster.secure))
       .Add("kafkaBootstrap", Tree::Text(cluster.KafkaBootstrap()))
+      .Add("schemaRegistryUrl", Tree::Text(cluster.SchemaRegistryUrl()))
       .Add("nodes", std::move(nodes));
   if (cluster.tls) {
     tree.Add("certificates", Tree::Text(CertificateRoot(cluster)));

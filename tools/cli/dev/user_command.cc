@@ -42,7 +42,8 @@ constexpr std::string_view kOtherClusterVariables[] = {
     "BARNABAS_TOKEN=",
     "BARNABAS_TOKEN_FILE=",
     "BARNABAS_USER=",
-    "KAFKA_BOOTSTRAP_SERVERS="};
+    "KAFKA_BOOTSTRAP_SERVERS=",
+    "SCHEMA_REGISTRY_URL="};
 
 // These are global, because a signal handler has no object.
 std::atomic<pid_t> forwarding_target = 0;
@@ -82,6 +83,7 @@ std::map<std::string, std::string> ClientVariables(const DevCluster& cluster) {
   std::map<std::string, std::string> variables = {
       {"BARNABAS_BOOTSTRAP", absl::StrJoin(cluster.Bootstrap(), ",")},
       {"KAFKA_BOOTSTRAP_SERVERS", cluster.KafkaBootstrap()},
+      {"SCHEMA_REGISTRY_URL", cluster.SchemaRegistryUrl()},
       {kDevDataVariable, cluster.data}};
   if (cluster.tls) {
     const client::TlsOptions tls = ClientTlsOf(cluster);

@@ -8,6 +8,7 @@
 #include "absl/strings/str_join.h"
 #include "client/admin/group_admin.h"
 #include "client/admin/raw_client.h"
+#include "client/admin/schema_admin.h"
 #include "client/admin/security_admin.h"
 #include "proto/types/status_macros.h"
 #include "storage/env/tls/certificate.h"
@@ -180,6 +181,13 @@ absl::StatusOr<std::unique_ptr<client::GroupAdmin>> ConnectGroups(
   ASSIGN_OR_RETURN(const client::ClientOptions options,
                    ClientOptionsFor(session));
   return client::GroupAdmin::Create(Traced(session, options));
+}
+
+absl::StatusOr<std::unique_ptr<client::SchemaAdmin>> ConnectSchemas(
+    Session& session) {
+  ASSIGN_OR_RETURN(const client::ClientOptions options,
+                   ClientOptionsFor(session));
+  return client::SchemaAdmin::Create(Traced(session, options));
 }
 
 absl::StatusOr<std::unique_ptr<client::SecurityAdmin>> ConnectSecurityAdmin(

@@ -20,6 +20,7 @@
 
 namespace barnabas::client {
 class GroupAdmin;
+class SchemaAdmin;
 class SecurityAdmin;
 }  // namespace barnabas::client
 
@@ -42,6 +43,8 @@ absl::StatusOr<std::shared_ptr<client::NodeClient>> ConnectNode(
 absl::StatusOr<std::unique_ptr<client::GroupAdmin>> ConnectGroups(
     Session& session);
 
+absl::StatusOr<std::unique_ptr<client::SchemaAdmin>> ConnectSchemas(
+    Session& session);
 absl::StatusOr<std::unique_ptr<client::SecurityAdmin>> ConnectSecurityAdmin(
     Session& session);
 

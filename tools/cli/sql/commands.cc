@@ -14,6 +14,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "proto/types/error.h"
+#include "proto/types/host_port.h"
 #include "proto/types/status_macros.h"
 #include "re2/re2.h"
 #include "tools/cli/frame/exit_code.h"
@@ -22,6 +23,7 @@
 #include "tools/cli/frame/values.h"
 #include "tools/cli/output/tree.h"
 #include "tools/cli/sql/batch_feed.h"
+#include "tools/cli/sql/flink_ddl.h"
 #include "tools/cli/sql/prompt.h"
 #include "tools/cli/sql/result_printer.h"
 #include "tools/cli/sql/sql_session.h"
@@ -216,8 +218,15 @@ class SqlRun {
     ASSIGN_OR_RETURN(const auto cluster,
                      catalog_->access().admin->DescribeCluster());
     std::vector<std::string> addresses;
+    std::string registry;
     for (const v1::BrokerInfo& broker : cluster.brokers()) {
       for (const v1::Endpoint& each : broker.endpoints()) {
+        if (each.listener() == "schemas")
+          absl::StrAppend(&registry, registry.empty() ? "" : ",",
+                          catalog_->access().reading.client.tls.used()
+                              ? "https://"
+                              : "http://",
+                          JoinHostPort(each.host(), each.port()));
         if (each.listener() != "kafka") continue;
         const bool ipv6 = absl::StrContains(each.host(), ':');
         addresses.push_back(absl::StrCat(ipv6 ? "[" : "", each.host(),
@@ -228,8 +237,10 @@ class SqlRun {
       return MakeError(ErrorCode::kUnsupportedFeature,
                        "no broker has a Kafka listener, which Flink needs",
                        "add listeners.kafka to the node files");
-    session_.out().Write(FlinkDdl(tables->topic(), tables->columns(),
-                                  absl::StrJoin(addresses, ",")));
+    ASSIGN_OR_RETURN(const std::string ddl,
+                     FlinkDdl(tables->topic(), tables->columns(),
+                              absl::StrJoin(addresses, ","), registry));
+    session_.out().Write(ddl);
     return absl::OkStatus();
   }
 

@@ -11,6 +11,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
+#include "metadata/schema/avro_schema.h"
 #include "proto/types/status_macros.h"
 #include "proto/types/text.h"
 #include "tools/cli/formats/field_text.h"
@@ -69,10 +70,12 @@ int64_t FirstTimeAtLeast(std::string_view text) {
 
 RecordRows::RecordRows(const TopicColumns* columns,
                        const std::vector<ValueWatch*>* watches,
-                       RecordTally* undecodable, Source source)
+                       RecordTally* undecodable, SchemaCache* schemas,
+                       Source source)
     : columns_(*columns),
       watches_(*watches),
       undecodable_(*undecodable),
+      schemas_(schemas),
       source_(std::move(source)),
       fields_(columns->fields().size()),
       buffers_(kFirstFieldColumn + fields_.size()) {}
@@ -83,6 +86,11 @@ absl::StatusOr<bool> RecordRows::Next() {
     chunk_ = 0;
     ASSIGN_OR_RETURN(chunks_, source_());
     if (chunks_.empty()) return false;
+    for (const ReadChunk& each : chunks_) {
+      if (schemas_ != nullptr && !fields_.empty())
+        RETURN_IF_ERROR(
+            schemas_->Fetch(each.records, SchemaCache::Part::kValue));
+    }
   }
   ReadChunk& chunk = chunks_[chunk_];
   record_ = chunk.records.data();
@@ -97,16 +105,52 @@ void RecordRows::Decode() {
   std::ranges::fill(fields_, std::string_view());
   error_ = chunks_[chunk_].malformed;
   if (record_->value.has_value() && !fields_.empty()) {
-    const absl::Status status = DecodeFields(
-        *record_->value, [&](const std::string& name, std::string_view json) {
-          if (const int index = columns_.Find(name); index >= 0)
-            fields_[index] = json;
-        });
+    const absl::Status status = DecodeValue();
     if (!status.ok()) error_ = AsStd(status.message());
   }
   if (!error_.empty())
     undecodable_.Add(chunks_[chunk_].partition, record_->offset.value(),
                      error_);
+}
+
+const RecordRows::Plan& RecordRows::PlanFor(const schema::ValueCodec* codec) {
+  const auto [entry, added] = plans_.try_emplace(codec);
+  Plan& plan = entry->second;
+  if (!added) return plan;
+  const auto* const avro = dynamic_cast<const schema::AvroSchema*>(codec);
+  if (avro == nullptr || avro->root().fields.empty()) return plan;
+  plan.avro = avro;
+  for (const schema::AvroType::Field& field : avro->root().fields) {
+    const int index = columns_.Find(field.name);
+    const bool read = index >= 0 && texts_[index].has_value();
+    plan.wanted.push_back(read ? &*texts_[index] : nullptr);
+    if (read) plan.fields.push_back(index);
+  }
+  return plan;
+}
+
+absl::Status RecordRows::DecodeValue() {
+  SchemaCache::Opened opened{.payload = *record_->value};
+  if (schemas_ != nullptr) {
+    ASSIGN_OR_RETURN(opened,
+                     schemas_->Open(*record_, SchemaCache::Part::kValue));
+  }
+  if (opened.codec != nullptr &&
+      opened.schema->version.schema().type() != v1::SCHEMA_TYPE_JSON) {
+    if (const Plan& plan = PlanFor(opened.codec); plan.avro != nullptr) {
+      RETURN_IF_ERROR(plan.avro->DecodeFields(opened.payload, plan.wanted));
+      for (const int index : plan.fields) fields_[index] = *texts_[index];
+      return absl::OkStatus();
+    }
+    json_.clear();
+    RETURN_IF_ERROR(opened.codec->Decode(opened.payload, &json_));
+    opened.payload = json_;
+  }
+  return DecodeFields(opened.payload,
+                      [&](const std::string& name, std::string_view json) {
+                        if (const int index = columns_.Find(name); index >= 0)
+                          fields_[index] = json;
+                      });
 }
 
 SqlValue RecordRows::Time() {
@@ -143,6 +187,12 @@ SqlValue RecordRows::Read(int column) {
       return error_.empty() ? SqlValue() : SqlValue::Text(error_);
     case kFirstFieldColumn:
       break;
+  }
+  if (auto& text = texts_[column - kFirstFieldColumn]; !text.has_value()) {
+    // Decoding again writes the same texts, so earlier values stay valid.
+    text.emplace();
+    if (!plans_.empty()) decoded_ = false;
+    plans_.clear();
   }
   Decode();
   if (!error_.empty()) return {};

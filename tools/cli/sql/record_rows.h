@@ -14,7 +14,12 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
+#include "tools/cli/records/schema_cache.h"
 #include "tools/cli/sql/topic_columns.h"
+
+namespace barnabas::schema {
+class AvroSchema;
+}  // namespace barnabas::schema
 
 namespace barnabas::cli {
 
@@ -42,16 +47,27 @@ class RecordRows final : public RowCursor {
   // Returns further records, and none at the end.
   using Source = std::function<absl::StatusOr<std::vector<ReadChunk>>()>;
 
-  // `watches` has one element for each column.
+  // `watches` has one element for each column. `schemas` may be null.
   RecordRows(const TopicColumns* columns,
              const std::vector<ValueWatch*>* watches, RecordTally* undecodable,
-             Source source);
+             SchemaCache* schemas, Source source);
 
   absl::StatusOr<bool> Next() override;
   SqlValue Get(int column) override;
 
  private:
+  // How the values of one codec are read. Avro can pass the fields that the
+  // statement does not read, which is much faster than decoding them.
+  struct Plan {
+    const schema::AvroSchema* avro = nullptr;
+    // For AvroSchema::DecodeFields, and the fields of the table that it fills.
+    std::vector<std::string*> wanted;
+    std::vector<int> fields;
+  };
+
   void Decode();
+  absl::Status DecodeValue();
+  const Plan& PlanFor(const schema::ValueCodec* codec);
   SqlValue Time();
   SqlValue Read(int column);
 
@@ -59,6 +75,7 @@ class RecordRows final : public RowCursor {
   const TopicColumns& columns_;
   const std::vector<ValueWatch*>& watches_;
   RecordTally& undecodable_;
+  SchemaCache* const schemas_;
   const Source source_;
 
   // The position. Passed records are removed from their chunk.
@@ -74,6 +91,12 @@ class RecordRows final : public RowCursor {
   std::vector<std::string> buffers_;
   // The second that the buffer of `_time` shows.
   int64_t second_ = -1;
+
+  // For values with a schema: the JSON of the value, and that of each field
+  // which the statement has read so far.
+  std::string json_;
+  std::vector<std::optional<std::string>> texts_{fields_.size()};
+  std::map<const schema::ValueCodec*, Plan> plans_;
 };
 
 }  // namespace barnabas::cli

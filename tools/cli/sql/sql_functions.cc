@@ -17,6 +17,8 @@
 #include "tools/cli/frame/values.h"
 #include "tools/cli/output/units.h"
 #include "tools/cli/records/record_decoder.h"
+#include "tools/cli/records/schema_cache.h"
+#include "tools/cli/sql/database.h"
 
 namespace barnabas::cli {
 namespace {
@@ -46,18 +48,17 @@ void AgoFunction(sqlite3_context* context, int, sqlite3_value** arguments) {
       .SetResult(context);
 }
 
-void FieldFunction(sqlite3_context* context, int, sqlite3_value** arguments) {
+void ReturnField(sqlite3_context* context, sqlite3_value** arguments,
+                 std::string_view object, ValueChecks& checks) {
   if (!HasRoomFor(context, arguments[0], 8) ||
       !HasRoomFor(context, arguments[1], 16))
     return;
   const std::string wanted = SqlValue::Of(arguments[1]).Plain();
   std::string_view found;
   const absl::Status decoded =
-      DecodeFields(SqlValue::Of(arguments[0]).bytes,
-                   [&](const std::string& name, std::string_view json) {
-                     if (name == wanted) found = json;
-                   });
-  auto& checks = *static_cast<ValueChecks*>(sqlite3_user_data(context));
+      DecodeFields(object, [&](const std::string& name, std::string_view json) {
+        if (name == wanted) found = json;
+      });
   if (!decoded.ok()) return;
   std::string buffer;
   SqlValue value = SqlValue::OfJson(found, &buffer);
@@ -65,6 +66,34 @@ void FieldFunction(sqlite3_context* context, int, sqlite3_value** arguments) {
   // With the mark, json_object() would give other results in existing views.
   value.nested = false;
   value.SetResult(context);
+}
+
+void FieldFunction(sqlite3_context* context, int, sqlite3_value** arguments) {
+  ReturnField(context, arguments, SqlValue::Of(arguments[0]).bytes,
+              *static_cast<ValueChecks*>(sqlite3_user_data(context)));
+}
+
+using SchemaSource = std::pair<Database*, std::shared_ptr<SchemaCache>>;
+
+// decode() has one argument, and field() two.
+void SchemaFunction(sqlite3_context* context, int count,
+                    sqlite3_value** arguments) {
+  const auto& [database, schemas] =
+      *static_cast<SchemaSource*>(sqlite3_user_data(context));
+  record::RecordView record;
+  record.value = SqlValue::Of(arguments[0]).bytes;
+  const absl::Status fetched =
+      schemas->Fetch({record}, SchemaCache::Part::kValue);
+  if (!fetched.ok())
+    return sqlite3_result_error_code(context, database->CodeFor(fetched));
+  std::string json;
+  const auto opened = schemas->Decode(record, SchemaCache::Part::kValue, &json);
+  if (!opened.ok()) return;
+  if (count == 2)
+    return ReturnField(context, arguments, opened->payload, database->checks());
+  if (!opened->framed) return sqlite3_result_value(context, arguments[0]);
+  std::string buffer;
+  SqlValue::OfJson(opened->payload, &buffer).SetResult(context);
 }
 
 void ToJsonFunction(sqlite3_context* context, int, sqlite3_value** arguments) {
@@ -204,6 +233,18 @@ int CompareAsNumbers(void* checks, int a_bytes, const void* a_data, int b_bytes,
 }
 
 }  // namespace
+
+absl::Status AddSchemaFunctions(Database* database,
+                                const std::shared_ptr<SchemaCache>& schemas) {
+  for (const int count : {1, 2}) {
+    RETURN_IF_ERROR(database->StatusFor(sqlite3_create_function_v2(
+        database->handle(), count == 1 ? "decode" : "field", count,
+        SQLITE_UTF8 | SQLITE_DETERMINISTIC, new SchemaSource(database, schemas),
+        SchemaFunction, nullptr, nullptr,
+        [](void* own) { delete static_cast<SchemaSource*>(own); })));
+  }
+  return absl::OkStatus();
+}
 
 int AddSqlFunctions(sqlite3* handle, ValueChecks* checks) {
   // A statement then computes ago() once, and not for each row.

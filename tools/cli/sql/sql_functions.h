@@ -7,12 +7,21 @@
 
 #include <sqlite3.h>
 
+#include <memory>
+
+#include "absl/status/status.h"
 #include "tools/cli/sql/value_checks.h"
 
 namespace barnabas::cli {
 
 // Returns a code of SQLite. `checks` must outlive the statements of `handle`.
 int AddSqlFunctions(sqlite3* handle, ValueChecks* checks);
+
+class Database;
+class SchemaCache;
+// Adds decode(), and lets field() read values that have a schema id.
+absl::Status AddSchemaFunctions(Database* database,
+                                const std::shared_ptr<SchemaCache>& schemas);
 
 }  // namespace barnabas::cli
 

@@ -35,6 +35,7 @@ absl::StatusOr<SqlAccess> SqlSession::Connect() {
   SqlAccess access;
   ASSIGN_OR_RETURN(access.admin, cli::Connect(session_));
   ASSIGN_OR_RETURN(access.reading.client, ClientOptionsFor(session_));
+  access.schemas = std::make_shared<SchemaCache>(access.reading.client);
   access.warn = [this](const std::string& message) {
     if (progress_.has_value()) progress_->Done();
     // These warnings say that a result may be wrong, so -q does not hide them.

@@ -22,6 +22,7 @@
 #include "proto/types/units.h"
 #include "re2/re2.h"
 #include "tools/cli/frame/exit_code.h"
+#include "tools/cli/sql/sql_functions.h"
 
 namespace barnabas::cli {
 
@@ -48,6 +49,8 @@ absl::StatusOr<std::unique_ptr<TopicCatalog>> TopicCatalog::Open(
   // SQLite sorts runs of this size, which fit into the cache of a processor.
   if (options.mode == Mode::kQuery)
     RETURN_IF_ERROR(database->Execute("PRAGMA cache_size = -2048"));
+  if (options.access.schemas != nullptr)
+    RETURN_IF_ERROR(AddSchemaFunctions(database, options.access.schemas));
   std::unique_ptr<TopicCatalog> catalog(
       new TopicCatalog(database, std::move(options)));
   const auto authorize = [](void* self, int action, const char* first,
@@ -129,6 +132,10 @@ std::string TopicCatalog::HintForColumns() const {
            "SQLite needs --table NAME=TOPIC";
   std::string hint;
   for (const auto& [topic, tables] : topics_) {
+    if (const absl::Status& why = tables.columns().undecodable(); !why.ok())
+      absl::StrAppend(&hint, "values of ", topic,
+                      " seem to need a schema, but ", why.message(), "; ",
+                      HintOf(why), "; ");
     std::vector<std::string> names = tables.columns().Names();
     if (names.size() > kNamesMax) {
       names.resize(kNamesMax);
@@ -232,7 +239,9 @@ absl::StatusOr<TopicTables*> TopicCatalog::Find(const std::string& name) {
   } else {
     RangeReader::Options sampling = access().reading;
     sampling.prefetch_bytes = kMiB;
-    ASSIGN_OR_RETURN(columns, TopicColumns::Sample(sampling, extent.ranges));
+    ASSIGN_OR_RETURN(columns,
+                     TopicColumns::Sample(sampling, extent.ranges,
+                                          access().schemas.get(), topic));
     if (options_.earlier_columns.contains(topic)) {
       for (const auto& field : options_.earlier_columns.at(topic).fields())
         columns.Add(field.name, field.type);

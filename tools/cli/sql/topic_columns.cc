@@ -66,15 +66,27 @@ FieldType CommonType(FieldType a, FieldType b) {
   return b <= FieldType::kText ? b : FieldType::kMixed;
 }
 
-const char* FlinkType(const std::set<std::string>& types) {
-  const std::string all = absl::StrJoin(types, ",");
-  if (all == "integer") return "BIGINT";
-  if (all == "real" || all == "integer,real") return "DOUBLE";
-  return all == "boolean" ? "BOOLEAN" : "STRING";
-}
+// Older versions give columns only if a sampled record has them.
+constexpr size_t kDeclaringVersionsMax = 50;
 
-std::string FlinkName(const std::string& name) {
-  return absl::StrCat("`", absl::StrReplaceAll(name, {{"`", "``"}}), "`");
+FieldType FieldTypeOf(schema::Column::Kind kind) {
+  using enum schema::Column::Kind;
+  switch (kind) {
+    case kInteger:
+      return FieldType::kInteger;
+    case kReal:
+    case kDecimal:
+      return FieldType::kReal;
+    case kText:
+      return FieldType::kText;
+    case kBoolean:
+      return FieldType::kBoolean;
+    case kNested:
+      return FieldType::kJson;
+    case kMixed:
+      break;
+  }
+  return FieldType::kMixed;
 }
 
 }  // namespace
@@ -123,7 +135,8 @@ absl::StatusOr<TopicColumns> TopicColumns::Parse(const std::string& json) {
 }
 
 absl::StatusOr<TopicColumns> TopicColumns::Sample(
-    const RangeReader::Options& options, const ReadRanges& ranges) {
+    const RangeReader::Options& options, const ReadRanges& ranges,
+    SchemaCache* schemas, const std::string& topic) {
   const int64_t filled = std::max<int64_t>(
       1, std::ranges::count_if(
              ranges, [](const auto& each) { return !each.second.empty(); }));
@@ -131,6 +144,7 @@ absl::StatusOr<TopicColumns> TopicColumns::Sample(
       std::max(kSampledOfPartitionMin, (kSampledRecords + filled - 1) / filled);
   // The order of the columns must not depend on which broker answers first.
   std::map<int32_t, TopicColumns> of_partitions;
+  Codecs codecs;
   RangeReader reader(options);
   ReadRanges wanted = ranges;
   for (int pass = 0; pass < 2; ++pass) {
@@ -140,10 +154,15 @@ absl::StatusOr<TopicColumns> TopicColumns::Sample(
       ASSIGN_OR_RETURN(const auto chunks, reader.PollAll(absl::Seconds(1)));
       for (const ReadChunk& chunk : chunks) {
         auto& [records, bytes] = taken[chunk.partition.partition];
+        // Binary values need no registry, and decoding names a failure again.
+        if (schemas != nullptr)
+          schemas->Fetch(chunk.records, SchemaCache::Part::kValue)
+              .IgnoreError();
         for (const record::RecordView& record : chunk.records) {
           wanted[chunk.partition].begin = record.offset.value() + 1;
           if (!record.value.has_value()) continue;
-          of_partitions[chunk.partition.partition].AddFieldsOf(*record.value);
+          of_partitions[chunk.partition.partition].AddRecord(record, schemas,
+                                                             codecs);
           bytes += std::ssize(*record.value);
           if (++records < share && bytes < kSampledBytesMax / filled) continue;
           RETURN_IF_ERROR(reader.Drop(chunk.partition));
@@ -156,6 +175,8 @@ absl::StatusOr<TopicColumns> TopicColumns::Sample(
   }
   TopicColumns all;
   for (auto& [partition, columns] : of_partitions) {
+    all.framed_ |= columns.framed_;
+    all.undecodable_.Update(columns.undecodable_);
     for (Field& field : columns.fields_) {
       Field* const merged = all.Add(field.name);
       if (merged == nullptr) continue;
@@ -168,7 +189,55 @@ absl::StatusOr<TopicColumns> TopicColumns::Sample(
     if (field.type == FieldType::kText && field.types.size() > 1)
       field.type = FieldType::kMixed;
   }
+  if (schemas != nullptr && (!codecs.empty() || of_partitions.empty()))
+    RETURN_IF_ERROR(all.AddDeclared(*schemas, topic, codecs));
   return all;
+}
+
+void TopicColumns::AddRecord(const record::RecordView& record,
+                             SchemaCache* schemas, Codecs& codecs) {
+  if (schemas == nullptr) return AddFieldsOf(*record.value);
+  std::string json;
+  const auto opened = schemas->Decode(record, SchemaCache::Part::kValue, &json);
+  if (!opened.ok()) return undecodable_.Update(opened.status());
+  framed_ |= opened->framed;
+  if (opened->codec != nullptr)
+    codecs[{opened->schema->version.id(), opened->codec->Indexes()}] =
+        opened->codec;
+  AddFieldsOf(opened->payload);
+}
+
+absl::Status TopicColumns::AddDeclared(SchemaCache& schemas,
+                                       const std::string& topic,
+                                       const Codecs& sampled) {
+  ASSIGN_OR_RETURN(
+      const auto versions,
+      schemas.FetchVersions(topic + "-value", kDeclaringVersionsMax));
+  const std::string message =
+      sampled.empty() ? "" : sampled.begin()->second->MessageName();
+  std::vector<const schema::ValueCodec*> codecs;
+  for (const SchemaCache::Registered* const each : versions) {
+    // A version need not have that message.
+    if (const auto codec = each->parsed->CodecNamed(message); codec.ok())
+      codecs.push_back(*codec);
+  }
+  for (const auto& each : sampled) codecs.push_back(each.second);
+  if (!codecs.empty()) codec_ = codecs.front();
+  std::set<std::string> declared;
+  for (const schema::ValueCodec* const codec : codecs) {
+    for (const schema::Column& column : codec->Columns()) {
+      Field* const field = Add(column.name);
+      if (field == nullptr) continue;
+      // A sample would take a string of digits for a number.
+      const FieldType type = FieldTypeOf(column.kind);
+      if (declared.insert(column.name).second) field->type = type;
+      if (field->type != type)
+        field->type = std::max(field->type, type) == FieldType::kReal
+                          ? FieldType::kReal
+                          : FieldType::kMixed;
+    }
+  }
+  return absl::OkStatus();
 }
 
 void TopicColumns::AddFieldsOf(std::string_view value) {
@@ -247,32 +316,6 @@ std::vector<ValueWatch*> TopicColumns::AddWatches(const std::string& topic,
       watches.back()->Note(ValueWatch::kNested, "{}");
   }
   return watches;
-}
-
-std::string FlinkDdl(const std::string& topic, const TopicColumns& columns,
-                     const std::string& bootstrap) {
-  const bool raw = columns.fields().empty();
-  std::string text = absl::StrCat("CREATE TABLE ", FlinkName(topic), " (\n",
-                                  raw ? "  `_value` STRING,\n" : "");
-  for (const TopicColumns::Field& field : columns.fields())
-    absl::StrAppend(&text, "  ", FlinkName(field.name), " ",
-                    FlinkType(field.types), ",\n");
-  std::string time = "_time";
-  while (columns.Find(time) >= 0) time += "_";
-  absl::StrAppendFormat(
-      &text,
-      "  `%1$s` TIMESTAMP_LTZ(3) METADATA FROM 'timestamp',\n"
-      "  WATERMARK FOR `%1$s` AS `%1$s` - INTERVAL '5' SECOND\n"
-      ") WITH (\n"
-      "  'connector' = 'kafka',\n"
-      "  'topic' = %2$s,\n"
-      "  'properties.bootstrap.servers' = %3$s,\n"
-      "  'properties.isolation.level' = 'read_committed',\n"
-      "  'scan.startup.mode' = 'earliest-offset',\n"
-      "  'format' = '%4$s'\n"
-      ");\n",
-      time, SqlText(topic), SqlText(bootstrap), raw ? "raw" : "json");
-  return text;
 }
 
 }  // namespace barnabas::cli

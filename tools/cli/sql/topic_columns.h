@@ -1,5 +1,5 @@
 // TopicColumns: the columns of a topic, from the top-level fields of its
-// values.
+// values and of their schemas.
 #ifndef BARNABAS_TOOLS_CLI_SQL_TOPIC_COLUMNS_H_
 #define BARNABAS_TOOLS_CLI_SQL_TOPIC_COLUMNS_H_
 
@@ -11,6 +11,7 @@
 #include "absl/container/flat_hash_map.h"
 #include "absl/status/statusor.h"
 #include "tools/cli/records/range_reader.h"
+#include "tools/cli/records/schema_cache.h"
 #include "tools/cli/sql/virtual_table.h"
 
 namespace barnabas::cli {
@@ -59,8 +60,10 @@ class TopicColumns {
   };
 
   // Reads the oldest and the newest 1,000 records, shared among the partitions.
+  // `schemas` may be null.
   static absl::StatusOr<TopicColumns> Sample(
-      const RangeReader::Options& options, const ReadRanges& ranges);
+      const RangeReader::Options& options, const ReadRanges& ranges,
+      SchemaCache* schemas, const std::string& topic);
 
   // The names and types as JSON. Parse also reads a list of names, as kStored.
   std::string Serialize() const;
@@ -74,6 +77,11 @@ class TopicColumns {
     return found == indexes_.end() ? -1 : found->second;
   }
   const std::vector<Field>& fields() const { return fields_; }
+  // What the sample has found: whether values have a frame, the codec of the
+  // newest schema or null, and why a frame could not be decoded.
+  bool framed() const { return framed_; }
+  const schema::ValueCodec* codec() const { return codec_; }
+  const absl::Status& undecodable() const { return undecodable_; }
   // The names of all columns, in the order of RecordColumn.
   std::vector<std::string> Names() const;
   std::string Declaration() const;
@@ -83,17 +91,23 @@ class TopicColumns {
 
  private:
   void AddFieldsOf(std::string_view value);
+  // The codecs of sampled records, newest schema first.
+  using Codecs = std::map<std::pair<int32_t, std::string>,
+                          const schema::ValueCodec*, std::greater<>>;
+  void AddRecord(const record::RecordView& record, SchemaCache* schemas,
+                 Codecs& codecs);
+  absl::Status AddDeclared(SchemaCache& schemas, const std::string& topic,
+                           const Codecs& sampled);
 
+  bool framed_ = false;
+  const schema::ValueCodec* codec_ = nullptr;
+  absl::Status undecodable_;
   std::vector<Field> fields_;
   absl::flat_hash_map<std::string, int> indexes_;
   // The columns in lower case.
   std::set<std::string> taken_{std::begin(kRecordColumnNames),
                                std::end(kRecordColumnNames)};
 };
-
-// The statement with which Flink SQL reads a topic through Kafka's protocol.
-std::string FlinkDdl(const std::string& topic, const TopicColumns& columns,
-                     const std::string& bootstrap);
 
 }  // namespace barnabas::cli
 

@@ -197,7 +197,7 @@ absl::StatusOr<std::unique_ptr<RowCursor>> TopicTables::ReadLog(
 
 std::unique_ptr<RowCursor> TopicTables::ReadBatch() {
   return std::make_unique<RecordRows>(
-      &columns_, &watches_, &undecodable_,
+      &columns_, &watches_, &undecodable_, access_.schemas.get(),
       [rest = batch_]() mutable { return std::exchange(rest, {}); });
 }
 
@@ -221,7 +221,7 @@ std::unique_ptr<RowCursor> TopicTables::RowsFrom(
     return chunks;
   };
   return std::make_unique<RecordRows>(&columns_, &watches_, &undecodable_,
-                                      next);
+                                      access_.schemas.get(), next);
 }
 
 }  // namespace barnabas::cli

@@ -27,6 +27,8 @@ namespace barnabas::cli {
 struct SqlAccess {
   std::shared_ptr<client::Admin> admin;
   RangeReader::Options reading;
+  // Null for a view that was built before schemas existed.
+  std::shared_ptr<SchemaCache> schemas;
   std::function<void(const std::string&)> warn;
   // Gets the number of further records, at least five times a second while a
   // topic is read. An error ends the statement.
@@ -79,6 +81,7 @@ class TopicTables {
 
   const std::string& topic() const { return topic_; }
   const TopicExtent& extent() const { return extent_; }
+  SchemaCache* schemas() const { return access_.schemas.get(); }
   const TopicColumns& columns() const { return columns_; }
   const std::vector<ValueWatch*>& watches() const { return watches_; }
 

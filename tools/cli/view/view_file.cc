@@ -62,6 +62,9 @@ absl::StatusOr<std::unique_ptr<ViewFile>> ViewFile::Open(
   if (resumes) {
     ASSIGN_OR_RETURN(const std::string stored, file->Get("definition"));
     changed = !definition.Matches(stored);
+    // The results of an earlier view must not change halfway.
+    ASSIGN_OR_RETURN(const std::string decodes, file->Get("decodes schemas"));
+    if (decodes.empty()) options.access.schemas = nullptr;
     ASSIGN_OR_RETURN(options.columns, LoadInputs(database));
     if (changed) {
       ASSIGN_OR_RETURN(options.columns, WithNewFields(options, definition));
@@ -159,6 +162,7 @@ absl::Status ViewFile::Create() {
   )"));
   began_in_format_1_ = false;
   RETURN_IF_ERROR(Set("created with format", kViewFormat));
+  RETURN_IF_ERROR(Set("decodes schemas", "yes"));
   return Set("catching up", "1");
 }
 

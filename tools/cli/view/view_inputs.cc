@@ -17,7 +17,8 @@ namespace {
 
 // The topic may no longer have the records, but the table has their values.
 absl::Status AddLatestColumn(Database& database, const std::string& table,
-                             const TopicColumns::Field& field) {
+                             const TopicColumns::Field& field,
+                             SchemaCache* schemas) {
   RETURN_IF_ERROR(database.Execute(absl::StrFormat(
       "ALTER TABLE %s ADD COLUMN %s", table, SqlName(field.column))));
   ASSIGN_OR_RETURN(Statement update,
@@ -26,11 +27,28 @@ absl::Status AddLatestColumn(Database& database, const std::string& table,
                        table, SqlName(field.column))));
   ASSIGN_OR_RETURN(
       Statement row,
-      database.Prepare("SELECT _value, _key, _partition FROM " + table));
-  return row.ForEachRow([&] {
+      database.Prepare("SELECT _value, _key, _partition, _headers FROM " +
+                       table));
+  return row.ForEachRow([&]() -> absl::Status {
+    record::RecordView record;
+    record.value = row[0].bytes;
+    std::string object;
+    if (schemas != nullptr) {
+      if (row[3].bytes.find(record::kValueSchemaHeader) !=
+          std::string_view::npos)
+        return MakeError(ErrorCode::kUnsupportedFeature,
+                         absl::StrCat("the field ", field.name,
+                                      " cannot be added to latest, because its "
+                                      "records name their schemas in headers"),
+                         "run the view with --rebuild");
+      RETURN_IF_ERROR(schemas->Fetch({record}, SchemaCache::Part::kValue));
+      const auto opened =
+          schemas->Decode(record, SchemaCache::Part::kValue, &object);
+      if (opened.ok()) record.value = opened->payload;
+    }
     std::string_view found;
     const absl::Status decoded = DecodeFields(
-        row[0].bytes, [&](const std::string& name, std::string_view json) {
+        *record.value, [&](const std::string& name, std::string_view json) {
           if (name == field.name) found = json;
         });
     if (!decoded.ok() || found.empty()) return absl::OkStatus();
@@ -119,8 +137,8 @@ absl::Status StoreInput(Database& database, const TopicTables& input) {
   const auto& fields = input.columns().fields();
   for (size_t i = 0; !kept.empty() && i < fields.size(); ++i) {
     if (kFirstFieldColumn + i >= kept.size())
-      RETURN_IF_ERROR(
-          AddLatestColumn(database, "main." + SqlName(latest), fields[i]));
+      RETURN_IF_ERROR(AddLatestColumn(database, "main." + SqlName(latest),
+                                      fields[i], input.schemas()));
   }
   return database
       .Query("REPLACE INTO _view_topics VALUES(?, ?, ?)",

@@ -1,4 +1,4 @@
-#include "tools/cli/console/web_server.h"
+#include "client/serving/web_server.h"
 
 #include <event2/buffer.h>
 #include <event2/bufferevent.h>
@@ -14,8 +14,11 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <cstdlib>
+#include <cstring>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <set>
 #include <string>
 #include <string_view>
@@ -28,16 +31,19 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_split.h"
 #include "absl/synchronization/mutex.h"
+#include "proto/types/host_port.h"
 #include "proto/types/status_macros.h"
 #include "proto/types/units.h"
 #include "storage/env/net/socket_address.h"
 #include "storage/env/thread_pool.h"
 
-namespace barnabas::cli {
+namespace barnabas::rpc {
 namespace {
 
-constexpr size_t kWebConnectionsMax = 256;
+// What all connections together may buffer of requests and replies.
+constexpr size_t kBufferedBytesMax = 128 * kMiB;
 constexpr size_t kUnsentBytesMax = kMiB;
 constexpr size_t kWrittenPieceBytes = 64 * kKiB;
 constexpr timeval kWebPatience = {30, 0};
@@ -99,11 +105,20 @@ class WebExchange final : public WebReply {
 
   void End() {
     Send("");
-    if (connection() != nullptr) {
-      evhttp_connection_set_closecb(connection(), nullptr, nullptr);
-      bufferevent_set_timeouts(stream(), &kWebPatience, &kWebPatience);
-    }
+    Release();
     evhttp_send_reply_end(request_);
+  }
+
+  // Instead of Write and End.
+  void Answer(const WebAnswer& answer) {
+    Release();
+    for (const auto& [name, value] : answer.headers)
+      evhttp_add_header(evhttp_request_get_output_headers(request_),
+                        name.c_str(), value.c_str());
+    if (evhttp_request_get_command(request_) != EVHTTP_REQ_HEAD)
+      evbuffer_add(evhttp_request_get_output_buffer(request_),
+                   answer.body.data(), answer.body.size());
+    evhttp_send_reply(request_, answer.status, nullptr, nullptr);
   }
 
   // Null after the connection has ended.
@@ -116,6 +131,13 @@ class WebExchange final : public WebReply {
  private:
   evhttp_connection* connection() const {
     return evhttp_request_get_connection(request_);
+  }
+
+  void Release() {
+    if (connection() != nullptr) {
+      evhttp_connection_set_closecb(connection(), nullptr, nullptr);
+      bufferevent_set_timeouts(stream(), &kWebPatience, &kWebPatience);
+    }
   }
 
   void Send(const std::string& piece) {
@@ -182,7 +204,24 @@ std::string RequestPath(evhttp_request* native) {
 
 WebRequest RequestFrom(evhttp_request* native) {
   WebRequest request;
-  request.is_post = evhttp_request_get_command(native) == EVHTTP_REQ_POST;
+  const evhttp_cmd_type method = evhttp_request_get_command(native);
+  request.method = method == EVHTTP_REQ_POST     ? "POST"
+                   : method == EVHTTP_REQ_PUT    ? "PUT"
+                   : method == EVHTTP_REQ_DELETE ? "DELETE"
+                                                 : "GET";
+  if (const char* const query =
+          std::strchr(evhttp_request_get_uri(native), '?')) {
+    for (const auto each : absl::StrSplit(query + 1, '&')) {
+      const std::pair<std::string, std::string> parts =
+          absl::StrSplit(each, absl::MaxSplits('=', 1));
+      request.parameters[parts.first] = UrlDecoded(parts.second, true);
+    }
+  }
+  char* host = nullptr;
+  uint16_t port = 0;
+  evhttp_connection_get_peer(evhttp_request_get_connection(native), &host,
+                             &port);
+  request.peer = JoinHostPort(host, port);
   request.path = RequestPath(native);
   for (const evkeyval* header =
            evhttp_request_get_input_headers(native)->tqh_first;
@@ -202,11 +241,17 @@ class EventWebServer final : public WebServer {
   EventWebServer(Options options, int listening)
       : options_(std::move(options)),
         port_(env::LocalAddress(listening).port()) {
+    if (!IsApi())
+      handlers_.emplace(
+          env::ThreadPool::Options{"console", 48, options_.connections_max});
     evhttp_set_allowed_methods(
-        http_, EVHTTP_REQ_GET | EVHTTP_REQ_HEAD | EVHTTP_REQ_POST);
+        http_, EVHTTP_REQ_GET | EVHTTP_REQ_HEAD | EVHTTP_REQ_POST |
+                   (IsApi() ? EVHTTP_REQ_PUT | EVHTTP_REQ_DELETE : 0));
     // A sign-on proxy adds large cookies and tokens.
     evhttp_set_max_headers_size(http_, 64 * kKiB);
-    evhttp_set_max_body_size(http_, 2 * kMiB);
+    evhttp_set_max_body_size(http_, options_.body_bytes_max);
+    // A client reads the status 413 only after it has sent its whole body.
+    if (IsApi()) evhttp_set_flags(http_, EVHTTP_SERVER_LINGERING_CLOSE);
     evhttp_set_timeout_tv(http_, &kWebPatience);
     evhttp_set_bevcb(
         http_,
@@ -245,8 +290,10 @@ class EventWebServer final : public WebServer {
       stopping_ = true;
       for (const auto& exchange : exchanges_) exchange->Cancel();
     });
-    handlers_.Stop();
-    PostToBase(base_, [this] { event_base_loopbreak(base_); });
+    if (!IsApi()) handlers_->Stop();
+    PostToBase(base_, [this] {
+      if (!IsApi() || exchanges_.empty()) event_base_loopbreak(base_);
+    });
     thread_.join();
     evhttp_free(http_);
     for (bufferevent* stream : streams_) bufferevent_decref(stream);
@@ -257,6 +304,8 @@ class EventWebServer final : public WebServer {
   int32_t port() const override { return port_; }
 
  private:
+  bool IsApi() const { return options_.answer != nullptr; }
+
   bufferevent* NewStream() {
     Sweep();
     // The browser shows why a handshake has failed.
@@ -267,9 +316,12 @@ class EventWebServer final : public WebServer {
     // libevent then uses plaintext, which OnRequest refuses.
     if (stream == nullptr) return nullptr;
     // A browser would ask its user to choose a certificate.
-    if (options_.tls != nullptr)
+    if (options_.tls != nullptr && !IsApi())
       SSL_set_verify(bufferevent_openssl_get_ssl(stream), SSL_VERIFY_NONE,
                      nullptr);
+    // libevent continues to read while a request is being answered.
+    bufferevent_setwatermark(stream, EV_READ, 0,
+                             options_.body_bytes_max + kMiB);
     bufferevent_incref(stream);
     streams_.push_back(stream);
     return stream;
@@ -285,7 +337,8 @@ class EventWebServer final : public WebServer {
       return on_event == nullptr;
     });
     evconnlistener_enable(listener_);
-    if (streams_.size() < kWebConnectionsMax) return;
+    if (IsApi()) LimitBuffers();
+    if (streams_.size() < options_.connections_max) return;
     const auto idle =
         std::ranges::find_if(streams_, [this](bufferevent* stream) {
           return std::ranges::none_of(exchanges_, [&](const auto& each) {
@@ -301,8 +354,40 @@ class EventWebServer final : public WebServer {
     streams_.erase(idle);
   }
 
+  // Closes the newest connections with large buffers. Small requests therefore
+  // continue while clients do not finish or do not read large ones.
+  void LimitBuffers() {
+    size_t total = 0;
+    for (bufferevent* const stream : streams_) {
+      const size_t bytes = evbuffer_get_length(bufferevent_get_input(stream)) +
+                           evbuffer_get_length(bufferevent_get_output(stream));
+      total += bytes;
+      if (total > kBufferedBytesMax && bytes > kWrittenPieceBytes)
+        shutdown(bufferevent_getfd(stream), SHUT_RDWR);
+    }
+  }
+
+  void AnswerRequest(WebRequest request,
+                     const std::shared_ptr<WebExchange>& exchange) {
+    if (options_.tls != nullptr) {
+      request.lacks_certificate = !options_.tls->Permits(exchange->stream());
+      if (SSL_get0_peer_certificate(
+              bufferevent_openssl_get_ssl(exchange->stream())) != nullptr)
+        request.certificate =
+            options_.tls->Peer(exchange->stream(), options_.common_name);
+    }
+    options_.answer(std::move(request), [this, exchange](WebAnswer answer) {
+      PostToBase(base_, [this, exchange, answer = std::move(answer)] {
+        exchange->Answer(answer);
+        exchanges_.erase(exchange);
+        if (stopping_ && exchanges_.empty())
+          event_base_loopexit(base_, nullptr);
+      });
+    });
+  }
+
   void OnRequest(evhttp_request* native) {
-    IgnoreKeepAlive(native);
+    if (!IsApi()) IgnoreKeepAlive(native);
     for (const auto& [name, value] : options_.headers)
       evhttp_add_header(evhttp_request_get_output_headers(native), name.c_str(),
                         value.c_str());
@@ -316,8 +401,10 @@ class EventWebServer final : public WebServer {
         !stopping_ &&
         (options_.tls == nullptr ||
          bufferevent_openssl_get_ssl(exchange->stream()) != nullptr);
+    if (permitted && IsApi())
+      return AnswerRequest(RequestFrom(native), exchange);
     if (permitted &&
-        handlers_.Run([this, exchange, end, request = RequestFrom(native)] {
+        handlers_->Run([this, exchange, end, request = RequestFrom(native)] {
           options_.handle(request, *exchange);
           PostToBase(base_, end);
         }))
@@ -338,12 +425,19 @@ class EventWebServer final : public WebServer {
   std::set<std::shared_ptr<WebExchange>> exchanges_;
   bool stopping_ = false;
 
-  env::ThreadPool handlers_{
-      {.name = "console", .threads = 48, .tasks_max = kWebConnectionsMax}};
+  std::optional<env::ThreadPool> handlers_;
   std::thread thread_;
 };
 
 }  // namespace
+
+std::string UrlDecoded(const std::string& text, bool plus_is_space) {
+  size_t size = 0;
+  const std::unique_ptr<char, decltype(&std::free)> decoded(
+      CHECK_NOTNULL(evhttp_uridecode(text.c_str(), plus_is_space, &size)),
+      std::free);
+  return std::string(decoded.get(), size);
+}
 
 absl::StatusOr<std::unique_ptr<WebServer>> WebServer::Start(Options options) {
   ASSIGN_OR_RETURN(const int listening,
@@ -352,4 +446,4 @@ absl::StatusOr<std::unique_ptr<WebServer>> WebServer::Start(Options options) {
   return std::make_unique<EventWebServer>(std::move(options), listening);
 }
 
-}  // namespace barnabas::cli
+}  // namespace barnabas::rpc

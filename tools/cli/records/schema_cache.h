@@ -1,0 +1,94 @@
+// SchemaCache: the schemas that records name, fetched from the registry.
+//
+// Call Fetch with a group of records, and then decode them. Decoding makes no
+// calls. JSON behind a frame is decoded even if its id is unknown. Use an
+// object on one thread.
+#ifndef BARNABAS_TOOLS_CLI_RECORDS_SCHEMA_CACHE_H_
+#define BARNABAS_TOOLS_CLI_RECORDS_SCHEMA_CACHE_H_
+
+#include <functional>
+#include <map>
+#include <memory>
+#include <set>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/time/time.h"
+#include "absl/types/span.h"
+#include "client/admin/schema_admin.h"
+#include "metadata/schema/parsed_schema.h"
+#include "storage/env/system_clock.h"
+#include "storage/record/schema_frame.h"
+
+namespace barnabas::cli {
+
+class SchemaCache {
+ public:
+  enum class Part { kKey, kValue };
+
+  struct Registered {
+    // It has the type, but not the text.
+    v1::SchemaVersion version;
+    std::unique_ptr<schema::ParsedSchema> parsed;
+  };
+  // The pointers are valid as long as the cache. Both are null for JSON with an
+  // unknown id, and for bytes without a frame.
+  struct Opened {
+    bool framed = false;
+    std::string_view payload = {};
+    const Registered* schema = nullptr;
+    const schema::ValueCodec* codec = nullptr;
+  };
+
+  // It connects when a record has a frame.
+  explicit SchemaCache(client::ClientOptions options)
+      : options_(std::move(options)) {}
+
+  // Fails only if the registry does not answer. Decoding then gives that error.
+  absl::Status Fetch(absl::Span<const record::RecordView> records, Part part);
+  // Returns the newest versions of a subject, newest first. There are none if
+  // the subject is missing or hidden.
+  absl::StatusOr<std::vector<const Registered*>> FetchVersions(
+      const std::string& subject, size_t count_max);
+
+  absl::StatusOr<Opened> Open(const record::RecordView& record, Part part);
+  // Like Open, but a framed `payload` is JSON, which `buffer` may hold.
+  absl::StatusOr<Opened> Decode(const record::RecordView& record, Part part,
+                                std::string* buffer);
+
+ private:
+  using Names = std::set<std::string>;
+
+  absl::Status FetchNames(Names names);
+  absl::Status FetchName(const std::string& name);
+  absl::StatusOr<std::vector<v1::SchemaVersion>> List(
+      const std::string& subject);
+  absl::StatusOr<client::SchemaAdmin*> Admin();
+  const Registered* Find(std::string_view name);
+
+  const client::ClientOptions options_;
+  const env::SystemClock clock_;
+
+  std::unique_ptr<client::SchemaAdmin> admin_;
+  // By SchemaFrame::name. Most records have the schema of the one before.
+  std::map<std::string, Registered, std::less<>> known_;
+  const decltype(known_)::value_type* last_ = nullptr;
+  size_t bytes_ = 0;
+  // Failures are kept for a short time, because an import can add an old id.
+  std::map<std::string, absl::Status, std::less<>> failures_;
+  absl::Status outage_;
+  absl::Duration failures_end_;
+};
+
+// Fetches a schema with its imports, and parses it.
+absl::StatusOr<SchemaCache::Registered> FetchSchema(
+    client::SchemaAdmin& admin, v1::GetSchemaRequest request,
+    size_t* bytes = nullptr);
+
+}  // namespace barnabas::cli
+
+#endif  // BARNABAS_TOOLS_CLI_RECORDS_SCHEMA_CACHE_H_

@@ -1,0 +1,220 @@
+#include "tools/cli/schema/registry_copy.h"
+
+#include <cstdint>
+#include <map>
+#include <set>
+#include <string>
+#include <utility>
+
+#include "absl/functional/function_ref.h"
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/strings/ascii.h"
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_format.h"
+#include "absl/strings/strip.h"
+#include "metadata/schema/confluent_json.h"
+#include "metadata/schema/parsed_schema.h"
+#include "proto/types/error.h"
+#include "proto/types/schema_names.h"
+#include "proto/types/status_macros.h"
+#include "proto/types/units.h"
+#include "tools/cli/frame/exit_code.h"
+
+namespace barnabas::cli {
+namespace {
+
+using schema::Json;
+using schema::Member;
+
+constexpr int kCopyLevelsMax = 16;
+
+// Shared texts count once for each version.
+absl::Status AddToCopy(const Json& item, RegistryCopy& copy, size_t& bytes) {
+  absl::StatusOr<v1::SchemaVersion> version = schema::FromConfluentJson(item);
+  if (version.ok() && (version->id() == 0 || version->version() == 0))
+    version =
+        schema::InvalidSchema("\"id\" or \"version\" is missing",
+                              "use barnabas schema register for new schemas");
+  if (version.ok()) {
+    bytes += copy.versions.emplace_back(*std::move(version)).ByteSizeLong();
+  } else {
+    copy.refused.push_back(WithPrefix(
+        version.status(),
+        absl::StrCat(schema::Excerpt(schema::StringOf(Member(item, "subject"))),
+                     ":", schema::Shown(Member(item, "version")))));
+  }
+  if (bytes <= 1024 * kMiB &&
+      copy.versions.size() + copy.refused.size() <= 100'000)
+    return absl::OkStatus();
+  return MakeError(ErrorCode::kLimitExceeded,
+                   "the source has far more schemas than a cluster can hold",
+                   "import a file with only the subjects that you need");
+}
+
+class OtherRegistry {
+ public:
+  explicit OtherRegistry(const credentials::HttpsRequest& source)
+      : source_(source) {}
+
+  // With `optional`, the status 404 gives null.
+  absl::StatusOr<Json> Get(const std::string& path,
+                           bool optional = false) const {
+    credentials::HttpsRequest request = source_;
+    request.url = absl::StrCat(absl::StripSuffix(source_.url, "/"), path);
+    request.permits_http = true;
+    request.body_bytes_max = 16 * kMiB;
+    ASSIGN_OR_RETURN(const credentials::HttpsResponse response,
+                     credentials::HttpsFetch(request));
+    if (response.status == 404 && optional) return Json();
+    absl::StatusOr<Json> json = schema::ReadJson(response.body, kCopyLevelsMax,
+                                                 ErrorCode::kInvalidRequest);
+    if (response.status == 200 && json.ok()) return json;
+    const bool refused = response.status == 401 || response.status == 403;
+    return MakeError(
+        refused ? ErrorCode::kPermissionDenied : ErrorCode::kInvalidRequest,
+        absl::StrCat(request.url, " answers with the status ", response.status,
+                     ": ", schema::Excerpt(response.body, 200)),
+        refused
+            ? "use --from-user with --from-password-file, or --from-token-file"
+            : "use the URL that your serializers have; redirects are not "
+              "followed");
+  }
+
+  absl::StatusOr<Json> List(const std::string& path,
+                            bool optional = false) const {
+    ASSIGN_OR_RETURN(Json list, Get(path, optional));
+    if (list.is_array() || (optional && list.is_null())) return list;
+    return UsageError(absl::StrCat("the answer to ", path, " is not a list"),
+                      "use the URL that your serializers have");
+  }
+
+  absl::Status CopyLevel(const std::string& subject, RegistryCopy& copy) const {
+    ASSIGN_OR_RETURN(
+        const Json config,
+        Get(subject.empty() ? "/config" : "/config/" + Escaped(subject), true));
+    const std::string& name =
+        schema::StringOf(Member(config, "compatibilityLevel"));
+    if (name.empty()) return absl::OkStatus();
+    ASSIGN_OR_RETURN(copy.levels[subject], schema::LevelNamed(name));
+    return absl::OkStatus();
+  }
+
+  absl::Status CopySubject(const std::string& subject, RegistryCopy& copy) {
+    const std::string path =
+        absl::StrCat("/subjects/", Escaped(subject), "/versions");
+    // In this order, a version that is added meanwhile does not look deleted.
+    ASSIGN_OR_RETURN(const Json all, List(path + "?deleted=true", true));
+    ASSIGN_OR_RETURN(const Json listed, List(path, true));
+    const std::set<Json> live(listed.begin(), listed.end());
+    if (all.is_null())
+      copy.refused.push_back(MakeError(
+          ErrorCode::kUnknownSubject,
+          absl::StrCat(schema::Excerpt(subject),
+                       ": the source lists it, but has no versions under ",
+                       path),
+          "check whether a proxy changes such paths"));
+    for (const Json& version : all) {
+      ASSIGN_OR_RETURN(
+          Json item,
+          Get(absl::StrCat(path, "/", Escaped(schema::Shown(version)),
+                           "?deleted=true")));
+      if (item.is_object()) item["deleted"] = !live.contains(version);
+      RETURN_IF_ERROR(AddToCopy(item, copy, bytes_));
+    }
+    return CopyLevel(subject, copy);
+  }
+
+ private:
+  static std::string Escaped(const std::string& word) {
+    std::string escaped;
+    for (const char c : word)
+      escaped += absl::ascii_isalnum(c) || absl::StrContains("-_.", c)
+                     ? std::string(1, c)
+                     : absl::StrFormat("%%%02X", static_cast<uint8_t>(c));
+    return escaped;
+  }
+
+  const credentials::HttpsRequest& source_;
+  size_t bytes_ = 0;
+};
+
+}  // namespace
+
+absl::StatusOr<RegistryCopy> CopyOwnRegistry(client::SchemaAdmin& admin) {
+  v1::ListSchemasRequest request;
+  request.set_include_deleted(true);
+  request.set_with_text(true);
+  ASSIGN_OR_RETURN(const auto listed, admin.ListAllSchemas(request));
+  v1::GetSchemaSettingsRequest all;
+  all.set_with_subjects(true);
+  ASSIGN_OR_RETURN(const auto settings, admin.GetSchemaSettings(all));
+  RegistryCopy copy{{listed.versions().begin(), listed.versions().end()},
+                    {{"", settings.effective().level()}},
+                    {}};
+  for (const v1::SchemaSettings& each : settings.subjects()) {
+    if (each.level() != 0) copy.levels[each.subject()] = each.level();
+  }
+  return copy;
+}
+
+absl::StatusOr<RegistryCopy> CopyOtherRegistry(
+    const credentials::HttpsRequest& source,
+    absl::FunctionRef<void(size_t, size_t)> progress) {
+  OtherRegistry other(source);
+  RegistryCopy copy;
+  ASSIGN_OR_RETURN(const Json subjects, other.List("/subjects?deleted=true"));
+  RETURN_IF_ERROR(other.CopyLevel("", copy));
+  for (size_t i = 0; i < subjects.size(); ++i) {
+    progress(i, subjects.size());
+    RETURN_IF_ERROR(other.CopySubject(schema::StringOf(subjects[i]), copy));
+  }
+  return copy;
+}
+
+std::string FormatRegistryCopy(const RegistryCopy& copy) {
+  Json levels = Json::object();
+  for (const auto& [subject, level] : copy.levels)
+    levels[subject] = schema::TextOf(level);
+  std::string text = absl::StrCat("{\"format\":1,\"levels\":", levels.dump(),
+                                  ",\"schemas\":[");
+  std::set<int32_t> written;
+  for (const v1::SchemaVersion& each : copy.versions) {
+    Json item = schema::ToConfluentJson(each);
+    text += written.empty() ? "\n" : ",\n";
+    if (!written.insert(each.id()).second) item.erase("schema");
+    text += item.dump();
+  }
+  return text + "\n]}\n";
+}
+
+absl::StatusOr<RegistryCopy> ParseRegistryCopy(const std::string& text) {
+  ASSIGN_OR_RETURN(
+      const Json file,
+      schema::ReadJson(text, kCopyLevelsMax, ErrorCode::kInvalidRequest));
+  const Json& items = file.is_array() ? file : Member(file, "schemas");
+  const Json& levels = Member(file, "levels");
+  if (!file.is_array() &&
+      (Member(file, "format") != 1 || !items.is_array() || !levels.is_object()))
+    return UsageError("this is not an export of format 1",
+                      "use the output of barnabas schema export, or barnabas "
+                      "schema register for one schema");
+  RegistryCopy copy;
+  for (auto each = levels.begin(); each != levels.end(); ++each) {
+    ASSIGN_OR_RETURN(copy.levels[each.key()],
+                     schema::LevelNamed(schema::StringOf(*each)));
+  }
+  std::map<Json, Json> texts;
+  for (const Json& item : items) {
+    if (item.contains("schema")) texts[Member(item, "id")] = item["schema"];
+  }
+  size_t bytes = 0;
+  for (Json item : items) {
+    if (item.is_object()) item.emplace("schema", texts[Member(item, "id")]);
+    RETURN_IF_ERROR(AddToCopy(item, copy, bytes));
+  }
+  return copy;
+}
+
+}  // namespace barnabas::cli

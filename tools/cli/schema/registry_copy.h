@@ -1,0 +1,43 @@
+// RegistryCopy: all versions and levels of a registry, and their sources.
+//
+// The file of `schema export` has format 1:
+//
+//   {"format": 1, "levels": {SUBJECT: LEVEL}, "schemas": [VERSION]}
+//
+// Each VERSION is an item of GET /schemas in Confluent's API, but only the
+// first one with an id has "schema". The empty subject has the default level.
+#ifndef BARNABAS_TOOLS_CLI_SCHEMA_REGISTRY_COPY_H_
+#define BARNABAS_TOOLS_CLI_SCHEMA_REGISTRY_COPY_H_
+
+#include <map>
+#include <string>
+#include <vector>
+
+#include "absl/functional/function_ref.h"
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "client/admin/schema_admin.h"
+#include "storage/env/credentials/https_get.h"
+
+namespace barnabas::cli {
+
+struct RegistryCopy {
+  std::vector<v1::SchemaVersion> versions;
+  std::map<std::string, v1::CompatibilityLevel> levels;
+  // One error for each version that could not be read.
+  std::vector<absl::Status> refused;
+};
+
+absl::StatusOr<RegistryCopy> CopyOwnRegistry(client::SchemaAdmin& admin);
+// Sends only GET requests, below `source.url`.
+absl::StatusOr<RegistryCopy> CopyOtherRegistry(
+    const credentials::HttpsRequest& source,
+    absl::FunctionRef<void(size_t done, size_t subjects)> progress);
+
+std::string FormatRegistryCopy(const RegistryCopy& copy);
+// It also takes the plain answer of GET /schemas.
+absl::StatusOr<RegistryCopy> ParseRegistryCopy(const std::string& text);
+
+}  // namespace barnabas::cli
+
+#endif  // BARNABAS_TOOLS_CLI_SCHEMA_REGISTRY_COPY_H_

@@ -1,0 +1,332 @@
+// `schema export` and `schema import`. An import deletes nothing, and can be
+// repeated.
+#include <algorithm>
+#include <csignal>
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <set>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "absl/time/time.h"
+#include "proto/types/error.h"
+#include "proto/types/schema_names.h"
+#include "proto/types/status_macros.h"
+#include "proto/types/text.h"
+#include "tools/cli/frame/connect.h"
+#include "tools/cli/frame/exit_code.h"
+#include "tools/cli/frame/session.h"
+#include "tools/cli/frame/text_decoder.h"
+#include "tools/cli/frame/values.h"
+#include "tools/cli/schema/commands.h"
+#include "tools/cli/schema/registry_copy.h"
+
+namespace barnabas::cli {
+namespace {
+
+struct ImportFlags {
+  std::string file;
+  credentials::HttpsRequest source;
+  std::string user;
+  std::string password_file;
+  bool skip_invalid = false;
+};
+
+// Each version follows those that it refers to. Versions in a cycle come last,
+// and the broker refuses them.
+std::vector<const v1::SchemaVersion*> InOrderOfReferences(
+    const RegistryCopy& copy) {
+  std::map<std::pair<std::string, int32_t>,
+           std::vector<const v1::SchemaVersion*>>
+      users;
+  for (const v1::SchemaVersion& each : copy.versions)
+    users[{each.subject(), each.version()}];
+  std::map<const v1::SchemaVersion*, int> missing;
+  std::vector<const v1::SchemaVersion*> ordered;
+  for (const v1::SchemaVersion& each : copy.versions) {
+    for (const v1::SchemaReference& reference : each.schema().references()) {
+      const auto target =
+          users.find({reference.subject(), reference.version()});
+      if (target == users.end()) continue;
+      target->second.push_back(&each);
+      ++missing[&each];
+    }
+    if (!missing.contains(&each)) ordered.push_back(&each);
+  }
+  for (size_t i = 0; i < ordered.size(); ++i) {
+    for (const auto* const user :
+         users[{ordered[i]->subject(), ordered[i]->version()}]) {
+      if (--missing[user] == 0) ordered.push_back(user);
+    }
+  }
+  for (const auto& [version, count] : missing) {
+    if (count > 0) ordered.push_back(version);
+  }
+  return ordered;
+}
+
+class SchemaImporter {
+ public:
+  SchemaImporter(Session* session, const ImportFlags* flags)
+      : session_(*session), flags_(*flags) {}
+
+  absl::Status Run() {
+    ASSIGN_OR_RETURN(const RegistryCopy copy, Read());
+    ASSIGN_OR_RETURN(admin_, ConnectSchemas(session_));
+    for (const absl::Status& each : copy.refused) Refuse(each);
+    ASSIGN_OR_RETURN(auto added,
+                     Send(InOrderOfReferences(copy), /*validate_only=*/true));
+    if (refused_ > 0 && !flags_.skip_invalid)
+      return Refusal("nothing was imported",
+                     "correct them, or import the others with --skip-invalid");
+    if (!session_.dry_run()) {
+      ASSIGN_OR_RETURN(added, Send(added, /*validate_only=*/false));
+    }
+    for (const auto& [subject, level] : copy.levels) {
+      // The versions of such a subject have been refused.
+      if (!subject.empty() && !schema::CheckSubject(subject).ok()) continue;
+      v1::AlterSchemaSettingsRequest request;
+      request.set_subject(subject);
+      request.set_level(level);
+      request.set_validate_only(session_.dry_run());
+      RETURN_IF_ERROR(
+          WithContext(admin_->AlterSchemaSettings(request).status(),
+                      "the versions are complete, but a level cannot be set"));
+    }
+    session_.PrintDone(
+        absl::StrCat("imported ", added.size(),
+                     added.size() == 1 ? " version; " : " versions; ", known_,
+                     " existed before"));
+    if (session_.flags().form.form != Form::kTable)
+      RETURN_IF_ERROR(
+          session_.Print({Tree::Object()
+                              .Add("imported", Tree::Number(std::ssize(added)))
+                              .Add("existed", Tree::Number(known_))
+                              .Add("refused", Tree::Number(refused_))}));
+    return refused_ == 0 ? absl::OkStatus()
+                         : Refusal("the import is incomplete",
+                                   "correct them, and repeat the import");
+  }
+
+ private:
+  using Versions = std::vector<const v1::SchemaVersion*>;
+
+  absl::StatusOr<RegistryCopy> Read() {
+    credentials::HttpsRequest source = flags_.source;
+    if (flags_.file.empty() == source.url.empty() ||
+        absl::StrContains(flags_.file, "://"))
+      return UsageError("name either a file or --from URL",
+                        "barnabas schema import --from http://registry:8081");
+    if (source.url.empty()) {
+      if (!absl::StrCat(flags_.user, flags_.password_file, source.ca_file,
+                        source.bearer_file)
+               .empty())
+        return UsageError("the flags --from-… are for a URL", "leave them out");
+      ASSIGN_OR_RETURN(const std::string text, ReadTextFile(flags_.file));
+      absl::StatusOr<RegistryCopy> copy = ParseRegistryCopy(text);
+      if (!copy.ok()) return WithPrefix(copy.status(), InputName(flags_.file));
+      return copy;
+    }
+    if (absl::StrContains(source.url, '@') ||
+        flags_.user.empty() != flags_.password_file.empty() ||
+        (!flags_.user.empty() && !source.bearer_file.empty()))
+      return UsageError(
+          "the login for the source is incomplete, ambiguous, or a part of its "
+          "URL",
+          "use --from-user with --from-password-file, or --from-token-file");
+    if (!source.url.starts_with("https://") &&
+        (!source.url.starts_with("http://") || !source.ca_file.empty()))
+      return UsageError(
+          "the URL must begin with http://, or for TLS with https://",
+          "--from http://registry:8081");
+    if (!flags_.user.empty()) {
+      ASSIGN_OR_RETURN(const std::string password,
+                       ReadTextFile(flags_.password_file));
+      source.basic = absl::StrCat(
+          flags_.user, ":", password.substr(0, password.find_first_of("\r\n")));
+    }
+    source.timeout = session_.flags().timeout.value_or(absl::Seconds(30));
+    std::signal(SIGPIPE, SIG_IGN);
+    credentials::PrepareHttpsGet();
+    absl::StatusOr<RegistryCopy> copy =
+        CopyOtherRegistry(source, [this](size_t done, size_t all) {
+          Report("read", done, all, "subjects");
+        });
+    if (CodeOf(copy.status()) != ErrorCode::kBrokerNotAvailable &&
+        CodeOf(copy.status()) != ErrorCode::kUnauthenticated)
+      return copy;
+    // Otherwise it would be explained as a failure to reach the cluster.
+    return WithExitCode(
+        MakeError(ErrorCode::kInvalidRequest, AsStd(copy.status().message()),
+                  "check the URL and --from-ca; no proxy is used"),
+        static_cast<int>(ExitCode::kUnreachable));
+  }
+
+  // Returns the versions that are new.
+  absl::StatusOr<Versions> Send(const Versions& versions, bool validate_only) {
+    Versions added;
+    std::set<std::pair<std::string, int32_t>> pending;
+    for (size_t i = 0; i < versions.size(); ++i) {
+      Report(validate_only ? "checked" : "imported", i, versions.size(),
+             "versions");
+      const v1::SchemaVersion& each = *versions[i];
+      const bool waits =
+          validate_only &&
+          std::ranges::any_of(each.schema().references(), [&](const auto&
+                                                                  reference) {
+            return pending.contains({reference.subject(), reference.version()});
+          });
+      const absl::StatusOr<bool> created =
+          waits ? CheckIdIsFree(each.id()) : Register(each, validate_only);
+      if (created.value_or(false)) {
+        added.push_back(&each);
+        pending.emplace(each.subject(), each.version());
+      } else if (created.ok()) {
+        ++known_;
+      } else {
+        const absl::Status status =
+            WithPrefix(created.status(),
+                       absl::StrCat(each.subject(), ":", each.version()));
+        const ErrorCode code = CodeOf(status);
+        if (!absl::IsInvalidArgument(status) &&
+            code != ErrorCode::kSchemaChangeRefused &&
+            code != ErrorCode::kLimitExceeded)
+          return status;
+        Refuse(status);
+      }
+    }
+    return added;
+  }
+
+  // For a schema whose references are not here yet, so that no equal one is.
+  absl::StatusOr<bool> CheckIdIsFree(int32_t id) {
+    v1::GetSchemaRequest request;
+    request.set_id(id);
+    const absl::Status found = admin_->GetSchema(request).status();
+    if (absl::IsNotFound(found)) return true;
+    RETURN_IF_ERROR(found);
+    return MakeError(ErrorCode::kSchemaChangeRefused,
+                     absl::StrCat("id ", id, " belongs to another schema"),
+                     "delete that schema permanently");
+  }
+
+  absl::StatusOr<bool> Register(const v1::SchemaVersion& version,
+                                bool validate_only) {
+    v1::RegisterSchemaRequest request;
+    request.set_subject(version.subject());
+    *request.mutable_schema() = version.schema();
+    request.set_id(version.id());
+    request.set_version(version.version());
+    request.set_guid(version.guid());
+    request.set_deleted(version.deleted());
+    request.set_validate_only(validate_only);
+    request.set_request_id(session_.RequestId());
+    ASSIGN_OR_RETURN(const auto response, admin_->RegisterSchema(request));
+    return response.created();
+  }
+
+  void Refuse(const absl::Status& why) {
+    ++refused_;
+    session_.WarnDespiteQuiet(absl::StrCat(why.message(), "; ", HintOf(why)));
+  }
+
+  absl::Status Refusal(const char* what, const char* hint) const {
+    return WithExitCode(
+        MakeError(ErrorCode::kSchemaChangeRefused,
+                  absl::StrCat(what, ", because ", refused_,
+                               refused_ == 1 ? " version is" : " versions are",
+                               " refused"),
+                  hint),
+        static_cast<int>(ExitCode::kRefused));
+  }
+
+  void Report(const char* verb, size_t done, size_t all, const char* what) {
+    if (session_.clock().Monotonic() < reported_ + absl::Seconds(3)) return;
+    reported_ = session_.clock().Monotonic();
+    session_.PrintLine(absl::StrCat(verb, " ", done, " of ", all, " ", what));
+  }
+
+  Session& session_;
+  const ImportFlags& flags_;
+
+  std::unique_ptr<client::SchemaAdmin> admin_;
+  int64_t known_ = 0;
+  int64_t refused_ = 0;
+  absl::Duration reported_ = session_.clock().Monotonic();
+};
+
+absl::Status RunSchemaExport(Session& session) {
+  const Form form = session.flags().form.form;
+  if (form != Form::kTable && form != Form::kJson)
+    return UsageError("an export is always JSON", "leave out -o");
+  ASSIGN_OR_RETURN(const auto admin, ConnectSchemas(session));
+  ASSIGN_OR_RETURN(const RegistryCopy copy, CopyOwnRegistry(*admin));
+  session.out().Write(FormatRegistryCopy(copy));
+  RETURN_IF_ERROR(session.out().Flush());
+  session.PrintLine(absl::StrCat("exported all versions that you may read: ",
+                                 copy.versions.size()));
+  return absl::OkStatus();
+}
+
+}  // namespace
+
+Command SchemaExportCommand() {
+  return {.name = "export",
+          .summary = "Print all versions and levels as JSON",
+          .details = "Example: barnabas schema export > schemas.json",
+          .run = RunSchemaExport};
+}
+
+Command SchemaImportCommand() {
+  const auto flags = std::make_shared<ImportFlags>();
+  const auto file = [](const char* name, const char* help,
+                       std::string* target) {
+    return Flag{.names = name,
+                .value = "FILE",
+                .help = help,
+                .set = SetText(target),
+                .completes = CompletionKind::kFile};
+  };
+  return {
+      .name = "import",
+      .summary =
+          "Add the schemas of an export or another registry, with their ids",
+      .details =
+          "It deletes nothing, and can be repeated.\nExample: barnabas schema "
+          "import --from http://registry:8081",
+      .flags = {{.names = "--from",
+                 .value = "URL",
+                 .help = "Read a registry that has Confluent's REST API.",
+                 .set = SetText(&flags->source.url)},
+                {.names = "--from-user",
+                 .value = "NAME",
+                 .help = "The user or API key there.",
+                 .set = SetText(&flags->user)},
+                file("--from-password-file", "The password of that user.",
+                     &flags->password_file),
+                file("--from-token-file", "A bearer token, instead of a user.",
+                     &flags->source.bearer_file),
+                file("--from-ca", "Its CA; default: those of the system.",
+                     &flags->source.ca_file),
+                {.names = "--skip-invalid",
+                 .help = "Import the other versions if some are refused.",
+                 .set = SetSwitch(&flags->skip_invalid)}},
+      .arguments = {{.name = "FILE",
+                     .help = "The output of schema export; - is stdin.",
+                     .min = 0,
+                     .set = SetText(&flags->file),
+                     .completes = CompletionKind::kFile}},
+      .run =
+          [flags](Session& session) {
+            return SchemaImporter(&session, flags.get()).Run();
+          },
+      .writes = Writes{.dry_run = true, .repeat = true}};
+}
+
+}  // namespace barnabas::cli
