@@ -36,6 +36,7 @@
 #include "broker/replication/peer_sockets.h"
 #include "broker/replication/replication_service.h"
 #include "broker/requests/metadata_notifier.h"
+#include "broker/schema_plane.h"
 #include "broker/service/transactions_service.h"
 #include "client/rpc/byte_stream.h"
 #include "client/rpc/channel_pool.h"
@@ -227,6 +228,8 @@ class RunningBroker final : public BrokerProcess {
                   access_->AddFindings(faults);
                   groups_->router()->coordinator().AddFindings(faults);
                 }});
+    schemas_ = std::make_unique<SchemaPlane>(
+        *data_->context(), membership_->forwarder(), &registry_);
     replication_ =
         std::make_unique<ReplicationService>(ReplicationService::Deps{
             .context = data_->context(),
@@ -246,6 +249,14 @@ class RunningBroker final : public BrokerProcess {
     if (config_.listeners().has_kafka_external()) {
       RETURN_IF_ERROR(ListenForKafka(image::kKafkaExternalListener,
                                      config_.listeners().kafka_external()));
+    }
+    if (config_.listeners().has_schemas()) {
+      const v1::ListenerConfig& rest = config_.listeners().schemas();
+      ASSIGN_OR_RETURN(
+          const int32_t port,
+          schemas_->Listen(AddressOf(rest.bind()), security_->ForListener(rest),
+                           access_.get()));
+      endpoints_.push_back(Advertised(kSchemasListener, rest, port));
     }
     RETURN_IF_ERROR(ListenForHttp());
     RETURN_IF_ERROR(ListenForPeers());
@@ -298,6 +309,7 @@ class RunningBroker final : public BrokerProcess {
     // Clients are still served meanwhile.
     if (membership_ != nullptr) membership_->HandOver(kHandOverPatience);
     bool closed = false;
+    if (schemas_ != nullptr) schemas_->Stop();
     if (kafka_ != nullptr) kafka_->Drain();
     if (!clients_.empty()) {
       for (GrpcServer& each : clients_) each.listener->StopAccepting();
@@ -433,7 +445,8 @@ class RunningBroker final : public BrokerProcess {
           if (!space.ok()) return {};
           return {space->total_bytes - space->free_bytes, space->free_bytes};
         },
-        .security = access_->security()});
+        .security = access_->security(),
+        .schemas = schemas_->registry()});
     options.services = server.services->All();
     server.recovery = std::make_unique<SavedMetadataService>(
         SavedMetadataService::Deps{threads_.workers(), directory_.get(),
@@ -646,6 +659,7 @@ class RunningBroker final : public BrokerProcess {
   std::unique_ptr<GroupPlane> groups_;
   std::unique_ptr<AccessPlane> access_;
   std::unique_ptr<Membership> membership_;
+  std::unique_ptr<SchemaPlane> schemas_;
   Relay relay_{BrokerId(config_.node().id()), &clock_, security_->to_clients(),
                &loop_watch_};
   std::unique_ptr<ReplicationService> replication_;

@@ -23,7 +23,8 @@ BrokerServices::BrokerServices(const Deps& deps)
             return DescribeLogDirs(*context, rpc::CallerOf(call), request);
           }),
       security_(
-          MakeSecurityService(deps.context, deps.forwarder, deps.security)) {}
+          MakeSecurityService(deps.context, deps.forwarder, deps.security)),
+      schemas_(MakeSchemasService(deps.schemas)) {}
 
 std::vector<rpc::ServedService> BrokerServices::All() {
   return {
@@ -38,6 +39,7 @@ std::vector<rpc::ServedService> BrokerServices::All() {
       {v1::QuorumAdmin::service_full_name(), &quorum_admin_},
       {v1::NodeAdmin::service_full_name(), &node_admin_},
       {kSecurityService, security_.get()},
+      {kSchemasService, schemas_.get()},
   };
 }
 
@@ -52,7 +54,8 @@ std::vector<std::string> BrokerServices::Names() {
           v1::ClusterAdmin::service_full_name(),
           v1::QuorumAdmin::service_full_name(),
           v1::NodeAdmin::service_full_name(),
-          kSecurityService};
+          kSecurityService,
+          kSchemasService};
 }
 
 }  // namespace barnabas::broker

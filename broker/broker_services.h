@@ -16,6 +16,7 @@
 #include "broker/service/discovery_service.h"
 #include "broker/service/forwarded_services.h"
 #include "broker/service/producer_service.h"
+#include "broker/service/schemas_service.h"
 #include "broker/service/security_service.h"
 #include "broker/service/service_context.h"
 #include "broker/service/topic_admin_service.h"
@@ -40,6 +41,7 @@ class BrokerServices {
     std::string cluster_id;
     DiscoveryService::DiskProbe disk;
     SecurityDeps security;
+    SchemaRegistry* schemas = nullptr;
   };
 
   explicit BrokerServices(const Deps& deps);
@@ -59,6 +61,7 @@ class BrokerServices {
   QuorumAdminService quorum_admin_;
   rpc::NodeAdminService node_admin_;
   const std::unique_ptr<grpc::Service> security_;
+  const std::unique_ptr<grpc::Service> schemas_;
 };
 
 }  // namespace barnabas::broker

@@ -100,6 +100,17 @@ void AdminForwarder::Forward(const access::Caller& caller,
   Send(call);
 }
 
+void AdminForwarder::ReadAndApply(const access::Caller& caller,
+                                  const Message& request, Message* response,
+                                  absl::Duration timeout, Done done) {
+  Read(caller, request, response, timeout,
+       [this, response, timeout,
+        done = std::move(done)](const absl::Status& status) {
+         if (!status.ok()) return done(status);
+         deps_.follower->WhenApplied(VersionOf(*response), timeout, done);
+       });
+}
+
 void AdminForwarder::Send(const CallPtr& call) {
   const std::string endpoint = deps_.controllers->Current();
   const image::ClusterImage image = deps_.follower->image();

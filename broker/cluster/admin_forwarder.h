@@ -73,6 +73,10 @@ class AdminForwarder final {
     Forward(caller, request, response, timeout, std::move(done),
             /*write=*/true);
   }
+  // A read that also waits until this broker has applied the version of the
+  // response.
+  void ReadAndApply(const access::Caller& caller, const Message& request,
+                    Message* response, absl::Duration timeout, Done done);
 
  private:
   // A call, and one attempt to send it to a controller.

@@ -7,11 +7,21 @@
 #define BARNABAS_BROKER_PARTITION_PARTITION_SETTINGS_H_
 
 #include <cstdint>
+#include <memory>
+#include <string>
+#include <vector>
 
 #include "proto/types/units.h"
 #include "storage/log/log_config.h"
 
 namespace barnabas::broker {
+
+// The subjects whose schemas the records of a topic may have. An empty list
+// means that this part of a record is not validated.
+struct SchemaSubjects {
+  std::vector<std::string> of_key;
+  std::vector<std::string> of_value;
+};
 
 struct PartitionSettings {
   log::LogConfig log;
@@ -29,6 +39,8 @@ struct PartitionSettings {
   int64_t broker_session_timeout_ms = 3 * kSecondMs;
   // For replicas that are not in sync; -1 for unlimited. A limit of the broker.
   int64_t catch_up_bytes_per_second = 100 * kMiB;
+  // Null without schema.validation.
+  std::shared_ptr<const SchemaSubjects> schemas = nullptr;
 
   bool operator==(const PartitionSettings&) const = default;
 };

@@ -1,7 +1,10 @@
 #include "broker/partition/settings_source.h"
 
 #include <algorithm>
+#include <memory>
 
+#include "absl/strings/ascii.h"
+#include "absl/strings/str_split.h"
 #include "barnabas/v1/config.pb.h"
 #include "metadata/config/effective.h"
 #include "metadata/image/features.h"
@@ -31,6 +34,23 @@ log::CompressionConfig CompressionFor(const config::EffectiveCompression& set) {
   // library, the levels below 3 do.
   if (codec == record::Codec::kLz4) level = level == 9 ? 0 : std::max(level, 3);
   return {.codec = codec, .level = level, .may_grow = !set.earlier};
+}
+
+std::shared_ptr<const SchemaSubjects> SchemaSubjectsOf(
+    const std::string& topic, const config::EffectiveTopicConfig& config) {
+  if (config.schema_validation == "none") return nullptr;
+  const auto of_part = [&](const std::string& part) {
+    std::vector<std::string> subjects;
+    if (config.schema_validation != part && config.schema_validation != "both")
+      return subjects;
+    subjects.push_back(topic + "-" + part);
+    for (const auto each :
+         absl::StrSplit(config.schema_subjects, ',', absl::SkipWhitespace()))
+      subjects.emplace_back(absl::StripAsciiWhitespace(each));
+    return subjects;
+  };
+  return std::make_shared<SchemaSubjects>(
+      SchemaSubjects{of_part("key"), of_part("value")});
 }
 
 }  // namespace
@@ -65,7 +85,9 @@ PartitionSettings SettingsOf(const image::ClusterImage& image,
         std::min(settings.log.segment_ms, compaction.lag_max_ms);
   }
   settings.log.flush = of_topic.flush;
-  settings.log.validates = of_topic.validates;
+  if (!topic.IsInternal())
+    settings.schemas = SchemaSubjectsOf(topic.name, of_topic);
+  settings.log.validates = of_topic.validates || settings.schemas != nullptr;
   settings.log.compression = CompressionFor(of_topic.compression);
   settings.log.producer_expiration_ms = of_broker.producer_id_expiration_ms();
   settings.log.producer_retry_ms = of_broker.producer_retry_window_ms();

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "broker/requests/schema_rule.h"
 #include "proto/types/error.h"
 #include "proto/types/status_macros.h"
 #include "storage/env/memory.h"
@@ -74,6 +75,8 @@ struct BatchValidator::Job {
   // The sum that includes `bytes`.
   std::atomic<int64_t>* waiting = nullptr;
   absl::Duration worked;
+  // Absent until the broker has tried to catch up for this request.
+  std::optional<absl::Status> caught_up;
 };
 
 bool BatchValidator::TryValidate(std::vector<RoutedBatch>* batches) const {
@@ -81,7 +84,8 @@ bool BatchValidator::TryValidate(std::vector<RoutedBatch>* batches) const {
   for (RoutedBatch& routed : *batches) {
     if (routed.checked) continue;
     ProducedBatch& batch = routed.batch;
-    const log::LogConfig config = routed.partition->settings().log;
+    const PartitionSettings settings = routed.partition->settings();
+    const log::LogConfig& config = settings.log;
     const bool compressed = batch.header.codec() != record::Codec::kNone;
     if (config.compression.Changes(batch.header.codec()) ||
         (compressed &&
@@ -92,6 +96,11 @@ bool BatchValidator::TryValidate(std::vector<RoutedBatch>* batches) const {
         batch.header, batch.slices, config, clock_->WallMs(), bytes_left);
     // The cause may be the low limit, and naming refused records takes long.
     if (!checked.ok() || checked->NeedsCorrection()) return false;
+    if (settings.schemas != nullptr &&
+        !SchemaRule(schemas_.image(), *settings.schemas)
+             .Check(checked->header, batch.slices)
+             .ok())
+      return false;
     routed.checked = true;
     batch.header = checked->header;
     if (compressed) {
@@ -132,10 +141,33 @@ void BatchValidator::RunTurn(const std::shared_ptr<Job>& job) {
       return Enqueue(job);
     }
     routed.refusal = Validate(&routed);
+    if (routed.refusal.ok() && !TryCheckSchemas(job, &routed)) return;
     routed.checked = true;
     taken = clock_->Monotonic() - begin;
   }
   Finish(*job);
+}
+
+bool BatchValidator::TryCheckSchemas(const std::shared_ptr<Job>& job,
+                                     RoutedBatch* routed) {
+  const auto subjects = routed->partition->settings().schemas;
+  if (subjects == nullptr) return true;
+  SchemaRule rule(schemas_.image(), *subjects);
+  absl::Status status = rule.Check(routed->batch.header, routed->batch.slices);
+  if (rule.lacks_schema() && !job->caught_up.has_value()) {
+    schemas_.catch_up([this, job](const absl::Status& result) {
+      job->caught_up = result;
+      Enqueue(job);
+    });
+    return false;
+  }
+  if (rule.lacks_schema() && !job->caught_up->ok())
+    status = MakeError(ErrorCode::kOverloaded,
+                       absl::StrCat("a record has an unknown schema, and ",
+                                    job->caught_up->message()),
+                       HintOf(*job->caught_up));
+  routed->refusal = status;
+  return true;
 }
 
 void BatchValidator::Finish(Job& job) {

@@ -8,12 +8,16 @@
 // therefore keep their order. Requests take turns on the workers.
 //
 // Each batch ends with `checked` set, and perhaps with a `refusal`: an error of
-// the two files above, or OVERLOADED at a limit below. Thread-safe.
+// the two files above or of schema_rule.h, or OVERLOADED at a limit below. An
+// unknown schema is refused only after the broker has caught up with the
+// controller. If that fails, the error is OVERLOADED too, so that the client
+// sends the batch again. Thread-safe.
 #ifndef BARNABAS_BROKER_REQUESTS_BATCH_VALIDATOR_H_
 #define BARNABAS_BROKER_REQUESTS_BATCH_VALIDATOR_H_
 
 #include <atomic>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <vector>
 
@@ -47,6 +51,14 @@ class BatchValidator {
   BatchValidator(env::WorkerPool* workers, const env::Clock* clock)
       : workers_(workers), clock_(clock) {}
 
+  struct SchemaSource {
+    std::function<image::ClusterImage()> image;
+    // See MetadataCatchUp::Run.
+    std::function<void(std::function<void(const absl::Status&)>)> catch_up;
+  };
+  // Call it before the first batch for a topic with schema.validation.
+  void UseSchemas(SchemaSource schemas) { schemas_ = std::move(schemas); }
+
   // Returns false if some batches are left for a worker.
   [[nodiscard]] bool TryValidate(std::vector<RoutedBatch>* batches) const;
   // `done` runs once, on any thread, unless the workers stop.
@@ -60,9 +72,12 @@ class BatchValidator {
   // Refuses the batches that are still unchecked, and calls `done`.
   void Finish(Job& job);
   absl::Status Validate(RoutedBatch* routed) const;
+  // Returns false if the job continues after the broker has caught up.
+  bool TryCheckSchemas(const std::shared_ptr<Job>& job, RoutedBatch* routed);
 
   env::WorkerPool* const workers_;
   const env::Clock* const clock_;
+  SchemaSource schemas_;
 
   std::atomic<int64_t> waiting_bytes_ = 0;
   // Shared with the batches, which may outlive this object.

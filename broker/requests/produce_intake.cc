@@ -9,6 +9,7 @@
 #include "absl/container/flat_hash_map.h"
 #include "absl/strings/str_cat.h"
 #include "broker/partition/batch_coalescer.h"
+#include "broker/requests/schema_rule.h"
 #include "broker/requests/topic_lookup.h"
 #include "client/rpc/murmur2.h"
 #include "proto/types/error.h"
@@ -202,19 +203,24 @@ absl::Status ProduceIntake::TakeEncoded(IncomingBatch incoming,
 
 absl::Status ProduceIntake::TakeStructured(v1::ProduceBatch* envelope,
                                            RoutedBatch* routed) const {
-  const log::LogConfig config = routed->partition->settings().log;
+  const PartitionSettings settings = routed->partition->settings();
+  const log::LogConfig& config = settings.log;
   const int64_t now_ms = clock_->WallMs();
   ASSIGN_OR_RETURN(const int64_t bytes,
                    CheckStructured(envelope->structured(), config, now_ms));
+  // BatchValidator decides about the others, perhaps with newer metadata.
+  const bool has_schemas = settings.schemas == nullptr ||
+                           SchemaRule(table_->image(), *settings.schemas)
+                               .AcceptsAll(envelope->structured());
   // The loop that merges records does not compress them. Without merging, a
   // topic may grow.
   const bool compresses = config.compression.Changes(record::Codec::kNone);
-  if (!envelope->has_producer() && bytes < kGatherBytesMax &&
+  if (has_schemas && !envelope->has_producer() && bytes < kGatherBytesMax &&
       !(compresses && config.compression.may_grow)) {
     routed->batch.records.reset(envelope->release_structured());
     return absl::OkStatus();
   }
-  routed->checked = !compresses;
+  routed->checked = has_schemas && !compresses;
   record::BatchProducer producer;
   if (envelope->has_producer()) {
     const v1::ProducerState& state = envelope->producer();

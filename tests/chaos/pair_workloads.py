@@ -117,6 +117,12 @@ class Workload:
         self.cluster.add_topic(topic, [self.random.sample(BROKERS, 3)
                                        for _ in range(2)], **settings)
 
+    def try_call(self, *words):
+        """Runs a command as this user, through any running broker."""
+        return self.cluster.call(
+            self.random.choice(self.cluster.running_brokers()), *words,
+            '--timeout', '5s', check=False, user=self.name)
+
     def own(self, process):
         self._processes.append(self.shared.cleanup.enter_context(process))
         return process
@@ -509,9 +515,7 @@ class Topics(Workload):
 
     def _try(self, *words):
         """Returns the output, or None after a failure."""
-        done = self.cluster.call(
-            self.random.choice(self.cluster.running_brokers()), *words,
-            '--timeout', '5s', check=False, user=self.name)
+        done = self.try_call(*words)
         if done.returncode != 0:
             self._errors.append(f'{words}: {done.stdout}{done.stderr}')
         return done.stdout if done.returncode == 0 else None
@@ -581,6 +585,93 @@ class Topics(Workload):
         print(self.name, *self._errors[-5:], sep='\n')
 
 
+class Schemas(Workload):
+    """Registers versions, with only the right to write their topic."""
+
+    name = 'schemas'
+    rights = ('--operation write --topic typed',)
+    needs = Need.CONTROLLERS
+    rise = 1
+
+    def start(self):
+        # The number in the name of its only field, by version.
+        self.fields = {}
+        self._error = ''
+        self.wait_for('the first schema', lambda: self._register(0))
+        self.repeat(self._register, 2)
+
+    def _register(self, number):
+        path = pathlib.Path(self.cluster.folder, 'typed.avsc')
+        path.write_text(json.dumps({'type': 'record', 'name': 'R', 'fields': [
+            {'name': f'f{number}', 'type': 'int', 'default': 0}]}))
+        done = self.try_call('schema', 'register', 'typed-value', str(path),
+                             '-o', 'json')
+        if done.returncode == 0:
+            version = json.loads(done.stdout)['results'][0]['version']
+            assert self.fields.setdefault(version, number) == number, version
+        self._error = done.stderr or self._error
+        return done.returncode == 0
+
+    def progress(self):
+        return {'versions': len(self.fields)}
+
+    def finish(self):
+        self.stop_repeating()
+        stored = {each['version']: each['schema'] for each in json.loads(
+            self.cluster.admin('schema', 'export').stdout)['schemas']}
+        return [f'version {version} is lost or changed'
+                for version, number in self.fields.items()
+                if f'"f{number}"' not in stored.get(version, '')]
+
+    def print_logs(self):
+        print(self.name, self._error)
+
+
+class ValidatedRecords(Workload):
+    """Produces with the newest schema, and sometimes without any."""
+
+    name = 'validated'
+    rights = Schemas.rights
+    rise = 1
+
+    def start(self):
+        self.add_topic('typed', schema_validation='value')
+        self._stored = set()
+        self._error = ''
+        self.repeat(self._produce, 2)
+
+    def _produce(self, number):
+        fields = self.shared.workloads[Schemas.name].fields.copy()
+        # A broker may have missed a version when the controllers went down.
+        version = max(fields) if self.cluster.has_quorum() else min(fields)
+        line = f'{{"f{fields[version]}":{number}}}'
+        path = pathlib.Path(self.cluster.folder, 'typed.json')
+        path.write_text(line)
+        words = ('produce', 'typed', str(path), '--no-create',
+                 '--idempotent=false')
+        if number % 4 == 3:
+            assert self.try_call(*words).returncode != 0, 'plain JSON is stored'
+        done = self.try_call(*words, '--schema', str(version))
+        self._error = done.stderr
+        assert not any(code in done.stderr for code in (
+            'INVALID_RECORD', 'UNKNOWN_SCHEMA', 'UNKNOWN_SUBJECT')), done.stderr
+        if done.returncode == 0:
+            self._stored.add(line)
+
+    def progress(self):
+        return {'validated records': len(self._stored)}
+
+    def finish(self):
+        self.stop_repeating()
+        # It fails if a record has no schema.
+        read = self.cluster.admin('consume', 'typed', '--from-beginning', '-e',
+                                  '--decode').stdout.split()
+        return [f'{line} is lost' for line in self._stored.difference(read)]
+
+    def print_logs(self):
+        print(self.name, self._error)
+
+
 class Outsider(Workload):
     """A user who may see the topic of Transfers, but must not read it."""
 
@@ -607,4 +698,5 @@ class Outsider(Workload):
 
 # They start and finish in this order.
 WORKLOADS = (LongTransactions, OpenTransactions, Transfers, Groups, Blocks,
-             Topics, Processor, View, Outsider, LargeBlock)
+             Topics, Schemas, ValidatedRecords, Processor, View, Outsider,
+             LargeBlock)

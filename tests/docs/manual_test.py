@@ -72,7 +72,8 @@ def install_libraries(home: Path) -> None:
     pytest = home / 'bin/pytest'
     pytest.write_text('#!/bin/sh\nexec python3 -m pytest "$@"\n')
     pytest.chmod(0o755)
-    os.environ['PYTHONPATH'] += f':{site}:{CLIENTS}/arrow'
+    os.environ['PYTHONPATH'] += (
+        f':{site}:{CLIENTS}/arrow:{CLIENTS}/serializers')
     os.environ['PYTEST_PLUGINS'] = 'pytest_barnabas'
 
 

@@ -191,6 +191,31 @@ class RecoveryTest(unittest.TestCase):
         self.assertNotEqual(done.returncode, 0)
         self.assertIn('a majority of the controllers', done.stderr)
 
+    def test_large_schemas_are_recovered_and_lost_ids_are_skipped(self):
+        def register(name):
+            return json.loads(run(
+                f'barnabas schema register {name} - --type json -o json',
+                feed=json.dumps({'title': name + 'x' * 1_000_000})
+                ).stdout)['results'][0]['id']
+
+        self.begin()
+        # The image needs two pieces.
+        for number in range(10):
+            register(f'kept{number}')
+        exported = run('barnabas schema export').stdout
+        old = self.brokers[0]
+        stop([old], signal.SIGTERM)
+        lost = register('lost')
+        stop(self.controllers + self.brokers)
+        for node in self.controllers:
+            shutil.rmtree(node.data)
+        start([*self.controllers, old])
+        self.check_outdated([old])
+        run(f'barnabas quorum recover {self.config} --yes')
+        old.wait_until('ready')
+        self.assertTrue(exported == run('barnabas schema export').stdout)
+        self.assertGreater(register('new'), lost + 90_000)
+
     def test_all_disks_are_lost(self):
         self.begin()
         run('barnabas config set topic/early retention.ms=987654321')

@@ -2,10 +2,13 @@
 #include <gtest/gtest.h>
 
 #include <map>
+#include <memory>
 #include <string>
 #include <vector>
 
 #include "broker/requests/batch_validator.h"
+#include "metadata/image/image_parts.h"
+#include "storage/record/schema_frame.h"
 #include "tests/broker/kafka/listener_fixture.h"
 
 namespace barnabas::broker {
@@ -62,6 +65,45 @@ TEST_F(ValidationTest, BatchesGetTheCodecOfTheTopic) {
   EXPECT_EQ(StoredCodecOf(Packed(Codec::kGzip)), Codec::kNone);
   Set("compression.type.earlier", "true");
   EXPECT_EQ(StoredCodecOf(Packed(Codec::kGzip)), Codec::kGzip);
+}
+
+TEST_F(ValidationTest, AnUnknownSchemaIsRefusedOnlyAfterCatchingUp) {
+  Set("schema.validation", "value");
+  const auto partition = cluster_.TableOf(1).All().at(0);
+  const auto outcome = [&](int32_t id, const absl::Status& caught_up) {
+    const auto parts = std::make_shared<image::ImageParts>();
+    support::SimWorkerPool workers(cluster_.scheduler());
+    BatchValidator validator(&workers, cluster_.scheduler()->clock());
+    validator.UseSchemas({[&] { return image::ClusterImage(parts); },
+                          [&](const auto& done) {
+                            internal::v1::SchemaRecord record;
+                            record.mutable_added()->set_subject(
+                                partition->topic() + "-value");
+                            record.mutable_added()->set_version(1);
+                            record.mutable_added()->set_id(7);
+                            record.mutable_added()->mutable_schema();
+                            EXPECT_OK(parts->schemas.Apply(record));
+                            done(caught_up);
+                          }});
+    const std::string batch = support::BatchOf(
+        {{1000, "key", record::SchemaIdPrefix(id), {}}}, Codec::kNone);
+    std::vector<RoutedBatch> batches(1);
+    batches[0].partition = partition;
+    batches[0].batch.header = support::HeaderOf(batch);
+    batches[0].batch.slices = {batch};
+    batches[0].checked = false;
+    EXPECT_FALSE(validator.TryValidate(&batches));
+    ErrorCode code = ErrorCode::kInternal;
+    validator.ValidateOnWorker(std::move(batches),
+                               [&](const std::vector<RoutedBatch>& checked) {
+                                 code = CodeOf(checked[0].refusal);
+                               });
+    listener_.RunFor(absl::Seconds(1));
+    return code;
+  };
+  EXPECT_EQ(outcome(7, absl::OkStatus()), ErrorCode::kUnspecified);
+  EXPECT_EQ(outcome(8, absl::OkStatus()), ErrorCode::kInvalidRecord);
+  EXPECT_EQ(outcome(8, absl::UnavailableError("")), ErrorCode::kOverloaded);
 }
 
 TEST_F(ValidationTest, RequestsWithoutAcksWaitBeyondTheLimitOfOthers) {

@@ -1,0 +1,243 @@
+"""Tests the schema registry and its commands on three brokers."""
+
+import base64
+import contextlib
+import json
+import os
+import shlex
+import sqlite3
+import tempfile
+import unittest
+import uuid
+from pathlib import Path
+
+from harness import dev_cluster
+from harness.commands import ask, run
+from rest import call, record, urls
+
+FINGERPRINTS = json.loads(
+    Path(__file__).with_name('fingerprints.json').read_text())
+ROWS = [{'id': 2**53 + number, 'zip': str(1000 + number), 'price': number + 0.5,
+         'paid': number == 1, 'tags': ['ü"\n'] * number, 'to': {'n': -number}}
+        for number in range(3)]
+# For each type: the schema of ROWS, and the file that it uses.
+FILES = {
+    'avro': {
+        'row.avsc': record(
+            id='long', zip='string', price='double', paid='boolean',
+            tags={'type': 'array', 'items': 'string'}, to=['null', 'a.To']),
+        'lib/place.avsc': record('a.To', n='int')},
+    'protobuf': {
+        'row.proto': '''syntax = "proto3"; import "to.proto";
+            message Row { int64 id = 1; string zip = 2; double price = 3;
+              bool paid = 4; repeated string tags = 5; To to = 6; }''',
+        'lib/to.proto': 'syntax = "proto3"; message To { sint64 n = 1; }'},
+    'json': {
+        'row.json': json.dumps({'properties': {
+            'id': {'type': 'integer'}, 'zip': {'type': 'string'},
+            'to': {'$ref': 'to.json'}}}, indent=1),
+        'lib/to.json': '{"type": "object", "required": ["n"]}'}}
+
+
+def lines(values):
+    return ''.join(json.dumps(each) + '\n' for each in values)
+
+
+def query(statement):
+    return [json.loads(line) for line in run(
+        ['barnabas', 'sql', statement, '-o', 'jsonl']).stdout.splitlines()]
+
+
+class RegistryTest(unittest.TestCase):
+
+    @classmethod
+    def setUpClass(cls):
+        cls.enterClassContext(dev_cluster.temporary('--brokers 3'))
+        cls.urls = urls()
+
+    def setUp(self):
+        os.chdir(tempfile.mkdtemp(dir=os.environ['TEST_TMPDIR']))
+        os.mkdir('lib')
+
+    def rest(self, *request, **options):
+        """Each request goes to another broker."""
+        self.urls.append(self.urls.pop(0))
+        return call(self.urls[0], *request, **options)
+
+    def register(self, subject, text, **more):
+        return self.rest('POST', f'/subjects/{subject}/versions',
+                         {'schema': text, **more})
+
+    def fails(self, command, text, code=1, feed=''):
+        done = run(command, check=False, feed=feed)
+        self.assertEqual(code, done.returncode, done)
+        self.assertIn(text, done.stderr)
+        return done.stdout
+
+    def test_all_types_give_the_same_records_and_rows(self):
+        for kind, files in FILES.items():
+            main = next(iter(files))
+            for encoding, result in (('utf-8-sig', 'registered'),
+                                     ('utf-16', 'unchanged')):
+                for name, text in files.items():
+                    Path(name).write_text(text, encoding, newline='\r\n')
+                self.assertEqual([result] * 2, [each['result'] for each in ask(
+                    f'schema register {kind}-value {main} -I lib')['results']])
+            run(f'barnabas topic create {kind} -p 1')
+            self.assertEqual([], query(f'SELECT zip FROM {kind}'))
+            Path('rows').write_text(lines([*ROWS, {**ROWS[0], 'id': 'x'}]))
+            self.fails(f'barnabas produce {kind} rows --schema latest', 'line 4')
+            run(f'barnabas produce {kind} --schema 1', feed=lines(ROWS) + '\n')
+            for flags in ('-o start', f'-g {kind}'):
+                self.assertEqual(ROWS, list(map(json.loads, run(
+                    f'barnabas consume {kind} {flags} -e --decode'
+                    ).stdout.splitlines())))
+            self.assertEqual(ROWS, query(
+                f'SELECT id, zip, price, paid, tags, "to" FROM {kind}'))
+        self.assertIn('`to` ROW<`n` INT>',
+                      run('barnabas sql --flink-ddl avro').stdout)
+        self.fails('barnabas schema delete to.proto -y', 'refers to', 5)
+
+    def test_fingerprints_do_not_change(self):
+        for case in FINGERPRINTS:
+            for text in case['texts']:
+                self.assertEqual(case['guid'], self.register(
+                    case['name'], text, **case['fields'])['guid'], text)
+
+    def test_transitive_levels_look_at_all_versions(self):
+        for fields in ({'a': 'int'}, {}):
+            self.register('levels', record(**fields))
+        Path('3.avsc').write_text(record(a=('string', '')))
+        check = 'barnabas schema check levels 3.avsc'
+        for level in ('backward', 'forward', 'full', 'none'):
+            run(f'{check} --level {level}')
+        for level in ('backward', 'forward', 'full'):
+            run(f'barnabas schema set-level levels {level}-transitive')
+            self.fails(check, 'incompatible with version 1')
+            self.assertEqual(409, self.register('levels', record(a='string')))
+        self.assertIn('-      "name": "a",',
+                      run('barnabas schema diff levels').stdout)
+        run(f'barnabas schema delete levels 1 -y && {check}')
+
+    def test_rest_has_confluents_errors(self):
+        subject = '/subjects/a%2Fb'
+        body = {'schema': record('Gone')}
+        by_id = '/schemas/ids/%d' % self.register('a%2Fb', record('Gone'))['id']
+        for expected, *request in (
+                (['a/b'], 'GET', by_id + '/subjects'),
+                (40402, 'GET', subject + '/versions/2'),
+                (42202, 'GET', subject + '/versions/0'),
+                (40403, 'POST', subject, {'schema': '"int"'}),
+                (42201, 'POST', subject + '/versions', {'schema': '{'}),
+                (42209, 'POST', subject + '/versions', {'schema': '[' * 9999}),
+                (42205, 'POST', subject + '/versions', {**body, 'id': 9}),
+                (42205, 'POST', subject + '/versions',
+                 {**body, 'ruleSet': {'domainRules': [{'name': 'x'}]}}),
+                (42208, 'GET', '/subjects/:.test:a/versions'),
+                (42203, 'PUT', '/config', {'compatibility': 'SOME'}),
+                (40408, 'GET', '/config/a%2Fb'),
+                ({'mode': 'READONLY'}, 'PUT', '/mode/a%2Fb',
+                 {'mode': 'READONLY'}),
+                (42205, 'DELETE', subject),
+                ({'mode': 'READONLY'}, 'DELETE', '/mode/a%2Fb'),
+                (40405, 'DELETE', subject + '?permanent=true'),
+                ([1], 'DELETE', subject),
+                (40404, 'DELETE', subject),
+                (40401, 'GET', subject + '/versions'),
+                (json.loads(body['schema']), 'GET', by_id + '/schema'),
+                ([1], 'DELETE', subject + '?permanent=True'),
+                (40403, 'GET', by_id),
+                (403, 'POST', subject + '/versions', body,
+                 {'Origin': 'http://localhost', 'Content-Type': 'text/plain'})):
+            self.assertEqual(expected, self.rest(*request), request)
+
+    def test_brokers_validate_ids_in_both_protocols(self):
+        run('barnabas topic create checked -p 1 -c schema.validation=value')
+        own = self.register('checked-value', record('Own'))
+        other = self.register('other', record('Other'))
+        kcat = 'kcat -P -b $KAFKA_BOOTSTRAP_SERVERS -t checked value'
+        produce = 'barnabas produce checked value -D "|||"'
+
+        def accepted(value):
+            Path('value').write_bytes(value)
+            return {run(command, check=False).returncode == 0 for command in (
+                kcat, kcat + ' -z zstd', produce, produce + ' -z lz4',
+                produce + ' --transactional-id checked')} | {
+                    'INVALID_RECORD' not in self.send('checked', value)}
+
+        self.assertEqual({True}, accepted(own['id'].to_bytes(5)))
+        self.assertEqual({False}, accepted(b'text' * 100))
+        self.assertEqual({False}, accepted(other['id'].to_bytes(5)))
+        self.register('checked-key', record('Other'))
+        self.assertEqual({False}, accepted(other['id'].to_bytes(5)))
+        run('barnabas topic alter checked -c "schema.subjects=a, other"')
+        self.assertEqual({True}, accepted(other['id'].to_bytes(5)))
+        run('barnabas produce checked -K : -Z', feed='tombstone:\n')
+        for guid in (uuid.UUID(own['guid']).bytes, b'x' * 16):
+            self.send('checked', b'', b'\1' + guid)
+        self.assertEqual('{}\n' * 12 + '\n{}\n', run(
+            'barnabas consume checked -o start -e --decode').stdout)
+
+    def send(self, topic, value, header=None):
+        """Sends a structured record, and returns the output."""
+        sent = {'value': base64.b64encode(value).decode()}
+        if header:
+            sent['headers'] = [{'name': '__value_schema_id',
+                                'value': base64.b64encode(header).decode()}]
+        done = run('barnabas rpc Producer/Produce -d ' + shlex.quote(json.dumps(
+            {'batches': [{'topic': {'name': topic},
+                          'structured': {'records': [sent]}}]})), check=False)
+        return done.stdout + done.stderr
+
+    def test_what_cannot_be_decoded_is_kept_and_counted(self):
+        frame = self.register('mixed-value', record(a='int'))['id'].to_bytes(5)
+        Path('values').write_bytes(b'||'.join(
+            [frame + b'\4', frame, b'\0\1\1\1\1{"a":5}', b'\0\1\1\1\1x']))
+        run('barnabas produce mixed values -D "||" -p 0')
+        self.assertEqual(4, self.fails(
+            'barnabas consume mixed -o start -e --decode -f "%v||"',
+            '2 records could not be decoded').count('||'))
+        self.assertEqual([{'a': 7, 'f': 7, 'e': 2}], query(
+            "SELECT sum(a) a, sum(field(_value, 'a')) f, count(_error) e "
+            'FROM mixed'))
+
+    def test_only_a_new_or_rebuilt_view_decodes(self):
+        self.register('viewed-value', record(a='int'))
+        Path('v.sql').write_text(
+            'CREATE TABLE t(a); INSERT INTO t SELECT a FROM new.viewed;')
+
+        def values_after(flags='', change=''):
+            run('barnabas produce viewed --schema latest', feed='{"a":1}')
+            run(f'barnabas view run v.sql --db v.db -e -y {flags}')
+            with contextlib.closing(sqlite3.connect('v.db')) as file:
+                file.executescript(change)
+                return [row[0] for row in file.execute('SELECT a FROM t')]
+
+        self.assertEqual([1], values_after())
+        self.assertEqual([1, 1], values_after(
+            change="DELETE FROM _view WHERE name = 'decodes schemas'"))
+        self.assertEqual([1, 1, None], values_after())
+        self.assertEqual([1] * 4, values_after('--rebuild'))
+
+    def test_an_import_keeps_everything_or_changes_nothing(self):
+        self.register('z%2Fpart', record('Part'))
+        self.register('copied', record(p='Part'), references=[
+            {'name': 'Part', 'subject': 'z/part', 'version': 1}])
+        self.register('copied', record())
+        run('barnabas schema delete copied 1 -y && barnabas schema set-level '
+            'copied full && barnabas schema export > all.json')
+        Path('own.avsc').write_text(record('Taken'))
+        Path('steps').write_text(f'''
+            barnabas schema register own own.avsc
+            if barnabas schema import all.json; then exit 1; fi
+            [ "$(barnabas schema list -o name)" = own ]
+            barnabas schema delete own --permanent -y
+            barnabas schema import --from {self.urls[0]}
+            barnabas schema export | cmp - all.json
+            barnabas schema import all.json 2>&1 | grep 'imported 0'
+            ''')
+        run('barnabas dev run -- bash -e steps')
+
+
+if __name__ == '__main__':
+    dev_cluster.main()
