@@ -37,6 +37,7 @@ from ._processor import AsyncProcessor, Processor
 from ._producer import AsyncProducer, Producer
 from ._reader import AsyncReader, Reader
 from ._records import Record
+from ._schemas import Incompatibility, Schema, SchemaVersion
 from ._security import (
     DEFAULT,
     AccessStatus,
@@ -61,11 +62,11 @@ __all__ = [
     'ArrowSource', 'AsyncAdmin', 'AsyncConsumer', 'AsyncProcessor',
     'AsyncProducer', 'AsyncReader', 'AuthenticationError', 'BufferFullError',
     'Caller', 'CommitError', 'Consumer', 'Decision', 'Delivery', 'Denial',
-    'DeserializationError', 'Error', 'ErrorCode', 'Group', 'Member',
-    'NodeDenials', 'NotFoundError', 'OffsetChange', 'OffsetRange',
+    'DeserializationError', 'Error', 'ErrorCode', 'Group', 'Incompatibility',
+    'Member', 'NodeDenials', 'NotFoundError', 'OffsetChange', 'OffsetRange',
     'OffsetReset', 'OutcomeUnknownError', 'Partition', 'PartitionLag',
     'Password', 'PermissionDeniedError', 'Processor', 'Producer', 'Quota',
-    'Reader', 'Rebalance', 'Receipt', 'Record', 'Tls', 'TlsError', 'TokenFile',
-    'Topic', 'TopicPartition', 'Transaction', 'UnavailableError',
-    'partition_for_key',
+    'Reader', 'Rebalance', 'Receipt', 'Record', 'Schema', 'SchemaVersion',
+    'Tls', 'TlsError', 'TokenFile', 'Topic', 'TopicPartition', 'Transaction',
+    'UnavailableError', 'partition_for_key',
 ]

@@ -1,4 +1,4 @@
-"""Admin and AsyncAdmin: topics, groups, offsets, access rules and quotas."""
+"""Admin and AsyncAdmin: topics, groups, schemas, access rules and quotas."""
 
 import asyncio
 import contextlib
@@ -7,7 +7,7 @@ import functools
 from collections.abc import Callable, Coroutine, Iterable, Mapping, Sequence
 from typing import Any, Concatenate, ParamSpec, TypeVar
 
-from . import _errors, _offsets, _security
+from . import _errors, _offsets, _schemas, _security
 from ._api import (
     Message,
     Position,
@@ -23,6 +23,7 @@ from ._login import Credential
 from ._offsets import OffsetRange
 from ._partitions import TopicPartition
 from ._process import EngineSlot
+from ._schemas import Incompatibility, Schema, SchemaVersion
 from ._security import (
     AccessStatus,
     Acl,
@@ -131,7 +132,7 @@ def _key(item: Message) -> TopicPartition:
 
 
 class Admin:
-    """Manages topics, groups, offsets, access rules and quotas.
+    """Manages topics, groups, offsets, schemas, access rules and quotas.
 
     It is thread-safe. Each call retries on other brokers for `timeout` seconds.
     A change whose answer is lost raises OutcomeUnknownError.
@@ -336,6 +337,68 @@ class Admin:
     def remove_member(self, group: str, member: str) -> None:
         """Removes a member, given its member id or its instance id."""
         self._change_group('RemoveMember', group, member=member)
+
+    # The schema registry.
+
+    def register_schema(self, subject: str, schema: Schema) -> SchemaVersion:
+        """Adds a version, or returns the version that has an equal schema."""
+        # Like a read, this call can be repeated.
+        return _schemas.decode_version(self._read(
+            'Schemas/RegisterSchema', subject=subject,
+            schema=_schemas.encode_schema(schema)).registered)
+
+    def check_schema(self, subject: str,
+                     schema: Schema) -> list[Incompatibility]:
+        """Returns why the schema cannot be the next version, or nothing."""
+        found = self._read('Schemas/CheckSchema', subject=subject,
+                           schema=_schemas.encode_schema(schema))
+        return [Incompatibility(each.version, each.field, each.message,
+                                each.remedy)
+                for each in found.incompatibilities]
+
+    def get_schema(self, subject_or_id: str | int,
+                   version: int | None = None) -> Schema:
+        """Returns a schema; of a subject, by default the latest version."""
+        key = 'subject' if isinstance(subject_or_id, str) else 'id'
+        return _schemas.decode_schema(self._read(
+            'Schemas/GetSchema', version=version, format='SCHEMA_FORMAT_SOURCE',
+            **{key: subject_or_id}).found.schema)
+
+    def list_schemas(self, subject: str = '', *,
+                     include_deleted: bool = False) -> list[SchemaVersion]:
+        """Returns the versions of one subject, or of all readable subjects."""
+        return list(map(_schemas.decode_version, _schemas.list_versions(
+            self._slot.get(), self._timeout, subject=subject,
+            include_deleted=include_deleted)))
+
+    def delete_schemas(self, subject: str, version: int | None = None, *,
+                       permanent: bool = False) -> list[int]:
+        """Deletes one version or all, and returns their numbers.
+
+        Their records stay readable until a second call with `permanent`.
+        """
+        return list(self._change('Schemas/DeleteSchemas', subject=subject,
+                                 version=version, permanent=permanent).versions)
+
+    def get_schema_level(self, subject: str = '') -> str:
+        """Returns the level of compatibility of a subject, or the default."""
+        return enum_word('CompatibilityLevel', self._read(
+            'Schemas/GetSchemaSettings', subject=subject).effective.level)
+
+    def set_schema_level(self, level: str | None, *, subject: str = '') -> None:
+        """Sets a level such as 'full'. None removes the setting."""
+        self._change('Schemas/AlterSchemaSettings', subject=subject, level=(
+            0 if level is None else enum_number('CompatibilityLevel', level)))
+
+    def get_schema_mode(self, subject: str = '') -> str:
+        """Returns the mode of a subject, or the default."""
+        return enum_word('SchemaMode', self._read(
+            'Schemas/GetSchemaSettings', subject=subject).effective.mode)
+
+    def set_schema_mode(self, mode: str | None, *, subject: str = '') -> None:
+        """Sets 'readwrite', 'readonly' or 'import'. None removes the mode."""
+        self._change('Schemas/AlterSchemaSettings', subject=subject, mode=(
+            0 if mode is None else enum_number('SchemaMode', mode)))
 
     # Identity, access rules and quotas.
 
@@ -562,6 +625,15 @@ class AsyncAdmin:
     delete_offsets = _in_thread(Admin.delete_offsets)
     delete_group = _in_thread(Admin.delete_group)
     remove_member = _in_thread(Admin.remove_member)
+    register_schema = _in_thread(Admin.register_schema)
+    check_schema = _in_thread(Admin.check_schema)
+    get_schema = _in_thread(Admin.get_schema)
+    list_schemas = _in_thread(Admin.list_schemas)
+    delete_schemas = _in_thread(Admin.delete_schemas)
+    get_schema_level = _in_thread(Admin.get_schema_level)
+    set_schema_level = _in_thread(Admin.set_schema_level)
+    get_schema_mode = _in_thread(Admin.get_schema_mode)
+    set_schema_mode = _in_thread(Admin.set_schema_mode)
     who_am_i = _in_thread(Admin.who_am_i)
     check_access = _in_thread(Admin.check_access)
     describe_access = _in_thread(Admin.describe_access)

@@ -56,10 +56,15 @@ def _load_pool() -> Any:
     return pool
 
 
+def class_factory(pool: Any) -> Any:
+    """Returns the function that gives the class for a descriptor."""
+    # GetMessageClass exists since protobuf 4.22, GetPrototype until 5.
+    return (getattr(message_factory, 'GetMessageClass', None) or
+            message_factory.MessageFactory(pool).GetPrototype)
+
+
 _POOL = _load_pool()
-# GetMessageClass exists since protobuf 4.22, GetPrototype until 5.
-_class_of = (getattr(message_factory, 'GetMessageClass', None) or
-             message_factory.MessageFactory(_POOL).GetPrototype)
+_class_of = class_factory(_POOL)
 
 
 @functools.cache

@@ -1,17 +1,29 @@
 """ArrowSource: fixed ranges of a topic as a stream of Arrow batches."""
 
 import itertools
-import json
 import math
 import warnings
 from collections.abc import Callable, Iterator, Mapping
 from typing import Any
 
-from ._columns import Column, convert
-from ._records import Deserializer, Record
+from google.protobuf.message import Message
+
+from ._columns import Column, convert, to_text
+from ._decoding import (
+    KEY_HEADER,
+    VALUE_HEADER,
+    decode_frame,
+    decode_json,
+    frame_of,
+)
+from ._deserializers import Deserializer, generated_class, own_function
+from ._records import Record
+from ._topic_schemas import TopicSchemas
 
 # The first offset and the end, by partition.
 Ranges = dict[int, tuple[int, int]]
+# The arguments for `declared_columns`, as an ordered set.
+_Sources = dict[Any, None]
 
 _SAMPLED = 1000
 # The last offsets of a partition may be markers of transactions.
@@ -34,21 +46,8 @@ def _pyarrow() -> Any:
     return pyarrow
 
 
-def _refuse_constant(name: str) -> None:
-    raise ValueError(f'{name} is not JSON')
-
-
-_JSON = json.JSONDecoder(parse_constant=_refuse_constant)
-
-
-def _text(value: Any) -> str:
-    if isinstance(value, bytes):
-        return value.decode(errors='backslashreplace')
-    if isinstance(value, dict | list | bool):
-        value = json.dumps(value, ensure_ascii=False, separators=(',', ':'),
-                           default=_text)
-    # JSON can contain half of a surrogate pair, and UTF-8 cannot.
-    return str(value).encode(errors='backslashreplace').decode()
+def _reason(error: Exception) -> str:
+    return to_text(f'{type(error).__name__}: {error}')
 
 
 def _warn_of_errors(count: int, example: str) -> None:
@@ -64,31 +63,65 @@ class ArrowSource:
 
     def __init__(self, read: Callable[[Ranges], Iterator[Record]],
                  ranges: Ranges, types: Mapping[str, type],
-                 key_deserializer: Deserializer | None,
+                 schemas: TopicSchemas, key_deserializer: Deserializer | None,
                  value_deserializer: Deserializer | None) -> None:
         if not set(types.values()) <= {int, float, bool, str}:
             raise TypeError('the type of a field is int, float, bool or str')
         self._arrow = _pyarrow()
+        # That module imports pyarrow.
+        from . import _arrow_types
+        self._arrow_types = _arrow_types
+        self._schemas = schemas
         self._read = read
         self._ranges = {number: (begin, end)
                         for number, (begin, end) in sorted(ranges.items())
                         if begin < end}
-        self._decode_key = key_deserializer or bytes
-        self._decode_value = value_deserializer
+        self._decode_key = own_function(key_deserializer or bytes)
+        self._key_class = generated_class(key_deserializer)
+        self._decode_value = own_function(value_deserializer)
+        self._value_class = generated_class(value_deserializer)
+        self._expects_fields = value_deserializer is not None
         self._chosen = frozenset(types)
         self._types = self._find_types() | dict(types)
         # The columns, as a `pyarrow.Schema`.
         self.schema: Any = self._make_schema()
 
-    def _fields_of(self, record: Record) -> Mapping[str, Any] | str:
-        """Returns the fields of the value, or why it has none."""
-        if record.value is None:
-            return {}
+    def _decode(self, data: bytes, record: Record, header: str, wanted: Any,
+                sources: _Sources | None = None) -> tuple[Any, str | None]:
+        """Returns the content of a key or value, or else a reason."""
+        frame = frame_of(data, record.headers, header)
+        # An outage of the registry fails the query, and not only this record.
+        source = self._schemas.find_codec(frame[0]) if frame else ''
         try:
-            value = (self._decode_value(record.value) if self._decode_value
-                     else _JSON.decode(record.value.decode('utf-8-sig')))
+            value = (decode_frame(frame, source, wanted) if frame else
+                     wanted.FromString(data) if wanted else decode_json(data))
+            if isinstance(value, Message):
+                source = value.DESCRIPTOR
+                value = self._arrow_types.plain_value(value)
         except Exception as error:
-            return _text(f'{type(error).__name__}: {error}')
+            if sources is not None and not isinstance(source, str):
+                self._expects_fields = True
+            return None, _reason(error)
+        if sources is not None and not isinstance(source, str):
+            sources[source] = None
+        return value, None
+
+    def _fields_of(self, record: Record,
+                   sources: _Sources | None = None) -> Mapping[str, Any] | str:
+        """Returns the fields of the value, or why it has none."""
+        if (data := record.value) is None:
+            return {}
+        if not self._decode_value and (
+                data[:1] == b'\0' or record.headers or self._value_class):
+            value, cause = self._decode(data, record, VALUE_HEADER,
+                                        self._value_class, sources)
+            if cause:
+                return cause
+        else:
+            try:
+                value = (self._decode_value or decode_json)(data)
+            except Exception as error:
+                return _reason(error)
         return value if isinstance(value, Mapping) else 'not an object'
 
     def _sample(self) -> Iterator[Record]:
@@ -101,8 +134,9 @@ class ArrowSource:
                 yield from self._read({number: (end - share, end)})
 
     def _examine(self, records: Iterator[Record],
-                 columns: dict[str, Column]) -> None:
-        for fields in map(self._fields_of, records):
+                 columns: dict[str, Column], sources: _Sources) -> None:
+        for record in records:
+            fields = self._fields_of(record, sources)
             for name, value in ({} if isinstance(fields, str)
                                 else fields).items():
                 if (name not in columns and
@@ -111,20 +145,35 @@ class ArrowSource:
                 if name in columns:
                     columns[name].add(value)
 
-    def _find_types(self) -> dict[str, type]:
+    def _find_declared(self, sampled: _Sources) -> dict[str, Any]:
+        sources = list(sampled)
+        if self._value_class:
+            sources = [self._value_class.DESCRIPTOR]
+        elif sampled or not (self._ranges or self._decode_value):
+            sources[:0] = self._schemas.find_sources(sampled)
+        return self._arrow_types.declared_columns(dict.fromkeys(sources))
+
+    def _find_types(self) -> dict[str, Any]:
         columns: dict[str, Column] = {}
-        self._examine(self._sample(), columns)
+        sources: _Sources = {}
+        self._examine(self._sample(), columns, sources)
+        declared = self._find_declared(sources)
+        settled = self._chosen.union(filter(declared.get, declared))
         if any(columns[name].needs_all_values()
-               for name in columns.keys() - self._chosen):
-            self._examine(self._read(self._ranges), columns)
+               for name in columns.keys() - settled):
+            self._examine(self._read(self._ranges), columns, sources)
+            declared = self._find_declared(sources)
         for name, column in columns.items():
-            if name not in self._chosen and (value := column.obstacle()):
+            if name not in settled and (value := column.obstacle()):
                 warnings.warn(
                     f'the column {name!r} is text because of the value '
                     f'{value!r}, so its numbers compare and sort as text; '
                     f'choose its type with reader.arrow({{{name!r}: float}}) '
                     f'or reader.arrow({{{name!r}: str}})', stacklevel=1)
-        return {name: column.kind() for name, column in columns.items()}
+        kinds = {name: declared.get(name) or columns.get(name, Column()).kind()
+                 for name in (*declared, *columns)}
+        return dict(itertools.islice(kinds.items(),
+                                     _COLUMNS_MAX - len(_OWN_COLUMNS)))
 
     def _make_schema(self) -> Any:
         arrow = self._arrow
@@ -137,19 +186,19 @@ class ArrowSource:
         # DuckDB ignores the case of names, as SQLite does.
         taken = set(_OWN_COLUMNS)
         for name, kind in self._types.items():
-            column = stem = _text(name).replace('\0', '_')
+            column = stem = to_text(name).replace('\0', '_')
             suffixes = itertools.count(2)
             while column.lower() in taken:
                 column = f'{stem}_{next(suffixes)}'
             taken.add(column.lower())
-            columns.append((column, types[kind]))
+            columns.append((column, types.get(kind) or kind.arrow))
         return arrow.schema(columns)
 
     def _row(self, record: Record) -> tuple[Any, ...]:
         fields, error = self._fields_of(record), None
         if isinstance(fields, str):
             # Text is no error in a topic without JSON.
-            error = fields if self._types or self._decode_value else None
+            error = fields if self._types or self._expects_fields else None
             fields = {}
         cells = []
         for name, kind in self._types.items():
@@ -157,17 +206,26 @@ class ArrowSource:
             if value is None:
                 pass
             elif kind is str:
-                value = _text(value)
-            else:
+                value = to_text(value)
+            elif type(kind) is type:
                 value, cause = convert(name, value, kind, name in self._chosen)
                 error = cause or error
             cells.append(value)
+        key = record.key
+        if key is None:
+            pass
+        elif self._decode_key:
+            key = to_text(self._decode_key(key))
+        else:
+            decoded, cause = self._decode(key, record, KEY_HEADER,
+                                          self._key_class)
+            key = to_text(key if cause else decoded)
+            error = error or cause and f'the key: {cause}'
         time = record.timestamp_ms
         return (
             record.partition, record.offset,
-            time if 0 <= time < _TIMES_END_MS else None,
-            None if record.key is None else _text(self._decode_key(record.key)),
-            record.value, _text(dict(record.headers)) if record.headers
+            time if 0 <= time < _TIMES_END_MS else None, key,
+            record.value, to_text(dict(record.headers)) if record.headers
             else '{}', error, *cells)
 
     def _batches(self) -> Iterator[Any]:
@@ -181,8 +239,19 @@ class ArrowSource:
                     break
             if not rows:
                 break
-            yield self._arrow.record_batch(list(zip(*rows, strict=True)),
-                                           schema=self.schema)
+            yield self._make_batch(rows)
+
+    def _make_batch(self, rows: list[tuple[Any, ...]]) -> Any:
+        columns: list[Any] = list(zip(*rows, strict=True))
+        first = len(_OWN_COLUMNS)
+        errors = columns[first - 1] = list(columns[first - 1])
+        for at, (name, kind) in enumerate(self._types.items(), first):
+            if type(kind) is not type:
+                columns[at], unfit = kind.make_array(columns[at])
+                for index in unfit:
+                    errors[index] = (f'{name!r} does not fit its schema; use '
+                                     f'reader.arrow({{{name!r}: str}})')
+        return self._arrow.record_batch(columns, schema=self.schema)
 
     def _batches_with_warnings(self) -> Iterator[Any]:
         """Warns at the first error, because a query may end the scan early."""

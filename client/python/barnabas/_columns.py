@@ -4,6 +4,8 @@
 number by the rule of `barnabas sql`, in tools/cli/formats/number_text.h.
 """
 
+import decimal
+import json
 import math
 import re
 from typing import Any
@@ -19,6 +21,16 @@ _FORMATTED = re.compile(
 _FORMATTED_LENGTH_MAX = 64
 # So few different words among numbers probably stand for missing values.
 _PLACEHOLDERS_MAX = 3
+
+
+def to_text(value: Any) -> str:
+    if isinstance(value, bytes):
+        return value.decode(errors='backslashreplace')
+    if isinstance(value, dict | list | bool):
+        value = json.dumps(value, ensure_ascii=False, separators=(',', ':'),
+                           default=to_text)
+    # JSON can contain half of a surrogate pair, and UTF-8 cannot.
+    return str(value).encode(errors='backslashreplace').decode()
 
 
 def _number_in(text: str) -> int | float | None:
@@ -116,8 +128,8 @@ def convert(name: str, value: Any, kind: type,
 
     If the application has `chosen` the type, 007 and +5 are numbers too.
     """
-    if isinstance(value, str):
-        value = _parse(value, chosen)
+    if isinstance(value, str) or chosen and isinstance(value, decimal.Decimal):
+        value = _parse(str(value), chosen)
     if value is None or (found := _type_of(value)) is kind:
         return value, None
     if kind is float and type(value) is int and value.bit_length() < 1024:

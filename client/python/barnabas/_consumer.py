@@ -11,6 +11,7 @@ from ._api import (
     message_class,
 )
 from ._cluster import LOG, Cluster
+from ._deserializers import Deserializer, Deserializers
 from ._errors import CommitError
 from ._login import Credential
 from ._loops import AsyncLoops, BlockingLoops, Iterating
@@ -18,7 +19,6 @@ from ._member import Member, MemberOptions, OffsetReset, OnPartitions, Rebalance
 from ._monitor import blocking, run
 from ._partitions import TopicPartition
 from ._producer import ProducerCore
-from ._records import Deserializer
 from ._tls import Tls
 
 
@@ -78,8 +78,8 @@ class _ConsumerCore(Iterating[Member]):
                               client_name)
             member = Member(cluster, options, for_asyncio)
             return member, member.connection.release
-        super().__init__(create, records_max, key_deserializer,
-                         value_deserializer)
+        super().__init__(create, records_max, Deserializers(
+            key_deserializer, value_deserializer, reconnect_timeout))
 
     @property
     def assignment(self) -> list[TopicPartition]:

@@ -32,7 +32,7 @@ class Error(Exception):
 
 
 class NotFoundError(Error):
-    """The topic, partition, group, member or user does not exist."""
+    """The topic, partition, group, member, user or schema does not exist."""
 
 
 class AlreadyExistsError(Error):
@@ -85,6 +85,10 @@ _CLASSES: dict[ErrorCode, type[Error]] = {
     ErrorCode.UNKNOWN_MEMBER: NotFoundError,
     ErrorCode.TOPIC_ALREADY_EXISTS: AlreadyExistsError,
     ErrorCode.UNKNOWN_USER: NotFoundError,
+    ErrorCode.UNKNOWN_SUBJECT: NotFoundError,
+    ErrorCode.UNKNOWN_SCHEMA: NotFoundError,
+    ErrorCode.UNKNOWN_SCHEMA_VERSION: NotFoundError,
+    ErrorCode.SCHEMA_DELETED: NotFoundError,
     ErrorCode.USER_ALREADY_EXISTS: AlreadyExistsError,
     ErrorCode.UNAUTHENTICATED: AuthenticationError,
     ErrorCode.PERMISSION_DENIED: PermissionDeniedError,

@@ -18,10 +18,12 @@ from collections.abc import AsyncIterator, Callable, Iterator
 from typing import ClassVar, Generic, TypeVar
 
 from . import _errors
-from ._api import Message, check_callable, check_positive
+from ._api import Message, check_positive
+from ._cluster import Cluster
+from ._deserializers import Deserializers, SchemaNeeded
 from ._monitor import Monitor, run
 from ._process import EngineSlot
-from ._records import Cursor, Deserializer, Record
+from ._records import Cursor, Record
 
 # How often a waiting loop checks for `stop` and for a silent broker.
 CHECK_S = 0.2
@@ -43,7 +45,8 @@ class Step(enum.Enum):
 class Source(abc.ABC):
     """The engine of a consumer or reader."""
 
-    def __init__(self, for_asyncio: bool) -> None:
+    def __init__(self, cluster: Cluster, for_asyncio: bool) -> None:
+        self.cluster = cluster
         self.monitor = Monitor(for_asyncio)
         self.cursor = Cursor()
         # Until this time, a loop takes records from the cursor without a step.
@@ -81,13 +84,10 @@ class Iterating(Generic[_S]):
     _FOR_ASYNCIO: ClassVar[bool]
 
     def __init__(self, create: Callable[[], tuple[_S, Callable[[], None]]],
-                 records_max: int, key_deserializer: Deserializer | None,
-                 value_deserializer: Deserializer | None) -> None:
+                 records_max: int, deserializers: Deserializers) -> None:
         check_positive(records_max=records_max)
-        check_callable(key_deserializer=key_deserializer,
-                       value_deserializer=value_deserializer)
         self._records_max = records_max
-        self._deserializers = key_deserializer, value_deserializer
+        self._deserializers = deserializers
         self._stopped = False
         self._slot = EngineSlot(create)
 
@@ -151,7 +151,13 @@ class _Loop:
             wait = min(max(idle_at - time.monotonic(), 0), CHECK_S)
             step = await source.step(wait)
             if step is Step.RECORDS and not self._client._stopped:
-                return self._select(source.cursor)
+                try:
+                    return self._select(source.cursor)
+                except SchemaNeeded as needed:
+                    [prefix] = needed.args
+                await self._client._deserializers.fetch(prefix, source.cluster,
+                                                        source.monitor)
+                step = Step.WAITING
             if step is Step.WAITING:
                 idle_at = time.monotonic() + self._timeout
             elif step is Step.ENDED or (step is Step.IDLE and not wait):
@@ -164,8 +170,8 @@ class _Loop:
         client = self._client
         end = min(cursor.count,
                   cursor.handled + int(min(self._left, client._records_max)))
-        if any(client._deserializers):
-            end = cursor.deserialize(end, *client._deserializers)
+        if any(client._deserializers.options):
+            end = cursor.deserialize(end, client._deserializers)
         cursor.loop = self
         return cursor.records(end)
 

@@ -108,7 +108,7 @@ class Member(Source):
 
     def __init__(self, cluster: Cluster, options: MemberOptions,
                  for_asyncio: bool) -> None:
-        super().__init__(for_asyncio)
+        super().__init__(cluster, for_asyncio)
         self._options = options
         self._manual = options.opening.manual_commit
         self._opening = message_class('ConsumeRequest')(open=options.opening)

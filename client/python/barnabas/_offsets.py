@@ -2,7 +2,7 @@
 
 import datetime
 import time
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 from typing import Any, NamedTuple
 
 from . import _errors
@@ -84,3 +84,24 @@ def resolve(cluster: Cluster, topic: str, partitions: Sequence[int],
                        for partition, each in found.items()
                        if each.HasField('offset'))
     return offsets
+
+
+def count_partitions(cluster: Cluster, topics: Iterable[str],
+                     timeout: float) -> dict[str, int]:
+    """Returns the number of partitions of each topic. It blocks."""
+    counts: dict[str, int] = {}
+    deadline = time.monotonic() + min(NOT_FOUND_S, timeout)
+    failures = 0
+    for topic in topics:
+        while topic not in counts:
+            [found] = cluster.call('Discovery/DescribeTopics', timeout,
+                                   topics=[{'name': topic}]).topics
+            if not (error := _errors.from_item(found)):
+                counts[topic] = len(found.topic.partitions)
+            elif (isinstance(error, NotFoundError) and
+                  time.monotonic() < deadline):
+                failures += 1
+                cluster.pause(backoff(failures))
+            else:
+                raise _errors.for_producer(error, topic)
+    return counts

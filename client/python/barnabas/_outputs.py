@@ -1,16 +1,14 @@
 """The fields of records to send, and Outputs: the records of a transaction."""
 
-import time
 from collections.abc import Callable, Iterable, Mapping
 from typing import Any
 
-from . import _errors
 from ._api import message_class
-from ._cluster import Cluster, backoff
 from ._error_code import ErrorCode
-from ._errors import Error, NotFoundError
-from ._offsets import NOT_FOUND_S
+from ._errors import Error
 from ._partitions import CRC32, Partitioner, partition_for_key
+from ._registrar import Registrar, Unframed
+from ._wire import to_bytes
 
 Value = bytes | str | None
 Headers = Mapping[str, Value] | Iterable[tuple[str, Value]]
@@ -20,17 +18,6 @@ Serializers = tuple[Callable[[Any], Any] | None, Callable[[Any], Any] | None]
 _BYTES_MAX = (33 << 20) - 512
 # More than the tags, lengths and numbers of a batch, a record or a header.
 _FRAMING_BYTES = 40
-
-
-def to_bytes(name: str, value: object) -> bytes | None:
-    if value is None or isinstance(value, bytes):
-        return value
-    if isinstance(value, str):
-        return value.encode()
-    if isinstance(value, bytearray | memoryview):
-        return bytes(value)
-    raise TypeError(f'the {name} has the type {type(value).__name__}; '
-                    'serialize it to bytes or str')
 
 
 def header_fields(headers: Headers) -> list[dict[str, Any]]:
@@ -44,36 +31,19 @@ def header_fields(headers: Headers) -> list[dict[str, Any]]:
     return fields
 
 
-def count_partitions(cluster: Cluster, topics: Iterable[str],
-                     timeout: float) -> dict[str, int]:
-    """Returns the number of partitions of each topic. It blocks."""
-    counts: dict[str, int] = {}
-    deadline = time.monotonic() + min(NOT_FOUND_S, timeout)
-    failures = 0
-    for topic in topics:
-        while topic not in counts:
-            [found] = cluster.call('Discovery/DescribeTopics', timeout,
-                                   topics=[{'name': topic}]).topics
-            if not (error := _errors.from_item(found)):
-                counts[topic] = len(found.topic.partitions)
-            elif (isinstance(error, NotFoundError) and
-                  time.monotonic() < deadline):
-                failures += 1
-                cluster.pause(backoff(failures))
-            else:
-                raise _errors.for_producer(error, topic)
-    return counts
-
-
 class Outputs:
     """Collects records as ProduceBatch messages, in their order."""
 
-    def __init__(self, serializers: Serializers,
+    def __init__(self, serializers: Serializers, registrar: Registrar,
                  partitioner: Partitioner) -> None:
+        self._registrar = registrar
         self._serializers = serializers
         self._partitioner = partitioner
         # The topics that need `place`. A broker applies murmur2 by itself.
         self.unplaced: set[str] = set()
+        # The messages that need `set_framed` before that, and their records.
+        self.unframed: list[Unframed] = []
+        self._incomplete: list[dict[str, Any]] = []
         self.batches: list[dict[str, Any]] = []
         # At least the encoded size of the batches.
         self.size = 0
@@ -85,11 +55,20 @@ class Outputs:
             key = for_key(key)
         if for_value and value is not None:
             value = for_value(value)
-        key, value = to_bytes('key', key), to_bytes('value', value)
+        if key is not None and type(key) is not bytes:
+            key = self._registrar.encode(topic, 'key', key)
+        if type(value) is not bytes:
+            value = self._registrar.encode(topic, 'value', value)
         fields = header_fields(headers)
         record = {'key': key, 'value': value, 'headers': fields,
                   'timestamp_ms': timestamp_ms}
-        self.size += _FRAMING_BYTES + len(key or b'') + len(value or b'')
+        self.size += _FRAMING_BYTES
+        for each in key, value:
+            if type(each) is Unframed:
+                self.unframed.append(each)
+                self._incomplete.append(record)
+            elif each:
+                self.size += len(each)
         for header in fields:
             self.size += (_FRAMING_BYTES + len(header['name'].encode()) +
                           len(header['value'] or b''))
@@ -106,6 +85,14 @@ class Outputs:
                              'structured': {'records': []}})
         self.size += _FRAMING_BYTES + len(topic)
         return self.batches[-1]
+
+    def set_framed(self, framed: list[bytes]) -> None:
+        """Takes the result of Registrar.frame for `unframed`."""
+        for record, message, data in zip(self._incomplete, self.unframed,
+                                         framed, strict=True):
+            record[message.part] = data
+            self.size += len(data)
+        self.unframed, self._incomplete = [], []
 
     def place(self, counts: Mapping[str, int]) -> None:
         """Selects the partitions of keys, given their number in each topic."""

@@ -73,8 +73,7 @@ class Poller(Source):
 
     def __init__(self, cluster: Cluster, options: PollerOptions,
                  for_asyncio: bool) -> None:
-        super().__init__(for_asyncio)
-        self.cluster = cluster
+        super().__init__(cluster, for_asyncio)
         self._options = options
 
         self._topic_id = ''

@@ -20,14 +20,17 @@ from . import _errors
 from ._api import Position, check_positive, encode_position, message_class
 from ._cluster import LOG, Cluster, backoff
 from ._consume_stream import ConsumeStream, Frame
+from ._deserializers import Deserializer, Deserializers, SchemaNeeded
 from ._error_code import ErrorCode
 from ._errors import CommitError, DeserializationError, Error, UnavailableError
 from ._login import Credential
 from ._loops import CHECK_S
 from ._monitor import Monitor, blocking, run
-from ._outputs import Headers, Outputs, count_partitions
+from ._offsets import count_partitions
+from ._outputs import Headers, Outputs
 from ._partitions import Partitioner, check_partitioner
-from ._records import Cursor, Deserializer, Record
+from ._records import Cursor, Record
+from ._registrar import Registrar
 from ._tls import Tls
 
 # A slow loop reports its progress at this interval, also within a frame.
@@ -61,6 +64,7 @@ class _ProcessorCore:
                  value_deserializer: Deserializer | None = None,
                  key_serializer: Callable[[Any], Any] | None = None,
                  value_serializer: Callable[[Any], Any] | None = None,
+                 register_schemas: bool = True,
                  partitioner: Partitioner = 'murmur2',
                  idle_timeout: float | None = None,
                  handling_timeout: float = 300,
@@ -82,7 +86,9 @@ class _ProcessorCore:
             'topics': [topics] if isinstance(topics, str) else topics,
             'done_timeout_ms': math.ceil(handling_timeout * 1000),
             'consumer_id': str(uuid.uuid4()), 'client_name': client_name})
-        self._deserializers = key_deserializer, value_deserializer
+        self._deserializers = Deserializers(
+            key_deserializer, value_deserializer, reconnect_timeout)
+        self._registrar = Registrar(register_schemas)
         self._serializers = key_serializer, value_serializer
         self._partitioner = partitioner
         self._idle_timeout = idle_timeout
@@ -100,8 +106,9 @@ class _ProcessorCore:
 
     def _forget_stream(self) -> None:
         self._stream: ConsumeStream | None = None
-        # The rest of the first frame of the stream.
-        self._records: Iterator[_Held] = iter(())
+        # The rest of the first frame of the stream. Bytes are the prefix of a
+        # schema that the next record needs.
+        self._records: Iterator[_Held | bytes] = iter(())
         self._held: _Held | None = None
         # The sequence, offset and output batches of each record that is handled
         # but not reported, and the size of all those batches.
@@ -139,7 +146,8 @@ class _ProcessorCore:
             if self._held:
                 await self._leave()
             self._loop = weakref.ref(loop)
-        if self._held and self._held.outputs.unplaced:
+        if self._held and (self._held.outputs.unplaced or
+                           self._held.outputs.unframed):
             await self._place(self._held.outputs)
         if self._held:
             self._on_handled(self._held)
@@ -147,7 +155,12 @@ class _ProcessorCore:
             # Other tasks must also run while there is a backlog.
             await asyncio.sleep(0)
         while not self._stopped:
-            if held := next(self._records, None):
+            held = next(self._records, None)
+            if isinstance(held, bytes):
+                await self._deserializers.fetch(held, self._cluster,
+                                                self._monitor)
+                continue
+            if held:
                 self._held = held
                 return held.record
             if not (stream := await self._await_frame()):
@@ -157,11 +170,15 @@ class _ProcessorCore:
         return None
 
     async def _place(self, outputs: Outputs) -> None:
-        """Places the outputs, or drops them if the cluster is unavailable."""
+        """Frames and places the outputs, or drops them during an outage."""
         if time.monotonic() >= self._counts_until:
             self._counts = {}
             self._counts_until = time.monotonic() + _COUNTS_AGE_S
         try:
+            if outputs.unframed:
+                outputs.set_framed(await self._monitor.call(functools.partial(
+                    self._registrar.frame, self._cluster, _COUNTS_TIMEOUT_S,
+                    list(outputs.unframed))))
             while unknown := outputs.unplaced - self._counts.keys():
                 self._counts |= await self._monitor.call(functools.partial(
                     count_partitions, self._cluster, unknown,
@@ -192,13 +209,13 @@ class _ProcessorCore:
 
     def _deserialize(self, cursor: Cursor) -> int:
         try:
-            return cursor.deserialize(cursor.count, *self._deserializers)
+            return cursor.deserialize(cursor.count, self._deserializers)
         except DeserializationError as error:
             error.hint = ('to skip such records, deserialize them in the loop, '
                           'or move the group with `barnabas group seek`')
             raise
 
-    def _read_frame(self, stream: ConsumeStream) -> Iterator[_Held]:
+    def _read_frame(self, stream: ConsumeStream) -> Iterator[_Held | bytes]:
         """Is resumed only after its record was handled or the stream ended."""
         frame = stream.frames[0]
         self._follow_changes(stream)
@@ -209,16 +226,25 @@ class _ProcessorCore:
             stream.frames.popleft()
 
     def _read_records(self, stream: ConsumeStream,
-                      frame: Frame) -> Iterator[_Held]:
+                      frame: Frame) -> Iterator[_Held | bytes]:
         response = frame.response
         if error := _errors.from_item(response.records):
             raise error
         cursor, sequence = Cursor(response.records), response.sequence
         report_at = time.monotonic() + _REPORT_S
         while cursor.handled < cursor.count and not stream.error:
-            for record in cursor.records(self._deserialize(cursor)):
-                yield _Held(record, sequence,
-                            Outputs(self._serializers, self._partitioner))
+            try:
+                end = self._deserialize(cursor)
+            except SchemaNeeded as needed:
+                self._report()
+                yield needed.args[0]
+                self._follow_changes(stream)
+                if frame.finished:
+                    return
+                continue
+            for record in cursor.records(end):
+                yield _Held(record, sequence, Outputs(
+                    self._serializers, self._registrar, self._partitioner))
                 cursor.handled += 1
                 if time.monotonic() >= report_at:
                     self._report()

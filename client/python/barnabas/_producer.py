@@ -18,16 +18,18 @@ from ._error_code import ErrorCode
 from ._errors import BufferFullError, Error
 from ._login import Credential
 from ._monitor import blocking, run
-from ._outputs import Headers, Value, header_fields, to_bytes
+from ._outputs import Headers, header_fields
 from ._partitions import CRC32, Partitioner, check_partitioner
 from ._process import EngineSlot
 from ._record_batch import BatchEncoder, Compression
+from ._registrar import Registrar, Unframed
 from ._sender import Sender, SenderOptions
 from ._tls import Tls
 from ._transaction import Transaction, Writer
-from ._wire import KEY, RECORD, VALUE, encode_timestamp
+from ._wire import KEY, RECORD, VALUE, encode_timestamp, parse_records
 
-Serializer = Callable[[Any], Value]
+# It returns bytes, str, None or a message of Protobuf.
+Serializer = Callable[[Any], Any]
 
 _RECORD_BYTES_MAX = 32 << 20
 # The prefixes of short fields, by their length.
@@ -58,7 +60,12 @@ class _Waiting(NamedTuple):
 
 
 class _MustWait(Exception):
-    """Passes a _Waiting record to the coroutine `send`."""
+    """Passes a _Waiting record and its Unframed parts to `send`."""
+
+
+# When the metadata for a partition or the id for a type could not be loaded,
+# and why. The tasks that waited meanwhile do not try again.
+_Failures = dict[object, tuple[float, Error]]
 
 
 @dataclasses.dataclass
@@ -66,10 +73,7 @@ class _Line:
     """The tasks that wait in `send` for one topic. Its lock is fair."""
     lock: asyncio.Lock = dataclasses.field(default_factory=asyncio.Lock)
     tasks: int = 0
-    # When metadata for a partition could not be loaded, and why. The tasks
-    # that waited meanwhile do not try again.
-    failures: dict[int, tuple[float, Error]] = dataclasses.field(
-        default_factory=dict)
+    failures: _Failures = dataclasses.field(default_factory=dict)
 
 
 class ProducerCore:
@@ -84,6 +88,7 @@ class ProducerCore:
                  compression: Compression | None = None,
                  key_serializer: Serializer | None = None,
                  value_serializer: Serializer | None = None,
+                 register_schemas: bool = True,
                  tls: Tls | None = None,
                  credentials: Credential | None = None,
                  allow_plaintext: bool = False,
@@ -106,6 +111,7 @@ class ProducerCore:
             encoder=None if compression is None else BatchEncoder(compression))
         self._key_serializer = key_serializer
         self._value_serializer = value_serializer
+        self._registrar = Registrar(register_schemas)
         self._resumes = producer_id is not None
         self._record_bytes_max = min(buffer_bytes, _RECORD_BYTES_MAX)
         # The bounds of the present millisecond, and its encoded field.
@@ -122,7 +128,8 @@ class ProducerCore:
             return sender, sender.release
         # No function refers to `self`, so that a dropped producer is released.
         slot = self._slot = EngineSlot(create)
-        self._writer = Writer(lambda: slot.get().cluster, partitioner)
+        self._writer = Writer(lambda: slot.get().cluster, self._registrar,
+                              partitioner)
 
     def _send(self, topic: str, value: Any, key: Any = None,
               partition: int | None = None, headers: Headers = (),
@@ -130,8 +137,9 @@ class ProducerCore:
               on_delivery: OnDelivery | None = None) -> Delivery:
         """Buffers a record. If it raises, the record is not sent.
 
-        It waits only for the metadata of a new topic and for memory. Without a
-        serializer, key and value are bytes, str or None.
+        It waits only for the metadata of a new topic, for the id of a new
+        schema and for memory. Without a serializer, key and value are bytes,
+        str, None or messages of Protobuf.
         """
         # Each further call in this function costs a tenth of the throughput.
         if self._writer.in_block:
@@ -147,11 +155,14 @@ class ProducerCore:
             raise ValueError(f'timestamp_ms is {timestamp_ms!r}; pass the '
                              'milliseconds since 1970 as an int')
         size = RECORD_MEMORY
+        unframed: tuple[Unframed, ...] = ()
         if key is not None:
             if self._key_serializer is not None:
                 key = self._key_serializer(key)
             if type(key) is not bytes:
-                key = to_bytes('key', key)
+                key = self._registrar.encode(topic, 'key', key)
+                if type(key) is Unframed:
+                    unframed, key = (key,), key.payload
             if key is not None:
                 length = len(key)
                 size += length
@@ -167,7 +178,9 @@ class ProducerCore:
         if self._value_serializer is not None and value is not None:
             value = self._value_serializer(value)
         if type(value) is not bytes:
-            value = to_bytes('value', value)
+            value = self._registrar.encode(topic, 'value', value)
+            if type(value) is Unframed:
+                unframed, value = (*unframed, value), value.payload
         if value is not None:
             length = len(value)
             size += length
@@ -183,23 +196,22 @@ class ProducerCore:
             raise ValueError('a producer with producer_id needs a key or a '
                              'partition for each record')
         if size > self._record_bytes_max:
-            raise Error(ErrorCode.BATCH_TOO_LARGE,
-                        f'the record needs {size} bytes; the limit is '
-                        f'{self._record_bytes_max}',
-                        'split the record, or raise buffer_bytes up to 32 MiB')
+            raise self._too_large(size)
         sender = self._slot.engine or self._slot.get()
         if on_delivery is not None:
             if not callable(on_delivery):
                 check_callable(on_delivery=on_delivery)
             if self._FOR_ASYNCIO:
                 sender.callbacks.loop = asyncio.get_running_loop()
-        if topic not in self._lines and (delivery := sender.buffer.try_append(
-                topic, key, record, size, partition, on_delivery)):
+        if not unframed and topic not in self._lines and (
+                delivery := sender.buffer.try_append(
+                    topic, key, record, size, partition, on_delivery)):
             return delivery
         waiting = _Waiting(topic, key, record, size, partition, on_delivery)
         if self._FOR_ASYNCIO:
-            raise _MustWait(waiting)
-        return run(self._wait_and_append(waiting, time.monotonic(), {}))
+            raise _MustWait(waiting, unframed)
+        return run(self._wait_and_append(waiting, unframed, time.monotonic(),
+                                         {}))
 
     def transaction(self, transactional_id: str | None = None,
                     sequence: int | None = None, *,
@@ -219,23 +231,50 @@ class ProducerCore:
         self._clock = now_ms / 1000, (now_ms + 1) / 1000, field
         return field
 
-    async def _wait_and_append(self, waiting: _Waiting, began: float,
-                               failures: dict[int, tuple[float, Error]],
-                               ) -> Delivery:
+    def _too_large(self, size: int) -> Error:
+        return Error(ErrorCode.BATCH_TOO_LARGE,
+                     f'the record needs {size} bytes; the limit is '
+                     f'{self._record_bytes_max}',
+                     'split the record, or raise buffer_bytes up to 32 MiB')
+
+    async def _load(self, load: Callable[[], Any], what: object, began: float,
+                    failures: _Failures) -> Any:
+        if what in failures and failures[what][0] > began:
+            raise failures[what][1].with_traceback(None)
+        try:
+            return await self._slot.get().monitor.call(load)
+        except Error as error:
+            failures[what] = time.monotonic(), error
+            raise
+
+    async def _frame(self, waiting: _Waiting, message: Unframed, began: float,
+                     failures: _Failures) -> _Waiting:
+        [framed] = await self._load(lambda: self._registrar.frame(
+            self._slot.get().cluster, self._options.send_timeout, [message]),
+            (message.part, message.descriptor), began, failures)
+        size = waiting.size + len(framed) - len(message.payload)
+        if size > self._record_bytes_max:
+            raise self._too_large(size)
+        batch = parse_records([waiting.record])
+        setattr(batch.records[0], message.part, framed)
+        return waiting._replace(
+            key=framed if message.part == 'key' else waiting.key,
+            record=batch.SerializeToString(), size=size)
+
+    async def _wait_and_append(self, waiting: _Waiting,
+                               unframed: tuple[Unframed, ...], began: float,
+                               failures: _Failures) -> Delivery:
+        for message in unframed:
+            waiting = await self._frame(waiting, message, began, failures)
         sender = self._slot.get()
         buffer, options = sender.buffer, self._options
         partition = waiting.partition or 0
         while not (delivery := buffer.try_append(*waiting)):
             known = buffer.topics.get(waiting.topic)
             if not known or partition >= len(known.queues):
-                if partition in failures and failures[partition][0] > began:
-                    raise failures[partition][1].with_traceback(None)
-                try:
-                    await sender.monitor.call(
-                        lambda: sender.load_topic(waiting.topic, partition))
-                except Error as error:
-                    failures[partition] = time.monotonic(), error
-                    raise
+                await self._load(
+                    lambda: sender.load_topic(waiting.topic, partition),
+                    partition, began, failures)
                 continue
             if sender.callbacks.is_current_thread():
                 # Memory may become free only after this callback has returned.
@@ -409,13 +448,13 @@ class AsyncProducer(ProducerCore):
             return self._send(topic, value, key, partition, headers,
                               timestamp_ms, on_delivery)
         except _MustWait as signal:
-            [waiting] = signal.args
+            waiting, unframed = signal.args
         began = time.monotonic()
         line = self._lines.setdefault(topic, _Line())
         line.tasks += 1
         try:
             async with line.lock:
-                return await self._wait_and_append(waiting, began,
+                return await self._wait_and_append(waiting, unframed, began,
                                                    line.failures)
         finally:
             line.tasks -= 1

@@ -7,13 +7,15 @@ from . import _offsets
 from ._api import Position, check_positive, encode_position
 from ._arrow import ArrowSource, Ranges
 from ._cluster import Cluster
+from ._deserializers import Deserializer, Deserializers
 from ._login import Credential
 from ._loops import AsyncLoops, BlockingLoops, Iterating
 from ._monitor import blocking, run
 from ._offsets import OffsetRange
 from ._poller import Poller, PollerOptions
-from ._records import Deserializer, Record
+from ._records import Record
 from ._tls import Tls
+from ._topic_schemas import TopicSchemas
 
 
 class _ReaderCore(Iterating[Poller]):
@@ -49,20 +51,20 @@ class _ReaderCore(Iterating[Poller]):
             reconnect_timeout=reconnect_timeout, tls=tls,
             credentials=credentials, allow_plaintext=allow_plaintext,
             client_name=client_name)
+        self._connect = connect = lambda: Cluster(
+            bootstrap, tls, credentials, allow_plaintext, client_name)
         for_asyncio = self._FOR_ASYNCIO
         last: Poller | None = None
 
         def create() -> tuple[Poller, Callable[[], None]]:
             nonlocal last
-            cluster = Cluster(bootstrap, tls, credentials, allow_plaintext,
-                              client_name)
-            poller = Poller(cluster, options, for_asyncio)
+            poller = Poller(connect(), options, for_asyncio)
             if last:
                 poller.inherit(last)
             last = poller
             return poller, poller.cluster.close
-        super().__init__(create, records_max, key_deserializer,
-                         value_deserializer)
+        super().__init__(create, records_max, Deserializers(
+            key_deserializer, value_deserializer, reconnect_timeout))
 
     @property
     def positions(self) -> dict[int, int]:
@@ -109,7 +111,7 @@ class _ReaderCore(Iterating[Poller]):
         """Returns the unread records for DuckDB, Polars, pandas and pyarrow.
 
         They end at `end`, or at the present end of the topic. The reader does
-        not advance. `types` adds fields, or replaces their sampled types.
+        not advance. `types` adds fields, or replaces their types.
         """
         poller = self._source()
         await poller.open()
@@ -118,8 +120,11 @@ class _ReaderCore(Iterating[Poller]):
             with contextlib.closing(self._new_reader(ranges)) as reader:
                 reader._source().restrict(poller, ranges)
                 yield from reader
+        schemas = TopicSchemas(self._connect, self._options.topic,
+                               self._options.reconnect_timeout)
         return await poller.monitor.call(lambda: ArrowSource(
-            read, poller.unread(), types or {}, *self._deserializers))
+            read, poller.unread(), types or {}, schemas,
+            *self._deserializers.options))
 
     async def _close(self) -> None:
         """Ends the loop and closes the connections."""

@@ -1,15 +1,15 @@
 """Record, and Cursor: the records of one response and how far a loop is."""
 
 import itertools
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 from typing import Any, NamedTuple
 
 from ._api import Message
+from ._decoding import KEY_HEADER, VALUE_HEADER
+from ._deserializers import Deserializers, SchemaNeeded
 from ._error_code import ErrorCode
 from ._errors import DeserializationError
 from ._wire import decode_columns
-
-Deserializer = Callable[[bytes], Any]
 
 
 class Record(NamedTuple):
@@ -61,23 +61,29 @@ class Cursor:
             timestamps[part], keys[part], values[part],
             map(list.copy, headers[part]), strict=False))
 
-    def deserialize(self, end: int, for_key: Deserializer | None,
-                    for_value: Deserializer | None) -> int:
+    def deserialize(self, end: int, deserializers: Deserializers) -> int:
         """Returns up to which index it has succeeded, at most `end`.
 
         It raises only for the next record, so that earlier ones come first.
         """
-        keys, values = self._columns.keys, self._columns.values
+        _, _, keys, values, headers = self._columns
+        for_key, for_value = deserializers.options
+        own_for_key, own_for_value = deserializers.own
+        decode = deserializers.decode
         for index in range(self._deserialized, end):
             key, value = keys[index], values[index]
             try:
                 if for_key and key is not None:
-                    key = for_key(key)
+                    key = (own_for_key(key) if own_for_key
+                           else decode(key, headers[index], KEY_HEADER))
                 if for_value and value is not None:
-                    value = for_value(value)
+                    value = (own_for_value(value) if own_for_value
+                             else decode(value, headers[index], VALUE_HEADER))
             except Exception as cause:
                 if index > self.handled:
                     return index
+                if isinstance(cause, SchemaNeeded):
+                    raise
                 offset = self.offsets[index]
                 error = DeserializationError(
                     ErrorCode.INVALID_RECORD,

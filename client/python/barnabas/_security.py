@@ -16,7 +16,7 @@ class Acl:
 
     principal: str
     operation: str
-    # 'topic', 'group', 'transactional_id' or 'cluster'.
+    # 'topic', 'group', 'transactional_id', 'subject' or 'cluster'.
     resource_type: str
     # '*' stands for all. The cluster has no name.
     name: str = ''

@@ -14,8 +14,10 @@ from ._api import Message, check_positive
 from ._cluster import Cluster, backoff
 from ._error_code import ErrorCode
 from ._errors import Error, OutcomeUnknownError, PermissionDeniedError
-from ._outputs import Headers, Outputs, Serializers, count_partitions
+from ._offsets import count_partitions
+from ._outputs import Headers, Outputs, Serializers
 from ._partitions import Partitioner
+from ._registrar import Registrar
 
 _TIMEOUT_S = 60.0
 # A broker needs at most 10 s for a write. A large one gets more time, for its
@@ -40,9 +42,10 @@ def _thread_or_task() -> object:
 class Writer:
     """Repeats a write until its outcome is known. Thread-safe."""
 
-    def __init__(self, cluster: Callable[[], Cluster],
+    def __init__(self, cluster: Callable[[], Cluster], registrar: Registrar,
                  partitioner: Partitioner) -> None:
         self._cluster = cluster
+        self.registrar = registrar
         self.partitioner = partitioner
         self._lock = threading.Lock()
         # The ids that no write uses now, with their process and last sequence.
@@ -60,6 +63,9 @@ class Writer:
 
     def write(self, outputs: Outputs, name: str | None,
               sequence: int | None, timeout: float | None) -> Message:
+        if outputs.unframed:
+            outputs.set_framed(self.registrar.frame(
+                self._cluster(), timeout or _TIMEOUT_S, outputs.unframed))
         if outputs.unplaced:
             outputs.place(count_partitions(self._cluster(), outputs.unplaced,
                                            timeout or _TIMEOUT_S))
@@ -167,7 +173,8 @@ class Transaction:
         self._outputs.add(topic, value, key, partition, headers, timestamp_ms)
 
     def __enter__(self) -> 'Transaction':
-        self._outputs = Outputs(self._serializers, self._writer.partitioner)
+        self._outputs = Outputs(self._serializers, self._writer.registrar,
+                                self._writer.partitioner)
         self._owner = _thread_or_task()
         self._writer.in_block.append(self._owner)
         return self

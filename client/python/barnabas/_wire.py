@@ -15,6 +15,17 @@ _LENGTH_DELIMITED = 2
 _TIMESTAMP_TAG = b'\x18'
 
 
+def to_bytes(name: str, value: object) -> bytes | None:
+    if value is None or isinstance(value, bytes):
+        return value
+    if isinstance(value, str):
+        return value.encode()
+    if isinstance(value, bytearray | memoryview):
+        return bytes(value)
+    raise TypeError(f'the {name} has the type {type(value).__name__}; '
+                    'serialize it to bytes or str')
+
+
 def varint(number: int) -> bytes:
     encoded = bytearray()
     while number > 0x7f:

@@ -104,6 +104,9 @@ class Cluster:
         # The addresses for gRPC clients and for Kafka's clients, with commas.
         self.bootstrap: str = ready['bootstrap']
         self.kafka_bootstrap: str = ready['kafkaBootstrap']
+        # The URL of the schema registry, for Kafka's serializers.
+        self.schema_registry_url: str = ready['environment'].get(
+            'SCHEMA_REGISTRY_URL', '')
         # The ids of the nodes.
         self.brokers: list[int] = ready['brokers']
         self.controllers: list[int] = ready['controllers']

@@ -1,17 +1,33 @@
 """A Reader as the source of DuckDB, Polars and pandas."""
 
 import asyncio
+import datetime
+import json
 import os
 import sys
 import warnings
+from decimal import Decimal
+from unittest import mock
 
 sys.path.append(os.environ['CLIENTS'] + '/arrow')
 import duckdb
 import pyarrow
-from barnabas import AsyncReader, Reader
+from barnabas import Admin, AsyncReader, Producer, Reader, Schema, _schemas
 from harness import dev_cluster
 from harness.commands import run
 from harness.sql_topics import produce, query
+from shop_protos import Order
+
+NOON = datetime.datetime(2026, 3, 1, 12, tzinfo=datetime.UTC)
+
+
+def avro_record(name, **fields):
+    return {'type': 'record', 'name': name, 'fields': [
+        {'name': field, 'type': kind} for field, kind in fields.items()]}
+
+
+def fields_of(table):
+    return table.select(range(7, table.num_columns)).to_pylist()
 
 
 class ArrowTest(dev_cluster.ClusterTest):
@@ -114,6 +130,97 @@ class ArrowTest(dev_cluster.ClusterTest):
         produce('own', [{'value': 'abc'}])
         reader = self.reader('own', value_deserializer=lambda v: {'n': len(v)})
         self.assertEqual([3], pyarrow.table(reader)['n'].to_pylist())
+
+    def register(self, subject, kind, schema, **references):
+        """Returns the prefix for the records."""
+        with Admin(f'localhost:{self.base}') as admin:
+            admin.set_schema_level('none', subject=subject)
+            return admin.register_schema(subject, Schema(
+                kind, json.dumps(schema), references)).id.to_bytes(5, 'big')
+
+    def test_versions_of_avro_share_their_columns(self):
+        self.register('place', 'avro', avro_record('Place', zip='string'))
+        for scale, number, more in (1, 'int', {}), (2, 'double', {
+                'at': {'type': 'long', 'logicalType': 'timestamp-millis'},
+                'to': ['null', {'type': 'array', 'items': 'Place'}]}):
+            self.register('sales-value', 'avro', avro_record(
+                'Sale', n=number, price={
+                    'type': 'bytes', 'logicalType': 'decimal', 'precision': 5,
+                    'scale': scale}, **more), Place=('place', 1))
+            value = {'n': scale, 'price': '1.5'} | (more and {
+                'at': '2026-03-01T12:00:00.000Z', 'to': [{'zip': '12'}]})
+            run('barnabas produce sales --schema latest',
+                feed=json.dumps(value))
+        table = pyarrow.table(self.reader('sales'))
+        self.assertEqual(
+            [{'n': 1, 'price': Decimal('1.5'), 'at': None, 'to': None},
+             {'n': 2, 'price': Decimal('1.5'), 'at': NOON,
+              'to': [{'zip': '12'}]}], fields_of(table))
+        self.assertEqual(pyarrow.decimal128(6, 2), table['price'].type)
+        self.assertEqual(table.schema,
+                         self.reader('sales', end=0).arrow().schema)
+        self.assertEqual(1.5, pyarrow.table(
+            self.reader('sales').arrow({'price': float}))['price'][0].as_py())
+
+    def test_protobuf_has_nested_columns(self):
+        run('barnabas topic create messages')
+        with Producer(f'localhost:{self.base}') as producer:
+            producer.send('messages', Order(
+                item='12', at=NOON, parts={3: {'unit': 'CHF'}}, paid={},
+                codes=[2**64 - 1], earlier={}), key=Order.Key(number=7))
+        table = pyarrow.table(self.reader('messages',
+                                          key_deserializer='schema'))
+        [row] = fields_of(table)
+        self.assertEqual('', json.loads(row.pop('earlier'))['item'])
+        self.assertEqual(
+            {'item': '12', 'price': None, 'at': NOON, 'codes': [2**64 - 1],
+             'parts': [(3, {'in_cents': 0, 'unit': 'CHF'})], 'seal': None,
+             'paid': False}, row)
+        duckdb.register('messages', table)
+        self.assertEqual([('{"number":7}', 'CHF')], duckdb.sql(
+            'SELECT _key, parts[3].unit FROM messages').fetchall())
+
+    def test_json_schema_declares_types_and_keeps_further_fields(self):
+        self.register('point', 'json', {
+            'type': 'object', 'additionalProperties': False,
+            'properties': {'x': {'type': 'integer'}}})
+        prefix = self.register('shapes-value', 'json', {'properties': {
+            'id': {'type': ['string', 'null']}, 'at': {'$ref': 'point'},
+            'open': {'type': 'object'}}}, point=('point', 1))
+        produce('shapes', [{'value': each} for each in (
+            prefix + b'{"id":"12","at":{"x":1},"open":{"a":1},"more":2}',
+            b'\0\0\1\0\0{"id":"13","at":{"x":1.5}}')])
+        with self.assertWarnsRegex(UserWarning, "^1 of .*'at' does not fit"):
+            self.assertEqual(
+                [{'id': '12', 'at': {'x': 1}, 'open': '{"a":1}', 'more': 2},
+                 {'id': '13', 'at': None, 'open': None, 'more': None}],
+                fields_of(pyarrow.table(self.reader('shapes'))))
+
+    def test_undecodable_avro_is_kept_and_counted(self):
+        prefix = self.register('broken-value', 'avro', avro_record(
+            'Link', next=['null', 'Link']))
+        empty = self.register('broken-value', 'avro', avro_record(
+            'Empty', all={'type': 'array', 'items': 'null'}))
+        values = [prefix + b'\2\0', empty + b'\4\0', prefix, prefix + b'\0\0',
+                  b'\0\0\1\0\0\0', prefix + b'\2' * 500_000,
+                  empty + b'\xfe' * 8 + b'\1\0']
+        produce('broken', [{'value': each} for each in values])
+        with self.assertWarnsRegex(UserWarning, '^5 of the records'):
+            table = pyarrow.table(self.reader('broken'))
+        self.assertEqual(values, table['_value'].to_pylist())
+        with (mock.patch.dict(sys.modules, fastavro=None),
+              self.assertRaisesRegex(ImportError, r'barnabas\[avro\]')):
+            self.reader('broken').arrow()
+
+    def test_binary_numbers_cause_one_call(self):
+        produce('binary', [{'value': n.to_bytes(5, 'big')}
+                           for n in range(1000, 1500)])
+        with mock.patch.object(_schemas.Cluster, 'call', autospec=True,
+                               side_effect=_schemas.Cluster.call) as call:
+            table = pyarrow.table(self.reader('binary'))
+        self.assertEqual(500, table['_error'].null_count)
+        self.assertEqual(1, sum(each.args[1].startswith('Schemas/')
+                                for each in call.call_args_list))
 
 
 if __name__ == '__main__':

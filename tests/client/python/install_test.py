@@ -143,7 +143,7 @@ class InstallTest(unittest.TestCase):
             'barnabas.Producer("").send(1, "v")\n'
             '_ = barnabas.AsyncAdmin("").delete_topic(1)\n')
         found = run(f'PYTHONPATH={CLIENTS.parent}/python python -m mypy '
-                    '--strict good*.py bad.py', code=1)
+                    '--strict --ignore-missing-imports good*.py bad.py', code=1)
         self.assertRegex(found, r'^bad.py:2: .*\nbad.py:3: .*\nFound 2 errors')
 
     def test_generated_files_match_the_protos(self):

@@ -1,0 +1,198 @@
+"""Decodes keys and values that name a schema. It makes no calls.
+
+storage/record/schema_frame.h describes the frames. A prefix is the first byte
+of a frame with the id or the GUID.
+"""
+
+import io
+import json
+import threading
+from collections.abc import Callable, Iterator
+from typing import Any
+
+from google.protobuf import descriptor_pb2, descriptor_pool
+
+from ._api import Message, class_factory, enum_word
+from ._schemas import id_or_guid
+
+KEY_HEADER = '__key_schema_id'
+VALUE_HEADER = '__value_schema_id'
+_PREFIX_BYTES = {b'\0': 5, b'\1': 17}
+# A logical type for the values of Avro that take no bytes. They are counted,
+# because a few damaged bytes can announce billions of them.
+_EMPTY = 'barnabas-empty'
+_EMPTY_VALUES_MAX = 1 << 20
+_this_thread = threading.local()
+
+StoredHeaders = list[tuple[str, bytes | None]]
+
+
+def _refuse_constant(name: str) -> None:
+    raise ValueError(f'{name} is not JSON')
+
+
+_JSON = json.JSONDecoder(parse_constant=_refuse_constant)
+
+
+def decode_json(payload: bytes) -> Any:
+    return _JSON.decode(payload.decode().removeprefix('\ufeff'))
+
+
+class JsonCodec:
+
+    def __init__(self, found: Message) -> None:
+        self.root = json.loads(found.found.schema.text)
+        self.imports = {each.name: json.loads(each.text)
+                        for each in found.imports}
+
+    decode = staticmethod(decode_json)
+
+
+def _adapt_avro(node: dict[str, Any]) -> dict[str, Any]:
+    # Decoding needs no defaults, and fastavro refuses invalid ones.
+    node.pop('default', None)
+    for place in ('items', 'type') if 'name' in node else ('items',):
+        if node.get(place) == 'null':
+            node[place] = {'type': 'null', 'logicalType': _EMPTY}
+    if (node.get('type') == 'null' or node.get('fields') == [] or
+            node.get('size') == 0):
+        node['logicalType'] = _EMPTY
+    return node
+
+
+def _count_empty(value: Any, *schemas: Any) -> Any:
+    _this_thread.empty_values += 1
+    if _this_thread.empty_values > _EMPTY_VALUES_MAX:
+        raise ValueError(f'it has more than {_EMPTY_VALUES_MAX} empty values')
+    return value
+
+
+class AvroCodec:
+
+    def __init__(self, found: Message) -> None:
+        try:
+            import fastavro
+        except ImportError as error:
+            raise ImportError('reading Avro needs fastavro; install '
+                              '"barnabas[avro]"') from error
+        for kind in 'null', 'record', 'error', 'fixed':
+            fastavro.read.LOGICAL_READERS[f'{kind}-{_EMPTY}'] = _count_empty
+        self._read = fastavro.schemaless_reader
+        # The records, enums and fixed types by their full names.
+        self.named: dict[str, Any] = {}
+        for each in (*found.imports, found.found.schema):
+            schema = json.loads(each.text, object_hook=_adapt_avro)
+            # fastavro keeps the types of other files only for a record.
+            self._wrapper: Any = fastavro.parse_schema(
+                {'type': 'record', 'name': '_BarnabasWrapper',
+                 'fields': [{'name': 'root', 'type': schema}]}, self.named)
+        self.root = self._wrapper['fields'][0]['type']
+
+    def decode(self, payload: bytes) -> Any:
+        _this_thread.empty_values = 0
+        stream = io.BytesIO(payload)
+        try:
+            wrapped: Any = self._read(stream, self._wrapper, None)
+        except (EOFError, IndexError) as error:
+            raise ValueError('it does not fit its Avro schema') from error
+        if stream.read(1):
+            raise ValueError('bytes remain after its Avro value')
+        return wrapped['root']
+
+
+class ProtobufCodec:
+
+    def __init__(self, found: Message) -> None:
+        # Each version needs its own pool, because the names are equal.
+        pool = descriptor_pool.DescriptorPool()
+        class_of = class_factory(pool)
+        files = descriptor_pb2.FileDescriptorSet.FromString(
+            found.descriptor_set).file
+        for file in files:
+            pool.AddSerializedFile(file.SerializeToString())
+        # The classes by their message indexes.
+        self.classes: dict[tuple[int, ...], Any] = {}
+
+        def add(messages: Any, scope: str, path: tuple[int, ...]) -> None:
+            for index, each in enumerate(messages):
+                name = f'{scope}.{each.name}'.lstrip('.')
+                self.classes[(*path, index)] = class_of(
+                    pool.FindMessageTypeByName(name))
+                add(each.nested_type, name, (*path, index))
+        add(files[-1].message_type, files[-1].package, ())
+
+    def take_class(self, data: bytes) -> tuple[Any, bytes]:
+        """Returns the class that the indexes select, and the remaining data."""
+        path: tuple[int, ...] = ()
+        numbers = _read_zigzag(data)
+        count, end = next(numbers, (-1, 0))
+        if count == 0:
+            path = (0,)
+        while len(path) < count and (not path or path in self.classes):
+            index, end = next(numbers, (-1, 0))
+            path += (index,)
+        if path not in self.classes:
+            raise ValueError('its indexes name no message of its schema')
+        return self.classes[path], data[end:]
+
+
+def _read_zigzag(data: bytes) -> Iterator[tuple[int, int]]:
+    """Yields each number with the position after it."""
+    number = shift = 0
+    for end, byte in enumerate(data, 1):
+        number, shift = number | (byte & 0x7f) << shift, shift + 7
+        if byte < 0x80:
+            yield number >> 1 ^ -(number & 1), end
+            number = shift = 0
+        elif shift > 64:
+            return
+
+
+Codec = AvroCodec | JsonCodec | ProtobufCodec
+_CODECS: dict[str, Callable[[Message], Codec]] = {
+    'avro': AvroCodec, 'json': JsonCodec, 'protobuf': ProtobufCodec}
+
+
+def make_codec(found: Message) -> Codec | str:
+    """Takes a GetSchemaResponse. A text says why the schema is unusable."""
+    try:
+        return _CODECS[enum_word('SchemaType', found.found.schema.type)](found)
+    except ImportError:
+        raise
+    except Exception as error:
+        return f'schema {found.found.id} cannot be parsed: {error!r}'
+
+
+def not_registered(prefix: bytes) -> str:
+    return f'the registry has no readable schema {id_or_guid(prefix)}'
+
+
+# The prefix, the indexes if they are in a header, and the payload.
+Frame = tuple[bytes, bytes | None, bytes]
+
+
+def frame_of(data: bytes, headers: StoredHeaders, header: str) -> Frame | None:
+    for name, content in reversed(headers):
+        if name == header and content is not None:
+            size = _PREFIX_BYTES.get(content[:1])
+            return ((content[:size], content[size:], data)
+                    if size and len(content) >= size else None)
+    return None if len(data) < 5 or data[0] else (data[:5], None, data[5:])
+
+
+def decode_frame(frame: Frame, codec: Codec | str, wanted: Any) -> Any:
+    """Returns the value. `wanted` is a generated class of Protobuf, or None."""
+    _, indexes, payload = frame
+    if isinstance(codec, str):
+        if wanted or not payload.startswith(b'{'):
+            raise LookupError(codec)
+        return decode_json(payload)
+    if not isinstance(codec, ProtobufCodec):
+        if wanted:
+            raise TypeError('its schema is not of the type Protobuf')
+        return codec.decode(payload)
+    written, rest = codec.take_class(payload if indexes is None else indexes)
+    if wanted and wanted.DESCRIPTOR.full_name != written.DESCRIPTOR.full_name:
+        raise TypeError(f'it is a {written.DESCRIPTOR.full_name}, not a '
+                        f'{wanted.DESCRIPTOR.full_name}')
+    return (wanted or written).FromString(rest if indexes is None else payload)
