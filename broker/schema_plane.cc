@@ -52,6 +52,7 @@ absl::StatusOr<int32_t> SchemaPlane::Listen(
     web.tls =
         tls::MakeHttpTls(security.certificates, security.client_certificates);
   web.common_name = context_.common_name;
+  web.connections_max = 1024;
   // As a string of JSON, the largest schema may have three times its size.
   web.body_bytes_max = 3 * kMiB;
   std::map<int, env::Counter*> answers;

@@ -119,6 +119,7 @@ class RestCall : public std::enable_shared_from_this<RestCall> {
         {"GET", "schemas/ids/N/subjects", &RestCall::ListSubjects},
         {"GET", "schemas/ids/N/versions", &RestCall::ListUses},
         {"GET", "schemas/guids/G", &RestCall::Get},
+        {"GET", "schemas/guids/G/ids", &RestCall::GetIds},
         {"GET", "schemas", &RestCall::ListSchemas},
         {"GET", "subjects", &RestCall::ListSubjects},
         {"POST", "subjects/S", &RestCall::Get},
@@ -317,6 +318,14 @@ class RestCall : public std::enable_shared_from_this<RestCall> {
     });
   }
 
+  absl::Status GetIds() {
+    ASSIGN_OR_RETURN(const v1::GetSchemaRequest request, Lookup());
+    return Ask<v1::GetSchemaResponse>(request, [this](const auto& response) {
+      return Reply(
+          Json::array({Json{{"context", "."}, {"id", response.found().id()}}}));
+    });
+  }
+
   absl::Status GetText() {
     ASSIGN_OR_RETURN(const v1::GetSchemaRequest request, Lookup());
     return Ask<v1::GetSchemaResponse>(request, [this](const auto& response) {
@@ -496,6 +505,10 @@ class RestCall : public std::enable_shared_from_this<RestCall> {
                        "\" is not supported"),
           "send only \"" + key + "\"");
     }
+    if (!OfMode() && Member(body, key).is_null() &&
+        Member(body, "compatibilityLevel").is_null() &&
+        Member(body, "normalize") == true)
+      return Reply({{"normalize", true}});
     const std::string& name = schema::StringOf(Member(body, key));
     const auto mode = schema::ModeNamed(name);
     const auto level = schema::LevelNamed(name);

@@ -164,8 +164,12 @@ absl::StatusOr<v1::CheckSchemaResponse> CheckSchema(
     versions = view.Compared(subject, response.level());
   } else if (request.version() != -1 ||
              view.state().Latest(subject, false) != nullptr) {
-    ASSIGN_OR_RETURN(versions.emplace_back(),
-                     view.Find(subject, request.version(), false));
+    const auto named = view.Find(subject, request.version(), false);
+    if (!named.ok())
+      return MakeError(ErrorCode::kUnknownSchemaVersion,
+                       std::string(named.status().message()),
+                       HintOf(named.status()));
+    versions = {*named};
   }
   ASSIGN_OR_RETURN(const auto found, CompareWith(view, candidate, versions,
                                                  response.level(), expired));

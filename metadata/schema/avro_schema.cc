@@ -289,7 +289,7 @@ class AvroParser {
   std::string field_;
 };
 
-Column::Kind ColumnKindOf(const AvroType& type) {
+Column::Kind AvroColumnKind(const AvroType& type) {
   using enum AvroType::Kind;
   if (type.time.has_value()) return Column::Kind::kText;
   if (type.precision > 0) return Column::Kind::kDecimal;
@@ -317,7 +317,7 @@ Column::Kind ColumnKindOf(const AvroType& type) {
   }
   std::set<Column::Kind> kinds;
   for (const AvroType* const branch : type.items) {
-    if (branch->kind != kNull) kinds.insert(ColumnKindOf(*branch));
+    if (branch->kind != kNull) kinds.insert(AvroColumnKind(*branch));
   }
   return kinds.size() == 1 ? *kinds.begin() : Column::Kind::kMixed;
 }
@@ -358,7 +358,7 @@ std::vector<Column> AvroSchema::Columns() const {
                                         ? root_->items
                                         : std::vector{root_}) {
     for (const AvroType::Field& field : type->fields)
-      columns.push_back({field.name, ColumnKindOf(*field.type)});
+      columns.push_back({field.name, AvroColumnKind(*field.type)});
   }
   return columns;
 }

@@ -415,7 +415,7 @@ std::vector<const JsonNode*> PlainPartsOf(const JsonNode* node) {
   return all;
 }
 
-Column::Kind ColumnKindOf(const JsonNode* node) {
+Column::Kind JsonColumnKind(const JsonNode* node) {
   int types = 0;
   for (const JsonNode* const part : PlainPartsOf(node))
     types |= part->types & ~kJsonNull;
@@ -532,7 +532,7 @@ std::vector<Column> JsonSchema::Columns() const {
   for (const JsonNode* const part : PlainPartsOf(root_)) {
     if (!seen.insert(part->keywords).second) continue;
     for (const auto& [name, node] : part->keywords->properties)
-      columns.push_back({name, ColumnKindOf(node)});
+      columns.push_back({name, JsonColumnKind(node)});
   }
   return columns;
 }

@@ -374,7 +374,7 @@ class ProtobufDecoder {
   std::string fault_;
 };
 
-Column::Kind ColumnKindOf(const pb::FieldDescriptor& field) {
+Column::Kind ProtobufColumnKind(const pb::FieldDescriptor& field) {
   using Field = pb::FieldDescriptor;
   using enum Column::Kind;
   if (field.is_repeated()) return kNested;
@@ -393,7 +393,7 @@ Column::Kind ColumnKindOf(const pb::FieldDescriptor& field) {
       return kInteger;
   }
   const pb::Descriptor& type = *field.message_type();
-  if (IsWrapper(type)) return ColumnKindOf(*type.field(0));
+  if (IsWrapper(type)) return ProtobufColumnKind(*type.field(0));
   const std::string_view name = WellKnownName(type);
   if (name == "Timestamp" || name == "Duration" || name == "FieldMask")
     return kText;
@@ -433,7 +433,8 @@ class ProtobufCodec final : public ValueCodec {
   std::vector<Column> Columns() const override {
     std::vector<Column> columns(type_.field_count());
     for (int i = 0; i < type_.field_count(); ++i)
-      columns[i] = {type_.field(i)->name(), ColumnKindOf(*type_.field(i))};
+      columns[i] = {type_.field(i)->name(),
+                    ProtobufColumnKind(*type_.field(i))};
     return columns;
   }
 

@@ -66,6 +66,16 @@ class ProtoSource final : public pb::io::ErrorCollector,
   pb::FileDescriptorProto& file() { return file_; }
   absl::Status error() const { return InvalidSchema(error_); }
 
+  // Other registries accept options that no import defines, and newer versions
+  // of Protobuf have further ones. No encoding depends on them. After the pool
+  // has refused such an option, this removes them and returns their bytes.
+  std::string TakeUnknownOptions() {
+    std::string taken;
+    if (unknown_option_) TakeOptions(file_, "", taken);
+    if (!taken.empty()) error_.clear();
+    return taken;
+  }
+
   void AddError(int line, pb::io::ColumnNumber column,
                 const std::string& message) override {
     if (error_.empty())
@@ -76,6 +86,7 @@ class ProtoSource final : public pb::io::ErrorCollector,
   void AddError(const std::string&, const std::string& element,
                 const pb::Message* part, ErrorLocation location,
                 const std::string& message) override {
+    unknown_option_ |= location == OPTION_NAME;
     int line = 0;
     int column = 0;
     if (locations_.Find(part, location, &line, &column))
@@ -112,6 +123,40 @@ class ProtoSource final : public pb::io::ErrorCollector,
     parser.RecordErrorsTo(this);
     parser.RecordSourceLocationsTo(&locations_);
     return parser.Parse(&tokens, &file_) ? absl::OkStatus() : error();
+  }
+
+  static void TakeOptions(pb::Message& part, const std::string& owner,
+                          std::string& taken) {
+    const pb::Reflection& reflection = *part.GetReflection();
+    std::vector<const pb::FieldDescriptor*> fields;
+    reflection.ListFields(part, &fields);
+    std::string name = owner;
+    for (const pb::FieldDescriptor* const field : fields) {
+      if (field->message_type() == nullptr) {
+        if (field->name() == "name")
+          name += "." + reflection.GetString(part, field);
+        continue;
+      }
+      if (!field->is_repeated()) {
+        TakeOptions(*reflection.MutableMessage(&part, field), name, taken);
+        continue;
+      }
+      for (int i = reflection.FieldSize(part, field); i-- > 0;) {
+        pb::Message& item = *reflection.MutableRepeatedMessage(&part, field, i);
+        const auto* const option =
+            dynamic_cast<pb::UninterpretedOption*>(&item);
+        if (option == nullptr) {
+          TakeOptions(item, name, taken);
+        } else if (option->name(0).is_extension() ||
+                   part.GetDescriptor()->FindFieldByName(
+                       option->name(0).name_part()) == nullptr) {
+          absl::StrAppend(&taken, name, option->SerializeAsString());
+          reflection.SwapElements(&part, field, i,
+                                  reflection.FieldSize(part, field) - 1);
+          reflection.RemoveLast(&part, field);
+        }
+      }
+    }
   }
 
   // The pool would report each pair of overlapping ranges.
@@ -180,6 +225,7 @@ class ProtoSource final : public pb::io::ErrorCollector,
   // The library would write its warnings about the file to standard error.
   const pb::LogSilencer silencer_;
   bool serialized_ = false;
+  bool unknown_option_ = false;
   pb::FileDescriptorProto file_;
   pb::compiler::SourceLocationTable locations_;
   std::string error_;
@@ -305,6 +351,9 @@ absl::Status ProtobufSchema::Build(const std::string& name,
     RETURN_IF_ERROR(WithContext(BuildImport(each, imports, open),
                                 "import " + Excerpt(each)));
   files_.push_back(pool_.BuildFileCollectingErrors(source.file(), &source));
+  unknown_options_ = source.TakeUnknownOptions();
+  if (!unknown_options_.empty())
+    files_.back() = pool_.BuildFileCollectingErrors(source.file(), &source);
   return files_.back() == nullptr ? source.error() : absl::OkStatus();
 }
 
@@ -348,7 +397,7 @@ std::string ProtobufSchema::Canonical() const {
     // The order decides the indexes of nested messages, so it is kept.
     open.insert(open.end(), nested->pointer_begin(), nested->pointer_end());
   }
-  return file.SerializeAsString();
+  return file.SerializeAsString() + unknown_options_;
 }
 
 std::string ProtobufSchema::TextIn(v1::SchemaFormat format) const {
@@ -375,6 +424,7 @@ const ValueCodec* ProtobufSchema::CodecOf(const pb::Descriptor* type) const {
 absl::StatusOr<const ValueCodec*> ProtobufSchema::CodecAt(
     std::string_view* indexes) const {
   const pb::FileDescriptor& file = *files_.back();
+  const std::string_view all = *indexes;
   const auto next = [&] { return FromZigZag(TakeVarint(indexes).value_or(1)); };
   const int64_t count = next();
   // The count 0 is short for the first message.
@@ -389,6 +439,13 @@ absl::StatusOr<const ValueCodec*> ProtobufSchema::CodecAt(
                : nullptr;
   }
   if (type != nullptr) return CodecOf(type);
+  // KafkaJS's registry client writes the first message without indexes. It then
+  // begins with a tag, which is at least 8.
+  if (file.message_type_count() > 0 &&
+      (all.empty() || static_cast<uint8_t>(all[0]) >= 8)) {
+    *indexes = all;
+    return CodecOf(file.message_type(0));
+  }
   return InvalidValue(
       "its message indexes name no message of its Protobuf schema");
 }

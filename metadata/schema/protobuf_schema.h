@@ -52,6 +52,8 @@ class ProtobufSchema final : public ParsedSchema {
   google::protobuf::DescriptorPool pool_;
   // The last one is the schema itself.
   std::vector<const google::protobuf::FileDescriptor*> files_;
+  // What the last file has lost, for its canonical form.
+  std::string unknown_options_;
   mutable std::map<const google::protobuf::Descriptor*,
                    std::unique_ptr<ValueCodec>>
       codecs_;

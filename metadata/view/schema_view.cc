@@ -199,6 +199,11 @@ absl::StatusOr<v1::ListSchemasResponse> SchemaView::List(
                        "use that of the previous response");
     first = parts.second;
   }
+  // A deleted version stands for its subject only if all are deleted.
+  const auto latest_of = [&](const std::string& subject) {
+    const Version* const live = state_.Latest(subject, false);
+    return live != nullptr ? live : state_.Latest(subject, true);
+  };
   v1::ListSchemasResponse response;
   size_t bytes = 0;
   state_.ForEachFrom(first, first_version, [&](const Version& each) {
@@ -209,8 +214,7 @@ absl::StatusOr<v1::ListSchemasResponse> SchemaView::List(
         (request.has_id() && each.id != request.id()) ||
         (request.has_referring_to() &&
          !std::ranges::binary_search(referrers, each.id)) ||
-        (request.latest_only() &&
-         &each != state_.Latest(each.subject, deleted)) ||
+        (request.latest_only() && &each != latest_of(each.subject)) ||
         !MayRead(each.subject))
       return true;
     if (bytes >= kSchemaPageBytes) {

@@ -118,6 +118,9 @@ class RegistryTest(unittest.TestCase):
         self.assertIn('-      "name": "a",',
                       run('barnabas schema diff levels').stdout)
         run(f'barnabas schema delete levels 1 -y && {check}')
+        self.register('levels', record(a=('string', '')))
+        run('barnabas schema delete levels latest -y')
+        self.assertNotIn('levels', self.rest('GET', '/subjects?deletedOnly=true'))
 
     def test_rest_has_confluents_errors(self):
         subject = '/subjects/a%2Fb'
@@ -126,6 +129,8 @@ class RegistryTest(unittest.TestCase):
         for expected, *request in (
                 (['a/b'], 'GET', by_id + '/subjects'),
                 (40402, 'GET', subject + '/versions/2'),
+                (40402, 'POST', '/compatibility/subjects/no/versions/1', body),
+                ({'normalize': True}, 'PUT', '/config', {'normalize': True}),
                 (42202, 'GET', subject + '/versions/0'),
                 (40403, 'POST', subject, {'schema': '"int"'}),
                 (42201, 'POST', subject + '/versions', {'schema': '{'}),

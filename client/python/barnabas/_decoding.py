@@ -132,6 +132,10 @@ class ProtobufCodec:
             index, end = next(numbers, (-1, 0))
             path += (index,)
         if path not in self.classes:
+            # KafkaJS's registry client writes the first message without
+            # indexes. It then begins with a tag, which is at least 8.
+            if self.classes and (not data or data[0] >= 8):
+                return self.classes[0,], data
             raise ValueError('its indexes name no message of its schema')
         return self.classes[path], data[end:]
 

@@ -127,6 +127,32 @@ TEST(ParsedSchemaTest, AllFormsOfAProtobufFileAreEqual) {
           ->Canonical());
 }
 
+TEST(ParsedSchemaTest, UndefinedOptionsAreAcceptedAndCompared) {
+  const auto canonical = [](const std::string& options) {
+    return Parse(kProtobuf,
+                 "message M { repeated bool a=1 [" + options + "]; }", {})
+        .value()
+        ->Canonical();
+  };
+  const std::string first = canonical(
+      "(confluent.field_meta)={doc:'a'}, packed=true, debug_redact=true");
+  EXPECT_NE(
+      first,
+      canonical(
+          "(confluent.field_meta)={doc:'b'}, packed=true, debug_redact=true"));
+  EXPECT_THAT(first, testing::StartsWith(canonical("packed=true")));
+}
+
+TEST(ParsedSchemaTest, AMessageWithoutIndexesIsTheFirstOne) {
+  const auto parsed = Parse(kProtobuf, "message M {} message N {}", {}).value();
+  std::string_view bytes = "\x02\x02\x08\x01";
+  for (const char* const name : {"N", "M"}) {
+    EXPECT_EQ(parsed->CodecAt(&bytes).value()->MessageName(), name);
+    EXPECT_EQ(bytes, "\x08\x01");
+  }
+  EXPECT_FALSE(parsed->CodecAt(&(bytes = "\x02\x04")).ok());
+}
+
 TEST(ParsedSchemaTest, AvroRefusesWhatItWouldLose) {
   const std::string decimal =
       "{'type':'bytes','logicalType':'decimal','precision':4,'scale':2}";

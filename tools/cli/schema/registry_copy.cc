@@ -101,14 +101,16 @@ class OtherRegistry {
     return absl::OkStatus();
   }
 
-  absl::Status CopySubject(const std::string& subject, RegistryCopy& copy) {
+  absl::Status CopySubject(const std::string& subject, bool has_live,
+                           RegistryCopy& copy) {
     const std::string path =
         absl::StrCat("/subjects/", Escaped(subject), "/versions");
     // In this order, a version that is added meanwhile does not look deleted.
     ASSIGN_OR_RETURN(const Json all, List(path + "?deleted=true", true));
     ASSIGN_OR_RETURN(const Json listed, List(path, true));
     const std::set<Json> live(listed.begin(), listed.end());
-    if (all.is_null())
+    // Among the deleted subjects, Karapace lists those with only a level.
+    if (all.is_null() && has_live)
       copy.refused.push_back(MakeError(
           ErrorCode::kUnknownSubject,
           absl::StrCat(schema::Excerpt(subject),
@@ -165,10 +167,13 @@ absl::StatusOr<RegistryCopy> CopyOtherRegistry(
   OtherRegistry other(source);
   RegistryCopy copy;
   ASSIGN_OR_RETURN(const Json subjects, other.List("/subjects?deleted=true"));
+  ASSIGN_OR_RETURN(const Json listed, other.List("/subjects"));
+  const std::set<Json> live(listed.begin(), listed.end());
   RETURN_IF_ERROR(other.CopyLevel("", copy));
   for (size_t i = 0; i < subjects.size(); ++i) {
     progress(i, subjects.size());
-    RETURN_IF_ERROR(other.CopySubject(schema::StringOf(subjects[i]), copy));
+    RETURN_IF_ERROR(other.CopySubject(schema::StringOf(subjects[i]),
+                                      live.contains(subjects[i]), copy));
   }
   return copy;
 }
