@@ -7,6 +7,7 @@ failing-overview-1280-dark.png.
 """
 
 import concurrent.futures
+import json
 import os
 import random
 import subprocess
@@ -21,6 +22,7 @@ from harness.sql_topics import produce
 
 FOLDER = os.environ.get('SCREENSHOTS')
 ORDERS = {'view': 'topic', 'topic': 'orders'}
+PARCELS = {'view': 'subject', 'subject': 'parcels-value'}
 # The route of each screen, and a text that shows that it has its data.
 SCREENS = {
     'overview': ({'view': 'overview'}, 'Broker 102'),
@@ -28,6 +30,7 @@ SCREENS = {
     'groups': ({'view': 'groups'}, 'Protocol'),
     'transactions': ({'view': 'transactions'}, 'Coordinator'),
     'access': ({'view': 'access'}, 'Permission'),
+    'schemas': ({'view': 'schemas'}, 'Latest version'),
     'cluster': ({'view': 'settings'}, 'num.partitions'),
     'broker': ({'view': 'settings', 'broker': 102}, 'disk.reserve.bytes'),
     'records': (ORDERS, '50 shown'),
@@ -39,6 +42,10 @@ SCREENS = {
              'SELECT item, count(*) AS orders, round(sum(amount)) AS total\n'
              "FROM orders WHERE _time > ago('1h')\nGROUP BY 1 ORDER BY 3 DESC"},
             'Download CSV'),
+    'subject': (PARCELS, 'schema get'),
+    'difference': (PARCELS | {'compare': 1}, 'schema diff'),
+    'decoded': ({'view': 'topic', 'topic': 'parcels'}, 'cannot be decoded'),
+    'parcel': ({'view': 'record', 'topic': 'parcels', 'offset': 0}, 'Oslo'),
     'record': ({'view': 'record', 'topic': 'orders', 'partition': 0,
                 'offset': 1}, 'trace'),
 }
@@ -53,6 +60,19 @@ def send_orders(chance):
                   'amount': chance.randrange(9999) / 100,
                   'to': {'city': chance.choice(['Oslo', 'Lyon', 'Porto'])}},
     } for age in range(chance.randrange(80, 400), 0, -1)])
+
+
+def send_parcels():
+    fields = [{'name': 'city', 'type': 'string'}]
+    run('barnabas topic create parcels -p 1')
+    for kind in ('int', 'double'):
+        run('cd && cat > parcel.avsc && '
+            'barnabas schema register parcels-value parcel.avsc',
+            feed=json.dumps({'type': 'record', 'name': 'Parcel', 'fields': [
+                *fields, {'name': 'kg', 'type': kind}]}))
+        produce('parcels', [{'value': {'city': 'Oslo', 'kg': 2}}],
+                '--schema=latest')
+    produce('parcels', [{'value': b'\0\0\0\0\1\x7e'}])
 
 
 class ScreensTest(dev_cluster.ClusterTest):
@@ -97,6 +117,7 @@ class ScreensTest(dev_cluster.ClusterTest):
             'topic create customers -p 3 -c cleanup.policy=compact && barnabas '
             'security acl create --allow User:shop --producer --topic orders')
         send_orders(chance)
+        send_parcels()
         run('barnabas consume orders -g billing -e')
 
         def load():
@@ -119,7 +140,7 @@ class ScreensTest(dev_cluster.ClusterTest):
 
     def test_screens_fit_and_name_their_controls(self):
         self.page = self.enterContext(Browser(self.enterContext(Console())))
-        self.visit('empty', list(SCREENS)[:5])
+        self.visit('empty', list(SCREENS)[:6])
         self.start_clients()
         self.visit('busy', SCREENS)
         self.page.press('Edit and send')

@@ -11,10 +11,10 @@ from harness.commands import ask, run, wait_for
 from harness.console import Console
 from harness.memory import memory_mib
 
-READS = {'CheckHealth', 'DescribeConfig', 'DescribeCluster', 'DescribeGroup',
-         'ListGroups', 'CheckAccess', 'DescribeAccess', 'WhoAmI', 'records',
-         'DescribeTopic', 'ListTopics', 'ListTransactions', 'session', 'sql',
-         'deletions'}
+READS = {'CheckAccess', 'CheckHealth', 'DescribeAccess', 'DescribeCluster',
+         'DescribeConfig', 'DescribeGroup', 'DescribeTopic', 'GetSchema',
+         'GetSchemaSettings', 'ListGroups', 'ListSchemas', 'ListTopics',
+         'ListTransactions', 'WhoAmI', 'deletions', 'records', 'session', 'sql'}
 ENDLESS = 'WITH r(n) AS (SELECT 1 UNION ALL SELECT n + 1 FROM r) '
 
 

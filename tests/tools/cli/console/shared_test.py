@@ -74,6 +74,43 @@ class SharedTest(dev_cluster.ClusterTest):
             self.assertEqual(visible, sum(int(each['stored'])
                                           for each in reply['deletions']))
 
+    def test_subjects_and_decoding_need_rights(self):
+        pathlib.Path('unit.proto').write_text(
+            'syntax = "proto3"; message Unit { string symbol = 1; }')
+        pathlib.Path('size.proto').write_text(
+            'syntax = "proto3"; import "unit.proto"; '
+            'message Size { Unit unit = 1; }')
+        run('barnabas schema register ann-value size.proto -I . && '
+            'barnabas produce ann --schema latest',
+            feed='{"unit": {"symbol": "kg"}}\n')
+        run("barnabas consume ann -o start -e -f '%v{hex}\\n' | "
+            "barnabas produce bob -f '%v{hex}\\n'")
+        ann, bob = self.header('ann'), self.header('bob')
+        self.assertIn('symbol', str(
+            self.console.call('records', {'topic': 'ann'}, **ann)))
+        copied = str(self.console.call('records', {'topic': 'bob'}, **bob))
+        self.assertIn('User:test:bob may not', copied)
+        self.assertNotRegex(copied, 'symbol|ann-value')
+        for path, body in [('Schemas/GetSchema', {}),
+                           ('Schemas/GetSchemaSettings', {}),
+                           ('Schemas/ListSchemas', {}),
+                           ('schema-diff', {'from': '1', 'to': '1'})]:
+            body['subject'] = 'ann-value'
+            self.assertEqual('', self.console.error(path, body, **ann))
+            self.assertIn('User:test:bob may not',
+                          self.console.error(path, body, **bob))
+        with Browser(self.console) as page:
+            page.fill(secret=self.issuer.sign('ann') + '\n')
+            page.press('Schemas')
+            self.assertEqual(['ann-value'], [row[0] for row in page.rows()])
+            page.press('ann-value')
+            page.press('unit.proto')
+            page.see('string symbol')
+            page.see('not the rest of its subject')
+            page.go(view='subject', subject='bob-value')
+            page.see('User:test:ann may not')
+            page.check_log(refusals=True)
+
     def test_changes_need_the_flag_and_a_user_has_four_reads(self):
         ann, live = self.header('ann'), {'topic': 'ann', 'mode': 'live'}
         with Console('--shared --behind-proxy '

@@ -29,7 +29,7 @@ function checkForm(signal) {
     form('fields', values => check(values).catch(error => update(answer, banner(error))),
       field('Principal', 'principal', '', {placeholder: 'you, or User:NAME'}),
       choice('Operation', 'operation', OPERATIONS.map(each => [each])),
-      choice('Resource', 'type', [['topic'], ['group'], ['transactional-id'], ['cluster']]),
+      choice('Resource', 'type', [['topic'], ['group'], ['transactional-id'], ['subject'], ['cluster']]),
       field('Name', 'resource'), el('button.primary', {}, 'Check')), answer));
 }
 

@@ -7,8 +7,10 @@ import {group} from './group.js';
 import {groups} from './groups.js';
 import {overview} from './overview.js';
 import {record} from './record.js';
+import {schemas} from './schemas.js';
 import {settings} from './settings.js';
 import {sql} from './sql.js';
+import {subject} from './subject.js';
 import {topic} from './topic.js';
 import {topics} from './topics.js';
 import {transactions} from './transactions.js';
@@ -18,6 +20,7 @@ const SECTIONS = [
   {title: 'Overview', screens: {overview}, icon: 'M3 3h7v9H3zM14 3h7v5h-7zM14 12h7v9h-7zM3 16h7v5H3z'},
   {title: 'Topics', screens: {topics, topic, record}, icon: 'M3 4h18v4H3zM3 12h18M3 16h18M3 20h11'},
   {title: 'Groups', screens: {groups, group}, icon: 'M9 3h6v6H9zM2 16h6v5H2zM16 16h6v5h-6zM12 9v3M5 16v-4h14v4'},
+  {title: 'Schemas', screens: {schemas, subject}, icon: 'M9 3H6v6l-3 3 3 3v6h3M15 3h3v6l3 3-3 3v6h-3'},
   {title: 'SQL', screens: {sql}, icon: 'M2 4h20v16H2zM6 9l4 3-4 3M13 15h5'},
   {title: 'Transactions', screens: {transactions}, icon: 'M3 8h17l-4-4M21 16H4l4 4'},
   {title: 'Cluster settings', screens: {settings}, icon: 'M3 6h18M3 12h18M3 18h18M8 3v6M16 9v6M10 15v6'},
@@ -92,7 +95,7 @@ async function show() {
   const section = SECTIONS.find(each => Object.hasOwn(each.screens, route.view)) ?? SECTIONS[0];
   const draw = new Map(Object.entries(section.screens)).get(route.view) ?? overview;
   const main = el('main', {tabindex: -1}, draw(route, signal));
-  document.title = `${escaped(route.topic ?? route.group ?? section.title)} · Barnabas`;
+  document.title = `${escaped(route.topic ?? route.group ?? route.subject ?? section.title)} · Barnabas`;
   document.body.prepend(sidebar(section), main);
   main.focus({preventScroll: true});
   scrollTo(0, 0);

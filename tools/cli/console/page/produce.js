@@ -1,10 +1,11 @@
 // The dialogs that send a record. It gets the present time.
-import {call} from './api.js';
+import {call, rest} from './api.js';
 import {change} from './change.js';
 import {CODECS, encode, fromJson, toBase64} from './codecs.js';
 import {el} from './dom.js';
 import {cli, quoted} from './format.js';
-import {choice, field} from './widgets.js';
+import {listVersions} from './registry.js';
+import {banner, choice, field} from './widgets.js';
 
 /** @typedef {import('./codecs.js').Bytes} Bytes */
 
@@ -96,15 +97,42 @@ function headerJson(line) {
   return line.startsWith('{') ? line : JSON.stringify({name, value: value.length ? value.join('=') : null});
 }
 
-/** @param {import('./widgets.js').Route} route @param {import('./api.js').Message} original */
-export function produce({topic, keyAs, valueAs}, original = {key: null, value: '', headers: []}) {
+/**
+ * Avro and Protobuf may be valid UTF-8, but an edit as text would damage them.
+ * @param {Bytes} bytes @param {import('./record.js').Shown} shown @returns {Bytes}
+ */
+const editable = (bytes, shown) => shown?.schema?.id && shown.schema.type !== 'JSON' ? {base64: base64Of(bytes) ?? ''} : bytes;
+
+/**
+ * Warns about a key or value without a schema id, if the topic has a subject for it.
+ * @param {string} topic @param {Record<string, Bytes>} parts @param {string} headers
+ */
+async function schemaWarnings(topic, parts, headers) {
+  // Producing also works without the registry.
+  const versions = await Promise.race([listVersions({subjectPrefix: topic + '-', latestOnly: true}), rest(3000).then(() => undefined)]).catch(() => undefined);
+  return Object.entries(parts).filter(([name, bytes]) => bytes !== null && versions?.some(each => each.subject === `${topic}-${name}`) &&
+    // These are the beginnings of base64 whose first byte is zero.
+    !/^A[A-P]/.test(base64Of(bytes) ?? '') && !headers.includes(`__${name}_schema_id`))
+    .map(([name]) => `The ${name} has no schema id, so consumers that use the subject ${topic}-${name} cannot read it.`);
+}
+
+/**
+ * @param {import('./widgets.js').Route} route @param {import('./api.js').Message} original It has the stored bytes.
+ * @param {import('./api.js').Message} shown The original as its screen shows it.
+ */
+export function produce({topic, keyAs, valueAs}, original = {key: null, value: '', headers: []}, shown = {}) {
   if (JSON.stringify(original).length > 2 << 20) {
     throw {message: 'a record of more than 2 MiB cannot be edited here', hint: 'send it again unchanged, or download it'};
   }
-  const [key, value] = [bytesEditor('Key', original.key, 1, keyAs), bytesEditor('Value', original.value, 7, valueAs)];
-  change('Produce a record', [target(topic), key.node, value.node,
+  const key = bytesEditor('Key', editable(original.key, shown.key), 1, keyAs);
+  const value = bytesEditor('Value', editable(original.value, shown.value), 7, valueAs);
+  const note = (shown.key?.schema || shown.value?.schema) && banner({
+    message: 'These are the stored bytes. The console sends what you enter, and does not encode it with a schema.',
+    hint: 'to change a field, copy the JSON and send it with barnabas produce --schema',
+  }, 'name');
+  change('Produce a record', [note, target(topic), key.node, value.node,
     field('Headers, one NAME=VALUE in each line', 'headers', original.headers.map(headerLine).join('\n'), {rows: 2}),
-  ], values => {
+  ], async values => {
     const record = `{"key":${JSON.stringify(key.read())},"value":${JSON.stringify(value.read())},` +
       `"headers":[${values.headers.split('\n').filter(Boolean).map(headerJson)}]}`;
     // The records of a key must stay in one partition, whichever partitioner has chosen it.
@@ -115,6 +143,7 @@ export function produce({topic, keyAs, valueAs}, original = {key: null, value: '
       !partition && !values.partitioner && key.read() !== null &&
         'Kafka\'s Java client puts this key there too; other clients may not.',
       value.read() === null && 'It is a tombstone: in a compacted topic, it deletes its key from this partition only.',
+      ...await schemaWarnings(values.topic, {key: key.read(), value: value.read()}, values.headers),
     ].filter(Boolean).join(' '));
   });
 }

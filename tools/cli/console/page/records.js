@@ -3,8 +3,8 @@ import {rest, stream} from './api.js';
 import {readLines} from './cluster.js';
 import {storedForms} from './codecs.js';
 import {el, update} from './dom.js';
-import {cli, count, quoted, utc} from './format.js';
-import {formatChoice, preview, shownAs} from './record.js';
+import {cli, count, counted, quoted, utc} from './format.js';
+import {decodes, formatChoice, isDecoded, preview, schemaLink, shownAs} from './record.js';
 import {Table} from './table.js';
 import {badge, banner, button, card, choice, command, field, form, link, remember, save, slot, toast} from './widgets.js';
 
@@ -36,6 +36,12 @@ function unreadText(cursor) {
     (ranges.length > 8 ? `; ${ranges.length - 8} more partitions` : '');
 }
 
+/** @param {import('./record.js').Shown} shown @param {string} absent @param {string} subject */
+function cell(shown, absent, subject) {
+  const mark = shown?.undecodable ? el('span', {title: shown.undecodable}, badge('not decoded', 'warn')) : schemaLink(shown, subject);
+  return [mark && [mark, ' '], preview(shown, absent)];
+}
+
 /** The result of one search. It has at most one stream. */
 class Listing {
   /** @type {Message[]} */
@@ -60,9 +66,9 @@ class Listing {
       {name: 'Partition', style: 'number.minor', show: each => each.partition},
       {name: 'Offset', style: 'number', show: ({partition, offset}) =>
         link({view: 'record', topic: route.topic, partition, offset, keyAs: route.keyAs, valueAs: route.valueAs}, offset)},
-      {name: 'Key', show: each => !each.malformed && preview(shownAs(each.key, route.keyAs), 'no key')},
+      {name: 'Key', show: each => !each.malformed && cell(shownAs(each.key, route.keyAs), 'no key', route.topic + '-key')},
       {name: 'Value', style: 'wide', show: each => each.malformed ? [badge('cannot be decoded', 'bad'), ' ', each.malformed] :
-        preview(shownAs(each.value, route.valueAs), 'tombstone')},
+        cell(shownAs(each.value, route.valueAs), 'tombstone', route.topic + '-value')},
     ], '', {opens: true});
     this.notes = slot();
     this.status = el('header');
@@ -137,7 +143,12 @@ class Listing {
       '-o': this.live ? [] : [begin || (since ? '@' + since : 'start'), until && 'e@' + until],
       '-e': !this.live,
     };
-    if (match !== 'key-hex') return cli('consume', [topic], {...range, [flag]: search, '-f': 'json'});
+    // A search covers decoded values in each format.
+    const decode = this.rows.some(each => isDecoded(each, search ? {} : this.route));
+    // The command compares the JSON of a decoded key, in which a string has quotes.
+    const stringKey = match === 'key' && search && this.rows.some(({key}) => key?.schema && key.text.startsWith('"'));
+    const wanted = stringKey ? JSON.stringify(search) : search;
+    if (match !== 'key-hex') return cli('consume', [topic], {...range, '--decode': decode, [flag]: wanted, '-f': 'json'});
     // An argument of a command cannot contain a zero byte.
     return cli('consume', [topic], {...range, '-f': '%k{hex} %p %o %v{json}\\n'}) +
       ` | grep -E ${quoted(`^(${search.replaceAll(',', '|')}) `)}`;
@@ -152,8 +163,14 @@ class Listing {
       !this.complete ? 'No records so far.' : searches ? 'No record matches.' : 'There are no records here.';
     if (withRows) this.table.set(this.rows);
     const problems = [...this.problems.values()];
+    const failures = this.rows.map(({key, value}) =>
+      decodes(this.route.valueAs) && value?.undecodable || decodes(this.route.keyAs) && key?.undecodable).filter(Boolean);
     update(this.notes, problems.slice(0, 5).map(each => banner(each, each.code ? 'bad' : 'warn')),
       problems.length > 5 && banner({message: 'Also: ' + problems.slice(5).map(each => each.message.split(':')[0]).join(', ')}),
+      failures.length > 0 && banner({
+        message: `${counted(failures.length, 'record')} in this list cannot be decoded. The first reason: ${failures[0]}`,
+        hint: 'if these bytes have no schema, choose their format under "Keys as" or "Values as"',
+      }, 'warn'),
       searches && !running && !this.live && this.cursor && banner({message: unreadText(this.cursor)}, 'warn'));
     update(this.status,
       el('span.dim', {}, this.live && this.cursor && [

@@ -7,6 +7,7 @@ import {address, cli, count, size, sum} from './format.js';
 import {groupList} from './groups.js';
 import {produce} from './produce.js';
 import {records} from './records.js';
+import {subjectList} from './schemas.js';
 import {settingList} from './settings.js';
 import {firstQuery} from './sql.js';
 import {Table, numbers} from './table.js';
@@ -47,7 +48,7 @@ export function topic(route, signal) {
   }, () => [totals, table.node].forEach(each => update(each)));
   /** @type {import('./widgets.js').Screen} */
   const partitions = () => [chart.node, card('', table.node), command(cli('topic describe', [name], {'-p': true}))];
-  const tabs = new Map(Object.entries({records, partitions, settings, groups: groupList}));
+  const tabs = new Map(Object.entries({records, partitions, settings, groups: groupList, schemas: subjectList}));
   return [
     heading([link({view: 'topics'}, 'Topics'), name],
       tab === 'partitions' && changeButton('Add partitions', () => addPartitions(name)),
