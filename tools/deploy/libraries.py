@@ -24,7 +24,7 @@ SHOW_STATUS = (
     ('--showformat=Package: ${Package}\nStatus: install ok installed\n'
      'Architecture: ${Architecture}\nVersion: ${Version}\n'
      'Source: ${source:Package} (${source:Version})\n\n'))
-_HEADER_ONLY_PACKAGES = {'libcli11-dev'}
+_HEADER_ONLY_PACKAGES = {'libcli11-dev', 'nlohmann-json3-dev'}
 
 
 def run(*command: str | Path) -> str:

@@ -21,7 +21,7 @@ from namespace import TIMEOUT_S, Namespace, run
 from pod_history import PodHistory
 from steps import Installation
 
-PLANNED = ('update', 'external', 'kafka', 'eviction', 'scaling')
+PLANNED = ('update', 'external', 'kafka', 'schemas', 'eviction', 'scaling')
 UNDER_LOAD = (*PLANNED, 'update_with_failure', 'broker_disk',
               'controller_disk')
 STEPS = (*UNDER_LOAD, 'dev')

@@ -286,6 +286,22 @@ class Installation:
                              '-X', f'ssl.certificate.location={user}/tls.crt',
                              '-X', f'ssl.key.location={user}/tls.key')
 
+    def schemas(self):
+        service, port = self._namespace.forward('svc/barnabas', ':8081')
+        with contextlib.closing(http.client.HTTPSConnection(
+                f'localhost:{port}', timeout=TIMEOUT_S,
+                context=tls_context(self._folder / 'shop'))) as connection:
+            connection.request('POST', '/subjects/orders-key/versions',
+                               json.dumps({'schema': '"string"'}),
+                               {'Content-Type': 'application/json'})
+            answer = json.load(connection.getresponse())
+        _close_used([service])
+        assert 'id' in answer, answer
+        inside = self._namespace.kubectl(
+            'exec', 'svc/barnabas', '--', 'barnabas', 'schema', 'get', '--id',
+            str(answer['id'])).stdout
+        assert inside.strip() == '"string"', inside
+
     def _try_eviction(self, pod):
         done = self._namespace.kubectl(
             'create', '--raw',

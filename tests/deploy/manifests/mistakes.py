@@ -64,6 +64,12 @@ MISTAKES = {
         'components/external/network-policy.yaml',
         '      - port: kafka-external\n', '',
         'admits no client to the port kafka-external', 'external'),
+    'schemas_port_not_admitted': Edit(
+        'base/network-policy.yaml', '        - port: schemas\n', '',
+        'admits no client to the port schemas'),
+    'wrong_schemas_port_bound': Edit(
+        'base/config/broker.yaml', ':8081', ':8082',
+        'does not listen on the port schemas, 8081'),
     'controllers_not_listed': Edit(
         'base/controllers.yaml', 'replicas: 3', 'replicas: 5',
         'does not list the controllers that exist'),

@@ -49,6 +49,7 @@ class ClientsTest(unittest.TestCase):
             'cat > member.cc',
             (SOURCE / 'client/examples/cpp/at_least_once.cc').read_text())
         server.shell('g++ member.cc -o member -include client/admin/admin.h '
+                     '-include client/admin/schema_admin.h '
                      '-Wl,--whole-archive -lbarnabas -Wl,--no-whole-archive '
                      '$(pkg-config --cflags --libs barnabas)')
         self.assertCountEqual(['hello', 'C++'], server.shell(

@@ -105,7 +105,8 @@ class FilesTest(unittest.TestCase):
 
     def test_static_libraries_are_listed_and_have_notices(self):
         static = {'grpc': 'libgrpc-dev', 'abseil': 'libabsl-dev',
-                  'rocksdb': 'librocksdb-dev', 'cli11': 'libcli11-dev'}
+                  'rocksdb': 'librocksdb-dev', 'cli11': 'libcli11-dev',
+                  'nlohmann-json3': 'nlohmann-json3-dev'}
         image = temporary_folder()
         run('tar', 'xf', IMAGE, '-C', image)
         for layer in run('jq', '-r', '.[0].Layers[]',

@@ -230,7 +230,7 @@ class DefaultCommandTest(unittest.TestCase):
         self.start()
         self.assertEqual(('127.0.0.1:9292', '127.0.0.1:9092'), self.ready())
         self.wait_for('log', 'for development and has no authentication')
-        self.assertEqual({9292, 9092}, self.open_ports())
+        self.assertEqual({9292, 9092, 8081}, self.open_ports())
         self.connect({9292: 9292, 9092: 9092})
         self.assert_serves(*self.ready())
 
@@ -269,16 +269,20 @@ class DefaultCommandTest(unittest.TestCase):
         kind, *check = service['healthcheck']['test']
         self.assertEqual('CMD', kind)
         eventually(lambda: self.container.run(*check))
-        self.assertEqual({9292, 9092, 19292, 19092}, self.open_ports())
+        self.assertEqual({9292, 9092, 8081, 19292, 19092}, self.open_ports())
         self.connect(dict(entry.removeprefix('127.0.0.1:').split(':')
                           for entry in service['ports']))
         app = yaml.safe_load(code_blocks(MANUAL, 'Compose (untested)')[1])
-        bootstrap, kafka_bootstrap = app['app']['environment'].values()
+        bootstrap, kafka_bootstrap, url = app['app']['environment'].values()
         listing = self.client('kcat', '-L', '-b', kafka_bootstrap)
         self.assertIn(f'at {kafka_bootstrap}', listing)
         self.assertIn('"orders" with 3 partitions', listing)
         self.assert_serves(bootstrap, kafka_bootstrap)
         self.assert_serves(*self.ready())
+        self.client('curl', '-fsS', '--json', json.dumps({'schema': '"int"'}),
+                    f'{url}/subjects/orders-key/versions')
+        self.assertEqual(['orders-key'], json.loads(
+            self.client('curl', '-fsS', 'http://127.0.0.1:8081/subjects')))
 
 
 if __name__ == '__main__':

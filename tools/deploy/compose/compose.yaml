@@ -1,8 +1,8 @@
 # One broker for development, without authentication. See docs/containers.md.
 #
-#                    gRPC             Kafka's protocol
-#   from the host    127.0.0.1:9292   127.0.0.1:9092
-#   from a service   barnabas:19292   barnabas:19092
+#                    gRPC             Kafka's protocol   schema registry
+#   from the host    127.0.0.1:9292   127.0.0.1:9092     http://127.0.0.1:8081
+#   from a service   barnabas:19292   barnabas:19092     http://barnabas:8081
 services:
   barnabas:
     image: barnabas:0.2.0
@@ -14,6 +14,7 @@ services:
     ports:
       - "127.0.0.1:9292:9292"
       - "127.0.0.1:9092:9092"
+      - "127.0.0.1:8081:8081"
     volumes:
       - barnabas-data:/var/lib/barnabas
     healthcheck:

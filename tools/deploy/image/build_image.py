@@ -82,7 +82,7 @@ def main(output: str, debs: list[str]) -> None:
                 '--port-base', '9292'],
         'WorkingDir': '/',
         'ExposedPorts': {f'{port}/tcp': {}
-                         for port in (9092, 9292, 9293, 9294)},
+                         for port in (8081, 9092, 9292, 9293, 9294)},
         'Labels': {'org.opencontainers.image.title': 'Barnabas',
                    'org.opencontainers.image.version': version,
                    'org.opencontainers.image.revision': os.environ['REVISION']},

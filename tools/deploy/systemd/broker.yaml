@@ -18,6 +18,8 @@ listeners:
   # Producers, consumers and administration.
   client:
     bind: 127.0.0.1:9292
+  # The REST API of the schema registry, on port 8081 of the host of `client`.
+  # schemas: {}
   # Other brokers.
   peer:
     bind: 127.0.0.1:9295

@@ -113,6 +113,7 @@ spec:
           ports:
             - {name: client, containerPort: 9292}
             - {name: kafka, containerPort: 9092}
+            - {name: schemas, containerPort: 8081}
             - {name: peer, containerPort: 9293}
             - {name: http, containerPort: 9294}
           # No startup probe: /livez also succeeds during a long recovery.

@@ -14,6 +14,7 @@ spec:
     - ports:
         - port: client
         - port: kafka
+        - port: schemas
         - port: http
     # Nodes reach each other on all ports. Controllers connect to brokers too: a
     # refused connection shows them that the process has ended.

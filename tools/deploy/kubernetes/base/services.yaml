@@ -14,6 +14,7 @@ spec:
   ports:
     - {name: client, port: 9292, targetPort: client}
     - {name: kafka, port: 9092, targetPort: kafka}
+    - {name: schemas, port: 8081, targetPort: schemas}
 ---
 # The next two give each pod a name. Nodes must reach each other before they can
 # become ready.
@@ -33,6 +34,7 @@ spec:
   ports:
     - {name: client, port: 9292, targetPort: client}
     - {name: kafka, port: 9092, targetPort: kafka}
+    - {name: schemas, port: 8081, targetPort: schemas}
     - {name: peer, port: 9293, targetPort: peer}
     - {name: http, port: 9294, targetPort: http}
 ---

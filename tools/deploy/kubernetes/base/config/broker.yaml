@@ -8,6 +8,8 @@ listeners:
     bind: "[::]:9292"
   kafka:
     bind: "[::]:9092"
+  schemas:
+    bind: "[::]:8081"
   peer:
     bind: "[::]:9293"
   http:
