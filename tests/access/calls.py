@@ -1,11 +1,15 @@
-"""Sends single calls of gRPC and of Kafka's protocol, without retries."""
+"""Sends single calls of gRPC, REST and Kafka's protocol, without retries."""
 
+import contextlib
 import dataclasses
 import glob
+import http.client
+import json
 import os
 import pathlib
 import queue
 import re
+import ssl
 import subprocess
 
 import grpc
@@ -119,6 +123,35 @@ class Client:
         for frame in frames:
             stream.send(**frame)
         return stream
+
+
+@dataclasses.dataclass
+class RestClient:
+    """Calls the schema registry. An error is Confluent's number, as text."""
+
+    address: str
+    context: ssl.SSLContext
+    headers: tuple = ()
+
+    def attempt(self, route, /, body=None, query='', **words):
+        """`words` replace the letters of a route such as "GET /config/S"."""
+        method, pattern = route.split()
+        path = '/'.join(str(words.get(part, part))
+                        for part in pattern.split('/'))
+        with contextlib.closing(http.client.HTTPSConnection(
+                self.address, timeout=PATIENCE_S,
+                context=self.context)) as connection:
+            connection.request(
+                method, path + query, body and json.dumps(body),
+                {'Content-Type': 'application/json', **dict(self.headers)})
+            response = connection.getresponse()
+            text = response.read().decode()
+        reply = Reply(text, message=json.loads(text))
+        if response.status != 200:
+            number = str(reply.message['error_code'])
+            assert number.startswith(str(response.status)), reply
+            reply.errors.add(number)
+        return reply
 
 
 def kafka_reply(response):

@@ -2,13 +2,14 @@
 
 import uuid
 
-from access.scene import Case, Scene
-from access.secure_cluster import CONTROLLER, HOME, STRICT, Right, batch
+from access.scene import READS_SUBJECT, SCHEMA, SKETCH, Case, Scene
+from access.secure_cluster import CONTROLLER, HOME, STRICT, Right, avro, batch
 
 NODES_ONLY = {
     'BrokerSession', 'FollowMetadata', 'AllocateProducerIds', 'AlterPartitions',
     'CreateOffsetsTopic', 'Peer', 'Follow', 'Exchange', 'BeginQuorum',
-    'DescribeMetadata', 'InstallMetadata', 'Charge'}
+    'DescribeMetadata', 'InstallMetadata', 'Charge', 'ChangeSchemas',
+    'GetCurrentVersion'}
 
 _ANY = {'routing': 'ROUTING_ANY_BROKER'}
 _START = {'begin': {'start': True}}
@@ -58,6 +59,18 @@ def _produce(sent, **opening):
 def _fetch(topic, **more):
     return [{'open': {'credit_bytes': 2**20}},
             {'add': {'session': 1, 'topic': topic, **_START, **more}}]
+
+
+def _subject(**more):
+    return lambda s: {'subject': s.subject, **more}
+
+
+def _sketch(**more):
+    return lambda s: {'subject': s.sketch, **more}
+
+
+def _referring(s):
+    return {'subject': s.sketch, 'schema': avro('Outline', Entry=s.subject)}
 
 
 _DISCOVERY = [
@@ -275,5 +288,46 @@ _SECURITY = [
         'values': [{'key': 'producer_byte_rate', 'value': 1e6}]}]}),
 ]
 
+_SCHEMAS = [
+    Case('RegisterSchema', 'write subject', _subject(schema=SCHEMA)),
+    Case('RegisterSchema', 'write sketch', _sketch(schema=SKETCH),
+         Scene.drop_sketch),
+    Case('RegisterSchema', 'write sketch',
+         _sketch(schema=SKETCH, validate_only=True), Scene.drop_sketch),
+    Case('RegisterSchema', f'write sketch, {READS_SUBJECT}', _referring,
+         Scene.drop_sketch),
+    Case('RegisterSchema', 'write sketch, alter cluster',
+         _sketch(schema=SKETCH, id=5000), Scene.prepare_import),
+    Case('CheckSchema', READS_SUBJECT, _subject(schema=SKETCH)),
+    Case('CheckSchema', f'read sketch|write sketch, {READS_SUBJECT}',
+         _referring, Scene.create_sketch),
+    Case('GetSchema', READS_SUBJECT, _subject()),
+    Case('GetSchema', READS_SUBJECT, _subject(equal_to=SCHEMA)),
+    Case('GetSchema', 'read sketch|write sketch',
+         _sketch(version=1, include_deleted=True), Scene.hide_sketch),
+    Case('GetSchema', READS_SUBJECT, lambda s: {'id': s.schema.id}),
+    Case('GetSchema', READS_SUBJECT, lambda s: {'guid': s.schema.guid}),
+    Case('ListSchemas', READS_SUBJECT, lambda s: {'with_text': True},
+         shows='{subject}'),
+    Case('ListSchemas', READS_SUBJECT, _subject()),
+    Case('ListSchemas', READS_SUBJECT, lambda s: {'id': s.schema.id}),
+    Case('ListSchemas', READS_SUBJECT,
+         lambda s: {'referring_to': {'subject': s.subject, 'version': 1}}),
+    Case('DeleteSchemas', 'delete sketch', _sketch(), Scene.create_sketch,
+         again='SCHEMA_DELETED'),
+    Case('DeleteSchemas', 'delete sketch', _sketch(version=1, permanent=True),
+         Scene.hide_sketch, again='UNKNOWN_SUBJECT'),
+    Case('DeleteSchemas', 'delete subject', _subject(validate_only=True),
+         gives='SCHEMA_REFERENCED'),
+    Case('GetSchemaSettings'),
+    Case('GetSchemaSettings', READS_SUBJECT, _subject()),
+    Case('GetSchemaSettings', READS_SUBJECT, lambda s: {'with_subjects': True},
+         Scene.set_levels, shows='{subject}'),
+    Case('AlterSchemaSettings', 'alter_configs subject',
+         _subject(level='COMPATIBILITY_LEVEL_FORWARD')),
+    Case('AlterSchemaSettings', 'alter_configs cluster',
+         lambda s: {'mode': 'SCHEMA_MODE_READWRITE'}),
+]
+
 CASES = (_DISCOVERY + _RECORDS + _TOPICS + _GROUPS + _TRANSACTIONS + _CLUSTER +
-         _SECURITY)
+         _SECURITY + _SCHEMAS)

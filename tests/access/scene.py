@@ -5,7 +5,14 @@ import copy
 import dataclasses
 import uuid
 
-from access.secure_cluster import CONTROLLER, HOME, OTHER, Right, on_cluster
+from access.secure_cluster import (
+    CONTROLLER,
+    HOME,
+    OTHER,
+    Right,
+    avro,
+    on_cluster,
+)
 from harness.commands import wait_for
 from kafka.answers.messages import Topic
 
@@ -13,7 +20,11 @@ from kafka.answers.messages import Topic
 HIDDEN = 'concealed'
 # The attributes of Scene that are names, and their types.
 _TYPES = {'topic': 'topic', 'output': 'topic', 'spare': 'topic',
-          'group': 'group', 'missing': 'group', 'id': 'transactional_id'}
+          'group': 'group', 'missing': 'group', 'id': 'transactional_id',
+          'subject': 'subject', 'sketch': 'subject'}
+# The schemas of the subjects `subject` and `sketch`.
+SCHEMA, SKETCH = avro('Entry'), avro('Outline')
+READS_SUBJECT = 'read subject|write subject'
 
 
 @dataclasses.dataclass
@@ -39,7 +50,7 @@ class Case:
 
 
 class Scene:
-    """The group and the transaction also refer to hidden resources."""
+    """The group, transaction and subject are linked to hidden resources."""
 
     def __init__(self, cluster):
         self.cluster = cluster
@@ -58,6 +69,11 @@ class Scene:
         self.missing = 'never-created'
         self.id = cluster.create_transactional_id('payment')
         cluster.create_transactional_id(HIDDEN)
+        self.subject, self.sketch = 'ledger', 'sketch'
+        self.schema = cluster.register(self.subject, SCHEMA)
+        cluster.register(HIDDEN, SCHEMA)
+        cluster.register(HIDDEN + '-user', avro(HIDDEN, Entry=self.subject))
+        self.set_levels()
         # Brokers take their blocks of producer ids, and coordinators load.
         for node in cluster.brokers:
             cluster.eventually('InitProducer', node)
@@ -110,6 +126,32 @@ class Scene:
         self.drop_spare()
         self.spare_id = self.cluster.create_topic(
             self.spare, settings=[{'key': 'retention.ms', 'value': '-1'}])
+
+    def set_levels(self):
+        for subject in (self.subject, HIDDEN):
+            self.admin.call('AlterSchemaSettings', subject=subject,
+                            level='COMPATIBILITY_LEVEL_FULL',
+                            mode='SCHEMA_MODE_READWRITE')
+
+    def drop_sketch(self):
+        self.admin.call('AlterSchemaSettings', subject=self.sketch,
+                        mode='SCHEMA_MODE_READWRITE')
+        for permanent in (False, True):
+            self.admin.attempt('DeleteSchemas', subject=self.sketch,
+                               permanent=permanent)
+
+    def create_sketch(self):
+        self.drop_sketch()
+        self.cluster.register(self.sketch, SKETCH)
+
+    def hide_sketch(self):
+        self.create_sketch()
+        self.admin.call('DeleteSchemas', subject=self.sketch)
+
+    def prepare_import(self):
+        self.drop_sketch()
+        self.admin.call('AlterSchemaSettings', subject=self.sketch,
+                        mode='SCHEMA_MODE_IMPORT')
 
     def begin(self):
         self.transaction = self.cluster.begin_transaction(

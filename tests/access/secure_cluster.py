@@ -11,7 +11,7 @@ import time
 import unittest
 
 import grpc
-from access.calls import Client
+from access.calls import Client, RestClient
 from e2e.listeners import tls_cluster
 from harness.commands import wait_for
 from kafka import installed
@@ -59,6 +59,15 @@ def batch(topic, value=b'value', **more):
     return {'topic': {'name': topic}, 'partition': 0,
             'structured': {'records': [{'key': b'key', 'value': value}]},
             **more}
+
+
+def avro(name, **references):
+    """Returns a Schema. `references` has the subject of each type it uses."""
+    return {'type': 'SCHEMA_TYPE_AVRO',
+            'text': json.dumps({'type': 'record', 'name': name, 'fields': [
+                {'name': each, 'type': each} for each in references]}),
+            'references': [{'name': each, 'subject': subject, 'version': 1}
+                           for each, subject in references.items()]}
 
 
 def _base64url(data):
@@ -110,7 +119,7 @@ class SecureCluster(tls_cluster.Cluster):
             'tls': {'folder': f'tls-{node}', 'client_certificates': 'optional'}}
         if node in self.brokers:
             file['node'] = {'id': node, 'data_dirs': [f'data-{node}']}
-            for name in ('client', 'external', 'kafka'):
+            for name in ('client', 'external', 'kafka', 'schemas'):
                 file['listeners'][name] = {'bind': self.address(node, name)}
             file['listeners']['external']['tls'] = {'folder': 'guest-node'}
             file['authentication'] = {
@@ -206,6 +215,13 @@ class SecureCluster(tls_cluster.Cluster):
             connection.socket, server_hostname=tls_cluster.HOST)
         return connection
 
+    def rest(self, name, node=HOME, *headers):
+        """Returns a client of the schema registry's REST API."""
+        self._certificate(name)
+        context = self.context_of(name)
+        context.set_alpn_protocols(['http/1.1'])
+        return RestClient(self.address(node, 'schemas'), context, headers)
+
     def version(self, node):
         return self.as_node(node).call('DescribeCluster').metadata_version
 
@@ -238,6 +254,11 @@ class SecureCluster(tls_cluster.Cluster):
         ).results
         self.eventually('Produce', batches=[batch(name)])
         return created.id
+
+    def register(self, subject, schema):
+        """Returns the SchemaVersion."""
+        return self.admin().call('RegisterSchema', subject=subject,
+                                 schema=schema).registered
 
     def log_end(self, topic):
         return self.admin().call(

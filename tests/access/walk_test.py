@@ -1,9 +1,10 @@
-"""Calls every RPC and every Kafka API as each kind of caller."""
+"""Calls every RPC, Kafka API and REST path as each kind of caller."""
 
 import itertools
+import pathlib
 import re
 
-from access import grpc_cases, kafka_cases
+from access import grpc_cases, kafka_cases, rest_cases
 from access.calls import METHODS, kafka_reply
 from access.scene import HIDDEN, Scene
 from access.secure_cluster import (
@@ -14,6 +15,8 @@ from access.secure_cluster import (
     STRICT,
     Right,
     SecureTest,
+    basic,
+    bearer,
     main,
     needs_kafka,
     on_cluster,
@@ -99,6 +102,33 @@ class KafkaCalls:
             self.versions(case)[-1] if version is None else version, **request))
 
 
+class RestCalls:
+    nodes = (OTHER, HOME)
+    privileged = ('user',)
+    strangers = ('', 'tls-100', 'caller header', 'password', 'token')
+
+    def __init__(self, cluster):
+        self._cluster = cluster
+        cluster.change('AlterUsers',
+                       changes=[{'name': 'guest', 'password': 'of-the-guest'}])
+        # A password or a token replaces the administrator's certificate.
+        self._credentials = {
+            'caller header': ('tls-100', (CALLER_HEADER, 'User:CN=user')),
+            'password': ('user', basic('guest', 'of-the-guest')),
+            'token': ('user', bearer(cluster.token('guest')))}
+
+    def versions(self, _):
+        return [None]
+
+    def refusal(self, _):
+        return '40301'
+
+    def send(self, case, request, caller, node, version=None):
+        name, *headers = self._credentials.get(caller, [caller])
+        return self._cluster.rest(name, node, *headers).attempt(
+            case.method, **request)
+
+
 class Walk:
     """Runs one case. The users, for each number N, are:
 
@@ -138,7 +168,10 @@ class Walk:
             self.granted[f'exact-{i}'] = choice
         for i, need in enumerate(self.needs):
             self.granted[f'without-{i}'] = choices[0][:i] + choices[0][i + 1:]
-            self.granted[f'denied-{i}'] = EVERYTHING
+            # A hidden subject would give access to its id and its references.
+            self.granted[f'denied-{i}'] = EVERYTHING + [
+                Right('all', 'subject', name)
+                for name in (self.scene.subject, self.scene.sketch)]
             for right in need:
                 # For a producer id, the right to write any topic suffices.
                 if 'idempotent_write' in self.case.needs:
@@ -268,6 +301,22 @@ class WalkTest(SecureTest):
                 self.assertEqual(
                     {('PERMISSION_DENIED',)},
                     errors - {('UNIMPLEMENTED',), ('UNAVAILABLE',)})
+
+    def test_every_rest_path_has_a_case(self):
+        source = pathlib.Path('broker/registry/confluent_api.cc').read_text()
+        routes = re.findall(r'"(\w+)",\s+"([\w/]*)",\s+&RestCall::', source)
+        self.assertEqual({f'{method} /{path}' for method, path in routes},
+                         {case.method for case in rest_cases.CASES})
+
+    def test_rest_paths_need_exactly_their_rights(self):
+        self.walk(RestCalls(self.cluster), rest_cases.CASES)
+
+    def test_rest_paths_need_a_credential(self):
+        client = self.cluster.rest('', STRICT)
+        for case in rest_cases.CASES:
+            with self.subTest(case.method):
+                self.assert_errors(client.attempt(
+                    case.method, **case.request(self.scene)), '401')
 
     @needs_kafka
     def test_every_kafka_api_has_a_case(self):
