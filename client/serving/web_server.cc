@@ -17,6 +17,7 @@
 #include <cstdlib>
 #include <cstring>
 #include <functional>
+#include <map>
 #include <memory>
 #include <optional>
 #include <set>
@@ -49,16 +50,21 @@ constexpr size_t kWrittenPieceBytes = 64 * kKiB;
 constexpr timeval kWebPatience = {30, 0};
 constexpr timeval kWebSweep = {0, 200'000};
 
-// Runs tasks on the thread of `base`, in order.
+// Runs tasks on the thread of `base`, in order, at its lowest priority.
 void PostToBase(event_base* base, std::function<void()> task) {
-  const auto run = [](evutil_socket_t, int16_t, void* argument) {
-    (*std::unique_ptr<std::function<void()>>(
-        static_cast<std::function<void()>*>(argument)))();
+  struct Posted {
+    std::function<void()> task;
+    event* trigger = nullptr;
   };
-  CHECK_EQ(event_base_once(base, -1, EV_TIMEOUT, run,
-                           new std::function<void()>(std::move(task)), nullptr),
-           0)
-      << "libevent could not allocate memory";
+  const auto run = [](evutil_socket_t, int16_t, void* argument) {
+    const std::unique_ptr<Posted> own(static_cast<Posted*>(argument));
+    event_free(own->trigger);
+    own->task();
+  };
+  auto* const posted = new Posted{std::move(task)};
+  posted->trigger = CHECK_NOTNULL(event_new(base, -1, 0, run, posted));
+  event_priority_set(posted->trigger, event_base_get_npriorities(base) - 1);
+  event_active(posted->trigger, EV_TIMEOUT, 0);
 }
 
 // One request and its reply. The handler calls the methods of WebReply, and the
@@ -244,6 +250,11 @@ class EventWebServer final : public WebServer {
     if (!IsApi())
       handlers_.emplace(
           env::ThreadPool::Options{"console", 48, options_.connections_max});
+    // With TLS, libevent reports a finished write in a later callback. If the
+    // end of a streamed reply came in between, it would count as sent, and be
+    // lost. Sockets have the middle priority, so their callbacks precede the
+    // tasks.
+    if (!IsApi()) event_base_priority_init(base_, 3);
     evhttp_set_allowed_methods(
         http_, EVHTTP_REQ_GET | EVHTTP_REQ_HEAD | EVHTTP_REQ_POST |
                    (IsApi() ? EVHTTP_REQ_PUT | EVHTTP_REQ_DELETE : 0));
@@ -279,6 +290,7 @@ class EventWebServer final : public WebServer {
         base_, -1, EV_PERSIST,
         [](auto, auto, void* self) {
           static_cast<EventWebServer*>(self)->Sweep();
+          static_cast<EventWebServer*>(self)->LimitBuffers();
         },
         this);
     event_add(sweep_, &kWebSweep);
@@ -322,44 +334,61 @@ class EventWebServer final : public WebServer {
     // libevent continues to read while a request is being answered.
     bufferevent_setwatermark(stream, EV_READ, 0,
                              options_.body_bytes_max + kMiB);
+    if (IsApi()) CountReceived(bufferevent_get_input(stream));
     bufferevent_incref(stream);
     streams_.push_back(stream);
     return stream;
   }
 
+  // libevent moves a body in chunks out of the input before it is complete.
+  void CountReceived(evbuffer* input) {
+    received_[input] = 0;
+    evbuffer_add_cb(
+        input,
+        [](evbuffer* buffer, const evbuffer_cb_info* change, void* self) {
+          auto& received = static_cast<EventWebServer*>(self)->received_;
+          if (received.contains(buffer)) received[buffer] += change->n_added;
+        },
+        this);
+  }
+
+  void Forget(bufferevent* stream) {
+    received_.erase(bufferevent_get_input(stream));
+    bufferevent_decref(stream);
+  }
+
   // libevent 2.1 does not report the end of a connection without a request. It
   // does remove the callbacks of its stream.
   void Sweep() {
-    std::erase_if(streams_, [](bufferevent* stream) {
+    std::erase_if(streams_, [this](bufferevent* stream) {
       bufferevent_event_cb on_event = nullptr;
       bufferevent_getcb(stream, nullptr, nullptr, &on_event, nullptr);
-      if (on_event == nullptr) bufferevent_decref(stream);
+      if (on_event == nullptr) Forget(stream);
       return on_event == nullptr;
     });
     evconnlistener_enable(listener_);
-    if (IsApi()) LimitBuffers();
+
     if (streams_.size() < options_.connections_max) return;
-    const auto idle =
-        std::ranges::find_if(streams_, [this](bufferevent* stream) {
-          return std::ranges::none_of(exchanges_, [&](const auto& each) {
-            return each->stream() == stream;
-          });
-        });
+    std::set<bufferevent*> busy;
+    for (const auto& each : exchanges_) busy.insert(each->stream());
+    const auto idle = std::ranges::find_if(
+        streams_, [&](bufferevent* stream) { return !busy.contains(stream); });
     if (idle == streams_.end()) {
       evconnlistener_disable(listener_);
       return;
     }
     shutdown(bufferevent_getfd(*idle), SHUT_RDWR);
-    bufferevent_decref(*idle);
+    Forget(*idle);
     streams_.erase(idle);
   }
 
   // Closes the newest connections with large buffers. Small requests therefore
   // continue while clients do not finish or do not read large ones.
   void LimitBuffers() {
+    if (!IsApi()) return;
     size_t total = 0;
     for (bufferevent* const stream : streams_) {
-      const size_t bytes = evbuffer_get_length(bufferevent_get_input(stream)) +
+      const size_t bytes = received_[bufferevent_get_input(stream)] +
                            evbuffer_get_length(bufferevent_get_output(stream));
       total += bytes;
       if (total > kBufferedBytesMax && bytes > kWrittenPieceBytes)
@@ -378,6 +407,11 @@ class EventWebServer final : public WebServer {
     }
     options_.answer(std::move(request), [this, exchange](WebAnswer answer) {
       PostToBase(base_, [this, exchange, answer = std::move(answer)] {
+        if (bufferevent* const stream = exchange->stream()) {
+          evbuffer* const input = bufferevent_get_input(stream);
+          if (received_.contains(input))
+            received_[input] = evbuffer_get_length(input);
+        }
         exchange->Answer(answer);
         exchanges_.erase(exchange);
         if (stopping_ && exchanges_.empty())
@@ -422,6 +456,8 @@ class EventWebServer final : public WebServer {
   evconnlistener* listener_ = nullptr;
   event* sweep_ = nullptr;
   std::vector<bufferevent*> streams_;
+  // By input: the bytes of the requests that are not answered yet.
+  std::map<evbuffer*, size_t> received_;
   std::set<std::shared_ptr<WebExchange>> exchanges_;
   bool stopping_ = false;
 

@@ -36,6 +36,12 @@ class SharedTest(dev_cluster.ClusterTest):
     def header(self, user):
         return {'Authorization': 'Bearer ' + self.issuer.sign(user)}
 
+    def test_replies_keep_their_end_with_tls(self):
+        # Only about one reply in a hundred meets the race.
+        self.assertEqual(1, len({
+            str(self.console.error('records', {}, Authorization=''))
+            for _ in range(300)}))
+
     def test_each_request_has_the_rights_of_its_user(self):
         ann, bob = self.header('ann'), self.header('bob')
         for path, body in [
