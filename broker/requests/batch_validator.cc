@@ -140,8 +140,12 @@ void BatchValidator::RunTurn(const std::shared_ptr<Job>& job) {
       job->worked += taken;
       return Enqueue(job);
     }
-    routed.refusal = Validate(&routed);
-    if (routed.refusal.ok() && !TryCheckSchemas(job, &routed)) return;
+    // With subjects, the same settings also demand a check of the structure.
+    const PartitionSettings settings = routed.partition->settings();
+    routed.refusal = Validate(settings.log, &routed);
+    if (routed.refusal.ok() && settings.schemas != nullptr &&
+        !TryCheckSchemas(job, *settings.schemas, &routed))
+      return;
     routed.checked = true;
     taken = clock_->Monotonic() - begin;
   }
@@ -149,10 +153,9 @@ void BatchValidator::RunTurn(const std::shared_ptr<Job>& job) {
 }
 
 bool BatchValidator::TryCheckSchemas(const std::shared_ptr<Job>& job,
+                                     const SchemaSubjects& subjects,
                                      RoutedBatch* routed) {
-  const auto subjects = routed->partition->settings().schemas;
-  if (subjects == nullptr) return true;
-  SchemaRule rule(schemas_.image(), *subjects);
+  SchemaRule rule(schemas_.image(), subjects);
   absl::Status status = rule.Check(routed->batch.header, routed->batch.slices);
   if (rule.lacks_schema() && !job->caught_up.has_value()) {
     schemas_.catch_up([this, job](const absl::Status& result) {
@@ -184,9 +187,9 @@ void BatchValidator::Finish(Job& job) {
   job.done(std::move(job.batches));
 }
 
-absl::Status BatchValidator::Validate(RoutedBatch* routed) const {
+absl::Status BatchValidator::Validate(log::LogConfig config,
+                                      RoutedBatch* routed) const {
   ProducedBatch& batch = routed->batch;
-  log::LogConfig config = routed->partition->settings().log;
   const bool has_memory = *growth_bytes_ < kGrowthBytesMax;
   if (!has_memory) config.compression.may_grow = false;
   ASSIGN_OR_RETURN(

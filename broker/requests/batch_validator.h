@@ -71,9 +71,10 @@ class BatchValidator {
   void RunTurn(const std::shared_ptr<Job>& job);
   // Refuses the batches that are still unchecked, and calls `done`.
   void Finish(Job& job);
-  absl::Status Validate(RoutedBatch* routed) const;
+  absl::Status Validate(log::LogConfig config, RoutedBatch* routed) const;
   // Returns false if the job continues after the broker has caught up.
-  bool TryCheckSchemas(const std::shared_ptr<Job>& job, RoutedBatch* routed);
+  bool TryCheckSchemas(const std::shared_ptr<Job>& job,
+                       const SchemaSubjects& subjects, RoutedBatch* routed);
 
   env::WorkerPool* const workers_;
   const env::Clock* const clock_;

@@ -16,7 +16,7 @@
 #include "proto/types/schema_names.h"
 #include "proto/types/status_macros.h"
 #include "proto/types/text.h"
-#include "storage/record/batch_reader.h"
+#include "storage/record/record_scan.h"
 #include "storage/record/schema_frame.h"
 
 namespace barnabas::broker {
@@ -30,7 +30,15 @@ SchemaRule::SchemaRule(image::ClusterImage image,
 inline bool SchemaRule::Accepts(Part& part, const Bytes& bytes,
                                 Headers headers) {
   if (part.subjects.empty() || !bytes.has_value()) return true;
-  const auto frame = record::SchemaFrameOf(*bytes, headers, part.header);
+  const auto prefix = record::SchemaFrameOf(*bytes, {}, "");
+  return (headers.empty() && prefix.has_value() &&
+          prefix->id() == part.last_id) ||
+         IsRegistered(part, *bytes, headers);
+}
+
+bool SchemaRule::IsRegistered(Part& part, std::string_view bytes,
+                              Headers headers) {
+  const auto frame = record::SchemaFrameOf(bytes, headers, part.header);
   if (!frame.has_value()) return false;
   if ((frame->has_id() && frame->id() == part.last_id) ||
       part.accepted.contains(AsAbsl(frame->name)))
@@ -81,19 +89,18 @@ bool SchemaRule::AcceptsAll(const v1::RecordBatch& records) {
 
 absl::Status SchemaRule::Check(const record::BatchHeader& header,
                                absl::Span<const std::string_view> slices) {
-  record::RecordReader reader;
-  RETURN_IF_ERROR(reader.OpenGradually(header, slices, /*check_crc=*/false));
   std::vector<RecordError> refused;
-  record::RecordView each;
-  for (int32_t index = 0; refused.size() < kRecordErrorsMax; ++index) {
-    ASSIGN_OR_RETURN(const bool more, reader.Next(&each));
-    if (!more) break;
-    if (!Accepts(key_, each.key, each.headers)) {
-      refused.push_back({index, CauseOf(key_, *each.key, each.headers)});
-    } else if (!Accepts(value_, each.value, each.headers)) {
-      refused.push_back({index, CauseOf(value_, *each.value, each.headers)});
-    }
-  }
+  int32_t index = -1;
+  const auto check = [&](const record::RecordView& each) {
+    ++index;
+    const bool key = Accepts(key_, each.key, each.headers);
+    if ((key && Accepts(value_, each.value, each.headers)) ||
+        refused.size() == kRecordErrorsMax)
+      return;
+    refused.push_back({index, key ? CauseOf(value_, *each.value, each.headers)
+                                  : CauseOf(key_, *each.key, each.headers)});
+  };
+  RETURN_IF_ERROR(record::ScanFrames(header, slices, check));
   if (refused.empty()) return absl::OkStatus();
   return WithRecordErrors(
       MakeError(ErrorCode::kInvalidRecord,

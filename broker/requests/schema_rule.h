@@ -49,6 +49,7 @@ class SchemaRule {
   using Headers = absl::Span<const record::HeaderView>;
 
   bool Accepts(Part& part, const Bytes& bytes, Headers headers);
+  bool IsRegistered(Part& part, std::string_view bytes, Headers headers);
   static std::string CauseOf(const Part& part, std::string_view bytes,
                              Headers headers);
 

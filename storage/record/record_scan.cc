@@ -4,6 +4,7 @@
 #include <array>
 #include <bit>
 #include <memory>
+#include <optional>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -12,6 +13,7 @@
 #include "proto/types/status_macros.h"
 #include "storage/record/compression.h"
 #include "storage/record/inflater.h"
+#include "storage/record/schema_frame.h"
 #include "storage/record/varint.h"
 
 namespace barnabas::record {
@@ -273,6 +275,98 @@ class RecordScanner {
   int64_t next_delta_ = 0;
 };
 
+class FrameScanner {
+ public:
+  FrameScanner(ScanInput* input,
+               absl::FunctionRef<void(const RecordView&)> visit)
+      : input_(*input), visit_(visit) {}
+
+  absl::Status Run() {
+    while (input_.HasMore()) {
+      TakeUsualRecords();
+      TakeAnyRecord();
+    }
+    return input_.codec_error();
+  }
+
+ private:
+  // It is longer than the name of a header, and than a GUID with its first
+  // byte.
+  using Front = std::array<char, kSchemaGuidBytes + 1>;
+
+  // Takes the records without headers that lie well within the present piece.
+  [[gnu::flatten]] void TakeUsualRecords() {
+    const std::string_view piece = input_.piece();
+    const char* const end = piece.data() + piece.size();
+    const char* record = piece.data();
+    RecordView view;
+    const auto field = [](const char*& at,
+                          std::optional<std::string_view>& bytes) {
+      const int64_t size = TakeSize(at);
+      if (size >= kAbsentSize) {
+        bytes.reset();
+        return size == kAbsentSize;
+      }
+      bytes.emplace(std::exchange(at, at + size), size);
+      return true;
+    };
+    while (end - record > kScanSlackBytes) {
+      const char* at = record;
+      const int64_t size = TakeSize(at);
+      if (size >= end - at) break;
+      const char* const next = at + size;
+      int64_t delta = 0;
+      at = ReadVarint64(ReadVarint64(at + 1, end, &delta), end, &delta);
+      if (!field(at, view.key) || !field(at, view.value) || *at != 0) break;
+      visit_(view);
+      record = next;
+    }
+    input_.Skip(record - piece.data());
+  }
+
+  std::optional<std::string_view> TakeFront(Front& front) {
+    const int64_t size = input_.Number32();
+    if (size < 0) return std::nullopt;
+    const int64_t kept = std::min<int64_t>(size, std::ssize(front));
+    const auto copied =
+        static_cast<int64_t>(input_.piece().copy(front.data(), kept));
+    input_.Skip(copied);
+    for (int64_t i = copied; i < kept; ++i) front[i] = input_.Byte();
+    input_.Skip(size - kept);
+    return std::string_view(front.data(), kept);
+  }
+
+  void TakeAnyRecord() {
+    // The length, the attributes, and the deltas of time and offset.
+    input_.Number32();
+    input_.Byte();
+    input_.Number64();
+    input_.Number32();
+    Front key, value, name;
+    std::array<Front, 2> contents;
+    std::array<HeaderView, 2> headers = {
+        {{kKeySchemaHeader, std::nullopt}, {kValueSchemaHeader, std::nullopt}}};
+    RecordView view;
+    view.key = TakeFront(key);
+    view.value = TakeFront(value);
+    for (int32_t left = input_.Number32(); left > 0; --left) {
+      const auto header = std::ranges::find(
+          headers, TakeFront(name).value_or(""), &HeaderView::name);
+      if (header == headers.end()) {
+        input_.SkipField();
+      } else if (const auto content =
+                     TakeFront(contents[header - headers.begin()])) {
+        header->value = content;
+      }
+    }
+    view.headers = headers;
+    visit_(view);
+  }
+
+  ScanInput& input_;
+  const absl::FunctionRef<void(const RecordView&)> visit_;
+};
+
 // Gives well-formed records consecutive offset deltas, and no attributes.
 std::string Renumbered(std::string_view records) {
   std::string result;
@@ -319,6 +413,23 @@ absl::StatusOr<RecordScan> ScanRecords(
                    RecordScanner(header, &input, visitor).Run());
   if (scan.unportable.empty()) scan.unportable = inflater->unportable();
   return scan;
+}
+
+absl::Status ScanFrames(const BatchHeader& header,
+                        absl::Span<const std::string_view> slices,
+                        absl::FunctionRef<void(const RecordView&)> visit) {
+  if (header.codec() == Codec::kNone) {
+    ScanInput input(slices);
+    input.Skip(kBatchHeaderBytes);
+    return FrameScanner(&input, visit).Run();
+  }
+  std::string joined;
+  ASSIGN_OR_RETURN(
+      const std::unique_ptr<Inflater> inflater,
+      Inflater::Open(header.codec(), BlockOf(header, slices, &joined),
+                     kInflatedBytesMax));
+  ScanInput input(inflater.get());
+  return FrameScanner(&input, visit).Run();
 }
 
 std::string DefectOf(const BatchView& batch) {

@@ -15,11 +15,13 @@
 #include <string>
 #include <string_view>
 
+#include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/types/span.h"
 #include "storage/record/batch_header.h"
 #include "storage/record/batch_reader.h"
+#include "storage/record/record.h"
 
 namespace barnabas::record {
 
@@ -47,6 +49,13 @@ using RecordVisitor = std::function<void(int64_t timestamp_ms, bool has_key)>;
 absl::StatusOr<RecordScan> ScanRecords(
     const BatchHeader& header, absl::Span<const std::string_view> slices,
     int64_t bytes_max, const RecordVisitor& visitor = nullptr);
+
+// Passes each record with only what SchemaFrameOf needs: the first bytes of key
+// and value, and of the headers that name a schema. The batch must have passed
+// ScanRecords.
+absl::Status ScanFrames(const BatchHeader& header,
+                        absl::Span<const std::string_view> slices,
+                        absl::FunctionRef<void(const RecordView&)> visit);
 
 // Returns why some client would not read a stored batch correctly, or an empty
 // text. The gaps and the empty batches of compaction are no defects.

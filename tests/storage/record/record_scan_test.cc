@@ -10,6 +10,7 @@
 
 #include "proto/types/limits.h"
 #include "storage/record/batch_filter.h"
+#include "storage/record/schema_frame.h"
 #include "tests/support/batches.h"
 #include "tests/support/matchers.h"
 
@@ -75,6 +76,39 @@ TEST(RecordScanTest, NeedsTheWholeStreamOfEachCodecWithinTheLimit) {
     EXPECT_NE(DefectOf({header, batch + "x"}), "");
     EXPECT_THAT(ScanRecords(header, {batch}, 200'000),
                 support::HasErrorCode(ErrorCode::kCorruptRecord));
+  }
+}
+
+TEST(RecordScanTest, FramesAreFoundWhereverSlicesEnd) {
+  const std::string guid(kSchemaGuidBytes, '\1');
+  const std::string id = SchemaIdPrefix(7);
+  const std::string name(kValueSchemaHeader);
+  const std::vector<support::TestRecord> records = {
+      {1, "k", id + std::string(300, 'v'), {}},
+      {1, std::nullopt, std::nullopt, {}},
+      {1, "", id.substr(0, 4), {}},
+      {1,
+       "k",
+       "v",
+       {{name, id}, {"a", "b"}, {name, guid + "rest"}, {name, std::nullopt}}},
+      {1, "k", id, {{name + "s", guid}}},
+      {1, std::nullopt, id, {}}};
+  for (const Codec codec : {Codec::kNone, Codec::kZstd}) {
+    const std::string batch = support::BatchOf(records, codec);
+    for (size_t size = 1; size <= batch.size(); ++size) {
+      std::vector<std::string_view> slices;
+      for (size_t at = 0; at < batch.size(); at += size)
+        slices.push_back(std::string_view(batch).substr(at, size));
+      std::vector<std::string> found;
+      EXPECT_OK(ScanFrames(
+          support::HeaderOf(batch), slices, [&](const RecordView& each) {
+            const auto frame =
+                SchemaFrameOf(each.value.value_or(""), each.headers, name);
+            found.emplace_back(frame.has_value() ? frame->name : "");
+          }));
+      ASSERT_THAT(found, testing::ElementsAre(id, "", "", guid, id, id))
+          << size;
+    }
   }
 }
 
