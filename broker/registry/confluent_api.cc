@@ -288,6 +288,9 @@ class RestCall : public std::enable_shared_from_this<RestCall> {
     request.set_subject(subject_);
     if (id_.has_value()) request.set_id(*id_);
     if (words_.contains('G')) request.set_guid(ToUtf8(words_.at('G')));
+    if (Flag("fetchMaxId"))
+      return RestError(400, "fetchMaxId is not supported",
+                       "use GET /schemas?deleted=true");
     request.set_version(version_);
     request.set_include_deleted(Flag("deleted"));
     const std::string format =

@@ -261,6 +261,21 @@ void ClearDefaultJsonNames(Scope& scope) {
   }
 }
 
+// Clients disagree about the places of the entries of maps among nested
+// messages. No record is such an entry, so its index counts declared messages.
+const pb::Descriptor* NestedAt(const pb::Descriptor& type, int64_t index) {
+  if (index < 0 || index >= type.nested_type_count()) return nullptr;
+  const pb::Descriptor* found = type.nested_type(static_cast<int>(index));
+  if (!found->options().map_entry()) return found;
+  found = nullptr;
+  for (int i = 0; i < type.nested_type_count() && index >= 0; ++i) {
+    if (type.nested_type(i)->options().map_entry()) continue;
+    found = type.nested_type(i);
+    --index;
+  }
+  return found;
+}
+
 using SourceLines = std::list<absl::string_view>;
 
 // DebugString prints nested messages before all fields. A map counts as a
@@ -394,7 +409,10 @@ std::string ProtobufSchema::Canonical() const {
     auto* const nested = open[i]->mutable_nested_type();
     sort_by(open[i]->mutable_field(),
             [](const auto& field) { return field.number(); });
-    // The order decides the indexes of nested messages, so it is kept.
+    // Declared messages keep their order, because it decides their indexes.
+    sort_by(nested, [](const auto& type) {
+      return type.options().map_entry() ? type.name() : "";
+    });
     open.insert(open.end(), nested->pointer_begin(), nested->pointer_end());
   }
   return file.SerializeAsString() + unknown_options_;
@@ -433,10 +451,7 @@ absl::StatusOr<const ValueCodec*> ProtobufSchema::CodecAt(
                                    ? file.message_type(static_cast<int>(first))
                                    : nullptr;
   for (int64_t i = 1; i < count && type != nullptr; ++i) {
-    const int64_t index = next();
-    type = index >= 0 && index < type->nested_type_count()
-               ? type->nested_type(static_cast<int>(index))
-               : nullptr;
+    type = NestedAt(*type, next());
   }
   if (type != nullptr) return CodecOf(type);
   // KafkaJS's registry client writes the first message without indexes. It then

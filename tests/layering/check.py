@@ -29,6 +29,7 @@ PROTOBUF = '@com_google_protobuf//'
 PURE_LIBRARIES = re.compile(
     r'^(@com_google_protobuf//|@com_github_google_glog//'
     r'|@com_googlesource_code_re2//|@barnabas_clang//'
+    r'|@com_github_nlohmann_json//'
     r'|@com_github_jbeder_yaml_cpp//|@com_github_intel_isal//|@compression//'
     r'|@com_google_absl//absl/(base|container|functional|hash|numeric|status'
     r'|strings|time|types)[:/]?.*|@rules_cc//cc.*|@bazel_tools//.*|@local_.*)')

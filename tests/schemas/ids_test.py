@@ -29,7 +29,8 @@ class IdsTest(unittest.TestCase):
             if stop.is_set():
                 return
             # `x` can change its type only after a version without it.
-            fields = choice.choice([{}, {'x': ('int', 0)}, {'x': ('string', '')}])
+            fields = choice.choice(
+                [{}, {'x': ('int', 0)}, {'x': ('string', '')}])
             text = record(**fields, **{f'f{client}_{number}': ('int', 0)})
             answer = call(choice.choice(self.urls), 'POST',
                           f'/subjects/s{client % 4}/versions', {'schema': text})

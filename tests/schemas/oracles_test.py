@@ -79,7 +79,8 @@ def avro_type(choose, depth=3, leaves=PRIMITIVES):
                      for each in ('null', *inner)
                      if not isinstance(each, list)}.values())
     if kind in ('array', 'map'):
-        return {'type': kind, 'values' if kind == 'map' else 'items': next(inner)}
+        return {'type': kind,
+                'values' if kind == 'map' else 'items': next(inner)}
     named = {'type': kind, 'name': name,
              'aliases': choose.of([[], [name + 'x']])}
     if kind == 'fixed':
@@ -178,7 +179,8 @@ def proto_file(choose):
         message.field.add(
             name=f'f_{number}', number=number, type=kind,
             label=FIELD.LABEL_REPEATED if repeated else FIELD.LABEL_OPTIONAL,
-            type_name={FIELD.TYPE_MESSAGE: '.M', FIELD.TYPE_ENUM: '.E'}.get(kind),
+            type_name={FIELD.TYPE_MESSAGE: '.M',
+                       FIELD.TYPE_ENUM: '.E'}.get(kind),
             oneof_index=0 if number <= alternatives else None)
     return (base64.b64encode(file.SerializeToString()).decode(),
             message_factory.GetMessages([file])['M'])
@@ -222,7 +224,8 @@ class OraclesTest(unittest.TestCase):
                 avro.schema.parse, (reader, writer))).compatibility.value ==
                 'compatible')
             refusal = self.ask('avro', reader, writer=writer)
-            self.assertEqual(verdicts[-1], not refusal, (reader, writer, refusal))
+            self.assertEqual(verdicts[-1], not refusal,
+                             (reader, writer, refusal))
         print(len(verdicts), 'pairs,', sum(verdicts), 'compatible')
         self.assertGreater(min(map(verdicts.count, (True, False))), 50)
 
@@ -242,8 +245,8 @@ class OraclesTest(unittest.TestCase):
         # A union would round a double to its branch float.
         leaves = [each for each in PRIMITIVES + LOGICAL if each != 'float']
         for number in range(3000):
-            schema = {'type': 'array', 'items': avro_type(
-                Choices(f'{SEED}_{number}'), 3, leaves) if number > 9 else 'float'}
+            item = avro_type(Choices(f'{SEED}_{number}'), 3, leaves)
+            schema = {'type': 'array', 'items': item if number > 9 else 'float'}
 
             def read(data, schema=schema):
                 return json.loads(json.dumps(fastavro.schemaless_reader(

@@ -86,7 +86,8 @@ class RegistryTest(unittest.TestCase):
             run(f'barnabas topic create {kind} -p 1')
             self.assertEqual([], query(f'SELECT zip FROM {kind}'))
             Path('rows').write_text(lines([*ROWS, {**ROWS[0], 'id': 'x'}]))
-            self.fails(f'barnabas produce {kind} rows --schema latest', 'line 4')
+            self.fails(f'barnabas produce {kind} rows --schema latest',
+                       'line 4')
             run(f'barnabas produce {kind} --schema 1', feed=lines(ROWS) + '\n')
             for flags in ('-o start', f'-g {kind}'):
                 self.assertEqual(ROWS, list(map(json.loads, run(
@@ -97,6 +98,16 @@ class RegistryTest(unittest.TestCase):
         self.assertIn('`to` ROW<`n` INT>',
                       run('barnabas sql --flink-ddl avro').stdout)
         self.fails('barnabas schema delete to.proto -y', 'refers to', 5)
+
+    def test_keys_are_typed_and_found_without_quotes(self):
+        for part in ('key', 'value'):
+            self.register(f'keyed-{part}', '"string"')
+        run('barnabas produce keyed -K : --schema 1 --key-schema 1 -p 0',
+            feed='a:"1"\nb:"2"\n')
+        self.assertEqual('"2"\n', run(
+            'barnabas consume keyed -o start -e --decode --grep-key b').stdout)
+        self.assertEqual([{'k': 'a'}, {'k': 'b'}],
+                         query('SELECT decode(_key) k FROM keyed'))
 
     def test_fingerprints_do_not_change(self):
         for case in FINGERPRINTS:
@@ -120,7 +131,8 @@ class RegistryTest(unittest.TestCase):
         run(f'barnabas schema delete levels 1 -y && {check}')
         self.register('levels', record(a=('string', '')))
         run('barnabas schema delete levels latest -y')
-        self.assertNotIn('levels', self.rest('GET', '/subjects?deletedOnly=true'))
+        self.assertNotIn('levels',
+                         self.rest('GET', '/subjects?deletedOnly=true'))
 
     def test_rest_has_confluents_errors(self):
         subject = '/subjects/a%2Fb'

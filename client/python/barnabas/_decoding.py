@@ -119,6 +119,14 @@ class ProtobufCodec:
                 self.classes[(*path, index)] = class_of(
                     pool.FindMessageTypeByName(name))
                 add(each.nested_type, name, (*path, index))
+            # Clients disagree about the places of the entries of maps. No
+            # record is such an entry, so its index counts declared messages.
+            declared = [index for index, each in enumerate(messages)
+                        if not each.options.map_entry]
+            for index, each in enumerate(messages):
+                if each.options.map_entry and declared:
+                    self.classes[(*path, index)] = self.classes[
+                        (*path, declared[min(index, len(declared) - 1)])]
         add(files[-1].message_type, files[-1].package, ())
 
     def take_class(self, data: bytes) -> tuple[Any, bytes]:

@@ -4,7 +4,9 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <set>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "absl/status/status.h"
@@ -125,6 +127,27 @@ TEST(ParsedSchemaTest, AllFormsOfAProtobufFileAreEqual) {
       ProtobufSchema::Parse(serialized->TextIn(v1::SCHEMA_FORMAT_SOURCE), {})
           .value()
           ->Canonical());
+}
+
+TEST(ParsedSchemaTest, ThePlaceOfAMapDoesNotChangeASchema) {
+  std::set<std::string> forms;
+  for (const char* const text :
+       {"message M { message N {} map<bool,N> m=1; }",
+        "message M { map<bool,N> m=1; message N {} }"}) {
+    const auto parsed = ProtobufSchema::Parse(text, {}).value();
+    forms.insert(parsed->Canonical());
+    for (const char index : {'\0', '\2'}) {
+      const std::string bytes = {'\4', '\0', index};
+      std::string_view indexes = bytes;
+      EXPECT_EQ(parsed->CodecAt(&indexes).value()->MessageName(), "M.N");
+    }
+    EXPECT_EQ(
+        parsed->DescriptorSet(),
+        ProtobufSchema::Parse(parsed->TextIn(v1::SCHEMA_FORMAT_SOURCE), {})
+            .value()
+            ->DescriptorSet());
+  }
+  EXPECT_EQ(forms.size(), 1u);
 }
 
 TEST(ParsedSchemaTest, UndefinedOptionsAreAcceptedAndCompared) {

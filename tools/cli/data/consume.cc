@@ -21,6 +21,7 @@
 #include "tools/cli/frame/error_text.h"
 #include "tools/cli/frame/exit_code.h"
 #include "tools/cli/frame/values.h"
+#include "tools/cli/output/json_reader.h"
 #include "tools/cli/records/record_filter.h"
 
 namespace barnabas::cli {
@@ -113,6 +114,17 @@ class Run {
  private:
   using Partition = client::ConsumerPartition;
 
+  // A user types a decoded key that is a string without its quotes.
+  bool Matches(const record::RecordView& stored,
+               const record::RecordView& shown) {
+    if (filter_.Matches(shown)) return true;
+    if (shown.key == stored.key) return false;
+    const std::string key = PlainJson(*shown.key);
+    record::RecordView plain;
+    plain.key = key;
+    return filter_.Matches(plain);
+  }
+
   bool Enough() const { return flags_.count > 0 && printed_ >= flags_.count; }
 
   // Fails if there is none because no broker can be reached. The consumer
@@ -165,7 +177,7 @@ class Run {
         }
         if (Enough()) break;
         const record::RecordView shown = decoder_.Decode(*batch, record);
-        if (filter_.Matches(shown)) {
+        if (Matches(record, shown)) {
           printer_.Print(*batch, shown, &text);
           ++printed_;
         }

@@ -228,6 +228,11 @@ class SchemaImporter {
     request.set_validate_only(validate_only);
     request.set_request_id(session_.RequestId());
     ASSIGN_OR_RETURN(const auto response, admin_->RegisterSchema(request));
+    if (response.registered().deleted() != version.deleted())
+      session_.WarnDespiteQuiet(absl::StrCat(
+          version.subject(), ":", version.version(), " is deleted only ",
+          version.deleted() ? "in the source" : "here",
+          ", and stays as it is"));
     return response.created();
   }
 
