@@ -6,6 +6,7 @@
 #include <iterator>
 #include <set>
 
+#include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
@@ -14,6 +15,7 @@
 #include "metadata/image/scope_name.h"
 #include "proto/types/error.h"
 #include "proto/types/error_proto.h"
+#include "proto/types/schema_names.h"
 #include "proto/types/status_macros.h"
 #include "proto/types/text.h"
 
@@ -102,6 +104,20 @@ bool IsReplicaList(std::string_view text) {
     }
   }
   return true;
+}
+
+absl::Status CheckSubjects(const Setting& setting, std::string_view text) {
+  for (const absl::string_view each :
+       absl::StrSplit(AsAbsl(text), ',', absl::SkipWhitespace())) {
+    const absl::Status status =
+        schema::CheckSubject(std::string(absl::StripAsciiWhitespace(each)));
+    if (!status.ok()) {
+      return Fault(
+          absl::StrCat("setting \"", setting.key, "\": ", status.message()),
+          SettingDetail{setting.key, std::string(text), ""});
+    }
+  }
+  return absl::OkStatus();
 }
 
 // The level from which on brokers can read the canonical `value`.
@@ -223,6 +239,8 @@ absl::StatusOr<std::string> CanonicalValue(const Setting& setting,
                      kValueBytesMax, " bytes"),
         SettingDetail{setting.key, "", ""});
   }
+  if (setting.key == "schema.subjects")
+    RETURN_IF_ERROR(CheckSubjects(setting, text));
   if (setting.key.ends_with(".throttled.replicas") && !IsReplicaList(text)) {
     return Fault(absl::StrCat("setting \"", setting.key, "\": \"", AsAbsl(text),
                               "\" is neither * nor a list of PARTITION:BROKER"),

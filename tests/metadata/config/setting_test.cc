@@ -39,7 +39,7 @@ TEST(Setting, EverySettingHasADescriptionAndLimits) {
         EXPECT_NE(setting->unit, v1::UNIT_UNSPECIFIED);
         EXPECT_GT(setting->minimum, std::numeric_limits<int64_t>::min());
       } else {
-        EXPECT_FALSE(CanonicalValue(*setting, "any text").ok());
+        EXPECT_FALSE(CanonicalValue(*setting, "any\ttext").ok());
       }
     }
   }
