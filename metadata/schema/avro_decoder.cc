@@ -78,7 +78,13 @@ class AvroDecoder {
         const auto index = static_cast<uint64_t>(Number());
         if (index >= type.items.size())
           return Fail("a union has no such branch");
-        return Read<kWrites>(*type.items[index], level, json);
+        const AvroType& branch = *type.items[index];
+        Read<kWrites>(branch, level, json);
+        if (!kWrites || !type.ambiguous[index] || fault_ != nullptr) return;
+        json->pop_back();
+        json->append(branch.fields.empty() ? "" : ",").append("\"@type\":");
+        AppendString(branch.name, json);
+        return json->push_back('}');
       }
       case kArray:
       case kMap:

@@ -122,17 +122,43 @@ class AvroEncoder {
     const size_t begin = out_.size();
     const size_t error_level = error_level_;
     const auto as_branch = [&](int64_t index, const Json& inner, Form with) {
+      const std::string& name = type.items[index]->name;
+      const bool named = &inner != &value || Member(value, "@type") == name;
+      if (value.is_object() && !named && with != Form::kDefault &&
+          (type.ambiguous[index] ||
+           (type.items[index]->named() && value.contains("@type")))) {
+        return At("@type", [&] {
+          return Fail([&] {
+            return "it must name a record of the union, such as " + name;
+          });
+        });
+      }
       out_.resize(begin);
       AppendZigZag(index, &out_);
       if (!Write(*type.items[index], inner, with)) return false;
       error_level_ = error_level;
       return true;
     };
+    const int64_t records =
+        std::ranges::count(type.items, Kind::kRecord, &AvroType::kind);
     const int64_t count = steps_left_ < 0 ? 0 : std::ssize(type.items);
     for (int64_t i = 0; i < count && form == Form::kLenient; ++i) {
       if (as_branch(i, value, Form::kExact)) return true;
     }
+    // A record with exactly these fields precedes one that has further
+    // defaults.
+    for (int64_t i = 0; i < count && form == Form::kLenient; ++i) {
+      const bool complete = type.items[i]->kind == Kind::kRecord &&
+                            type.items[i]->fields.size() == value.size();
+      if (complete && records > 1 && as_branch(i, value, form)) return true;
+    }
     error_level_ = error_level;
+    // Empty bytes precede null, for which an empty text can also stand.
+    for (int64_t i = 0; i < count && value.is_string(); ++i) {
+      if (form == Form::kLenient && type.items[i]->kind == Kind::kBytes &&
+          StringOf(value).empty() && as_branch(i, value, form))
+        return true;
+    }
     for (int64_t i = 0; i < count; ++i) {
       if (as_branch(i, value, form)) return true;
     }
@@ -147,7 +173,9 @@ class AvroEncoder {
   bool WriteRecord(const AvroType& type, const Json& value, Form form) {
     for (auto each = value.begin();
          each != value.end() && form != Form::kDefault; ++each) {
-      if (type.positions.contains(each.key())) continue;
+      if (type.positions.contains(each.key()) ||
+          (each.key() == "@type" && *each == type.name))
+        continue;
       return At(each.key(), [&] {
         return Fail([&] { return type.name + " has no such field"; });
       });
@@ -156,7 +184,7 @@ class AvroEncoder {
       return At(field.name, [&] {
         const auto found = value.find(field.name);
         if (found != value.end()) return Write(*field.type, *found, form);
-        if (field.default_value != nullptr)
+        if (field.default_value != nullptr && form != Form::kExact)
           return Write(*field.type, *field.default_value, Form::kDefault);
         return (form == Form::kLenient && Write(*field.type, Json(), form)) ||
                Fail([] { return "it is missing, and has no default"; });

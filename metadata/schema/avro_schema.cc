@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "absl/container/flat_hash_map.h"
+#include "absl/hash/hash.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/ascii.h"
@@ -289,9 +290,31 @@ class AvroParser {
   std::string field_;
 };
 
+void MarkAmbiguousBranches(std::deque<AvroType>& types) {
+  // A hash of the field names of each record, in any order.
+  absl::flat_hash_map<const AvroType*, size_t> shapes;
+  for (const AvroType& type : types) {
+    if (type.kind != AvroType::Kind::kRecord) continue;
+    size_t& shape = shapes[&type];
+    for (const AvroType::Field& field : type.fields)
+      shape += absl::Hash<std::string>()(field.name);
+  }
+  for (AvroType& type : types) {
+    absl::flat_hash_map<size_t, int> counts;
+    for (const AvroType* const each : type.items) {
+      if (shapes.contains(each)) ++counts[shapes[each]];
+    }
+    for (const AvroType* const each : type.items)
+      type.ambiguous.push_back(shapes.contains(each) &&
+                               counts[shapes[each]] > 1);
+  }
+}
+
 Column::Kind AvroColumnKind(const AvroType& type) {
   using enum AvroType::Kind;
-  if (type.time.has_value()) return Column::Kind::kText;
+  if (type.time.has_value())
+    return type.time->kind == TimeUnit::Kind::kTimestamp ? Column::Kind::kTime
+                                                         : Column::Kind::kText;
   if (type.precision > 0) return Column::Kind::kDecimal;
   switch (type.kind) {
     case kBoolean:
@@ -337,6 +360,7 @@ absl::StatusOr<std::unique_ptr<AvroSchema>> AvroSchema::Parse(
   for (const v1::SchemaImport& each : imports)
     RETURN_IF_ERROR(WithContext(add(each.text()), Excerpt(each.name())));
   RETURN_IF_ERROR(add(text));
+  MarkAmbiguousBranches(schema->types_);
   return schema;
 }
 
@@ -349,6 +373,17 @@ absl::StatusOr<std::vector<std::string>> AvroSchema::ReferenceNames(
   return names;
 }
 
+std::vector<std::string> AvroSchema::InvalidDefaults() const {
+  std::vector<std::string> names;
+  for (const AvroType& type : types_) {
+    for (const AvroType::Field& field : type.fields) {
+      if (field.default_value != nullptr && !HasValidDefault(field))
+        names.push_back(type.name + "." + field.name);
+    }
+  }
+  return names;
+}
+
 std::string AvroSchema::Canonical() const { return documents_.back()->dump(); }
 
 std::vector<Column> AvroSchema::Columns() const {
@@ -358,7 +393,11 @@ std::vector<Column> AvroSchema::Columns() const {
                                         ? root_->items
                                         : std::vector{root_}) {
     for (const AvroType::Field& field : type->fields)
-      columns.push_back({field.name, AvroColumnKind(*field.type)});
+      columns.push_back(
+          {field.name, AvroColumnKind(*field.type),
+           field.type->kind == AvroType::Kind::kUnion &&
+               std::ranges::count(field.type->items, AvroType::Kind::kNull,
+                                  &AvroType::kind) > 0});
   }
   return columns;
 }

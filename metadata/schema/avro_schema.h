@@ -56,6 +56,9 @@ struct AvroType {
   std::vector<std::string> aliases = {};
   // The branches of a union, or the one type in an array or map.
   std::vector<const AvroType*> items = {};
+  // For a union: whether a branch is a record with the field names of another
+  // one. Its JSON then has the member "@type".
+  std::vector<bool> ambiguous = {};
   std::vector<Field> fields = {};
   std::vector<std::string> symbols = {};
   // The position of each field or symbol.
@@ -94,6 +97,8 @@ class AvroSchema final : public SingleValueSchema {
   absl::Status DecodeFields(std::string_view payload,
                             absl::Span<std::string* const> wanted) const;
 
+  // The fields whose default is not a value of their type.
+  std::vector<std::string> InvalidDefaults() const;
   const AvroType& root() const { return *root_; }
 
  private:

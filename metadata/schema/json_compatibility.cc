@@ -25,13 +25,52 @@ class JsonRules {
   bool Reads(const JsonNode* reader, const JsonNode* writer) {
     if (reader == nullptr || reader == &AnyJson()) return true;
     if (writer == nullptr) writer = &AnyJson();
-    return check_.Pair(reader, writer,
-                       [&] { return Compare(*reader, *writer); });
+    return check_.Pair(reader, writer, [&] {
+      return check_.Try([&] { return Same(reader, writer); }) ||
+             Compare(*reader, *writer);
+    });
   }
 
  private:
   using Kind = JsonNode::Kind;
   using Nodes = std::vector<const JsonNode*>;
+
+  // Equal parts are compatible, also where the rules could not show it.
+  bool Same(const JsonNode* a, const JsonNode* b) {
+    // The members are other keys than the nodes, which Reads uses.
+    return check_.Pair(&a->types, &b->types, [&] {
+      return a->kind == b->kind && a->types == b->types &&
+             Same(a->parts, b->parts) &&
+             (a->keywords == b->keywords || Same(*a->keywords, *b->keywords));
+    });
+  }
+
+  bool Same(const Nodes& a, const Nodes& b) {
+    return std::ranges::equal(a, b,
+                              [this](auto* x, auto* y) { return Same(x, y); });
+  }
+
+  bool Same(const JsonKeywords& a, const JsonKeywords& b) {
+    const auto named = [this](const auto& x, const auto& y) {
+      return x.first == y.first && Same(x.second, y.second);
+    };
+    const auto plain = [](const auto& x, const auto& y) {
+      return x.first == y.first && *x.second == *y.second;
+    };
+    const auto bound = [](const JsonBound& x, const JsonBound& y) {
+      return x.keyword == y.keyword && x.exclusive == y.exclusive &&
+             *x.limit == *y.limit;
+    };
+    using std::ranges::equal;
+    return a.values == b.values && a.required == b.required &&
+           a.dependent_required == b.dependent_required &&
+           equal(a.bounds, b.bounds, bound) && equal(a.plain, b.plain, plain) &&
+           equal(a.single, b.single, named) &&
+           equal(a.properties, b.properties, named) &&
+           equal(a.pattern_properties, b.pattern_properties, named) &&
+           equal(a.dependent_schemas, b.dependent_schemas, named) &&
+           Same(a.prefix_items, b.prefix_items);
+  }
 
   bool Fits(const JsonNode* reader, const JsonNode* writer) {
     return check_.Try([&] { return Reads(reader, writer); });
@@ -59,6 +98,12 @@ class JsonRules {
   bool Compare(const JsonNode& reader, const JsonNode& writer) {
     bool all = true;
     if (reader.kind == Kind::kAllOf) {
+      // What is unevaluated depends on all parts, and these have changed.
+      const JsonNode* own =
+          reader.parts.size() > 1 ? reader.parts[0] : &AnyJson();
+      if (own->kind == Kind::kAnyOf && !own->parts.empty()) own = own->parts[0];
+      if (own->keywords != nullptr && !HasNoUnevaluated(*own->keywords))
+        return false;
       for (const JsonNode* const part : reader.parts)
         all &= Reads(part, &writer);
       return all;
@@ -138,7 +183,7 @@ class JsonRules {
     }
     const JsonKeywords& own = *reader.keywords;
     const JsonKeywords& other = *writer.keywords;
-    bool all = KeepsUnknown(own, other);
+    bool all = KeepsUnknown(own, other) && HasNoUnevaluated(own);
     if (own.values.has_value() && own.values != other.values)
       all = Stricter("enum");
     for (const JsonBound& bound : own.bounds) {
@@ -157,6 +202,18 @@ class JsonRules {
     if ((writer.types & kJsonArray) != 0) all &= ReadsArray(own, other);
     if ((writer.types & kJsonObject) != 0) all &= ReadsObject(own, other);
     return all;
+  }
+
+  bool HasNoUnevaluated(const JsonKeywords& own) {
+    for (const char* const keyword :
+         {"unevaluatedProperties", "unevaluatedItems"}) {
+      if (!own.plain.contains(keyword)) continue;
+      return check_.Refuse(
+          absl::StrCat("$READER and $WRITER differ beside \"", keyword,
+                       "\", whose effect cannot be compared"),
+          "use the level NONE for this change");
+    }
+    return true;
   }
 
   bool KeepsUnknown(const JsonKeywords& own, const JsonKeywords& other) {

@@ -281,6 +281,9 @@ class JsonSchemaParser {
     RETURN_IF_ERROR(Expect(json.is_object(), keyword, "an object"));
     JsonKeywords::Named named;
     for (auto each = json.begin(); each != json.end(); ++each) {
+      // Only one of the two is a keyword in each draft.
+      if (!each->is_object() && IsAmong(keyword, {"definitions", "$defs"}))
+        continue;
       const Result node = Read(*each, scope);
       if (CodeOf(node.status()) == ErrorCode::kInvalidSchema)
         return WithContext(node.status(), Excerpt(each.key(), 30));
@@ -379,8 +382,7 @@ class JsonSchemaParser {
       own.bounds.push_back(bound);
       return Expect(value.is_number(), keyword, "a number");
     }
-    // What is unevaluated depends on all other keywords.
-    own.plain[keyword] = keyword.starts_with("unevaluated") ? &json : &value;
+    own.plain[keyword] = &value;
     if (keyword == "multipleOf")
       return Expect(value.is_number() && value.get<double>() > 0, keyword,
                     "a number above 0");
@@ -532,7 +534,11 @@ std::vector<Column> JsonSchema::Columns() const {
   for (const JsonNode* const part : PlainPartsOf(root_)) {
     if (!seen.insert(part->keywords).second) continue;
     for (const auto& [name, node] : part->keywords->properties)
-      columns.push_back({name, JsonColumnKind(node)});
+      columns.push_back(
+          {name, JsonColumnKind(node),
+           std::ranges::any_of(PlainPartsOf(node), [](const JsonNode* each) {
+             return each->types == kJsonNull;
+           })});
   }
   return columns;
 }

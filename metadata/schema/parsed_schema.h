@@ -36,12 +36,14 @@ struct Column {
     kReal,
     kDecimal,
     kText,
+    kTime,
     kBoolean,
     kNested,
     kMixed
   };
   std::string name;
   Kind kind = Kind::kMixed;
+  bool nullable = false;
 };
 
 // Converts the values of one type between their stored form and JSON.

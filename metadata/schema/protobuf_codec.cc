@@ -20,6 +20,7 @@
 #include "absl/status/status.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
+#include "absl/strings/strip.h"
 #include "absl/types/span.h"
 #include "metadata/schema/json_document.h"
 #include "metadata/schema/protobuf_imports.h"
@@ -395,8 +396,8 @@ Column::Kind ProtobufColumnKind(const pb::FieldDescriptor& field) {
   const pb::Descriptor& type = *field.message_type();
   if (IsWrapper(type)) return ProtobufColumnKind(*type.field(0));
   const std::string_view name = WellKnownName(type);
-  if (name == "Timestamp" || name == "Duration" || name == "FieldMask")
-    return kText;
+  if (name == "Timestamp") return kTime;
+  if (name == "Duration" || name == "FieldMask") return kText;
   return name == "Value" ? kMixed : kNested;
 }
 
@@ -423,9 +424,9 @@ class ProtobufCodec final : public ValueCodec {
         resolver_.get(), absl::StrCat(kTypeUrlPrefix, "/", type_.full_name()),
         {json.data(), json.size()}, &bytes);
     if (!status.ok())
-      return InvalidValue(absl::StrCat("not a message of the type ",
-                                       type_.full_name(), ": ",
-                                       status.message().as_string()));
+      return InvalidValue(
+          absl::StrCat("not a message of the type ", type_.full_name(), ": ",
+                       absl::StripPrefix(status.message().as_string(), ": ")));
     *payload += bytes;
     return absl::OkStatus();
   }
@@ -433,8 +434,8 @@ class ProtobufCodec final : public ValueCodec {
   std::vector<Column> Columns() const override {
     std::vector<Column> columns(type_.field_count());
     for (int i = 0; i < type_.field_count(); ++i)
-      columns[i] = {type_.field(i)->name(),
-                    ProtobufColumnKind(*type_.field(i))};
+      columns[i] = {type_.field(i)->name(), ProtobufColumnKind(*type_.field(i)),
+                    true};
     return columns;
   }
 

@@ -24,6 +24,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
+#include "absl/strings/strip.h"
 #include "metadata/schema/protobuf_codec.h"
 #include "metadata/schema/protobuf_imports.h"
 #include "metadata/schema/value_text.h"
@@ -64,7 +65,9 @@ class ProtoSource final : public pb::io::ErrorCollector,
   }
 
   pb::FileDescriptorProto& file() { return file_; }
-  absl::Status error() const { return InvalidSchema(error_); }
+  absl::Status error() const {
+    return InvalidSchema(std::string(absl::StripSuffix(error_, ".")));
+  }
 
   // Other registries accept options that no import defines, and newer versions
   // of Protobuf have further ones. No encoding depends on them. After the pool

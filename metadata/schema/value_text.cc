@@ -6,6 +6,7 @@
 #include <charconv>
 #include <cmath>
 #include <cstdint>
+#include <cstring>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -48,6 +49,28 @@ void AppendDigits(char before, int64_t value, int digits, std::string* json) {
   json->append(text, digits + 1);
 }
 
+// Whether JSON can hold a text as it is. It tests eight bytes at once.
+bool IsPlainText(std::string_view text) {
+  constexpr uint64_t kOnes = 0x0101'0101'0101'0101;
+  // The high bit of some byte is set if a byte is special.
+  const auto special = [](uint64_t word) {
+    return word | (word + kOnes) | (word - kOnes * ' ') |
+           ((word ^ (kOnes * '"')) - kOnes) | ((word ^ (kOnes * '\\')) - kOnes);
+  };
+  uint64_t word = kOnes * ' ';
+  if (text.size() < sizeof(word)) {
+    for (const char c : text) word = word << 8 | static_cast<uint8_t>(c);
+    return (special(word) & kOnes << 7) == 0;
+  }
+  uint64_t found = 0;
+  for (size_t at = 0; at < text.size(); at += sizeof(word)) {
+    std::memcpy(&word, &text[std::min(at, text.size() - sizeof(word))],
+                sizeof(word));
+    found |= special(word);
+  }
+  return (found & kOnes << 7) == 0;
+}
+
 void Negate(std::string& bytes) {
   int carry = 1;
   for (auto byte = bytes.rbegin(); byte != bytes.rend(); ++byte, carry >>= 8) {
@@ -67,13 +90,28 @@ void AppendZigZag(int64_t value, std::string* bytes) {
 }
 
 void AppendReal(float value, std::string* json) { AppendAnyReal(value, json); }
-void AppendReal(double value, std::string* json) { AppendAnyReal(value, json); }
+
+// Prices and measurements have few decimals. Integer arithmetic gives the same
+// text for them, in a fraction of the time.
+void AppendReal(double value, std::string* json) {
+  const double size = std::abs(value);
+  const int64_t parts = size < 1e5 ? std::llrint(size * 1000) : 0;
+  if (parts == 0 || static_cast<double>(parts) / 1000 != size)
+    return AppendAnyReal(value, json);
+  char text[16] = {'-'};
+  char* end =
+      std::to_chars(text + (value < 0 ? 1 : 0), text + 8, parts / 1000).ptr;
+  *end++ = '.';
+  int64_t rest = parts % 1000;
+  do {
+    *end++ = static_cast<char>('0' + rest / 100);
+    rest = rest % 100 * 10;
+  } while (rest != 0);
+  json->append(text, end - text);
+}
 
 void AppendString(std::string_view text, std::string* json) {
-  const auto is_plain = [](char c) {
-    return c >= ' ' && c <= '~' && c != '"' && c != '\\';
-  };
-  if (std::ranges::all_of(text, is_plain)) {
+  if (IsPlainText(text)) {
     json->push_back('"');
     json->append(text).push_back('"');
   } else {

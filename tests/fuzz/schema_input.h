@@ -42,9 +42,8 @@ inline void CheckSchemaInput(v1::SchemaType type, FuzzInput input) {
     const auto found = schema::CheckCompatibility(
         next, **earlier, 1, v1::COMPATIBILITY_LEVEL_FULL,
         [&] { return ++calls > 1000; });
-    // A pattern that RE2 lacks can keep a JSON Schema from being compared.
     if (next.Canonical() == (*earlier)->Canonical() && found.ok() &&
-        !found->empty() && type != v1::SCHEMA_TYPE_JSON)
+        !found->empty())
       Die("equal schemas are compatible");
   }
   std::string_view payload = parts[3];

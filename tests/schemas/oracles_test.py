@@ -244,6 +244,7 @@ class OraclesTest(unittest.TestCase):
     def test_values_are_those_of_fastavro(self):
         # A union would round a double to its branch float.
         leaves = [each for each in PRIMITIVES + LOGICAL if each != 'float']
+        compared = 0
         for number in range(3000):
             item = avro_type(Choices(f'{SEED}_{number}'), 3, leaves)
             schema = {'type': 'array', 'items': item if number > 9 else 'float'}
@@ -252,19 +253,29 @@ class OraclesTest(unittest.TestCase):
                 return json.loads(json.dumps(fastavro.schemaless_reader(
                     io.BytesIO(data), schema), default=as_text))
 
-            data = io.BytesIO()
+            data, again = io.BytesIO(), io.BytesIO()
             try:
                 fastavro.schemaless_writer(
                     data, schema, avro_value(self.draw, schema))
                 expected = read(data.getvalue())
+                fastavro.schemaless_writer(
+                    again, schema, fastavro.schemaless_reader(
+                        io.BytesIO(data.getvalue()), schema))
             except (OverflowError, ValueError):
                 # The library has taken a plain value for a time.
                 continue
+            if again.getvalue() != data.getvalue():
+                # It has also changed that value to fit into a day.
+                continue
+            compared += 1
             text = json.dumps(schema)
             decoded = self.ask('avro', text, decode=data.getvalue().hex())
-            self.assertEqual(expected, json.loads(decoded), text)
+            self.assertEqual(expected, json.loads(
+                decoded, object_pairs_hook=lambda members: dict(
+                    each for each in members if each[0] != '@type')), text)
             self.assertEqual(expected, read(bytes.fromhex(
                 self.ask('avro', text, encode=decoded))), text)
+        self.assertGreater(compared, 2500)
 
     def test_a_compatible_json_schema_accepts_the_values_of_the_writer(self):
         values = [json_value(self.draw) for _ in range(150)]

@@ -180,14 +180,19 @@ TEST(CompatibilityTest, JsonKeywordsMayOnlyBecomeLooser) {
 }
 
 TEST(CompatibilityTest, JsonProperties) {
-  ExpectVerdicts(v1::SCHEMA_TYPE_JSON, "{'type':'object',@}",
-                 {{"'title':'a'", "'description':'b','x-owner':'c'"},
-                  {"'nullable':true", "'nullable':false",
-                   "\"nullable\" cannot be compared"},
-                  {"'properties':{}", "'properties':{'a':{'type':'string'}}",
-                   "lacks \"additionalProperties\": false"},
-                  {"'properties':{}",
-                   "'properties':{'a':{'default':1}},'required':['a']"}});
+  ExpectVerdicts(
+      v1::SCHEMA_TYPE_JSON, "{'type':'object',@}",
+      {{"'oneOf':[{'enum':['a']},{}],'$defs':{'note':'a'}",
+        "'oneOf':[{'enum':['a']},{}],'title':'a'"},
+       {"'allOf':[{'properties':{'a':{}}}],'unevaluatedProperties':false",
+        "'allOf':[{}],'unevaluatedProperties':false", "differ beside"},
+       {"'title':'a'", "'description':'b','x-owner':'c'"},
+       {"'nullable':true", "'nullable':false",
+        "\"nullable\" cannot be compared"},
+       {"'properties':{}", "'properties':{'a':{'type':'string'}}",
+        "lacks \"additionalProperties\": false"},
+       {"'properties':{}",
+        "'properties':{'a':{'default':1}},'required':['a']"}});
 }
 
 TEST(CompatibilityTest, ALongChainOfTypesIsRefusedWithoutOverflow) {

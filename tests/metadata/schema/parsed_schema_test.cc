@@ -4,6 +4,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <charconv>
 #include <set>
 #include <string>
 #include <string_view>
@@ -15,6 +16,8 @@
 #include "absl/strings/str_replace.h"
 #include "metadata/schema/protobuf_schema.h"
 #include "metadata/schema/value_text.h"
+#include "proto/types/json_string.h"
+#include "proto/types/text.h"
 #include "proto/types/units.h"
 
 namespace barnabas::schema {
@@ -188,6 +191,41 @@ TEST(ParsedSchemaTest, AvroRefusesWhatItWouldLose) {
        {"{'a':1.234}", "{'a':100}", "{'b':1.5}", "{'b':2147483648}", "{'c':1}"})
     EXPECT_THAT(Stored(kAvro, text, json),
                 testing::StartsWith(std::string("field ") + json[2]));
+}
+
+TEST(ParsedSchemaTest, RecordsWithEqualFieldsKeepTheirBranch) {
+  const std::string rest =
+      "','type':'record','fields':[{'name':'id','type':'int'}]}";
+  const std::string text =
+      "[{'name':'Created" + rest + ",{'name':'Deleted" + rest + "]";
+  const std::string deleted = "{'id':1,'@type':'Deleted'}";
+  EXPECT_EQ(Stored(kAvro, text, deleted), deleted);
+  EXPECT_EQ(Stored(kAvro, text, "{'Deleted':{'id':1}}"), deleted);
+  EXPECT_THAT(Stored(kAvro, text, "{'id':1}"), HasSubstr("@type"));
+}
+
+TEST(ValueTextTest, ShortDecimalsAreWrittenAsTheLibraryWritesThem) {
+  for (int64_t parts = -3001; parts < 200'000'000;
+       parts += 1 + std::abs(parts) / 5000) {
+    const double value = static_cast<double>(parts) / 1000;
+    char expected[32] = {};
+    std::to_chars(expected, expected + 31, value);
+    std::string text;
+    AppendReal(value, &text);
+    ASSERT_EQ(text, std::string(expected) + (parts % 1000 == 0 ? ".0" : ""));
+  }
+}
+
+TEST(ValueTextTest, EachSpecialByteIsFoundAtEachPlace) {
+  for (int size = 1; size < 20; ++size) {
+    for (int i = 0; i < 256 * size; ++i) {
+      std::string text(size, 'a');
+      text[i / 256] = static_cast<char>(i);
+      std::string json;
+      AppendString(text, &json);
+      ASSERT_EQ(json, JsonQuoted(ToUtf8(text)));
+    }
+  }
 }
 
 TEST(ParsedSchemaTest, SmallValuesCannotGrowWithoutBound) {
