@@ -132,6 +132,9 @@ def convert(name: str, value: Any, kind: type,
         value = _parse(str(value), chosen)
     if value is None or (found := _type_of(value)) is kind:
         return value, None
+    if (kind is int and found is float and value.is_integer() and
+            abs(value) <= _WHOLE_MAX):
+        return int(value), None
     if kind is float and type(value) is int and value.bit_length() < 1024:
         return float(value), None if float(value) == value else (
             f'{name!r} is rounded; use reader.arrow({{{name!r}: str}})')

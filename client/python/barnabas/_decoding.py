@@ -67,9 +67,17 @@ def _count_empty(value: Any, *schemas: Any) -> Any:
     return value
 
 
+def _without_times(node: dict[str, Any]) -> dict[str, Any]:
+    if node.get('type') in ('int', 'long'):
+        node.pop('logicalType', None)
+    return _adapt_avro(node)
+
+
 class AvroCodec:
 
-    def __init__(self, found: Message) -> None:
+    def __init__(self, found: Message, times: bool = True) -> None:
+        # For values with a time that datetime cannot hold. They keep numbers.
+        self._plain = AvroCodec(found, times=False) if times else None
         try:
             import fastavro
         except ImportError as error:
@@ -81,7 +89,8 @@ class AvroCodec:
         # The records, enums and fixed types by their full names.
         self.named: dict[str, Any] = {}
         for each in (*found.imports, found.found.schema):
-            schema = json.loads(each.text, object_hook=_adapt_avro)
+            schema = json.loads(each.text, object_hook=(
+                _adapt_avro if times else _without_times))
             # fastavro keeps the types of other files only for a record.
             self._wrapper: Any = fastavro.parse_schema(
                 {'type': 'record', 'name': '_BarnabasWrapper',
@@ -95,6 +104,10 @@ class AvroCodec:
             wrapped: Any = self._read(stream, self._wrapper, None)
         except (EOFError, IndexError) as error:
             raise ValueError('it does not fit its Avro schema') from error
+        except (OverflowError, ValueError):
+            if self._plain is None:
+                raise
+            return self._plain.decode(payload)
         if stream.read(1):
             raise ValueError('bytes remain after its Avro value')
         return wrapped['root']

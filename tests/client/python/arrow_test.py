@@ -188,13 +188,22 @@ class ArrowTest(dev_cluster.ClusterTest):
             'id': {'type': ['string', 'null']}, 'at': {'$ref': 'point'},
             'open': {'type': 'object'}}}, point=('point', 1))
         produce('shapes', [{'value': each} for each in (
-            prefix + b'{"id":"12","at":{"x":1},"open":{"a":1},"more":2}',
+            prefix + b'{"id":"12","at":{"x":1.0},"open":{"a":1},"more":2}',
             b'\0\0\1\0\0{"id":"13","at":{"x":1.5}}')])
         with self.assertWarnsRegex(UserWarning, "^1 of .*'at' does not fit"):
             self.assertEqual(
                 [{'id': '12', 'at': {'x': 1}, 'open': '{"a":1}', 'more': 2},
                  {'id': '13', 'at': None, 'open': None, 'more': None}],
                 fields_of(pyarrow.table(self.reader('shapes'))))
+
+    def test_a_time_out_of_range_leaves_the_other_fields(self):
+        prefix = self.register('far-value', 'avro', avro_record(
+            'Far', n='int',
+            at={'type': 'long', 'logicalType': 'timestamp-millis'}))
+        produce('far', [{'value': prefix + b'\2' + b'\xfe' * 8 + b'\1'}])
+        with self.assertWarnsRegex(UserWarning, "'at' does not fit"):
+            self.assertEqual([{'n': 1, 'at': None}],
+                             fields_of(pyarrow.table(self.reader('far'))))
 
     def test_undecodable_avro_is_kept_and_counted(self):
         prefix = self.register('broken-value', 'avro', avro_record(

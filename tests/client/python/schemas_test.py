@@ -120,8 +120,8 @@ class SchemasTest(unittest.TestCase):
     def test_an_unreadable_record_names_its_cause(self):
         prefix = self.register().id.to_bytes(5, 'big')
         cases = [(Refund(), 'is a shop.Refund'), (b'\0\0\1\0\0\0', '65536'),
-                 (prefix, 'indexes'), (prefix + b'\x7e\0', 'indexes'),
-                 (prefix + b'\xff' * 99, 'indexes'),
+                 (prefix + b'\2\x7e', 'indexes'), (prefix + b'\6\0', 'indexes'),
+                 (prefix + b'\2' + b'\xff' * 99, 'indexes'),
                  (prefix + b'\0\xff', 'DecodeError')]
         self.send(*(value for value, _ in cases))
         for offset, (_, cause) in enumerate(cases):
