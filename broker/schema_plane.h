@@ -16,8 +16,6 @@
 
 namespace barnabas::broker {
 
-inline constexpr char kSchemasListener[] = "schemas";
-
 class SchemaPlane {
  public:
   // All must exist until Stop has returned.

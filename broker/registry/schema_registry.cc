@@ -136,11 +136,10 @@ class SchemaRegistry::Job : public std::enable_shared_from_this<Job> {
     if (status.ok()) return;
     if (registry_.stopping_) return fail_(Image().status());
     if (current_) return fail_(status);
-    // An outdated image may be the cause. An election may end within this time.
-    constexpr absl::Duration kElectionTime = absl::Seconds(3);
-    const bool early =
-        deps_.clock->Monotonic() < deadline_ - kCallTimeMax + kElectionTime;
-    if (!caught_up.has_value() || (early && ++attempts_ < 4)) return CatchUp();
+    // An outdated image may be the cause. Older clients of the REST API do not
+    // retry, so their calls wait for as long as an election takes.
+    const int attempts_max = caller_.listener == kSchemasListener ? 4 : 1;
+    if (!caught_up.has_value() || ++attempts_ < attempts_max) return CatchUp();
     fail_(*caught_up);
   }
 

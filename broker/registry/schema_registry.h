@@ -27,6 +27,8 @@
 
 namespace barnabas::broker {
 
+inline constexpr char kSchemasListener[] = "schemas";
+
 class SchemaRegistry {
  public:
   template <typename Response>

@@ -196,6 +196,8 @@ absl::Status NodeCaller::Call(CallKind kind, const Attempt& attempt,
   // Why a group has no coordinator. The broker that failed is often among the
   // endpoints, and must neither end the wait nor hide this cause.
   absl::Status no_coordinator;
+  // The deadline usually ends the last attempt while it waits for a controller.
+  absl::Status no_controller;
   for (int attempts = 0;; ++attempts) {
     const absl::Duration left =
         begin + options_.request_timeout - clock_.Monotonic();
@@ -227,6 +229,11 @@ absl::Status NodeCaller::Call(CallKind kind, const Attempt& attempt,
     if (CodeOf(status) == ErrorCode::kCoordinatorNotAvailable) {
       no_coordinator = status;
     }
+    if (CodeOf(status) == ErrorCode::kControllerNotAvailable)
+      no_controller = status;
+    if (kind == CallKind::kRead && absl::IsDeadlineExceeded(status) &&
+        !no_controller.ok())
+      return no_controller;
     const bool unanswered = unreachable || (absl::IsDeadlineExceeded(status) &&
                                             HintOf(status).empty());
     const absl::Status& cause =

@@ -171,8 +171,8 @@ class SchemaPlan {
         ErrorCode::kSchemaChangeRefused,
         absl::StrCat("version ", known->version, " of subject ", known->subject,
                      " has the id ", known->id, ", not ", request.id()),
-        "import before clients register schemas here, or delete that version "
-        "permanently");
+        "to read the records of both, import it from a file in which it has an "
+        "unused \"version\" and \"deleted\": true");
   }
 
   absl::Status CheckMode(const v1::RegisterSchemaRequest& request) const {

@@ -650,6 +650,7 @@ class ValidatedRecords(Workload):
         words = ('produce', 'typed', str(path), '--no-create',
                  '--idempotent=false')
         if number % 4 == 3:
+            # This user cannot read the setting, so only the broker refuses.
             assert self.try_call(*words).returncode != 0, 'plain JSON is stored'
         done = self.try_call(*words, '--schema', str(version))
         self._error = done.stderr

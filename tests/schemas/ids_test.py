@@ -88,6 +88,8 @@ class IdsTest(unittest.TestCase):
         self.assertEqual('a\n1\n', run(
             'barnabas sql "SELECT a FROM t" -o csv').stdout)
         self.assertEqual(50003, call(url, 'GET', '/schemas/ids/2'))
+        self.assertIn('CONTROLLER_NOT_AVAILABLE', run(
+            'barnabas schema get none --timeout 8s', check=False).stderr)
         self.assertIn('cannot confirm', run(
             rf'printf "\0\0\0\0\2\2" | {produce} -D "|" --timeout 5s',
             check=False).stderr)

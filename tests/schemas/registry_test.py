@@ -12,7 +12,7 @@ import uuid
 from pathlib import Path
 
 from harness import dev_cluster
-from harness.commands import ask, run
+from harness.commands import ask, run, wait_for
 from rest import call, record, urls
 
 FINGERPRINTS = json.loads(
@@ -109,6 +109,53 @@ class RegistryTest(unittest.TestCase):
         self.assertEqual([{'k': 'a'}, {'k': 'b'}],
                          query('SELECT decode(_key) k FROM keyed'))
 
+    def test_cells_get_their_types_and_times_their_order(self):
+        self.register('cells-value', """syntax = "proto3";
+            import "google/protobuf/timestamp.proto";
+            message Row { int64 n = 1; optional string s = 2; bool b = 3;
+              google.protobuf.Timestamp t = 4; }""", schemaType='PROTOBUF')
+        run('barnabas produce cells -f csv --schema 1', feed=(
+            'n,s,b,t\n007,007,0,2026-01-01T00:00:00.500001Z\n'
+            '+5,,TRUE,2026-01-01T00:00:00.5Z\n'))
+        self.assertEqual(
+            [{'n': 5, 's': None, 'b': 1}, {'n': 7, 's': '007', 'b': 0}],
+            query('SELECT n, s, b FROM cells ORDER BY t'))
+
+    def test_likely_mistakes_are_named(self):
+        Path('a.avsc').write_text(record(a=('int', 'x')))
+        Path('a.json').write_text('{"a": 1}')
+        for warning in ('nothing was compared', 'the default of R.a'):
+            self.fails('barnabas schema check typo a.avsc', warning, 0)
+        self.fails('barnabas schema register typo a.json', 'like a record', 2)
+        run('barnabas topic create strict -c schema.validation=both')
+        self.fails('barnabas produce strict a.json --dry-run', '--schema')
+
+    def test_a_stored_position_does_not_pass_a_hidden_schema(self):
+        Path('open.avsc').write_text(record('Open', a='int'))
+        Path('hidden.avsc').write_text(record('Hidden', a='int'))
+        Path('v.sql').write_text(
+            'CREATE TABLE t(a); INSERT INTO t SELECT a FROM new.w;')
+        Path('password').write_text('a long password')
+        Path('steps').write_text("""
+            barnabas schema register w-value open.avsc
+            barnabas schema register hidden hidden.avsc
+            for subject in w-value hidden; do
+              echo '{"a":1}' | barnabas produce w -p 0 --schema $subject:1
+            done
+            barnabas security user create u --password-file password
+            barnabas security acl create --allow User:u --consumer --topic w \\
+              --group '*'
+            for words in 'view run v.sql --db v.db' 'consume w -g g --decode'
+            do
+              barnabas $words -e --user u --password-file password 2>&1 |
+                grep 'try: .*--subject'
+              barnabas $words -e > printed
+            done
+            [ -s printed ]
+            [ "$(sqlite3 v.db 'SELECT sum(a) FROM t')" = 2 ]
+            """)
+        run('barnabas dev run --secure -- bash -e steps')
+
     def test_fingerprints_do_not_change(self):
         for case in FINGERPRINTS:
             for text in case['texts']:
@@ -163,10 +210,10 @@ class RegistryTest(unittest.TestCase):
                 (40401, 'GET', subject + '/versions'),
                 (json.loads(body['schema']), 'GET', by_id + '/schema'),
                 ([1], 'DELETE', subject + '?permanent=True'),
-                (40403, 'GET', by_id),
                 (403, 'POST', subject + '/versions', body,
                  {'Origin': 'http://localhost', 'Content-Type': 'text/plain'})):
             self.assertEqual(expected, self.rest(*request), request)
+        wait_for('the id is unknown', lambda: self.rest('GET', by_id) == 40403)
 
     def test_brokers_validate_ids_in_both_protocols(self):
         run('barnabas topic create checked -p 1 -c schema.validation=value')
@@ -188,6 +235,9 @@ class RegistryTest(unittest.TestCase):
         self.register('checked-key', record('Other'))
         self.assertEqual({False}, accepted(other['id'].to_bytes(5)))
         run('barnabas topic alter checked -c "schema.subjects=a, other"')
+        for _ in self.urls:
+            # A broker catches up with the controller before it answers.
+            self.rest('GET', '/subjects')
         self.assertEqual({True}, accepted(other['id'].to_bytes(5)))
         run('barnabas produce checked -K : -Z', feed='tombstone:\n')
         for guid in (uuid.UUID(own['guid']).bytes, b'x' * 16):

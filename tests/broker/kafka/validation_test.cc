@@ -82,7 +82,7 @@ TEST_F(ValidationTest, AnUnknownSchemaIsRefusedOnlyAfterCatchingUp) {
                             record.mutable_added()->set_version(1);
                             record.mutable_added()->set_id(7);
                             record.mutable_added()->mutable_schema();
-                            EXPECT_OK(parts->schemas.Apply(record));
+                            EXPECT_TRUE(parts->schemas.Apply(record).ok());
                             done(caught_up);
                           }});
     const std::string batch = support::BatchOf(

@@ -193,7 +193,7 @@ TEST_F(RootTest, FeaturesThatDoNotExistYetAreRefused) {
     EXPECT_NE(ran.err.find("reason: UNSUPPORTED_FEATURE\n"), std::string::npos);
     EXPECT_NE(ran.err.find("try: " + command.refused), std::string::npos);
   });
-  EXPECT_GT(refused, 27);
+  EXPECT_GT(refused, 26);
   EXPECT_TRUE(script_.calls.empty());
 }
 

@@ -32,7 +32,7 @@ absl::Status WithRights(const absl::Status& status, const std::string& rights) {
   const std::string hint = HintOf(status);
   const size_t end =
       hint.find(" --operation ", hint.find("security acl create --allow "));
-  return end == std::string::npos
+  return end == std::string::npos || absl::StrContains(hint, " --subject")
              ? status
              : WithHint(status, hint.substr(0, end) + rights);
 }

@@ -303,7 +303,7 @@ absl::Status Consume(Session& session, Flags flags) {
         "--read-committed and --read-uncommitted exclude each other");
   options.read_uncommitted = flags.wish.read_uncommitted;
   ConsumeDecoder decoder(&session, options.client);
-  RETURN_IF_ERROR(decoder.Configure(flags.decode));
+  RETURN_IF_ERROR(decoder.Configure(flags.decode, !flags.member.group.empty()));
   if (!flags.member.group.empty()) {
     if (flags.filter.has_value())
       return UsageError(

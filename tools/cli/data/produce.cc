@@ -460,7 +460,8 @@ absl::Status Produce(Session& session, ProduceFlags flags) {
        flags.files.empty() ? std::vector<std::string>{"-"} : flags.files) {
     RETURN_IF_ERROR(sources.emplace_back(path, &shape, &session).Check());
   }
-  RETURN_IF_ERROR(flags.encoder.Load(session, flags.topic, flags.encode));
+  RETURN_IF_ERROR(flags.encoder.Load(session, flags.topic, flags.encode,
+                                     shape.csv.has_value()));
   if (shape.csv.has_value() && shape.csv->typed) {
     ASSIGN_OR_RETURN(shape.csv->text_columns, FindTextColumns(&sources));
   }

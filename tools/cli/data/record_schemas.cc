@@ -1,5 +1,7 @@
 #include "tools/cli/data/record_schemas.h"
 
+#include <algorithm>
+#include <cmath>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -10,7 +12,9 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/ascii.h"
+#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
+#include "metadata/schema/value_text.h"
 #include "proto/types/error.h"
 #include "proto/types/json_string.h"
 #include "proto/types/status_macros.h"
@@ -18,9 +22,35 @@
 #include "tools/cli/frame/connect.h"
 #include "tools/cli/frame/exit_code.h"
 #include "tools/cli/frame/values.h"
+#include "tools/cli/output/json_reader.h"
 #include "tools/cli/schema/commands.h"
 
 namespace barnabas::cli {
+
+namespace {
+
+// A cell that does not fit its column stays a string, which the codec refuses.
+std::string TypedCell(const schema::Column& column, const std::string& cell) {
+  using enum schema::Column::Kind;
+  if (cell.empty() && column.nullable) return "null";
+  if (int64_t number = 0;
+      column.kind == kInteger && absl::SimpleAtoi(cell, &number))
+    return absl::StrCat(number);
+  if (bool truth = false;
+      column.kind == kBoolean && absl::SimpleAtob(cell, &truth))
+    return truth ? "true" : "false";
+  if (column.kind == kNested && CheckJson(cell).ok()) return cell;
+  double real = 0;
+  // An overflow is no infinity.
+  if (column.kind != kReal || !absl::SimpleAtod(cell, &real) ||
+      (std::isinf(real) && std::ranges::any_of(cell, absl::ascii_isdigit)))
+    return JsonQuoted(cell);
+  std::string json;
+  schema::AppendReal(real, &json);
+  return json;
+}
+
+}  // namespace
 
 void AddEncodeFlags(EncodeFlags* flags, std::vector<Flag>* table) {
   table->insert(
@@ -77,11 +107,14 @@ absl::StatusOr<RecordEncoder::Part> RecordEncoder::LoadPart(
 }
 
 absl::Status RecordEncoder::Load(Session& session, const std::string& topic,
-                                 const EncodeFlags& flags) {
+                                 const EncodeFlags& flags, bool csv) {
   ASSIGN_OR_RETURN(key_, LoadPart(session, topic + "-key", flags.key_schema,
                                   flags.key_message));
   ASSIGN_OR_RETURN(
       value_, LoadPart(session, topic + "-value", flags.schema, flags.message));
+  if (!csv || value_.codec == nullptr) return absl::OkStatus();
+  for (const schema::Column& each : value_.codec->Columns())
+    columns_[each.name] = each;
   return absl::OkStatus();
 }
 
@@ -91,7 +124,26 @@ bool RecordEncoder::Skips(const FormatRecord& record) const {
          absl::StripAsciiWhitespace(*record.value).empty();
 }
 
+absl::StatusOr<std::string> RecordEncoder::TypedRow(
+    const std::string& row) const {
+  std::string typed = "{";
+  RETURN_IF_ERROR(
+      ForEachJsonItem(row, [&](const std::string& name, std::string_view json) {
+        absl::StrAppend(&typed, typed.size() == 1 ? "" : ",", JsonQuoted(name),
+                        ":");
+        const auto column = columns_.find(name);
+        typed += column == columns_.end() || json == "null"
+                     ? std::string(json)
+                     : TypedCell(column->second, PlainJson(json));
+        return absl::OkStatus();
+      }));
+  return typed + "}";
+}
+
 absl::Status RecordEncoder::Encode(FormatRecord* record) const {
+  if (!columns_.empty() && record->value.has_value()) {
+    ASSIGN_OR_RETURN(record->value, TypedRow(*record->value));
+  }
   for (const bool key : {true, false}) {
     const Part& part = key ? key_ : value_;
     std::optional<std::string>& text = key ? record->key : record->value;
@@ -132,7 +184,8 @@ void AddDecodeFlags(DecodeFlags* flags, std::vector<Flag>* table) {
     table->push_back(std::move(flag));
 }
 
-absl::Status ConsumeDecoder::Configure(const DecodeFlags& flags) {
+absl::Status ConsumeDecoder::Configure(const DecodeFlags& flags, bool commits) {
+  if (commits) schemas_.RequireRights();
   decodes_ = flags.decode || !flags.file.path.empty();
   suggests_ = !decodes_ && session_.world().terminal.out_is_tty;
   if (flags.file.path.empty()) {

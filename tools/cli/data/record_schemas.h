@@ -4,6 +4,7 @@
 #define BARNABAS_TOOLS_CLI_DATA_RECORD_SCHEMAS_H_
 
 #include <cstdint>
+#include <map>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -32,7 +33,7 @@ class RecordEncoder {
  public:
   // Without flags, it connects to nothing and changes no record.
   absl::Status Load(Session& session, const std::string& topic,
-                    const EncodeFlags& flags);
+                    const EncodeFlags& flags, bool csv);
   // Whether the record is an empty line between lines of JSON.
   bool Skips(const FormatRecord& record) const;
   absl::Status Encode(FormatRecord* record) const;
@@ -48,8 +49,12 @@ class RecordEncoder {
                                        const std::string& choice,
                                        const std::string& message);
 
+  absl::StatusOr<std::string> TypedRow(const std::string& row) const;
+
   Part key_;
   Part value_;
+  // By name, if the input is CSV.
+  std::map<std::string, schema::Column> columns_;
 };
 
 struct DecodeFlags {
@@ -64,7 +69,7 @@ class ConsumeDecoder {
   ConsumeDecoder(Session* session, const client::ClientOptions& options)
       : session_(*session), schemas_(options) {}
 
-  absl::Status Configure(const DecodeFlags& flags);
+  absl::Status Configure(const DecodeFlags& flags, bool commits);
   // Call it before the records of a batch.
   absl::Status Prepare(const client::ConsumedRecords& batch);
   // Returns the record with JSON as its key and value, until the next call.

@@ -15,6 +15,7 @@
 #include "storage/record/batch_builder.h"
 #include "storage/record/batch_check.h"
 #include "storage/record/compression.h"
+#include "storage/record/schema_frame.h"
 #include "tools/cli/frame/connect.h"
 #include "tools/cli/records/range_reader.h"
 
@@ -85,6 +86,7 @@ absl::StatusOr<TopicRules> TopicRules::Load(Session& session,
 
 void TopicRules::ApplySetting(const std::string& key,
                               const std::string& value) {
+  if (key == "schema.validation" && value != "none") schema_validation_ = value;
   if (key == "cleanup.policy") {
     config_.compaction.enabled = absl::StrContains(value, "compact");
   } else if (key == "message.timestamp.type" && value == "LogAppendTime") {
@@ -135,6 +137,23 @@ absl::Status TopicRules::Check(const client::ProducerRecord& record) {
       return MakeError(CodeOf(refusal), RecordErrorsOf(refusal).front().message,
                        HintOf(refusal));
     }
+  }
+  for (const bool key : {true, false}) {
+    const char* const part = key ? "key" : "value";
+    const auto& bytes = key ? record.key : record.value;
+    if (schema_validation_.empty() ||
+        (schema_validation_ != part && schema_validation_ != "both") ||
+        !bytes.has_value() ||
+        record::SchemaFrameOf(
+            *bytes, record.headers,
+            key ? record::kKeySchemaHeader : record::kValueSchemaHeader))
+      continue;
+    return MakeError(
+        ErrorCode::kInvalidRecord,
+        absl::StrCat(
+            "the ", part,
+            " has no schema id, which schema.validation of the topic requires"),
+        key ? "add --key-schema latest" : "add --schema latest");
   }
   return CheckSize(record);
 }

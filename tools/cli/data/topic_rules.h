@@ -49,6 +49,7 @@ class TopicRules {
 
   std::optional<int64_t> partitions_;
   log::LogConfig config_;
+  std::string schema_validation_;
   // The warning about unreadable settings, until it is printed despite -q.
   std::string unchecked_;
   bool seen_key_ = false;

@@ -104,17 +104,24 @@ absl::Status SchemaCache::Fetch(absl::Span<const record::RecordView> records,
     failures_end_ = clock_.Monotonic() + kSchemaFailureTime;
   }
   RETURN_IF_ERROR(outage_);
-  std::erase_if(
-      names, [&](const std::string& name) { return failures_.contains(name); });
-  outage_ = FetchNames(std::move(names));
+  const bool strict = requires_rights_ && part == Part::kValue;
+  outage_ = FetchNames(names, strict);
+  for (const std::string& name : names) {
+    if (strict && failures_.contains(name) &&
+        absl::IsPermissionDenied(failures_[name]))
+      return failures_[name];
+  }
   if (outage_.ok()) return outage_;
   failures_end_ = clock_.Monotonic() + kSchemaFailureTime;
   return outage_ =
              WithPrefix(outage_, "the schema of a record cannot be fetched");
 }
 
-absl::Status SchemaCache::FetchNames(Names names) {
-  if (names.size() > kSingleLookupsMax) {
+absl::Status SchemaCache::FetchNames(Names names, bool strict) {
+  std::erase_if(
+      names, [&](const std::string& name) { return failures_.contains(name); });
+  // A list does not tell a hidden schema from a missing one.
+  if (names.size() > kSingleLookupsMax && !strict) {
     ASSIGN_OR_RETURN(const auto versions, List(""));
     Names listed;
     for (const v1::SchemaVersion& each : versions) {
@@ -145,7 +152,9 @@ absl::Status SchemaCache::FetchName(const std::string& name) {
     failures_[name] = NotRegistered(frame);
   } else if (absl::IsPermissionDenied(found.status()) ||
              CodeOf(found.status()) == ErrorCode::kInvalidSchema) {
-    failures_[name] = found.status();
+    failures_[name] = WithPrefix(
+        found.status(), "schema " + (frame.has_id() ? absl::StrCat(frame.id())
+                                                    : request.guid()));
   } else {
     return found.status();
   }

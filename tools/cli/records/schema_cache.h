@@ -48,7 +48,11 @@ class SchemaCache {
   explicit SchemaCache(client::ClientOptions options)
       : options_(std::move(options)) {}
 
-  // Fails only if the registry does not answer. Decoding then gives that error.
+  // For readers that store their position, and would never see a record again.
+  // Fetch then also fails if the caller may not read the schema of a value.
+  void RequireRights() { requires_rights_ = true; }
+
+  // Fails if the registry does not answer. Decoding then gives that error.
   absl::Status Fetch(absl::Span<const record::RecordView> records, Part part);
   // Returns the newest versions of a subject, newest first. There are none if
   // the subject is missing or hidden.
@@ -63,7 +67,7 @@ class SchemaCache {
  private:
   using Names = std::set<std::string>;
 
-  absl::Status FetchNames(Names names);
+  absl::Status FetchNames(Names names, bool strict);
   absl::Status FetchName(const std::string& name);
   absl::StatusOr<std::vector<v1::SchemaVersion>> List(
       const std::string& subject);
@@ -78,6 +82,7 @@ class SchemaCache {
   std::map<std::string, Registered, std::less<>> known_;
   const decltype(known_)::value_type* last_ = nullptr;
   size_t bytes_ = 0;
+  bool requires_rights_ = false;
   // Failures are kept for a short time, because an import can add an old id.
   std::map<std::string, absl::Status, std::less<>> failures_;
   absl::Status outage_;

@@ -169,6 +169,9 @@ absl::Status RunSchemaDiff(Session& session, client::SchemaAdmin& admin,
   if (sides.size() == 1)
     sides.insert(is_file(sides[0]) ? sides.begin() : sides.end(), "latest");
   const bool with_references = std::ranges::none_of(sides, is_file);
+  if (!with_references)
+    session.PrintLine(
+        "imported files are not compared; barnabas schema check includes them");
   std::vector<std::string> texts;
   for (std::string& side : sides) {
     if (is_file(side)) {
@@ -253,6 +256,11 @@ absl::Status RunSchemaSet(Session& session, client::SchemaAdmin& admin,
   request.set_validate_only(session.dry_run());
   request.set_request_id(session.RequestId());
   ASSIGN_OR_RETURN(const auto response, admin.AlterSchemaSettings(request));
+  v1::GetSchemaRequest latest;
+  latest.set_subject(request.subject());
+  if (!request.subject().empty() &&
+      absl::IsNotFound(admin.GetSchema(latest).status()))
+    session.WarnOnce(request.subject() + " has no versions yet");
   session.PrintDone(absl::StrCat(
       "the ", kMode ? "mode" : "level", " of ",
       request.subject().empty() ? "the registry" : request.subject(), " is ",

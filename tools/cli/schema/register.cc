@@ -10,6 +10,7 @@
 #include "absl/status/status.h"
 #include "absl/strings/str_cat.h"
 #include "client/admin/schema_admin.h"
+#include "metadata/schema/avro_schema.h"
 #include "proto/types/error.h"
 #include "proto/types/schema_names.h"
 #include "proto/types/status_macros.h"
@@ -41,6 +42,9 @@ class Registration {
       : session_(*session), flags_(*flags) {}
 
   absl::Status Run(bool registers) {
+    if (flags_.file.path.ends_with("-value") ||
+        flags_.file.path.ends_with("-key"))
+      session_.WarnOnce("the subject comes first, and then the file");
     ASSIGN_OR_RETURN(files_, ReadSchemaFiles(flags_.file));
     files_.back().subject = flags_.subject;
     ASSIGN_OR_RETURN(admin_, ConnectSchemas(session_));
@@ -50,6 +54,7 @@ class Registration {
       if (!status.ok()) return WithPrefix(status, files_[i].path);
     }
     if (!std::ranges::all_of(results_, &Result::compatible)) return Refuse();
+    Warn(registers);
     for (size_t i = 0; registers && i < files_.size(); ++i) {
       const absl::Status status = Register(i);
       if (!status.ok()) return WithPrefix(status, files_[i].path);
@@ -65,6 +70,21 @@ class Registration {
 
     bool compatible() const { return check.incompatibilities().empty(); }
   };
+
+  void Warn(bool registers) const {
+    if (!registers && results_.back().outcome == "new subject")
+      session_.WarnDespiteQuiet(absl::StrCat(
+          "nothing was compared, because ", flags_.subject,
+          " has no versions; barnabas schema list shows the subjects"));
+    // Other types, and schemas with --reference, cannot be parsed like this.
+    const auto avro = schema::AvroSchema::Parse(
+        files_.back().schema.text(), ImportsBefore(files_, files_.size() - 1));
+    if (!avro.ok()) return;
+    for (const std::string& field : (*avro)->InvalidDefaults())
+      session_.WarnOnce(absl::StrCat(
+          "the default of ", field,
+          " is not a value of its type, so some clients refuse the schema"));
+  }
 
   // Returns false if a file that this one uses has no version yet.
   bool FillReferences(v1::Schema& schema) const {

@@ -40,14 +40,23 @@ absl::StatusOr<v1::SchemaType> TypeOfFile(const std::string& path,
                       "convert it with avro-tools idl2schemata");
   if (extension != ".json" && extension != ".jsonschema")
     return UsageError("the name does not tell the type of the schema",
-                      "use the extension .avsc, .proto or .json, or name the "
-                      "type with its flag");
+                      "use the extension .avsc, .proto or .json, or --type "
+                      "(--schema-type for consume)");
   // Many Avro schemas are saved as .json.
   ASSIGN_OR_RETURN(const schema::Json json, schema::ReadJsonSchemaText(text));
   if (json.size() < 8 && schema::Member(json, "schema").is_string())
     return UsageError(
         "this is a request or response of the REST API, not a schema",
         "take the schema out with jq -r .schema");
+  constexpr const char* kKeywords[] = {
+      "$schema",    "$ref",  "$defs", "definitions", "type",
+      "properties", "allOf", "anyOf", "oneOf",       "enum"};
+  if (json.is_object() &&
+      std::ranges::none_of(
+          kKeywords, [&](const char* each) { return json.contains(each); }))
+    return UsageError(
+        "this looks like a record, not like a schema",
+        "a schema has \"type\" or \"$schema\"; --type json takes it as it is");
   const schema::Json& type = schema::Member(json, "type");
   return json.is_array() || type == "record" || type == "enum" ||
                  type == "fixed"
@@ -143,8 +152,10 @@ class SchemaFileReader {
         const fs::path path = folder / (absl::StrContains(name, "://")
                                             ? fs::path(name).filename()
                                             : fs::path(name).relative_path());
-        if (fs::is_regular_file(path, error))
-          return path.lexically_normal().string();
+        for (const char* const ending : {"", ".json"}) {
+          const std::string whole = path.lexically_normal().string() + ending;
+          if (fs::is_regular_file(whole, error)) return whole;
+        }
         continue;
       }
       const fs::path nested =

@@ -11,6 +11,7 @@
 
 #include "absl/status/status.h"
 #include "absl/strings/ascii.h"
+#include "absl/strings/strip.h"
 #include "absl/time/clock.h"
 #include "proto/types/units.h"
 #include "re2/re2.h"
@@ -71,6 +72,17 @@ void ReturnField(sqlite3_context* context, sqlite3_value** arguments,
 void FieldFunction(sqlite3_context* context, int, sqlite3_value** arguments) {
   ReturnField(context, arguments, SqlValue::Of(arguments[0]).bytes,
               *static_cast<ValueChecks*>(sqlite3_user_data(context)));
+}
+
+// Only equal texts are equal, so an index of the bytes finds the same rows.
+int CompareAsTimes(void*, int a_size, const void* a, int b_size,
+                   const void* b) {
+  const auto digits = [](const void* text, int size) {
+    return absl::StripSuffix(
+        {static_cast<const char*>(text), static_cast<size_t>(size)}, "Z");
+  };
+  const int order = digits(a, a_size).compare(digits(b, b_size));
+  return order != 0 ? order : a_size - b_size;
 }
 
 using SchemaSource = std::pair<Database*, std::shared_ptr<SchemaCache>>;
@@ -272,6 +284,8 @@ int AddSqlFunctions(sqlite3* handle, ValueChecks* checks) {
         add("regexp", 2, RegexpFunction), replace("->", "SELECT ? -> ?"),
         replace("->>", "SELECT ? ->> ?"),
         replace("json_extract", "SELECT json_extract(?, ?)"),
+        sqlite3_create_collation(handle, kTimeCollation, SQLITE_UTF8, nullptr,
+                                 CompareAsTimes),
         sqlite3_create_collation(handle, kNumberCollation, SQLITE_UTF8, checks,
                                  CompareAsNumbers)}) {
     if (code != SQLITE_OK) return code;

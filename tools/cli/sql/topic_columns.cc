@@ -78,6 +78,7 @@ FieldType FieldTypeOf(schema::Column::Kind kind) {
     case kDecimal:
       return FieldType::kReal;
     case kText:
+    case kTime:
       return FieldType::kText;
     case kBoolean:
       return FieldType::kBoolean;
@@ -115,7 +116,8 @@ SqlValue TopicColumns::Field::ValueOf(std::string_view json,
 std::string TopicColumns::Serialize() const {
   Tree object = Tree::Object();
   for (const Field& field : fields_)
-    object.Add(field.name, Tree::Text(NameOf(field.type)));
+    object.Add(field.name,
+               Tree::Text(field.is_time ? kTimeCollation : NameOf(field.type)));
   return ToJson(object, false);
 }
 
@@ -125,6 +127,9 @@ absl::StatusOr<TopicColumns> TopicColumns::Parse(const std::string& json) {
   for (size_t i = 0; i < tree.items.size(); ++i) {
     if (tree.kind == Tree::Kind::kList) {
       columns.Add(tree.items[i].text);
+    } else if (tree.items[i].text == kTimeCollation) {
+      if (Field* const field = columns.Add(tree.keys[i], FieldType::kText))
+        field->is_time = true;
     } else {
       ASSIGN_OR_RETURN(const FieldType type,
                        FieldTypeNamed(tree.items[i].text));
@@ -235,6 +240,9 @@ absl::Status TopicColumns::AddDeclared(SchemaCache& schemas,
         field->type = std::max(field->type, type) == FieldType::kReal
                           ? FieldType::kReal
                           : FieldType::kMixed;
+      field->is_time =
+          field->type == FieldType::kText &&
+          (field->is_time || column.kind == schema::Column::Kind::kTime);
     }
   }
   return absl::OkStatus();
@@ -285,6 +293,7 @@ std::string TopicColumns::Declaration() const {
   for (const Field& field : fields_) {
     absl::StrAppend(&text, ", ", SqlName(field.column));
     if (field.type == FieldType::kText) text += " TEXT";
+    if (field.is_time) absl::StrAppend(&text, " COLLATE ", kTimeCollation);
     if (!field.is_numeric()) continue;
     text += " NUMERIC";
     // SQLite sorts integers faster without a collation.

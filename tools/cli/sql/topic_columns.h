@@ -50,6 +50,8 @@ class TopicColumns {
     // Of the sampled values: "integer", "real", "boolean", "text" or "json".
     std::set<std::string> types = {};
     FieldType type = FieldType::kStored;
+    // A text that a schema declares as a timestamp.
+    bool is_time = false;
 
     bool is_numeric() const {
       return type == FieldType::kInteger || type == FieldType::kReal ||

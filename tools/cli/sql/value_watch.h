@@ -21,6 +21,8 @@ namespace barnabas::cli {
 
 // The collation of columns with fractions.
 inline constexpr char kNumberCollation[] = "number";
+// Orders timestamps that have different numbers of digits after the point.
+inline constexpr char kTimeCollation[] = "time";
 // Shows how `_time` is written.
 inline constexpr char kTimeExample[] = "2026-01-31T12:00:00.000Z";
 

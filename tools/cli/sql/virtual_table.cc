@@ -77,7 +77,9 @@ std::optional<Relation> RelationOf(sqlite3_index_info* index, int i) {
   if (!relation.has_value()) return relation;
   const char* const collation = sqlite3_vtab_collation(index, i);
   if (!absl::EqualsIgnoreCase(collation, "BINARY") &&
-      !absl::EqualsIgnoreCase(collation, kNumberCollation))
+      !absl::EqualsIgnoreCase(collation, kNumberCollation) &&
+      !(absl::EqualsIgnoreCase(collation, kTimeCollation) &&
+        index->aConstraint[i].op == SQLITE_INDEX_CONSTRAINT_EQ))
     return std::nullopt;
   return relation;
 }

@@ -58,6 +58,7 @@ absl::StatusOr<std::unique_ptr<ViewFile>> ViewFile::Open(
   const bool resumes = exists && !rebuild;
   TopicCatalog::Options options{TopicCatalog::Mode::kView, access,
                                 definition.choices};
+  access.schemas->RequireRights();
   bool changed = true;
   if (resumes) {
     ASSIGN_OR_RETURN(const std::string stored, file->Get("definition"));
