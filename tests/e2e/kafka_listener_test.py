@@ -128,7 +128,7 @@ class KafkaListenerTest(unittest.TestCase):
     def test_health_names_a_broker_without_the_listener(self):
         base = self.start('--brokers 2')
         run('barnabas dev kill 100')
-        run(f'BARNABAS_CFG_LISTENERS__KAFKA_EXTERNAL__BIND=127.0.0.1:{base + 4}'
+        run(f'BARNABAS_CFG_LISTENERS__KAFKA_EXTERNAL__BIND=127.0.0.1:{base + 7}'
             ' barnabas dev resume 100')
         self.assertIn('is missing on broker 101:',
                       findings()['listener kafka_external']['message'])

@@ -268,7 +268,8 @@ class AdminTest(dev_cluster.ClusterTest):
         result, = self.call('DescribeConfigs',
                             resources=[resource('mirrored')]).results
         self.assertEqual(
-            ['flush', 'message.validation.enable'],
+            ['flush', 'message.validation.enable', 'schema.validation',
+             'schema.subjects'],
             [shown.name for shown in result.configs if shown.read_only])
 
     def test_invalid_text_fails_only_its_item(self):

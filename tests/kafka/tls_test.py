@@ -27,8 +27,8 @@ class TlsTest(KafkaTest):
         cls.anonymous = {'ca': f'{user}/ca.crt'}
         cls.known = {**cls.anonymous, 'certificate': f'{user}/tls.crt',
                      'key': f'{user}/tls.key'}
-        # Broker 100 has the first ten ports, and uses four of them.
-        addresses = {broker: f'127.0.0.1:{cls.base + (broker - 100) * 10 + 4}'
+        # Broker 100 has the first ten ports, and uses five of them.
+        addresses = {broker: f'127.0.0.1:{cls.base + (broker - 100) * 10 + 7}'
                      for broker in dev_cluster.kafka_addresses()}
         cls.external = ','.join(addresses.values())
         for broker, address in addresses.items():

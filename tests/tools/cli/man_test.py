@@ -34,7 +34,7 @@ class ManTest(programs.ProgramTest):
         self.assertEqual(set(pages), set(
             re.findall(r'^\.BR (\S+)', ''.join(pages.values()), re.M)))
         self.assertIn('barnabas-security-certs-issue-node', pages)
-        self.assertNotIn('barnabas-schema', pages)
+        self.assertNotIn('barnabas-rollout', pages)
 
     def test_flags_and_examples_can_be_copied(self):
         page = rendered('barnabas-produce')

@@ -29,6 +29,9 @@ CHANGES = {
     'quorum recover': '--config NODE', 'quorum remove': '1',
     'quorum replace': '1', 'quorum transfer-leader': '1',
     'quota delete': 'user=u', 'quota set': 'user=v request_percentage=1',
+    'schema delete': 's', 'schema import': 'schemas.json',
+    'schema register': 'new s.avsc', 'schema set-level': 's full',
+    'schema set-mode': 'readonly',
     'security acl create': '--allow User:v --producer --topic t',
     'security acl delete': '--allow User:u',
     'security authorization observe': '', 'security authorization off': '',
@@ -59,6 +62,11 @@ def setUpModule():
                     'acl create --allow User:u --producer --topic t'):
         run(f'barnabas security {command}')
     run('barnabas quota set user=u request_percentage=1')
+    pathlib.Path('s.avsc').write_text('"int"')
+    run('barnabas schema register s s.avsc && '
+        'barnabas schema register gone s.avsc && '
+        'barnabas schema export > schemas.json && '
+        'barnabas schema delete gone --permanent --yes')
 
 
 def commands_with_dry_run(path=''):
