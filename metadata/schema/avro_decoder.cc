@@ -24,8 +24,7 @@ class AvroDecoder {
   template <bool kWrites>
   void Read(const AvroType& type, int level, std::string* json) {
     using enum AvroType::Kind;
-    if (--values_left_ < 0)
-      return Fail("it has more than a million empty items");
+    if (--values_left_ < 0) return Fail("it has too many empty items");
     if (kWrites && json->size() > kValueBytesMax)
       return Fail("it has more than 64 MiB as JSON");
     switch (type.kind) {
@@ -102,7 +101,7 @@ class AvroDecoder {
 
  private:
   // Null and empty records take no bytes, so the input does not bound them.
-  static constexpr int64_t kEmptyValuesMax = 1'000'000;
+  static constexpr int64_t kEmptyValuesMax = 10'000;
 
   template <bool kWrites>
   [[gnu::noinline]] void ReadNested(const AvroType& type, int level,

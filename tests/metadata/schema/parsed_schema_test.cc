@@ -230,7 +230,7 @@ TEST(ValueTextTest, EachSpecialByteIsFoundAtEachPlace) {
 
 TEST(ParsedSchemaTest, SmallValuesCannotGrowWithoutBound) {
   std::string count;
-  AppendZigZag(INT64_MAX, &count);
+  AppendZigZag(20000, &count);
   EXPECT_THAT(Decoded(kAvro, "{'type':'array','items':'null'}", count),
               HasSubstr("empty items"));
   EXPECT_THAT(Decoded(kAvro, "'string'", count), HasSubstr("ends too early"));
