@@ -102,8 +102,10 @@ class ArrowSource:
             if sources is not None and not isinstance(source, str):
                 self._expects_fields = True
             return None, _reason(error)
-        if sources is not None and not isinstance(source, str):
-            sources[source] = None
+        if header == VALUE_HEADER and not isinstance(source, str):
+            value = self._arrow_types.as_fields(value, source)
+            if sources is not None:
+                sources[source] = None
         return value, None
 
     def _fields_of(self, record: Record,

@@ -17,8 +17,10 @@ from google.protobuf import json_format
 from pyarrow import types
 
 from ._columns import convert, to_text
-from ._decoding import AvroCodec, JsonCodec
+from ._decoding import BRANCH, BRANCH_FIELD, AvroCodec, JsonCodec
 
+# The column for the values of a schema that has no fields.
+_VALUE_FIELD = 'value'
 _NULL, _TEXT, _BYTES = pyarrow.null(), pyarrow.string(), pyarrow.binary()
 _INT, _FLOAT, _BOOL = pyarrow.int64(), pyarrow.float64(), pyarrow.bool_()
 _KINDS = {_INT: int, _FLOAT: float, _BOOL: bool, _TEXT: str}
@@ -140,8 +142,10 @@ class _Translation:
             return pyarrow.list_(self._of_avro(node['items'], path))
         if kind == 'map':
             return pyarrow.map_(_TEXT, self._of_avro(node['values'], path))
-        return pyarrow.struct({each['name']: self._of_avro(each['type'], path)
-                               for each in node['fields']})
+        fields = {BRANCH_FIELD: _TEXT} if logical == BRANCH else {}
+        return pyarrow.struct(fields | {
+            each['name']: self._of_avro(each['type'], path)
+            for each in node['fields']})
 
     def _of_message(self, message: Any, path: tuple[Any, ...]) -> Any:
         if message.full_name in _WELL_KNOWN:
@@ -312,13 +316,30 @@ class DeclaredType:
             return None
 
 
+@functools.lru_cache(100)
+def _declares_fields(source: Any) -> bool:
+    return types.is_struct(_Translation(source).run())
+
+
+def as_fields(value: Any, source: Any) -> Any:
+    """Makes one field of a value that its schema does not declare as object."""
+    if value is None:
+        return {}
+    if isinstance(value, dict) or _declares_fields(source):
+        return value
+    return {_VALUE_FIELD: value}
+
+
 def declared_columns(sources: Iterable[Any]) -> dict[str, Any]:
     """Takes codecs of Avro and JSON, and descriptors of Protobuf's messages.
 
     Each type is int, float, bool, str, a DeclaredType, or None if it is open.
     """
     kinds = [_Translation(source).run() for source in sources]
-    merged = _merge([pyarrow.struct({}), *filter(types.is_struct, kinds)])
+    # The keys of a map become columns only through the sample.
+    merged = _merge([pyarrow.struct({}), *(
+        kind if types.is_struct(kind) else pyarrow.struct({_VALUE_FIELD: kind})
+        for kind in kinds if kind != _NULL and not types.is_map(kind))])
     return {each.name: None if each.type == _NULL
             else _KINDS.get(each.type) or DeclaredType(each.type)
             for each in merged}

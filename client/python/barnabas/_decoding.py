@@ -21,7 +21,12 @@ _PREFIX_BYTES = {b'\0': 5, b'\1': 17}
 # A logical type for the values of Avro that take no bytes. They are counted,
 # because a few damaged bytes can announce billions of them.
 _EMPTY = 'barnabas-empty'
-_EMPTY_VALUES_MAX = 1 << 20
+_EMPTY_VALUES_MAX = 10_000
+_EMPTY_VALUES_OF_BYTE_MAX = 100
+# A logical type for the records of a union that has several records. Their
+# values get the full name of the record in BRANCH_FIELD.
+BRANCH = 'barnabas-branch'
+BRANCH_FIELD = '@type'
 _this_thread = threading.local()
 
 StoredHeaders = list[tuple[str, bytes | None]]
@@ -61,10 +66,33 @@ def _adapt_avro(node: dict[str, Any]) -> dict[str, Any]:
 
 
 def _count_empty(value: Any, *schemas: Any) -> Any:
-    _this_thread.empty_values += 1
-    if _this_thread.empty_values > _EMPTY_VALUES_MAX:
-        raise ValueError(f'it has more than {_EMPTY_VALUES_MAX} empty values')
+    _this_thread.empty_values_left -= 1
+    if _this_thread.empty_values_left < 0:
+        raise ValueError(f'it has more than {_EMPTY_VALUES_MAX} empty values '
+                         f'and {_EMPTY_VALUES_OF_BYTE_MAX} for each byte')
     return value
+
+
+def _name_branch(value: Any, writer: Any, reader: Any) -> Any:
+    value[BRANCH_FIELD] = writer['name']
+    return value
+
+
+def _mark_branches(node: Any, named: dict[str, Any]) -> None:
+    """Gives BRANCH to the records in the unions of one field's type."""
+    if isinstance(node, dict) and node['type'] in ('array', 'map'):
+        _mark_branches(node['items' if node['type'] == 'array' else 'values'],
+                       named)
+    elif isinstance(node, list):
+        records = {}
+        for index, each in enumerate(node):
+            _mark_branches(each, named)
+            branch = named.get(each) if isinstance(each, str) else each
+            if branch and branch['type'] in ('record', 'error'):
+                records[index] = branch
+        for index in records if len(records) > 1 else ():
+            # Other uses of the record stay unchanged.
+            node[index] = records[index] | {'logicalType': BRANCH}
 
 
 def _without_times(node: dict[str, Any]) -> dict[str, Any]:
@@ -85,6 +113,8 @@ class AvroCodec:
                               '"barnabas[avro]"') from error
         for kind in 'null', 'record', 'error', 'fixed':
             fastavro.read.LOGICAL_READERS[f'{kind}-{_EMPTY}'] = _count_empty
+        for kind in 'record', 'error':
+            fastavro.read.LOGICAL_READERS[f'{kind}-{BRANCH}'] = _name_branch
         self._read = fastavro.schemaless_reader
         # The records, enums and fixed types by their full names.
         self.named: dict[str, Any] = {}
@@ -96,9 +126,20 @@ class AvroCodec:
                 {'type': 'record', 'name': '_BarnabasWrapper',
                  'fields': [{'name': 'root', 'type': schema}]}, self.named)
         self.root = self._wrapper['fields'][0]['type']
+        for each in self.named.values():
+            for field in each.get('fields', ()):
+                _mark_branches(field['type'], self.named)
+        # Confluent's serializers write such a value without its length.
+        self._is_bytes = (self.root['type'] if isinstance(self.root, dict)
+                          else self.root) == 'bytes'
+        if self._is_bytes:
+            self.root = 'bytes'
 
     def decode(self, payload: bytes) -> Any:
-        _this_thread.empty_values = 0
+        if self._is_bytes:
+            return payload
+        _this_thread.empty_values_left = (
+            _EMPTY_VALUES_MAX + _EMPTY_VALUES_OF_BYTE_MAX * len(payload))
         stream = io.BytesIO(payload)
         try:
             wrapped: Any = self._read(stream, self._wrapper, None)

@@ -221,6 +221,49 @@ class ArrowTest(dev_cluster.ClusterTest):
               self.assertRaisesRegex(ImportError, r'barnabas\[avro\]')):
             self.reader('broken').arrow()
 
+    def avro_table(self, topic, schema, *payloads):
+        prefix = self.register(f'{topic}-value', 'avro', schema)
+        produce(topic, [{'value': prefix + each} for each in payloads])
+        return pyarrow.table(self.reader(topic))
+
+    def test_empty_items_are_limited_by_the_size_of_the_value(self):
+        # The counts are 10,400 and 10,401.
+        with self.assertWarnsRegex(UserWarning, '^1 of .*empty values'):
+            self.avro_table('nulls', avro_record(
+                'Nulls', all={'type': 'array', 'items': 'null'}),
+                b'\xc0\xa2\1\0', b'\xc2\xa2\1\0')
+
+    def test_a_union_of_records_names_its_branch(self):
+        made, gone = (avro_record(name, id='int') for name in ('Made', 'Gone'))
+        named = [{'@type': 'Made', 'id': 1}, {'@type': 'Gone', 'id': 1}]
+        self.assertEqual(named, fields_of(self.avro_table(
+            'events', [made, gone], b'\0\2', b'\2\2')))
+        self.assertEqual(
+            [{'one': {'id': 1}, 'log': {'all': named}}],
+            fields_of(self.avro_table('nested', avro_record(
+                'Nested', one=['null', made], log=avro_record('Log', all={
+                    'type': 'array', 'items': ['Made', gone]})),
+                b'\2\2\4\0\2\2\2\0')))
+
+    def test_a_recursive_union_names_its_branches(self):
+        table = self.avro_table('tree', avro_record(
+            'Tree', next=['Tree', avro_record('Leaf')]), b'\0\2')
+        self.assertEqual({'@type': 'Tree', 'next': {'@type': 'Leaf'}},
+                         json.loads(table['next'][0].as_py()))
+
+    def test_a_value_without_fields_has_one_column(self):
+        for topic, schema, payload, value in (
+                ('word', 'string', b'\x0412', '12'),
+                ('list', {'type': 'array', 'items': 'int'}, b'\2\6\0', [3]),
+                ('absent', ['null', 'long'], b'\0', None)):
+            self.assertEqual([{'value': value}], fields_of(
+                self.avro_table(topic, schema, payload)))
+
+    def test_a_value_of_bytes_has_no_length(self):
+        self.avro_table('raw', 'bytes', b'\2a')
+        self.assertEqual([b'\2a'], [each.value for each in self.reader(
+            'raw', end='end', value_deserializer='schema')])
+
     def test_binary_numbers_cause_one_call(self):
         produce('binary', [{'value': n.to_bytes(5, 'big')}
                            for n in range(1000, 1500)])
