@@ -46,12 +46,15 @@ bool MeansNotRegistered(const absl::Status& status) {
          CodeOf(status) == ErrorCode::kUnsupportedFeature;
 }
 
+std::string IdOrGuid(const record::SchemaFrame& frame) {
+  return frame.has_id() ? absl::StrCat(frame.id())
+                        : schema::GuidText(frame.guid());
+}
+
 absl::Status NotRegistered(const record::SchemaFrame& frame) {
   return MakeError(
       ErrorCode::kUnknownSchema,
-      absl::StrCat("the registry has no readable schema ",
-                   frame.has_id() ? absl::StrCat(frame.id())
-                                  : schema::GuidText(frame.guid())),
+      absl::StrCat("the registry has no readable schema ", IdOrGuid(frame)),
       "if it belongs to another registry, run barnabas schema import --from "
       "URL");
 }
@@ -152,9 +155,7 @@ absl::Status SchemaCache::FetchName(const std::string& name) {
     failures_[name] = NotRegistered(frame);
   } else if (absl::IsPermissionDenied(found.status()) ||
              CodeOf(found.status()) == ErrorCode::kInvalidSchema) {
-    failures_[name] = WithPrefix(
-        found.status(), "schema " + (frame.has_id() ? absl::StrCat(frame.id())
-                                                    : request.guid()));
+    failures_[name] = WithPrefix(found.status(), "schema " + IdOrGuid(frame));
   } else {
     return found.status();
   }
@@ -209,6 +210,7 @@ absl::StatusOr<SchemaCache::Opened> SchemaCache::Open(
   // No schema has such an id, but small binary numbers begin like this.
   if (frame->has_id() && frame->id() <= 0)
     return Opened{.payload = *(part == Part::kKey ? record.key : record.value)};
+  if (missing_.empty()) missing_ = IdOrGuid(*frame);
   if (const auto failure = failures_.find(frame->name);
       failure != failures_.end())
     return failure->second;

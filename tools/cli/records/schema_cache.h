@@ -63,6 +63,9 @@ class SchemaCache {
   // Like Open, but a framed `payload` is JSON, which `buffer` may hold.
   absl::StatusOr<Opened> Decode(const record::RecordView& record, Part part,
                                 std::string* buffer);
+  // Returns the id or GUID of the first schema that Open or Decode has lacked
+  // since the last call, or "".
+  std::string TakeMissing() { return std::exchange(missing_, {}); }
 
  private:
   using Names = std::set<std::string>;
@@ -83,6 +86,7 @@ class SchemaCache {
   const decltype(known_)::value_type* last_ = nullptr;
   size_t bytes_ = 0;
   bool requires_rights_ = false;
+  std::string missing_;
   // Failures are kept for a short time, because an import can add an old id.
   std::map<std::string, absl::Status, std::less<>> failures_;
   absl::Status outage_;

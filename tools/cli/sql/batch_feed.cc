@@ -93,7 +93,8 @@ absl::Status BatchFeed::Present(const std::vector<ReadChunk>& chunks) {
     // After the reads, so that no record of another topic counts.
     RETURN_IF_ERROR(CheckTopic(tables));
   }
-  return absl::OkStatus();
+  // `latest` also advances if the batch is empty and no statement runs.
+  return catalog_.StoreMissingSchema();
 }
 
 absl::Status BatchFeed::CheckTopic(const TopicTables& tables) {

@@ -101,7 +101,8 @@ absl::Status Statement::ForEachRow(absl::FunctionRef<absl::Status()> on_row) {
 
 absl::Status Statement::Run(absl::Span<const SqlValue> values) {
   RETURN_IF_ERROR(Bind(values));
-  return ForEachRow([] { return absl::OkStatus(); });
+  RETURN_IF_ERROR(ForEachRow([] { return absl::OkStatus(); }));
+  return after_run_ ? after_run_() : absl::OkStatus();
 }
 
 std::vector<std::string> Statement::ColumnNames() const {

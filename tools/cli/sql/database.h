@@ -7,6 +7,7 @@
 
 #include <sqlite3.h>
 
+#include <functional>
 #include <memory>
 #include <string>
 #include <utility>
@@ -38,6 +39,10 @@ class Statement {
   // Runs it to its end, and calls `on_row` for each row.
   absl::Status ForEachRow(absl::FunctionRef<absl::Status()> on_row);
   absl::Status Run(absl::Span<const SqlValue> values = {});
+  // Run then calls `after_run` after each success, and returns its result.
+  void SetAfterRun(std::function<absl::Status()> after_run) {
+    after_run_ = std::move(after_run);
+  }
 
   std::vector<std::string> ColumnNames() const;
   // Valid until the next step.
@@ -53,6 +58,7 @@ class Statement {
   Database* database_;
   std::unique_ptr<sqlite3_stmt, int (*)(sqlite3_stmt*)> handle_;
   Sources sources_;
+  std::function<absl::Status()> after_run_;
 };
 
 class Database {

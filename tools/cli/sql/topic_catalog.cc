@@ -17,6 +17,7 @@
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
 #include "absl/strings/strip.h"
+#include "absl/time/time.h"
 #include "proto/types/error.h"
 #include "proto/types/status_macros.h"
 #include "proto/types/units.h"
@@ -122,6 +123,7 @@ absl::StatusOr<Statement> TopicCatalog::Prepare(const std::string& sql) {
         "the check cannot follow, so text that is used as a number or a time "
         "gets no warning; simplify the statement, or put long lists into a "
         "topic and join it");
+  statement->SetAfterRun([this] { return StoreMissingSchema(); });
   return statement;
 }
 
@@ -242,6 +244,8 @@ absl::StatusOr<TopicTables*> TopicCatalog::Find(const std::string& name) {
     ASSIGN_OR_RETURN(columns,
                      TopicColumns::Sample(sampling, extent.ranges,
                                           access().schemas.get(), topic));
+    // The sample also decodes values that no statement reads.
+    if (access().schemas != nullptr) access().schemas->TakeMissing();
     if (options_.earlier_columns.contains(topic)) {
       for (const auto& field : options_.earlier_columns.at(topic).fields())
         columns.Add(field.name, field.type);
@@ -282,6 +286,39 @@ void TopicCatalog::ReportRecords() {
   for (auto& [topic, tables] : topics_) tables.ReportRecords();
   for (const std::string& warning : database_.checks().TakeWarnings())
     access().warn(warning);
+  ReportMissingSchema();
+}
+
+// A view cannot wait for the schema, because a binary value that begins with a
+// zero only looks as if it had an id.
+absl::Status TopicCatalog::StoreMissingSchema() {
+  if (!IsDecodingView()) return absl::OkStatus();
+  const std::string missing = access().schemas->TakeMissing();
+  if (missing.empty()) return absl::OkStatus();
+  // The next statement of the user may call last_insert_rowid().
+  const sqlite3_int64 row = sqlite3_last_insert_rowid(database_.handle());
+  const auto stored =
+      database_.Query("INSERT OR IGNORE INTO _view VALUES('missing schema', ?)",
+                      {SqlValue::Text(missing)});
+  sqlite3_set_last_insert_rowid(database_.handle(), row);
+  return stored.status();
+}
+
+void TopicCatalog::ReportMissingSchema() {
+  constexpr absl::Duration kReportGap = absl::Minutes(10);
+  if (!IsDecodingView() || clock_.Monotonic() < report_missing_at_) return;
+  const auto rows =
+      database_.Query("SELECT value FROM _view WHERE name = 'missing schema'");
+  // The next batch reports a failure of the file.
+  if (!rows.ok() || rows->empty()) return;
+  report_missing_at_ = clock_.Monotonic() + kReportGap;
+  access().warn(absl::StrCat(
+      "the tables may be wrong, because the view has read records as NULL "
+      "while the registry lacked their schema (such as schema ",
+      rows->front().front(),
+      "); import the schemas and run the view with --rebuild; if the values "
+      "have no schema, end this warning with DELETE FROM _view WHERE name = "
+      "'missing schema'"));
 }
 
 }  // namespace barnabas::cli

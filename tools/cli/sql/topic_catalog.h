@@ -15,7 +15,9 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "absl/time/time.h"
 #include "re2/re2.h"
+#include "storage/env/system_clock.h"
 #include "tools/cli/sql/statement_uses.h"
 #include "tools/cli/sql/topic_tables.h"
 
@@ -62,6 +64,11 @@ class TopicCatalog {
   absl::Status Clear();
   // Warns about records and values that may have made a result wrong.
   void ReportRecords();
+  // Notes in the table `_view` of a view that a value was read without its
+  // schema. The note is committed with the offsets, and ReportRecords warns of
+  // it until a rebuild drops that table. The statements of Prepare call this
+  // function themselves.
+  absl::Status StoreMissingSchema();
 
   const SqlAccess& access() const { return options_.access; }
   std::map<std::string, TopicTables>& topics() { return topics_; }
@@ -76,9 +83,14 @@ class TopicCatalog {
   absl::Status AddMissing(const std::string& missing);
   absl::Status AddTables(const std::string& name);
   std::string HintForColumns() const;
+  bool IsDecodingView() const {
+    return options_.mode == Mode::kView && access().schemas != nullptr;
+  }
+  void ReportMissingSchema();
 
   Database& database_;
   const Options options_;
+  const env::SystemClock clock_;
 
   TableWatches watches_;
   std::map<std::string, TopicTables> topics_;
@@ -87,6 +99,7 @@ class TopicCatalog {
   std::vector<std::string> tables_;
   // Whether the catalog runs a statement of its own.
   bool trusted_ = false;
+  absl::Duration report_missing_at_ = -absl::InfiniteDuration();
 };
 
 // The topics that match an RE2 pattern, or all but the internal ones for "".
