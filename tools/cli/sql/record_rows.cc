@@ -103,6 +103,7 @@ absl::StatusOr<bool> RecordRows::Next() {
 void RecordRows::Decode() {
   if (std::exchange(decoded_, true)) return;
   std::ranges::fill(fields_, std::string_view());
+  with_decimals_ = nullptr;
   error_ = chunks_[chunk_].malformed;
   if (record_->value.has_value() && !fields_.empty()) {
     const absl::Status status = DecodeValue();
@@ -118,7 +119,9 @@ const RecordRows::Plan& RecordRows::PlanFor(const schema::ValueCodec* codec) {
   Plan& plan = entry->second;
   if (!added) return plan;
   const auto* const avro = dynamic_cast<const schema::AvroSchema*>(codec);
-  if (avro == nullptr || avro->root().fields.empty()) return plan;
+  if (avro == nullptr) return plan;
+  if (decimals_.OccurIn(avro->root())) plan.with_decimals = &avro->root();
+  if (avro->root().fields.empty()) return plan;
   plan.avro = avro;
   for (const schema::AvroType::Field& field : avro->root().fields) {
     const int index = columns_.Find(field.name);
@@ -137,7 +140,9 @@ absl::Status RecordRows::DecodeValue() {
   }
   if (opened.codec != nullptr &&
       opened.schema->version.schema().type() != v1::SCHEMA_TYPE_JSON) {
-    if (const Plan& plan = PlanFor(opened.codec); plan.avro != nullptr) {
+    const Plan& plan = PlanFor(opened.codec);
+    with_decimals_ = plan.with_decimals;
+    if (plan.avro != nullptr) {
       RETURN_IF_ERROR(plan.avro->DecodeFields(opened.payload, plan.wanted));
       for (const int index : plan.fields) fields_[index] = *texts_[index];
       return absl::OkStatus();
@@ -145,12 +150,20 @@ absl::Status RecordRows::DecodeValue() {
     json_.clear();
     RETURN_IF_ERROR(opened.codec->Decode(opened.payload, &json_));
     opened.payload = json_;
+    if (with_decimals_ != nullptr)
+      with_decimals_ = AvroBranchOf(*with_decimals_, json_);
   }
   return DecodeFields(opened.payload,
                       [&](const std::string& name, std::string_view json) {
                         if (const int index = columns_.Find(name); index >= 0)
                           fields_[index] = json;
                       });
+}
+
+const schema::AvroType* RecordRows::DecimalTypeOf(const std::string& field) {
+  if (with_decimals_ == nullptr) return nullptr;
+  const schema::AvroType* const type = AvroItemOf(*with_decimals_, field);
+  return type != nullptr && decimals_.OccurIn(*type) ? type : nullptr;
 }
 
 SqlValue RecordRows::Time() {
@@ -208,7 +221,15 @@ SqlValue RecordRows::Read(int column) {
       return SqlValue::Text("");
     watch.Note(ValueWatch::kBlank, "");
   }
-  return field.ValueOf(json, &buffers_[column]);
+  std::string& buffer = buffers_[column];
+  if (const auto* const type = DecimalTypeOf(field.name);
+      type != nullptr && !json.empty() && field.type != FieldType::kText) {
+    buffer.clear();
+    decimals_.AppendUnquoted(*type, json, *watches_[column], &buffer);
+    // Only a string needs a second buffer.
+    if (!buffer.starts_with('"')) return field.ValueOf(buffer, nullptr);
+  }
+  return field.ValueOf(json, &buffer);
 }
 
 }  // namespace barnabas::cli

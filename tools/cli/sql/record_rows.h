@@ -15,6 +15,7 @@
 
 #include "absl/status/statusor.h"
 #include "tools/cli/records/schema_cache.h"
+#include "tools/cli/sql/avro_decimals.h"
 #include "tools/cli/sql/topic_columns.h"
 
 namespace barnabas::schema {
@@ -63,11 +64,15 @@ class RecordRows final : public RowCursor {
     // For AvroSchema::DecodeFields, and the fields of the table that it fills.
     std::vector<std::string*> wanted;
     std::vector<int> fields;
+    // The type of the values, if it is one of Avro that has decimals.
+    const schema::AvroType* with_decimals = nullptr;
   };
 
   void Decode();
   absl::Status DecodeValue();
   const Plan& PlanFor(const schema::ValueCodec* codec);
+  // Returns the type of a field of the present row if it can have decimals.
+  const schema::AvroType* DecimalTypeOf(const std::string& field);
   SqlValue Time();
   SqlValue Read(int column);
 
@@ -87,6 +92,7 @@ class RecordRows final : public RowCursor {
   bool decoded_ = false;
   std::string error_;
   std::vector<std::string_view> fields_;
+  const schema::AvroType* with_decimals_ = nullptr;
   // By column.
   std::vector<std::string> buffers_;
   // The second that the buffer of `_time` shows.
@@ -97,6 +103,7 @@ class RecordRows final : public RowCursor {
   std::string json_;
   std::vector<std::optional<std::string>> texts_{fields_.size()};
   std::map<const schema::ValueCodec*, Plan> plans_;
+  AvroDecimals decimals_;
 };
 
 }  // namespace barnabas::cli

@@ -48,7 +48,12 @@ std::vector<std::string> ValueChecks::TakeWarnings() {
     add(a->source() == ValueWatch::Source::kLiteral ? *b : *a,
         warning.empty() ? b->ExplainComparison(*a, how) : std::move(warning));
   }
-  for (const ValueWatch& watch : watches_) add(watch, watch.ExplainUses());
+  for (const ValueWatch& watch : watches_) {
+    add(watch, watch.ExplainUses());
+    if (std::string rounding = watch.ExplainRounding();
+        !rounding.empty() && warned_.insert(rounding).second)
+      warnings.push_back(std::move(rounding));
+  }
   if (const int64_t count = std::exchange(malformed_, 0); count > 0)
     warnings.push_back(absl::StrCat(
         CountText(count), count == 1 ? " read" : " reads",

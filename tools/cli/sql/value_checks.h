@@ -32,8 +32,8 @@ class ValueChecks {
                     const SqlValue& result);
   void OnMalformedJson(std::string_view text);
 
-  // Returns the warnings that no earlier call has returned, and at most one
-  // for each watch.
+  // Returns the warnings that no earlier call has returned. Each watch gives
+  // at most one about rounding, and one other.
   std::vector<std::string> TakeWarnings();
 
   // Whether kNumberCollation orders by value. Otherwise it is the default

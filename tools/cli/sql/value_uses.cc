@@ -223,6 +223,7 @@ SqlOperand ValueUses::Call(const std::string& name,
       Compare(arguments[0].Passed(), arguments[i].Passed(), "<");
     return all.Passed();
   }
+  Use(all, ValueWatch::kArgument);
   UseArguments(name, arguments, all);
   if (is("nullif likely unlikely likelihood")) return arguments[0].Passed();
   SqlOperand result = ResultOf(name, arguments);
@@ -325,6 +326,7 @@ void ValueUses::Store(const SqlOperand& value, const SqlOperand& column) {
 }
 
 void ValueUses::Print(const SqlOperand& value) {
+  Use(value, ValueWatch::kPrinted);
   want_spelling_.merge(NumericColumns(value));
   if (value.unmarked || value.indirect)
     Use(value, ValueWatch::kPrintedUnmarked);

@@ -305,6 +305,19 @@ std::string ValueWatch::ExplainUses() const {
   return IsUsed(kOrdered) ? ExplainOrder() : "";
 }
 
+std::string ValueWatch::ExplainRounding() const {
+  if (!HasSeen(kLongDecimal)) return "";
+  const bool keeps_digits =
+      HasSeen(kNested)
+          ? IsUsed(kPrinted) && !IsUsed(kArgument)
+          : keeps_spelling_ && !IsUsed(~(kPrinted | kTestedForNull));
+  if (keeps_digits) return "";
+  return absl::StrCat(Describe(kLongDecimal),
+                      " has decimals with more than 15 digits, which SQL "
+                      "rounds when it uses them as numbers; decode(_value) ->> "
+                      "'$.PATH' gives all digits as text");
+}
+
 std::string ValueWatch::ExplainTimes(const ValueWatch& other,
                                      Comparison how) const {
   if (!HasSeen(kAnyDate) || majority_ < 0 || source_ == Source::kLiteral)

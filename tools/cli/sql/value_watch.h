@@ -39,7 +39,7 @@ class ValueWatch {
     // An empty cell that became NULL.
     kBlank = 1 << 3,
     kBlob = 1 << 4,
-    // The other kinds are text.
+    // The kinds up to kOtherText are text.
     kEmpty = 1 << 5,
     // "NA", "null" and similar words.
     kMissing = 1 << 6,
@@ -62,6 +62,9 @@ class ValueWatch {
     // Text in double quotes, as JSON writes a string.
     kQuoted = 1 << 17,
     kOtherText = 1 << 18,
+    // A decimal of a schema with more digits than floating point has. It is no
+    // text, and it may be inside a nested value.
+    kLongDecimal = 1 << 19,
 
     kAnyNumber = kInteger | kReal,
     kAnyText = 2 * kOtherText - kEmpty,
@@ -79,19 +82,22 @@ class ValueWatch {
     // Given to a JSON function without this mark.
     kEmbeddedUnmarked = 1 << 2,
     kReadAsText = 1 << 3,
+    kPrinted = 1 << 4,
+    // An argument of a function or an operator that does not just return it.
+    kArgument = 1 << 5,
     // The following uses need to know the kind of each text.
-    kCompared = 1 << 4,
-    kOrdered = 1 << 5,
-    kComputed = 1 << 6,
-    kDivided = 1 << 7,
-    kConverted = 1 << 8,
-    kTestedForNull = 1 << 9,
-    kComparedWithEmpty = 1 << 10,
-    kReadAsTime = 1 << 11,
-    kReadAsJulianDay = 1 << 12,
-    kComparedWithNumber = 1 << 13,
+    kCompared = 1 << 6,
+    kOrdered = 1 << 7,
+    kComputed = 1 << 8,
+    kDivided = 1 << 9,
+    kConverted = 1 << 10,
+    kTestedForNull = 1 << 11,
+    kComparedWithEmpty = 1 << 12,
+    kReadAsTime = 1 << 13,
+    kReadAsJulianDay = 1 << 14,
+    kComparedWithNumber = 1 << 15,
     // An operand of %.
-    kTruncated = 1 << 14,
+    kTruncated = 1 << 16,
   };
 
   enum class Source {
@@ -133,6 +139,7 @@ class ValueWatch {
 
   // These return a warning about the values so far, or "".
   std::string ExplainUses() const;
+  std::string ExplainRounding() const;
   std::string ExplainComparison(const ValueWatch& other, Comparison how) const;
 
   bool HasSeen(uint32_t kinds) const { return (seen_ & kinds) != 0; }
