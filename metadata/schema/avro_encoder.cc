@@ -38,7 +38,12 @@ class AvroEncoder {
   AvroEncoder(std::string* payload, int64_t steps)
       : out_(*payload), steps_left_(steps) {}
 
+  // Saves the time to build messages if the caller does not use error().
+  void OmitMessages() { error_level_ = SIZE_MAX; }
+
   bool Write(const AvroType& type, const Json& value, Form form) {
+    // A small input can make the encoder copy a long default many times.
+    if (form == Form::kDefault) Charge(StringOf(value));
     if (--steps_left_ < 0 || path_.size() > kValueLevelsMax ||
         out_.size() > kValueBytesMax) {
       steps_left_ = -1;
@@ -71,6 +76,11 @@ class AvroEncoder {
 
  private:
   using Kind = AvroType::Kind;
+
+  void Charge(const std::string& text) {
+    constexpr int64_t kBytesPerStep = 64;
+    steps_left_ -= std::ssize(text) / kBytesPerStep;
+  }
 
   static std::string Expected(const AvroType& type) {
     if (type.precision > 0)
@@ -139,12 +149,15 @@ class AvroEncoder {
       error_level_ = error_level;
       return true;
     };
-    const int64_t records =
-        std::ranges::count(type.items, Kind::kRecord, &AvroType::kind);
     const int64_t count = steps_left_ < 0 ? 0 : std::ssize(type.items);
     for (int64_t i = 0; i < count && form == Form::kLenient; ++i) {
       if (as_branch(i, value, Form::kExact)) return true;
     }
+    // Only the lenient form has already counted a step for each branch.
+    const int64_t records =
+        form == Form::kLenient
+            ? std::ranges::count(type.items, Kind::kRecord, &AvroType::kind)
+            : 0;
     // A record with exactly these fields precedes one that has further
     // defaults.
     for (int64_t i = 0; i < count && form == Form::kLenient; ++i) {
@@ -154,8 +167,8 @@ class AvroEncoder {
     }
     error_level_ = error_level;
     // Empty bytes precede null, for which an empty text can also stand.
-    for (int64_t i = 0; i < count && value.is_string(); ++i) {
-      if (form == Form::kLenient && type.items[i]->kind == Kind::kBytes &&
+    for (int64_t i = 0; i < count && form == Form::kLenient; ++i) {
+      if (value.is_string() && type.items[i]->kind == Kind::kBytes &&
           StringOf(value).empty() && as_branch(i, value, form))
         return true;
     }
@@ -195,6 +208,7 @@ class AvroEncoder {
   bool WriteItems(const AvroType& type, const Json& value, Form form) {
     if (!value.empty()) AppendZigZag(std::ssize(value), &out_);
     for (auto each = value.begin(); each != value.end(); ++each) {
+      if (value.is_object() && form == Form::kDefault) Charge(each.key());
       if (value.is_object()) WriteSized(each.key());
       if (!At("[]", [&] { return Write(*type.items[0], *each, form); }))
         return false;
@@ -347,10 +361,11 @@ constexpr int64_t kAvroStepsMin = 100'000;
 
 bool HasValidDefault(const AvroType::Field& field) {
   std::string payload;
+  AvroEncoder encoder(&payload, kAvroStepsMin);
+  encoder.OmitMessages();
   return field.default_value != nullptr &&
-         AvroEncoder(&payload, kAvroStepsMin)
-             .Write(*field.type, *field.default_value,
-                    AvroEncoder::Form::kDefault);
+         encoder.Write(*field.type, *field.default_value,
+                       AvroEncoder::Form::kDefault);
 }
 
 absl::Status AvroSchema::Encode(std::string_view json,

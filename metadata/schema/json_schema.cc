@@ -386,7 +386,7 @@ class JsonSchemaParser {
     if (keyword == "multipleOf")
       return Expect(value.is_number() && value.get<double>() > 0, keyword,
                     "a number above 0");
-    if (keyword.ends_with("Contains"))
+    if (IsAmong(keyword, {"minContains", "maxContains"}))
       return Expect(value.is_number(), keyword, "a number");
     return Expect(keyword != "pattern" || value.is_string(), keyword,
                   "a string");

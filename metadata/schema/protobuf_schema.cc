@@ -10,6 +10,7 @@
 #include <cstdint>
 #include <list>
 #include <memory>
+#include <optional>
 #include <set>
 #include <string>
 #include <string_view>
@@ -279,6 +280,50 @@ const pb::Descriptor* NestedAt(const pb::Descriptor& type, int64_t index) {
   return found;
 }
 
+bool IsBuiltIn(const std::string& name) {
+  return WellKnownFile(name) != nullptr || !BuiltInText(name).empty();
+}
+
+// Confluent's registry ignores an import that no reference names, and finds
+// types in all references. This function therefore replaces such imports with
+// the references. It returns the first import that it has removed.
+std::optional<std::string> ReplaceUnknownImports(pb::FileDescriptorProto& file,
+                                                 const Imports& imports) {
+  const auto is_known = [&](const std::string& name) {
+    return IsBuiltIn(name) ||
+           std::ranges::count(imports, name, &v1::SchemaImport::name) > 0;
+  };
+  const std::vector<std::string> names(file.dependency().begin(),
+                                       file.dependency().end());
+  const auto unknown = std::ranges::find_if_not(names, is_known);
+  if (unknown == names.end()) return std::nullopt;
+  const std::set<int> exported(file.public_dependency().begin(),
+                               file.public_dependency().end());
+  file.clear_dependency();
+  file.clear_public_dependency();
+  file.clear_weak_dependency();
+  std::set<std::string> added;
+  const auto add = [&](const std::string& name, bool is_public) {
+    if (!added.insert(name).second) return;
+    if (is_public) file.add_public_dependency(file.dependency_size());
+    file.add_dependency(name);
+  };
+  bool exports_unknown = false;
+  for (int i = 0; i < std::ssize(names); ++i) {
+    if (is_known(names[i])) {
+      add(names[i], exported.contains(i));
+    } else {
+      exports_unknown |= exported.contains(i);
+    }
+  }
+  for (const v1::SchemaImport& each : imports) {
+    // The references of an imported file precede it.
+    if (each.name() == file.name()) break;
+    add(each.name(), exports_unknown);
+  }
+  return *unknown;
+}
+
 using SourceLines = std::list<absl::string_view>;
 
 // DebugString prints nested messages before all fields. A map counts as a
@@ -349,8 +394,7 @@ absl::StatusOr<std::vector<std::string>> ProtobufSchema::ReferenceNames(
   RETURN_IF_ERROR(source.Read(text));
   std::vector<std::string> names;
   for (const std::string& name : source.file().dependency()) {
-    if (WellKnownFile(name) == nullptr && BuiltInText(name).empty())
-      names.push_back(name);
+    if (!IsBuiltIn(name)) names.push_back(name);
   }
   return names;
 }
@@ -365,6 +409,8 @@ absl::Status ProtobufSchema::Build(const std::string& name,
   RETURN_IF_ERROR(source.Read(text));
   source.file().set_name(name);
   ClearDefaultJsonNames(source.file());
+  const std::optional<std::string> unknown =
+      ReplaceUnknownImports(source.file(), imports);
   for (const std::string& each : source.file().dependency())
     RETURN_IF_ERROR(WithContext(BuildImport(each, imports, open),
                                 "import " + Excerpt(each)));
@@ -372,7 +418,12 @@ absl::Status ProtobufSchema::Build(const std::string& name,
   unknown_options_ = source.TakeUnknownOptions();
   if (!unknown_options_.empty())
     files_.back() = pool_.BuildFileCollectingErrors(source.file(), &source);
-  return files_.back() == nullptr ? source.error() : absl::OkStatus();
+  if (files_.back() != nullptr) return absl::OkStatus();
+  if (!unknown.has_value()) return source.error();
+  return InvalidSchema(
+      absl::StrCat("import ", Excerpt(*unknown),
+                   ": no reference has this name; ", source.error().message()),
+      "register that file, and add a reference to it");
 }
 
 absl::Status ProtobufSchema::BuildImport(const std::string& name,
@@ -389,9 +440,6 @@ absl::Status ProtobufSchema::BuildImport(const std::string& name,
              given != imports.end()) {
     text = given->text();
   }
-  if (text.empty())
-    return InvalidSchema("no reference has this name",
-                         "register that file, and add a reference to it");
   return Build(name, text, imports, open);
 }
 

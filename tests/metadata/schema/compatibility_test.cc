@@ -204,6 +204,18 @@ TEST(CompatibilityTest, ALongChainOfTypesIsRefusedWithoutOverflow) {
               testing::HasSubstr("a chain of 1000 types"));
 }
 
+// Nothing interrupts the check of a default, so its steps must count all work.
+TEST(CompatibilityTest, ALongDefaultIsNotCopiedForEachBranch) {
+  const std::string begin = "{'type':'record','name':'R','fields':[";
+  std::string text = absl::StrCat(begin, "{'name':'a','default':'",
+                                  std::string(500'000, 'x'), "','type':[");
+  for (int i = 0; i < 10'000; ++i)
+    absl::StrAppend(&text, "{'type':'fixed','size':1,'name':'F", i, "'},");
+  EXPECT_THAT(
+      RefusalOf(v1::SCHEMA_TYPE_AVRO, begin + "]}", text + "'string']}]}"),
+      testing::HasSubstr("correct the default"));
+}
+
 TEST(CompatibilityTest, AnExpiredCheckIsNoVerdict) {
   const auto parsed = Parse(v1::SCHEMA_TYPE_AVRO, "\"int\"", {});
   EXPECT_EQ(CodeOf(CheckCompatibility(**parsed, **parsed, 1,

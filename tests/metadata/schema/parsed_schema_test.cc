@@ -169,6 +169,32 @@ TEST(ParsedSchemaTest, UndefinedOptionsAreAcceptedAndCompared) {
   EXPECT_THAT(first, testing::StartsWith(canonical("packed=true")));
 }
 
+TEST(ParsedSchemaTest, AReferenceMayHaveAnotherNameThanItsImport) {
+  Imports imports(2);
+  imports[0].set_name("a.proto");
+  imports[0].set_text("message A {}");
+  imports[1].set_name("b.proto");
+  imports[1].set_text("import public 'x.proto'; message B { optional A a=1; }");
+  const auto parsed =
+      ProtobufSchema::Parse(imports[1].text(), {imports[0]}).value();
+  EXPECT_THAT(parsed->TextIn(v1::SCHEMA_FORMAT_SOURCE), HasSubstr("a.proto"));
+  EXPECT_EQ(Parse(kProtobuf, "import 'b.proto'; message C { optional A a=1; }",
+                  imports)
+                .status(),
+            absl::OkStatus());
+}
+
+TEST(ParsedSchemaTest, AnImportNeedsAReferenceOnlyForItsTypes) {
+  EXPECT_EQ(ErrorOf(kProtobuf, "import 'x.proto'; option (x)=1;"), "");
+  EXPECT_THAT(
+      ErrorOf(kProtobuf, "import 'x.proto'; message M { optional X x=1; }"),
+      HasSubstr("x.proto: no reference has this name"));
+}
+
+TEST(ParsedSchemaTest, AnUnknownKeywordMayHaveAnyValue) {
+  EXPECT_EQ(ErrorOf(kJson, "{'nameContains':'a'}"), "");
+}
+
 TEST(ParsedSchemaTest, AMessageWithoutIndexesIsTheFirstOne) {
   const auto parsed = Parse(kProtobuf, "message M {} message N {}", {}).value();
   std::string_view bytes = "\x02\x02\x08\x01";
