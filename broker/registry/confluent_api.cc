@@ -183,6 +183,20 @@ class RestCall : public std::enable_shared_from_this<RestCall> {
                      "only from a local page");
   }
 
+  absl::Status CheckMediaTypes() const {
+    static const RE2& json = *new RE2(
+        R"((?i)application/((vnd\.schemaregistry(\.v1)?\+)?json|\*)|\*/\*|^\*?$)");
+    const std::string type = request_.Header("content-type");
+    if (!request_.body.empty() && !RE2::PartialMatch(type, json) &&
+        !absl::StartsWithIgnoreCase(type, "application/octet-stream"))
+      return RestError(415, "the body has the type " + schema::Excerpt(type),
+                       "send the header Content-Type: application/json");
+    if (!RE2::PartialMatch(request_.Header("accept"), json))
+      return RestError(406, "the header Accept excludes JSON",
+                       "leave it out, or accept application/json");
+    return absl::OkStatus();
+  }
+
   absl::Status CheckRequest(const Route* route) {
     RETURN_IF_ERROR(CheckNotFromPage());
     if (route == nullptr) {
@@ -193,6 +207,7 @@ class RestCall : public std::enable_shared_from_this<RestCall> {
           "contexts, associations, data contracts, encryption and exporters do "
           "not exist here; write a / in a subject as %2F");
     }
+    RETURN_IF_ERROR(CheckMediaTypes());
     if (words_.contains('S')) {
       // ":.:" names the default context, which is the only one.
       subject_ = std::string(absl::StripPrefix(words_['S'], ":.:"));
@@ -288,9 +303,6 @@ class RestCall : public std::enable_shared_from_this<RestCall> {
     request.set_subject(subject_);
     if (id_.has_value()) request.set_id(*id_);
     if (words_.contains('G')) request.set_guid(ToUtf8(words_.at('G')));
-    if (Flag("fetchMaxId"))
-      return RestError(400, "fetchMaxId is not supported",
-                       "use GET /schemas?deleted=true");
     request.set_version(version_);
     request.set_include_deleted(Flag("deleted"));
     const std::string format =
@@ -308,8 +320,13 @@ class RestCall : public std::enable_shared_from_this<RestCall> {
   absl::Status Get() {
     ASSIGN_OR_RETURN(v1::GetSchemaRequest request, Lookup());
     if (request_.method == "POST") {
-      ASSIGN_OR_RETURN(const v1::SchemaVersion sent, SentVersion());
-      *request.mutable_equal_to() = sent.schema();
+      const absl::StatusOr<v1::SchemaVersion> sent = SentVersion();
+      // An unknown subject takes precedence over an invalid schema.
+      if (CodeOf(sent.status()) == ErrorCode::kInvalidSchema)
+        return Ask<v1::GetSchemaResponse>(
+            request, [sent](const auto&) { return sent.status(); });
+      RETURN_IF_ERROR(sent.status());
+      *request.mutable_equal_to() = sent->schema();
     }
     return Ask<v1::GetSchemaResponse>(request, [this](const auto& response) {
       Json json = schema::ToConfluentJson(response.found());
@@ -317,8 +334,18 @@ class RestCall : public std::enable_shared_from_this<RestCall> {
         if (subject_.empty()) json.erase(name);
       }
       if (id_.has_value()) json.erase("id");
-      return Reply(json);
+      return id_.has_value() && Flag("fetchMaxId") ? ReplyWithMaxId(json)
+                                                   : Reply(json);
     });
+  }
+
+  absl::Status ReplyWithMaxId(const Json& found) {
+    // Unlike the read of a known id, this call catches up with the controller.
+    return AskSettings(
+        [this, json = found](const auto&) mutable -> absl::Status {
+          ASSIGN_OR_RETURN(json["maxId"], api_.registry->HighestId());
+          return Reply(json);
+        });
   }
 
   absl::Status GetIds() {
@@ -398,6 +425,8 @@ class RestCall : public std::enable_shared_from_this<RestCall> {
           !absl::SimpleAtoi(request_.Parameter(name), target))
         return RestError(400, absl::StrCat(name, " is not a number"),
                          "correct it");
+      // Both are counted down, which must not overflow.
+      *target = std::max<int64_t>(*target, -1);
     }
     if (id_.has_value()) request.set_id(*id_);
     const std::string prefix = ToUtf8(request_.Parameter("subjectPrefix"));
@@ -459,7 +488,12 @@ class RestCall : public std::enable_shared_from_this<RestCall> {
     v1::ListSchemasRequest request;
     request.set_with_text(true);
     request.set_latest_only(Flag("latestOnly"));
-    return List(request, schema::ToConfluentJson);
+    return List(request, [](const v1::SchemaVersion& each) {
+      Json json = schema::ToConfluentJson(each);
+      // In this list, other registries also name the default type.
+      json["schemaType"] = schema::TextOf(each.schema().type());
+      return json;
+    });
   }
 
   absl::Status AskSettings(

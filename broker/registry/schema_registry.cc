@@ -255,6 +255,11 @@ void SchemaRegistry::Call(const access::Caller& caller,
       });
 }
 
+absl::StatusOr<int64_t> SchemaRegistry::HighestId() const {
+  ASSIGN_OR_RETURN(const image::ClusterImage image, deps_.image());
+  return image.schemas().next_id() - 1;
+}
+
 void SchemaRegistry::Stop() {
   stopping_ = true;
   const auto idle = [this]() ABSL_SHARED_LOCKS_REQUIRED(mutex_) {

@@ -70,6 +70,9 @@ class SchemaRegistry {
             const v1::AlterSchemaSettingsRequest& request,
             const Done<v1::AlterSchemaSettingsResponse>& done);
 
+  // No schema in the broker's image has or had a higher id than this one.
+  absl::StatusOr<int64_t> HighestId() const;
+
   // Ends waiting and later calls with SHUTTING_DOWN, and waits for the others.
   void Stop();
 

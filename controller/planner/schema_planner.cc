@@ -41,10 +41,10 @@ class SchemaPlan {
     RETURN_IF_ERROR(CheckMode(request));
     RETURN_IF_ERROR(CheckSameInputs(checked));
     ASSIGN_OR_RETURN(const int32_t id, ChooseId(checked));
-    ASSIGN_OR_RETURN(const int32_t version, ChooseVersion(request));
+    ASSIGN_OR_RETURN(const Version added, PlaceVersion(request, id));
     internal::v1::SchemaVersionRecord& record = *Add()->mutable_added();
-    Name({request.subject(), version, id}, record);
-    record.set_deleted(request.deleted());
+    Name(added, record);
+    record.set_deleted(added.deleted);
     const image::StoredSchema* const stored = state_.FindSchema(id);
     if (stored == nullptr) {
       *record.mutable_schema() = request.schema();
@@ -61,9 +61,9 @@ class SchemaPlan {
     RETURN_IF_ERROR(CheckRoom(record));
     v1::SchemaVersion& registered = *response.mutable_registered();
     registered.set_subject(request.subject());
-    registered.set_version(version);
+    registered.set_version(added.version);
     registered.set_id(id);
-    registered.set_deleted(request.deleted());
+    registered.set_deleted(added.deleted);
     registered.set_guid(
         schema::GuidText(stored == nullptr ? record.guid() : stored->guid));
     response.set_created(true);
@@ -155,6 +155,20 @@ class SchemaPlan {
                      "that schema permanently");
   }
 
+  const std::string& FingerprintOf(const Version& version) const {
+    return state_.FindSchema(version.id)->fingerprint;
+  }
+
+  // Whether a version only keeps a second id of an earlier version readable.
+  bool IsDuplicate(const Version& version) const {
+    if (!version.deleted || !state_.Referrers(version).empty()) return false;
+    return std::ranges::any_of(
+        state_.IdsOfFingerprint(FingerprintOf(version)), [&](int32_t id) {
+          const Version* const use = state_.FindUse(id, version.subject, true);
+          return use != nullptr && use->version < version.version;
+        });
+  }
+
   // Returns the version that makes the request a repetition, or null.
   absl::StatusOr<const Version*> FindKnown(
       const internal::v1::CheckedSchema& checked) const {
@@ -167,6 +181,11 @@ class SchemaPlan {
     const Version* const known =
         state_.Find(request.subject(), request.version());
     if (known == nullptr || known->id == request.id()) return known;
+    if (FingerprintOf(*known) == checked.fingerprint())
+      return state_.FindUse(request.id(), request.subject(), true);
+    if (IsDuplicate(*known)) return nullptr;
+    // With another number, the references of later imports would silently name
+    // the wrong schema.
     return MakeError(
         ErrorCode::kSchemaChangeRefused,
         absl::StrCat("version ", known->version, " of subject ", known->subject,
@@ -221,17 +240,39 @@ class SchemaPlan {
         "choose a free id, and add the schema with barnabas schema import");
   }
 
-  absl::StatusOr<int32_t> ChooseVersion(
-      const v1::RegisterSchemaRequest& request) const {
-    if (request.id() != 0 && request.version() != 0) return request.version();
-    const Version* const last = state_.Latest(request.subject(), true);
+  // If an equal schema has the number of an imported version, the import
+  // becomes a deleted duplicate with the next number. Records with either id
+  // are then readable. A duplicate moves again if a later import needs its
+  // number.
+  absl::StatusOr<Version> PlaceVersion(const v1::RegisterSchemaRequest& request,
+                                       int32_t id) {
+    const std::string& subject = request.subject();
+    Version wanted{subject, request.version(), id, request.deleted()};
+    if (request.id() == 0 || request.version() == 0) {
+      ASSIGN_OR_RETURN(wanted.version, NextVersion(subject, request.version()));
+      return wanted;
+    }
+    const Version* const taken = state_.Find(subject, request.version());
+    if (taken == nullptr) return wanted;
+    ASSIGN_OR_RETURN(const int32_t next, NextVersion(subject, 0));
+    if (!IsDuplicate(*taken)) return Version{subject, next, id, true};
+    internal::v1::SchemaVersionRecord& moved = *Add()->mutable_added();
+    Name({subject, next, taken->id}, moved);
+    moved.set_deleted(true);
+    Name(*taken, *Add()->mutable_removed());
+    return wanted;
+  }
+
+  // `expected` is 0 if the caller accepts any number.
+  absl::StatusOr<int32_t> NextVersion(const std::string& subject,
+                                      int32_t expected) const {
+    const Version* const last = state_.Latest(subject, true);
     const int64_t next = last == nullptr ? 1 : int64_t{last->version} + 1;
-    if (next <= INT32_MAX &&
-        (request.version() == 0 || request.version() == next))
+    if (next <= INT32_MAX && (expected == 0 || expected == next))
       return static_cast<int32_t>(next);
     return MakeError(ErrorCode::kSchemaChangeRefused,
-                     absl::StrCat("the next version of subject ",
-                                  request.subject(), " would be ", next),
+                     absl::StrCat("the next version of subject ", subject,
+                                  " would be ", next),
                      "ask for that version, or use another subject");
   }
 

@@ -53,6 +53,15 @@ bool IsUnset(const Json& value) {
 }
 
 absl::StatusOr<v1::SchemaVersion> FromConfluentJson(const Json& json) {
+  if (!json.is_object())
+    return MakeError(ErrorCode::kInvalidRequest,
+                     Shown(json) + " is not an object",
+                     "send an object with the member \"schema\"");
+  const Json& references = Member(json, "references");
+  if (!references.is_null() && !references.is_array())
+    return MakeError(ErrorCode::kInvalidRequest,
+                     "\"references\" is " + Shown(references),
+                     "send an array, or leave it out");
   for (const char* const name :
        {"metadata", "ruleSet", "schemaTagsToAdd", "schemaTagsToRemove"}) {
     if (IsUnset(Member(json, name))) continue;
@@ -76,9 +85,8 @@ absl::StatusOr<v1::SchemaVersion> FromConfluentJson(const Json& json) {
     return InvalidSchema(std::string(type.status().message()),
                          HintOf(type.status()));
   schema.set_type(*type);
-  RETURN_IF_ERROR(CheckSchemaSize(schema.text().size(), 0,
-                                  Member(json, "references").size()));
-  for (const Json& each : Member(json, "references")) {
+  RETURN_IF_ERROR(CheckSchemaSize(schema.text().size(), 0, references.size()));
+  for (const Json& each : references) {
     v1::SchemaReference& reference = *schema.add_references();
     reference.set_name(StringOf(Member(each, "name")));
     reference.set_subject(StringOf(Member(each, "subject")));

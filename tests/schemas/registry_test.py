@@ -197,6 +197,13 @@ class RegistryTest(unittest.TestCase):
                 (42205, 'POST', subject + '/versions', {**body, 'id': 9}),
                 (42205, 'POST', subject + '/versions',
                  {**body, 'ruleSet': {'domainRules': [{'name': 'x'}]}}),
+                (400, 'POST', subject + '/versions', -1),
+                (400, 'POST', subject, {**body, 'references': {}}),
+                (40401, 'POST', '/subjects/no', {}),
+                (42201, 'POST', subject, {}),
+                (415, 'POST', subject, body, {'Content-Type': 'text/html'}),
+                (406, 'GET', '/subjects', None, {'Accept': 'text/html'}),
+                ({}, 'GET', '/', None, {'Accept': 'text/html, */*;q=0.8'}),
                 (42208, 'GET', '/subjects/:.test:a/versions'),
                 (42203, 'PUT', '/config', {'compatibility': 'SOME'}),
                 (40408, 'GET', '/config/a%2Fb'),
@@ -214,6 +221,20 @@ class RegistryTest(unittest.TestCase):
                  {'Origin': 'http://localhost', 'Content-Type': 'text/plain'})):
             self.assertEqual(expected, self.rest(*request), request)
         wait_for('the id is unknown', lambda: self.rest('GET', by_id) == 40403)
+
+    def test_max_id_is_the_highest_id_of_all_subjects(self):
+        low, high = (self.register(name, record(name))['id']
+                     for name in ('Low', 'High'))
+        self.assertEqual(high, self.rest(
+            'GET', f'/schemas/ids/{low}?fetchMaxId=true')['maxId'])
+        self.assertNotIn('maxId', self.rest('GET', f'/schemas/ids/{low}'))
+
+    def test_a_list_names_types_and_ignores_a_negative_offset(self):
+        for name in ('listed1', 'listed2'):
+            self.register(name, '"int"')
+        listed = self.rest(
+            'GET', f'/schemas?subjectPrefix=listed&offset={-2**63}')
+        self.assertEqual(['AVRO'] * 2, [each['schemaType'] for each in listed])
 
     def test_brokers_validate_ids_in_both_protocols(self):
         run('barnabas topic create checked -p 1 -c schema.validation=value')
@@ -304,6 +325,33 @@ class RegistryTest(unittest.TestCase):
             barnabas schema import all.json 2>&1 | grep 'imported 0'
             ''')
         run('barnabas dev run -- bash -e steps')
+
+    def test_an_import_restores_the_id_of_a_schema_registered_again(self):
+        for name in ('int', 'long', 'double'):
+            Path(f'{name}.avsc').write_text(record(a=name))
+        Path('steps').write_text("""
+            add() {
+              barnabas schema register t-value $1.avsc
+              echo '{"a":1}' | barnabas produce t -p 0 --schema latest
+            }
+            add int; add long; add double
+            barnabas schema export > all.json
+            barnabas schema delete t-value --permanent -y
+            add int
+            barnabas schema import all.json
+            barnabas schema import all.json 2>&1 | grep 'imported 0'
+            barnabas consume t -o start -e --decode
+            barnabas schema export > after.json
+            barnabas schema delete t-value --permanent -y
+            add long
+            barnabas schema import all.json 2>&1 | grep 'nothing was imported'
+            """)
+        run('barnabas dev run -- bash -e steps')
+        after = json.loads(Path('after.json').read_text())['schemas']
+        self.assertEqual(
+            [(1, 4, False), (2, 2, False), (3, 3, False), (4, 1, True)],
+            [(each['version'], each['id'], 'deleted' in each)
+             for each in after])
 
 
 if __name__ == '__main__':
