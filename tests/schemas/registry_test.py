@@ -326,6 +326,18 @@ class RegistryTest(unittest.TestCase):
             ''')
         run('barnabas dev run -- bash -e steps')
 
+    def test_an_import_skips_the_users_of_a_refused_version(self):
+        self.register('inner', record('Inner', a='int'))
+        done = run('barnabas schema import - --skip-invalid', check=False,
+                   feed=json.dumps([
+                       {'subject': 'inner', 'version': 1, 'id': 7001,
+                        'schema': record('Inner', b='string')},
+                       {'subject': 'outer', 'version': 1, 'id': 7002,
+                        'schema': record(i='Inner'), 'references': [{
+                            'name': 'Inner', 'subject': 'inner',
+                            'version': 1}]}]))
+        self.assertIn('outer:1: it refers to a refused version', done.stderr)
+
     def test_an_import_restores_the_id_of_a_schema_registered_again(self):
         for name in ('int', 'long', 'double'):
             Path(f'{name}.avsc').write_text(record(a=name))

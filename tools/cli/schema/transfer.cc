@@ -172,6 +172,8 @@ class SchemaImporter {
   absl::StatusOr<Versions> Send(const Versions& versions, bool validate_only) {
     Versions added;
     std::set<std::pair<std::string, int32_t>> pending;
+    // Another schema may have the number of a refused version here.
+    std::set<std::pair<std::string, int32_t>> refused;
     for (size_t i = 0; i < versions.size(); ++i) {
       Report(validate_only ? "checked" : "imported", i, versions.size(),
              "versions");
@@ -183,7 +185,16 @@ class SchemaImporter {
             return pending.contains({reference.subject(), reference.version()});
           });
       const absl::StatusOr<bool> created =
-          waits ? CheckIdIsFree(each.id()) : Register(each, validate_only);
+          std::ranges::any_of(each.schema().references(),
+                              [&](const auto& reference) {
+                                return refused.contains(
+                                    {reference.subject(), reference.version()});
+                              })
+              ? MakeError(ErrorCode::kSchemaChangeRefused,
+                          "it refers to a refused version",
+                          "correct that version")
+          : waits ? CheckIdIsFree(each.id())
+                  : Register(each, validate_only);
       if (created.value_or(false)) {
         added.push_back(&each);
         pending.emplace(each.subject(), each.version());
@@ -199,6 +210,7 @@ class SchemaImporter {
             code != ErrorCode::kLimitExceeded)
           return status;
         Refuse(status);
+        refused.emplace(each.subject(), each.version());
       }
     }
     return added;
@@ -228,7 +240,12 @@ class SchemaImporter {
     request.set_validate_only(validate_only);
     request.set_request_id(session_.RequestId());
     ASSIGN_OR_RETURN(const auto response, admin_->RegisterSchema(request));
-    if (response.registered().deleted() != version.deleted())
+    if (response.registered().version() != version.version())
+      session_.WarnDespiteQuiet(
+          absl::StrCat(version.subject(), ":", version.version(),
+                       " has another id here, so id ", version.id(),
+                       " is version ", response.registered().version()));
+    else if (response.registered().deleted() != version.deleted())
       session_.WarnDespiteQuiet(absl::StrCat(
           version.subject(), ":", version.version(), " is deleted only ",
           version.deleted() ? "in the source" : "here",
