@@ -248,7 +248,7 @@ absl::StatusOr<TopicTables*> TopicCatalog::Find(const std::string& name) {
     if (access().schemas != nullptr) access().schemas->TakeMissing();
     if (options_.earlier_columns.contains(topic)) {
       for (const auto& field : options_.earlier_columns.at(topic).fields())
-        columns.Add(field.name, field.type);
+        columns.AddLike(field);
     }
     for (const auto& [owner, fields] : options_.choices.fields) {
       if (owner != topic && owner != name) continue;

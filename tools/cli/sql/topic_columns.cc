@@ -278,6 +278,12 @@ TopicColumns::Field* TopicColumns::Add(const std::string& name,
   return &fields_.back();
 }
 
+void TopicColumns::AddLike(const Field& other) {
+  if (Find(other.name) >= 0) return;
+  if (Field* added = Add(other.name, other.type))
+    added->is_time = other.is_time;
+}
+
 std::vector<std::string> TopicColumns::Names() const {
   std::vector<std::string> names(std::begin(kRecordColumnNames),
                                  std::end(kRecordColumnNames));

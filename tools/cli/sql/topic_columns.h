@@ -73,6 +73,8 @@ class TopicColumns {
 
   // Returns the new or known field, or null beyond kFieldsMax.
   Field* Add(const std::string& name, FieldType type = FieldType::kStored);
+  // Adds a field of other columns with its type, unless its name is known.
+  void AddLike(const Field& other);
   // Returns the index in fields(), or -1.
   int Find(const std::string& name) const {
     const auto found = indexes_.find(name);

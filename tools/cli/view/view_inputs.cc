@@ -103,7 +103,7 @@ absl::StatusOr<ViewInputs> WithNewFields(TopicCatalog::Options options,
   for (const auto& [topic, sample] : samples) {
     for (const auto& field : sample.fields()) {
       // Other fields would change what SELECT * means.
-      if (is_named(field.column)) inputs[topic].Add(field.name, field.type);
+      if (is_named(field.column)) inputs[topic].AddLike(field);
     }
   }
   return inputs;

@@ -102,6 +102,18 @@ class SchemasTest(dev_cluster.ClusterTest):
             self.assertEqual([(6,)],
                              stored(f'{name}.db', 'SELECT sum(a) FROM t'))
 
+    def test_a_later_timestamp_of_a_view_is_ordered_by_time(self):
+        fill('times', record('Event', a='int'), {'a': 1})
+        view('times', 'a FROM new.times WHERE 0')
+        run('barnabas schema set-level times-value none')
+        for unit, digits in ('millis', '500'), ('micros', '500001'):
+            fill('times', record('Event', at={
+                'type': 'long', 'logicalType': f'timestamp-{unit}'}),
+                {'at': f'2026-03-01T12:00:00.{digits}Z'})
+        view('times', "at FROM new.times WHERE at > '2026-03-01T12:00:00.500Z'")
+        self.assertEqual([('2026-03-01T12:00:00.500001Z',)],
+                         stored('times.db', 'SELECT a FROM t'))
+
     def test_binary_values_give_a_view_no_warning(self):
         produce('binary', [{'value': b'\0\1\2\3\4\5'}])
         self.assertEqual('', view('binary', 'hex(_value) FROM new.binary'))
