@@ -24,7 +24,8 @@ BrokerServices::BrokerServices(const Deps& deps)
           }),
       security_(
           MakeSecurityService(deps.context, deps.forwarder, deps.security)),
-      schemas_(MakeSchemasService(deps.schemas)) {}
+      schemas_(MakeSchemasService(deps.schemas)),
+      mirrors_(deps.context, deps.forwarder) {}
 
 std::vector<rpc::ServedService> BrokerServices::All() {
   return {
@@ -40,6 +41,7 @@ std::vector<rpc::ServedService> BrokerServices::All() {
       {v1::NodeAdmin::service_full_name(), &node_admin_},
       {kSecurityService, security_.get()},
       {kSchemasService, schemas_.get()},
+      {v1::Mirrors::service_full_name(), &mirrors_},
   };
 }
 
@@ -55,7 +57,8 @@ std::vector<std::string> BrokerServices::Names() {
           v1::QuorumAdmin::service_full_name(),
           v1::NodeAdmin::service_full_name(),
           kSecurityService,
-          kSchemasService};
+          kSchemasService,
+          v1::Mirrors::service_full_name()};
 }
 
 }  // namespace barnabas::broker

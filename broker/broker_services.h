@@ -15,6 +15,7 @@
 #include "broker/service/consumer_service.h"
 #include "broker/service/discovery_service.h"
 #include "broker/service/forwarded_services.h"
+#include "broker/service/mirrors_service.h"
 #include "broker/service/producer_service.h"
 #include "broker/service/schemas_service.h"
 #include "broker/service/security_service.h"
@@ -62,6 +63,7 @@ class BrokerServices {
   rpc::NodeAdminService node_admin_;
   const std::unique_ptr<grpc::Service> security_;
   const std::unique_ptr<grpc::Service> schemas_;
+  MirrorsService mirrors_;
 };
 
 }  // namespace barnabas::broker

@@ -147,6 +147,8 @@ kafka::Error KafkaErrorOf(ErrorCode code, const kafka::Api& api,
     case ErrorCode::kLimitExceeded:
       return api.name.ends_with("OffsetCommit") ? Error::kOffsetMetadataTooLarge
                                                 : Error::kPolicyViolation;
+    case ErrorCode::kReadOnlyTopic:
+      return Error::kPolicyViolation;
     case ErrorCode::kNothingToChange:
       return api.name == "ElectLeaders" ? Error::kElectionNotNeeded
                                         : Error::kNoReassignmentInProgress;
@@ -226,6 +228,9 @@ kafka::Error KafkaErrorOf(ErrorCode code, const kafka::Api& api,
                  ? Error::kTransactionalIdNotFound
                  : Error::kInvalidProducerIdMapping;
     case ErrorCode::kInternal:
+    case ErrorCode::kUnknownMirror:
+    case ErrorCode::kMirrorAlreadyExists:
+    case ErrorCode::kWrongMirrorState:
     case ErrorCode::kUnknownSubject:
     case ErrorCode::kUnknownSchemaVersion:
     case ErrorCode::kUnknownSchema:

@@ -84,7 +84,8 @@ std::set<TopicPartition> AffectedPartitions(const image::ClusterImage& before,
   }
   for (const TopicId& topic : changes.changed_topics) {
     if (changes.settings.contains(
-            {image::ConfigScope::kTopic, topic.ToString()})) {
+            {image::ConfigScope::kTopic, topic.ToString()}) ||
+        before.FindTopic(topic)->mirror != target.FindTopic(topic)->mirror) {
       AddPartitionsOf(target.FindTopic(topic), &affected);
     }
   }

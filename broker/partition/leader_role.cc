@@ -9,6 +9,8 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/types/span.h"
+#include "broker/partition/mirror_rules.h"
+#include "metadata/image/topic_state.h"
 #include "proto/types/error.h"
 #include "proto/types/limits.h"
 #include "storage/record/batch_header.h"
@@ -152,6 +154,16 @@ void LeaderRole::Produce(ProducedBatch batch) {
     held_.push_back(std::move(batch));
     return;
   }
+  if (batch.mirrored != nullptr) return AppendMirrored(batch);
+  if (image::IsUnpromoted(settings_.mirror.get())) {
+    // Kafka's clients add a partition to a transaction before they are refused.
+    // Its marker must not take an offset of the source.
+    if (batch.header.IsMarker()) return AcknowledgeEnd(batch);
+    return acks_.Refuse(
+        batch, MakeError(ErrorCode::kLeaderNotAvailable,
+                         "the partition has not applied its promotion yet",
+                         "try again"));
+  }
   if (batch.records != nullptr) {
     Gather(std::move(batch));
     return;
@@ -164,13 +176,36 @@ void LeaderRole::Produce(ProducedBatch batch) {
 
 bool LeaderRole::PassGate(ProducedBatch* batch) {
   const TransactionGate::Verdict verdict = deps_.gate->Check(batch);
-  if (verdict == TransactionGate::Verdict::kRepeated) {
-    const Offset end = log_->facts().log_end;
-    acks_.Add(*batch, {end, end}, state_->epoch(),
-              {end, end, /*duplicate=*/true, std::nullopt});
-    Advance();
-  }
+  if (verdict == TransactionGate::Verdict::kRepeated) AcknowledgeEnd(*batch);
   return verdict == TransactionGate::Verdict::kAppend;
+}
+
+void LeaderRole::AcknowledgeEnd(const ProducedBatch& batch) {
+  const Offset end = log_->facts().log_end;
+  acks_.Add(batch, {end, end}, state_->epoch(),
+            {end, end, /*duplicate=*/true, std::nullopt});
+  Advance();
+}
+
+void LeaderRole::AppendMirrored(const ProducedBatch& batch) {
+  absl::Status status = CheckMirrorAppend(
+      settings_.mirror.get(), *batch.mirrored->entry, log_->facts().log_end);
+  if (!status.ok()) return acks_.Refuse(batch, status);
+  int64_t bytes = 0;
+  for (const record::BatchView& each : batch.mirrored->batches) {
+    status = log_->AppendAsLeader({.header = each.header,
+                                   .slices = {&each.bytes, 1},
+                                   .mirrored = true},
+                                  state_->epoch())
+                 .status();
+    if (!status.ok()) break;
+    counters_.produced_records->Add(each.header.record_count);
+    bytes += each.header.SizeBytes();
+  }
+  counters_.produced_bytes->Add(bytes);
+  status.ok() ? AcknowledgeEnd(batch) : acks_.Refuse(batch, status);
+  if (bytes > 0) AfterAppend({}, bytes);
+  if (!status.ok()) OnAppendFailed(status);
 }
 
 void LeaderRole::Gather(ProducedBatch batch) {

@@ -185,6 +185,9 @@ class LeaderRole {
   // Returns whether a batch of a transaction may be appended now.
   bool PassGate(ProducedBatch* batch);
   void AppendOne(ProducedBatch batch);
+  void AppendMirrored(const ProducedBatch& batch);
+  // Appends nothing, and acknowledges when the whole log is stored.
+  void AcknowledgeEnd(const ProducedBatch& batch);
   void AppendGathered(const GatheredBatch& gathered);
   void OnAppendFailed(const absl::Status& why);
   void AfterAppend(const log::AppendOutcome& outcome, int64_t bytes);

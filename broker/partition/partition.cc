@@ -13,6 +13,7 @@
 #include "broker/partition/batch_verification.h"
 #include "broker/partition/core/leader_state.h"
 #include "broker/partition/log_report.h"
+#include "broker/partition/mirror_rules.h"
 #include "broker/partition/retention.h"
 #include "proto/types/offsets_topic.h"
 #include "proto/types/status_macros.h"
@@ -665,7 +666,10 @@ void Partition::Produce(ProducedBatch batch) {
   absl::Status checked = CheckProduce(batch);
   // If the disk is full, a replica with free space takes over. Markers may use
   // the reserve, because readers wait for them.
-  if (checked.ok() && deps_.disk != nullptr && !batch.header.IsMarker()) {
+  const bool writes =
+      batch.mirrored == nullptr || !batch.mirrored->batches.empty();
+  if (checked.ok() && writes && deps_.disk != nullptr &&
+      !batch.header.IsMarker()) {
     const absl::Status space = deps_.disk->Check();
     if (!space.ok() && !leader_.YieldToAny()) checked = space;
   }

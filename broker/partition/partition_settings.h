@@ -11,6 +11,7 @@
 #include <string>
 #include <vector>
 
+#include "barnabas/v1/mirrors.pb.h"
 #include "proto/types/units.h"
 #include "storage/log/log_config.h"
 
@@ -41,6 +42,8 @@ struct PartitionSettings {
   int64_t catch_up_bytes_per_second = 100 * kMiB;
   // Null without schema.validation.
   std::shared_ptr<const SchemaSubjects> schemas = nullptr;
+  // That of image::TopicState.
+  std::shared_ptr<const v1::MirrorTopic> mirror = nullptr;
 
   bool operator==(const PartitionSettings&) const = default;
 };

@@ -92,6 +92,8 @@ struct BatchTransaction {
   Offset marked_end = Offset(0);
 };
 
+struct MirroredBatches;
+
 struct ProducedBatch {
   std::shared_ptr<ProduceSink> sink;
   uint64_t ticket = 0;
@@ -117,6 +119,9 @@ struct ProducedBatch {
 
   // Structured records without a producer id, to be merged with others.
   std::unique_ptr<v1::RecordBatch> records;
+
+  // Instead of both: the batches of a mirror. The sink owns them.
+  const MirroredBatches* mirrored = nullptr;
 };
 
 }  // namespace barnabas::broker

@@ -96,7 +96,9 @@ PartitionSettings SettingsOf(const image::ClusterImage& image,
                                         ? kMemoryBytes / 16
                                         : of_broker.producer_state_max_bytes();
   settings.min_insync_replicas = of_topic.min_insync_replicas;
-  if (of_topic.cleanup.deletes) {
+  settings.mirror = topic.mirror;
+  // The log start of a copy follows its source.
+  if (of_topic.cleanup.deletes && !topic.IsReadOnly()) {
     settings.retention_ms = of_topic.retention_ms;
     settings.retention_bytes = of_topic.retention_bytes;
     if (of_topic.retention_ms >= 0) {

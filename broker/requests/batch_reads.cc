@@ -32,6 +32,15 @@ int64_t RemoveEmptyBatches(char* batches, size_t size) {
   return static_cast<int64_t>(kept);
 }
 
+bool MayHaveEmptyBatches(const Partition& partition, Offset from) {
+  const PartitionSettings settings = partition.settings();
+  if (settings.log.compaction.enabled) return true;
+  if (settings.mirror == nullptr) return false;
+  const auto& ends = settings.mirror->final_ends();
+  const int32_t index = partition.key().partition.value();
+  return ends.empty() || (index < ends.size() && from.value() < ends[index]);
+}
+
 // A batch without records is only a header.
 bool HasNoRecords(const BatchRead& read) {
   return read.size() <= int64_t{record::kBatchHeaderBytes};
@@ -118,7 +127,7 @@ absl::Status BatchReads::ReadOnce(BatchRead& read, int64_t bytes_max) {
     return memory = buffer->bytes();
   };
   const bool ranges =
-      ranges_ && !read.partition->settings().log.compaction.enabled;
+      ranges_ && !MayHaveEmptyBatches(*read.partition, read.next);
   const log::RangeLimits limits{
       .bytes_max = bytes_max,
       .copied_bytes_max = copies_left_,

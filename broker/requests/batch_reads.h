@@ -6,7 +6,7 @@
 // loop. Errors of a partition are in its BatchRead. Damage is confirmed and
 // reported, and gives the error of ReplicaFallback.
 //
-// Batches from which compaction has removed all records are left out, because
+// The empty batches of compaction and of mirrors are left out, because
 // kafka-go fails on two in a row. If there are no others, a commit marker
 // without a producer takes their place, so that the client moves past them.
 #ifndef BARNABAS_BROKER_REQUESTS_BATCH_READS_H_

@@ -12,6 +12,7 @@
 #include "broker/requests/schema_rule.h"
 #include "broker/requests/topic_lookup.h"
 #include "client/rpc/murmur2.h"
+#include "metadata/view/mirror_board.h"
 #include "proto/types/error.h"
 #include "proto/types/limits.h"
 #include "proto/types/status_macros.h"
@@ -34,7 +35,7 @@ absl::Status Invalid(std::string_view what, std::string_view hint) {
 }
 
 absl::Status CheckWritable(const image::TopicState& topic, ErrorCode code) {
-  if (!topic.IsInternal()) return absl::OkStatus();
+  if (!topic.IsInternal()) return view::CheckNoCopy(topic);
   return MakeError(
       code,
       absl::StrCat("topic ", topic.name,

@@ -9,6 +9,7 @@
 #include "controller/planner/election_planner.h"
 #include "controller/planner/isr_planner.h"
 #include "controller/planner/loss_planner.h"
+#include "controller/planner/mirror_planner.h"
 #include "controller/planner/offsets_topic_planner.h"
 #include "controller/planner/producer_id_planner.h"
 #include "controller/planner/reassignment_planner.h"
@@ -105,6 +106,9 @@ struct Planner {
   }
   auto operator()(const internal::v1::ChangeSchemasRequest& request) const {
     return planner::PlanChangeSchemas(context, request);
+  }
+  auto operator()(const v1::AlterMirrorRequest& request) const {
+    return planner::PlanAlterMirror(context, request);
   }
   auto operator()(const v1::AlterQuotasRequest& request) const {
     return planner::PlanAlterQuotas(context, request);

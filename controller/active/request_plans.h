@@ -16,6 +16,7 @@
 #include "barnabas/internal/v1/schema_store.pb.h"
 #include "barnabas/v1/cluster_admin.pb.h"
 #include "barnabas/v1/config_admin.pb.h"
+#include "barnabas/v1/mirrors.pb.h"
 #include "barnabas/v1/quorum_admin.pb.h"
 #include "barnabas/v1/topic_admin.pb.h"
 #include "controller/planner/access_planner.h"
@@ -38,7 +39,8 @@ using AdminRequest = std::variant<
     internal::v1::CreateOffsetsTopicRequest, v1::CreateAclsRequest,
     v1::DeleteAclsRequest, planner::UserChanges, v1::AlterRolesRequest,
     v1::SetAuthorizationRequest, v1::AlterQuotasRequest,
-    v1::ConfirmLossesRequest, internal::v1::ChangeSchemasRequest>;
+    v1::ConfirmLossesRequest, internal::v1::ChangeSchemasRequest,
+    v1::AlterMirrorRequest>;
 
 using AdminResponse = std::variant<
     v1::CreateTopicsResponse, v1::AlterTopicsResponse,
@@ -51,7 +53,8 @@ using AdminResponse = std::variant<
     internal::v1::CreateOffsetsTopicResponse, v1::CreateAclsResponse,
     v1::DeleteAclsResponse, v1::AlterUsersResponse, v1::AlterRolesResponse,
     v1::SetAuthorizationResponse, v1::AlterQuotasResponse,
-    v1::ConfirmLossesResponse, internal::v1::ChangeSchemasResponse>;
+    v1::ConfirmLossesResponse, internal::v1::ChangeSchemasResponse,
+    v1::AlterMirrorResponse>;
 
 // `connected` returns whether a broker has an open session.
 absl::StatusOr<command::Planned<AdminResponse>> PlanRequest(

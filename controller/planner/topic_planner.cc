@@ -12,6 +12,7 @@
 #include "controller/planner/topic_creation.h"
 #include "metadata/command/seeded_random.h"
 #include "metadata/image/topic_state.h"
+#include "metadata/view/mirror_board.h"
 #include "metadata/view/topic_ref.h"
 #include "proto/types/error.h"
 #include "proto/types/error_proto.h"
@@ -59,8 +60,9 @@ absl::Status CheckNotInternal(const image::TopicState& topic) {
 // The partitions planned so far by this call of AddPartitions.
 class PlannedPartitions {
  public:
-  explicit PlannedPartitions(const PlanContext& context)
+  PlannedPartitions(const PlanContext& context, bool of_mirror)
       : context_(context),
+        of_mirror_(of_mirror),
         draw_(context.seed),
         partitions_(context.image.totals().partitions) {}
 
@@ -72,6 +74,7 @@ class PlannedPartitions {
     ASSIGN_OR_RETURN(const image::TopicState* const topic,
                      view::ResolveTopic(context_.image, reference));
     RETURN_IF_ERROR(CheckNotInternal(*topic));
+    if (!of_mirror_) RETURN_IF_ERROR(view::CheckNoCopy(*topic));
     if (!seen_.insert(item.name()).second) {
       return MakeError(ErrorCode::kInvalidRequest,
                        "the call names it more than once", "name it once");
@@ -156,6 +159,7 @@ class PlannedPartitions {
   }
 
   const PlanContext context_;
+  const bool of_mirror_;
   command::SeededRandom draw_;
   std::set<std::string> seen_;
   int64_t partitions_;
@@ -205,9 +209,10 @@ absl::StatusOr<command::Planned<v1::CreateTopicsResponse>> PlanCreateTopics(
 }
 
 absl::StatusOr<command::Planned<v1::AddPartitionsResponse>> PlanAddPartitions(
-    const PlanContext& context, const v1::AddPartitionsRequest& request) {
+    const PlanContext& context, const v1::AddPartitionsRequest& request,
+    bool of_mirror) {
   RETURN_IF_ERROR(CheckItemCount("topics", request.topics_size()));
-  PlannedPartitions growth(context);
+  PlannedPartitions growth(context, of_mirror);
   v1::AddPartitionsResponse response;
   for (const v1::AddPartitions& item : request.topics()) {
     v1::TopicResult& result = *response.add_results();

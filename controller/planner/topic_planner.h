@@ -21,8 +21,10 @@ namespace barnabas::planner {
 absl::StatusOr<command::Planned<v1::CreateTopicsResponse>> PlanCreateTopics(
     const PlanContext& context, const v1::CreateTopicsRequest& request);
 
+// Only a mirror adds partitions to its copies.
 absl::StatusOr<command::Planned<v1::AddPartitionsResponse>> PlanAddPartitions(
-    const PlanContext& context, const v1::AddPartitionsRequest& request);
+    const PlanContext& context, const v1::AddPartitionsRequest& request,
+    bool of_mirror = false);
 
 absl::StatusOr<command::Planned<v1::DeleteTopicsResponse>> PlanDeleteTopics(
     const PlanContext& context, const v1::DeleteTopicsRequest& request);

@@ -85,6 +85,12 @@ std::optional<AuditedChange> AuditedRecord(
                        internal::v1::RecordLoss::REPORT_CONFIRMED
                    ? "confirm a loss"
                    : "change leaders or replicas"}};
+    case Record::kTopicChange: {
+      const v1::MirrorTopic& copy = record.topic_change().mirror();
+      if (copy.state_version() != step.after.version().value()) break;
+      return {{"alter", AuditedTopic(step, record.topic_change().topic_id()),
+               v1::MirrorState_Name(copy.state())}};
+    }
     case Record::kLossReport:
       return {{"alter", "cluster",
                "confirm a loss of " + record.loss_report().subject()}};
@@ -120,6 +126,7 @@ std::optional<AuditedChange> AuditedRecord(
     case Record::kBrokerChange:
     case Record::kUnregisterBroker:
     case Record::kVoters:
+    case Record::kMirror:
     case Record::kFeatureLevel:
       return {{"alter", "cluster", record.ShortDebugString()}};
     case Record::kBootstrap:
@@ -131,7 +138,6 @@ std::optional<AuditedChange> AuditedRecord(
     case Record::kProducerIds:
     case Record::kLeader:
     case Record::kNoOp:
-    case Record::kTopicChange:
     case Record::KIND_NOT_SET:
       break;
   }

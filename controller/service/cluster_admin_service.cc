@@ -210,7 +210,11 @@ absl::Status ClusterAdminService::FindProblems(
   // partitions.
   const bool taken =
       deps_.workers->Run([done = std::move(done), image = deps_.driver->image(),
-                          inputs] { done(view::CheckHealth(image, inputs)); });
+                          inputs, mirrors = deps_.mirrors]() mutable {
+        std::ranges::move(mirrors->Review(image),
+                          std::back_inserter(inputs.findings));
+        done(view::CheckHealth(image, inputs));
+      });
   return taken ? absl::OkStatus() : Overloaded();
 }
 

@@ -18,6 +18,7 @@
 #include "controller/service/active_driver.h"
 #include "controller/service/history_guard.h"
 #include "controller/service/lost_records.h"
+#include "controller/service/mirrors_service.h"
 #include "controller/service/quorum_peers.h"
 #include "metadata/raft/voter_set.h"
 #include "metadata/view/feature_view.h"
@@ -44,6 +45,7 @@ class ClusterAdminService final : public v1::ClusterAdmin::CallbackService {
     // May be null.
     rpc::AccessRecorder* recorder = nullptr;
     const HistoryGuard* guard = nullptr;
+    MirrorsService* mirrors = nullptr;
   };
 
   explicit ClusterAdminService(const Deps& deps) : deps_(deps) {}

@@ -127,10 +127,12 @@ class RunningControllerServices final : public ControllerServices {
         config_(deps.driver),
         discovery_({deps.loop, deps.driver, &watches_, deps.self.id,
                     deps.cluster_id, deps.started_ms}),
+        mirrors_(
+            {&deps.loop->clock(), deps.workers, deps.driver, deps.registry}),
         cluster_({deps.loop, deps.workers, deps.driver, deps.quorum, deps.peers,
                   &losses_, deps.self, deps.open_peer_listener, deps.recorder,
-                  &guard_}),
-        gauges_({deps.loop, deps.driver, &cluster_, deps.registry}),
+                  &guard_, &mirrors_}),
+        gauges_({deps.loop, deps.driver, &cluster_, deps.registry, &mirrors_}),
         quorum_({deps.loop, deps.driver, deps.quorum, deps.peers, deps.self,
                  deps.cluster_id, deps.configured}),
         recovery_({deps.loop, deps.workers, deps.driver, deps.quorum, &guard_,
@@ -155,6 +157,7 @@ class RunningControllerServices final : public ControllerServices {
         {v1::QuorumAdmin::service_full_name(), &quorum_},
         {internal::v1::Recovery::service_full_name(), &recovery_},
         {internal::v1::SchemaStore::service_full_name(), &schemas_},
+        {v1::Mirrors::service_full_name(), &mirrors_},
         {kSecurityService, security_.get()},
     };
   }
@@ -245,6 +248,7 @@ class RunningControllerServices final : public ControllerServices {
   TopicAdminService topics_;
   ConfigAdminService config_;
   DiscoveryService discovery_;
+  MirrorsService mirrors_;
   ClusterAdminService cluster_;
   HealthGauges gauges_;
   QuorumAdminService quorum_;

@@ -37,6 +37,7 @@ void HealthGauges::Start() {
 void HealthGauges::Renew() {
   const bool outdated = !deps_.driver->CheckNotSuspended().ok();
   if (outdated || !deps_.driver->leading()) {
+    deps_.mirrors->Review(image::ClusterImage());
     // All other findings would come from the outdated metadata.
     for (const auto& [kind, gauge] : gauges_) {
       gauge->Set(outdated && kind == v1::HEALTH_KIND_METADATA_OUTDATED ? 1 : 0);

@@ -29,6 +29,7 @@ class HealthGauges {
     ClusterAdminService* cluster = nullptr;
     // May be null, for no metrics.
     env::Registry* registry = nullptr;
+    MirrorsService* mirrors = nullptr;
   };
 
   explicit HealthGauges(const Deps& deps);

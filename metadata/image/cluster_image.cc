@@ -45,6 +45,7 @@ Term ClusterImage::term() const { return parts_->term; }
 const access::Rules& ClusterImage::rules() const { return *parts_->rules; }
 
 const SchemaState& ClusterImage::schemas() const { return parts_->schemas; }
+const Mirrors& ClusterImage::mirrors() const { return *parts_->mirrors; }
 
 const TopicState* ClusterImage::FindTopic(std::string_view name) const {
   const TopicLink* found = parts_->topics_by_name.Find(name);

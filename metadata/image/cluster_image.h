@@ -48,6 +48,8 @@ using SettingMap = std::map<std::string, std::string>;
 enum class ConfigScope { kCluster, kBroker, kTopic };
 
 using ReportedLosses = std::vector<internal::v1::LossReportRecord>;
+// By name.
+using Mirrors = std::map<std::string, v1::Mirror>;
 
 struct ImageParts;
 class SchemaState;
@@ -70,6 +72,7 @@ class ClusterImage {
   // Valid as long as this image.
   const access::Rules& rules() const;
   const SchemaState& schemas() const;
+  const Mirrors& mirrors() const;
   // What brokers have reported and no operator has confirmed, oldest first.
   const ReportedLosses& reported_losses() const;
 

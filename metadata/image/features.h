@@ -26,6 +26,7 @@
 //             11: safeguards that all nodes must know; docs/upgrade.md lists
 //                 them
 //             12: schemas, and ACLs of their subjects
+//             13: mirrors
 //
 // A feature has level 1 until it is raised, and a node that lists no features
 // supports level 1.
@@ -66,8 +67,10 @@ inline constexpr int32_t kAccessLevel = 10;
 inline constexpr int32_t kSafeguardsLevel = 11;
 // The level that the schema registry requires.
 inline constexpr int32_t kSchemasLevel = 12;
+// The level that mirrors require.
+inline constexpr int32_t kMirrorsLevel = 13;
 // The level of new clusters, and the highest one.
-inline constexpr int32_t kReleasedLevel = 12;
+inline constexpr int32_t kReleasedLevel = 13;
 
 using FeatureRanges = std::vector<FeatureRange>;
 using FeatureRangeList =

@@ -95,6 +95,7 @@ struct ImageParts {
   PersistentMap<SettingsKey, SettingsState> settings;
   std::shared_ptr<const access::Rules> rules = access::NoRules();
   SchemaState schemas;
+  std::shared_ptr<const Mirrors> mirrors = std::make_shared<Mirrors>();
   std::shared_ptr<const ReportedLosses> reported_losses =
       std::make_shared<ReportedLosses>();
 };

@@ -237,6 +237,8 @@ absl::Status Replay(const internal::v1::TopicRecord& record, LogIndex offset,
   }
   topic.name = record.name();
   topic.version = offset;
+  if (record.has_mirror())
+    topic.mirror = std::make_shared<v1::MirrorTopic>(record.mirror());
   state.AddTopic(std::move(topic));
   return absl::OkStatus();
 }
@@ -252,7 +254,10 @@ absl::StatusOr<TopicId> KnownTopic(std::string_view text,
 absl::Status Replay(const internal::v1::TopicChangeRecord& record,
                     LogIndex offset, DeltaState& state) {
   ASSIGN_OR_RETURN(const TopicId id, KnownTopic(record.topic_id(), state));
-  state.ChangeTopic(id).version = offset;
+  TopicState& topic = state.ChangeTopic(id);
+  topic.version = offset;
+  if (record.has_mirror())
+    topic.mirror = std::make_shared<v1::MirrorTopic>(record.mirror());
   return absl::OkStatus();
 }
 
@@ -387,6 +392,19 @@ absl::Status Replay(const internal::v1::SchemaRecord& record, LogIndex offset,
   return state.next().schemas.Apply(record);
 }
 
+absl::Status Replay(const internal::v1::MirrorRecord& record, LogIndex offset,
+                    DeltaState& state) {
+  const auto level = state.next().features.find(kMetadataFeature);
+  if (level == state.next().features.end() || level->second < kMirrorsLevel)
+    return Contradiction("the feature level permits no mirrors");
+  auto mirrors = std::make_shared<Mirrors>(*state.next().mirrors);
+  mirrors->erase(record.mirror().name());
+  if (!record.removed())
+    mirrors->emplace(record.mirror().name(), record.mirror());
+  state.next().mirrors = std::move(mirrors);
+  return absl::OkStatus();
+}
+
 absl::Status ReplayAccess(const ClusterRecord& record, LogIndex offset,
                           DeltaState& state) {
   const auto level = state.next().features.find(kMetadataFeature);
@@ -447,6 +465,8 @@ absl::Status ReplayRecord(const ClusterRecord& record, LogIndex offset,
       return Replay(record.producer_ids(), offset, state);
     case ClusterRecord::kLossReport:
       return Replay(record.loss_report(), offset, state);
+    case ClusterRecord::kMirror:
+      return Replay(record.mirror(), offset, state);
     case ClusterRecord::kSchema:
       return Replay(record.schema(), offset, state);
     case ClusterRecord::kLeader:

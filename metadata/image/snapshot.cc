@@ -115,6 +115,7 @@ void AddTopic(const TopicState& topic, Entries& entries) {
       entries.Add(topic.version)->mutable_topic();
   record->set_name(topic.name);
   record->set_topic_id(id);
+  if (topic.mirror != nullptr) *record->mutable_mirror() = *topic.mirror;
   for (size_t i = 0; i < topic.partitions.size(); ++i) {
     const PartitionState& state = topic.partitions[i];
     internal::v1::PartitionRecord* partition =
@@ -189,6 +190,8 @@ std::vector<CommittedEntry> SnapshotOf(const ClusterImage& image) {
     *entries.Add(parts.version)->mutable_loss_report() = loss;
   parts.schemas.WriteRecords(
       [&] { return entries.Add(parts.version)->mutable_schema(); });
+  for (const auto& [name, mirror] : image.mirrors())
+    *entries.Add(parts.version)->mutable_mirror()->mutable_mirror() = mirror;
   return entries.Finish(image);
 }
 

@@ -7,6 +7,7 @@
 #define BARNABAS_METADATA_IMAGE_TOPIC_STATE_H_
 
 #include <cstdint>
+#include <memory>
 #include <string>
 #include <vector>
 
@@ -72,14 +73,21 @@ struct PartitionState {
   bool HasLeader() const { return leader != kNoBroker; }
 };
 
+inline bool IsUnpromoted(const v1::MirrorTopic* copy) {
+  return copy != nullptr && copy->state() != v1::MIRROR_STATE_PROMOTED;
+}
+
 struct TopicState {
   TopicId id;
   std::string name;
   LogIndex version;
   std::vector<PartitionState> partitions;
+  // Null unless a mirror has created the topic.
+  std::shared_ptr<const v1::MirrorTopic> mirror = nullptr;
 
   bool operator==(const TopicState&) const = default;
   bool IsInternal() const { return IsInternalTopic(name); }
+  bool IsReadOnly() const { return IsUnpromoted(mirror.get()); }
 };
 
 }  // namespace barnabas::image

@@ -262,6 +262,7 @@ absl::StatusOr<v1::DescribeTopicResponse> DescribeTopic(
   response.set_version(topic->version.value());
   response.set_replication_factor(FactorOf(*topic));
   response.set_internal(topic->IsInternal());
+  if (topic->IsReadOnly()) response.set_mirror(topic->mirror->mirror());
   for (size_t i = 0; i < topic->partitions.size(); ++i) {
     *response.add_partitions()->mutable_partition() = DescribePartition(
         image, topic->partitions[i], PartitionIndex(static_cast<int32_t>(i)));

@@ -126,11 +126,12 @@ constexpr bool HasShortLength(const FieldRule& rule) {
 
 class Decoder {
  public:
-  Decoder(std::string_view bytes, Format format)
-      : in_(bytes), format_(format) {}
+  Decoder(std::string_view bytes, Format format,
+          int64_t elements_max = kKafkaElementsMax)
+      : in_(bytes), format_(format), elements_left_(elements_max) {}
 
   // Returns false if the bytes are malformed, or have more than
-  // kKafkaElementsMax elements in arrays. Like Kafka, it ignores bytes after
+  // `elements_max` elements in arrays. Like Kafka, it ignores bytes after
   // the message.
   template <typename Message>
   [[nodiscard]] bool Decode(Message& message) {
@@ -235,7 +236,7 @@ class Decoder {
 
   Reader in_;
   const Format format_;
-  int64_t elements_left_ = kKafkaElementsMax;
+  int64_t elements_left_;
   // The tagged field to read, or -1 for the other fields.
   int32_t tag_ = -1;
   const char* field_ = "";

@@ -260,6 +260,16 @@ constexpr ErrorAttributes kTable[] = {
     {ErrorCode::kSchemaNotDeleted, "SCHEMA_NOT_DELETED",
      absl::StatusCode::kFailedPrecondition, ErrorScope::kCall,
      RetryClass::kNever},
+    {ErrorCode::kReadOnlyTopic, "READ_ONLY_TOPIC",
+     absl::StatusCode::kFailedPrecondition, ErrorScope::kBatch,
+     RetryClass::kNever},
+    {ErrorCode::kUnknownMirror, "UNKNOWN_MIRROR", absl::StatusCode::kNotFound,
+     ErrorScope::kCall, RetryClass::kNever},
+    {ErrorCode::kMirrorAlreadyExists, "MIRROR_ALREADY_EXISTS",
+     absl::StatusCode::kAlreadyExists, ErrorScope::kCall, RetryClass::kNever},
+    {ErrorCode::kWrongMirrorState, "WRONG_MIRROR_STATE",
+     absl::StatusCode::kFailedPrecondition, ErrorScope::kCall,
+     RetryClass::kNever},
 };
 
 }  // namespace

@@ -119,6 +119,10 @@ enum class ErrorCode : int32_t {
   kSchemaChangeRefused = 127,
   kSchemaDeleted = 128,
   kSchemaNotDeleted = 129,
+  kReadOnlyTopic = 130,
+  kUnknownMirror = 131,
+  kMirrorAlreadyExists = 132,
+  kWrongMirrorState = 133,
 };
 
 // What an error affects.

@@ -97,6 +97,12 @@ inline constexpr int32_t kKafkaElementsMax = 400 * 1000;
 // The stored record of a classic Kafka group.
 inline constexpr int64_t kClassicGroupBytesMax = 8 * kMiB;
 
+// Mirrors of a cluster, and the partitions of one that are not promoted.
+inline constexpr int32_t kMirrorsMax = 16;
+inline constexpr int32_t kPartitionsPerMirrorMax = 20 * 1000;
+// Offsets that one batch of a mirror covers.
+inline constexpr int32_t kMirroredOffsetsMax = 1 << 30;
+
 static_assert(kMessageBytesMax > kBatchBytesMax,
               "a message must hold the largest batch");
 static_assert(kProduceCreditBytes < kMessageBytesMax + kMiB,

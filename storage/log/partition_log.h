@@ -71,6 +71,9 @@ struct AppendInput {
   absl::Span<const std::string_view> slices;
   // An unknown producer may begin with any sequence.
   bool any_first_sequence = false;
+  // Another cluster has accepted and stamped the batch, so the limit of the
+  // size and the type of the timestamps do not apply.
+  bool mirrored = false;
 };
 
 struct AppendOutcome {

@@ -44,10 +44,10 @@ absl::StatusOr<AppendOutcome> SegmentedLog::AppendAsLeader(
   RETURN_IF_ERROR(shut_);
   const int64_t now_ms = options_.clock->WallMs();
   record::BatchHeader header = input.header;
-  RETURN_IF_ERROR(CheckAppend(header, config_));
+  if (!input.mirrored) RETURN_IF_ERROR(CheckAppend(header, config_));
   const bool stamp =
       config_.timestamp_type == record::TimestampType::kLogAppendTime &&
-      !header.IsControl();
+      !header.IsControl() && !input.mirrored;
   ExpireProducers(/*writable=*/true);
   const Facts before = facts();
   const bool strict = options_.strict_sequences && !input.any_first_sequence;

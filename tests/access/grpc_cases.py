@@ -329,5 +329,15 @@ _SCHEMAS = [
          lambda s: {'mode': 'SCHEMA_MODE_READWRITE'}),
 ]
 
+_MIRRORS = [
+    Case('AlterMirror', 'alter cluster', lambda s: {
+        'name': 'new', 'validate_only': True,
+        'create': {'source': 'localhost:1', 'source_cluster_id': 'id'}}),
+    Case('DescribeMirrors', 'describe cluster'),
+    Case('MirrorHeartbeat', 'alter cluster', lambda s: {'name': 'new'},
+         gives='UNKNOWN_MIRROR'),
+    Case('MirrorAppend', 'alter cluster'),
+]
+
 CASES = (_DISCOVERY + _RECORDS + _TOPICS + _GROUPS + _TRANSACTIONS + _CLUSTER +
-         _SECURITY + _SCHEMAS)
+         _SECURITY + _SCHEMAS + _MIRRORS)

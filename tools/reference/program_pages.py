@@ -85,6 +85,9 @@ def _scrape(barnabas: CommandLine, port_base: int) -> dict[str, str]:
         _add_issuer(barnabas)
         barnabas.run('produce', 'orders', feed='record\n')
         barnabas.run('consume', 'orders', '-g', 'billing', '-n', '1')
+        barnabas.run('rpc', 'Mirrors/AlterMirror', '-d',
+                     json.dumps({'name': 'old', 'create': {
+                         'source': 'localhost:1', 'sourceClusterId': 'id'}}))
         user = data / 'dev-tls/user'
         context = ssl.create_default_context(cafile=user / 'ca.crt')
         context.load_cert_chain(user / 'tls.crt', user / 'tls.key')
@@ -100,7 +103,8 @@ def _scrape(barnabas: CommandLine, port_base: int) -> dict[str, str]:
                                        timeout=_TIMEOUT_S).read().decode()
                      for role, port in ports.items()}
             # The broker measures the lag every few seconds.
-            if 'barnabas_group_lag{' in pages['broker']:
+            if ('barnabas_group_lag{' in pages['broker'] and
+                    'barnabas_mirror_runners{' in pages['controller']):
                 return pages
             time.sleep(0.2)
         raise SystemExit('the broker has not reported the lag of a group')
@@ -125,7 +129,8 @@ def metrics(barnabas: CommandLine, port_base: int) -> str:
     return blocks(
         '# Metrics',
         'Each node serves these on `/metrics` of its HTTP listener. The '
-        'metrics of a topic, a group, a method, an issuer or TLS appear when '
+        'metrics of a topic, a group, a mirror, a method, an issuer or TLS '
+        'appear when '
         'the node has one. '
         ' [Monitoring](../monitoring.md) has alerts and dashboards.',
         '## Broker', _metrics_table(pages['broker']),

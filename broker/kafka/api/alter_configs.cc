@@ -80,7 +80,8 @@ absl::StatusOr<std::string> EditList(const image::ClusterImage& image,
                                      const config::Setting& setting,
                                      const AlteredConfig& edit,
                                      v1::AlterConfig& change) {
-  if (!IsListSetting(setting) || edit.value->size() > config::kValueBytesMax) {
+  if (!config::IsListSetting(setting) ||
+      edit.value->size() > config::kValueBytesMax) {
     return MakeError(ErrorCode::kInvalidSetting,
                      absl::StrCat("setting \"", setting.key,
                                   "\" is not a list, or the value is too long"),
@@ -94,9 +95,9 @@ absl::StatusOr<std::string> EditList(const image::ClusterImage& image,
   if (edit.config_operation == kAppendToConfig) {
     return absl::StrCat(list, ",", *edit.value);
   }
-  std::vector<std::string> removed = ElementsOfList(*edit.value);
+  std::vector<std::string> removed = config::ElementsOfList(*edit.value);
   std::sort(removed.begin(), removed.end());
-  std::vector<std::string> elements = ElementsOfList(list);
+  std::vector<std::string> elements = config::ElementsOfList(list);
   std::erase_if(elements, [&](const std::string& element) {
     return std::binary_search(removed.begin(), removed.end(), element);
   });

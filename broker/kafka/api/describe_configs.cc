@@ -57,7 +57,7 @@ ConfigType ConfigTypeOf(const config::Setting& setting) {
     case config::ValueKind::kText:
       break;
   }
-  if (IsListSetting(setting)) return ConfigType::kList;
+  if (config::IsListSetting(setting)) return ConfigType::kList;
   return setting.default_value == "true" || setting.default_value == "false"
              ? ConfigType::kBoolean
              : ConfigType::kString;
@@ -182,6 +182,9 @@ class ResourceDescription {
       AddFact("log.dirs", ToUtf8(call_.context().data_dir), ConfigType::kList,
               kOfNode);
     }
+    // A mirror must know whether an ACL would stop the producers of its source.
+    AddFact("authorization.mode", access::TextOf(image_.rules().mode),
+            ConfigType::kString, ConfigSource::kDefault);
     AddFact("delete.topic.enable", "true", ConfigType::kBoolean,
             ConfigSource::kDefault);
     AddFact("offsets.topic.num.partitions", absl::StrCat(kOffsetsPartitions),

@@ -50,43 +50,6 @@ constexpr BrokerSettingName kBrokerSettingNames[] = {
     {"segment.ms", "log.roll.ms"},
 };
 
-struct KafkaRange {
-  std::string_view key;
-  int64_t minimum;
-  int64_t maximum;
-};
-
-// The ranges that are wider in Kafka 3 or 4 than ours.
-constexpr KafkaRange kWiderRanges[] = {
-    {"file.delete.delay.ms", 0, INT64_MAX},
-    {"max.message.bytes", 0, INT32_MAX},
-    {"min.insync.replicas", 1, INT32_MAX},
-    {"retention.bytes", INT64_MIN, INT64_MAX},
-    {"segment.bytes", 14, INT32_MAX},
-    {"segment.index.bytes", 4, INT32_MAX},
-};
-
-std::string PlainValueOf(const config::Setting& setting,
-                         std::string_view value) {
-  absl::string_view text = absl::StripAsciiWhitespace(AsAbsl(value));
-  // The controller refuses a value that is too long.
-  if (text.size() > config::kValueBytesMax) {
-    return ToUtf8(AsStd(text.substr(0, config::kValueBytesMax + 1)));
-  }
-  if (IsListSetting(setting)) {
-    return ToUtf8(absl::StrJoin(ElementsOfList(AsStd(text)), ","));
-  }
-  if (setting.kind != config::ValueKind::kText) absl::ConsumePrefix(&text, "+");
-  const std::optional<int64_t> number = config::ParseInteger(AsStd(text));
-  for (const auto& [key, minimum, maximum] : kWiderRanges) {
-    if (key == setting.key && number >= minimum && number <= maximum)
-      return absl::StrCat(
-          std::clamp(*number, setting.minimum, setting.maximum));
-  }
-  const std::string lower = absl::AsciiStrToLower(text);
-  return lower == "true" || lower == "false" ? lower : ToUtf8(AsStd(text));
-}
-
 }  // namespace
 
 absl::StatusOr<std::optional<v1::ConfigScope>> ScopeOfResource(
@@ -162,22 +125,6 @@ const config::Setting* FindKafkaSetting(bool of_topic, std::string_view name) {
   return config::FindSetting(image::ConfigScope::kCluster, name);
 }
 
-bool IsListSetting(const config::Setting& setting) {
-  return setting.key == "cleanup.policy" ||
-         setting.key.ends_with(".throttled.replicas");
-}
-
-std::vector<std::string> ElementsOfList(std::string_view list) {
-  std::vector<std::string> elements;
-  std::set<absl::string_view> seen;
-  for (absl::string_view element :
-       absl::StrSplit(AsAbsl(list), ',', absl::SkipWhitespace())) {
-    element = absl::StripAsciiWhitespace(element);
-    if (seen.insert(element).second) elements.emplace_back(element);
-  }
-  return elements;
-}
-
 bool IsDescribedAsReadOnly(const config::Setting& setting) {
   return setting.key == "flush" || setting.key == "message.validation.enable" ||
          setting.key.starts_with("schema.");
@@ -196,7 +143,7 @@ void SettingChanges::Set(std::string_view name, std::string_view value) {
           of_topic_ ? name : AsStd(absl::StripPrefix(AsAbsl(name), "log."))))
     return;
   if (const config::Setting* setting = FindKafkaSetting(of_topic_, name)) {
-    changes_[setting->key] = PlainValueOf(*setting, value);
+    changes_[setting->key] = config::PlainValueOf(*setting, value);
   } else if (!std::exchange(has_unknown_, true)) {
     // One unknown name is enough for the controller to refuse the item.
     constexpr size_t kNameBytesMax = 200;

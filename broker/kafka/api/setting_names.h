@@ -25,6 +25,7 @@
 #include "absl/status/statusor.h"
 #include "barnabas/v1/config_admin.pb.h"
 #include "metadata/access/acl.h"
+#include "metadata/config/kafka_values.h"
 #include "metadata/config/setting.h"
 #include "metadata/config/validate.h"
 #include "metadata/image/cluster_image.h"
@@ -60,11 +61,6 @@ std::string BrokerNameOf(const config::Setting& setting);
 // Returns the setting that has this name in a topic or in a broker resource, or
 // nullptr.
 const config::Setting* FindKafkaSetting(bool of_topic, std::string_view name);
-
-// Whether the value is a list, on which APPEND and SUBTRACT work.
-bool IsListSetting(const config::Setting& setting);
-// Returns the elements without spaces, each one once.
-std::vector<std::string> ElementsOfList(std::string_view list);
 
 // Kafka does not know `flush`, `message.validation.enable` and `schema.*`.
 // MirrorMaker would copy them there, but it skips settings that are described

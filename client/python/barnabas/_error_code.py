@@ -106,6 +106,10 @@ class ErrorCode(enum.IntEnum):
     SCHEMA_CHANGE_REFUSED = 127
     SCHEMA_DELETED = 128
     SCHEMA_NOT_DELETED = 129
+    READ_ONLY_TOPIC = 130
+    UNKNOWN_MIRROR = 131
+    MIRROR_ALREADY_EXISTS = 132
+    WRONG_MIRROR_STATE = 133
 
 
 # After these errors, the same request may succeed later or on another broker.

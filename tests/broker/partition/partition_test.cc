@@ -8,9 +8,11 @@
 #include <string>
 #include <utility>
 
+#include "broker/partition/mirror_rules.h"
 #include "proto/types/error.h"
 #include "storage/env/metrics.h"
 #include "storage/record/batch_reader.h"
+#include "storage/record/marker.h"
 #include "tests/support/batches.h"
 #include "tests/support/fault_files.h"
 #include "tests/support/matchers.h"
@@ -117,6 +119,37 @@ class PartitionTest : public testing::Test {
   // Number of in-sync replicas that acks=all requires.
   int32_t needed_ = 1;
 };
+
+TEST_F(PartitionTest, ACopyStoresOnlyTheBatchesOfItsMirror) {
+  const auto copy = std::make_shared<v1::MirrorTopic>();
+  copy->set_state(v1::MIRROR_STATE_COPYING);
+  PartitionSettings settings;
+  settings.mirror = copy;
+  settings.log.message_bytes_max = 1;
+  Make(settings);
+  Open();
+  v1::MirrorBatches entry;
+  entry.set_expected_end(0);
+  entry.set_batches(support::SimpleBatch(5, 1000));
+  const MirroredBatches batches = *CheckMirrorBatches(entry);
+  for (const uint64_t ticket : {1, 2})
+    partition_->Produce(
+        {.sink = answers_, .ticket = ticket, .mirrored = &batches});
+  const std::string marker = record::BuildMarker(
+      {ProducerId(int64_t{1} << 52), ProducerEpoch(0), TransactionNumber(1)},
+      1000);
+  partition_->Produce({.sink = answers_,
+                       .ticket = 3,
+                       .header = support::HeaderOf(marker),
+                       .slices = {marker}});
+  Produce(4);
+  scheduler_.RunReady();
+  EXPECT_OK(AnswerTo(1).status());
+  EXPECT_EQ(CodeOf(AnswerTo(2).status()), ErrorCode::kVersionMismatch);
+  EXPECT_OK(AnswerTo(3).status());
+  EXPECT_EQ(CodeOf(AnswerTo(4).status()), ErrorCode::kLeaderNotAvailable);
+  EXPECT_EQ(partition_->Serve(std::nullopt)->log_end, Offset(5));
+}
 
 TEST_F(PartitionTest, TheTimeToEachAnswerIsRecordedByAcks) {
   Open();

@@ -10,6 +10,7 @@
 #include "barnabas/v1/consumer.grpc.pb.h"
 #include "barnabas/v1/discovery.grpc.pb.h"
 #include "barnabas/v1/groups.grpc.pb.h"
+#include "barnabas/v1/mirrors.grpc.pb.h"
 #include "barnabas/v1/node_admin.grpc.pb.h"
 #include "barnabas/v1/producer.grpc.pb.h"
 #include "barnabas/v1/quorum_admin.grpc.pb.h"
@@ -40,7 +41,7 @@ std::vector<const MethodDescriptor*> Gather() {
         v1::Consumer::service_full_name(), v1::Groups::service_full_name(),
         v1::Transactions::service_full_name(),
         v1::NodeAdmin::service_full_name(), v1::Security::service_full_name(),
-        v1::Schemas::service_full_name(),
+        v1::Schemas::service_full_name(), v1::Mirrors::service_full_name(),
         grpc::health::v1::Health::service_full_name()}) {
     const ServiceDescriptor* service =
         DescriptorPool::generated_pool()->FindServiceByName(name);

@@ -173,6 +173,10 @@ absl::Status Show(Session& session, const Flags& flags,
                   const std::vector<DescribedTopic>& topics) {
   Document document;
   for (const DescribedTopic& topic : topics) {
+    if (!topic.topic.mirror().empty())
+      session.PrintLine(absl::StrCat("Topic ", topic.topic.name(),
+                                     " is a read-only copy of mirror ",
+                                     topic.topic.mirror()));
     AddSections(topic, flags, topics.size() > 1, &document);
   }
   if (topics.size() == 1 && flags.names.size() == 1) {

@@ -1,0 +1,193 @@
+#include "controller/planner/mirror_planner.h"
+
+#include <gtest/gtest.h>
+
+#include <map>
+#include <string>
+#include <vector>
+
+#include "controller/planner/topic_planner.h"
+#include "metadata/image/features.h"
+#include "metadata/image/snapshot_bytes.h"
+#include "metadata/view/mirror_board.h"
+#include "proto/types/error.h"
+#include "proto/types/error_proto.h"
+#include "proto/types/units.h"
+#include "tests/controller/planner/replan.h"
+
+namespace barnabas::planner {
+namespace {
+
+class MirrorPlannerTest : public testing::Test {
+ protected:
+  MirrorPlannerTest() {
+    builder_.Broker(100);
+    EXPECT_EQ(Submit(Creation()), "");
+  }
+
+  static v1::AlterMirrorRequest Creation() {
+    v1::AlterMirrorRequest request;
+    request.mutable_create()->set_source("kafka:9092");
+    request.mutable_create()->set_source_cluster_id("id");
+    request.mutable_create()->set_access(true);
+    return request;
+  }
+
+  // Plans on an image from a snapshot. Returns the name of the error, or "".
+  std::string Submit(v1::AlterMirrorRequest request) {
+    request.set_name("old");
+    const image::ClusterImage restored =
+        *image::ReadSnapshot(image::SnapshotBytes(builder_.image()));
+    const auto planned = PlanAlterMirror(
+        {restored, restored.version().Next(), now_ms_}, request);
+    absl::Status status = planned.status();
+    if (planned.ok()) {
+      if (!planned->records.empty()) Apply(planned->records, builder_);
+      for (const auto& result : planned->response.results())
+        status.Update(FromProto(result.error()));
+    }
+    return status.ok() ? "" : std::string(NameOf(CodeOf(status)));
+  }
+
+  std::string Do(const std::string& action, v1::MirrorTopicChange change = {}) {
+    v1::MirrorAction parsed = v1::MIRROR_ACTION_UNSPECIFIED;
+    EXPECT_TRUE(v1::MirrorAction_Parse("MIRROR_ACTION_" + action, &parsed));
+    change.set_action(parsed);
+    change.set_topic(name_);
+    if (Topic() != nullptr) change.set_topic_id(Topic()->id.ToString());
+    if (change.partitions() == 0) change.set_partitions(1);
+    change.add_final_ends(7);
+    v1::AlterMirrorRequest request;
+    *request.add_topics() = change;
+    return Submit(request);
+  }
+
+  const image::TopicState* Topic() const {
+    return builder_.image().FindTopic(name_);
+  }
+  v1::DescribedMirror Described() const {
+    return board_.Describe(builder_.image(),
+                           builder_.image().mirrors().at("old"), now_ms_);
+  }
+
+  image::ImageBuilder builder_{image::kMirrorsLevel};
+  view::MirrorBoard board_;
+  std::string name_ = "t";
+  int64_t now_ms_ = kDayMs;
+};
+
+TEST_F(MirrorPlannerTest, EachActionFollowsTheTableOfStates) {
+  const std::vector<std::string> actions = {
+      "CONFIGURE", "STOP", "RESUME", "CLOSE", "FAIL_OVER", "PROMOTE", "RETURN"};
+  // The number of the state after each action, or '-' if it is refused.
+  const std::map<std::vector<std::string>, std::string> table = {
+      {{"COPY"}, "12133--"},
+      {{"COPY", "STOP"}, "-21-3--"},
+      {{"COPY", "CLOSE"}, "3-1334-"},
+      {{"COPY", "FAIL_OVER"}, "----34-"},
+      {{"COPY", "CLOSE", "PROMOTE"}, "-----44"},
+      {{"COPY", "FAIL_OVER", "PROMOTE"}, "-----4-"}};
+  for (const auto& [earlier, expected] : table) {
+    std::string states;
+    for (const std::string& action : actions) {
+      name_ += "t";
+      for (const std::string& each : earlier) ASSERT_EQ(Do(each), "");
+      states +=
+          Do(action).empty() ? std::to_string(Topic()->mirror->state()) : "-";
+    }
+    EXPECT_EQ(states, expected) << testing::PrintToString(earlier);
+  }
+}
+
+TEST_F(MirrorPlannerTest, ACancellationEndsAnEarlierPromotion) {
+  Do("COPY");
+  v1::MirrorTopicChange stale;
+  stale.set_version(Topic()->mirror->state_version());
+  Do("RESUME");
+  EXPECT_EQ(Do("CLOSE", stale), "WRONG_MIRROR_STATE");
+}
+
+TEST_F(MirrorPlannerTest, AnOrdinaryTopicNeverBecomesACopy) {
+  builder_.Topic("t", {{100}});
+  EXPECT_EQ(Do("COPY"), "TOPIC_ALREADY_EXISTS");
+  EXPECT_EQ(Do("RESUME"), "WRONG_MIRROR_STATE");
+}
+
+TEST_F(MirrorPlannerTest,
+       OnlyTheMirrorAddsPartitionsAndOnlyDifferencesAreStored) {
+  Do("COPY");
+  v1::AddPartitionsRequest growth;
+  growth.add_topics()->set_name("t");
+  growth.mutable_topics(0)->set_total(2);
+  EXPECT_EQ(PlanAddPartitions(ContextOf(builder_), growth)
+                ->response.results(0)
+                .error()
+                .code(),
+            v1::ERROR_CODE_READ_ONLY_TOPIC);
+  v1::MirrorTopicChange change;
+  change.set_partitions(3);
+  (*change.mutable_settings())["retention.ms"] = "-1";
+  (*change.mutable_settings())["cleanup.policy"] = "delete";
+  EXPECT_EQ(Do("CONFIGURE", change), "");
+  EXPECT_EQ(Topic()->partitions.size(), 3);
+  EXPECT_EQ(builder_.image().Settings(image::ConfigScope::kTopic,
+                                      Topic()->id.ToString()),
+            (image::SettingMap{{"retention.ms", "-1"}}));
+}
+
+TEST_F(MirrorPlannerTest, ACompactedCopyThatWasBehindStaysUnverified) {
+  v1::MirrorTopicChange compacted;
+  (*compacted.mutable_settings())["cleanup.policy"] = "compact";
+  Do("COPY", compacted);
+  for (int i = 0; i < 8; ++i, now_ms_ += kDayMs / 4) Do("CATCH_UP");
+  EXPECT_FALSE(Described().topics(0).copy().unverified());
+  now_ms_ += kDayMs;
+  Do("CATCH_UP");
+  EXPECT_TRUE(Described().topics(0).copy().unverified());
+  Do("VERIFY");
+  EXPECT_FALSE(Described().topics(0).copy().unverified());
+}
+
+TEST_F(MirrorPlannerTest, AMirrorIsDeletedOnlyAfterItsPromotion) {
+  v1::AlterMirrorRequest removal;
+  removal.set_remove(true);
+  Do("COPY");
+  Do("CLOSE");
+  EXPECT_EQ(Submit(removal), "WRONG_MIRROR_STATE");
+  Do("PROMOTE");
+  EXPECT_FALSE(Described().mirror().access());
+  EXPECT_EQ(Submit(Creation()), "MIRROR_ALREADY_EXISTS");
+  EXPECT_EQ(Submit(removal), "");
+  EXPECT_EQ(Topic()->mirror->final_ends(0), 7);
+  EXPECT_EQ(Submit(Creation()), "");
+  EXPECT_EQ(Described().topics_size(), 0);
+}
+
+TEST_F(MirrorPlannerTest, AnEarlierLevelHasNoMirrors) {
+  builder_ = image::ImageBuilder(image::kSchemasLevel);
+  EXPECT_EQ(Submit(Creation()), "UNSUPPORTED_FEATURE");
+}
+
+TEST_F(MirrorPlannerTest, TheLagGrowsWhileTheRunnerIsSilent) {
+  Do("COPY");
+  Do("CATCH_UP");
+  now_ms_ += 100'000;
+  v1::MirrorHeartbeatRequest beat;
+  beat.set_name("old");
+  beat.mutable_runner()->set_id("a");
+  beat.add_progress()->set_topic("t");
+  beat.mutable_progress(0)->set_lag_ms(500);
+  ASSERT_OK(board_.OnHeartbeat(builder_.image(), beat, now_ms_).status());
+  EXPECT_TRUE(view::FindingsOf(Described()).empty());
+  now_ms_ += 70'000;
+  EXPECT_EQ(view::FindingsOf(Described()).at(0).message(),
+            "no runner copies it");
+  beat.mutable_progress(0)->clear_lag_ms();
+  ASSERT_OK(board_.OnHeartbeat(builder_.image(), beat, now_ms_).status());
+  EXPECT_EQ(view::FindingsOf(Described()).at(0).message(),
+            "its records are up to 70 s behind the source");
+}
+
+}  // namespace
+
+}  // namespace barnabas::planner
