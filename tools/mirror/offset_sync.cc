@@ -1,0 +1,269 @@
+#include "tools/mirror/offset_sync.h"
+
+#include <algorithm>
+#include <map>
+#include <set>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/strings/str_cat.h"
+#include "proto/types/error.h"
+#include "proto/types/status_macros.h"
+#include "proto/types/text.h"
+
+namespace barnabas::mirror {
+namespace {
+
+std::set<std::string> IdsOf(const CopiedTopics& topics) {
+  std::set<std::string> ids;
+  for (const CopiedTopic& topic : topics) ids.insert(topic.id());
+  return ids;
+}
+
+}  // namespace
+
+absl::StatusOr<SourceGroups> GroupsOf(Source* source, const v1::Mirror& mirror,
+                                      const CopiedTopics& topics, bool stable) {
+  if (mirror.groups().empty() || topics.empty()) return SourceGroups();
+  ASSIGN_OR_RETURN(const Selection selection, Selection::Of(mirror));
+  std::set<std::string> names;
+  for (const CopiedTopic& topic : topics) names.insert(topic.name());
+  ASSIGN_OR_RETURN(
+      SourceGroups groups,
+      source->Groups(
+          [&](const std::string& group) { return selection.HasGroup(group); },
+          [&](const std::string& topic) { return names.contains(topic); },
+          stable));
+  std::erase_if(groups,
+                [](const auto& group) { return group.second.offsets.empty(); });
+  return groups;
+}
+
+GroupOffsets OffsetsWithin(const SourceGroups& groups,
+                           const CopiedTopics& topics, const TopicEnds& ends) {
+  std::map<std::string, const CopiedTopic*> named;
+  for (const CopiedTopic& topic : topics) named[topic.name()] = &topic;
+  GroupOffsets offsets;
+  for (const auto& [group, state] : groups) {
+    for (const auto& [name, committed] : state.offsets) {
+      const auto topic = named.find(name.topic);
+      if (topic == named.end() || name.partition < 0 ||
+          name.partition >= topic->second->partitions() || committed.offset < 0)
+        continue;
+      v1::GroupOffset& offset = offsets[group].emplace_back();
+      offset.set_topic(name.topic);
+      offset.set_topic_id(topic->second->id());
+      offset.set_partition(name.partition);
+      offset.set_offset(
+          std::min(committed.offset, ends.at(name.topic)->at(name.partition)));
+      offset.set_metadata(ToUtf8(committed.metadata));
+    }
+  }
+  return offsets;
+}
+
+void OffsetSync::Step(const v1::DescribedMirror& mirror) {
+  const CopiedTopics copying = TopicsIn(mirror, v1::MIRROR_STATE_COPYING);
+  const absl::Duration at = link_.host->Now();
+  const bool due = !snapshot_.has_value() && at >= snapshot_due_;
+  absl::StatusOr<SourceGroups> groups = SourceGroups();
+  // An offset appears only after the records of its transaction, so the offsets
+  // of unfinished transactions need not be awaited.
+  if (due)
+    groups = GroupsOf(link_.source, mirror.mirror(), copying, /*stable=*/false);
+  const TopicEnds source =
+      SourceEnds(link_.source, copying, Bound::kHighWatermark);
+  if (!groups.ok()) {
+    link_.host->Warn("group offsets", groups.status());
+  } else if (due) {
+    snapshot_ = {at, *std::move(groups), copying, source};
+    snapshot_due_ = at + interval_;
+  }
+  const TopicEnds copy = CopyEnds(link_.target, copying);
+  Measure(copying, at, source, copy);
+  ReportOpenTransactions(copying, copy);
+  FindLateWrites(mirror);
+  if (snapshot_.has_value()) TryCommit(copying, source, copy);
+}
+
+void OffsetSync::Measure(const CopiedTopics& topics, absl::Duration at,
+                         const TopicEnds& source, const TopicEnds& copy) {
+  std::map<std::string, Topic> before = std::exchange(topics_, {});
+  std::vector<v1::MirrorTopicChange> changes;
+  for (const CopiedTopic& topic : topics) {
+    Topic& state = topics_[topic.id()] = std::move(before[topic.id()]);
+    state.progress.set_topic(topic.name());
+    const auto& there = source.at(topic.name());
+    const auto& here = copy.at(topic.name());
+    if (!there.ok() || !here.ok()) {
+      link_.host->Warn("topic " + topic.name(),
+                       (there.ok() ? here : there).status());
+      continue;
+    }
+    const int64_t lag = LagOf(*here, *there);
+    state.progress.set_lag_offsets(lag);
+    const bool reached = !state.mark.empty() && LagOf(*here, state.mark) == 0;
+    if (reached || lag == 0) state.reached_at = lag == 0 ? at : state.mark_at;
+    // After a truncation, the source itself may be below the mark.
+    if (reached || state.mark.empty() || LagOf(*there, state.mark) > 0) {
+      state.mark = *there;
+      state.mark_at = at;
+    }
+    if ((reached || lag == 0) && topic.catch_up_due())
+      changes.emplace_back(ChangeOf(topic, v1::MIRROR_ACTION_CATCH_UP))
+          .set_age_ms(
+              absl::ToInt64Milliseconds(link_.host->Now() - *state.reached_at));
+  }
+  const absl::Status stored = ChangeAll(link_.target, changes);
+  if (!stored.ok()) link_.host->Warn("topics", stored);
+}
+
+void OffsetSync::ReportOpenTransactions(const CopiedTopics& topics,
+                                        const TopicEnds& copy) {
+  CopiedTopics slow;
+  for (const CopiedTopic& topic : topics) {
+    const Topic& state = topics_[topic.id()];
+    if (copy.at(topic.name()).ok() && !state.mark.empty() &&
+        link_.host->Now() - state.mark_at > absl::Seconds(5))
+      slow.push_back(topic);
+  }
+  const TopicEnds stable = SourceEnds(link_.source, slow, Bound::kStableEnd);
+  for (const CopiedTopic& topic : slow) {
+    // Measure has reported a source that does not answer.
+    const auto& ends = stable.at(topic.name());
+    const std::vector<int64_t>& mark = topics_[topic.id()].mark;
+    for (size_t i = 0; ends.ok() && i < std::min(ends->size(), mark.size());
+         ++i) {
+      if ((*ends)[i] >= mark[i]) continue;
+      link_.host->Warn(
+          "topic " + topic.name(),
+          MakeError(
+              ErrorCode::kTransactionBusy,
+              absl::StrCat(
+                  "an open transaction of the source delays partition ", i,
+                  " at offset ", (*ends)[i], ", and the offsets of groups"),
+              "if it does not end, see kafka-transactions.sh find-hanging"));
+      break;
+    }
+  }
+}
+
+void OffsetSync::FindLateWrites(const v1::DescribedMirror& mirror) {
+  CopiedTopics promoted = TopicsIn(mirror, v1::MIRROR_STATE_PROMOTED);
+  std::erase_if(promoted, [](const CopiedTopic& topic) {
+    return topic.copy().failed_over() || topic.copy().returned();
+  });
+  for (CopiedTopic& topic : promoted)
+    topic.set_partitions(topic.copy().final_ends_size());
+  const TopicEnds source =
+      SourceEnds(link_.source, promoted, Bound::kHighWatermark);
+  for (const CopiedTopic& topic : promoted) {
+    // The operator may remove the original of a promoted topic.
+    const auto& there = source.at(topic.name());
+    const auto& ends = topic.copy().final_ends();
+    const int64_t late =
+        there.ok() ? LagOf({ends.begin(), ends.end()}, *there) : 0;
+    if (late == 0) continue;
+    topics_[topic.id()].progress.set_topic(topic.name());
+    topics_[topic.id()].progress.set_late_offsets(late);
+    link_.host->Warn(
+        "topic " + topic.name(),
+        MakeError(
+            ErrorCode::kWrongMirrorState,
+            absl::StrCat("the source has got ", late,
+                         " offsets since the promotion, which are not copied"),
+            "stop the producers that still write there"));
+  }
+}
+
+void OffsetSync::TryCommit(const CopiedTopics& copying, const TopicEnds& source,
+                           const TopicEnds& copy) {
+  const std::set<std::string> ids = IdsOf(copying);
+  CopiedTopics reached;
+  for (const CopiedTopic& topic : snapshot_->topics) {
+    if (!ids.contains(topic.id())) continue;
+    const auto& wanted = snapshot_->ends.at(topic.name());
+    const auto& here = copy.at(topic.name());
+    const auto& there = source.at(topic.name());
+    if (wanted.ok() && here.ok() && LagOf(*here, *wanted) == 0) {
+      reached.push_back(topic);
+    } else if (topic.copy().caught_up() ||
+               topics_[topic.id()].reached_at.has_value()) {
+      if (!wanted.ok() || (there.ok() && LagOf(*there, *wanted) > 0))
+        snapshot_.reset();
+      return;
+    }
+  }
+  const Snapshot snapshot = *std::exchange(snapshot_, std::nullopt);
+  const absl::Status committed = Commit(snapshot, reached);
+  if (!committed.ok()) return link_.host->Warn("group offsets", committed);
+  groups_at_ = snapshot.at;
+  if (reached.size() == snapshot.topics.size()) complete_at_ = snapshot.at;
+}
+
+absl::Status OffsetSync::Commit(const Snapshot& snapshot,
+                                CopiedTopics reached) {
+  if (snapshot.groups.empty() || reached.empty()) return absl::OkStatus();
+  if (!transaction_.has_value()) {
+    ASSIGN_OR_RETURN(transaction_, link_.target->TakeTransactionalId());
+    renewal_due_ = snapshot.at;
+  }
+  if (snapshot.at >= renewal_due_) {
+    ForgetCommits();
+    renewal_due_ = snapshot.at + kRenewalInterval;
+  }
+  // A promotion closes its topics and then takes the id. So it either fences
+  // this commit, or these states show it (M5).
+  ASSIGN_OR_RETURN(const v1::DescribedMirror mirror, link_.target->Describe());
+  const std::set<std::string> open =
+      IdsOf(TopicsIn(mirror, v1::MIRROR_STATE_COPYING));
+  const std::set<std::string> awaited = IdsOf(reached);
+  for (const CopiedTopic& topic : mirror.topics()) {
+    if (open.contains(topic.id()) && topic.copy().caught_up() &&
+        !awaited.contains(topic.id()))
+      return MakeError(ErrorCode::kTransactionBusy,
+                       "topic " + topic.name() +
+                           " has joined the copy since the offsets were read");
+  }
+  std::erase_if(reached, [&](const CopiedTopic& topic) {
+    return !open.contains(topic.id());
+  });
+  ASSIGN_OR_RETURN(const Selection selection, Selection::Of(mirror.mirror()));
+  GroupOffsets changed;
+  for (auto& [group, offsets] :
+       OffsetsWithin(snapshot.groups, reached, snapshot.ends)) {
+    std::string bytes;
+    for (const v1::GroupOffset& offset : offsets) offset.AppendToString(&bytes);
+    if (selection.HasGroup(group) &&
+        std::exchange(committed_[group], bytes) != bytes)
+      changed[group] = std::move(offsets);
+  }
+  if (changed.empty()) return absl::OkStatus();
+  const auto refused = link_.target->CommitOffsets(changed, &*transaction_);
+  if (!refused.ok()) {
+    transaction_.reset();
+    return refused.status();
+  }
+  for (const auto& [group, why] : *refused) committed_.erase(group);
+  if (refused->empty()) return absl::OkStatus();
+  return WithContext(refused->begin()->second,
+                     "group " + refused->begin()->first);
+}
+
+v1::MirrorHeartbeatRequest OffsetSync::Progress() const {
+  const absl::Duration now = link_.host->Now();
+  v1::MirrorHeartbeatRequest report;
+  for (const auto& [id, topic] : topics_) {
+    v1::MirrorProgress& progress = *report.add_progress() = topic.progress;
+    if (topic.reached_at.has_value())
+      progress.set_lag_ms(absl::ToInt64Milliseconds(now - *topic.reached_at));
+  }
+  if (groups_at_.has_value())
+    report.set_groups_lag_ms(absl::ToInt64Milliseconds(now - *groups_at_));
+  return report;
+}
+
+}  // namespace barnabas::mirror

@@ -1,0 +1,93 @@
+// OffsetSync: measures the lag of a mirror, and copies the offsets of groups.
+//
+// It reads the offsets and then the high watermarks of the source. It commits
+// the offsets when the copy has reached these watermarks. After a failover, a
+// group therefore skips no input whose output is missing (M3). Stopped topics,
+// and those that have never caught up, delay only their own offsets.
+//
+// Use it on one thread. It reports failures to the host, and retries.
+#ifndef BARNABAS_TOOLS_MIRROR_OFFSET_SYNC_H_
+#define BARNABAS_TOOLS_MIRROR_OFFSET_SYNC_H_
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "absl/time/time.h"
+#include "tools/mirror/link.h"
+
+namespace barnabas::mirror {
+
+// The selected groups of the source, with their offsets in `topics`.
+absl::StatusOr<SourceGroups> GroupsOf(Source* source, const v1::Mirror& mirror,
+                                      const CopiedTopics& topics, bool stable);
+// Keeps the offsets of `topics`, and limits them to `ends`.
+GroupOffsets OffsetsWithin(const SourceGroups& groups,
+                           const CopiedTopics& topics, const TopicEnds& ends);
+
+class OffsetSync {
+ public:
+  // Unchanged offsets are committed again this often, so that they do not
+  // expire.
+  static constexpr absl::Duration kRenewalInterval = absl::Minutes(10);
+
+  // It reads the groups at most once in `interval`.
+  OffsetSync(const Link& link, absl::Duration interval)
+      : link_(link), interval_(interval) {}
+
+  void Step(const v1::DescribedMirror& mirror);
+  // Another process may have committed, so the next commit has all offsets.
+  void ForgetCommits() { committed_.clear(); }
+
+  // The fields `progress` and `groups_lag_ms`, as of now.
+  v1::MirrorHeartbeatRequest Progress() const;
+  // The last time of which the target has the records and the group offsets of
+  // all topics that were being copied then.
+  absl::Duration complete_at() const { return complete_at_; }
+
+ private:
+  struct Topic {
+    v1::MirrorProgress progress;
+    // High watermarks that the copy has not reached yet, and their time.
+    std::vector<int64_t> mark;
+    absl::Duration mark_at;
+    std::optional<absl::Duration> reached_at;
+  };
+  struct Snapshot {
+    absl::Duration at;
+    SourceGroups groups;
+    CopiedTopics topics;
+    TopicEnds ends;
+  };
+
+  void Measure(const CopiedTopics& topics, absl::Duration at,
+               const TopicEnds& source, const TopicEnds& copy);
+  void FindLateWrites(const v1::DescribedMirror& mirror);
+  void ReportOpenTransactions(const CopiedTopics& topics,
+                              const TopicEnds& copy);
+  void TryCommit(const CopiedTopics& copying, const TopicEnds& source,
+                 const TopicEnds& copy);
+  absl::Status Commit(const Snapshot& snapshot, CopiedTopics reached);
+
+  const Link link_;
+  const absl::Duration interval_;
+
+  // By topic id.
+  std::map<std::string, Topic> topics_;
+  std::optional<Snapshot> snapshot_;
+  absl::Duration snapshot_due_ = -absl::InfiniteDuration();
+  std::optional<v1::TransactionRef> transaction_;
+  // By group, the serialized offsets of its last commit.
+  std::map<std::string, std::string> committed_;
+  absl::Duration renewal_due_ = -absl::InfiniteDuration();
+  std::optional<absl::Duration> groups_at_;
+  absl::Duration complete_at_ = -absl::InfiniteDuration();
+};
+
+}  // namespace barnabas::mirror
+
+#endif  // BARNABAS_TOOLS_MIRROR_OFFSET_SYNC_H_

@@ -1,0 +1,98 @@
+// RecordCopier: copies the partitions that one broker of the source leads.
+//
+// It needs no stored state, and other copiers may work on the same partitions.
+// It fetches the next batches while the target stores the previous ones. Use it
+// on one thread at a time.
+//
+//   phase       event                                       next phase
+//   kUnknown    the target reports the end of the copy      kUnchecked
+//   kUnchecked  the source's log continues that end         kCopying
+//   any         an error, or another leader of the source   kUnknown
+//
+// It stops a topic whose source does not continue the copy, or has sent a
+// damaged batch three times in a row. It retries after all other errors.
+#ifndef BARNABAS_TOOLS_MIRROR_RECORD_COPIER_H_
+#define BARNABAS_TOOLS_MIRROR_RECORD_COPIER_H_
+
+#include <cstdint>
+#include <map>
+#include <string>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/time/time.h"
+#include "tools/mirror/batch_conversion.h"
+#include "tools/mirror/link.h"
+
+namespace barnabas::mirror {
+
+struct CopyTask {
+  SourcePosition source;
+  // In the target.
+  std::string topic_id;
+};
+// By the leader at the source.
+using CopyTasks = std::map<int32_t, std::vector<CopyTask>>;
+
+// Leaves out the partitions that have no leader or no original.
+CopyTasks TasksOf(const CopiedTopics& topics, const SourceTopics& found);
+
+// `found` is the source's answer for the epoch of `copy`. Error: LOG_TRUNCATED.
+absl::Status CheckHistory(CopyPosition copy, EpochEnd found);
+
+class RecordCopier {
+ public:
+  // Each trim is a change of the metadata.
+  static constexpr absl::Duration kTrimInterval = absl::Minutes(1);
+
+  explicit RecordCopier(const Link& link) : link_(link) {}
+
+  // Replaces the tasks. Unchanged ones keep their positions.
+  void Assign(const std::vector<CopyTask>& tasks);
+  // Fetches once and starts to append. Returns the fetched bytes.
+  int64_t CopyOnce(const FetchLimits& limits);
+  // Waits for the last append.
+  void Finish();
+
+ private:
+  enum class Phase { kUnknown, kUnchecked, kCopying };
+  struct Partition {
+    // Its offset is that of the next fetch.
+    CopyTask task;
+    Phase phase = Phase::kUnknown;
+    // Both include the append that is in flight.
+    CopyPosition copy = {};
+    int64_t log_start = 0;
+    absl::Duration retry_at = -absl::InfiniteDuration();
+    absl::Duration trim_at = -absl::InfiniteDuration();
+    int failures = 0;
+    int faults = 0;
+    // The partitions that have waited longest for records are fetched first.
+    int64_t served = 0;
+  };
+  using Partitions = std::vector<Partition*>;
+
+  static std::vector<SourcePosition> PositionsOf(const Partitions& partitions);
+  static v1::MirrorBatches EntryOf(const Partition& partition);
+  Partitions In(Phase phase);
+  void FindEnds();
+  void CheckEnds();
+  // Retries those whose topic the leader knows under another id.
+  void ConfirmIds(const Partitions& partitions);
+  void Append(const Partitions& partitions, const Fetched& fetched);
+  void OnOutOfRange(const Partitions& partitions);
+  void Stop(Partition* partition, const absl::Status& cause);
+  void Retry(Partition* partition, const absl::Status& why);
+
+  const Link link_;
+
+  std::map<PartitionName, Partition> partitions_;
+  int64_t rounds_ = 0;
+  // The append in flight.
+  Target::PendingAppend pending_;
+  Partitions appending_;
+};
+
+}  // namespace barnabas::mirror
+
+#endif  // BARNABAS_TOOLS_MIRROR_RECORD_COPIER_H_
