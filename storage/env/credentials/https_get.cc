@@ -43,6 +43,7 @@ struct Target {
   bool plain = false;
   std::string path;
   std::vector<std::pair<std::string, std::string>> headers;
+  std::string form;
 };
 
 struct Response {
@@ -88,6 +89,10 @@ absl::StatusOr<Target> TargetOf(const HttpsRequest& request) {
                     {"Accept", "*/*"},
                     {"User-Agent", "barnabas"},
                     {"Connection", "close"}};
+  target.form = request.form;
+  if (!target.form.empty())
+    target.headers.emplace_back("Content-Type",
+                                "application/x-www-form-urlencoded");
   if (!request.basic.empty())
     target.headers.emplace_back("Authorization",
                                 "Basic " + absl::Base64Escape(request.basic));
@@ -166,8 +171,13 @@ absl::Status SendGet(const Target& target, evhttp_connection* connection,
   for (const auto& [name, value] : target.headers)
     evhttp_add_header(evhttp_request_get_output_headers(get), name.c_str(),
                       value.c_str());
-  if (evhttp_make_request(connection, get, EVHTTP_REQ_GET,
-                          target.path.c_str()) == 0)
+  CHECK(evbuffer_add(evhttp_request_get_output_buffer(get), target.form.data(),
+                     target.form.size()) == 0)
+      << "no memory for a request";
+  if (evhttp_make_request(
+          connection, get,
+          target.form.empty() ? EVHTTP_REQ_GET : EVHTTP_REQ_POST,
+          target.path.c_str()) == 0)
     return absl::OkStatus();
   return GetFailure("no connection can be opened");
 }

@@ -31,6 +31,8 @@ struct HttpsRequest {
   // Whether the URL may begin with http://.
   bool permits_http = false;
   int64_t body_bytes_max = kMiB;
+  // If set, the request is a POST with this URL-encoded body.
+  std::string form = {};
 };
 
 struct HttpsResponse {
