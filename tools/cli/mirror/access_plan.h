@@ -1,0 +1,68 @@
+// AccessPlan: the changes that give this cluster the source's ACLs and quotas.
+//
+// The plan ignores local principals, roles and the subjects of schemas.
+//
+// It locks out no operator. An operator is a principal whom an ACL allows to
+// alter this cluster, as runners must. Operators keep their allows, and get no
+// deny for the cluster or for the mirror's transactional id. The rule covers
+// all operators, because the runners and `promote` may have different logins.
+// Members of the role "admin" need no protection, since no ACL applies to them.
+#ifndef BARNABAS_TOOLS_CLI_MIRROR_ACCESS_PLAN_H_
+#define BARNABAS_TOOLS_CLI_MIRROR_ACCESS_PLAN_H_
+
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "barnabas/v1/mirrors.pb.h"
+#include "barnabas/v1/security.pb.h"
+#include "metadata/access/acl.h"
+#include "metadata/access/quota.h"
+
+namespace barnabas::cli {
+
+// A part is absent if the source lacks the feature. That part of this cluster
+// then stays as it is.
+struct SourceAccess {
+  std::optional<std::vector<v1::Acl>> acls = {};
+  std::optional<std::vector<v1::Quota>> quotas = {};
+  // The ACLs that promotions have added. They are not copied.
+  std::set<access::Acl> fences = {};
+};
+
+struct LocalAccess {
+  std::set<access::Acl> acls = {};
+  std::map<access::QuotaKey, double> quotas = {};
+  std::vector<v1::RoleMember> roles = {};
+  v1::WhoAmIResponse caller = {};
+};
+
+struct QuotaChange {
+  access::QuotaKey key;
+  // Absent to remove the quota.
+  std::optional<double> value;
+};
+
+struct AccessPlan {
+  // In the order in which they must be applied.
+  std::vector<access::Acl> added_denies, added_allows;
+  std::vector<access::Acl> removed_allows, removed_denies;
+  std::vector<QuotaChange> quotas;
+
+  // One sentence for each rule of the source that this cluster cannot take.
+  std::vector<std::string> refused_acls, refused_quotas;
+  // One sentence for each change that could lock out an operator.
+  std::vector<std::string> withheld;
+};
+
+AccessPlan PlanAccess(const v1::Mirror& mirror, const SourceAccess& source,
+                      const LocalAccess& local);
+
+// "producer_byte_rate=1024 of user=alice", without the value for a removal.
+std::string QuotaChangeText(const QuotaChange& change);
+
+}  // namespace barnabas::cli
+
+#endif  // BARNABAS_TOOLS_CLI_MIRROR_ACCESS_PLAN_H_

@@ -1,0 +1,191 @@
+#include "tools/cli/mirror/access_sync.h"
+
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/types/span.h"
+#include "proto/types/error.h"
+#include "proto/types/error_proto.h"
+#include "proto/types/limits.h"
+#include "proto/types/status_macros.h"
+#include "tools/cli/frame/connect.h"
+#include "tools/cli/frame/exit_code.h"
+#include "tools/mirror/promotion.h"
+
+namespace barnabas::cli {
+namespace {
+
+// Each of the three adds a change to a request, and returns its description.
+std::string AddAccessChange(const access::Acl& acl,
+                            v1::CreateAclsRequest* request) {
+  *request->add_acls() = access::ToMessage(acl);
+  return "added the ACL \"" + access::TextOf(acl) + "\"";
+}
+
+std::string AddAccessChange(const access::Acl& acl,
+                            v1::DeleteAclsRequest* request) {
+  const v1::Acl message = access::ToMessage(acl);
+  v1::AclFilter& filter = *request->add_filters();
+  filter.set_principal(message.principal());
+  filter.set_host(message.host());
+  filter.set_permission(message.permission());
+  filter.set_operation(message.operation());
+  filter.set_resource_type(message.resource_type());
+  filter.set_name(message.name());
+  filter.set_pattern(message.pattern());
+  return "removed the ACL \"" + access::TextOf(acl) + "\"";
+}
+
+std::string AddAccessChange(const QuotaChange& change,
+                            v1::AlterQuotasRequest* request) {
+  v1::Quota& quota = *request->add_changes();
+  *quota.mutable_entity() = access::EntityOf(change.key);
+  v1::QuotaValue& value = *quota.add_values();
+  value.set_key(access::KeyOf(change.key.kind));
+  if (change.value.has_value()) value.set_value(*change.value);
+  return (value.has_value() ? "set the quota " : "removed the quota ") +
+         QuotaChangeText(change);
+}
+
+// Returns the first error. A refused change does not stop the others.
+template <typename Request, typename Response, typename Change>
+absl::Status SendAccessChanges(
+    client::SecurityAdmin& admin,
+    absl::StatusOr<Response> (client::SecurityAdmin::*call)(const Request&),
+    const std::vector<Change>& changes, mirror::Host& host) {
+  absl::Status first;
+  for (size_t begin = 0; begin < changes.size(); begin += kItemsPerCallMax) {
+    Request request;
+    std::vector<std::string> lines;
+    for (const Change& change :
+         absl::MakeSpan(changes).subspan(begin, kItemsPerCallMax))
+      lines.push_back(AddAccessChange(change, &request));
+    ASSIGN_OR_RETURN(const Response response, (admin.*call)(request));
+    if (response.results_size() != std::ssize(lines)) {
+      return MakeError(ErrorCode::kInternal,
+                       "the response does not have a result for each change",
+                       "compare the versions: barnabas version");
+    }
+    for (int i = 0; i < response.results_size(); ++i) {
+      const absl::Status result = FromProto(response.results(i).error());
+      if (result.ok()) host.Say(lines[i]);
+      first.Update(WithPrefix(result, "the cluster has not " + lines[i]));
+    }
+  }
+  return first;
+}
+
+absl::Status AddFences(const v1::DescribedMirror& described,
+                       SourceAccess* source) {
+  for (const mirror::CopiedTopic& topic : described.topics()) {
+    for (const v1::Acl& message :
+         mirror::FenceAcls(topic.name(), topic.copy().fence())) {
+      ASSIGN_OR_RETURN(access::Acl acl, access::AclFrom(message));
+      source->fences.insert(std::move(acl));
+    }
+  }
+  return absl::OkStatus();
+}
+
+// Another mirror of the same source may have promoted its topics. Their fences
+// would refuse the producers that have moved here.
+absl::Status AddFencesOfOtherMirrors(const OpenMirror& open,
+                                     SourceAccess* source) {
+  const v1::Mirror& own = open.described.mirror();
+  client::MirrorAdmin& admin = open.target->admin();
+  ASSIGN_OR_RETURN(const auto all, admin.DescribeMirrors({}));
+  for (const v1::DescribedMirror& other : all.mirrors()) {
+    if (other.mirror().name() == own.name() ||
+        other.mirror().source_cluster_id() != own.source_cluster_id())
+      continue;
+    v1::DescribeMirrorsRequest request;
+    request.set_name(other.mirror().name());
+    ASSIGN_OR_RETURN(const auto named, admin.DescribeMirrors(request));
+    for (const v1::DescribedMirror& described : named.mirrors())
+      RETURN_IF_ERROR(AddFences(described, source));
+  }
+  return absl::OkStatus();
+}
+
+}  // namespace
+
+absl::StatusOr<SourceAccess> ReadSourceAccess(mirror::Source& source) {
+  SourceAccess found;
+  if (auto acls = source.Acls(); acls.ok()) {
+    found.acls = *std::move(acls);
+  } else if (CodeOf(acls.status()) != ErrorCode::kUnsupportedFeature) {
+    return WithPrefix(acls.status(), "the ACLs of the source");
+  }
+  if (auto quotas = source.Quotas(); quotas.ok()) {
+    found.quotas = *std::move(quotas);
+  } else if (CodeOf(quotas.status()) != ErrorCode::kUnsupportedFeature) {
+    return WithPrefix(quotas.status(), "the quotas of the source");
+  }
+  return found;
+}
+
+absl::StatusOr<LocalAccess> ReadLocalAccess(client::SecurityAdmin& admin) {
+  LocalAccess local;
+  ASSIGN_OR_RETURN(local.caller, admin.WhoAmI({}));
+  v1::DescribeAccessRequest request;
+  request.mutable_acls();
+  request.set_include_roles(true);
+  while (true) {
+    ASSIGN_OR_RETURN(const auto page, admin.DescribeAccess(request));
+    local.roles.assign(page.roles().begin(), page.roles().end());
+    for (const v1::Acl& message : page.acls()) {
+      ASSIGN_OR_RETURN(access::Acl acl, access::AclFrom(message));
+      local.acls.insert(std::move(acl));
+    }
+    if (!page.more() || page.acls().empty()) break;
+    *request.mutable_after() = *page.acls().rbegin();
+  }
+  ASSIGN_OR_RETURN(const auto described, admin.DescribeQuotas({}));
+  for (const v1::Quota& quota : described.quotas()) {
+    for (const v1::QuotaValue& value : quota.values()) {
+      ASSIGN_OR_RETURN(const access::QuotaKey key,
+                       access::QuotaKeyFrom(quota.entity(), value.key()));
+      local.quotas[key] = value.value();
+    }
+  }
+  return local;
+}
+
+absl::StatusOr<AccessPlan> ReadAccessPlan(client::SecurityAdmin& admin,
+                                          const OpenMirror& open) {
+  // The mirror is read last. A promotion stores a fence before it adds the
+  // ACLs, and operators change the rules here only after `access` has ended.
+  absl::StatusOr<SourceAccess> source = ReadSourceAccess(*open.source);
+  const absl::StatusOr<LocalAccess> local = ReadLocalAccess(admin);
+  ASSIGN_OR_RETURN(const auto described, open.target->Describe());
+  if (!described.mirror().access()) return AccessPlan();
+  RETURN_IF_ERROR(source.status());
+  RETURN_IF_ERROR(local.status());
+  RETURN_IF_ERROR(AddFences(described, &*source));
+  RETURN_IF_ERROR(AddFencesOfOtherMirrors(open, &*source));
+  return PlanAccess(described.mirror(), *source, *local);
+}
+
+absl::Status SyncAccess(Session& session, const OpenMirror& open) {
+  using client::SecurityAdmin;
+  ASSIGN_OR_RETURN(const auto admin, ConnectSecurityAdmin(session));
+  ASSIGN_OR_RETURN(const AccessPlan plan, ReadAccessPlan(*admin, open));
+  for (const auto* lines :
+       {&plan.refused_acls, &plan.refused_quotas, &plan.withheld}) {
+    for (const std::string& line : *lines) session.WarnOnce(line);
+  }
+  const auto send = [&](auto call, const auto& changes) {
+    return SendAccessChanges(*admin, call, changes, *open.host);
+  };
+  // An allow waits for the denies that limit it, but a revocation does not.
+  absl::Status status = send(&SecurityAdmin::CreateAcls, plan.added_denies);
+  if (status.ok()) status = send(&SecurityAdmin::CreateAcls, plan.added_allows);
+  status.Update(send(&SecurityAdmin::DeleteAcls, plan.removed_allows));
+  if (status.ok())
+    status = send(&SecurityAdmin::DeleteAcls, plan.removed_denies);
+  status.Update(send(&SecurityAdmin::AlterQuotas, plan.quotas));
+  return status;
+}
+
+}  // namespace barnabas::cli

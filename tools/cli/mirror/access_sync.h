@@ -1,0 +1,30 @@
+// Reads the ACLs and quotas of both clusters, and carries out an AccessPlan.
+//
+// The functions block, and may run on any thread.
+#ifndef BARNABAS_TOOLS_CLI_MIRROR_ACCESS_SYNC_H_
+#define BARNABAS_TOOLS_CLI_MIRROR_ACCESS_SYNC_H_
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "client/admin/security_admin.h"
+#include "tools/cli/frame/session.h"
+#include "tools/cli/mirror/access_plan.h"
+#include "tools/cli/mirror/connection.h"
+
+namespace barnabas::cli {
+
+absl::StatusOr<SourceAccess> ReadSourceAccess(mirror::Source& source);
+absl::StatusOr<LocalAccess> ReadLocalAccess(client::SecurityAdmin& admin);
+
+// The plan is empty if the mirror no longer copies access rules.
+absl::StatusOr<AccessPlan> ReadAccessPlan(client::SecurityAdmin& admin,
+                                          const OpenMirror& open);
+
+// Makes one pass, and reports each change to the host. After an error, this
+// cluster allows nothing that both its earlier ACLs and the planned ones
+// refuse.
+absl::Status SyncAccess(Session& session, const OpenMirror& open);
+
+}  // namespace barnabas::cli
+
+#endif  // BARNABAS_TOOLS_CLI_MIRROR_ACCESS_SYNC_H_

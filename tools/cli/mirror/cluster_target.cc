@@ -1,0 +1,113 @@
+#include "tools/cli/mirror/cluster_target.h"
+
+#include <map>
+#include <set>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "proto/types/error.h"
+#include "proto/types/error_proto.h"
+#include "proto/types/status_macros.h"
+#include "proto/types/text.h"
+#include "tools/mirror/link.h"
+
+namespace barnabas::cli {
+
+absl::StatusOr<v1::DescribedMirror> ClusterTarget::Describe() {
+  v1::DescribeMirrorsRequest request;
+  request.set_name(name_);
+  ASSIGN_OR_RETURN(v1::DescribeMirrorsResponse response,
+                   admin_.DescribeMirrors(request));
+  if (response.mirrors_size() == 1)
+    return std::move(*response.mutable_mirrors(0));
+  return MakeError(ErrorCode::kProtocolError,
+                   "the cluster did not describe mirror " + name_,
+                   "barnabas mirror list");
+}
+
+absl::StatusOr<v1::AlterMirrorResponse> ClusterTarget::Alter(
+    v1::AlterMirrorRequest request) {
+  request.set_name(name_);
+  return admin_.AlterMirror(request);
+}
+
+mirror::Target::PendingAppend ClusterTarget::StartAppend(
+    std::vector<v1::MirrorBatches> entries) {
+  return admin_.StartAppend(std::move(entries));
+}
+
+absl::StatusOr<v1::TransactionRef> ClusterTarget::TakeTransactionalId() {
+  v1::InitProducerRequest request;
+  request.set_transactional_id("mirror." + name_);
+  ASSIGN_OR_RETURN(const v1::InitProducerResponse response,
+                   transactions_.InitProducer(request));
+  v1::TransactionRef transaction;
+  transaction.set_transactional_id(request.transactional_id());
+  transaction.set_producer_id(response.producer_id());
+  transaction.set_producer_epoch(response.producer_epoch());
+  return transaction;
+}
+
+absl::StatusOr<std::map<std::string, absl::Status>>
+ClusterTarget::CommitOffsets(const mirror::GroupOffsets& offsets,
+                             v1::TransactionRef* transaction) {
+  // More groups might not finish within the timeout of a transaction.
+  constexpr int kGroupsPerTransaction = 200;
+  std::map<std::string, absl::Status> refused;
+  for (auto next = offsets.begin(); next != offsets.end();) {
+    v1::EndTransactionRequest end;
+    *end.mutable_transaction() = *transaction;
+    end.set_await_visible(true);
+    for (int i = 0; i < kGroupsPerTransaction && next != offsets.end();
+         ++i, ++next) {
+      v1::AddOffsetsRequest request;
+      *request.mutable_transaction() = *transaction;
+      request.set_group(ToUtf8(next->first));
+      request.mutable_offsets()->Assign(next->second.begin(),
+                                        next->second.end());
+      const absl::Status added = transactions_.AddOffsets(request).status();
+      if (CodeOf(added) == ErrorCode::kUnknownMember ||
+          CodeOf(added) == ErrorCode::kGroupNotEmpty) {
+        refused[next->first] = MakeError(
+            ErrorCode::kGroupNotEmpty,
+            "it has members in this cluster, so its offsets are not copied",
+            "stop them, or leave the group out with mirror alter "
+            "--exclude-groups");
+      } else if (mirror::NeedsOperator(added)) {
+        refused[next->first] = added;
+      } else {
+        RETURN_IF_ERROR(added);
+        end.set_commit(true);
+      }
+    }
+    ASSIGN_OR_RETURN(const v1::EndTransactionResponse ended,
+                     transactions_.EndTransaction(end));
+    transaction->set_producer_id(ended.producer_id());
+    transaction->set_producer_epoch(ended.producer_epoch());
+    // Kafka's older consumers do not wait for the offsets of a transaction.
+    if (end.commit() && !ended.visible())
+      return MakeError(ErrorCode::kRequestTimedOut,
+                       "the committed offsets are not visible yet",
+                       "barnabas cluster health");
+  }
+  return refused;
+}
+
+absl::StatusOr<std::set<std::string>> ClusterTarget::GroupsWithMembers() {
+  ASSIGN_OR_RETURN(const auto groups, client::GroupAdmin::Create(options_));
+  std::set<std::string> names;
+  for (v1::ListGroupsRequest request;;) {
+    ASSIGN_OR_RETURN(const v1::ListGroupsResponse page,
+                     groups->ListGroups(request));
+    if (!page.errors().empty()) return FromProto(page.errors(0));
+    for (const v1::GroupSummary& group : page.groups())
+      if (group.members() > 0) names.insert(group.group());
+    if (!page.more() || page.groups().empty()) return names;
+    request.set_after(page.groups().rbegin()->group());
+  }
+}
+
+}  // namespace barnabas::cli
