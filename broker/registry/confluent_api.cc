@@ -184,8 +184,9 @@ class RestCall : public std::enable_shared_from_this<RestCall> {
   }
 
   absl::Status CheckMediaTypes() const {
-    static const RE2& json = *new RE2(
-        R"((?i)application/((vnd\.schemaregistry(\.v1)?\+)?json|\*)|\*/\*|^\*?$)");
+    static const RE2& json =
+        *new RE2(R"((?i)application/((vnd\.schemaregistry(\.v1)?\+)?json|\*))"
+                 R"(|\*/\*|^\*?$)");
     const std::string type = request_.Header("content-type");
     if (!request_.body.empty() && !RE2::PartialMatch(type, json) &&
         !absl::StartsWithIgnoreCase(type, "application/octet-stream"))
