@@ -8,6 +8,10 @@ KAFKA_JARS=(
 KAFKA_TOOL_JARS=(
   org.apache.kafka:kafka-tools:4.3.1 org.slf4j:slf4j-simple:1.7.36
 )
+# The sources of tests/mirror.
+KAFKA_BROKERS=(4.3.1)
+# shellcheck disable=SC2034  # `tools/setup --mirrors` adds them
+OLDER_KAFKA_BROKERS=(2.8.2 3.9.1)
 PYTEST_WHEELS=(pytest==9.2.0 pytest-xdist==3.9.0 confluent-kafka==2.16.1)
 KAFKA_DRIVERS=$ROOT/tests/kafka/drivers
 # rustup adds this folder to the PATH of login shells only.
@@ -58,6 +62,16 @@ fetch_pytest() {
 fetch_kafka_java() {
   "$ROOT/tools/lib/fetch_jars" jars "${KAFKA_JARS[@]}" &&
     "$ROOT/tools/lib/fetch_jars" tools "${KAFKA_TOOL_JARS[@]}"
+}
+
+fetch_kafka_brokers() {
+  local version folder
+  for version in "${KAFKA_BROKERS[@]}"; do
+    folder=$CACHE/kafka/${version%.*}
+    [ -e "$folder/artifacts" ] || say "Fetching Kafka $version into $folder"
+    "$ROOT/tools/lib/fetch_jars" "$folder" \
+      "org.apache.kafka:kafka_2.13:$version" org.slf4j:slf4j-simple:1.7.36
+  done
 }
 
 # fetch_npm FOLDER: the packages of the lock file in that folder.
@@ -112,6 +126,7 @@ prepare_languages() {
     prepare_example java pom.xml
     prepare_example junit pom.xml
     prepare_client kafka_java "${KAFKA_JARS[*]} ${KAFKA_TOOL_JARS[*]}"
+    fetch_kafka_brokers
   else
     rm -f "$CACHE"/clients/{java,junit,kafka_java}/path
   fi
