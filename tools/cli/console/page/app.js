@@ -5,6 +5,7 @@ import {el, escaped} from './dom.js';
 import {address} from './format.js';
 import {group} from './group.js';
 import {groups} from './groups.js';
+import {listMirrors, mirror, mirrors} from './mirrors.js';
 import {overview} from './overview.js';
 import {record} from './record.js';
 import {schemas} from './schemas.js';
@@ -16,6 +17,7 @@ import {topics} from './topics.js';
 import {transactions} from './transactions.js';
 import {banner, button, card, field, form, heading} from './widgets.js';
 
+const MIRRORS = {title: 'Mirrors', screens: {mirrors, mirror}, icon: 'M12 2v20M8 6l-6 12h6zM16 6l6 12h-6z'};
 const SECTIONS = [
   {title: 'Overview', screens: {overview}, icon: 'M3 3h7v9H3zM14 3h7v5h-7zM14 12h7v9h-7zM3 16h7v5H3z'},
   {title: 'Topics', screens: {topics, topic, record}, icon: 'M3 4h18v4H3zM3 12h18M3 16h18M3 20h11'},
@@ -25,11 +27,14 @@ const SECTIONS = [
   {title: 'Transactions', screens: {transactions}, icon: 'M3 8h17l-4-4M21 16H4l4 4'},
   {title: 'Cluster settings', screens: {settings}, icon: 'M3 6h18M3 12h18M3 18h18M8 3v6M16 9v6M10 15v6'},
   {title: 'Access', screens: {access}, icon: 'M5 11h14v10H5zM8 11V7a4 4 0 0 1 8 0v4M12 15v2'},
+  MIRRORS,
 ];
 
 const tabs = new BroadcastChannel('barnabas ' + location.pathname);
 let screen = new AbortController();
 let admitted = false;
+let hasMirrors = false;
+let maySeeMirrors = true;
 
 /** Ends the work of the present screen. */
 function leave() {
@@ -47,10 +52,25 @@ function sidebar(current) {
   return el('aside', {},
     el('div.brand', {}, el('img', {src: 'icon.svg', alt: '', width: 26, height: 26}), 'Barnabas'),
     el('nav', {'aria-label': 'Screens'}, SECTIONS.map(section => el('a',
-      {'href': address({view: Object.keys(section.screens)[0]}), 'aria-current': section === current && 'page'},
+      {'href': address({view: Object.keys(section.screens)[0]}), 'aria-current': section === current && 'page',
+        'hidden': section === MIRRORS && section !== current && !hasMirrors},
       el('svg', {'viewBox': '0 0 24 24', 'aria-hidden': true}, el('path', {d: section.icon})), section.title))),
     el('footer', {}, el('span', {}, session.principal || session.cluster, !session.changes && ' · read only'),
       session.principal && sessionStorage.getItem('secret') && button('Sign out', signOut)));
+}
+
+/**
+ * Shows the last link of the menu only if the cluster has a mirror.
+ * @param {HTMLElement} aside @param {AbortSignal} signal
+ */
+async function offerMirrors(aside, signal) {
+  try {
+    hasMirrors = (await listMirrors(signal)).length > 0;
+    aside.querySelector('nav a:last-child:not([aria-current])')?.toggleAttribute('hidden', !hasMirrors);
+  } catch (/** @type {any} */ error) {
+    // Each refusal is audited. After another error, the next screen asks again.
+    if (error.code === 'PERMISSION_DENIED') maySeeMirrors = false;
+  }
 }
 
 /** @param {any} [error] */
@@ -91,12 +111,15 @@ async function show() {
     if (!signal.aborted) document.body.prepend(el('main.login', {}, heading('Barnabas'), banner(error), button('Try again', show)));
     return;
   }
+  if (!admitted) [hasMirrors, maySeeMirrors] = [false, true];
   admitted = true;
   const section = SECTIONS.find(each => Object.hasOwn(each.screens, route.view)) ?? SECTIONS[0];
   const draw = new Map(Object.entries(section.screens)).get(route.view) ?? overview;
   const main = el('main', {tabindex: -1}, draw(route, signal));
-  document.title = `${escaped(route.topic ?? route.group ?? route.subject ?? section.title)} · Barnabas`;
-  document.body.prepend(sidebar(section), main);
+  document.title = `${escaped(route.topic ?? route.group ?? route.subject ?? route.mirror ?? section.title)} · Barnabas`;
+  const aside = sidebar(section);
+  document.body.prepend(aside, main);
+  if (maySeeMirrors) offerMirrors(aside, signal);
   main.focus({preventScroll: true});
   scrollTo(0, 0);
 }

@@ -12,7 +12,7 @@ import {settingList} from './settings.js';
 import {firstQuery} from './sql.js';
 import {Table, numbers} from './table.js';
 import {addPartitions, deleteTopic} from './topic_changes.js';
-import {badge, button, card, command, heading, link, poll, slot, stats} from './widgets.js';
+import {badge, banner, button, card, command, heading, link, poll, slot, stats} from './widgets.js';
 
 const partitionTable = () => new Table([
   numbers('Partition', each => each.partition.partition, String),
@@ -26,6 +26,10 @@ const partitionTable = () => new Table([
     link({view: 'transactions'}, `from offset ${each.lastStableOffset}`) : '–'},
 ], '');
 
+/** @param {string} mirror */
+const readOnlyNote = mirror => banner({message: ['This topic is read-only until it is promoted, because the mirror ',
+  link({view: 'mirror', mirror}, mirror), ' copies it from another cluster.']}, 'warn');
+
 /** @type {import('./widgets.js').Screen} */
 const settings = (route, signal) => settingList({kind: 'SCOPE_KIND_TOPIC', name: route.topic}, route, signal);
 
@@ -33,13 +37,15 @@ const settings = (route, signal) => settingList({kind: 'SCOPE_KIND_TOPIC', name:
 export function topic(route, signal) {
   const {topic: name = '', tab = 'records'} = route;
   const [totals, rates, table, chart] = [slot(), new Rates(), partitionTable(), new Chart('Records per second')];
+  const produceButton = changeButton('Produce', () => produce(route), 'primary');
   const errors = poll(signal, async () => {
-    const {partitions, replicationFactor} = await describeTopic(name, signal);
+    const {partitions, replicationFactor, mirror} = await describeTopic(name, signal);
+    if (produceButton) produceButton.hidden = Boolean(mirror);
     const ends = partitions.map(each => each.highWatermark);
     const known = !ends.includes(undefined);
     chart.add(rates.note(name, ends));
     if (tab === 'partitions') table.set(partitions);
-    update(totals, stats({
+    update(totals, mirror && readOnlyNote(mirror), stats({
       // Compaction and the markers of transactions leave offsets without records.
       'Records, at most': count(known ? sum(ends) - sum(partitions.map(each => each.logStart)) : undefined),
       'Size': size(known ? sum(partitions.map(each => each.sizeBytes)) : undefined),
@@ -54,7 +60,7 @@ export function topic(route, signal) {
       tab === 'partitions' && changeButton('Add partitions', () => addPartitions(name)),
       tab === 'settings' && changeButton('Delete topic', () => deleteTopic(name), 'danger'),
       button('Query with SQL', () => location.assign(address(firstQuery(name)))),
-      changeButton('Produce', () => produce(route), 'primary')),
+      produceButton),
     errors, totals,
     el('nav.tabs', {'aria-label': 'Topic'}, [...tabs.keys()].map(each => el('a',
       {'href': address({view: 'topic', topic: name, tab: each}), 'aria-current': each === tab && 'page'},
