@@ -17,6 +17,7 @@ import kafka_history
 import transaction_workload
 from harness.commands import wait_for
 from harness.machines import BROKERS
+from harness.namespaces import run
 from harness.view_kills import stored
 from kafka import clients
 from pair_cluster import ADMIN, PATIENCE_S, SPARE, Need, PairCluster
@@ -144,7 +145,7 @@ class Workload:
 
     def repeat(self, step, pause_s):
         """Calls `step(number)` on a thread, until `stop_repeating`."""
-        def run():
+        def loop():
             for number in range(REPETITIONS_MAX):
                 step(number)
                 if self._stopping.wait(pause_s):
@@ -153,7 +154,7 @@ class Workload:
         pool = concurrent.futures.ThreadPoolExecutor(1)
         self.shared.cleanup.callback(pool.shutdown, wait=False)
         self.shared.cleanup.callback(self._stopping.set)
-        self._repeating = pool.submit(run)
+        self._repeating = pool.submit(loop)
 
     def stop_repeating(self):
         self._stopping.set()
@@ -673,6 +674,101 @@ class ValidatedRecords(Workload):
         print(self.name, self._error)
 
 
+class Mirror(Workload):
+    """A runner copies a topic and a group from an undisturbed cluster.
+
+    The source has transactions, so the copy has gaps. Only the offsets of the
+    group need the controllers.
+    """
+
+    name = 'mirror'
+    TOPIC = GROUP = 'mirrored'
+    rights = ('--operation alter --cluster',
+              f'--consumer --topic {TOPIC} --group {GROUP}',
+              f'--operation describe-configs --topic {TOPIC}',
+              '--operation write --transactional-id mirror.old')
+    # On the loopback interface of the callers' namespace.
+    PORT = 19292
+    KAFKA_PORT = 19092
+
+    def start(self):
+        folder = pathlib.Path(self.cluster.folder)
+        self._input = folder / 'mirrored-lines'
+        self._committed = set()
+        source = self.own(clients.Process('source', self._plain(
+            'dev', 'run', '-q', '--data', folder / 'source',
+            f'--port-base={self.PORT}', f'--kafka-port={self.KAFKA_PORT}',
+            f'--topic={self.TOPIC}:2', '--', 'sh', '-c',
+            """echo '{"event": "ready"}'; exec cat""")))
+        source.wait_for('its start', source.events, PATIENCE_S)
+        self.cluster.admin('mirror', 'create', 'old', '--accept', 'all',
+                           '--source', f'127.0.0.1:{self.KAFKA_PORT}')
+        self.spawn(self.cluster.barnabas, '-b', self.place.grpc,
+                   'mirror', 'run', 'old')
+        self.wait_for('the copy', lambda: self.cluster.partitions(self.TOPIC))
+        self._leave_spare()
+        self._reader = self.follow(self.TOPIC)
+        self.repeat(self._use_source, 1.5)
+
+    def _leave_spare(self):
+        for number, each in enumerate(self.cluster.partitions(self.TOPIC)):
+            if SPARE in each['replicas']:
+                self.cluster.admin(
+                    'partition', 'move', f'{self.TOPIC}:{number}', '--replicas',
+                    ','.join(map(str, self.random.sample(BROKERS, 3))))
+        self.wait_for('the replicas', lambda: [set(BROKERS)] * 2 == [
+            set(each['replicas'])
+            for each in self.cluster.partitions(self.TOPIC)])
+
+    def _plain(self, *words):
+        return self.cluster.network.inside('callers', self.cluster.barnabas,
+                                           *words)
+
+    def _at_source(self, *words):
+        return run(*self._plain('-b', f'127.0.0.1:{self.PORT}', *words),
+                   seconds=PATIENCE_S)
+
+    def _use_source(self, number):
+        self._input.write_text(''.join(f'{key}:{number}\n' for key in range(8)))
+        self._at_source('produce', self.TOPIC, str(self._input), '-K', ':',
+                        '-z', 'zstd', '--transactional-id', self.name)
+        self._at_source('group', 'seek', self.GROUP, '--to', str(number),
+                        '--topics', self.TOPIC, '--yes')
+        done = self.try_call('group', 'offsets', 'export', self.GROUP)
+        if done.returncode == 0:
+            self._committed.add(done.stdout)
+
+    def progress(self):
+        counts = {f'transactions in partition {number}': len(values_of(
+            each for each in self._reader.events()
+            if each['partition'] == number)) for number in range(2)}
+        if self.cluster.has_quorum():
+            counts['offsets of the group'] = len(self._committed)
+        return counts
+
+    def finish(self):
+        self.stop_repeating()
+        export = ('group', 'offsets', 'export', self.GROUP)
+        offsets = self._at_source(*export).stdout
+        self.wait_for('the last offsets',
+                      lambda: self.try_call(*export).stdout == offsets)
+        # The offsets must not have arrived before the records.
+        originals, copies = (clients.parse_lines(call(
+            'consume', self.TOPIC, '--from-beginning', '-e', '-q', '-f',
+            'json').stdout) for call in (self._at_source, self.cluster.admin))
+        for place in sorted(originals.keys() | copies.keys()):
+            if originals.get(place) != copies.get(place):
+                yield f'{place}: {originals.get(place)} != {copies.get(place)}'
+        self.wait_for('the reader',
+                      lambda: len(self._reader.events()) >= len(copies))
+        if sorted(originals) != sorted(
+                (self.TOPIC, each['partition'], each['offset'])
+                for each in self._reader.events()):
+            yield 'the reader of the copy has got other offsets'
+        self.cluster.admin('mirror', 'verify', 'old')
+        self.cluster.admin('mirror', 'promote', 'old', '--unfenced', '--yes')
+
+
 class Outsider(Workload):
     """A user who may see the topic of Transfers, but must not read it."""
 
@@ -698,6 +794,6 @@ class Outsider(Workload):
 
 
 # They start and finish in this order.
-WORKLOADS = (LongTransactions, OpenTransactions, Transfers, Groups, Blocks,
-             Topics, Schemas, ValidatedRecords, Processor, View, Outsider,
-             LargeBlock)
+WORKLOADS = (Mirror, LongTransactions, OpenTransactions, Transfers, Groups,
+             Blocks, Topics, Schemas, ValidatedRecords, Processor, View,
+             Outsider, LargeBlock)
