@@ -145,18 +145,28 @@ class Side:
             auto_offset_reset='earliest', **settings)))
 
     def commit(self, group, topic, offset):
-        with self.consumer(group) as consumer:
-            # It waits until the group has a coordinator.
-            consumer.committed([TopicPartition(topic, 0)], PATIENCE_S)
-            consumer.commit(offsets=[TopicPartition(topic, 0, offset)],
-                            asynchronous=False)
+        self._at_coordinator(group, lambda consumer: consumer.commit(
+            offsets=[TopicPartition(topic, 0, offset)], asynchronous=False))
 
     def offsets(self, group, topic):
         """Returns the offset of each partition; a negative one for none."""
+        partitions = [TopicPartition(topic, number)
+                      for number in sorted(self.topics()[topic])]
+        return [each.offset for each in self._at_coordinator(
+            group, lambda consumer: consumer.committed(partitions, PATIENCE_S))]
+
+    def _at_coordinator(self, group, call):
+        """librdkafka does not wait for a coordinator that is starting."""
+        def attempt():
+            try:
+                return call(consumer)
+            except KafkaException as failure:
+                if 'COORD' not in failure.args[0].name():
+                    raise
+                return None
+
         with self.consumer(group) as consumer:
-            return [each.offset for each in consumer.committed(
-                [TopicPartition(topic, number)
-                 for number in sorted(self.topics()[topic])], PATIENCE_S)]
+            return wait_for(f'the coordinator of {group}', attempt)
 
     def groups(self):
         found = self.admin.list_consumer_groups().result(PATIENCE_S)

@@ -372,7 +372,7 @@ class Kafka(Source):
             'controller.quorum.voters': f'{self.first_id}@{self._controller}',
             'initial.broker.registration.timeout.ms': START_S_MAX * 1000,
             'broker.heartbeat.interval.ms': 500,
-            'broker.session.timeout.ms': 4000}
+            'broker.session.timeout.ms': 6000}
         if node == self.first_id:
             settings['process.roles'] += ',controller'
             settings['listeners'] += f',CONTROLLER://{self._controller}'
