@@ -21,7 +21,7 @@ import confluent_kafka  # noqa: E402
 
 README = Path('README.md').read_text('utf-8')
 PAGE = Path('docs/kafka-clients.md').read_text('utf-8')
-MOVING = Path('docs/moving-from-kafka.md').read_text('utf-8')
+MOVING = Path('docs/mirrormaker.md').read_text('utf-8')
 LIST_TOPICS = Path('tests/docs/ListTopics.java').absolute()
 
 

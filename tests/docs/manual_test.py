@@ -32,7 +32,7 @@ EXCLUDED = {
     'docs/kafka-recipes.md': 'Connect and Flink (tests/kafka/systems)',
     'docs/kubernetes-lost-disk.md': 'Kubernetes (tests/deploy/kubernetes)',
     'docs/kubernetes.md': 'Kubernetes (tests/deploy/kubernetes)',
-    'docs/moving-from-kafka.md': 'a Kafka cluster (tests/kafka/systems)',
+    'docs/mirrormaker.md': 'a Kafka cluster (tests/kafka/systems)',
 }
 
 
