@@ -116,6 +116,12 @@ MISTAKES = {
     'tokens_without_authorization': Edit(
         'overlays/access/brokers.yaml', '--admin=$(ADMINISTRATOR)', '--wait',
         'begins without --admin', 'access'),
+    'source_login_not_mounted': Edit(
+        'components/mirror/mirror.yaml', '/source.properties', '/kafka.conf',
+        'reads /etc/barnabas-mirror/kafka.conf, which no volume', 'mirror'),
+    'runner_without_mirror': Edit(
+        'components/mirror/mirror.yaml', 'run, primary]', 'run]',
+        '`barnabas mirror run` ends with exit code 2', 'mirror'),
     'name_not_in_certificate': Edit(
         'overlays/cert-manager/certificate.yaml', '*.barnabas-broker',
         '*.brokers', 'barnabas-broker-0.barnabas-broker', 'cert-manager'),

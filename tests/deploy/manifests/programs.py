@@ -121,7 +121,7 @@ class _Pod:
         for path, (kind, files) in mounts.items():
             folder = pathlib.Path(self._relocate(path))
             folder.mkdir(parents=True, exist_ok=True)
-            if kind == 'Secret':
+            if kind == 'Secret' and 'tls.crt' in files:
                 certs = ['barnabas', 'security', 'certs']
                 self.run(container, [*certs, 'init', '/ca', '--if-not-exists'])
                 self.run(container, [*certs, 'issue', 'node', path, '--ca=/ca',
@@ -197,7 +197,7 @@ def check(overlay, programs):
     """`programs` maps the names of the three programs to their paths."""
     version = re.search(r'\d+\.\d+\.\d+', subprocess.check_output(
         [programs['barnabas'], '--version'], text=True))[0]
-    for workload in overlay.workloads:
+    for workload in overlay.workloads + overlay.mirrors:
         with tempfile.TemporaryDirectory() as root:
             pod = _Pod(overlay, workload, programs, root)
             for container in containers_of(workload):
@@ -205,6 +205,10 @@ def check(overlay, programs):
                     raise Mistake(f'{title(workload)} runs {container["image"]}'
                                   f', but the image is barnabas:{version}.')
                 pod.mount(container)
+            if workload in overlay.mirrors:
+                pod.run(pod.main, [*command_of(pod.main), '--timeout=100ms',
+                                   '-b', '127.0.0.1:9292'], _WITHOUT_CLUSTER)
+                continue
             for restarted in (False, True):
                 pod.initialise(restarted)
             pod.serve()

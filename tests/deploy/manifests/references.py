@@ -205,3 +205,5 @@ def check(overlay):
         _check_files(overlay, workload)
         _check_issuers(overlay, workload)
         _check_controller_list(overlay, workload)
+    for workload in overlay.mirrors:
+        _check_files(overlay, workload)

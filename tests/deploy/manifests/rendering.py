@@ -17,6 +17,7 @@ _CREATED_BY_USERS = {
         'administrator': 'User:CN=ops'},
     # Kubernetes creates this one.
     ('ConfigMap', 'kube-root-ca.crt'): {'ca.crt': ''},
+    ('Secret', 'barnabas-mirror'): {'source.properties': ''},
     ('Secret', 'barnabas-tls'): dict.fromkeys(['tls.crt', 'tls.key', 'ca.crt']),
 }
 
@@ -87,6 +88,8 @@ class Overlay:
                           f'{done.stderr.strip()}')
         self.objects = list(yaml.load_all(done.stdout, yaml.CSafeLoader))
         self.workloads = self.all('StatefulSet')
+        self.mirrors = [each for each in self.all('Deployment')
+                        if containers_of(each)[0]['name'] == 'mirror']
 
     def all(self, *kinds):
         return [item for item in self.objects if item['kind'] in kinds]

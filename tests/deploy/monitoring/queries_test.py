@@ -41,6 +41,10 @@ class QueriesTest(unittest.TestCase):
         cls.cluster = MonitoredCluster(PROGRAMS, size=1, with_issuer=True)
         cls.start_prometheus()
         barnabas('topic create orders')
+        # A mirror has its gauges even when its source is gone.
+        barnabas("dev run -q -- env -u BARNABAS_BOOTSTRAP sh -c 'barnabas "
+                 "mirror create old --source $KAFKA_BOOTSTRAP_SERVERS "
+                 "--accept all'")
         cls.enterClassContext(producing('orders'))
         cls.enterClassContext(running(
             ['barnabas', 'consume', 'orders', '-g', 'billing'],

@@ -162,6 +162,14 @@ CASES = {
     'GroupLagUnknown': nonzero('barnabas_group_lag_failures', 15),
     'TransactionOld': [
         ('901 s', 1, {OLDEST: 901}), ('899 s', None, {OLDEST: 899})],
+    'MirrorBehind': [
+        *nonzero('barnabas_health_findings{kind="MIRROR_BEHIND"}', 10),
+        ('another controller becomes active', 10, {
+            FINDINGS % 'MIRROR_BEHIND': '1x4 0x120',
+            'c2 barnabas_health_findings{kind="MIRROR_BEHIND"}': '0x4 1x120'})],
+    'MirrorStopped': [
+        *nonzero('barnabas_health_findings{kind="MIRROR_STOPPED"}', 5),
+        ('only behind', None, {FINDINGS % 'MIRROR_BEHIND': 1})],
 }
 
 

@@ -54,7 +54,7 @@ class FilesTest(unittest.TestCase):
                   folder / library.name))
 
     def test_exposure_of_the_units_is_at_most_2(self):
-        for role in (*ROLES, 'view@'):
+        for role in (*ROLES, 'view@', 'mirror@'):
             print(run(
                 'systemd-analyze', 'security', '--offline=true',
                 '--threshold=20',

@@ -65,6 +65,7 @@ class OneServerTest(unittest.TestCase):
         self.assertEqual({'0'}, self.both('NRestarts'))
         self.check_watchdog()
         self.run_view()
+        self.run_mirror()
         self.crash()
         self.upgrade()
         server.shell('cp /etc/barnabas/*.yaml .')
@@ -90,6 +91,20 @@ class OneServerTest(unittest.TestCase):
         # A purge keeps the files of the user. The runner has read them.
         server.shell('rm -r /etc/barnabas/views')
 
+    def run_mirror(self):
+        server = self.server
+        server.shell('systemd-run --unit source barnabas dev run '
+                     '--port-base 19292 --kafka-port 19092 --topic copied')
+        server.wait_for('echo tea | barnabas produce copied -b localhost:19292')
+        server.shell('echo security.protocol=PLAINTEXT > source.properties')
+        server.shell('barnabas mirror create primary --source 127.0.0.1:19092 '
+                     '--accept all')
+        server.shell(code_blocks('docs/standby.md', 'With systemd')[0])
+        server.wait_for('barnabas consume copied -o start -e | grep tea')
+        server.shell('barnabas mirror failover primary --yes')
+        server.shell('systemctl stop source; rm -r /etc/barnabas/mirrors')
+        self.assertEqual('active', server.unit('mirror@primary', 'ActiveState'))
+
     def crash(self):
         self.server.shell(f'systemctl kill --signal=KILL {UNITS}')
         eventually(lambda: self.assertNotIn('0', self.both('NRestarts')))
@@ -113,7 +128,8 @@ class OneServerTest(unittest.TestCase):
         for process in processes:
             server.shell(f'test ! -e /proc/{process}')
         self.assertEqual({'inactive'}, self.both('ActiveState'))
-        self.assertNotEqual('active', server.unit('view@shop', 'ActiveState'))
+        for runner in ('view@shop', 'mirror@primary'):
+            self.assertNotEqual('active', server.unit(runner, 'ActiveState'))
         server.shell('cmp broker.yaml /etc/barnabas/broker.yaml')
         data = server.shell(CHECKSUMS)
         server.shell('apt purge barnabas-server barnabas')

@@ -77,8 +77,10 @@ add_servers() {
     put "etc/barnabas/$role.yaml" < "$here/../systemd/$role.yaml"
     echo "/etc/barnabas/$role.yaml" >> "$tree/DEBIAN/conffiles"
   done
-  put lib/systemd/system/barnabas-view@.service \
-    < "$here/../systemd/view.service"
+  for role in view mirror; do
+    put "lib/systemd/system/barnabas-$role@.service" \
+      < "$here/../systemd/$role.service"
+  done
   cp "$here"/{postinst,prerm,postrm} "$tree/DEBIAN"
   (cd "$ROOT/docs" && find . -name '*.md' -o -name '*.svg') |
     while read -r file; do

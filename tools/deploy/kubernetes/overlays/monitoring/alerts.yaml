@@ -446,3 +446,30 @@ spec:
               1. `barnabas txn list --open` names it, and `barnabas txn describe ID` its partitions.
               2. If it is OPEN and its producer will not return, run `barnabas txn abort ID`. This discards its records, also those of a Flink checkpoint that is still to be restored.
               3. If it is COMMITTING or ABORTING, a partition cannot store its marker. `barnabas cluster health` names the cause.
+        - alert: BarnabasMirrorBehind
+          expr: |-
+            (max by (barnabas_cluster) (barnabas_health_findings{job="barnabas", kind="MIRROR_BEHIND"})) > 0
+          for: 10m
+          labels:
+            severity: ticket
+          annotations:
+            summary: "A mirror does not keep up with its source."
+            description: "Mirrors that are behind: {{ $value | humanize }} (cluster {{ $labels.barnabas_cluster }}). What users notice: Readers of the copy get records late. A failover would lose what is not copied yet."
+            runbook: |-
+              1. `barnabas cluster health` names the mirror. `barnabas mirror describe NAME` shows the lag of each topic and the problems of the runners. A long first copy also raises this alert.
+              2. If there is no runner, start its service or `barnabas mirror run NAME`.
+              3. If single topics are behind, look for open transactions at the source. If all are, check the source and the network, and then add runners or raise their `--rate`.
+        - alert: BarnabasMirrorStopped
+          expr: |-
+            (max by (barnabas_cluster) (barnabas_health_findings{job="barnabas", kind="MIRROR_STOPPED"})) > 0
+          for: 5m
+          labels:
+            severity: ticket
+          annotations:
+            summary: "A mirror does not copy some topics until an operator acts."
+            description: "Reports of stopped mirrors: {{ $value | humanize }} (cluster {{ $labels.barnabas_cluster }}). What users notice: New records of these topics stay at the source. During an unfinished promotion, both clusters may refuse producers."
+            runbook: |-
+              1. `barnabas cluster health` names the mirror, and `barnabas mirror describe NAME` the topics and the cause.
+              2. A STOPPED topic may have records that the source has lost. Keep it with `barnabas mirror failover NAME TOPIC`, replace it with `barnabas mirror recopy NAME TOPIC`, or repair the source and run `barnabas mirror resume NAME`.
+              3. For a CLOSING topic, repeat the promotion or failover. `barnabas mirror promote NAME --cancel` undoes a promotion.
+              4. For a PROMOTED topic, move the producer that still writes to the source, and produce its late records again.
