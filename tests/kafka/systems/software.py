@@ -24,6 +24,8 @@ _JARS = {
     'flink-1': ['org.apache.flink:flink-clients:1.20.5',
                 'org.apache.flink:flink-connector-base:1.20.5',
                 'org.apache.flink:flink-connector-kafka:3.4.0-1.20', _LOGGER],
+    'spark': ['org.apache.spark:spark-sql_2.13:4.3.0',
+              'org.apache.spark:spark-sql-kafka-0-10_2.13:4.3.0'],
 }
 # Maven has the jars of Kafka and Flink, but not their scripts. This table has
 # the folder of jars and the arguments of `java` for each script.
