@@ -222,6 +222,14 @@ absl::Status OffsetSync::Commit(const Snapshot& snapshot,
       IdsOf(TopicsIn(mirror, v1::MIRROR_STATE_COPYING));
   const std::set<std::string> awaited = IdsOf(reached);
   for (const CopiedTopic& topic : mirror.topics()) {
+    // A failover of many topics closes them in several calls.
+    if (topic.copy().failed_over() &&
+        topic.copy().state() == v1::MIRROR_STATE_CLOSING)
+      return MakeError(
+          ErrorCode::kTransactionBusy,
+          "the failover of topic " + topic.name() + " is unfinished",
+          "finish it with barnabas mirror failover " + topic.copy().mirror() +
+              " " + topic.name());
     if (open.contains(topic.id()) && topic.copy().caught_up() &&
         !awaited.contains(topic.id()))
       return MakeError(ErrorCode::kTransactionBusy,

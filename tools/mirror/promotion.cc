@@ -146,6 +146,9 @@ class Switchover {
     if (!options_.unfenced)
       RETURN_IF_ERROR(
           Retry("the source's ACLs", [&] { return Fence(planned); }));
+    // Verification ignores the records below the source's log start. New
+    // copiers trim them at once.
+    copiers_.clear();
     RETURN_IF_ERROR(AwaitQuiet());
     RETURN_IF_ERROR(
         Retry("topics", [&] { return ChangeAll(link_.target, closings); }));
@@ -162,6 +165,10 @@ class Switchover {
       RETURN_IF_ERROR(
           Retry("the source's ACLs", [&] { return CheckFenced(); }));
     RETURN_IF_ERROR(StoreFinalEnds());
+    // That call also succeeds if a failover has promoted the topics meanwhile.
+    ends_.clear();
+    RETURN_IF_ERROR(
+        Retry("topics", [&] { return Refresh(v1::MIRROR_STATE_PROMOTED); }));
     // A second promotion of these topics may still be about to commit.
     return FenceCommits();
   }
