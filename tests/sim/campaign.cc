@@ -19,6 +19,7 @@
 #include "absl/strings/numbers.h"
 #include "absl/synchronization/mutex.h"
 #include "tests/sim/controller_cluster.h"
+#include "tests/sim/mirror_cluster.h"
 #include "tests/sim/raft_cluster.h"
 #include "tests/sim/replicated_cluster.h"
 #include "tests/sim/shrinker.h"
@@ -29,7 +30,8 @@ namespace {
 constexpr std::string_view kUsage =
     "usage: campaign test|soak|find SIMULATOR FIRST COUNT [EVENTS]\n"
     "       campaign fingerprints COUNT\n"
-    "SIMULATOR is raft, controllers, replication, groups or transactions.\n";
+    "SIMULATOR is raft, controllers, replication, groups, transactions or "
+    "mirror.\n";
 
 constexpr uint64_t kSeedsPerSummary = 500;
 
@@ -58,7 +60,9 @@ class Campaign {
 
  private:
   using Outcome = decltype(std::declval<Cluster>().Run(0));
-  static constexpr bool kHasLogs = std::is_same_v<Outcome, ReplicationOutcome>;
+  static constexpr bool kHasLogs =
+      std::is_same_v<Outcome, ReplicationOutcome> ||
+      std::is_same_v<Outcome, MirrorOutcome>;
   static constexpr bool kHasCallers =
       std::is_same_v<Outcome, ControllerOutcome>;
 
@@ -179,6 +183,7 @@ constexpr Simulator kSimulators[] = {
     {"replication", Campaign<ReplicatedCluster>::Run},
     {"groups", Campaign<GroupCluster>::Run},
     {"transactions", Campaign<TransactionCluster>::Run},
+    {"mirror", Campaign<MirrorCluster>::Run},
 };
 
 int Run(const std::vector<std::string>& words) {
