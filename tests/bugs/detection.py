@@ -21,6 +21,7 @@ import insert
 _SIMULATORS = {
     'groups': ['groups'],
     'journal': ['replication'],
+    'mirror': ['mirror'],
     'quorum': ['raft', 'controllers'],
     'replication': ['replication'],
     'transactions': ['transactions'],

@@ -1,0 +1,62 @@
+#include "tools/mirror/offset_sync.h"
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include "tests/tools/mirror/mirror_fixture.h"
+
+namespace barnabas::mirror {
+namespace {
+
+using ::testing::IsEmpty;
+
+// Group "g" has processed "t" into "u". The copy lacks the output.
+class OffsetSyncTest : public MirrorFixture {
+ protected:
+  void SetUp() override {
+    sim::MirrorSourceLog& output = source_.Create("u", false).logs[0];
+    SyncTopics();
+    sync_.Step(Described());
+    log_.Produce(2);
+    CopyWithNewCopier();
+    output.Produce(1);
+    source_.CommitOffset("g", {"t", 0}, 2);
+  }
+  void ChangeOutput(v1::MirrorAction action) {
+    EXPECT_OK(ChangeAll(&target_, {ChangeOf(Topic(1), action)}));
+  }
+
+  OffsetSync sync_{link_, absl::ZeroDuration()};
+};
+
+TEST_F(OffsetSyncTest, CommitsAfterTheOutputHasArrived) {
+  sync_.Step(Described());
+  EXPECT_THAT(Copy().group_offsets, IsEmpty());
+  CopyWithNewCopier(1);
+  sync_.Step(Described());
+  EXPECT_EQ(Copy().group_offsets["g"], 2);
+}
+
+TEST_F(OffsetSyncTest, AwaitsATopicThatWasResumedAfterItsDescription) {
+  ChangeOutput(v1::MIRROR_ACTION_CLOSE);
+  const v1::DescribedMirror outdated = Described();
+  ChangeOutput(v1::MIRROR_ACTION_RESUME);
+  sync_.Step(outdated);
+  EXPECT_THAT(Copy().group_offsets, IsEmpty());
+}
+
+TEST_F(OffsetSyncTest, CommitsNothingWhileAFailoverClosesTheTopics) {
+  ChangeOutput(v1::MIRROR_ACTION_FAIL_OVER);
+  sync_.Step(Described());
+  EXPECT_THAT(Copy().group_offsets, IsEmpty());
+}
+
+TEST_F(OffsetSyncTest, DoesNotAwaitAStoppedTopic) {
+  source_.Delete("u");
+  ChangeOutput(v1::MIRROR_ACTION_STOP);
+  sync_.Step(Described());
+  EXPECT_EQ(Copy().group_offsets["g"], 2);
+}
+
+}  // namespace
+}  // namespace barnabas::mirror
