@@ -9,7 +9,6 @@
 #include "proto/types/error_proto.h"
 #include "proto/types/limits.h"
 #include "proto/types/status_macros.h"
-#include "tools/cli/frame/connect.h"
 #include "tools/cli/frame/exit_code.h"
 #include "tools/mirror/promotion.h"
 
@@ -169,7 +168,8 @@ absl::StatusOr<AccessPlan> ReadAccessPlan(client::SecurityAdmin& admin,
 
 absl::Status SyncAccess(Session& session, const OpenMirror& open) {
   using client::SecurityAdmin;
-  ASSIGN_OR_RETURN(const auto admin, ConnectSecurityAdmin(session));
+  ASSIGN_OR_RETURN(const auto admin,
+                   SecurityAdmin::Create(open.target->options()));
   ASSIGN_OR_RETURN(const AccessPlan plan, ReadAccessPlan(*admin, open));
   for (const auto* lines :
        {&plan.refused_acls, &plan.refused_quotas, &plan.withheld}) {

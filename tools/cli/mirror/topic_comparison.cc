@@ -39,8 +39,8 @@ class TopicComparer {
         topics_(*topics),
         results_(topics->size()) {}
 
-  absl::StatusOr<std::vector<ComparedTopic>> Run(Session& session) {
-    ASSIGN_OR_RETURN(const auto options, ClientOptionsFor(session));
+  absl::StatusOr<std::vector<ComparedTopic>> Run(
+      Session& session, const client::ClientOptions& options) {
     RETURN_IF_ERROR(ListPartitions());
     ReadSourceExtents();
     int64_t total = 0;
@@ -64,19 +64,21 @@ class TopicComparer {
   }
 
  private:
-  static constexpr size_t kThreads = 4;
+  static constexpr size_t kFullThreads = 4;
+  // Comparing ends mostly waits for answers, and delays a promotion.
+  static constexpr size_t kEndThreads = 16;
   // With `only_ends`, so many partitions share their requests to the source.
-  static constexpr size_t kSharedFetchMax = 64;
+  static constexpr size_t kSharedFetchMax = 32;
   static constexpr int32_t kEndFetchBytes = 128 * kKiB;
   static constexpr int32_t kFetchBytes = 4 * kMiB;
   // After so many reads have timed out, no further one is begun.
   static constexpr int kTimeoutsMax = 4;
 
   // Calls `work` with each index below `count` and the number of its thread.
-  static void InParallel(size_t count,
-                         absl::FunctionRef<void(size_t, size_t)> work) {
+  void InParallel(size_t count,
+                  absl::FunctionRef<void(size_t, size_t)> work) const {
     std::atomic<size_t> next = 0;
-    std::vector<std::thread> threads(std::min(count, kThreads));
+    std::vector<std::thread> threads(std::min(count, thread_count()));
     for (size_t thread = 0; thread < threads.size(); ++thread) {
       threads[thread] = std::thread([&, thread] {
         for (size_t i = next++; i < count; i = next++) work(i, thread);
@@ -226,7 +228,7 @@ class TopicComparer {
     const RangeReader::Options reading = {options, 2 * fetch_bytes(),
                                           [](const std::string&) {}};
     std::deque<RangeReader> readers;
-    while (readers.size() < kThreads) readers.emplace_back(reading);
+    while (readers.size() < thread_count()) readers.emplace_back(reading);
     InParallel(groups.size(), [&](size_t i, size_t thread) {
       CompareGroup(groups[i], &readers[thread]);
     });
@@ -283,6 +285,9 @@ class TopicComparer {
     if (progress_ != nullptr) progress_->Update(link_.host->Now(), done_);
   }
 
+  size_t thread_count() const {
+    return only_ends_ ? kEndThreads : kFullThreads;
+  }
   int32_t fetch_bytes() const {
     return only_ends_ ? kEndFetchBytes : kFetchBytes;
   }
@@ -305,11 +310,13 @@ class TopicComparer {
 }  // namespace
 
 absl::StatusOr<std::vector<ComparedTopic>> CompareTopics(
-    Session& session, const mirror::Link& link,
+    Session& session, const OpenMirror& open,
     const mirror::CopiedTopics& topics, bool only_ends) {
   if (topics.empty()) return std::vector<ComparedTopic>();
-  ASSIGN_OR_RETURN(const auto admin, Connect(session));
-  return TopicComparer(link, admin.get(), &topics, only_ends).Run(session);
+  const client::ClientOptions& options = open.target->options();
+  ASSIGN_OR_RETURN(const auto admin, Connect(session, options));
+  return TopicComparer(open.link(), admin.get(), &topics, only_ends)
+      .Run(session, options);
 }
 
 }  // namespace barnabas::cli

@@ -12,6 +12,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "tools/cli/frame/session.h"
+#include "tools/cli/mirror/connection.h"
 #include "tools/mirror/link.h"
 
 namespace barnabas::cli {
@@ -30,7 +31,7 @@ struct ComparedTopic {
 
 // Returns one result for each topic, in order.
 absl::StatusOr<std::vector<ComparedTopic>> CompareTopics(
-    Session& session, const mirror::Link& link,
+    Session& session, const OpenMirror& open,
     const mirror::CopiedTopics& topics, bool only_ends);
 
 }  // namespace barnabas::cli

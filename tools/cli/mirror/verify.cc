@@ -40,7 +40,7 @@ class MirrorVerifier {
     ASSIGN_OR_RETURN(const mirror::CopiedTopics topics, open_.Topics(names));
     ASSIGN_OR_RETURN(
         const std::vector<ComparedTopic> compared,
-        CompareTopics(session_, open_.link(), topics, /*only_ends=*/false));
+        CompareTopics(session_, open_, topics, /*only_ends=*/false));
     // The comparison may have taken hours.
     RETURN_IF_ERROR(Describe());
     std::map<std::string, mirror::CopiedTopic> present;
@@ -154,7 +154,8 @@ class MirrorVerifier {
   }
 
   absl::Status CompareSettings() {
-    ASSIGN_OR_RETURN(const auto admin, Connect(session_));
+    ASSIGN_OR_RETURN(const auto admin,
+                     Connect(session_, open_.target->options()));
     const std::vector<std::string> names = mirror::NamesOf(copying_);
     auto originals = open_.source->TopicSettings(names);
     const int64_t before = differences_;
@@ -267,7 +268,8 @@ class MirrorVerifier {
   }
 
   absl::Status CompareGroups() {
-    ASSIGN_OR_RETURN(const auto admin, ConnectGroups(session_));
+    ASSIGN_OR_RETURN(const auto admin,
+                     client::GroupAdmin::Create(open_.target->options()));
     const auto read_source = [&] {
       return Read("reading the source", [&] { return ExpectedOffsets(); });
     };
@@ -322,7 +324,8 @@ class MirrorVerifier {
     if (copied)
       std::erase_if(topics, [](auto& one) { return one.copy().caught_up(); });
     if (topics.empty()) return false;
-    ASSIGN_OR_RETURN(const auto admin, Connect(session_));
+    ASSIGN_OR_RETURN(const auto admin,
+                     Connect(session_, open_.target->options()));
     for (const auto& [name, ends] : mirror::SourceEnds(
              open_.source.get(), topics, mirror::Bound::kHighWatermark)) {
       if (!ends.ok()) return true;
@@ -335,7 +338,8 @@ class MirrorVerifier {
   }
 
   absl::Status CompareAccess() {
-    ASSIGN_OR_RETURN(const auto admin, ConnectSecurityAdmin(session_));
+    ASSIGN_OR_RETURN(const auto admin,
+                     client::SecurityAdmin::Create(open_.target->options()));
     ASSIGN_OR_RETURN(const AccessPlan plan, Read("reading the rules", [&] {
                        return ReadAccessPlan(*admin, open_);
                      }));
@@ -422,7 +426,7 @@ class MirrorVerifier {
 absl::Status VerifyRecords(Session& session, const OpenMirror& open,
                            const mirror::CopiedTopics& topics, bool only_ends) {
   ASSIGN_OR_RETURN(const std::vector<ComparedTopic> compared,
-                   CompareTopics(session, open.link(), topics, only_ends));
+                   CompareTopics(session, open, topics, only_ends));
   absl::Status unchecked;
   for (const ComparedTopic& topic : compared) {
     for (const absl::Status& error : topic.errors) {
