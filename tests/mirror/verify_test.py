@@ -1,0 +1,239 @@
+"""`mirror verify` finds differences, and `mirror check` obstacles."""
+
+import base64
+import contextlib
+import json
+import os
+import struct
+import subprocess
+import unittest
+from unittest import mock
+
+from harness import dev_cluster
+from harness.commands import PATIENCE_S, ask, run, wait_for
+from harness.sql_topics import produce_malformed
+from mirror import sources
+
+DIFFERS = NOT_ACCEPTED = 7
+TIME_MS = 1_700_000_000_000
+
+
+def encode_batch(offset, epoch, value):
+    """Returns a batch with one short value, or with no record for None."""
+    checked = struct.pack('>hiqqqhii', 0, 0, TIME_MS, TIME_MS, -1, -1, epoch,
+                          value is not None)
+    if value is not None:
+        checked += bytes([2 * (len(value) + 6), 0, 0, 0, 1, 2 * len(value),
+                          *value, 0])
+    crc = 0xffffffff
+    for byte in checked:
+        crc ^= byte
+        for _ in range(8):
+            crc = crc >> 1 ^ 0x82f63b78 * (crc & 1)
+    return struct.pack('>qiibI', offset, len(checked) + 9, -1, 2,
+                       crc ^ 0xffffffff) + checked
+
+
+def forge(topic, value):
+    """Appends one offset to partition 0 of a copy, and returns it."""
+    entry = {'topicId': ask(f'topic describe {topic}')['id']}
+
+    def append(**fields):
+        request = json.dumps({'partitions': [entry | fields]})
+        [end] = ask(f"rpc MirrorAppend -d '{request}'")['partitions']
+        assert 'error' not in end, end
+        return int(end['end']), end['sourceEpoch']
+
+    offset, epoch = append(withEpoch=True)
+    append(expectedEnd=offset, batches=base64.b64encode(
+        encode_batch(offset, epoch, value)).decode())
+    return offset
+
+
+@contextlib.contextmanager
+def background(*words):
+    with subprocess.Popen(words, stdout=subprocess.DEVNULL) as process:
+        try:
+            yield
+        finally:
+            process.terminate()
+
+
+class VerifyTest(unittest.TestCase):
+    """A mirror copies the topics and groups that begin with its name."""
+
+    @classmethod
+    def setUpClass(cls):
+        cls.target = cls.enterClassContext(dev_cluster.temporary())
+        cls.source = cls.enterClassContext(sources.start(sources.BARNABAS))
+        cls.there = cls.source.barnabas
+        listed = json.loads(cls.there('broker list -o json').stdout)
+        [cls.source_grpc] = ['{host}:{port}'.format(**each)
+                             for each in listed['brokers'][0]['endpoints']
+                             if each['listener'] == 'client']
+
+    def flags(self, name):
+        return (f"--source {self.source.address} --topics '{name}.*' "
+                f"--groups '{name}.*'")
+
+    def copy(self, name):
+        run(f'barnabas mirror create {name} {self.flags(name)} --accept all '
+            f'--if-not-exists && barnabas mirror run {name} -e')
+
+    def verify(self, name):
+        """Returns the report, and the messages of its differences."""
+        done = run(f'barnabas mirror verify {name} -o json', check=False)
+        self.assertIn(done.returncode, (0, DIFFERS), done)
+        report = json.loads(done.stdout)
+        found = [each['message'] for each in report['results']
+                 if each['status'] == 'DIFFERS']
+        self.assertEqual(DIFFERS if found else 0, done.returncode)
+        return report, found
+
+    def assert_equal_records(self, name, equal, uncopied=0):
+        report, found = self.verify(name)
+        self.assertEqual(([], equal, uncopied),
+                         (found, int(report['equalRecords']),
+                          int(report['uncopiedOffsets'])))
+
+    def test_one_changed_record_among_a_million(self):
+        fill = 'bench produce large --create --partitions 2 --records 500000'
+        self.there(fill + ' -z zstd')
+        self.copy('large')
+        for copied in (b'100 EUR', b'900 EUR'):
+            self.there("produce large -p 0 -f '%d %v\\n'",
+                       feed=f'{TIME_MS} 100 EUR\n')
+            offset = forge('large', copied)
+        self.there(fill)
+        self.copy('large')
+        self.assertEqual([f'large[0]: offset {offset}: the value differs'],
+                         self.verify('large')[1])
+        run('barnabas mirror recopy large large --yes')
+        self.copy('large')
+        self.assert_equal_records('large', 1_000_002)
+
+    def test_compaction_hides_no_lost_tombstone(self):
+        self.there('topic create table -p 1 -c cleanup.policy=compact')
+        self.there('produce table -K: -Z', feed='a:1\nb:1\nc:1\na:2\nb:\n')
+        self.copy('table')
+        run('barnabas topic compact table --wait')
+        self.assert_equal_records('table', 3)
+        self.there('produce table -K:', feed='c:2\n')
+        self.there('topic compact table --wait')
+        self.assert_equal_records('table', 2, uncopied=1)
+        self.copy('table')
+        self.there('produce table -K: -Z', feed='a:\n')
+        forge('table', None)
+        self.assertEqual(
+            ['table[0]: offset 3: the key has a value in the copy, but the '
+             'source has deleted it'], self.verify('table')[1])
+
+    def test_transactions_trims_and_a_promotion_are_no_difference(self):
+        from confluent_kafka import Producer
+        self.there('topic create pay -p 1')
+        producer = Producer(self.source.settings() | {'transactional.id': 'p'})
+        producer.init_transactions(PATIENCE_S)
+
+        def begin():
+            producer.begin_transaction()
+            for _ in range(20):
+                producer.produce('pay', b'x')
+            self.assertEqual(0, producer.flush(PATIENCE_S))
+
+        producer.list_topics('pay', PATIENCE_S)
+        for end in (producer.commit_transaction,
+                    producer.abort_transaction) * 2:
+            begin()
+            end(PATIENCE_S)
+        self.copy('pay')
+        begin()
+        self.assertEqual('40', self.verify('pay')[0]['equalRecords'])
+        self.assertIn('pay[0] at offset 84',
+                      run(f'barnabas mirror check {self.flags("pay")}').stdout)
+        self.there('topic trim pay --to 25 --yes')
+        producer.abort_transaction(PATIENCE_S)
+        run('barnabas mirror promote pay --unfenced --yes')
+        run('barnabas produce pay', feed='only here\n')
+        self.assert_equal_records('pay', 20)
+
+    def test_a_malformed_batch_equals_its_copy(self):
+        self.there('topic create odd -p 1')
+        with mock.patch.dict(os.environ, BARNABAS_BOOTSTRAP=self.source_grpc):
+            produce_malformed('odd')
+        self.there('produce odd', feed='a\n')
+        self.copy('odd')
+        self.assert_equal_records('odd', 2)
+
+    def test_load_and_compactions_give_no_false_alarm(self):
+        self.there('topic create busy -p 3 -c cleanup.policy=compact')
+        self.copy('busy')
+        with (background('barnabas', 'mirror', 'run', 'busy', '-q'),
+              background(*f'barnabas -b {self.source_grpc} bench produce busy '
+                         '-q --keys 2000 --rate 5000 --duration 5m'.split())):
+            def is_filled():
+                report, found = self.verify('busy')
+                self.assertEqual([], found)
+                return int(report['equalRecords']) > 4000
+
+            wait_for('records', is_filled)
+            for address in (self.source_grpc,
+                            os.environ['BARNABAS_BOOTSTRAP']) * 3:
+                run(f'barnabas -b {address} topic compact busy')
+                self.assertEqual([], self.verify('busy')[1])
+
+    def test_topics_settings_and_groups_are_compared(self):
+        self.there('topic create shop shop-old -p 1 -c retention.ms=9000000')
+        self.there('produce shop', feed='a\nb\nc\n')
+        self.there('group seek shoppers -t shop --to 1 --yes')
+        beyond = {'group': 'shop-far', 'offsets': [
+            {'topic': 'shop', 'offset': 99}]}
+        self.there(f"rpc Groups/CommitOffsets -d '{json.dumps(beyond)}'")
+        self.copy('shop')
+        self.assert_equal_records('shop', 3)
+        self.there('group seek shoppers --to 2 --yes')
+        self.there('topic alter shop -p 2 -c retention.ms=8000000 --yes')
+        self.there('topic create shop-new')
+        self.assertEqual([
+            '2 partitions at the source, and 1 here; 3 equal records',
+            'the mirror has no copy of it',
+            'retention.ms is 8000000 at the source, and 9000000 here',
+            'shop[0]: offset 2 at the source, and 1 here',
+        ], self.verify('shop')[1])
+        self.there('topic delete shop-old --yes')
+        self.assertEqual(
+            ['shop-old: the source has deleted the original topic'],
+            self.verify('shop shop-old')[1])
+
+    def test_create_needs_each_kind_of_finding_accepted(self):
+        self.there('topic create new new-taken -p 2')
+        self.there('produce new', feed='a\nb\nc\n')
+        self.there('security user create ann --password-file -', feed='secret')
+        run('barnabas topic create new-taken')
+        report = ask(f'mirror check {self.flags("new")} --scan')
+        self.assertEqual(['2', '4', '3'], [
+            report['summary'][key]
+            for key in ('topics', 'partitions', 'offsets')])
+        self.assertEqual(
+            {'names': ['new-taken'], 'passwords': ['ann']},
+            {each['kind']: each['items'] for each in report['findings']
+             if each['status'] == 'FINDING'})
+        create = (f'barnabas mirror create new {self.flags("new")} '
+                  '--accept names')
+        refused = run(create, check=False)
+        self.assertEqual(NOT_ACCEPTED, refused.returncode)
+        self.assertIn('add --accept passwords\n', refused.stderr)
+        self.assertEqual(2, run(create + ',typo', check=False).returncode)
+        run(create + ',passwords --dry-run')
+        run(create + ' --accept passwords')
+        self.assertEqual(5, run(create, check=False).returncode)
+        run(create + ' --if-not-exists')
+
+    def test_the_cluster_itself_is_no_source(self):
+        done = run('barnabas mirror create loop --accept all --source ' +
+                   self.target['kafkaBootstrap'], check=False)
+        self.assertEqual(2, done.returncode)
+        self.assertIn('this cluster itself', done.stderr)
+
+
+if __name__ == '__main__':
+    dev_cluster.main()
