@@ -102,7 +102,8 @@ class MirrorAppendCall final
     part.trim.set_request_id("mirror");
     TrimPartition(
         part.partition, part.trim, &part.trimmed,
-        std::bind_front(&MirrorAppendCall::Finish, shared_from_this(), index));
+        std::bind_front(&MirrorAppendCall::Finish, shared_from_this(), index),
+        /*of_mirror=*/true);
   }
   void OnResponsesEnd() override {}
 

@@ -8,6 +8,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "broker/requests/partition_reader.h"
+#include "metadata/image/topic_state.h"
 #include "proto/types/error.h"
 #include "proto/types/offsets_topic.h"
 #include "proto/types/status_macros.h"
@@ -73,7 +74,15 @@ absl::Status AdvanceLogStart(Partition& partition,
 void TrimPartition(const std::shared_ptr<Partition>& partition,
                    const v1::TrimTopicRequest& request,
                    v1::TrimmedPartition* entry,
-                   std::function<void(const absl::Status&)> done) {
+                   std::function<void(const absl::Status&)> done,
+                   bool of_mirror) {
+  if (!of_mirror && image::IsUnpromoted(partition->settings().mirror.get())) {
+    return done(MakeError(
+        ErrorCode::kReadOnlyTopic,
+        absl::StrCat("topic ", partition->topic(),
+                     " is a copy, whose log start follows its source"),
+        "delete the records at the source"));
+  }
   if (partition->topic() == kOffsetsTopic) {
     return done(MakeError(
         ErrorCode::kInvalidRequest,

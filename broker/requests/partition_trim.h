@@ -22,11 +22,12 @@ namespace barnabas::broker {
 
 // Ignores the topic and the partitions in `request`. `request` and `entry` must
 // exist as long as `done`. `done` is called on any thread, or is destroyed
-// without a call if the broker stops.
+// without a call if the broker stops. Only a mirror may trim its copies.
 void TrimPartition(const std::shared_ptr<Partition>& partition,
                    const v1::TrimTopicRequest& request,
                    v1::TrimmedPartition* entry,
-                   std::function<void(const absl::Status&)> done);
+                   std::function<void(const absl::Status&)> done,
+                   bool of_mirror = false);
 
 }  // namespace barnabas::broker
 

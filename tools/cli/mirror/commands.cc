@@ -65,7 +65,7 @@ std::string NoteAbout(const v1::DescribedMirrorTopic& topic) {
                            ? "ALLOW ALL and DENY WRITE at the source"
                            : "DENY WRITE at the source");
   if (copy.failed_over()) notes.emplace_back("failed over");
-  if (copy.returned()) notes.emplace_back("returned to the source");
+  if (copy.returned()) notes.emplace_back("mirror back has opened the source");
   if (topic.progress().late_offsets() > 0)
     notes.push_back(absl::StrCat("the source has got ",
                                  topic.progress().late_offsets(),

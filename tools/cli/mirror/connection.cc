@@ -34,12 +34,19 @@ Flag MirrorPatternFlag(const char* name, const char* help,
           .value = "REGEX",
           .help = help,
           .set =
-              [field = std::move(field), given = std::vector<std::string>()](
+              [of_topics = std::string_view(name).ends_with("topics"),
+               field = std::move(field), given = std::vector<std::string>()](
                   const std::string& text) mutable {
                 const absl::Status valid =
                     CompileNameRegex(text, ErrorCode::kInvalidPattern).status();
                 if (!valid.ok())
                   return UsageError(AsStd(valid.message()), HintOf(valid));
+                // MirrorMaker takes lists, but no topic has a comma in its
+                // name.
+                if (of_topics && RE2::FullMatch(text, R"([^{\[]*,.*)"))
+                  return UsageError(
+                      "the pattern \"" + text + "\" has a comma",
+                      "separate names with |, or repeat the flag");
                 given.push_back(text);
                 ASSIGN_OR_RETURN(
                     *field(), given.size() == 1 ? text : JoinPatterns(given));

@@ -1,5 +1,6 @@
 #include "tools/cli/mirror/switch_commands.h"
 
+#include <algorithm>
 #include <memory>
 #include <string>
 #include <utility>
@@ -75,6 +76,17 @@ absl::Status CheckNoTopicIsMissing(const OpenMirror& open) {
           " -e, or leave it out with mirror alter --exclude-topics");
 }
 
+absl::Status CheckMayFence(const OpenMirror& open) {
+  // If the source does not list the rights, it refuses the fence itself.
+  const auto rights = open.source->Inventory().cluster_operations;
+  if (!rights.ok() || std::ranges::count(*rights, v1::OPERATION_ALTER) > 0)
+    return absl::OkStatus();
+  return MakeError(ErrorCode::kPermissionDenied,
+                   "the login lacks ALTER on the source cluster, so it cannot "
+                   "deny writes there",
+                   "use another --source-config");
+}
+
 absl::Status FinishMirror(const OpenMirror& open) {
   ASSIGN_OR_RETURN(const v1::DescribedMirror now, open.target->Describe());
   v1::AlterMirrorRequest request;
@@ -124,6 +136,7 @@ absl::Status PromoteTopics(Session& session, const SwitchFlags& flags) {
                    mirror::PlanPromotion(open.link(), open.described.mirror(),
                                          topics, options));
   if (!topics.empty()) {
+    if (!options.unfenced) RETURN_IF_ERROR(CheckMayFence(open));
     session.PrintLine(options.unfenced
                           ? "The source is not changed. Records that it gets "
                             "after the promotion are not copied."

@@ -1,0 +1,49 @@
+"""Commands of an operator that would harm a copy or its source."""
+
+import unittest
+
+import sources
+from harness import dev_cluster
+from mirrors import Mirror
+
+
+class MistakesTest(unittest.TestCase):
+
+    @classmethod
+    def setUpClass(cls):
+        cls.source = cls.enterClassContext(sources.start(
+            sources.BARNABAS, sasl=True, authorizer=True, users=['reader']))
+        cls.target = cls.enterClassContext(sources.start(sources.BARNABAS))
+        cls.mirror = cls.enterClassContext(
+            Mirror('old', cls.source, cls.target))
+        cls.source.barnabas('topic create orders -p 1')
+        cls.source.barnabas('produce orders', feed='a\nb\n')
+        cls.mirror.create()
+        cls.mirror.call('run', '-e')
+
+    def test_a_copy_is_not_trimmed(self):
+        done = self.target.barnabas('topic trim orders --to 1 -y', check=False)
+        self.assertIn('follows its source', done.stdout + done.stderr)
+        self.assertEqual(2, len(self.target.records('orders')))
+
+    def test_a_list_of_topics_is_no_pattern(self):
+        self.assertIn('has a comma', self.mirror.call(
+            'alter', '--exclude-topics a,b', fails=True))
+        self.mirror.call('alter', "--exclude-topics 'a{1,2}'")
+
+    def test_a_promotion_without_the_right_to_fence_changes_nothing(self):
+        for rights in ('--consumer --topic orders --group g',
+                       '--operation describe-configs --topic orders',
+                       '--operation describe-configs --cluster',
+                       '--operation describe --cluster'):
+            self.source.barnabas(
+                f'security acl create --allow User:reader {rights}')
+        self.assertIn('lacks ALTER', self.mirror.call(
+            'promote',
+            f'-y --source-config {self.source.config_file("reader")}',
+            fails=True))
+        self.assertNotIn('DENY', self.mirror.call('describe'))
+
+
+if __name__ == '__main__':
+    dev_cluster.main()
