@@ -31,7 +31,11 @@ void AddEnd(const absl::StatusOr<int64_t>& end,
 
 absl::StatusOr<Selection> Selection::Of(const v1::Mirror& mirror) {
   const auto compile = [](const std::string& pattern) {
-    return CompileNameRegex(pattern, ErrorCode::kInvalidPattern);
+    // A dot also matches a line feed, which the name of a group may contain. An
+    // error quotes the pattern as the user has written it.
+    auto regex = CompileNameRegex("(?s)" + pattern, ErrorCode::kInvalidPattern);
+    return regex.ok() ? regex
+                      : CompileNameRegex(pattern, ErrorCode::kInvalidPattern);
   };
   Selection made;
   ASSIGN_OR_RETURN(made.topics_, compile(mirror.topics()));

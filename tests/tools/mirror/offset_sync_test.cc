@@ -51,6 +51,13 @@ TEST_F(OffsetSyncTest, CommitsNothingWhileAFailoverClosesTheTopics) {
   EXPECT_THAT(Copy().group_offsets, IsEmpty());
 }
 
+TEST_F(OffsetSyncTest, SelectsAGroupWithALineFeedInItsName) {
+  source_.CommitOffset("g\n", {"t", 0}, 1);
+  CopyWithNewCopier(1);
+  sync_.Step(Described());
+  EXPECT_EQ(Copy().group_offsets["g\n"], 1);
+}
+
 TEST_F(OffsetSyncTest, DoesNotAwaitAStoppedTopic) {
   source_.Delete("u");
   ChangeOutput(v1::MIRROR_ACTION_STOP);
