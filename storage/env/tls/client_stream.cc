@@ -256,8 +256,10 @@ absl::Status ClientStream::Handshake(const std::string& host,
   if (SSL_get_state(ssl_) != TLS_ST_CW_CLNT_HELLO ||
       !absl::IsUnavailable(status))
     return status;
+  // Kafka 2.8 sends no valid alert if the sides share no cipher suite.
   return WithHint(WithContext(status, "the port does not seem to use TLS"),
-                  "use a port with TLS, or connect without TLS");
+                  "connect without TLS; if the port does use TLS, compare the "
+                  "versions and cipher suites of both sides");
 }
 
 absl::Status ClientStream::ContinueTls(int result) {

@@ -1,0 +1,272 @@
+"""Tests `mirror back`. All tests share one promotion, and each has a topic."""
+
+import contextlib
+import itertools
+import random
+import socket
+import socketserver
+import struct
+import threading
+import unittest
+
+import sources
+from harness.commands import PATIENCE_S, wait_for
+from mirrors import Mirror
+from sides import Side, numbered, send
+
+PROMOTED = ('plain', 'gaps', 'killed', 'lost', 'late', 'unanswered', 'busy',
+            'foreign', 'imitated', 'member', 'grown', 'large')
+OLD_RECORDS = 5
+# The source's limit, so that a few records need several batches.
+BATCH_BYTES_MAX = 4000
+PRODUCE, METADATA = 0, 3
+
+
+def read_frame(stream):
+    size = stream.read(4)
+    return size + stream.read(int.from_bytes(size, 'big'))
+
+
+class Relay(socketserver.ThreadingTCPServer):
+    """Forwards to a source of one broker, but holds one produce request."""
+
+    daemon_threads = True
+
+    def __init__(self, source, held_number):
+        super().__init__(('127.0.0.1', 0), socketserver.BaseRequestHandler)
+        self._port = int(source.address.split(':')[1])
+        self._left = itertools.count(held_number - 1, -1)
+        self._released = threading.Event()
+        self.address = f'127.0.0.1:{self.server_address[1]}'
+        # Sends the held request to the source, and returns its response.
+        self.deliver = None
+        threading.Thread(target=self.serve_forever, args=[0.02]).start()
+
+    def __exit__(self, *_):
+        self.release()
+        self.shutdown()
+        self.server_close()
+
+    def release(self):
+        """Closes the connection of the held request without a response."""
+        self._released.set()
+
+    def finish_request(self, request, _):
+        with (contextlib.suppress(ConnectionError),
+              socket.create_connection(('127.0.0.1', self._port)) as broker,
+              request.makefile('rb') as requests,
+              broker.makefile('rb') as responses):
+            def exchange():
+                broker.sendall(frame)
+                return read_frame(responses)
+
+            while frame := read_frame(requests):
+                key, = struct.unpack_from('>h', frame, 4)
+                if key == PRODUCE and next(self._left) == 0:
+                    self.deliver = exchange
+                    self._released.wait()
+                    return
+                response = exchange()
+                if key == METADATA:
+                    response = response.replace(*(
+                        b'127.0.0.1' + struct.pack('>i', port)
+                        for port in (self._port, self.server_address[1])))
+                request.sendall(response)
+
+
+def without_offsets(records):
+    return [each._replace(offset=0) for each in records]
+
+
+class BackTest(unittest.TestCase):
+
+    @classmethod
+    def setUpClass(cls):
+        cls.source = cls.enterClassContext(
+            sources.start(sasl=True, authorizer=True, users=['app']))
+        target = cls.enterClassContext(sources.start(sources.BARNABAS))
+        cls.old, cls.new = Side(cls.source), Side(target)
+        producer = cls.old.producer()
+        for topic in (*PROMOTED, 'failed', 'copying'):
+            cls.old.create_topic(topic, 3 if topic == 'plain' else 1,
+                                 max_message_bytes=BATCH_BYTES_MAX)
+            producer.list_topics(topic, PATIENCE_S)
+            send(producer, topic, numbered(OLD_RECORDS, 'old'))
+        # The fence applies to this user, unlike to a super user.
+        cls.old.allow('app', 'topic', '*', 'read', 'write', 'describe_configs')
+        cls.old.allow('app', 'group', '*', 'read')
+        cls.old.allow('app', 'broker', 'kafka-cluster', 'alter',
+                      'describe_configs')
+        cls.old.commit('readers', 'plain', 0)
+        cls.mirror = cls.enterClassContext(
+            Mirror('old', cls.source, target, user='app'))
+        cls.mirror.create()
+        cls.mirror.call('run', '-e')
+        cls.mirror.call('promote', '--yes ' + ' '.join(PROMOTED))
+        cls.mirror.call('failover', '--yes failed')
+
+    def back(self, topic, fails=False):
+        return self.mirror.call('back', f'{topic} --yes', fails)
+
+    def fill(self, topic):
+        self.new.send(topic, numbered(400), batch_num_messages=50)
+
+    def fill_with_gaps(self, topic):
+        producer = self.new.producer(transactional_id=topic)
+        producer.list_topics(topic, PATIENCE_S)
+        for step in range(9):
+            producer.begin_transaction()
+            send(producer, topic, numbered(50, f'step-{step}'))
+            (producer.abort_transaction if step % 3 == 0 else
+             producer.commit_transaction)(PATIENCE_S)
+        wait_for('the markers', lambda: len(
+            self.new.records(topic)) == OLD_RECORDS + 300)
+
+    @contextlib.contextmanager
+    def held(self, topic, number=2):
+        """Yields a command that waits for that produce request, and a relay."""
+        with Relay(self.source, number) as relay:
+            command = self.mirror.start(
+                'back', f'{topic} --yes --source {relay.address}')
+            wait_for('the request', lambda: (
+                relay.deliver or command.process.poll() is not None))
+            self.assertTrue(relay.deliver, command.output())
+            yield command, relay
+
+    def assert_equal_sides(self, topic):
+        self.assertEqual(self.new.records(topic), self.old.records(topic))
+
+    def assert_each_record_once(self, topic):
+        self.assertEqual(
+            without_offsets(self.new.records(topic)),
+            without_offsets(self.old.records(topic, 'read_uncommitted')))
+
+    def test_records_and_groups_return_only_after_a_confirmation(self):
+        self.fill('plain')
+        self.new.send('plain', [
+            {'key': None, 'value': '', 'timestamp': 1234},
+            {'key': '', 'value': None, 'headers': [('a', '1'), ('a', None)]}])
+        self.new.commit('readers', 'plain', 17)
+        self.assertRegex(self.mirror.call('back', 'plain --dry-run'),
+                         r'plain +402 +1 +lift')
+        self.assertIn('--yes', self.mirror.call('back', 'plain', fails=True))
+        self.assertEqual('TOPIC_AUTHORIZATION_FAILED',
+                         self.old.refusal('plain', 'app'))
+        self.assertFalse(self.mirror.topics()['plain']['copy'].get('returned'))
+
+        self.assertNotIn('other offsets', self.back('plain'))
+        self.assert_equal_sides('plain')
+        self.assertEqual(17, self.old.offsets('readers', 'plain')[0])
+        self.assertTrue(self.mirror.topics()['plain']['copy']['returned'])
+
+        self.old.commit('readers', 'plain', 30)
+        self.assertIn('wrote 0 records', self.back('plain'))
+        self.assertEqual(30, self.old.offsets('readers', 'plain')[0])
+        self.assertIsNone(self.old.refusal('plain', 'app'))
+
+    def test_groups_continue_with_their_next_record_despite_gaps(self):
+        self.fill_with_gaps('gaps')
+        offsets = [each.offset for each in self.new.records('gaps')]
+        # Before the promotion, in an aborted transaction, on both sides of the
+        # interruption, and after the last marker.
+        committed = (2, 20, offsets[30], offsets[290], offsets[-1] + 2)
+        for offset in committed:
+            self.new.commit(f'at-{offset}', 'gaps', offset)
+        with self.held('gaps', 3) as (command, _):
+            command.kill()
+        self.assertIn('other offsets in gaps[0]', self.back('gaps'))
+        self.assert_each_record_once('gaps')
+        self.assertEqual(
+            [[2], [OLD_RECORDS], [30], [290], [len(offsets)]],
+            [self.old.offsets(f'at-{each}', 'gaps') for each in committed])
+
+    def test_a_batch_that_arrived_before_a_kill_is_not_repeated(self):
+        self.fill_with_gaps('killed')
+        with self.held('killed') as (command, relay):
+            relay.deliver()
+            command.kill()
+        self.back('killed')
+        self.assert_each_record_once('killed')
+
+    def test_a_batch_that_a_kill_has_lost_is_repeated(self):
+        self.fill('lost')
+        with self.held('lost', 1) as (command, _):
+            command.kill()
+        self.back('lost')
+        self.assert_equal_sides('lost')
+
+    def test_a_late_request_of_a_killed_command_doubles_nothing(self):
+        self.fill('late')
+        with self.held('late') as (first, early):
+            first.kill()
+            with self.held('late', 1) as (second, relay):
+                early.deliver()
+                relay.deliver()
+                relay.release()
+                second.await_output(r'wrote \d+ records')
+        self.assert_equal_sides('late')
+
+    def test_a_lost_response_doubles_nothing(self):
+        self.fill('unanswered')
+        with self.held('unanswered') as (command, relay):
+            relay.deliver()
+            relay.release()
+            command.await_output('wrote 400 records')
+        self.assert_equal_sides('unanswered')
+
+    def test_it_fails_if_an_application_writes_here_meanwhile(self):
+        self.fill('busy')
+        with self.held('busy') as (command, relay):
+            self.new.send('busy', numbered(3, 'meanwhile'))
+            relay.release()
+            self.assertEqual(5, command.process.wait(PATIENCE_S))
+            self.assertIn('wrote to busy[0]', command.output())
+        self.assertIn('wrote 3 records', self.back('busy'))
+        self.assert_equal_sides('busy')
+
+    def test_it_refuses_a_source_with_other_records(self):
+        self.fill('foreign')
+        self.old.send('foreign', numbered(1, 'super-user'))
+        self.assertIn('got other records', self.back('foreign', fails=True))
+        self.assertEqual('TOPIC_AUTHORIZATION_FAILED',
+                         self.old.refusal('foreign', 'app'))
+
+    def test_other_records_do_not_count_as_a_lost_batch_of_their_number(self):
+        self.new.send('imitated', numbered(3))
+        with self.held('imitated', 1) as (command, _):
+            command.kill()
+        self.old.send('imitated', numbered(3, 'other'))
+        self.assertIn('got other records', self.back('imitated', fails=True))
+
+    def test_it_refuses_a_member_even_before_its_first_commit(self):
+        with self.new.consumer('active') as consumer:
+            consumer.subscribe(['member'])
+            self.assertIsNone(consumer.poll(PATIENCE_S).error())
+            self.assertIn('group active has members',
+                          self.back('member', fails=True))
+        self.back('member')
+
+    def test_it_refuses_topics_without_a_promotion(self):
+        self.assertIn('failover', self.back('failed', fails=True))
+        self.assertIn('not promoted', self.back('copying', fails=True))
+
+    def test_the_source_needs_the_partitions_that_were_added_here(self):
+        self.new.add_partitions('grown', 2)
+        self.fill('grown')
+        self.assertIn('lacks grown[1]', self.back('grown', fails=True))
+        self.old.add_partitions('grown', 2)
+        self.back('grown')
+        self.assert_equal_sides('grown')
+
+    def test_records_near_and_above_the_size_limit_return(self):
+        noise = random.Random(1).randbytes((BATCH_BYTES_MAX - 72) // 2).hex()
+        self.new.send('large', [{'value': noise}])
+        # Together, they also exceed the buffer of the command.
+        self.new.send('large', [{'value': 'x' * 900_000}] * 20,
+                      compression_type='zstd')
+        self.back('large')
+        self.assertTrue(self.new.records('large') == self.old.records('large'))
+
+
+if __name__ == '__main__':
+    sources.main()
