@@ -72,6 +72,12 @@ class StagesTest(unittest.TestCase):
         self.assertEqual((0, '4 passed, 0 failed'), self.result('--full'))
         self.assertRegex(self.calls()[-1], '^test .*--config=sanitize')
 
+    def test_mirrors_continue_with_the_next_source_after_a_failure(self):
+        self.assertEqual((1, '3 passed, 1 failed'),
+                         self.result('--long', 'mirrors', FAIL_AT='SOURCE=2.8'))
+        self.assertEqual(['2.8', '3.9', '4.3', 'barnabas'],
+                         re.findall(r'MIRROR_SOURCE=(\S+)', str(self.calls())))
+
     def test_failed_linter_ends_the_command(self):
         self.assertEqual((1, '0 passed, 1 failed'),
                          self.result(FAIL_AT='filters=lint'))
