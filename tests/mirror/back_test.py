@@ -15,7 +15,7 @@ from mirrors import Mirror
 from sides import Side, numbered, send
 
 PROMOTED = ('plain', 'gaps', 'killed', 'lost', 'late', 'unanswered', 'busy',
-            'foreign', 'imitated', 'member', 'grown', 'large')
+            'foreign', 'imitated', 'member', 'grown', 'large', 'aged')
 OLD_RECORDS = 5
 # The source's limit, so that a few records need several batches.
 BATCH_BYTES_MAX = 4000
@@ -221,6 +221,7 @@ class BackTest(unittest.TestCase):
             relay.release()
             self.assertEqual(5, command.process.wait(PATIENCE_S))
             self.assertIn('wrote to busy[0]', command.output())
+            self.assertIn('accepts producers again', command.output())
         self.assertIn('wrote 3 records', self.back('busy'))
         self.assert_equal_sides('busy')
 
@@ -245,6 +246,16 @@ class BackTest(unittest.TestCase):
             self.assertIn('group active has members',
                           self.back('member', fails=True))
         self.back('member')
+
+    def test_the_fence_stays_if_a_record_is_too_old_for_the_source(self):
+        self.new.send('aged', [*numbered(1), {'value': 'a', 'timestamp': 1234}])
+        word = 'difference' if sources.KIND == '2.8' else 'before'
+        setting = f'message.timestamp.{word}.max.ms'
+        self.old.configure('aged', setting, '3600000')
+        self.assertIn(f'offset 6 of aged[0], which is older than {setting}',
+                      self.back('aged', fails=True))
+        self.assertEqual('TOPIC_AUTHORIZATION_FAILED',
+                         self.old.refusal('aged', 'app'))
 
     def test_it_refuses_topics_without_a_promotion(self):
         self.assertIn('failover', self.back('failed', fails=True))

@@ -70,7 +70,6 @@ absl::Status OpenSourceForReturn(const OpenMirror& open,
 
 absl::Status ExecuteBackPlan(Session& session, const OpenMirror& open,
                              const BackPlan& plan) {
-  RETURN_IF_ERROR(OpenSourceForReturn(open, plan.topics));
   BackWriter writer(&session, &open, &plan);
   RETURN_IF_ERROR(writer.WriteRecords());
   ASSIGN_OR_RETURN(const int64_t groups, writer.WriteGroups());
@@ -118,7 +117,13 @@ absl::Status RunMirrorBack(Session& session, const MirrorBackFlags& flags) {
     ASSIGN_OR_RETURN(plan,
                      ReadBackPlan(session, open, mirror::NamesOf(plan.topics)));
   }
-  return ExecuteBackPlan(session, open, plan);
+  RETURN_IF_ERROR(OpenSourceForReturn(open, plan.topics));
+  const absl::Status status = ExecuteBackPlan(session, open, plan);
+  if (!status.ok())
+    session.WarnDespiteQuiet(
+        "the source accepts producers again, but may be incomplete; start no "
+        "application there until this command has succeeded");
+  return status;
 }
 
 }  // namespace

@@ -11,6 +11,7 @@
 #include "proto/types/error_proto.h"
 #include "proto/types/status_macros.h"
 #include "tools/cli/frame/connect.h"
+#include "tools/cli/frame/exit_code.h"
 
 namespace barnabas::cli {
 namespace {
@@ -166,6 +167,62 @@ absl::Status AddBackPositions(const OpenMirror& open, BackPlan* plan) {
   return absl::OkStatus();
 }
 
+void SetBackAgeLimit(mirror::Settings& settings, BackPartition* partition) {
+  if (settings["message.timestamp.type"] == "LogAppendTime") return;
+  // The older setting applies only while the newer one has no limit (KIP-937).
+  for (const char* key : {"message.timestamp.difference.max.ms",
+                          "message.timestamp.before.max.ms"}) {
+    int64_t limit = 0;
+    if (!absl::SimpleAtoi(settings[key], &limit) || limit < 0 ||
+        limit == INT64_MAX)
+      continue;
+    partition->age_ms_max = limit;
+    partition->age_setting = key;
+  }
+}
+
+// Any record can be the oldest, so it reads all of the topics that have a
+// limit.
+absl::Status CheckBackRecordAges(Session& session, const BackPlan& plan) {
+  const int64_t now_ms = session.clock().WallMs();
+  ReadRanges ranges;
+  for (const auto& [name, partition] : plan.partitions) {
+    if (partition.age_ms_max < now_ms)
+      ranges[{name.topic, name.partition}] = partition.unwritten();
+  }
+  ASSIGN_OR_RETURN(const auto options, ClientOptionsFor(session));
+  RangeReader reader(
+      {.client = options, .on_deleted = [&](const std::string& what) {
+         session.WarnDespiteQuiet(what);
+       }});
+  RETURN_IF_ERROR(reader.Begin(ranges));
+  while (!reader.done()) {
+    if (session.interrupt().WaitFor({}))
+      return SilentExit(static_cast<int>(ExitCode::kInterrupted));
+    ASSIGN_OR_RETURN(const auto chunks,
+                     reader.PollAll(absl::Milliseconds(200)));
+    for (const ReadChunk& chunk : chunks) {
+      const BackPartition& partition = plan.partitions.at(
+          {chunk.partition.topic, chunk.partition.partition});
+      for (const record::RecordView& record : chunk.records) {
+        if (record.timestamp_ms == -1 ||
+            record.timestamp_ms >= now_ms - partition.age_ms_max)
+          continue;
+        return MakeError(
+            ErrorCode::kInvalidTimestamp,
+            absl::StrCat("the source would refuse offset ",
+                         record.offset.value(), " of ",
+                         PartitionLabel(chunk.partition),
+                         ", which is older than ", partition.age_setting, "=",
+                         partition.age_ms_max),
+            "raise that setting of the topic at the source, and repeat the "
+            "command");
+      }
+    }
+  }
+  return absl::OkStatus();
+}
+
 absl::Status AddBackSettings(mirror::Source& source, BackPlan* plan) {
   auto settings = source.TopicSettings(mirror::NamesOf(plan->topics));
   plan->warnings.clear();
@@ -181,6 +238,7 @@ absl::Status AddBackSettings(mirror::Source& source, BackPlan* plan) {
          at != plan->partitions.end() && at->first.topic == topic; ++at) {
       BackPartition& partition = at->second;
       partition.batch_bytes_max = bytes_max;
+      SetBackAgeLimit(*settings[i], &partition);
       deleted += partition.unwritten().begin - partition.position.before.here;
       writes = writes || !partition.unwritten().empty();
     }
@@ -234,6 +292,7 @@ absl::StatusOr<BackPlan> ReadBackPlan(Session& session, const OpenMirror& open,
     RETURN_IF_ERROR(AddBackSettings(*open.source, &plan));
     return AddBackSourceGroups(*open.source, &plan);
   }));
+  RETURN_IF_ERROR(CheckBackRecordAges(session, plan));
   return plan;
 }
 

@@ -31,6 +31,9 @@ struct BackPartition {
   BackPosition position = {};
   // The source's max.message.bytes.
   int64_t batch_bytes_max = 0;
+  // The source refuses older records, because of this setting.
+  int64_t age_ms_max = INT64_MAX;
+  std::string age_setting = {};
 
   ReadRange unwritten() const {
     return {std::max(position.before.here, extent.begin), extent.end};
