@@ -189,7 +189,8 @@ class VerifyTest(unittest.TestCase):
             {'topic': 'shop', 'offset': 99}]}
         self.there(f"rpc Groups/CommitOffsets -d '{json.dumps(beyond)}'")
         self.copy('shop')
-        self.assert_equal_records('shop', 3)
+        self.assertIn('offset 99 is beyond the end',
+                      run('barnabas mirror verify shop').stdout)
         self.there('group seek shoppers --to 2 --yes')
         self.there('topic alter shop -p 2 -c retention.ms=8000000 --yes')
         self.there('topic create shop-new')

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "absl/algorithm/container.h"
+#include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
@@ -14,6 +15,7 @@
 #include "metadata/access/principal.h"
 #include "proto/types/error.h"
 #include "proto/types/limits.h"
+#include "proto/types/text.h"
 #include "tools/cli/output/units.h"
 #include "tools/mirror/topic_settings.h"
 
@@ -136,11 +138,15 @@ class FindingList {
   }
 
   void CheckGroups() {
-    if (!Has(source_.groups, "names", "the groups of the source", true) ||
-        !Has(target_.groups, "names", "the groups here"))
-      return;
+    if (!Has(source_.groups, "names", "the groups of the source", true)) return;
+    const bool listed = Has(target_.groups, "names", "the groups here");
     for (const auto& [name, group] : *source_.groups) {
-      if (target_.groups->contains(name))
+      if (!IsCopyableGroup(name))
+        Find("names",
+             "groups whose names are empty, too long or not printable are not "
+             "copied; exclude them",
+             "\"" + ToUtf8(name) + "\"");
+      if (listed && target_.groups->contains(name))
         Find("names",
              "groups that exist here get offsets of the source, unless they "
              "have members",
@@ -398,6 +404,11 @@ std::string MirrorFinding::Text(bool all) const {
 
 std::vector<MirrorFinding> FindingsOf(const MirrorSurvey& survey) {
   return FindingList(&survey).Build();
+}
+
+bool IsCopyableGroup(const std::string& name) {
+  return !name.empty() && name.size() <= kGroupNameBytesMax && IsUtf8(name) &&
+         absl::c_none_of(name, absl::ascii_iscntrl);
 }
 
 std::string CountOf(int64_t count, const std::string& noun) {

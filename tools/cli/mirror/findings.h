@@ -36,6 +36,9 @@ struct MirrorFinding {
 // The findings come before the notes.
 std::vector<MirrorFinding> FindingsOf(const MirrorSurvey& survey);
 
+// Whether the coordinators of this cluster accept the name. Kafka accepts more.
+bool IsCopyableGroup(const std::string& name);
+
 // "1 topic" or "1,200 topics".
 std::string CountOf(int64_t count, const std::string& noun);
 

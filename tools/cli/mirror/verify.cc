@@ -1,6 +1,5 @@
 #include "tools/cli/mirror/verify.h"
 
-#include <algorithm>
 #include <map>
 #include <memory>
 #include <string>
@@ -204,9 +203,13 @@ class MirrorVerifier {
         committed.metadata = ToUtf8(committed.metadata);
         const auto& ends = all[partition.topic];
         RETURN_IF_ERROR(ends.status());
-        if (static_cast<size_t>(partition.partition) < ends->size())
-          committed.offset =
-              std::min(committed.offset, (*ends)[partition.partition]);
+        if (static_cast<size_t>(partition.partition) >= ends->size() ||
+            committed.offset <= (*ends)[partition.partition])
+          continue;
+        limited_[name] = absl::StrCat(
+            partition.ToString(), ": offset ", committed.offset,
+            " is beyond the end of the source, so the copy gets that end");
+        committed.offset = (*ends)[partition.partition];
       }
     }
     return groups;
@@ -273,7 +276,13 @@ class MirrorVerifier {
     const auto read_source = [&] {
       return Read("reading the source", [&] { return ExpectedOffsets(); });
     };
-    ASSIGN_OR_RETURN(const mirror::SourceGroups before, read_source());
+    ASSIGN_OR_RETURN(mirror::SourceGroups before, read_source());
+    std::erase_if(before, [&](const auto& group) {
+      if (IsCopyableGroup(group.first)) return false;
+      Add("group", ToUtf8(group.first), "DIFFERS",
+          "this cluster refuses the name; use --exclude-groups");
+      return true;
+    });
     const absl::Duration since = open_.host->Now();
     std::map<std::string, GroupResult> results;
     // Returns whether a group seems to differ.
@@ -301,6 +310,7 @@ class MirrorVerifier {
     ASSIGN_OR_RETURN(const bool waiting,
                      doubt ? OffsetsWaitForRecords(copied) : false);
     for (const auto& [name, result] : results) {
+      if (limited_.contains(name)) Add("group", name, "NOTE", limited_[name]);
       if (!result.wrong.empty()) {
         Add("group", name, "DIFFERS", result.wrong);
       } else if (!result.behind.empty()) {
@@ -384,7 +394,8 @@ class MirrorVerifier {
     const std::string& name = described_.mirror().name();
     if (differences_ > 0) {
       return WithExitCode(
-          MakeError(ErrorCode::kCorruptRecord,
+          MakeError(records_differ_ ? ErrorCode::kCorruptRecord
+                                    : ErrorCode::kWrongMirrorState,
                     absl::StrCat("mirror ", name, " has ",
                                  CountOf(differences_, "difference")),
                     records_differ_
@@ -411,6 +422,8 @@ class MirrorVerifier {
   v1::DescribedMirror described_;
   // The compared topics whose settings and offsets follow the source.
   mirror::CopiedTopics copying_;
+  // By group, a note about an offset above its high watermark.
+  std::map<std::string, std::string> limited_;
 
   // The results.
   Table table_{{{"KIND"}, {"NAME"}, {"STATUS"}, {"MESSAGE"}}};

@@ -98,6 +98,13 @@ TEST_F(FindingsTest, RulesThatWouldActDifferentlyMatterOnlyWithAccess) {
   EXPECT_EQ(Kinds(), "everyone-allowed,local-access,principals,quotas");
 }
 
+TEST_F(FindingsTest, NamesGroupsThatTheCoordinatorsRefuse) {
+  for (const std::string& name : {std::string(256, 'g'), std::string("a\tb")}) {
+    source_.groups = mirror::SourceGroups{{name, {}}};
+    EXPECT_EQ(Kinds(), "names");
+  }
+}
+
 TEST_F(FindingsTest, NamesWhatCannotMove) {
   target_.free_bytes = 299;
   target_.partitions = 200'000;
