@@ -37,7 +37,8 @@ const remarks = ({copy, progress}) => [
   copy.cause,
   words(copy.state) === 'copying' && !copy.caughtUp && 'the first copy is incomplete',
   words(copy.state) !== 'promoted' && copy.unverified && 'it may lack tombstones, so the promotion verifies it',
-  copy.failedOver && 'failed over', copy.returned && 'returned to the source',
+  copy.failedOver && 'failed over',
+  copy.returned && 'mirror back has opened the source',
   progress?.lateOffsets > 0 && `the source has got ${counted(progress.lateOffsets, 'offset')} since the promotion`,
 ].filter(Boolean).join('; ');
 
