@@ -7,6 +7,7 @@ import subprocess
 
 import programs
 from harness.commands import ask, run
+from mirror import sources
 
 CONTEXTS = pathlib.Path('.config/barnabas/contexts.yaml')
 # Arguments with which each command that has a dry run would change something.
@@ -21,6 +22,11 @@ CHANGES = {
     'group delete': 'g', 'group offsets delete': 'g t',
     'group offsets import': 'g offsets.csv', 'group remove-member': 'g m',
     'group seek': 'g --to start', 'man': 'pages',
+    'mirror alter': 'm --groups g', 'mirror back': 'm moved',
+    'mirror create': 'new --source SOURCE --accept all',
+    'mirror delete': 'empty', 'mirror failover': 'm',
+    'mirror promote': 'm --unfenced', 'mirror recopy': 'm copied',
+    'mirror resume': 'm',
     'partition accept-loss': 'data', 'partition cancel': 't:0',
     'partition elect': '--all', 'partition move': 't:0 --replicas 100',
     'partition reassign': '--over 100',
@@ -83,7 +89,7 @@ def commands_with_dry_run(path=''):
 def state():
     files = {path: path.is_file() and hashlib.sha256(path.read_bytes()).digest()
              for path in pathlib.Path().rglob('*')
-             if path.parts[0] not in ('data', 'bin')}
+             if not path.parts[0].startswith(('data', 'bin', 'source-'))}
     # `topic list` has the metadata version, which each change of a rule raises.
     return (files, ask('topic list'), ask('broker list')['brokers'][0]['state'],
             ask('topic offsets t'), ask('group offsets export g'),
@@ -98,10 +104,18 @@ class DryRunTest(programs.ProgramTest):
 
     def test_no_dry_run_changes_anything(self):
         self.assertEqual(sorted(CHANGES), sorted(commands_with_dry_run()))
+        source = self.enterContext(sources.start(sources.BARNABAS))
+        source.barnabas('topic create copied moved')
+        for name in 'm', 'empty':
+            run(f'barnabas mirror create {name} --source {source.address} '
+                '--accept all')
+        run('barnabas mirror run m -e && '
+            'barnabas mirror promote m moved --unfenced --yes')
         before = state()
         for command, words in CHANGES.items():
             with self.subTest(command):
                 words = words.replace('NODE', 'data/controller-1/node.yaml')
+                words = words.replace('SOURCE', source.address)
                 done = run(f'barnabas {command} {words} --dry-run --yes',
                            check=False)
                 self.assertNotIn(done.returncode, (2, 70), done)
