@@ -10,11 +10,15 @@
 #include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "absl/strings/ascii.h"
+#include "absl/strings/escaping.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "proto/types/error.h"
 #include "proto/types/error_proto.h"
+#include "proto/types/limits.h"
 #include "proto/types/status_macros.h"
+#include "proto/types/text.h"
 #include "proto/types/units.h"
 #include "tools/mirror/offset_sync.h"
 #include "tools/mirror/record_copier.h"
@@ -39,6 +43,23 @@ absl::Status CheckPromotable(const CopiedTopic& topic) {
         "finish it with barnabas mirror failover " + topic.copy().mirror());
   if (topic.copy().state() != v1::MIRROR_STATE_STOPPED) return absl::OkStatus();
   return StoppedError(topic);
+}
+
+// Kafka permits more names than the call that commits the offsets.
+absl::Status CheckGroupNames(const SourceGroups& groups) {
+  for (const auto& [name, group] : groups) {
+    if (name.size() <= kGroupNameBytesMax && IsUtf8(name) &&
+        std::ranges::none_of(name, absl::ascii_iscntrl))
+      continue;
+    return MakeError(
+        ErrorCode::kInvalidRequest,
+        absl::StrCat(
+            "the offsets of group \"", absl::CEscape(name.substr(0, 80)),
+            "\" cannot be copied: a name must have at most ",
+            kGroupNameBytesMax, " bytes of UTF-8, and no control characters"),
+        "leave it out with mirror alter --exclude-groups");
+  }
+  return absl::OkStatus();
 }
 
 absl::Status CheckIdle(Target* target, const SourceGroups& groups) {
@@ -511,6 +532,7 @@ absl::StatusOr<CopiedTopics> PlanPromotion(const Link& link,
   }
   ASSIGN_OR_RETURN(const SourceGroups groups,
                    GroupsOf(link.source, mirror, topics, /*stable=*/false));
+  RETURN_IF_ERROR(CheckGroupNames(groups));
   RETURN_IF_ERROR(CheckIdle(link.target, groups));
   if (!options.unfenced)
     RETURN_IF_ERROR(PlanFences(link.source, options.everyone_allowed, &topics));

@@ -164,6 +164,16 @@ TEST_F(PromotionTest, FailsIfTheComparisonFindsADifference) {
   EXPECT_EQ(State(), v1::MIRROR_STATE_CLOSING);
 }
 
+TEST_F(PromotionTest, RefusesAGroupWhoseNameCannotBeCommitted) {
+  source_.CommitOffset(std::string(255, 'g'), {"t", 0}, 0);
+  EXPECT_OK(Plan());
+  for (const std::string& name : {std::string(256, 'g'), std::string("g\n")}) {
+    source_.CommitOffset(name, {"t", 0}, 0);
+    EXPECT_THAT(HintOf(Plan().status()), HasSubstr("--exclude-groups"));
+    source_.groups().erase(name);
+  }
+}
+
 TEST_F(PromotionTest, RefusesAGroupWithMembers) {
   source_.CommitOffset("g", {"t", 0}, 0);
   source_.groups()["g"].has_members = true;
