@@ -74,6 +74,10 @@ class Side:
     def delete_topic(self, topic):
         results(self.admin.delete_topics([topic]))
         self.await_partitions(topic, 0)
+        # ZooKeeper keeps the name until all replicas are deleted.
+        wait_for(f'the name {topic} is free', lambda: not (
+            self.admin.create_topics([admin.NewTopic(topic, 1)],
+                                     validate_only=True)[topic].exception()))
 
     def add_partitions(self, topic, total):
         results(self.admin.create_partitions(
