@@ -67,6 +67,11 @@ struct Kind {
               ImageBuilder* builder);
 };
 
+auto PlanOwnPartitions(const planner::PlanContext& context,
+                       const v1::AddPartitionsRequest& request) {
+  return planner::PlanAddPartitions(context, request, /*of_mirror=*/false);
+}
+
 template <typename Request, auto Plan>
 Kind Planned() {
   return {
@@ -115,7 +120,7 @@ auto List(const image::ClusterImage& image,
 const std::vector<Kind>& Kinds() {
   static const auto* const kinds = new std::vector<Kind>{
       Planned<v1::CreateTopicsRequest, planner::PlanCreateTopics>(),
-      Planned<v1::AddPartitionsRequest, planner::PlanAddPartitions>(),
+      Planned<v1::AddPartitionsRequest, PlanOwnPartitions>(),
       Planned<v1::DeleteTopicsRequest, planner::PlanDeleteTopics>(),
       Planned<v1::AlterTopicsRequest, planner::PlanAlterTopics>(),
       Planned<v1::AlterConfigRequest, planner::PlanAlterConfig>(),
