@@ -14,7 +14,8 @@ from harness.memory import memory_mib
 READS = {'CheckAccess', 'CheckHealth', 'DescribeAccess', 'DescribeCluster',
          'DescribeConfig', 'DescribeGroup', 'DescribeTopic', 'GetSchema',
          'GetSchemaSettings', 'ListGroups', 'ListSchemas', 'ListTopics',
-         'ListTransactions', 'WhoAmI', 'deletions', 'records', 'session', 'sql'}
+         'ListTransactions', 'WhoAmI', 'deletions', 'records', 'session', 'sql',
+         'DescribeMirrors'}
 ENDLESS = 'WITH r(n) AS (SELECT 1 UNION ALL SELECT n + 1 FROM r) '
 
 
