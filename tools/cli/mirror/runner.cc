@@ -73,7 +73,7 @@ class MirrorRunner {
     ended_.Notify();
     coordinator.join();
     heartbeats.join();
-    for (auto& [broker, thread] : copiers_) thread.join();
+    for (auto& [share, thread] : copiers_) thread.join();
     host_.ShowProgress(0);
     // Without it, the other runners take over a little later.
     SendHeartbeat(/*leaving=*/true).IgnoreError();
@@ -83,12 +83,16 @@ class MirrorRunner {
  private:
   static constexpr int64_t kBufferBytesMax = 256 * kMiB;
   static constexpr absl::Duration kLasting = absl::Seconds(10);
+  // A single copier would be idle while the target syncs its batches.
+  static constexpr size_t kCopiersMin = 3;
 
-  // What the main thread has read last, and the share of this runner.
+  // A broker of the source, and the number of a part of its partitions.
+  using Share = std::pair<int32_t, size_t>;
+  // What the main thread has read last, and the tasks of this runner.
   struct View {
     v1::DescribedMirror mirror;
     mirror::SourceTopics topics;
-    mirror::CopyTasks tasks;
+    std::map<Share, std::vector<mirror::CopyTask>> tasks;
     std::vector<std::string> runners;
   };
 
@@ -173,38 +177,40 @@ class MirrorRunner {
 
   void Publish(const v1::DescribedMirror& described,
                mirror::SourceTopics topics) {
-    auto next = std::make_shared<View>();
-    next->tasks = mirror::TasksOf(
+    const mirror::CopyTasks all = mirror::TasksOf(
         mirror::TopicsIn(described, v1::MIRROR_STATE_COPYING), topics);
+    auto next = std::make_shared<View>();
     next->mirror = described;
     next->topics = std::move(topics);
     const absl::MutexLock lock(&mutex_);
     next->runners = runners_;
-    for (auto& [broker, tasks] : next->tasks) {
-      std::erase_if(tasks, [&](const mirror::CopyTask& task) {
-        const uint64_t partition = record::Crc32c(task.source.name.ToString());
-        return id_ != *std::ranges::max_element(
-                          next->runners, {}, [&](const std::string& runner) {
-                            return SplitMix64(partition << 32 |
-                                              record::Crc32c(runner));
-                          });
-      });
-      if (!tasks.empty() && !copiers_.contains(broker) &&
-          copiers_.size() < kBrokersMax)
-        copiers_.emplace(broker,
-                         std::thread(&MirrorRunner::Copy, this, broker));
+    for (const auto& [broker, tasks] : all) {
+      const size_t shares = (kCopiersMin + all.size() - 1) / all.size();
+      for (const mirror::CopyTask& task : tasks) {
+        const uint64_t hash =
+            record::Crc32c(task.source.name.topic) + task.source.name.partition;
+        const auto owner = std::ranges::max_element(
+            next->runners, {}, [&](const std::string& runner) {
+              return SplitMix64(hash << 32 | record::Crc32c(runner));
+            });
+        if (*owner == id_) next->tasks[{broker, hash % shares}].push_back(task);
+      }
+    }
+    for (const auto& [share, tasks] : next->tasks) {
+      if (!copiers_.contains(share) && copiers_.size() < kBrokersMax)
+        copiers_.emplace(share, std::thread(&MirrorRunner::Copy, this, share));
     }
     view_ = std::move(next);
   }
 
-  void Copy(int32_t broker) {
+  void Copy(Share share) {
     mirror::RecordCopier copier(open_.link());
     std::shared_ptr<const View> assigned;
     while (!ended_.HasBeenNotified() && !session_.interrupt().Raised()) {
       if (auto newest = view(); newest != assigned) {
         assigned = std::move(newest);
-        copier.Assign(assigned->tasks.contains(broker)
-                          ? assigned->tasks.at(broker)
+        copier.Assign(assigned->tasks.contains(share)
+                          ? assigned->tasks.at(share)
                           : std::vector<mirror::CopyTask>());
       }
       // A copier holds a response, its converted batches and their message.
@@ -327,7 +333,7 @@ class MirrorRunner {
   const std::string id_ = NewRunnerId();
 
   // Only the main thread uses these. The set has the reported stops.
-  std::map<int32_t, std::thread> copiers_;
+  std::map<Share, std::thread> copiers_;
   std::set<std::pair<std::string, int64_t>> stopped_;
 
   absl::Notification ended_;

@@ -1,9 +1,10 @@
 // The command `mirror run`.
 //
-// Its main thread follows the metadata of both clusters. One thread for each
-// broker of the source copies records, and one sends heartbeats. Runners divide
-// the partitions by rendezvous hashing of their ids. The first runner also
-// copies topics, group offsets and access rules, on a further thread.
+// Its main thread follows the metadata of both clusters. At least one thread
+// for each broker of the source copies records, and one sends heartbeats.
+// Runners divide the partitions by rendezvous hashing of their ids. The first
+// runner also copies topics, group offsets and access rules, on a further
+// thread.
 #ifndef BARNABAS_TOOLS_CLI_MIRROR_RUNNER_H_
 #define BARNABAS_TOOLS_CLI_MIRROR_RUNNER_H_
 
