@@ -31,7 +31,13 @@ class Load:
         wait_for('the verifier', self._log.has_ended, TIMEOUT_S)
         text = self._log.text()
         assert '{' in text, f'the verifier has no result: {text}'
-        result, _ = json.JSONDecoder().raw_decode(text, text.index('{'))
+        decode = json.JSONDecoder().raw_decode
+        try:
+            result, _ = decode(text, text.index('{'))
+        except json.JSONDecodeError:
+            # A followed log can end before the last output of its container.
+            text = self._namespace.kubectl('logs', 'load').stdout
+            result, _ = decode(text, text.index('{'))
         return result['verdict']
 
 
