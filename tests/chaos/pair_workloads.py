@@ -9,6 +9,7 @@ import contextlib
 import dataclasses
 import itertools
 import json
+import os
 import pathlib
 import random
 import threading
@@ -721,8 +722,12 @@ class Mirror(Workload):
             for each in self.cluster.partitions(self.TOPIC)])
 
     def _plain(self, *words):
-        return self.cluster.network.inside('callers', self.cluster.barnabas,
-                                           *words)
+        # `dev run` looks for the servers in PATH.
+        folders = [os.path.dirname(self.cluster.broker),
+                   os.path.dirname(self.cluster.controller), os.environ['PATH']]
+        return self.cluster.network.inside(
+            'callers', 'env', f'PATH={":".join(folders)}',
+            self.cluster.barnabas, *words)
 
     def _at_source(self, *words):
         return run(*self._plain('-b', f'127.0.0.1:{self.PORT}', *words),
