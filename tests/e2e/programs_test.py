@@ -1,5 +1,6 @@
 """The files of the programs: their libraries, their version, their crashes."""
 
+import ctypes
 import os
 import pathlib
 import re
@@ -21,6 +22,11 @@ STAMP = (sys.executable, 'tools/lib/stamp.py')
 REVISION = '0123456789ab-dirty'
 
 
+def kill_main_thread(pid, number):
+    """A thread of gRPC would have no function of Barnabas in its trace."""
+    assert ctypes.CDLL(None).tgkill(pid, pid, number) == 0
+
+
 class ProgramsTest(unittest.TestCase):
 
     @classmethod
@@ -40,7 +46,7 @@ class ProgramsTest(unittest.TestCase):
 
     def crash(self, node, number):
         pid = dev_cluster.pid_of(node)
-        os.kill(pid, number)
+        kill_main_thread(pid, number)
         wait_for('the end of the node', lambda: dev_cluster.ended(pid))
 
     def check_trace(self, text, name, number):
@@ -102,13 +108,14 @@ class ProgramsTest(unittest.TestCase):
     def test_a_command_logs_a_trace_but_not_for_sigterm(self):
         self.start()
         run('echo one | barnabas produce lines')
-        for number in (signal.SIGBUS, signal.SIGTERM):
+        for number, send in ((signal.SIGBUS, kill_main_thread),
+                             (signal.SIGTERM, os.kill)):
             with subprocess.Popen(
                     f'ulimit -c 0; exec {self.folder}/barnabas consume lines '
                     '--from-beginning', shell=True, text=True,
                     stdout=subprocess.PIPE, stderr=subprocess.PIPE) as command:
                 command.stdout.readline()
-                command.send_signal(number)
+                send(command.pid, number)
                 errors = command.stderr.read()
             if number == signal.SIGTERM:
                 self.assertNotIn('crashed', errors)

@@ -39,7 +39,9 @@ class Debian13Test(server_test.ThreeServersTest):
         server.follow('Upgrade a tarball')
         server.shell('systemctl restart barnabas-broker')
         server.shell('systemctl kill --signal=SEGV barnabas-broker')
-        server.wait_for('journalctl -t barnabas-broker | grep "@.* barnabas::"')
+        # Any thread may get the signal, so only the handler is in every trace.
+        server.wait_for('journalctl -t barnabas-broker | '
+                        'grep "@.* google::.*FailureSignalHandler"')
         self.assertEqual('hello', server.wait_for(
             'barnabas consume greetings --from-beginning -e'))
         # The tarball's OpenSSL 3.0 reads the configuration file of the system.
