@@ -54,10 +54,12 @@ absl::Status CheckMirrorAppend(const v1::MirrorTopic* topic,
                      "the topic is not a copy of a mirror",
                      "barnabas mirror list");
   if (!entry.has_expected_end()) return absl::OkStatus();
+  const bool closing = topic->state() == v1::MIRROR_STATE_CLOSING;
   const bool open =
       entry.failover()
-          ? topic->state() == v1::MIRROR_STATE_CLOSING && topic->failed_over()
-          : topic->state() == v1::MIRROR_STATE_COPYING;
+          ? closing && topic->failed_over()
+          : topic->state() == v1::MIRROR_STATE_COPYING ||
+                (closing && !topic->failed_over() && entry.batches().empty());
   if (!open)
     return MakeError(
         ErrorCode::kWrongMirrorState,

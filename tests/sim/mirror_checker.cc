@@ -189,8 +189,7 @@ void MirrorChecker::CheckPromotion(const TopicCopy& copy) {
          record = record->previous) {
       const auto value = values.find(record->key);
       if (record->state == RecordState::kCommitted && value != values.end() &&
-          value->second->offset < record->offset &&
-          value->second->offset >= record->log->start_max())
+          value->second->offset < record->offset)
         return scheduler_->Violate("M4: the promotion of ", NameOfCopy(copy, i),
                                    " restores the value at offset ",
                                    value->second->offset, ", which offset ",

@@ -167,9 +167,6 @@ class Switchover {
     if (!options_.unfenced)
       RETURN_IF_ERROR(
           Retry("the source's ACLs", [&] { return Fence(planned); }));
-    // Verification ignores the records below the source's log start. New
-    // copiers trim them at once.
-    copiers_.clear();
     RETURN_IF_ERROR(AwaitQuiet());
     RETURN_IF_ERROR(
         Retry("topics", [&] { return ChangeAll(link_.target, closings); }));
@@ -181,7 +178,12 @@ class Switchover {
       return options_.verify(topics_, /*only_ends=*/true);
     }));
     RETURN_IF_ERROR(Retry("group offsets", [&] { return CopyOffsets(); }));
-    RETURN_IF_ERROR(Retry("records", [&] { return CompareEnds(); }));
+    RETURN_IF_ERROR(Retry("records", [&] {
+      const TopicEnds starts =
+          SourceEnds(link_.source, topics_, Bound::kLogStart);
+      RETURN_IF_ERROR(CompareEnds());
+      return TrimTo(starts);
+    }));
     if (!options_.unfenced)
       RETURN_IF_ERROR(
           Retry("the source's ACLs", [&] { return CheckFenced(); }));
@@ -452,20 +454,38 @@ class Switchover {
     return CheckSourceEnds(ends_, ErrorCode::kWrongMirrorState);
   }
 
+  // Verification ignores the records below the source's log start, so their
+  // tombstones may be missing.
+  absl::Status TrimTo(const TopicEnds& starts) {
+    RETURN_IF_ERROR(CheckKnown(starts));
+    return ChangeLogs([&](const std::string& topic, v1::MirrorBatches* entry) {
+      const int64_t end = ends_.at(topic)->at(entry->partition());
+      entry->set_expected_end(end);
+      entry->set_log_start(
+          std::min(end, starts.at(topic)->at(entry->partition())));
+    });
+  }
+
   absl::Status Skip(int64_t skip) {
     const TopicEnds present = CopyEnds(link_.target, topics_);
     RETURN_IF_ERROR(CheckKnown(present));
+    return ChangeLogs([&](const std::string& topic, v1::MirrorBatches* entry) {
+      Converted gap{"", {present.at(topic)->at(entry->partition())}};
+      entry->set_expected_end(gap.position.end);
+      FillGap({ends_.at(topic)->at(entry->partition()) + skip}, &gap);
+      entry->set_batches(std::move(gap.batches));
+      entry->set_failover(true);
+    });
+  }
+
+  // Sends one entry for each partition, after `fill` has completed it.
+  absl::Status ChangeLogs(
+      absl::FunctionRef<void(const std::string&, v1::MirrorBatches*)> fill) {
     auto entries = QueriesOf(topics_, /*with_epoch=*/false);
-    auto entry = entries.begin();
-    for (const CopiedTopic& topic : topics_) {
-      for (int32_t i = 0; i < topic.partitions(); ++i, ++entry) {
-        Converted gap{"", {present.at(topic.name())->at(i)}};
-        entry->set_expected_end(gap.position.end);
-        FillGap({ends_.at(topic.name())->at(i) + skip}, &gap);
-        entry->set_batches(std::move(gap.batches));
-        entry->set_failover(true);
-      }
-    }
+    size_t next = 0;
+    for (const CopiedTopic& topic : topics_)
+      for (int32_t i = 0; i < topic.partitions(); ++i)
+        fill(topic.name(), &entries[next++]);
     for (const v1::MirrorEnd& end :
          link_.target->StartAppend(std::move(entries))())
       RETURN_IF_ERROR(FromProto(end.error()));

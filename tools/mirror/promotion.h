@@ -7,7 +7,8 @@
 //   2. It denies WRITE at the source.
 //   3. It copies until both ends have been equal for kQuietTime.
 //   4. It closes the topics, and copies the final offsets and settings.
-//   5. It compares both sides once more, and stores the final ends.
+//   5. It compares both sides once more, copies the log starts, and stores the
+//      final ends.
 //
 // The functions block. They retry each step for `wait_max`, unless its failure
 // needs an operator.

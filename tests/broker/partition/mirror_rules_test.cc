@@ -55,6 +55,11 @@ TEST(MirrorRulesTest, OnlyAFailoverAppendsToAClosedTopic) {
             ErrorCode::kVersionMismatch);
   EXPECT_FALSE(CheckMirrorAppend(nullptr, entry, Offset(5)).ok());
   topic.set_state(v1::MIRROR_STATE_CLOSING);
+  entry.set_batches("a batch");
+  EXPECT_FALSE(accepts());
+  entry.clear_batches();
+  entry.set_log_start(3);
+  EXPECT_TRUE(accepts());
   topic.set_failed_over(true);
   EXPECT_FALSE(accepts());
   entry.set_failover(true);

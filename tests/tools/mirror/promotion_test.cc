@@ -143,7 +143,7 @@ TEST_F(PromotionTest, TrimsWhatTheSourceHasDeletedDuringTheVerification) {
   Wait(sim::MirrorSourceLog::kTombstoneRetention);
   options_.unfenced = true;
   options_.verify = [&](const CopiedTopics&, bool) {
-    log.Trim(2);
+    if (Topic(1).copy().state() == v1::MIRROR_STATE_CLOSING) log.Trim(2);
     return absl::OkStatus();
   };
   ASSERT_OK(Promote(link_, {Topic(1)}, options_));
