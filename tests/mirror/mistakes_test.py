@@ -16,7 +16,7 @@ class MistakesTest(unittest.TestCase):
         cls.target = cls.enterClassContext(sources.start(sources.BARNABAS))
         cls.mirror = cls.enterClassContext(
             Mirror('old', cls.source, cls.target))
-        cls.source.barnabas('topic create orders -p 1')
+        cls.source.barnabas('topic create orders other -p 1')
         cls.source.barnabas('produce orders', feed='a\nb\n')
         cls.mirror.create()
         cls.mirror.call('run', '-e')
@@ -25,6 +25,11 @@ class MistakesTest(unittest.TestCase):
         done = self.target.barnabas('topic trim orders --to 1 -y', check=False)
         self.assertIn('follows its source', done.stdout + done.stderr)
         self.assertEqual(2, len(self.target.records('orders')))
+
+    def test_a_repeated_failover_also_gives_programs_the_new_state(self):
+        for _ in range(2):
+            topic, = self.target.ask('mirror failover old other -y')['topics']
+            self.assertEqual('MIRROR_STATE_PROMOTED', topic['copy']['state'])
 
     def test_a_list_of_topics_is_no_pattern(self):
         self.assertIn('has a comma', self.mirror.call(
@@ -40,7 +45,7 @@ class MistakesTest(unittest.TestCase):
                 f'security acl create --allow User:reader {rights}')
         self.assertIn('lacks ALTER', self.mirror.call(
             'promote',
-            f'-y --source-config {self.source.config_file("reader")}',
+            f'orders -y --source-config {self.source.config_file("reader")}',
             fails=True))
         self.assertNotIn('DENY', self.mirror.call('describe'))
 

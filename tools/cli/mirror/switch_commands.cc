@@ -40,17 +40,41 @@ std::string SwitchedText(const mirror::CopiedTopics& topics) {
                             : CountText(std::ssize(topics)) + " topics";
 }
 
-// Shows the topics, and asks `question` unless this is a dry run.
-absl::Status ConfirmSwitch(Session& session, const mirror::CopiedTopics& topics,
-                           const std::string& question) {
+absl::Status PrintSwitched(Session& session,
+                           const mirror::CopiedTopics& topics) {
   v1::DescribedMirror shown;
   shown.mutable_topics()->Assign(topics.begin(), topics.end());
   Tree tree = Tree::Object();
   tree.Add("topics", *TreeOf(shown).Find("topics"));
-  RETURN_IF_ERROR(session.Print(
-      {std::move(tree), "topics", {{"", CopiedTopicsTable(topics)}}}));
-  RETURN_IF_ERROR(session.out().Flush());
-  return session.dry_run() ? absl::OkStatus() : session.Confirm(question);
+  return session.Print(
+      {std::move(tree), "topics", {{"", CopiedTopicsTable(topics)}}});
+}
+
+// A program gets one document, with the states after the change.
+bool PrintsSwitchResult(const Session& session) {
+  const Form form = session.flags().form.form;
+  return !session.dry_run() && form != Form::kTable && form != Form::kWide;
+}
+
+// Shows the topics, and asks `question` unless this is a dry run.
+absl::Status ConfirmSwitch(Session& session, const mirror::CopiedTopics& topics,
+                           const std::string& question) {
+  if (PrintsSwitchResult(session)) {
+    session.PrintLine(
+        Render(CopiedTopicsTable(topics), /*headers=*/true, /*colour=*/false));
+  } else {
+    RETURN_IF_ERROR(PrintSwitched(session, topics));
+  }
+  return session.Confirm(question);
+}
+
+absl::Status PrintSwitchResult(Session& session, const OpenMirror& open,
+                               const SwitchFlags& flags) {
+  if (!PrintsSwitchResult(session)) return absl::OkStatus();
+  OpenMirror now;
+  ASSIGN_OR_RETURN(now.described, open.target->Describe());
+  ASSIGN_OR_RETURN(const mirror::CopiedTopics topics, now.Topics(flags.topics));
+  return PrintSwitched(session, topics);
 }
 
 absl::StatusOr<mirror::CopiedTopics> UnpromotedTopics(
@@ -112,7 +136,7 @@ absl::Status CancelSwitch(Session& session, const OpenMirror& open,
     RETURN_IF_ERROR(mirror::CancelPromotion(open.link(), topics));
   session.PrintDone("The source accepts producers again, and runners copy " +
                     SwitchedText(topics));
-  return absl::OkStatus();
+  return PrintSwitchResult(session, open, flags);
 }
 
 absl::Status PromoteTopics(Session& session, const SwitchFlags& flags) {
@@ -161,9 +185,11 @@ absl::Status PromoteTopics(Session& session, const SwitchFlags& flags) {
           ? "No topic is left to promote"
           : "Promoted " + SwitchedText(topics) +
                 "; start your programs with the address of this cluster");
-  if (!whole || session.dry_run()) return absl::OkStatus();
-  RETURN_IF_ERROR(CheckNoTopicIsMissing(open));
-  return FinishMirror(open);
+  if (whole && !session.dry_run()) {
+    RETURN_IF_ERROR(CheckNoTopicIsMissing(open));
+    RETURN_IF_ERROR(FinishMirror(open));
+  }
+  return PrintSwitchResult(session, open, flags);
 }
 
 absl::Status FailOverTopics(Session& session, const SwitchFlags& flags) {
@@ -192,7 +218,7 @@ absl::Status FailOverTopics(Session& session, const SwitchFlags& flags) {
           ? "No topic is left to fail over"
           : "Failed over " + SwitchedText(topics) +
                 "; start your programs with the address of this cluster");
-  return absl::OkStatus();
+  return PrintSwitchResult(session, open, flags);
 }
 
 absl::Status ResumeTopics(Session& session, const SwitchFlags& flags) {
@@ -255,7 +281,8 @@ absl::Status RecopyTopics(Session& session, const SwitchFlags& flags) {
     RETURN_IF_ERROR(FromProto(result.error()));
   session.PrintDone("Deleted the copy of " + SwitchedText(topics) +
                     "; a runner makes a new one");
-  return absl::OkStatus();
+  return PrintsSwitchResult(session) ? PrintSwitched(session, topics)
+                                     : absl::OkStatus();
 }
 
 Command SwitchCommand(const char* name, const char* summary,
