@@ -318,7 +318,8 @@ class MirrorPlan {
           std::clamp<int64_t>(change.age_ms(), 0, context_.now_ms));
       copy.set_caught_up(true);
     }
-    if (action == v1::MIRROR_ACTION_STOP && moves)
+    if ((action == v1::MIRROR_ACTION_STOP && moves) ||
+        action == v1::MIRROR_ACTION_RETURN)
       copy.set_cause(ToUtf8(change.cause().substr(0, kStopCauseBytesMax)));
     if (action == v1::MIRROR_ACTION_RESUME) copy.clear_cause();
     if (action == v1::MIRROR_ACTION_FENCE)

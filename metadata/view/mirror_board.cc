@@ -104,12 +104,19 @@ std::vector<v1::HealthFinding> FindingsOf(const v1::DescribedMirror& mirror) {
   const auto late = std::ranges::count_if(
       mirror.topics(),
       [](const auto& topic) { return topic.progress().late_offsets() > 0; });
+  const auto returning =
+      std::ranges::count_if(mirror.topics(), [](const auto& topic) {
+        return topic.copy().returned() && !topic.copy().cause().empty();
+      });
   if (mirror.stopped() > 0)
     add(v1::HEALTH_KIND_MIRROR_STOPPED, "describe",
         "topics that are no longer copied: ", mirror.stopped());
   if (mirror.closing() > 0)
     add(v1::HEALTH_KIND_MIRROR_STOPPED, "describe",
         "topics whose promotion or failover is unfinished: ", mirror.closing());
+  if (returning > 0)
+    add(v1::HEALTH_KIND_MIRROR_STOPPED, "back",
+        "topics whose return to the source is unfinished: ", returning);
   if (late > 0)
     add(v1::HEALTH_KIND_MIRROR_STOPPED, "describe",
         "promoted topics whose source has got further records: ", late);

@@ -15,11 +15,12 @@ from mirrors import Mirror
 from sides import Side, numbered, send
 
 PROMOTED = ('plain', 'gaps', 'killed', 'lost', 'late', 'unanswered', 'busy',
-            'foreign', 'imitated', 'member', 'grown', 'large', 'aged')
+            'foreign', 'imitated', 'member', 'grown', 'large', 'aged',
+            'twice', 'unfinished')
 OLD_RECORDS = 5
 # The source's limit, so that a few records need several batches.
 BATCH_BYTES_MAX = 4000
-PRODUCE, METADATA = 0, 3
+PRODUCE, METADATA, OFFSET_COMMIT, FIND_COORDINATOR = 0, 3, 8, 10
 
 
 def read_frame(stream):
@@ -28,14 +29,16 @@ def read_frame(stream):
 
 
 class Relay(socketserver.ThreadingTCPServer):
-    """Forwards to a source of one broker, but holds one produce request."""
+    """Forwards to a source of one broker, but holds one request."""
 
     daemon_threads = True
 
-    def __init__(self, source, held_number):
+    def __init__(self, source, held_number, held_key):
         super().__init__(('127.0.0.1', 0), socketserver.BaseRequestHandler)
         self._port = int(source.address.split(':')[1])
         self._left = itertools.count(held_number - 1, -1)
+        self._key = held_key
+        self._passes = False
         self._released = threading.Event()
         self.address = f'127.0.0.1:{self.server_address[1]}'
         # Sends the held request to the source, and returns its response.
@@ -47,8 +50,9 @@ class Relay(socketserver.ThreadingTCPServer):
         self.shutdown()
         self.server_close()
 
-    def release(self):
-        """Closes the connection of the held request without a response."""
+    def release(self, passes=False):
+        """Closes the connection of the held request, unless it `passes`."""
+        self._passes |= passes
         self._released.set()
 
     def finish_request(self, request, _):
@@ -62,12 +66,13 @@ class Relay(socketserver.ThreadingTCPServer):
 
             while frame := read_frame(requests):
                 key, = struct.unpack_from('>h', frame, 4)
-                if key == PRODUCE and next(self._left) == 0:
+                if key == self._key and next(self._left) == 0:
                     self.deliver = exchange
                     self._released.wait()
-                    return
+                    if not self._passes:
+                        return
                 response = exchange()
-                if key == METADATA:
+                if key in (METADATA, FIND_COORDINATOR):
                     response = response.replace(*(
                         b'127.0.0.1' + struct.pack('>i', port)
                         for port in (self._port, self.server_address[1])))
@@ -123,9 +128,9 @@ class BackTest(unittest.TestCase):
             self.new.records(topic)) == OLD_RECORDS + 300)
 
     @contextlib.contextmanager
-    def held(self, topic, number=2):
-        """Yields a command that waits for that produce request, and a relay."""
-        with Relay(self.source, number) as relay:
+    def held(self, topic, number=2, key=PRODUCE):
+        """Yields a command that waits for that request, and a relay."""
+        with Relay(self.source, number, key) as relay:
             command = self.mirror.start(
                 'back', f'{topic} --yes --source {relay.address}')
             wait_for('the request', lambda: (
@@ -205,6 +210,31 @@ class BackTest(unittest.TestCase):
                 relay.release()
                 second.await_output(r'wrote \d+ records')
         self.assert_equal_sides('late')
+
+    def test_the_later_of_two_commands_takes_over(self):
+        self.fill('twice')
+        with self.held('twice', 1, OFFSET_COMMIT) as (first, relay):
+            self.back('twice')
+            relay.release(passes=True)
+            first.await_output('another command has taken over')
+        self.assert_equal_sides('twice')
+
+    def test_an_unfinished_return_is_reported(self):
+        self.fill('unfinished')
+        with self.held('unfinished') as (command, _):
+            command.kill()
+        self.assertRegex(self.mirror.call('describe'),
+                         'unfinished .*mirror back has not finished')
+        self.assertIn('try: barnabas mirror back old',
+                      self.mirror.call('verify', 'unfinished', fails=True))
+        self.assertIn('lack records of topic unfinished',
+                      self.mirror.call('delete', '--dry-run', fails=True))
+        wait_for('the finding',
+                 lambda: 'MIRROR_STOPPED' in self.mirror.findings())
+        self.back('unfinished')
+        self.assertRegex(self.mirror.call('describe'),
+                         'unfinished .*returned to the source')
+        self.mirror.call('verify', 'unfinished')
 
     def test_a_lost_response_doubles_nothing(self):
         self.fill('unanswered')

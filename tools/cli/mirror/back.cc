@@ -10,6 +10,7 @@
 #include "proto/types/error.h"
 #include "proto/types/status_macros.h"
 #include "tools/cli/frame/values.h"
+#include "tools/cli/mirror/back_claim.h"
 #include "tools/cli/mirror/back_plan.h"
 #include "tools/cli/mirror/back_writer.h"
 #include "tools/cli/mirror/connection.h"
@@ -56,24 +57,13 @@ Document BackPlanDocument(const BackPlan& plan) {
   return {Tree::Object().Add("topics", list), "topics", {{"", table}}};
 }
 
-// Runners must know of the return first, or they would report its records as
-// late writes.
-absl::Status OpenSourceForReturn(const OpenMirror& open,
-                                 const mirror::CopiedTopics& topics) {
-  return RepeatBackStep(*open.host, "lifting the fence", [&] {
-    RETURN_IF_ERROR(
-        mirror::ChangeAll(open.target.get(),
-                          mirror::ChangesOf(topics, v1::MIRROR_ACTION_RETURN)));
-    return mirror::LiftFence(open.link(), topics);
-  });
-}
-
 absl::Status ExecuteBackPlan(Session& session, const OpenMirror& open,
-                             const BackPlan& plan) {
-  BackWriter writer(&session, &open, &plan);
+                             const BackPlan& plan, const BackClaim& claim) {
+  BackWriter writer(&session, &open, &plan, &claim);
   RETURN_IF_ERROR(writer.WriteRecords());
   ASSIGN_OR_RETURN(const int64_t groups, writer.WriteGroups());
   RETURN_IF_ERROR(CheckUnchangedHere(session, open, plan));
+  RETURN_IF_ERROR(claim.Release());
   int64_t records = 0;
   PartitionSet shifted;
   for (const auto& [name, partition] : plan.partitions) {
@@ -111,14 +101,21 @@ absl::Status RunMirrorBack(Session& session, const MirrorBackFlags& flags) {
     return absl::OkStatus();
   }
   // The question may have been open for a long time.
-  if (!session.flags().writes.yes) {
+  if (!session.flags().writes.yes)
     RETURN_IF_ERROR(CheckUnchangedHere(session, open, plan));
-    ASSIGN_OR_RETURN(open.described, open.target->Describe());
-    ASSIGN_OR_RETURN(plan,
-                     ReadBackPlan(session, open, mirror::NamesOf(plan.topics)));
-  }
-  RETURN_IF_ERROR(OpenSourceForReturn(open, plan.topics));
-  const absl::Status status = ExecuteBackPlan(session, open, plan);
+  const BackClaim claim(open.link(), plan.topics);
+  RETURN_IF_ERROR(claim.Take());
+  RETURN_IF_ERROR(
+      RepeatBackStep(*open.host, "reading the mirror", [&]() -> absl::Status {
+        ASSIGN_OR_RETURN(open.described, open.target->Describe());
+        return absl::OkStatus();
+      }));
+  ASSIGN_OR_RETURN(plan,
+                   ReadBackPlan(session, open, mirror::NamesOf(plan.topics)));
+  RETURN_IF_ERROR(RepeatBackStep(*open.host, "lifting the fence", [&] {
+    return mirror::LiftFence(open.link(), plan.topics);
+  }));
+  const absl::Status status = ExecuteBackPlan(session, open, plan, claim);
   if (!status.ok())
     session.WarnDespiteQuiet(
         "the source accepts producers again, but may be incomplete; start no "
@@ -139,8 +136,7 @@ Command MirrorBackCommand() {
           "produces the committed records, and commits the groups' offsets.\n"
           "Records keep their offsets up to a partition's first gap, such as\n"
           "the end of a transaction. After an interruption, repeat it: the\n"
-          "source's group mirror.NAME.back has its position. Run one at a "
-          "time.",
+          "source's group mirror.NAME.back has its position.",
       .flags = FlagsOfSource(&flags->source),
       .arguments = {MirrorArgument(&flags->source),
                     {.name = "TOPIC",

@@ -57,13 +57,14 @@ void BackWriter::Stream::FinishBatch() {
 }
 
 BackWriter::BackWriter(Session* session, const OpenMirror* open,
-                       const BackPlan* plan)
+                       const BackPlan* plan, const BackClaim* claim)
     : group_(BackGroupOf(open->described.mirror().name())),
       fence_end_(open->host->Now() + mirror::kQuietTime),
       session_(*session),
       source_(*open->source),
       host_(*open->host),
-      plan_(*plan) {
+      plan_(*plan),
+      claim_(*claim) {
   for (const auto& [name, partition] : plan_.partitions) {
     Stream& stream = streams_[name];
     stream.planned = &partition;
@@ -88,6 +89,7 @@ BackWriter::BackWriter(Session* session, const OpenMirror* open,
 absl::Status BackWriter::Repeat(absl::FunctionRef<absl::Status()> step) {
   return RepeatBackStep(host_, "writing to the source", [&] {
     const bool early = host_.Now() < fence_end_;
+    RETURN_IF_ERROR(claim_.Check());
     const absl::Status status = step();
     return early && absl::IsPermissionDenied(status)
                ? MakeError(ErrorCode::kBrokerNotAvailable,
@@ -245,6 +247,7 @@ absl::Status BackWriter::SendRound() {
     batches.emplace_back(batch.bytes);
   }
   RETURN_IF_ERROR(source_.Commit(group_, positions));
+  RETURN_IF_ERROR(claim_.Check());
   const auto bases = source_.Produce(targets, batches);
   absl::Status status;
   for (size_t i = 0; i < targets.size(); ++i) {

@@ -21,6 +21,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "storage/record/batch_builder.h"
+#include "tools/cli/mirror/back_claim.h"
 #include "tools/cli/mirror/back_plan.h"
 
 namespace barnabas::cli {
@@ -28,7 +29,8 @@ namespace barnabas::cli {
 class BackWriter {
  public:
   // All must outlive this object.
-  BackWriter(Session* session, const OpenMirror* open, const BackPlan* plan);
+  BackWriter(Session* session, const OpenMirror* open, const BackPlan* plan,
+             const BackClaim* claim);
 
   absl::Status WriteRecords();
   // Returns the number of groups whose offsets it has changed.
@@ -85,6 +87,7 @@ class BackWriter {
   kafka_client::KafkaSource& source_;
   mirror::Host& host_;
   const BackPlan& plan_;
+  const BackClaim& claim_;
 
   std::map<mirror::PartitionName, Stream> streams_;
 };

@@ -65,7 +65,9 @@ std::string NoteAbout(const v1::DescribedMirrorTopic& topic) {
                            ? "ALLOW ALL and DENY WRITE at the source"
                            : "DENY WRITE at the source");
   if (copy.failed_over()) notes.emplace_back("failed over");
-  if (copy.returned()) notes.emplace_back("mirror back has opened the source");
+  if (copy.returned())
+    notes.push_back(IsReturning(topic) ? copy.cause()
+                                       : "returned to the source");
   if (topic.progress().late_offsets() > 0)
     notes.push_back(absl::StrCat("the source has got ",
                                  topic.progress().late_offsets(),
@@ -179,6 +181,11 @@ absl::Status DeleteMirror(Session& session, const std::string& name) {
     return absl::OkStatus();
   RETURN_IF_ERROR(open.status());
   const v1::DescribedMirror& described = open->described;
+  for (const mirror::CopiedTopic& topic : described.topics())
+    if (IsReturning(topic))
+      session.WarnDespiteQuiet("the source may lack records of topic " +
+                               topic.name() +
+                               ", because mirror back has not finished");
   if (!session.dry_run() && described.promoted() > 0 &&
       described.promoted() == described.topics_size())
     RETURN_IF_ERROR(session.Confirm(

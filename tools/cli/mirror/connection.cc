@@ -1,5 +1,7 @@
 #include "tools/cli/mirror/connection.h"
 
+#include <unistd.h>
+
 #include <algorithm>
 #include <memory>
 #include <set>
@@ -10,16 +12,19 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_format.h"
 #include "client/admin/admin.h"
 #include "proto/types/error.h"
 #include "proto/types/host_port.h"
 #include "proto/types/name_regex.h"
 #include "proto/types/status_macros.h"
 #include "proto/types/text.h"
+#include "storage/env/random.h"
 #include "tools/cli/frame/connect.h"
 #include "tools/cli/frame/exit_code.h"
 #include "tools/cli/frame/text_decoder.h"
 #include "tools/cli/frame/values.h"
+#include "tools/cli/output/terminal.h"
 
 namespace barnabas::cli {
 namespace {
@@ -158,7 +163,7 @@ absl::StatusOr<std::unique_ptr<kafka_client::KafkaSource>> ConnectSource(
 void TerminalHost::Say(const std::string& line) {
   const absl::MutexLock lock(&mutex_);
   if (progress_.has_value()) progress_->Done();
-  session_.PrintLine(line);
+  session_.PrintLine(Visible(line));
 }
 
 void TerminalHost::Warn(const std::string& subject, const absl::Status& why) {
@@ -169,7 +174,7 @@ void TerminalHost::Warn(const std::string& subject, const absl::Status& why) {
     problem.first = now;
   problem.why = WithPrefix(why, subject);
   problem.last = now;
-  session_.PrintVerbose(1, AsStd(problem.why.message()));
+  session_.PrintVerbose(1, Visible(AsStd(problem.why.message())));
   // An election causes failures for a moment.
   if (now - problem.first < absl::Seconds(3) ||
       now - problem.printed < absl::Minutes(1) || now < quiet_until_)
@@ -203,8 +208,19 @@ std::vector<absl::Status> TerminalHost::Problems(absl::Duration age) {
   return lasting;
 }
 
+std::string NewProcessId() {
+  char host[100] = {};
+  const bool named = gethostname(host, sizeof(host) - 1) == 0;
+  return absl::StrFormat("%s/%d/%04x", named ? ToUtf8(host) : "unknown",
+                         getpid(), env::RandomSeed() & 0xffff);
+}
+
 std::string ProblemText(const absl::Status& why) {
-  const std::string hint = HintOf(why);
+  // The broker suggests trims and retention, which do not apply to a copy.
+  const std::string hint = CodeOf(why) == ErrorCode::kDiskFull
+                               ? "enlarge the disk, or delete other topics; "
+                                 "see barnabas broker log-dirs"
+                               : HintOf(why);
   return absl::StrCat(why.message(), hint.empty() ? "" : "; ", hint);
 }
 

@@ -76,6 +76,14 @@ class TerminalHost final : public mirror::Host {
   int64_t total_ ABSL_GUARDED_BY(mutex_) = 0;
 };
 
+// Returns HOST/PID/RANDOM.
+std::string NewProcessId();
+
+// Whether `mirror back` has begun for the topic, and has not finished.
+inline bool IsReturning(const mirror::CopiedTopic& topic) {
+  return topic.copy().returned() && !topic.copy().cause().empty();
+}
+
 // The message and the hint on one line.
 std::string ProblemText(const absl::Status& why);
 

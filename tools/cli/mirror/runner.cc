@@ -1,7 +1,5 @@
 #include "tools/cli/mirror/runner.h"
 
-#include <unistd.h>
-
 #include <algorithm>
 #include <atomic>
 #include <map>
@@ -15,7 +13,6 @@
 
 #include "absl/status/status.h"
 #include "absl/strings/str_cat.h"
-#include "absl/strings/str_format.h"
 #include "absl/synchronization/mutex.h"
 #include "absl/synchronization/notification.h"
 #include "proto/types/error.h"
@@ -23,7 +20,6 @@
 #include "proto/types/status_macros.h"
 #include "proto/types/text.h"
 #include "proto/types/units.h"
-#include "storage/env/random.h"
 #include "storage/record/crc32c.h"
 #include "tools/cli/frame/exit_code.h"
 #include "tools/cli/frame/values.h"
@@ -43,13 +39,6 @@ struct RunnerFlags {
   // 0 for no limit.
   int64_t bytes_per_second = 0;
 };
-
-std::string NewRunnerId() {
-  char host[100] = {};
-  const bool named = gethostname(host, sizeof(host) - 1) == 0;
-  return absl::StrFormat("%s/%d/%04x", named ? ToUtf8(host) : "runner",
-                         getpid(), env::RandomSeed() & 0xffff);
-}
 
 class MirrorRunner {
  public:
@@ -330,7 +319,7 @@ class MirrorRunner {
   const OpenMirror& open_;
   TerminalHost& host_;
   const RunnerFlags flags_;
-  const std::string id_ = NewRunnerId();
+  const std::string id_ = NewProcessId();
 
   // Only the main thread uses these. The set has the reported stops.
   std::map<Share, std::thread> copiers_;

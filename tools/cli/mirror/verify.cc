@@ -1,5 +1,6 @@
 #include "tools/cli/mirror/verify.h"
 
+#include <algorithm>
 #include <map>
 #include <memory>
 #include <string>
@@ -112,10 +113,13 @@ class MirrorVerifier {
     const bool promoted = topic.copy().state() == v1::MIRROR_STATE_PROMOTED;
     equal_records_ += found.equal_records;
     uncopied_ += found.uncopied;
-    for (const absl::Status& error : found.errors)
+    for (const absl::Status& error : found.errors) {
       AddError("topic", name, error);
+      copy_differs_ |= !promoted && CodeOf(error) == ErrorCode::kCorruptRecord;
+    }
     if (topic.copy().state() == v1::MIRROR_STATE_STOPPED)
       Add("topic", name, "NOTE", "it has stopped: " + topic.copy().cause());
+    if (IsReturning(topic)) Add("topic", name, "DIFFERS", topic.copy().cause());
     if (!found.errors.empty()) return;
     if (found.source_partitions == 0)
       return Add("topic", name, "NOTE", "promoted, and deleted at the source");
@@ -390,6 +394,21 @@ class MirrorVerifier {
     return session_.Print({std::move(tree), "results", {{"", table_}}});
   }
 
+  std::string Remedy() const {
+    const std::string& name = described_.mirror().name();
+    if (copy_differs_)
+      return "if the source is right: barnabas mirror recopy " + name +
+             " TOPIC";
+    if (records_differ_)
+      return "the topics are promoted, so compare these offsets with barnabas "
+             "consume";
+    if (std::ranges::any_of(described_.topics(), IsReturning))
+      return "barnabas mirror back " + name;
+    return "runners copy such changes within 30 s; to see what hinders them: "
+           "barnabas mirror describe " +
+           name;
+  }
+
   absl::Status Verdict(int64_t topics) {
     const std::string& name = described_.mirror().name();
     if (differences_ > 0) {
@@ -398,12 +417,7 @@ class MirrorVerifier {
                                     : ErrorCode::kWrongMirrorState,
                     absl::StrCat("mirror ", name, " has ",
                                  CountOf(differences_, "difference")),
-                    records_differ_
-                        ? "if the source is right: barnabas mirror recopy " +
-                              name + " TOPIC"
-                        : "runners copy such changes within 30 s; to see what "
-                          "hinders them: barnabas mirror describe " +
-                              name),
+                    Remedy()),
           static_cast<int>(ExitCode::kConditionNotMet));
     }
     RETURN_IF_ERROR(WithPrefix(unchecked_, "the comparison is incomplete"));
@@ -431,6 +445,8 @@ class MirrorVerifier {
   int64_t uncopied_ = 0;
   int64_t differences_ = 0;
   bool records_differ_ = false;
+  // They differ in a topic that is not promoted.
+  bool copy_differs_ = false;
   absl::Status unchecked_;
 };
 
