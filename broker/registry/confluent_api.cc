@@ -183,21 +183,6 @@ class RestCall : public std::enable_shared_from_this<RestCall> {
                      "only from a local page");
   }
 
-  absl::Status CheckMediaTypes() const {
-    static const RE2& json =
-        *new RE2(R"((?i)application/((vnd\.schemaregistry(\.v1)?\+)?json|\*))"
-                 R"(|\*/\*|^\*?$)");
-    const std::string type = request_.Header("content-type");
-    if (!request_.body.empty() && !RE2::PartialMatch(type, json) &&
-        !absl::StartsWithIgnoreCase(type, "application/octet-stream"))
-      return RestError(415, "the body has the type " + schema::Excerpt(type),
-                       "send the header Content-Type: application/json");
-    if (!RE2::PartialMatch(request_.Header("accept"), json))
-      return RestError(406, "the header Accept excludes JSON",
-                       "leave it out, or accept application/json");
-    return absl::OkStatus();
-  }
-
   absl::Status CheckRequest(const Route* route) {
     RETURN_IF_ERROR(CheckNotFromPage());
     if (route == nullptr) {
@@ -208,7 +193,6 @@ class RestCall : public std::enable_shared_from_this<RestCall> {
           "contexts, associations, data contracts, encryption and exporters do "
           "not exist here; write a / in a subject as %2F");
     }
-    RETURN_IF_ERROR(CheckMediaTypes());
     if (words_.contains('S')) {
       // ":.:" names the default context, which is the only one.
       subject_ = std::string(absl::StripPrefix(words_['S'], ":.:"));

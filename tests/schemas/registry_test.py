@@ -201,9 +201,10 @@ class RegistryTest(unittest.TestCase):
                 (400, 'POST', subject, {**body, 'references': {}}),
                 (40401, 'POST', '/subjects/no', {}),
                 (42201, 'POST', subject, {}),
-                (415, 'POST', subject, body, {'Content-Type': 'text/html'}),
-                (406, 'GET', '/subjects', None, {'Accept': 'text/html'}),
-                ({}, 'GET', '/', None, {'Accept': 'text/html, */*;q=0.8'}),
+                # This is what `curl -d` sends.
+                ({'normalize': True}, 'PUT', '/config', {'normalize': True},
+                 {'Content-Type': 'application/x-www-form-urlencoded'}),
+                ({}, 'GET', '/', None, {'Accept': 'text/html'}),
                 (42208, 'GET', '/subjects/:.test:a/versions'),
                 (42203, 'PUT', '/config', {'compatibility': 'SOME'}),
                 (40408, 'GET', '/config/a%2Fb'),
