@@ -68,6 +68,8 @@ class ProtobufDecoder {
   };
   using Items = absl::Span<const Item>;
   static constexpr size_t kItemsMax = 4'000'000;
+  // These fields take time, but neither input nor output.
+  static constexpr size_t kOmittedMax = 50'000'000;
 
   static Wire WireOf(const Field& field) {
     switch (field.type()) {
@@ -222,8 +224,11 @@ class ProtobufDecoder {
       // For a Value, null would mean that it is set.
       if (absent && (field.real_containing_oneof() != nullptr ||
                      (field.message_type() != nullptr &&
-                      WellKnownName(*field.message_type()) == "Value")))
+                      WellKnownName(*field.message_type()) == "Value"))) {
+        if (++omitted_count_ > kOmittedMax)
+          Fail("its messages leave out more than 50 million fields of oneofs");
         continue;
+      }
       AppendString(
           field.is_extension() ? "[" + field.full_name() + "]" : field.name(),
           &json_);
@@ -372,6 +377,7 @@ class ProtobufDecoder {
   std::string& json_;
   int level_ = 0;
   size_t item_count_ = 0;
+  size_t omitted_count_ = 0;
   std::string fault_;
 };
 

@@ -274,6 +274,14 @@ TEST(ParsedSchemaTest, SmallValuesCannotGrowWithoutBound) {
               HasSubstr("100 levels"));
 }
 
+TEST(ParsedSchemaTest, AHugeOneofCannotTakeUnboundedTime) {
+  std::string text = "message M { repeated M m=1; oneof o {";
+  for (int i = 2; i < 1002; ++i)
+    absl::StrAppend(&text, "bool f", i, "=", i, ";");
+  EXPECT_THAT(Decoded(kProtobuf, text + "}}", Repeated({'\n', '\0'}, 60'000)),
+              HasSubstr("fields of oneofs"));
+}
+
 TEST(ParsedSchemaTest, WellKnownTypesOfProtobufReadBack) {
   std::string text =
       "syntax='proto3'; package google.protobuf.test; message M { Timestamp "
