@@ -31,6 +31,10 @@ class MistakesTest(unittest.TestCase):
             topic, = self.target.ask('mirror failover old other -y')['topics']
             self.assertEqual('MIRROR_STATE_PROMOTED', topic['copy']['state'])
 
+    def test_a_shorter_retention_does_not_apply_to_a_copy(self):
+        self.assertIn('retention is off', self.target.barnabas(
+            'topic alter orders -c retention.ms=1 --dry-run').stderr)
+
     def test_a_list_of_topics_is_no_pattern(self):
         self.assertIn('has a comma', self.mirror.call(
             'alter', '--exclude-topics a,b', fails=True))

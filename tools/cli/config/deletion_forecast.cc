@@ -273,7 +273,17 @@ absl::StatusOr<DeletionForecast> ForecastTopic(client::Admin& admin,
       const CleanupTally tally,
       TallyRecords(admin, topic, limits, current.compaction_lag_ms.has_value(),
                    absl::ToUnixMillis(now)));
-  return ForecastOf(topic, tally, limits);
+  DeletionForecast forecast = ForecastOf(topic, tally, limits);
+  if (forecast.records == 0) return forecast;
+  v1::DescribeTopicRequest request;
+  request.mutable_topic()->set_name(topic);
+  // Without this answer, the forecast is still an upper bound.
+  if (const auto about = admin.DescribeTopic(request);
+      about.ok() && !about->mirror().empty())
+    absl::StrAppend(&forecast.message, " While mirror ", about->mirror(),
+                    " copies the topic, retention is off, and runners restore "
+                    "the settings of the source.");
+  return forecast;
 }
 
 DeletionForecast UnknownDeletion(const std::string& topic,
