@@ -27,17 +27,16 @@ class Load:
 
     def finish(self):
         """Returns the verdict of the verifier."""
-        self._namespace.kubectl('delete', 'pod', 'load', '--wait=false')
-        wait_for('the verifier', self._log.has_ended, TIMEOUT_S)
-        text = self._log.text()
+        # A followed log can end early, and a deleted pod has none. This sends
+        # SIGTERM, and keeps the pod.
+        kubectl = self._namespace.kubectl
+        kubectl('patch', 'pod/load', '-p', 'spec: {activeDeadlineSeconds: 1}')
+        wait_for('the verifier', lambda: 'terminated' in self._namespace.get(
+            'pod/load')['status']['containerStatuses'][0]['state'], TIMEOUT_S)
+        text = kubectl('logs', 'load').stdout
         assert '{' in text, f'the verifier has no result: {text}'
-        decode = json.JSONDecoder().raw_decode
-        try:
-            result, _ = decode(text, text.index('{'))
-        except json.JSONDecodeError:
-            # A followed log can end before the last output of its container.
-            text = self._namespace.kubectl('logs', 'load').stdout
-            result, _ = decode(text, text.index('{'))
+        result, _ = json.JSONDecoder().raw_decode(text, text.index('{'))
+        kubectl('delete', 'pod/load')
         return result['verdict']
 
 
