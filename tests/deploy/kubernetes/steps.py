@@ -12,7 +12,7 @@ import time
 
 from harness.commands import wait_for
 from metrics_recording import Recording, tls_context
-from namespace import TIMEOUT_S, run
+from namespace import TIMEOUT_S, Namespace, run
 from pages import run_section
 from pod_history import NODES
 
@@ -210,6 +210,37 @@ class Installation:
                         '-e', check=False).stdout), TIMEOUT_S)
             kubectl(*barnabas, 'topic', 'trim', 'clicks', '-o', str(count),
                     '--yes')
+
+    def mirror(self):
+        """Runners copy another namespace, also after their replacement."""
+        standby = self._namespace
+        barnabas = ('exec', '-i', 'svc/barnabas', '--', 'barnabas')
+        with Namespace() as primary:
+            for number, each in enumerate((primary, standby)):
+                self._edit('overlays/dev/kustomization.yaml', '- id=.*',
+                           f'- id=barnabas-development{number}A')
+                each.kubectl('apply', '-k', self._folder / 'overlays/dev')
+                each.kubectl('rollout', 'status', 'statefulset/barnabas-broker')
+            primary.barnabas('topic', 'create', 'rides', '-p', '6')
+            standby.barnabas('mirror', 'create', 'primary', '--source',
+                             f'barnabas.{primary.name}:9092')
+            standby.kubectl(
+                'create', 'secret', 'generic', 'barnabas-mirror',
+                '--from-literal=source.properties=security.protocol=PLAINTEXT')
+            standby.kubectl('apply', '-k', self._folder / 'overlays/mirror')
+            for count in (100, 200):
+                for verb in ('restart', 'status'):
+                    standby.kubectl('rollout', verb, 'deploy/barnabas-mirror')
+                primary.kubectl(*barnabas, 'produce', 'rides', '-K', ':',
+                                stdin=''.join(f'{i}:x\n' for i in range(100)))
+                wait_for('the copy', lambda n=count: f'no difference in {n} ' in
+                         standby.kubectl(*barnabas, 'mirror', 'verify',
+                                         'primary', check=False).stderr,
+                         TIMEOUT_S)
+            wait_for('two runners', lambda: len(standby.barnabas(
+                'mirror', 'describe', 'primary')['runners']) == 2, TIMEOUT_S)
+        standby.barnabas('mirror', 'failover', 'primary', '--yes')
+        standby.kubectl(*barnabas, 'produce', 'rides', stdin='x\n')
 
     def first_start(self):
         """Installs with a wrong image first, then as the page says."""
