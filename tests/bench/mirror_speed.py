@@ -70,7 +70,7 @@ def runner_command(source, topic):
     return ['barnabas', 'mirror', 'run', topic]
 
 
-def mirror_maker_command(source, target, topic, codec):
+def mirror_maker_command(source, target, topic, codec, linger_ms=20):
     """Tunes MirrorMaker for its rate, at the cost of exact group offsets."""
     # Connect keeps its state under this name, so each work has its own.
     kafka = f'kafka-{codec}'
@@ -92,7 +92,7 @@ def mirror_maker_command(source, target, topic, codec):
         f'{kafka}.consumer.receive.buffer.bytes': -1,
         'barnabas.producer.compression.type': codec,
         'barnabas.producer.batch.size': 512 << 10,
-        'barnabas.producer.linger.ms': 20,
+        'barnabas.producer.linger.ms': linger_ms,
         'barnabas.producer.max.request.size': 8 << 20,
         'barnabas.producer.send.buffer.bytes': -1,
         # Connect would otherwise send one request at a time.
