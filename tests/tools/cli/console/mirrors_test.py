@@ -75,6 +75,22 @@ class MirrorsTest(dev_cluster.ClusterTest):
             self.assertEqual(copied, 'read-only' in self.page.text())
             self.assertEqual(not copied, 'Produce' in self.page.text('header'))
 
+    def test_4_the_source_is_open_only_after_a_complete_return(self):
+        def change(action, **fields):
+            topic = ask('topic describe orders')
+            call('AlterMirror', topics=[
+                {'topic': 'orders', 'topicId': topic['id'],
+                 'action': f'MIRROR_ACTION_{action}', **fields}])
+
+        change('CLOSE')
+        change('PROMOTE', finalEnds=[0, 0],
+               version=ask('topic describe orders')['version'])
+        change('RETURN', cause='a process writes to the source')
+        self.page.go(view='mirror', mirror='old')
+        self.page.see('mirror back is not complete')
+        change('RETURN')
+        self.page.see('mirror back has opened the source')
+
 
 if __name__ == '__main__':
     dev_cluster.main()

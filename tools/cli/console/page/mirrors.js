@@ -38,7 +38,7 @@ const remarks = ({copy, progress}) => [
   words(copy.state) === 'copying' && !copy.caughtUp && 'the first copy is incomplete',
   words(copy.state) !== 'promoted' && copy.unverified && 'it may lack tombstones, so the promotion verifies it',
   copy.failedOver && 'failed over',
-  copy.returned && 'mirror back has opened the source',
+  copy.returned && (copy.cause ? 'mirror back is not complete' : 'mirror back has opened the source'),
   progress?.lateOffsets > 0 && `the source has got ${counted(progress.lateOffsets, 'offset')} since the promotion`,
 ].filter(Boolean).join('; ');
 
