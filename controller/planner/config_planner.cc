@@ -39,6 +39,8 @@ struct Changes {
   Records effects;
   // Whether `records` change settings of the cluster.
   bool of_cluster = false;
+  // The groups with settings, counted when the call first adds one.
+  std::optional<int32_t> groups;
 
   Records TakeRecords() {
     Records all = std::move(effects);
@@ -77,6 +79,20 @@ absl::Status CheckMinInSync(const view::SettingScope& scope,
         SettingDetail{key, *value, ""});
   }
   return absl::OkStatus();
+}
+
+// The settings of a group outlive it, so their number needs its own limit.
+absl::Status CountNewGroup(const image::ClusterImage& image, Changes& changes) {
+  int32_t groups = changes.groups.value_or(0);
+  if (!changes.groups.has_value())
+    image.ForEachConfiguredGroup([&](const std::string&) { ++groups; });
+  changes.groups = groups + 1;
+  if (groups < kConfiguredGroupsMax) return absl::OkStatus();
+  return MakeError(
+      ErrorCode::kLimitExceeded,
+      absl::StrCat(kConfiguredGroupsMax,
+                   " groups have settings, which is the limit"),
+      "unset those of other groups, or set a default for the cluster");
 }
 
 // Adds the records of one item and returns the version after them.
@@ -141,6 +157,14 @@ absl::StatusOr<LogIndex> PlanItem(const PlanContext& context, const Item& item,
                      "split the call");
   }
   if (records.empty()) return scope.version;
+  const bool of_group = scope.target.scope == image::ConfigScope::kGroup;
+  if (of_group && current.empty())
+    RETURN_IF_ERROR(CountNewGroup(context.image, changes));
+  const bool unsets_all =
+      records.size() == current.size() &&
+      std::none_of(records.begin(), records.end(), [](const auto& record) {
+        return record.config().has_value();
+      });
   changes.of_cluster |= scope.target.scope == image::ConfigScope::kCluster;
   if (scope.target.scope == image::ConfigScope::kTopic) {
     ASSIGN_OR_RETURN(const Records effects,
@@ -149,7 +173,7 @@ absl::StatusOr<LogIndex> PlanItem(const PlanContext& context, const Item& item,
                            effects.end());
   }
   changes.records.insert(changes.records.end(), records.begin(), records.end());
-  return context.offset;
+  return of_group && unsets_all ? LogIndex(-1) : context.offset;
 }
 
 std::string TextOf(const v1::ConfigScope& scope) {
@@ -158,6 +182,8 @@ std::string TextOf(const v1::ConfigScope& scope) {
       return absl::StrCat("broker/", scope.name());
     case v1::SCOPE_KIND_TOPIC:
       return absl::StrCat("topic/", scope.name());
+    case v1::SCOPE_KIND_GROUP:
+      return absl::StrCat("group/", scope.name());
     case v1::SCOPE_KIND_CLUSTER:
     case v1::SCOPE_KIND_UNSPECIFIED:
     case v1::ScopeKind_INT_MIN_SENTINEL_DO_NOT_USE_:

@@ -11,6 +11,8 @@
 #ifndef BARNABAS_CONTROLLER_PLANNER_CONFIG_PLANNER_H_
 #define BARNABAS_CONTROLLER_PLANNER_CONFIG_PLANNER_H_
 
+#include <cstdint>
+
 #include "absl/status/statusor.h"
 #include "barnabas/v1/config_admin.pb.h"
 #include "barnabas/v1/topic_admin.pb.h"
@@ -18,6 +20,9 @@
 #include "metadata/command/planned.h"
 
 namespace barnabas::planner {
+
+// The number of groups that may have settings of their own.
+inline constexpr int32_t kConfiguredGroupsMax = 20000;
 
 absl::StatusOr<command::Planned<v1::AlterTopicsResponse>> PlanAlterTopics(
     const PlanContext& context, const v1::AlterTopicsRequest& request);

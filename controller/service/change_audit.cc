@@ -28,9 +28,9 @@ std::string AuditedTopic(const CommittedStep& step, const std::string& id) {
 AuditedChange AuditedSetting(const CommittedStep& step,
                              const internal::v1::ConfigRecord& record) {
   return {"alter-configs",
-          record.scope() == "topic"    ? AuditedTopic(step, record.name())
-          : record.scope() == "broker" ? "broker/" + record.name()
-                                       : "cluster",
+          record.scope() == "topic"     ? AuditedTopic(step, record.name())
+          : record.scope() == "cluster" ? "cluster"
+                                        : record.scope() + "/" + record.name(),
           record.has_value() ? record.key() + "=" + record.value()
                              : "reset " + record.key()};
 }

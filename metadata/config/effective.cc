@@ -27,6 +27,8 @@ v1::Origin OriginOf(ConfigScope scope) {
       return v1::ORIGIN_BROKER;
     case ConfigScope::kTopic:
       return v1::ORIGIN_TOPIC;
+    case ConfigScope::kGroup:
+      return v1::ORIGIN_GROUP;
   }
   return v1::ORIGIN_DEFAULT;
 }
@@ -169,6 +171,13 @@ v1::BrokerDynamicConfig BrokerConfigOf(const image::ClusterImage& image,
                                        BrokerId broker) {
   v1::BrokerDynamicConfig config;
   Fill(image, ConfigScope::kBroker, broker.ToString(), config);
+  return config;
+}
+
+v1::GroupConfig GroupConfigOf(const image::ClusterImage& image,
+                              std::string_view group) {
+  v1::GroupConfig config;
+  Fill(image, ConfigScope::kGroup, group, config);
   return config;
 }
 

@@ -1,4 +1,4 @@
-// Effective settings of a topic, a broker or the cluster.
+// Effective settings of a topic, a broker, a group or the cluster.
 //
 // A value comes from the object's own override, else from the cluster's, else
 // from the built-in default. The settings of a topic are the same on all
@@ -47,9 +47,9 @@ struct EffectiveValue {
   v1::Origin origin = v1::ORIGIN_DEFAULT;
 };
 
-// `object` is the text of a topic id or broker id, or empty for the cluster.
-// If min.insync.replicas follows the number of replicas, the value is the
-// highest one of the topic's partitions.
+// `object` is the text of a topic id or broker id, the name of a group, or
+// empty for the cluster. If min.insync.replicas follows the number of replicas,
+// the value is the highest one of the topic's partitions.
 EffectiveValue Effective(const image::ClusterImage& image,
                          const Setting& setting, std::string_view object);
 
@@ -63,6 +63,8 @@ v1::TopicConfig TopicConfigOf(const image::ClusterImage& image,
                               const TopicId& topic);
 v1::BrokerDynamicConfig BrokerConfigOf(const image::ClusterImage& image,
                                        BrokerId broker);
+v1::GroupConfig GroupConfigOf(const image::ClusterImage& image,
+                              std::string_view group);
 v1::ClusterConfig ClusterConfigOf(const image::ClusterImage& image);
 
 // The settings that a new topic gets with the validated `own` ones.

@@ -66,6 +66,7 @@ struct Tables {
   std::vector<const Setting*> cluster;
   std::vector<const Setting*> broker;
   std::vector<const Setting*> topic;
+  std::vector<const Setting*> group;
 };
 
 void AddAll(const Descriptor& message, ConfigScope home, Tables& tables,
@@ -91,6 +92,8 @@ const Tables& AllTables() {
            made->broker);
     AddAll(*v1::TopicConfig::descriptor(), ConfigScope::kTopic, *made,
            made->topic);
+    AddAll(*v1::GroupConfig::descriptor(), ConfigScope::kGroup, *made,
+           made->group);
     return made.release();
   }();
   return *tables;
@@ -106,6 +109,8 @@ const std::vector<const Setting*>& SettingsOf(ConfigScope scope) {
       return AllTables().broker;
     case ConfigScope::kTopic:
       return AllTables().topic;
+    case ConfigScope::kGroup:
+      return AllTables().group;
   }
   return AllTables().cluster;
 }

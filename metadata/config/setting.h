@@ -1,10 +1,10 @@
 // Setting: the definition of one setting.
 //
 // The table of all settings comes from the annotations in config.proto, so each
-// is defined in one place. A setting belongs to the cluster, to brokers or to
-// topics. It can be set there and, as a default for all, for the cluster. Keys
-// are unique, and every default is valid. Lookups return nullptr for unknown
-// keys.
+// is defined in one place. A setting belongs to the cluster, to brokers, to
+// topics or to groups. It can be set there and, as a default for all, for the
+// cluster. Keys are unique, and every default is valid. Lookups return nullptr
+// for unknown keys.
 #ifndef BARNABAS_METADATA_CONFIG_SETTING_H_
 #define BARNABAS_METADATA_CONFIG_SETTING_H_
 

@@ -135,7 +135,15 @@ int32_t LevelOfValue(const Setting& setting, const std::string& value) {
 }
 
 absl::Status UnknownKey(const SettingTarget& target, const std::string& key) {
-  const std::string nearest = NearestKey(target.scope, key);
+  std::string nearest = NearestKey(target.scope, key);
+  // The setting of a group and its default in the cluster have different keys.
+  for (const Setting* setting : SettingsOf(ConfigScope::kGroup)) {
+    if (target.scope == ConfigScope::kCluster && key == setting->key)
+      nearest = setting->cluster_key;
+    if (target.scope == ConfigScope::kGroup &&
+        (key == setting->cluster_key || "consumer." + key == setting->key))
+      nearest = setting->key;
+  }
   std::string message =
       absl::StrCat("unknown ", AsAbsl(image::NameOf(target.scope)),
                    " setting \"", key, "\"");
@@ -199,6 +207,21 @@ void CheckTogether(const image::SettingMap& after, bool checks_jitter,
                            " > segment.ms ", age),
               SettingDetail{"segment.jitter.ms", absl::StrCat(jitter), ""}));
   }
+}
+
+// Compares the two times of a group, or their defaults, if both are set.
+void CheckHeartbeats(const image::SettingMap& after, const std::string& prefix,
+                     std::vector<absl::Status>& faults) {
+  const std::string key = prefix + "consumer.heartbeat.interval.ms";
+  const std::string timeout_key = prefix + "consumer.session.timeout.ms";
+  const std::optional<int64_t> interval = NumberIn(after, key);
+  const std::optional<int64_t> timeout = NumberIn(after, timeout_key);
+  if (!interval.has_value() || !timeout.has_value() || *interval < *timeout)
+    return;
+  faults.push_back(
+      Fault(absl::StrCat("setting \"", key, "\": ", *interval, " is not below ",
+                         timeout_key, " ", *timeout),
+            SettingDetail{key, absl::StrCat(*interval), ""}));
 }
 
 // Combines several errors in one status, with the detail of the first.
@@ -293,6 +316,8 @@ absl::StatusOr<std::vector<SettingChange>> ValidateChanges(
                                            seen.contains("segment.jitter.ms"));
   if (target.scope == ConfigScope::kTopic)
     CheckTogether(after, checks_jitter, faults);
+  CheckHeartbeats(after, target.scope == ConfigScope::kCluster ? "group." : "",
+                  faults);
   if (!faults.empty()) return Join(target, faults);
   return changes;
 }

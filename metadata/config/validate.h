@@ -34,7 +34,7 @@ using SettingList = google::protobuf::RepeatedPtrField<v1::SettingValue>;
 // The object whose settings are changed.
 struct SettingTarget {
   image::ConfigScope scope = image::ConfigScope::kCluster;
-  // Topic name or broker id, for messages.
+  // Topic name, group name or broker id, for messages.
   std::string name;
 
   // "topic/orders", "broker/100" or "cluster", as on the command line.

@@ -110,6 +110,17 @@ const SettingMap& ClusterImage::Settings(ConfigScope scope,
   return found == nullptr ? NoSettings() : *found->values;
 }
 
+void ClusterImage::ForEachConfiguredGroup(
+    absl::FunctionRef<void(const std::string&)> visit) const {
+  parts_->settings.ForEachFrom(
+      SettingsKey{ConfigScope::kGroup, ""},
+      [&](const SettingsKey& key, const SettingsState&) {
+        if (key.scope != ConfigScope::kGroup) return false;
+        visit(key.name);
+        return true;
+      });
+}
+
 ClusterImage::Totals ClusterImage::totals() const {
   Totals totals;
   totals.topics = static_cast<int32_t>(parts_->topics_by_id.size());

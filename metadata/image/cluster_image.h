@@ -45,7 +45,7 @@ struct VoterState {
 // Settings of one scope: key and value as text.
 using SettingMap = std::map<std::string, std::string>;
 
-enum class ConfigScope { kCluster, kBroker, kTopic };
+enum class ConfigScope { kCluster, kBroker, kTopic, kGroup };
 
 using ReportedLosses = std::vector<internal::v1::LossReportRecord>;
 // By name.
@@ -87,9 +87,12 @@ class ClusterImage {
   // Partitions with a replica on `broker`.
   std::vector<TopicPartition> PartitionsOn(BrokerId broker) const;
 
-  // Overrides of one scope. `name` is the text of a topic id or broker id, or
-  // empty for the cluster.
+  // Overrides of one scope. `name` is the text of a topic id or broker id, the
+  // name of a group, or empty for the cluster.
   const SettingMap& Settings(ConfigScope scope, std::string_view name) const;
+  // Visits the names of the groups that have overrides, in order.
+  void ForEachConfiguredGroup(
+      absl::FunctionRef<void(const std::string&)> visit) const;
 
   // Numbers of objects, and the next unused producer id.
   struct Totals {

@@ -177,13 +177,15 @@ ClusterImage DeltaState::Apply() const {
                          : parts->brokers.Erase(id);
   }
   for (const auto& [key, settings] : settings_) {
+    const bool stays =
+        settings.values.has_value() &&
+        (key.scope != ConfigScope::kGroup || !settings.values->empty());
     parts->settings =
-        settings.values.has_value()
-            ? parts->settings.Set(
-                  key, SettingsState{settings.version,
-                                     std::make_shared<const SettingMap>(
-                                         *settings.values)})
-            : parts->settings.Erase(key);
+        stays ? parts->settings.Set(
+                    key, SettingsState{settings.version,
+                                       std::make_shared<const SettingMap>(
+                                           *settings.values)})
+              : parts->settings.Erase(key);
   }
   return ClusterImage(std::move(parts));
 }

@@ -27,6 +27,8 @@
 //                 them
 //             12: schemas, and ACLs of their subjects
 //             13: mirrors
+//             14: settings of groups. Members with different protocols and
+//                 assignors share a group
 //
 // A feature has level 1 until it is raised, and a node that lists no features
 // supports level 1.
@@ -69,8 +71,10 @@ inline constexpr int32_t kSafeguardsLevel = 11;
 inline constexpr int32_t kSchemasLevel = 12;
 // The level that mirrors require.
 inline constexpr int32_t kMirrorsLevel = 13;
+// The level that settings of groups, and groups of mixed members, require.
+inline constexpr int32_t kMixedGroupsLevel = 14;
 // The level of new clusters, and the highest one.
-inline constexpr int32_t kReleasedLevel = 13;
+inline constexpr int32_t kReleasedLevel = 14;
 
 using FeatureRanges = std::vector<FeatureRange>;
 using FeatureRangeList =

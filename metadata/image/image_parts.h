@@ -47,7 +47,8 @@ struct SettingsKey {
 };
 
 // The overrides of one object. The entry stays when the last override is
-// removed, to keep the version.
+// removed, to keep the version. That of a group does not, because nothing else
+// would remove it.
 struct SettingsState {
   LogIndex version{-1};
   std::shared_ptr<const SettingMap> values;
@@ -100,8 +101,9 @@ struct ImageParts {
       std::make_shared<ReportedLosses>();
 };
 
-// Offset of the last change to the settings of the cluster or a broker, -1 if
-// there was none. The settings of a topic share the version of the topic.
+// Offset of the last change to the settings of the cluster, a broker or a
+// group, -1 if there was none. The settings of a topic share the version of the
+// topic.
 LogIndex SettingsVersion(const ClusterImage& image, ConfigScope scope,
                          std::string_view name);
 

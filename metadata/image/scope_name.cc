@@ -10,13 +10,15 @@ std::string_view NameOf(ConfigScope scope) {
       return "broker";
     case ConfigScope::kTopic:
       return "topic";
+    case ConfigScope::kGroup:
+      return "group";
   }
   return "cluster";
 }
 
 std::optional<ConfigScope> ParseScope(std::string_view name) {
-  for (ConfigScope scope :
-       {ConfigScope::kCluster, ConfigScope::kBroker, ConfigScope::kTopic}) {
+  for (ConfigScope scope : {ConfigScope::kCluster, ConfigScope::kBroker,
+                            ConfigScope::kTopic, ConfigScope::kGroup}) {
     if (name == NameOf(scope)) return scope;
   }
   return std::nullopt;

@@ -1,4 +1,4 @@
-// Names of setting scopes: "cluster", "broker" and "topic".
+// Names of setting scopes: "cluster", "broker", "topic" and "group".
 //
 // Parsing returns nullopt for any other text.
 #ifndef BARNABAS_METADATA_IMAGE_SCOPE_NAME_H_

@@ -11,6 +11,7 @@
 #include "metadata/view/topic_ref.h"
 #include "proto/types/error.h"
 #include "proto/types/ids.h"
+#include "proto/types/limits.h"
 #include "proto/types/status_macros.h"
 
 namespace barnabas::view {
@@ -68,6 +69,22 @@ absl::StatusOr<SettingScope> TopicScope(const image::ClusterImage& image,
   return found;
 }
 
+absl::StatusOr<SettingScope> GroupScope(const image::ClusterImage& image,
+                                        const v1::ConfigScope& scope) {
+  const std::string& name = scope.name();
+  if (name.empty() || name.size() > kKafkaGroupIdBytesMax) {
+    return MakeError(ErrorCode::kInvalidRequest,
+                     absl::StrCat("the group name has ", name.size(), " bytes"),
+                     absl::StrCat("name a group with 1 to ",
+                                  kKafkaGroupIdBytesMax, " bytes"));
+  }
+  SettingScope found;
+  found.key = name;
+  found.target = {ConfigScope::kGroup, name};
+  found.version = image::SettingsVersion(image, ConfigScope::kGroup, name);
+  return found;
+}
+
 }  // namespace
 
 absl::StatusOr<SettingScope> ResolveScope(const image::ClusterImage& image,
@@ -79,6 +96,8 @@ absl::StatusOr<SettingScope> ResolveScope(const image::ClusterImage& image,
       return BrokerScope(image, scope);
     case v1::SCOPE_KIND_TOPIC:
       return TopicScope(image, scope);
+    case v1::SCOPE_KIND_GROUP:
+      return GroupScope(image, scope);
     case v1::SCOPE_KIND_UNSPECIFIED:
     case v1::ScopeKind_INT_MIN_SENTINEL_DO_NOT_USE_:
     case v1::ScopeKind_INT_MAX_SENTINEL_DO_NOT_USE_:
@@ -86,7 +105,7 @@ absl::StatusOr<SettingScope> ResolveScope(const image::ClusterImage& image,
   }
   return MakeError(ErrorCode::kInvalidRequest,
                    "the kind of the scope is missing or unknown",
-                   "cluster, broker/ID or topic/NAME");
+                   "cluster, broker/ID, topic/NAME or group/NAME");
 }
 
 }  // namespace barnabas::view

@@ -1,7 +1,7 @@
 // SettingScope: the object that a ConfigScope message names.
 //
 // Errors: UNKNOWN_TOPIC; BROKER_NOT_REGISTERED; INVALID_REQUEST if the scope
-// has no kind or the broker id is not a number.
+// has no kind, the broker id is not a number, or no group can have the name.
 #ifndef BARNABAS_METADATA_VIEW_SETTING_SCOPE_H_
 #define BARNABAS_METADATA_VIEW_SETTING_SCOPE_H_
 
@@ -19,8 +19,8 @@ namespace barnabas::view {
 struct SettingScope {
   // The name for messages.
   config::SettingTarget target;
-  // The key in the image: the text of a topic id or broker id, or empty for the
-  // cluster.
+  // The key in the image: the text of a topic id or broker id, the name of a
+  // group, or empty for the cluster.
   std::string key;
   LogIndex version{-1};
   // Set only for a topic.

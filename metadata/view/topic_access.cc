@@ -26,6 +26,7 @@ absl::Status CheckTopic(const image::ClusterImage& image,
 }
 
 access::Resource ResourceOf(const v1::ConfigScope& scope) {
+  if (scope.kind() == v1::SCOPE_KIND_GROUP) return access::Group(scope.name());
   return scope.kind() == v1::SCOPE_KIND_TOPIC ? access::Topic(scope.name())
                                               : access::Cluster();
 }

@@ -161,6 +161,11 @@ _TOPICS = [
 _GROUPS = [
     Case('ListGroups', 'describe group|describe cluster', shows='{group}'),
     Case('DescribeGroup', 'describe group', _group),
+    Case('DescribeConfig', 'describe_configs group',
+         lambda s: _scope('GROUP', s.group)),
+    Case('AlterConfig', 'alter_configs group', lambda s: {'changes': [{
+        **_scope('GROUP', s.group),
+        'settings': [{'key': 'consumer.session.timeout.ms', 'value': '1m'}]}]}),
     Case('DescribeGroup', 'describe group, describe topic',
          lambda s: {'group': s.group, 'include_lag': True}, Scene.join,
          shows='{topic}'),

@@ -50,6 +50,8 @@ def settings(protos: Protos) -> str:
         _settings_table(protos, 'TopicConfig'),
         '## Brokers', '`barnabas config set broker/ID KEY=VALUE`',
         _settings_table(protos, 'BrokerDynamicConfig'),
+        '## Groups', '`barnabas config set group/NAME KEY=VALUE`',
+        _settings_table(protos, 'GroupConfig'),
         '## Cluster', '`barnabas config set cluster KEY=VALUE`',
         _settings_table(protos, 'ClusterConfig'))
 

@@ -67,9 +67,8 @@ absl::Status CheckOnlyDeletes(const AlteredResource& resource) {
   for (const AlteredConfig& config : resource.configs) {
     if (config.config_operation == kDeleteConfig) continue;
     return MakeError(ErrorCode::kInvalidSetting,
-                     "only topics and brokers have settings",
-                     "configure groups in their clients, and change log levels "
-                     "with barnabas broker log-level");
+                     "only topics, brokers and groups have settings",
+                     "change log levels with barnabas broker log-level");
   }
   return absl::OkStatus();
 }
@@ -108,8 +107,7 @@ absl::Status AddOperation(const image::ClusterImage& image,
                           const AlteredConfig& config, SettingChanges& changes,
                           v1::AlterConfig& change) {
   const v1::ScopeKind kind = change.scope().kind();
-  const config::Setting* setting =
-      FindKafkaSetting(kind == v1::SCOPE_KIND_TOPIC, config.name);
+  const config::Setting* setting = FindKafkaSetting(kind, config.name);
   const bool only_for_all = setting != nullptr &&
                             kind == v1::SCOPE_KIND_BROKER &&
                             setting->home != image::ConfigScope::kBroker;
@@ -134,6 +132,7 @@ absl::Status AddOperation(const image::ClusterImage& image,
 void ResetOtherSettings(v1::ScopeKind kind, SettingChanges& changes) {
   const image::ConfigScope scope =
       kind == v1::SCOPE_KIND_TOPIC    ? image::ConfigScope::kTopic
+      : kind == v1::SCOPE_KIND_GROUP  ? image::ConfigScope::kGroup
       : kind == v1::SCOPE_KIND_BROKER ? image::ConfigScope::kBroker
                                       : image::ConfigScope::kCluster;
   for (const config::Setting* setting : config::SettingsOf(scope)) {
@@ -186,7 +185,7 @@ class AlterConfigsCall final
     v1::AlterConfig& change = *item.add_changes();
     *change.mutable_scope() = *scope;
     const image::ClusterImage image = LocalImage();
-    SettingChanges changes(scope->kind() == v1::SCOPE_KIND_TOPIC);
+    SettingChanges changes(scope->kind());
     for (const AlteredConfig& config : configs) {
       RETURN_IF_ERROR(AddOperation(image, config, changes, change));
     }

@@ -48,7 +48,7 @@ absl::Status AddAssignments(const NewKafkaTopic& asked,
 }
 
 absl::StatusOr<config::SettingList> SettingsOfNew(const NewKafkaTopic& topic) {
-  SettingChanges changes(/*of_topic=*/true);
+  SettingChanges changes(v1::SCOPE_KIND_TOPIC);
   for (const auto& [name, value] : topic.configs) {
     if (!value.has_value()) {
       return MakeError(ErrorCode::kInvalidSetting,

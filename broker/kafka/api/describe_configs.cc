@@ -50,6 +50,8 @@ ConfigType ConfigTypeOf(const config::Setting& setting) {
     case config::ValueKind::kRatio:
       return ConfigType::kDouble;
     case config::ValueKind::kInteger:
+      if (setting.cluster_key.starts_with("group.consumer."))
+        return ConfigType::kInt;
       return setting.unit != v1::UNIT_MILLISECONDS &&
                      setting.maximum <= std::numeric_limits<int32_t>::max()
                  ? ConfigType::kInt
@@ -97,7 +99,8 @@ class ResourceDescription {
                      view::ResolveScope(image_, *named));
     switch (scope.target.scope) {
       case image::ConfigScope::kTopic:
-        AddTopicSettings(scope.key);
+      case image::ConfigScope::kGroup:
+        AddOwnSettings(scope);
         break;
       case image::ConfigScope::kCluster:
         AddClusterSettings();
@@ -116,11 +119,12 @@ class ResourceDescription {
     return wanted_.empty() || wanted_.contains(name);
   }
 
-  void AddTopicSettings(const std::string& topic) {
+  void AddOwnSettings(const view::SettingScope& scope) {
     for (const config::Setting* setting :
-         config::SettingsOf(image::ConfigScope::kTopic)) {
+         config::SettingsOf(scope.target.scope)) {
       if (!IsWanted(setting->key)) continue;
-      Add(setting->key, *setting, config::Effective(image_, *setting, topic),
+      Add(setting->key, *setting,
+          config::Effective(image_, *setting, scope.key),
           IsDescribedAsReadOnly(*setting));
     }
   }
@@ -208,7 +212,8 @@ class ResourceDescription {
     if (!request_.include_synonyms) return;
     // The synonyms list the value in effect, and then those that it overrides.
     const std::string common = BrokerNameOf(setting);
-    if (source != ConfigSource::kTopic) entry.synonyms[0].name = common;
+    if (source != ConfigSource::kTopic && source != ConfigSource::kGroup)
+      entry.synonyms[0].name = common;
     if (source == ConfigSource::kDefault) return;
     const config::EffectiveValue of_cluster =
         config::Effective(image_, setting, "");

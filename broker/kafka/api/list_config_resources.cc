@@ -1,6 +1,7 @@
-// ListConfigResources: the topics and brokers, which are the resources that
-// have settings. Version 0 asks only for the subscriptions to client metrics.
+// ListConfigResources: all topics and brokers, and the groups with settings of
+// their own. Version 0 asks only for the subscriptions to client metrics.
 #include <set>
+#include <string>
 
 #include "broker/kafka/api/admin_apis.h"
 #include "broker/kafka/api/setting_names.h"
@@ -17,7 +18,8 @@ void ServeListConfigResources(const KafkaCallPtr& call,
                          request.resource_types.end());
   if (types.empty() && call->version() > 0) {
     types = {static_cast<int8_t>(ConfigResource::kTopic),
-             static_cast<int8_t>(ConfigResource::kBroker)};
+             static_cast<int8_t>(ConfigResource::kBroker),
+             static_cast<int8_t>(ConfigResource::kGroup)};
   }
   const image::ClusterImage image = call->context().table->image();
   kafka::ListConfigResourcesResponse response;
@@ -34,9 +36,14 @@ void ServeListConfigResources(const KafkaCallPtr& call,
           response.config_resources.push_back({broker.id.ToString(), type});
         });
         continue;
+      case ConfigResource::kGroup:
+        image.ForEachConfiguredGroup([&](const std::string& name) {
+          if (MaySee(*call, access::Group(name)))
+            response.config_resources.push_back({name, type});
+        });
+        continue;
       case ConfigResource::kBrokerLogger:
       case ConfigResource::kClientMetrics:
-      case ConfigResource::kGroup:
         continue;
     }
     // Kafka gives this error for an unknown type.

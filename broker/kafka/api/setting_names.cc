@@ -13,6 +13,7 @@
 #include "metadata/config/quantity.h"
 #include "metadata/view/topic_ref.h"
 #include "proto/types/error.h"
+#include "proto/types/limits.h"
 #include "proto/types/status_macros.h"
 #include "proto/types/text.h"
 
@@ -74,22 +75,34 @@ absl::StatusOr<std::optional<v1::ConfigScope>> ScopeOfResource(
       scope.set_name(absl::StrCat(*id));
       return scope;
     }
+    case ConfigResource::kGroup:
+      if (name.empty() || name.size() > kKafkaGroupIdBytesMax ||
+          !IsUtf8(name)) {
+        return MakeError(ErrorCode::kInvalidRequest,
+                         "no group can have this name",
+                         absl::StrCat("use 1 to ", kKafkaGroupIdBytesMax,
+                                      " bytes of UTF-8"));
+      }
+      scope.set_kind(v1::SCOPE_KIND_GROUP);
+      scope.set_name(name);
+      return scope;
     case ConfigResource::kBrokerLogger:
     case ConfigResource::kClientMetrics:
-    case ConfigResource::kGroup:
       if (!name.empty()) return std::nullopt;
       return MakeError(ErrorCode::kInvalidRequest, "the resource has no name",
                        "name the resource");
   }
   return MakeError(ErrorCode::kInvalidRequest,
                    absl::StrCat("the resource type ", type, " is unknown"),
-                   "use the type of topics (2) or of brokers (4)");
+                   "use the type of topics (2), brokers (4) or groups (32)");
 }
 
 ConfigSource ConfigSourceOf(v1::Origin origin) {
   switch (origin) {
     case v1::ORIGIN_TOPIC:
       return ConfigSource::kTopic;
+    case v1::ORIGIN_GROUP:
+      return ConfigSource::kGroup;
     case v1::ORIGIN_BROKER:
       return ConfigSource::kBroker;
     case v1::ORIGIN_CLUSTER:
@@ -109,11 +122,15 @@ std::string BrokerNameOf(const config::Setting& setting) {
   for (const auto& [key, name] : kBrokerSettingNames) {
     if (key == setting.key) return std::string(name);
   }
-  return setting.key;
+  return setting.cluster_key;
 }
 
-const config::Setting* FindKafkaSetting(bool of_topic, std::string_view name) {
-  if (of_topic) return config::FindSetting(image::ConfigScope::kTopic, name);
+const config::Setting* FindKafkaSetting(v1::ScopeKind kind,
+                                        std::string_view name) {
+  if (kind == v1::SCOPE_KIND_GROUP)
+    return config::FindSetting(image::ConfigScope::kGroup, name);
+  if (kind == v1::SCOPE_KIND_TOPIC)
+    return config::FindSetting(image::ConfigScope::kTopic, name);
   // kafka-reassign-partitions sets both to the value of --throttle.
   if (name == "leader.replication.throttled.rate" ||
       name == "follower.replication.throttled.rate") {
@@ -139,10 +156,13 @@ std::string KafkaValueOf(const config::Setting& setting, std::string value) {
 }
 
 void SettingChanges::Set(std::string_view name, std::string_view value) {
-  if (config::IsObsoleteKey(
-          of_topic_ ? name : AsStd(absl::StripPrefix(AsAbsl(name), "log."))))
+  if (kind_ != v1::SCOPE_KIND_GROUP &&
+      config::IsObsoleteKey(
+          kind_ == v1::SCOPE_KIND_TOPIC
+              ? name
+              : AsStd(absl::StripPrefix(AsAbsl(name), "log."))))
     return;
-  if (const config::Setting* setting = FindKafkaSetting(of_topic_, name)) {
+  if (const config::Setting* setting = FindKafkaSetting(kind_, name)) {
     changes_[setting->key] = config::PlainValueOf(*setting, value);
   } else if (!std::exchange(has_unknown_, true)) {
     // One unknown name is enough for the controller to refuse the item.

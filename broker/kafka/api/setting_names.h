@@ -5,7 +5,8 @@
 //   | topic                 | those of the topic, under the same names       |
 //   | broker without a name | those of the cluster                           |
 //   | broker with an id     | its own; the cluster's can only be described   |
-//   | group, broker logger, | none                                           |
+//   | group                 | those of the group, under the same names       |
+//   | broker logger,        | none                                           |
 //   | client metrics        |                                                |
 //
 // In a broker resource, the default of a topic setting has another name, such
@@ -46,6 +47,7 @@ enum class ConfigSource : int8_t {
   kCluster = 3,
   kNodeFile = 4,
   kDefault = 5,
+  kGroup = 8,
 };
 
 // Returns nullopt for a kind of resource that has no settings in Barnabas.
@@ -58,9 +60,10 @@ ConfigSource ConfigSourceOf(v1::Origin origin);
 // The name of a setting in a broker resource.
 std::string BrokerNameOf(const config::Setting& setting);
 
-// Returns the setting that has this name in a topic or in a broker resource, or
+// Returns the setting that has this name in a resource of this kind, or
 // nullptr.
-const config::Setting* FindKafkaSetting(bool of_topic, std::string_view name);
+const config::Setting* FindKafkaSetting(v1::ScopeKind kind,
+                                        std::string_view name);
 
 // Kafka does not know `flush`, `message.validation.enable` and `schema.*`.
 // MirrorMaker would copy them there, but it skips settings that are described
@@ -74,7 +77,7 @@ std::string KafkaValueOf(const config::Setting& setting, std::string value);
 // Of two values for one setting, the later one counts.
 class SettingChanges {
  public:
-  explicit SettingChanges(bool of_topic) : of_topic_(of_topic) {}
+  explicit SettingChanges(v1::ScopeKind kind) : kind_(kind) {}
 
   // Accepts what Kafka accepts: spaces around values and elements of lists, and
   // booleans in any case. A number that only Kafka permits becomes our nearest
@@ -86,7 +89,7 @@ class SettingChanges {
   config::SettingList ToList() const;
 
  private:
-  const bool of_topic_;
+  const v1::ScopeKind kind_;
   std::map<std::string, std::optional<std::string>> changes_;
   bool has_unknown_ = false;
 };

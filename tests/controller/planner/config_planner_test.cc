@@ -6,7 +6,10 @@
 #include <optional>
 #include <string>
 
+#include "metadata/config/effective.h"
+#include "metadata/image/features.h"
 #include "metadata/image/image_parts.h"
+#include "metadata/image/snapshot.h"
 #include "tests/controller/planner/partition_text.h"
 #include "tests/controller/planner/replan.h"
 
@@ -50,6 +53,70 @@ v1::AlterConfig* AddScope(v1::AlterConfigRequest& request, v1::ScopeKind kind,
   change->mutable_scope()->set_kind(kind);
   change->mutable_scope()->set_name(name);
   return change;
+}
+
+constexpr char kSessionKey[] = "consumer.session.timeout.ms";
+
+v1::AlterConfigResult AlterGroup(ImageBuilder& builder, const std::string& name,
+                                 const std::string& key,
+                                 const std::optional<std::string>& value) {
+  v1::AlterConfigRequest request;
+  SetConfig(*AddScope(request, v1::SCOPE_KIND_GROUP, name), key, value);
+  const auto planned = PlanAlterConfig(ContextOf(builder), request).value();
+  if (!planned.records.empty()) Apply(planned.records, builder);
+  return planned.response.results(0);
+}
+
+TEST(GroupSettings, AreInSnapshotsAndLeaveNothingWhenUnset) {
+  ImageBuilder builder(image::kMixedGroupsLevel);
+  AlterGroup(builder, "a/b", kSessionKey, "1m");
+  ASSERT_OK_AND_ASSIGN(
+      const auto loaded,
+      image::ReplaySnapshot(image::SnapshotOf(builder.image())));
+  EXPECT_EQ(config::GroupConfigOf(loaded, "a/b").consumer_session_timeout_ms(),
+            60000);
+  EXPECT_EQ(AlterGroup(builder, "a/b", kSessionKey, std::nullopt).version(),
+            -1);
+  EXPECT_EQ(builder.image().parts()->settings.size(), 0u);
+}
+
+TEST(GroupSettings, NeedTheirLevel) {
+  ImageBuilder builder(image::kMirrorsLevel);
+  EXPECT_EQ(AlterGroup(builder, "g", kSessionKey, "1m").error().code(),
+            v1::ERROR_CODE_UNSUPPORTED_FEATURE);
+}
+
+TEST(GroupSettings, MistakesAreNamed) {
+  ImageBuilder builder(image::kMixedGroupsLevel);
+  EXPECT_EQ(AlterGroup(builder, "g", "session.timeout.ms", "1m")
+                .error()
+                .setting()
+                .nearest(),
+            kSessionKey);
+  EXPECT_EQ(AlterGroup(builder, "", kSessionKey, "1m").error().code(),
+            v1::ERROR_CODE_INVALID_REQUEST);
+  AlterGroup(builder, "g", kSessionKey, "5s");
+  EXPECT_THAT(AlterGroup(builder, "g", "consumer.heartbeat.interval.ms", "5s")
+                  .error()
+                  .message(),
+              HasSubstr("is not below consumer.session.timeout.ms"));
+}
+
+TEST(GroupSettings, TheNumberOfGroupsIsLimited) {
+  ImageBuilder builder(image::kMixedGroupsLevel);
+  Records records(kConfiguredGroupsMax - 1);
+  for (size_t i = 0; i < records.size(); ++i) {
+    internal::v1::ConfigRecord& record = *records[i].mutable_config();
+    record.set_scope("group");
+    record.set_name(std::to_string(i));
+    record.set_key(kSessionKey);
+    record.set_value("5000");
+  }
+  builder.Append(records);
+  EXPECT_FALSE(AlterGroup(builder, "last", kSessionKey, "1m").has_error());
+  EXPECT_EQ(AlterGroup(builder, "more", kSessionKey, "1m").error().code(),
+            v1::ERROR_CODE_LIMIT_EXCEEDED);
+  EXPECT_FALSE(AlterGroup(builder, "last", kSessionKey, "2m").has_error());
 }
 
 TEST(AlterTopics, SetsAndUnsets) {

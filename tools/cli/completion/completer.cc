@@ -164,6 +164,11 @@ Offers Scoped(const Walk& walk, const std::string& word, bool assigned,
     for (Offer& topic : topics) topic.value = "topic/" + topic.value;
     return Plain(std::move(topics));
   }
+  if (first && word.starts_with("group/")) {
+    std::vector<Offer> groups = names->Groups(word.substr(6));
+    for (Offer& group : groups) group.value = "group/" + group.value;
+    return Plain(std::move(groups));
+  }
   if (first && word.starts_with("broker/")) {
     std::vector<Offer> brokers = names->Brokers();
     for (Offer& broker : brokers) broker.value = "broker/" + broker.value;
@@ -173,7 +178,7 @@ Offers Scoped(const Walk& walk, const std::string& word, bool assigned,
   Offers offers =
       assigned ? Assigned(names->Keys(scope)) : Plain(names->Keys(scope));
   if (!first) return offers;
-  for (const char* form : {"topic/", "broker/"}) {
+  for (const char* form : {"topic/", "broker/", "group/"}) {
     offers.values.push_back({form, "Settings of one of them"});
   }
   offers.directive |= kNoSpace;

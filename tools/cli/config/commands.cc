@@ -8,7 +8,7 @@ Command ConfigCommands() {
       .name = "config",
       .summary = "Show and change settings of the cluster, brokers and topics"};
   config.details =
-      "SCOPE is cluster (default), broker/ID or topic/NAME.\n"
+      "SCOPE is cluster (default), broker/ID, topic/NAME or group/NAME.\n"
       "Example: barnabas config set topic/orders retention.ms=86400000";
   config.children = {ConfigGet(), ConfigSet(), ConfigUnset(), ConfigList(),
                      ConfigDescribe()};

@@ -11,7 +11,7 @@
 namespace barnabas::cli {
 namespace {
 
-constexpr char kForms[] = "cluster, broker/ID or topic/NAME";
+constexpr char kForms[] = "cluster, broker/ID, topic/NAME or group/NAME";
 
 }  // namespace
 
@@ -30,11 +30,14 @@ absl::StatusOr<v1::ConfigScope> ParseScope(const std::string& text) {
   }
   if (kind == "topic" && !name.empty()) {
     scope.set_kind(v1::SCOPE_KIND_TOPIC);
+  } else if (kind == "group" && !name.empty()) {
+    scope.set_kind(v1::SCOPE_KIND_GROUP);
   } else if (kind == "broker" && !name.empty()) {
     scope.set_kind(v1::SCOPE_KIND_BROKER);
     RETURN_IF_ERROR(ParseInteger(name, 0, INT32_MAX).status());
   } else {
-    const std::string near = NearestName(kind, {"cluster", "broker", "topic"});
+    const std::string near =
+        NearestName(kind, {"cluster", "broker", "topic", "group"});
     return UsageError(
         absl::StrCat("\"", text, "\" is not a scope"),
         near.empty() || name.empty()
@@ -48,6 +51,9 @@ absl::StatusOr<v1::ConfigScope> ParseScope(const std::string& text) {
 std::string ScopeText(const v1::ConfigScope& scope) {
   if (scope.kind() == v1::SCOPE_KIND_TOPIC) {
     return absl::StrCat("topic/", scope.name());
+  }
+  if (scope.kind() == v1::SCOPE_KIND_GROUP) {
+    return absl::StrCat("group/", scope.name());
   }
   if (scope.kind() == v1::SCOPE_KIND_BROKER) {
     return absl::StrCat("broker/", scope.name());

@@ -1,4 +1,4 @@
-// Parses setting scopes: "cluster", "broker/ID" and "topic/NAME".
+// Parses setting scopes: "cluster", "broker/ID", "topic/NAME" and "group/NAME".
 //
 // An empty text means the cluster. Errors are usage errors; client/NAME
 // (quotas) is not supported yet.

@@ -301,6 +301,7 @@ DeletionForecast UnknownDeletion(const std::string& topic,
 bool MayDeleteRecords(const v1::AlterConfig& change) {
   // Topics inherit these settings from the cluster, but not from a broker.
   return change.scope().kind() != v1::SCOPE_KIND_BROKER &&
+         change.scope().kind() != v1::SCOPE_KIND_GROUP &&
          std::any_of(change.settings().begin(), change.settings().end(),
                      [](const v1::SettingValue& setting) {
                        return std::count(std::begin(kCleanupKeys),

@@ -145,12 +145,13 @@ Command MakeRead(const char* name, const char* summary, int min,
                  absl::Status (*run)(Session&, ReadWords)) {
   auto words = std::make_shared<ReadWords>();
   Command command{.name = name, .summary = summary};
-  command.arguments = {{.name = "[SCOPE] KEY",
-                        .help = "SCOPE is cluster, broker/ID or topic/NAME.",
-                        .min = min,
-                        .max = -1,
-                        .set = AddText(words.get()),
-                        .completes = CompletionKind::kScopedKey}};
+  command.arguments = {
+      {.name = "[SCOPE] KEY",
+       .help = "SCOPE is cluster, broker/ID, topic/NAME or group/NAME.",
+       .min = min,
+       .max = -1,
+       .set = AddText(words.get()),
+       .completes = CompletionKind::kScopedKey}};
   command.run = [words, run](Session& session) { return run(session, *words); };
   return command;
 }

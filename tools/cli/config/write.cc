@@ -94,14 +94,14 @@ Command MakeWrite(const char* name, const char* summary, const char* argument,
   command.details =
       "If the change deletes stored records, a warning says how many.\n"
       "Use --dry-run to see this warning before anything is deleted.";
-  command.arguments = {{.name = argument,
-                        .help = "SCOPE is cluster, broker/ID or topic/NAME.",
-                        .min = 1,
-                        .max = -1,
-                        .set = AddText(words.get()),
-                        .completes = run == RunUnset
-                                         ? CompletionKind::kScopedKey
-                                         : CompletionKind::kScopedSetting}};
+  command.arguments = {
+      {.name = argument,
+       .help = "SCOPE is cluster, broker/ID, topic/NAME or group/NAME.",
+       .min = 1,
+       .max = -1,
+       .set = AddText(words.get()),
+       .completes = run == RunUnset ? CompletionKind::kScopedKey
+                                    : CompletionKind::kScopedSetting}};
   command.run = [words, run](Session& session) { return run(session, *words); };
   return command;
 }

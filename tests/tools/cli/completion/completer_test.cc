@@ -142,8 +142,8 @@ TEST_F(CompleterTest, EachArgumentHasItsOwnKind) {
 }
 
 TEST_F(CompleterTest, OffersScopesAndTheirKeys) {
-  EXPECT_EQ(Complete({"set", ""}),
-            (Words{"retention.ms=", "flush=", "topic/", "broker/", ":6"}));
+  EXPECT_EQ(Complete({"set", ""}), (Words{"retention.ms=", "flush=", "topic/",
+                                          "broker/", "group/", ":6"}));
   EXPECT_EQ(Complete({"set", "topic/o"}), (Words{"topic/orders", ":4"}));
   EXPECT_EQ(Complete({"set", "broker/"}),
             (Words{"broker/100", "broker/101", ":4"}));
