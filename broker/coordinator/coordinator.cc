@@ -54,10 +54,7 @@ Coordinator::Coordinator(Deps deps)
                                         &transaction_metrics_, deps_.clock,
                                         &router_, &deps_.partitions->losses()},
                  partition, epoch);
-           }}) {
-  if (deps_.consumer_session_timeout_ms.has_value())
-    metadata_.consumer_session_timeout_ms = *deps_.consumer_session_timeout_ms;
-}
+           }}) {}
 
 void Coordinator::OnMetadataChanged() {
   const image::ClusterImage image = deps_.partitions->image();

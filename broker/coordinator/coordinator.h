@@ -56,8 +56,6 @@ class Coordinator {
         bool discard)>
         open;
     CreateInternalTopic create_topic;
-    // Simulations shorten the session of ConsumerGroupHeartbeat.
-    std::optional<int32_t> consumer_session_timeout_ms = {};
     // May be null if there are no other brokers.
     PeerNetwork* network = nullptr;
     // See TransactionCalls. Simulations shorten it.

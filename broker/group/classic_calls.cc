@@ -1,5 +1,5 @@
 // The part of GroupCore that validates the calls of classic members, and passes
-// them to their ClassicGroup.
+// them to their ClassicGroup unless the group is mixed.
 #include <algorithm>
 #include <set>
 #include <string>
@@ -78,8 +78,6 @@ GroupCore::KafkaAnswer GroupCore::Answer(
   if (request.session_timeout_ms < kTimeoutMsMin ||
       request.session_timeout_ms > kSessionTimeoutMsMax)
     return refuse(Error::kInvalidSessionTimeout);
-  if (!group->members().empty())
-    return refuse(Error::kInconsistentGroupProtocol);
   if (!request.member_id.empty() && !group->exists() && group->idle())
     return refuse(Error::kUnknownMemberId);
   RETURN_IF_ERROR(CheckRoomFor(*group));
@@ -90,15 +88,18 @@ GroupCore::KafkaAnswer GroupCore::Answer(
     new_id = NewMemberId(member->instance_id.empty() ? member->client_name
                                                      : member->instance_id);
   }
-  group->classic().Join({.call = event.call,
-                         .version = event.request->version,
-                         .member_id = request.member_id,
-                         .new_id = std::move(new_id),
-                         .protocol_type = request.protocol_type,
-                         .member = *std::move(member),
-                         .reason = LabelOf(request.reason.value_or("")),
-                         .initial_delay = metadata_.initial_rebalance_delay},
-                        now_);
+  ClassicGroup::Joining joining = {
+      .call = event.call,
+      .version = event.request->version,
+      .member_id = request.member_id,
+      .new_id = std::move(new_id),
+      .protocol_type = request.protocol_type,
+      .member = *std::move(member),
+      .reason = LabelOf(request.reason.value_or("")),
+      .initial_delay = metadata_.initial_rebalance_delay};
+  if (!group->members().empty())
+    return JoinMixed(*group, joining, event.request->caller);
+  group->classic().Join(std::move(joining), now_);
   return std::nullopt;
 }
 
@@ -109,20 +110,21 @@ GroupCore::KafkaAnswer GroupCore::Answer(
     return kafka::SyncGroupResponse{.error_code =
                                         RefusalOfName(request.group_id)};
   }
+  if (!group->members().empty()) return SyncMixed(*group, request);
   group->classic().Sync(event.call, request, now_);
   return std::nullopt;
 }
 
 GroupCore::KafkaAnswer GroupCore::Answer(
     const KafkaCalled&, Group* group, const kafka::HeartbeatRequest& request) {
+  const KafkaSender sender = {request.member_id,
+                              request.group_instance_id.value_or(""),
+                              request.generation_id};
   return kafka::HeartbeatResponse{
-      .error_code =
-          group == nullptr
-              ? RefusalOfName(request.group_id)
-              : group->classic().Heartbeat(
-                    {request.member_id, request.group_instance_id.value_or(""),
-                     request.generation_id},
-                    now_)};
+      .error_code = group == nullptr ? RefusalOfName(request.group_id)
+                    : group->members().empty()
+                        ? group->classic().Heartbeat(sender, now_)
+                        : HeartbeatMixed(*group, sender)};
 }
 
 GroupCore::KafkaAnswer GroupCore::Answer(
@@ -150,6 +152,12 @@ GroupCore::KafkaAnswer GroupCore::Answer(
                                      now_);
     } else if (!sender.member_id.empty() && sender.member_id != id) {
       error = Error::kFencedInstanceId;
+    } else if (sender.member_id == id &&
+               group->members().at(id).value.IsClassic()) {
+      v1::LeaveGroup leave;
+      leave.set_permanent(true);
+      leave.set_reason(LabelOf(named.reason.value_or("")));
+      Leave(*group, id, leave);
     } else {
       Fence(*group, id, v1::REBALANCE_CAUSE_MEMBER_FENCED,
             "was removed by an operator");

@@ -50,13 +50,18 @@ const std::string& ClassicMember::SubscriptionFor(
   return kNone;
 }
 
-void ClassicGroup::Load(ClassicValue value, const Instant& now) {
+bool ClassicGroup::Joining::NeedsId() const {
+  return member_id.empty() && member.instance_id.empty() &&
+         version >= kIdRequiredSince;
+}
+
+void ClassicGroup::LoadMembers(ClassicValue value, bool doubtful,
+                               const Instant& now) {
   generation_ = GroupEpoch(value.generation);
   protocol_type_ = std::move(value.protocol_type);
   protocol_ = value.protocol.value_or("");
   leader_ = value.leader.value_or("");
   changed_ms_ = value.changed_ms;
-  const bool interrupted = group_->epoch > generation_;
   for (ClassicValue::Member& stored : value.members) {
     ClassicMember member = {.instance_id = stored.instance_id.value_or(""),
                             .client_name = std::move(stored.client_name),
@@ -64,16 +69,50 @@ void ClassicGroup::Load(ClassicValue value, const Instant& now) {
                             .session_timeout_ms = stored.session_timeout_ms,
                             .rebalance_timeout_ms = stored.rebalance_timeout_ms,
                             .assignment = std::move(stored.assignment),
-                            .doubtful = interrupted};
+                            .doubtful = doubtful};
     member.protocols.emplace_back(protocol_, std::move(stored.subscription));
     Prolong(Insert(stored.id, std::move(member)), now);
   }
+}
+
+void ClassicGroup::Load(ClassicValue value, const Instant& now) {
+  const bool interrupted = group_->epoch > GroupEpoch(value.generation);
+  LoadMembers(std::move(value), interrupted, now);
   if (members_.empty()) return;
   state_ = State::kStable;
   if (!interrupted) return;
   BeginRebalance(group_->rebalances.empty() ? v1::REBALANCE_CAUSE_MEMBER_JOINED
                                             : group_->rebalances.back().cause(),
                  "the coordinator moved during a rebalance", now);
+}
+
+void ClassicGroup::Resume(ClassicValue value, v1::RebalanceCause cause,
+                          const std::string& reason, const Instant& now) {
+  LoadMembers(std::move(value), /*doubtful=*/true, now);
+  BeginRebalance(cause, reason, now);
+  changes_.subscribed = true;
+  Store();
+}
+
+void ClassicGroup::Forget() {
+  ClassicGroup empty(group_);
+  empty.pending_ = std::move(pending_);
+  *this = std::move(empty);
+}
+
+kafka::JoinGroupResponse ClassicGroup::ReserveId(const Joining& joining,
+                                                 const Instant& now) {
+  if (pending_.size() >= kMembersPerGroupMax)
+    return {.error_code = Error::kGroupMaxSizeReached};
+  // A client that repeats its first request thus adds no further members.
+  pending_[joining.new_id] =
+      now.monotonic + absl::Milliseconds(joining.member.session_timeout_ms);
+  return {.error_code = Error::kMemberIdRequired, .member_id = joining.new_id};
+}
+
+bool ClassicGroup::TakeReservedId(const Joining& joining) {
+  return joining.member.instance_id.empty() &&
+         pending_.erase(joining.member_id) > 0;
 }
 
 std::string ClassicGroup::FindInstance(const std::string& instance_id) const {
@@ -148,30 +187,26 @@ Error ClassicGroup::Admit(const Joining& joining) const {
 }
 
 void ClassicGroup::Join(Joining joining, const Instant& now) {
-  const auto refuse = [&](Error error, const std::string& id) {
+  if (const Error error = Admit(joining); error != Error::kNone) {
     answers_.emplace_back(
         joining.call,
-        kafka::JoinGroupResponse{.error_code = error, .member_id = id});
-  };
-  if (const Error error = Admit(joining); error != Error::kNone) {
-    return refuse(
-        error, error == Error::kGroupMaxSizeReached ? "" : joining.member_id);
+        kafka::JoinGroupResponse{
+            .error_code = error,
+            .member_id =
+                error == Error::kGroupMaxSizeReached ? "" : joining.member_id});
+    return;
   }
   if (members_.contains(joining.member_id))
     return JoinAgain(std::move(joining), now);
-  if (pending_.erase(joining.member_id) > 0) {
+  if (TakeReservedId(joining)) {
     joining.new_id = joining.member_id;
     return JoinAsNew(std::move(joining), now);
   }
   const std::string& instance_id = joining.member.instance_id;
   if (const std::string old_id = FindInstance(instance_id); !old_id.empty())
     return Replace(old_id, std::move(joining), now);
-  if (!instance_id.empty() || joining.version < kIdRequiredSince)
-    return JoinAsNew(std::move(joining), now);
-  // A client that repeats its first request thus adds no further members.
-  pending_[joining.new_id] =
-      now.monotonic + absl::Milliseconds(joining.member.session_timeout_ms);
-  refuse(Error::kMemberIdRequired, joining.new_id);
+  if (!joining.NeedsId()) return JoinAsNew(std::move(joining), now);
+  answers_.emplace_back(joining.call, ReserveId(joining, now));
 }
 
 void ClassicGroup::JoinAsNew(Joining joining, const Instant& now) {

@@ -68,7 +68,8 @@ struct ClassicMember {
   // It has sent SyncGroup in this generation.
   bool synced = true;
   // An earlier coordinator may have given its instance id to another member
-  // without storing that. It is kept only if it joins in time.
+  // without storing that, or it comes from a mixed group, which does not store
+  // whole subscriptions. It is kept only if it joins in time.
   bool doubtful = false;
 };
 
@@ -78,6 +79,9 @@ class ClassicGroup {
 
   // A valid JoinGroup.
   struct Joining {
+    // Whether the client must first be given its member id (KIP-394).
+    bool NeedsId() const;
+
     CallId call = 0;
     kafka::Version version = 0;
     // Empty for a new member, which gets `new_id`.
@@ -107,8 +111,18 @@ class ClassicGroup {
 
   // Continues the stored group. The timeouts of its members begin again.
   void Load(ClassicValue value, const Instant& now);
-  // Makes an empty group one that never had classic members.
-  void Forget() { *this = ClassicGroup(group_); }
+  // Continues a mixed group whose other members are gone, with a rebalance.
+  void Resume(ClassicValue value, v1::RebalanceCause cause,
+              const std::string& reason, const Instant& now);
+  // Makes an empty or stable group one that never had classic members. The
+  // reserved ids stay valid.
+  void Forget();
+
+  // Answers a join that NeedsId. A mixed group keeps such ids here too.
+  kafka::JoinGroupResponse ReserveId(const Joining& joining,
+                                     const Instant& now);
+  // Returns whether the join names a reserved id.
+  bool TakeReservedId(const Joining& joining);
 
   State state() const { return state_; }
   // Empty unless the present or last members of the group are classic.
@@ -154,6 +168,7 @@ class ClassicGroup {
   Answers TakeAnswers() { return std::exchange(answers_, {}); }
 
  private:
+  void LoadMembers(ClassicValue value, bool doubtful, const Instant& now);
   kafka::Error CheckMember(const KafkaSender& sender) const;
   // Also checks the generation.
   kafka::Error CheckGeneration(const KafkaSender& sender) const;

@@ -12,6 +12,7 @@
 #include "broker/group/group_core.h"
 #include "broker/group/join_rules.h"
 #include "broker/group/kafka_view.h"
+#include "metadata/config/effective.h"
 #include "proto/types/error.h"
 #include "proto/types/status_macros.h"
 #include "proto/types/text.h"
@@ -22,7 +23,7 @@ namespace {
 using ConsumerHeartbeat = kafka::ConsumerGroupHeartbeatRequest;
 
 constexpr int32_t kLeavingMemberEpoch = -1;
-constexpr int32_t kStableIntervalMs = 1000;
+constexpr int32_t kHeartbeatsPerTimeoutMin = 3;
 constexpr int32_t kReconcilingIntervalMs = 100;
 // An unconfirmed assignment is repeated after this time. librdkafka does not
 // ask for it again when the answer has timed out.
@@ -110,8 +111,9 @@ absl::Status CheckSender(const Group& group, const ConsumerHeartbeat& request,
                          const Report& report) {
   const std::string& id = request.member_id;
   const auto found = group.members().find(id);
-  const bool known =
-      found != group.members().end() && found->second.value.uses_kafka;
+  const bool known = found != group.members().end() &&
+                     found->second.value.uses_kafka &&
+                     !found->second.value.IsClassic();
   if (request.instance_id.has_value() &&
       (!known || found->second.value.instance_id != request.instance_id)) {
     const std::string holder = group.FindInstance(*request.instance_id);
@@ -142,6 +144,18 @@ absl::Status CheckSender(const Group& group, const ConsumerHeartbeat& request,
                    kJoinWithEpochZero);
 }
 
+// Returns an error of Group::Put in the form that Kafka's clients expect.
+absl::StatusOr<KafkaResponse> RefusalOfMember(const absl::Status& status) {
+  if (CodeOf(status) == ErrorCode::kInconsistentGroupProtocol)
+    return MakeError(ErrorCode::kUnknownGroup, AsStd(status.message()),
+                     HintOf(status));
+  if (CodeOf(status) != ErrorCode::kCoordinatorNotAvailable) return status;
+  // The client then repeats its request without a search for the coordinator.
+  return kafka::ConsumerGroupHeartbeatResponse{
+      .error_code = kafka::Error::kCoordinatorLoadInProgress,
+      .error_message = std::string(status.message())};
+}
+
 }  // namespace
 
 GroupCore::KafkaAnswer GroupCore::Answer(const KafkaCalled& event, Group* group,
@@ -153,12 +167,6 @@ GroupCore::KafkaAnswer GroupCore::Answer(const KafkaCalled& event, Group* group,
   }
   RETURN_IF_ERROR(CheckHeartbeat(request, event.request->version));
   const bool joins = request.member_epoch == 0;
-  if (!group->classic().members().empty()) {
-    return MakeError(
-        ErrorCode::kUnknownGroup,
-        absl::StrCat("group ", group->name(), " has classic members"),
-        "stop them before you change group.protocol, or use another group");
-  }
   Report report = ReportOf(request);
   if (joins) {
     RETURN_IF_ERROR(CheckRoomFor(*group));
@@ -169,11 +177,8 @@ GroupCore::KafkaAnswer GroupCore::Answer(const KafkaCalled& event, Group* group,
   const std::string id = request.member_id.empty()
                              ? NewMemberId(event.request->client_id)
                              : request.member_id;
-  const absl::Duration expires =
-      now_.monotonic +
-      absl::Milliseconds(metadata_.consumer_session_timeout_ms);
   if (request.member_epoch < 0) {
-    group->members().at(id).expires = expires;
+    group->members().at(id).Prolong(now_);
     v1::LeaveGroup leave;
     leave.set_permanent(request.member_epoch == kLeavingMemberEpoch);
     Leave(*group, id, leave);
@@ -181,28 +186,36 @@ GroupCore::KafkaAnswer GroupCore::Answer(const KafkaCalled& event, Group* group,
         .member_id = id, .member_epoch = request.member_epoch};
   }
 
+  const v1::GroupConfig settings =
+      config::GroupConfigOf(metadata_.image, group->name());
+  const int32_t timeout_ms = settings.consumer_session_timeout_ms();
   const bool subscribes = request.subscribed_topic_names.has_value() ||
                           request.subscribed_topic_regex.has_value();
   if (subscribes || request.rebalance_timeout_ms != -1 ||
-      request.rack_id.has_value() || request.server_assignor.has_value()) {
+      request.rack_id.has_value() || request.server_assignor.has_value() ||
+      group->members().at(id).value.session_timeout_ms != timeout_ms) {
     MemberValue value = joins ? MemberValue() : group->members().at(id).value;
     if (joins) value.instance_id = request.instance_id.value_or("");
     value.client_name = LabelOf(event.request->client_id);
     value.host = event.request->host;
-    value.session_timeout_ms = metadata_.consumer_session_timeout_ms;
+    value.session_timeout_ms = timeout_ms;
     value.uses_kafka = true;
     ASSIGN_OR_RETURN(value, ApplyHeartbeat(std::move(value), request));
-    RETURN_IF_ERROR(group->Put(id, std::move(value), metadata_.image, now_));
+    const absl::Status put =
+        group->Put(id, std::move(value), metadata_.image, now_);
+    if (!put.ok()) return RefusalOfMember(put);
   }
   group->SetReader(id, event.request->caller, metadata_.image);
   Member& member = group->members().at(id);
   member.away = false;
-  member.expires = expires;
+  member.Prolong(now_);
   // A client sends all fields after an error, and may have missed an answer.
   const bool full = subscribes && request.rebalance_timeout_ms != -1 &&
                     report.owned.has_value();
   if (report.owned.has_value()) member.reported = *report.owned;
-  heartbeats_.push_back({event.call, group, id, report.epoch, full});
+  heartbeats_.push_back({event.call, group, id, report.epoch, full,
+                         std::min(settings.consumer_heartbeat_interval_ms(),
+                                  timeout_ms / kHeartbeatsPerTimeoutMin)});
   group->OnReport(id, std::move(report));
   return std::nullopt;
 }
@@ -218,7 +231,7 @@ void GroupCore::AnswerHeartbeats() {
       continue;
     }
     const auto [interval, added] =
-        intervals.try_emplace(&group, kStableIntervalMs);
+        intervals.try_emplace(&group, heartbeat.interval_ms);
     if (added && group.state() != v1::GROUP_STATE_STABLE)
       interval->second = kReconcilingIntervalMs;
     Member& member = found->second;

@@ -1,10 +1,12 @@
 #include "broker/group/group.h"
 
 #include <algorithm>
+#include <string_view>
 
 #include "absl/strings/str_cat.h"
 #include "broker/group/assignor.h"
 #include "broker/group/join_rules.h"
+#include "broker/group/mixed_members.h"
 #include "metadata/access/authorizer.h"
 #include "proto/kafka/consumer_protocol.h"
 #include "proto/types/error.h"
@@ -51,6 +53,13 @@ bool OwnsNone(const std::optional<Report>& report,
                       });
 }
 
+absl::Status JoinedWithAnotherProtocol(const std::string& id) {
+  return MakeError(
+      ErrorCode::kInvalidRequest,
+      absl::StrCat("member ", id, " has joined with another protocol"),
+      "join with a new member id");
+}
+
 bool MayAdvance(const Member& member) {
   return !member.value.uses_kafka || member.away || member.report.has_value();
 }
@@ -72,8 +81,7 @@ Group::Group(std::string name, GroupTable* table, const Instant& now)
                         .value_or(TargetValue());
     member.current = table_->Get<CurrentValue>(KeyOf(RecordType::kCurrent, id))
                          .value_or(CurrentValue());
-    member.expires =
-        now.monotonic + absl::Milliseconds(member.value.session_timeout_ms);
+    member.Prolong(now);
     member.release_by =
         now.monotonic + absl::Milliseconds(member.value.rebalance_timeout_ms);
     member.away = member.value.left;
@@ -97,7 +105,14 @@ RecordKey Group::KeyOf(RecordType type, const std::string& member) const {
 }
 
 std::string Group::assignor() const {
-  return members_.empty() ? "" : members_.begin()->second.value.assignor;
+  if (members_.empty()) return "";
+  std::map<std::string_view, int> votes;
+  for (const auto& [id, member] : members_) ++votes[member.value.assignor];
+  votes.erase("");
+  const auto most = std::max_element(
+      votes.begin(), votes.end(),
+      [](const auto& a, const auto& b) { return a.second < b.second; });
+  return most == votes.end() ? "uniform" : std::string(most->first);
 }
 
 v1::GroupState Group::state() const {
@@ -257,19 +272,20 @@ void Group::OnTopicsChanged(const image::ClusterImage& image) {
 absl::Status Group::CheckAdmission(const MemberValue& value,
                                    const std::string& replaced,
                                    const image::ClusterImage& image) {
-  const size_t others = members_.size() - members_.count(replaced);
+  const size_t others = size() - (replaced.empty() ? 0 : 1);
   if (others >= kMembersPerGroupMax) {
     return MakeError(ErrorCode::kGroupFull,
                      absl::StrCat("group ", name_, " has ", others,
                                   " members, which is the limit"),
                      "stop a member, or use another group");
   }
-  if (others > 0 && value.assignor != assignor()) {
+  if (!MixesMembers(image) && others > 0 && value.assignor != assignor()) {
     return MakeError(
         ErrorCode::kUnsupportedAssignor,
         absl::StrCat("the members of group ", name_, " use the assignor ",
                      assignor(), ", not ", value.assignor),
-        "use the same assignor, or stop all members to change it");
+        "use the same assignor, or run barnabas cluster features upgrade "
+        "metadata");
   }
   const absl::Status pattern = Resolve(value, image).status();
   if (!pattern.ok()) {
@@ -298,14 +314,9 @@ absl::Status Group::CheckAdmission(const MemberValue& value,
 absl::Status Group::Put(const std::string& id, MemberValue value,
                         const image::ClusterImage& image, const Instant& now,
                         const std::string& former) {
-  if (!classic_.members().empty()) {
-    return MakeError(
-        ErrorCode::kInconsistentGroupProtocol,
-        absl::StrCat("the members of group ", name_,
-                     " use Kafka's classic protocol"),
-        "stop them, give them group.protocol=consumer, or use another group");
-  }
-  if (value.assignor.empty())
+  if (!classic_.members().empty())
+    RETURN_IF_ERROR(MixClassicMembers(id, value, image, now));
+  if (value.assignor.empty() && !MixesMembers(image))
     value.assignor = members_.empty() ? "uniform" : assignor();
   const std::string old_id = members_.contains(id) ? id
                              : former.empty() ? FindInstance(value.instance_id)
@@ -318,13 +329,11 @@ absl::Status Group::Put(const std::string& id, MemberValue value,
           absl::StrCat("member ", id, " has joined with another instance id"),
           "join with a new member id");
     }
-    if (old_id == id && old.value.uses_kafka != value.uses_kafka) {
-      return MakeError(
-          ErrorCode::kInvalidRequest,
-          absl::StrCat("member ", id, " has joined with another protocol"),
-          "join with a new member id");
-    }
-    if (old_id != id && old.IsConnected()) {
+    if (old_id == id && (old.value.uses_kafka != value.uses_kafka ||
+                         old.value.IsClassic() != value.IsClassic()))
+      return JoinedWithAnotherProtocol(id);
+    // A static member of the classic protocol does not say that it stops.
+    if (old_id != id && old.IsConnected() && !old.value.IsClassic()) {
       const absl::Duration left =
           absl::Ceil(old.expires - now.monotonic, absl::Seconds(1));
       return WithRetryAfter(
@@ -353,16 +362,64 @@ absl::Status Group::Put(const std::string& id, MemberValue value,
              absl::StrCat("member ", id, " changed its subscription"));
   }
   if (member.value != value) changed_.emplace(RecordType::kMember, id);
+  const bool votes_again =
+      !old_id.empty() && member.value.assignor != value.assignor;
+  const std::string before = votes_again ? assignor() : "";
   member.value = std::move(value);
+  if (votes_again && assignor() != before) {
+    AddCause(
+        v1::REBALANCE_CAUSE_SUBSCRIPTION_CHANGED,
+        absl::StrCat("the assignor changed from ", before, " to ", assignor()));
+  }
   exists_ = true;
   if (ApplyRules(member, image)) OnRightsChanged();
   return absl::OkStatus();
+}
+
+absl::Status Group::MixClassicMembers(const std::string& id,
+                                      const MemberValue& value,
+                                      const image::ClusterImage& image,
+                                      const Instant& now) {
+  ASSIGN_OR_RETURN(auto members, PlanMixedMembers(*this, image, now));
+  if (members.contains(id)) return JoinedWithAnotherProtocol(id);
+  RETURN_IF_ERROR(
+      CheckAdmission(value, classic_.FindInstance(value.instance_id), image));
+  members_ = std::move(members);
+  owners_.clear();
+  for (const auto& [other_id, member] : members_) {
+    for (const auto* held :
+         {&member.current.assigned, &member.current.revoking}) {
+      for (const auto& owned : *held) owners_[owned.first] = other_id;
+    }
+    MarkAllRecords(other_id);
+  }
+  // Store deletes this record, in one batch with those of the members.
+  changed_.emplace(RecordType::kClassic, "");
+  classic_.Forget();
+  classic_topics_.emplace();
+  AddCause(v1::REBALANCE_CAUSE_MEMBER_JOINED,
+           "the coordinator now assigns to the classic members");
+  return absl::OkStatus();
+}
+
+void Group::TryBecomeClassic(const Instant& now) {
+  std::optional<ClassicValue> classic = PlanClassicGroup(*this);
+  if (!classic.has_value()) return;
+  for (const auto& [id, member] : std::exchange(members_, {}))
+    MarkAllRecords(id);
+  vacated_.clear();
+  AddCause(v1::REBALANCE_CAUSE_MEMBER_LEFT,
+           "the classic members assign the partitions again");
+  causes_ = 0;
+  const v1::Rebalance why = std::exchange(next_, {});
+  classic_.Resume(*std::move(classic), why.cause(), why.reason(), now);
 }
 
 void Group::TakeOver(const std::string& old_id, const std::string& id) {
   Release(old_id);
   auto node = members_.extract(old_id);
   node.key() = id;
+  node.mapped().join_by = node.mapped().sync_by = std::nullopt;
   for (const auto& owned : node.mapped().current.assigned)
     owners_[owned.first] = id;
   members_.insert(std::move(node));
@@ -434,6 +491,7 @@ void Group::AddCause(v1::RebalanceCause cause, const std::string& reason) {
 
 std::optional<v1::Rebalance> Group::Settle(const image::ClusterImage& image,
                                            const Instant& now) {
+  TryBecomeClassic(now);
   std::optional<v1::Rebalance> rebalance = SettleClassic(image, now);
   if (!std::exchange(reported_, false) && causes_ == 0 && changed_.empty())
     return rebalance;
@@ -507,14 +565,9 @@ void Group::FindClassicOwners(const image::ClusterImage& image) {
         kafka::DecodeConsumerBytes<kafka::ConsumerAssignment>(
             member.assignment);
     if (!assignment.has_value()) continue;
-    for (const auto& [name, partitions] : assignment->assigned_partitions) {
-      const image::TopicState* topic = image.FindTopic(name);
-      if (topic == nullptr) continue;
-      for (const int32_t index : partitions) {
-        if (index >= 0 && index < CountOf(*topic))
-          owners_.try_emplace({topic->id, PartitionIndex(index)}, id);
-      }
-    }
+    for (const TopicPartition& key :
+         ExistingPartitionsOf(assignment->assigned_partitions, image))
+      owners_.try_emplace(key, id);
   }
 }
 

@@ -14,8 +14,10 @@
 // old one has released it or was removed (G3). A member that uses Kafka's
 // protocol takes these steps only after OnReport.
 //
-// Instead of such members, a group may have classic ones. ClassicGroup decides
-// about them, and this class stores the results and follows their topics.
+// While a group has only classic members, ClassicGroup decides about them, and
+// this class stores the results and follows their topics. They move into
+// members() when another kind of member joins, and back after the last such
+// member has gone (mixed_members.h).
 #ifndef BARNABAS_BROKER_GROUP_GROUP_H_
 #define BARNABAS_BROKER_GROUP_GROUP_H_
 
@@ -43,7 +45,7 @@ namespace barnabas::group {
 // Identifies the stream of a member. Never 0.
 using SessionId = uint64_t;
 
-// What a member says about itself in a ConsumerGroupHeartbeat.
+// What a member says about itself in a ConsumerGroupHeartbeat or a JoinGroup.
 struct Report {
   GroupEpoch epoch;
   // Absent if they have not changed.
@@ -53,6 +55,9 @@ struct Report {
 struct Member {
   bool IsConnected() const {
     return session != 0 || (value.uses_kafka && !away);
+  }
+  void Prolong(const Instant& now) {
+    expires = now.monotonic + absl::Milliseconds(value.session_timeout_ms);
   }
 
   // Stored in the log.
@@ -66,6 +71,10 @@ struct Member {
   absl::Duration expires;
   // The same while it is revoking, unless it releases the partitions before.
   absl::Duration release_by;
+  // The same for a classic member that was asked to join, and for one that has
+  // joined, until its SyncGroup.
+  std::optional<absl::Duration> join_by;
+  std::optional<absl::Duration> sync_by;
   // A static member has left, so it reads nothing.
   bool away = false;
   // The member was not sent its present assignment yet.
@@ -103,8 +112,9 @@ class Group {
   size_t size() const { return members_.size() + classic_.members().size(); }
   // Whether all of the group is in the table.
   bool idle() const { return members_.empty() && classic_.idle(); }
-  // Whether its present or last members are classic, or it never had any.
+  // Whether its present or last members are in classic(), or it never had any.
   bool IsClassic() const;
+  // The one that most members name; of several, the first by name.
   std::string assignor() const;
   v1::GroupState state() const;
   bool Subscribes(const TopicId& topic) const;
@@ -124,7 +134,7 @@ class Group {
   // which must not be connected, or else of a member with its instance id.
   // Errors, after which nothing has changed: GROUP_FULL, UNSUPPORTED_ASSIGNOR,
   // UNRELEASED_INSTANCE_ID, INVALID_PATTERN, INVALID_REQUEST,
-  // INCONSISTENT_GROUP_PROTOCOL.
+  // and those of PlanMixedMembers.
   absl::Status Put(const std::string& id, MemberValue value,
                    const image::ClusterImage& image, const Instant& now,
                    const std::string& former = "");
@@ -169,6 +179,12 @@ class Group {
   absl::Status CheckAdmission(const MemberValue& value,
                               const std::string& replaced,
                               const image::ClusterImage& image);
+  // Moves the classic members into `members_`, if `id` can then join.
+  absl::Status MixClassicMembers(const std::string& id,
+                                 const MemberValue& value,
+                                 const image::ClusterImage& image,
+                                 const Instant& now);
+  void TryBecomeClassic(const Instant& now);
   void TakeOver(const std::string& old_id, const std::string& id);
   // Makes the next Settle compute new targets.
   void AddCause(v1::RebalanceCause cause, const std::string& reason);

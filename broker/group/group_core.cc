@@ -191,6 +191,8 @@ void GroupCore::ExtendTimeouts(absl::Duration by) {
     for (auto& [id, member] : group.members()) {
       member.expires += by;
       member.release_by += by;
+      if (member.join_by.has_value()) *member.join_by += by;
+      if (member.sync_by.has_value()) *member.sync_by += by;
     }
     group.classic().ExtendTimeouts(by);
   }
@@ -200,6 +202,9 @@ void GroupCore::RemoveOverdueMembers() {
   // The heartbeat of a member may still be in the queue.
   const absl::Duration handled_until =
       queue_.empty() ? now_.monotonic : queue_.front().arrived;
+  const auto is_over = [&](const std::optional<absl::Duration>& deadline) {
+    return deadline.has_value() && *deadline <= handled_until;
+  };
   const auto text = [](int32_t ms) {
     return absl::FormatDuration(absl::Milliseconds(ms));
   };
@@ -218,6 +223,12 @@ void GroupCore::RemoveOverdueMembers() {
         Fence(Use(name), std::string(id), v1::REBALANCE_CAUSE_MEMBER_FENCED,
               "did not release its partitions within " +
                   text(member.value.rebalance_timeout_ms));
+      } else if (is_over(member.join_by) || is_over(member.sync_by)) {
+        Fence(
+            Use(name), std::string(id), v1::REBALANCE_CAUSE_MEMBER_FENCED,
+            absl::StrCat("did not ",
+                         is_over(member.join_by) ? "join" : "send SyncGroup",
+                         " within ", text(member.value.rebalance_timeout_ms)));
       }
     }
   }

@@ -106,9 +106,6 @@ class GroupCore {
     std::optional<int64_t> retention_ms;
     // How long an empty classic group waits for further members.
     absl::Duration initial_rebalance_delay = {};
-    // For members that send ConsumerGroupHeartbeat. Kafka's clients need 30 s
-    // to give up a coordinator that hangs.
-    int32_t consumer_session_timeout_ms = 45 * 1000;
   };
 
   struct Replies {
@@ -159,6 +156,8 @@ class GroupCore {
     GroupEpoch epoch;
     // The request had all fields.
     bool full = false;
+    // The heartbeat interval while the group is stable.
+    int32_t interval_ms = 0;
   };
   // Absent if the reply is added later.
   using KafkaAnswer = std::optional<absl::StatusOr<KafkaResponse>>;
@@ -239,6 +238,14 @@ class GroupCore {
                      const kafka::HeartbeatRequest& request);
   KafkaAnswer Answer(const KafkaCalled& event, Group* group,
                      const kafka::LeaveGroupRequest& request);
+
+  // The same in a mixed group, in mixed_calls.cc.
+  kafka::JoinGroupResponse JoinMixed(Group& group,
+                                     const ClassicGroup::Joining& joining,
+                                     const access::Identity& caller);
+  kafka::SyncGroupResponse SyncMixed(Group& group,
+                                     const kafka::SyncGroupRequest& request);
+  kafka::Error HeartbeatMixed(Group& group, const KafkaSender& sender);
 
   // The offsets of transactions, in transaction_calls.cc.
   void On(const TransactionCalled& event);

@@ -180,6 +180,15 @@ void ReadFields(Reader& in, MemberValue& value) {
   value.rebalance_timeout_ms = in.Int<int32_t>();
   value.assignor = in.Text();
   in.EndStructure([&](size_t tag, Reader& field) {
+    if (tag == kKafkaTag && field.Varint() != 0) {
+      value.session_timeout_ms = field.Int<int32_t>();
+      field.Array([&] {
+        value.classic_protocols.push_back(field.Text());
+        field.Bytes(field.Count());
+        field.EndStructure(IgnoreField);
+      });
+      field.EndStructure(IgnoreField);
+    }
     if (tag == kSessionTimeoutTag)
       value.session_timeout_ms = field.Int<int32_t>();
     if (tag == kKafkaMemberTag) {
@@ -319,8 +328,19 @@ std::string EncodeValue(const MemberValue& value) {
   out.Int(value.rebalance_timeout_ms);
   out.TextOrNull(value.assignor);
   Writer::Tags tags;
-  // A null structure: the member does not use Kafka's classic protocol.
-  tags[kKafkaTag].Int(int8_t{0});
+  // The structure is null for the members of other protocols.
+  Writer& classic = tags[kKafkaTag];
+  classic.Varint(value.IsClassic() ? 1 : 0);
+  if (value.IsClassic()) {
+    classic.Int(value.session_timeout_ms);
+    classic.Count(value.classic_protocols.size());
+    for (const std::string& name : value.classic_protocols) {
+      classic.Text(name);
+      classic.Text("");
+      classic.EndStructure({});
+    }
+    classic.EndStructure({});
+  }
   if (value.session_timeout_ms != 0) {
     tags[kSessionTimeoutTag].Int(value.session_timeout_ms);
   }

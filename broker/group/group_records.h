@@ -9,6 +9,8 @@
 //   kGroup   10000  array of {uuid topic, string name, i32 first partitions,
 //                   i32 partitions, i64 unsubscribed ms or -1, tagged fields}
 //   kGroup   10001  array of bytes, each a barnabas.v1.Rebalance
+//   kMember  0      Kafka's field for a classic member, from level 14 on. Its
+//                   protocols have names, but no subscriptions
 //   kMember  10000  i32 session timeout ms
 //   kMember  10001  only for Kafka's members: i8, 1 if the member has left
 //
@@ -104,6 +106,8 @@ struct GroupValue {
 
 // Texts are empty if the member has none.
 struct MemberValue {
+  bool IsClassic() const { return !classic_protocols.empty(); }
+
   std::string instance_id;
   std::string rack;
   std::string client_name;
@@ -113,10 +117,13 @@ struct MemberValue {
   int32_t rebalance_timeout_ms = 0;
   std::string assignor;
   int32_t session_timeout_ms = 0;
-  // The member sends ConsumerGroupHeartbeat, and has no stream.
+  // The member uses one of Kafka's protocols, and has no stream.
   bool uses_kafka = false;
   // Such a member is static and has left, so another one may take its place.
   bool left = false;
+  // Only for a classic member of a mixed group: the names of its own assignors.
+  // It was told to use the first one.
+  std::vector<std::string> classic_protocols = {};
 
   bool operator==(const MemberValue&) const = default;
 };

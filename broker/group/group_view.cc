@@ -28,6 +28,7 @@ void AddPartition(const Group& group, const TopicPartition& key,
 }
 
 v1::GroupProtocol ProtocolOf(const Member& member) {
+  if (member.value.IsClassic()) return v1::GROUP_PROTOCOL_KAFKA_CLASSIC;
   return member.value.uses_kafka ? v1::GROUP_PROTOCOL_KAFKA_CONSUMER
                                  : v1::GROUP_PROTOCOL_GRPC;
 }
@@ -132,7 +133,10 @@ v1::GroupSummary SummaryOf(const Group& group) {
     protocols.insert(v1::GROUP_PROTOCOL_KAFKA_CLASSIC);
   for (const v1::GroupProtocol protocol : protocols)
     summary.add_protocols(protocol);
-  summary.set_protocol_type(group.classic().protocol_type());
+  const bool mixed = !group.members().empty() &&
+                     protocols.contains(v1::GROUP_PROTOCOL_KAFKA_CLASSIC);
+  summary.set_protocol_type(mixed ? kafka::kConsumerProtocolType
+                                  : group.classic().protocol_type());
   return summary;
 }
 

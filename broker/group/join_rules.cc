@@ -82,6 +82,11 @@ std::string LabelOf(std::string_view text, size_t bytes_max) {
   return label;
 }
 
+bool MixesMembers(const image::ClusterImage& image) {
+  return image::LevelOf(image, image::kMetadataFeature) >=
+         image::kMixedGroupsLevel;
+}
+
 absl::Status CheckAssignor(const std::string& name) {
   if (name.empty() || AssignorNamed(name).has_value()) return absl::OkStatus();
   return MakeError(ErrorCode::kUnsupportedAssignor,

@@ -39,6 +39,9 @@ absl::Status CheckLabel(std::string_view what, std::string_view text);
 // Returns the beginning of any text in a form that CheckLabel accepts.
 std::string LabelOf(std::string_view text,
                     size_t bytes_max = kGroupNameBytesMax);
+// Whether classic members may share a group with others, and members may name
+// different assignors. A coordinator of an earlier version can do neither.
+bool MixesMembers(const image::ClusterImage& image);
 // An empty name stands for the assignor of the group.
 absl::Status CheckAssignor(const std::string& name);
 // Whether a topic can have this name.

@@ -8,6 +8,7 @@
 #include "broker/group/group_core.h"
 #include "broker/group/join_rules.h"
 #include "broker/group/kafka_view.h"
+#include "broker/group/mixed_members.h"
 #include "metadata/image/features.h"
 #include "proto/kafka/consumer_protocol.h"
 #include "proto/types/error.h"
@@ -31,7 +32,7 @@ constexpr bool kTakesEmptyId = std::is_same_v<Body, KafkaCommit> ||
                                std::is_same_v<Body, ClassicGroupLookup> ||
                                std::is_same_v<Body, KafkaGroupDeletion>;
 
-// Returns null unless the member sends ConsumerGroupHeartbeat.
+// Returns null unless the member uses one of Kafka's protocols.
 const Member* FindKafkaMember(const Group& group, const std::string& id) {
   const auto found = group.members().find(id);
   return found == group.members().end() || !found->second.value.uses_kafka
@@ -77,6 +78,7 @@ GroupCore::KafkaAnswer GroupCore::Answer(const KafkaCalled& event, Group* group,
   const KafkaSender& sender = request.sender;
   const bool with_epoch = event.request->version >= kCommitWithEpochSince;
   std::optional<GroupOffsets::Committer> committer;
+  const Member* const member = FindKafkaMember(*group, sender.member_id);
   Error error = Error::kNone;
   if (sender.epoch < 0 && group->size() == 0) {
     // A commit without membership.
@@ -84,9 +86,13 @@ GroupCore::KafkaAnswer GroupCore::Answer(const KafkaCalled& event, Group* group,
     error = with_epoch ? Error::kGroupIdNotFound : Error::kIllegalGeneration;
   } else if (group->IsClassic()) {
     error = group->classic().CheckCommit(sender, now_);
-  } else if (const Member* member = FindKafkaMember(*group, sender.member_id)) {
+  } else if (member != nullptr && member->value.IsClassic()) {
+    error = CheckClassicSender(*group, sender);
+  } else if (member != nullptr) {
     const GroupEpoch epoch(sender.epoch);
-    committer = {&member->current, epoch, epoch == member->current.epoch};
+    // As in Kafka, the present epoch may commit any partition. Many programs
+    // commit a map that still has the partitions that have moved away.
+    if (epoch != member->current.epoch) committer = {&member->current, epoch};
     if (member->away || epoch > member->current.epoch)
       error = Error::kStaleMemberEpoch;
     if (!with_epoch) error = Error::kUnsupportedVersion;

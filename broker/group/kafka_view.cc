@@ -1,5 +1,6 @@
 #include "broker/group/kafka_view.h"
 
+#include <algorithm>
 #include <string>
 #include <utility>
 #include <vector>
@@ -12,7 +13,8 @@ namespace {
 
 using Described = kafka::ConsumerGroupDescribeResponse;
 
-// The member type of KIP-1099 for members that are not classic.
+// The member types of KIP-1099.
+constexpr int8_t kClassicMemberType = 0;
 constexpr int8_t kConsumerMemberType = 1;
 
 const char* KafkaStateOf(const Group& group) {
@@ -63,6 +65,30 @@ kafka::MemberAssignment KafkaAssignmentOf(const Member& member) {
   return assignment;
 }
 
+std::string ClassicSubscriptionOf(const Member& member) {
+  // Some clients cannot decode null as user data.
+  return kafka::EncodeConsumerBytes(kafka::ConsumerSubscription{
+      .topics = member.value.topics, .user_data = ""});
+}
+
+std::string ClassicAssignmentOf(const Group& group, const Member& member) {
+  const std::vector<std::string>& subscribed = member.value.topics;
+  kafka::ConsumerAssignment assignment{.user_data = ""};
+  for (Described::Topic& topic :
+       WithNames(group, KafkaAssignmentOf(member).topic_partitions)
+           .topic_partitions) {
+    // Java's client discards an assignment with a topic that it has given up,
+    // and would then never release the partitions that are being revoked.
+    if (member.value.IsClassic() &&
+        !std::binary_search(subscribed.begin(), subscribed.end(),
+                            topic.topic_name))
+      continue;
+    assignment.assigned_partitions.push_back(
+        {std::move(topic.topic_name), std::move(topic.partitions)});
+  }
+  return kafka::EncodeConsumerBytes(assignment);
+}
+
 kafka::ListGroupsResponse::Group ListingOf(const Group& group) {
   return {.group_id = group.name() == kNamelessGroup ? "" : group.name(),
           .protocol_type = group.IsClassic() ? group.classic().protocol_type()
@@ -90,21 +116,11 @@ kafka::DescribeGroupsResponse::Group DescribeAsClassic(const Group& group) {
          stable ? member.assignment : ""});
   }
   for (const auto& [id, member] : group.members()) {
-    // Some clients cannot decode null as user data.
-    kafka::ConsumerAssignment assignment{.user_data = ""};
-    for (Described::Topic& topic :
-         WithNames(group, KafkaAssignmentOf(member).topic_partitions)
-             .topic_partitions) {
-      assignment.assigned_partitions.push_back(
-          {std::move(topic.topic_name), std::move(topic.partitions)});
-    }
     const MemberValue& value = member.value;
-    view.members.push_back(
-        {id, NullIfEmpty(value.instance_id), value.client_name,
-         KafkaHostOf(value.host),
-         kafka::EncodeConsumerBytes(kafka::ConsumerSubscription{
-             .topics = value.topics, .user_data = ""}),
-         kafka::EncodeConsumerBytes(assignment)});
+    view.members.push_back({id, NullIfEmpty(value.instance_id),
+                            value.client_name, KafkaHostOf(value.host),
+                            ClassicSubscriptionOf(member),
+                            ClassicAssignmentOf(group, member)});
   }
   return view;
 }
@@ -134,7 +150,8 @@ Described::Group DescribeAsConsumerGroup(const Group& group) {
          .assignment =
              WithNames(group, KafkaAssignmentOf(member).topic_partitions),
          .target_assignment = WithNames(group, std::move(target)),
-         .member_type = kConsumerMemberType});
+         .member_type =
+             value.IsClassic() ? kClassicMemberType : kConsumerMemberType});
   }
   return view;
 }

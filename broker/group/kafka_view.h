@@ -2,6 +2,8 @@
 #ifndef BARNABAS_BROKER_GROUP_KAFKA_VIEW_H_
 #define BARNABAS_BROKER_GROUP_KAFKA_VIEW_H_
 
+#include <string>
+
 #include "broker/group/group.h"
 #include "broker/group/kafka_request.h"
 
@@ -14,6 +16,9 @@ kafka::DescribeGroupsResponse::Group DescribeAsClassic(const Group& group);
 kafka::ConsumerGroupDescribeResponse::Group DescribeAsConsumerGroup(
     const Group& group);
 kafka::MemberAssignment KafkaAssignmentOf(const Member& member);
+// The bytes that the classic protocol has for any member of Group::members().
+std::string ClassicSubscriptionOf(const Member& member);
+std::string ClassicAssignmentOf(const Group& group, const Member& member);
 
 }  // namespace barnabas::group
 

@@ -82,7 +82,7 @@ absl::Status GroupCore::Join(const Joined& event) {
   }
   const int32_t timeout_ms = member.value.session_timeout_ms;
   member.session = event.session;
-  member.expires = now_.monotonic + absl::Milliseconds(timeout_ms);
+  member.Prolong(now_);
   member.away = false;
   member.outdated = true;
   sessions_[event.session] = {.group = &group, .member = id};
@@ -110,8 +110,7 @@ absl::Status GroupCore::Handle(SessionId id, const Session& session,
                                const v1::JoinSessionRequest& frame) {
   Group& group = Use(session.group->name());
   Member& member = group.members().at(session.member);
-  member.expires =
-      now_.monotonic + absl::Milliseconds(member.value.session_timeout_ms);
+  member.Prolong(now_);
   switch (frame.frame_case()) {
     case v1::JoinSessionRequest::kHeartbeat:
       Send(id).mutable_heartbeat()->set_number(frame.heartbeat().number());

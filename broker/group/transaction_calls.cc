@@ -26,7 +26,8 @@ struct StagingMember {
   SessionId session = 0;
 };
 
-// The rules of a plain commit (G4, KIP-447).
+// The rules of a plain commit (G4, KIP-447), but no epoch may name a partition
+// of another member: both would commit results of the same records.
 StagingMember CheckKafkaStaging(const Group& group,
                                 const internal::v1::StageCall& stage) {
   const v1::AddOffsetsRequest& request = stage.request();

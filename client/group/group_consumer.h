@@ -17,7 +17,7 @@
 // continues without loss if it has not. A removed member reports its partitions
 // as lost and joins again. Poll fails if the group refuses the member for good,
 // for example with INVALID_PATTERN, UNSUPPORTED_ASSIGNOR, GROUP_FULL, or
-// INCONSISTENT_GROUP_PROTOCOL while the group has classic Kafka members;
+// INCONSISTENT_GROUP_PROTOCOL in a group of Kafka Streams or Connect;
 // another Subscribe tries again. consumer.h describes the errors of partitions.
 #ifndef BARNABAS_CLIENT_GROUP_GROUP_CONSUMER_H_
 #define BARNABAS_CLIENT_GROUP_GROUP_CONSUMER_H_

@@ -52,6 +52,18 @@ struct ConsumerAssignment {
   }
 };
 
+// A subscription from version 1 on (KIP-429). Some clients name that version
+// without sending its field, so this is a separate struct.
+struct CooperativeSubscription : ConsumerSubscription {
+  // The partitions that the member still reads.
+  std::vector<ConsumerAssignment::Topic> owned_partitions = {};
+
+  void Fields(auto& f) {
+    ConsumerSubscription::Fields(f);
+    WIRE_FIELD(owned_partitions);
+  }
+};
+
 // Returns nullopt for malformed bytes.
 template <typename Message>
 std::optional<Message> DecodeConsumerBytes(std::string_view bytes) {

@@ -91,7 +91,7 @@ class GroupCommandsTest(unittest.TestCase):
                         'describe $N -m'):
             self.assertEqual('grpc', self.row('group ' + command)['PROTOCOL'])
 
-    def test_a_classic_consumer_has_partitions_and_keeps_others_out(self):
+    def test_a_classic_consumer_has_partitions_and_shares_them(self):
         self.create(2, 2)
         member = self.enterContext(subprocess.Popen(
             ['kcat', '-q', '-b', dev_cluster.kafka_bootstrap(), '-G', self.name,
@@ -107,7 +107,17 @@ class GroupCommandsTest(unittest.TestCase):
         self.assertEqual('kafka-classic', shown['PROTOCOL'])
         self.assertIn(self.name, shown['PARTITIONS'])
         self.assertNotIn('CONNECTED', shown)
-        self.fails('consume $N -g $N', 5, 'INCONSISTENT_GROUP_PROTOCOL')
+        self.spawn('consume $N -g $N -q', stdout=subprocess.DEVNULL)
+        self.assertEqual([1, 1], [len(each['assigned'][0]['partitions'])
+                                  for each in self.stable(2)['members']])
+
+    def test_a_group_has_settings_before_it_exists(self):
+        key = 'consumer.session.timeout.ms'
+        run(f'barnabas config set group/$N {key}=1m')
+        shown = self.row(f'config list group/$N {key}')
+        self.assertEqual(('60000', 'group'), (shown['VALUE'], shown['ORIGIN']))
+        run(f'barnabas config unset group/$N {key}')
+        self.assertEqual('45000', self.row(f'config list group/$N {key}')['VALUE'])
 
     def test_a_group_of_connect_has_only_members(self):
         self.create(1)

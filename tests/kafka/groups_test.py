@@ -143,16 +143,30 @@ class GroupsTest(KafkaTest):
         self.assertEqual({place: record for place, record in stored.items()
                           if place not in of_java}, read_by_grpc())
 
-    def test_a_classic_member_and_a_grpc_member_refuse_each_other(self):
-        topic = self.create_topic('classic-first', PARTITIONS)
-        self.await_shares(self.join('java', topic))
-        self.assertIn('INCONSISTENT_GROUP_PROTOCOL', run(
-            f'barnabas consume {topic} -g {topic} -e', check=False).stderr)
-        topic = self.create_topic('grpc-first', PARTITIONS)
-        self.produce_with_grpc(numbered(topic, range(1)))
-        wait_for('the gRPC member', self.join_with_grpc(topic))
-        self.assertIn('InconsistentGroupProtocolException',
-                      self.join('java', topic).first_error())
+    def check_rolling_change(self, client, classic):
+        topic = self.create_topic(f'rolling-{classic}-{client}', PARTITIONS)
+        members = [self.join(client, topic, protocol=classic)]
+        self.await_shares(*members)
+        stored = {}
+        for step, protocol in enumerate(('consumer', classic)):
+            members.append(self.join(client, topic, protocol=protocol))
+            self.await_shares(*members[-2:])
+            stored |= self.produce_with_grpc(
+                numbered(topic, range(40 * step, 40 * step + 40)))
+            self.await_no_lag(topic)
+            members[-2].finish()
+            self.await_shares(members[-1])
+        self.assertCountEqual(stored, [
+            place for member in members for place in member.await_records(1)])
+        self.assertIn('the classic members assign the partitions again',
+                      str(ask(f'group describe {topic}')['rebalances']))
+        members[-1].finish()
+
+    def test_the_protocol_changes_in_both_directions_while_members_run(self):
+        for client in clients.MAIN:
+            for classic in ('eager', 'cooperative'):
+                with self.subTest(client=client, classic=classic):
+                    self.check_rolling_change(client, classic)
 
     def test_both_tools_show_groups_of_all_protocols_alike(self):
         protocols = {'shown-grpc': 'GROUP_PROTOCOL_GRPC',

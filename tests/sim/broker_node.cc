@@ -199,7 +199,6 @@ BrokerNode::Life::Life(BrokerNode* its_node,
            // The cluster creates the topic before the first member starts.
            .create_topic = [](const char*,
                               const auto& done) { done(absl::OkStatus()); },
-           .consumer_session_timeout_ms = 3000,
            .network = &peers,
            .inquiry_interval = absl::Milliseconds(300)}) {
   table.SetTransactions(coordinator.transactions());

@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
+#include "metadata/image/features.h"
 #include "proto/types/internal_topics.h"
 #include "tests/sim/group_workload.h"
 #include "tests/sim/replicated_cluster.h"
@@ -80,6 +81,10 @@ bool ReplicatedCluster::SetUp() {
   retention_ms_ = 1000 + Draw(5000);
   AddSetting("offsets.retention.ms", absl::StrCat(retention_ms_),
              change->mutable_settings());
+  if (metadata_level_ >= image::kMixedGroupsLevel) {
+    AddSetting("group.consumer.session.timeout.ms", "3000",
+               change->mutable_settings());
+  }
   return Submit(config) && CreateInternalTopic(kOffsetsTopic);
 }
 

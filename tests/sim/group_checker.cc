@@ -68,6 +68,11 @@ void GroupChecker::OnTask() {
   const image::ClusterImage& image = replication_->image();
   const bool changed =
       std::exchange(image_version_, image.version()) != image.version();
+  if (changed) {
+    image.ForEachTopic([&](const image::TopicState& topic) {
+      first_topics_.emplace(topic.name, topic.id);
+    });
+  }
   for (int32_t i = 0; i < kSimOffsetsPartitions; ++i) {
     const TopicPartition key{topic_, PartitionIndex(i)};
     if (changed) {
@@ -271,7 +276,7 @@ void GroupChecker::CheckDescription(
   const ReplayedGroup& state = replay_.Find(arrival.group);
   if (state.batches != arrival.batches) return;
   // The log lacks the classic members during a rebalance.
-  const bool classic = arrival.group == kClassicGroup;
+  const bool classic = replay_.IsClassic(arrival.group);
   if (classic && !state.IsStableClassic()) return;
   bool equal =
       description.group_epoch() == state.value.epoch.value() &&
@@ -350,6 +355,7 @@ void GroupChecker::OnBegins(const std::string& name, const std::string& member,
   // The application does not see the answers to its late commits.
   const GroupHistory::Commit& commit = history_.commits.at(last);
   if (commit.late && commit.member == member) return;
+  if (commit.without_owning) return;
   replay_.Break("G5", name,
                 absl::StrCat("the last commit is ", last, ", but ", member,
                              " begins with ", partition.ShortDebugString()));
@@ -407,6 +413,8 @@ bool GroupChecker::CheckTable(BrokerNode& broker, PartitionIndex index) {
 GroupCounts GroupChecker::Counts() const {
   GroupCounts counts = counts_;
   counts[GroupCounts::kRebalance] = replay_.rebalances();
+  counts[GroupCounts::kMixedGroup] = replay_.mixed();
+  counts[GroupCounts::kClassicAgain] = replay_.classic_again();
   counts[GroupCounts::kTakeover] = replay_.takeovers();
   counts[GroupCounts::kExpiredOffset] = replay_.expired_offsets();
   for (const auto& broker : *brokers_) {

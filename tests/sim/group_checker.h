@@ -80,6 +80,10 @@ class GroupChecker {
   // G1: a member that sends ConsumerGroupHeartbeat reads these partitions.
   void OnOwns(const std::string& name, const std::string& member,
               const std::set<TopicPartition>& partitions);
+  // The same for a classic member while its group is mixed. It got them in the
+  // generation that `member` names.
+  void OnClassicOwns(const group::KafkaSender& member,
+                     std::set<TopicPartition> partitions);
 
   // G5: an application begins to read a partition at its last commit.
   void OnBegins(const std::string& name, const std::string& member,
@@ -146,6 +150,8 @@ class GroupChecker {
   GroupHistory history_;
   GroupReplay replay_;
   LogIndex image_version_{-1};
+  // The first topic that had each name.
+  std::map<std::string, TopicId> first_topics_;
   // The first answered request of the newest coordinator of each partition.
   std::map<PartitionIndex, Arrival> answering_;
   // Brokers whose table was lost or replaced at some time.

@@ -28,6 +28,8 @@ class GroupCounts {
     kOldGenerationCommit,
     kFencedInstance,
     kHeartbeatAssignment,
+    kMixedGroup,
+    kClassicAgain,
     kEvents,
   };
 
@@ -52,7 +54,9 @@ class GroupCounts {
         "classic generations",
         "commits of old generations",
         "fenced instances",
-        "assignments by heartbeat"};
+        "assignments by heartbeat",
+        "classic groups that became mixed",
+        "mixed groups that became classic"};
     std::string text;
     for (int i = 0; i < kEvents; ++i) {
       absl::StrAppend(&text, i == 0 ? "" : ", ", counts_[i], " ", kNames[i]);

@@ -107,8 +107,8 @@ absl::Status GroupReplay::Replay(PartitionIndex index,
     RETURN_IF_ERROR(ReplayRecord(key, view.value));
   }
   for (const auto& [name, before] : changed) {
-    if (name == kClassicGroup) continue;
-    CheckAssignments(name);
+    if (!IsClassic(name)) CheckAssignments(name);
+    if (IsClassic(name) && before.members.empty()) continue;
     CheckChange(name, before);
   }
   return absl::OkStatus();
@@ -122,7 +122,10 @@ absl::Status GroupReplay::ReplayRecord(const group::RecordKey& key,
       state.value = {};
       state.generations.clear();
     }
-    if (key.type == RecordType::kClassic) state.classic = {};
+    if (key.type == RecordType::kClassic) {
+      if (!state.classic.members.empty()) ++mixed_;
+      state.classic_until = std::exchange(state.classic, {}).generation;
+    }
     if (key.type == RecordType::kMember) {
       state.members.erase(key.name);
       history_->members[key.name].removed = true;
@@ -154,6 +157,8 @@ absl::Status GroupReplay::ReplayRecord(const group::RecordKey& key,
       break;
     }
     case RecordType::kMember: {
+      if (state.IsStableClassic())
+        Break("G1", key.group, "it has two sets of members");
       ASSIGN_OR_RETURN(state.members[key.name].value,
                        DecodeValue<group::MemberValue>(*bytes));
       break;
@@ -193,7 +198,7 @@ void GroupReplay::CheckCommit(const group::RecordKey& key,
   const ReplayedGroup& state = groups_[key.group];
   GroupHistory::Commit& commit = history_->commits.at(value.offset.value());
   commit.stored = true;
-  if (key.group == kClassicGroup) return CheckClassicCommit(key, commit);
+  if (IsClassic(key.group)) return CheckClassicCommit(key, commit);
   if (commit.member.empty() && state.members.empty()) return;
   const auto member = state.members.find(commit.member);
   if (member != state.members.end()) {
@@ -205,13 +210,8 @@ void GroupReplay::CheckCommit(const group::RecordKey& key,
         return;
       }
     }
-    const TopicPartition partition = {value.topic, key.partition};
-    const auto owns = [&](const auto& other) {
-      return other.second.current.assigned.contains(partition) ||
-             other.second.current.revoking.contains(partition);
-    };
-    if (member->second.value.uses_kafka && commit.epoch == current.epoch &&
-        std::none_of(state.members.begin(), state.members.end(), owns))
+    commit.without_owning = true;
+    if (member->second.value.uses_kafka && commit.epoch == current.epoch)
       return;
   }
   Break(
@@ -251,8 +251,14 @@ void GroupReplay::ReplayClassic(const std::string& name,
                        state.classic.generation, " in epoch ",
                        state.value.epoch.value()));
   }
+  // Only a group that was mixed is stored without a leader.
+  if (value.leader == "") {
+    ++classic_again_;
+    state.generations.erase(value.generation);
+  }
   std::set<std::string> instances;
   for (const group::ClassicValue::Member& member : value.members) {
+    history_->members[member.id].removed = false;
     auto& assignments = state.generations[value.generation].assignments;
     if (assignments.try_emplace(member.id, member.assignment).first->second !=
         member.assignment) {
@@ -324,7 +330,7 @@ void GroupReplay::CheckDeletion(const group::RecordKey& key) {
 void GroupReplay::CheckChange(const std::string& name, const Before& before) {
   const ReplayedGroup& state = groups_[name];
   for (const auto& [id, member] : before.members) {
-    if (!state.members.contains(id)) CheckRemoval(name, id, member);
+    if (!state.Has(id)) CheckRemoval(name, id, member);
   }
   if (state.value.epoch > before.value.epoch && !before.members_written &&
       state.value.topics == before.value.topics) {
@@ -351,6 +357,10 @@ void GroupReplay::CheckRemoval(const std::string& name, const std::string& id,
                          member.value.rebalance_timeout_ms) {
     return;
   }
+  if (member.value.IsClassic() &&
+      written_ms_ >= std::max(past.synced_ms, elected_ms_) +
+                         member.value.rebalance_timeout_ms)
+    return;
   for (const int64_t closed_ms : past.closed_ms) {
     if (instance.empty() && closed_ms >= heard_ms &&
         written_ms_ >= closed_ms + kReconnectMs) {

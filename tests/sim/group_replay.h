@@ -27,7 +27,7 @@ namespace barnabas::sim {
 // The only pattern of the simulation. It matches all topics that members read.
 // The patterns of Kafka's members would match internal topics too.
 inline constexpr char kAllTopics[] = "[^_].*";
-// The only group with classic members.
+// The only group with classic members. It may have others too.
 inline constexpr char kClassicGroup[] = "d";
 
 // What the coordinators have received.
@@ -38,12 +38,16 @@ struct GroupHistory {
     group::GroupEpoch epoch;
     // The member sent it on purpose after it had given up the partition.
     bool late = false;
+    // A Kafka client has named its present epoch and another partition.
+    bool without_owning = false;
     bool stored = false;
     bool acknowledged = false;
   };
   struct Member {
     // The arrival of its last request that was answered.
     int64_t heard_ms = 0;
+    // The same for SyncGroup.
+    int64_t synced_ms = 0;
     // When coordinators saw its streams end.
     std::vector<int64_t> closed_ms;
     // The member or an operator asked for its removal.
@@ -115,6 +119,8 @@ struct ReplayedGroup {
   group::GroupValue value;
   std::map<std::string, Member> members;
   group::ClassicValue classic;
+  // The generation at which the group last became mixed.
+  int32_t classic_until = 0;
   std::map<int32_t, Generation> generations;
   // All values that each offset has had, oldest first.
   std::map<OffsetKey, std::vector<Version>> offsets;
@@ -152,10 +158,15 @@ class GroupReplay {
 
   Log& log(PartitionIndex index) { return logs_[index]; }
   ReplayedGroup& Find(const std::string& name) { return groups_[name]; }
+  bool IsClassic(const std::string& name) {
+    return name == kClassicGroup && groups_[name].members.empty();
+  }
   void Break(const char* invariant, const std::string& name,
              const std::string& what);
 
   int64_t rebalances() const { return rebalances_; }
+  int64_t mixed() const { return mixed_; }
+  int64_t classic_again() const { return classic_again_; }
   int64_t takeovers() const { return takeovers_; }
   int64_t expired_offsets() const { return expired_offsets_; }
 
@@ -194,6 +205,8 @@ class GroupReplay {
   int64_t written_ms_ = 0;
   int64_t elected_ms_ = 0;
   int64_t rebalances_ = 0;
+  int64_t mixed_ = 0;
+  int64_t classic_again_ = 0;
   int64_t takeovers_ = 0;
   int64_t expired_offsets_ = 0;
 };

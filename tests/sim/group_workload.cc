@@ -7,6 +7,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "broker/coordinator/coordinator.h"
+#include "broker/group/join_rules.h"
 #include "metadata/image/features.h"
 #include "proto/types/offsets_topic.h"
 
@@ -77,11 +78,14 @@ GroupWorkload::GroupWorkload(const Deps& deps)
       deps.scheduler, deps.cluster.links, deps.cluster.brokers,
       &members_,      &checker_,          deps.note};
   const char* const assignor = kAssignors[Draw(std::size(kAssignors))];
+  const bool mixes = group::MixesMembers(deps.cluster.checker->image());
   const int64_t count = 3 + Draw(3);
   for (int32_t i = 0; i < count; ++i) {
     client::GroupConsumerOptions options;
     options.group = kGroups[i < 2 ? 0 : Draw(2)];
-    options.assignor = assignor;
+    if (mixes && i == 2 && Draw(4) == 0) options.group = kClassicGroup;
+    options.assignor =
+        mixes ? kAssignors[Draw(std::size(kAssignors))] : assignor;
     if (Draw(3) == 0) options.instance_id = absl::StrCat("instance-", i);
     options.session_timeout = absl::Milliseconds(1000 + Draw(5000));
     options.poll_interval_max = absl::Milliseconds(1000 + Draw(5000));
@@ -89,11 +93,10 @@ GroupWorkload::GroupWorkload(const Deps& deps)
         std::make_unique<SimMember>(shared, kFirstMember + i, options));
     members_.back()->Subscribe(SubscriptionOf(Draw(kSubscriptions)));
   }
-  if (image::ServesKafka(deps.cluster.checker->image()))
-    AddKafkaMembers(assignor);
+  if (image::ServesKafka(deps.cluster.checker->image())) AddKafkaMembers(mixes);
 }
 
-void GroupWorkload::AddKafkaMembers(const char* assignor) {
+void GroupWorkload::AddKafkaMembers(bool mixes) {
   const SimKafkaMember::Deps shared = {
       deps_.scheduler,
       deps_.cluster.links,
@@ -102,13 +105,14 @@ void GroupWorkload::AddKafkaMembers(const char* assignor) {
       [this](const std::string& name) { return FindCoordinator(name); },
       deps_.note};
   const int64_t classic = 2 + Draw(3);
-  const int64_t count = classic + Draw(3);
+  // At lower levels, the session of KIP-848 is too long for a run.
+  const int64_t count = classic + (mixes ? Draw(4) : 0);
   for (int32_t i = 0; i < count; ++i) {
     SimKafkaMember::Options options = {
         .node = kFirstKafkaMember + i,
-        .group = i < classic ? kClassicGroup : kGroups[Draw(2)],
+        .group = i < classic || Draw(3) == 0 ? kClassicGroup : kGroups[Draw(2)],
         .instance_id = Draw(2) == 0 ? absl::StrCat("pod-", i) : "",
-        .assignor = assignor,
+        .assignor = kAssignors[Draw(std::size(kAssignors))],
         .rebalance_timeout_ms = static_cast<int32_t>(1000 + Draw(3000))};
     if (i < classic) {
       kafka_members_.push_back(std::make_unique<SimClassicMember>(

@@ -1,11 +1,11 @@
 // GroupWorkload: the consumer groups of a simulated cluster, with their faults.
 //
 // Members of all three protocols start, leave, crash, pause and change their
-// subscriptions. Callers without membership read, commit and delete offsets.
-// Topics are created, extended and deleted. Coordinators move, stall and are
-// cut off, and their tables fail, get lost, lose their newest writes or are
-// replaced by old copies. The seed selects the kinds of faults and their
-// frequency.
+// subscriptions. In some runs they share one group. Callers without membership
+// read, commit and delete offsets. Topics are created, extended and deleted.
+// Coordinators move, stall and are cut off, and their tables fail, get lost,
+// lose their newest writes or are replaced by old copies. The seed selects the
+// kinds of faults and their frequency.
 #ifndef BARNABAS_TESTS_SIM_GROUP_WORKLOAD_H_
 #define BARNABAS_TESTS_SIM_GROUP_WORKLOAD_H_
 
@@ -72,7 +72,7 @@ class GroupWorkload {
   int64_t Draw(uint64_t end) {
     return static_cast<int64_t>(deps_.scheduler->Draw() % end);
   }
-  void AddKafkaMembers(const char* assignor);
+  void AddKafkaMembers(bool mixes);
   template <typename Member>
   void OnMember(Member& member);
   void OnCoordinator(BrokerNode& broker);

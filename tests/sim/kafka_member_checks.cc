@@ -3,6 +3,7 @@
 #include <variant>
 
 #include "absl/strings/str_cat.h"
+#include "proto/kafka/consumer_protocol.h"
 #include "proto/types/error_proto.h"
 #include "tests/sim/group_checker.h"
 
@@ -15,7 +16,9 @@ Arrival GroupChecker::OnKafkaCall(BrokerNode* broker, const std::string& name,
     AddChange(arrival, join->member_id.empty()
                            ? join->group_instance_id.value_or("")
                            : "");
-  } else if (std::holds_alternative<kafka::LeaveGroupRequest>(request.body)) {
+  } else if (const auto* leave =
+                 std::get_if<kafka::LeaveGroupRequest>(&request.body)) {
+    HistoryOf(leave->members.at(0).member_id).removal_requested = true;
     AddChange(arrival, "");
   } else if (const auto* heartbeat =
                  std::get_if<kafka::ConsumerGroupHeartbeatRequest>(
@@ -129,6 +132,11 @@ void GroupChecker::CheckAnswer(const Arrival& arrival,
   CheckInstance(arrival, id, answer.error_code);
   if (answer.error_code != kafka::Error::kNone) return;
   OnHeard(arrival, id);
+  HistoryOf(id).synced_ms = arrival.time_ms;
+  // Leaders add user data. OnClassicOwns checks what the coordinator assigns.
+  const auto decoded =
+      kafka::DecodeConsumerBytes<kafka::ConsumerAssignment>(answer.assignment);
+  if (decoded.has_value() && decoded->user_data == "") return;
   ReplayedGroup& state = replay_.Find(arrival.group);
   if (state.written_in > arrival.epoch) return;
   ReplayedGroup::Generation& generation =
@@ -167,6 +175,7 @@ void GroupChecker::CheckAnswer(const Arrival& arrival,
 void GroupChecker::CheckAnswer(
     const Arrival& arrival, const kafka::ConsumerGroupHeartbeatRequest& request,
     const kafka::ConsumerGroupHeartbeatResponse& answer) {
+  if (answer.error_code != kafka::Error::kNone) return;
   OnHeard(arrival, request.member_id);
   const ReplayedGroup& state = replay_.Find(arrival.group);
   if (request.member_epoch < 0 || state.written_in > arrival.epoch) return;
@@ -186,6 +195,20 @@ void GroupChecker::CheckAnswer(
   replay_.Break("G7", arrival.group,
                 absl::StrCat("the answer to a heartbeat of ", request.member_id,
                              " differs from the log"));
+}
+
+void GroupChecker::OnClassicOwns(const group::KafkaSender& member,
+                                 std::set<TopicPartition> partitions) {
+  const ReplayedGroup& state = replay_.Find(kClassicGroup);
+  if (!state.members.contains(member.member_id)) return;
+  // A classic rebalance goes on without the static members that do not join.
+  if (!member.instance_id.empty() && member.epoch < state.classic_until) return;
+  // The classic protocol cannot tell topics of the same name apart.
+  std::erase_if(partitions, [&](const TopicPartition& key) {
+    const image::TopicState* topic = replication_->image().FindTopic(key.topic);
+    return topic == nullptr || first_topics_[topic->name] != key.topic;
+  });
+  OnOwns(kClassicGroup, member.member_id, partitions);
 }
 
 void GroupChecker::OnOwns(const std::string& name, const std::string& member,

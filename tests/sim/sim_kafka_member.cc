@@ -59,8 +59,10 @@ std::set<TopicPartition> PartitionsIn(const image::ClusterImage& image,
   const auto assignment =
       kafka::DecodeConsumerBytes<kafka::ConsumerAssignment>(bytes).value();
   for (const auto& [name, indexes] : assignment.assigned_partitions) {
-    if (const image::TopicState* topic = image.FindTopic(name))
-      partitions.insert({topic->id, PartitionIndex(indexes.at(0))});
+    const image::TopicState* topic = image.FindTopic(name);
+    if (topic == nullptr) continue;
+    for (const int32_t index : indexes)
+      partitions.insert({topic->id, PartitionIndex(index)});
   }
   return partitions;
 }
@@ -245,6 +247,10 @@ std::string SimClassicMember::BasisOf(
   return basis;
 }
 
+void SimClassicMember::CheckOwned() {
+  deps_.checker->OnClassicOwns({id_, options_.instance_id, synced_}, owned());
+}
+
 void SimClassicMember::Act() {
   if (phase_ == Phase::kStable && !IsSettled()) {
     ++wishes_;
@@ -280,13 +286,19 @@ bool SimClassicMember::Handle(kafka::Error error) {
 }
 
 void SimClassicMember::SendJoin() {
-  const std::string bytes =
-      kafka::EncodeConsumerBytes(kafka::ConsumerSubscription{
-          .topics = Topics(),
-          .user_data =
-              AssignmentBytes(*deps_.image, owned(), absl::StrCat(wishes_))});
-  const char* const preferred = cooperative_ ? "cooperative" : "eager";
-  const char* const other = cooperative_ ? "eager" : "cooperative";
+  kafka::CooperativeSubscription sent;
+  sent.version = 1;
+  sent.topics = Topics();
+  sent.user_data =
+      AssignmentBytes(*deps_.image, owned(), absl::StrCat(wishes_));
+  sent.owned_partitions =
+      kafka::DecodeConsumerBytes<kafka::ConsumerAssignment>(*sent.user_data)
+          .value()
+          .assigned_partitions;
+  const std::string bytes = kafka::EncodeConsumerBytes(sent);
+  joined_basis_ = BasisOf(Topics());
+  const char* const preferred = cooperative_ ? "cooperative-sticky" : "range";
+  const char* const other = cooperative_ ? "range" : "cooperative-sticky";
   Call(
       kafka::JoinGroupRequest{
           .group_id = group(),
@@ -372,6 +384,8 @@ void SimClassicMember::SendSync() {
                  answer.assignment);
          if (!assignment.has_value()) return GiveUp("it has no assignment");
          basis_ = assignment->user_data.value();
+         if (basis_.empty()) basis_ = joined_basis_;
+         synced_ = epoch_;
          Own(PartitionsIn(*deps_.image, answer.assignment));
          phase_ = Phase::kStable;
        });
@@ -467,6 +481,8 @@ void SimHeartbeatMember::OnAnswer(const Result& result) {
     return;
   }
   const auto& answer = std::get<kafka::ConsumerGroupHeartbeatResponse>(*result);
+  if (answer.error_code != kafka::Error::kNone)
+    return sent_subscription_.reset();
   epoch_ = answer.member_epoch;
   if (!answer.assignment.has_value()) return;
   assigned_.clear();

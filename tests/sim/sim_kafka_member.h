@@ -77,7 +77,7 @@ class SimKafkaMember {
   // Sends the request with which the member leaves, if it needs one.
   virtual bool TrySendLeave(bool permanent) = 0;
   // Called at each turn.
-  virtual void CheckOwned() {}
+  virtual void CheckOwned() = 0;
 
   absl::Duration Now() const { return loop_.clock().Monotonic(); }
   int64_t Draw(uint64_t end) const {
@@ -149,6 +149,7 @@ class SimClassicMember final : public SimKafkaMember {
   void Act() override;
   void Reset() override;
   bool TrySendLeave(bool permanent) override;
+  void CheckOwned() override;
 
   void SendJoin();
   void SendSync();
@@ -170,6 +171,10 @@ class SimClassicMember final : public SimKafkaMember {
   int64_t wishes_ = 0;
   // What the leader knew of the topics when it made the assignment.
   std::string basis_;
+  // What it knew itself when it joined, for assignments of the coordinator.
+  std::string joined_basis_;
+  // The generation of its last assignment.
+  int32_t synced_ = 0;
   std::vector<kafka::SyncGroupRequest::Assignment> assignments_;
 };
 

@@ -7,51 +7,12 @@
 #include <vector>
 
 #include "proto/kafka/consumer_protocol.h"
-#include "tests/broker/group/group_core_fixture.h"
+#include "tests/broker/group/consumer_heartbeat_fixture.h"
 
 namespace barnabas::group {
 namespace {
 
 using kafka::Error;
-using Beat = kafka::ConsumerGroupHeartbeatRequest;
-using BeatAnswer = kafka::ConsumerGroupHeartbeatResponse;
-using Indexes = std::vector<int32_t>;
-
-class ConsumerHeartbeatTest : public GroupCoreTest {
- protected:
-  static Beat JoinBeat(const std::string& id,
-                       const std::string& instance = "") {
-    return {.group_id = "g",
-            .member_id = id,
-            .instance_id = NullIfEmpty(instance),
-            .rebalance_timeout_ms = 5000,
-            .subscribed_topic_names = std::vector<std::string>{"orders"},
-            .topic_partitions = std::vector<kafka::TopicPartitions>()};
-  }
-  Beat BeatOf(const std::string& id, int32_t epoch,
-              const std::optional<Indexes>& owned = std::nullopt) {
-    Beat beat = {.group_id = "g", .member_id = id, .member_epoch = epoch};
-    if (owned.has_value()) {
-      beat.topic_partitions.emplace().push_back(
-          {cluster_.image().FindTopic("orders")->id, *owned});
-    }
-    return beat;
-  }
-  BeatAnswer Answer(const Beat& beat) { return Ask<BeatAnswer>(beat, 1); }
-  ErrorCode Refusal(const Beat& beat) {
-    return CodeOf(answers_.at(Send(beat, 1)).status());
-  }
-  static Indexes Assigned(const BeatAnswer& answer) {
-    const auto& topics = answer.assignment.value().topic_partitions;
-    return topics.empty() ? Indexes() : topics[0].partitions;
-  }
-  kafka::ConsumerGroupDescribeResponse::Group View() {
-    return Ask<kafka::ConsumerGroupDescribeResponse::Group>(
-        ConsumerGroupLookup{"g"}, 1);
-  }
-
-  const Indexes all_ = {0, 1, 2, 3};
-};
 
 TEST_F(ConsumerHeartbeatTest, G1APartitionMovesAfterItsOwnerReportsItGone) {
   const BeatAnswer first = Answer(JoinBeat("a"));
@@ -158,14 +119,15 @@ TEST_F(ConsumerHeartbeatTest, AGrpcMemberSharesTheGroup) {
   EXPECT_EQ(Has(1), 4);
 }
 
-TEST_F(ConsumerHeartbeatTest, G4AMemberCommitsNoPartitionOfAnotherOne) {
+TEST_F(ConsumerHeartbeatTest, G4OnlyThePresentEpochCommitsAnyPartition) {
   Beat idle = JoinBeat("a");
   idle.subscribed_topic_names = {"missing", "no such name"};
   Answer(idle);
   EXPECT_TRUE(CommitAs({"a", "", 1}).refused.empty());
   Answer(JoinBeat("b"));
   Answer(BeatOf("a", 1));
-  EXPECT_EQ(CommitAs({"a", "", 2}).refused.size(), 4);
+  EXPECT_EQ(CommitAs({"a", "", 2}).refused.size(), 0);
+  EXPECT_EQ(CommitAs({"a", "", 1}).refused.size(), 4);
   EXPECT_EQ(CommitAs({"b", "", 3}).error_code, Error::kStaleMemberEpoch);
   EXPECT_EQ(CommitAs({"b", "", 2}, 5, 8).error_code,
             Error::kUnsupportedVersion);

@@ -29,7 +29,8 @@ class GroupCoreTest : public testing::Test {
     v1::Error failed;
   };
 
-  GroupCoreTest() {
+  explicit GroupCoreTest(int32_t level = image::kSafeguardsLevel)
+      : cluster_(level) {
     cluster_.Broker(1);
     AddTopic("orders", 4);
     MoveCoordinator();
@@ -184,7 +185,7 @@ class GroupCoreTest : public testing::Test {
   }
   int Has(SessionId id) { return got_[id].assignment.partitions_size(); }
 
-  image::ImageBuilder cluster_{image::kSafeguardsLevel};
+  image::ImageBuilder cluster_;
   std::map<std::string, std::string> rows_;
   std::optional<GroupCore> core_;
   Instant now_ = {absl::Seconds(1), 1'000'000};

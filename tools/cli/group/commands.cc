@@ -73,8 +73,8 @@ std::string ProtocolsText(const Group& group) {
 }
 
 bool IsClassic(const v1::DescribeGroupResponse& group) {
-  return std::ranges::count(group.protocols(),
-                            v1::GROUP_PROTOCOL_KAFKA_CLASSIC) > 0;
+  return group.protocols_size() == 1 &&
+         group.protocols(0) == v1::GROUP_PROTOCOL_KAFKA_CLASSIC;
 }
 
 // False if the members share other work than partitions, as Connect's do.
