@@ -117,7 +117,8 @@ class GroupCommandsTest(unittest.TestCase):
         shown = self.row(f'config list group/$N {key}')
         self.assertEqual(('60000', 'group'), (shown['VALUE'], shown['ORIGIN']))
         run(f'barnabas config unset group/$N {key}')
-        self.assertEqual('45000', self.row(f'config list group/$N {key}')['VALUE'])
+        self.assertEqual('45000',
+                         self.row(f'config list group/$N {key}')['VALUE'])
 
     def test_a_group_of_connect_has_only_members(self):
         self.create(1)

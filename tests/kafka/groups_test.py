@@ -4,7 +4,7 @@ import json
 import subprocess
 
 from harness import dev_cluster
-from harness.commands import ask, run, wait_for
+from harness.commands import ask, wait_for
 
 from kafka import clients, installed
 from kafka.fixture import KafkaTest, numbered

@@ -184,6 +184,14 @@ TEST(GroupRecordsTest, OwnFieldsHaveAFixedFormat) {
   EXPECT_EQ(DecodeValue<MemberValue>(EncodeValue(away)).value(), away);
 }
 
+TEST(GroupRecordsTest, AClassicMemberHasTheFieldThatKafkaWrites) {
+  const MemberValue member{.session_timeout_ms = 5,
+                           .classic_protocols = {"range"}};
+  EXPECT_THAT(absl::BytesToHexString(EncodeValue(member)),
+              testing::HasSubstr("000f0100000005020672616e6765010000"));
+  EXPECT_EQ(DecodeValue<MemberValue>(EncodeValue(member)).value(), member);
+}
+
 TEST(GroupRecordsTest, APrefixDoesNotMatchLongerNames) {
   constexpr RecordType kType = RecordType::kOffset;
   const std::string key = EncodeKey({kType, "ab", "cd", PartitionIndex(1)});
