@@ -116,7 +116,9 @@ absl::Status CheckSender(const Group& group, const ConsumerHeartbeat& request,
                      !found->second.value.IsClassic();
   if (request.instance_id.has_value() &&
       (!known || found->second.value.instance_id != request.instance_id)) {
-    const std::string holder = group.FindInstance(*request.instance_id);
+    const std::string holder =
+        group.IsClassic() ? group.classic().FindInstance(*request.instance_id)
+                          : group.FindInstance(*request.instance_id);
     if (holder.empty()) return UnknownKafkaMember(group, id);
     return MakeError(ErrorCode::kMemberReplaced,
                      absl::StrCat("member ", holder, " has the instance id ",

@@ -112,7 +112,15 @@ std::string Group::assignor() const {
   const auto most = std::max_element(
       votes.begin(), votes.end(),
       [](const auto& a, const auto& b) { return a.second < b.second; });
-  return most == votes.end() ? "uniform" : std::string(most->first);
+  if (most != votes.end()) return std::string(most->first);
+  // Until such a group is classic again, its members may rely on getting the
+  // same numbers of several topics.
+  const bool all_range =
+      std::all_of(members_.begin(), members_.end(), [](const auto& member) {
+        const MemberValue& value = member.second.value;
+        return value.IsClassic() && value.classic_protocols.front() == "range";
+      });
+  return all_range ? "range" : "uniform";
 }
 
 v1::GroupState Group::state() const {
@@ -332,8 +340,10 @@ absl::Status Group::Put(const std::string& id, MemberValue value,
     if (old_id == id && (old.value.uses_kafka != value.uses_kafka ||
                          old.value.IsClassic() != value.IsClassic()))
       return JoinedWithAnotherProtocol(id);
-    // A static member of the classic protocol does not say that it stops.
-    if (old_id != id && old.IsConnected() && !old.value.IsClassic()) {
+    // In the classic protocol, the newer holder of an instance id wins.
+    const bool yields =
+        old.value.IsClassic() || (value.IsClassic() && old.value.uses_kafka);
+    if (old_id != id && old.IsConnected() && !yields) {
       const absl::Duration left =
           absl::Ceil(old.expires - now.monotonic, absl::Seconds(1));
       return WithRetryAfter(
@@ -380,11 +390,18 @@ absl::Status Group::MixClassicMembers(const std::string& id,
                                       const MemberValue& value,
                                       const image::ClusterImage& image,
                                       const Instant& now) {
-  ASSIGN_OR_RETURN(auto members, PlanMixedMembers(*this, image, now));
-  if (members.contains(id)) return JoinedWithAnotherProtocol(id);
-  RETURN_IF_ERROR(
-      CheckAdmission(value, classic_.FindInstance(value.instance_id), image));
-  members_ = std::move(members);
+  if (classic_.members().contains(id)) return JoinedWithAnotherProtocol(id);
+  const std::string replaced = classic_.FindInstance(value.instance_id);
+  auto members = PlanMixedMembers(*this, image, now);
+  // Otherwise the rebalance would wait for the predecessor of this member.
+  if (CodeOf(members.status()) == ErrorCode::kCoordinatorNotAvailable &&
+      !replaced.empty()) {
+    classic_.Remove(replaced, v1::REBALANCE_CAUSE_MEMBER_LEFT,
+                    "changes its protocol", now);
+  }
+  RETURN_IF_ERROR(members.status());
+  RETURN_IF_ERROR(CheckAdmission(value, replaced, image));
+  members_ = *std::move(members);
   owners_.clear();
   for (const auto& [other_id, member] : members_) {
     for (const auto* held :

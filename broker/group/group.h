@@ -134,7 +134,8 @@ class Group {
   // which must not be connected, or else of a member with its instance id.
   // Errors, after which nothing has changed: GROUP_FULL, UNSUPPORTED_ASSIGNOR,
   // UNRELEASED_INSTANCE_ID, INVALID_PATTERN, INVALID_REQUEST,
-  // and those of PlanMixedMembers.
+  // INCONSISTENT_GROUP_PROTOCOL. During a classic rebalance, it returns
+  // COORDINATOR_NOT_AVAILABLE and only removes the holder of the instance id.
   absl::Status Put(const std::string& id, MemberValue value,
                    const image::ClusterImage& image, const Instant& now,
                    const std::string& former = "");

@@ -71,9 +71,10 @@ std::string ClassicSubscriptionOf(const Member& member) {
       .topics = member.value.topics, .user_data = ""});
 }
 
-std::string ClassicAssignmentOf(const Group& group, const Member& member) {
+std::string ClassicAssignmentOf(const Group& group, const Member& member,
+                                std::optional<std::string> user_data) {
   const std::vector<std::string>& subscribed = member.value.topics;
-  kafka::ConsumerAssignment assignment{.user_data = ""};
+  kafka::ConsumerAssignment assignment{.user_data = std::move(user_data)};
   for (Described::Topic& topic :
        WithNames(group, KafkaAssignmentOf(member).topic_partitions)
            .topic_partitions) {

@@ -2,6 +2,7 @@
 #ifndef BARNABAS_BROKER_GROUP_KAFKA_VIEW_H_
 #define BARNABAS_BROKER_GROUP_KAFKA_VIEW_H_
 
+#include <optional>
 #include <string>
 
 #include "broker/group/group.h"
@@ -18,7 +19,8 @@ kafka::ConsumerGroupDescribeResponse::Group DescribeAsConsumerGroup(
 kafka::MemberAssignment KafkaAssignmentOf(const Member& member);
 // The bytes that the classic protocol has for any member of Group::members().
 std::string ClassicSubscriptionOf(const Member& member);
-std::string ClassicAssignmentOf(const Group& group, const Member& member);
+std::string ClassicAssignmentOf(const Group& group, const Member& member,
+                                std::optional<std::string> user_data = "");
 
 }  // namespace barnabas::group
 

@@ -44,7 +44,7 @@ Error JoinErrorOf(const absl::Status& status) {
   const ErrorCode code = CodeOf(status);
   if (code == ErrorCode::kGroupFull || code == ErrorCode::kLimitExceeded)
     return Error::kGroupMaxSizeReached;
-  // The client repeats its request until the holder of the instance id is gone.
+  // The client repeats its request until that gRPC member is gone.
   if (code == ErrorCode::kUnreleasedInstanceId)
     return Error::kCoordinatorLoadInProgress;
   return Error::kInconsistentGroupProtocol;
@@ -115,9 +115,11 @@ kafka::SyncGroupResponse GroupCore::SyncMixed(
     return {.error_code = Error::kInconsistentGroupProtocol};
   member.Prolong(now_);
   member.sync_by.reset();
+  // The user data is null, as on Kafka. Sarama would pass empty data on to its
+  // sticky assignor, which cannot decode it.
   return {.protocol_type = kafka::kConsumerProtocolType,
           .protocol_name = protocol,
-          .assignment = ClassicAssignmentOf(group, member)};
+          .assignment = ClassicAssignmentOf(group, member, std::nullopt)};
 }
 
 Error GroupCore::HeartbeatMixed(Group& group, const KafkaSender& sender) {

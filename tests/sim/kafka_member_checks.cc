@@ -136,7 +136,7 @@ void GroupChecker::CheckAnswer(const Arrival& arrival,
   // Leaders add user data. OnClassicOwns checks what the coordinator assigns.
   const auto decoded =
       kafka::DecodeConsumerBytes<kafka::ConsumerAssignment>(answer.assignment);
-  if (decoded.has_value() && decoded->user_data == "") return;
+  if (decoded.has_value() && !decoded->user_data.has_value()) return;
   ReplayedGroup& state = replay_.Find(arrival.group);
   if (state.written_in > arrival.epoch) return;
   ReplayedGroup::Generation& generation =

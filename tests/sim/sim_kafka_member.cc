@@ -383,8 +383,7 @@ void SimClassicMember::SendSync() {
              kafka::DecodeConsumerBytes<kafka::ConsumerAssignment>(
                  answer.assignment);
          if (!assignment.has_value()) return GiveUp("it has no assignment");
-         basis_ = assignment->user_data.value();
-         if (basis_.empty()) basis_ = joined_basis_;
+         basis_ = assignment->user_data.value_or(joined_basis_);
          synced_ = epoch_;
          Own(PartitionsIn(*deps_.image, answer.assignment));
          phase_ = Phase::kStable;

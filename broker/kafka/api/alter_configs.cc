@@ -212,6 +212,12 @@ class AlterConfigsCall final
                              code == ErrorCode::kInvalidSetting)) {
       // Kafka uses INVALID_CONFIG only for other resources.
       errors_.Set(call_->Count(kafka::Error::kInvalidRequest), status, entry);
+    } else if (code == ErrorCode::kPermissionDenied &&
+               static_cast<ConfigResource>(entry.resource_type) ==
+                   ConfigResource::kGroup) {
+      // The controller's answer lacks the type of the refused resource.
+      errors_.Set(call_->Count(kafka::Error::kGroupAuthorizationFailed), status,
+                  entry);
     } else {
       errors_.Set(status, entry);
     }

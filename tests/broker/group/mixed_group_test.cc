@@ -176,6 +176,7 @@ TEST_F(MixedGroupTest, ItStaysMixedUntilAllHaveTheSameGeneration) {
   Joins(second);
   Syncs(second);
   Answer(BeatOf("new", -1));
+  EXPECT_EQ(View().assignor_name, "range");
   for (KafkaSender* member : {&old_, &second}) {
     EXPECT_EQ(CommitAs(*member).error_code, Error::kNone);
     EXPECT_EQ(Joins(*member).leader, "");
@@ -190,12 +191,37 @@ TEST_F(MixedGroupTest, AStaticMemberChangesItsProtocolInBothDirections) {
   EXPECT_EQ(Assigned(Answer(JoinBeat("new", "pod"))), all_);
   EXPECT_EQ(Beats(old_), Error::kFencedInstanceId);
   KafkaSender back = {.instance_id = "pod"};
-  EXPECT_EQ(Joins(back).error_code, Error::kCoordinatorLoadInProgress);
-  Beat leave = BeatOf("new", kAwayMemberEpoch);
-  leave.instance_id = "pod";
-  Answer(leave);
   Joins(back);
+  Beat late = BeatOf("new", 2);
+  late.instance_id = "pod";
+  EXPECT_EQ(Refusal(late), ErrorCode::kMemberReplaced);
   EXPECT_EQ(Syncs(back), all_);
+  EXPECT_EQ(Refusal(late), ErrorCode::kMemberReplaced);
+}
+
+TEST_F(MixedGroupTest, AClassicMemberWaitsForTheInstanceOfAGrpcMember) {
+  QueueJoin(1, "grpc").set_instance_id("pod");
+  old_.instance_id = "pod";
+  EXPECT_EQ(Joins(old_).error_code, Error::kCoordinatorLoadInProgress);
+  core_->Enqueue(GroupCore::Closed{1}, now_);
+  Joins(old_);
+  EXPECT_EQ(Syncs(old_), all_);
+}
+
+TEST_F(MixedGroupTest, ARebalanceDoesNotWaitForAReplacedStaticMember) {
+  old_.instance_id = "pod";
+  StartClassic();
+  const CallId other = Send(JoinOf({.instance_id = "other"}, {}), 9);
+  ASSERT_FALSE(answers_.contains(other));
+  Answer(JoinBeat("new", "pod"));
+  EXPECT_EQ(AnswerTo<kafka::JoinGroupResponse>(other).members.size(), 1u);
+}
+
+TEST_F(MixedGroupTest, AnAssignmentHasNullAsUserData) {
+  StartMixed();
+  const auto answer = Ask<kafka::SyncGroupResponse>(
+      kafka::SyncGroupRequest{"g", old_.epoch, old_.member_id}, 5);
+  EXPECT_THAT(answer.assignment, testing::EndsWith("\xff\xff\xff\xff"));
 }
 
 TEST_F(MixedGroupTest, AMemberThatOnlySendsHeartbeatsIsRemoved) {
