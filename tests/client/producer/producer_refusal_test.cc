@@ -234,13 +234,14 @@ TEST(ProducerRefusalTest, AProducerThatTheBrokerForgotContinuesWithANewEpoch) {
 TEST(ProducerRefusalTest, LaterRecordsArriveAfterATimeout) {
   ScriptedCluster cluster;
   cluster.AddTopic("orders", 1);
-  std::atomic<bool> refuse = true;
-  cluster.SetFate([&refuse](const ProducedBatch&) {
-    return refuse ? Fate{Fate::Kind::kRefuse, ErrorCode::kNotEnoughReplicas}
-                  : Fate();
+  // An attempt that was in flight at the timeout may arrive at any later time.
+  cluster.SetFate([](const ProducedBatch& batch) {
+    return batch.values.front() != "after"
+               ? Fate{Fate::Kind::kRefuse, ErrorCode::kNotEnoughReplicas}
+               : Fate();
   });
   ProducerOptions options = OptionsFor(cluster);
-  options.delivery_timeout = absl::Milliseconds(300);
+  options.delivery_timeout = absl::Seconds(3);
   const auto producer = Make(options);
   Outcomes outcomes;
   for (int i = 0; i < 10; ++i) {
@@ -258,7 +259,6 @@ TEST(ProducerRefusalTest, LaterRecordsArriveAfterATimeout) {
   for (const auto& [number, outcome] : outcomes.Take(10)) {
     EXPECT_TRUE(is_late(outcome.status())) << outcome.status();
   }
-  refuse = false;
   ASSERT_TRUE(producer->Send(Record("after")).ok());
   const absl::Status flushed = producer->Flush(kPatience);
   ASSERT_TRUE(flushed.ok()) << flushed;
