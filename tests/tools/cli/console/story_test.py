@@ -10,7 +10,7 @@ import uuid
 
 from harness import dev_cluster
 from harness.browser import Browser
-from harness.commands import ask, run, wait_for
+from harness.commands import PATIENCE_S, ask, run, wait_for
 from harness.console import Console
 from harness.sql_topics import consume, produce, produce_malformed
 
@@ -245,6 +245,8 @@ class StoryTest(dev_cluster.ClusterTest):
         value = 'ä123456\n'.encode() * (30 * 2**20 // 9)
         run('barnabas topic create large -r 1 -c max.message.bytes=33000000 && '
             'barnabas produce large -D END', feed=value.decode())
+        # No script runs while the browser lays out 116,000 lines.
+        self.page.driver.set_script_timeout(PATIENCE_S)
         self.page.go(view='record', topic='large', partition=0, offset=0)
         self.page.find('.badge', 'only the first 1 MiB is shown')
         self.assertTrue(value == self.page.download('Download value',
