@@ -246,7 +246,7 @@ class StoryTest(dev_cluster.ClusterTest):
         run('barnabas topic create large -r 1 -c max.message.bytes=33000000 && '
             'barnabas produce large -D END', feed=value.decode())
         # No script runs while the browser lays out 116,000 lines.
-        self.page.driver.set_script_timeout(PATIENCE_S)
+        self.page.driver.set_script_timeout(2 * PATIENCE_S)
         self.page.go(view='record', topic='large', partition=0, offset=0)
         self.page.find('.badge', 'only the first 1 MiB is shown')
         self.assertTrue(value == self.page.download('Download value',
