@@ -111,6 +111,16 @@ class GroupCommandsTest(unittest.TestCase):
         self.assertEqual([1, 1], [len(each['assigned'][0]['partitions'])
                                   for each in self.stable(2)['members']])
 
+    def test_the_assignor_changes_with_the_members(self):
+        self.create(2, 2)
+        old = self.spawn('consume $N -g $N -q --assignor range',
+                         stdout=subprocess.DEVNULL)
+        self.spawn('consume $N -g $N -q --assignor uniform',
+                   stdout=subprocess.DEVNULL)
+        self.assertEqual('range', self.stable(2)['assignor'])
+        self.stop(old)
+        self.assertEqual('uniform', self.stable(1)['assignor'])
+
     def test_a_group_has_settings_before_it_exists(self):
         key = 'consumer.session.timeout.ms'
         run(f'barnabas config set group/$N {key}=1m')
@@ -275,7 +285,6 @@ class GroupCommandsTest(unittest.TestCase):
                             '--assignor range --session-timeout 10m')
         wait_for('the commit', lambda: self.offsets() == [1], PATIENCE_S)
         for case in (
-                ('consume $N -g $N --assignor uniform', 1, 'range'),
                 ('consume $N -g $N --instance-id one --timeout 5s', 5,
                  'UNRELEASED_INSTANCE_ID'),
                 ('consume -r "(" -g $N', 2, 'invalid regular expression'),
