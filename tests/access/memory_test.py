@@ -22,6 +22,10 @@ LIMITED = ("unshare -rm sh -c 'mount -t tmpfs none /sys/fs/cgroup && "
 # Field 2047, which no message has.
 UNKNOWN_FIELD = b'\xf8\x7f\x01'
 
+without_sanitizer = unittest.skipIf(
+    'BARNABAS_SANITIZER' in os.environ,
+    "the sanitizer's own memory exceeds the broker's limit")
+
 
 def write_of(records):
     part = METHODS['Write'][1](batches=[{
@@ -62,6 +66,7 @@ class MemoryTest(unittest.TestCase):
                 self.assertEqual('MESSAGE_TOO_LARGE', self.send(
                     method, UNKNOWN_FIELD * 1_000_001), method)
 
+    @without_sanitizer
     def test_a_response_that_cannot_fit_becomes_smaller(self):
         run('barnabas topic create tiny && '
             'barnabas bench produce tiny --records 1000000 --size 1')
@@ -77,6 +82,7 @@ class MemoryTest(unittest.TestCase):
         self.assertEqual('MESSAGE_TOO_LARGE',
                          self.send('Write', write_of(1_900_000)))
 
+    @without_sanitizer
     def test_outputs_keep_their_memory_and_other_streams_wait_for_it(self):
         run('barnabas topic create input -p 1 && echo | barnabas produce input')
         run("barnabas quota set 'user=<default>' producer_byte_rate=1000")
@@ -111,8 +117,7 @@ class MemoryTest(unittest.TestCase):
         last = next(frame for frame in second if frame.HasField('committed'))
         self.assertFalse(last.committed.HasField('error'), last)
 
-    @unittest.skipIf('BARNABAS_SANITIZER' in os.environ,
-                     "the sanitizer's own memory exceeds the broker's limit")
+    @without_sanitizer
     def test_writes_that_fit_only_alone_are_asked_to_retry(self):
         request = write_of(300_000)
         with concurrent.futures.ThreadPoolExecutor(20) as pool:

@@ -2,6 +2,7 @@
 
 import http.server
 import json
+import os
 import struct
 import subprocess
 import threading
@@ -275,12 +276,14 @@ class StoryTest(dev_cluster.ClusterTest):
 
     def test_one_record_of_a_million_is_found_and_sent_again(self):
         page, driver = self.page, self.page.driver
-        run('barnabas topic create big -p 6 && seq 500000 | barnabas produce '
+        # Programs with a sanitizer need minutes for a million records.
+        half = 50_000 if 'BARNABAS_SANITIZER' in os.environ else 500_000
+        run(f'barnabas topic create big -p 6 && seq {half} | barnabas produce '
             'big && echo wanted | barnabas produce big -H trace=4711 && '
-            'seq 499999 | barnabas produce big')
+            f'seq {half - 1} | barnabas produce big')
         page.go(view='topics')
         page.press('big')
-        page.see('1,000,000', '.stats')
+        page.see(f'{2 * half:,}', '.stats')
         page.press('Load more')
         page.see('100 shown')
         page.press('', 'tbody a')
@@ -289,7 +292,7 @@ class StoryTest(dev_cluster.ClusterTest):
         page.see('100 shown')
         self.assertEqual(100, len({tuple(row) for row in page.rows()}))
         page.fill(search='trace=4711\n')
-        page.see('1,000,000 read, 1 found')
+        page.see(f'{2 * half:,} read, 1 found')
         found = json.loads(run(page.text('.command code')).stdout)
         self.assertEqual([str(found['partition']), found['offset']],
                          page.rows()[0][1:3])
