@@ -17,8 +17,8 @@ _PROTOS = _HERE.parent.parent / 'proto'
 _FILES = ['google/rpc/code.proto', 'google/rpc/status.proto'] + [
     f'barnabas/v1/{name}.proto' for name in (
         'access', 'common', 'error', 'record', 'discovery', 'producer',
-        'consumer', 'groups', 'schemas', 'security', 'topic_admin',
-        'transactions')]
+        'consumer', 'groups', 'queues', 'schemas', 'security',
+        'topic_admin', 'transactions')]
 _CODE = re.compile(r'ERROR_CODE_(\w+) = (\d+) \[[^]]*retry: RETRY_CLASS_(\w+)')
 _TEMPLATE = '''\
 """The codes of error.proto. Written by generate.py; do not edit."""

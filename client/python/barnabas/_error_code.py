@@ -110,6 +110,8 @@ class ErrorCode(enum.IntEnum):
     UNKNOWN_MIRROR = 131
     MIRROR_ALREADY_EXISTS = 132
     WRONG_MIRROR_STATE = 133
+    UNKNOWN_QUEUE = 140
+    LEASE_LOST = 141
 
 
 # After these errors, the same request may succeed later or on another broker.
