@@ -25,9 +25,10 @@ clients have. Times are in seconds, unless a name ends with `_ms`.'''
 # The other names of the package are exceptions and values.
 _CLIENTS = ['Producer', 'AsyncProducer', 'Delivery', 'Transaction', 'Consumer',
             'AsyncConsumer', 'Reader', 'AsyncReader', 'ArrowSource',
-            'Processor', 'AsyncProcessor', 'Admin', 'AsyncAdmin']
+            'Processor', 'AsyncProcessor', 'Worker', 'AsyncWorker', 'Job',
+            'Admin', 'AsyncAdmin']
 # Programs get these from a method, and do not call their constructors.
-_RETURNED = {'Transaction', 'ArrowSource'}
+_RETURNED = {'Transaction', 'ArrowSource', 'Job'}
 _PROTOCOLS = {'__enter__': '`with`', '__aenter__': '`async with`',
               '__iter__': '`for`', '__aiter__': '`async for`',
               '__await__': '`await`',

@@ -1,4 +1,4 @@
-"""Producer, consumer, reader and administration for Barnabas."""
+"""Producer, consumer, reader, worker and administration for Barnabas."""
 
 import pkgutil
 
@@ -35,6 +35,7 @@ from ._offsets import OffsetRange
 from ._partitions import TopicPartition, partition_for_key
 from ._processor import AsyncProcessor, Processor
 from ._producer import AsyncProducer, Producer
+from ._queues import Queue, QueueMember, QueueProgress, UnfinishedRecord
 from ._reader import AsyncReader, Reader
 from ._records import Record
 from ._schemas import Incompatibility, Schema, SchemaVersion
@@ -50,6 +51,7 @@ from ._security import (
 )
 from ._tls import Tls
 from ._transaction import Transaction
+from ._worker import AsyncWorker, Job, Worker
 
 __version__ = '0.2.0'
 
@@ -60,13 +62,14 @@ __path__ = pkgutil.extend_path(__path__, __name__)
 __all__ = [
     'DEFAULT', 'AccessStatus', 'Acl', 'Admin', 'AlreadyExistsError',
     'ArrowSource', 'AsyncAdmin', 'AsyncConsumer', 'AsyncProcessor',
-    'AsyncProducer', 'AsyncReader', 'AuthenticationError', 'BufferFullError',
-    'Caller', 'CommitError', 'Consumer', 'Decision', 'Delivery', 'Denial',
-    'DeserializationError', 'Error', 'ErrorCode', 'Group', 'Incompatibility',
-    'Member', 'NodeDenials', 'NotFoundError', 'OffsetChange', 'OffsetRange',
-    'OffsetReset', 'OutcomeUnknownError', 'Partition', 'PartitionLag',
-    'Password', 'PermissionDeniedError', 'Processor', 'Producer', 'Quota',
+    'AsyncProducer', 'AsyncReader', 'AsyncWorker', 'AuthenticationError',
+    'BufferFullError', 'Caller', 'CommitError', 'Consumer', 'Decision',
+    'Delivery', 'Denial', 'DeserializationError', 'Error', 'ErrorCode', 'Group',
+    'Incompatibility', 'Job', 'Member', 'NodeDenials', 'NotFoundError',
+    'OffsetChange', 'OffsetRange', 'OffsetReset', 'OutcomeUnknownError',
+    'Partition', 'PartitionLag', 'Password', 'PermissionDeniedError',
+    'Processor', 'Producer', 'Queue', 'QueueMember', 'QueueProgress', 'Quota',
     'Reader', 'Rebalance', 'Receipt', 'Record', 'Schema', 'SchemaVersion',
     'Tls', 'TlsError', 'TokenFile', 'Topic', 'TopicPartition', 'Transaction',
-    'UnavailableError', 'partition_for_key',
+    'UnavailableError', 'UnfinishedRecord', 'Worker', 'partition_for_key',
 ]

@@ -1,4 +1,4 @@
-"""Admin and AsyncAdmin: topics, groups, schemas, access rules and quotas."""
+"""Admin and AsyncAdmin: topics, groups, queues, schemas, access and quotas."""
 
 import asyncio
 import contextlib
@@ -7,7 +7,7 @@ import functools
 from collections.abc import Callable, Coroutine, Iterable, Mapping, Sequence
 from typing import Any, Concatenate, ParamSpec, TypeVar
 
-from . import _errors, _offsets, _schemas, _security
+from . import _errors, _offsets, _queues, _schemas, _security
 from ._api import (
     Message,
     Position,
@@ -23,6 +23,7 @@ from ._login import Credential
 from ._offsets import OffsetRange
 from ._partitions import TopicPartition
 from ._process import EngineSlot
+from ._queues import Queue
 from ._schemas import Incompatibility, Schema, SchemaVersion
 from ._security import (
     AccessStatus,
@@ -107,7 +108,7 @@ class PartitionLag:
 
 @dataclasses.dataclass(frozen=True)
 class OffsetChange:
-    """The committed offset of a partition before and after a reset."""
+    """The offset of a group or queue in a partition, around a reset."""
     old_offset: int | None
     new_offset: int
 
@@ -131,8 +132,24 @@ def _key(item: Message) -> TopicPartition:
     return TopicPartition(item.topic, item.partition)
 
 
+def _check_results(results: Sequence[Message],
+                   name: Callable[[int], str]) -> None:
+    """Raises the first error of a change. `name` describes an index."""
+    for index, result in enumerate(results):
+        if not (error := _errors.from_item(result)):
+            continue
+        if error.code in _errors.IN_DOUBT:
+            raise _errors.outcome_unknown(error, 'the change')
+        if len(results) == 1:
+            raise error
+        failed = sum(each.HasField('error') for each in results)
+        raise type(error)(
+            error.code, f'{failed} of {len(results)} items were refused; '
+            f'at {name(index)}: {error.message}', error.hint)
+
+
 class Admin:
-    """Manages topics, groups, offsets, schemas, access rules and quotas.
+    """Manages topics, groups, queues, schemas, access rules and quotas.
 
     It is thread-safe. Each call retries on other brokers for `timeout` seconds.
     A change whose answer is lost raises OutcomeUnknownError.
@@ -338,6 +355,89 @@ class Admin:
         """Removes a member, given its member id or its instance id."""
         self._change_group('RemoveMember', group, member=member)
 
+    # Queues.
+
+    def _change_queue(self, method: str, queue: str, **fields: Any) -> Message:
+        # As for a group, a read waits for the coordinator.
+        with contextlib.suppress(PermissionDeniedError):
+            self._read('Queues/DescribeQueue', queue=queue)
+        return self._change('Queues/' + method, queue=queue, **fields)
+
+    def create_queue(self, queue: str, topics: str | Sequence[str] = (), *,
+                     settings: Settings | None = None) -> None:
+        """Creates a queue and its dead-letter topic.
+
+        If the queue exists, it adds the topics and changes the settings.
+        """
+        encoded = {each['key']: each['value']
+                   for each in _encode_settings(settings or {})}
+        if None in encoded.values():
+            raise ValueError('a setting is None; pass its value')
+        # Like a read, this call can be repeated.
+        self._read('Queues/CreateQueue', queue=queue, settings=encoded,
+                   topics=[topics] if isinstance(topics, str) else topics)
+
+    def list_queues(self) -> list[str]:
+        """Returns all names. Raises if a coordinator does not answer."""
+        names: list[str] = []
+        while True:
+            page = self._read('Queues/ListQueues',
+                              after=names[-1] if names else '')
+            if page.errors:
+                raise _errors.from_message(page.errors[0])
+            names += [queue.name for queue in page.queues]
+            if not page.more:
+                return names
+
+    def describe_queue(self, queue: str, *, records_max: int = 0) -> Queue:
+        """Returns the settings and the progress, or raises NotFoundError.
+
+        It lists up to `records_max` unfinished records of each partition.
+        """
+        return _queues.decode_queue(self._read(
+            'Queues/DescribeQueue', queue=queue, records_max=records_max))
+
+    def reset_queue(
+            self, queue: str, topic: str | None = None, *, to: Position,
+            partitions: Iterable[int] | None = None,
+            dry_run: bool = False) -> dict[TopicPartition, OffsetChange]:
+        """Finishes the records before `to`, and delivers all later ones anew.
+
+        It ends all leases. `to='end'` discards everything that is left to do.
+        """
+        if topic is None and partitions is not None:
+            raise ValueError('partitions needs a topic')
+        if topic == '':
+            raise ValueError('topic is empty; leave it out to select all')
+        fields = {'position': encode_position(to),
+                  **_encode_partitions(topic or '', partitions)}
+        if dry_run:
+            found = self._read('Queues/ResetQueue', queue=queue, dry_run=True,
+                               **fields).partitions
+        else:
+            found = self._change_queue('ResetQueue', queue, **fields).partitions
+        _check_results(found, lambda index: '{}/{}'.format(*_key(found[index])))
+        return {_key(each): OffsetChange(each.old_offset, each.new_offset)
+                for each in found}
+
+    def requeue(self, queue: str, topic: str, partition: int,
+                offsets: Iterable[int]) -> int:
+        """Has up to 1,000 finished records delivered again, only in this queue.
+
+        Returns how many of them were finished.
+        """
+        if not (wanted := list(offsets)):
+            return 0
+        results = self._change_queue(
+            'Requeue', queue, topic={'name': topic}, partition=partition,
+            offsets=wanted).results
+        _check_results(results, lambda index: f'offset {wanted[index]}')
+        return sum(not each.already_unfinished for each in results)
+
+    def delete_queue(self, queue: str) -> None:
+        """Deletes its progress and settings. Topics and dead letters remain."""
+        self._change_queue('DeleteQueue', queue)
+
     # The schema registry.
 
     def register_schema(self, subject: str, schema: Schema) -> SchemaVersion:
@@ -405,17 +505,7 @@ class Admin:
     def _change_access(self, method: str, **fields: Any) -> Message:
         """Returns the results of all items, or raises the first error."""
         results = self._change('Security/' + method, **fields).results
-        for index, result in enumerate(results):
-            if not (error := _errors.from_item(result)):
-                continue
-            if error.code in _errors.IN_DOUBT:
-                raise _errors.outcome_unknown(error, 'the change')
-            if len(results) == 1:
-                raise error
-            failed = sum(each.HasField('error') for each in results)
-            raise type(error)(
-                error.code, f'{failed} of {len(results)} items were refused; '
-                f'at index {index}: {error.message}', error.hint)
+        _check_results(results, 'index {}'.format)
         return results
 
     def who_am_i(self) -> Caller:
@@ -625,6 +715,12 @@ class AsyncAdmin:
     delete_offsets = _in_thread(Admin.delete_offsets)
     delete_group = _in_thread(Admin.delete_group)
     remove_member = _in_thread(Admin.remove_member)
+    create_queue = _in_thread(Admin.create_queue)
+    list_queues = _in_thread(Admin.list_queues)
+    describe_queue = _in_thread(Admin.describe_queue)
+    reset_queue = _in_thread(Admin.reset_queue)
+    requeue = _in_thread(Admin.requeue)
+    delete_queue = _in_thread(Admin.delete_queue)
     register_schema = _in_thread(Admin.register_schema)
     check_schema = _in_thread(Admin.check_schema)
     get_schema = _in_thread(Admin.get_schema)

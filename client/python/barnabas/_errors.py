@@ -32,7 +32,7 @@ class Error(Exception):
 
 
 class NotFoundError(Error):
-    """The topic, partition, group, member, user or schema does not exist."""
+    """The topic, partition, group, queue, member, user or schema is absent."""
 
 
 class AlreadyExistsError(Error):
@@ -56,7 +56,7 @@ class BufferFullError(Error):
 
 
 class CommitError(Error):
-    """A commit was not confirmed. The records may be delivered again."""
+    """A commit or settlement was not confirmed. Records may come again."""
 
 
 class DeserializationError(Error):
@@ -82,6 +82,7 @@ _CLASSES: dict[ErrorCode, type[Error]] = {
     ErrorCode.UNKNOWN_TOPIC: NotFoundError,
     ErrorCode.UNKNOWN_PARTITION: NotFoundError,
     ErrorCode.UNKNOWN_GROUP: NotFoundError,
+    ErrorCode.UNKNOWN_QUEUE: NotFoundError,
     ErrorCode.UNKNOWN_MEMBER: NotFoundError,
     ErrorCode.TOPIC_ALREADY_EXISTS: AlreadyExistsError,
     ErrorCode.UNKNOWN_USER: NotFoundError,

@@ -69,6 +69,17 @@ class TlsTest(unittest.TestCase):
                       tls=self.tls) as consumer:
             self.assertEqual(b'one', next(iter(consumer)).value)
 
+    def test_a_worker(self):
+        with Admin(self.address, tls=self.tls) as admin:
+            admin.create_topic('jobs')
+            admin.create_queue('workers', 'jobs')
+        with Producer(self.address, tls=self.tls) as producer:
+            producer.send('jobs', 'one')
+        with (barnabas.Worker(self.address, 'workers', tls=self.tls) as worker,
+              next(iter(worker)) as job):
+            pass
+        self.assertEqual((b'one', None), (job.value, job.error))
+
     def test_the_port_of_kafka_is_named(self):
         with (self.assertRaisesRegex(barnabas.UnavailableError, 'Kafka'),
               Admin(dev_cluster.kafka_bootstrap(), tls=self.tls) as admin):
