@@ -19,6 +19,7 @@
 #include "proto/kafka/offset_messages.h"
 #include "proto/kafka/record_messages.h"
 #include "proto/kafka/security_messages.h"
+#include "proto/kafka/share_messages.h"
 #include "proto/kafka/topic_messages.h"
 #include "proto/kafka/transaction_messages.h"
 #include "tests/fuzz/fuzz_input.h"
@@ -70,6 +71,7 @@ constexpr RequestCheck kChecks[] = {
     kCheck<AlterConfigsRequest>,
     kCheck<AlterPartitionReassignmentsRequest>,
     kCheck<AlterReplicaLogDirsRequest>,
+    kCheck<AlterShareGroupOffsetsRequest>,
     kCheck<AlterUserScramCredentialsRequest>,
     kCheck<ApiVersionsRequest>,
     kCheck<ConsumerGroupDescribeRequest>,
@@ -80,6 +82,7 @@ constexpr RequestCheck kChecks[] = {
     kCheck<DeleteAclsRequest>,
     kCheck<DeleteGroupsRequest>,
     kCheck<DeleteRecordsRequest>,
+    kCheck<DeleteShareGroupOffsetsRequest>,
     kCheck<DeleteTopicsRequest>,
     kCheck<DescribeAclsRequest>,
     kCheck<DescribeClientQuotasRequest>,
@@ -89,6 +92,7 @@ constexpr RequestCheck kChecks[] = {
     kCheck<DescribeLogDirsRequest>,
     kCheck<DescribeProducersRequest>,
     kCheck<DescribeQuorumRequest>,
+    kCheck<DescribeShareGroupOffsetsRequest>,
     kCheck<DescribeTopicPartitionsRequest>,
     kCheck<DescribeTransactionsRequest>,
     kCheck<DescribeUserScramCredentialsRequest>,
@@ -114,6 +118,10 @@ constexpr RequestCheck kChecks[] = {
     kCheck<ProduceRequest>,
     kCheck<SaslAuthenticateRequest>,
     kCheck<SaslHandshakeRequest>,
+    kCheck<ShareAcknowledgeRequest>,
+    kCheck<ShareFetchRequest>,
+    kCheck<ShareGroupDescribeRequest>,
+    kCheck<ShareGroupHeartbeatRequest>,
     kCheck<SyncGroupRequest>,
     kCheck<TxnOffsetCommitRequest>,
     kCheck<WriteTxnMarkersRequest>,

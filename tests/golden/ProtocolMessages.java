@@ -11,6 +11,7 @@ import java.util.StringJoiner;
 import java.util.TreeMap;
 import org.apache.kafka.common.Uuid;
 import org.apache.kafka.common.message.FetchResponseData;
+import org.apache.kafka.common.message.ShareFetchResponseData;
 import org.apache.kafka.common.protocol.ApiKeys;
 import org.apache.kafka.common.protocol.ByteBufferAccessor;
 import org.apache.kafka.common.protocol.Message;
@@ -27,7 +28,7 @@ public class ProtocolMessages {
   static final int[] KEYS = {0, 1, 2, 3, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17,
       18, 19, 20, 21, 22, 23, 24, 25, 26, 27, 28, 29, 30, 31, 32, 33, 34, 35,
       36, 37, 42, 43, 44, 45, 46, 47, 48, 49, 50, 51, 55, 60, 61, 65, 66, 68,
-      69, 74, 75};
+      69, 74, 75, 76, 77, 78, 79, 90, 91, 92};
 
   enum Sample { DISTINCT, UNKNOWN_TAGS, DEFAULTS, NULL_VALUES, NULL_ARRAYS }
 
@@ -51,6 +52,10 @@ public class ProtocolMessages {
     var message = (Message) javaType.getConstructor().newInstance();
     // Barnabas has this default, because librdkafka fails on null.
     if (message instanceof FetchResponseData.PartitionData partition) {
+      partition.setRecords(MemoryRecords.EMPTY);
+    }
+    // Kafka's default is null, which no version permits.
+    if (message instanceof ShareFetchResponseData.PartitionData partition) {
       partition.setRecords(MemoryRecords.EMPTY);
     }
     var text = new StringJoiner(",", "{", "}");

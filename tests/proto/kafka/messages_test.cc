@@ -24,6 +24,7 @@
 #include "proto/kafka/offset_messages.h"
 #include "proto/kafka/record_messages.h"
 #include "proto/kafka/security_messages.h"
+#include "proto/kafka/share_messages.h"
 #include "proto/kafka/topic_messages.h"
 #include "proto/kafka/transaction_messages.h"
 
@@ -206,6 +207,13 @@ std::map<std::string, Subject> Subjects() {
   add(DescribeUserScramCredentialsRequest(),
       DescribeUserScramCredentialsResponse());
   add(AlterUserScramCredentialsRequest(), AlterUserScramCredentialsResponse());
+  add(ShareGroupHeartbeatRequest(), ShareGroupHeartbeatResponse());
+  add(ShareGroupDescribeRequest(), ShareGroupDescribeResponse());
+  add(ShareFetchRequest(), ShareFetchResponse());
+  add(ShareAcknowledgeRequest(), ShareAcknowledgeResponse());
+  add(DescribeShareGroupOffsetsRequest(), DescribeShareGroupOffsetsResponse());
+  add(AlterShareGroupOffsetsRequest(), AlterShareGroupOffsetsResponse());
+  add(DeleteShareGroupOffsetsRequest(), DeleteShareGroupOffsetsResponse());
   return subjects;
 }
 
