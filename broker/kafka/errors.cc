@@ -27,7 +27,8 @@ ApiKind KindOfApi(const kafka::Api& api) {
   if (name == "Produce") return ApiKind::kProduce;
   if (name == "Fetch") return ApiKind::kFetch;
   if (name == "ListOffsets" || name == "OffsetForLeaderEpoch" ||
-      name == "DeleteRecords" || name == "DescribeProducers")
+      name == "DeleteRecords" || name == "DescribeProducers" ||
+      name == "ShareFetch" || name == "ShareAcknowledge")
     return ApiKind::kLookup;
   if (name == "InitProducerId") return ApiKind::kProducerId;
   if (name == "FindCoordinator") return ApiKind::kFindCoordinator;
@@ -200,7 +201,9 @@ kafka::Error KafkaErrorOf(ErrorCode code, const kafka::Api& api,
     case ErrorCode::kUnknownGroup:
       return Error::kGroupIdNotFound;
     case ErrorCode::kInconsistentGroupProtocol:
-      return Error::kInconsistentGroupProtocol;
+      return api.name.find("Share") != api.name.npos
+                 ? Error::kGroupIdNotFound
+                 : Error::kInconsistentGroupProtocol;
 
     // After an aborted batch, clients abort, which tells whether they may go
     // on.
@@ -227,6 +230,10 @@ kafka::Error KafkaErrorOf(ErrorCode code, const kafka::Api& api,
       return api.name == "DescribeTransactions"
                  ? Error::kTransactionalIdNotFound
                  : Error::kInvalidProducerIdMapping;
+    case ErrorCode::kUnknownQueue:
+      return Error::kGroupIdNotFound;
+    case ErrorCode::kLeaseLost:
+      return Error::kInvalidRecordState;
     case ErrorCode::kInternal:
     case ErrorCode::kUnknownMirror:
     case ErrorCode::kMirrorAlreadyExists:

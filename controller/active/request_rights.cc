@@ -35,9 +35,18 @@ absl::Status CheckItem(const planner::PlanContext& context,
 
 absl::Status CheckItem(const planner::PlanContext& context,
                        const v1::AlterConfig& item) {
-  return access::Check(context.image.rules(), context.caller,
-                       v1::OPERATION_ALTER_CONFIGS,
-                       view::ResourceOf(item.scope()));
+  absl::Status allowed = access::Check(context.image.rules(), context.caller,
+                                       v1::OPERATION_ALTER_CONFIGS,
+                                       view::ResourceOf(item.scope()));
+  // Brokers write the dead letters with their own rights.
+  for (const v1::SettingValue& setting : item.settings()) {
+    if (allowed.ok() && !setting.value().empty() &&
+        setting.key() == "errors.deadletterqueue.topic.name")
+      allowed =
+          access::Check(context.image.rules(), context.caller,
+                        v1::OPERATION_WRITE, access::Topic(setting.value()));
+  }
+  return allowed;
 }
 
 }  // namespace barnabas::active

@@ -11,6 +11,7 @@
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
 #include "metadata/config/quantity.h"
+#include "metadata/config/start_rule.h"
 #include "metadata/image/features.h"
 #include "metadata/image/scope_name.h"
 #include "proto/types/error.h"
@@ -264,6 +265,12 @@ absl::StatusOr<std::string> CanonicalValue(const Setting& setting,
   }
   if (setting.key == "schema.subjects")
     RETURN_IF_ERROR(CheckSubjects(setting, text));
+  if (setting.key == kStartRuleKey && !ParseStartRule(text).has_value()) {
+    return Fault(absl::StrCat("setting \"", setting.key, "\": \"", AsAbsl(text),
+                              "\" is not earliest, latest, or by_duration: "
+                              "with a duration such as PT1H or P2DT30M"),
+                 SettingDetail{setting.key, std::string(text), ""});
+  }
   if (setting.key.ends_with(".throttled.replicas") && !IsReplicaList(text)) {
     return Fault(absl::StrCat("setting \"", setting.key, "\": \"", AsAbsl(text),
                               "\" is neither * nor a list of PARTITION:BROKER"),

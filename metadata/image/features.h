@@ -29,6 +29,7 @@
 //             13: mirrors
 //             14: settings of groups. Members with different protocols and
 //                 assignors share a group
+//             15: queues and their settings
 //
 // A feature has level 1 until it is raised, and a node that lists no features
 // supports level 1.
@@ -73,8 +74,10 @@ inline constexpr int32_t kSchemasLevel = 12;
 inline constexpr int32_t kMirrorsLevel = 13;
 // The level that settings of groups, and groups of mixed members, require.
 inline constexpr int32_t kMixedGroupsLevel = 14;
+// The level that queues require.
+inline constexpr int32_t kQueuesLevel = 15;
 // The level of new clusters, and the highest one.
-inline constexpr int32_t kReleasedLevel = 14;
+inline constexpr int32_t kReleasedLevel = 15;
 
 using FeatureRanges = std::vector<FeatureRange>;
 using FeatureRangeList =

@@ -98,8 +98,12 @@ enum class Error : int16_t {
   kMismatchedEndpointType = 114,
   kUnsupportedEndpointType = 115,
   kTransactionAbortable = 120,
+  kInvalidRecordState = 121,
+  kShareSessionNotFound = 122,
+  kInvalidShareSessionEpoch = 123,
   kInvalidRegularExpression = 128,
   kRebootstrapRequired = 129,
+  kShareSessionLimitReached = 133,
 };
 
 }  // namespace barnabas::kafka

@@ -270,6 +270,10 @@ constexpr ErrorAttributes kTable[] = {
     {ErrorCode::kWrongMirrorState, "WRONG_MIRROR_STATE",
      absl::StatusCode::kFailedPrecondition, ErrorScope::kCall,
      RetryClass::kNever},
+    {ErrorCode::kUnknownQueue, "UNKNOWN_QUEUE", absl::StatusCode::kNotFound,
+     ErrorScope::kCall, RetryClass::kNever},
+    {ErrorCode::kLeaseLost, "LEASE_LOST", absl::StatusCode::kAborted,
+     ErrorScope::kRecord, RetryClass::kNever},
 };
 
 }  // namespace

@@ -123,6 +123,8 @@ enum class ErrorCode : int32_t {
   kUnknownMirror = 131,
   kMirrorAlreadyExists = 132,
   kWrongMirrorState = 133,
+  kUnknownQueue = 140,
+  kLeaseLost = 141,
 };
 
 // What an error affects.

@@ -85,7 +85,7 @@ def all_messages(name):
     """The generated messages of the package, for the precompiled header.
 
     Args:
-      name: the target. It must follow the last barnabas_proto.
+      name: the target. It has the messages of the barnabas_proto above it.
     """
     native.filegroup(
         name = name,
