@@ -9,7 +9,7 @@ DEFINITIONS = 'docs/internals/invariants.md'
 
 _ROW = re.compile(r'^\| ([A-Z]\d{1,2}) \|', re.M)
 # One letter for the topic and a number: R1, S12. P50 to P99 are percentiles.
-_NAME = re.compile(r'\b(?!P[5-9]\d\b)([CGILPRS]\d{1,2})\b')
+_NAME = re.compile(r'\b(?!P[5-9]\d\b)([CGILPQRS]\d{1,2})\b')
 
 
 def defined(text: str) -> frozenset[str]:

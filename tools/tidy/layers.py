@@ -54,9 +54,14 @@ LAYERS = [
     Layer('broker/kafka/',
           ('broker/kafka/', 'broker/requests/',
            'broker/authentication/', 'broker/coordinator/',
-           'broker/group/', 'broker/partition/', 'broker/transaction/',
-           'metadata/', 'storage/') +
+           'broker/dispatch/', 'broker/group/', 'broker/partition/',
+           'broker/queue/', 'broker/transaction/', 'metadata/', 'storage/') +
           _TYPES + _MESSAGES),
+    # Queues, without gRPC.
+    Layer('broker/dispatch/',
+          ('broker/dispatch/', 'broker/coordinator/', 'broker/group/',
+           'broker/partition/', 'broker/queue/', 'broker/requests/',
+           'metadata/', 'storage/') + _TYPES + _MESSAGES),
     # It calls other brokers with gRPC, but serves no call itself.
     Layer('broker/routing/',
           ('broker/', 'client/rpc/', 'metadata/', 'storage/') + _TYPES +
@@ -68,7 +73,10 @@ LAYERS = [
     Layer('broker/partition/core/',
           ('broker/partition/core/', 'metadata/') + _TYPES + _MESSAGES),
     Layer('broker/group/',
-          ('broker/group/', 'broker/table/', 'metadata/') + _TYPES +
+          ('broker/group/', 'broker/queue/', 'broker/table/', 'metadata/') +
+          _TYPES + _MESSAGES),
+    Layer('broker/queue/',
+          ('broker/queue/', 'broker/table/', 'metadata/') + _TYPES +
           _MESSAGES),
     Layer('broker/transaction/',
           ('broker/transaction/', 'broker/table/', 'metadata/') + _TYPES +
@@ -109,7 +117,7 @@ LAYERS = [
 ]
 
 PURE_FOLDERS = ('metadata/', 'broker/partition/core/', 'broker/group/',
-                'broker/table/', 'broker/transaction/',
+                'broker/queue/', 'broker/table/', 'broker/transaction/',
                 'controller/planner/')
 
 # Headers that pure functions do not need.

@@ -1,0 +1,52 @@
+// QueueSettings: the effective settings of one queue.
+#ifndef BARNABAS_BROKER_QUEUE_QUEUE_SETTINGS_H_
+#define BARNABAS_BROKER_QUEUE_QUEUE_SETTINGS_H_
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+
+#include "absl/status/status.h"
+#include "metadata/config/start_rule.h"
+#include "metadata/image/cluster_image.h"
+
+namespace barnabas::queue {
+
+inline constexpr char kDeadLetterTopicKey[] =
+    "errors.deadletterqueue.topic.name";
+// The setting of a topic that may get dead letters.
+inline constexpr char kTakesDeadLettersKey[] =
+    "errors.deadletterqueue.group.enable";
+
+struct QueueSettings {
+  config::StartRule start = {};
+  bool read_committed = false;
+  int32_t lease_ms = 0;
+  int32_t deliveries_max = 0;
+  // In one partition.
+  int32_t leased_max = 0;
+  // Whether Kafka's clients may extend a lease.
+  bool renews = true;
+  int32_t backoff_ms_min = 0;
+  int32_t backoff_ms_max = 0;
+  bool ordered = false;
+  // Empty if there is none.
+  std::string dead_letter_topic = {};
+  bool copies_records = false;
+};
+
+QueueSettings SettingsOf(const image::ClusterImage& image,
+                         std::string_view queue);
+
+// Whether a setting of the scope `group` is for queues.
+bool IsQueueSetting(std::string_view key);
+
+// Says why the topic cannot take dead letters: UNKNOWN_TOPIC, INVALID_SETTING.
+absl::Status CheckDeadLetterTopic(const image::ClusterImage& image,
+                                  const std::string& topic);
+// The error for a dead-letter topic that the queue also reads.
+absl::Status ReadsOwnDeadLetters(const std::string& topic);
+
+}  // namespace barnabas::queue
+
+#endif  // BARNABAS_BROKER_QUEUE_QUEUE_SETTINGS_H_
