@@ -211,6 +211,7 @@ void Coordinator::Call(PartitionIndex index,
 void Coordinator::Serve(std::shared_ptr<const transaction::Call> call,
                         TransactionDone done) {
   OnMetadataChanged();
+  if (call->has_subject()) return ServeSubject(*call, std::move(done));
   absl::Status ready = CheckSupported(metadata_.image, kTransactionState);
   // The caller has newer metadata.
   if (call->has_mark() && !ready.ok()) ready = CoordinatorNotAvailable(ready);
@@ -228,6 +229,28 @@ void Coordinator::Serve(std::shared_ptr<const transaction::Call> call,
   if (target.internal == &kGroupState)
     return pass(groups_.Find<Shard>(target.partition));
   pass(transactions_.Find<TransactionShard>(target.partition));
+}
+
+void Coordinator::ServeSubject(const transaction::Call& call,
+                               TransactionDone done) {
+  // The caller has checked the level, so this broker is behind or starts.
+  const absl::Status ready =
+      image::RequireLevel(metadata_.image, image::kQueuesLevel, "a queue");
+  if (!ready.ok()) {
+    return done(MakeError(ErrorCode::kBrokerNotAvailable,
+                          absl::StrCat("broker ", deps_.self.value(),
+                                       " lacks the newest metadata"),
+                          "try again in a moment"));
+  }
+  if (call.subject().subject() != SubjectCall::SUBJECT_QUEUE_COORDINATOR)
+    return router_.Serve(call.subject(), std::move(done));
+  if (!ended_.ok()) return done(ended_);
+  const auto shard = Find(TargetOf(metadata_.image, call).partition);
+  if (!shard.ok()) return done(shard.status());
+  auto request = std::make_shared<group::QueueCall>();
+  if (!request->ParseFromString(call.subject().body()))
+    return done(MalformedPeerMessage());
+  (*shard)->Call(std::move(request), std::move(done));
 }
 
 void Coordinator::AppendMarker(const transaction::Call& call,

@@ -27,9 +27,9 @@
 #include "absl/status/statusor.h"
 #include "barnabas/internal/v1/controller.pb.h"
 #include "broker/coordinator/offset_applier.h"
+#include "broker/coordinator/peer_router.h"
 #include "broker/coordinator/shard.h"
 #include "broker/coordinator/shard_set.h"
-#include "broker/coordinator/transaction_router.h"
 #include "broker/coordinator/transaction_shard.h"
 #include "broker/group/group_core.h"
 #include "broker/partition/clock_watch.h"
@@ -82,12 +82,13 @@ class Coordinator {
   void Call(PartitionIndex index,
             std::shared_ptr<const group::KafkaRequest> request,
             KafkaCallDone done);
-  // Answers a call of a transaction, if this broker is its receiver. The marker
+  // Answers a call of PeerRouter, if this broker is its receiver. The marker
   // for a partition is one of them.
   void Serve(std::shared_ptr<const transaction::Call> call,
              TransactionDone done);
   // Takes such calls to any broker.
   TransactionCalls* transactions() { return &router_; }
+  PeerRouter* peers() { return &router_; }
   // Present and later calls of Kafka's clients and of transactions fail,
   // because the broker stops.
   void EndKafkaCalls();
@@ -106,6 +107,7 @@ class Coordinator {
   void WatchComparisons();
   // Returns the shard if it accepts requests.
   absl::StatusOr<std::shared_ptr<Shard>> Find(PartitionIndex index);
+  void ServeSubject(const transaction::Call& call, TransactionDone done);
   void AppendMarker(const transaction::Call& call,
                     const TransactionDone& done) const;
 
@@ -115,7 +117,7 @@ class Coordinator {
   env::Gauge* const session_count_;
 
   OffsetApplier applier_;
-  TransactionRouter router_;
+  PeerRouter router_;
   group::GroupCore::Metadata metadata_;
   transaction::TransactionCore::Metadata transaction_metadata_;
   // The number of partitions of every topic, to detect changes.

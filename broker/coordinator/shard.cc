@@ -128,6 +128,12 @@ void Shard::Call(std::shared_ptr<const transaction::Call> call,
       });
 }
 
+void Shard::Call(std::shared_ptr<const group::QueueCall> call,
+                 TransactionDone done) {
+  transaction_calls_[++last_call_] = std::move(done);
+  Enqueue(group::GroupCore::QueueCalled{last_call_, std::move(call)});
+}
+
 void Shard::OnAdmitted(group::CallId id,
                        const std::shared_ptr<const transaction::Call>& call,
                        const absl::StatusOr<transaction::Answer>& answer) {

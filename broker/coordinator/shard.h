@@ -87,6 +87,8 @@ class Shard final : public LogRounds {
   // Takes a `stage` or a `mark`, and checks the availability itself.
   void Call(std::shared_ptr<const transaction::Call> call,
             TransactionDone done);
+  // It requires the availability.
+  void Call(std::shared_ptr<const group::QueueCall> call, TransactionDone done);
   void EndOverdueCalls() override;
 
   // Ends all sessions and calls with `error`.

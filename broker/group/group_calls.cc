@@ -51,6 +51,7 @@ void GroupCore::On(const Called& event) {
       RETURN_IF_ERROR(CheckExistingGroupName(request.group()));
       if (!Use(request.group()).exists())
         RETURN_IF_ERROR(CheckGroupName(request.group()));
+      RETURN_IF_ERROR(CheckNoQueue(Use(request.group())));
       // The call sees the effects of the earlier events of this round.
       Settle(Use(request.group()));
     }

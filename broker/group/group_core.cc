@@ -69,12 +69,14 @@ absl::StatusOr<std::optional<std::vector<Batch>>> GroupCore::Plan(
   now_ = now;
   if (!std::exchange(staged_loaded_, true)) staged_.Load();
   if (topics_changed) {
+    queues_.OnTopicsChanged();
     for (auto& [name, group] : groups_)
       Use(name).OnTopicsChanged(metadata_.image);
   }
   const bool tick = now.monotonic - last_tick_ >= kTick / 2;
   if (tick) {
     last_tick_ = now.monotonic;
+    queues_.Sweep(metadata_.image, now_);
     Sweep();
   }
   HandleQueue();
@@ -95,6 +97,8 @@ void GroupCore::HandleQueue() {
     if (table_.bytes() + subscription_bytes >= kRoundBytes) return;
     // A deletion reads the table, which lacks the records of this round.
     if (table_.bytes() > 0 && Deletes(queue_.front().event)) return;
+    const auto* called = std::get_if<QueueCalled>(&queue_.front().event);
+    if (called != nullptr && queues_.NeedsNextRound(*called->request)) return;
     const Queued next = std::move(queue_.front());
     queue_.pop_front();
     subscription_bytes += static_cast<int64_t>(SubscriptionBytes(next.event));
@@ -128,6 +132,7 @@ void GroupCore::EndRound() {
     if (groups_.at(name).idle()) groups_.erase(name);
   }
   active_groups_ = groups_.size();
+  queues_.EndRound();
 }
 
 Group& GroupCore::Use(const std::string& name) {
@@ -187,6 +192,7 @@ absl::StatusOr<int32_t> GroupCore::DeleteOffsets(
 }
 
 void GroupCore::ExtendTimeouts(absl::Duration by) {
+  queue_members_.ExtendTimeouts(by);
   for (auto& [name, group] : groups_) {
     for (auto& [id, member] : group.members()) {
       member.expires += by;
@@ -202,6 +208,7 @@ void GroupCore::RemoveOverdueMembers() {
   // The heartbeat of a member may still be in the queue.
   const absl::Duration handled_until =
       queue_.empty() ? now_.monotonic : queue_.front().arrived;
+  queue_members_.Expire(handled_until);
   const auto is_over = [&](const std::optional<absl::Duration>& deadline) {
     return deadline.has_value() && *deadline <= handled_until;
   };

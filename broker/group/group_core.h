@@ -1,4 +1,5 @@
-// GroupCore: decides for all groups in one partition of __consumer_offsets.
+// GroupCore: decides for all groups and queues in one partition of
+// __consumer_offsets.
 //
 // It works in rounds, one at a time. Events may be queued at any moment.
 //
@@ -35,6 +36,8 @@
 #include "broker/group/group_offsets.h"
 #include "broker/group/group_table.h"
 #include "broker/group/kafka_request.h"
+#include "broker/group/queue_members.h"
+#include "broker/group/queue_store.h"
 #include "broker/group/staged_offsets.h"
 #include "metadata/image/cluster_image.h"
 
@@ -94,8 +97,13 @@ class GroupCore {
     std::shared_ptr<const internal::v1::TransactionCall> request;
     TransactionNumber number;
   };
+  // Its answer is the body of one in Replies::transactions.
+  struct QueueCalled {
+    CallId call = 0;
+    std::shared_ptr<const QueueCall> request;
+  };
   using Event = std::variant<Joined, Received, Closed, Called, KafkaCalled,
-                             TransactionCalled>;
+                             TransactionCalled, QueueCalled>;
 
   struct Metadata {
     // It must be at least as new as the image of any earlier coordinator.
@@ -260,11 +268,27 @@ class GroupCore {
                      const kafka::ConsumerGroupHeartbeatRequest& request);
   void AnswerHeartbeats();
 
+  // The calls of queues, in queue_calls.cc.
+  void On(const QueueCalled& event);
+  absl::StatusOr<QueueAnswer> Answer(const QueueCall& call);
+  absl::StatusOr<QueueAnswer> AnswerHeartbeat(const QueueCall& call);
+  QueueAnswer ListQueues(const v1::ListQueuesRequest& request);
+  absl::StatusOr<internal::v1::QueueValue> FindQueue(const std::string& name);
+  // Returns whether the queue was missing.
+  absl::StatusOr<bool> CreateQueue(const std::string& name,
+                                   const TopicNames& topics);
+  absl::Status DeleteQueue(const std::string& name);
+  // A name belongs either to a group or to a queue.
+  absl::Status CheckNoQueue(const Group& group);
+  absl::Status CheckNoGroup(const std::string& name);
+
   const BrokerId self_;
 
   GroupTable table_;
   StagedOffsets staged_{&table_};
   bool staged_loaded_ = false;
+  QueueStore queues_{&table_};
+  QueueMembers queue_members_;
   uint64_t seed_;
   std::deque<Queued> queue_;
   std::map<std::string, Group> groups_;

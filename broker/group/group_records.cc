@@ -50,8 +50,11 @@ std::optional<bool> HasName(RecordType type) {
   switch (type) {
     case RecordType::kClassic:
     case RecordType::kGroup:
+    case RecordType::kQueue:
     case RecordType::kTargetEpoch:
       return false;
+    case RecordType::kProgress:
+    case RecordType::kProgressRow:
     case RecordType::kOffset:
     case RecordType::kMember:
     case RecordType::kStaged:
@@ -60,6 +63,11 @@ std::optional<bool> HasName(RecordType type) {
       return true;
   }
   return std::nullopt;
+}
+
+bool HasPartition(RecordType type) {
+  return type == RecordType::kOffset || type == RecordType::kProgress ||
+         type == RecordType::kProgressRow;
 }
 
 // A key begins with its type, and a value with its version.
@@ -238,7 +246,8 @@ std::string EncodeKey(const RecordKey& key) {
   Writer out = Begin(static_cast<int16_t>(key.type));
   out.KeyText(key.group);
   if (HasName(key.type).value_or(false)) out.KeyText(key.name);
-  if (key.type == RecordType::kOffset) out.Int(key.partition.value());
+  if (HasPartition(key.type)) out.Int(key.partition.value());
+  if (key.type == RecordType::kProgressRow) out.Int(key.row);
   return out.Take();
 }
 
@@ -252,9 +261,8 @@ absl::StatusOr<RecordKey> DecodeKey(std::string_view bytes) {
   }
   key.group = in.KeyText();
   if (has_name.value_or(false)) key.name = in.KeyText();
-  if (key.type == RecordType::kOffset) {
-    key.partition = PartitionIndex(in.Int<int32_t>());
-  }
+  if (HasPartition(key.type)) key.partition = PartitionIndex(in.Int<int32_t>());
+  if (key.type == RecordType::kProgressRow) key.row = in.Int<int32_t>();
   RETURN_IF_ERROR(Finish(in, "key"));
   return key;
 }

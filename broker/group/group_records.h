@@ -50,16 +50,23 @@ enum class RecordType : int16_t {
   kCurrent = 8,
   // Our own. The value is a StagedOffsetsValue of transaction_state.proto.
   kStaged = 10000,
+  // Those of queues, whose values are messages of queue_state.proto.
+  kProgress = 10010,
+  kProgressRow = 10011,
+  kQueue = 10012,
 };
 
 struct RecordKey {
   RecordType type = RecordType::kOffset;
   std::string group;
   // The topic of kOffset; the member id of kMember, kTarget and kCurrent; the
-  // producer id of kStaged, in decimal digits.
+  // producer id of kStaged, in decimal digits; the text of the topic id of
+  // kProgress and kProgressRow.
   std::string name;
-  // Only for kOffset.
+  // Only for kOffset, kProgress and kProgressRow.
   PartitionIndex partition;
+  // Only for kProgressRow.
+  int32_t row = 0;
 
   bool operator==(const RecordKey&) const = default;
 };

@@ -104,6 +104,12 @@ absl::Status CheckGroupName(std::string_view name) {
                    "name a group");
 }
 
+absl::Status CheckQueueName(std::string_view name) {
+  if (!name.empty()) return CheckLabel("queue name", name);
+  return MakeError(ErrorCode::kInvalidRequest, "the queue name is empty",
+                   "name a queue");
+}
+
 absl::Status CheckExistingGroupName(std::string_view name) {
   if (!name.empty() && name.size() <= kKafkaGroupIdBytesMax && IsUtf8(name))
     return absl::OkStatus();

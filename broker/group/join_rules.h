@@ -26,6 +26,7 @@ inline constexpr int32_t kTimeoutMsMin = 1000;
 inline constexpr int32_t kSessionTimeoutMsMax = 30 * kMinuteMs;
 
 absl::Status CheckGroupName(std::string_view name);
+absl::Status CheckQueueName(std::string_view name);
 // Also accepts the names that only Kafka's clients can give to a group: longer
 // ones, and those with control characters.
 absl::Status CheckExistingGroupName(std::string_view name);

@@ -32,6 +32,13 @@ constexpr bool kTakesEmptyId = std::is_same_v<Body, KafkaCommit> ||
                                std::is_same_v<Body, ClassicGroupLookup> ||
                                std::is_same_v<Body, KafkaGroupDeletion>;
 
+// These requests create their group. The others treat a queue as missing.
+template <typename Body>
+constexpr bool kCreatesGroup =
+    std::is_same_v<Body, KafkaCommit> ||
+    std::is_same_v<Body, kafka::JoinGroupRequest> ||
+    std::is_same_v<Body, kafka::ConsumerGroupHeartbeatRequest>;
+
 // Returns null unless the member uses one of Kafka's protocols.
 const Member* FindKafkaMember(const Group& group, const std::string& id) {
   const auto found = group.members().find(id);
@@ -51,6 +58,20 @@ void GroupCore::On(const KafkaCalled& event) {
           if (name.has_value() && (!body.group_id.empty() ||
                                    kTakesEmptyId<std::decay_t<decltype(body)>>))
             group = &Use(*name);
+        }
+        if (group != nullptr && kCreatesGroup<std::decay_t<decltype(body)>>) {
+          const absl::Status free = CheckNoQueue(*group);
+          if (!free.ok()) {
+            // As in Kafka, only JoinGroup reports the other protocol.
+            const bool joins = std::holds_alternative<kafka::JoinGroupRequest>(
+                event.request->body);
+            replies_.kafka.emplace_back(
+                event.call,
+                joins ? free
+                      : MakeError(ErrorCode::kUnknownGroup,
+                                  AsStd(free.message()), HintOf(free)));
+            return;
+          }
         }
         // The call sees the effects of the earlier events of this round.
         // Heartbeats do not need that, and so share one rebalance.
@@ -200,6 +221,10 @@ GroupCore::KafkaAnswer GroupCore::Answer(const KafkaCalled&, Group* group,
   using Result = kafka::DeleteGroupsResponse::Result;
   if (group == nullptr)
     return Result{request.group_id, Error::kGroupIdNotFound};
+  if (!CheckNoQueue(*group).ok()) {
+    RETURN_IF_ERROR(DeleteQueue(group->name()));
+    return Result{request.group_id};
+  }
   v1::DeleteGroupRequest deletion;
   deletion.set_group(group->name());
   RETURN_IF_ERROR(Answer(deletion).status());
@@ -219,6 +244,11 @@ GroupCore::KafkaAnswer GroupCore::Answer(const KafkaCalled&, Group*,
     Settle(group);
     if (group.exists()) response.groups.push_back(ListingOf(group));
   }
+  queues_.ForEach([&](const std::string& name, const auto&) {
+    response.groups.push_back(
+        {name, "share", queue_members_.Count(name) > 0 ? "Stable" : "Empty",
+         "share"});
+  });
   return response;
 }
 

@@ -39,6 +39,7 @@ absl::Status GroupCore::Join(const Joined& event) {
   RETURN_IF_ERROR(CheckGroupName(join.group()));
   ASSIGN_OR_RETURN(MemberValue value, MemberOf(join, event.host));
   Group& group = Use(join.group());
+  RETURN_IF_ERROR(CheckNoQueue(group));
   // The last classic member may have left in this round.
   if (group.IsClassic()) Settle(group);
   const auto known = group.members().find(id);

@@ -110,6 +110,7 @@ absl::StatusOr<internal::v1::TransactionAnswer> GroupCore::Stage(
   const internal::v1::StageCall& stage = event.request->stage();
   const v1::AddOffsetsRequest& request = stage.request();
   Group& group = Use(request.group());
+  RETURN_IF_ERROR(CheckNoQueue(group));
   Settle(group);
   const ProducerId producer(event.request->producer().producer_id());
   const uint64_t connection = event.request->connection().number();

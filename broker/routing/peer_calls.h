@@ -1,4 +1,4 @@
-// PeerCalls: the streams on which this broker sends the calls of transactions
+// PeerCalls: the streams on which this broker sends the calls of its PeerRouter
 // to the peer listeners of other brokers.
 //
 // There is one stream to each broker, opened on first use. The calls of one
@@ -12,7 +12,7 @@
 #include <string>
 #include <utility>
 
-#include "broker/coordinator/transaction_router.h"
+#include "broker/coordinator/peer_router.h"
 #include "client/rpc/channel_pool.h"
 
 namespace barnabas::broker {

@@ -11,7 +11,7 @@
 
 #include "absl/status/status.h"
 #include "absl/strings/str_cat.h"
-#include "broker/coordinator/transaction_router.h"
+#include "broker/coordinator/peer_router.h"
 #include "broker/group/join_rules.h"
 #include "broker/partition/batch_coalescer.h"
 #include "broker/partition/settings_source.h"

@@ -1,4 +1,4 @@
-// The service TransactionPeer: answers the calls of transactions that other
+// The service TransactionPeer: answers the calls that the PeerRouters of other
 // brokers send.
 #include <cstdint>
 #include <memory>
@@ -18,6 +18,9 @@
 
 namespace barnabas::broker {
 namespace {
+
+// A larger body ends its message.
+constexpr size_t kSharedBodyMax = 1024;
 
 class ExchangeStream final : public RawStream {
  public:
@@ -58,7 +61,7 @@ class ExchangeStream final : public RawStream {
     answer->set_number(number);
     // These may be large.
     if (answer->has_list() || answer->has_description() ||
-        !answer->refused().empty())
+        !answer->refused().empty() || answer->body().size() > kSharedBodyMax)
       Flush();
   }
 

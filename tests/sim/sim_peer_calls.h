@@ -12,7 +12,7 @@
 #include <memory>
 #include <string>
 
-#include "broker/coordinator/transaction_router.h"
+#include "broker/coordinator/peer_router.h"
 #include "tests/sim/broker_node.h"
 
 namespace barnabas::sim {

@@ -1,4 +1,4 @@
-#include "broker/coordinator/transaction_router.h"
+#include "broker/coordinator/peer_router.h"
 
 #include <vector>
 
@@ -30,18 +30,26 @@ const image::PartitionState* StateOf(const CallTarget& target) {
 
 }  // namespace
 
+absl::Status MalformedPeerMessage() {
+  return MakeError(ErrorCode::kProtocolError,
+                   "a message of another broker is malformed",
+                   "check the versions of the brokers");
+}
+
 CallTarget TargetOf(const image::ClusterImage& image,
                     const transaction::Call& call) {
-  const internal::v1::Participant& participant = call.mark().participant();
-  if (call.has_mark() && participant.group().empty()) {
+  const bool names_target = call.has_mark() || call.has_subject();
+  const internal::v1::Participant& participant =
+      call.has_subject() ? call.subject().target() : call.mark().participant();
+  if (names_target && participant.group().empty()) {
     const TopicPartition key =
         transaction::Participant::From(participant).partition;
     return {nullptr, image.FindTopic(key.topic), key.partition};
   }
   const InternalTopic& internal =
-      call.has_mark() || call.has_stage() ? kGroupState : kTransactionState;
+      names_target || call.has_stage() ? kGroupState : kTransactionState;
   const image::TopicState* const topic = image.FindTopic(internal.name);
-  const std::string& name = call.has_mark()    ? participant.group()
+  const std::string& name = names_target       ? participant.group()
                             : call.has_stage() ? call.stage().request().group()
                                                : call.transactional_id();
   if (call.has_list())
@@ -56,8 +64,8 @@ CallTarget TargetOf(const image::ClusterImage& image,
                         : static_cast<int32_t>(topic->partitions.size()))};
 }
 
-void TransactionRouter::Call(transaction::Call call, absl::Duration timeout,
-                             TransactionDone done) {
+void PeerRouter::Call(transaction::Call call, absl::Duration timeout,
+                      TransactionDone done) {
   if (call.admit().has_origin())
     call.mutable_admit()->mutable_origin()->set_broker_id(deps_.self.value());
   Routed routed{std::make_shared<transaction::Call>(std::move(call)),
@@ -72,7 +80,38 @@ void TransactionRouter::Call(transaction::Call call, absl::Duration timeout,
   });
 }
 
-void TransactionRouter::Attempt(uint64_t id) {
+void PeerRouter::CallSubject(SubjectCall call, absl::Duration timeout,
+                             SubjectDone done) {
+  transaction::Call envelope;
+  *envelope.mutable_subject() = std::move(call);
+  Call(std::move(envelope), timeout,
+       [done = std::move(done)](absl::StatusOr<transaction::Answer> answer) {
+         if (!answer.ok()) return done(answer.status());
+         done(std::move(*answer->mutable_body()));
+       });
+}
+
+void PeerRouter::Serve(const SubjectCall& call, TransactionDone done) {
+  const auto server = servers_.find(call.subject());
+  if (server == servers_.end()) {
+    return done(MakeError(
+        ErrorCode::kUnsupportedFeature,
+        absl::StrCat("broker ", deps_.self.value(),
+                     " does not know calls of subject ", call.subject()),
+        "upgrade this broker"));
+  }
+  server->second(call.body(), [loop = deps_.loop, done = std::move(done)](
+                                  absl::StatusOr<std::string> body) {
+    loop->PostAlways([done, body = std::move(body)]() mutable {
+      if (!body.ok()) return done(body.status());
+      transaction::Answer answer;
+      answer.set_body(*std::move(body));
+      done(std::move(answer));
+    });
+  });
+}
+
+void PeerRouter::Attempt(uint64_t id) {
   Routed& routed = calls_.at(id);
   const uint64_t attempt = routed.attempt = ++last_number_;
   routed.attempted_at = deps_.loop->clock().Monotonic();
@@ -82,9 +121,12 @@ void TransactionRouter::Attempt(uint64_t id) {
       };
   const image::ClusterImage image = deps_.partitions->image();
   const CallTarget target = TargetOf(image, *routed.call);
-  // The coordinator knew the topic, so it was deleted.
-  if (target.internal == nullptr && target.topic == nullptr)
-    return done(transaction::Answer());
+  // The caller knew the topic, so it was deleted. It needs no marker.
+  if (target.internal == nullptr && target.topic == nullptr) {
+    if (routed.call->has_mark()) return done(transaction::Answer());
+    return done(MakeError(ErrorCode::kUnknownTopic, "the topic was deleted",
+                          "`barnabas topic list`"));
+  }
   const image::PartitionState* const state = StateOf(target);
   routed.broker = state == nullptr || state->leader == kNoBroker
                       ? deps_.self
@@ -105,8 +147,8 @@ void TransactionRouter::Attempt(uint64_t id) {
                       std::move(call), done);
 }
 
-void TransactionRouter::OnResult(uint64_t id, uint64_t attempt,
-                                 absl::StatusOr<transaction::Answer> result) {
+void PeerRouter::OnResult(uint64_t id, uint64_t attempt,
+                          absl::StatusOr<transaction::Answer> result) {
   const auto found = calls_.find(id);
   if (found == calls_.end() || found->second.attempt != attempt) return;
   Routed& routed = found->second;
@@ -116,6 +158,8 @@ void TransactionRouter::OnResult(uint64_t id, uint64_t attempt,
     comparison_failed_ |= IsRetriable(code);
     return calls_.extract(found).mapped().done(std::move(result));
   }
+  if (routed.call->subject().once())
+    return calls_.extract(found).mapped().done(std::move(result));
   if (!absl::IsUnavailable(result.status()) &&
       code != ErrorCode::kRequestTimedOut &&
       code != ErrorCode::kNotCoordinator && code != ErrorCode::kOverloaded &&
@@ -129,7 +173,7 @@ void TransactionRouter::OnResult(uint64_t id, uint64_t attempt,
       code != ErrorCode::kNotCoordinator && code != ErrorCode::kTransactionBusy;
 }
 
-void TransactionRouter::Abandon(Routed& routed) {
+void PeerRouter::Abandon(Routed& routed) {
   if (routed.attempt == 0) return;
   if (routed.broker != deps_.self)
     deps_.network->Forget(routed.broker, routed.attempt);
@@ -141,7 +185,7 @@ void TransactionRouter::Abandon(Routed& routed) {
       "`barnabas cluster health`");
 }
 
-void TransactionRouter::GiveUp(uint64_t id) {
+void PeerRouter::GiveUp(uint64_t id) {
   Routed routed = std::move(calls_.extract(id).mapped());
   Abandon(routed);
   if (stopped_)
@@ -157,12 +201,14 @@ void TransactionRouter::GiveUp(uint64_t id) {
   }
   const ErrorCode code = CodeOf(routed.error);
   const bool plain = routed.call->has_mark() ||
+                     (routed.call->has_subject() &&
+                      routed.call->subject().target().group().empty()) ||
                      code == ErrorCode::kTransactionBusy ||
                      code == ErrorCode::kCoordinatorNotAvailable;
   routed.done(plain ? routed.error : CoordinatorNotAvailable(routed.error));
 }
 
-void TransactionRouter::Tick() {
+void PeerRouter::Tick() {
   const absl::Duration now = deps_.loop->clock().Monotonic();
   const image::ClusterImage image = deps_.partitions->image();
   std::vector<uint64_t> due;
@@ -180,7 +226,7 @@ void TransactionRouter::Tick() {
   }
   for (const uint64_t id : due) {
     if (!calls_.contains(id)) continue;
-    if (now >= calls_.at(id).deadline) {
+    if (now >= calls_.at(id).deadline || calls_.at(id).call->subject().once()) {
       GiveUp(id);
     } else {
       Attempt(id);
@@ -190,7 +236,7 @@ void TransactionRouter::Tick() {
   if (ticking_) deps_.loop->After(kRouterTick, [this] { Tick(); });
 }
 
-bool TransactionRouter::TakeComparisonDelayed() {
+bool PeerRouter::TakeComparisonDelayed() {
   if (std::exchange(comparison_failed_, false)) return true;
   const absl::Duration now = deps_.loop->clock().Monotonic();
   for (const auto& [id, routed] : calls_) {
@@ -201,7 +247,7 @@ bool TransactionRouter::TakeComparisonDelayed() {
   return false;
 }
 
-void TransactionRouter::Stop() {
+void PeerRouter::Stop() {
   stopped_ = true;
   while (!calls_.empty()) GiveUp(calls_.begin()->first);
 }

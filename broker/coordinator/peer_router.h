@@ -1,9 +1,12 @@
-// TransactionRouter: takes the calls of transactions to the broker that must
-// answer them, and repeats them while that broker changes or is busy.
+// PeerRouter: takes calls to the leader of a partition, on this broker or
+// another one, and repeats them while that leader changes or is busy.
 //
-// All methods but Call must be called on the loop.
-#ifndef BARNABAS_BROKER_COORDINATOR_TRANSACTION_ROUTER_H_
-#define BARNABAS_BROKER_COORDINATOR_TRANSACTION_ROUTER_H_
+// The calls of transactions have fields of their own. Any other subject gets a
+// number in SubjectCall, encodes its calls itself, and registers a server.
+//
+// All methods but Call and CallSubject must be called on the loop.
+#ifndef BARNABAS_BROKER_COORDINATOR_PEER_ROUTER_H_
+#define BARNABAS_BROKER_COORDINATOR_PEER_ROUTER_H_
 
 #include <cstdint>
 #include <functional>
@@ -22,6 +25,16 @@
 
 namespace barnabas::broker {
 
+using SubjectCall = internal::v1::SubjectCall;
+// Gets the body of an answer.
+using SubjectDone = std::function<void(absl::StatusOr<std::string>)>;
+// Is called on the loop. It may call `done` on any thread.
+using SubjectServer =
+    std::function<void(const std::string& body, SubjectDone done)>;
+
+// The error for a body that cannot be parsed.
+absl::Status MalformedPeerMessage();
+
 // The connections to other brokers. Its methods and callbacks run on the loop.
 class PeerNetwork {
  public:
@@ -37,7 +50,7 @@ class PeerNetwork {
 
 // The partition whose leader answers a call.
 struct CallTarget {
-  // Null for the marker of a user's partition.
+  // Null unless a coordinator answers.
   const InternalTopic* internal = nullptr;
   // Null if the topic does not exist.
   const image::TopicState* topic = nullptr;
@@ -47,7 +60,7 @@ struct CallTarget {
 CallTarget TargetOf(const image::ClusterImage& image,
                     const transaction::Call& call);
 
-class TransactionRouter final : public TransactionCalls {
+class PeerRouter final : public TransactionCalls {
  public:
   struct Deps {
     BrokerId self;
@@ -62,10 +75,19 @@ class TransactionRouter final : public TransactionCalls {
     absl::Duration inquiry_interval;
   };
 
-  explicit TransactionRouter(Deps deps) : deps_(std::move(deps)) {}
+  explicit PeerRouter(Deps deps) : deps_(std::move(deps)) {}
 
   void Call(transaction::Call call, absl::Duration timeout,
             TransactionDone done) override;
+  // The same for another subject.
+  void CallSubject(SubjectCall call, absl::Duration timeout, SubjectDone done);
+  // Call it before the broker serves. The coordinator of groups is the server
+  // of SUBJECT_QUEUE_COORDINATOR.
+  void SetServer(SubjectCall::Subject subject, SubjectServer server) {
+    servers_[subject] = std::move(server);
+  }
+  // Passes a call to the server of its subject.
+  void Serve(const SubjectCall& call, TransactionDone done);
   absl::Duration inquiry_interval() const override {
     return deps_.inquiry_interval;
   }
@@ -100,6 +122,7 @@ class TransactionRouter final : public TransactionCalls {
 
   const Deps deps_;
 
+  std::map<SubjectCall::Subject, SubjectServer> servers_;
   std::map<uint64_t, Routed> calls_;
   uint64_t last_number_ = 0;
   bool ticking_ = false;
@@ -109,4 +132,4 @@ class TransactionRouter final : public TransactionCalls {
 
 }  // namespace barnabas::broker
 
-#endif  // BARNABAS_BROKER_COORDINATOR_TRANSACTION_ROUTER_H_
+#endif  // BARNABAS_BROKER_COORDINATOR_PEER_ROUTER_H_
