@@ -183,6 +183,7 @@ class RunningBroker final : public BrokerProcess {
     data_->SetCoordinator(groups_->router(),
                           groups_->router()->coordinator().transactions(),
                           groups_->writer());
+    data_->SetQueues(groups_->queues(), groups_->dispatcher());
     transaction_peer_ = MakeTransactionPeerService(data_->context());
     RETURN_IF_ERROR(groups_->Start());
     const v1::ListenerConfig& peer = config_.listeners().peer();
@@ -227,6 +228,7 @@ class RunningBroker final : public BrokerProcess {
                 [this](internal::v1::BrokerFaults* faults) {
                   access_->AddFindings(faults);
                   groups_->router()->coordinator().AddFindings(faults);
+                  groups_->dispatcher()->context().AddFindings(faults);
                 }});
     schemas_ = std::make_unique<SchemaPlane>(
         *data_->context(), membership_->forwarder(), &registry_);
@@ -610,7 +612,7 @@ class RunningBroker final : public BrokerProcess {
                              : unready;
     };
     probes.metrics = [this] {
-      return registry_.Render() + groups_->lag().Render();
+      return registry_.Render() + groups_->RenderMetrics();
     };
     const config::HostPort http = AddressOf(config_.listeners().http().bind());
     env::HttpServer::Options options{.host = http.host,

@@ -2,6 +2,7 @@
 
 #include "broker/requests/log_dirs.h"
 #include "broker/service/groups_service.h"
+#include "broker/service/queues_service.h"
 #include "broker/service/transactions_service.h"
 
 namespace barnabas::broker {
@@ -25,7 +26,8 @@ BrokerServices::BrokerServices(const Deps& deps)
       security_(
           MakeSecurityService(deps.context, deps.forwarder, deps.security)),
       schemas_(MakeSchemasService(deps.schemas)),
-      mirrors_(deps.context, deps.forwarder) {}
+      mirrors_(deps.context, deps.forwarder),
+      queues_(MakeQueuesService(deps.context, deps.forwarder)) {}
 
 std::vector<rpc::ServedService> BrokerServices::All() {
   return {
@@ -42,6 +44,7 @@ std::vector<rpc::ServedService> BrokerServices::All() {
       {kSecurityService, security_.get()},
       {kSchemasService, schemas_.get()},
       {v1::Mirrors::service_full_name(), &mirrors_},
+      {kQueuesService, queues_.get()},
   };
 }
 
@@ -58,7 +61,8 @@ std::vector<std::string> BrokerServices::Names() {
           v1::NodeAdmin::service_full_name(),
           kSecurityService,
           kSchemasService,
-          v1::Mirrors::service_full_name()};
+          v1::Mirrors::service_full_name(),
+          kQueuesService};
 }
 
 }  // namespace barnabas::broker

@@ -64,6 +64,7 @@ class BrokerServices {
   const std::unique_ptr<grpc::Service> security_;
   const std::unique_ptr<grpc::Service> schemas_;
   MirrorsService mirrors_;
+  const std::unique_ptr<grpc::Service> queues_;
 };
 
 }  // namespace barnabas::broker

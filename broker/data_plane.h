@@ -73,6 +73,10 @@ class DataPlane {
     context_.writer = writer;
     table_.SetTransactions(transactions);
   }
+  void SetQueues(QueueRouter* queues, QueueDispatcher* dispatcher) {
+    context_.queues = queues;
+    context_.dispatcher = dispatcher;
+  }
   rpc::CallMetrics* calls() { return service_metrics_.calls(); }
   DiskGuard* disk() { return &disk_; }
   HeartbeatExchange* heartbeats() { return &heartbeats_; }

@@ -32,11 +32,13 @@ GroupPlane::GroupPlane(const Deps& deps)
            .network = &peers_,
            .restored = deps.restored}),
       router_(loop_, &coordinator_, deps.context->table, deps.tls),
-      lag_(deps.context) {}
+      lag_(deps.context),
+      dispatcher_(deps.context, coordinator_.peers(), deps.registry) {}
 
 absl::Status GroupPlane::Start() {
   deps_.loop_watch->Add("groups", loop_.get());
   lag_.Start();
+  queue_reporter_.Start();
   return deps_.metadata->Watch(this).status();
 }
 

@@ -1,5 +1,5 @@
-// GroupPlane: the consumer groups and transactions of a broker, with their two
-// threads.
+// GroupPlane: the consumer groups, transactions and queues of a broker, with
+// the two threads of their coordinator.
 //
 // It connects the Coordinator to RocksDB, the controllers and the metadata.
 // BrokerProcess creates it after the partitions, and stops it before their logs
@@ -13,6 +13,8 @@
 
 #include "broker/cluster/controller_choice.h"
 #include "broker/coordinator/coordinator.h"
+#include "broker/dispatch/queue_reporter.h"
+#include "broker/dispatch/queue_router.h"
 #include "broker/partition/clock_watch.h"
 #include "broker/requests/metadata_notifier.h"
 #include "broker/routing/group_router.h"
@@ -50,7 +52,12 @@ class GroupPlane final : private MetadataWatcher {
 
   GroupRouter* router() { return &router_; }
   TransactionWriter* writer() { return &writer_; }
-  const LagReporter& lag() const { return lag_; }
+  QueueRouter* queues() { return &queues_; }
+  QueueDispatcher* dispatcher() { return &dispatcher_; }
+  // The metrics of each group and queue, in Prometheus' text format.
+  std::string RenderMetrics() const {
+    return lag_.Render() + queue_reporter_.Render();
+  }
 
   absl::Status Start();
   // Ends the calls in progress, so that the listener can stop.
@@ -71,6 +78,9 @@ class GroupPlane final : private MetadataWatcher {
   Coordinator coordinator_;
   GroupRouter router_;
   LagReporter lag_;
+  QueueDispatcher dispatcher_;
+  QueueRouter queues_{&dispatcher_};
+  QueueReporter queue_reporter_{&queues_, &dispatcher_.context()};
 };
 
 }  // namespace barnabas::broker

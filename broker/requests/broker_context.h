@@ -30,6 +30,8 @@ inline constexpr char kExternalListener[] = "external";
 inline constexpr char kPeerListener[] = "peer";
 
 class Authenticator;
+class QueueDispatcher;
+class QueueRouter;
 class TransactionCalls;
 
 struct BrokerContext {
@@ -49,6 +51,8 @@ struct BrokerContext {
   const DiskGuard* disk = nullptr;
   std::string data_dir;
   TransactionCalls* transactions = nullptr;
+  QueueRouter* queues = nullptr;
+  QueueDispatcher* dispatcher = nullptr;
   // The listener on which the services answer.
   std::string listener = kClientListener;
   std::shared_ptr<QuotaBuckets> quotas = std::make_shared<QuotaBuckets>();

@@ -199,6 +199,15 @@ void PartitionReader::Seek(Offset offset) {
   live_ = false;
 }
 
+void PartitionReader::SkipTo(Offset offset) {
+  if (offset == next_) return;
+  if (run_ == nullptr || !run_->batch.has_value() || offset < next_ ||
+      offset >= run_->batch->header.NextOffset())
+    return Seek(offset);
+  next_ = offset;
+  run_->held = run_->held && run_->record.offset >= offset;
+}
+
 absl::StatusOr<log::ReadOutcome> PartitionReader::ReadLog(
     int64_t bytes_max, BufferPool* buffers,
     std::unique_ptr<BufferPool::Buffer>* buffer) {

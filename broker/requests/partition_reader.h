@@ -131,6 +131,8 @@ class PartitionReader {
   void Release();
 
   void Seek(Offset offset);
+  // The same, but a step forward within the present batch keeps that batch.
+  void SkipTo(Offset offset);
   // Encoded reads leave the checksums to the client from now on.
   void SkipChecksums() { check_encoded_ = false; }
   // Encoded reads may return cached batches from now on, while the reader keeps

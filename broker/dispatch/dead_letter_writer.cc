@@ -1,0 +1,185 @@
+#include "broker/dispatch/dead_letter_writer.h"
+
+#include <glog/logging.h>
+
+#include <algorithm>
+#include <optional>
+
+#include "absl/strings/str_cat.h"
+#include "broker/dispatch/led_partition.h"
+#include "broker/queue/dead_letter.h"
+#include "proto/types/error.h"
+#include "proto/types/error_proto.h"
+#include "proto/types/status_macros.h"
+#include "proto/types/text.h"
+
+namespace barnabas::broker {
+namespace {
+
+constexpr size_t kLettersPerBatchMax = 500;
+constexpr int64_t kLetterBatchBytes = 512 * kKiB;
+constexpr absl::Duration kLetterTimeout = absl::Seconds(7);
+constexpr absl::Duration kLetterPause = absl::Milliseconds(500);
+// A change of the leader ends sooner, and is not worth a warning.
+constexpr absl::Duration kLetterFaultTime = absl::Seconds(3);
+
+bool RefusesContent(const absl::Status& status) {
+  const ErrorCode code = CodeOf(status);
+  return code == ErrorCode::kBatchTooLarge ||
+         code == ErrorCode::kMessageTooLarge ||
+         code == ErrorCode::kInvalidRecord;
+}
+
+}  // namespace
+
+absl::Duration DeadLetterWriter::Continue() {
+  if (!batch_.empty()) return absl::InfiniteDuration();
+  const queue::UnfinishedSet& unfinished = owner_->progress().unfinished();
+  if (unfinished.dead().empty()) {
+    ClearFault();
+    return absl::InfiniteDuration();
+  }
+  if (owner_->context().Monotonic() < retry_at_) return retry_at_;
+  for (const Offset offset : unfinished.dead()) {
+    batch_.emplace_back(offset, unfinished.Find(offset)->lease);
+    if (singles_ > 0 || batch_.size() == kLettersPerBatchMax) break;
+  }
+  owner_->Commit([this](absl::Status status) {
+    if (status.ok()) status = Append();
+    if (!status.ok()) Fail(status);
+  });
+  return absl::InfiniteDuration();
+}
+
+absl::Status DeadLetterWriter::Append() {
+  RETURN_IF_ERROR(owner_->Refresh());
+  const queue::QueuePartition& progress = owner_->progress();
+  // A reset, a Requeue or a setting may have changed records meanwhile.
+  std::erase_if(batch_, [&](const auto& entry) {
+    const queue::Unfinished* const record =
+        progress.unfinished().Find(entry.first);
+    return record == nullptr || record->state != queue::State::kDead ||
+           record->lease != entry.second;
+  });
+  if (batch_.empty()) return absl::OkStatus();
+  const std::string& name = progress.settings().dead_letter_topic;
+  const image::ClusterImage image = owner_->context().broker().table->image();
+  if (name == owner_->partition().topic())
+    return queue::ReadsOwnDeadLetters(name);
+  RETURN_IF_ERROR(queue::CheckDeadLetterTopic(image, name));
+  const image::TopicState& topic = *image.FindTopic(name);
+  const PartitionIndex index(owner_->partition().key().partition.value() %
+                             static_cast<int32_t>(topic.partitions.size()));
+
+  v1::ProduceRequest request;
+  request.set_acks(v1::ACKS_ALL);
+  v1::ProduceBatch& batch = *request.add_batches();
+  batch.mutable_topic()->set_id(topic.id.ToString());
+  batch.set_partition(index.value());
+  v1::RecordBatch& letters = *batch.mutable_structured();
+  int64_t bytes = 0;
+  for (const auto& [offset, lease] : batch_) {
+    ASSIGN_OR_RETURN(v1::Record letter, LetterOf(offset));
+    bytes += BytesAsSent(letter);
+    if (bytes > kLetterBatchBytes && !letters.records().empty()) break;
+    *letters.add_records() = std::move(letter);
+  }
+  batch_.resize(letters.records_size());
+
+  SubjectCall call =
+      CallTo(SubjectCall::SUBJECT_DEAD_LETTERS, {topic.id, index}, request);
+  call.set_once(true);
+  owner_->context().Call<v1::ProduceResponse>(
+      std::move(call), kLetterTimeout, owner_->loop(),
+      [this, weak = owner_->weak_from_this()](const auto& response) {
+        const auto owner = weak.lock();
+        if (owner == nullptr || !owner->ended().ok()) return;
+        if (!response.ok()) {
+          OnAppended(response.status());
+        } else {
+          OnAppended(response->results_size() == 1
+                         ? FromProto(response->results(0).error())
+                         : MalformedPeerMessage());
+        }
+        owner->Continue();
+      });
+  return absl::OkStatus();
+}
+
+absl::StatusOr<v1::Record> DeadLetterWriter::LetterOf(Offset offset) {
+  const queue::QueuePartition& progress = owner_->progress();
+  const bool copies = progress.settings().copies_records;
+  absl::StatusOr<std::optional<v1::Record>> read = std::nullopt;
+  if (offset >= owner_->reader().readable().begin)
+    read = owner_->reader().ReadAt(offset);
+  v1::Record original;
+  std::string omitted;
+  if (IsMalformedBatch(read.status())) {
+    omitted = "the record cannot be decoded";
+  } else if (!read.ok()) {
+    if (copies) return read.status();
+  } else if (std::optional<v1::Record>& record = *read; record.has_value()) {
+    original = *std::move(record);
+  } else {
+    omitted = "the log no longer has the record";
+  }
+  if (offset == refused_) omitted = refusal_;
+  if (!copies) omitted = "errors.deadletterqueue.copy.record.enable is false";
+  const Partition& partition = owner_->partition();
+  return queue::MakeDeadLetter(
+      {owner_->queue(), partition.topic(), partition.key()}, offset,
+      *progress.unfinished().Find(offset), std::move(original), omitted);
+}
+
+void DeadLetterWriter::OnAppended(const absl::Status& status) {
+  if (RefusesContent(status) &&
+      (batch_.size() > 1 || batch_[0].first != refused_)) {
+    if (batch_.size() > 1) {
+      singles_ = batch_.size();
+    } else {
+      singles_ = std::max<size_t>(singles_, 1);
+      refused_ = batch_[0].first;
+      refusal_ = "the dead-letter topic refused it: " +
+                 *queue::NoteOf(AsStd(status.message()));
+    }
+    return batch_.clear();
+  }
+  if (!status.ok()) return Fail(status);
+  for (const auto& [offset, lease] : std::exchange(batch_, {}))
+    owner_->progress().FinishDead(offset, lease);
+  if (singles_ > 0) --singles_;
+  refused_ = kNoOffset;
+  ClearFault();
+}
+
+void DeadLetterWriter::Fail(const absl::Status& why) {
+  batch_.clear();
+  if (!owner_->ended().ok()) return;
+  const absl::Duration now = owner_->context().Monotonic();
+  fault_ = WithContext(why, "dead letters cannot be written");
+  retry_at_ = now + kLetterPause;
+  failing_since_ = std::min(failing_since_, now);
+  if (now - failing_since_ < kLetterFaultTime) return;
+  LOG_IF(WARNING, !reported_)
+      << "For " << owner_->Name() << ", " << fault_.message();
+  reported_ = true;
+  owner_->context().SetLetterFault(owner_->queue(), owner_->partition().key(),
+                                   fault_);
+}
+
+void DeadLetterWriter::ClearFault() {
+  if (fault_.ok()) return;
+  LOG_IF(INFO, reported_) << "The dead letters of " << owner_->Name()
+                          << " are no longer blocked";
+  Stop();
+  fault_ = absl::OkStatus();
+  failing_since_ = absl::InfiniteDuration();
+}
+
+void DeadLetterWriter::Stop() {
+  if (!std::exchange(reported_, false)) return;
+  owner_->context().SetLetterFault(owner_->queue(), owner_->partition().key(),
+                                   absl::OkStatus());
+}
+
+}  // namespace barnabas::broker

@@ -1,0 +1,117 @@
+#include "broker/dispatch/dispatch_context.h"
+
+#include "absl/strings/str_cat.h"
+#include "barnabas/v1/cluster_admin.pb.h"
+#include "proto/types/error.h"
+#include "proto/types/offsets_topic.h"
+#include "proto/types/split_mix.h"
+
+namespace barnabas::broker {
+
+internal::v1::QueuePlace PlaceOf(const TopicPartition& partition) {
+  internal::v1::QueuePlace place;
+  place.set_topic_id(partition.topic.ToString());
+  place.set_partition(partition.partition.value());
+  return place;
+}
+
+TopicPartition PartitionOf(const internal::v1::QueuePlace& place) {
+  return {TopicId::Parse(place.topic_id()).value_or(TopicId()),
+          PartitionIndex(place.partition())};
+}
+
+SubjectCall CallTo(SubjectCall::Subject subject, const TopicPartition& target,
+                   const google::protobuf::Message& body) {
+  SubjectCall call;
+  call.set_subject(subject);
+  call.mutable_target()->set_topic_id(target.topic.ToString());
+  call.mutable_target()->set_partition(target.partition.value());
+  call.set_body(body.SerializeAsString());
+  return call;
+}
+
+DispatchContext::DispatchContext(const BrokerContext* broker, PeerRouter* peers,
+                                 env::Registry* registry,
+                                 const QueueLimits& limits)
+    : broker_(broker),
+      peers_(peers),
+      limits_(limits),
+      deliveries_(registry->AddCounter(
+          "barnabas_queue_deliveries_total",
+          "Records that this broker has leased to workers of queues.")),
+      expired_(registry->AddCounter(
+          "barnabas_queue_expired_leases_total",
+          "Deliveries that were not settled before their lease ended.")),
+      unfinished_gauge_(registry->AddGauge(
+          "barnabas_queue_unfinished_records",
+          "Unfinished records of queues that this broker has in memory.")) {
+  size_t index = 0;
+  for (const char* action :
+       {"accept", "release", "reject", "extend", "return", "skip"}) {
+    settlements_.at(index++) = registry->AddCounter(
+        "barnabas_queue_settlements_total",
+        "Settlements that this broker has applied to records of queues.",
+        {{"action", action}});
+  }
+}
+
+size_t DispatchContext::LoopIndexOf(const std::string& queue) const {
+  return SplitMix64(JavaStringHash(queue)) % broker_->reading->size();
+}
+
+void DispatchContext::CallCoordinator(const CoordinatorCall& call,
+                                      absl::Duration timeout,
+                                      CoordinatorDone done) const {
+  SubjectCall envelope;
+  envelope.set_subject(SubjectCall::SUBJECT_QUEUE_COORDINATOR);
+  envelope.mutable_target()->set_group(call.queue());
+  envelope.set_body(call.SerializeAsString());
+  Call(std::move(envelope), timeout, LoopOf(call.queue()), std::move(done));
+}
+
+void DispatchContext::AddUnfinished(int64_t change) {
+  if (change == 0) return;
+  unfinished_ += change;
+  unfinished_gauge_->Add(static_cast<double>(change));
+}
+
+absl::Status DispatchContext::BeginWait() {
+  if (++waiting_ <= queue::kWaitingCallsMax) return absl::OkStatus();
+  --waiting_;
+  return MakeError(ErrorCode::kOverloaded,
+                   absl::StrCat(queue::kWaitingCallsMax,
+                                " calls already wait for records of queues at "
+                                "this broker"),
+                   "call another broker, or use fewer workers");
+}
+
+void DispatchContext::SetLetterFault(const std::string& queue,
+                                     const TopicPartition& partition,
+                                     const absl::Status& why) {
+  absl::MutexLock lock(&mutex_);
+  if (why.ok()) {
+    letter_faults_.erase({queue, partition});
+  } else {
+    letter_faults_[{queue, partition}] = why;
+  }
+}
+
+void DispatchContext::AddFindings(internal::v1::BrokerFaults* faults) const {
+  constexpr int kNamedQueuesMax = 20;
+  absl::MutexLock lock(&mutex_);
+  const std::string* previous = nullptr;
+  int named = 0;
+  for (const auto& [where, why] : letter_faults_) {
+    if (previous != nullptr && *previous == where.first) continue;
+    if (++named > kNamedQueuesMax) return;
+    previous = &where.first;
+    internal::v1::BrokerFinding* const finding = faults->add_findings();
+    finding->set_level(v1::HEALTH_LEVEL_WARNING);
+    finding->set_kind(v1::HEALTH_KIND_DEAD_LETTERS_BLOCKED);
+    finding->set_subject("queue " + where.first);
+    finding->set_message(std::string(why.message()));
+    finding->set_hint(HintOf(why));
+  }
+}
+
+}  // namespace barnabas::broker

@@ -1,0 +1,398 @@
+#include "broker/dispatch/led_partition.h"
+
+#include <glog/logging.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "proto/types/error.h"
+#include "proto/types/status_macros.h"
+#include "proto/types/text.h"
+
+namespace barnabas::broker {
+namespace {
+
+// After this time, the callbacks of a load or a write get an error.
+constexpr absl::Duration kCoordinatorPatience = absl::Seconds(5);
+constexpr absl::Duration kRetryPause = absl::Milliseconds(100);
+// A change for which nobody waits shares the next write, if that comes so soon.
+constexpr absl::Duration kWriteDelay = absl::Milliseconds(5);
+// How often a partition in use asks the coordinator, with and without work.
+constexpr absl::Duration kBusyConfirmation = absl::Seconds(1);
+constexpr absl::Duration kIdleConfirmation = absl::Seconds(5);
+
+// Callers repeat their calls after this error, and reach the next load.
+absl::Status LoadsAgain(const absl::Status& cause) {
+  if (CodeOf(cause) != ErrorCode::kFencedLeaderEpoch &&
+      CodeOf(cause) != ErrorCode::kUnknownLeaderEpoch)
+    return cause;
+  return MakeError(ErrorCode::kLeaderNotAvailable, AsStd(cause.message()),
+                   "try again in a moment");
+}
+
+}  // namespace
+
+LedPartition::LedPartition(DispatchContext* context, std::string queue,
+                           const std::shared_ptr<Partition>& partition,
+                           LeaderEpoch epoch, std::function<void()> on_change)
+    : context_(context),
+      queue_(std::move(queue)),
+      loop_(context->LoopOf(queue_)),
+      partition_(partition),
+      epoch_(epoch),
+      on_change_(std::move(on_change)),
+      progress_({}, context->limits().partition),
+      reader_(context, partition, &progress_),
+      letters_(this) {}
+
+LedPartition::~LedPartition() {
+  if (wait_ != nullptr) wait_->Cancel();
+}
+
+std::string LedPartition::Name() const {
+  return absl::StrCat("queue ", queue_, " in partition ",
+                      partition_->key().partition.value(), " of ",
+                      partition_->topic());
+}
+
+void LedPartition::Load() {
+  CoordinatorCall call;
+  call.set_queue(queue_);
+  internal::v1::LoadProgressCall& load = *call.mutable_load();
+  load.set_topic(partition_->topic());
+  load.set_topic_id(partition_->key().topic.ToString());
+  load.set_partition(partition_->key().partition.value());
+  load.set_leader_epoch(epoch_.value());
+  sent_at_ = context_->Monotonic();
+  context_->CallCoordinator(call, kCoordinatorPatience,
+                            [weak = weak_from_this()](const auto& answer) {
+                              if (const auto self = weak.lock())
+                                self->OnLoaded(answer);
+                            });
+}
+
+void LedPartition::OnLoaded(const absl::StatusOr<CoordinatorAnswer>& answer) {
+  if (!ended_.ok()) return;
+  const absl::Status restored =
+      answer.ok() ? Restore(*answer) : answer.status();
+  if (!restored.ok()) return End(restored);
+  confirmed_at_ = sent_at_;
+  const Done begin = [this](const absl::Status& stored) {
+    if (!stored.ok()) return End(stored);
+    loaded_ = true;
+    for (Done& done : std::exchange(awaiting_load_, {}))
+      WhenLoaded(std::move(done));
+    if (Refresh().ok()) Continue();
+    on_change_();
+  };
+  if (progress_.changed()) return Commit(begin);
+  begin(absl::OkStatus());
+}
+
+absl::Status LedPartition::Restore(const CoordinatorAnswer& answer) {
+  ASSIGN_OR_RETURN(const Partition::Positions positions,
+                   partition_->Serve(epoch_));
+  ASSIGN_OR_RETURN(const auto log, partition_->Log());
+  queue_id_ = answer.value().id();
+  const image::ClusterImage image = context_->broker().table->image();
+  if (!answer.progress().has_end() && !answer.is_new_partition() &&
+      image.version().value() < answer.value().metadata_version()) {
+    return MakeError(ErrorCode::kLeaderNotAvailable,
+                     "the leader lacks the settings of the new queue",
+                     "try again in a moment");
+  }
+  progress_.Configure(queue::SettingsOf(image, queue_));
+  RETURN_IF_ERROR(progress_.Load(answer, context_->Now()));
+  if (!answer.progress().has_end()) {
+    ASSIGN_OR_RETURN(const Offset start, FindStart(answer.is_new_partition()));
+    progress_.Reset(start);
+    return absl::OkStatus();
+  }
+  const int64_t offsets = progress_.Rewind(
+      {positions.log_start, positions.log_end},
+      [&](LeaderEpoch epoch) { return log->EndOfEpoch(epoch); });
+  LOG_IF(WARNING, offsets > 0)
+      << "The log has lost records, so " << Name() << " goes back by "
+      << offsets << " offsets to " << progress_.end();
+  return absl::OkStatus();
+}
+
+absl::StatusOr<Offset> LedPartition::FindStart(bool is_new_partition) const {
+  using Kind = config::StartRule::Kind;
+  const queue::QueueSettings& settings = progress_.settings();
+  v1::Position position;
+  if (is_new_partition || settings.start.kind == Kind::kEarliest) {
+    position.set_start(true);
+  } else if (settings.start.kind == Kind::kLatest) {
+    position.set_end(true);
+  } else {
+    const int64_t now_ms = context_->Now().wall_ms;
+    position.set_timestamp_ms(now_ms - std::min(now_ms, settings.start.age_ms));
+  }
+  return ResolvePosition(*partition_, position, position, ReadFrom::kLeader,
+                         settings.read_committed ? Isolation::kCommitted
+                                                 : Isolation::kUncommitted);
+}
+
+void LedPartition::WhenLoaded(Done done) {
+  if (loaded_ || !ended_.ok()) return done(Refresh());
+  const absl::Status room = CheckRoom();
+  if (!room.ok()) return done(room);
+  awaiting_load_.push_back(std::move(done));
+}
+
+void LedPartition::End(const absl::Status& why) {
+  if (!ended_.ok()) return;
+  // A callback may make LedQueue replace this object.
+  const std::shared_ptr<LedPartition> self = shared_from_this();
+  VLOG(1) << "The progress of " << Name() << " is dropped: " << why.message();
+  ended_ = LoadsAgain(why);
+  ended_at_ = context_->Monotonic();
+  context_->AddUnfinished(-std::exchange(counted_, 0));
+  letters_.Stop();
+  loop_->Cancel(timer_);
+  if (wait_ != nullptr) std::exchange(wait_, nullptr)->Cancel();
+  FailWaiters(ended_);
+  for (const Done& done : std::exchange(awaiting_load_, {})) done(ended_);
+  on_change_();
+}
+
+absl::Status LedPartition::Refresh() {
+  RETURN_IF_ERROR(ended_);
+  const absl::StatusOr<Partition::Positions> positions =
+      partition_->Serve(epoch_);
+  if (!positions.ok()) {
+    End(positions.status());
+    return LoadsAgain(positions.status());
+  }
+  const image::ClusterImage image = context_->broker().table->image();
+  if (std::exchange(settings_version_, image.version()) != image.version())
+    progress_.Configure(queue::SettingsOf(image, queue_));
+  reader_.Update(*positions);
+  context_->CountExpired(progress_.Expire(context_->Now()));
+  FollowLogStart(image, positions->log_start);
+  return absl::OkStatus();
+}
+
+void LedPartition::FollowLogStart(const image::ClusterImage& image,
+                                  Offset log_start) {
+  if (log_start == Offset(0)) return;
+  const image::PartitionState* const state =
+      image.FindPartition(partition_->key());
+  if (state == nullptr) return;
+  // A leader that has lost its oldest segments also reports a higher start.
+  if (state->replicas.size() > 1) {
+    log_start = std::min(
+        log_start, std::max(partition_->confirmed_start(), state->log_start));
+  }
+  const int64_t removed = progress_.RemoveBelow(log_start);
+  LOG_IF(WARNING, removed > 0)
+      << "Retention or a trim has removed " << removed << " offsets below "
+      << log_start << " before " << Name() << " finished them";
+}
+
+void LedPartition::Tick() {
+  if (!loaded_) return;
+  if (!std::exchange(used_, false)) reader_.ReleaseBatches();
+  if (Refresh().ok()) Continue();
+}
+
+bool LedPartition::IsSettled() const {
+  return loaded_ && !write_.has_value() && !progress_.changed() &&
+         awaiting_next_.empty() && progress_.unfinished().leased() == 0 &&
+         progress_.unfinished().dead().empty();
+}
+
+absl::StatusOr<LedPartition::Readiness> LedPartition::Prepare(
+    absl::Duration since) {
+  RETURN_IF_ERROR(ended_);
+  if (!loaded_) return Readiness::kPending;
+  RETURN_IF_ERROR(Refresh());
+  used_ = true;
+  const absl::Duration now = context_->Monotonic();
+  const bool has_work = reader_.HasWork();
+  const absl::Duration asked_at = write_.has_value() ? sent_at_ : confirmed_at_;
+  if (asked_at < since ||
+      now - asked_at > (has_work ? kBusyConfirmation : kIdleConfirmation))
+    write_at_ = now;
+  Continue();
+  if (confirmed_at_ < since ||
+      (has_work && now - confirmed_at_ > kConfirmationAge))
+    return Readiness::kPending;
+  if (now < paused_until_) return paused_;
+  if (has_work) return Readiness::kReady;
+  AwaitRecords();
+  return Readiness::kIdle;
+}
+
+void LedPartition::Pause(const absl::Status& why) {
+  paused_ = why;
+  paused_until_ = context_->Monotonic() + kRetryPause;
+}
+
+void LedPartition::AwaitRecords() {
+  if (wait_ != nullptr) return;
+  // A new leader may also have ready records above its high watermark.
+  wait_ = ReadWait::Begin(
+      loop_, {{partition_, reader_.readable().end}},
+      [weak = weak_from_this(), loop = loop_] {
+        // The wait may end before Begin returns.
+        loop->PostAlways([weak] {
+          const auto self = weak.lock();
+          if (self == nullptr) return;
+          self->wait_ = nullptr;
+          self->on_change_();
+        });
+      },
+      progress_.settings().read_committed ? Isolation::kCommitted
+                                          : Isolation::kUncommitted);
+}
+
+absl::Status LedPartition::Obstacle() const {
+  RETURN_IF_ERROR(letters_.fault());
+  if (context_->Monotonic() < paused_until_ + kBusyConfirmation) return paused_;
+  const OffsetRange readable = reader_.readable();
+  if (progress_.end() < readable.begin) {
+    return MakeError(
+        ErrorCode::kNotEnoughReplicas,
+        absl::StrCat("the leader's log begins at offset ",
+                     readable.begin.value(),
+                     ", and no other replica has confirmed that yet"),
+        "start the other replicas; `barnabas cluster health`");
+  }
+  if (progress_.end() >= readable.end) return absl::OkStatus();
+  const auto at_limit = [](int64_t count, const char* what, const char* hint) {
+    return MakeError(ErrorCode::kLimitExceeded,
+                     absl::StrCat(count, what, ", which is the limit"), hint);
+  };
+  const queue::UnfinishedSet& unfinished = progress_.unfinished();
+  const char* const finish = "finish records, or reject those that always fail";
+  if (progress_.LeaseRoom() == 0) {
+    return at_limit(unfinished.leased(), " records are leased",
+                    "settle them, or raise share.partition.max.record.locks");
+  }
+  if (unfinished.size() >= context_->limits().partition.unfinished_max)
+    return at_limit(unfinished.size(), " records are unfinished", finish);
+  if (context_->AdmitRoom() <= 0) {
+    return at_limit(context_->limits().unfinished_max,
+                    " records of all queues are unfinished at the leader",
+                    finish);
+  }
+  return absl::OkStatus();
+}
+
+absl::Status LedPartition::CheckRoom() const {
+  if (std::ssize(awaiting_load_) + std::ssize(awaiting_next_) <
+      queue::kWaitingCallsMax)
+    return absl::OkStatus();
+  return MakeError(ErrorCode::kOverloaded,
+                   absl::StrCat(queue::kWaitingCallsMax, " calls of ", Name(),
+                                " wait for the coordinator"),
+                   "try again later");
+}
+
+void LedPartition::Commit(Done done) {
+  if (!ended_.ok()) return done(ended_);
+  awaiting_next_.push_back(std::move(done));
+  write_at_ = context_->Monotonic();
+  Continue();
+}
+
+void LedPartition::Continue() {
+  if (!ended_.ok()) return;
+  const queue::UnfinishedSet& unfinished = progress_.unfinished();
+  context_->AddUnfinished(unfinished.size() - counted_);
+  counted_ = unfinished.size();
+  if (loaded_) {
+    SetTimer(letters_.Continue());
+    if (!unfinished.timers().empty())
+      SetTimer(absl::Milliseconds(unfinished.timers().begin()->first));
+  }
+  const absl::Duration now = context_->Monotonic();
+  if (progress_.changed()) write_at_ = std::min(write_at_, now + kWriteDelay);
+  if (write_.has_value()) return;
+  if (write_at_ > now) return SetTimer(write_at_);
+  // The calls that already wait in the loop's queue share the write.
+  if (std::exchange(write_posted_, true)) return;
+  loop_->PostAlways([weak = weak_from_this()] {
+    if (const auto self = weak.lock()) self->Write();
+  });
+}
+
+void LedPartition::SetTimer(absl::Duration at) {
+  if (at >= timer_at_) return;
+  loop_->Cancel(timer_);
+  timer_at_ = at;
+  timer_ =
+      loop_->After(std::max(at - context_->Monotonic(), absl::ZeroDuration()),
+                   [weak = weak_from_this()] {
+                     if (const auto self = weak.lock()) self->OnTimer();
+                   });
+}
+
+void LedPartition::OnTimer() {
+  timer_at_ = absl::InfiniteDuration();
+  if (!Refresh().ok()) return;
+  Continue();
+  on_change_();
+}
+
+void LedPartition::Write() {
+  write_posted_ = false;
+  if (!ended_.ok()) return;
+  // The epochs of another leader's log would be wrong for this end.
+  const auto log = partition_->Log();
+  if (log.ok() && progress_.changed()) {
+    if (const auto epoch = (*log)->EpochAt(progress_.end().Plus(-1))) {
+      progress_.NoteEpoch(
+          *epoch, [&](LeaderEpoch each) { return (*log)->EndOfEpoch(each); });
+    }
+  }
+  const absl::Status leads = partition_->Serve(epoch_).status();
+  if (!leads.ok()) return End(leads);
+
+  CoordinatorCall& call = write_.emplace();
+  call.set_queue(queue_);
+  internal::v1::StoreProgressCall& store = *call.mutable_store();
+  store = progress_.TakeWrite(context_->Now());
+  store.set_topic_id(partition_->key().topic.ToString());
+  store.set_partition(partition_->key().partition.value());
+  write_at_ = absl::InfiniteDuration();
+  awaiting_write_ = std::exchange(awaiting_next_, {});
+  sent_at_ = context_->Monotonic();
+  Send();
+}
+
+void LedPartition::Send() {
+  if (!ended_.ok() || !write_.has_value()) return;
+  context_->CallCoordinator(*write_, kCoordinatorPatience,
+                            [weak = weak_from_this()](const auto& answer) {
+                              if (const auto self = weak.lock())
+                                self->OnWritten(answer.status());
+                            });
+}
+
+void LedPartition::OnWritten(const absl::Status& status) {
+  if (!ended_.ok()) return;
+  if (CodeOf(status) == ErrorCode::kCoordinatorNotAvailable) {
+    FailWaiters(status);
+    loop_->After(kRetryPause, [weak = weak_from_this()] {
+      if (const auto self = weak.lock()) self->Send();
+    });
+    return;
+  }
+  if (!status.ok()) return End(status);
+  write_.reset();
+  confirmed_at_ = sent_at_;
+  for (const Done& done : std::exchange(awaiting_write_, {})) done(status);
+  Continue();
+  on_change_();
+}
+
+void LedPartition::FailWaiters(const absl::Status& why) {
+  for (const Done& done : std::exchange(awaiting_write_, {})) done(why);
+  for (const Done& done : std::exchange(awaiting_next_, {})) done(why);
+}
+
+}  // namespace barnabas::broker

@@ -1,0 +1,265 @@
+#include "broker/dispatch/partition_calls.h"
+
+#include <glog/logging.h>
+
+#include <algorithm>
+#include <optional>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "proto/types/error.h"
+#include "proto/types/error_proto.h"
+#include "proto/types/status_macros.h"
+#include "proto/types/text.h"
+
+namespace barnabas::broker {
+namespace {
+
+using queue::Action;
+using queue::State;
+
+std::optional<Action> ActionOf(v1::SettleAction action) {
+  if (action == v1::SETTLE_ACTION_ACCEPT) return Action::kAccept;
+  if (action == v1::SETTLE_ACTION_RELEASE) return Action::kRelease;
+  if (action == v1::SETTLE_ACTION_REJECT) return Action::kReject;
+  if (action == v1::SETTLE_ACTION_EXTEND) return Action::kExtend;
+  if (action == v1::SETTLE_ACTION_RETURN) return Action::kReturn;
+  return std::nullopt;
+}
+
+absl::Status SettleRecords(LedPartition& led,
+                           const internal::v1::SettleRecordsCall& call,
+                           std::string* outcomes) {
+  const queue::Instant now = led.context().Now();
+  for (const auto& range : call.ranges()) {
+    const std::optional<Action> action = ActionOf(range.action());
+    if (!action.has_value() || range.count() > queue::kRecordsPerCallMax)
+      return MalformedPeerMessage();
+    queue::Settlement settlement{.lease = range.lease(),
+                                 .action = *action,
+                                 .reason = queue::NoteOf(range.reason())};
+    if (range.has_delay_ms()) settlement.duration_ms = range.delay_ms();
+    if (range.lease_ms() > 0) settlement.duration_ms = range.lease_ms();
+    int64_t settled = 0;
+    for (int32_t i = 0; i < range.count(); ++i) {
+      const queue::Outcome outcome =
+          led.progress().Settle(Offset(range.offset() + i), settlement,
+                                range.lease() + range.offset(), now);
+      outcomes->push_back(static_cast<char>(outcome));
+      if (outcome == queue::Outcome::kSettled) ++settled;
+    }
+    led.context().CountSettlements(*action, settled);
+  }
+  return absl::OkStatus();
+}
+
+void ListUnfinished(LedPartition& led, int32_t count_max,
+                    v1::QueueProgress* described) {
+  const queue::UnfinishedSet& unfinished = led.progress().unfinished();
+  const int64_t now_ms = queue::MonotonicMs(led.context().Now());
+  for (const Offset offset :
+       unfinished.List({Offset(0), led.progress().end()},
+                       std::clamp(count_max, 0, queue::kListedRecordsMax))) {
+    const queue::Unfinished& record = *unfinished.Find(offset);
+    const std::string note = record.note == nullptr ? "" : *record.note;
+    v1::UnfinishedRecord& listed = *described->add_records();
+    listed.set_offset(offset.value());
+    listed.set_delivery_count(record.deliveries);
+    if (record.due_ms != 0)
+      listed.set_remaining_ms(std::max<int64_t>(record.due_ms - now_ms, 0));
+    switch (record.state) {
+      case State::kWaiting:
+        listed.set_state(record.due_ms == 0 ? v1::UNFINISHED_STATE_WAITING
+                                            : v1::UNFINISHED_STATE_DELAYED);
+        break;
+      case State::kLeased:
+        listed.set_state(v1::UNFINISHED_STATE_LEASED);
+        listed.set_worker_name(note);
+        break;
+      case State::kDead:
+        listed.set_state(v1::UNFINISHED_STATE_DEAD);
+        listed.set_reason(ToUtf8(note));
+        break;
+    }
+  }
+}
+
+absl::Status DescribeProgress(LedPartition& led, int32_t records_max,
+                              v1::QueueProgress* described) {
+  ASSIGN_OR_RETURN(const Partition::Positions positions,
+                   led.partition().Serve(led.epoch()));
+  RETURN_IF_ERROR(CheckEndKnown(led.partition(), positions));
+  const queue::QueuePartition& progress = led.progress();
+  const queue::UnfinishedSet& unfinished = progress.unfinished();
+  // It also passes markers, which would otherwise count as a backlog.
+  absl::StatusOr<std::optional<v1::Record>> oldest = led.reader().PeekNew();
+  absl::Status obstacle = led.Obstacle();
+  obstacle.Update(oldest.status());
+  const Offset start = progress.start();
+  if (start < progress.end()) oldest = led.reader().ReadAt(start);
+  // The record may be gone or malformed, and then has no time.
+  if (const auto record = oldest.value_or(std::nullopt); record.has_value())
+    described->set_oldest_timestamp_ms(record->timestamp_ms());
+  if (!obstacle.ok()) *described->mutable_obstacle() = ToProto(obstacle);
+
+  const Offset end = std::max(led.reader().readable().end, progress.end());
+  described->set_leader_id(led.context().broker().self.value());
+  described->set_leader_epoch(led.epoch().value());
+  described->set_start_offset(start.value());
+  described->set_next_offset(progress.end().value());
+  described->set_end_offset(end.value());
+  described->set_leased(unfinished.leased());
+  described->set_delayed(unfinished.delayed());
+  described->set_dead(std::ssize(unfinished.dead()));
+  described->set_backlog(Distance(progress.end(), end) + unfinished.size() -
+                         described->leased() - described->delayed() -
+                         described->dead());
+  described->set_accepted(progress.totals().accepted());
+  described->set_dead_letters(progress.totals().dead_letters());
+  described->set_removed(progress.totals().removed());
+  ListUnfinished(led, records_max, described);
+  return absl::OkStatus();
+}
+
+absl::Status ResetProgress(LedPartition& led,
+                           const internal::v1::ResetProgressCall& call,
+                           v1::QueueReset* reset) {
+  const bool committed = led.progress().settings().read_committed;
+  ASSIGN_OR_RETURN(
+      Offset offset,
+      ResolvePosition(
+          led.partition(), call.position(), call.position(), ReadFrom::kLeader,
+          committed ? Isolation::kCommitted : Isolation::kUncommitted));
+  // Later records may still be replaced by others.
+  ASSIGN_OR_RETURN(const Partition::Positions positions,
+                   led.partition().Serve(led.epoch()));
+  RETURN_IF_ERROR(CheckEndKnown(led.partition(), positions));
+  offset = std::min(offset, positions.high_watermark);
+  reset->set_old_offset(led.progress().start().value());
+  reset->set_new_offset(offset.value());
+  if (call.dry_run()) return absl::OkStatus();
+  LOG(INFO) << "A caller resets " << led.Name() << " from offset "
+            << reset->old_offset() << " to " << offset;
+  led.progress().Reset(offset);
+  return absl::OkStatus();
+}
+
+// Returns whether the record was unfinished before.
+absl::StatusOr<bool> RequeueRecord(LedPartition& led, Offset offset) {
+  queue::QueuePartition& progress = led.progress();
+  const queue::Unfinished* const present = progress.unfinished().Find(offset);
+  if (present != nullptr && present->state != State::kDead) return true;
+  ASSIGN_OR_RETURN(const Partition::Positions positions,
+                   led.partition().Serve(led.epoch()));
+  std::optional<v1::Record> record;
+  if (offset >= positions.log_start && offset < positions.log_end) {
+    if (offset >= progress.end()) return true;
+    ASSIGN_OR_RETURN(record, led.reader().ReadAt(offset));
+  }
+  if (!record.has_value()) {
+    return MakeError(
+        ErrorCode::kOffsetOutOfRange,
+        absl::StrCat("partition ", led.partition().key().partition.value(),
+                     " of ", led.partition().topic(),
+                     " has no record at offset ", offset.value()),
+        "`barnabas queue redrive --republish` appends the copy of a dead "
+        "letter instead");
+  }
+  if (present == nullptr &&
+      (progress.AdmitRoom() == 0 || led.context().AdmitRoom() <= 0)) {
+    return MakeError(
+        ErrorCode::kOverloaded,
+        absl::StrCat(led.Name(), " has too many unfinished records"),
+        "let workers finish some, and try again");
+  }
+  progress.Requeue(offset, led.reader().KeyOf(*record));
+  return false;
+}
+
+absl::Status ApplyPartitionCall(LedPartition& led, const LeaderCall& call,
+                                LeaderAnswer* answer) {
+  RETURN_IF_ERROR(led.CheckRoom());
+  if (call.has_settle())
+    return SettleRecords(led, call.settle(), answer->mutable_outcomes());
+  if (call.has_reset())
+    return ResetProgress(led, call.reset(), answer->mutable_reset());
+  if (call.has_describe_records()) {
+    return DescribeProgress(led, call.describe_records(),
+                            answer->mutable_progress());
+  }
+  if (!call.has_requeue()) return MalformedPeerMessage();
+  for (const int64_t offset : call.requeue().offsets()) {
+    const absl::StatusOr<bool> unfinished = RequeueRecord(led, Offset(offset));
+    v1::RequeueResult& result = *answer->mutable_requeued()->add_results();
+    if (unfinished.ok()) {
+      result.set_already_unfinished(*unfinished);
+    } else {
+      *result.mutable_error() = ToProto(unfinished.status());
+    }
+  }
+  return absl::OkStatus();
+}
+
+}  // namespace
+
+void ServePartitionCall(LedPartition& led, const LeaderCall& call,
+                        LeaderDone done) {
+  LeaderAnswer answer;
+  const absl::Status applied = ApplyPartitionCall(led, call, &answer);
+  if (!applied.ok()) {
+    led.Continue();
+    return done(applied);
+  }
+  led.Commit([answer = std::move(answer),
+              done = std::move(done)](const absl::Status& stored) mutable {
+    if (!stored.ok()) return done(stored);
+    done(std::move(answer));
+  });
+}
+
+void AcknowledgeRecords(LedPartition& led, queue::SessionId session,
+                        const std::vector<Acknowledgement>& ranges,
+                        LedPartition::Done done) {
+  queue::QueuePartition& progress = led.progress();
+  // As in Kafka, the finished offsets before all unfinished ones are ignored.
+  const Offset start = progress.start();
+  absl::Status valid = led.CheckRoom();
+  for (const Acknowledgement& range : ranges) {
+    if (range.action == Action::kExtend && !progress.settings().renews) {
+      valid.Update(MakeError(ErrorCode::kInvalidRequest,
+                             "the queue does not permit renewing a lease",
+                             "set share.renew.acknowledge.enable=true"));
+    }
+    for (Offset offset = std::max(range.offsets.begin, start);
+         valid.ok() && offset < range.offsets.end; offset = offset.Next()) {
+      const queue::Unfinished* const record =
+          progress.unfinished().Find(offset);
+      if (record != nullptr && record->session == session) continue;
+      valid = MakeError(ErrorCode::kLeaseLost,
+                        absl::StrCat("offset ", offset.value(),
+                                     " is not leased to this share session"),
+                        "acknowledge records before their lease ends");
+    }
+  }
+  if (!valid.ok()) return done(valid);
+
+  const queue::Instant now = led.context().Now();
+  for (const Acknowledgement& range : ranges) {
+    int64_t settled = 0;
+    for (Offset offset = std::max(range.offsets.begin, start);
+         offset < range.offsets.end; offset = offset.Next()) {
+      // Ranges may overlap.
+      const queue::Unfinished* const record =
+          progress.unfinished().Find(offset);
+      if (record == nullptr || record->session != session) continue;
+      const queue::LeaseId lease = record->lease;
+      progress.Settle(offset, {lease, range.action},
+                      lease + range.offsets.begin.value(), now);
+      ++settled;
+    }
+    led.context().CountSettlements(range.action, settled);
+  }
+  led.Commit(std::move(done));
+}
+
+}  // namespace barnabas::broker
