@@ -1,0 +1,258 @@
+#include "client/queue/lease_table.h"
+
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "client/client_options.h"
+#include "proto/types/error.h"
+#include "proto/types/error_proto.h"
+#include "proto/types/text.h"
+
+namespace barnabas::client {
+namespace {
+
+using LeaseState = LeaseTable::Lease::State;
+
+absl::Duration LengthOf(const LeaseTable::Lease& lease) {
+  return std::max(kQueueLeaseMin,
+                  absl::Milliseconds(lease.job.delivery().lease_ms()));
+}
+
+// A broker cannot parse a request with a text that is not UTF-8.
+std::string ReasonText(std::string_view reason) {
+  // The additional bytes complete a character that crosses the limit.
+  std::string text = ToUtf8(reason.substr(0, kQueueTextBytesMax + 3));
+  text.resize(std::min(text.size(), kQueueTextBytesMax));
+  while (!IsUtf8(text)) text.pop_back();
+  return text;
+}
+
+v1::Settlement* AddToCall(const LeaseTable::LeasePointer& lease,
+                          v1::SettleAction action, LeaseTable::Call* call) {
+  lease->in_call = true;
+  call->leases.push_back(lease);
+  call->shortest_lease = std::min(call->shortest_lease, LengthOf(*lease));
+  v1::Settlement* settlement = call->request.add_settlements();
+  settlement->set_token(lease->job.delivery().token());
+  settlement->set_action(action);
+  return settlement;
+}
+
+bool IsFull(const LeaseTable::Call& call) {
+  return call.request.settlements_size() == kQueueRecordsPerCallMax;
+}
+
+}  // namespace
+
+bool IsTemporaryQueueError(const absl::Status& status) {
+  return IsRetriable(CodeOf(status)) && !IsAccessRefusal(status);
+}
+
+int32_t LeaseTable::RecordsWanted() const {
+  const size_t capacity = options_.handlers + options_.prefetch;
+  // Waiting for half of the prefetched records avoids many small calls.
+  if (occupied_ >= capacity || waiting_.size() > options_.prefetch / 2 ||
+      unanswered_ > std::max(kUnansweredMin, 4 * capacity)) {
+    return 0;
+  }
+  return static_cast<int32_t>(
+      std::min<size_t>(capacity - occupied_, kQueueRecordsPerCallMax));
+}
+
+void LeaseTable::ScheduleExtension(Lease* lease, absl::Duration due) {
+  lease->due = due;
+  extensions_due_ = std::min(extensions_due_, due);
+}
+
+void LeaseTable::OnReceived(v1::Delivery delivery, absl::Duration now) {
+  auto lease = std::make_shared<Lease>(std::move(delivery));
+  lease->expires = now + LengthOf(*lease);
+  // Two thirds remain for attempts through several brokers.
+  ScheduleExtension(lease.get(), now + LengthOf(*lease) / 3);
+  extended_.insert(lease);
+  waiting_.push_back(std::move(lease));
+  ++occupied_;
+  ++counts_.received;
+}
+
+LeaseTable::LeasePointer LeaseTable::TryBegin() {
+  if (waiting_.empty()) return nullptr;
+  LeasePointer lease = std::move(waiting_.front());
+  waiting_.pop_front();
+  lease->state = LeaseState::kRunning;
+  return lease;
+}
+
+void LeaseTable::Finish(const LeasePointer& lease, Settlement settlement,
+                        absl::Duration now) {
+  --occupied_;
+  if (lease->state == LeaseState::kLost) return;
+  extended_.erase(lease);
+  lease->state = LeaseState::kFinished;
+  lease->settlement = std::move(settlement);
+  lease->finished = lease->due = now;
+  lease->failures = 0;
+  ++unanswered_;
+  // The answer to the extension schedules the settlement.
+  if (lease->in_call) return;
+  unsent_.push_back(lease);
+  settlements_due_ =
+      std::min(settlements_due_, waiting_.empty() ? now : now + kGatherTime);
+}
+
+void LeaseTable::ReturnWaiting(absl::Duration now) {
+  while (const LeasePointer lease = TryBegin())
+    Finish(lease, Settlement::Return(), now);
+}
+
+LeaseTable::Call LeaseTable::TakeExtensions(absl::Duration now) {
+  Call call;
+  call.began = now;
+  if (now < extensions_due_) return call;
+  extensions_due_ = absl::InfiniteDuration();
+  for (const LeasePointer& lease : extended_) {
+    if (lease->in_call) continue;
+    // Leases that are due soon join the call.
+    const absl::Duration early =
+        lease->failures == 0 ? LengthOf(*lease) / 6 : absl::ZeroDuration();
+    if (lease->due > now + early || IsFull(call)) {
+      ScheduleExtension(lease.get(), lease->due);
+      continue;
+    }
+    AddToCall(lease, v1::SETTLE_ACTION_EXTEND, &call)
+        ->set_lease_ms(
+            static_cast<int32_t>(absl::ToInt64Milliseconds(LengthOf(*lease))));
+  }
+  return call;
+}
+
+LeaseTable::Call LeaseTable::TakeSettlements(absl::Duration now) {
+  Call call;
+  call.began = now;
+  if (now < settlements_due_) return call;
+  settlements_due_ = absl::InfiniteDuration();
+  for (LeasePointer& lease : std::exchange(unsent_, {})) {
+    if (lease->due > now || IsFull(call)) {
+      settlements_due_ = std::min(settlements_due_, lease->due);
+      unsent_.push_back(std::move(lease));
+      continue;
+    }
+    const auto& [action, delay, reason] = lease->settlement;
+    v1::Settlement* settlement = AddToCall(lease, action, &call);
+    if (!reason.empty()) settlement->set_reason(ReasonText(reason));
+    if (!delay.has_value()) continue;
+    settlement->set_delay_ms(static_cast<int32_t>(absl::ToInt64Milliseconds(
+        std::clamp(*delay, absl::ZeroDuration(), kQueueTimeMax))));
+  }
+  return call;
+}
+
+std::vector<LeaseTable::Loss> LeaseTable::OnAnswer(
+    const Call& call, const absl::StatusOr<v1::SettleResponse>& answer,
+    absl::Duration now) {
+  absl::Status failure = answer.status();
+  if (answer.ok() && answer->results_size() != std::ssize(call.leases)) {
+    failure = MakeError(ErrorCode::kProtocolError,
+                        "the broker did not answer for each settlement",
+                        "report this");
+  }
+  std::vector<Loss> losses;
+  for (int i = 0; i < call.request.settlements_size(); ++i) {
+    const LeasePointer& lease = call.leases[i];
+    const bool extension =
+        call.request.settlements(i).action() == v1::SETTLE_ACTION_EXTEND;
+    lease->in_call = false;
+    absl::Status status = failure;
+    if (status.ok()) {
+      const v1::SettlementResult& result = answer->results(i);
+      if (result.has_error()) status = FromProto(result.error());
+      // Otherwise an earlier attempt has finished the record, perhaps one that
+      // the broker has repeated itself.
+      if (result.already_finished() &&
+          (extension ||
+           (lease->failures == 0 && call.began > lease->expires))) {
+        status = MakeError(ErrorCode::kLeaseLost,
+                           "the record was finished without this worker");
+      }
+    }
+    status = extension ? OnExtended(lease, std::move(status), call.began, now)
+                       : OnSettled(lease, std::move(status), now);
+    if (status.ok()) continue;
+    ++counts_.lost;
+    losses.push_back({lease, std::move(status)});
+  }
+  if (!losses.empty()) {
+    std::erase_if(waiting_, [](const LeasePointer& lease) {
+      return lease->state == LeaseState::kLost;
+    });
+  }
+  return losses;
+}
+
+absl::Duration LeaseTable::NextAttempt(Lease* lease, absl::Duration now) const {
+  return now + BackoffDelay(options_.backoff, lease->failures++, options_.seed);
+}
+
+absl::Status LeaseTable::OnExtended(const LeasePointer& lease,
+                                    absl::Status status, absl::Duration began,
+                                    absl::Duration now) {
+  if (status.ok()) {
+    ++counts_.extended;
+    lease->expires = began + LengthOf(*lease);
+    lease->failures = 0;
+  }
+  if (lease->state == LeaseState::kFinished) {
+    // The answer to the settlement decides.
+    unsent_.push_back(lease);
+    settlements_due_ = std::min(settlements_due_, now);
+  } else if (status.ok()) {
+    ScheduleExtension(lease.get(), began + LengthOf(*lease) / 3);
+  } else if (IsTemporaryQueueError(status)) {
+    // An expired lease can be extended until another worker gets the record.
+    ScheduleExtension(lease.get(), NextAttempt(lease.get(), now));
+  } else {
+    if (lease->state == LeaseState::kWaiting) --occupied_;
+    lease->state = LeaseState::kLost;
+    lease->job.MarkLeaseLost();
+    extended_.erase(lease);
+    return status;
+  }
+  return absl::OkStatus();
+}
+
+absl::Status LeaseTable::OnSettled(const LeasePointer& lease,
+                                   absl::Status status, absl::Duration now) {
+  const v1::SettleAction action = lease->settlement.action;
+  if (IsTemporaryQueueError(status)) {
+    lease->due = NextAttempt(lease.get(), now);
+    const absl::Duration end =
+        std::max(lease->expires, lease->finished + options_.retry_time);
+    if (lease->due < std::min(end, give_up_at_)) {
+      unsent_.push_back(lease);
+      settlements_due_ = std::min(settlements_due_, lease->due);
+      return absl::OkStatus();
+    }
+    status = WithContext(status, "the settlement may not be stored");
+  }
+  --unanswered_;
+  const bool frees =
+      action == v1::SETTLE_ACTION_RELEASE || action == v1::SETTLE_ACTION_RETURN;
+  // If the lease still lasts, only an earlier attempt can have freed the record
+  // for its next delivery.
+  const bool repeated = frees && lease->failures > 0 && now < lease->expires &&
+                        CodeOf(status) == ErrorCode::kLeaseLost;
+  if (!status.ok() && !repeated) return status;
+  if (action == v1::SETTLE_ACTION_ACCEPT) ++counts_.accepted;
+  if (action == v1::SETTLE_ACTION_RELEASE) ++counts_.released;
+  if (action == v1::SETTLE_ACTION_REJECT) ++counts_.rejected;
+  if (action == v1::SETTLE_ACTION_RETURN) ++counts_.returned;
+  return absl::OkStatus();
+}
+
+}  // namespace barnabas::client
