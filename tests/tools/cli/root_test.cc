@@ -205,7 +205,7 @@ TEST_F(RootTest, TheRootHasAllGroups) {
         "cluster", "config",   "broker",  "partition", "quorum",  "txn",
         "quota",   "security", "schema",  "check",     "debug",   "inspect",
         "storage", "generate", "rollout", "health",    "rpc",     "completion",
-        "man",     "help",     "version"}) {
+        "man",     "help",     "version", "queue"}) {
     EXPECT_TRUE(known.contains(noun)) << noun;
   }
 }

@@ -31,6 +31,9 @@ CHANGES = {
     'partition elect': '--all', 'partition move': 't:0 --replicas 100',
     'partition reassign': '--over 100',
     'partition transfer-leader': 't:0 --to 100', 'produce': 'new offsets.csv',
+    'queue alter': 'q --add-topic dlq.other --deliveries 3',
+    'queue create': 'new --topic t', 'queue delete': 'q',
+    'queue redrive': 'q', 'queue reset': 'q --to start',
     'quorum add': '2@localhost:1', 'quorum begin': '--config NODE',
     'quorum recover': '--config NODE', 'quorum remove': '1',
     'quorum replace': '1', 'quorum transfer-leader': '1',
@@ -67,6 +70,9 @@ def setUpModule():
                     'user block User:w',
                     'acl create --allow User:u --producer --topic t'):
         run(f'barnabas security {command}')
+    run('barnabas queue create other --topic t && '
+        'barnabas queue create q --topic t && '
+        'barnabas queue work q -e -- sh -c "exit 65"')
     run('barnabas quota set user=u request_percentage=1')
     pathlib.Path('s.avsc').write_text('"int"')
     run('barnabas schema register s s.avsc && '
@@ -93,7 +99,8 @@ def state():
     # `topic list` has the metadata version, which each change of a rule raises.
     return (files, ask('topic list'), ask('broker list')['brokers'][0]['state'],
             ask('topic offsets t'), ask('group offsets export g'),
-            ask('config describe topic/t'))
+            ask('config describe topic/t'), ask('queue list'),
+            ask('queue describe q'), ask('queue dead q'))
 
 
 def consumed(topic):

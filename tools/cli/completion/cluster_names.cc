@@ -5,11 +5,13 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
 #include "absl/strings/str_replace.h"
 #include "barnabas/v1/config.pb.h"
 #include "barnabas/v1/setting.pb.h"
 #include "client/admin/admin.h"
 #include "client/admin/group_admin.h"
+#include "client/admin/queue_admin.h"
 #include "tools/cli/config/config_scope.h"
 #include "tools/cli/context/context_store.h"
 #include "tools/cli/frame/connect.h"
@@ -27,6 +29,13 @@ bool IsNamePart(const std::string& text) {
     return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') ||
            (c >= '0' && c <= '9') || c == '.' || c == '_' || c == '-';
   });
+}
+
+// A name shortly before the prefix, which may be a name itself.
+std::string NameBefore(std::string prefix) {
+  if (prefix.empty()) return prefix;
+  --prefix.back();
+  return prefix + "~";
 }
 
 class FromCluster final : public NameSource {
@@ -58,12 +67,7 @@ class FromCluster final : public NameSource {
     const auto admin = ConnectGroups(session);
     if (!IsNamePart(prefix) || !admin.ok()) return {};
     v1::ListGroupsRequest request;
-    if (!prefix.empty()) {
-      // A name shortly before the prefix, which may be a name itself.
-      std::string after = prefix;
-      --after.back();
-      request.set_after(after + "~");
-    }
+    request.set_after(NameBefore(prefix));
     const auto reply = (*admin)->ListGroups(request);
     std::vector<Offer> offers;
     if (!reply.ok()) return offers;
@@ -74,6 +78,21 @@ class FromCluster final : public NameSource {
           {group.group(),
            absl::StrCat(group.members(),
                         group.members() == 1 ? " member" : " members")});
+    }
+    return offers;
+  }
+
+  std::vector<Offer> Queues(const std::string& prefix) override {
+    const auto options = ClientOptionsFor(QuietSession());
+    if (!IsNamePart(prefix) || !options.ok()) return {};
+    v1::ListQueuesRequest request;
+    request.set_after(NameBefore(prefix));
+    const auto reply = client::QueueAdmin(*options).ListQueues(request);
+    std::vector<Offer> offers;
+    if (!reply.ok()) return offers;
+    for (const v1::QueueSummary& queue : reply->queues()) {
+      if (!IsNamePart(queue.name())) continue;
+      offers.push_back({queue.name(), absl::StrJoin(queue.topics(), ",")});
     }
     return offers;
   }

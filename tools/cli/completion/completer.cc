@@ -64,6 +64,9 @@ class Walk {
 
   const Command& command() const { return *path_.back(); }
   const Command& root() const { return *path_.front(); }
+  bool IsBelow(const std::string& noun) const {
+    return path_.size() > 1 && path_[1]->name == noun;
+  }
   const Words& arguments() const { return arguments_; }
   bool dashes() const { return dashes_; }
   // The flag whose value is the next word.
@@ -195,7 +198,9 @@ Offers ValuesOf(CompletionKind kind, const Walk& walk, const std::string& word,
     case CompletionKind::kTopic:
       return Plain(names->Topics(word));
     case CompletionKind::kGroup:
-      return Plain(names->Groups(word));
+      // Queues and groups share their names, but not their commands.
+      return Plain(walk.IsBelow("queue") ? names->Queues(word)
+                                         : names->Groups(word));
     case CompletionKind::kBroker:
       return Plain(names->Brokers());
     case CompletionKind::kContext:
@@ -235,7 +240,11 @@ Offers ArgumentValues(const Walk& walk, const std::string& word,
   size_t left = walk.arguments().size();
   for (const Argument& argument : walk.command().arguments) {
     if (argument.max < 0 || left < static_cast<size_t>(argument.max)) {
-      return ValuesOf(argument.completes, walk, word, names);
+      Offers offers = ValuesOf(argument.completes, walk, word, names);
+      for (std::string& choice : ChoicesIn(argument.help)) {
+        offers.values.push_back({std::move(choice), ""});
+      }
+      return offers;
     }
     left -= static_cast<size_t>(argument.max);
   }

@@ -42,6 +42,7 @@ class NameSource {
   // Names that begin with `prefix`.
   virtual std::vector<Offer> Topics(const std::string& prefix) = 0;
   virtual std::vector<Offer> Groups(const std::string& prefix) = 0;
+  virtual std::vector<Offer> Queues(const std::string& prefix) = 0;
   virtual std::vector<Offer> Brokers() = 0;
   virtual std::vector<Offer> Contexts() = 0;
   // Keys that can be set in "cluster", "broker/ID" or "topic/NAME"; topic

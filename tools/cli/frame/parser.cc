@@ -178,12 +178,19 @@ absl::Status CheckDashes(const Command& command,
                          const std::vector<std::string>& before_dashes,
                          bool ends_with_dashes) {
   if (command.arguments.empty()) return absl::OkStatus();
-  const std::string& name = command.arguments.front().name;
+  const std::string& name = command.arguments.back().name;
   if (!name.starts_with("-- ")) return absl::OkStatus();
-  if (!before_dashes.empty()) {
+  // Each earlier argument is one word.
+  const size_t earlier = command.arguments.size() - 1;
+  if (before_dashes.size() > earlier) {
     return UsageError(
-        absl::StrCat("\"", before_dashes.front(), "\" is not expected"),
+        absl::StrCat("\"", before_dashes[earlier], "\" is not expected"),
         "write two dashes before it: " + name);
+  }
+  if (before_dashes.size() < earlier) {
+    return UsageError(absl::StrCat(command.arguments[before_dashes.size()].name,
+                                   " is missing"),
+                      "write it before " + name);
   }
   if (!ends_with_dashes) return absl::OkStatus();
   return UsageError("nothing follows --", "check that the variable is set");

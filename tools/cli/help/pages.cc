@@ -32,6 +32,10 @@ constexpr char kKafka[] =
       group offsets export g, group seek g --to file:F
   kafka-consumer-groups.sh --delete-offsets --group g --topic t
       group offsets delete g t
+  kafka-share-groups.sh --list, --describe, --reset-offsets, --delete
+      queue list, queue describe q, queue reset q --to X, queue delete q
+  kafka-console-share-consumer.sh --topic t --group q
+      queue create q --topic t, then queue work q -- cat
   kafka-configs.sh --alter --entity-type topics --entity-name t
                    --add-config k=v
       config set topic/t k=v, or topic alter t -c k=v
@@ -175,6 +179,9 @@ service, 4 not serving (like grpc_health_probe).
 
 dev run -- COMMAND: the code of the command; 126 if it cannot be executed,
 127 if it is not found, 128 + N if the signal N has ended it.
+
+queue work -- COMMAND: 126 and 127 likewise; 0 after SIGINT or SIGTERM, and
+whatever the codes of the command were.
 )";
 
 }  // namespace

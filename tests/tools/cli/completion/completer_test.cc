@@ -18,6 +18,9 @@ class FixedNames final : public NameSource {
     return {{"orders", "6 partitions"}, {"payments", ""}};
   }
   std::vector<Offer> Groups(const std::string&) override { return {}; }
+  std::vector<Offer> Queues(const std::string&) override {
+    return {{"emails", ""}};
+  }
   std::vector<Offer> Brokers() override { return {{"100", ""}, {"101", ""}}; }
   std::vector<Offer> Contexts() override { return {{"prod", ""}}; }
   std::vector<Offer> Keys(const std::string& scope) override {
@@ -112,6 +115,16 @@ TEST_F(CompleterTest, OffersFlagsOfTheCommandAndGlobalFlags) {
   EXPECT_EQ(Complete({"topic", "describe", "x", "--fo"}),
             (Words{"--form", ":4"}));
   EXPECT_EQ(Complete({"--co"}), (Words{"--context", ":4"}));
+}
+
+TEST_F(CompleterTest, OffersQueuesAndTheChoicesOfAnArgument) {
+  Command settle{.name = "settle"};
+  settle.arguments = {{.name = "QUEUE", .completes = CompletionKind::kGroup},
+                      {.name = "ACTION", .help = "accept|reject"}};
+  root_.children.push_back({.name = "queue", .children = {settle}});
+  EXPECT_EQ(Complete({"queue", "settle", ""}), (Words{"emails", ":4"}));
+  EXPECT_EQ(Complete({"queue", "settle", "emails", "r"}),
+            (Words{"reject", ":4"}));
 }
 
 TEST_F(CompleterTest, OffersValuesOfFlags) {

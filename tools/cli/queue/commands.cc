@@ -1,0 +1,69 @@
+#include "tools/cli/queue/commands.h"
+
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+
+#include "absl/strings/str_cat.h"
+#include "client/admin/queue_admin.h"
+#include "client/queue/lease_table.h"
+#include "proto/types/status_macros.h"
+#include "tools/cli/frame/connect.h"
+#include "tools/cli/frame/exit_code.h"
+#include "tools/cli/frame/values.h"
+
+namespace barnabas::cli {
+
+Argument QueueArgument(std::string* queue) {
+  // Queues and groups share their names. The completer tells them apart by the
+  // command.
+  return {.name = "QUEUE",
+          .help = "The queue.",
+          .set = SetName(queue),
+          .completes = CompletionKind::kGroup};
+}
+
+Setter SetQueueTime(std::optional<absl::Duration>* target, absl::Duration min) {
+  return [target, min](const std::string& text) -> absl::Status {
+    ASSIGN_OR_RETURN(const absl::Duration time, ParseDuration(text));
+    if (time < min || time > client::kQueueTimeMax) {
+      return UsageError(absl::StrCat(
+          "\"", text, "\" is not between ", absl::FormatDuration(min), " and ",
+          absl::FormatDuration(client::kQueueTimeMax)));
+    }
+    *target = time;
+    return absl::OkStatus();
+  };
+}
+
+int32_t MillisecondsOf(std::optional<absl::Duration> time) {
+  return static_cast<int32_t>(
+      absl::ToInt64Milliseconds(time.value_or(absl::ZeroDuration())));
+}
+
+absl::StatusOr<std::unique_ptr<client::QueueAdmin>> ConnectQueues(
+    const Session& session) {
+  ASSIGN_OR_RETURN(const auto options, ClientOptionsFor(session));
+  return std::make_unique<client::QueueAdmin>(options);
+}
+
+Command QueueCommands() {
+  Command queue{.name = "queue",
+                .aliases = {"queues"},
+                .summary = "Share records among workers, with retries"};
+  queue.details =
+      "Any number of workers share the topics of a queue, and settle records\n"
+      "one by one. A record that fails too often becomes a dead letter.\n"
+      "  barnabas queue create emails --topic signups\n"
+      "  barnabas queue work emails -j 8 -- ./send-mail\n"
+      "  barnabas queue dead emails\n"
+      "  barnabas queue redrive emails";
+  queue.children = {QueueCreate(), QueueList(),  QueueDescribe(),
+                    QueueAlter(),  QueueWork(),  QueueReceive(),
+                    QueueSettle(), QueueDead(),  QueueRedrive(),
+                    QueueReset(),  QueueDelete()};
+  return queue;
+}
+
+}  // namespace barnabas::cli

@@ -1,0 +1,318 @@
+#include "tools/cli/queue/redrive.h"
+
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <future>
+#include <map>
+#include <memory>
+#include <optional>
+#include <set>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "client/admin/admin.h"
+#include "client/admin/group_admin.h"
+#include "client/admin/queue_admin.h"
+#include "client/producer/producer.h"
+#include "proto/types/error.h"
+#include "proto/types/error_proto.h"
+#include "proto/types/limits.h"
+#include "proto/types/status_macros.h"
+#include "tools/cli/frame/exit_code.h"
+#include "tools/cli/queue/dead_letters.h"
+#include "tools/cli/records/range_reader.h"
+
+namespace barnabas::cli {
+namespace {
+
+// The limit of Requeue, and the most letters between two commits.
+constexpr size_t kLettersPerStep = 1000;
+constexpr absl::Duration kLetterPollTime = absl::Milliseconds(200);
+constexpr char kSkipHint[] =
+    "to pass such letters: barnabas queue redrive QUEUE --skip";
+
+class RedriveRun {
+ public:
+  RedriveRun(client::ClientOptions client, RedriveOptions options,
+             DeadLetterSource source, std::unique_ptr<client::Admin> admin,
+             std::unique_ptr<client::GroupAdmin> groups)
+      : client_(std::move(client)),
+        options_(std::move(options)),
+        source_(std::move(source)),
+        admin_(std::move(admin)),
+        groups_(std::move(groups)),
+        queues_(client_) {}
+
+  RedriveResult Run() {
+    result_.dead_letter_topic = source_.topic;
+    result_.stopped = source_.extent.CheckComplete();
+    result_.stopped.Update(ReadAll());
+    return result_;
+  }
+
+ private:
+  // What happens to one record of the dead-letter topic.
+  struct Step {
+    enum class Kind { kIgnore, kRequeue, kRepublish, kSkip };
+
+    Kind kind = Kind::kIgnore;
+    DeadLetter letter = {};
+    // Why a letter is skipped, or why its step has failed.
+    absl::Status status = {};
+  };
+
+  absl::Status ReadAll() {
+    RangeReader reader({.client = client_});
+    RETURN_IF_ERROR(reader.Begin(source_.waiting));
+    while (!reader.done() && !IsCancelled()) {
+      ASSIGN_OR_RETURN(const auto polled, reader.Poll(kLetterPollTime));
+      std::set<int32_t> stopped;
+      for (const ReadChunk& chunk : polled.chunks) {
+        if (stopped.contains(chunk.partition.partition)) continue;
+        const absl::Status status = SendChunk(chunk);
+        if (status.ok()) continue;
+        result_.stopped.Update(status);
+        stopped.insert(chunk.partition.partition);
+        RETURN_IF_ERROR(reader.Drop(chunk.partition));
+      }
+      for (const client::PartitionTrouble& failure : polled.failures)
+        result_.stopped.Update(failure.status);
+    }
+    return absl::OkStatus();
+  }
+
+  bool IsCancelled() {
+    if (options_.cancelled && options_.cancelled()) result_.cancelled = true;
+    return result_.cancelled;
+  }
+
+  absl::Status SendChunk(ReadChunk chunk) {
+    const auto records = chunk.records;
+    for (size_t i = 0; i < records.size() && !IsCancelled();
+         i += kLettersPerStep) {
+      chunk.records = records.subspan(i, kLettersPerStep);
+      RETURN_IF_ERROR(SendLetters(chunk));
+    }
+    return absl::OkStatus();
+  }
+
+  // Commits the position of the first letter that is not sent back.
+  absl::Status SendLetters(const ReadChunk& chunk) {
+    const auto about = [&chunk](size_t index, const absl::Status& status) {
+      return WithPrefix(
+          status, absl::StrCat("the dead letter at offset ",
+                               chunk.records[index].offset.value(), " of ",
+                               PartitionLabel(chunk.partition)));
+    };
+    // No letter after an obstacle is sent, because the next redrive would send
+    // it again. For the same reason, the starts of the logs are read anew.
+    extents_.clear();
+    std::vector<Step> steps;
+    absl::Status obstacle;
+    for (const record::RecordView& record : chunk.records) {
+      absl::StatusOr<Step> step = Plan(record, chunk.malformed);
+      if (!step.ok()) {
+        obstacle = about(steps.size(), step.status());
+        break;
+      }
+      steps.push_back(*std::move(step));
+    }
+    Requeue(&steps);
+    Republish(&steps);
+    size_t passed = 0;
+    for (; passed < steps.size(); ++passed) {
+      const Step& step = steps[passed];
+      if (step.status.ok()) continue;
+      const absl::Status status = about(passed, step.status);
+      if (step.kind != Step::Kind::kSkip) {
+        obstacle = status;
+        break;
+      }
+      ++result_.skipped;
+      if (options_.on_skipped)
+        options_.on_skipped(std::string(status.message()));
+    }
+    if (passed > 0 && !options_.dry_run) {
+      RETURN_IF_ERROR(Commit(chunk.partition.partition,
+                             chunk.records[passed - 1].offset.value() + 1));
+    }
+    return obstacle;
+  }
+
+  absl::StatusOr<Step> Plan(const record::RecordView& record,
+                            const std::string& malformed) {
+    if (!malformed.empty()) return SkipOrStop(malformed, kSkipHint);
+    const auto parsed = ParseDeadLetter(record, options_.queue);
+    if (!parsed.ok())
+      return SkipOrStop(std::string(parsed.status().message()), kSkipHint);
+    const std::optional<DeadLetter>& found = *parsed;
+    if (!found.has_value()) return Step();
+    const DeadLetter& letter = *found;
+    const client::ConsumerPartition origin{std::string(letter.topic),
+                                           letter.partition};
+    // Whoever may write to the dead-letter topic chooses the headers. They must
+    // not make a redrive write to an arbitrary topic.
+    if (std::count(source_.queue_topics.begin(), source_.queue_topics.end(),
+                   origin.topic) == 0) {
+      return SkipOrStop(absl::StrCat("the queue does not read the topic \"",
+                                     origin.topic, "\""),
+                        kSkipHint);
+    }
+    if (!extents_.contains(origin.topic)) {
+      absl::StatusOr<TopicExtent> read = ExtentOf(*admin_, origin.topic);
+      if (CodeOf(read.status()) == ErrorCode::kUnknownTopic)
+        return SkipOrStop(std::string(read.status().message()), kSkipHint);
+      ASSIGN_OR_RETURN(extents_[origin.topic], std::move(read));
+    }
+    const TopicExtent& extent = extents_[origin.topic];
+    for (const client::PartitionTrouble& failure : extent.failures) {
+      if (failure.partition == origin) return failure.status;
+    }
+    const auto range = extent.ranges.find(origin);
+    if (range != extent.ranges.end() && letter.offset >= range->second.begin &&
+        (letter.topic_id.empty() || letter.topic_id == extent.id)) {
+      // The range ends before an open transaction, so only the broker can tell
+      // whether a later offset exists.
+      if (letter.offset < range->second.end || !extent.held_back.empty())
+        return Step{Step::Kind::kRequeue, letter};
+    }
+    const std::string gone = absl::StrCat(
+        PartitionLabel(origin), " no longer has the record ", letter.offset);
+    if (letter.omitted.has_value()) {
+      return SkipOrStop(absl::StrCat(gone, ", and the letter has no copy (",
+                                     std::string(*letter.omitted), ")"),
+                        kSkipHint);
+    }
+    if (options_.republish) return Step{Step::Kind::kRepublish, letter};
+    return SkipOrStop(gone,
+                      "barnabas queue redrive QUEUE --republish appends the "
+                      "copy to the topic, and --skip passes it");
+  }
+
+  absl::StatusOr<Step> SkipOrStop(const std::string& why,
+                                  const char* hint) const {
+    absl::Status status = MakeError(ErrorCode::kOffsetOutOfRange, why, hint);
+    if (!options_.skip) return status;
+    return Step{.kind = Step::Kind::kSkip, .status = std::move(status)};
+  }
+
+  void Requeue(std::vector<Step>* steps) {
+    std::map<client::ConsumerPartition, std::vector<Step*>> by_origin;
+    for (Step& step : *steps) {
+      if (step.kind != Step::Kind::kRequeue) continue;
+      by_origin[{std::string(step.letter.topic), step.letter.partition}]
+          .push_back(&step);
+    }
+    for (const auto& [origin, members] : by_origin) {
+      if (options_.dry_run) {
+        result_.requeued += std::ssize(members);
+        continue;
+      }
+      v1::RequeueRequest request;
+      request.set_queue(options_.queue);
+      request.mutable_topic()->set_name(origin.topic);
+      request.mutable_topic()->set_id(extents_[origin.topic].id);
+      request.set_partition(origin.partition);
+      for (const Step* step : members) request.add_offsets(step->letter.offset);
+      const auto reply = queues_.Requeue(request);
+      for (int i = 0; i < request.offsets_size(); ++i) {
+        members[i]->status =
+            reply.ok() ? FromProto(reply->results(i).error()) : reply.status();
+        if (!members[i]->status.ok()) continue;
+        ++(reply->results(i).already_unfinished() ? result_.already_unfinished
+                                                  : result_.requeued);
+      }
+    }
+  }
+
+  // Sends one copy at a time. After a refused one, no later copy is in the
+  // topic, where the next redrive would put it again.
+  void Republish(std::vector<Step>* steps) {
+    for (Step& step : *steps) {
+      if (step.kind == Step::Kind::kRepublish) {
+        if (!options_.dry_run) step.status = SendCopy(step.letter);
+        if (step.status.ok()) {
+          ++result_.republished;
+        } else if (IsRefusalOfContent(step.status)) {
+          step.status = WithHint(step.status, kSkipHint);
+          if (options_.skip) step.kind = Step::Kind::kSkip;
+        }
+      }
+      if (!step.status.ok() && step.kind != Step::Kind::kSkip) return;
+    }
+  }
+
+  static bool IsRefusalOfContent(const absl::Status& status) {
+    return CodeOf(status) == ErrorCode::kInvalidRecord ||
+           CodeOf(status) == ErrorCode::kBatchTooLarge ||
+           !RecordErrorsOf(status).empty();
+  }
+
+  absl::Status SendCopy(const DeadLetter& letter) {
+    if (producer_ == nullptr) {
+      client::ProducerOptions options;
+      options.client = client_;
+      options.delivery_timeout = client_.request_timeout;
+      // The topic decides which size is too large.
+      options.max_request_bytes = kBatchBytesMax;
+      ASSIGN_OR_RETURN(producer_, client::Producer::Create(options));
+    }
+    // The copy gets the present time, or retention would remove it at once.
+    client::ProducerRecord record;
+    record.topic = letter.topic;
+    record.key = letter.content.key;
+    record.value = letter.content.value;
+    record.headers.assign(letter.content.headers.begin(),
+                          letter.content.headers.end());
+    const std::string topic(letter.topic);
+    if (extents_[topic].ranges.contains({topic, letter.partition}))
+      record.partition = letter.partition;
+    return producer_->SendFuture(record).get().status();
+  }
+
+  absl::Status Commit(int32_t partition, int64_t offset) {
+    v1::CommitOffsetsRequest request;
+    request.set_group(RedriveGroupOf(options_.queue));
+    v1::GroupOffset* position = request.add_offsets();
+    position->set_topic(source_.topic);
+    position->set_topic_id(source_.extent.id);
+    position->set_partition(partition);
+    position->set_offset(offset);
+    const auto reply = groups_->CommitOffsets(request);
+    if (reply.ok() && reply->refused().empty()) return absl::OkStatus();
+    return WithPrefix(
+        reply.ok() ? FromProto(reply->refused(0).error()) : reply.status(),
+        "the position was not stored, so the next redrive may repeat records");
+  }
+
+  const client::ClientOptions client_;
+  const RedriveOptions options_;
+  const DeadLetterSource source_;
+
+  const std::unique_ptr<client::Admin> admin_;
+  const std::unique_ptr<client::GroupAdmin> groups_;
+  client::QueueAdmin queues_;
+  // Null until the first copy is republished.
+  std::unique_ptr<client::Producer> producer_;
+
+  // The topics of the letters that SendLetters handles.
+  std::map<std::string, TopicExtent> extents_;
+  RedriveResult result_;
+};
+
+}  // namespace
+
+absl::StatusOr<RedriveResult> Redrive(const client::ClientOptions& client,
+                                      const RedriveOptions& options) {
+  ASSIGN_OR_RETURN(auto source, FindDeadLetters(client, options.queue));
+  ASSIGN_OR_RETURN(auto admin, client::Admin::Create(client));
+  ASSIGN_OR_RETURN(auto groups, client::GroupAdmin::Create(client));
+  return RedriveRun(client, options, std::move(source), std::move(admin),
+                    std::move(groups))
+      .Run();
+}
+
+}  // namespace barnabas::cli

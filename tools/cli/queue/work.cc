@@ -1,0 +1,316 @@
+// `queue work`.
+#include <unistd.h>
+
+#include <array>
+#include <atomic>
+#include <csignal>
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+#include <thread>
+#include <utility>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "absl/synchronization/mutex.h"
+#include "absl/synchronization/notification.h"
+#include "client/admin/queue_admin.h"
+#include "client/queue/queue_worker.h"
+#include "proto/types/error.h"
+#include "proto/types/error_proto.h"
+#include "proto/types/status_macros.h"
+#include "proto/types/text.h"
+#include "tools/cli/frame/connect.h"
+#include "tools/cli/frame/exit_code.h"
+#include "tools/cli/frame/values.h"
+#include "tools/cli/queue/commands.h"
+#include "tools/cli/queue/job_process.h"
+#include "tools/cli/queue/job_variables.h"
+#include "tools/cli/records/range_reader.h"
+
+namespace barnabas::cli {
+namespace {
+
+// How often the command looks for a signal, and with -e for the end.
+constexpr absl::Duration kWorkCheckInterval = absl::Milliseconds(100);
+// The shortest time between two warnings about the cluster.
+constexpr absl::Duration kWorkWarningInterval = absl::Seconds(10);
+// Each command needs up to three descriptors, and 1,024 is a common limit.
+constexpr int64_t kParallelJobsMax = 256;
+
+struct WorkFlags {
+  std::string queue;
+  std::vector<std::string> command;
+  int64_t jobs = 1;
+  bool until_empty = false;
+  std::optional<absl::Duration> lease;
+  absl::Duration time_limit = absl::InfiniteDuration();
+  absl::Duration grace = absl::Seconds(20);
+  std::string name;
+};
+
+std::string HostAndProcess() {
+  std::array<char, 128> host{};
+  const bool named = gethostname(host.data(), host.size() - 1) == 0;
+  return absl::StrCat(named ? ToUtf8(host.data()) : "barnabas", ":", getpid());
+}
+
+std::string RecordLabel(const v1::Delivery& delivery) {
+  return absl::StrCat(PartitionLabel({delivery.topic(), delivery.partition()}),
+                      " offset ", delivery.record().offset());
+}
+
+class WorkRun {
+ public:
+  WorkRun(Session* session, const WorkFlags* flags,
+          const client::ClientOptions& client)
+      : session_(*session),
+        flags_(*flags),
+        client_(client),
+        command_{.words = flags_.command,
+                 .time_limit = flags_.time_limit,
+                 .cancelled = &cancelled_},
+        queues_(client) {
+    for (char** each = environ; *each != nullptr; ++each)
+      inherited_.emplace_back(*each);
+  }
+
+  absl::Status Run() {
+    // A wrong name or address is reported at once, and later errors are not.
+    RETURN_IF_ERROR(Describe().status());
+    session_.interrupt().Arm();
+    session_.interrupt().ArmForHangup();
+    ASSIGN_OR_RETURN(auto worker,
+                     client::QueueWorker::Create(
+                         WorkerOptions(), [this](const client::QueueJob& job) {
+                           return Handle(job);
+                         }));
+    {
+      const absl::MutexLock lock(&mutex_);
+      worker_ = worker.get();
+    }
+    // DescribeQueue may take long, and must not delay the reaction to a signal.
+    std::thread watcher([this, &worker] { WatchSignals(*worker); });
+    while (!worker->WaitFor(kWorkCheckInterval)) {
+      if (flags_.until_empty && worker->facts().idle && IsQueueFinished())
+        worker->RequestStop();
+    }
+    const absl::Status stopped = worker->Stop();
+    ended_.Notify();
+    watcher.join();
+    const client::LeaseTable::Counts counts = worker->facts().records;
+    session_.PrintLine(absl::StrCat(
+        counts.accepted, " accepted, ", counts.released, " released, ",
+        counts.rejected, " rejected",
+        counts.lost > 0 ? absl::StrCat(", ", counts.lost, " lost") : ""));
+    const absl::MutexLock lock(&mutex_);
+    failure_.Update(stopped);
+    return failure_;
+  }
+
+ private:
+  client::QueueWorkerOptions WorkerOptions() {
+    client::QueueWorkerOptions options;
+    options.client = client_;
+    options.queue = flags_.queue;
+    options.worker_name = flags_.name.empty() ? HostAndProcess() : flags_.name;
+    options.handlers = static_cast<int32_t>(flags_.jobs);
+    options.lease = flags_.lease;
+    // The command ends only after the last call.
+    if (flags_.until_empty) options.receive_wait = 2 * kWorkCheckInterval;
+    options.on_error = [this](const absl::Status& status) { Warn(status); };
+    options.on_lease_lost = [this](const v1::Delivery& delivery,
+                                   const absl::Status& status) {
+      session_.PrintLine(
+          Visible(absl::StrCat("warning: ", RecordLabel(delivery),
+                               " may be handled again: ", status.message())));
+    };
+    return options;
+  }
+
+  client::Settlement Handle(const client::QueueJob& job) {
+    if (!CheckOutput()) return client::Settlement::Return();
+    absl::StatusOr<client::Settlement> result =
+        RunJob(command_, JobVariables(inherited_, flags_.queue, job.delivery()),
+               job.value());
+    if (!result.ok()) {
+      Fail(result.status());
+      return client::Settlement::Return();
+    }
+    if (result->action == v1::SETTLE_ACTION_ACCEPT) return *result;
+    const bool released = result->action == v1::SETTLE_ACTION_RELEASE;
+    // The command has failed because of this worker, not because of its record.
+    if (released && !CheckOutput()) return client::Settlement::Return();
+    session_.PrintLine(Visible(
+        absl::StrCat(released ? "released " : "rejected ",
+                     RecordLabel(job.delivery()), " (delivery ",
+                     job.delivery().delivery_count(), "): ", result->reason)));
+    return *std::move(result);
+  }
+
+  // Stops the worker if nobody reads the output, as after `| head`. Each
+  // command would get SIGPIPE, and all records would become dead letters.
+  bool CheckOutput() {
+    if (!session_.out().pipe_state().closed) return true;
+    Fail(WithExitCode(
+        MakeError(ErrorCode::kStorageError,
+                  "the reader of standard output has ended",
+                  "redirect the output to a file or program that accepts it"),
+        static_cast<int>(ExitCode::kRefused)));
+    return false;
+  }
+
+  void Fail(const absl::Status& status) {
+    // A handler may run before Create has returned.
+    const auto created =
+        +[](client::QueueWorker** worker) { return *worker != nullptr; };
+    const absl::MutexLock lock(&mutex_, absl::Condition(created, &worker_));
+    failure_.Update(status);
+    worker_->RequestStop();
+  }
+
+  void WatchSignals(client::QueueWorker& worker) {
+    while (!session_.interrupt().WaitFor(kWorkCheckInterval)) {
+      if (ended_.HasBeenNotified()) return;
+    }
+    worker.RequestStop();
+    if (!worker.facts().idle) {
+      session_.PrintLine(absl::StrCat("stopping; running commands get ",
+                                      absl::FormatDuration(flags_.grace),
+                                      " to end"));
+    }
+    ended_.WaitForNotificationWithTimeout(flags_.grace);
+    cancelled_ = true;
+  }
+
+  absl::StatusOr<v1::DescribeQueueResponse> Describe() {
+    v1::DescribeQueueRequest request;
+    request.set_queue(flags_.queue);
+    return queues_.DescribeQueue(request);
+  }
+
+  bool IsQueueFinished() {
+    const auto queue = Describe();
+    if (client::IsTemporaryQueueError(queue.status())) {
+      Warn(queue.status());
+    } else if (!queue.ok()) {
+      Fail(queue.status());
+    }
+    if (!queue.ok()) return false;
+    bool finished = true;
+    for (const v1::QueueProgress& one : queue->partitions()) {
+      if (one.has_error() || one.has_obstacle()) {
+        Warn(WithPrefix(
+            FromProto(one.has_error() ? one.error() : one.obstacle()),
+            PartitionLabel({one.topic(), one.partition()})));
+      }
+      finished = finished && !one.has_error() &&
+                 one.backlog() + one.leased() + one.delayed() + one.dead() == 0;
+    }
+    return finished;
+  }
+
+  void Warn(const absl::Status& status) {
+    {
+      const absl::Duration now = session_.clock().Monotonic();
+      const absl::MutexLock lock(&mutex_);
+      if (now < warned_at_ + kWorkWarningInterval) return;
+      warned_at_ = now;
+    }
+    session_.PrintLine(
+        Visible(absl::StrCat("warning: ", status.message(), "; retrying")));
+  }
+
+  // Constants.
+  Session& session_;
+  const WorkFlags& flags_;
+  const client::ClientOptions client_;
+  std::atomic<bool> cancelled_ = false;
+  const JobCommand command_;
+  std::vector<std::string> inherited_;
+
+  client::QueueAdmin queues_;
+  absl::Notification ended_;
+
+  // Taken before the lock of the worker.
+  absl::Mutex mutex_;
+  client::QueueWorker* worker_ ABSL_GUARDED_BY(mutex_) = nullptr;
+  absl::Status failure_ ABSL_GUARDED_BY(mutex_);
+  absl::Duration warned_at_ ABSL_GUARDED_BY(mutex_) = -absl::InfiniteDuration();
+};
+
+absl::Status Work(Session& session, const WorkFlags& flags) {
+  if (flags.time_limit <= absl::ZeroDuration())
+    return UsageError("--time-limit must be above zero",
+                      "omit it for no limit");
+  RETURN_IF_ERROR(CheckProgram(
+      flags.command.front(),
+      session.world().environment("PATH").value_or("/bin:/usr/bin")));
+  ASSIGN_OR_RETURN(const auto client, ClientOptionsFor(session));
+  // If the parent has disabled this signal, exit codes would be discarded.
+  std::signal(SIGCHLD, SIG_DFL);
+  return WorkRun(&session, &flags, client).Run();
+}
+
+}  // namespace
+
+Command QueueWork() {
+  auto flags = std::make_shared<WorkFlags>();
+  Command command{.name = "work", .summary = "Run a command for each record"};
+  command.writes =
+      Writes{.instead_of_dry_run = "barnabas queue describe QUEUE"};
+  command.details =
+      "The value is on standard input, and never passes through a shell. The\n"
+      "lease is extended while the command runs. Its exit code decides:\n"
+      "  0       accept: the work is done\n"
+      "  65      reject: the record becomes a dead letter\n"
+      "  other   release: the record is delivered again; also after a signal\n"
+      "The last line of standard error is the reason in the dead letter.\n"
+      "These variables, each with the prefix BARNABAS_JOB_, have the rest:\n"
+      "  QUEUE, TOPIC, PARTITION, OFFSET, TIMESTAMP_MS, DELIVERY_COUNT\n"
+      "  KEY, KEY_BASE64   only if the record has a key\n"
+      "  HEADERS           as JSON\n"
+      "  TOMBSTONE         1 if the record has no value\n"
+      "  OMITTED           those left out for a NUL byte or more than 16 KiB\n"
+      "After SIGINT or SIGTERM, no further command begins, and the exit code "
+      "is\n"
+      "0. If the command cannot be started, its record is returned without\n"
+      "counting the delivery, and the exit code is 126 or 127.\n"
+      "Example: barnabas queue work emails -j 8 -- ./send-mail";
+  command.flags = {
+      {.names = "-j,--jobs",
+       .value = "N",
+       .help = "Number of commands at the same time; default 1.",
+       .set = SetInteger(&flags->jobs, 1, kParallelJobsMax)},
+      {.names = "-e,--exit",
+       .help = "End when the queue has no unfinished record.",
+       .set = SetSwitch(&flags->until_empty)},
+      {.names = "--time-limit",
+       .value = "TIME",
+       .help = "End a command after this time, and release its record.",
+       .set = SetDuration(&flags->time_limit)},
+      {.names = "--grace",
+       .value = "TIME",
+       .help = "The same limit from SIGINT or SIGTERM on; default 20s.",
+       .set = SetDuration(&flags->grace)},
+      {.names = "--lease",
+       .value = "TIME",
+       .help = "When records return after a crash; default: as in the queue.",
+       .set = SetQueueTime(&flags->lease, client::kQueueLeaseMin)},
+      {.names = "--name",
+       .value = "TEXT",
+       .help = "The worker's name in `queue describe`; default HOST:PID.",
+       .set = SetName(&flags->name, client::kQueueTextBytesMax)}};
+  command.arguments = {QueueArgument(&flags->queue),
+                       {.name = "-- COMMAND",
+                        .help = "A program with its arguments.",
+                        .max = -1,
+                        .set = AddText(&flags->command),
+                        .completes = CompletionKind::kFile,
+                        .may_be_empty = true}};
+  command.run = [flags](Session& session) { return Work(session, *flags); };
+  return command;
+}
+
+}  // namespace barnabas::cli
