@@ -10,8 +10,8 @@ Command BenchCommands() {
       "Example: barnabas bench produce speed --create --partitions 6 "
       "--flush os\n  --acks leader --records 10000000 --ceiling";
   bench.children = {BenchProduce(), BenchConsume(),      BenchE2e(),
-                    BenchCommit(),  BenchTransactions(), BenchCrowd(),
-                    BenchCeiling(), BenchCeilingServer()};
+                    BenchCommit(),  BenchTransactions(), BenchQueue(),
+                    BenchCrowd(),   BenchCeiling(),      BenchCeilingServer()};
   return bench;
 }
 

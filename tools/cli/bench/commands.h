@@ -18,6 +18,7 @@ Command BenchConsume();
 Command BenchE2e();
 Command BenchCommit();
 Command BenchTransactions();
+Command BenchQueue();
 Command BenchCrowd();
 // The server of the ceiling. Not shown in the help.
 Command BenchCeilingServer();

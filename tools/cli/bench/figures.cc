@@ -30,6 +30,7 @@ std::string VerbOf(const Figures& figures) {
     return "read";
   }
   if (figures.work == "e2e") return "sent and read";
+  if (figures.work == "queue") return "accepted";
   return "sent";
 }
 

@@ -25,8 +25,8 @@ namespace barnabas::cli {
 
 // The result of a run or ceiling.
 struct Figures {
-  // "produce", "consume", "e2e", "ceiling produce"; "commit", whose records
-  // are offsets; or "txn", whose records are transactions.
+  // "produce", "consume", "e2e", "queue", "ceiling produce"; "commit", whose
+  // records are offsets; or "txn", whose records are transactions.
   std::string work = {};
   int64_t records = 0;
   int64_t failed = 0;
