@@ -18,10 +18,11 @@ import time
 import barnabas
 
 OPTIONS = json.loads(sys.argv[1])
-CONNECTION = {
-    'bootstrap': OPTIONS['bootstrap'].split(','),
-    'tls': barnabas.Tls(ca_file=OPTIONS['ca'], key_file=OPTIONS['key'],
-                        certificate_file=OPTIONS['certificate'])}
+CONNECTION = {'bootstrap': OPTIONS['bootstrap'].split(',')}
+if 'ca' in OPTIONS:
+    CONNECTION['tls'] = barnabas.Tls(
+        ca_file=OPTIONS['ca'], key_file=OPTIONS['key'],
+        certificate_file=OPTIONS['certificate'])
 # Longer than any round. The test decides when a client has waited too long.
 TIMEOUT_S = 900
 

@@ -22,6 +22,7 @@ from harness.namespaces import run
 from harness.view_kills import stored
 from kafka import clients
 from pair_cluster import ADMIN, PATIENCE_S, SPARE, Need, PairCluster
+from queue_workload import PACKAGE_DRIVER, Jobs
 from transaction_history import (
     BALANCES,
     COMMITTED,
@@ -32,9 +33,6 @@ from transaction_history import (
 )
 from transaction_workload import NATIVE, RECORD_EVENT, REQUEST_TIMEOUT_MS, ask
 
-_FOLDER = pathlib.Path(__file__).absolute().parent
-PACKAGE_DRIVER = ('env', f'PYTHONPATH={_FOLDER.parents[1]}/client/python',
-                  '/usr/bin/python3', '-BP', str(_FOLDER / 'package_driver.py'))
 COMPACTION = {'cleanup_policy': 'compact', 'min_cleanable_dirty_ratio': 0.01,
               'segment_ms': 3000}
 # The test ends each workload long before.
@@ -774,6 +772,44 @@ class Mirror(Workload):
         self.cluster.admin('mirror', 'promote', 'old', '--unfenced', '--yes')
 
 
+class Queue(Workload):
+    """Jobs with retries and dead letters, for workers of both protocols."""
+
+    name = 'queue'
+    rights = ('--producer --consumer --topic jobs --group jobs',)
+
+    def start(self):
+        self.add_topic('jobs')
+        self.add_topic('dlq.jobs', errors_deadletterqueue_group_enable='true')
+        self._jobs = Jobs('jobs', 'jobs', self.place, self.cluster.admin,
+                          self.shared.cleanup, self.random)
+        self._jobs.start_workers(1, [self.shared.library])
+        self._dead_letters = self.follow('dlq.jobs')
+        self.repeat(self._send, 0.8)
+
+    def _send(self, _):
+        self._jobs.send(5)
+        self._jobs.send_kinds(['reject'])
+
+    def check(self):
+        super().check()
+        self._jobs.check()
+
+    def progress(self):
+        return {**self._jobs.progress(), **{
+            f'dead letters of partition {number}': sum(
+                each['partition'] == number
+                for each in self._dead_letters.events())
+            for number in range(2)}}
+
+    def finish(self):
+        self.stop_repeating()
+        return self._jobs.finish()
+
+    def print_logs(self):
+        self._jobs.print_logs()
+
+
 class Outsider(Workload):
     """A user who may see the topic of Transfers, but must not read it."""
 
@@ -801,4 +837,4 @@ class Outsider(Workload):
 # They start and finish in this order.
 WORKLOADS = (Mirror, LongTransactions, OpenTransactions, Transfers, Groups,
              Blocks, Topics, Schemas, ValidatedRecords, Processor, View,
-             Outsider, LargeBlock)
+             Queue, Outsider, LargeBlock)

@@ -152,9 +152,12 @@ class ReplicatedCluster(machines.Cluster):
         self.set_up()
         self.create_topic(PARTITIONS, **settings)
 
-    def create_topic(self, partitions, **settings):
-        # A broker that is still fenced would get replicas, but lead none.
+    def await_brokers(self):
+        """A broker that is still fenced would get replicas, but lead none."""
         wait_for('running brokers', self._all_brokers_run, PATIENCE)
+
+    def create_topic(self, partitions, **settings):
+        self.await_brokers()
         self._create(TOPIC, ['-p', str(partitions), '-r', '3'], settings)
         wait_for('all replicas in sync', self.in_sync, PATIENCE)
 
@@ -165,10 +168,14 @@ class ReplicatedCluster(machines.Cluster):
 
     def create_topic_beside(self, topic, **settings):
         """Creates a topic with the replicas and leaders of the main one."""
+        self.create_topic_on(topic, [each['replicas'] for each in wait_for(
+            'the partitions', self.partitions, PATIENCE)], **settings)
+
+    def create_topic_on(self, topic, replicas, **settings):
+        """`replicas` has a list of brokers for each partition."""
         path = os.path.join(self.folder, topic + '.json')
         with open(path, 'w') as file:
-            json.dump([each['replicas'] for each in wait_for(
-                'the partitions', self.partitions, PATIENCE)], file)
+            json.dump(replicas, file)
         self._create(topic, ['--replica-assignment', path], settings)
 
     def _create(self, topic, flags, settings):
