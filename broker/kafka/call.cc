@@ -55,6 +55,9 @@ env::EventLoop& KafkaCall::reading_loop() const {
   return *context().reading->At(std::hash<std::string>()(connection_->peer()));
 }
 FetchState& KafkaCall::fetch_state() { return connection_->fetch_state(); }
+ShareSession& KafkaCall::share_session() {
+  return connection_->share_session();
+}
 
 void KafkaCall::Pause() { connection_->Pause(); }
 

@@ -27,6 +27,7 @@ namespace barnabas::broker {
 
 class FetchState;
 class KafkaConnection;
+class ShareSession;
 struct OutgoingRecords;
 
 // What a request uses of its caller's quotas. Produced and fetched bytes count
@@ -103,6 +104,7 @@ class KafkaCall {
 
   // Call these on the loop. The fetches of a connection share one state.
   FetchState& fetch_state();
+  ShareSession& share_session();
   // For SASL, which changes the state of the connection.
   KafkaConnection& connection() const { return *connection_; }
   // No further request of this connection begins until Resume.

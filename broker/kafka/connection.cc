@@ -8,6 +8,7 @@
 #include "broker/kafka/call.h"
 #include "broker/kafka/errors.h"
 #include "broker/kafka/fetch_state.h"
+#include "broker/kafka/share_session.h"
 #include "proto/kafka/discovery_messages.h"
 #include "proto/kafka/wire.h"
 #include "proto/types/error.h"
@@ -411,7 +412,8 @@ void KafkaConnection::Settle() {
   socket_->SetInterest(interest_);
   const int64_t held =
       reader_.held_bytes() + open_bytes_ + writer_.held_bytes() +
-      (fetch_state_ == nullptr ? 0 : fetch_state_->held_bytes());
+      (fetch_state_ == nullptr ? 0 : fetch_state_->held_bytes()) +
+      (share_session_ == nullptr ? 0 : share_session_->held_bytes());
   server_->budget().Hold(std::exchange(held_bytes_, held), held);
 }
 
@@ -440,6 +442,12 @@ FetchState& KafkaConnection::fetch_state() {
     fetch_state_ = std::make_shared<FetchState>(&server_->context(), loop_,
                                                 socket_->sends_files());
   return *fetch_state_;
+}
+
+ShareSession& KafkaConnection::share_session() {
+  if (share_session_ == nullptr)
+    share_session_ = std::make_unique<ShareSession>(&server_->context());
+  return *share_session_;
 }
 
 void KafkaConnection::Tick() {
@@ -483,6 +491,7 @@ void KafkaConnection::Close(std::string_view reason) {
   socket_ = nullptr;
   if (fetch_state_ != nullptr) std::exchange(fetch_state_, nullptr)->Close();
   Interrupt();
+  if (share_session_ != nullptr) share_session_->Close();
   sasl_reply_ = nullptr;
   if (quota_timer_ != 0) loop_->Cancel(quota_timer_);
   if (charge_.has_value()) charge_->Refund();

@@ -85,6 +85,7 @@ class KafkaConnection final
   void Pause() { deferred_ = true; }
   void Resume(env::Task rest);
   FetchState& fetch_state();
+  ShareSession& share_session();
   KafkaServer& server() const { return *server_; }
   env::EventLoop& loop() const { return *loop_; }
   const std::string& peer() const { return peer_; }
@@ -171,6 +172,7 @@ class KafkaConnection final
   const KafkaServer::Row* last_row_ = nullptr;
   absl::AnyInvocable<void()> interrupt_;
   std::shared_ptr<FetchState> fetch_state_;
+  std::unique_ptr<ShareSession> share_session_;
 
   // Seconds since the last request, the beginning of a large one, the last
   // progress of a response, and the beginning of a login.

@@ -38,13 +38,17 @@ void ServeApiVersions(const KafkaCallPtr& call,
     response.api_keys.push_back(
         {api.key, produce ? kafka::Version{0} : api.oldest, api.newest});
   }
-  // With this feature, clients get a new epoch for each transaction (KIP-890).
   const image::ClusterImage image = call->context().table->image();
-  if (call->version() >= 3 && image::LevelOf(image, image::kMetadataFeature) >=
-                                  image::kTransactionsLevel) {
+  const int32_t level = image::LevelOf(image, image::kMetadataFeature);
+  // With this feature, clients get a new epoch for each transaction (KIP-890).
+  if (call->version() >= 3 && level >= image::kTransactionsLevel) {
     response.supported_features = {{"transaction.version", 1, 2}};
     response.finalized_features = {{"transaction.version", 2, 2}};
     response.finalized_features_epoch = image.version().value();
+    if (level >= image::kQueuesLevel) {
+      response.supported_features->push_back({"share.version", 1, 1});
+      response.finalized_features->push_back({"share.version", 1, 1});
+    }
   }
   call->Reply(response);
 }

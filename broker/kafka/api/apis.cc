@@ -3,6 +3,7 @@
 #include "broker/kafka/api/admin_apis.h"
 #include "broker/kafka/api/group_apis.h"
 #include "broker/kafka/api/record_apis.h"
+#include "broker/kafka/api/share_apis.h"
 #include "broker/kafka/api/transaction_apis.h"
 
 namespace barnabas::broker {
@@ -144,6 +145,21 @@ const std::vector<ServedApi>& KafkaApis() {
           OnCluster(v1::OPERATION_DESCRIBE_CONFIGS)),
       RowOf<kafka::DescribeTopicPartitionsRequest,
             ServeDescribeTopicPartitions>(OnTopic(v1::OPERATION_DESCRIBE)),
+      RowOf<kafka::ShareGroupHeartbeatRequest, ServeShareGroupHeartbeat>(
+          OnGroup(v1::OPERATION_READ), kUncounted),
+      RowOf<kafka::ShareGroupDescribeRequest, ServeShareGroupDescribe>(
+          OnGroup(v1::OPERATION_DESCRIBE)),
+      RowOf<kafka::ShareFetchRequest, ServeShareFetch>(
+          OnGroup(v1::OPERATION_READ), kFetching),
+      RowOf<kafka::ShareAcknowledgeRequest, ServeShareAcknowledge>(
+          OnGroup(v1::OPERATION_READ), kUncounted),
+      RowOf<kafka::DescribeShareGroupOffsetsRequest,
+            ServeDescribeShareGroupOffsets>(OnGroup(v1::OPERATION_DESCRIBE)),
+      RowOf<kafka::AlterShareGroupOffsetsRequest, ServeAlterShareGroupOffsets>(
+          OnGroup(v1::OPERATION_READ), kAudited),
+      RowOf<kafka::DeleteShareGroupOffsetsRequest,
+            ServeDeleteShareGroupOffsets>(OnGroup(v1::OPERATION_DELETE),
+                                          kAudited),
   };
   return apis;
 }

@@ -42,7 +42,7 @@ absl::Status AuthorizePart(const KafkaCall&, const group::KafkaListing&) {
 
 struct OpenCoordinatorCall {
   KafkaCallPtr call;
-  CoordinatorCall parts;
+  CoordinatorParts parts;
   size_t sent = 0;
   size_t answered = 0;
 };
@@ -54,7 +54,7 @@ void SendNextParts(const std::shared_ptr<OpenCoordinatorCall>& open) {
   const size_t end = std::min(open->parts.parts, begin + kOpenPartsMax);
   open->sent = end;
   for (size_t i = begin; i < end; ++i) {
-    CoordinatorCall::Part part = open->parts.make(i);
+    CoordinatorParts::Part part = open->parts.make(i);
     const auto take = [open, i](absl::StatusOr<group::KafkaResponse> result) {
       open->parts.take(i, std::move(result));
       if (++open->answered < open->sent) return;
@@ -82,7 +82,7 @@ void SendNextParts(const std::shared_ptr<OpenCoordinatorCall>& open) {
 
 }  // namespace
 
-void CallCoordinator(const KafkaCallPtr& call, CoordinatorCall parts) {
+void CallCoordinator(const KafkaCallPtr& call, CoordinatorParts parts) {
   const auto open = std::make_shared<OpenCoordinatorCall>(
       OpenCoordinatorCall{call, std::move(parts)});
   if (open->parts.parts > 0 &&

@@ -27,7 +27,7 @@ namespace barnabas::broker {
 inline constexpr int32_t kAllGroupOperations =
     1 << 3 | 1 << 6 | 1 << 8 | 1 << 10 | 1 << 11;
 
-struct CoordinatorCall {
+struct CoordinatorParts {
   struct Part {
     // The partition of __consumer_offsets.
     PartitionIndex index;
@@ -44,10 +44,10 @@ struct CoordinatorCall {
 };
 
 // A limited number of parts waits for the coordinator at a time.
-void CallCoordinator(const KafkaCallPtr& call, CoordinatorCall parts);
+void CallCoordinator(const KafkaCallPtr& call, CoordinatorParts parts);
 
 template <typename Body>
-CoordinatorCall::Part PartFor(Body body) {
+CoordinatorParts::Part PartFor(Body body) {
   const PartitionIndex index = OffsetsPartitionOf(body.group_id);
   return {index, std::move(body)};
 }

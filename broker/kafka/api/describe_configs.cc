@@ -50,8 +50,7 @@ ConfigType ConfigTypeOf(const config::Setting& setting) {
     case config::ValueKind::kRatio:
       return ConfigType::kDouble;
     case config::ValueKind::kInteger:
-      if (setting.cluster_key.starts_with("group.consumer."))
-        return ConfigType::kInt;
+      if (setting.home == image::ConfigScope::kGroup) return ConfigType::kInt;
       return setting.unit != v1::UNIT_MILLISECONDS &&
                      setting.maximum <= std::numeric_limits<int32_t>::max()
                  ? ConfigType::kInt

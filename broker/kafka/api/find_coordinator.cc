@@ -157,7 +157,7 @@ void ServeFindCoordinator(const KafkaCallPtr& call,
   }
   if (request.key_type != kGroupKeyType && !transactions) {
     return RefuseAllKeys(*call, keys, kafka::Error::kInvalidRequest,
-                         "Barnabas does not support share groups");
+                         "the key is neither a group nor a transactional id");
   }
   if (TryFindCoordinators(*call, internal, keys)) return;
   const absl::Duration deadline =

@@ -63,7 +63,7 @@ void ServeListGroups(const KafkaCallPtr& call,
       call, {.parts = led.size(),
              .make =
                  [led](size_t i) {
-                   return CoordinatorCall::Part{led[i], group::KafkaListing()};
+                   return CoordinatorParts::Part{led[i], group::KafkaListing()};
                  },
              .take = std::move(take),
              .finish =

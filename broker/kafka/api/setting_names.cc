@@ -49,6 +49,12 @@ constexpr BrokerSettingName kBrokerSettingNames[] = {
     {"segment.index.bytes", "log.index.size.max.bytes"},
     {"segment.jitter.ms", "log.roll.jitter.ms"},
     {"segment.ms", "log.roll.ms"},
+    {"share.delivery.count.limit", "group.share.delivery.count.limit"},
+    {"share.heartbeat.interval.ms", "group.share.heartbeat.interval.ms"},
+    {"share.partition.max.record.locks",
+     "group.share.partition.max.record.locks"},
+    {"share.record.lock.duration.ms", "group.share.record.lock.duration.ms"},
+    {"share.session.timeout.ms", "group.share.session.timeout.ms"},
 };
 
 }  // namespace
@@ -144,7 +150,9 @@ const config::Setting* FindKafkaSetting(v1::ScopeKind kind,
 
 bool IsDescribedAsReadOnly(const config::Setting& setting) {
   return setting.key == "flush" || setting.key == "message.validation.enable" ||
-         setting.key.starts_with("schema.");
+         setting.key.starts_with("schema.") ||
+         setting.key == "errors.deadletterqueue.group.enable" ||
+         setting.key.starts_with("queue.");
 }
 
 std::string KafkaValueOf(const config::Setting& setting, std::string value) {
@@ -161,6 +169,9 @@ void SettingChanges::Set(std::string_view name, std::string_view value) {
           kind_ == v1::SCOPE_KIND_TOPIC
               ? name
               : AsStd(absl::StripPrefix(AsAbsl(name), "log."))))
+    return;
+  // It tunes Kafka's assignor of share groups. Queues need no assignor.
+  if (kind_ == v1::SCOPE_KIND_GROUP && name == "share.assignment.interval.ms")
     return;
   if (const config::Setting* setting = FindKafkaSetting(kind_, name)) {
     changes_[setting->key] = config::PlainValueOf(*setting, value);

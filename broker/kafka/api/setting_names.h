@@ -65,9 +65,9 @@ std::string BrokerNameOf(const config::Setting& setting);
 const config::Setting* FindKafkaSetting(v1::ScopeKind kind,
                                         std::string_view name);
 
-// Kafka does not know `flush`, `message.validation.enable` and `schema.*`.
-// MirrorMaker would copy them there, but it skips settings that are described
-// as read-only.
+// Kafka 4.3 does not know `flush`, `message.validation.enable`, `schema.*`,
+// `errors.deadletterqueue.group.enable` and `queue.*`. MirrorMaker would copy
+// them there, but it skips settings that are described as read-only.
 bool IsDescribedAsReadOnly(const config::Setting& setting);
 
 // Returns a value as Kafka writes it.

@@ -10,7 +10,7 @@ TIMEOUT_MS = 30_000
 MIB = 2**20
 EARLIEST, LATEST = -2, -1
 # The types of resources that have settings.
-TOPIC, BROKER = 2, 4
+TOPIC, BROKER, GROUP = 2, 4, 32
 
 
 @dataclasses.dataclass(frozen=True)
@@ -119,6 +119,21 @@ def delete_offsets(group, *rows):
         {'name': topic.name,
          'partitions': [{'partition_index': index} for index in indexes]}
         for topic, indexes in _by_topic(rows)]}
+
+
+def acknowledgements(*rows):
+    """Returns the topics of ShareFetch or ShareAcknowledge.
+
+    A row is a topic, a partition, and any number of batches. A batch is the
+    first offset, the last offset and the types.
+    """
+    topics = _by_topic(
+        (topic, {'partition_index': index, 'acknowledgement_batches': [
+            {'first_offset': first, 'last_offset': last,
+             'acknowledge_types': types} for first, last, *types in batches]})
+        for topic, index, *batches in rows)
+    return [{'topic_id': topic.id, 'partitions': partitions}
+            for topic, partitions in topics]
 
 
 def subscription(*topics):

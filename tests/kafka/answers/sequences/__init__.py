@@ -10,6 +10,7 @@ from kafka.answers.sequences import (  # noqa: F401
     producing,
     security,
     settings,
+    share_groups,
     topics,
     transactions,
 )

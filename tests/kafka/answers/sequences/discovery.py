@@ -20,7 +20,9 @@ SERVED = '''
     AddOffsetsToTxn EndTxn WriteTxnMarkers TxnOffsetCommit DescribeProducers
     DescribeTransactions ListTransactions SaslAuthenticate DescribeClientQuotas
     AlterClientQuotas DescribeUserScramCredentials
-    AlterUserScramCredentials'''.split()
+    AlterUserScramCredentials ShareGroupHeartbeat ShareGroupDescribe ShareFetch
+    ShareAcknowledge DescribeShareGroupOffsets AlterShareGroupOffsets
+    DeleteShareGroupOffsets'''.split()
 SOFTWARE = {'client_software_name': 'a-b.c', 'client_software_version': '1.0'}
 
 
