@@ -247,6 +247,31 @@ class Member(Process):
         return by_place(self.events('record'))
 
 
+class Worker(Process):
+    """A share consumer. The value of a record says how it is settled."""
+
+    def __init__(self, client, bootstrap, queue, topics, prefix=(), **options):
+        super().__init__(f'{client}-worker', (
+            *prefix, *command_of(client), json.dumps({
+                'client': client, 'bootstrap': bootstrap, 'queue': queue,
+                'topics': topics, **options})))
+
+    def settlements(self):
+        """Returns the deliveries whose settlement the broker has confirmed.
+
+        Each has the time of the confirmation in `settled`.
+        """
+        latest, confirmed = {}, []
+        for event in self.events():
+            place = event.get('topic'), event.get('partition')
+            if event['event'] == 'delivery':
+                latest[place, event['offset']] = event
+            elif event['event'] == 'settled':
+                confirmed += [{**latest[place, each], 'settled': event['time']}
+                              for each in event['offsets']]
+        return confirmed
+
+
 def produce(client, bootstrap, records, **options):
     """Returns the records by the places that the client has reported."""
     with Producer(client, bootstrap, **options) as producer:

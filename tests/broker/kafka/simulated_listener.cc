@@ -96,8 +96,20 @@ SimulatedListener::SimulatedListener(CopyingCluster* cluster, int32_t broker,
                                  "no controller runs"));
                 });
               }})),
-      server_(MakeContext(broker, anonymous), KafkaApis(), &budget_,
-              &registry_) {
+      broker_{.self = BrokerId(broker),
+              .clock = cluster_->scheduler()->clock(),
+              .table = &cluster_->TableOf(broker),
+              .intake = &intake_,
+              .validator = &validator_,
+              .reading = &reading_,
+              .buffers = &buffers_,
+              .fallback = &fallback_,
+              .disk = &disk_,
+              .data_dir = "d",
+              .queues = &queues_,
+              .dispatcher = &dispatcher_,
+              .anonymous = anonymous},
+      server_(MakeContext(), KafkaApis(), &budget_, &registry_) {
   cluster->TableOf(broker).SetTransactions(coordinator_->transactions());
 }
 
@@ -114,18 +126,8 @@ SimulatedListener::~SimulatedListener() {
   network_.Stop();
 }
 
-KafkaContext SimulatedListener::MakeContext(int32_t broker, bool anonymous) {
-  KafkaContext context{{.self = BrokerId(broker),
-                        .clock = cluster_->scheduler()->clock(),
-                        .table = &cluster_->TableOf(broker),
-                        .intake = &intake_,
-                        .validator = &validator_,
-                        .reading = &reading_,
-                        .buffers = &buffers_,
-                        .fallback = &fallback_,
-                        .disk = &disk_,
-                        .data_dir = "d",
-                        .anonymous = anonymous}};
+KafkaContext SimulatedListener::MakeContext() {
+  KafkaContext context{broker_};
   context.read_at_controller = context.write_at_controller =
       [this](const access::Caller&, const google::protobuf::Message& request,
              google::protobuf::Message*, absl::Duration, const auto& done) {

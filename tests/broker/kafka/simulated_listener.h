@@ -1,7 +1,7 @@
 // SimulatedListener: the Kafka listener of one broker of a CopyingCluster.
 //
-// Connections, handlers and the coordinator are the product's own. The sockets
-// are strings, and no controller answers.
+// Connections, handlers, queues and the coordinator are the product's own. The
+// sockets are strings, and no controller answers.
 #ifndef BARNABAS_TESTS_BROKER_KAFKA_SIMULATED_LISTENER_H_
 #define BARNABAS_TESTS_BROKER_KAFKA_SIMULATED_LISTENER_H_
 
@@ -14,6 +14,7 @@
 #include <utility>
 #include <vector>
 
+#include "broker/dispatch/queue_router.h"
 #include "broker/kafka/connection.h"
 #include "broker/kafka/server.h"
 #include "proto/kafka/codec.h"
@@ -104,7 +105,7 @@ class SimulatedListener {
   bool forwarded_invalid() const { return forwarded_invalid_; }
 
  private:
-  KafkaContext MakeContext(int32_t broker, bool anonymous);
+  KafkaContext MakeContext();
 
   CopyingCluster* const cluster_;
 
@@ -120,6 +121,9 @@ class SimulatedListener {
   ReplicaFallback fallback_;
   BufferBudget budget_{kHeldBytesMax, [] {}};
   std::unique_ptr<Coordinator> coordinator_;
+  const BrokerContext broker_;
+  QueueDispatcher dispatcher_{&broker_, coordinator_->peers(), &registry_};
+  QueueRouter queues_{&dispatcher_};
   KafkaServer server_;
   std::vector<std::unique_ptr<SimulatedPeer>> peers_;
   int64_t producer_ids_ = 0;

@@ -18,16 +18,19 @@ import java.util.ArrayList;
 import java.util.Collection;
 import java.util.HashMap;
 import java.util.List;
+import java.util.Locale;
 import java.util.Map;
 import java.util.Properties;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.stream.IntStream;
+import org.apache.kafka.clients.consumer.AcknowledgeType;
 import org.apache.kafka.clients.consumer.CommitFailedException;
 import org.apache.kafka.clients.consumer.ConsumerRebalanceListener;
 import org.apache.kafka.clients.consumer.ConsumerRecord;
 import org.apache.kafka.clients.consumer.CooperativeStickyAssignor;
 import org.apache.kafka.clients.consumer.KafkaConsumer;
+import org.apache.kafka.clients.consumer.KafkaShareConsumer;
 import org.apache.kafka.clients.consumer.OffsetAndMetadata;
 import org.apache.kafka.clients.producer.KafkaProducer;
 import org.apache.kafka.clients.producer.ProducerRecord;
@@ -57,6 +60,8 @@ public final class Driver implements ConsumerRebalanceListener {
       Driver driver = new Driver(options);
       if (options.has("group")) {
         driver.consume();
+      } else if (options.has("queue")) {
+        driver.work();
       } else if (options.has("transactional_id")) {
         driver.transact();
       } else {
@@ -301,6 +306,60 @@ public final class Driver implements ConsumerRebalanceListener {
         .add(partition.topic()).add(partition.partition())
         .add(offset.offset()));
     OUTPUT.println(event);
+  }
+
+  private void work() {
+    copy("queue", "group.id");
+    copy("records_max", "max.poll.records");
+    if (options.has("records_max")) {
+      settings.put("share.acquire.mode", "record_limit");
+    }
+    settings.put("share.acknowledgement.mode", "explicit");
+    List<String> topics = new ArrayList<>();
+    options.get("topics").forEach(topic -> topics.add(topic.textValue()));
+    var inputEnd = CompletableFuture.runAsync(this::readToEnd);
+    try (var consumer = new KafkaShareConsumer<>(
+        settings, new StringDeserializer(), new StringDeserializer())) {
+      consumer.subscribe(topics);
+      while (!inputEnd.isDone()) {
+        var records = consumer.poll(Duration.ofMillis(200));
+        for (var record : records) {
+          int count = record.deliveryCount().orElseThrow();
+          String action = actionOf(record.value(), count);
+          OUTPUT.println(event("delivery").put("time", System.nanoTime())
+              .put("topic", record.topic()).put("partition", record.partition())
+              .put("offset", record.offset()).put("key", record.key())
+              .put("value", record.value()).put("count", count)
+              .put("action", action));
+          if (action.equals("hold")) {
+            inputEnd.join();
+            return;
+          }
+          consumer.acknowledge(
+              record, AcknowledgeType.valueOf(action.toUpperCase(Locale.ROOT)));
+        }
+        if (records.isEmpty()) continue;
+        consumer.commitSync().forEach((id, error) -> {
+          if (error.isPresent()) {
+            OUTPUT.println(
+                event("refused").put("message", error.get().toString()));
+            return;
+          }
+          ObjectNode event = event("settled").put("time", System.nanoTime())
+              .put("topic", id.topic()).put("partition", id.partition());
+          ArrayNode offsets = event.putArray("offsets");
+          records.records(id.topicPartition())
+              .forEach(record -> offsets.add(record.offset()));
+          OUTPUT.println(event);
+        });
+      }
+    }
+  }
+
+  private static String actionOf(String value, int count) {
+    String[] steps = (value == null ? "" : value).split(" ")[0].split(",", -1);
+    String step = steps[Math.min(count, steps.length) - 1];
+    return Set.of("release", "reject", "hold").contains(step) ? step : "accept";
   }
 
   @Override

@@ -24,6 +24,8 @@ SETTINGS = {
     'transactional_id': 'transactional.id',
     'transaction_timeout_ms': 'transaction.timeout.ms',
     'group': 'group.id',
+    'queue': 'group.id',
+    'records_max': 'max.poll.records',
     'instance': 'group.instance.id',
     'rack': 'client.rack',
 }
@@ -274,6 +276,49 @@ def librdkafka_consume():
     consumer.close()
 
 
+def action_of(value, count):
+    steps = (value or '').split(' ')[0].split(',')
+    step = steps[min(count, len(steps)) - 1]
+    return step if step in ('release', 'reject', 'hold') else 'accept'
+
+
+def librdkafka_work():
+    import confluent_kafka
+
+    reader = in_background(sys.stdin.read)
+    with confluent_kafka.ShareConsumer({
+            **librdkafka_settings(),
+            'share.acknowledgement.mode': 'explicit'}) as consumer:
+        consumer.subscribe(OPTIONS['topics'])
+        while reader.is_alive():
+            offsets = {}
+            for message in consumer.poll(POLL_S):
+                if message.error():
+                    raise confluent_kafka.KafkaException(message.error())
+                value, count = decode(message.value()), message.delivery_count()
+                action = action_of(value, count)
+                emit('delivery', time=time.monotonic_ns(),
+                     topic=message.topic(), partition=message.partition(),
+                     offset=message.offset(), key=decode(message.key()),
+                     value=value, count=count, action=action)
+                if action == 'hold':
+                    reader.join()
+                    return
+                consumer.acknowledge(
+                    message, confluent_kafka.AcknowledgeType[action.upper()])
+                offsets.setdefault((message.topic(), message.partition()),
+                                   []).append(message.offset())
+            if not offsets:
+                continue
+            for each, error in consumer.commit_sync().items():
+                if error is not None:
+                    emit('refused', message=str(error))
+                else:
+                    emit('settled', time=time.monotonic_ns(), topic=each.topic,
+                         partition=each.partition,
+                         offsets=offsets[each.topic, each.partition])
+
+
 async def aiokafka_produce():
     import aiokafka
 
@@ -312,6 +357,8 @@ def main():
         asyncio.run(aiokafka_consume() if consumes else aiokafka_produce())
     elif consumes:
         librdkafka_consume()
+    elif 'queue' in OPTIONS:
+        librdkafka_work()
     elif 'transactional_id' in OPTIONS:
         librdkafka_transact()
     else:

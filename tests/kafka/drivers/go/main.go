@@ -19,12 +19,14 @@ type options struct {
 	CA, Certificate, Key            string
 	Mechanism, User, Password       string
 	Group, Protocol, Instance, Rack string
+	Queue                           string
 	Topics                          []string
 	TransactionalID                 string `json:"transactional_id"`
 	TransactionTimeoutMs            int    `json:"transaction_timeout_ms"`
 	InputTopic                      string `json:"input_topic"`
 	ReadCommitted                   bool   `json:"read_committed"`
 	BatchBytes                      int32  `json:"batch_bytes"`
+	RecordsMax                      int32  `json:"records_max"`
 	RequestTimeoutMs                int    `json:"request_timeout_ms"`
 	SessionTimeoutMs                int    `json:"session_timeout_ms"`
 	HeartbeatMs                     int    `json:"heartbeat_ms"`
@@ -133,6 +135,8 @@ func main() {
 	}[o.Client]
 	if o.TransactionalID != "" {
 		franzTransact(o)
+	} else if o.Queue != "" {
+		franzWork(o)
 	} else if o.Group == "" {
 		driver.produce(o)
 	} else {
