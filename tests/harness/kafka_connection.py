@@ -10,6 +10,7 @@ JOIN_GROUP = 11
 HEARTBEAT = 12
 SYNC_GROUP = 14
 API_VERSIONS = 18
+SHARE_GROUP_HEARTBEAT = 76
 
 
 def string(text):
@@ -23,13 +24,13 @@ def _take_string(data):
     return data[2:end].decode(), data[end:]
 
 
-def call(address, api, body=b'', tls=None):
-    """Sends version 0 of a request. Returns the error code and what follows.
+def call(address, api, body=b'', tls=None, version=0):
+    """Sends a request. Returns the error code and what follows.
 
     Returns None if the broker closes the connection instead.
     """
     host, port = address.rsplit(':', 1)
-    request = struct.pack('>hhi', api, 0, 1) + string('test') + body
+    request = struct.pack('>hhi', api, version, 1) + string('test') + body
     with contextlib.ExitStack() as stack:
         connection = stack.enter_context(
             socket.create_connection((host, int(port)), PATIENCE_S))

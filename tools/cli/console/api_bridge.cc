@@ -7,6 +7,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
+#include "absl/time/time.h"
 #include "google/protobuf/util/json_util.h"
 #include "proto/types/error.h"
 #include "proto/types/status_macros.h"
@@ -14,12 +15,15 @@
 #include "tools/cli/config/deletion_forecast.h"
 #include "tools/cli/frame/exit_code.h"
 #include "tools/cli/output/tree.h"
+#include "tools/cli/queue/redrive.h"
 #include "tools/cli/rpc/method_table.h"
 #include "tools/cli/schema/commands.h"
 #include "tools/cli/schema/schema_diff.h"
 
 namespace barnabas::cli {
 namespace {
+
+constexpr absl::Duration kRedriveTimeMax = absl::Seconds(60);
 
 constexpr const char* kPageMethods[] = {"ClusterAdmin/CheckHealth",
                                         "ConfigAdmin/AlterConfig",
@@ -31,6 +35,9 @@ constexpr const char* kPageMethods[] = {"ClusterAdmin/CheckHealth",
                                         "Groups/RemoveMember",
                                         "Groups/ResetOffsets",
                                         "Mirrors/DescribeMirrors",
+                                        "Queues/DescribeQueue",
+                                        "Queues/ListQueues",
+                                        "Queues/Requeue",
                                         "Schemas/GetSchema",
                                         "Schemas/GetSchemaSettings",
                                         "Schemas/ListSchemas",
@@ -139,6 +146,37 @@ absl::Status PreviewDeletions(const std::string& json, const ApiCall& call) {
       ForecastDeletions(*admin, change, env::SystemClock().Wall()));
   return call.reply.Write(
       ToJson(Tree::Object().Add("deletions", deletions), false) + "\n");
+}
+
+absl::Status RedriveLetters(const ApiCall& call) {
+  const env::SystemClock clock;
+  absl::Duration progress_at = absl::Seconds(1);
+  RedriveOptions options;
+  options.queue = call.Field("queue");
+  options.dry_run = call.Field("dryRun") == "true";
+  options.republish = call.Field("republish") == "true";
+  options.skip = call.Field("skip") == "true";
+  options.cancelled = [&] {
+    if (clock.Monotonic() < progress_at) return false;
+    progress_at = clock.Monotonic() + absl::Seconds(1);
+    // Only a write shows that the browser has left.
+    return clock.Monotonic() >= kRedriveTimeMax ||
+           !call.reply.Write("{\"progress\":{\"done\":false}}\n").ok();
+  };
+  ASSIGN_OR_RETURN(const RedriveResult result, Redrive(call.options, options));
+  if (!result.stopped.ok())
+    RETURN_IF_ERROR(call.reply.Write(StatusLine("problem", result.stopped)));
+  Tree progress = Tree::Object();
+  progress.Add("requeued", Tree::Text(absl::StrCat(result.requeued)))
+      .Add("alreadyUnfinished",
+           Tree::Text(absl::StrCat(result.already_unfinished)))
+      .Add("republished", Tree::Text(absl::StrCat(result.republished)))
+      .Add("skipped", Tree::Text(absl::StrCat(result.skipped)))
+      .Add("timedOut", Tree::Bool(result.cancelled))
+      .Add("done", Tree::Bool(true));
+  return call.reply.Write(
+      ToJson(Tree::Object().Add("progress", std::move(progress)), false) +
+      "\n");
 }
 
 }  // namespace barnabas::cli

@@ -30,6 +30,12 @@ absl::Status PreviewDeletions(const std::string& json, const ApiCall& call);
 // "subject".
 absl::Status CompareSchemas(const ApiCall& call);
 
+// The request /api/redrive. It takes "queue", "dryRun", "republish" and "skip",
+// as in RedriveOptions, and ends after 60 s or when the browser leaves. The
+// last "progress" of the reply has `done` and the counts. A "problem" before it
+// says why letters were left behind.
+absl::Status RedriveLetters(const ApiCall& call);
+
 }  // namespace barnabas::cli
 
 #endif  // BARNABAS_TOOLS_CLI_CONSOLE_API_BRIDGE_H_

@@ -155,6 +155,10 @@ absl::Status ConsoleSite::CallApi(const std::string& name,
     RETURN_IF_ERROR(CheckMayChange());
     return RunRead(principal, [&] { return ProduceRecord(call); });
   }
+  if (name == "redrive") {
+    RETURN_IF_ERROR(CheckMayChange());
+    return RunRead(principal, [&] { return RedriveLetters(call); });
+  }
   ASSIGN_OR_RETURN(const auto* const method, FindPageMethod(name));
   if (Changes(*method)) RETURN_IF_ERROR(CheckMayChange());
   return CallMethod(*method, request.body, *raw_, call);

@@ -31,6 +31,7 @@
 #include "tools/cli/frame/values.h"
 #include "tools/cli/output/json_reader.h"
 #include "tools/cli/output/tree.h"
+#include "tools/cli/queue/dead_letters.h"
 #include "tools/cli/records/record_decoder.h"
 #include "tools/cli/records/record_filter.h"
 #include "tools/cli/records/schema_cache.h"
@@ -96,8 +97,27 @@ Tree DecodedTree(SchemaCache& schemas, const record::RecordView& record,
       .Add("schema", std::move(about));
 }
 
+// Whoever may write to a dead-letter topic chooses these texts.
+Tree LetterTree(const DeadLetter& letter) {
+  const auto text = [](std::string_view bytes) {
+    return Tree::Text(ToUtf8(bytes.substr(0, kKiB)));
+  };
+  Tree tree = Tree::Object();
+  tree.Add("topic", text(letter.topic))
+      .Add("topicId", text(letter.topic_id))
+      .Add("partition", Tree::Number(letter.partition))
+      .Add("offset", NumberText(letter.offset))
+      .Add("cause", text(letter.cause))
+      .Add("reason", text(letter.message))
+      .Add("deliveryCount", Tree::Number(letter.delivery_count));
+  if (letter.omitted.has_value()) tree.Add("omitted", text(*letter.omitted));
+  return tree;
+}
+
+// `queue` is empty unless the request is for dead letters.
 std::string RecordLine(SchemaCache& schemas, const ReadChunk& chunk,
-                       const record::RecordView& record, bool detail) {
+                       const record::RecordView& record, bool detail,
+                       const std::string& queue) {
   Tree headers = Tree::List();
   for (const record::HeaderView& header :
        record.headers.subspan(0, detail ? 200 : 0)) {
@@ -117,6 +137,11 @@ std::string RecordLine(SchemaCache& schemas, const ReadChunk& chunk,
       .Add("headers", std::move(headers))
       .Add("headerCount", Tree::Number(std::ssize(record.headers)))
       .Add("malformed", Tree::Text(ToUtf8(chunk.malformed)));
+  if (!queue.empty()) {
+    const auto parsed = ParseDeadLetter(record, queue);
+    const std::optional<DeadLetter> letter = parsed.value_or(std::nullopt);
+    if (letter.has_value()) tree.Add("letter", LetterTree(*letter));
+  }
   return absl::StrCat("{\"record\":", ToJson(tree, false), "}\n");
 }
 
@@ -126,6 +151,7 @@ class RecordStream {
       : call_(*call),
         topic_(call->Field("topic")),
         mode_(call->Field("mode")),
+        queue_(call->Field("queue")),
         // A download waits for the browser, and meanwhile holds what it has
         // fetched.
         reader_({call->options,
@@ -219,9 +245,24 @@ class RecordStream {
     return ranges;
   }
 
+  absl::StatusOr<TopicExtent> FindExtent() const {
+    if (call_.Field("waiting") != "true") return ExtentOf(call_.admin, topic_);
+    ASSIGN_OR_RETURN(DeadLetterSource source,
+                     FindDeadLetters(call_.options, queue_));
+    if (source.topic != topic_)
+      return UsageError("the queue has another dead-letter topic",
+                        "load the page again");
+    source.extent.ranges = std::move(source.waiting);
+    return std::move(source.extent);
+  }
+
   absl::StatusOr<ReadRanges> FindRanges() {
-    ASSIGN_OR_RETURN(const TopicExtent extent, ExtentOf(call_.admin, topic_));
+    ASSIGN_OR_RETURN(const TopicExtent extent, FindExtent());
     topic_id_ = extent.id;
+    if (!call_.Field("topicId").empty() && call_.Field("topicId") != topic_id_)
+      return MakeError(ErrorCode::kInconsistentTopicId,
+                       "the topic was deleted and created again, so it no "
+                       "longer has this record");
     ASSIGN_OR_RETURN(const auto chosen,
                      ChoosePartitions(static_cast<int32_t>(
                          extent.ranges.size() + extent.failures.size())));
@@ -277,11 +318,18 @@ class RecordStream {
   // A malformed batch may contain matches, so it is always shown.
   bool Matches(const ReadChunk& chunk, const record::RecordView& record) {
     return !chunk.malformed.empty() ||
-           (record.timestamp_ms >= since_ms_ &&
+           (IsOfQueue(record) && record.timestamp_ms >= since_ms_ &&
             (record.timestamp_ms < until_ms_ || until_ms_ == INT64_MAX) &&
             (keys_.empty()
                  ? filter_.Matches(record) || MatchesDecoded(record)
                  : record.key.has_value() && keys_.contains(*record.key)));
+  }
+
+  // A letter with invalid headers stops a redrive, so it is shown too.
+  bool IsOfQueue(const record::RecordView& record) const {
+    if (queue_.empty()) return true;
+    const auto letter = ParseDeadLetter(record, queue_);
+    return !letter.ok() || letter->has_value();
   }
 
   bool MatchesDecoded(const record::RecordView& stored) {
@@ -344,7 +392,8 @@ class RecordStream {
                 chunk,
                 [&](const auto& record) { return Matches(chunk, record); },
                 [&](const auto& record) {
-                  return RecordLine(schemas_, chunk, record, mode_ == "record");
+                  return RecordLine(schemas_, chunk, record, mode_ == "record",
+                                    queue_);
                 }))
           continue;
         open.erase(chunk.partition);
@@ -391,7 +440,7 @@ class RecordStream {
         for (const record::RecordView& record : chunk.records) {
           if (!Matches(chunk, record)) continue;
           if (allowance-- > 0) {
-            out_ += RecordLine(schemas_, chunk, record, false);
+            out_ += RecordLine(schemas_, chunk, record, false, queue_);
           } else {
             ++skipped_;
           }
@@ -439,6 +488,7 @@ class RecordStream {
   const ApiCall& call_;
   const std::string topic_;
   const std::string mode_;
+  const std::string queue_;
   // Its monotonic time begins with the request.
   const env::SystemClock clock_;
 

@@ -2,11 +2,14 @@
 //
 // Fields of /api/records; all but the first are optional:
 //   topic
+//   topicId: refuses a later topic with the same name
 //   partitions: for example "0,4-7"
 //   begin, end: offsets
 //   since, until: times
 //   search, match: what to find, as text, regex, key, or key-hex (any of
 //       several keys in hex, with commas between them)
+//   queue: finds only the dead letters of this queue, and adds "letter" to them
+//   waiting: if true, leaves out the dead letters that a redrive has passed
 //   mode: newest or oldest (a page of `limit` records), record (one, in
 //       detail), live, or download (the lines of `consume -f json`)
 //   cursor: continues an earlier request

@@ -2,8 +2,8 @@
 
 No screen may be wider than its window, and each control needs a name. If
 SCREENSHOTS names a folder, it gets pictures in two widths, light and dark. The
-manual has busy-records-1280-light.png, busy-preview-1280-light.png and
-failing-overview-1280-dark.png.
+manual has busy-records-1280-light.png, busy-preview-1280-light.png,
+busy-letters-1280-light.png and failing-overview-1280-dark.png.
 """
 
 import concurrent.futures
@@ -23,6 +23,7 @@ from harness.sql_topics import produce
 FOLDER = os.environ.get('SCREENSHOTS')
 ORDERS = {'view': 'topic', 'topic': 'orders'}
 PARCELS = {'view': 'subject', 'subject': 'parcels-value'}
+EMAILS = {'view': 'queue', 'queue': 'emails'}
 # The route of each screen, and a text that shows that it has its data.
 SCREENS = {
     'overview': ({'view': 'overview'}, 'Broker 102'),
@@ -31,6 +32,7 @@ SCREENS = {
     'transactions': ({'view': 'transactions'}, 'Coordinator'),
     'access': ({'view': 'access'}, 'Permission'),
     'schemas': ({'view': 'schemas'}, 'Latest version'),
+    'queues': ({'view': 'queues'}, 'Backlog'),
     'cluster': ({'view': 'settings'}, 'num.partitions'),
     'broker': ({'view': 'settings', 'broker': 102}, 'disk.reserve.bytes'),
     'records': (ORDERS, '50 shown'),
@@ -38,6 +40,9 @@ SCREENS = {
     'settings': (ORDERS | {'tab': 'settings'}, 'retention.ms'),
     'readers': (ORDERS | {'tab': 'groups'}, 'billing'),
     'group': ({'view': 'group', 'group': 'billing'}, ' old'),
+    'queue': (EMAILS, 'Partitions'),
+    'unfinished': (EMAILS | {'tab': 'unfinished'}, 'mailer-1'),
+    'letters': (EMAILS | {'tab': 'dead'}, 'no such mailbox'),
     'sql': ({'view': 'sql', 'statement':
              'SELECT item, count(*) AS orders, round(sum(amount)) AS total\n'
              "FROM orders WHERE _time > ago('1h')\nGROUP BY 1 ORDER BY 3 DESC"},
@@ -73,6 +78,27 @@ def send_parcels():
         produce('parcels', [{'value': {'city': 'Oslo', 'kg': 2}}],
                 '--schema=latest')
     produce('parcels', [{'value': b'\0\0\0\0\1\x7e'}])
+
+
+def work_on_emails():
+    """Leaves records in each state, and three dead letters."""
+    run('barnabas topic create signups -p 1 && '
+        'barnabas queue create emails --topic signups')
+    produce('signups', [
+        {'key': f'user-{number}', 'value': {'to': f'u{number}@example.org'}}
+        for number in range(40)])
+    request = {'queue': 'emails', 'recordsMax': 8, 'waitMs': 8000,
+               'leaseMs': 3600000, 'workerName': 'mailer-1'}
+    deliveries = ask(f"rpc Receive -d '{json.dumps(request)}'")['deliveries']
+    results = [{'action': 'SETTLE_ACTION_REJECT', 'reason': reason}
+               for reason in ('550 no such mailbox', '552 the mailbox is full',
+                              'the template "welcome" needs the field "name"')]
+    results += [{'action': 'SETTLE_ACTION_ACCEPT'},
+                {'action': 'SETTLE_ACTION_RELEASE', 'delayMs': 600000}]
+    request = {'queue': 'emails', 'settlements': [
+        {'token': deliveries[i]['token'], **result}
+        for i, result in enumerate(results)]}
+    run(f"barnabas rpc Settle -d '{json.dumps(request)}'")
 
 
 class ScreensTest(dev_cluster.ClusterTest):
@@ -118,6 +144,7 @@ class ScreensTest(dev_cluster.ClusterTest):
             'security acl create --allow User:shop --producer --topic orders')
         send_orders(chance)
         send_parcels()
+        work_on_emails()
         run('barnabas consume orders -g billing -e')
 
         def load():
@@ -140,7 +167,7 @@ class ScreensTest(dev_cluster.ClusterTest):
 
     def test_screens_fit_and_name_their_controls(self):
         self.page = self.enterContext(Browser(self.enterContext(Console())))
-        self.visit('empty', list(SCREENS)[:6])
+        self.visit('empty', list(SCREENS)[:7])
         self.start_clients()
         self.visit('busy', SCREENS)
         self.page.press('Edit and send')

@@ -15,12 +15,12 @@ READS = {'CheckAccess', 'CheckHealth', 'DescribeAccess', 'DescribeCluster',
          'DescribeConfig', 'DescribeGroup', 'DescribeTopic', 'GetSchema',
          'GetSchemaSettings', 'ListGroups', 'ListSchemas', 'ListTopics',
          'ListTransactions', 'WhoAmI', 'deletions', 'records', 'session', 'sql',
-         'DescribeMirrors'}
+         'DescribeMirrors', 'DescribeQueue', 'ListQueues'}
 ENDLESS = 'WITH r(n) AS (SELECT 1 UNION ALL SELECT n + 1 FROM r) '
 
 
 def all_paths():
-    return ['session', 'records', 'sql', 'produce', 'deletions',
+    return ['session', 'records', 'sql', 'produce', 'deletions', 'redrive',
             *(each['method'] for each in ask('rpc --list')['methods'])]
 
 

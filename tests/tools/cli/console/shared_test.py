@@ -80,6 +80,36 @@ class SharedTest(dev_cluster.ClusterTest):
             self.assertEqual(visible, sum(int(each['stored'])
                                           for each in reply['deletions']))
 
+    def test_dead_letters_and_their_redrive_need_rights(self):
+        run('barnabas topic create jobs -p 1 && echo secret | barnabas produce '
+            'jobs && barnabas queue create mail --topic jobs && '
+            "barnabas queue work mail -e -- sh -c 'exit 65'")
+        run('barnabas security acl create --allow User:test:cat --operation '
+            'read --topic jobs --topic dlq.mail --group mail '
+            '--group mail.redrive')
+        # The user dan may look at the queue, but at none of its records.
+        run('barnabas security acl create --allow User:test:dan --operation '
+            'describe --topic jobs --topic dlq.mail --group mail '
+            '--group mail.redrive')
+        bob, cat, dan = map(self.header, ('bob', 'cat', 'dan'))
+        queue = {'queue': 'mail'}
+        wait_for('the rules', lambda: not self.console.error(
+            'Queues/DescribeQueue', queue, **dan))
+        self.assertIn('User:test:bob may not', self.console.error(
+            'Queues/DescribeQueue', queue, **bob))
+        self.assertEqual(
+            [], self.console.call('Queues/ListQueues', **bob)[0]['queues'])
+        for path, body, result in [
+                ('records', {'topic': 'dlq.mail', 'waiting': True}, 'secret'),
+                ('redrive', {}, "'requeued': '1'"),
+                ('Queues/Requeue', {'topic': {'name': 'jobs'}, 'offsets': [0]},
+                 "'alreadyUnfinished': True")]:
+            refused = str(self.console.call(path, queue | body, **dan))
+            self.assertIn('User:test:dan may not', refused)
+            self.assertNotIn(result, refused)
+            self.assertIn(result,
+                          str(self.console.call(path, queue | body, **cat)))
+
     def test_subjects_and_decoding_need_rights(self):
         pathlib.Path('unit.proto').write_text(
             'syntax = "proto3"; message Unit { string symbol = 1; }')

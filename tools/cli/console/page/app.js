@@ -7,6 +7,8 @@ import {group} from './group.js';
 import {groups} from './groups.js';
 import {listMirrors, mirror, mirrors} from './mirrors.js';
 import {overview} from './overview.js';
+import {queue} from './queue.js';
+import {queues} from './queues.js';
 import {record} from './record.js';
 import {schemas} from './schemas.js';
 import {settings} from './settings.js';
@@ -22,6 +24,7 @@ const SECTIONS = [
   {title: 'Overview', screens: {overview}, icon: 'M3 3h7v9H3zM14 3h7v5h-7zM14 12h7v9h-7zM3 16h7v5H3z'},
   {title: 'Topics', screens: {topics, topic, record}, icon: 'M3 4h18v4H3zM3 12h18M3 16h18M3 20h11'},
   {title: 'Groups', screens: {groups, group}, icon: 'M9 3h6v6H9zM2 16h6v5H2zM16 16h6v5h-6zM12 9v3M5 16v-4h14v4'},
+  {title: 'Queues', screens: {queues, queue}, icon: 'M3 6v12M8 6v12M13 6v12M17 12h5M19 9l3 3-3 3'},
   {title: 'Schemas', screens: {schemas, subject}, icon: 'M9 3H6v6l-3 3 3 3v6h3M15 3h3v6l3 3-3 3v6h-3'},
   {title: 'SQL', screens: {sql}, icon: 'M2 4h20v16H2zM6 9l4 3-4 3M13 15h5'},
   {title: 'Transactions', screens: {transactions}, icon: 'M3 8h17l-4-4M21 16H4l4 4'},
@@ -116,7 +119,7 @@ async function show() {
   const section = SECTIONS.find(each => Object.hasOwn(each.screens, route.view)) ?? SECTIONS[0];
   const draw = new Map(Object.entries(section.screens)).get(route.view) ?? overview;
   const main = el('main', {tabindex: -1}, draw(route, signal));
-  document.title = `${escaped(route.topic ?? route.group ?? route.subject ?? route.mirror ?? section.title)} · Barnabas`;
+  document.title = `${escaped(route.topic ?? route.group ?? route.queue ?? route.subject ?? route.mirror ?? section.title)} · Barnabas`;
   const aside = sidebar(section);
   document.body.prepend(aside, main);
   if (maySeeMirrors) offerMirrors(aside, signal);

@@ -151,12 +151,12 @@ function part(topic, title, stored, chosen, absent, whole) {
 
 /** @type {import('./widgets.js').Screen} */
 export function record(route, signal) {
-  const {topic = '', partition = '0', offset} = route;
+  const {topic = '', topicId, partition = '0', offset} = route;
   if (!/^\d+$/.test(offset)) return banner({message: 'the address has no valid offset'});
   const end = String(BigInt(offset) + 1n);
   /** @param {string} mode @returns {Promise<Message>} */
   const read = async mode => {
-    const [line] = await readLines({topic, partitions: partition, begin: offset, end, mode}, signal);
+    const [line] = await readLines({topic, topicId, partitions: partition, begin: offset, end, mode}, signal);
     if (line) return JSON.parse(line);
     throw {
       message: 'no record can be read at this offset: it was deleted or compacted, lies behind an open transaction, ' +

@@ -37,13 +37,13 @@ function unreadText(cursor) {
 }
 
 /** @param {import('./record.js').Shown} shown @param {string} absent @param {string} subject */
-function cell(shown, absent, subject) {
+export function cell(shown, absent, subject) {
   const mark = shown?.undecodable ? el('span', {title: shown.undecodable}, badge('not decoded', 'warn')) : schemaLink(shown, subject);
   return [mark && [mark, ' '], preview(shown, absent)];
 }
 
 /** The result of one search. It has at most one stream. */
-class Listing {
+export class Listing {
   /** @type {Message[]} */
   rows = [];
   /**
@@ -55,6 +55,7 @@ class Listing {
   complete = false;
   counts = {read: 0n, skipped: 0n, found: 0};
   control = new AbortController();
+  emptyText = 'There are no records here.';
 
   /** @param {Route} route */
   constructor(route) {
@@ -160,7 +161,7 @@ class Listing {
     const searches = !!(this.request.search || this.request.until);
     const next = this.live ? 'Resume' : searches ? 'Continue search' : 'Load more';
     this.table.empty = running ? (this.live ? 'Waiting for new records…' : 'Reading…') :
-      !this.complete ? 'No records so far.' : searches ? 'No record matches.' : 'There are no records here.';
+      !this.complete ? 'No records so far.' : searches ? 'No record matches.' : this.emptyText;
     if (withRows) this.table.set(this.rows);
     const problems = [...this.problems.values()];
     const failures = this.rows.map(({key, value}) =>

@@ -1,4 +1,4 @@
-// The settings of the cluster, of a broker or of a topic, and the dialog that changes one.
+// The settings of the cluster, of a broker, of a topic or of a queue, and the dialog that changes one.
 import {call} from './api.js';
 import {change, changeButton} from './change.js';
 import {el, update} from './dom.js';
@@ -30,7 +30,7 @@ function withUnit(value, unit) {
 /** @param {Scope} scope @param {Message} setting */
 function changeSetting(scope, {key, doc, unit, choices, value: shown}) {
   const target = scopeText(scope);
-  const fallback = target === 'cluster' ? 'the default' : 'the value of the cluster';
+  const fallback = ['cluster', 'group'].includes(words(scope.kind)) ? 'the default' : 'the value of the cluster';
   /** @param {string} value */
   const explained = value => withUnit(value, unit) ? `${value} (${withUnit(value, unit)})` : value || '""';
   change('Change ' + key, [
@@ -70,8 +70,9 @@ function changeSetting(scope, {key, doc, unit, choices, value: shown}) {
 /**
  * Lists first what the scope itself has set, and last what has no effect.
  * @param {Scope} scope @param {import('./widgets.js').Route} route @param {AbortSignal} signal
+ * @param {string[]} [keys] Limits the list to these settings.
  */
-export function settingList(scope, route, signal) {
+export function settingList(scope, route, signal, keys) {
   /** @param {Message} each */
   const own = each => words(each.origin, 1) === words(scope.kind);
   /** @param {Message} each */
@@ -92,7 +93,7 @@ export function settingList(scope, route, signal) {
     draw();
   };
   const errors = poll(signal, async () => {
-    ({settings: all} = await call('ConfigAdmin/DescribeConfig', {scope}, signal));
+    ({settings: all} = await call('ConfigAdmin/DescribeConfig', {scope, keys}, signal));
     draw();
   }, () => {
     all = undefined;
