@@ -85,6 +85,8 @@ def _scrape(barnabas: CommandLine, port_base: int) -> dict[str, str]:
         _add_issuer(barnabas)
         barnabas.run('produce', 'orders', feed='record\n')
         barnabas.run('consume', 'orders', '-g', 'billing', '-n', '1')
+        barnabas.run('queue', 'create', 'emails', '--topic', 'orders')
+        barnabas.run('queue', 'work', 'emails', '-e', '--', 'true')
         barnabas.run('rpc', 'Mirrors/AlterMirror', '-d',
                      json.dumps({'name': 'old', 'create': {
                          'source': 'localhost:1', 'sourceClusterId': 'id'}}))
@@ -102,12 +104,13 @@ def _scrape(barnabas: CommandLine, port_base: int) -> dict[str, str]:
             pages = {role: opener.open(f'https://localhost:{port}/metrics',
                                        timeout=_TIMEOUT_S).read().decode()
                      for role, port in ports.items()}
-            # The broker measures the lag every few seconds.
+            # The broker measures groups and queues every few seconds.
             if ('barnabas_group_lag{' in pages['broker'] and
+                    'barnabas_queue_backlog{' in pages['broker'] and
                     'barnabas_mirror_runners{' in pages['controller']):
                 return pages
             time.sleep(0.2)
-        raise SystemExit('the broker has not reported the lag of a group')
+        raise SystemExit('the metrics lack a group, a queue or a mirror')
     finally:
         barnabas.run('dev', 'stop')
 
@@ -129,9 +132,8 @@ def metrics(barnabas: CommandLine, port_base: int) -> str:
     return blocks(
         '# Metrics',
         'Each node serves these on `/metrics` of its HTTP listener. The '
-        'metrics of a topic, a group, a mirror, a method, an issuer or TLS '
-        'appear when '
-        'the node has one. '
+        'metrics of a topic, a group, a queue, a mirror, a method, an issuer '
+        'or TLS appear when the node has one. '
         ' [Monitoring](../monitoring.md) has alerts and dashboards.',
         '## Broker', _metrics_table(pages['broker']),
         '## Controller', _metrics_table(pages['controller']))

@@ -41,6 +41,9 @@ class QueriesTest(unittest.TestCase):
         cls.cluster = MonitoredCluster(PROGRAMS, size=1, with_issuer=True)
         cls.start_prometheus()
         barnabas('topic create orders')
+        barnabas('produce orders <<< job')
+        barnabas('queue create emails --topic orders')
+        barnabas('queue work emails -e -- true')
         # A mirror has its gauges even when its source is gone.
         barnabas("dev run -q -- env -u BARNABAS_BOOTSTRAP sh -c 'barnabas "
                  "mirror create old --source $KAFKA_BOOTSTRAP_SERVERS "
@@ -58,7 +61,8 @@ class QueriesTest(unittest.TestCase):
         cls.deadline = time.monotonic() + PATIENCE_S
         cls.variables = {
             'cluster': 'main', 'instance': cls.cluster.addresses[100],
-            'topic': 'orders', 'group': 'billing', '__rate_interval': '2m'}
+            'topic': 'orders', 'group': 'billing', 'queue': 'emails',
+            '__rate_interval': '2m'}
         cls.dashboards = [json.loads(path.read_text()) for path in
                           promtool.MONITORING.glob('dashboards/*.json')]
         assert len(cls.dashboards) == 3

@@ -18,6 +18,8 @@ STARTED = 'b1 process_start_time_seconds'
 OLDEST = 'b1 barnabas_transaction_oldest_age_seconds'
 DROPPED = 'b1 barnabas_audit_dropped_lines_total'
 REFUSED = 'b1 barnabas_connections_refused_total{reason="%s"}'
+# The series of one queue on the brokers b1 and b2.
+QUEUE = 'b%d barnabas_queue_%s{queue="emails",topic="signups"}'
 
 
 def brokers(fenced, registered):
@@ -65,6 +67,26 @@ def nonzero(metric, minutes):
     """Returns the cases of an alert on a gauge that should be 0."""
     return [('stays', minutes, {f'b1 {metric}': 1}),
             ('ends in time', None, {f'b1 {metric}': '1 ' * minutes + '0x120'})]
+
+
+def moving(metric, before, after):
+    """Returns the series of a queue whose coordinator changes in minute 3."""
+    return {QUEUE % (1, metric): f'{before}x2 stale',
+            QUEUE % (2, metric): f'_ _ _ {after}x120'}
+
+
+def stored_total(metric):
+    """Returns the cases of an alert on the growth of a total of a queue."""
+    first, second = QUEUE % (1, metric), QUEUE % (2, metric)
+    return [
+        ('one', 2, {first: '0 0 1x120'}),
+        ('while the coordinator changes', 3, moving(metric, 7, 8)),
+        ('long ago', None, {first: 7}),
+        ('only the coordinator changes', None, moving(metric, 7, 7)),
+        ('two brokers report it', None, {first: 7, second: '_ _ 7 7 stale'}),
+        ('the queue is created again', None, {first: '7 7 0x120'}),
+        ('another queue has a lower total', None,
+         {first: 7, first.replace('emails', 'other'): 0})]
 
 
 # For each alert: the case, the minute in which the alert first fires (None for
@@ -160,6 +182,19 @@ CASES = {
     'FileDescriptorsLow': [
         ('81%', 15, descriptors(81)), ('79%', None, descriptors(79))],
     'GroupLagUnknown': nonzero('barnabas_group_lag_failures', 15),
+    'QueueNearRetention': [
+        ('76%', 5, {QUEUE % (1, 'retention_used_ratio'): 0.76}),
+        ('the coordinator changes', 5, moving('retention_used_ratio', 1, 1)),
+        ('74%', None, {QUEUE % (1, 'retention_used_ratio'): 0.74})],
+    'QueueRecordsRemoved': stored_total('removed_total'),
+    'QueueDeadLetters': stored_total('dead_letters_total'),
+    'QueueDeadLettersBlocked': [
+        ('the coordinator changes', 10, moving('dead', 1, 1)),
+        ('written in time', None, {QUEUE % (1, 'dead'): '1x9 0x120'})],
+    'QueueLimitNear': [
+        ('81%', 10, {'b1 barnabas_queue_unfinished_records': 1620000}),
+        ('79%', None, {'b1 barnabas_queue_unfinished_records': 1580000})],
+    'QueueProgressUnknown': nonzero('barnabas_queue_report_failures', 15),
     'TransactionOld': [
         ('901 s', 1, {OLDEST: 901}), ('899 s', None, {OLDEST: 899})],
     'MirrorBehind': [
@@ -232,6 +267,17 @@ class RulesTest(unittest.TestCase):
             'input_series': input_series({'b1 up': 0, **descriptors(99)},
                                          job='other'),
             'promql_expr_test': [{'expr': 'ALERTS', 'eval_time': '20m'}]})
+
+    def test_a_queue_alert_outlasts_a_move_and_ends_after_an_hour(self):
+        series = {QUEUE % (1, 'dead_letters_total'): '0 1 1 stale',
+                  QUEUE % (2, 'dead_letters_total'): '_ _ _ _ _ 1x120'}
+        self.assert_passes({
+            'input_series': input_series(series),
+            'promql_expr_test': [
+                {'expr': 'count(ALERTS{queue="emails", topic="signups"})',
+                 'eval_time': f'{minute}m',
+                 'exp_samples': [{'labels': '{}', 'value': 1}] * firing}
+                for minute, firing in ((4, True), (59, True), (61, False))]})
 
     def test_a_notification_has_the_value_the_node_and_the_steps(self):
         self.assert_passes({

@@ -426,6 +426,85 @@ groups:
           runbook: |-
             1. `barnabas cluster health` shows partitions without a leader, and `barnabas group lag GROUP` repeats the lookup.
             2. Check that each broker reaches the advertised peer addresses of the others.
+      - alert: BarnabasQueueNearRetention
+        expr: |-
+          (max by (barnabas_cluster, queue, topic) (barnabas_queue_retention_used_ratio{job="barnabas"})) > 0.75
+        for: 5m
+        labels:
+          severity: ticket
+        annotations:
+          summary: "Retention will soon remove records that a queue has not finished."
+          description: "Share of the retention time used: {{ $value | humanizePercentage }} (cluster {{ $labels.barnabas_cluster }}, queue {{ $labels.queue }}, topic {{ $labels.topic }}). What users notice: Jobs are late. Retention does not wait for queues, so these jobs may never be done."
+          runbook: |-
+            1. Gain time with a higher value in `barnabas config set topic/TOPIC retention.ms=TIME`.
+            2. `barnabas queue describe QUEUE` shows the backlog and the obstacles of each partition. If nothing is leased, start the workers. If the backlog grows, add workers.
+            3. If the backlog is small, single records stay leased or delayed. `barnabas queue describe QUEUE --records 10` lists them with their workers.
+            4. If nobody needs the queue any more, run `barnabas queue delete QUEUE`.
+      - alert: BarnabasQueueRecordsRemoved
+        expr: |-
+          (max by (barnabas_cluster, queue, topic) (last_over_time(barnabas_queue_removed_total{job="barnabas"}[5m]))
+            - min by (barnabas_cluster, queue, topic) (min_over_time(barnabas_queue_removed_total{job="barnabas"}[1h]))) > 0
+        for: 0s
+        labels:
+          severity: ticket
+        annotations:
+          summary: "Retention or a trim has removed records that a queue had not finished."
+          description: "Unfinished records removed in an hour: {{ $value | humanize }} (cluster {{ $labels.barnabas_cluster }}, queue {{ $labels.queue }}, topic {{ $labels.topic }}). What users notice: No worker gets these records, and they have no dead letters."
+          runbook: |-
+            1. `barnabas config describe topic/TOPIC` shows retention.ms and retention.bytes. Unless somebody has trimmed the topic on purpose, raise them, and continue as for BarnabasQueueNearRetention.
+            2. `barnabas queue describe QUEUE` shows the affected partitions. Tell the owners of the queue, who may have to produce the records again.
+      - alert: BarnabasQueueDeadLetters
+        expr: |-
+          (max by (barnabas_cluster, queue, topic) (last_over_time(barnabas_queue_dead_letters_total{job="barnabas"}[5m]))
+            - min by (barnabas_cluster, queue, topic) (min_over_time(barnabas_queue_dead_letters_total{job="barnabas"}[1h]))) > 0
+        for: 0s
+        labels:
+          severity: ticket
+        annotations:
+          summary: "A queue has given up records, because workers rejected them or they had no deliveries left."
+          description: "Dead letters in an hour: {{ $value | humanize }} (cluster {{ $labels.barnabas_cluster }}, queue {{ $labels.queue }}, topic {{ $labels.topic }}). What users notice: These jobs are not done. The other jobs continue."
+          runbook: |-
+            1. `barnabas queue dead QUEUE` lists the dead letters with their causes and reasons. If the cause is `expired`, workers crash or need more time than their lease.
+            2. Repair the workers, and run `barnabas queue redrive QUEUE` while the topic still has the records.
+            3. The alert ends an hour after the last dead letter, also without a redrive.
+      - alert: BarnabasQueueDeadLettersBlocked
+        expr: |-
+          (max by (barnabas_cluster, queue, topic) (barnabas_queue_dead{job="barnabas"})) > 0
+        for: 10m
+        labels:
+          severity: ticket
+        annotations:
+          summary: "A queue cannot write its dead letters, or records die faster than it writes them."
+          description: "Dead letters that are not written yet: {{ $value | humanize }} (cluster {{ $labels.barnabas_cluster }}, queue {{ $labels.queue }}, topic {{ $labels.topic }}). What users notice: Nothing yet. A partition with 1,000 such records delivers no new ones."
+          runbook: |-
+            1. `barnabas queue describe QUEUE` names the dead-letter topic and the obstacle. If there is no obstacle, see BarnabasQueueDeadLetters.
+            2. If the topic is missing, run `barnabas topic create TOPIC --config errors.deadletterqueue.group.enable=true`. An existing topic needs this setting too, and must not be compacted.
+            3. If the topic is unavailable, `barnabas cluster health` names the cause. The queue tries again by itself.
+      - alert: BarnabasQueueLimitNear
+        expr: |-
+          (barnabas_queue_unfinished_records{job="barnabas"} / 2000000) > 0.8
+        for: 10m
+        labels:
+          severity: ticket
+        annotations:
+          summary: "The queues of a broker have nearly as many unfinished records as it can keep."
+          description: "Share of the limit of unfinished records: {{ $value | humanizePercentage }} (cluster {{ $labels.barnabas_cluster }}, instance {{ $labels.instance }}). What users notice: Nothing yet. At the limit, no queue gets new records from the partitions that this broker leads."
+          runbook: |-
+            1. Find the queue in the panels "Delayed records" and "Leased records". Usually its workers release every record, because a service that they need is down.
+            2. With queue.order=key, records that wait for an earlier record of their key count too. `barnabas queue describe QUEUE --records 10` shows the oldest ones.
+            3. Repair the workers, or stop them until the service works again.
+      - alert: BarnabasQueueProgressUnknown
+        expr: |-
+          (barnabas_queue_report_failures{job="barnabas"}) > 0
+        for: 15m
+        labels:
+          severity: ticket
+        annotations:
+          summary: "A coordinator cannot measure the progress of some queues."
+          description: "Failed lookups of the progress of queues: {{ $value | humanize }} (cluster {{ $labels.barnabas_cluster }}, instance {{ $labels.instance }}). What users notice: Dashboards lack these queues, and the alerts about their retention and dead letters cannot fire."
+          runbook: |-
+            1. `barnabas cluster health` shows partitions without a leader, and `barnabas queue describe QUEUE` repeats the lookup.
+            2. Check that each broker reaches the advertised peer addresses of the others.
       - alert: BarnabasTransactionOld
         expr: |-
           (barnabas_transaction_oldest_age_seconds{job="barnabas"}) > 900

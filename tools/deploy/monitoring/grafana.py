@@ -37,7 +37,8 @@ def _variables(name: str) -> list[dict]:
             _variable('instance', f'barnabas_broker_ready{{{CLUSTER}}}'))
     if name == 'topics':
         for label, metric in (('topic', 'barnabas_produce_records_total'),
-                              ('group', 'barnabas_group_members')):
+                              ('group', 'barnabas_group_members'),
+                              ('queue', 'barnabas_queue_backlog')):
             variables.append(
                 _variable(label, f'{metric}{{{CLUSTER}}}', several=True))
     return variables
@@ -48,7 +49,8 @@ def _matchers(name: str, signal: Signal) -> list[str]:
     if name == 'broker':
         matchers.append('instance="$instance"')
     if name == 'topics':
-        matchers += [f'{label}=~"${label}"' for label in ('topic', 'group')
+        matchers += [f'{label}=~"${label}"'
+                     for label in ('topic', 'group', 'queue')
                      if label in signal.labels]
     return matchers
 

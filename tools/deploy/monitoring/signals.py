@@ -7,7 +7,7 @@ import tomllib
 PAGES_MAX = 8
 DASHBOARDS = {
     'cluster': 'Barnabas: cluster',
-    'topics': 'Barnabas: topics and groups',
+    'topics': 'Barnabas: topics, groups and queues',
     'broker': 'Barnabas: one broker',
 }
 # A metric in a query. The groups are its name and its label matchers.
