@@ -75,6 +75,19 @@ def handle(worker, job):
         emit('settled', **place, offsets=[job.offset])
 
 
+def await_cluster(worker):
+    """A new worker gives up soon while all brokers are down."""
+    deadline = time.monotonic() + TIMEOUT_S
+    while True:
+        try:
+            for job in worker.jobs(limit=1):
+                handle(worker, job)
+            return
+        except barnabas.UnavailableError:
+            if time.monotonic() >= deadline:
+                raise
+
+
 def work():
     ctypes.CDLL(None).prctl(PR_SET_PDEATHSIG, signal.SIGKILL)
     logging.basicConfig(format='%(asctime)s %(process)d %(message)s')
@@ -91,6 +104,7 @@ def work():
                 worker.stop()
                 STOPPED.set()
             threading.Thread(target=await_stop, daemon=True).start()
+            await_cluster(worker)
             for job in worker:
                 handle(worker, job)
     except Exception as failure:
