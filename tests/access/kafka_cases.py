@@ -147,6 +147,38 @@ _GROUPS = [
          lambda s: _resource(_GROUP_RESOURCE, s.group)),
 ]
 
+# The changes of offsets come first, because they need a queue without members.
+_QUEUES = [
+    Case('DescribeShareGroupOffsets', 'describe queue, describe topic',
+         lambda s: {'groups': [{'group_id': s.queue, 'topics': [
+             {'topic_name': s.topic, 'partitions': [0]}]}]}),
+    Case('DescribeShareGroupOffsets', 'describe queue, describe topic',
+         lambda s: {'groups': [{'group_id': s.queue, 'topics': None}]},
+         shows='{topic}'),
+    Case('AlterShareGroupOffsets', 'read queue, read topic', lambda s: {
+        'group_id': s.queue, 'topics': [
+            {'topic_name': s.topic, 'partitions': [{'start_offset': 1}]}]},
+         Scene.rewind_queue),
+    Case('DeleteShareGroupOffsets', 'delete queue, read topic', lambda s: {
+        'group_id': s.queue, 'topics': [{'topic_name': s.topic}]},
+         again='UNKNOWN_TOPIC_OR_PARTITION'),
+    Case('ShareFetch', 'read queue, read topic', lambda s: {
+        'group_id': s.queue, 'member_id': 'worker', 'max_records': 1,
+        'topics': messages.acknowledgements((s.kafka_topic, 0))},
+         Scene.rewind_queue),
+    Case('ShareAcknowledge', 'read queue', lambda s: {
+        'group_id': s.queue, 'member_id': 'unknown', 'share_session_epoch': 1},
+         gives='SHARE_SESSION_NOT_FOUND'),
+    Case('ShareGroupHeartbeat', 'read queue, read topic', lambda s: {
+        'group_id': s.queue, 'member_id': 'worker',
+        'subscribed_topic_names': [s.topic]}),
+    Case('ShareGroupDescribe', 'describe queue, describe topic',
+         lambda s: {'group_ids': [s.queue]}, shows='{topic}'),
+    Case('ShareGroupHeartbeat', 'read queue', lambda s: {
+        'group_id': s.queue, 'member_id': 'worker', 'member_epoch': -1},
+         again='UNKNOWN_MEMBER_ID'),
+]
+
 _TRANSACTIONS = [
     Case('InitProducerId', 'write id', lambda s: {
         'transactional_id': s.id, 'transaction_timeout_ms': 60_000}),
@@ -215,5 +247,5 @@ _SECURITY = [
     Case('DescribeClientQuotas', 'describe_configs cluster'),
 ]
 
-CASES = (_DISCOVERY + _RECORDS + _TOPICS + _GROUPS + _TRANSACTIONS + _CLUSTER +
-         _SECURITY)
+CASES = (_DISCOVERY + _RECORDS + _TOPICS + _GROUPS + _QUEUES + _TRANSACTIONS +
+         _CLUSTER + _SECURITY)

@@ -20,6 +20,7 @@
 #include "broker/kafka/api/record_apis.h"
 #include "metadata/image/features.h"
 #include "proto/kafka/security_messages.h"
+#include "proto/kafka/share_messages.h"
 #include "proto/kafka/transaction_messages.h"
 #include "proto/types/offsets_topic.h"
 #include "tests/broker/kafka/simulated_listener.h"
@@ -250,6 +251,13 @@ constexpr void (*kLaterSenders[])(FuzzInput&, Client&) = {
     SENDER(AlterClientQuotas),
     SENDER(DescribeUserScramCredentials),
     SENDER(AlterUserScramCredentials),
+    SENDER(ShareGroupHeartbeat),
+    SENDER(ShareGroupDescribe),
+    SENDER(ShareFetch),
+    SENDER(ShareAcknowledge),
+    SENDER(DescribeShareGroupOffsets),
+    SENDER(AlterShareGroupOffsets),
+    SENDER(DeleteShareGroupOffsets),
 };
 #undef SENDER
 
@@ -282,9 +290,10 @@ void RunConnections(FuzzInput input) {
   const auto setup = input.Number<uint8_t>();
   broker::CopyingCluster cluster(
       /*seed=*/1, /*brokers=*/1, {},
-      setup % 16 >= 8  ? image::kAccessLevel
-      : setup % 8 >= 4 ? image::kTransactionsLevel
-                       : image::kKafkaLevel);
+      setup % 32 >= 16  ? image::kQueuesLevel
+      : setup % 16 >= 8 ? image::kAccessLevel
+      : setup % 8 >= 4  ? image::kTransactionsLevel
+                        : image::kKafkaLevel);
   broker::SimulatedListener listener(&cluster, 1);
   if (setup % 2 == 1) {
     cluster.builder().Broker(2);
@@ -331,7 +340,8 @@ void RunConnections(FuzzInput input) {
   }
   for (Client& client : clients) {
     client.peer->room = SIZE_MAX;
-    // No other request waits for more than the 10 s of WriteTxnMarkers.
+    // A request of share groups waits up to 30 s, and no other one for more
+    // than the 10 s of WriteTxnMarkers.
     for (int rounds = 0; client.well_behaved && !client.expected.empty();) {
       const std::string_view api = client.expected.front().api->name;
       const size_t open = client.expected.size();
@@ -341,7 +351,7 @@ void RunConnections(FuzzInput input) {
         rounds = 0;
       } else if (api == "Fetch" || api == "JoinGroup" || api == "SyncGroup") {
         break;
-      } else if (++rounds > 12) {
+      } else if (++rounds > (api.find("Share") != api.npos ? 32 : 12)) {
         Die("every request is answered");
       }
     }

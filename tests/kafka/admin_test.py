@@ -269,7 +269,7 @@ class AdminTest(dev_cluster.ClusterTest):
                             resources=[resource('mirrored')]).results
         self.assertEqual(
             ['flush', 'message.validation.enable', 'schema.validation',
-             'schema.subjects'],
+             'schema.subjects', 'errors.deadletterqueue.group.enable'],
             [shown.name for shown in result.configs if shown.read_only])
 
     def test_invalid_text_fails_only_its_item(self):

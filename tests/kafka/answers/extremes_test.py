@@ -31,6 +31,7 @@ class Sample:
         self._values = {
             'name': topic.name, 'topic': topic.name, 'topic_id': topic.id,
             'topic_names': topic.name, 'resource_name': topic.name,
+            'topic_name': topic.name, 'max_records': 1,
             'subscribed_topic_names': topic.name, 'group_id': group,
             'resource_type': messages.TOPIC, 'records': batch(), 'acks': -1,
             'timeout_ms': 20_000, 'session_timeout_ms': 10_000,
@@ -43,7 +44,7 @@ class Sample:
             'transactional_id': group, 'v3_and_below_transactional_id': group,
             'transaction_timeout_ms': 60_000,
             'client_software_name': 'a', 'client_software_version': '1'}
-        if api == 'ConsumerGroupHeartbeat':
+        if api.endswith('GroupHeartbeat') or api.startswith('Share'):
             self._values['member_id'] = 'm'
         if api.endswith('ClientQuotas'):
             # With a null name, this quota applies to the test itself.
@@ -83,7 +84,9 @@ class Sample:
                 continue
             elif not field.is_array:
                 made[field.name] = self.element(field, path)
-            elif (field.name in ('assignments', 'topic_partitions') and
+            elif (field.name in ('assignments', 'topic_partitions',
+                                 'acknowledgement_batches',
+                                 'forgotten_topics_data') and
                   path != chosen[:len(path)]):
                 # A request is valid without them, and often invalid with them.
                 made[field.name] = []
