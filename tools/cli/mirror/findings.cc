@@ -246,7 +246,8 @@ class FindingList {
     }
     if (Has(all.share_groups, "share-groups", "share groups")) {
       for (const std::string& group : *all.share_groups)
-        Find("share-groups", "Barnabas has no share groups", group);
+        Find("share-groups", "the progress of share groups stays behind",
+             group);
     }
     if (Has(all.transactional_ids, "transactions", "transactional ids")) {
       for (const std::string& id : *all.transactional_ids)
