@@ -178,7 +178,7 @@ class ScreensTest(dev_cluster.ClusterTest):
         self.page.find('td code', 'retention.ms').find_element(
             'xpath', 'ancestor::tr//button').click()
         self.page.fill(value='30\n')
-        self.page.see('orders', 'dialog .banner.bad')
+        self.page.see('topic orders: this change deletes', 'dialog')
         self.look('busy-preview')
         self.page.go(view='transactions')
         self.page.see('checkout')
