@@ -316,7 +316,8 @@ void ThreadedQueueWorker::Call(Request request, Method method,
     if (answer.ok()) *timeouts = 0;
     if (absl::IsDeadlineExceeded(answer.status())) ++*timeouts;
     if (IsTemporaryQueueError(answer.status())) {
-      options_.on_error(WithContext(answer.status(), endpoint));
+      options_.on_error(WithContext(
+          answer.status(), absl::StrCat("a call to ", endpoint, " failed")));
       LeaveBroker(endpoint);
     }
     done(std::move(answer));

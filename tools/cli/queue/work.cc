@@ -1,6 +1,7 @@
 // `queue work`.
 #include <unistd.h>
 
+#include <algorithm>
 #include <array>
 #include <atomic>
 #include <csignal>
@@ -16,6 +17,7 @@
 #include "absl/synchronization/mutex.h"
 #include "absl/synchronization/notification.h"
 #include "client/admin/queue_admin.h"
+#include "client/cluster_table.h"
 #include "client/queue/queue_worker.h"
 #include "proto/types/error.h"
 #include "proto/types/error_proto.h"
@@ -240,6 +242,22 @@ class WorkRun {
   absl::Duration warned_at_ ABSL_GUARDED_BY(mutex_) = -absl::InfiniteDuration();
 };
 
+// The worker finds other brokers itself, but DescribeQueue goes only to the
+// addresses in the options.
+absl::Status AddAllBrokers(Session& session, client::ClientOptions* options) {
+  ASSIGN_OR_RETURN(const auto admin, Connect(session, *options));
+  ASSIGN_OR_RETURN(const auto cluster, admin->DescribeCluster());
+  client::ClusterTable table;
+  table.Update(cluster);
+  std::vector<std::string> known = client::BootstrapOf(*options);
+  for (std::string& endpoint : table.LiveEndpoints()) {
+    if (std::count(known.begin(), known.end(), endpoint) == 0)
+      known.push_back(std::move(endpoint));
+  }
+  options->bootstrap = std::move(known);
+  return absl::OkStatus();
+}
+
 absl::Status Work(Session& session, const WorkFlags& flags) {
   if (flags.time_limit <= absl::ZeroDuration())
     return UsageError("--time-limit must be above zero",
@@ -247,7 +265,8 @@ absl::Status Work(Session& session, const WorkFlags& flags) {
   RETURN_IF_ERROR(CheckProgram(
       flags.command.front(),
       session.world().environment("PATH").value_or("/bin:/usr/bin")));
-  ASSIGN_OR_RETURN(const auto client, ClientOptionsFor(session));
+  ASSIGN_OR_RETURN(auto client, ClientOptionsFor(session));
+  if (flags.until_empty) RETURN_IF_ERROR(AddAllBrokers(session, &client));
   // If the parent has disabled this signal, exit codes would be discarded.
   std::signal(SIGCHLD, SIG_DFL);
   return WorkRun(&session, &flags, client).Run();
