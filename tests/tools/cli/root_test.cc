@@ -595,8 +595,13 @@ TEST_F(RootTest, EveryChangeImplementsOrRefusesEachFlagThatLimitsIt) {
     if (!command.writes.has_value() || command.writes->applies) return;
     ++changes;
     Words words = path;
+    Words last = {"--yes"};
     for (const Argument& argument : command.arguments) {
       if (argument.min == 0) continue;
+      if (argument.name.starts_with("-- ")) {
+        last = With(last, {"--", "true"});
+        continue;
+      }
       words.push_back(argument.name.substr(0, 6) == "broker" ? "broker" : "1");
       if (argument.name == "PRINCIPAL") words.back() = "User:1";
     }
@@ -615,7 +620,7 @@ TEST_F(RootTest, EveryChangeImplementsOrRefusesEachFlagThatLimitsIt) {
       refused.push_back({{"--columns", "nmae"}, "unknown column"});
     }
     for (const auto& [flags, message] : refused) {
-      const Words all = With(With(words, flags), {"--yes"});
+      const Words all = With(With(words, flags), last);
       const Ran ran = Run(all);
       EXPECT_EQ(ran.code, 2) << Text(all);
       EXPECT_NE(ran.err.find(message), std::string::npos)

@@ -1,0 +1,276 @@
+"""The commands for queues, on a cluster of three brokers.
+
+    queue_commands_test.py BARNABAS BROKER CONTROLLER EXAMPLE [TEST…]
+"""
+
+import json
+import os
+import pathlib
+import signal
+import subprocess
+import sys
+import unittest
+
+from harness import commands, dev_cluster
+from harness.commands import PATIENCE_S, ask, run, wait_for
+
+EXAMPLE = os.path.abspath(sys.argv[4])
+# A command that begins, and ends when the test lets it.
+GATED = ("sh -c 'echo $BARNABAS_JOB_DELIVERY_COUNT >> $N.begun; "
+         "until [ -e $N.open ]; do sleep 0.05; done'")
+REJECT = "barnabas queue work $N -j 4 -e -- sh -c 'echo bad >&2; exit 65'"
+
+
+def setUpModule():
+    os.chdir(commands.prepare(sys.argv[1:4]))
+    dev_cluster.start('--brokers 3')
+    unittest.addModuleCleanup(run, 'barnabas dev stop')
+
+
+def address_of(broker):
+    endpoint = ask('broker list')['brokers'][broker - 100]['endpoints'][0]
+    return f'{endpoint["host"]}:{endpoint["port"]}'
+
+
+class QueueCommandsTest(unittest.TestCase):
+    """Each test has a topic and a queue, both named $N in commands."""
+
+    def setUp(self):
+        self.name = os.environ['N'] = self.id().split('.test_')[1]
+
+    def create(self, records, flags='', partitions=1):
+        run(f'barnabas topic create $N -p {partitions} && '
+            f'seq {records} | barnabas produce $N && '
+            f'barnabas queue create $N --topic $N {flags}')
+
+    def fails(self, command, code, text):
+        done = run('barnabas ' + command, check=False)
+        self.assertEqual(done.returncode, code, done)
+        self.assertIn(text, done.stderr)
+        return done
+
+    def spawn(self, command, **options):
+        process = self.enterContext(subprocess.Popen(
+            ['bash', '-c', 'exec barnabas ' + command], **options))
+        self.addCleanup(process.kill)
+        self.addCleanup(self.open_gate)
+        return process
+
+    def open_gate(self):
+        pathlib.Path(self.name + '.open').touch()
+
+    def begun(self):
+        path = pathlib.Path(self.name + '.begun')
+        return path.read_text(encoding='utf-8').split() if path.exists() else []
+
+    def work(self, queue='$N'):
+        """Accepts all records, and returns their values."""
+        done = run(f'barnabas queue work {queue} -j 4 -e -- awk 1')
+        return sorted(int(line) for line in done.stdout.split())
+
+    def progress(self):
+        return ask('queue describe $N --records 10')['partitions'][0]
+
+    def letters(self, flags=''):
+        return ask('queue dead $N ' + flags)['letters']
+
+    def test_create_alter_and_delete(self):
+        self.create(1, '--deliveries 3 --lease 1m --order key')
+        self.assertFalse(ask('queue create $N -t $N --lease 1m')['created'])
+        self.fails('queue create $N -t $N --deliveries 4', 5, 'queue alter')
+        self.fails('queue create new -t missing', 4, 'missing')
+        self.fails('queue alter $N --deliveries 0', 1, 'delivery.count.limit')
+        self.fails('queue alter missing --deliveries 2', 4, 'missing')
+        run('barnabas topic create $N.2 && barnabas queue alter $N --add-topic '
+            '$N.2 --backoff 2s --unset queue.order --dead-letter-topic $N.dead')
+        queue = ask('queue describe $N')
+        self.assertEqual(queue['queue']['topics'],
+                         [self.name, self.name + '.2'])
+        self.assertEqual(queue['queue']['deadLetterTopic'], self.name + '.dead')
+        self.assertLessEqual(
+            {'share.delivery.count.limit': '3', 'queue.order': 'none',
+             'share.record.lock.duration.ms': '60000',
+             'queue.backoff.min.ms': '2000'}.items(), queue['settings'].items())
+        run('barnabas queue alter $N --no-dead-letter-topic')
+        self.fails('queue redrive $N', 1, 'no dead-letter topic')
+        self.assertIn(self.name,
+                      run('barnabas queue list -o name').stdout.split())
+        self.assertIn(self.name,
+                      run('barnabas __complete queue describe cr').stdout)
+        self.fails('queue delete $N', 2, '--yes')
+        run('barnabas queue delete $N --yes')
+        self.fails('queue work $N -- true', 4, self.name)
+        run('barnabas queue delete $N --yes --if-exists')
+
+    def test_receive_settle_and_reset(self):
+        self.create(3)
+        first, second = ask('queue receive $N -n 2')['deliveries']
+        self.assertEqual((first['value'], second['value']), ('1', '2'))
+        self.assertIn('leased',
+                      run('barnabas queue describe $N --records 5').stdout)
+        settle = 'queue settle $N '
+        run(f'barnabas {settle} accept {first["token"]}')
+        self.assertIn('already finished',
+                      run(f'barnabas {settle} accept {first["token"]}').stdout)
+        run(f'barnabas {settle} release {second["token"]} --delay 1h')
+        self.assertEqual(self.progress()['delayed'], '1')
+        self.fails(settle + 'accept nonsense', 1, 'token')
+        self.fails(settle + 'accept x --delay 1s', 2, 'only for release')
+        self.fails(settle + 'finish x', 2, 'unknown action')
+        run('barnabas queue reset $N --to end --dry-run')
+        self.fails('queue reset $N --to end', 2, '--yes')
+        self.assertEqual(self.progress()['backlog'], '1')
+        run('barnabas queue reset $N --to end --yes')
+        self.assertEqual(ask('queue receive $N --wait 0')['deliveries'], [])
+        run('barnabas queue reset $N --to 1 --yes')
+        self.assertEqual(self.work(), [2, 3])
+
+    def test_a_record_is_only_data(self):
+        self.create(0)
+        text = '$(touch injected); `touch injected` \x1b[31m'
+        run('barnabas produce $N -f json', feed=json.dumps(
+            {'key': text, 'value': text + '\0end'}))
+        done = run('''barnabas queue work $N -e -- sh -c \\
+                   'echo "$BARNABAS_JOB_KEY"; cat; echo "$BARNABAS_JOB_KEY" >&2
+                    exit 65' ''')
+        self.assertEqual(done.stdout, f'{text}\n{text}\0end')
+        self.assertFalse(os.path.exists('injected'))
+        self.assertEqual(self.letters()[0]['reason'], text)
+        self.assertNotIn('\x1b', run('barnabas queue dead $N -o wide').stdout)
+
+    def test_failed_jobs_are_retried_and_redriven(self):
+        self.create(20, '--deliveries 2 --backoff 0', partitions=3)
+        run('''barnabas queue work $N -j 8 -e --time-limit 1s -- sh -c '
+            case $(cat):$BARNABAS_JOB_DELIVERY_COUNT in
+              1:*) echo "no such user" >&2; exit 65;;
+              2:*) echo "try later" >&2; exit 1;;
+              3:1) kill -9 $$;;
+              4:*) exec tail -f /dev/null;;
+            esac' ''')
+        self.assertEqual(
+            sorted((one['value'], one['cause'], one['deliveryCount'],
+                    one['reason']) for one in self.letters()),
+            [('1', 'rejected', 1, 'no such user'),
+             ('2', 'released', 2, 'try later'),
+             ('4', 'released', 2, 'the time limit of 1s has passed')])
+        self.assertEqual(ask('queue redrive $N --dry-run')['requeued'], '3')
+        self.assertEqual(ask('queue redrive $N')['requeued'], '3')
+        self.assertEqual(self.work(), [1, 2, 4])
+        self.assertEqual(ask('queue redrive $N')['requeued'], '0')
+        self.assertEqual((len(self.letters()), len(self.letters('--all'))),
+                         (0, 3))
+        self.assertEqual(
+            len(run('barnabas consume $N -o start -e').stdout.split()), 20)
+
+    def test_queues_share_their_dead_letters(self):
+        self.create(2)
+        run('barnabas queue create $N.2 -t $N --dead-letter-topic dlq.$N')
+        run(REJECT)
+        run(REJECT.replace('$N', '$N.2'))
+        self.assertEqual(ask('queue redrive $N')['requeued'], '2')
+        self.assertEqual(len(ask('queue dead $N.2')['letters']), 2)
+        self.assertEqual(self.work('$N.2'), [])
+
+    def test_a_removed_record_is_republished(self):
+        self.create(0)
+        run('seq 3 | barnabas produce $N -k key -H trace=1')
+        run(REJECT.replace('-j 4', ''))
+        run('barnabas topic trim $N -o 2 --yes')
+        self.fails('queue redrive $N', 1, '--republish')
+        self.assertEqual(len(self.letters()), 3)
+        result = ask('queue redrive $N --republish')
+        self.assertEqual((result['republished'], result['requeued']),
+                         ('2', '1'))
+        copy = json.loads(run('barnabas consume $N -o 3 -n 1 -f json').stdout)
+        self.assertEqual((copy['key'], copy['headers']),
+                         ('key', [{'name': 'trace', 'value': '1'}]))
+        self.assertEqual(self.work(), [1, 2, 3])
+
+    def test_a_letter_without_a_copy_is_skipped(self):
+        self.create(1, '-c errors.deadletterqueue.copy.record.enable=false')
+        run(REJECT)
+        run('barnabas topic trim $N -o 1 --yes')
+        self.fails('queue redrive $N --republish', 1, '--skip')
+        # A letter that somebody has written by hand, about another topic.
+        run('barnabas topic create $N.2 && echo x | barnabas produce dlq.$N '
+            '-H __dlq.errors.topic=$N.2 -H __dlq.errors.partition=0 '
+            '-H __dlq.errors.offset=0 -H __dlq.errors.group=$N')
+        result = ask('queue redrive $N --republish --skip')
+        self.assertEqual((result['skipped'], result['republished']), ('2', '0'))
+        self.assertEqual(self.letters(), [])
+
+    def test_a_letter_of_a_deleted_topic_is_skipped(self):
+        self.create(1)
+        run(REJECT)
+        run('barnabas topic delete $N --yes')
+        self.fails('queue redrive $N --republish', 1, '--skip')
+        self.assertEqual(ask('queue redrive $N --skip')['skipped'], '1')
+
+    def test_a_broken_worker_uses_no_delivery(self):
+        self.create(3, '--deliveries 1')
+        self.fails('queue work $N -- ./missing', 127, 'cannot be started')
+        self.fails('queue work $N cat -v', 2, 'two dashes')
+        run('echo "#!/missing" > broken && chmod +x broken')
+        self.fails('queue work $N -j 3 -- ./broken', 127, '#!')
+        self.fails('queue work $N -- yes | head -1; exit ${PIPESTATUS[0]}', 1,
+                   'standard output')
+        self.assertEqual(self.work(), [1, 2, 3])
+
+    def test_a_signal_lets_the_command_finish(self):
+        self.create(2)
+        worker = self.spawn('queue work $N -- ' + GATED, stderr=subprocess.PIPE)
+        wait_for('the job', self.begun)
+        worker.send_signal(signal.SIGTERM)
+        self.assertIn(b'stopping', worker.stderr.readline())
+        self.open_gate()
+        self.assertEqual(worker.wait(PATIENCE_S), 0)
+        self.assertEqual(self.work(), [2])
+
+    def test_a_signal_ends_the_command_after_the_grace(self):
+        self.create(1, '--backoff 1h --backoff-max 1h')
+        worker = self.spawn('queue work $N --grace 0 -- ' + GATED)
+        wait_for('the job', self.begun)
+        worker.send_signal(signal.SIGINT)
+        self.assertEqual(worker.wait(PATIENCE_S), 0)
+        self.assertEqual(self.work(), [1])
+
+    def test_a_job_outlasts_its_lease(self):
+        self.create(1, '--lease 2s --backoff 0')
+        worker = self.spawn('queue work $N -e -- ' + GATED)
+        wait_for('the job', self.begun)
+        self.assertEqual(ask('queue receive $N --wait 3s')['deliveries'], [])
+        self.open_gate()
+        self.assertEqual(worker.wait(PATIENCE_S), 0)
+        self.assertEqual(self.begun(), ['1'])
+
+    def test_the_example_prints_records(self):
+        self.create(2)
+        address = address_of(100)
+        with subprocess.Popen([EXAMPLE, address, self.name, '60'], text=True,
+                              stdout=subprocess.PIPE) as example:
+            lines = {example.stdout.readline(), example.stdout.readline()}
+            example.kill()
+        self.assertEqual(lines, {'1\n', '2\n'})
+
+    def test_the_benchmark_accepts_its_own_records(self):
+        for flags in '--create --partitions 2', '--order key --keys 100':
+            result = ask(f'bench queue $N --records 2000 --workers 2 {flags}')
+            self.assertEqual((result['records'], result['failed']),
+                             ('2000', '0'))
+        self.assertNotIn('bench-', run('barnabas queue list').stdout)
+
+    # It is the last test, because the broker does not return.
+    def test_work_continues_without_its_broker(self):
+        self.create(12, '--lease 3s --deliveries 20 --backoff 0')
+        leader = self.progress()['leaderId']
+        address = address_of(leader)
+        worker = self.spawn(f'queue work $N -b {address} -j 4 -e -- {GATED}')
+        wait_for('four jobs', lambda: len(self.begun()) >= 4)
+        run(f'barnabas dev kill {leader}')
+        self.open_gate()
+        self.assertEqual(worker.wait(PATIENCE_S), 0)
+        self.assertEqual(self.progress()['accepted'], '12')
+
+
+if __name__ == '__main__':
+    unittest.main(argv=[sys.argv[0], '-v', *sys.argv[5:]])
