@@ -143,8 +143,10 @@ class QueueCreation : public std::enable_shared_from_this<QueueCreation> {
         {queue::kDeadLetterTopicKey, "dlq." + name},
         {"errors.deadletterqueue.copy.record.enable", "true"}};
     for (const auto& [key, value] : safe) {
-      if (is_new && !own.contains(key) && !common.contains(key))
-        values.try_emplace(key, value);
+      // Own values are written again, because this broker may not know yet that
+      // they were removed with an earlier queue.
+      if (is_new && (own.contains(key) || !common.contains(key)))
+        values.try_emplace(key, own.contains(key) ? own.at(key) : value);
     }
     v1::AlterConfig& change = *settings_.mutable_changes(0);
     for (const auto& [key, value] : values) {
