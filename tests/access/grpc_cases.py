@@ -2,7 +2,14 @@
 
 import uuid
 
-from access.scene import READS_SUBJECT, SCHEMA, SKETCH, Case, Scene
+from access.scene import (
+    LETTER_TOPIC,
+    READS_SUBJECT,
+    SCHEMA,
+    SKETCH,
+    Case,
+    Scene,
+)
 from access.secure_cluster import CONTROLLER, HOME, STRICT, Right, avro, batch
 
 NODES_ONLY = {
@@ -344,5 +351,35 @@ _MIRRORS = [
     Case('MirrorAppend', 'alter cluster'),
 ]
 
+_QUEUES = [
+    Case('Receive', 'read queue, read topic', lambda s: {'queue': s.queue},
+         Scene.rewind_queue),
+    Case('Settle', 'read queue, read topic', lambda s: {
+        'queue': s.queue, 'settlements': [
+            {'token': s.token, 'action': 'SETTLE_ACTION_ACCEPT'}]}, Scene.lease),
+    Case('CreateQueue', 'read queue, read topic',
+         lambda s: {'queue': s.queue, 'topics': [s.topic]}),
+    Case('CreateQueue', 'read queue, alter_configs queue', lambda s: {
+        'queue': s.queue, 'settings': {'share.delivery.count.limit': '9'}}),
+    Case('CreateQueue',
+         'read queue, alter_configs queue, write spare, '
+         'create spare|create cluster',
+         lambda s: {'queue': s.queue, 'settings': {LETTER_TOPIC: s.spare}},
+         Scene.drop_spare),
+    Case('AlterConfig', 'alter_configs queue, write output', lambda s: {
+        'validate_only': True, 'changes': [{
+            'settings': [{'key': LETTER_TOPIC, 'value': s.output}],
+            **_scope('GROUP', s.queue)}]}),
+    Case('ListQueues', 'describe queue', shows='{queue}'),
+    Case('DescribeQueue', 'describe queue', lambda s: {'queue': s.queue}),
+    Case('ResetQueue', 'read queue, read topic', lambda s: {
+        'queue': s.queue, 'topic': s.topic, 'position': {'end': True}},
+         Scene.rewind_queue),
+    Case('Requeue', 'read queue, read topic',
+         lambda s: {'queue': s.queue, 'topic': s.ref, 'offsets': [0]}),
+    Case('DeleteQueue', 'delete queue', lambda s: {'queue': s.queue},
+         again='UNKNOWN_QUEUE'),
+]
+
 CASES = (_DISCOVERY + _RECORDS + _TOPICS + _GROUPS + _TRANSACTIONS + _CLUSTER +
-         _SECURITY + _SCHEMAS + _MIRRORS)
+         _SECURITY + _SCHEMAS + _MIRRORS + _QUEUES)

@@ -20,10 +20,13 @@ from kafka.answers.messages import Topic
 HIDDEN = 'concealed'
 # The attributes of Scene that are names, and their types.
 _TYPES = {'topic': 'topic', 'output': 'topic', 'spare': 'topic',
-          'group': 'group', 'missing': 'group', 'id': 'transactional_id',
+          'group': 'group', 'missing': 'group', 'queue': 'group',
+          'id': 'transactional_id',
           'subject': 'subject', 'sketch': 'subject'}
 # The schemas of the subjects `subject` and `sketch`.
 SCHEMA, SKETCH = avro('Entry'), avro('Outline')
+LETTER_TOPIC = 'errors.deadletterqueue.topic.name'
+NO_LETTERS = {LETTER_TOPIC: ''}
 READS_SUBJECT = 'read subject|write subject'
 
 
@@ -67,6 +70,10 @@ class Scene:
         self.group = cluster.create_group('billing', self.topic, HIDDEN)
         self.hidden_group = cluster.create_group(HIDDEN, self.topic, HIDDEN)
         self.missing = 'never-created'
+        self.queue, self.token = 'chores', ''
+        self.create_queue()
+        cluster.eventually('CreateQueue', queue=HIDDEN + '-queue',
+                           topics=[self.topic], settings=NO_LETTERS)
         self.id = cluster.create_transactional_id('payment')
         cluster.create_transactional_id(HIDDEN)
         self.subject, self.sketch = 'ledger', 'sketch'
@@ -126,6 +133,23 @@ class Scene:
         self.drop_spare()
         self.spare_id = self.cluster.create_topic(
             self.spare, settings=[{'key': 'retention.ms', 'value': '-1'}])
+
+    def create_queue(self):
+        self.cluster.eventually('CreateQueue', queue=self.queue,
+                                topics=[self.topic, HIDDEN],
+                                settings=NO_LETTERS)
+
+    def rewind_queue(self):
+        """Leaves only the records of the visible topic to be delivered."""
+        self.create_queue()
+        for topic, position in ((HIDDEN, 'end'), (self.topic, 'start')):
+            self.admin.call('ResetQueue', queue=self.queue, topic=topic,
+                            position={position: True})
+
+    def lease(self):
+        self.rewind_queue()
+        self.token = self.admin.call(
+            'Receive', queue=self.queue, lease_ms=600_000).deliveries[0].token
 
     def set_levels(self):
         for subject in (self.subject, HIDDEN):
@@ -211,6 +235,8 @@ class Scene:
                 [(log.log_start, log.log_end) for log in logs],
                 call('DescribeGroup', group=self.group).group_epoch,
                 call('GetOffsets', group=self.group),
+                [(part.start_offset, part.next_offset, part.accepted)
+                 for part in call('DescribeQueue', queue=self.queue).partitions],
                 call('DescribeTransaction', transactional_id=self.id),
                 [self.cluster.admin(node).call('GetLogLevels')
                  for node in (HOME, OTHER, CONTROLLER)]]

@@ -159,6 +159,8 @@ class Walk:
             self.scene.end_transactions()
         if 'group' in self.case.needs:
             self.scene.reset_group()
+        if 'queue' in self.case.needs:
+            self.scene.create_queue()
         return self.faults
 
     def grant(self):

@@ -81,6 +81,8 @@ class GroupCoreTest : public testing::Test {
         if (frame.has_failed()) got_[id].failed = frame.failed();
       }
       for (const auto& reply : replies.responses) response_ = reply.second;
+      for (const auto& [call, answer] : replies.transactions)
+        peer_answers_[call] = answer;
       for (const auto& [call, answer] : replies.kafka)
         EXPECT_TRUE(answers_.emplace(call, answer).second) << "second answer";
     } while (core_->HasEvents());
@@ -197,6 +199,8 @@ class GroupCoreTest : public testing::Test {
   absl::Duration initial_delay_;
   CallId last_call_ = 0;
   std::map<CallId, absl::StatusOr<KafkaResponse>> answers_;
+  std::map<CallId, absl::StatusOr<internal::v1::TransactionAnswer>>
+      peer_answers_;
 };
 
 }  // namespace barnabas::group
