@@ -1,5 +1,5 @@
-// Produces, reads and consumes, also in transactions. One address is enough,
-// and brokers may fail meanwhile.
+// Produces, reads and consumes, also in transactions, and works on a queue. One
+// address is enough, and brokers may fail meanwhile.
 package main
 
 import (
@@ -200,17 +200,22 @@ func write(topic *pb.TopicRef, id string, sequence int64) {
 	})
 }
 
+func show(partition int32, record *pb.Record) error {
+	key := ""
+	if record.Key != nil {
+		key = string(record.Key) + ":"
+	}
+	_, err := fmt.Printf("%d %d %s%s\n", partition, record.GetOffset(), key, record.Value)
+	return err
+}
+
 // handle prints the records of one partition.
 func handle(fetched *pb.FetchedPartition) error {
 	if fetched.Error != nil {
 		return itemError(fetched.Error)
 	}
 	for _, record := range fetched.GetStructured().GetRecords() {
-		key := ""
-		if record.Key != nil {
-			key = string(record.Key) + ":"
-		}
-		if _, err := fmt.Printf("%d %d %s%s\n", fetched.Partition, record.GetOffset(), key, record.Value); err != nil {
+		if err := show(fetched.Partition, record); err != nil {
 			return err
 		}
 	}
@@ -288,9 +293,45 @@ func consume(open *pb.ConsumeOpen, output string) error {
 	return err
 }
 
+// work prints and accepts the records of a queue. It rejects those without a value.
+func work(queue string) {
+	ctx := context.Background()
+	var trailer metadata.MD
+	for {
+		var received *pb.ReceiveResponse
+		retry(func() (err error) {
+			request := &pb.ReceiveRequest{Queue: queue, WaitMs: 20_000}
+			received, err = pb.NewQueuesClient(broker).Receive(ctx, request, grpc.Trailer(&trailer))
+			if len(received.GetDeliveries()) == 0 && len(received.GetErrors()) > 0 {
+				return itemError(received.Errors[0].Error)
+			}
+			return callError(err, trailer)
+		})
+		for _, delivery := range received.Deliveries {
+			settlement := &pb.Settlement{Token: delivery.Token, Action: pb.SettleAction_SETTLE_ACTION_ACCEPT}
+			if len(delivery.Record.Value) == 0 {
+				settlement.Action, settlement.Reason = pb.SettleAction_SETTLE_ACTION_REJECT, "the record has no value"
+			} else {
+				check(show(delivery.Partition, delivery.Record))
+			}
+			retry(func() error {
+				request := &pb.SettleRequest{Queue: queue, Settlements: []*pb.Settlement{settlement}}
+				response, err := pb.NewQueuesClient(broker).Settle(ctx, request, grpc.Trailer(&trailer))
+				if err != nil {
+					return callError(err, trailer)
+				}
+				if response.Results[0].Error.GetCode() == pb.ErrorCode_ERROR_CODE_LEASE_LOST {
+					return nil // The queue delivers the record again.
+				}
+				return itemError(response.Results[0].Error)
+			})
+		}
+	}
+}
+
 func main() {
 	const usage = "usage: BROKER,... produce TOPIC [PARTITION] | read TOPIC | consume TOPIC GROUP | " +
-		"write TOPIC ID SEQUENCE | process TOPIC GROUP OUTPUT"
+		"write TOPIC ID SEQUENCE | process TOPIC GROUP OUTPUT | work QUEUE"
 	if len(os.Args) < 4 {
 		log.Fatal(usage)
 	}
@@ -316,6 +357,8 @@ func main() {
 		// With the same id, a new stream replaces the member of the earlier one at once.
 		open := &pb.ConsumeOpen{Group: rest[0], Topics: []string{topic.Name}, ConsumerId: rand.Text()}
 		retry(func() error { return consume(open, output) })
+	case verb == "work" && len(rest) == 0:
+		work(os.Args[3])
 	default:
 		log.Fatal(usage)
 	}

@@ -7,6 +7,9 @@ import barnabas.v1.DiscoveryOuterClass.DescribeTopicsRequest;
 import barnabas.v1.ErrorOuterClass;
 import barnabas.v1.ProducerGrpc;
 import barnabas.v1.ProducerOuterClass.*;
+import barnabas.v1.QueuesGrpc;
+import barnabas.v1.QueuesOuterClass.*;
+import barnabas.v1.RecordOuterClass;
 import barnabas.v1.TransactionsGrpc;
 import barnabas.v1.TransactionsOuterClass.WriteRequest;
 import com.google.protobuf.ByteString;
@@ -20,8 +23,8 @@ import java.util.*;
 import java.util.concurrent.*;
 
 /**
- * Produces, reads and consumes, also in transactions. One address is enough, and brokers may fail
- * meanwhile.
+ * Produces, reads and consumes, also in transactions, and works on a queue. One address is enough,
+ * and brokers may fail meanwhile.
  */
 public final class Example {
   private final Writer output =
@@ -168,13 +171,17 @@ public final class Example {
     retry(() -> TransactionsGrpc.newBlockingV2Stub(broker).write(request.build()));
   }
 
+  private void show(int partition, RecordOuterClass.Record record) throws IOException {
+    var key = record.hasKey() ? record.getKey().toStringUtf8() + ":" : "";
+    output.write(
+        partition + " " + record.getOffset() + " " + key + record.getValue().toStringUtf8() + "\n");
+  }
+
   /** Prints the records of one partition. */
   private void handle(FetchedPartition fetched) throws IOException, StatusException {
     if (fetched.hasError()) throw itemError(fetched.getError());
     for (var record : fetched.getStructured().getRecordsList()) {
-      var key = record.hasKey() ? record.getKey().toStringUtf8() + ":" : "";
-      output.write(fetched.getPartition() + " " + record.getOffset() + " " + key
-          + record.getValue().toStringUtf8() + "\n");
+      show(fetched.getPartition(), record);
     }
     output.flush();
     failures = 0;
@@ -221,13 +228,46 @@ public final class Example {
     throw new IOException("the broker ended the stream");
   }
 
+  /** Prints and accepts the records of a queue. It rejects those without a value. */
+  private void work(String queue) throws Exception {
+    var receive = ReceiveRequest.newBuilder().setQueue(queue).setWaitMs(20_000).build();
+    while (true) {
+      var deliveries = retry(() -> {
+        var received = QueuesGrpc.newBlockingV2Stub(broker).receive(receive);
+        if (received.getDeliveriesCount() == 0 && received.getErrorsCount() > 0) {
+          throw itemError(received.getErrors(0).getError());
+        }
+        return received.getDeliveriesList();
+      });
+      for (var delivery : deliveries) {
+        var settle = SettleRequest.newBuilder().setQueue(queue);
+        var settlement = settle.addSettlementsBuilder().setToken(delivery.getToken());
+        if (delivery.getRecord().getValue().isEmpty()) {
+          settlement.setAction(SettleAction.SETTLE_ACTION_REJECT)
+              .setReason("the record has no value");
+        } else {
+          show(delivery.getPartition(), delivery.getRecord());
+          output.flush();
+          settlement.setAction(SettleAction.SETTLE_ACTION_ACCEPT);
+        }
+        retry(() -> {
+          var result = QueuesGrpc.newBlockingV2Stub(broker).settle(settle.build()).getResults(0);
+          // After LEASE_LOST, the queue delivers the record again.
+          var lost = result.getError().getCode() == ErrorOuterClass.ErrorCode.ERROR_CODE_LEASE_LOST;
+          if (result.hasError() && !lost) throw itemError(result.getError());
+          return result;
+        });
+      }
+    }
+  }
+
   public static void main(String[] args) throws Exception {
-    if (!(args.length == 3 && args[1].matches("produce|read")
+    if (!(args.length == 3 && args[1].matches("produce|read|work")
         || args.length == 4 && (args[1] + " " + args[3]).matches("produce \\d{1,9}|consume .+")
         || args.length == 5 && (args[1] + " " + args[4]).matches("write \\d{1,18}|process .+"))) {
       System.err.println(
           "usage: BROKER,... produce TOPIC [PARTITION] | read TOPIC | consume TOPIC GROUP | "
-              + "write TOPIC ID SEQUENCE | process TOPIC GROUP OUTPUT");
+              + "write TOPIC ID SEQUENCE | process TOPIC GROUP OUTPUT | work QUEUE");
       System.exit(1);
     }
     var example = new Example(args[0]);
@@ -239,6 +279,8 @@ public final class Example {
       example.retry(() -> example.read(topic, next));
     } else if (args[1].equals("write")) {
       example.write(topic, args[3], Long.parseLong(args[4]));
+    } else if (args[1].equals("work")) {
+      example.work(args[2]);
     } else {
       // With the same id, a new stream replaces the member of the earlier one at once.
       var open = ConsumeOpen.newBuilder().setGroup(args[3]).addTopics(args[2])

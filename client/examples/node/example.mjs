@@ -1,5 +1,5 @@
-// Produces, reads and consumes, also in transactions. One address is enough,
-// and brokers may fail meanwhile.
+// Produces, reads and consumes, also in transactions, and works on a queue. One
+// address is enough, and brokers may fail meanwhile.
 import { randomUUID } from 'node:crypto';
 import { createInterface } from 'node:readline';
 import { setTimeout } from 'node:timers/promises';
@@ -8,8 +8,8 @@ import { promisify } from 'node:util';
 import grpc from '@grpc/grpc-js';
 import { loadSync } from '@grpc/proto-loader';
 
-const { Consumer, Discovery, Producer, Transactions } = grpc.loadPackageDefinition(loadSync(
-  ['barnabas/v1/discovery.proto', 'barnabas/v1/transactions.proto'], {
+const { Consumer, Discovery, Producer, Queues, Transactions } = grpc.loadPackageDefinition(loadSync(
+  ['barnabas/v1/discovery.proto', 'barnabas/v1/queues.proto', 'barnabas/v1/transactions.proto'], {
     includeDirs: [fileURLToPath(new URL('../../../proto', import.meta.url))],
     longs: String, enums: String, defaults: true,
   })).barnabas.v1;
@@ -17,7 +17,7 @@ const { Consumer, Discovery, Producer, Transactions } = grpc.loadPackageDefiniti
 const [list = '', verb, name, ...rest] = process.argv.slice(2);
 const addresses = list.split(',');
 const topic = { name };
-let channel, consumer, discovery, producer, transactions;
+let channel, consumer, discovery, producer, queues, transactions;
 let failures; // Since the last success.
 
 const token = process.env.BARNABAS_TOKEN;
@@ -35,9 +35,10 @@ function connect() {
     'grpc.max_receive_message_length': 33 << 20,
     'grpc.use_local_subchannel_pool': 1, // Does not reuse the earlier connection.
   });
-  [consumer, discovery, producer, transactions] = [Consumer, Discovery, Producer, Transactions].map(
-    (Service) => new Service(addresses[0], credentials,
-      { channelOverride: channel, callInvocationTransformer: addToken }));
+  [consumer, discovery, producer, queues, transactions] =
+    [Consumer, Discovery, Producer, Queues, Transactions].map(
+      (Service) => new Service(addresses[0], credentials,
+        { channelOverride: channel, callInvocationTransformer: addToken }));
   addresses.push(addresses.shift());
 }
 
@@ -46,7 +47,7 @@ function connect() {
 const temporary = [grpc.status.UNAVAILABLE, grpc.status.DEADLINE_EXCEEDED, grpc.status.CANCELLED,
   grpc.status.ABORTED, 'NOT_LEADER', 'UNKNOWN_LEADER_EPOCH', 'LEADER_NOT_AVAILABLE',
   'NOT_ENOUGH_REPLICAS', 'STORAGE_ERROR', 'REQUEST_TIMED_OUT', 'BROKER_NOT_AVAILABLE',
-  'SHUTTING_DOWN'];
+  'SHUTTING_DOWN', 'NOT_COORDINATOR', 'COORDINATOR_NOT_AVAILABLE'];
 
 // Calls `attempt` until it succeeds, each time with a new connection.
 async function retry(attempt) {
@@ -130,13 +131,13 @@ async function write(transactionalId, sequence) {
 }
 
 const print = promisify(process.stdout.write).bind(process.stdout);
+const show = (partition, { offset, key, value }) =>
+  print(`${partition} ${offset} ${key ? `${key}:` : ''}${value ?? ''}\n`);
 
 // Prints the records of one partition.
 async function handle(fetched) {
   check(fetched);
-  for (const { offset, key, value } of fetched.structured?.records ?? []) {
-    await print(`${fetched.partition} ${offset} ${key ? `${key}:` : ''}${value ?? ''}\n`);
-  }
+  for (const record of fetched.structured?.records ?? []) await show(fetched.partition, record);
   failures = 0;
 }
 
@@ -168,10 +169,35 @@ async function consume(open, output) {
   throw new Error('the broker ended the stream');
 }
 
-const forms = /^(produce( \d{1,9})?|read|consume \S+|write \S+ \d{1,18}|process \S+ \S+)$/;
+// Prints and accepts the records of a queue. It rejects those without a value.
+async function work(queue) {
+  for (;;) {
+    const deliveries = await retry(async () => {
+      const received = await call(queues, 'receive', { queue, waitMs: 20_000 });
+      if (received.deliveries.length === 0) received.errors.forEach(check);
+      return received.deliveries;
+    });
+    for (const { token, partition, record } of deliveries) {
+      let settlement = { token, action: 'SETTLE_ACTION_ACCEPT' };
+      if (record.value?.length) {
+        await show(partition, record);
+      } else {
+        settlement = { token, action: 'SETTLE_ACTION_REJECT', reason: 'the record has no value' };
+      }
+      const request = { queue, settlements: [settlement] };
+      await retry(async () => {
+        const { results: [result] } = await call(queues, 'settle', request);
+        // After LEASE_LOST, the queue delivers the record again.
+        if (result.error?.code !== 'ERROR_CODE_LEASE_LOST') check(result);
+      });
+    }
+  }
+}
+
+const forms = /^(produce( \d{1,9})?|read|work|consume \S+|write \S+ \d{1,18}|process \S+ \S+)$/;
 if (!name || !forms.test([verb, ...rest.map(encodeURIComponent)].join(' '))) {
   console.error('usage: BROKER,... produce TOPIC [PARTITION] | read TOPIC | consume TOPIC GROUP |',
-    'write TOPIC ID SEQUENCE | process TOPIC GROUP OUTPUT');
+    'write TOPIC ID SEQUENCE | process TOPIC GROUP OUTPUT | work QUEUE');
   process.exit(1);
 }
 connect();
@@ -182,6 +208,8 @@ if (verb === 'produce') {
   await retry(() => read(next));
 } else if (verb === 'write') {
   await write(...rest);
+} else if (verb === 'work') {
+  await work(name);
 } else {
   // With the same id, a new stream replaces the member of the earlier one at once.
   const open = { group: rest[0], topics: [name], consumerId: randomUUID() };

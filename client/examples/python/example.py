@@ -1,4 +1,4 @@
-"""Produces, reads and consumes, also in transactions.
+"""Produces, reads and consumes, also in transactions, and works on a queue.
 
 One address is enough, and brokers may fail meanwhile.
 """
@@ -39,7 +39,7 @@ def write(brokers: list[str], topic: str, name: str, sequence: int) -> None:
             transaction.send(topic, value, key=key)
 
 
-def handle(record: barnabas.Record) -> None:
+def handle(record: barnabas.Record | barnabas.Job) -> None:
     key = b'' if record.key is None else record.key + b':'
     sys.stdout.buffer.write(b'%d %d %s%s\n' % (
         record.partition, record.offset, key, record.value or b''))
@@ -69,6 +69,17 @@ def process(brokers: list[str], topic: str, group: str, output: str) -> None:
             processor.send(output, record.value, key=record.key)
 
 
+def work(brokers: list[str], queue: str) -> None:
+    """Prints and accepts records. It rejects those without a value."""
+    with barnabas.Worker(brokers, queue, credentials=LOGIN) as worker:
+        for job in worker:
+            if job.value:
+                handle(job)
+                job.accept()
+            else:
+                job.reject('the record has no value')
+
+
 def main() -> None:
     match sys.argv[1:]:
         case [brokers, 'produce', topic]:
@@ -83,10 +94,13 @@ def main() -> None:
             write(brokers.split(','), topic, name, int(sequence))
         case [brokers, 'process', topic, group, output]:
             process(brokers.split(','), topic, group, output)
+        case [brokers, 'work', queue]:
+            work(brokers.split(','), queue)
         case _:
             sys.exit('usage: BROKER,... produce TOPIC [PARTITION] | '
                      'read TOPIC | consume TOPIC GROUP | '
-                     'write TOPIC ID SEQUENCE | process TOPIC GROUP OUTPUT')
+                     'write TOPIC ID SEQUENCE | process TOPIC GROUP OUTPUT | '
+                     'work QUEUE')
 
 
 if __name__ == '__main__':

@@ -263,6 +263,57 @@ class ConformanceTest(unittest.TestCase):
         run(f'barnabas dev resume {broker}')
         self.assertEqual(sorted(sent), copies())
 
+    def create_queue(self, name, *values):
+        self.admin.create_topic(name, 1)
+        self.admin.create_queue(name, name, settings={
+            'share.record.lock.duration.ms': 3000, 'queue.backoff.min.ms': 0})
+        self.add_jobs(name, values)
+
+    def add_jobs(self, topic, values):
+        with barnabas.Producer(list(self.brokers.values())) as producer:
+            for value in values:
+                producer.send(topic, value)
+
+    def await_dead_letters(self, queue):
+        """Waits for the end of all work. Returns the reason for each value."""
+        self.wait_for('the end of all work',
+                      lambda: self.admin.describe_queue(queue).finished)
+        with barnabas.Reader(list(self.brokers.values()), f'dlq.{queue}',
+                             begin='start', end='end') as reader:
+            return {each.value: dict(each.headers)['__dlq.errors.message']
+                    for each in reader}
+
+    def test_workers_share_a_partition_while_its_leader_dies(self):
+        self.create_queue('jobs', '')
+        values = [f'job-{number}' for number in range(1, 201)]
+        with (self.start('work jobs') as first,
+              self.start('work jobs') as second):
+            self.programs = [first, second]
+            self.add_jobs('jobs', values[:100])
+            self.wait_for('the first job', lambda: first.lines or second.lines)
+            broker = self.admin.describe_topic('jobs').partitions[0].leader
+            run(f'barnabas dev kill {broker}')
+            self.add_jobs('jobs', values[100:])
+            dead_letters = self.await_dead_letters('jobs')
+        run(f'barnabas dev resume {broker}')
+        self.assertEqual({b'': b'the record has no value'}, dead_letters)
+        self.assertEqual(
+            {f'0 {offset} {value}' for offset, value in enumerate(values, 1)},
+            {*first.lines, *second.lines})
+
+    if LANGUAGE == 'python':
+        def test_ten_lines_make_a_worker(self):
+            path = self.tools.folder / 'worker.py'
+            self.assertLessEqual(len(path.read_text().splitlines()), 10)
+            self.create_queue('numbers', '2', 'x', '3')
+            with Program([sys.executable, path, self.balancer.address,
+                          'numbers']) as program:
+                self.programs = [program]
+                dead_letters = self.await_dead_letters('numbers')
+            self.assertEqual({'4', '9'}, set(program.lines))
+            self.assertEqual([b'x'], list(dead_letters))
+            self.assertIn(b'ValueError: invalid literal', dead_letters[b'x'])
+
     def test_a_list_of_addresses_and_a_given_partition_work(self):
         run('barnabas topic create plain -p 3')
         with Balancer([]) as closing:

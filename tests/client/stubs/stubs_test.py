@@ -32,7 +32,8 @@ class StubsTest(unittest.TestCase):
                 .loadPackageDefinition(definition).barnabas;
             console.log(...Object.keys(v1).filter((name) => v1[name].service));
             ''').stdout.split()
-        self.assertLessEqual({'Consumer', 'Groups', 'NodeAdmin'}, set(services))
+        self.assertLessEqual({'Consumer', 'Groups', 'NodeAdmin', 'Queues'},
+                             set(services))
 
     def test_python(self):
         tools = Toolchain('python', 'Python without the package')
