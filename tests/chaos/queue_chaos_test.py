@@ -243,8 +243,14 @@ class Round:
         """Returns the text for the table."""
         self._stopping.set()
         self._load.result(PATIENCE_S)
-        anomalies = [f'{work.queue}: {text}' for work in self.queues
-                     for text in itertools.islice(work.finish(), 5)]
+
+        def check(work):
+            return [f'{work.queue}: {text}'
+                    for text in itertools.islice(work.finish(), 5)]
+
+        with concurrent.futures.ThreadPoolExecutor() as pool:
+            anomalies = [text for found in pool.map(check, self.queues)
+                         for text in found]
         assert not anomalies, '\n'.join(anomalies)
         jobs, causes = self.jobs.history, self.jobs.causes()
         # Kafka's workers accept the jobs that kill, and give no reasons.
