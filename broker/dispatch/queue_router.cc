@@ -90,11 +90,10 @@ std::function<void()> QueueRouter::Receive(access::Caller caller,
                                            Done<v1::ReceiveResponse> done) {
   const std::string queue = request.queue();
   const auto call = std::make_shared<RoutedReceive>(
-      std::move(caller), std::move(request), deadline, std::move(done));
-  // Each pass of the call checks the rights.
+      caller, std::move(request), deadline, std::move(done));
   bool has_begun = true;
   Begin(
-      nullptr, v1::OPERATION_READ, queue,
+      &caller, v1::OPERATION_READ, queue,
       [call](const std::shared_ptr<RoutedQueue>& routed) {
         call->Start(routed);
       },
