@@ -155,6 +155,9 @@ class Round:
         self._cleanup.callback(self._stopping.set)
         self._load = pool.submit(self._send)
         self.await_progress()
+        # Under the lighter load of other roles, Kafka's clients get most jobs.
+        if not self._role.startswith('each'):
+            return
         native = self.jobs.workers[NATIVE]
         self.jobs.wait_for('a job for each worker', lambda: len(
             {each['pid'] for each in native.events('settled')}) >= native.count)
