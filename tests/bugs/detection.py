@@ -22,6 +22,7 @@ _SIMULATORS = {
     'groups': ['groups'],
     'journal': ['replication'],
     'mirror': ['mirror'],
+    'queues': ['queues'],
     'quorum': ['raft', 'controllers'],
     'replication': ['replication'],
     'transactions': ['transactions'],

@@ -13,6 +13,7 @@
 #include "broker/cluster/controller_choice.h"
 #include "broker/cluster/startup_image_gate.h"
 #include "broker/coordinator/coordinator.h"
+#include "broker/dispatch/queue_router.h"
 #include "broker/partition/clock_watch.h"
 #include "broker/partition/compaction_run.h"
 #include "broker/partition/heartbeat_exchange.h"
@@ -62,6 +63,19 @@ absl::Status ConnectionBroke() {
 
 }  // namespace
 
+// What GroupPlane has for queues, and the context that they use.
+struct BrokerNode::Queues {
+  explicit Queues(Life& life);
+
+  broker::DataLoops loops;
+  broker::ProduceIntake intake;
+  broker::BatchValidator validator;
+  broker::ReplicaFallback fallback;
+  const broker::BrokerContext context;
+  broker::QueueDispatcher dispatcher;
+  broker::QueueRouter router{&dispatcher};
+};
+
 // One run of the process. It does what Membership, BrokerProcess and DataPlane
 // do. Members are destroyed in reverse order.
 struct BrokerNode::Life final : SimMembership::Owner {
@@ -93,6 +107,8 @@ struct BrokerNode::Life final : SimMembership::Owner {
   support::SimWorkerPool workers;
   support::SimEventLoop groups;
   support::SimWorkerPool table_worker;
+  // Null in runs without queues, like `queues`.
+  std::unique_ptr<support::SimEventLoop> reading;
   const std::unique_ptr<log::LogDirectory> directory;
   env::Registry registry;
   broker::ReplicationMetrics metrics;
@@ -107,6 +123,7 @@ struct BrokerNode::Life final : SimMembership::Owner {
   broker::HeartbeatExchange exchange;
   SimPeerCalls peers;
   broker::Coordinator coordinator;
+  std::unique_ptr<Queues> queues;
   broker::StartupImageGate gate;
   std::shared_ptr<SimMembership> membership;
 
@@ -117,6 +134,25 @@ struct BrokerNode::Life final : SimMembership::Owner {
   // The clean-stop marker was written.
   bool clean = false;
 };
+
+BrokerNode::Queues::Queues(Life& life)
+    : loops({life.reading.get()}),
+      intake(&life.table, life.clock.get()),
+      validator(&life.workers, life.clock.get()),
+      fallback({.self = life.node->id_,
+                .image = [&life] { return life.table.image(); },
+                .on_damage = nullptr}),
+      context{.self = life.node->id_,
+              .clock = life.clock.get(),
+              .table = &life.table,
+              .intake = &intake,
+              .validator = &validator,
+              .reading = &loops,
+              .buffers = &life.buffers,
+              .fallback = &fallback,
+              .data_dir = kDirectory},
+      dispatcher(&context, life.coordinator.peers(), &life.registry,
+                 *life.world.queue_limits) {}
 
 BrokerNode::Life::Life(BrokerNode* its_node,
                        std::unique_ptr<env::CorrectedClock> its_clock,
@@ -205,6 +241,11 @@ BrokerNode::Life::Life(BrokerNode* its_node,
   loop->SetClock(clock.get());
   partitions.SetClock(clock.get());
   groups.SetClock(clock.get());
+  if (world.queue_limits.has_value()) {
+    reading = std::make_unique<support::SimEventLoop>(world.scheduler);
+    reading->SetClock(clock.get());
+    queues = std::make_unique<Queues>(*this);
+  }
   SimMembership::Deps deps = world.membership;
   deps.loop = loop.get();
   membership = std::make_shared<SimMembership>(
@@ -444,6 +485,7 @@ void BrokerNode::End(bool silently) {
   life_->workers.Stop();
   life_->groups.Stop();
   life_->table_worker.Stop();
+  if (life_->reading != nullptr) life_->reading->Stop();
   world_.streams->Remove(id_, silently);
   life_.reset();
 }
@@ -572,6 +614,10 @@ broker::Coordinator& BrokerNode::coordinator() { return life_->coordinator; }
 support::SimEventLoop& BrokerNode::coordinator_loop() { return life_->groups; }
 support::SimWorkerPool& BrokerNode::table_worker() {
   return life_->table_worker;
+}
+broker::QueueRouter& BrokerNode::queues() { return life_->queues->router; }
+broker::QueueDispatcher& BrokerNode::dispatcher() {
+  return life_->queues->dispatcher;
 }
 
 std::shared_ptr<broker::Partition> BrokerNode::Find(const TopicPartition& key) {

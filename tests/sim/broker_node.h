@@ -1,10 +1,10 @@
 // BrokerNode: a simulated broker with its disk, over several runs.
 //
-// Partitions, logs, follow streams, proposals and the coordinator are the
-// product's own code, on simulated time, files and connections. SimMembership
-// takes the place of the session with the controllers. A run ends with the
-// death of the process, a power cut, which loses unsynced data, or a clean
-// stop.
+// Partitions, logs, follow streams, proposals, the coordinator and queues are
+// the product's own code, on simulated time, files and connections.
+// SimMembership takes the place of the session with the controllers. A run ends
+// with the death of the process, a power cut, which loses unsynced data, or a
+// clean stop.
 #ifndef BARNABAS_TESTS_SIM_BROKER_NODE_H_
 #define BARNABAS_TESTS_SIM_BROKER_NODE_H_
 
@@ -12,11 +12,13 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include "absl/time/time.h"
+#include "broker/dispatch/dispatch_context.h"
 #include "broker/partition/partition.h"
 #include "broker/partition/partition_table.h"
 #include "broker/partition/produced_batch.h"
@@ -64,6 +66,8 @@ struct BrokerWorld {
   log::JournalShape journal_shape = {8 * kKiB, 64, kKiB};
   // Whether only the broker changes its files, apart from the methods below.
   bool has_sound_files = false;
+  // Brokers run queues only if it is set.
+  std::optional<broker::QueueLimits> queue_limits;
   // Called with a description of each event.
   std::function<void(const std::string&)> note = [](const std::string&) {};
 };
@@ -128,6 +132,9 @@ class BrokerNode {
   broker::Coordinator& coordinator();
   support::SimEventLoop& coordinator_loop();
   support::SimWorkerPool& table_worker();
+  // These two also need BrokerWorld::queue_limits.
+  broker::QueueRouter& queues();
+  broker::QueueDispatcher& dispatcher();
   // Returns null if the broker does not have the partition.
   std::shared_ptr<broker::Partition> Find(const TopicPartition& key);
   const image::ClusterImage& image() const;
@@ -147,6 +154,7 @@ class BrokerNode {
 
  private:
   struct Life;
+  struct Queues;
 
   void End(bool silently);
   log::LogDirectory::Options OptionsOn(env::FileSystem* files,

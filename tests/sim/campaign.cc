@@ -30,8 +30,8 @@ namespace {
 constexpr std::string_view kUsage =
     "usage: campaign test|soak|find SIMULATOR FIRST COUNT [EVENTS]\n"
     "       campaign fingerprints COUNT\n"
-    "SIMULATOR is raft, controllers, replication, groups, transactions or "
-    "mirror.\n";
+    "SIMULATOR is raft, controllers, replication, groups, transactions, "
+    "queues or mirror.\n";
 
 constexpr uint64_t kSeedsPerSummary = 500;
 
@@ -183,6 +183,7 @@ constexpr Simulator kSimulators[] = {
     {"replication", Campaign<ReplicatedCluster>::Run},
     {"groups", Campaign<GroupCluster>::Run},
     {"transactions", Campaign<TransactionCluster>::Run},
+    {"queues", Campaign<QueueCluster>::Run},
     {"mirror", Campaign<MirrorCluster>::Run},
 };
 

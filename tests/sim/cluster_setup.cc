@@ -7,6 +7,7 @@
 #include "metadata/image/features.h"
 #include "proto/types/internal_topics.h"
 #include "tests/sim/group_workload.h"
+#include "tests/sim/queue_workload.h"
 #include "tests/sim/replicated_cluster.h"
 
 namespace barnabas::sim {
@@ -40,6 +41,19 @@ void AddSetting(const std::string& key, const std::string& value,
   setting->set_value(value);
 }
 
+using TopicSettings = std::vector<std::pair<std::string, std::string>>;
+
+TopicSettings PlainSettings() {
+  return {{"min.insync.replicas", "2"}, {"segment.ms", "1000"}};
+}
+
+TopicSettings CompactedSettings() {
+  TopicSettings settings = PlainSettings();
+  settings.emplace_back("cleanup.policy", "compact");
+  settings.emplace_back("delete.retention.ms", "100");
+  return settings;
+}
+
 }  // namespace
 
 bool ReplicatedCluster::SetUp() {
@@ -60,7 +74,11 @@ bool ReplicatedCluster::SetUp() {
                  absl::ToInt64Milliseconds(WrongStateFaults::kSessionTimeout)),
              change->mutable_settings());
   // After a short wait, followers must refuse a leader with a wrong log.
-  const int64_t wait_ms = has_wrong_state_ && Draw(2) == 0 ? Draw(500) : 30000;
+  // Queues would go back to the end of that log meanwhile, so they have a short
+  // wait only for unclean elections.
+  const bool is_short =
+      has_wrong_state_ != (clients_ == Clients::kQueues) && Draw(2) == 0;
+  const int64_t wait_ms = is_short ? Draw(500) : 30000;
   AddSetting("leader.election.wait.ms", absl::StrCat(wait_ms),
              change->mutable_settings());
   checker_.SetElectionWait(
@@ -70,6 +88,10 @@ bool ReplicatedCluster::SetUp() {
       absl::StrCat(absl::ToInt64Milliseconds(WrongStateFaults::kStallTimeout)),
       change->mutable_settings());
   if (clients_ == Clients::kProducers) return Submit(config) && CreateTopics();
+  if (clients_ == Clients::kQueues) {
+    return Submit(config) && CreateInternalTopic(kOffsetsTopic) &&
+           (Draw(3) > 0 || CreateInternalTopic(kTransactionsTopic));
+  }
   if (clients_ == Clients::kTransactions) {
     if (Draw(3) == 0)
       AddSetting("producer.id.expiration.ms", "1500",
@@ -123,31 +145,84 @@ bool ReplicatedCluster::CreateInternalTopic(const char* name) {
   return true;
 }
 
-bool ReplicatedCluster::CreateTransactionTopics() {
-  for (const std::string name : {"debits", "credits", "balances"}) {
-    const bool compacted = name == "balances";
-    v1::CreateTopicsRequest request;
-    v1::CreateTopic* const create = request.add_topics();
-    create->set_name(name);
-    create->set_partitions(1);
-    create->set_replication_factor(3);
-    AddSetting("min.insync.replicas", "2", create->mutable_settings());
-    AddSetting("segment.ms", "1000", create->mutable_settings());
-    if (compacted) {
-      AddSetting("cleanup.policy", "compact", create->mutable_settings());
-      AddSetting("delete.retention.ms", "100", create->mutable_settings());
-    }
-    if (!Submit(request) || checker_.image().FindTopic(name) == nullptr)
-      return false;
-    partitions_.push_back(
-        {.key = {checker_.image().FindTopic(name)->id, PartitionIndex(0)},
-         .name = name,
-         .min_in_sync = 2,
-         .compacted = compacted,
-         .internal = true});
-    checker_.Add(partitions_.back());
+std::optional<SimPartition> ReplicatedCluster::CreateTopic(
+    const std::string& name,
+    const std::vector<std::pair<std::string, std::string>>& settings,
+    int32_t replicas) {
+  v1::CreateTopicsRequest request;
+  v1::CreateTopic* const create = request.add_topics();
+  create->set_name(name);
+  create->set_partitions(1);
+  create->set_replication_factor(replicas);
+  SimPartition partition{.key = {},
+                         .name = name,
+                         .replicas = static_cast<size_t>(replicas),
+                         .min_in_sync = 2,
+                         .internal = true};
+  for (const auto& [key, value] : settings) {
+    AddSetting(key, value, create->mutable_settings());
+    if (key == "cleanup.policy") partition.compacted = true;
+    if (key == "flush") partition.flush = FlushMode::kOs;
   }
-  return true;
+  if (!Submit(request) || checker_.image().FindTopic(name) == nullptr)
+    return std::nullopt;
+  partition.key = {checker_.image().FindTopic(name)->id, PartitionIndex(0)};
+  // Neither the faults nor the checker protect the records of such a topic.
+  if (partition.flush == FlushMode::kOs) return partition;
+  partitions_.push_back(partition);
+  checker_.Add(partition);
+  return partition;
+}
+
+bool ReplicatedCluster::CreateTransactionTopics() {
+  return CreateTopic("debits", PlainSettings()).has_value() &&
+         CreateTopic("credits", PlainSettings()).has_value() &&
+         CreateTopic("balances", CompactedSettings()).has_value();
+}
+
+bool ReplicatedCluster::MakeQueues(const ReplicationFaults::Deps& cluster) {
+  std::vector sources = {CreateTopic("jobs", PlainSettings()),
+                         CreateTopic("keys", CompactedSettings())};
+  // With an older copy of a disk, it could lose records without a trace.
+  if (!has_wrong_state_ && Draw(3) > 0) {
+    const auto replicas = static_cast<int32_t>(1 + Draw(2));
+    sources.push_back(
+        CreateTopic("volatile",
+                    {{"flush", "os"},
+                     {"min.insync.replicas", "1"},
+                     {"unclean.leader.election.enable", "true"},
+                     {"segment.ms", Draw(2) == 0 ? "500" : "60000"},
+                     {"retention.ms", "2000"}},
+                    replicas));
+  }
+  TopicSettings settings = PlainSettings();
+  settings.emplace_back(queue::kTakesDeadLettersKey, "true");
+  settings.emplace_back("max.message.bytes",
+                        absl::StrCat(QueueChecker::kLetterBytesMax));
+  const std::optional<SimPartition> letters = CreateTopic("letters", settings);
+  if (!letters.has_value()) return false;
+  QueueWorkload::Deps deps{.cluster = cluster,
+                           .scheduler = &scheduler_,
+                           .loop = &loop_,
+                           .violations = &controller_checker_,
+                           .limits = queue_limits_->partition,
+                           .sources = {},
+                           .letters = *letters};
+  for (const std::optional<SimPartition>& source : sources) {
+    if (!source.has_value()) return false;
+    deps.sources.push_back(*source);
+  }
+  if (decisions_.trace())
+    deps.note = [this](const std::string& event) { Note(event); };
+  queues_ = std::make_unique<QueueWorkload>(std::move(deps));
+  if (!Submit(queues_->Settings())) return false;
+  const absl::Duration until = scheduler_.clock()->Monotonic() + kSetUpMax;
+  while (scheduler_.clock()->Monotonic() < until &&
+         controller_checker_.broken().empty()) {
+    RunUntil([] { return false; }, absl::Milliseconds(100));
+    if (queues_->Prepare()) return true;
+  }
+  return false;
 }
 
 void ReplicatedCluster::MakeGroups(const ReplicationFaults::Deps& cluster) {

@@ -188,6 +188,9 @@ absl::Status GroupReplay::ReplayRecord(const group::RecordKey& key,
     }
     case RecordType::kTargetEpoch:
     case RecordType::kStaged:
+    case RecordType::kProgress:
+    case RecordType::kProgressRow:
+    case RecordType::kQueue:
       break;
   }
   return absl::OkStatus();

@@ -9,6 +9,7 @@
 #include "metadata/image/features.h"
 #include "proto/types/offsets_topic.h"
 #include "tests/sim/group_workload.h"
+#include "tests/sim/queue_workload.h"
 #include "tests/sim/transaction_workload.h"
 
 namespace barnabas::sim {
@@ -21,6 +22,9 @@ constexpr absl::Duration kRecoveryMax = absl::Seconds(120);
 // rebalance timeout of at most 6 s each, the timeout of a lost JoinGroup, and
 // some rounds of polls.
 constexpr absl::Duration kSettlingMax = absl::Seconds(25);
+// From the recovery of the cluster until all records of the queues are
+// finished, with few records at a time and slow disks.
+constexpr absl::Duration kDrainingMax = absl::Seconds(90);
 // The most tasks during one wait. More mean a livelock.
 constexpr int64_t kStepsMax = 3'000'000;
 
@@ -90,19 +94,25 @@ void ReplicationOutcome::Add(const ReplicationOutcome& other) {
     if (!transactions.has_value()) transactions.emplace();
     transactions->Add(*other.transactions);
   }
+  if (other.queues.has_value()) {
+    if (!queues.has_value()) queues.emplace();
+    queues->Add(*other.queues);
+  }
   if (!other.groups.has_value()) return;
   if (!groups.has_value()) groups.emplace();
   groups->Add(*other.groups);
 }
 
 std::string ReplicationOutcome::Text() const {
-  if (groups.has_value() || transactions.has_value()) {
-    return absl::StrCat(
-        events, " events, ",
-        groups.has_value() ? groups->Text() : transactions->Text(), ", ",
-        elections, " elections, ", faults.crashes, " crashes, ",
-        faults.cut_links, " cut links, ", faults.lost_disks, " lost disks",
-        groups.has_value() ? "" : ", " + WrongStateText());
+  if (groups.has_value() || transactions.has_value() || queues.has_value()) {
+    return absl::StrCat(events, " events, ",
+                        groups.has_value()   ? groups->Text()
+                        : queues.has_value() ? queues->Text()
+                                             : transactions->Text(),
+                        ", ", elections, " elections, ", faults.crashes,
+                        " crashes, ", faults.cut_links, " cut links, ",
+                        faults.lost_disks, " lost disks",
+                        groups.has_value() ? "" : ", " + WrongStateText());
   }
   return absl::StrCat(
       events, " events, ", commits, " commits, ", terms, " terms, ", stored,
@@ -131,7 +141,8 @@ bool ReplicationOutcome::IsBusy() const {
       wrong_state.flipped_bits > 0 && wrong_state.wrong_clocks > 0 &&
       wrong_state.stalled_disks > 0 && wrong_state.wrong_controllers > 0 &&
       wrong_state.isolated_brokers > 0;
-  return (groups.has_value() ? groups->HasAll()
+  return (groups.has_value()   ? groups->HasAll()
+          : queues.has_value() ? queues->HasAll() && wrong
           : transactions.has_value()
               ? transactions->HasAll() && wrong
               : stored > 0 && wrong && refused_leaders > 0) &&
@@ -155,11 +166,18 @@ ReplicatedCluster::ReplicatedCluster(const SimOptions& options, Clients clients)
   metadata_level_ = age == 0   ? image::kGroupsLevel
                     : age == 1 ? image::kKafkaLevel
                                : image::kReleasedLevel;
-  if (clients_ == Clients::kTransactions)
+  if (clients_ == Clients::kTransactions || clients_ == Clients::kQueues)
     metadata_level_ = image::kReleasedLevel;
   has_wrong_state_ = clients_ != Clients::kGroups &&
                      metadata_level_ >= image::kLogComparisonLevel &&
                      Draw(3) > (clients_ == Clients::kProducers ? 0 : 1);
+  if (clients_ == Clients::kQueues) {
+    queue_limits_ = {.partition = {.unfinished_max = 6 + Draw(25),
+                                   .dead_max = 2 + Draw(10),
+                                   .reasons_max = 2 + Draw(10)},
+                     .unfinished_max = 20 + Draw(100),
+                     .idle_max = absl::Milliseconds(200 << Draw(8))};
+  }
   MakeControllers();
   MakeBrokers();
 }
@@ -237,6 +255,7 @@ void ReplicatedCluster::MakeBrokers() {
     if (transactions_ != nullptr)
       transactions_->checker().OnMarked(broker, call);
   };
+  world.queue_limits = queue_limits_;
   world.has_sound_files = !has_wrong_state_;
   for (const int32_t id : kBrokerIds) {
     world.journal_shape.ring_bytes = 2 * kKiB << Draw(4);
@@ -248,13 +267,19 @@ void ReplicatedCluster::MakeBrokers() {
 
 bool ReplicatedCluster::RunUntil(const std::function<bool()>& done,
                                  absl::Duration limit) {
+  absl::Duration looked_at = scheduler_.clock()->Monotonic();
   const support::Waited waited = scheduler_.Wait(
       [&] {
         ++outcome_.events;
+        // No task has run if the time has advanced.
+        const absl::Duration now = scheduler_.clock()->Monotonic();
+        if (std::exchange(looked_at, now) != now && queues_ != nullptr)
+          return done();
         for (const auto& controller : controllers_) controller->Look();
         for (const auto& broker : brokers_) broker->Look();
         checker_.OnTask();
         if (groups_ != nullptr) groups_->checker().OnTask();
+        if (queues_ != nullptr) queues_->checker().OnTask();
         return !controller_checker_.broken().empty() || done();
       },
       limit, kStepsMax);
@@ -282,6 +307,23 @@ void ReplicatedCluster::CheckTransactionsSettle() {
   }
   if (controller_checker_.broken().empty())
     controller_checker_.Break(absl::StrCat("T6: ", missing, Describe()));
+}
+
+void ReplicatedCluster::CheckQueuesSettle() {
+  const absl::Duration until = scheduler_.clock()->Monotonic() + kDrainingMax;
+  while (controller_checker_.broken().empty()) {
+    const std::string missing = queues_->Settle();
+    if (missing.empty()) return;
+    if (scheduler_.clock()->Monotonic() > until) {
+      return controller_checker_.Break(
+          absl::StrCat("Q9: ", missing, Describe()));
+    }
+    RunUntil([] { return false; }, absl::Milliseconds(200));
+    // A broker may have ended its stop.
+    for (const auto& broker : brokers_) {
+      if (!broker->up()) broker->Start();
+    }
+  }
 }
 
 SimProducer::Leader ReplicatedCluster::FindLeader(const TopicPartition& key) {
@@ -408,7 +450,8 @@ void ReplicatedCluster::CheckLiveness() {
     // Some were about to stop when the faults ended.
     for (const auto& broker : brokers_) {
       if (!broker->up()) broker->Start();
-      DeleteTopicsLostBy(*broker, LeaderAmong(controllers_));
+      if (queues_ == nullptr)
+        DeleteTopicsLostBy(*broker, LeaderAmong(controllers_));
     }
     if (wrong_state_ != nullptr) wrong_state_->CheckHealth();
     return HasRecovered();
@@ -451,11 +494,6 @@ void ReplicatedCluster::CheckGroupsSettle() {
 }
 
 ReplicationOutcome ReplicatedCluster::Run(int64_t events) {
-  if (!SetUp()) {
-    controller_checker_.Break("P16: the cluster does not start");
-    outcome_.broken = controller_checker_.broken();
-    return outcome_;
-  }
   ReplicationFaults::Deps cluster{.decisions = &decisions_,
                                   .controllers = &controllers_,
                                   .brokers = &brokers_,
@@ -463,6 +501,11 @@ ReplicationOutcome ReplicatedCluster::Run(int64_t events) {
                                   .quorum = &quorum_,
                                   .links = &links_,
                                   .checker = &checker_};
+  if (!SetUp() || (clients_ == Clients::kQueues && !MakeQueues(cluster))) {
+    controller_checker_.Break("P16: the cluster does not start");
+    outcome_.broken = controller_checker_.broken();
+    return outcome_;
+  }
   int64_t step_ms_max = 60;
   if (clients_ == Clients::kGroups) {
     MakeGroups(cluster);
@@ -475,6 +518,19 @@ ReplicationOutcome ReplicatedCluster::Run(int64_t events) {
         std::vector(partitions_.begin(), partitions_.begin() + 3), &decisions_,
         &checker_, &controller_checker_);
     cluster.outages = 0.5;
+    cluster.deposes_unnoticed = true;
+    step_ms_max = 150;
+  } else if (clients_ == Clients::kQueues) {
+    // Many short runs find more than a few long ones.
+    if (Draw(3) > 0) events /= 3;
+    if (Draw(2) == 0) cluster.all_down = 0.015;
+    cluster.isolates_deposed = Draw(2) == 0;
+    const image::TopicState* const lossy =
+        checker_.image().FindTopic("volatile");
+    cluster.replaces_disks =
+        lossy == nullptr || lossy->partitions[0].replicas.size() > 1;
+    // The topics of MakeQueues are the last ones: jobs, keys and letters.
+    cluster.loses_start = std::ssize(partitions_) - 3;
     cluster.deposes_unnoticed = true;
     step_ms_max = 150;
   } else {
@@ -502,6 +558,7 @@ ReplicationOutcome ReplicatedCluster::Run(int64_t events) {
     if (wrong_state_ != nullptr) wrong_state_->Step();
     if (groups_ != nullptr) groups_->Step();
     if (transactions_ != nullptr) transactions_->Step();
+    if (queues_ != nullptr) queues_->Step();
     if (clients_ != Clients::kGroups) continue;
     for (const auto& broker : brokers_) {
       DeleteTopicsLostBy(*broker, LeaderAmong(controllers_));
@@ -514,6 +571,7 @@ ReplicationOutcome ReplicatedCluster::Run(int64_t events) {
     for (const auto& producer : producers_) producer->Finish();
     if (groups_ != nullptr) groups_->Heal();
     if (transactions_ != nullptr) transactions_->Heal();
+    if (queues_ != nullptr) queues_->Heal();
     CheckLiveness();
     CheckRepaired();
     if (wrong_state_ != nullptr && wrong_state_->has_wrong_clock()) {
@@ -524,6 +582,10 @@ ReplicationOutcome ReplicatedCluster::Run(int64_t events) {
     if (groups_ != nullptr) CheckGroupsSettle();
     if (transactions_ != nullptr) {
       CheckTransactionsSettle();
+      CheckLiveness();
+    }
+    if (queues_ != nullptr) {
+      CheckQueuesSettle();
       CheckLiveness();
     }
   }
@@ -546,6 +608,10 @@ ReplicationOutcome ReplicatedCluster::Run(int64_t events) {
     outcome_.groups = groups_->checker().Counts();
   }
   if (transactions_ != nullptr) outcome_.transactions = transactions_->counts();
+  if (queues_ != nullptr) {
+    outcome_.fingerprint ^= queues_->checker().fingerprint();
+    outcome_.queues = queues_->checker().counts();
+  }
   outcome_.commits = controller_checker_.commits();
   outcome_.terms = controller_checker_.terms();
   outcome_.stored = history_.stored();

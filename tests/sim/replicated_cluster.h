@@ -1,6 +1,6 @@
 // ReplicatedCluster: simulates a whole cluster from one seed: controllers,
 // brokers that copy partitions from each other, and producers, consumer
-// groups or transactions.
+// groups, transactions or queues.
 //
 // After the setup, a phase with faults checks safety, and a phase without
 // faults checks that all partitions recover and all records have an answer. Run
@@ -14,6 +14,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "absl/time/time.h"
@@ -23,6 +24,7 @@
 #include "tests/sim/decisions.h"
 #include "tests/sim/group_counts.h"
 #include "tests/sim/produce_history.h"
+#include "tests/sim/queue_counts.h"
 #include "tests/sim/replication_checker.h"
 #include "tests/sim/replication_faults.h"
 #include "tests/sim/sim_follow_streams.h"
@@ -37,6 +39,7 @@
 namespace barnabas::sim {
 
 class GroupWorkload;
+class QueueWorkload;
 class TransactionWorkload;
 
 struct ReplicationOutcome : SimReport {
@@ -58,6 +61,7 @@ struct ReplicationOutcome : SimReport {
   // Only in runs with groups.
   std::optional<GroupCounts> groups;
   std::optional<TransactionCounts> transactions;
+  std::optional<QueueCounts> queues;
 
   // Adds the counts of another run.
   void Add(const ReplicationOutcome& other);
@@ -70,7 +74,7 @@ struct ReplicationOutcome : SimReport {
 
 class ReplicatedCluster {
  public:
-  enum class Clients { kProducers, kGroups, kTransactions };
+  enum class Clients { kProducers, kGroups, kTransactions, kQueues };
 
   explicit ReplicatedCluster(const SimOptions& options,
                              Clients clients = Clients::kProducers);
@@ -88,6 +92,13 @@ class ReplicatedCluster {
   bool CreateTopics();
   bool CreateInternalTopic(const char* name);
   bool CreateTransactionTopics();
+  // Creates a topic with one partition, and returns it.
+  std::optional<SimPartition> CreateTopic(
+      const std::string& name,
+      const std::vector<std::pair<std::string, std::string>>& settings,
+      int32_t replicas = 3);
+  // Creates the topics, the settings and the queues.
+  bool MakeQueues(const ReplicationFaults::Deps& cluster);
   // Repeats the request until a controller has accepted it.
   bool Submit(const active::AdminRequest& request);
   void MakeProducers();
@@ -104,6 +115,8 @@ class ReplicatedCluster {
   void CheckGroupsSettle();
   // T6: all transactions end.
   void CheckTransactionsSettle();
+  // Q9: all records are finished.
+  void CheckQueuesSettle();
   bool HasRecovered();
   bool IsInSync(const SimPartition& partition);
   // The leader according to the metadata of a random broker.
@@ -136,6 +149,8 @@ class ReplicatedCluster {
   int64_t retention_ms_ = 0;
   std::unique_ptr<GroupWorkload> groups_;
   std::unique_ptr<TransactionWorkload> transactions_;
+  std::optional<broker::QueueLimits> queue_limits_;
+  std::unique_ptr<QueueWorkload> queues_;
   ReplicationOutcome outcome_;
 };
 
@@ -143,6 +158,12 @@ class TransactionCluster : public ReplicatedCluster {
  public:
   explicit TransactionCluster(const SimOptions& options)
       : ReplicatedCluster(options, Clients::kTransactions) {}
+};
+
+class QueueCluster : public ReplicatedCluster {
+ public:
+  explicit QueueCluster(const SimOptions& options)
+      : ReplicatedCluster(options, Clients::kQueues) {}
 };
 
 class GroupCluster : public ReplicatedCluster {

@@ -119,6 +119,10 @@ class ReplicationChecker {
   Offset CommittedEnd(const TopicPartition& key) const {
     return partitions_.at(key).committed_end;
   }
+  // No leader was asked to remove records from this offset on.
+  Offset TrimRequested(const TopicPartition& key) const {
+    return partitions_.at(key).trim_requested;
+  }
   // Whether `broker` is in sync in the latest metadata, runs and will continue,
   // and has all committed records of the partition.
   bool IsComplete(const BrokerNode& broker, const TopicPartition& key) const;

@@ -20,7 +20,7 @@ ReplicationFaults::ReplicationFaults(
   rates_.power = some(0.05 * deps.outages);
   rates_.stop = some(0.04 * deps.outages);
   rates_.start = static_cast<double>(1 + draw(10)) / 40;
-  rates_.lost_disk = some(0.3);
+  rates_.lost_disk = some(deps.replaces_disks ? 0.3 : 0);
   rates_.lost_log = some(0.6);
   rates_.full_disk = some(0.01 * deps.outages);
   rates_.failed_journal = some(0.02 * deps.outages);
@@ -30,7 +30,7 @@ ReplicationFaults::ReplicationFaults(
   rates_.compact = some(0.2);
   rates_.move = some(0.06);
   rates_.minimum = some(0.05);
-  rates_.all_down = some(0.02 * deps.outages);
+  rates_.all_down = some(0.02 * deps.outages) + deps.all_down;
   if (deps.before_start != nullptr) rates_.all_down += 0.008;
   planned_only_ = draw(8) == 0;
   if (!planned_only_) return;
@@ -200,7 +200,7 @@ void ReplicationFaults::DeposeUnnoticed() {
   if (d.Chance(0.005) && deposed_steps_ == 0 &&
       d.Take("cut from all controllers", id)) {
     deposed_ = id;
-    deposed_steps_ = 40;
+    deposed_steps_ = deps_.isolates_deposed ? 80 : 40;
   }
   if (deposed_steps_ == 0) return;
   if (--deposed_steps_ == 0) return deps_.links->Heal();
@@ -208,6 +208,11 @@ void ReplicationFaults::DeposeUnnoticed() {
   for (const auto& controller : *deps_.controllers) {
     deps_.links->Cut(deposed_, controller->self().id.value());
     deps_.links->Cut(controller->self().id.value(), deposed_);
+  }
+  if (!deps_.isolates_deposed) return;
+  for (const auto& broker : *deps_.brokers) {
+    deps_.links->Cut(deposed_, broker->id().value());
+    deps_.links->Cut(broker->id().value(), deposed_);
   }
 }
 

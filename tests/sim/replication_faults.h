@@ -14,6 +14,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <vector>
 
 #include "absl/functional/function_ref.h"
@@ -56,6 +57,14 @@ class ReplicationFaults {
     std::function<bool(BrokerNode&)> before_start = nullptr;
     // Whether a broker may lose its links to all controllers for long.
     bool deposes_unnoticed = false;
+    // Whether it then also loses those to all brokers, for twice as long.
+    bool isolates_deposed = false;
+    // False if a partition has only one replica.
+    bool replaces_disks = true;
+    // It adds to the probability that all brokers end in one step.
+    double all_down = 0;
+    // The partition with this index often loses its oldest segment.
+    std::optional<int64_t> loses_start = std::nullopt;
   };
 
   // `draw` returns a random number in [0, end).

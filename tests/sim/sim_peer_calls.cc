@@ -51,6 +51,7 @@ void SimPeerCalls::Send(BrokerId broker, const std::string&,
         });
   };
   deliver(world_->scheduler->Draw() % 20 == 0);
+  if (shared->subject().once()) return;
   if (world_->scheduler->Draw() % 5 == 0) deliver(/*late=*/true);
 }
 

@@ -1,9 +1,10 @@
-// SimPeerCalls: the calls of transactions from one run of a broker to the
-// others.
+// SimPeerCalls: the calls of transactions and queues from one run of a broker
+// to the others.
 //
 // It loses calls and answers on cut links. It delays some calls for seconds,
-// and delivers some twice. It acknowledges the markers of some ids without
-// delivering them, as a participant does that loses committed records later.
+// and delivers some twice, unless their sender never repeats them. It
+// acknowledges the markers of some ids without delivering them, as a
+// participant does that loses committed records later.
 #ifndef BARNABAS_TESTS_SIM_SIM_PEER_CALLS_H_
 #define BARNABAS_TESTS_SIM_SIM_PEER_CALLS_H_
 

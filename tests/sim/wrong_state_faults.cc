@@ -200,6 +200,8 @@ void WrongStateFaults::ChangeMachine(BrokerNode& broker) {
   const int64_t id = broker.id().value();
   int64_t which = d.Draw(0, static_cast<int64_t>(deps_.partitions->size()));
   if (leftovers_.contains(broker.id())) which = leftovers_[broker.id()];
+  const bool loses_start = deps_.loses_start.has_value() && d.Chance(0.4);
+  if (loses_start) which = *deps_.loses_start;
   const SimPartition& partition =
       (*deps_.partitions)[static_cast<size_t>(which)];
   const int64_t choice = d.Draw(0, 1 << 30);
@@ -222,8 +224,10 @@ void WrongStateFaults::ChangeMachine(BrokerNode& broker) {
                   [&](const SimPartition& each) {
                     return MayBeWrong(broker, each, false);
                   });
-  if (lost_files && all && choice % 3 == 0 &&
-      d.Take("remove the journal", id)) {
+  if (loses_start && one && d.Take("remove the oldest segment", id, which)) {
+    RemoveFiles(broker, partition.key, /*choice=*/2);
+  } else if (lost_files && all && choice % 3 == 0 &&
+             d.Take("remove the journal", id)) {
     RemoveJournal(broker);
   } else if (old_disk && all && d.Take("restore an old disk", id)) {
     ++counts_.old_copies;

@@ -1,0 +1,271 @@
+// The part of QueueChecker that replays the stored progress and the dead
+// letters. One write may combine any number of changes to a record.
+#include <glog/logging.h>
+
+#include <algorithm>
+#include <map>
+#include <string>
+#include <vector>
+
+#include "absl/strings/numbers.h"
+#include "absl/strings/str_cat.h"
+#include "broker/group/group_records.h"
+#include "proto/types/split_mix.h"
+#include "tests/sim/queue_checker.h"
+
+namespace barnabas::sim {
+namespace {
+
+std::string TextOf(const StoredProgress& progress) {
+  std::string text = absl::StrCat("write ", progress.value.number(), ": ",
+                                  progress.value.end().ShortDebugString());
+  for (const auto& [offset, record] : progress.unfinished) {
+    absl::StrAppend(&text, " ", offset.value(), "=",
+                    std::string(1, "wld"[static_cast<int>(record.state)]),
+                    record.deliveries);
+  }
+  return text;
+}
+
+// Whether a worker has accepted a delivery that may have been the latest one.
+bool IsAccepted(const QueueHistory& history,
+                const std::vector<SimDelivery*>& deliveries, Offset offset) {
+  const StoredProgress::Record* const stored = history.stored.Find(offset);
+  const queue::LeaseId lease = stored == nullptr ? 0 : stored->lease;
+  return std::any_of(
+      deliveries.begin(), deliveries.end(), [&](const SimDelivery* each) {
+        if (!each->accept_sent) return false;
+        if (each->lease == 0)
+          return each->load < 0 || each->load == history.last_load();
+        return each->lease == lease ||
+               (each->load == history.last_load() &&
+                history.RankOf(each->lease) > history.RankOf(lease));
+      });
+}
+
+// A broker also returns the records of a call that it cannot answer.
+bool MayBeReturned(const StoredProgress::Record& stored,
+                   const std::vector<SimDelivery*>& deliveries) {
+  return (stored.state == queue::State::kLeased ||
+          stored.cause == queue::Cause::kExpired) &&
+         std::none_of(deliveries.begin(), deliveries.end(),
+                      [&](const SimDelivery* each) {
+                        return each->lease == stored.lease &&
+                               !each->return_sent;
+                      });
+}
+
+}  // namespace
+
+void QueueChecker::ReplayProgress(const record::BatchView& batch) {
+  if (batch.header.IsControl()) return;
+  ForEachRecord(batch, [this](const record::RecordView& view) {
+    const group::RecordKey key = group::DecodeKey(*view.key).value();
+    const bool is_row = key.type == group::RecordType::kProgressRow;
+    if (!is_row && key.type != group::RecordType::kProgress) return;
+    const TopicPartition partition{*TopicId::Parse(key.name), key.partition};
+    Replayed& replayed = replayed_[{key.group, partition}];
+    const std::string value(view.value.value_or(""));
+    if (!is_row) {
+      // The rows of a write follow this record.
+      ApplyChange(*Find(key.group, partition), replayed);
+      CHECK(replayed.value.ParseFromString(value));
+    } else if (value.empty()) {
+      replayed.rows.erase(key.row);
+    } else {
+      CHECK(replayed.rows[key.row].ParseFromString(value));
+    }
+    replayed.changed = true;
+  });
+  for (auto& [place, replayed] : replayed_)
+    ApplyChange(*Find(place.first, place.second), replayed);
+}
+
+void QueueChecker::ApplyChange(QueueHistory& history, Replayed& replayed) {
+  if (!std::exchange(replayed.changed, false)) return;
+  StoredProgress next{replayed.value, {}};
+  for (const auto& [index, row] : replayed.rows) {
+    for (const auto& run : row.runs()) {
+      for (int32_t i = 0; i < run.count(); ++i) {
+        next.unfinished[Offset(run.offset() + i)] = {
+            static_cast<queue::State>(run.state()),
+            static_cast<queue::Cause>(run.cause()), run.deliveries(),
+            run.lease()};
+      }
+    }
+  }
+  fingerprint_ =
+      SplitMix64(fingerprint_ ^ next.value.epoch() ^ next.unfinished.size());
+  if (next.value.epoch() != history.stored.value.epoch()) {
+    ++counts_[QueueCounts::kLoad];
+    if (!history.loads.empty()) history.loads.back().ended = Now();
+    history.loads.push_back(
+        {next.value.epoch(), LeaderEpoch(next.value.leader_epoch())});
+    history.loaded = next;
+  }
+  if (deps_.note != nullptr) {
+    Note(history,
+         absl::StrCat("load ", history.last_load(), " of leader epoch ",
+                      next.value.leader_epoch(), ", ", TextOf(next)));
+  }
+  if (replayed.rows.size() > 1) ++counts_[QueueCounts::kSecondRow];
+  if (std::ssize(next.unfinished) >= limits_.unfinished_max)
+    ++counts_[QueueCounts::kFullPartition];
+
+  // A leader goes back before it does anything else.
+  const image::RecordLoss& loss =
+      deps_.replicas->image().FindPartition(history.partition.key)->loss;
+  if (history.log == nullptr && loss != image::RecordLoss() &&
+      next.value.number() == 1 && next.end() < history.stored.end()) {
+    ++counts_[QueueCounts::kRewind];
+    history.interventions.push_back(
+        {.revived = {next.end(), kBeyondAllOffsets}, .ended = Now()});
+  }
+  CheckUnfinished(history, next);
+  if (next.value.has_end()) CheckFinished(history, next);
+  history.stored = std::move(next);
+}
+
+void QueueChecker::CheckUnfinished(QueueHistory& history,
+                                   const StoredProgress& next) {
+  const StoredProgress& stored = history.stored;
+  if (next.end() < stored.end() && !history.MayBeRevived(next.end(), Now())) {
+    return Break("Q2", history, next.end(),
+                 absl::StrCat("the end goes back from ", stored.end().value(),
+                              " without a reset or a recorded loss"));
+  }
+  for (const auto& [offset, now] : next.unfinished) {
+    QueueHistory::Record& record = history.records[offset];
+    if (next.IsDead(offset) && !stored.IsDead(offset)) {
+      record.died = record.closed = Now();
+      record.closed_in = history.last_load();
+    }
+    if (offset >= next.end())
+      return Break("Q1", history, offset, "it is stored above the end");
+    if (now.deliveries > history.queue->settings.deliveries_max)
+      return Break("Q5", history, offset, "its count passes the limit");
+    if (history.MayBeRevived(offset, Now())) continue;
+    if (stored.IsFinished(offset) ||
+        (stored.IsDead(offset) && !next.IsDead(offset)))
+      return Break("Q2", history, offset, "it was finished or dead before");
+    const StoredProgress::Record* const before = stored.Find(offset);
+    if (before == nullptr) continue;
+    const int32_t returned = MayBeReturned(*before, record.deliveries) ? 1 : 0;
+    const int32_t delivered =
+        now.lease != before->lease && now.cause != queue::Cause::kReturned ? 1
+                                                                           : 0;
+    if (now.deliveries >= before->deliveries - returned + delivered) continue;
+    return Break("Q5", history, offset,
+                 absl::StrCat("its count goes from ", before->deliveries,
+                              " to ", now.deliveries,
+                              delivered > 0 ? " with another delivery" : ""));
+  }
+}
+
+Offset QueueChecker::RemovedBelow(const QueueHistory& history) {
+  const TopicPartition& key = history.partition.key;
+  return history.log == nullptr ? log_starts_.at(key)
+                                : deps_.replicas->TrimRequested(key);
+}
+
+bool QueueChecker::IsPassed(const QueueHistory& history, Offset offset) {
+  if (history.log == nullptr || offset >= history.log->end()) return false;
+  const RecordHistory::Kind kind = history.log->At(offset).kind;
+  if (kind == RecordHistory::Kind::kAborted &&
+      history.queue->settings.read_committed) {
+    ++counts_[QueueCounts::kAbortedRecord];
+    return true;
+  }
+  if (!history.log->IsObsolete(offset))
+    return kind == RecordHistory::Kind::kMarker;
+  ++counts_[QueueCounts::kCompactedRecord];
+  return true;
+}
+
+void QueueChecker::CheckFinished(QueueHistory& history,
+                                 const StoredProgress& next) {
+  const StoredProgress& stored = history.stored;
+  const queue::QueueSettings& settings = history.queue->settings;
+  const bool is_start = !stored.value.has_end();
+  if (is_start && settings.start.kind == config::StartRule::Kind::kLatest)
+    return;
+  std::vector<Offset> candidates;
+  for (const auto& [offset, record] : stored.unfinished)
+    candidates.push_back(offset);
+  for (Offset each = stored.end(); each < next.end(); each = each.Next())
+    candidates.push_back(each);
+  Offset reset_to(0);
+  for (const Intervention& each : history.interventions) {
+    if (each.ended >= Now()) reset_to = std::max(reset_to, each.finished_below);
+  }
+  const bool has_letters = !settings.dead_letter_topic.empty();
+  int64_t removed = next.value.end().removed() - stored.value.end().removed();
+  int64_t given_up =
+      next.value.end().dead_letters() - stored.value.end().dead_letters();
+  counts_[QueueCounts::kRemovedRecord] += removed;
+
+  for (const Offset offset : candidates) {
+    if (!next.IsFinished(offset)) continue;
+    QueueHistory::Record& record = history.records[offset];
+    record.closed = Now();
+    record.closed_in = history.last_load();
+    if (offset < reset_to) continue;
+    if (stored.IsDead(offset)) {
+      if (record.letter_committed >= record.died) continue;
+      if (!history.MayBeRevived(offset, Now()))
+        return Break("Q6", history, offset, "it is finished without a letter");
+    }
+    if (IsAccepted(history, record.deliveries, offset) ||
+        IsPassed(history, offset) ||
+        (offset < RemovedBelow(history) && (is_start || --removed >= 0)) ||
+        (!has_letters && --given_up >= 0))
+      continue;
+    if (has_letters && given_up > 0)
+      return Break("Q6", history, offset, "it is finished, but was not dead");
+    if (std::any_of(record.deliveries.begin(), record.deliveries.end(),
+                    [](const auto* each) { return each->accept_sent; }) &&
+        next.value.end().accepted() > stored.value.end().accepted())
+      return Break("Q4", history, offset, "an earlier delivery finishes it");
+    return Break("Q1", history, offset, "it is finished without a cause");
+  }
+}
+
+void QueueChecker::ReplayLetter(const record::RecordView& letter) {
+  std::map<std::string, std::string> headers;
+  for (const record::HeaderView& header : letter.headers)
+    headers[std::string(header.name)] = header.value.value_or("");
+  int32_t partition = 0;
+  int64_t number = 0;
+  CHECK(absl::SimpleAtoi(headers["__dlq.errors.partition"], &partition));
+  CHECK(absl::SimpleAtoi(headers["__dlq.errors.offset"], &number));
+  QueueHistory& history =
+      *Find(headers["__dlq.errors.group"],
+            {*TopicId::Parse(headers["barnabas.dlq.topic.id"]),
+             PartitionIndex(partition)});
+  const Offset offset(number);
+  QueueHistory::Record& record = history.records[offset];
+  record.letter_committed = Now();
+  if (deps_.note != nullptr)
+    Note(history, absl::StrCat("offset ", number, " has a letter"));
+  ++counts_[QueueCounts::kLetter];
+  if (record.died > Now())
+    return Break("Q6", history, offset, "its letter precedes its dead state");
+  if (history.log == nullptr) return;
+  const RecordHistory::Entry& entry = history.log->At(offset);
+  const bool is_malformed = entry.kind == RecordHistory::Kind::kMalformed;
+  if (is_malformed) ++counts_[QueueCounts::kMalformedRecord];
+  if (!history.queue->settings.copies_records) return;
+  const auto omitted = headers.find("barnabas.dlq.omitted");
+  if (omitted == headers.end()) {
+    if (letter.key == entry.key && letter.value == entry.value) return;
+    return Break("Q6", history, offset, "its letter has another content");
+  }
+  ++counts_[QueueCounts::kLetterWithoutContent];
+  if (is_malformed || entry.value.size() >= kLetterBytesMax ||
+      history.log->IsObsolete(offset) || offset < RemovedBelow(history))
+    return;
+  Break("Q6", history, offset,
+        "its letter lacks the content: " + omitted->second);
+}
+
+}  // namespace barnabas::sim
