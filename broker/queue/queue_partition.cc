@@ -265,9 +265,15 @@ std::vector<Offset> QueuePartition::Leased(
 }
 
 void QueuePartition::EndSession(SessionId session, const Instant& now) {
-  for (const Offset offset :
-       Leased([&](const Unfinished& each) { return each.session == session; }))
-    Fail(offset, *unfinished_.Find(offset), Cause::kExpired, {}, session, now);
+  Settlement ending{
+      .reason = NoteOf(
+          "the share consumer closed its session without settling the record")};
+  for (const Offset offset : Leased(
+           [&](const Unfinished& each) { return each.session == session; })) {
+    if (unfinished_.reasons() >= limits_.reasons_max) ending.reason = nullptr;
+    Fail(offset, *unfinished_.Find(offset), Cause::kExpired, ending, session,
+         now);
+  }
 }
 
 void QueuePartition::ReturnLease(LeaseId lease, const Instant& now) {

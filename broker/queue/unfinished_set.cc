@@ -14,6 +14,10 @@ using Run = internal::v1::ProgressRowValue::Run;
 // So many consecutive offsets share a row.
 constexpr int64_t kRowSpan = 1024;
 
+// `keys_` has this offset for a key while one of its records is leased. That
+// may be a later record than the first, if the first became unfinished again.
+constexpr Offset kLeasedKey = kNoOffset;
+
 size_t RowOf(Offset offset) {
   return static_cast<uint64_t>(offset.value()) / kRowSpan % kRows;
 }
@@ -24,6 +28,24 @@ bool IsDue(const Unfinished& record) {
 
 bool HasReason(const Unfinished& record) {
   return record.state == State::kDead && record.note != nullptr;
+}
+
+// Decides whether the oldest record of a key is ready.
+void UpdateFirstOfKey(const UnfinishedSet& records,
+                      const absl::btree_set<std::pair<uint64_t, Offset>>& keys,
+                      uint64_t key, absl::btree_set<Offset>& ready) {
+  auto first = keys.lower_bound({key, kLeasedKey});
+  const bool is_leased =
+      first != keys.end() && *first == std::pair(key, kLeasedKey);
+  if (is_leased) ++first;
+  if (first == keys.end() || first->first != key ||
+      !IsDue(*records.Find(first->second)))
+    return;
+  if (is_leased) {
+    ready.erase(first->second);
+  } else {
+    ready.insert(first->second);
+  }
 }
 
 bool SharesRun(const Unfinished& a, const Unfinished& b) {
@@ -106,6 +128,7 @@ void UnfinishedSet::Put(Offset offset, Unfinished record) {
   }
   entry = std::move(record);
   Index(offset, entry);
+  if (entry.key != 0) UpdateFirstOfKey(*this, keys_, entry.key, ready_);
 }
 
 void UnfinishedSet::Erase(Offset offset) {
@@ -118,8 +141,7 @@ void UnfinishedSet::Erase(Offset offset) {
   --size_;
   if (key == 0) return;
   keys_.erase({key, offset});
-  const std::optional<Offset> next = FirstOfKey(key);
-  if (next.has_value() && IsDue(*Find(*next))) ready_.insert(*next);
+  UpdateFirstOfKey(*this, keys_, key, ready_);
 }
 
 void UnfinishedSet::Index(Offset offset, const Unfinished& record) {
@@ -128,8 +150,11 @@ void UnfinishedSet::Index(Offset offset, const Unfinished& record) {
   if (record.state == State::kLeased) ++leased_;
   if (record.state == State::kDead) dead_.insert(offset);
   if (HasReason(record)) ++reasons_;
-  if (IsDue(record) && (record.key == 0 || FirstOfKey(record.key) == offset))
-    ready_.insert(offset);
+  if (record.key == 0) {
+    if (IsDue(record)) ready_.insert(offset);
+  } else if (record.state == State::kLeased) {
+    keys_.emplace(record.key, kLeasedKey);
+  }
 }
 
 void UnfinishedSet::Unindex(Offset offset, const Unfinished& record) {
@@ -138,6 +163,8 @@ void UnfinishedSet::Unindex(Offset offset, const Unfinished& record) {
   if (record.state == State::kDead) dead_.erase(offset);
   if (HasReason(record)) --reasons_;
   if (IsDue(record)) ready_.erase(offset);
+  if (record.key != 0 && record.state == State::kLeased)
+    keys_.erase({record.key, kLeasedKey});
 }
 
 std::optional<Offset> UnfinishedSet::FirstOfKey(uint64_t key) const {

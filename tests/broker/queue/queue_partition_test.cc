@@ -244,6 +244,25 @@ TEST_F(QueuePartitionTest, OnlyTheOldestRecordOfAKeyIsReady) {
   EXPECT_THAT(Ready(), ElementsAre(0, 2, 3));
 }
 
+TEST_F(QueuePartitionTest, ARequeuedRecordWaitsWhileItsKeyIsLeased) {
+  Settle(0, DeliverNew(1, /*key=*/5), Action::kAccept);
+  const LeaseId lease = DeliverNew(1, /*key=*/5);
+  queue_->Requeue(Offset(0), 5);
+  EXPECT_THAT(Ready(), IsEmpty());
+  ChangeLeader();
+  EXPECT_THAT(Ready(), IsEmpty());
+  Settle(1, lease, Action::kRelease);
+  EXPECT_THAT(Ready(), ElementsAre(0));
+}
+
+TEST_F(QueuePartitionTest, AClosedSessionIsTheReasonOfItsLetters) {
+  settings_.deliveries_max = 1;
+  queue_->Configure(settings_);
+  DeliverNew(1, 0, /*session=*/7);
+  queue_->EndSession(7, now_);
+  EXPECT_THAT(*At(0).note, testing::HasSubstr("closed its session"));
+}
+
 TEST_F(QueuePartitionTest, AHeldRecordCostsOneSmallRow) {
   DeliverNew();
   for (int i = 0; i < 200; ++i) {
