@@ -110,8 +110,12 @@ absl::StatusOr<v1::Record> DeadLetterWriter::LetterOf(Offset offset) {
   const queue::QueuePartition& progress = owner_->progress();
   const bool copies = progress.settings().copies_records;
   absl::StatusOr<std::optional<v1::Record>> read = std::nullopt;
-  if (offset >= owner_->reader().readable().begin)
+  const absl::StatusOr<bool> removed = owner_->IsRemoved(offset);
+  if (!removed.ok()) {
+    read = removed.status();
+  } else if (!*removed) {
     read = owner_->reader().ReadAt(offset);
+  }
   v1::Record original;
   std::string omitted;
   if (IsMalformedBatch(read.status())) {

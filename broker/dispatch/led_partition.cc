@@ -31,6 +31,14 @@ absl::Status LoadsAgain(const absl::Status& cause) {
                    "try again in a moment");
 }
 
+absl::Status UnconfirmedStart(Offset log_start) {
+  return MakeError(
+      ErrorCode::kLeaderNotAvailable,
+      absl::StrCat("the leader's log begins at offset ", log_start.value(),
+                   ", and the other replicas have not confirmed that yet"),
+      "start them; `barnabas topic trim` to that offset also confirms it");
+}
+
 }  // namespace
 
 LedPartition::LedPartition(DispatchContext* context, std::string queue,
@@ -65,6 +73,7 @@ void LedPartition::Load() {
   load.set_partition(partition_->key().partition.value());
   load.set_leader_epoch(epoch_.value());
   sent_at_ = context_->Monotonic();
+  AskFollowers();
   context_->CallCoordinator(call, kCoordinatorPatience,
                             [weak = weak_from_this()](const auto& answer) {
                               if (const auto self = weak.lock())
@@ -106,6 +115,10 @@ absl::Status LedPartition::Restore(const CoordinatorAnswer& answer) {
   RETURN_IF_ERROR(progress_.Load(answer, context_->Now()));
   if (!answer.progress().has_end()) {
     ASSIGN_OR_RETURN(const Offset start, FindStart(answer.is_new_partition()));
+    CheckLogStart(image, positions.log_start);
+    if (start <= positions.log_start && removed_end_ < positions.log_start &&
+        start < positions.high_watermark)
+      return UnconfirmedStart(positions.log_start);
     progress_.Reset(start);
     return absl::OkStatus();
   }
@@ -171,25 +184,53 @@ absl::Status LedPartition::Refresh() {
     progress_.Configure(queue::SettingsOf(image, queue_));
   reader_.Update(*positions);
   context_->CountExpired(progress_.Expire(context_->Now()));
-  FollowLogStart(image, positions->log_start);
+  CheckLogStart(image, positions->log_start);
+  const int64_t removed = progress_.RemoveBelow(removed_end_);
+  LOG_IF(WARNING, removed > 0)
+      << "Retention or a trim has removed " << removed << " offsets below "
+      << removed_end_ << " before " << Name() << " finished them";
   return absl::OkStatus();
 }
 
-void LedPartition::FollowLogStart(const image::ClusterImage& image,
-                                  Offset log_start) {
-  if (log_start == Offset(0)) return;
+void LedPartition::CheckLogStart(const image::ClusterImage& image,
+                                 Offset log_start) {
+  if (log_start <= removed_end_) return;
   const image::PartitionState* const state =
       image.FindPartition(partition_->key());
   if (state == nullptr) return;
   // A leader that has lost its oldest segments also reports a higher start.
+  Offset checked = log_start;
   if (state->replicas.size() > 1) {
-    log_start = std::min(
+    checked = std::min(
         log_start, std::max(partition_->confirmed_start(), state->log_start));
   }
-  const int64_t removed = progress_.RemoveBelow(log_start);
-  LOG_IF(WARNING, removed > 0)
-      << "Retention or a trim has removed " << removed << " offsets below "
-      << log_start << " before " << Name() << " finished them";
+  removed_end_ = std::max(removed_end_, checked);
+  // Followers confirm a start only once, and not again for a later leader.
+  if (removed_end_ < log_start) AskFollowers();
+}
+
+void LedPartition::AskFollowers() {
+  const absl::Duration now = context_->Monotonic();
+  if (now < followers_asked_at_ + kRetryPause) return;
+  followers_asked_at_ = now;
+  partition_->loop()->PostAlways(
+      [partition = partition_, loop = loop_, weak = weak_from_this()] {
+        if (!partition->leader()->leading()) return;
+        const Offset start = partition->leader()->state().LogStartOnAll();
+        loop->PostAlways([weak, start] {
+          const auto self = weak.lock();
+          if (self == nullptr || start <= self->removed_end_) return;
+          self->removed_end_ = start;
+          self->on_change_();
+        });
+      });
+}
+
+absl::StatusOr<bool> LedPartition::IsRemoved(Offset offset) const {
+  if (offset < removed_end_) return true;
+  const Offset log_start = reader_.readable().begin;
+  if (offset < log_start) return UnconfirmedStart(log_start);
+  return false;
 }
 
 void LedPartition::Tick() {
@@ -207,6 +248,15 @@ bool LedPartition::IsSettled() const {
 absl::StatusOr<LedPartition::Readiness> LedPartition::Prepare(
     absl::Duration since) {
   RETURN_IF_ERROR(ended_);
+  // Kafka's clients look for another leader only after such an error.
+  if ((!loaded_ || write_.has_value()) &&
+      context_->Monotonic() - sent_at_ > kBusyConfirmation &&
+      partition_->IsCutOff()) {
+    return MakeError(ErrorCode::kLeaderNotAvailable,
+                     "this broker reaches no other node, so another broker may "
+                     "lead the partition by now",
+                     "ask another broker");
+  }
   if (!loaded_) return Readiness::kPending;
   RETURN_IF_ERROR(Refresh());
   used_ = true;
@@ -253,15 +303,18 @@ absl::Status LedPartition::Obstacle() const {
   RETURN_IF_ERROR(letters_.fault());
   if (context_->Monotonic() < paused_until_ + kBusyConfirmation) return paused_;
   const OffsetRange readable = reader_.readable();
-  if (progress_.end() < readable.begin) {
+  if (progress_.end() < readable.begin) return UnconfirmedStart(readable.begin);
+  if (progress_.end() >= readable.end) {
+    ASSIGN_OR_RETURN(const Partition::Positions now, partition_->Serve(epoch_));
+    if (!progress_.settings().read_committed ||
+        now.high_watermark == now.stable_end)
+      return absl::OkStatus();
     return MakeError(
-        ErrorCode::kNotEnoughReplicas,
-        absl::StrCat("the leader's log begins at offset ",
-                     readable.begin.value(),
-                     ", and no other replica has confirmed that yet"),
-        "start the other replicas; `barnabas cluster health`");
+        ErrorCode::kTransactionBusy,
+        absl::StrCat("an open transaction holds back ",
+                     Distance(now.stable_end, now.high_watermark), " offsets"),
+        "`barnabas txn list --open`");
   }
-  if (progress_.end() >= readable.end) return absl::OkStatus();
   const auto at_limit = [](int64_t count, const char* what, const char* hint) {
     return MakeError(ErrorCode::kLimitExceeded,
                      absl::StrCat(count, what, ", which is the limit"), hint);
@@ -271,6 +324,11 @@ absl::Status LedPartition::Obstacle() const {
   if (progress_.LeaseRoom() == 0) {
     return at_limit(unfinished.leased(), " records are leased",
                     "settle them, or raise share.partition.max.record.locks");
+  }
+  if (std::ssize(unfinished.dead()) >= context_->limits().partition.dead_max) {
+    return at_limit(std::ssize(unfinished.dead()),
+                    " records wait for their dead letters",
+                    "check the dead-letter topic");
   }
   if (unfinished.size() >= context_->limits().partition.unfinished_max)
     return at_limit(unfinished.size(), " records are unfinished", finish);

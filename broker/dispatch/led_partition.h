@@ -84,6 +84,9 @@ class LedPartition : public std::enable_shared_from_this<LedPartition> {
   void Commit(Done done);
   // OVERLOADED if too many callbacks wait for a write.
   absl::Status CheckRoom() const;
+  // Whether the record is gone for good. LEADER_NOT_AVAILABLE if only this
+  // replica is known to lack it.
+  absl::StatusOr<bool> IsRemoved(Offset offset) const;
   // Why no new record goes out, or no letter is written.
   absl::Status Obstacle() const;
 
@@ -102,8 +105,10 @@ class LedPartition : public std::enable_shared_from_this<LedPartition> {
   void OnLoaded(const absl::StatusOr<CoordinatorAnswer>& answer);
   absl::Status Restore(const CoordinatorAnswer& answer);
   absl::StatusOr<Offset> FindStart(bool is_new_partition) const;
-  // Counts the offsets below a log start that does not rest on one replica.
-  void FollowLogStart(const image::ClusterImage& image, Offset log_start);
+  // Raises `removed_end_` as far as that does not rest on one replica (W1).
+  void CheckLogStart(const image::ClusterImage& image, Offset log_start);
+  // Asks the loop of the partition where the logs of the followers begin.
+  void AskFollowers();
   void AwaitRecords();
 
   void Write();
@@ -126,6 +131,9 @@ class LedPartition : public std::enable_shared_from_this<LedPartition> {
   uint64_t queue_id_ = 0;
   // The version of the metadata from which the settings are.
   LogIndex settings_version_{-1};
+  // The records below it are removed for good.
+  Offset removed_end_{0};
+  absl::Duration followers_asked_at_ = -absl::InfiniteDuration();
   // What the count of the broker includes of this partition.
   int64_t counted_ = 0;
 

@@ -152,7 +152,8 @@ absl::StatusOr<bool> RequeueRecord(LedPartition& led, Offset offset) {
   ASSIGN_OR_RETURN(const Partition::Positions positions,
                    led.partition().Serve(led.epoch()));
   std::optional<v1::Record> record;
-  if (offset >= positions.log_start && offset < positions.log_end) {
+  ASSIGN_OR_RETURN(const bool removed, led.IsRemoved(offset));
+  if (!removed && offset < positions.log_end) {
     if (offset >= progress.end()) return true;
     ASSIGN_OR_RETURN(record, led.reader().ReadAt(offset));
   }
@@ -188,8 +189,14 @@ absl::Status ApplyPartitionCall(LedPartition& led, const LeaderCall& call,
                             answer->mutable_progress());
   }
   if (!call.has_requeue()) return MalformedPeerMessage();
+  // A caller continues at the first error, and would repeat the later records.
+  absl::StatusOr<bool> unfinished = false;
   for (const int64_t offset : call.requeue().offsets()) {
-    const absl::StatusOr<bool> unfinished = RequeueRecord(led, Offset(offset));
+    unfinished = unfinished.ok()
+                     ? RequeueRecord(led, Offset(offset))
+                     : MakeError(ErrorCode::kInvalidRequest,
+                                 "it was not attempted after an earlier error",
+                                 "repeat the call without the failed offset");
     v1::RequeueResult& result = *answer->mutable_requeued()->add_results();
     if (unfinished.ok()) {
       result.set_already_unfinished(*unfinished);

@@ -39,7 +39,11 @@ QueueRouter::QueueRouter(QueueDispatcher* dispatcher)
       context_(dispatcher->context()),
       queues_(context_.broker().reading->size()) {}
 
-QueueRouter::~QueueRouter() = default;
+QueueRouter::~QueueRouter() {
+  for (const Queues& queues : queues_) {
+    for (const auto& [name, queue] : queues) queue->DropCallers();
+  }
+}
 
 std::shared_ptr<RoutedQueue> QueueRouter::Use(const std::string& queue) {
   std::shared_ptr<RoutedQueue>& routed =
@@ -89,8 +93,8 @@ std::function<void()> QueueRouter::Receive(access::Caller caller,
                                            absl::Duration deadline,
                                            Done<v1::ReceiveResponse> done) {
   const std::string queue = request.queue();
-  const auto call = std::make_shared<RoutedReceive>(
-      caller, std::move(request), deadline, std::move(done));
+  const auto call = std::make_shared<RoutedReceive>(caller, std::move(request),
+                                                    deadline, std::move(done));
   bool has_begun = true;
   Begin(
       &caller, v1::OPERATION_READ, queue,

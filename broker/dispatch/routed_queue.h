@@ -66,6 +66,8 @@ class RoutedQueue : public std::enable_shared_from_this<RoutedQueue> {
   // The lowest ticket of a line is woken first, once.
   void Wait(const Topics& topics, uint64_t ticket, WakeCall wake);
   void CancelWait(const Topics& topics, uint64_t ticket);
+  // Waiting callers own this object. Call it after the loop has stopped.
+  void DropCallers() { lines_.clear(); }
 
  private:
   struct Line {

@@ -190,6 +190,7 @@ class QueuesTest(unittest.TestCase):
             self.client.call('Produce', transactional_id=self.name, batches=[
                 self.batch([value]) | {'producer': producer}])
             self.assertEqual([], offsets_of(self.receive()))
+            self.assertIn('open transaction', self.progress().obstacle.message)
             self.client.call('EndTransaction', commit=commit, await_visible=True,
                              transaction={'transactional_id': self.name,
                                           **producer})
@@ -249,10 +250,10 @@ class QueuesTest(unittest.TestCase):
         self.change(f'topic trim {self.name} -o 4 --yes')
         wait_for('the count', lambda: self.progress().removed == 3)
         self.assertEqual([4, 5], offsets_of(self.receive()))
-        reply = self.client.attempt('Requeue', queue=self.name, offsets=[0, 4],
+        reply = self.client.attempt('Requeue', queue=self.name, offsets=[4, 0],
                                     topic={'name': self.name})
         self.assertEqual({'OFFSET_OUT_OF_RANGE'}, reply.errors)
-        self.assertTrue(reply.message.results[1].already_unfinished)
+        self.assertTrue(reply.message.results[0].already_unfinished)
 
     def test_compacted_records_are_finished(self):
         self.change(f'config set topic/{self.name} cleanup.policy=compact --yes')
@@ -325,6 +326,31 @@ class QueuesTest(unittest.TestCase):
         wait_for('the result', lambda: not self.settle([held], 'ACCEPT').errors)
         self.assertEqual((2, 1), (self.progress().accepted,
                                   self.progress().delayed))
+
+
+class RestartTest(unittest.TestCase):
+
+    def test_a_log_start_from_before_a_restart_is_believed(self):
+        self.enterContext(dev_cluster.running('--brokers 3'))
+        run('barnabas topic create jobs -p 1 -c retention.ms=1 && '
+            'seq 3 | barnabas produce jobs')
+        brokers = connect(self.enterContext)
+        wait_for('retention', lambda: all(
+            'OFFSET_OUT_OF_RANGE' in self.read_first(each).errors
+            for each in brokers.values()))
+        run('barnabas config set topic/jobs retention.ms=-1 && '
+            'barnabas dev stop && barnabas dev start && '
+            'echo 4 | barnabas produce jobs && '
+            'barnabas queue create q --topic jobs')
+        self.assertEqual('4', run(
+            'barnabas queue work q -e -- cat').stdout.strip())
+
+    def read_first(self, broker):
+        with broker.open('FetchStream', {'open': {'credit_bytes': 1024}}, {
+                'add': {'session': 1, 'topic': {'name': 'jobs'},
+                        'begin': {'offset': 0}, 'any_replica': True}}) as stream:
+            stream.send(add={'session': 2, 'topic': {'name': 'none'}})
+            return stream.read()
 
 
 class LevelTest(unittest.TestCase):
