@@ -32,7 +32,7 @@ absl::Duration BackoffOf(const SimDelivery& delivery) {
                settings.backoff_ms_max));
 }
 
-std::string NameOf(const SimDelivery& delivery) {
+std::string LabelOf(const SimDelivery& delivery) {
   return absl::StrCat("delivery ", delivery.count, " (load ", delivery.load,
                       delivery.lease == 0 ? ", session " : ", lease ",
                       delivery.lease == 0
@@ -210,7 +210,7 @@ SimDelivery* QueueChecker::Add(SimDelivery given, size_t response_size) {
   delivery.held_until = delivery.earliest + delivery.lease_time;
   if (deps_.note != nullptr) {
     Note(history, absl::StrCat("offset ", delivery.offset.value(), " has ",
-                               NameOf(delivery)));
+                               LabelOf(delivery)));
   }
   fingerprint_ = SplitMix64(fingerprint_ ^ delivery.lease ^
                             static_cast<uint64_t>(delivery.offset.value()));
@@ -222,7 +222,7 @@ SimDelivery* QueueChecker::Add(SimDelivery given, size_t response_size) {
       (delivery.count == settings.deliveries_max && response_size > 1)) {
     Break(
         "Q5", history, delivery.offset,
-        absl::StrCat(NameOf(delivery), " of at most ", settings.deliveries_max,
+        absl::StrCat(LabelOf(delivery), " of at most ", settings.deliveries_max,
                      " is in a response with ", response_size, " records"));
   }
   CheckContent(delivery);
@@ -242,7 +242,8 @@ void QueueChecker::CheckContent(const SimDelivery& delivery) {
   const Offset offset = delivery.offset;
   if (history.log == nullptr) return;
   const auto fail = [&](const char* what) {
-    Break("Q8", history, offset, absl::StrCat(NameOf(delivery), " has ", what));
+    Break("Q8", history, offset,
+          absl::StrCat(LabelOf(delivery), " has ", what));
   };
   if (offset >= history.log->end()) return fail("no committed record");
   const RecordHistory::Entry& entry = history.log->At(offset);
@@ -260,13 +261,13 @@ void QueueChecker::CheckDeposed(const SimDelivery& delivery, int64_t load) {
   const QueueHistory& history = *delivery.history;
   if (load < 0) {
     return Break("Q2", history, delivery.offset,
-                 NameOf(delivery) + " precedes the commit of its load");
+                 LabelOf(delivery) + " precedes the commit of its load");
   }
   const absl::Duration late = delivery.earliest - history.loads[load].ended;
   if (late > absl::ZeroDuration()) ++counts_[QueueCounts::kDeposedDelivery];
   if (late <= broker::LedPartition::kConfirmationAge) return;
   Break("Q2", history, delivery.offset,
-        absl::StrCat(NameOf(delivery), " is from a leader that was deposed ",
+        absl::StrCat(LabelOf(delivery), " is from a leader that was deposed ",
                      absl::FormatDuration(late), " before"));
 }
 
@@ -277,7 +278,7 @@ void QueueChecker::CheckNotClosed(const SimDelivery& delivery) {
       (record.closed < delivery.earliest || record.closed_in < delivery.load) &&
       !history.MayBeRevived(delivery.offset, delivery.earliest)) {
     Break("Q2", history, delivery.offset,
-          NameOf(delivery) + " has a record that is finished or dead");
+          LabelOf(delivery) + " has a record that is finished or dead");
   }
 }
 
@@ -295,14 +296,14 @@ void QueueChecker::CheckAgainst(const SimDelivery& delivery,
       delivery.answered + kRounding < other.held_until &&
       other.answered + kRounding < delivery.held_until) {
     return Break("Q3", history, offset,
-                 absl::StrCat(NameOf(delivery), " begins ",
+                 absl::StrCat(LabelOf(delivery), " begins ",
                               absl::FormatDuration(other.held_until - Now()),
-                              " before the end of ", NameOf(other)));
+                              " before the end of ", LabelOf(other)));
   }
   if (other.released > Now() || !Follows(delivery, other)) return;
   if (Now() + kRounding < other.due_earliest) {
     return Break("Q5", history, offset,
-                 absl::StrCat(NameOf(delivery), " is ",
+                 absl::StrCat(LabelOf(delivery), " is ",
                               absl::FormatDuration(other.due_earliest - Now()),
                               " early"));
   }
@@ -313,7 +314,7 @@ void QueueChecker::CheckAgainst(const SimDelivery& delivery,
   ++counts_[QueueCounts::kPunctualRedelivery];
   if (Now() <= other.due_latest + kPunctuality) return;
   Break("Q9", history, offset,
-        absl::StrCat(NameOf(delivery), " is ",
+        absl::StrCat(LabelOf(delivery), " is ",
                      absl::FormatDuration(Now() - other.due_latest),
                      " late, although a worker waits"));
 }
@@ -331,7 +332,7 @@ void QueueChecker::CheckKeyOrder(const SimDelivery& delivery) {
       (own != nullptr &&
        history.RankOf(own->lease) < history.RankOf(delivery.lease))) {
     return Break("Q7", history, offset,
-                 NameOf(delivery) + " goes out before its lease is stored");
+                 LabelOf(delivery) + " goes out before its lease is stored");
   }
   const std::optional<std::string>& key = history.log->At(offset).key;
   for (const auto& [earlier, record] : stored.unfinished) {
@@ -339,7 +340,7 @@ void QueueChecker::CheckKeyOrder(const SimDelivery& delivery) {
         history.log->At(earlier).key == key &&
         !history.MayBeRevived(earlier, delivery.earliest)) {
       return Break("Q7", history, offset,
-                   absl::StrCat(NameOf(delivery), " passes offset ",
+                   absl::StrCat(LabelOf(delivery), " passes offset ",
                                 earlier.value(), ", which has the same key"));
     }
   }
@@ -353,7 +354,7 @@ QueueChecker::Sent QueueChecker::OnSettling(SimDelivery* delivery,
   if (deps_.note != nullptr) {
     Note(history,
          absl::StrCat("offset ", delivery->offset.value(), " gets action ",
-                      static_cast<int>(action), " for ", NameOf(*delivery)));
+                      static_cast<int>(action), " for ", LabelOf(*delivery)));
   }
   delivery->given_up |= action == Action::kRelease || action == Action::kReturn;
   delivery->accept_sent |= action == Action::kAccept;
@@ -384,7 +385,7 @@ void QueueChecker::OnSettled(const Sent& sent, bool already_finished) {
   if (closes && !history.stored.IsClosed(offset) &&
       !history.MayBeRevived(offset, sent.at)) {
     return Break("Q2", history, offset,
-                 absl::StrCat("the settlement of ", NameOf(delivery),
+                 absl::StrCat("the settlement of ", LabelOf(delivery),
                               " is answered, but not stored"));
   }
   // A share session is not told that a record was finished before.
@@ -400,7 +401,7 @@ void QueueChecker::OnSettled(const Sent& sent, bool already_finished) {
       });
   if (sent.is_stale || is_overtaken) {
     return Break("Q4", history, offset,
-                 NameOf(delivery) + " is not the latest one, but settles it");
+                 LabelOf(delivery) + " is not the latest one, but settles it");
   }
   if (delivery.lease != 0 && delivery.load != history.last_load())
     ++counts_[QueueCounts::kInheritedLease];

@@ -16,7 +16,7 @@
 namespace barnabas::sim {
 namespace {
 
-std::string TextOf(const StoredProgress& progress) {
+std::string ProgressText(const StoredProgress& progress) {
   std::string text = absl::StrCat("write ", progress.value.number(), ": ",
                                   progress.value.end().ShortDebugString());
   for (const auto& [offset, record] : progress.unfinished) {
@@ -106,7 +106,7 @@ void QueueChecker::ApplyChange(QueueHistory& history, Replayed& replayed) {
   if (deps_.note != nullptr) {
     Note(history,
          absl::StrCat("load ", history.last_load(), " of leader epoch ",
-                      next.value.leader_epoch(), ", ", TextOf(next)));
+                      next.value.leader_epoch(), ", ", ProgressText(next)));
   }
   if (replayed.rows.size() > 1) ++counts_[QueueCounts::kSecondRow];
   if (std::ssize(next.unfinished) >= limits_.unfinished_max)
@@ -203,6 +203,12 @@ void QueueChecker::CheckFinished(QueueHistory& history,
   int64_t given_up =
       next.value.end().dead_letters() - stored.value.end().dead_letters();
   counts_[QueueCounts::kRemovedRecord] += removed;
+  // The next leader may have the records of a trim that is not recorded yet.
+  const Offset log_start = is_start || history.log == nullptr
+                               ? RemovedBelow(history)
+                               : deps_.replicas->image()
+                                     .FindPartition(history.partition.key)
+                                     ->log_start;
 
   for (const Offset offset : candidates) {
     if (!next.IsFinished(offset)) continue;
@@ -217,7 +223,7 @@ void QueueChecker::CheckFinished(QueueHistory& history,
     }
     if (IsAccepted(history, record.deliveries, offset) ||
         IsPassed(history, offset) ||
-        (offset < RemovedBelow(history) && (is_start || --removed >= 0)) ||
+        (offset < log_start && (is_start || --removed >= 0)) ||
         (!has_letters && --given_up >= 0))
       continue;
     if (has_letters && given_up > 0)

@@ -225,8 +225,8 @@ void SimShareConsumer::Connect() {
 }
 
 void SimShareConsumer::Watch(absl::Duration timeout) {
-  Later(run_, timeout, [this, call = ++call_] {
-    if (call == call_) Restart();
+  Later(run_, timeout, [this, timeout, call = ++call_] {
+    if (call == call_) IsConnected() ? Watch(timeout) : Restart();
   });
 }
 

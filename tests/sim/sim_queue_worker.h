@@ -105,7 +105,7 @@ class SimShareConsumer final : public SimQueueWorker {
   void Acquire(bool opens_session);
   // Acknowledges the held records of one partition after the other.
   void Acknowledge(size_t index);
-  // Closes the session if the call has no answer after `timeout`.
+  // Looks at this interval whether the broker has died during the call.
   void Watch(absl::Duration timeout);
 
   int64_t* const sessions_;
