@@ -54,7 +54,15 @@ bool IsTemporaryQueueError(const absl::Status& status) {
   return IsRetriable(CodeOf(status)) && !IsAccessRefusal(status);
 }
 
+bool LeaseTable::IsIsolated(const LeasePointer& lease) const {
+  return lease != nullptr &&
+         lease->job.delivery().delivery_count() >= std::max(2, isolated_from_);
+}
+
 int32_t LeaseTable::RecordsWanted() const {
+  // A crash would also use up the deliveries of the records that only wait.
+  if (IsIsolated(alone_) || (!waiting_.empty() && IsIsolated(waiting_.back())))
+    return 0;
   const size_t capacity = options_.handlers + options_.prefetch;
   // Waiting for half of the prefetched records avoids many small calls.
   if (occupied_ >= capacity || waiting_.size() > options_.prefetch / 2 ||
@@ -81,18 +89,28 @@ void LeaseTable::OnReceived(v1::Delivery delivery, absl::Duration now) {
   ++counts_.received;
 }
 
+bool LeaseTable::CanBegin() const {
+  if (waiting_.empty() || IsIsolated(alone_)) return false;
+  return !IsIsolated(waiting_.front()) ||
+         (occupied_ == waiting_.size() && unanswered_ == 0);
+}
+
 LeaseTable::LeasePointer LeaseTable::TryBegin() {
-  if (waiting_.empty()) return nullptr;
+  if (!CanBegin()) return nullptr;
   LeasePointer lease = std::move(waiting_.front());
   waiting_.pop_front();
   lease->state = LeaseState::kRunning;
+  if (IsIsolated(lease)) alone_ = lease;
   return lease;
 }
 
 void LeaseTable::Finish(const LeasePointer& lease, Settlement settlement,
                         absl::Duration now) {
   --occupied_;
-  if (lease->state == LeaseState::kLost) return;
+  if (lease->state == LeaseState::kLost) {
+    if (lease == alone_) alone_ = nullptr;
+    return;
+  }
   extended_.erase(lease);
   lease->state = LeaseState::kFinished;
   lease->settlement = std::move(settlement);
@@ -107,7 +125,7 @@ void LeaseTable::Finish(const LeasePointer& lease, Settlement settlement,
 }
 
 void LeaseTable::ReturnWaiting(absl::Duration now) {
-  while (const LeasePointer lease = TryBegin())
+  for (const LeasePointer& lease : std::exchange(waiting_, {}))
     Finish(lease, Settlement::Return(), now);
 }
 
@@ -241,6 +259,7 @@ absl::Status LeaseTable::OnSettled(const LeasePointer& lease,
     status = WithContext(status, "the settlement may not be stored");
   }
   --unanswered_;
+  if (lease == alone_) alone_ = nullptr;
   const bool frees =
       action == v1::SETTLE_ACTION_RELEASE || action == v1::SETTLE_ACTION_RETURN;
   // If the lease still lasts, only an earlier attempt can have freed the record

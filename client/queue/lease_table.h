@@ -19,6 +19,9 @@
 //   finished  it is refused, or has no time left   removed and reported
 //
 // A record is in at most one call at a time.
+//
+// An isolated record begins when all earlier ones are settled. Until it is
+// settled itself, no other record begins or is received.
 #ifndef BARNABAS_CLIENT_QUEUE_LEASE_TABLE_H_
 #define BARNABAS_CLIENT_QUEUE_LEASE_TABLE_H_
 
@@ -118,7 +121,12 @@ class LeaseTable {
   int32_t RecordsWanted() const;
   void OnReceived(v1::Delivery delivery, absl::Duration now);
 
-  // Returns the oldest waiting record, or null.
+  // Isolates the records with at least this delivery count, but no first
+  // delivery. It also applies to the records that wait.
+  void IsolateFrom(int32_t delivery_count) { isolated_from_ = delivery_count; }
+
+  bool CanBegin() const;
+  // Returns the oldest waiting record, or null if none can begin.
   LeasePointer TryBegin();
   void Finish(const LeasePointer& lease, Settlement settlement,
               absl::Duration now);
@@ -141,6 +149,7 @@ class LeaseTable {
   const Counts& counts() const { return counts_; }
 
  private:
+  bool IsIsolated(const LeasePointer& lease) const;
   void ScheduleExtension(Lease* lease, absl::Duration due);
   absl::Duration NextAttempt(Lease* lease, absl::Duration now) const;
   // Both return why the record is given up, or OK.
@@ -151,6 +160,9 @@ class LeaseTable {
 
   const Options options_;
 
+  int32_t isolated_from_ = INT32_MAX;
+  // The record that began in isolation and is not settled, or null.
+  LeasePointer alone_;
   std::deque<LeasePointer> waiting_;
   // Waiting and running records.
   absl::flat_hash_set<LeasePointer> extended_;

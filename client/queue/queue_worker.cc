@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "absl/base/thread_annotations.h"
+#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/synchronization/mutex.h"
 #include "absl/synchronization/notification.h"
@@ -36,6 +37,9 @@ constexpr absl::Duration kWorkerSilenceMin = absl::Milliseconds(400);
 constexpr absl::Duration kWorkerSilenceMax = absl::Seconds(3);
 // The limit of concurrent calls, for extensions and for settlements each.
 constexpr int kSettleCallsMax = 2;
+// How long the worker relies on the limit of deliveries that it has read.
+constexpr absl::Duration kDeliveryLimitAgeMax = absl::Seconds(30);
+constexpr char kDeliveryLimitKey[] = "share.delivery.count.limit";
 
 absl::Status CheckWorkerOptions(const QueueWorkerOptions& options) {
   const auto wrong = [](const char* message) {
@@ -133,6 +137,8 @@ class ThreadedQueueWorker final : public QueueWorker {
   void Receive(int32_t records);
   void OnReceived(absl::StatusOr<v1::ReceiveResponse> answer,
                   absl::Duration began);
+  void ReadDeliveryLimit() ABSL_LOCKS_EXCLUDED(mutex_);
+  void OnDescribed(const absl::StatusOr<v1::DescribeQueueResponse>& answer);
   void Settle(LeaseTable::Call call, bool extensions);
   void OnSettled(const LeaseTable::Call& call, bool extensions,
                  const absl::StatusOr<v1::SettleResponse>& answer);
@@ -166,6 +172,10 @@ class ThreadedQueueWorker final : public QueueWorker {
   int receive_failures_ = 0;
   int receive_timeouts_ = 0;
   int settle_timeouts_ = 0;
+  int describe_timeouts_ = 0;
+  // 0 until it is known.
+  int32_t delivery_limit_ = 0;
+  absl::Duration delivery_limit_expires_ = -absl::InfiniteDuration();
 
   // Shared by the loop and the handlers. The loop's own lock is taken later.
   mutable absl::Mutex mutex_;
@@ -177,6 +187,7 @@ class ThreadedQueueWorker final : public QueueWorker {
   // The earliest time of the next Receive. Infinite while one is under way.
   absl::Duration receive_at_ ABSL_GUARDED_BY(mutex_) =
       -absl::InfiniteDuration();
+  bool describing_ ABSL_GUARDED_BY(mutex_) = false;
   int extension_calls_ ABSL_GUARDED_BY(mutex_) = 0;
   int settlement_calls_ ABSL_GUARDED_BY(mutex_) = 0;
   // When StartCalls runs next, and the timer for that.
@@ -263,7 +274,10 @@ absl::Duration ThreadedQueueWorker::NextCallTime() const {
 }
 
 void ThreadedQueueWorker::Schedule() {
-  if (stopping() && table_.empty() && receive_at_ != absl::InfiniteDuration()) {
+  // The handler that begins the record wakes the next one.
+  if (table_.CanBegin()) job_ready_.Signal();
+  if (stopping() && table_.empty() && !describing_ &&
+      receive_at_ != absl::InfiniteDuration()) {
     if (!drained_.HasBeenNotified()) drained_.Notify();
     return;
   }
@@ -375,6 +389,11 @@ void ThreadedQueueWorker::OnReceived(absl::StatusOr<v1::ReceiveResponse> answer,
   }
   const bool fatal = !failure.ok() && !IsTemporaryQueueError(failure);
   if (fatal) RequestStop();
+  // A first delivery is never isolated, so it needs no limit.
+  if (std::any_of(
+          response.deliveries().begin(), response.deliveries().end(),
+          [](const v1::Delivery& one) { return one.delivery_count() > 1; }))
+    ReadDeliveryLimit();
   const absl::MutexLock lock(&mutex_);
   if (fatal) failure_.Update(failure);
   const absl::Duration now = clock_.Monotonic();
@@ -390,11 +409,50 @@ void ThreadedQueueWorker::OnReceived(absl::StatusOr<v1::ReceiveResponse> answer,
         std::max(BackoffDelay(backoff_, receive_failures_++, seed_),
                  absl::Milliseconds(RetryAfterOf(failure).value_or(0)));
   }
-  for (v1::Delivery& delivery : *response.mutable_deliveries()) {
+  for (v1::Delivery& delivery : *response.mutable_deliveries())
     table_.OnReceived(std::move(delivery), now);
-    job_ready_.Signal();
-  }
   if (stopping()) table_.ReturnWaiting(now);
+  Schedule();
+}
+
+void ThreadedQueueWorker::ReadDeliveryLimit() {
+  if (!options_.isolate_last_delivery || stopping() ||
+      clock_.Monotonic() < delivery_limit_expires_)
+    return;
+  {
+    const absl::MutexLock lock(&mutex_);
+    if (std::exchange(describing_, true)) return;
+    // Until the answer arrives, any repeated delivery may be the last one.
+    table_.IsolateFrom(0);
+  }
+  // The broker waits for leaders that are silent.
+  Call<v1::DescribeQueueResponse>(
+      v1::DescribeQueueRequest(),
+      [](auto* stub, auto... arguments) { stub->DescribeQueue(arguments...); },
+      kWorkerSilenceMax, kWorkerSilenceMax, &describe_timeouts_,
+      [this](const absl::StatusOr<v1::DescribeQueueResponse>& answer) {
+        OnDescribed(answer);
+      });
+}
+
+void ThreadedQueueWorker::OnDescribed(
+    const absl::StatusOr<v1::DescribeQueueResponse>& answer) {
+  // After a temporary error, the next repeated delivery causes another call.
+  if (answer.ok() || !IsTemporaryQueueError(answer.status())) {
+    delivery_limit_expires_ = clock_.Monotonic() + kDeliveryLimitAgeMax;
+    int32_t limit = 0;
+    if (!answer.ok()) {
+      options_.on_error(
+          WithContext(answer.status(), "cannot read the limit of deliveries"));
+    } else if (answer->settings().count(kDeliveryLimitKey) > 0 &&
+               absl::SimpleAtoi(answer->settings().at(kDeliveryLimitKey),
+                                &limit)) {
+      delivery_limit_ = limit;
+    }
+  }
+  const absl::MutexLock lock(&mutex_);
+  describing_ = false;
+  table_.IsolateFrom(delivery_limit_);
   Schedule();
 }
 

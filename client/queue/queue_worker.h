@@ -52,6 +52,12 @@ struct QueueWorkerOptions {
   // throughput of short jobs. No other worker gets these records while they
   // wait, and a crash costs each of them a delivery.
   int32_t prefetch = 0;
+  // Runs the last permitted delivery of a record while the worker has no other
+  // job, so that a crash in it makes no other record a dead letter. The other
+  // handlers are idle meanwhile. It has no effect if the queue permits only one
+  // delivery. The worker reads that limit with DescribeQueue, at most every
+  // 30 s, and isolates every repeated delivery while it does not know it.
+  bool isolate_last_delivery = true;
   // After a crash of the worker, its records return within this time; 1 s to 12
   // hours. It does not limit a handler. By default, the setting of the queue.
   std::optional<absl::Duration> lease;

@@ -24,11 +24,12 @@ using Losses = std::vector<LeaseTable::Loss>;
 class LeaseTableTest : public testing::Test {
  protected:
   // Adds records with leases of 30 s.
-  void Receive(int count) {
+  void Receive(int count, int delivery_count = 1) {
     for (int i = 0; i < count; ++i) {
       v1::Delivery delivery;
       delivery.set_token(absl::StrCat("t", received_++));
       delivery.set_lease_ms(30'000);
+      delivery.set_delivery_count(delivery_count);
       table_.OnReceived(delivery, now_);
     }
   }
@@ -68,6 +69,50 @@ class LeaseTableTest : public testing::Test {
   absl::Duration now_;
   int received_ = 0;
 };
+
+TEST_F(LeaseTableTest, IsolatesALastDeliveryUntilItIsSettled) {
+  table_.IsolateFrom(3);
+  Receive(1, 2);
+  const auto earlier = table_.TryBegin();
+  Receive(1, 3);
+  EXPECT_EQ(table_.RecordsWanted(), 0);
+  EXPECT_FALSE(table_.CanBegin());
+  const LeaseTable::Call extensions = NextExtensions();
+  EXPECT_THAT(Tokens(extensions), ElementsAre("t0", "t1"));
+  Answer(extensions);
+  table_.Finish(earlier, Settlement::Accept(), now_);
+  EXPECT_FALSE(table_.CanBegin());
+  Answer(NextSettlements());
+  ASSERT_TRUE(table_.CanBegin());
+  FinishNext(Settlement::Accept());
+  EXPECT_EQ(table_.RecordsWanted(), 0);
+  Answer(NextSettlements());
+  EXPECT_EQ(table_.RecordsWanted(), 6);
+}
+
+TEST_F(LeaseTableTest, IsolationEndsWithAHigherLimitOrALostLease) {
+  table_.IsolateFrom(0);
+  Receive(2, 2);
+  const auto first = table_.TryBegin();
+  EXPECT_FALSE(table_.CanBegin());
+  table_.IsolateFrom(3);
+  EXPECT_TRUE(table_.CanBegin());
+  table_.IsolateFrom(2);
+  Answer(NextExtensions(), ErrorCode::kLeaseLost);
+  EXPECT_EQ(table_.RecordsWanted(), 0);
+  table_.Finish(first, Settlement::Accept(), now_);
+  EXPECT_EQ(table_.RecordsWanted(), 6);
+}
+
+TEST_F(LeaseTableTest, ReturnsAnIsolatedRecordAndIsolatesNoFirstDelivery) {
+  table_.IsolateFrom(1);
+  Receive(2);
+  ASSERT_NE(table_.TryBegin(), nullptr);
+  ASSERT_NE(table_.TryBegin(), nullptr);
+  Receive(1, 2);
+  table_.ReturnWaiting(now_);
+  EXPECT_THAT(Tokens(NextSettlements()), ElementsAre("t2"));
+}
 
 TEST_F(LeaseTableTest, ReceivesAgainWhenHalfOfThePrefetchedRecordsAreGone) {
   EXPECT_EQ(table_.RecordsWanted(), 6);
