@@ -102,6 +102,68 @@ class QueueCommandsTest(unittest.TestCase):
         self.fails('queue work $N -- true', 4, self.name)
         run('barnabas queue delete $N --yes --if-exists')
 
+    def test_mistakes_get_hints(self):
+        self.create(0)
+        for words, code, text in (
+                ('create $N.redrive -t $N', 2, 'cannot end with'),
+                ('create new -t $N --backoff 20m', 2, 'maximum of 10m'),
+                ('alter $N --backoff-max 500ms', 2, 'back-off of 1s'),
+                ("create 'a b' -t $N", 1, '--dead-letter-topic'),
+                ('create new -t $N --order keys', 1, 'queue create --help'),
+                ('receive $N --wait 2m', 2, '--wait 60s'),
+                ('purge $N', 2, 'queue reset'),
+                ('retry $N', 2, 'queue redrive')):
+            with self.subTest(words):
+                self.fails('queue ' + words, code, text)
+
+    def test_create_warns_of_the_defaults_of_kafka(self):
+        self.create(0)
+        again = 'barnabas queue create $N -t $N'
+        self.assertNotIn('warning', run(again).stderr)
+        run('barnabas queue alter $N --unset queue.backoff.min.ms '
+            '--unset errors.deadletterqueue.topic.name')
+        self.assertIn('alter QUEUE --dead-letter-topic dlq.QUEUE --backoff 1s',
+                      run(again).stderr)
+
+    def test_a_new_queue_passes_old_letters(self):
+        self.create(1)
+        run(REJECT)
+        run('barnabas queue delete $N --yes && barnabas queue create $N -t $N')
+        self.assertEqual((len(self.letters()), len(self.letters('--all'))),
+                         (0, 1))
+
+    def test_removed_letters_are_reported(self):
+        self.create(2)
+        run(REJECT)
+        run('barnabas topic trim dlq.$N -o 2 --yes')
+        for words in 'dead $N', 'redrive $N --dry-run', 'redrive $N':
+            self.assertIn('offsets 0 to 1',
+                          run('barnabas queue ' + words).stderr)
+        self.assertNotIn('warning', run('barnabas queue redrive $N').stderr)
+
+    def test_a_crash_in_a_last_delivery_spares_other_records(self):
+        self.create(4, '--deliveries 2 --lease 3s --backoff 0')
+        run('barnabas queue settle $N release '
+            '$(barnabas queue receive $N -n 4 -o name)')
+        # The other commands take long enough to be running at the crash.
+        run("""barnabas queue work $N -j 4 -e -- sh -c \\
+            'sleep 0.2; [ $(cat) != 2 ] || kill -9 $PPID; sleep 0.3' """,
+            check=False)
+        self.work()
+        self.assertEqual([one['value'] for one in self.letters()], ['2'])
+
+    def test_an_open_transaction_is_reported(self):
+        self.create(0)
+        producer = self.spawn('produce $N --transactional-id $N',
+                              stdin=subprocess.PIPE, bufsize=0)
+        producer.stdin.write(b'1\n')
+        wait_for('the obstacle', lambda: self.progress().get('obstacle'))
+        self.assertIn('transaction', run('barnabas queue describe $N').stdout)
+        self.assertIn('records may remain',
+                      run('barnabas queue work $N -e -- true').stderr)
+        producer.stdin.close()
+        self.assertEqual(producer.wait(PATIENCE_S), 0)
+
     def test_receive_settle_and_reset(self):
         self.create(3)
         first, second = ask('queue receive $N -n 2')['deliveries']
@@ -186,6 +248,20 @@ class QueueCommandsTest(unittest.TestCase):
                          ('key', [{'name': 'trace', 'value': '1'}]))
         self.assertEqual(self.work(), [1, 2, 3])
 
+    def test_a_compacted_record_stops_a_redrive(self):
+        self.create(0)
+        run('barnabas config set topic/$N cleanup.policy=compact --yes')
+        run("printf 'a:1\\nb:2\\n' | barnabas produce $N -K :")
+        run(REJECT.replace('-j 4', ''))
+        run('echo a:3 | barnabas produce $N -K : && '
+            'barnabas topic compact $N --wait')
+        self.fails('queue redrive $N', 1, '--republish')
+        self.assertEqual(self.work(), [3])
+        result = ask('queue redrive $N --republish')
+        self.assertEqual((result['republished'], result['requeued']),
+                         ('1', '1'))
+        self.assertEqual(self.work(), [1, 2])
+
     def test_a_letter_without_a_copy_is_skipped(self):
         self.create(1, '-c errors.deadletterqueue.copy.record.enable=false')
         run(REJECT)
@@ -203,7 +279,7 @@ class QueueCommandsTest(unittest.TestCase):
         self.create(1)
         run(REJECT)
         run('barnabas topic delete $N --yes')
-        self.fails('queue redrive $N --republish', 1, '--skip')
+        self.fails('queue redrive $N --republish', 1, 'create the topic again')
         self.assertEqual(ask('queue redrive $N --skip')['skipped'], '1')
 
     def test_a_broken_worker_uses_no_delivery(self):
@@ -213,7 +289,7 @@ class QueueCommandsTest(unittest.TestCase):
         run('echo "#!/missing" > broken && chmod +x broken')
         self.fails('queue work $N -j 3 -- ./broken', 127, '#!')
         self.fails('queue work $N -- yes | head -1; exit ${PIPESTATUS[0]}', 1,
-                   'standard output')
+                   'stay in the queue\nreason: CANCELLED')
         self.assertEqual(self.work(), [1, 2, 3])
 
     def test_a_signal_lets_the_command_finish(self):

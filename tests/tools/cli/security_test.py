@@ -98,6 +98,22 @@ class AclTest(programs.ProgramTest):
         run(f'{ACL} delete --topic many --yes')
         self.assertEqual([], acls('--topic many'))
 
+    def test_the_commands_for_queues_name_missing_rights(self) -> None:
+        worker = new_user('worker')
+        run('barnabas topic create sq && barnabas queue create sq -t sq')
+        for command in (f'work sq {worker} -- true', f'redrive sq {worker}',
+                        f'create sq -t sq {worker}'):
+            self.assert_fails('barnabas queue ' + command, 6,
+                              '--operation read --group sq')
+        run(f'{ACL} create --allow User:worker --operation read --group sq')
+        self.assertIn('no topic that you may describe',
+                      run(f'barnabas queue describe sq {worker}').stderr)
+        self.assertIn('READ on the topics',
+                      run(f'barnabas queue work sq -e {worker} -- true',
+                          check=False).stderr)
+        self.assert_fails(f'barnabas queue dead sq {worker}', 1,
+                          'may not see', 'READ on that topic')
+
     def test_a_reader_can_describe_its_topic_and_group(self) -> None:
         reader = new_user('reader')
         run('barnabas topic create hidden && seq 3 | barnabas produce own && '

@@ -1,13 +1,16 @@
 #include "tools/cli/queue/commands.h"
 
+#include <cstddef>
 #include <cstdint>
 #include <memory>
 #include <optional>
 #include <string>
+#include <string_view>
 
 #include "absl/strings/str_cat.h"
 #include "client/admin/queue_admin.h"
 #include "client/queue/lease_table.h"
+#include "proto/types/error.h"
 #include "proto/types/status_macros.h"
 #include "tools/cli/frame/connect.h"
 #include "tools/cli/frame/exit_code.h"
@@ -42,6 +45,15 @@ int32_t MillisecondsOf(std::optional<absl::Duration> time) {
       absl::ToInt64Milliseconds(time.value_or(absl::ZeroDuration())));
 }
 
+absl::Status WithReadRightHint(const absl::Status& status) {
+  constexpr std::string_view kDescribe = " --operation describe ";
+  std::string hint = HintOf(status);
+  const size_t at = hint.find(kDescribe, hint.find("acl create --allow "));
+  if (at == std::string::npos) return status;
+  return WithHint(status,
+                  hint.replace(at, kDescribe.size(), " --operation read "));
+}
+
 absl::StatusOr<std::unique_ptr<client::QueueAdmin>> ConnectQueues(
     const Session& session) {
   ASSIGN_OR_RETURN(const auto options, ClientOptionsFor(session));
@@ -63,6 +75,11 @@ Command QueueCommands() {
                     QueueAlter(),  QueueWork(),  QueueReceive(),
                     QueueSettle(), QueueDead(),  QueueRedrive(),
                     QueueReset(),  QueueDelete()};
+  // Other systems have these names. The help does not list them.
+  queue.children.push_back(
+      {.name = "purge", .refused = "barnabas queue reset QUEUE --to end"});
+  queue.children.push_back(
+      {.name = "retry", .refused = "barnabas queue redrive QUEUE"});
   return queue;
 }
 

@@ -41,6 +41,10 @@ Setter SetQueueTime(std::optional<absl::Duration>* target, absl::Duration min);
 // Returns a time that such a setter has checked. 0 if there is none.
 int32_t MillisecondsOf(std::optional<absl::Duration> time);
 
+// A server names only the first right that is missing. If that is DESCRIBE, the
+// returned hint grants READ, which includes it.
+absl::Status WithReadRightHint(const absl::Status& status);
+
 absl::StatusOr<std::unique_ptr<client::QueueAdmin>> ConnectQueues(
     const Session& session);
 

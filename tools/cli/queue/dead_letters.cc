@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cstddef>
+#include <cstdint>
 #include <map>
 #include <optional>
 #include <string>
@@ -13,6 +14,7 @@
 #include "client/admin/group_admin.h"
 #include "client/admin/queue_admin.h"
 #include "proto/types/error.h"
+#include "proto/types/error_proto.h"
 #include "proto/types/status_macros.h"
 
 namespace barnabas::cli {
@@ -67,6 +69,24 @@ std::string RedriveGroupOf(std::string_view queue) {
   return std::string(queue) + ".redrive";
 }
 
+absl::Status StoreRedrivePositions(
+    client::GroupAdmin& groups, std::string_view queue,
+    const std::string& topic_id,
+    const std::map<client::ConsumerPartition, int64_t>& positions) {
+  v1::CommitOffsetsRequest request;
+  request.set_group(RedriveGroupOf(queue));
+  for (const auto& [partition, offset] : positions) {
+    v1::GroupOffset* position = request.add_offsets();
+    position->set_topic(partition.topic);
+    position->set_topic_id(topic_id);
+    position->set_partition(partition.partition);
+    position->set_offset(offset);
+  }
+  ASSIGN_OR_RETURN(const auto reply, groups.CommitOffsets(request));
+  return reply.refused().empty() ? absl::OkStatus()
+                                 : FromProto(reply.refused(0).error());
+}
+
 absl::StatusOr<DeadLetterSource> FindDeadLetters(
     const client::ClientOptions& options, const std::string& queue) {
   v1::DescribeQueueRequest describe;
@@ -80,8 +100,11 @@ absl::StatusOr<DeadLetterSource> FindDeadLetters(
   if (source.topic.empty()) {
     return MakeError(
         ErrorCode::kInvalidRequest,
-        absl::StrCat("queue \"", queue, "\" has no dead-letter topic"),
-        "barnabas queue alter QUEUE --dead-letter-topic TOPIC");
+        absl::StrCat(
+            "queue \"", queue,
+            "\" has no dead-letter topic, or one that you may not see"),
+        "ask for READ on that topic, which is dlq.QUEUE by default; or set "
+        "one: barnabas queue alter QUEUE --dead-letter-topic TOPIC");
   }
   // The offsets are read first, so that another redrive cannot move them beyond
   // the extent.
@@ -93,6 +116,7 @@ absl::StatusOr<DeadLetterSource> FindDeadLetters(
   ASSIGN_OR_RETURN(const auto admin, client::Admin::Create(options));
   ASSIGN_OR_RETURN(source.extent, ExtentOf(*admin, source.topic));
   source.waiting = source.extent.ranges;
+  std::map<client::ConsumerPartition, int64_t> positions;
   for (const v1::GroupOffset& one : passed.offsets()) {
     const auto found = source.waiting.find({one.topic(), one.partition()});
     if (found == source.waiting.end()) continue;
@@ -107,6 +131,14 @@ absl::StatusOr<DeadLetterSource> FindDeadLetters(
           "WHERE");
     }
     range.begin = std::max(range.begin, one.offset());
+    positions[found->first] = std::max<int64_t>(one.offset(), 0);
+  }
+  for (const auto& [partition, range] : source.waiting) {
+    if (positions[partition] >= range.begin) continue;
+    source.removed[partition] = absl::StrCat(
+        "retention or a trim has removed the offsets ", positions[partition],
+        " to ", range.begin - 1, " of ", PartitionLabel(partition),
+        " before a redrive; the dead letters among them are lost");
   }
   return source;
 }

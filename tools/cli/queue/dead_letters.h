@@ -8,12 +8,14 @@
 #define BARNABAS_TOOLS_CLI_QUEUE_DEAD_LETTERS_H_
 
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include "absl/status/statusor.h"
+#include "client/admin/group_admin.h"
 #include "client/client_options.h"
 #include "storage/record/record.h"
 #include "tools/cli/records/range_reader.h"
@@ -46,6 +48,12 @@ absl::StatusOr<std::optional<DeadLetter>> ParseDeadLetter(
 
 std::string RedriveGroupOf(std::string_view queue);
 
+// Stores where the next redrive begins, in partitions of the dead-letter topic.
+absl::Status StoreRedrivePositions(
+    client::GroupAdmin& groups, std::string_view queue,
+    const std::string& topic_id,
+    const std::map<client::ConsumerPartition, int64_t>& positions);
+
 // The dead letters of a queue at one moment.
 struct DeadLetterSource {
   // The topics of the queue.
@@ -55,9 +63,13 @@ struct DeadLetterSource {
   TopicExtent extent;
   // The parts of the extent that no redrive has passed.
   ReadRanges waiting;
+  // For each partition that has lost records before a redrive passed them: a
+  // warning for the user.
+  std::map<client::ConsumerPartition, std::string> removed;
 };
 
-// Fails with INVALID_REQUEST if the queue has no dead-letter topic.
+// Fails with INVALID_REQUEST if the queue has no dead-letter topic that the
+// caller may see.
 absl::StatusOr<DeadLetterSource> FindDeadLetters(
     const client::ClientOptions& options, const std::string& queue);
 

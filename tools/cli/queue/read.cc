@@ -195,6 +195,11 @@ absl::Status DescribeQueue(Session& session, const QueueSections& flags) {
   if (all && !obstacles.rows.empty())
     sections.push_back({"obstacles", obstacles});
   RETURN_IF_ERROR(session.Print(document));
+  if (queue.queue().topics().empty()) {
+    session.WarnOnce(
+        "the queue has no topic that you may describe; the numbers leave out "
+        "topics on which you lack DESCRIBE");
+  }
   if (all) return absl::OkStatus();
   // Scripts expect only the selected tables.
   for (const auto& row : obstacles.rows)
@@ -239,7 +244,7 @@ Command QueueDescribe() {
        .set = SetSwitch(&flags->partitions)},
       {.names = "--records",
        .value = "N",
-       .help = "The oldest N unfinished records of each partition.",
+       .help = "In each partition, N records that are read but unfinished.",
        .set = SetInteger(&flags->records, 1, kListedRecordsMax)},
       {.names = "-m,--members",
        .help = "Kafka's share consumers.",

@@ -77,8 +77,10 @@ Table EmptyDeliveryTable() {
 }
 
 absl::Status ReceiveRecords(Session& session, const ReceiveFlags& flags) {
-  if (flags.wait > absl::Minutes(1))
-    return UsageError("--wait is at most 60s", "repeat the command");
+  if (flags.wait > absl::Minutes(1)) {
+    return UsageError("--wait is at most 60s",
+                      "pass --wait 60s; `queue work` waits without a limit");
+  }
   ASSIGN_OR_RETURN(auto options, ClientOptionsFor(session));
   options.request_timeout += flags.wait;
   v1::ReceiveRequest request;
@@ -269,6 +271,8 @@ bool TryListChunk(const Session& session, const std::string& queue,
 absl::Status ListDeadLetters(Session& session, const DeadFlags& flags) {
   ASSIGN_OR_RETURN(const auto options, ClientOptionsFor(session));
   ASSIGN_OR_RETURN(const auto source, FindDeadLetters(options, flags.queue));
+  for (const auto& [partition, warning] : source.removed)
+    session.WarnOnce(warning);
   absl::Status incomplete = source.extent.CheckComplete();
   LetterListing listing(flags.count);
   RangeReader reader(
@@ -311,6 +315,9 @@ absl::Status RedriveQueue(Session& session, RedriveOptions options) {
   options.dry_run = session.dry_run();
   options.on_skipped = [&session](const std::string& why) {
     session.PrintDone("skipped " + Visible(why));
+  };
+  options.on_removed = [&session](const std::string& warning) {
+    session.WarnDespiteQuiet(warning);
   };
   options.cancelled = [&session] { return session.interrupt().Raised(); };
   session.interrupt().Arm();
@@ -453,7 +460,7 @@ Command QueueRedrive() {
        .set = SetSwitch(&options->skip)}};
   command.arguments = {QueueArgument(&options->queue)};
   command.run = [options](Session& session) {
-    return RedriveQueue(session, *options);
+    return WithReadRightHint(RedriveQueue(session, *options));
   };
   return command;
 }

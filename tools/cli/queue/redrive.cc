@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "absl/types/span.h"
 #include "client/admin/admin.h"
 #include "client/admin/group_admin.h"
 #include "client/admin/queue_admin.h"
@@ -49,6 +50,7 @@ class RedriveRun {
   RedriveResult Run() {
     result_.dead_letter_topic = source_.topic;
     result_.stopped = source_.extent.CheckComplete();
+    result_.stopped.Update(ReportRemoved());
     result_.stopped.Update(ReadAll());
     return result_;
   }
@@ -63,6 +65,18 @@ class RedriveRun {
     // Why a letter is skipped, or why its step has failed.
     absl::Status status = {};
   };
+
+  absl::Status ReportRemoved() {
+    if (!options_.on_removed) return absl::OkStatus();
+    absl::Status status;
+    for (const auto& [partition, warning] : source_.removed) {
+      options_.on_removed(warning);
+      if (options_.dry_run) continue;
+      status.Update(
+          Commit(partition.partition, source_.waiting.at(partition).begin));
+    }
+    return status;
+  }
 
   absl::Status ReadAll() {
     RangeReader reader({.client = client_});
@@ -120,8 +134,7 @@ class RedriveRun {
       }
       steps.push_back(*std::move(step));
     }
-    Requeue(&steps);
-    Republish(&steps);
+    Carry(&steps);
     size_t passed = 0;
     for (; passed < steps.size(); ++passed) {
       const Step& step = steps[passed];
@@ -163,8 +176,12 @@ class RedriveRun {
     }
     if (!extents_.contains(origin.topic)) {
       absl::StatusOr<TopicExtent> read = ExtentOf(*admin_, origin.topic);
-      if (CodeOf(read.status()) == ErrorCode::kUnknownTopic)
-        return SkipOrStop(std::string(read.status().message()), kSkipHint);
+      if (CodeOf(read.status()) == ErrorCode::kUnknownTopic) {
+        return SkipOrStop(
+            std::string(read.status().message()),
+            "create the topic again, and run barnabas queue "
+            "redrive QUEUE --republish; --skip passes the letter");
+      }
       ASSIGN_OR_RETURN(extents_[origin.topic], std::move(read));
     }
     const TopicExtent& extent = extents_[origin.topic];
@@ -179,8 +196,13 @@ class RedriveRun {
       if (letter.offset < range->second.end || !extent.held_back.empty())
         return Step{Step::Kind::kRequeue, letter};
     }
+    return PlanWithoutRecord(letter);
+  }
+
+  absl::StatusOr<Step> PlanWithoutRecord(const DeadLetter& letter) const {
     const std::string gone = absl::StrCat(
-        PartitionLabel(origin), " no longer has the record ", letter.offset);
+        PartitionLabel({std::string(letter.topic), letter.partition}),
+        " no longer has the record ", letter.offset);
     if (letter.omitted.has_value()) {
       return SkipOrStop(absl::StrCat(gone, ", and the letter has no copy (",
                                      std::string(*letter.omitted), ")"),
@@ -199,49 +221,71 @@ class RedriveRun {
     return Step{.kind = Step::Kind::kSkip, .status = std::move(status)};
   }
 
-  void Requeue(std::vector<Step>* steps) {
-    std::map<client::ConsumerPartition, std::vector<Step*>> by_origin;
-    for (Step& step : *steps) {
-      if (step.kind != Step::Kind::kRequeue) continue;
-      by_origin[{std::string(step.letter.topic), step.letter.partition}]
-          .push_back(&step);
-    }
-    for (const auto& [origin, members] : by_origin) {
-      if (options_.dry_run) {
-        result_.requeued += std::ssize(members);
+  // Carries out the steps in their order, up to the first that fails.
+  void Carry(std::vector<Step>* steps) {
+    for (size_t next = 0; next < steps->size();) {
+      Step& step = (*steps)[next];
+      if (step.kind == Step::Kind::kRequeue && step.status.ok()) {
+        next += Requeue(absl::MakeSpan(*steps).subspan(next));
         continue;
       }
-      v1::RequeueRequest request;
-      request.set_queue(options_.queue);
-      request.mutable_topic()->set_name(origin.topic);
-      request.mutable_topic()->set_id(extents_[origin.topic].id);
-      request.set_partition(origin.partition);
-      for (const Step* step : members) request.add_offsets(step->letter.offset);
-      const auto reply = queues_.Requeue(request);
-      for (int i = 0; i < request.offsets_size(); ++i) {
-        members[i]->status =
-            reply.ok() ? FromProto(reply->results(i).error()) : reply.status();
-        if (!members[i]->status.ok()) continue;
-        ++(reply->results(i).already_unfinished() ? result_.already_unfinished
-                                                  : result_.requeued);
-      }
+      if (step.kind == Step::Kind::kRepublish) Republish(&step);
+      if (!step.status.ok() && step.kind != Step::Kind::kSkip) return;
+      ++next;
     }
   }
 
-  // Sends one copy at a time. After a refused one, no later copy is in the
-  // topic, where the next redrive would put it again.
-  void Republish(std::vector<Step>* steps) {
-    for (Step& step : *steps) {
-      if (step.kind == Step::Kind::kRepublish) {
-        if (!options_.dry_run) step.status = SendCopy(step.letter);
-        if (step.status.ok()) {
-          ++result_.republished;
-        } else if (IsRefusalOfContent(step.status)) {
-          step.status = WithHint(step.status, kSkipHint);
-          if (options_.skip) step.kind = Step::Kind::kSkip;
-        }
+  // Requeues the first steps, as far as they have one partition, and returns
+  // how many have succeeded. A step that has failed gets a status or a new
+  // plan.
+  size_t Requeue(absl::Span<Step> steps) {
+    const DeadLetter first = steps[0].letter;
+    v1::RequeueRequest request;
+    request.set_queue(options_.queue);
+    request.mutable_topic()->set_name(std::string(first.topic));
+    request.mutable_topic()->set_id(extents_[request.topic().name()].id);
+    request.set_partition(first.partition);
+    for (const Step& step : steps) {
+      if (step.kind != Step::Kind::kRequeue ||
+          step.letter.topic != first.topic ||
+          step.letter.partition != first.partition)
+        break;
+      request.add_offsets(step.letter.offset);
+    }
+    if (options_.dry_run) {
+      result_.requeued += request.offsets_size();
+      return request.offsets_size();
+    }
+    const auto reply = queues_.Requeue(request);
+    for (int i = 0; i < request.offsets_size(); ++i) {
+      Step& step = steps[i];
+      step.status =
+          reply.ok() ? FromProto(reply->results(i).error()) : reply.status();
+      // Only the broker knows which records compaction has removed.
+      if (CodeOf(step.status) == ErrorCode::kOffsetOutOfRange) {
+        const absl::StatusOr<Step> planned = PlanWithoutRecord(step.letter);
+        step.status = planned.status();
+        if (planned.ok()) step = *planned;
+        return i;
       }
-      if (!step.status.ok() && step.kind != Step::Kind::kSkip) return;
+      if (CodeOf(step.status) == ErrorCode::kCorruptRecord) {
+        step.status = WithHint(step.status, kSkipHint);
+        if (options_.skip) step.kind = Step::Kind::kSkip;
+      }
+      if (!step.status.ok()) return i;
+      ++(reply->results(i).already_unfinished() ? result_.already_unfinished
+                                                : result_.requeued);
+    }
+    return request.offsets_size();
+  }
+
+  void Republish(Step* step) {
+    if (!options_.dry_run) step->status = SendCopy(step->letter);
+    if (step->status.ok()) {
+      ++result_.republished;
+    } else if (IsRefusalOfContent(step->status)) {
+      step->status = WithHint(step->status, kSkipHint);
+      if (options_.skip) step->kind = Step::Kind::kSkip;
     }
   }
 
@@ -274,17 +318,9 @@ class RedriveRun {
   }
 
   absl::Status Commit(int32_t partition, int64_t offset) {
-    v1::CommitOffsetsRequest request;
-    request.set_group(RedriveGroupOf(options_.queue));
-    v1::GroupOffset* position = request.add_offsets();
-    position->set_topic(source_.topic);
-    position->set_topic_id(source_.extent.id);
-    position->set_partition(partition);
-    position->set_offset(offset);
-    const auto reply = groups_->CommitOffsets(request);
-    if (reply.ok() && reply->refused().empty()) return absl::OkStatus();
     return WithPrefix(
-        reply.ok() ? FromProto(reply->refused(0).error()) : reply.status(),
+        StoreRedrivePositions(*groups_, options_.queue, source_.extent.id,
+                              {{{source_.topic, partition}, offset}}),
         "the position was not stored, so the next redrive may repeat records");
   }
 

@@ -34,6 +34,9 @@ struct RedriveOptions {
   bool skip = false;
   // Gets the position of each skipped letter and the reason. May be empty.
   std::function<void(const std::string&)> on_skipped = nullptr;
+  // Gets a warning about letters that were removed before a redrive. The next
+  // redrive does not repeat it. May be empty.
+  std::function<void(const std::string&)> on_removed = nullptr;
   // Ends the redrive early if it returns true. May be empty.
   std::function<bool()> cancelled = nullptr;
 };

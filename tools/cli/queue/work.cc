@@ -46,6 +46,7 @@ struct WorkFlags {
   std::vector<std::string> command;
   int64_t jobs = 1;
   bool until_empty = false;
+  bool no_isolation = false;
   std::optional<absl::Duration> lease;
   absl::Duration time_limit = absl::InfiniteDuration();
   absl::Duration grace = absl::Seconds(20);
@@ -80,7 +81,12 @@ class WorkRun {
 
   absl::Status Run() {
     // A wrong name or address is reported at once, and later errors are not.
-    RETURN_IF_ERROR(Describe().status());
+    ASSIGN_OR_RETURN(const auto queue, Describe());
+    if (queue.queue().topics().empty()) {
+      session_.WarnOnce(
+          "the queue has no topic that you may describe; a worker needs READ "
+          "on the topics");
+    }
     session_.interrupt().Arm();
     session_.interrupt().ArmForHangup();
     ASSIGN_OR_RETURN(auto worker,
@@ -119,6 +125,7 @@ class WorkRun {
     options.worker_name = flags_.name.empty() ? HostAndProcess() : flags_.name;
     options.handlers = static_cast<int32_t>(flags_.jobs);
     options.lease = flags_.lease;
+    options.isolate_last_delivery = !flags_.no_isolation;
     // The command ends only after the last call.
     if (flags_.until_empty) options.receive_wait = 2 * kWorkCheckInterval;
     options.on_error = [this](const absl::Status& status) { Warn(status); };
@@ -155,11 +162,9 @@ class WorkRun {
   // command would get SIGPIPE, and all records would become dead letters.
   bool CheckOutput() {
     if (!session_.out().pipe_state().closed) return true;
-    Fail(WithExitCode(
-        MakeError(ErrorCode::kStorageError,
-                  "the reader of standard output has ended",
-                  "redirect the output to a file or program that accepts it"),
-        static_cast<int>(ExitCode::kRefused)));
+    Fail(absl::CancelledError(
+        "the reader of standard output has ended; the other records stay in "
+        "the queue"));
     return false;
   }
 
@@ -200,20 +205,31 @@ class WorkRun {
       Fail(queue.status());
     }
     if (!queue.ok()) return false;
-    bool finished = true;
-    for (const v1::QueueProgress& one : queue->partitions()) {
-      if (one.has_error() || one.has_obstacle()) {
-        Warn(WithPrefix(
-            FromProto(one.has_error() ? one.error() : one.obstacle()),
-            PartitionLabel({one.topic(), one.partition()})));
-      }
-      finished = finished && !one.has_error() &&
+    const bool finished = std::all_of(
+        queue->partitions().begin(), queue->partitions().end(),
+        [](const v1::QueueProgress& one) {
+          return !one.has_error() &&
                  one.backlog() + one.leased() + one.delayed() + one.dead() == 0;
+        });
+    for (const v1::QueueProgress& one : queue->partitions()) {
+      if (!one.has_error() && !one.has_obstacle()) continue;
+      const absl::Status obstacle =
+          WithPrefix(FromProto(one.has_error() ? one.error() : one.obstacle()),
+                     PartitionLabel({one.topic(), one.partition()}));
+      if (finished) {
+        session_.WarnOnce(Visible(
+            absl::StrCat("records may remain in ", obstacle.message())));
+      } else {
+        Warn(obstacle);
+      }
     }
     return finished;
   }
 
   void Warn(const absl::Status& status) {
+    // A refusal lasts, and another warning must not suppress it.
+    if (client::IsAccessRefusal(status))
+      return session_.WarnOnce(Visible(std::string(status.message())));
     {
       const absl::Duration now = session_.clock().Monotonic();
       const absl::MutexLock lock(&mutex_);
@@ -317,6 +333,9 @@ Command QueueWork() {
        .value = "TIME",
        .help = "When records return after a crash; default: as in the queue.",
        .set = SetQueueTime(&flags->lease, client::kQueueLeaseMin)},
+      {.names = "--no-isolation",
+       .help = "Do not run the last delivery of a record alone.",
+       .set = SetSwitch(&flags->no_isolation)},
       {.names = "--name",
        .value = "TEXT",
        .help = "The worker's name in `queue describe`; default HOST:PID.",
@@ -328,7 +347,9 @@ Command QueueWork() {
                         .set = AddText(&flags->command),
                         .completes = CompletionKind::kFile,
                         .may_be_empty = true}};
-  command.run = [flags](Session& session) { return Work(session, *flags); };
+  command.run = [flags](Session& session) {
+    return WithReadRightHint(Work(session, *flags));
+  };
   return command;
 }
 

@@ -9,9 +9,12 @@
 #include <vector>
 
 #include "absl/strings/ascii.h"
+#include "absl/strings/match.h"
+#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
+#include "client/admin/group_admin.h"
 #include "client/admin/queue_admin.h"
 #include "client/queue/lease_table.h"
 #include "proto/types/error.h"
@@ -24,6 +27,7 @@
 #include "tools/cli/frame/outcomes.h"
 #include "tools/cli/frame/values.h"
 #include "tools/cli/queue/commands.h"
+#include "tools/cli/queue/dead_letters.h"
 #include "tools/cli/records/range_reader.h"
 
 namespace barnabas::cli {
@@ -31,6 +35,8 @@ namespace {
 
 constexpr char kDeadLetterKey[] = "errors.deadletterqueue.topic.name";
 constexpr char kCopyKey[] = "errors.deadletterqueue.copy.record.enable";
+constexpr char kBackoffKey[] = "queue.backoff.min.ms";
+constexpr char kBackoffMaxKey[] = "queue.backoff.max.ms";
 constexpr char kResetTargets[] = "--to start, end, N, @TIME or -1h";
 
 // The flags of `create` and `alter`.
@@ -88,11 +94,11 @@ void AddSettingFlags(Definition* flags, std::vector<Flag>* table) {
       {.names = "--backoff",
        .value = "TIME",
        .help = "Delay of the first retry, which then doubles; at first 1s.",
-       .set = time("queue.backoff.min.ms", absl::ZeroDuration())},
+       .set = time(kBackoffKey, absl::ZeroDuration())},
       {.names = "--backoff-max",
        .value = "TIME",
        .help = "Longest delay of a retry; at first 10m.",
-       .set = time("queue.backoff.max.ms", absl::ZeroDuration())},
+       .set = time(kBackoffMaxKey, absl::ZeroDuration())},
       {.names = "--dead-letter-topic",
        .value = "TOPIC",
        .help = "It is created if it does not exist; at first dlq.QUEUE.",
@@ -184,7 +190,132 @@ std::string FirstDifference(const Definition& flags,
   return "";
 }
 
+// The broker accepts a maximum below the minimum, and ignores it. `present` is
+// null for a new queue.
+absl::Status CheckBackoff(const Definition& flags,
+                          const v1::DescribeQueueResponse* present) {
+  if (!flags.settings.contains(kBackoffKey) &&
+      !flags.settings.contains(kBackoffMaxKey))
+    return absl::OkStatus();
+  const auto value = [&](const char* key, const char* at_first,
+                         const char* unset) -> std::string {
+    if (flags.settings.contains(key))
+      return flags.settings.at(key).value_or(unset);
+    return present != nullptr && present->settings().count(key) > 0
+               ? present->settings().at(key)
+               : at_first;
+  };
+  int64_t min = 0;
+  int64_t max = 0;
+  // The broker reports values that are no numbers.
+  if (!absl::SimpleAtoi(value(kBackoffKey, "1000", "0"), &min) ||
+      !absl::SimpleAtoi(value(kBackoffMaxKey, "600000", "600000"), &max) ||
+      min <= max)
+    return absl::OkStatus();
+  return UsageError(
+      absl::StrCat("the back-off of ",
+                   absl::FormatDuration(absl::Milliseconds(min)),
+                   " exceeds its maximum of ",
+                   absl::FormatDuration(absl::Milliseconds(max))),
+      "give --backoff and a --backoff-max that is at least as long");
+}
+
+// A queue that a share consumer has created has Kafka's defaults, and creating
+// it again does not change them.
+void WarnOfKafkaDefaults(const Session& session, const Definition& flags,
+                         const v1::DescribeQueueResponse& present) {
+  std::vector<std::string> effects;
+  std::string changes;
+  const auto check = [&](const char* key, const char* kafka, const char* effect,
+                         const char* change) {
+    const auto found = present.settings().find(key);
+    if (flags.settings.contains(key) || found == present.settings().end() ||
+        found->second != kafka)
+      return;
+    effects.emplace_back(effect);
+    absl::StrAppend(&changes, " ", change);
+  };
+  check(kDeadLetterKey, "", "has no dead-letter topic that you may see",
+        "--dead-letter-topic dlq.QUEUE");
+  check(kBackoffKey, "0", "has no back-off", "--backoff 1s");
+  check("share.isolation.level", "read_uncommitted", "delivers aborted records",
+        "-c share.isolation.level=read_committed");
+  check("share.auto.offset.reset", "latest",
+        "began at the end of its topics (see `queue reset`)",
+        "-c share.auto.offset.reset=earliest");
+  if (effects.empty()) return;
+  session.WarnDespiteQuiet(absl::StrCat(
+      "unlike a new queue, the existing one ", absl::StrJoin(effects, ", "),
+      "; to change that: barnabas queue alter QUEUE", changes));
+}
+
+// Keeps the redrives of a new queue from the letters of a deleted queue with
+// its name. `letters` is the extent of the dead-letter topic.
+absl::Status PassOldLetters(Session& session, const std::string& queue,
+                            const absl::StatusOr<TopicExtent>& letters) {
+  if (CodeOf(letters.status()) == ErrorCode::kUnknownTopic)
+    return absl::OkStatus();
+  RETURN_IF_ERROR(letters.status());
+  std::map<client::ConsumerPartition, int64_t> ends;
+  for (const auto& [partition, range] : letters->ranges) {
+    if (range.end > 0) ends[partition] = range.end;
+  }
+  if (!ends.empty()) {
+    ASSIGN_OR_RETURN(const auto options, ClientOptionsFor(session));
+    ASSIGN_OR_RETURN(const auto groups, client::GroupAdmin::Create(options));
+    RETURN_IF_ERROR(StoreRedrivePositions(*groups, queue, letters->id, ends));
+  }
+  return letters->CheckComplete();
+}
+
+absl::StatusOr<v1::CreateQueueResponse> CreateNewQueue(
+    Session& session, client::QueueAdmin& queues, const Definition& flags) {
+  ASSIGN_OR_RETURN(const auto admin, Connect(session));
+  const std::string expected =
+      flags.settings.contains(kDeadLetterKey)
+          ? flags.settings.at(kDeadLetterKey).value_or("")
+          : "dlq." + flags.queue;
+  // The end is read first, so that it is before all letters of the new queue.
+  absl::StatusOr<TopicExtent> letters = TopicExtent();
+  if (!expected.empty()) letters = ExtentOf(*admin, expected);
+  ASSIGN_OR_RETURN(auto reply, queues.CreateQueue(CreationOf(flags)));
+  const std::string& topic = reply.dead_letter_topic();
+  if (topic.empty()) return reply;
+  if (topic != expected) letters = ExtentOf(*admin, topic);
+  const absl::Status passed = PassOldLetters(session, flags.queue, letters);
+  if (!passed.ok()) {
+    session.WarnDespiteQuiet(Visible(absl::StrCat(
+        "a redrive may take earlier records of ", topic,
+        " for letters of this queue, because the group ",
+        RedriveGroupOf(flags.queue), " was not set to their end: ",
+        passed.message(), "; run: barnabas group seek QUEUE.redrive --topics ",
+        topic, " --to end")));
+  }
+  return reply;
+}
+
+// The hints of the broker name settings, and this command has flags for them.
+absl::Status WithCreationHint(const absl::Status& status) {
+  const std::string hint = HintOf(status);
+  if (absl::StartsWith(hint, "barnabas config describe group/"))
+    return WithHint(status, "barnabas queue create --help");
+  if (absl::EndsWith(hint, kDeadLetterKey)) {
+    return WithHint(status,
+                    "name another topic with --dead-letter-topic, or add "
+                    "--no-dead-letter-topic");
+  }
+  return WithReadRightHint(status);
+}
+
 absl::Status CreateQueue(Session& session, const Definition& flags) {
+  if (const std::string suffix = RedriveGroupOf("");
+      flags.queue.ends_with(suffix)) {
+    return UsageError(
+        absl::StrCat("the name of a queue cannot end with ", suffix,
+                     ", because the group QUEUE", suffix,
+                     " stores the position of a queue's redrives"),
+        "choose another name");
+  }
   if (flags.topics.empty())
     return UsageError("--topic is missing", "name the topics of the queue");
   const v1::CreateQueueRequest request = CreationOf(flags);
@@ -194,6 +325,7 @@ absl::Status CreateQueue(Session& session, const Definition& flags) {
   const auto present = LookUpQueue(*queues, flags.queue);
   if (CodeOf(present.status()) != ErrorCode::kUnknownQueue)
     RETURN_IF_ERROR(present.status());
+  RETURN_IF_ERROR(CheckBackoff(flags, present.ok() ? &*present : nullptr));
   // The call would change the queue, which may belong to somebody else.
   const std::string lacks =
       present.ok() ? FirstDifference(flags, *present) : "";
@@ -211,9 +343,12 @@ absl::Status CreateQueue(Session& session, const Definition& flags) {
   } else if (session.dry_run()) {
     RETURN_IF_ERROR(CheckDefinition(session, flags));
     reply.set_created(!present.ok());
-  } else {
+  } else if (present.ok()) {
     ASSIGN_OR_RETURN(reply, queues->CreateQueue(request));
+  } else {
+    ASSIGN_OR_RETURN(reply, CreateNewQueue(session, *queues, flags));
   }
+  if (present.ok()) WarnOfKafkaDefaults(session, flags, *present);
   std::string message = reply.created() ? "created" : "already exists";
   if (!reply.dead_letter_topic().empty())
     absl::StrAppend(&message, "; dead letters go to ",
@@ -228,6 +363,7 @@ absl::Status AlterQueue(Session& session, Definition flags) {
     return PrintQueueOutcome(session, flags.queue, "not sent", Tree::Object());
   ASSIGN_OR_RETURN(const auto queues, ConnectQueues(session));
   ASSIGN_OR_RETURN(const auto present, LookUpQueue(*queues, flags.queue));
+  RETURN_IF_ERROR(CheckBackoff(flags, &present));
   const auto target = flags.settings.find(kDeadLetterKey);
   const bool names_topic =
       target != flags.settings.end() && !target->second.value_or("").empty();
@@ -403,11 +539,12 @@ Command QueueCreate() {
                     .hidden_names = "--topics",
                     .completes = CompletionKind::kTopic}};
   AddSettingFlags(flags.get(), &command.flags);
-  command.arguments = {{.name = "QUEUE",
-                        .help = "A name that no group has.",
-                        .set = SetName(&flags->queue)}};
+  command.arguments = {
+      {.name = "QUEUE",
+       .help = "A name that no group has, not ending in .redrive.",
+       .set = SetName(&flags->queue)}};
   command.run = [flags](Session& session) {
-    return CreateQueue(session, *flags);
+    return WithCreationHint(CreateQueue(session, *flags));
   };
   return command;
 }
