@@ -178,12 +178,11 @@ class Round:
             if self._stopping.wait(TICK_S):
                 return
 
-    def await_progress(self, only_native=False):
+    def await_progress(self):
         """Waits for new settlements of each client in both queues."""
         def has_risen(work, before):
             return all(count >= before[name] + SETTLEMENTS
-                       for name, count in work.progress().items()
-                       if name.endswith(NATIVE) or not only_native)
+                       for name, count in work.progress().items())
 
         for work, before in [(each, each.progress()) for each in self.queues]:
             work.wait_for(f'more than {before}',
@@ -275,11 +274,6 @@ class NodeFaults(Faults):
     def __init__(self, shared, role, nodes, choice):
         super().__init__(shared.cluster, role, nodes, choice)
         self._shared = shared
-        self._is_cut = False
-
-    def _cut(self, links):
-        self._is_cut = True
-        super()._cut(links)
 
     def _await_reaction(self):
         if self.role == 'all':
@@ -290,8 +284,7 @@ class NodeFaults(Faults):
             self.role).get('leader') in set(BROKERS) - set(self.nodes),
             PATIENCE)
         before = self._dead_letters()
-        # Kafka's clients stay with a broker that is cut off, if they reach it.
-        self._shared.await_progress(only_native=self._is_cut)
+        self._shared.await_progress()
         self._shared.jobs.wait_for('a dead letter meanwhile',
                                    lambda: self._dead_letters() > before)
 

@@ -159,6 +159,8 @@ class ShareCall : public std::enable_shared_from_this<ShareCall> {
   kafka::Error ErrorOf(const image::ClusterImage& image,
                        const TopicPartition& key,
                        const absl::Status& status) const;
+  // Whether a partition has failed whose leader has probably been replaced.
+  bool IsCutOff() const;
   void AnswerFetch();
   void AnswerAcknowledge();
   // Adds an entry for the partition, with its leader if `error` is a
@@ -328,9 +330,20 @@ auto& ShareCall::AddEntry(const image::ClusterImage& image,
   return entry;
 }
 
+bool ShareCall::IsCutOff() const {
+  for (const auto& [key, part] : parts_) {
+    if (!absl::IsUnavailable(part.fetched)) continue;
+    const auto partition = call_->context().table->Find(key);
+    if (partition != nullptr && partition->IsCutOff()) return true;
+  }
+  return false;
+}
+
 void ShareCall::AnswerFetch() {
   const image::ClusterImage image = Image();
   TakeAcquired(image);
+  // Clients would ask this broker for the leader, and get its old answer.
+  if (IsCutOff()) return call_->Close("this broker reaches no other node");
   kafka::ShareFetchResponse response{.acquisition_lock_timeout_ms =
                                          acquired_.lease_ms};
   for (const auto& [key, part] : parts_) {
