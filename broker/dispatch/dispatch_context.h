@@ -67,7 +67,7 @@ class DispatchContext {
 
   // As PeerRouter::CallSubject. `done` runs on `loop`.
   template <typename Answer>
-  void Call(SubjectCall call, absl::Duration timeout, env::EventLoop* loop,
+  void Call(SubjectCall&& call, absl::Duration timeout, env::EventLoop* loop,
             std::function<void(absl::StatusOr<Answer>)> done) const {
     peers_->CallSubject(
         std::move(call), timeout,

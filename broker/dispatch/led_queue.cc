@@ -233,7 +233,7 @@ void LedQueue::Acquire(BatchRequest request,
 void LedQueue::Acknowledge(queue::SessionId session,
                            const TopicPartition& partition,
                            std::vector<Acknowledgement> ranges,
-                           LedPartition::Done done) {
+                           const LedPartition::Done& done) {
   WithPartition(
       partition,
       [session, ranges = std::move(ranges), done](LedPartition& led) {

@@ -41,7 +41,7 @@ class LedQueue : public std::enable_shared_from_this<LedQueue> {
   void Acquire(BatchRequest request, std::function<void(AcquiredBatches)> done);
   void Acknowledge(queue::SessionId session, const TopicPartition& partition,
                    std::vector<Acknowledgement> ranges,
-                   LedPartition::Done done);
+                   const LedPartition::Done& done);
   void EndWait(queue::SessionId session);
   void CloseSession(queue::SessionId session);
 

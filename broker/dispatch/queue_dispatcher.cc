@@ -104,8 +104,7 @@ void QueueDispatcher::Acknowledge(std::string queue, queue::SessionId session,
   loop->PostAlways([this, queue = std::move(queue), session, partition,
                     ranges = std::move(ranges),
                     done = std::move(done)]() mutable {
-    Use(queue)->Acknowledge(session, partition, std::move(ranges),
-                            std::move(done));
+    Use(queue)->Acknowledge(session, partition, std::move(ranges), done);
   });
 }
 

@@ -65,7 +65,7 @@ void QueueRouter::DropWhenIdle(const std::string& queue) {
 
 void QueueRouter::Begin(const access::Caller* caller, v1::Operation operation,
                         const std::string& queue, Work work,
-                        std::function<void(absl::Status)> fail) {
+                        const std::function<void(absl::Status)>& fail) {
   const image::ClusterImage image = context_.broker().table->image();
   absl::Status valid = CheckQueuesSupported(image);
   valid.Update(group::CheckQueueName(queue));
@@ -88,7 +88,7 @@ void QueueRouter::Route(v1::Operation operation, Call call) {
       shared->done);
 }
 
-std::function<void()> QueueRouter::Receive(access::Caller caller,
+std::function<void()> QueueRouter::Receive(const access::Caller& caller,
                                            v1::ReceiveRequest request,
                                            absl::Duration deadline,
                                            Done<v1::ReceiveResponse> done) {
@@ -153,9 +153,12 @@ void QueueRouter::Delete(access::Caller caller, v1::DeleteQueueRequest request,
 
 void QueueRouter::CallCoordinator(CoordinatorCall call, absl::Duration deadline,
                                   Done<CoordinatorAnswer> done) {
+  const std::string name = call.queue();
+  const std::function<void(absl::Status)> fail = done;
   Begin(
-      nullptr, v1::OPERATION_UNSPECIFIED, call.queue(),
-      [call, deadline, done](const std::shared_ptr<RoutedQueue>& queue) {
+      nullptr, v1::OPERATION_UNSPECIFIED, name,
+      [call = std::move(call), deadline,
+       done = std::move(done)](const std::shared_ptr<RoutedQueue>& queue) {
         const auto& names = call.remove().names();
         queue->CallCoordinator(
             call, deadline,
@@ -166,7 +169,7 @@ void QueueRouter::CallCoordinator(CoordinatorCall call, absl::Duration deadline,
               ForgetProgress(queue, removed, [done, answer] { done(answer); });
             });
       },
-      done);
+      fail);
 }
 
 void QueueRouter::ListAt(const TopicPartition& coordinator,

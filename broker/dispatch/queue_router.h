@@ -41,7 +41,7 @@ class QueueRouter {
 
   // Returns a function that cancels the call. A cancelled call returns the
   // records that it has got.
-  std::function<void()> Receive(access::Caller caller,
+  std::function<void()> Receive(const access::Caller& caller,
                                 v1::ReceiveRequest request,
                                 absl::Duration deadline,
                                 Done<v1::ReceiveResponse> done);
@@ -82,7 +82,7 @@ class QueueRouter {
   // the caller lacks `operation` on it. `caller` is null for no check.
   void Begin(const access::Caller* caller, v1::Operation operation,
              const std::string& queue, Work work,
-             std::function<void(absl::Status)> fail);
+             const std::function<void(absl::Status)>& fail);
   // Adds the next page of every coordinator to a listing.
   void ListPage(const std::shared_ptr<Listing>& listing) const;
   // For the calls of routed_calls.h.

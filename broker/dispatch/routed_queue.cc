@@ -104,9 +104,11 @@ void RoutedQueue::CallLeader(LeaderCall call, absl::Duration deadline,
     return send(std::move(done));
   // The first attempt on this broker needs neither encoding nor another loop.
   dispatcher_->Serve(
-      *shared, [loop = loop_, send, once,
+      *shared, [loop = loop_, send, once, deadline,
                 done = std::move(done)](absl::StatusOr<LeaderAnswer> answer) {
-        if (!once && absl::IsUnavailable(answer.status())) return send(done);
+        if (!once && absl::IsUnavailable(answer.status()) &&
+            loop->clock().Monotonic() < deadline)
+          return send(done);
         loop->PostAlways([done, answer = std::move(answer)]() mutable {
           done(std::move(answer));
         });

@@ -91,7 +91,7 @@ class QueuePartitionTest : public testing::Test {
   bool IsFinished(int64_t offset) { return At(offset).deliveries == -1; }
 
   // `ends` has the end offset of each leader epoch of a log.
-  static auto EpochsOf(std::map<int32_t, int64_t> ends) {
+  static auto EpochsOf(const std::map<int32_t, int64_t>& ends) {
     return [ends](LeaderEpoch epoch)
                -> std::optional<std::pair<LeaderEpoch, Offset>> {
       auto after = ends.upper_bound(epoch.value());
