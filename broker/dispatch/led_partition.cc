@@ -73,7 +73,6 @@ void LedPartition::Load() {
   load.set_partition(partition_->key().partition.value());
   load.set_leader_epoch(epoch_.value());
   sent_at_ = context_->Monotonic();
-  AskFollowers();
   context_->CallCoordinator(call, kCoordinatorPatience,
                             [weak = weak_from_this()](const auto& answer) {
                               if (const auto self = weak.lock())
@@ -115,10 +114,6 @@ absl::Status LedPartition::Restore(const CoordinatorAnswer& answer) {
   RETURN_IF_ERROR(progress_.Load(answer, context_->Now()));
   if (!answer.progress().has_end()) {
     ASSIGN_OR_RETURN(const Offset start, FindStart(answer.is_new_partition()));
-    CheckLogStart(image, positions.log_start);
-    if (start <= positions.log_start && removed_end_ < positions.log_start &&
-        start < positions.high_watermark)
-      return UnconfirmedStart(positions.log_start);
     progress_.Reset(start);
     return absl::OkStatus();
   }

@@ -356,7 +356,8 @@ _QUEUES = [
          Scene.rewind_queue),
     Case('Settle', 'read queue, read topic', lambda s: {
         'queue': s.queue, 'settlements': [
-            {'token': s.token, 'action': 'SETTLE_ACTION_ACCEPT'}]}, Scene.lease),
+            {'token': s.token, 'action': 'SETTLE_ACTION_ACCEPT'}]},
+         Scene.lease),
     Case('CreateQueue', 'read queue, read topic',
          lambda s: {'queue': s.queue, 'topics': [s.topic]}),
     Case('CreateQueue', 'read queue, alter_configs queue', lambda s: {

@@ -235,8 +235,8 @@ class Scene:
                 [(log.log_start, log.log_end) for log in logs],
                 call('DescribeGroup', group=self.group).group_epoch,
                 call('GetOffsets', group=self.group),
-                [(part.start_offset, part.next_offset, part.accepted)
-                 for part in call('DescribeQueue', queue=self.queue).partitions],
+                [(part.start_offset, part.next_offset, part.accepted) for part
+                 in call('DescribeQueue', queue=self.queue).partitions],
                 call('DescribeTransaction', transactional_id=self.id),
                 [self.cluster.admin(node).call('GetLogLevels')
                  for node in (HOME, OTHER, CONTROLLER)]]

@@ -86,7 +86,8 @@ class QueuesTest(unittest.TestCase):
             reply = self.client.attempt('Receive', queue=self.name,
                                         records_max=count, **fields)
             self.assertIsNotNone(reply.message, reply)
-            return reply if reply.message.deliveries or not reply.errors else None
+            is_result = reply.message.deliveries or not reply.errors
+            return reply if is_result else None
         return wait_for('Receive', attempt).message.deliveries
 
     def settle(self, deliveries, action, **fields):
@@ -138,7 +139,8 @@ class QueuesTest(unittest.TestCase):
         for result, text in zip(results.results, (
                 'another queue', 'not valid', 'has ended'), strict=True):
             self.assertIn(text, result.error.message)
-        self.assertEqual((1, 2), (self.progress().leased, latest.delivery_count))
+        self.assertEqual((1, 2),
+                         (self.progress().leased, latest.delivery_count))
 
     def test_waiting_calls_get_one_record_each(self):
         self.create()
@@ -148,7 +150,8 @@ class QueuesTest(unittest.TestCase):
         for _ in range(6):
             self.produce(b'a', b'b', b'c')
         self.assertEqual(list(range(18)), sorted(
-            call.result().message.deliveries[0].record.offset for call in calls))
+            call.result().message.deliveries[0].record.offset
+            for call in calls))
 
     def test_a_cancelled_call_takes_no_record(self):
         self.create()
@@ -191,9 +194,9 @@ class QueuesTest(unittest.TestCase):
                 self.batch([value]) | {'producer': producer}])
             self.assertEqual([], offsets_of(self.receive()))
             self.assertIn('open transaction', self.progress().obstacle.message)
-            self.client.call('EndTransaction', commit=commit, await_visible=True,
-                             transaction={'transactional_id': self.name,
-                                          **producer})
+            self.client.call(
+                'EndTransaction', commit=commit, await_visible=True,
+                transaction={'transactional_id': self.name, **producer})
         got = self.receive(wait_ms=20_000)
         self.assertEqual([b'committed'], [each.record.value for each in got])
         self.settle(got, 'ACCEPT')
@@ -256,7 +259,8 @@ class QueuesTest(unittest.TestCase):
         self.assertTrue(reply.message.results[0].already_unfinished)
 
     def test_compacted_records_are_finished(self):
-        self.change(f'config set topic/{self.name} cleanup.policy=compact --yes')
+        self.change(f'config set topic/{self.name} cleanup.policy=compact '
+                    '--yes')
         self.create()
         self.produce(b'1', b'2', keys=[b'a', b'b'])
         self.settle(self.receive(), 'RELEASE')
@@ -340,15 +344,16 @@ class RestartTest(unittest.TestCase):
             for each in brokers.values()))
         run('barnabas config set topic/jobs retention.ms=-1 && '
             'barnabas dev stop && barnabas dev start && '
-            'echo 4 | barnabas produce jobs && '
             'barnabas queue create q --topic jobs')
-        self.assertEqual('4', run(
-            'barnabas queue work q -e -- cat').stdout.strip())
+        wait_for('the refusal', lambda: brokers[100].attempt(
+            'Requeue', queue='q', topic={'name': 'jobs'},
+            offsets=[0]).errors == {'OFFSET_OUT_OF_RANGE'})
 
     def read_first(self, broker):
-        with broker.open('FetchStream', {'open': {'credit_bytes': 1024}}, {
-                'add': {'session': 1, 'topic': {'name': 'jobs'},
-                        'begin': {'offset': 0}, 'any_replica': True}}) as stream:
+        session = {'session': 1, 'topic': {'name': 'jobs'},
+                   'begin': {'offset': 0}, 'any_replica': True}
+        with broker.open('FetchStream', {'open': {'credit_bytes': 1024}},
+                         {'add': session}) as stream:
             stream.send(add={'session': 2, 'topic': {'name': 'none'}})
             return stream.read()
 
