@@ -154,14 +154,20 @@ class QueueCreation : public std::enable_shared_from_this<QueueCreation> {
       setting.set_key(key);
       setting.set_value(value);
     }
-    RETURN_IF_ERROR(config::ValidateChanges({image::ConfigScope::kGroup, name},
-                                            own, change.settings(),
-                                            /*as_kafka=*/false)
-                        .status());
     const auto named = values.find(queue::kDeadLetterTopicKey);
     letters_ = named != values.end()
                    ? named->second
                    : queue::SettingsOf(present, name).dead_letter_topic;
+    // The name may be the default, so its error needs a hint of its own.
+    RETURN_IF_ERROR(
+        config::CanonicalValue(*config::FindSetting(image::ConfigScope::kGroup,
+                                                    queue::kDeadLetterTopicKey),
+                               letters_)
+            .status());
+    RETURN_IF_ERROR(config::ValidateChanges({image::ConfigScope::kGroup, name},
+                                            own, change.settings(),
+                                            /*as_kafka=*/false)
+                        .status());
     if (topics_.contains(letters_)) return queue::ReadsOwnDeadLetters(letters_);
     // The controller checks these too, but only after it has created the topic.
     if (!values.empty()) {

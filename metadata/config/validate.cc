@@ -16,6 +16,7 @@
 #include "metadata/image/scope_name.h"
 #include "proto/types/error.h"
 #include "proto/types/error_proto.h"
+#include "proto/types/limits.h"
 #include "proto/types/schema_names.h"
 #include "proto/types/status_macros.h"
 #include "proto/types/text.h"
@@ -105,6 +106,14 @@ bool IsReplicaList(std::string_view text) {
     }
   }
   return true;
+}
+
+bool MayNameTopic(std::string_view text) {
+  return text.size() <= kTopicNameLengthMax &&
+         std::all_of(text.begin(), text.end(), [](char each) {
+           return absl::ascii_isalnum(each) || each == '.' || each == '_' ||
+                  each == '-';
+         });
 }
 
 absl::Status CheckSubjects(const Setting& setting, std::string_view text) {
@@ -265,6 +274,16 @@ absl::StatusOr<std::string> CanonicalValue(const Setting& setting,
   }
   if (setting.key == "schema.subjects")
     RETURN_IF_ERROR(CheckSubjects(setting, text));
+  if (setting.key == "errors.deadletterqueue.topic.name" &&
+      !MayNameTopic(text)) {
+    return WithHint(
+        Fault(absl::StrCat("the dead-letter topic \"", AsAbsl(text),
+                           "\" has more than ", kTopicNameLengthMax,
+                           " bytes, or others than letters, digits, '.', '_' "
+                           "and '-'"),
+              SettingDetail{setting.key, std::string(text), ""}),
+        "name another one in " + setting.key);
+  }
   if (setting.key == kStartRuleKey && !ParseStartRule(text).has_value()) {
     return Fault(absl::StrCat("setting \"", setting.key, "\": \"", AsAbsl(text),
                               "\" is not earliest, latest, or by_duration: "
