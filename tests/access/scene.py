@@ -226,6 +226,13 @@ class Scene:
         self.admin.call('CommitOffsets', group=self.group,
                         offsets=[{'topic': self.topic}, {'topic': HIDDEN}])
 
+    def _queue_partitions(self):
+        # The description names an open transaction as an obstacle.
+        def attempt():
+            reply = self.admin.attempt('DescribeQueue', queue=self.queue)
+            return reply.errors <= {'TRANSACTION_BUSY'} and reply
+        return wait_for('the queue', attempt).message.partitions
+
     def state(self):
         """Returns what a refused call must not change."""
         call = self.admin.call
@@ -235,8 +242,8 @@ class Scene:
                 [(log.log_start, log.log_end) for log in logs],
                 call('DescribeGroup', group=self.group).group_epoch,
                 call('GetOffsets', group=self.group),
-                [(part.start_offset, part.next_offset, part.accepted) for part
-                 in call('DescribeQueue', queue=self.queue).partitions],
+                [(part.start_offset, part.next_offset, part.accepted)
+                 for part in self._queue_partitions()],
                 call('DescribeTransaction', transactional_id=self.id),
                 [self.cluster.admin(node).call('GetLogLevels')
                  for node in (HOME, OTHER, CONTROLLER)]]
