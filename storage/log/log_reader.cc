@@ -123,7 +123,7 @@ absl::StatusOr<RangeOutcome> LogReader::ReadRange(
   end = std::min(end, snapshot_.end);
   if (from >= end) return RangeOutcome{{{}, from}};
   const SegmentList& segments = *snapshot_.segments;
-  if (cursor == nullptr || cursor->next != from)
+  if (cursor == nullptr || cursor->next != from || !PlaceAt(*cursor))
     DistrustUnlessCached(*segments[FindSegment(segments, from)], from);
   ASSIGN_OR_RETURN(const Place place, PlaceOf(from, cursor));
   const Segment& segment = *place.segment;

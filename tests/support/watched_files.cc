@@ -19,6 +19,9 @@ class WatchedFile final : public env::File {
                                 char* buffer) const override {
     return beneath_->ReadAt(position, size, buffer);
   }
+  bool IsCached(int64_t position, int64_t size) const override {
+    return beneath_->IsCached(position, size);
+  }
   absl::Status WriteAt(int64_t position,
                        absl::Span<const std::string_view> parts) override {
     return Notify(beneath_->WriteAt(position, parts), FileAction::kWrite);

@@ -11,6 +11,7 @@
 #include "storage/log/trusted_bytes.h"
 #include "tests/storage/log/log_fixture.h"
 #include "tests/support/matchers.h"
+#include "tests/support/watched_files.h"
 
 namespace barnabas::log {
 namespace {
@@ -44,6 +45,17 @@ class ReadRangeTest : public testing::Test {
     return options_.directory + "/00000000000000000000.log";
   }
 
+  bool EvictFirstSegment() {
+    const auto file =
+        files_.Open(FirstSegment(), env::OpenMode::kReadWrite).value();
+    EXPECT_OK(file->Sync());
+    EXPECT_OK(file->WithDescriptor([](int descriptor) {
+      EXPECT_EQ(posix_fadvise(descriptor, 0, 0, POSIX_FADV_DONTNEED), 0);
+      return absl::OkStatus();
+    }));
+    return !file->IsCached(0, 1);
+  }
+
   void Reopen() {
     ASSERT_OK(log_->Close());
     options_.clean = true;
@@ -69,6 +81,8 @@ class ReadRangeTest : public testing::Test {
 
   support::FakeClock clock_;
   env::PosixFileSystem files_;
+  // Its reads report no misses, like those of a very fast disk.
+  support::WatchedFiles fast_disk_{&files_, nullptr};
   PartitionLog::Options options_ = OptionsOn(&files_, &clock_);
   std::unique_ptr<PartitionLog> log_;
   ReadCursor cursor_;
@@ -132,19 +146,23 @@ TEST_F(ReadRangeTest, StopsTrustingASegmentInWhichACheckFindsDamage) {
 }
 
 TEST_F(ReadRangeTest, ChecksWrittenBatchesThatComeFromTheDisk) {
-  const auto file =
-      files_.Open(FirstSegment(), env::OpenMode::kReadWrite).value();
-  ASSERT_OK(file->Sync());
-  ASSERT_OK(file->WithDescriptor([](int descriptor) {
-    EXPECT_EQ(posix_fadvise(descriptor, 0, 0, POSIX_FADV_DONTNEED), 0);
-    return absl::OkStatus();
-  }));
-  if (file->IsCached(0, 1))
+  if (!EvictFirstSegment())
     GTEST_SKIP() << "this file system keeps its files in memory";
   ASSERT_OK_AND_ASSIGN(const RangeOutcome first, Read(Offset(0), 1000));
   EXPECT_FALSE(first.range.has_value());
   // The first read has brought these batches into the page cache too.
   EXPECT_FALSE(Read(first.next_offset, 1000)->range.has_value());
+}
+
+TEST_F(ReadRangeTest, ANewCursorNoticesAnEvictionOnAFastDisk) {
+  options_.files = &fast_disk_;
+  Reopen();
+  ASSERT_OK(Read(Offset(0), 1000));
+  ASSERT_TRUE(Read(Offset(0), 1000)->range.has_value());
+  if (!EvictFirstSegment())
+    GTEST_SKIP() << "this file system keeps its files in memory";
+  cursor_ = {.next = Offset(0)};
+  EXPECT_FALSE(Read(Offset(0), 1000)->range.has_value());
 }
 
 TEST_F(ReadRangeTest, ARangeOutlivesRetentionButNotTruncation) {
