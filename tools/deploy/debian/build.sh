@@ -30,10 +30,12 @@ put() {
 add_programs() {
   local name sources libraries=(/usr/bin/python3 -I "$here/../libraries.py")
   mkdir -p "$tree/usr/bin"
-  # The names of functions remain, for the trace of a crash.
+  # One name of each function remains, for the trace of a crash.
   for name in "$@"; do
-    "$strip" --strip-debug -R .comment --wildcard -N 'GCC_except_table*' \
-      -o "$tree/usr/bin/$name" "$input/$name"
+    "$DEB_HOST_MULTIARCH-nm" --defined-only "$input/$name" |
+      awk '$2 ~ /^[tTW]$/ && !seen[$1]++ { print $3 }' > functions
+    "$DEB_HOST_MULTIARCH-objcopy" --strip-all --keep-symbols=functions \
+      -R .comment "$input/$name" "$tree/usr/bin/$name"
   done
   put "usr/share/lintian/overrides/$package" < "$here/lintian-overrides"
   dpkg-shlibdeps --warnings=0 "-l$SYSROOT"{,/usr}"/lib/$DEB_HOST_MULTIARCH" \
