@@ -183,6 +183,29 @@ TEST_F(ShareTest, AMissingCoordinatorIsNoErrorOfAFetch) {
   EXPECT_EQ(OnlyPartition(TakeShareFetch()).error_code, Error::kNone);
 }
 
+// Another leader may have loaded the progress meanwhile.
+TEST_F(ShareTest, DeliveriesEndThreeSecondsAfterTheCoordinatorsLastAnswer) {
+  Ask(Fetch(0));
+  const TopicId offsets =
+      cluster_.builder().image().FindTopic(kOffsetsTopic)->id;
+  cluster_.builder().Add([&](internal::v1::ClusterRecord& record) {
+    auto& change = *record.mutable_partition_change();
+    change.set_topic_id(offsets.ToString());
+    change.set_partition(OffsetsPartitionOf("g").value());
+    change.set_leader(kNoBroker.value());
+  });
+  listener_.ApplyMetadata();
+  listener_.RunFor(absl::Seconds(2));
+  Append(BatchWith(1));
+  ASSERT_EQ(RangesOf(Ask(Fetch(1))), "0-0:1");
+  listener_.RunFor(absl::Milliseconds(700));
+  Append(BatchWith(1));
+  Begin(Fetch(2));
+  listener_.RunFor(absl::Seconds(2));
+  for (const auto& topic : TakeShareFetch().responses)
+    EXPECT_TRUE(topic.partitions.at(0).acquired_records.empty());
+}
+
 TEST_F(ShareTest, AFetchThatLosesItsRightReturnsItsRecords) {
   Begin(Fetch(0, 10'000));
   SetAuthorization(v1::AUTHORIZATION_MODE_ON);
