@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "broker/queue/queue_types.h"
 #include "proto/types/error.h"
 #include "proto/types/error_proto.h"
 #include "proto/types/limits.h"
@@ -260,6 +261,8 @@ GroupOffsets::Expiry GroupOffsets::Expire(int64_t time_ms, int64_t now_ms) {
   const bool recently_empty = !classic.protocol_type().empty() &&
                               classic.members().empty() &&
                               classic.changed_ms() > time_ms;
+  // Without its position, a redrive would repeat jobs that are finished.
+  const bool is_redrive = group_->name().ends_with(queue::kRedriveSuffix);
   Expiry expiry;
   table_->ForEach<OffsetValue>(
       KeyPrefix(RecordType::kOffset, group_->name()),
@@ -267,7 +270,7 @@ GroupOffsets::Expiry GroupOffsets::Expire(int64_t time_ms, int64_t now_ms) {
         const bool subscribed = group_->value().topics.contains(value.topic) ||
                                 group_->MayRead(value.topic) || recently_empty;
         if (image_->FindTopic(value.topic) != nullptr &&
-            (subscribed || value.commit_time_ms > time_ms ||
+            (subscribed || is_redrive || value.commit_time_ms > time_ms ||
              now_ms - value.commit_time_ms < value.retention_ms)) {
           ++expiry.kept;
         } else {

@@ -25,6 +25,9 @@ inline constexpr int32_t kWaitingCallsMax = 10'000;
 inline constexpr int32_t kShareSessionsMax = 10'000;
 // The rows in which the unfinished records of a partition are stored.
 inline constexpr int32_t kRows = 64;
+// The group with the name of a queue and this suffix stores which dead letters
+// were sent back.
+inline constexpr char kRedriveSuffix[] = ".redrive";
 
 // The records of one response share a lease. Its upper half is random, and
 // differs between the loads of a partition. 0 means none.

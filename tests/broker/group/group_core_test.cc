@@ -169,6 +169,18 @@ TEST_F(GroupCoreTest, G10OffsetsExpireOnlyAfterTheSubscriptionHasEnded) {
   EXPECT_EQ(StoredOffsets(), 0);
 }
 
+TEST_F(GroupCoreTest, ThePositionOfARedriveEndsOnlyWithItsTopic) {
+  FillAll(QueueCall<v1::CommitOffsetsRequest>(), 5).set_group("q.redrive");
+  RunRounds();
+  Pass(100);
+  EXPECT_FALSE(rows_.empty());
+  cluster_.Add([](auto& record) {
+    record.mutable_remove_topic()->set_topic_id(image::TestId(1).ToString());
+  });
+  Pass(100);
+  EXPECT_TRUE(rows_.empty());
+}
+
 TEST_F(GroupCoreTest, ATopicThatIsCreatedAgainHasNoOffsets) {
   FillAll(QueueCall<v1::CommitOffsetsRequest>(), 5);
   RunRounds();
