@@ -83,6 +83,13 @@ class QueueCreation : public std::enable_shared_from_this<QueueCreation> {
   void Plan(const absl::StatusOr<CoordinatorAnswer>& found) {
     const bool is_new = CodeOf(found.status()) == ErrorCode::kUnknownQueue;
     if (!found.ok() && !is_new) return done_(found.status());
+    if (is_new && request_.queue().ends_with(queue::kRedriveSuffix)) {
+      return done_(MakeError(
+          ErrorCode::kInvalidRequest,
+          "the name of a queue cannot end with .redrive, because the group "
+          "QUEUE.redrive stores the position of a queue's redrives",
+          "choose another name"));
+    }
     if (!is_new) {
       for (const auto& topic : found->value().topics())
         topics_.insert(topic.name());

@@ -145,6 +145,13 @@ int32_t LevelOfValue(const Setting& setting, const std::string& value) {
 }
 
 absl::Status UnknownKey(const SettingTarget& target, const std::string& key) {
+  if (target.scope == ConfigScope::kGroup &&
+      key == "share.assignment.interval.ms") {
+    return Fault(absl::StrCat("setting \"", key,
+                              "\" is not supported, because each member gets "
+                              "all partitions at once; remove it"),
+                 SettingDetail{key, "", ""});
+  }
   std::string nearest = NearestKey(target.scope, key);
   // The setting of a group and its default in the cluster have different keys.
   for (const Setting* setting : SettingsOf(ConfigScope::kGroup)) {
@@ -219,19 +226,21 @@ void CheckTogether(const image::SettingMap& after, bool checks_jitter,
   }
 }
 
-// Compares the two times of a group, or their defaults, if both are set.
-void CheckHeartbeats(const image::SettingMap& after, const std::string& prefix,
-                     std::vector<absl::Status>& faults) {
-  const std::string key = prefix + "consumer.heartbeat.interval.ms";
-  const std::string timeout_key = prefix + "consumer.session.timeout.ms";
-  const std::optional<int64_t> interval = NumberIn(after, key);
-  const std::optional<int64_t> timeout = NumberIn(after, timeout_key);
-  if (!interval.has_value() || !timeout.has_value() || *interval < *timeout)
+// If both times are set, the first must be below the second, or equal to it if
+// `may_equal`.
+void CheckOrder(const image::SettingMap& after, const std::string& key,
+                const std::string& upper_key, bool may_equal,
+                std::vector<absl::Status>& faults) {
+  const std::optional<int64_t> time = NumberIn(after, key);
+  const std::optional<int64_t> upper = NumberIn(after, upper_key);
+  if (!time.has_value() || !upper.has_value() || *time < *upper ||
+      (may_equal && *time == *upper))
     return;
   faults.push_back(
-      Fault(absl::StrCat("setting \"", key, "\": ", *interval, " is not below ",
-                         timeout_key, " ", *timeout),
-            SettingDetail{key, absl::StrCat(*interval), ""}));
+      Fault(absl::StrCat("setting \"", key, "\": ", *time,
+                         may_equal ? " exceeds " : " is not below ", upper_key,
+                         " ", *upper),
+            SettingDetail{key, absl::StrCat(*time), ""}));
 }
 
 // Combines several errors in one status, with the detail of the first.
@@ -342,8 +351,13 @@ absl::StatusOr<std::vector<SettingChange>> ValidateChanges(
                                            seen.contains("segment.jitter.ms"));
   if (target.scope == ConfigScope::kTopic)
     CheckTogether(after, checks_jitter, faults);
-  CheckHeartbeats(after, target.scope == ConfigScope::kCluster ? "group." : "",
-                  faults);
+  const std::string prefix =
+      target.scope == ConfigScope::kCluster ? "group." : "";
+  CheckOrder(after, prefix + "consumer.heartbeat.interval.ms",
+             prefix + "consumer.session.timeout.ms", /*may_equal=*/false,
+             faults);
+  CheckOrder(after, "queue.backoff.min.ms", "queue.backoff.max.ms",
+             /*may_equal=*/true, faults);
   if (!faults.empty()) return Join(target, faults);
   return changes;
 }

@@ -106,8 +106,9 @@ class QueueCommandsTest(unittest.TestCase):
         self.create(0)
         for words, code, text in (
                 ('create $N.redrive -t $N', 2, 'cannot end with'),
-                ('create new -t $N --backoff 20m', 2, 'maximum of 10m'),
-                ('alter $N --backoff-max 500ms', 2, 'back-off of 1s'),
+                ('create new -t $N --backoff 2m --backoff-max 1m', 1,
+                 'exceeds queue.backoff.max.ms'),
+                ('alter $N --backoff-max 500ms', 1, '1000 exceeds'),
                 ("create 'a b' -t $N", 1, '--dead-letter-topic'),
                 ('create new -t $N --order keys', 1, 'queue create --help'),
                 ('receive $N --wait 2m', 2, '--wait 60s'),

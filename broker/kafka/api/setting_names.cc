@@ -170,8 +170,9 @@ void SettingChanges::Set(std::string_view name, std::string_view value) {
               ? name
               : AsStd(absl::StripPrefix(AsAbsl(name), "log."))))
     return;
-  // It tunes Kafka's assignor of share groups. Queues need no assignor.
-  if (kind_ == v1::SCOPE_KIND_GROUP && name == "share.assignment.interval.ms")
+  // Members of a queue are assigned at once, which is what this value asks for.
+  if (kind_ == v1::SCOPE_KIND_GROUP && name == "share.assignment.interval.ms" &&
+      value == "0")
     return;
   if (const config::Setting* setting = FindKafkaSetting(kind_, name)) {
     changes_[setting->key] = config::PlainValueOf(*setting, value);

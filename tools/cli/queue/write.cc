@@ -10,7 +10,6 @@
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
-#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
@@ -190,36 +189,6 @@ std::string FirstDifference(const Definition& flags,
   return "";
 }
 
-// The broker accepts a maximum below the minimum, and ignores it. `present` is
-// null for a new queue.
-absl::Status CheckBackoff(const Definition& flags,
-                          const v1::DescribeQueueResponse* present) {
-  if (!flags.settings.contains(kBackoffKey) &&
-      !flags.settings.contains(kBackoffMaxKey))
-    return absl::OkStatus();
-  const auto value = [&](const char* key, const char* at_first,
-                         const char* unset) -> std::string {
-    if (flags.settings.contains(key))
-      return flags.settings.at(key).value_or(unset);
-    return present != nullptr && present->settings().count(key) > 0
-               ? present->settings().at(key)
-               : at_first;
-  };
-  int64_t min = 0;
-  int64_t max = 0;
-  // The broker reports values that are no numbers.
-  if (!absl::SimpleAtoi(value(kBackoffKey, "1000", "0"), &min) ||
-      !absl::SimpleAtoi(value(kBackoffMaxKey, "600000", "600000"), &max) ||
-      min <= max)
-    return absl::OkStatus();
-  return UsageError(
-      absl::StrCat("the back-off of ",
-                   absl::FormatDuration(absl::Milliseconds(min)),
-                   " exceeds its maximum of ",
-                   absl::FormatDuration(absl::Milliseconds(max))),
-      "give --backoff and a --backoff-max that is at least as long");
-}
-
 // A queue that a share consumer has created has Kafka's defaults, and creating
 // it again does not change them.
 void WarnOfKafkaDefaults(const Session& session, const Definition& flags,
@@ -325,7 +294,6 @@ absl::Status CreateQueue(Session& session, const Definition& flags) {
   const auto present = LookUpQueue(*queues, flags.queue);
   if (CodeOf(present.status()) != ErrorCode::kUnknownQueue)
     RETURN_IF_ERROR(present.status());
-  RETURN_IF_ERROR(CheckBackoff(flags, present.ok() ? &*present : nullptr));
   // The call would change the queue, which may belong to somebody else.
   const std::string lacks =
       present.ok() ? FirstDifference(flags, *present) : "";
@@ -363,7 +331,6 @@ absl::Status AlterQueue(Session& session, Definition flags) {
     return PrintQueueOutcome(session, flags.queue, "not sent", Tree::Object());
   ASSIGN_OR_RETURN(const auto queues, ConnectQueues(session));
   ASSIGN_OR_RETURN(const auto present, LookUpQueue(*queues, flags.queue));
-  RETURN_IF_ERROR(CheckBackoff(flags, &present));
   const auto target = flags.settings.find(kDeadLetterKey);
   const bool names_topic =
       target != flags.settings.end() && !target->second.value_or("").empty();
