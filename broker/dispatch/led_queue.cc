@@ -176,9 +176,11 @@ void LedQueue::Take(const LeaderCall& call, Demand demand, LeaderDone done) {
     answer->set_lease(grant.lease);
     answer->set_lease_ms(lease_ms);
     answer->set_queue_id(led.queue_id());
+    answer->set_last_delivery(answer->delivery_counts(0) >=
+                              led.progress().settings().deliveries_max);
     if (payer.has_value()) {
       Charge(broker, *payer, access::QuotaKind::kConsumerBytes,
-             static_cast<int64_t>(answer->records().ByteSizeLong()));
+             std::ssize(answer->records()));
     }
     return grant.lease;
   };

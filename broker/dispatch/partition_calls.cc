@@ -145,7 +145,8 @@ absl::Status ResetProgress(LedPartition& led,
 }
 
 // Returns whether the record was unfinished before.
-absl::StatusOr<bool> RequeueRecord(LedPartition& led, Offset offset) {
+absl::StatusOr<bool> RequeueRecord(LedPartition& led, Offset offset,
+                                   bool dry_run) {
   queue::QueuePartition& progress = led.progress();
   const queue::Unfinished* const present = progress.unfinished().Find(offset);
   if (present != nullptr && present->state != State::kDead) return true;
@@ -173,7 +174,7 @@ absl::StatusOr<bool> RequeueRecord(LedPartition& led, Offset offset) {
         absl::StrCat(led.Name(), " has too many unfinished records"),
         "let workers finish some, and try again");
   }
-  progress.Requeue(offset, led.reader().KeyOf(*record));
+  if (!dry_run) progress.Requeue(offset, led.reader().KeyOf(*record));
   return false;
 }
 
@@ -192,11 +193,12 @@ absl::Status ApplyPartitionCall(LedPartition& led, const LeaderCall& call,
   // A caller continues at the first error, and would repeat the later records.
   absl::StatusOr<bool> unfinished = false;
   for (const int64_t offset : call.requeue().offsets()) {
-    unfinished = unfinished.ok()
-                     ? RequeueRecord(led, Offset(offset))
-                     : MakeError(ErrorCode::kInvalidRequest,
-                                 "it was not attempted after an earlier error",
-                                 "repeat the call without the failed offset");
+    unfinished =
+        unfinished.ok()
+            ? RequeueRecord(led, Offset(offset), call.requeue().dry_run())
+            : MakeError(ErrorCode::kInvalidRequest,
+                        "it was not attempted after an earlier error",
+                        "repeat the call without the failed offset");
     v1::RequeueResult& result = *answer->mutable_requeued()->add_results();
     if (unfinished.ok()) {
       result.set_already_unfinished(*unfinished);

@@ -1,5 +1,8 @@
 #include "broker/dispatch/queue_reader.h"
 
+#include <google/protobuf/arena.h>
+#include <google/protobuf/io/coded_stream.h>
+
 #include <algorithm>
 #include <utility>
 
@@ -32,6 +35,23 @@ absl::Status NotReadable(Offset offset) {
 
 bool HasRecordsForQueue(const record::BatchHeader& header) {
   return !header.IsControl() && header.record_count > 0;
+}
+
+// Appends the record to the serialized RecordBatch of the answer. The record
+// must have computed its size.
+void AddTaken(const v1::Record& record, int32_t count, LeaderAnswer* answer) {
+  using Stream = google::protobuf::io::CodedOutputStream;
+  constexpr uint8_t kLengthDelimited = 2;
+  std::string& bytes = *answer->mutable_records();
+  const size_t begin = bytes.size();
+  const uint32_t size = record.GetCachedSize();
+  bytes.resize(begin + 1 + Stream::VarintSize32(size) + size);
+  auto* const tag = reinterpret_cast<uint8_t*>(&bytes[begin]);
+  *tag = v1::RecordBatch::kRecordsFieldNumber << 3 | kLengthDelimited;
+  record.SerializeWithCachedSizesToArray(
+      Stream::WriteVarint32ToArray(size, tag + 1));
+  answer->add_offsets(record.offset());
+  answer->add_delivery_counts(count);
 }
 
 void AddAcquired(Offset offset, int32_t count, AcquiredBatches* answer) {
@@ -231,8 +251,7 @@ absl::Status QueueReader::AddReadyRecords(Filling& filling,
     if (!MayAdd(*offset, filling) ||
         !filling.Fits(BytesAsSent(*record) + overhead))
       break;
-    *answer->mutable_records()->add_records() = *std::move(record);
-    answer->add_delivery_counts(progress_->Deliver(*offset, filling.grant));
+    AddTaken(*record, progress_->Deliver(*offset, filling.grant), answer);
     ++filling.leased;
   }
   return absl::OkStatus();
@@ -245,10 +264,12 @@ absl::Status QueueReader::AddNewRecords(Filling& filling,
   int64_t extra = 0;
   while (!filling.IsFull() && filling.idle_reads > 0 && MayReadNew()) {
     const int64_t before = filling.leased;
-    v1::RecordBatch read;
+    google::protobuf::Arena arena;
+    auto& read =
+        *google::protobuf::Arena::CreateMessage<v1::RecordBatch>(&arena);
     RETURN_IF_ERROR(
         ReadNew(filling.room.records - filling.leased + extra, &read));
-    for (v1::Record& record : *read.mutable_records()) {
+    for (const v1::Record& record : read.records()) {
       const Offset offset(record.offset());
       const uint64_t key = KeyOf(record);
       if (key != 0 && progress_->unfinished().HasKey(key)) {
@@ -260,8 +281,7 @@ absl::Status QueueReader::AddNewRecords(Filling& filling,
           !filling.Fits(record.GetCachedSize() + overhead))
         return absl::OkStatus();
       progress_->DeliverNew(offset, key, filling.grant);
-      *answer->mutable_records()->add_records() = std::move(record);
-      answer->add_delivery_counts(1);
+      AddTaken(record, 1, answer);
       ++filling.leased;
     }
     // The reader may have passed markers after the last record.

@@ -217,6 +217,7 @@ absl::Status RequeueFound(const std::shared_ptr<RequeueCall>& call,
   }
   LeaderCall requeue = CallFor(*topic, request.partition());
   *requeue.mutable_requeue()->mutable_offsets() = request.offsets();
+  requeue.mutable_requeue()->set_dry_run(request.dry_run());
   call->queue->CallLeader(std::move(requeue), call->deadline, /*once=*/false,
                           [call](const absl::StatusOr<LeaderAnswer>& answer) {
                             if (!answer.ok())
@@ -263,6 +264,8 @@ void CompleteSummary(const image::ClusterImage& image,
     return !access::MaySee(image.rules(), caller, access::Topic(topic));
   };
   auto& topics = *summary->mutable_topics();
+  summary->set_topics_hidden(
+      std::any_of(topics.begin(), topics.end(), is_hidden));
   topics.erase(std::remove_if(topics.begin(), topics.end(), is_hidden),
                topics.end());
   const std::string letters =

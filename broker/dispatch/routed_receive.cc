@@ -50,6 +50,48 @@ absl::Status CheckReceive(v1::ReceiveRequest& request) {
   return absl::OkStatus();
 }
 
+std::string TokenAt(int index, const LeaderAnswer& answer,
+                    const TopicPartition& key) {
+  return queue::LeaseToken{answer.queue_id(), key,
+                           Offset(answer.offsets(index)), answer.lease()}
+      .ToString();
+}
+
+v1::PackedDeliveries PackDeliveries(LeaderAnswer answer,
+                                    const TopicPartition& key,
+                                    const std::string& topic) {
+  v1::PackedDeliveries packed;
+  packed.set_token(TokenAt(0, answer, key));
+  packed.set_topic(topic);
+  packed.set_partition(key.partition.value());
+  packed.set_records(std::move(*answer.mutable_records()));
+  packed.mutable_delivery_counts()->Swap(answer.mutable_delivery_counts());
+  packed.set_lease_ms(answer.lease_ms());
+  packed.set_last_delivery(answer.last_delivery());
+  return packed;
+}
+
+absl::Status AddDeliveries(const LeaderAnswer& answer,
+                           const TopicPartition& key, const std::string& topic,
+                           v1::ReceiveResponse* response) {
+  v1::RecordBatch batch;
+  if (!batch.ParseFromString(answer.records()) ||
+      batch.records_size() != answer.offsets_size())
+    return MalformedPeerMessage();
+  response->mutable_deliveries()->Reserve(batch.records_size());
+  for (int i = 0; i < batch.records_size(); ++i) {
+    v1::Delivery& delivery = *response->add_deliveries();
+    delivery.set_token(TokenAt(i, answer, key));
+    delivery.set_topic(topic);
+    delivery.set_partition(key.partition.value());
+    *delivery.mutable_record() = std::move(*batch.mutable_records(i));
+    delivery.set_delivery_count(answer.delivery_counts(i));
+    delivery.set_lease_ms(answer.lease_ms());
+    delivery.set_last_delivery(answer.last_delivery());
+  }
+  return absl::OkStatus();
+}
+
 }  // namespace
 
 absl::Status CheckLeaseMs(int32_t lease_ms) {
@@ -164,7 +206,7 @@ void RoutedReceive::OnAnswer(const std::vector<TopicPartition>& asked,
                              absl::StatusOr<LeaderAnswer> answer) {
   if (answer.ok() &&
       (answer->place() < 0 || answer->place() >= std::ssize(asked) ||
-       answer->delivery_counts_size() != answer->records().records_size()))
+       answer->delivery_counts_size() != answer->offsets_size()))
     answer = MalformedPeerMessage();
   if (CodeOf(answer.status()) == ErrorCode::kQuotaExceeded) {
     throttled_ = answer.status();
@@ -186,18 +228,11 @@ void RoutedReceive::OnAnswer(const std::vector<TopicPartition>& asked,
 
   v1::ReceiveResponse response = ResponseWithErrors();
   const std::string& topic = image_.FindTopic(key.topic)->name;
-  response.mutable_deliveries()->Reserve(answer->delivery_counts_size());
-  for (int i = 0; i < answer->delivery_counts_size(); ++i) {
-    v1::Record& record = *answer->mutable_records()->mutable_records(i);
-    v1::Delivery& delivery = *response.add_deliveries();
-    delivery.set_token(queue::LeaseToken{
-        answer->queue_id(), key, Offset(record.offset()), answer->lease()}
-                           .ToString());
-    delivery.set_topic(topic);
-    delivery.set_partition(key.partition.value());
-    *delivery.mutable_record() = std::move(record);
-    delivery.set_delivery_count(answer->delivery_counts(i));
-    delivery.set_lease_ms(answer->lease_ms());
+  if (request_.packed()) {
+    *response.mutable_packed() = PackDeliveries(*std::move(answer), key, topic);
+  } else {
+    const absl::Status added = AddDeliveries(*answer, key, topic, &response);
+    if (!added.ok()) return Fail(added);
   }
   Finish(std::move(response));
 }
@@ -240,9 +275,9 @@ void RoutedReceive::Return(const TopicPartition& partition,
                            const LeaderAnswer& answer) {
   LeaderCall call;
   *call.add_places() = PlaceOf(partition);
-  for (const v1::Record& record : answer.records().records()) {
+  for (const int64_t offset : answer.offsets()) {
     auto& range = *call.mutable_settle()->add_ranges();
-    range.set_offset(record.offset());
+    range.set_offset(offset);
     range.set_count(1);
     range.set_lease(answer.lease());
     range.set_action(v1::SETTLE_ACTION_RETURN);

@@ -24,7 +24,12 @@ struct SettlePart {
   LeaderCall call;
   // Their positions in the request.
   std::vector<int> indexes;
+  int64_t records = 0;
 };
+
+int RecordCountOf(const v1::Settlement& settlement) {
+  return std::max(settlement.offsets_size(), 1);
+}
 
 absl::Status CheckSettlement(const v1::Settlement& settlement) {
   const v1::SettleAction action = settlement.action();
@@ -46,6 +51,11 @@ absl::Status CheckSettlement(const v1::Settlement& settlement) {
       settlement.delay_ms() > queue::kDurationMsMax)
     return invalid(absl::StrCat("delay_ms is ", settlement.delay_ms()),
                    "choose a delay from 0 to 12 hours");
+  for (const int64_t offset : settlement.offsets()) {
+    if (offset < 0)
+      return invalid(absl::StrCat("an offset is ", offset),
+                     "name the offsets of delivered records");
+  }
   return CheckLeaseMs(settlement.lease_ms());
 }
 
@@ -68,15 +78,15 @@ absl::Status CheckSettledPartition(const image::ClusterImage& image,
                               access::Topic(topic->name));
 }
 
-void AddToRanges(const v1::Settlement& settlement, const LeaseToken& token,
-                 internal::v1::SettleRecordsCall* call) {
+void AddToRanges(const v1::Settlement& settlement, queue::LeaseId lease,
+                 int64_t offset, internal::v1::SettleRecordsCall* call) {
   // The leader cuts it between two characters.
   const std::string reason =
       settlement.reason().substr(0, queue::kNoteBytesMax + 1);
   if (!call->ranges().empty()) {
     auto& last = *call->mutable_ranges()->rbegin();
-    if (last.lease() == token.lease &&
-        token.offset.value() - last.offset() == last.count() &&
+    if (last.lease() == lease && offset > last.offset() &&
+        offset - last.count() == last.offset() &&
         last.action() == settlement.action() &&
         last.has_delay_ms() == settlement.has_delay_ms() &&
         last.delay_ms() == settlement.delay_ms() &&
@@ -84,16 +94,28 @@ void AddToRanges(const v1::Settlement& settlement, const LeaseToken& token,
       return last.set_count(last.count() + 1);
   }
   auto& range = *call->add_ranges();
-  range.set_offset(token.offset.value());
+  range.set_offset(offset);
   range.set_count(1);
-  range.set_lease(token.lease);
+  range.set_lease(lease);
   range.set_action(settlement.action());
   if (settlement.has_delay_ms()) range.set_delay_ms(settlement.delay_ms());
   range.set_lease_ms(settlement.lease_ms());
   range.set_reason(reason);
 }
 
-void SetOutcome(queue::Outcome outcome, v1::SettlementResult* result) {
+void AddToPart(const v1::Settlement& settlement, const LeaseToken& token,
+               SettlePart* part) {
+  internal::v1::SettleRecordsCall* const call = part->call.mutable_settle();
+  if (settlement.offsets().empty())
+    AddToRanges(settlement, token.lease, token.offset.value(), call);
+  for (const int64_t offset : settlement.offsets())
+    AddToRanges(settlement, token.lease, offset, call);
+  part->records += RecordCountOf(settlement);
+}
+
+// `Result` is SettlementResult or UnsettledRecord.
+template <typename Result>
+void SetOutcome(queue::Outcome outcome, Result* result) {
   switch (outcome) {
     case queue::Outcome::kSettled:
       return;
@@ -113,6 +135,25 @@ void SetOutcome(queue::Outcome outcome, v1::SettlementResult* result) {
       "this delivery has ended: its lease has expired, it was settled in "
       "another way, or the queue was reset",
       "leave the record to the queue; extend the lease during long work"));
+}
+
+// `outcomes` has a byte for each record of the settlements at `indexes`.
+void SetOutcomes(const std::string& outcomes, const std::vector<int>& indexes,
+                 SettleCall* call) {
+  auto next = outcomes.begin();
+  for (const int index : indexes) {
+    const auto& offsets = call->request.settlements(index).offsets();
+    v1::SettlementResult* const result = call->response.mutable_results(index);
+    if (offsets.empty())
+      SetOutcome(static_cast<queue::Outcome>(*next++), result);
+    for (const int64_t offset : offsets) {
+      const auto outcome = static_cast<queue::Outcome>(*next++);
+      if (outcome == queue::Outcome::kSettled) continue;
+      v1::UnsettledRecord* const record = result->add_unsettled();
+      record->set_offset(offset);
+      SetOutcome(outcome, record);
+    }
+  }
 }
 
 void SendSettlements(const std::shared_ptr<SettleCall>& call,
@@ -137,8 +178,7 @@ void SendSettlements(const std::shared_ptr<SettleCall>& call,
         part.allowed = CheckSettledPartition(image, call->caller, entry->first);
       valid = part.allowed;
       if (valid.ok()) {
-        AddToRanges(call->request.settlements(i), *tokens[i],
-                    part.call.mutable_settle());
+        AddToPart(call->request.settlements(i), *tokens[i], &part);
         part.indexes.push_back(i);
       }
     }
@@ -152,17 +192,16 @@ void SendSettlements(const std::shared_ptr<SettleCall>& call,
     *part.call.add_places() = PlaceOf(partition);
     call->queue->CallLeader(
         std::move(part.call), call->deadline, /*once=*/false,
-        [call, all, indexes = std::move(part.indexes)](
-            absl::StatusOr<LeaderAnswer> answer) {
-          if (answer.ok() && answer->outcomes().size() != indexes.size())
+        [call, all, indexes = std::move(part.indexes),
+         records = part.records](absl::StatusOr<LeaderAnswer> answer) {
+          if (answer.ok() && std::ssize(answer->outcomes()) != records)
             answer = MalformedPeerMessage();
-          for (size_t i = 0; i < indexes.size(); ++i) {
-            auto* const result = call->response.mutable_results(indexes[i]);
-            if (answer.ok()) {
-              SetOutcome(static_cast<queue::Outcome>(answer->outcomes()[i]),
-                         result);
-            } else {
-              *result->mutable_error() = ItemError(answer.status());
+          if (answer.ok()) {
+            SetOutcomes(answer->outcomes(), indexes, call.get());
+          } else {
+            for (const int index : indexes) {
+              *call->response.mutable_results(index)->mutable_error() =
+                  ItemError(answer.status());
             }
           }
           all->Arrive();
@@ -190,16 +229,18 @@ void SettleTokens(const std::shared_ptr<SettleCall>& call,
 }  // namespace
 
 void RouteQueueCall(const std::shared_ptr<SettleCall>& call) {
-  const int count = call->request.settlements_size();
+  int64_t count = 0;
+  for (const v1::Settlement& settlement : call->request.settlements())
+    count += RecordCountOf(settlement);
   if (count > queue::kRecordsPerCallMax) {
     return call->done(MakeError(
         ErrorCode::kLimitExceeded,
-        absl::StrCat("the request has ", count, " settlements; the limit is ",
+        absl::StrCat("the request settles ", count, " records; the limit is ",
                      queue::kRecordsPerCallMax),
         "split the request"));
   }
   const auto tokens = std::make_shared<Tokens>();
-  tokens->reserve(count);
+  tokens->reserve(call->request.settlements_size());
   for (const v1::Settlement& settlement : call->request.settlements())
     tokens->push_back(TokenOf(settlement));
   SettleTokens(call, tokens, /*is_fresh=*/false);

@@ -95,7 +95,8 @@ absl::StatusOr<v1::ResetQueueResponse> QueueAdmin::ResetQueue(
 absl::StatusOr<v1::RequeueResponse> QueueAdmin::Requeue(
     const v1::RequeueRequest& request) {
   auto response = Ask<v1::Queues, v1::RequeueResponse>(
-      &caller_, CallKind::kWrite, request, &v1::Queues::Stub::Requeue);
+      &caller_, request.dry_run() ? CallKind::kRead : CallKind::kWrite, request,
+      &v1::Queues::Stub::Requeue);
   RETURN_IF_ERROR(response.status());
   RETURN_IF_ERROR(
       CheckResultCount(response->results_size(), request.offsets_size()));

@@ -19,9 +19,12 @@ namespace {
 
 using LeaseState = LeaseTable::Lease::State;
 
+absl::Duration LengthOf(const v1::PackedDeliveries& common) {
+  return std::max(kQueueLeaseMin, absl::Milliseconds(common.lease_ms()));
+}
+
 absl::Duration LengthOf(const LeaseTable::Lease& lease) {
-  return std::max(kQueueLeaseMin,
-                  absl::Milliseconds(lease.job.delivery().lease_ms()));
+  return LengthOf(lease.job.common());
 }
 
 // A broker cannot parse a request with a text that is not UTF-8.
@@ -33,30 +36,90 @@ std::string ReasonText(std::string_view reason) {
   return text;
 }
 
-v1::Settlement* AddToCall(const LeaseTable::LeasePointer& lease,
-                          v1::SettleAction action, LeaseTable::Call* call) {
-  lease->in_call = true;
-  call->leases.push_back(lease);
-  call->shortest_lease = std::min(call->shortest_lease, LengthOf(*lease));
-  v1::Settlement* settlement = call->request.add_settlements();
-  settlement->set_token(lease->job.delivery().token());
+void BeginSettlement(const LeaseTable::Lease& lease, LeaseTable::Call* call) {
+  call->shortest_lease = std::min(call->shortest_lease, LengthOf(lease));
+  v1::Settlement* const settlement = call->request.add_settlements();
+  settlement->set_token(lease.job.common().token());
+  if (lease.state != LeaseState::kFinished) {
+    settlement->set_action(v1::SETTLE_ACTION_EXTEND);
+    return settlement->set_lease_ms(
+        static_cast<int32_t>(absl::ToInt64Milliseconds(LengthOf(lease))));
+  }
+  const auto& [action, delay, reason] = lease.settlement;
   settlement->set_action(action);
-  return settlement;
+  if (!reason.empty()) settlement->set_reason(ReasonText(reason));
+  if (!delay.has_value()) return;
+  settlement->set_delay_ms(static_cast<int32_t>(absl::ToInt64Milliseconds(
+      std::clamp(*delay, absl::ZeroDuration(), kQueueTimeMax))));
+}
+
+// Makes the request for the leases of the call. Neighbours share a settlement
+// if they are from one response and have equal results.
+void FillRequest(LeaseTable::Call* call) {
+  const LeaseTable::Lease* previous = nullptr;
+  for (const LeaseTable::LeasePointer& lease : call->leases) {
+    if (previous == nullptr ||
+        &previous->job.common() != &lease->job.common() ||
+        previous->settlement != lease->settlement)
+      BeginSettlement(*lease, call);
+    call->request.mutable_settlements()->rbegin()->add_offsets(
+        lease->job.record().offset());
+    lease->in_call = true;
+    previous = lease.get();
+  }
 }
 
 bool IsFull(const LeaseTable::Call& call) {
-  return call.request.settlements_size() == kQueueRecordsPerCallMax;
+  return std::ssize(call.leases) == kQueueRecordsPerCallMax;
+}
+
+// What an answer says about one record.
+struct RecordResult {
+  absl::Status status;
+  bool already_finished = false;
+};
+
+// Returns one result for each lease of the call.
+std::vector<RecordResult> ResultsOf(
+    const LeaseTable::Call& call,
+    const absl::StatusOr<v1::SettleResponse>& answer) {
+  std::vector<RecordResult> results(call.leases.size(), {answer.status()});
+  if (!answer.ok()) return results;
+  bool matches = answer->results_size() == call.request.settlements_size();
+  auto next = results.begin();
+  for (int i = 0; matches && i < answer->results_size(); ++i) {
+    const v1::SettlementResult& result = answer->results(i);
+    const absl::Status common = FromProto(result.error());
+    auto own = result.unsettled().begin();
+    for (const int64_t offset : call.request.settlements(i).offsets()) {
+      if (own != result.unsettled().end() && own->offset() == offset) {
+        *next = {FromProto(own->error()), own->already_finished()};
+        ++own;
+      }
+      next++->status.Update(common);
+    }
+    matches = own == result.unsettled().end();
+  }
+  if (!matches) {
+    results.assign(
+        results.size(),
+        {MakeError(ErrorCode::kProtocolError,
+                   "the broker's results do not match the settlements",
+                   "report this")});
+  }
+  return results;
 }
 
 }  // namespace
 
 bool IsTemporaryQueueError(const absl::Status& status) {
-  return IsRetriable(CodeOf(status)) && !IsAccessRefusal(status);
+  return !status.ok() && IsRetriable(CodeOf(status)) &&
+         !IsAccessRefusal(status);
 }
 
 bool LeaseTable::IsIsolated(const LeasePointer& lease) const {
-  return lease != nullptr &&
-         lease->job.delivery().delivery_count() >= std::max(2, isolated_from_);
+  return lease != nullptr && options_.isolate_last_delivery &&
+         lease->job.last_delivery() && lease->job.delivery_count() > 1;
 }
 
 int32_t LeaseTable::RecordsWanted() const {
@@ -78,15 +141,26 @@ void LeaseTable::ScheduleExtension(Lease* lease, absl::Duration due) {
   extensions_due_ = std::min(extensions_due_, due);
 }
 
-void LeaseTable::OnReceived(v1::Delivery delivery, absl::Duration now) {
-  auto lease = std::make_shared<Lease>(std::move(delivery));
-  lease->expires = now + LengthOf(*lease);
+void LeaseTable::OnReceived(v1::PackedDeliveries common,
+                            v1::RecordBatch records, absl::Duration now) {
+  // A slow job must not keep the other records in memory.
+  std::string().swap(*common.mutable_records());
+  const auto shared =
+      std::make_shared<const v1::PackedDeliveries>(std::move(common));
+  const absl::Duration expires = now + LengthOf(*shared);
   // Two thirds remain for attempts through several brokers.
-  ScheduleExtension(lease.get(), now + LengthOf(*lease) / 3);
-  extended_.insert(lease);
-  waiting_.push_back(std::move(lease));
-  ++occupied_;
-  ++counts_.received;
+  const absl::Duration due = now + LengthOf(*shared) / 3;
+  for (int i = 0; i < records.records_size(); ++i) {
+    auto lease =
+        std::make_shared<Lease>(shared, std::move(*records.mutable_records(i)),
+                                shared->delivery_counts(i));
+    lease->expires = expires;
+    ScheduleExtension(lease.get(), due);
+    extended_.insert(lease);
+    waiting_.push_back(std::move(lease));
+  }
+  occupied_ += records.records_size();
+  counts_.received += records.records_size();
 }
 
 bool LeaseTable::CanBegin() const {
@@ -143,10 +217,14 @@ LeaseTable::Call LeaseTable::TakeExtensions(absl::Duration now) {
       ScheduleExtension(lease.get(), lease->due);
       continue;
     }
-    AddToCall(lease, v1::SETTLE_ACTION_EXTEND, &call)
-        ->set_lease_ms(
-            static_cast<int32_t>(absl::ToInt64Milliseconds(LengthOf(*lease))));
+    call.leases.push_back(lease);
   }
+  // Brokers handle consecutive offsets together.
+  std::sort(call.leases.begin(), call.leases.end(),
+            [](const LeasePointer& a, const LeasePointer& b) {
+              return a->job.record().offset() < b->job.record().offset();
+            });
+  FillRequest(&call);
   return call;
 }
 
@@ -161,43 +239,29 @@ LeaseTable::Call LeaseTable::TakeSettlements(absl::Duration now) {
       unsent_.push_back(std::move(lease));
       continue;
     }
-    const auto& [action, delay, reason] = lease->settlement;
-    v1::Settlement* settlement = AddToCall(lease, action, &call);
-    if (!reason.empty()) settlement->set_reason(ReasonText(reason));
-    if (!delay.has_value()) continue;
-    settlement->set_delay_ms(static_cast<int32_t>(absl::ToInt64Milliseconds(
-        std::clamp(*delay, absl::ZeroDuration(), kQueueTimeMax))));
+    call.leases.push_back(std::move(lease));
   }
+  FillRequest(&call);
   return call;
 }
 
 std::vector<LeaseTable::Loss> LeaseTable::OnAnswer(
     const Call& call, const absl::StatusOr<v1::SettleResponse>& answer,
     absl::Duration now) {
-  absl::Status failure = answer.status();
-  if (answer.ok() && answer->results_size() != std::ssize(call.leases)) {
-    failure = MakeError(ErrorCode::kProtocolError,
-                        "the broker did not answer for each settlement",
-                        "report this");
-  }
+  std::vector<RecordResult> results = ResultsOf(call, answer);
+  const bool extension =
+      call.request.settlements(0).action() == v1::SETTLE_ACTION_EXTEND;
   std::vector<Loss> losses;
-  for (int i = 0; i < call.request.settlements_size(); ++i) {
+  for (size_t i = 0; i < results.size(); ++i) {
     const LeasePointer& lease = call.leases[i];
-    const bool extension =
-        call.request.settlements(i).action() == v1::SETTLE_ACTION_EXTEND;
+    auto& [status, already_finished] = results[i];
     lease->in_call = false;
-    absl::Status status = failure;
-    if (status.ok()) {
-      const v1::SettlementResult& result = answer->results(i);
-      if (result.has_error()) status = FromProto(result.error());
-      // Otherwise an earlier attempt has finished the record, perhaps one that
-      // the broker has repeated itself.
-      if (result.already_finished() &&
-          (extension ||
-           (lease->failures == 0 && call.began > lease->expires))) {
-        status = MakeError(ErrorCode::kLeaseLost,
-                           "the record was finished without this worker");
-      }
+    // Otherwise an earlier attempt has finished the record, perhaps one that
+    // the broker has repeated itself.
+    if (already_finished &&
+        (extension || (lease->failures == 0 && call.began > lease->expires))) {
+      status = MakeError(ErrorCode::kLeaseLost,
+                         "the record was finished without this worker");
     }
     status = extension ? OnExtended(lease, std::move(status), call.began, now)
                        : OnSettled(lease, std::move(status), now);

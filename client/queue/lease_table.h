@@ -63,6 +63,8 @@ class LeaseTable {
   struct Options {
     size_t handlers = 1;
     size_t prefetch = 0;
+    // A first delivery is never isolated.
+    bool isolate_last_delivery = true;
     // A settlement is repeated for this time, and as long as its lease lasts.
     absl::Duration retry_time = absl::Seconds(30);
     BackoffRange backoff = {};
@@ -73,7 +75,9 @@ class LeaseTable {
   struct Lease {
     enum class State { kWaiting, kRunning, kFinished, kLost };
 
-    explicit Lease(v1::Delivery delivery) : job(std::move(delivery)) {}
+    Lease(std::shared_ptr<const v1::PackedDeliveries> common,
+          v1::Record&& record, int32_t delivery_count)
+        : job(std::move(common), std::move(record), delivery_count) {}
 
     QueueJob job;
     State state = State::kWaiting;
@@ -91,7 +95,7 @@ class LeaseTable {
   // One call of Settle. It lacks the name of the queue.
   struct Call {
     v1::SettleRequest request;
-    // One for each settlement.
+    // One for each offset of the settlements, in their order.
     std::vector<LeasePointer> leases;
     absl::Duration began;
     absl::Duration shortest_lease = absl::InfiniteDuration();
@@ -119,11 +123,9 @@ class LeaseTable {
 
   // The number of records for the next Receive. It may be 0.
   int32_t RecordsWanted() const;
-  void OnReceived(v1::Delivery delivery, absl::Duration now);
-
-  // Isolates the records with at least this delivery count, but no first
-  // delivery. It also applies to the records that wait.
-  void IsolateFrom(int32_t delivery_count) { isolated_from_ = delivery_count; }
+  // `records` is the parsed field of `common`, with one for each of its counts.
+  void OnReceived(v1::PackedDeliveries common, v1::RecordBatch records,
+                  absl::Duration now);
 
   bool CanBegin() const;
   // Returns the oldest waiting record, or null if none can begin.
@@ -160,7 +162,6 @@ class LeaseTable {
 
   const Options options_;
 
-  int32_t isolated_from_ = INT32_MAX;
   // The record that began in isolation and is not settled, or null.
   LeasePointer alone_;
   std::deque<LeasePointer> waiting_;

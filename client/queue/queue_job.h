@@ -4,6 +4,8 @@
 #define BARNABAS_CLIENT_QUEUE_QUEUE_JOB_H_
 
 #include <atomic>
+#include <cstdint>
+#include <memory>
 #include <optional>
 #include <string>
 #include <utility>
@@ -16,21 +18,35 @@ namespace barnabas::client {
 // One delivery of a record. It is valid until the handler returns.
 class QueueJob {
  public:
-  explicit QueueJob(v1::Delivery delivery) : delivery_(std::move(delivery)) {}
+  // `common` has the fields that the records of a response share.
+  QueueJob(std::shared_ptr<const v1::PackedDeliveries> common,
+           v1::Record&& record, int32_t delivery_count)
+      : common_(std::move(common)),
+        record_(std::move(record)),
+        delivery_count_(delivery_count) {}
 
-  // Has the topic, the partition and the delivery count.
-  const v1::Delivery& delivery() const { return delivery_; }
-  const v1::Record& record() const { return delivery_.record(); }
+  const std::string& topic() const { return common_->topic(); }
+  int32_t partition() const { return common_->partition(); }
+  // 1 for the first delivery.
+  int32_t delivery_count() const { return delivery_count_; }
+  // Whether the record becomes a dead letter if this delivery fails.
+  bool last_delivery() const { return common_->last_delivery(); }
+  const v1::Record& record() const { return record_; }
   const std::string& value() const { return record().value(); }
 
   // Becomes true if the broker refuses to extend the lease. Another worker may
   // have the record then, and the result of the handler is ignored.
   // Thread-safe.
   bool lease_lost() const { return lease_lost_; }
+
+  // These two are for the worker.
   void MarkLeaseLost() { lease_lost_ = true; }
+  const v1::PackedDeliveries& common() const { return *common_; }
 
  private:
-  const v1::Delivery delivery_;
+  const std::shared_ptr<const v1::PackedDeliveries> common_;
+  const v1::Record record_;
+  const int32_t delivery_count_;
   std::atomic<bool> lease_lost_ = false;
 };
 
@@ -51,6 +67,8 @@ struct Settlement {
   // The work has not begun, so the delivery does not count. The record comes
   // back at once, unless the handler calls QueueWorker::RequestStop first.
   static Settlement Return() { return {v1::SETTLE_ACTION_RETURN}; }
+
+  bool operator==(const Settlement&) const = default;
 
   v1::SettleAction action = v1::SETTLE_ACTION_RELEASE;
   // The worker limits it to the range from 0 to 12 hours.

@@ -9,7 +9,6 @@
 #include <vector>
 
 #include "absl/base/thread_annotations.h"
-#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/synchronization/mutex.h"
 #include "absl/synchronization/notification.h"
@@ -37,9 +36,6 @@ constexpr absl::Duration kWorkerSilenceMin = absl::Milliseconds(400);
 constexpr absl::Duration kWorkerSilenceMax = absl::Seconds(3);
 // The limit of concurrent calls, for extensions and for settlements each.
 constexpr int kSettleCallsMax = 2;
-// How long the worker relies on the limit of deliveries that it has read.
-constexpr absl::Duration kDeliveryLimitAgeMax = absl::Seconds(30);
-constexpr char kDeliveryLimitKey[] = "share.delivery.count.limit";
 
 absl::Status CheckWorkerOptions(const QueueWorkerOptions& options) {
   const auto wrong = [](const char* message) {
@@ -79,12 +75,12 @@ QueueWorkerOptions WithWorkerDefaults(QueueWorkerOptions options) {
   }
   if (options.on_lease_lost == nullptr) {
     options.on_lease_lost = [queue = options.queue](
-                                const v1::Delivery& delivery,
+                                const QueueJob& job,
                                 const absl::Status& status) {
       LOG_EVERY_T(WARNING, 10)
           << "A worker of queue " << queue << " lost the lease of offset "
-          << delivery.record().offset() << " in " << delivery.topic() << "["
-          << delivery.partition() << "]: " << status.message();
+          << job.record().offset() << " in " << job.topic() << "["
+          << job.partition() << "]: " << status.message();
     };
   }
   return options;
@@ -103,6 +99,7 @@ class ThreadedQueueWorker final : public QueueWorker {
                                           .name = "queue-worker"})),
         table_({.handlers = static_cast<size_t>(options_.handlers),
                 .prefetch = static_cast<size_t>(options_.prefetch),
+                .isolate_last_delivery = options_.isolate_last_delivery,
                 .retry_time = options_.client.request_timeout,
                 .backoff = backoff_,
                 .seed = seed_}) {}
@@ -137,8 +134,6 @@ class ThreadedQueueWorker final : public QueueWorker {
   void Receive(int32_t records);
   void OnReceived(absl::StatusOr<v1::ReceiveResponse> answer,
                   absl::Duration began);
-  void ReadDeliveryLimit() ABSL_LOCKS_EXCLUDED(mutex_);
-  void OnDescribed(const absl::StatusOr<v1::DescribeQueueResponse>& answer);
   void Settle(LeaseTable::Call call, bool extensions);
   void OnSettled(const LeaseTable::Call& call, bool extensions,
                  const absl::StatusOr<v1::SettleResponse>& answer);
@@ -172,10 +167,6 @@ class ThreadedQueueWorker final : public QueueWorker {
   int receive_failures_ = 0;
   int receive_timeouts_ = 0;
   int settle_timeouts_ = 0;
-  int describe_timeouts_ = 0;
-  // 0 until it is known.
-  int32_t delivery_limit_ = 0;
-  absl::Duration delivery_limit_expires_ = -absl::InfiniteDuration();
 
   // Shared by the loop and the handlers. The loop's own lock is taken later.
   mutable absl::Mutex mutex_;
@@ -187,7 +178,6 @@ class ThreadedQueueWorker final : public QueueWorker {
   // The earliest time of the next Receive. Infinite while one is under way.
   absl::Duration receive_at_ ABSL_GUARDED_BY(mutex_) =
       -absl::InfiniteDuration();
-  bool describing_ ABSL_GUARDED_BY(mutex_) = false;
   int extension_calls_ ABSL_GUARDED_BY(mutex_) = 0;
   int settlement_calls_ ABSL_GUARDED_BY(mutex_) = 0;
   // When StartCalls runs next, and the timer for that.
@@ -276,8 +266,7 @@ absl::Duration ThreadedQueueWorker::NextCallTime() const {
 void ThreadedQueueWorker::Schedule() {
   // The handler that begins the record wakes the next one.
   if (table_.CanBegin()) job_ready_.Signal();
-  if (stopping() && table_.empty() && !describing_ &&
-      receive_at_ != absl::InfiniteDuration()) {
+  if (stopping() && table_.empty() && receive_at_ != absl::InfiniteDuration()) {
     if (!drained_.HasBeenNotified()) drained_.Notify();
     return;
   }
@@ -362,6 +351,7 @@ void ThreadedQueueWorker::LeaveBroker(const std::string& endpoint) {
 void ThreadedQueueWorker::Receive(int32_t records) {
   v1::ReceiveRequest request;
   request.set_records_max(records);
+  request.set_packed(true);
   request.set_wait_ms(
       static_cast<int32_t>(absl::ToInt64Milliseconds(options_.receive_wait)));
   request.set_lease_ms(static_cast<int32_t>(absl::ToInt64Milliseconds(
@@ -379,7 +369,7 @@ void ThreadedQueueWorker::Receive(int32_t records) {
 
 void ThreadedQueueWorker::OnReceived(absl::StatusOr<v1::ReceiveResponse> answer,
                                      absl::Duration began) {
-  const absl::Status failure = answer.status();
+  absl::Status failure = answer.status();
   v1::ReceiveResponse response;
   if (answer.ok()) response = *std::move(answer);
   for (const v1::QueuePartitionError& one : response.errors()) {
@@ -387,18 +377,23 @@ void ThreadedQueueWorker::OnReceived(absl::StatusOr<v1::ReceiveResponse> answer,
         WithContext(FromProto(one.error()),
                     absl::StrCat(one.topic(), "[", one.partition(), "]")));
   }
+  v1::RecordBatch records;
+  if (!records.ParseFromString(response.packed().records()) ||
+      records.records_size() != response.packed().delivery_counts_size()) {
+    records.Clear();
+    failure =
+        MakeError(ErrorCode::kProtocolError,
+                  "the broker has sent malformed deliveries", "report this");
+  }
   const bool fatal = !failure.ok() && !IsTemporaryQueueError(failure);
   if (fatal) RequestStop();
-  // A first delivery is never isolated, so it needs no limit.
-  if (std::any_of(
-          response.deliveries().begin(), response.deliveries().end(),
-          [](const v1::Delivery& one) { return one.delivery_count() > 1; }))
-    ReadDeliveryLimit();
   const absl::MutexLock lock(&mutex_);
   if (fatal) failure_.Update(failure);
   const absl::Duration now = clock_.Monotonic();
   receive_at_ = now;
-  if (!response.deliveries().empty()) {
+  if (!records.records().empty()) {
+    table_.OnReceived(std::move(*response.mutable_packed()), std::move(records),
+                      now);
     ++receives_;
     receive_failures_ = 0;
   } else if (failure.ok() && now - began >= options_.receive_wait / 2) {
@@ -409,50 +404,7 @@ void ThreadedQueueWorker::OnReceived(absl::StatusOr<v1::ReceiveResponse> answer,
         std::max(BackoffDelay(backoff_, receive_failures_++, seed_),
                  absl::Milliseconds(RetryAfterOf(failure).value_or(0)));
   }
-  for (v1::Delivery& delivery : *response.mutable_deliveries())
-    table_.OnReceived(std::move(delivery), now);
   if (stopping()) table_.ReturnWaiting(now);
-  Schedule();
-}
-
-void ThreadedQueueWorker::ReadDeliveryLimit() {
-  if (!options_.isolate_last_delivery || stopping() ||
-      clock_.Monotonic() < delivery_limit_expires_)
-    return;
-  {
-    const absl::MutexLock lock(&mutex_);
-    if (std::exchange(describing_, true)) return;
-    // Until the answer arrives, any repeated delivery may be the last one.
-    table_.IsolateFrom(0);
-  }
-  // The broker waits for leaders that are silent.
-  Call<v1::DescribeQueueResponse>(
-      v1::DescribeQueueRequest(),
-      [](auto* stub, auto... arguments) { stub->DescribeQueue(arguments...); },
-      kWorkerSilenceMax, kWorkerSilenceMax, &describe_timeouts_,
-      [this](const absl::StatusOr<v1::DescribeQueueResponse>& answer) {
-        OnDescribed(answer);
-      });
-}
-
-void ThreadedQueueWorker::OnDescribed(
-    const absl::StatusOr<v1::DescribeQueueResponse>& answer) {
-  // After a temporary error, the next repeated delivery causes another call.
-  if (answer.ok() || !IsTemporaryQueueError(answer.status())) {
-    delivery_limit_expires_ = clock_.Monotonic() + kDeliveryLimitAgeMax;
-    int32_t limit = 0;
-    if (!answer.ok()) {
-      options_.on_error(
-          WithContext(answer.status(), "cannot read the limit of deliveries"));
-    } else if (answer->settings().count(kDeliveryLimitKey) > 0 &&
-               absl::SimpleAtoi(answer->settings().at(kDeliveryLimitKey),
-                                &limit)) {
-      delivery_limit_ = limit;
-    }
-  }
-  const absl::MutexLock lock(&mutex_);
-  describing_ = false;
-  table_.IsolateFrom(delivery_limit_);
   Schedule();
 }
 
@@ -486,7 +438,7 @@ void ThreadedQueueWorker::OnSettled(
   }
   // Stop waits for this task, because it runs one more on the loop.
   for (const LeaseTable::Loss& loss : losses)
-    options_.on_lease_lost(loss.lease->job.delivery(), loss.status);
+    options_.on_lease_lost(loss.lease->job, loss.status);
 }
 
 }  // namespace

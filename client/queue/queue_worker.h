@@ -55,8 +55,7 @@ struct QueueWorkerOptions {
   // Runs the last permitted delivery of a record while the worker has no other
   // job, so that a crash in it makes no other record a dead letter. The other
   // handlers are idle meanwhile. It has no effect if the queue permits only one
-  // delivery. The worker reads that limit with DescribeQueue, at most every
-  // 30 s, and isolates every repeated delivery while it does not know it.
+  // delivery.
   bool isolate_last_delivery = true;
   // After a crash of the worker, its records return within this time; 1 s to 12
   // hours. It does not limit a handler. By default, the setting of the queue.
@@ -70,7 +69,7 @@ struct QueueWorkerOptions {
   //
   // The worker has given up a delivery, so the record may be handled again. The
   // status is LEASE_LOST, or the last error of the settlement.
-  std::function<void(const v1::Delivery&, const absl::Status&)> on_lease_lost;
+  std::function<void(const QueueJob&, const absl::Status&)> on_lease_lost;
   // A call or a partition has failed, and the worker keeps trying.
   std::function<void(const absl::Status&)> on_error;
 };

@@ -142,6 +142,32 @@ class QueuesTest(unittest.TestCase):
         self.assertEqual((1, 2),
                          (self.progress().leased, latest.delivery_count))
 
+    def test_packed_deliveries_are_settled_by_offset(self):
+        self.create()
+        values = [b'', b'x' * 200, b'y' * 70_000, b'd']
+        self.produce(b'foreign', *values)
+        self.receive(1)
+        packed = self.client.attempt(
+            'Receive', queue=self.name, records_max=9, wait_ms=20_000,
+            packed=True).message.packed
+        stored = self.client.call('Poll', topic={'name': self.name}, begin={
+            'offset': 1}).partitions[0].structured
+        self.assertEqual(stored, type(stored).FromString(packed.records))
+        self.assertEqual([1] * 4, packed.delivery_counts)
+        self.settle([packed], 'ACCEPT')
+        [result] = self.settle([packed], 'ACCEPT',
+                               offsets=[4, 0, 1, 2, 2**63 - 1]).message.results
+        self.assertEqual(
+            [(0, True, False), (1, False, True), (2**63 - 1, True, False)],
+            [(each.offset, each.HasField('error'), each.already_finished)
+             for each in result.unsettled])
+        for offsets, error in (([3, -1], 'INVALID_REQUEST'),
+                               ([3] * 10_001, 'LIMIT_EXCEEDED')):
+            self.assertEqual({error}, self.settle([packed], 'ACCEPT',
+                                                  offsets=offsets).errors)
+        self.assertEqual([0, 3], [each.offset
+                                  for each in self.progress().records])
+
     def test_waiting_calls_get_one_record_each(self):
         self.create()
         calls = [self.pool.submit(self.brokers[100 + i % 3].attempt, 'Receive',
@@ -170,8 +196,10 @@ class QueuesTest(unittest.TestCase):
         self.produce(b'a', b'b')
         self.settle(self.receive(), 'RELEASE')
         self.produce(b'c', b'd')
-        self.assertEqual([[0], [1], [2, 3]],
-                         [offsets_of(self.receive()) for _ in range(3)])
+        got = [self.receive() for _ in range(3)]
+        self.assertEqual([[0], [1], [2, 3]], list(map(offsets_of, got)))
+        self.assertEqual([True, True, False],
+                         [each[0].last_delivery for each in got])
 
     def test_a_response_fits_in_4_mib(self):
         self.create()
@@ -270,6 +298,20 @@ class QueuesTest(unittest.TestCase):
         self.assertEqual((1, 0), (self.progress().start_offset,
                                   self.progress().backlog))
 
+    def test_a_dry_redrive_notices_compaction(self):
+        self.change(f'config set topic/{self.name} cleanup.policy=compact '
+                    '--yes')
+        self.create()
+        self.produce(b'1', b'2', keys=[b'a', b'b'])
+        self.settle(self.receive(), 'REJECT')
+        self.letters(2)
+        self.produce(b'3', keys=[b'b'])
+        run(f'barnabas topic compact {self.name} --wait')
+        self.assertIn('no longer has the record 1', run(
+            f'barnabas queue redrive {self.name} --dry-run',
+            check=False).stderr)
+        self.assertEqual([2], offsets_of(self.receive()))
+
     def test_the_start_is_that_of_the_creation(self):
         self.produce(b'old')
         self.create(share_auto_offset_reset='latest')
@@ -307,11 +349,16 @@ class QueuesTest(unittest.TestCase):
         for settings, text in (
                 ({LETTERS: self.name}, 'cannot get its dead letters'),
                 ({LETTERS: 'a b'}, 'dead-letter topic'),
+                ({'queue.backoff.max.ms': '999'}, '1000 exceeds'),
+                ({'share.assignment.interval.ms': '9'}, 'not supported'),
                 ({'queue.oder': 'key'}, 'queue.order'),
                 ({'share.auto.offset.reset': 'by_duration:1h'}, 'PT1H')):
             self.assertIn(text, self.client.attempt(
                 'CreateQueue', queue=self.name, topics=[self.name],
                 settings=settings).text)
+        self.assertIn('cannot end with', self.client.attempt(
+            'CreateQueue', queue=self.name + '.redrive',
+            topics=[self.name]).text)
         self.assertNotIn(self.name, self.client.attempt('ListQueues').text)
         self.assertNotIn('dlq.' + self.name,
                          self.client.attempt('ListTopics').text)

@@ -145,6 +145,11 @@ std::vector<SimDelivery*> QueueChecker::OnReceived(
                          .earliest = asked},
                         response.deliveries_size()));
     CheckDeposed(*added.back(), added.back()->load);
+    if (each.last_delivery() !=
+        (each.delivery_count() == queue.settings.deliveries_max)) {
+      Break("Q5", *history, token.offset,
+            LabelOf(*added.back()) + " has a wrong last_delivery");
+    }
   }
   return added;
 }

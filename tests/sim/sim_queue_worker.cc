@@ -1,9 +1,12 @@
 #include "tests/sim/sim_queue_worker.h"
 
+#include <glog/logging.h>
+
 #include <algorithm>
 #include <memory>
 
 #include "broker/dispatch/queue_router.h"
+#include "broker/queue/lease_token.h"
 #include "proto/types/error.h"
 
 namespace barnabas::sim {
@@ -28,6 +31,53 @@ v1::SettleAction SettleActionOf(queue::Action action) {
       break;
   }
   return v1::SETTLE_ACTION_ACCEPT;
+}
+
+// Gives the checker a token for each record.
+v1::ReceiveResponse Unpacked(v1::ReceiveResponse response) {
+  if (!response.has_packed()) return response;
+  const v1::PackedDeliveries& packed = response.packed();
+  queue::LeaseToken token = queue::LeaseToken::Parse(packed.token()).value();
+  v1::RecordBatch batch;
+  CHECK(batch.ParseFromString(packed.records()));
+  CHECK_EQ(batch.records_size(), packed.delivery_counts_size());
+  for (int i = 0; i < batch.records_size(); ++i) {
+    token.offset = Offset(batch.records(i).offset());
+    v1::Delivery& delivery = *response.add_deliveries();
+    delivery.set_token(token.ToString());
+    *delivery.mutable_record() = batch.records(i);
+    delivery.set_delivery_count(packed.delivery_counts(i));
+    delivery.set_lease_ms(packed.lease_ms());
+    delivery.set_last_delivery(packed.last_delivery());
+  }
+  return response;
+}
+
+bool SharesSettlement(const QueueChecker::Sent& a,
+                      const QueueChecker::Sent& b) {
+  return a.delivery->history == b.delivery->history &&
+         a.delivery->lease == b.delivery->lease &&
+         a.delivery->offset < b.delivery->offset && a.action == b.action &&
+         a.delay_ms == b.delay_ms;
+}
+
+// Returns one result for each record.
+std::vector<v1::SettlementResult> ResultsByRecord(
+    const v1::SettleRequest& request, const v1::SettleResponse& response) {
+  std::vector<v1::SettlementResult> results;
+  for (int i = 0; i < request.settlements_size(); ++i) {
+    const v1::SettlementResult& common = response.results(i);
+    if (request.settlements(i).offsets().empty()) results.push_back(common);
+    for (const int64_t offset : request.settlements(i).offsets()) {
+      v1::SettlementResult& result = results.emplace_back(common);
+      for (const v1::UnsettledRecord& own : common.unsettled()) {
+        if (own.offset() != offset) continue;
+        if (own.has_error()) *result.mutable_error() = own.error();
+        result.set_already_finished(own.already_finished());
+      }
+    }
+  }
+  return results;
 }
 
 }  // namespace
@@ -88,6 +138,7 @@ void SimNativeWorker::Receive() {
   if (HasFaults() && Draw(8) == 0) request.set_bytes_max(1 + Draw(400));
   if (HasFaults() && Draw(4) == 0)
     request.set_lease_ms(1000 + static_cast<int32_t>(Draw(500)));
+  request.set_packed(call % 2 == 0);
   request.set_wait_ms(HasFaults() && Draw(3) == 0 ? 0 : 1000);
   const auto cancel = broker.queues().Receive(
       {}, request, Now() + kWorkerTimeout,
@@ -96,8 +147,9 @@ void SimNativeWorker::Receive() {
         if (absl::IsCancelled(response.status()))
           ++deps_.checker->counts()[QueueCounts::kCancelledCall];
         const Jobs jobs =
-            response.ok() ? deps_.checker->OnReceived(queue_, asked, *response)
-                          : Jobs();
+            response.ok()
+                ? deps_.checker->OnReceived(queue_, asked, Unpacked(*response))
+                : Jobs();
         past_.insert(past_.end(), jobs.begin(), jobs.end());
         if (!jobs.empty()) Later(run, DrawPause(), [=, this] { Work(jobs); });
         Later(run, jobs.empty() ? kWorkerRetryPause : DrawPause(), next);
@@ -155,11 +207,17 @@ void SimNativeWorker::Settle(const std::vector<QueueChecker::Sent>& wanted,
   if (!broker.up()) return;
   v1::SettleRequest request;
   request.set_queue(queue_.name);
+  const bool by_offsets = call_ % 2 == 0;
   std::vector<QueueChecker::Sent> sent;
   for (const QueueChecker::Sent& each : wanted) {
+    const bool shares =
+        by_offsets && !sent.empty() && SharesSettlement(sent.back(), each);
     sent.push_back(
         deps_.checker->OnSettling(each.delivery, each.action, each.delay_ms));
-    v1::Settlement& settlement = *request.add_settlements();
+    v1::Settlement& settlement = shares
+                                     ? *request.mutable_settlements()->rbegin()
+                                     : *request.add_settlements();
+    if (by_offsets) settlement.add_offsets(each.delivery->offset.value());
     settlement.set_token(each.delivery->token);
     settlement.set_action(SettleActionOf(each.action));
     if (each.delay_ms.has_value()) settlement.set_delay_ms(*each.delay_ms);
@@ -171,12 +229,16 @@ void SimNativeWorker::Settle(const std::vector<QueueChecker::Sent>& wanted,
     }
   }
   broker.queues().Settle(
-      {}, std::move(request), Now() + kWorkerTimeout,
-      [this, run = run_, sent, open,
+      {}, request, Now() + kWorkerTimeout,
+      [this, run = run_, request, sent, open,
        repeat](const absl::StatusOr<v1::SettleResponse>& response) {
-        if (response.ok()) open->clear();
-        for (int i = 0; response.ok() && i < std::ssize(sent); ++i) {
-          const v1::SettlementResult& result = response->results(i);
+        std::vector<v1::SettlementResult> results;
+        if (response.ok()) {
+          open->clear();
+          results = ResultsByRecord(request, *response);
+        }
+        for (size_t i = 0; i < results.size(); ++i) {
+          const v1::SettlementResult& result = results[i];
           if (!result.has_error()) {
             deps_.checker->OnSettled(sent[i], result.already_finished());
           } else if (result.error().code() == v1::ERROR_CODE_LEASE_LOST) {

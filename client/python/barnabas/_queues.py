@@ -73,6 +73,8 @@ class Queue:
     settings: dict[str, str]
     partitions: dict[TopicPartition, QueueProgress]
     members: list[QueueMember]
+    # The queue has further topics, which the caller may not describe.
+    topics_hidden: bool = False
 
     @property
     def finished(self) -> bool:
@@ -104,4 +106,4 @@ def decode_queue(found: Message) -> Queue:
         {TopicPartition(each.topic, each.partition): _decode_progress(each)
          for each in found.partitions},
         [QueueMember(each.id, each.client_name, each.host, list(each.topics))
-         for each in found.members])
+         for each in found.members], found.queue.topics_hidden)

@@ -2,7 +2,7 @@
 #include "client/queue/lease_table.h"
 
 #include <algorithm>
-#include <cstddef>
+#include <cstdint>
 #include <string>
 #include <vector>
 
@@ -23,15 +23,20 @@ using Losses = std::vector<LeaseTable::Loss>;
 
 class LeaseTableTest : public testing::Test {
  protected:
-  // Adds records with leases of 30 s.
-  void Receive(int count, int delivery_count = 1) {
+  static constexpr bool kLast = true;
+
+  // Adds the records of one response, with leases of 30 s.
+  void Receive(int count, int delivery_count = 1, bool last = false) {
+    v1::PackedDeliveries common;
+    common.set_token(absl::StrCat("t", received_));
+    common.set_lease_ms(30'000);
+    common.set_last_delivery(last);
+    v1::RecordBatch batch;
     for (int i = 0; i < count; ++i) {
-      v1::Delivery delivery;
-      delivery.set_token(absl::StrCat("t", received_++));
-      delivery.set_lease_ms(30'000);
-      delivery.set_delivery_count(delivery_count);
-      table_.OnReceived(delivery, now_);
+      batch.add_records()->set_offset(received_++);
+      common.add_delivery_counts(delivery_count);
     }
+    table_.OnReceived(common, batch, now_);
   }
   void FinishNext(const Settlement& settlement) {
     table_.Finish(table_.TryBegin(), settlement, now_);
@@ -39,13 +44,18 @@ class LeaseTableTest : public testing::Test {
   Losses Answer(const LeaseTable::Call& call,
                 ErrorCode code = ErrorCode::kUnspecified,
                 bool already_finished = false) {
-    v1::SettlementResult result;
-    result.set_already_finished(already_finished);
-    if (code != ErrorCode::kUnspecified)
-      *result.mutable_error() = ToProto(MakeError(code, "scripted"));
     v1::SettleResponse response;
-    for (size_t i = 0; i < call.leases.size(); ++i)
-      *response.add_results() = result;
+    for (const v1::Settlement& one : call.request.settlements()) {
+      v1::SettlementResult& result = *response.add_results();
+      if (code != ErrorCode::kUnspecified)
+        *result.mutable_error() = ToProto(MakeError(code, "scripted"));
+      if (!already_finished) continue;
+      for (const int64_t offset : one.offsets()) {
+        v1::UnsettledRecord& record = *result.add_unsettled();
+        record.set_offset(offset);
+        record.set_already_finished(true);
+      }
+    }
     return table_.OnAnswer(call, response, now_);
   }
   LeaseTable::Call NextExtensions() {
@@ -57,12 +67,11 @@ class LeaseTableTest : public testing::Test {
     return table_.TakeSettlements(now_);
   }
 
-  static std::vector<std::string> Tokens(const LeaseTable::Call& call) {
-    std::vector<std::string> tokens;
+  static std::vector<int64_t> Offsets(const LeaseTable::Call& call) {
+    std::vector<int64_t> offsets;
     for (const v1::Settlement& one : call.request.settlements())
-      tokens.push_back(one.token());
-    std::sort(tokens.begin(), tokens.end());
-    return tokens;
+      offsets.insert(offsets.end(), one.offsets().begin(), one.offsets().end());
+    return offsets;
   }
 
   LeaseTable table_{{.handlers = 2, .prefetch = 4}};
@@ -71,14 +80,13 @@ class LeaseTableTest : public testing::Test {
 };
 
 TEST_F(LeaseTableTest, IsolatesALastDeliveryUntilItIsSettled) {
-  table_.IsolateFrom(3);
   Receive(1, 2);
   const auto earlier = table_.TryBegin();
-  Receive(1, 3);
+  Receive(1, 3, kLast);
   EXPECT_EQ(table_.RecordsWanted(), 0);
   EXPECT_FALSE(table_.CanBegin());
   const LeaseTable::Call extensions = NextExtensions();
-  EXPECT_THAT(Tokens(extensions), ElementsAre("t0", "t1"));
+  EXPECT_THAT(Offsets(extensions), ElementsAre(0, 1));
   Answer(extensions);
   table_.Finish(earlier, Settlement::Accept(), now_);
   EXPECT_FALSE(table_.CanBegin());
@@ -90,14 +98,9 @@ TEST_F(LeaseTableTest, IsolatesALastDeliveryUntilItIsSettled) {
   EXPECT_EQ(table_.RecordsWanted(), 6);
 }
 
-TEST_F(LeaseTableTest, IsolationEndsWithAHigherLimitOrALostLease) {
-  table_.IsolateFrom(0);
-  Receive(2, 2);
+TEST_F(LeaseTableTest, IsolationEndsWithALostLease) {
+  Receive(1, 2, kLast);
   const auto first = table_.TryBegin();
-  EXPECT_FALSE(table_.CanBegin());
-  table_.IsolateFrom(3);
-  EXPECT_TRUE(table_.CanBegin());
-  table_.IsolateFrom(2);
   Answer(NextExtensions(), ErrorCode::kLeaseLost);
   EXPECT_EQ(table_.RecordsWanted(), 0);
   table_.Finish(first, Settlement::Accept(), now_);
@@ -105,13 +108,13 @@ TEST_F(LeaseTableTest, IsolationEndsWithAHigherLimitOrALostLease) {
 }
 
 TEST_F(LeaseTableTest, ReturnsAnIsolatedRecordAndIsolatesNoFirstDelivery) {
-  table_.IsolateFrom(1);
-  Receive(2);
+  Receive(1, 1, kLast);
+  Receive(1, 1, kLast);
   ASSERT_NE(table_.TryBegin(), nullptr);
   ASSERT_NE(table_.TryBegin(), nullptr);
-  Receive(1, 2);
+  Receive(1, 2, kLast);
   table_.ReturnWaiting(now_);
-  EXPECT_THAT(Tokens(NextSettlements()), ElementsAre("t2"));
+  EXPECT_THAT(Offsets(NextSettlements()), ElementsAre(2));
 }
 
 TEST_F(LeaseTableTest, ReceivesAgainWhenHalfOfThePrefetchedRecordsAreGone) {
@@ -136,15 +139,46 @@ TEST_F(LeaseTableTest, ReceivesNothingWhileManySettlementsAreUnanswered) {
 TEST_F(LeaseTableTest, GathersSettlementsWhileRecordsWait) {
   Receive(2);
   FinishNext(Settlement::Accept());
-  EXPECT_THAT(Tokens(table_.TakeSettlements(now_)), IsEmpty());
+  EXPECT_THAT(Offsets(table_.TakeSettlements(now_)), IsEmpty());
   FinishNext(Settlement::Reject("bad"));
   const LeaseTable::Call call = table_.TakeSettlements(now_);
-  EXPECT_THAT(Tokens(call), ElementsAre("t0", "t1"));
+  EXPECT_THAT(Offsets(call), ElementsAre(0, 1));
   EXPECT_FALSE(table_.empty());
   EXPECT_THAT(Answer(call), IsEmpty());
   EXPECT_TRUE(table_.empty());
   EXPECT_EQ(table_.counts().accepted, 1);
   EXPECT_EQ(table_.counts().rejected, 1);
+}
+
+TEST_F(LeaseTableTest, EqualResultsOfOneResponseShareASettlement) {
+  Receive(3);
+  Receive(1);
+  for (const char* reason : {"a", "a", "b", "b"})
+    FinishNext(Settlement::Reject(reason));
+  const LeaseTable::Call call = NextSettlements();
+  std::vector<std::string> sent;
+  for (const v1::Settlement& one : call.request.settlements())
+    sent.push_back(
+        absl::StrCat(one.token(), " ", one.reason(), " ", one.offsets_size()));
+  EXPECT_THAT(sent, ElementsAre("t0 a 2", "t0 b 1", "t3 b 1"));
+}
+
+TEST_F(LeaseTableTest, EachRecordOfASettlementHasItsOwnResult) {
+  Receive(4);
+  for (int i = 0; i < 4; ++i) FinishNext(Settlement::Accept());
+  v1::SettleResponse response;
+  v1::SettlementResult& result = *response.add_results();
+  for (const auto& [offset, code] : {std::pair(1, ErrorCode::kLeaseLost),
+                                     std::pair(2, ErrorCode::kOverloaded)}) {
+    v1::UnsettledRecord& record = *result.add_unsettled();
+    record.set_offset(offset);
+    *record.mutable_error() = ToProto(MakeError(code, "scripted"));
+  }
+  const Losses losses = table_.OnAnswer(NextSettlements(), response, now_);
+  ASSERT_EQ(losses.size(), 1);
+  EXPECT_EQ(losses[0].lease->job.record().offset(), 1);
+  EXPECT_EQ(table_.counts().accepted, 2);
+  EXPECT_THAT(Offsets(NextSettlements()), ElementsAre(2));
 }
 
 TEST_F(LeaseTableTest, ExtendsWaitingAndRunningRecordsAfterEachThird) {
@@ -155,7 +189,7 @@ TEST_F(LeaseTableTest, ExtendsWaitingAndRunningRecordsAfterEachThird) {
   for (const int second : {10, 20}) {
     const LeaseTable::Call call = NextExtensions();
     EXPECT_EQ(now_, absl::Seconds(second));
-    ASSERT_THAT(Tokens(call), ElementsAre("t0", "t1"));
+    ASSERT_THAT(Offsets(call), ElementsAre(0, 1));
     EXPECT_EQ(call.request.settlements(0).lease_ms(), 30'000);
     EXPECT_THAT(Answer(call), IsEmpty());
   }
@@ -164,7 +198,7 @@ TEST_F(LeaseTableTest, ExtendsWaitingAndRunningRecordsAfterEachThird) {
 TEST_F(LeaseTableTest, RepeatsAnExtensionSoonAfterATemporaryError) {
   Receive(1);
   EXPECT_THAT(Answer(NextExtensions(), ErrorCode::kNotLeader), IsEmpty());
-  EXPECT_THAT(Tokens(NextExtensions()), ElementsAre("t0"));
+  EXPECT_THAT(Offsets(NextExtensions()), ElementsAre(0));
   EXPECT_LT(now_, absl::Seconds(11));
 }
 
@@ -192,9 +226,9 @@ TEST_F(LeaseTableTest, ASettlementWaitsForTheAnswerToItsExtension) {
   Receive(1);
   const LeaseTable::Call extension = NextExtensions();
   FinishNext(Settlement::Release());
-  EXPECT_THAT(Tokens(table_.TakeSettlements(now_)), IsEmpty());
+  EXPECT_THAT(Offsets(table_.TakeSettlements(now_)), IsEmpty());
   Answer(extension);
-  EXPECT_THAT(Tokens(table_.TakeSettlements(now_)), ElementsAre("t0"));
+  EXPECT_THAT(Offsets(table_.TakeSettlements(now_)), ElementsAre(0));
 }
 
 TEST_F(LeaseTableTest, RepeatsASettlementUntilItsTimeIsOver) {

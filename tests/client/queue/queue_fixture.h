@@ -26,12 +26,14 @@
 namespace barnabas::client {
 
 // What the brokers do, and what they have seen. Records are numbered from 0,
-// and the number is their token.
+// and the number is their offset.
 struct QueueScript {
   // The number of records that Receive may still deliver.
   int available = 0;
   int delivered = 0;
   absl::Status receive_error;
+  // They follow the records of each response.
+  std::string appended_bytes;
   // The error of each settlement. May be empty.
   std::function<absl::Status(const v1::Settlement&)> settle_error;
   // The broker that gets the next Settle answers no call from then on.
@@ -40,7 +42,7 @@ struct QueueScript {
   bool ended = false;
 
   std::vector<int> records_asked;
-  // For example "0 ACCEPT", for each settlement that was answered.
+  // For example "0 ACCEPT", for each record of an answered settlement.
   std::vector<std::string> settled;
 
   absl::Mutex mutex;
@@ -69,13 +71,16 @@ class QueueScriptBroker final : public v1::Queues::Service {
     };
     script_.mutex.AwaitWithTimeout(absl::Condition(&ready),
                                    absl::Milliseconds(request->wait_ms()));
+    v1::PackedDeliveries& packed = *response->mutable_packed();
+    v1::RecordBatch batch;
     while (script_.available > 0 &&
-           response->deliveries_size() < request->records_max()) {
+           batch.records_size() < request->records_max()) {
       --script_.available;
-      v1::Delivery* delivery = response->add_deliveries();
-      delivery->set_token(absl::StrCat(script_.delivered++));
-      delivery->set_lease_ms(1000);
+      batch.add_records()->set_offset(script_.delivered++);
+      packed.add_delivery_counts(1);
     }
+    packed.set_lease_ms(1000);
+    packed.set_records(batch.SerializeAsString() + script_.appended_bytes);
     return rpc::ToGrpc(script_.receive_error);
   }
 
@@ -90,9 +95,12 @@ class QueueScriptBroker final : public v1::Queues::Service {
       const absl::Status error =
           script_.settle_error ? script_.settle_error(one) : absl::OkStatus();
       if (!error.ok()) *result->mutable_error() = ToProto(error);
-      script_.settled.push_back(absl::StrCat(
-          one.token(), " ",
-          v1::SettleAction_Name(one.action()).substr(sizeof("SETTLE_ACTION"))));
+      for (const int64_t offset : one.offsets()) {
+        script_.settled.push_back(
+            absl::StrCat(offset, " ",
+                         v1::SettleAction_Name(one.action())
+                             .substr(sizeof("SETTLE_ACTION"))));
+      }
     }
     return grpc::Status::OK;
   }

@@ -31,9 +31,8 @@ class QueueWorkerTest : public QueueTest {
     options_.queue = "q";
     options_.receive_wait = absl::Milliseconds(20);
     options_.on_error = [this](const absl::Status&) { ++errors_; };
-    options_.on_lease_lost = [this](const v1::Delivery& delivery,
-                                    const absl::Status&) {
-      Change([&] { lost_.push_back(delivery.token()); });
+    options_.on_lease_lost = [this](const QueueJob& job, const absl::Status&) {
+      Change([&] { lost_.push_back(absl::StrCat(job.record().offset())); });
     };
   }
 
@@ -73,8 +72,8 @@ TEST_F(QueueWorkerTest, SettlesEachRecordOnceWithTheResultOfItsHandler) {
   std::atomic<int> handled = 0;
   const auto worker = Start(3000, [&](const QueueJob& job) {
     if (++handled == 3000) Change([this] { open_ = true; });
-    if (job.delivery().token() == "7") return Settlement::Reject("bad");
-    if (job.delivery().token() == "8") return Settlement::Release();
+    if (job.record().offset() == 7) return Settlement::Reject("bad");
+    if (job.record().offset() == 8) return Settlement::Release();
     return Settlement::Accept();
   });
   ASSERT_TRUE(Eventually([this] { return open_; }));
@@ -151,6 +150,14 @@ TEST_F(QueueWorkerTest, AnUnknownQueueStopsTheWorker) {
   EXPECT_THAT(worker->Stop(), HasErrorCode(ErrorCode::kUnknownQueue));
 }
 
+TEST_F(QueueWorkerTest, MalformedDeliveriesStopTheWorker) {
+  script_.appended_bytes = "\xff";
+  const auto worker = Start(1, AcceptAll);
+  ASSERT_TRUE(worker->WaitFor(kPatience));
+  EXPECT_THAT(worker->Stop(), HasErrorCode(ErrorCode::kProtocolError));
+  EXPECT_EQ(worker->facts().records.received, 0);
+}
+
 TEST_F(QueueWorkerTest, ReportsALostLeaseToTheCallbackAndToTheHandler) {
   script_.settle_error = [](const v1::Settlement&) {
     return MakeError(ErrorCode::kLeaseLost, "scripted");
@@ -204,6 +211,7 @@ TEST_F(QueueTest, AdminRepeatsOnlyTheSettlementsWithTemporaryErrors) {
   for (int i = 0; i < 2; ++i) {
     v1::Settlement* settlement = request.add_settlements();
     settlement->set_token(absl::StrCat(i));
+    settlement->add_offsets(i);
     settlement->set_action(v1::SETTLE_ACTION_ACCEPT);
   }
   ASSERT_OK_AND_ASSIGN(const auto reply, QueueAdmin(client_).Settle(request));

@@ -100,19 +100,28 @@ class AclTest(programs.ProgramTest):
 
     def test_the_commands_for_queues_name_missing_rights(self) -> None:
         worker = new_user('worker')
-        run('barnabas topic create sq && barnabas queue create sq -t sq')
+        run('barnabas topic create sq sq2 && '
+            'barnabas queue create sq -t sq,sq2')
         for command in (f'work sq {worker} -- true', f'redrive sq {worker}',
                         f'create sq -t sq {worker}'):
             self.assert_fails('barnabas queue ' + command, 6,
                               '--operation read --group sq')
         run(f'{ACL} create --allow User:worker --operation read --group sq')
-        self.assertIn('no topic that you may describe',
+        run(f'{ACL} create --allow User:worker --operation read --topic sq2')
+        self.assertIn('leave out topics',
                       run(f'barnabas queue describe sq {worker}').stderr)
-        self.assertIn('READ on the topics',
+        self.assertIn('needs READ on them',
                       run(f'barnabas queue work sq -e {worker} -- true',
                           check=False).stderr)
         self.assert_fails(f'barnabas queue dead sq {worker}', 1,
                           'may not see', 'READ on that topic')
+        run("echo a | barnabas produce sq && "
+            "barnabas queue work sq -e -- sh -c 'exit 65' && "
+            f'{ACL} create --allow User:worker --consumer --topic dlq.sq '
+            '--group sq.redrive')
+        self.assert_fails(f'barnabas queue redrive sq --skip {worker}', 6,
+                          'READ on all topics')
+        self.assertIn('rejected', run('barnabas queue dead sq').stdout)
 
     def test_a_reader_can_describe_its_topic_and_group(self) -> None:
         reader = new_user('reader')

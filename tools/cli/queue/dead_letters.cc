@@ -96,6 +96,7 @@ absl::StatusOr<DeadLetterSource> FindDeadLetters(
   DeadLetterSource source;
   source.queue_topics.assign(described.queue().topics().begin(),
                              described.queue().topics().end());
+  source.topics_hidden = described.queue().topics_hidden();
   source.topic = described.queue().dead_letter_topic();
   if (source.topic.empty()) {
     return MakeError(

@@ -58,6 +58,8 @@ absl::Status StoreRedrivePositions(
 struct DeadLetterSource {
   // The topics of the queue.
   std::vector<std::string> queue_topics;
+  // The queue has further topics, which the caller may not describe.
+  bool topics_hidden = false;
   // The dead-letter topic.
   std::string topic;
   TopicExtent extent;

@@ -30,7 +30,7 @@ HeaderList HeaderListOf(const v1::Record& record) {
 
 std::vector<std::string> JobVariables(std::vector<std::string> inherited,
                                       const std::string& queue,
-                                      const v1::Delivery& delivery) {
+                                      const client::QueueJob& job) {
   std::vector<std::string> variables = std::move(inherited);
   std::erase_if(variables, [](const std::string& variable) {
     return variable.starts_with(kJobPrefix);
@@ -44,13 +44,13 @@ std::vector<std::string> JobVariables(std::vector<std::string> inherited,
       variables.push_back(absl::StrCat(kJobPrefix, name, "=", value));
     }
   };
-  const v1::Record& record = delivery.record();
+  const v1::Record& record = job.record();
   add("QUEUE", queue);
-  add("TOPIC", delivery.topic());
-  add("PARTITION", absl::StrCat(delivery.partition()));
+  add("TOPIC", job.topic());
+  add("PARTITION", absl::StrCat(job.partition()));
   add("OFFSET", absl::StrCat(record.offset()));
   add("TIMESTAMP_MS", absl::StrCat(record.timestamp_ms()));
-  add("DELIVERY_COUNT", absl::StrCat(delivery.delivery_count()));
+  add("DELIVERY_COUNT", absl::StrCat(job.delivery_count()));
   if (record.has_key()) {
     add("KEY", record.key());
     add("KEY_BASE64", absl::Base64Escape(record.key()));

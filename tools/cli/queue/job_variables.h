@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "barnabas/v1/queues.pb.h"
+#include "client/queue/queue_job.h"
 #include "tools/cli/formats/field_text.h"
 
 namespace barnabas::cli {
@@ -24,7 +25,7 @@ HeaderList HeaderListOf(const v1::Record& record);
 // Inherited variables about another record are removed.
 std::vector<std::string> JobVariables(std::vector<std::string> inherited,
                                       const std::string& queue,
-                                      const v1::Delivery& delivery);
+                                      const client::QueueJob& job);
 
 }  // namespace barnabas::cli
 

@@ -195,10 +195,9 @@ absl::Status DescribeQueue(Session& session, const QueueSections& flags) {
   if (all && !obstacles.rows.empty())
     sections.push_back({"obstacles", obstacles});
   RETURN_IF_ERROR(session.Print(document));
-  if (queue.queue().topics().empty()) {
+  if (queue.queue().topics_hidden()) {
     session.WarnOnce(
-        "the queue has no topic that you may describe; the numbers leave out "
-        "topics on which you lack DESCRIBE");
+        "the numbers leave out topics of the queue on which you lack DESCRIBE");
   }
   if (all) return absl::OkStatus();
   // Scripts expect only the selected tables.

@@ -110,6 +110,7 @@ absl::Status ReceiveRecords(Session& session, const ReceiveFlags& flags) {
         .Add("offset", LongTree(record.offset()))
         .Add("timestampMs", LongTree(record.timestamp_ms()))
         .Add("deliveryCount", Tree::Number(one.delivery_count()))
+        .Add("lastDelivery", Tree::Bool(one.last_delivery()))
         .Add("leaseMs", Tree::Number(one.lease_ms()));
     content.AddTo(&item);
   }

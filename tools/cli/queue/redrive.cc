@@ -170,6 +170,15 @@ class RedriveRun {
     // not make a redrive write to an arbitrary topic.
     if (std::count(source_.queue_topics.begin(), source_.queue_topics.end(),
                    origin.topic) == 0) {
+      // Skipping would also hide the letter from those who have the right.
+      if (source_.topics_hidden) {
+        return MakeError(
+            ErrorCode::kTopicPermissionDenied,
+            absl::StrCat(
+                "the topic \"", origin.topic,
+                "\" is not among those of the queue that you may describe"),
+            "ask for READ on all topics of the queue");
+      }
       return SkipOrStop(absl::StrCat("the queue does not read the topic \"",
                                      origin.topic, "\""),
                         kSkipHint);
@@ -252,10 +261,7 @@ class RedriveRun {
         break;
       request.add_offsets(step.letter.offset);
     }
-    if (options_.dry_run) {
-      result_.requeued += request.offsets_size();
-      return request.offsets_size();
-    }
+    request.set_dry_run(options_.dry_run);
     const auto reply = queues_.Requeue(request);
     for (int i = 0; i < request.offsets_size(); ++i) {
       Step& step = steps[i];

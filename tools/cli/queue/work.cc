@@ -59,9 +59,9 @@ std::string HostAndProcess() {
   return absl::StrCat(named ? ToUtf8(host.data()) : "barnabas", ":", getpid());
 }
 
-std::string RecordLabel(const v1::Delivery& delivery) {
-  return absl::StrCat(PartitionLabel({delivery.topic(), delivery.partition()}),
-                      " offset ", delivery.record().offset());
+std::string RecordLabel(const client::QueueJob& job) {
+  return absl::StrCat(PartitionLabel({job.topic(), job.partition()}),
+                      " offset ", job.record().offset());
 }
 
 class WorkRun {
@@ -82,10 +82,10 @@ class WorkRun {
   absl::Status Run() {
     // A wrong name or address is reported at once, and later errors are not.
     ASSIGN_OR_RETURN(const auto queue, Describe());
-    if (queue.queue().topics().empty()) {
+    if (queue.queue().topics_hidden()) {
       session_.WarnOnce(
-          "the queue has no topic that you may describe; a worker needs READ "
-          "on the topics");
+          "this worker leaves out topics of the queue that you may not "
+          "describe; it needs READ on them");
     }
     session_.interrupt().Arm();
     session_.interrupt().ArmForHangup();
@@ -129,10 +129,10 @@ class WorkRun {
     // The command ends only after the last call.
     if (flags_.until_empty) options.receive_wait = 2 * kWorkCheckInterval;
     options.on_error = [this](const absl::Status& status) { Warn(status); };
-    options.on_lease_lost = [this](const v1::Delivery& delivery,
+    options.on_lease_lost = [this](const client::QueueJob& job,
                                    const absl::Status& status) {
       session_.PrintLine(
-          Visible(absl::StrCat("warning: ", RecordLabel(delivery),
+          Visible(absl::StrCat("warning: ", RecordLabel(job),
                                " may be handled again: ", status.message())));
     };
     return options;
@@ -140,9 +140,8 @@ class WorkRun {
 
   client::Settlement Handle(const client::QueueJob& job) {
     if (!CheckOutput()) return client::Settlement::Return();
-    absl::StatusOr<client::Settlement> result =
-        RunJob(command_, JobVariables(inherited_, flags_.queue, job.delivery()),
-               job.value());
+    absl::StatusOr<client::Settlement> result = RunJob(
+        command_, JobVariables(inherited_, flags_.queue, job), job.value());
     if (!result.ok()) {
       Fail(result.status());
       return client::Settlement::Return();
@@ -151,10 +150,9 @@ class WorkRun {
     const bool released = result->action == v1::SETTLE_ACTION_RELEASE;
     // The command has failed because of this worker, not because of its record.
     if (released && !CheckOutput()) return client::Settlement::Return();
-    session_.PrintLine(Visible(
-        absl::StrCat(released ? "released " : "rejected ",
-                     RecordLabel(job.delivery()), " (delivery ",
-                     job.delivery().delivery_count(), "): ", result->reason)));
+    session_.PrintLine(Visible(absl::StrCat(
+        released ? "released " : "rejected ", RecordLabel(job), " (delivery ",
+        job.delivery_count(), "): ", result->reason)));
     return *std::move(result);
   }
 

@@ -1,6 +1,8 @@
 #include "tools/cli/queue/job_variables.h"
 
+#include <memory>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "gmock/gmock.h"
@@ -14,24 +16,29 @@ using testing::IsSupersetOf;
 using testing::Not;
 using testing::StartsWith;
 
+client::QueueJob JobWith(v1::Record record) {
+  auto common = std::make_shared<v1::PackedDeliveries>();
+  common->set_topic("t");
+  common->set_partition(2);
+  return {common, std::move(record), /*delivery_count=*/3};
+}
+
 std::vector<std::string> VariablesForKey(const std::string& key) {
-  v1::Delivery delivery;
-  delivery.mutable_record()->set_key(key);
-  return JobVariables({}, "q", delivery);
+  v1::Record record;
+  record.set_key(key);
+  return JobVariables({}, "q", JobWith(record));
 }
 
 TEST(JobVariablesTest, DescribeTheDeliveryAndReplaceInheritedOnes) {
-  v1::Delivery delivery;
-  delivery.set_topic("t");
-  delivery.set_partition(2);
-  delivery.set_delivery_count(3);
-  delivery.mutable_record()->set_offset(4);
-  delivery.mutable_record()->set_timestamp_ms(5);
-  v1::Header* header = delivery.mutable_record()->add_headers();
+  v1::Record record;
+  record.set_offset(4);
+  record.set_timestamp_ms(5);
+  v1::Header* header = record.add_headers();
   header->set_name("a");
   header->set_value(std::string(1, '\0'));
   EXPECT_THAT(
-      JobVariables({"BARNABAS_KEY=tls", "BARNABAS_JOB_KEY=old"}, "q", delivery),
+      JobVariables({"BARNABAS_KEY=tls", "BARNABAS_JOB_KEY=old"}, "q",
+                   JobWith(record)),
       testing::ElementsAre(
           "BARNABAS_KEY=tls", "BARNABAS_JOB_QUEUE=q", "BARNABAS_JOB_TOPIC=t",
           "BARNABAS_JOB_PARTITION=2", "BARNABAS_JOB_OFFSET=4",

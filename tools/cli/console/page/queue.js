@@ -113,7 +113,8 @@ export function queue(route, signal) {
     const total = field => count(totalOf(partitions, field));
     body.hidden = false;
     update(state, queueState({partitions}));
-    update(totals, obstacles(partitions), stats({
+    const hidden = described.queue.topicsHidden && banner({message: 'The numbers leave out topics of the queue that you may not describe.'}, 'warn');
+    update(totals, hidden, obstacles(partitions), stats({
       'Backlog': total('backlog'), 'Leased': total('leased'), 'Delayed': total('delayed'), 'Oldest': ageText(ageOf(partitions)),
       'Accepted': total('accepted'), 'Dead letters': total('deadLetters'),
       ...totalOf(partitions, 'dead') ? {'Letters to write': total('dead')} : {},
