@@ -103,6 +103,7 @@ class LeaseOptions:
     lease_ms: int
     handling_timeout: float
     reconnect_timeout: float
+    isolate_last_delivery: bool
 
 
 class Leases:
@@ -121,6 +122,8 @@ class Leases:
         # All leases whose settlement is not answered, oldest first.
         self._leases: dict[Lease, None] = {}
         self._unused: collections.deque[Lease] = collections.deque()
+        # The newest last delivery that is not also the first of its record.
+        self._last: Lease | None = None
         # A closed engine takes no requests. Its threads run until `_ended`.
         self.closed = False
         self._ended = False
@@ -134,8 +137,17 @@ class Leases:
         attempt = None
         while not stopped():
             with self.monitor:
+                waits = self._isolates()
+            if waits:
+                await self.monitor.until(lambda: not self._isolates(), CHECK_S)
+                began = answered_at = idle_since = time.monotonic()
+                continue
+            with self.monitor:
                 if self.closed:
                     break
+                # A last delivery may have arrived since the check above.
+                if self._isolates():
+                    continue
                 while self._unused:
                     lease = self._unused[0]
                     if not lease.job and not lease.settlement:
@@ -162,6 +174,17 @@ class Leases:
             if not ended.has_records and now >= idle_since + timeout:
                 break
         return None
+
+    def _isolates(self) -> bool:
+        """Whether a last delivery runs, or waits for the running jobs."""
+        if not self._options.isolate_last_delivery or not self._last:
+            return False
+        now = time.monotonic()
+        # A job counts until its result is sent, but not beyond its lease.
+        def is_open(lease: Lease) -> bool:
+            return not lease.tried and now < lease.extend_until
+        return is_open(self._last) and any(
+            lease.job and is_open(lease) for lease in self._leases)
 
     def _is_final(self, attempt: _Attempt) -> bool:
         assert attempt.error
@@ -307,6 +330,8 @@ class Leases:
                     lease = Lease(delivery, now)
                     self._leases[lease] = None
                     self._unused.append(lease)
+                    if delivery.last_delivery and delivery.delivery_count > 1:
+                        self._last = lease
                     if self.closed:
                         self.try_settle(lease, _RETURN)
                 attempt.done, self._attempt = True, None

@@ -76,6 +76,8 @@ class Job:
             (each.name, optional(each, 'value')) for each in record.headers]
         # 1 for the first delivery.
         self.delivery_count: int = delivery.delivery_count
+        # Whether the record becomes a dead letter if this delivery fails.
+        self.last_delivery: bool = delivery.last_delivery
 
     def __repr__(self) -> str:
         return f'<Job at {self._lease}, delivery {self.delivery_count}>'
@@ -146,6 +148,7 @@ class _WorkerCore:
     def __init__(self, bootstrap: str | Sequence[str], queue: str, *,
                  records_max: int = 1, lease: float | None = None,
                  handling_timeout: float | None = None,
+                 isolate_last_delivery: bool = False,
                  worker_name: str | None = None,
                  key_deserializer: Deserializer | None = None,
                  value_deserializer: Deserializer | None = None,
@@ -180,6 +183,7 @@ class _WorkerCore:
                     worker_name=(f'{socket.gethostname()}:{os.getpid()}'
                                  if worker_name is None else worker_name),
                     handling_timeout=handling_timeout or math.inf,
+                    isolate_last_delivery=isolate_last_delivery,
                     reconnect_timeout=reconnect_timeout), for_asyncio)
             return engine, engine.release
         self._slot = EngineSlot(create)

@@ -56,6 +56,7 @@ class QueueBroker(ScriptedBroker):
             del self._values[:request.records_max]
         return {'deliveries': [
             {'token': value, 'topic': 't', 'partition': 3, 'delivery_count': 2,
+             'last_delivery': value == 'last',
              'lease_ms': self.lease_ms, 'record': {
                  'offset': 7, 'timestamp_ms': 9, 'value': value.encode(),
                  'headers': [{'name': 'h'}]}} for value in taken]}
@@ -359,6 +360,40 @@ class AsyncTest(WorkerCase):
         self.assertCountEqual([
             Sent('bad', 'release', 'ValueError: no'), Sent('good', 'accept'),
             Sent('slow', 'release', 'CancelledError', 0)], self.broker.sent)
+
+    def test_a_last_delivery_runs_alone(self):
+        events = []
+
+        async def handle(job):
+            name = job.value.decode()
+            with job:
+                events.append(f'begin {name} {job.last_delivery}')
+                await asyncio.to_thread(self.broker.await_sent, name, 'extend')
+                events.append(f'end {name}')
+
+        async def main():
+            async with barnabas.AsyncWorker(
+                    self.broker.address, 'q',
+                    isolate_last_delivery=True) as worker:
+                await asyncio.gather(*[
+                    asyncio.create_task(handle(job))
+                    async for job in worker.jobs(timeout=0)])
+
+        def deliver_again(sent):
+            if sent.action == 'return':
+                self.broker.add(sent.token)
+            elif sent[:2] == ('last', 'extend') and not added:
+                added.append('b')
+                self.broker.add('b')
+            return {}
+
+        added = []
+        self.broker.result = deliver_again
+        self.broker.lease_ms = 1000
+        self.broker.add('a', 'last')
+        asyncio.run(main())
+        self.assertEqual(['begin a False', 'end a', 'begin last True',
+                          'end last', 'begin b False', 'end b'], events)
 
     def test_a_cancelled_loop_leaves_its_record_to_the_next_one(self):
         async def main():
