@@ -155,7 +155,7 @@ class Round:
         self._cleanup.callback(self._stopping.set)
         self._load = pool.submit(self._send)
         self.await_progress()
-        # Under the lighter load of other roles, Kafka's clients get most jobs.
+        # The lighter load of other roles may leave a worker without a job.
         if not self._role.startswith('each'):
             return
         native = self.jobs.workers[NATIVE]

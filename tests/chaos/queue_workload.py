@@ -77,9 +77,10 @@ class QueueWork:
         self._drivers.append(driver)
 
     def _start_library(self, library):
+        # Workers that need no time would leave no job to the native ones.
         self._add(library, clients.Worker(
             library, self._place.kafka, self.queue, [self.topic],
-            self._place.prefix, records_max=2,
+            self._place.prefix, records_max=2, work_ms=4 * self.JOB_MS,
             request_timeout_ms=REQUEST_TIMEOUT_MS, **self._place.options))
 
     def kill_workers(self, count=None):

@@ -308,7 +308,7 @@ public final class Driver implements ConsumerRebalanceListener {
     OUTPUT.println(event);
   }
 
-  private void work() {
+  private void work() throws InterruptedException {
     copy("queue", "group.id");
     copy("records_max", "max.poll.records");
     if (options.has("records_max")) {
@@ -339,6 +339,7 @@ public final class Driver implements ConsumerRebalanceListener {
               record, AcknowledgeType.valueOf(action.toUpperCase(Locale.ROOT)));
         }
         if (records.isEmpty()) continue;
+        Thread.sleep(options.path("work_ms").asInt());
         consumer.commitSync().forEach((id, error) -> {
           if (error.isPresent()) {
             OUTPUT.println(

@@ -310,6 +310,7 @@ def librdkafka_work():
                                    []).append(message.offset())
             if not offsets:
                 continue
+            reader.join(OPTIONS.get('work_ms', 0) / 1000)
             for each, error in consumer.commit_sync().items():
                 if error is not None:
                     emit('refused', message=str(error))

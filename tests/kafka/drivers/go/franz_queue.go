@@ -4,6 +4,7 @@ import (
 	"context"
 	"strings"
 	"sync"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 )
@@ -69,6 +70,7 @@ func franzWork(o options) {
 			at := place{r.Topic, r.Partition}
 			offsets[at] = append(offsets[at], r.Offset)
 		}
+		time.Sleep(time.Duration(o.WorkMs) * time.Millisecond)
 		check(client.FlushAcks(context.Background()))
 		lock.Lock()
 		for at, list := range offsets {

@@ -27,6 +27,7 @@ type options struct {
 	ReadCommitted                   bool   `json:"read_committed"`
 	BatchBytes                      int32  `json:"batch_bytes"`
 	RecordsMax                      int32  `json:"records_max"`
+	WorkMs                          int64  `json:"work_ms"`
 	RequestTimeoutMs                int    `json:"request_timeout_ms"`
 	SessionTimeoutMs                int    `json:"session_timeout_ms"`
 	HeartbeatMs                     int    `json:"heartbeat_ms"`
