@@ -50,10 +50,9 @@ absl::Status CheckReceive(v1::ReceiveRequest& request) {
   return absl::OkStatus();
 }
 
-std::string TokenAt(int index, const LeaderAnswer& answer,
+std::string TokenAt(Offset offset, const LeaderAnswer& answer,
                     const TopicPartition& key) {
-  return queue::LeaseToken{answer.queue_id(), key,
-                           Offset(answer.offsets(index)), answer.lease()}
+  return queue::LeaseToken{answer.queue_id(), key, offset, answer.lease()}
       .ToString();
 }
 
@@ -61,7 +60,7 @@ v1::PackedDeliveries PackDeliveries(LeaderAnswer answer,
                                     const TopicPartition& key,
                                     const std::string& topic) {
   v1::PackedDeliveries packed;
-  packed.set_token(TokenAt(0, answer, key));
+  packed.set_token(TokenAt(kNoOffset, answer, key));
   packed.set_topic(topic);
   packed.set_partition(key.partition.value());
   packed.set_records(std::move(*answer.mutable_records()));
@@ -81,7 +80,7 @@ absl::Status AddDeliveries(const LeaderAnswer& answer,
   response->mutable_deliveries()->Reserve(batch.records_size());
   for (int i = 0; i < batch.records_size(); ++i) {
     v1::Delivery& delivery = *response->add_deliveries();
-    delivery.set_token(TokenAt(i, answer, key));
+    delivery.set_token(TokenAt(Offset(answer.offsets(i)), answer, key));
     delivery.set_topic(topic);
     delivery.set_partition(key.partition.value());
     *delivery.mutable_record() = std::move(*batch.mutable_records(i));

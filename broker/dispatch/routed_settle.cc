@@ -61,7 +61,12 @@ absl::Status CheckSettlement(const v1::Settlement& settlement) {
 
 absl::StatusOr<LeaseToken> TokenOf(const v1::Settlement& settlement) {
   RETURN_IF_ERROR(CheckSettlement(settlement));
-  return LeaseToken::Parse(settlement.token());
+  ASSIGN_OR_RETURN(const LeaseToken token,
+                   LeaseToken::Parse(settlement.token()));
+  if (token.offset.value() >= 0 || !settlement.offsets().empty()) return token;
+  return MakeError(ErrorCode::kInvalidRequest,
+                   "the token of packed deliveries has come without offsets",
+                   "name the records, or leave the settlement out");
 }
 
 absl::Status CheckSettledPartition(const image::ClusterImage& image,
@@ -85,8 +90,7 @@ void AddToRanges(const v1::Settlement& settlement, queue::LeaseId lease,
       settlement.reason().substr(0, queue::kNoteBytesMax + 1);
   if (!call->ranges().empty()) {
     auto& last = *call->mutable_ranges()->rbegin();
-    if (last.lease() == lease && offset > last.offset() &&
-        offset - last.count() == last.offset() &&
+    if (last.lease() == lease && offset - last.count() == last.offset() &&
         last.action() == settlement.action() &&
         last.has_delay_ms() == settlement.has_delay_ms() &&
         last.delay_ms() == settlement.delay_ms() &&
@@ -133,7 +137,7 @@ void SetOutcome(queue::Outcome outcome, Result* result) {
   *result->mutable_error() = ItemError(MakeError(
       ErrorCode::kLeaseLost,
       "this delivery has ended: its lease has expired, it was settled in "
-      "another way, or the queue was reset",
+      "another way, the queue was reset, or the offset is not of this token",
       "leave the record to the queue; extend the lease during long work"));
 }
 

@@ -33,6 +33,7 @@ struct LeaseToken {
 
   uint64_t queue_id = 0;
   TopicPartition partition = {};
+  // kNoOffset in the token of packed deliveries.
   Offset offset = {};
   LeaseId lease = 0;
 };

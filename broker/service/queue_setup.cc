@@ -54,7 +54,9 @@ class QueueCreation : public std::enable_shared_from_this<QueueCreation> {
       : setup_(std::move(setup)),
         request_(std::move(request)),
         done_(std::move(done)),
-        settings_(ChangeOfQueue(request_.queue())) {}
+        settings_(ChangeOfQueue(request_.queue())) {
+    settings_.set_validate_only(request_.dry_run());
+  }
 
   void Start() {
     const absl::Status allowed =
@@ -81,21 +83,21 @@ class QueueCreation : public std::enable_shared_from_this<QueueCreation> {
   }
 
   void Plan(const absl::StatusOr<CoordinatorAnswer>& found) {
-    const bool is_new = CodeOf(found.status()) == ErrorCode::kUnknownQueue;
-    if (!found.ok() && !is_new) return done_(found.status());
-    if (is_new && request_.queue().ends_with(queue::kRedriveSuffix)) {
+    is_new_ = CodeOf(found.status()) == ErrorCode::kUnknownQueue;
+    if (!found.ok() && !is_new_) return done_(found.status());
+    if (is_new_ && request_.queue().ends_with(queue::kRedriveSuffix)) {
       return done_(MakeError(
           ErrorCode::kInvalidRequest,
           "the name of a queue cannot end with .redrive, because the group "
           "QUEUE.redrive stores the position of a queue's redrives",
           "choose another name"));
     }
-    if (!is_new) {
+    if (!is_new_) {
       for (const auto& topic : found->value().topics())
         topics_.insert(topic.name());
     }
     absl::Status planned = CheckTopics();
-    if (planned.ok()) planned = PlanSettings(is_new);
+    if (planned.ok()) planned = PlanSettings();
     Then (&QueueCreation::CreateLetterTopic)(planned);
   }
 
@@ -133,7 +135,7 @@ class QueueCreation : public std::enable_shared_from_this<QueueCreation> {
         "use several queues; many workers can share one partition");
   }
 
-  absl::Status PlanSettings(bool is_new) {
+  absl::Status PlanSettings() {
     const std::string& name = request_.queue();
     const image::ClusterImage present = image();
     const image::SettingMap& own =
@@ -152,7 +154,7 @@ class QueueCreation : public std::enable_shared_from_this<QueueCreation> {
     for (const auto& [key, value] : safe) {
       // Own values are written again, because this broker may not know yet that
       // they were removed with an earlier queue.
-      if (is_new && (own.contains(key) || !common.contains(key)))
+      if (is_new_ && (own.contains(key) || !common.contains(key)))
         values.try_emplace(key, own.contains(key) ? own.at(key) : value);
     }
     v1::AlterConfig& change = *settings_.mutable_changes(0);
@@ -190,6 +192,7 @@ class QueueCreation : public std::enable_shared_from_this<QueueCreation> {
     if (letters_.empty() || image().FindTopic(letters_) != nullptr)
       return StoreSettings();
     v1::CreateTopicsRequest request;
+    request.set_validate_only(request_.dry_run());
     v1::CreateTopic& topic = *request.add_topics();
     topic.set_name(letters_);
     topic.set_partitions(1);
@@ -220,9 +223,13 @@ class QueueCreation : public std::enable_shared_from_this<QueueCreation> {
 
   void StoreSettings() {
     const SetupDone next = Then(&QueueCreation::Create);
+    // A dry run has not created the topic.
+    const bool is_planned =
+        request_.dry_run() && image().FindTopic(letters_) == nullptr;
     const absl::Status usable =
-        letters_.empty() ? absl::OkStatus()
-                         : queue::CheckDeadLetterTopic(image(), letters_);
+        letters_.empty() || is_planned
+            ? absl::OkStatus()
+            : queue::CheckDeadLetterTopic(image(), letters_);
     if (!usable.ok() || settings_.changes(0).settings().empty())
       return next(usable);
     WriteOneItem<v1::AlterConfigResponse>(setup_, setup_.caller, settings_,
@@ -230,6 +237,7 @@ class QueueCreation : public std::enable_shared_from_this<QueueCreation> {
   }
 
   void Create() {
+    if (request_.dry_run()) return Succeed(is_new_);
     CoordinatorCall call;
     call.set_queue(request_.queue());
     *call.mutable_create()->mutable_names() = request_.topics();
@@ -260,17 +268,22 @@ class QueueCreation : public std::enable_shared_from_this<QueueCreation> {
             return done_(WithContext(
                 status, "the queue exists, but its start is not stored yet"));
           }
-          v1::CreateQueueResponse response;
-          response.set_created(created);
-          response.set_dead_letter_topic(letters_);
-          done_(std::move(response));
+          Succeed(created);
         });
+  }
+
+  void Succeed(bool created) const {
+    v1::CreateQueueResponse response;
+    response.set_created(created);
+    response.set_dead_letter_topic(letters_);
+    done_(std::move(response));
   }
 
   const QueueSetup setup_;
   const v1::CreateQueueRequest request_;
   const ResultCallback<v1::CreateQueueResponse> done_;
 
+  bool is_new_ = false;
   // The topics that the queue has after the call.
   std::set<std::string> topics_;
   v1::AlterConfigRequest settings_;

@@ -44,7 +44,8 @@ absl::StatusOr<v1::CreateQueueResponse> QueueAdmin::CreateQueue(
         in_doubt = in_doubt || MayHaveTakenEffect(result);
         return result;
       });
-  if (in_doubt && !status.ok() && IsRetriable(CodeOf(status))) {
+  if (in_doubt && !request.dry_run() && !status.ok() &&
+      IsRetriable(CodeOf(status))) {
     status = MakeError(
         ErrorCode::kRequestTimedOut,
         absl::StrCat(status.message(), "; the queue may have been created"),

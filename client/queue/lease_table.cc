@@ -122,10 +122,14 @@ bool LeaseTable::IsIsolated(const LeasePointer& lease) const {
          lease->job.last_delivery() && lease->job.delivery_count() > 1;
 }
 
+bool LeaseTable::Isolates() const {
+  return IsIsolated(alone_) ||
+         (!waiting_.empty() && IsIsolated(waiting_.back()));
+}
+
 int32_t LeaseTable::RecordsWanted() const {
   // A crash would also use up the deliveries of the records that only wait.
-  if (IsIsolated(alone_) || (!waiting_.empty() && IsIsolated(waiting_.back())))
-    return 0;
+  if (Isolates()) return 0;
   const size_t capacity = options_.handlers + options_.prefetch;
   // Waiting for half of the prefetched records avoids many small calls.
   if (occupied_ >= capacity || waiting_.size() > options_.prefetch / 2 ||

@@ -127,6 +127,8 @@ class LeaseTable {
   void OnReceived(v1::PackedDeliveries common, v1::RecordBatch records,
                   absl::Duration now);
 
+  // Whether an isolated record waits or is not settled.
+  bool Isolates() const;
   bool CanBegin() const;
   // Returns the oldest waiting record, or null if none can begin.
   LeasePointer TryBegin();

@@ -115,7 +115,7 @@ class ThreadedQueueWorker final : public QueueWorker {
   absl::Status Stop() override;
   Facts facts() const override {
     const absl::MutexLock lock(&mutex_);
-    return {table_.counts(), receives_, table_.empty()};
+    return {table_.counts(), receives_, table_.empty(), table_.Isolates()};
   }
 
  private:

@@ -102,6 +102,8 @@ class QueueWorker {
     int64_t receives = 0;
     // Whether the worker holds no record and awaits no settlement.
     bool idle = true;
+    // Whether it receives nothing because of a last delivery.
+    bool isolates = false;
   };
   virtual Facts facts() const = 0;
 };

@@ -117,6 +117,34 @@ class QueueCommandsTest(unittest.TestCase):
             with self.subTest(words):
                 self.fails('queue ' + words, code, text)
 
+    def test_dry_runs_agree_with_real_ones(self):
+        self.create(3)
+        run('barnabas topic create $N.plain')
+        for words, text in (
+                ('create $N.2 -t $N --backoff-max 500ms', 'new queue has 1s'),
+                ('create $N.2 -t $N --dead-letter-topic $N.plain', 'permit'),
+                ('alter $N --dead-letter-topic $N.plain', 'permit')):
+            for flag in ('--dry-run', ''):
+                self.fails(f'queue {words} {flag}', 1, text)
+        self.assertTrue(ask('queue create $N.2 -t $N --dry-run')['created'])
+        self.assertNotIn(self.name + '.2', run(
+            'barnabas queue list && barnabas topic list').stdout)
+        run(f'{REJECT} && barnabas queue reset $N --to start -y && {REJECT}')
+        planned = ask('queue redrive $N --dry-run')
+        self.assertEqual(planned['alreadyUnfinished'], '3')
+        self.assertEqual(planned, ask('queue redrive $N'))
+
+    def test_a_long_isolation_is_explained(self):
+        self.create(1, '--deliveries 2 --backoff 0s')
+        run('barnabas queue settle $N release '
+            '"$(barnabas queue receive $N -o name)"')
+        log = pathlib.Path(self.name + '.log')
+        log.touch()
+        worker = self.spawn(f'queue work $N -j 2 -e -- {GATED} 2> $N.log')
+        wait_for('the notice', lambda: b'--no-isolation' in log.read_bytes())
+        self.open_gate()
+        self.assertEqual(worker.wait(), 0)
+
     def test_create_warns_of_the_defaults_of_kafka(self):
         self.create(0)
         again = 'barnabas queue create $N -t $N'

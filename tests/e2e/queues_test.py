@@ -154,7 +154,7 @@ class QueuesTest(unittest.TestCase):
             'offset': 1}).partitions[0].structured
         self.assertEqual(stored, type(stored).FromString(packed.records))
         self.assertEqual([1] * 4, packed.delivery_counts)
-        self.settle([packed], 'ACCEPT')
+        self.settle([packed], 'ACCEPT', offsets=[1])
         [result] = self.settle([packed], 'ACCEPT',
                                offsets=[4, 0, 1, 2, 2**63 - 1]).message.results
         self.assertEqual(
@@ -162,6 +162,7 @@ class QueuesTest(unittest.TestCase):
             [(each.offset, each.HasField('error'), each.already_finished)
              for each in result.unsettled])
         for offsets, error in (([3, -1], 'INVALID_REQUEST'),
+                               ([], 'INVALID_REQUEST'),
                                ([3] * 10_001, 'LIMIT_EXCEEDED')):
             self.assertEqual({error}, self.settle([packed], 'ACCEPT',
                                                   offsets=offsets).errors)

@@ -100,7 +100,7 @@ class AclTest(programs.ProgramTest):
 
     def test_the_commands_for_queues_name_missing_rights(self) -> None:
         worker = new_user('worker')
-        run('barnabas topic create sq sq2 && '
+        run('barnabas topic create sq sq2 -p 1 && '
             'barnabas queue create sq -t sq,sq2')
         for command in (f'work sq {worker} -- true', f'redrive sq {worker}',
                         f'create sq -t sq {worker}'):
@@ -122,6 +122,14 @@ class AclTest(programs.ProgramTest):
         self.assert_fails(f'barnabas queue redrive sq --skip {worker}', 6,
                           'READ on all topics')
         self.assertIn('rejected', run('barnabas queue dead sq').stdout)
+        run('echo b | barnabas produce sq && '
+            f'{ACL} create --allow User:worker --operation describe --topic sq')
+        self.assert_fails(f'barnabas queue work sq -e {worker} -- true', 6,
+                          '--topic sq')
+        run('barnabas topic trim sq -o 1 --yes')
+        self.assert_fails(
+            f'barnabas queue redrive sq --republish --dry-run {worker}', 6,
+            '--operation write --topic sq')
 
     def test_a_reader_can_describe_its_topic_and_group(self) -> None:
         reader = new_user('reader')

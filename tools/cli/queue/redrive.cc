@@ -9,6 +9,7 @@
 #include <optional>
 #include <set>
 #include <string>
+#include <tuple>
 #include <utility>
 #include <vector>
 
@@ -17,6 +18,7 @@
 #include "client/admin/admin.h"
 #include "client/admin/group_admin.h"
 #include "client/admin/queue_admin.h"
+#include "client/admin/security_admin.h"
 #include "client/producer/producer.h"
 #include "proto/types/error.h"
 #include "proto/types/error_proto.h"
@@ -279,20 +281,46 @@ class RedriveRun {
         if (options_.skip) step.kind = Step::Kind::kSkip;
       }
       if (!step.status.ok()) return i;
-      ++(reply->results(i).already_unfinished() ? result_.already_unfinished
-                                                : result_.requeued);
+      const bool repeats =
+          options_.dry_run &&
+          !planned_.emplace(first.topic, first.partition, step.letter.offset)
+               .second;
+      ++(reply->results(i).already_unfinished() || repeats
+             ? result_.already_unfinished
+             : result_.requeued);
     }
     return request.offsets_size();
   }
 
   void Republish(Step* step) {
-    if (!options_.dry_run) step->status = SendCopy(step->letter);
+    step->status = CheckMayWrite(std::string(step->letter.topic));
+    if (step->status.ok() && !options_.dry_run)
+      step->status = SendCopy(step->letter);
     if (step->status.ok()) {
       ++result_.republished;
     } else if (IsRefusalOfContent(step->status)) {
       step->status = WithHint(step->status, kSkipHint);
       if (options_.skip) step->kind = Step::Kind::kSkip;
     }
+  }
+
+  absl::Status CheckMayWrite(const std::string& topic) {
+    if (writable_.contains(topic)) return absl::OkStatus();
+    v1::CheckAccessRequest request;
+    request.set_operation(v1::OPERATION_WRITE);
+    request.set_resource_type(v1::RESOURCE_TYPE_TOPIC);
+    request.set_name(topic);
+    ASSIGN_OR_RETURN(const auto security,
+                     client::SecurityAdmin::Create(client_));
+    ASSIGN_OR_RETURN(const auto reply, security->CheckAccess(request));
+    if (!reply.allowed() && reply.mode() == v1::AUTHORIZATION_MODE_ON) {
+      return MakeError(ErrorCode::kTopicPermissionDenied,
+                       absl::StrCat(reply.principal(),
+                                    " may not write the copy to topic ", topic),
+                       reply.hint());
+    }
+    writable_.insert(topic);
+    return absl::OkStatus();
   }
 
   static bool IsRefusalOfContent(const absl::Status& status) {
@@ -342,6 +370,9 @@ class RedriveRun {
 
   // The topics of the letters that SendLetters handles.
   std::map<std::string, TopicExtent> extents_;
+  std::set<std::string> writable_;
+  // The records that a dry run has counted, by topic, partition and offset.
+  std::set<std::tuple<std::string, int32_t, int64_t>> planned_;
   RedriveResult result_;
 };
 

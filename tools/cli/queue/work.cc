@@ -38,6 +38,8 @@ namespace {
 constexpr absl::Duration kWorkCheckInterval = absl::Milliseconds(100);
 // The shortest time between two warnings about the cluster.
 constexpr absl::Duration kWorkWarningInterval = absl::Seconds(10);
+// A longer pause of the other jobs is explained.
+constexpr absl::Duration kIsolationNoticeTime = absl::Seconds(2);
 // Each command needs up to three descriptors, and 1,024 is a common limit.
 constexpr int64_t kParallelJobsMax = 256;
 
@@ -100,7 +102,15 @@ class WorkRun {
     }
     // DescribeQueue may take long, and must not delay the reaction to a signal.
     std::thread watcher([this, &worker] { WatchSignals(*worker); });
+    absl::Duration isolated;
     while (!worker->WaitFor(kWorkCheckInterval)) {
+      isolated = worker->facts().isolates ? isolated + kWorkCheckInterval
+                                          : absl::ZeroDuration();
+      if (isolated == kIsolationNoticeTime && flags_.jobs > 1) {
+        session_.PrintLine(
+            "no new job begins until the last delivery of a record has run "
+            "alone; --no-isolation turns this off");
+      }
       if (flags_.until_empty && worker->facts().idle && IsQueueFinished())
         worker->RequestStop();
     }
@@ -225,6 +235,9 @@ class WorkRun {
   }
 
   void Warn(const absl::Status& status) {
+    // The queue would never become empty.
+    if (client::IsAccessRefusal(status) && flags_.until_empty)
+      return Fail(status);
     // A refusal lasts, and another warning must not suppress it.
     if (client::IsAccessRefusal(status))
       return session_.WarnOnce(Visible(std::string(status.message())));

@@ -157,14 +157,6 @@ absl::Status AlterSettings(Session& session, const Definition& flags,
   return absl::OkStatus();
 }
 
-// CreateQueue has no dry run, so other calls check its parts.
-absl::Status CheckDefinition(Session& session, const Definition& flags) {
-  ASSIGN_OR_RETURN(const auto admin, Connect(session));
-  for (const std::string& topic : flags.topics)
-    RETURN_IF_ERROR(LookUpTopic(*admin, topic).status());
-  return AlterSettings(session, flags, /*validate_only=*/true);
-}
-
 absl::Status PrintQueueOutcome(Session& session, const std::string& queue,
                                const std::string& message, Tree tree) {
   const std::string text = session.dry_run() ? message + " (dry run)" : message;
@@ -265,6 +257,10 @@ absl::StatusOr<v1::CreateQueueResponse> CreateNewQueue(
 
 // The hints of the broker name settings, and this command has flags for them.
 absl::Status WithCreationHint(const absl::Status& status) {
+  if (ToProto(status).setting().name() == kBackoffKey)
+    return WithHint(
+        status,
+        "give a --backoff up to --backoff-max; without it, a new queue has 1s");
   const std::string hint = HintOf(status);
   if (absl::StartsWith(hint, "barnabas config describe group/"))
     return WithHint(status, "barnabas queue create --help");
@@ -287,7 +283,7 @@ absl::Status CreateQueue(Session& session, const Definition& flags) {
   }
   if (flags.topics.empty())
     return UsageError("--topic is missing", "name the topics of the queue");
-  const v1::CreateQueueRequest request = CreationOf(flags);
+  v1::CreateQueueRequest request = CreationOf(flags);
   if (session.flags().writes.dry_run == "client")
     return PrintQueueOutcome(session, flags.queue, "not sent", TreeOf(request));
   ASSIGN_OR_RETURN(const auto queues, ConnectQueues(session));
@@ -308,10 +304,8 @@ absl::Status CreateQueue(Session& session, const Definition& flags) {
   }
   if (!lacks.empty()) {
     reply.set_dead_letter_topic(present->queue().dead_letter_topic());
-  } else if (session.dry_run()) {
-    RETURN_IF_ERROR(CheckDefinition(session, flags));
-    reply.set_created(!present.ok());
-  } else if (present.ok()) {
+  } else if (present.ok() || session.dry_run()) {
+    request.set_dry_run(session.dry_run());
     ASSIGN_OR_RETURN(reply, queues->CreateQueue(request));
   } else {
     ASSIGN_OR_RETURN(reply, CreateNewQueue(session, *queues, flags));
@@ -338,18 +332,18 @@ absl::Status AlterQueue(Session& session, Definition flags) {
   if (names_topic && present.queue().dead_letter_topic().empty())
     flags.settings.emplace(kCopyKey, "true");
   // The change may need two calls, and the second one should not be refused.
-  RETURN_IF_ERROR(CheckDefinition(session, flags));
-  if (!session.dry_run()) {
-    if (names_topic || !flags.topics.empty()) {
-      v1::CreateQueueRequest request = CreationOf(flags);
-      if (flags.topics.empty())
-        *request.mutable_topics() = present.queue().topics();
-      RETURN_IF_ERROR(queues->CreateQueue(request).status());
-      std::erase_if(flags.settings,
-                    [](const auto& entry) { return entry.second.has_value(); });
-    }
-    RETURN_IF_ERROR(AlterSettings(session, flags, /*validate_only=*/false));
+  RETURN_IF_ERROR(AlterSettings(session, flags, /*validate_only=*/true));
+  if (names_topic || !flags.topics.empty()) {
+    v1::CreateQueueRequest request = CreationOf(flags);
+    request.set_dry_run(session.dry_run());
+    if (flags.topics.empty())
+      *request.mutable_topics() = present.queue().topics();
+    RETURN_IF_ERROR(queues->CreateQueue(request).status());
+    std::erase_if(flags.settings,
+                  [](const auto& entry) { return entry.second.has_value(); });
   }
+  if (!session.dry_run())
+    RETURN_IF_ERROR(AlterSettings(session, flags, /*validate_only=*/false));
   return PrintQueueOutcome(session, flags.queue, "changed", Tree::Object());
 }
 
