@@ -21,6 +21,8 @@ constexpr absl::Duration kWriteDelay = absl::Milliseconds(5);
 // How often a partition in use asks the coordinator, with and without work.
 constexpr absl::Duration kBusyConfirmation = absl::Seconds(1);
 constexpr absl::Duration kIdleConfirmation = absl::Seconds(5);
+// Followers that can confirm a log start do so within this time.
+constexpr absl::Duration kLogStartPatience = absl::Seconds(10);
 
 // Callers repeat their calls after this error, and reach the next load.
 absl::Status LoadsAgain(const absl::Status& cause) {
@@ -37,6 +39,27 @@ absl::Status UnconfirmedStart(Offset log_start) {
       absl::StrCat("the leader's log begins at offset ", log_start.value(),
                    ", and the other replicas have not confirmed that yet"),
       "start them; `barnabas topic trim` to that offset also confirms it");
+}
+
+// Hands the partition to an in-sync replica that has records below `log_start`.
+// Call it on the loop of the partition.
+void YieldToEarlierStart(Partition& partition, LeaderEpoch epoch,
+                         Offset log_start, const image::ClusterImage& image) {
+  if (!partition.leader()->leading()) return;
+  const replica::LeaderState& state = partition.leader()->state();
+  for (const BrokerId id : state.members().isr) {
+    const std::optional<replica::ReplicaEnds> ends = state.PositionOf(id).ends;
+    const image::BrokerState* const broker = image.FindBroker(id);
+    if (!ends.has_value() || ends->log_start >= log_start || ends->disk_full ||
+        broker == nullptr || !broker->AcceptsNewReplicas())
+      continue;
+    LOG_EVERY_T(WARNING, 10)
+        << "Broker " << id << " should lead partition "
+        << partition.key().partition << " of " << partition.topic()
+        << ", because a queue needs records below offset " << log_start
+        << " that this broker has removed";
+    return partition.Yield(epoch, id);
+  }
 }
 
 }  // namespace
@@ -231,7 +254,23 @@ absl::StatusOr<bool> LedPartition::IsRemoved(Offset offset) const {
 void LedPartition::Tick() {
   if (!loaded_) return;
   if (!std::exchange(used_, false)) reader_.ReleaseBatches();
-  if (Refresh().ok()) Continue();
+  if (!Refresh().ok()) return;
+  Continue();
+  // After an interrupted trim, no follower ever confirms the log start (Q9).
+  const Offset log_start = reader_.readable().begin;
+  const auto is_blocked = [this, log_start] {
+    return removed_end_ < log_start && progress_.start() < log_start;
+  };
+  if (!is_blocked()) return;
+  loop_->After(kLogStartPatience,
+               [this, weak = weak_from_this(), log_start, is_blocked] {
+                 if (weak.expired() || !ended_.ok() || !is_blocked()) return;
+                 partition_->loop()->PostAlways(
+                     [partition = partition_, epoch = epoch_, log_start,
+                      image = context_->broker().table->image()] {
+                       YieldToEarlierStart(*partition, epoch, log_start, image);
+                     });
+               });
 }
 
 bool LedPartition::IsSettled() const {

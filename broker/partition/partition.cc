@@ -763,6 +763,11 @@ absl::Status Partition::RunOnReplica(LogWork work) {
 }
 
 void Partition::Yield(LeaderEpoch epoch, BrokerId successor) {
+  // A handover refuses batches until a controller decides on it.
+  if (deps_.contacts != nullptr &&
+      !deps_.contacts->HeardControllerSince(deps_.loop->clock().Monotonic() -
+                                            LeaderRole::kYieldDecisionMax))
+    return;
   if (now_->leadership.epoch == epoch) leader_.Yield(successor);
 }
 

@@ -55,6 +55,26 @@ bool MayBeReturned(const StoredProgress::Record& stored,
                       });
 }
 
+// Returns the recorded trim, or a higher log start that two in-sync replicas
+// have.
+Offset AgreedStart(const QueueChecker::Deps& deps, const TopicPartition& key) {
+  const image::PartitionState& state =
+      *deps.replicas->image().FindPartition(key);
+  std::vector<Offset> starts;
+  for (const auto& broker : *deps.brokers) {
+    const auto replica = broker->up() ? broker->Find(key) : nullptr;
+    if (replica == nullptr ||
+        std::count(state.isr.begin(), state.isr.end(), broker->id()) == 0)
+      continue;
+    if (const auto log = replica->Log(); log.ok())
+      starts.push_back((*log)->facts().log_start);
+  }
+  if (starts.size() < 2) return state.log_start;
+  // A third replica may have joined since the leader has compared the starts.
+  std::sort(starts.rbegin(), starts.rend());
+  return std::max(state.log_start, starts[1]);
+}
+
 }  // namespace
 
 void QueueChecker::ReplayProgress(const record::BatchView& batch) {
@@ -204,11 +224,11 @@ void QueueChecker::CheckFinished(QueueHistory& history,
       next.value.end().dead_letters() - stored.value.end().dead_letters();
   counts_[QueueCounts::kRemovedRecord] += removed;
   // The next leader may have the records of a trim that is not recorded yet.
-  const Offset log_start = is_start || history.log == nullptr
-                               ? RemovedBelow(history)
-                               : deps_.replicas->image()
-                                     .FindPartition(history.partition.key)
-                                     ->log_start;
+  const Offset log_start =
+      is_start || history.log == nullptr
+          ? RemovedBelow(history)
+          : std::min(RemovedBelow(history),
+                     AgreedStart(deps_, history.partition.key));
 
   for (const Offset offset : candidates) {
     if (!next.IsFinished(offset)) continue;

@@ -28,6 +28,13 @@ TEST(QueueSimulationTest, InvariantsHoldAndAllRecordsFinishForEverySeed) {
   EXPECT_GT(total[QueueCounts::kLetter], kSeeds) << total.Text();
 }
 
+// In the first run a follower copies the shorter log. In the second one, both
+// followers keep records that the queue needs.
+TEST(QueueSimulationTest, AQueueContinuesAfterAnInterruptedTrim) {
+  EXPECT_EQ(SimulateQueues(1718).broken, "");
+  EXPECT_EQ(SimulateQueues(2040).broken, "");
+}
+
 TEST(QueueSimulationTest, TheSameSeedGivesTheSameRun) {
   EXPECT_EQ(SimulateQueues(1).fingerprint, SimulateQueues(1).fingerprint);
 }

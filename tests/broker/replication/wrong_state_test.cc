@@ -260,6 +260,20 @@ TEST_F(WrongLeaderTest, ALeaderAppendsNothingWhileItsHandoverMayBeCommitted) {
   EXPECT_EQ(cluster_.FactsOf(1).log_end, Offset(20));
 }
 
+TEST_F(WrongLeaderTest, ALeaderWithoutAControllerBeginsNoHandover) {
+  cluster_.SetControllerDelay(absl::Hours(1));
+  cluster_.TableOf(1).contacts().OnController(
+      cluster_.scheduler()->clock()->Monotonic());
+  cluster_.RunFor(absl::Seconds(3));
+  const std::shared_ptr<Partition> leader = cluster_.PartitionOn(1);
+  leader->loop()->PostAlways(
+      [leader] { leader->Yield(LeaderEpoch(0), BrokerId(2)); });
+  cluster_.RunFor(absl::Seconds(3));
+  cluster_.Produce(1, 9);
+  cluster_.RunFor(absl::Milliseconds(500));
+  EXPECT_EQ(cluster_.FactsOf(1).log_end, Offset(25));
+}
+
 TEST_F(WrongLeaderTest, ALeaderThatReachesNobodyStopsAcknowledging) {
   cluster_.SetControllerDelay(absl::Hours(1));
   cluster_.TableOf(1).contacts().OnController(
