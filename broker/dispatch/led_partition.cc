@@ -41,12 +41,15 @@ absl::Status UnconfirmedStart(Offset log_start) {
       "start them; `barnabas topic trim` to that offset also confirms it");
 }
 
-// Hands the partition to an in-sync replica that has records below `log_start`.
-// Call it on the loop of the partition.
+// Hands the partition to an in-sync replica that has records below `log_start`,
+// unless that start is confirmed by now. Call it on the loop of the partition.
 void YieldToEarlierStart(Partition& partition, LeaderEpoch epoch,
                          Offset log_start, const image::ClusterImage& image) {
   if (!partition.leader()->leading()) return;
   const replica::LeaderState& state = partition.leader()->state();
+  if (state.epoch() != epoch || state.confirmed_start() >= log_start ||
+      state.members().trimmed >= log_start)
+    return;
   for (const BrokerId id : state.members().isr) {
     const std::optional<replica::ReplicaEnds> ends = state.PositionOf(id).ends;
     const image::BrokerState* const broker = image.FindBroker(id);
@@ -258,18 +261,16 @@ void LedPartition::Tick() {
   Continue();
   // After an interrupted trim, no follower ever confirms the log start (Q9).
   const Offset log_start = reader_.readable().begin;
-  const auto is_blocked = [this, log_start] {
-    return removed_end_ < log_start && progress_.start() < log_start;
-  };
-  if (!is_blocked()) return;
+  if (std::max(removed_end_, progress_.start()) >= log_start) return;
+  // The timer also applies if the progress is loaded again meanwhile.
   loop_->After(kLogStartPatience,
-               [this, weak = weak_from_this(), log_start, is_blocked] {
-                 if (weak.expired() || !ended_.ok() || !is_blocked()) return;
-                 partition_->loop()->PostAlways(
-                     [partition = partition_, epoch = epoch_, log_start,
-                      image = context_->broker().table->image()] {
-                       YieldToEarlierStart(*partition, epoch, log_start, image);
-                     });
+               [weak = std::weak_ptr(partition_), epoch = epoch_, log_start,
+                image = context_->broker().table->image()] {
+                 const std::shared_ptr<Partition> partition = weak.lock();
+                 if (partition == nullptr) return;
+                 partition->loop()->PostAlways([=] {
+                   YieldToEarlierStart(*partition, epoch, log_start, image);
+                 });
                });
 }
 

@@ -28,11 +28,12 @@ TEST(QueueSimulationTest, InvariantsHoldAndAllRecordsFinishForEverySeed) {
   EXPECT_GT(total[QueueCounts::kLetter], kSeeds) << total.Text();
 }
 
-// In the first run a follower copies the shorter log. In the second one, both
-// followers keep records that the queue needs.
+// In the first run a follower copies the shorter log. In the others, both
+// followers keep records that the queue needs. The last one reloads it often.
 TEST(QueueSimulationTest, AQueueContinuesAfterAnInterruptedTrim) {
   EXPECT_EQ(SimulateQueues(1718).broken, "");
   EXPECT_EQ(SimulateQueues(2040).broken, "");
+  EXPECT_EQ(SimulateQueues(8331).broken, "");
 }
 
 TEST(QueueSimulationTest, TheSameSeedGivesTheSameRun) {
