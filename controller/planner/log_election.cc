@@ -51,9 +51,10 @@ bool HasMark(const LogReport& log, const EpochEnd& mark, bool compacted) {
   const int32_t epoch = log.epochs(index).epoch();
   // The report does not list older epochs.
   if (epoch > mark.epoch()) return index + 1 == kReportedEpochsMax;
-  // A replica of a compacted log may never have received a whole epoch.
+  // A replica of a compacted log may never have received a whole epoch. Its
+  // mark may also lie in a gap, which it counts to the epoch after the gap.
   return epoch == mark.epoch() ||
-         (compacted && LastEpochOf(log) > mark.epoch());
+         (compacted && LastEpochOf(log) >= mark.epoch());
 }
 
 std::string BrokersText(const std::vector<BrokerId>& ids) {

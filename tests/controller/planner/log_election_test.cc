@@ -92,6 +92,17 @@ class LogElectionTest : public testing::Test {
   std::map<int32_t, LogReport> reports_;
 };
 
+// Broker 3 has copied the log after compaction removed the offsets 3 to 7.
+TEST_F(LogElectionTest, AMarkInAGapOfACompactedLogExcludesNoLog) {
+  Set("cleanup.policy", "compact");
+  Report(1, {{4, 18}, {0, 8}}, {4, 18});
+  Report(2, {});
+  Report(3, {{4, 18}, {0, 3}}, {4, 4});
+  const std::string result = Elect();
+  EXPECT_EQ(after_.leader, BrokerId(1)) << result;
+  EXPECT_EQ(after_.loss, state_.loss);
+}
+
 TEST_F(LogElectionTest, AnOlderCopyOfTheLastInSyncReplicaLoses) {
   Report(1, {{0, 100}}, {0, 100});
   Report(2, {{3, 1000}, {0, 100}}, {3, 900});
