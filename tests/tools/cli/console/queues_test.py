@@ -175,7 +175,7 @@ class QueuesTest(dev_cluster.ClusterTest):
         self.assertRegex(run(requeue).stdout, 'alreadyUnfinished": ?true')
         self.page.press('Redrive')
         self.page.press('Preview')
-        self.page.see('Expected: 3 requeued')
+        self.page.see('Expected: 2 requeued, 1 already unfinished')
         self.assertEqual(1, total('back', 'backlog'))
         self.page.press('Apply')
         self.page.see('2 requeued, 1 already unfinished', '.toast')
