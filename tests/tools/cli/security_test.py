@@ -124,12 +124,14 @@ class AclTest(programs.ProgramTest):
         self.assertIn('rejected', run('barnabas queue dead sq').stdout)
         run('echo b | barnabas produce sq && '
             f'{ACL} create --allow User:worker --operation describe --topic sq')
-        self.assert_fails(f'barnabas queue work sq -e {worker} -- true', 6,
-                          '--topic sq')
+        done = run(f'barnabas queue work sq -e {worker} -- true', check=False)
+        self.assertEqual(6, done.returncode, done)
+        self.assertIn('--operation read --topic sq', done.stderr)
         run('barnabas topic trim sq -o 1 --yes')
-        self.assert_fails(
-            f'barnabas queue redrive sq --republish --dry-run {worker}', 6,
-            '--operation write --topic sq')
+        done = run(f'barnabas queue redrive sq --republish --dry-run {worker}',
+                   check=False)
+        self.assertEqual(6, done.returncode, done)
+        self.assertIn('--operation write --topic sq', done.stderr)
 
     def test_a_reader_can_describe_its_topic_and_group(self) -> None:
         reader = new_user('reader')
