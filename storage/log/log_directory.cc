@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <charconv>
 #include <cstdint>
+#include <set>
 #include <string_view>
 #include <system_error>
 #include <utility>
@@ -177,6 +178,8 @@ class DiskLogDirectory final : public LogDirectory {
                                 const std::string& topic_name);
   absl::Status CheckMetadata(const TopicPartition& partition,
                              std::string_view metadata) const;
+  // Syncs what an earlier process has left in the page cache.
+  absl::Status SyncUnrecoveredLogs();
 
   // Constant after Start.
   const Options options_;
@@ -198,6 +201,10 @@ class DiskLogDirectory final : public LogDirectory {
   // Shared while entries are added to set-aside, and exclusive while some are
   // deleted. It is taken before `mutex_`.
   absl::Mutex set_aside_mutex_;
+
+  absl::Mutex unrecovered_mutex_;
+  // The logs that were not opened since an unclean stop.
+  std::set<TopicPartition> unrecovered_ ABSL_GUARDED_BY(unrecovered_mutex_);
 };
 
 absl::Status DiskLogDirectory::Start() {
@@ -220,6 +227,11 @@ absl::Status DiskLogDirectory::Start() {
   for (const std::string& name : names) {
     if (name.ends_with(kCreatingSuffix) && files->IsDirectory(PathOf(name))) {
       RETURN_IF_ERROR(RemoveTree(files, PathOf(name), kDepthMax));
+    }
+    const std::optional<TopicPartition> partition = TopicPartition::Parse(name);
+    if (partition.has_value() && !clean_stop_epoch_.has_value()) {
+      const absl::MutexLock lock(&unrecovered_mutex_);
+      unrecovered_.insert(*partition);
     }
   }
   for (const std::string& name : Unknown()) {
@@ -303,7 +315,10 @@ absl::StatusOr<std::unique_ptr<PartitionLog>> DiskLogDirectory::OpenLog(
   log.journal = &journal_;
   log.key = partition;
   log.producer_use = producer_use_;
-  return PartitionLog::Open(log);
+  ASSIGN_OR_RETURN(auto opened, PartitionLog::Open(log));
+  const absl::MutexLock lock(&unrecovered_mutex_);
+  unrecovered_.erase(partition);
+  return opened;
 }
 
 absl::Status DiskLogDirectory::CreateWholeLog(const TopicPartition& partition,
@@ -502,9 +517,31 @@ absl::Status DiskLogDirectory::Delete(const TopicPartition& partition) {
   return RemoveTree(options_.files, moved, kDepthMax);
 }
 
+absl::Status DiskLogDirectory::SyncUnrecoveredLogs() {
+  env::FileSystem* const files = options_.files;
+  const absl::MutexLock lock(&unrecovered_mutex_);
+  if (!unrecovered_.empty() && files->CanSyncFileSystem(options_.path))
+    return files->SyncFileSystem(options_.path);
+  for (const TopicPartition& partition : unrecovered_) {
+    const std::string folder = PathOf(partition.ToString());
+    if (!files->IsDirectory(folder)) continue;
+    ASSIGN_OR_RETURN(const auto names, files->List(folder));
+    for (const std::string& name : names) {
+      const std::string path = JoinPath(folder, name);
+      if (files->IsDirectory(path)) continue;
+      ASSIGN_OR_RETURN(const auto file,
+                       files->Open(path, env::OpenMode::kReadWrite));
+      RETURN_IF_ERROR(file->Sync());
+    }
+    RETURN_IF_ERROR(files->SyncDirectory(folder));
+  }
+  return absl::OkStatus();
+}
+
 absl::Status DiskLogDirectory::MarkCleanStop(BrokerEpoch epoch) {
   // After a clean stop, no log may depend on the journal.
   RETURN_IF_ERROR(replay_.CheckFinished());
+  RETURN_IF_ERROR(SyncUnrecoveredLogs());
   // The next start then reads nothing. The logs are synced in any case.
   const absl::Status trimmed = journal_.Trim();
   LOG_IF(WARNING, !trimmed.ok())

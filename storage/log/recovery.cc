@@ -163,7 +163,6 @@ absl::Status Recovery::RestoreWindow() {
   result_.indexed_end = restored->indexed_end;
   result_.closed = std::move(restored->closed);
   useless_snapshots_ = std::move(restored->skipped_snapshots);
-  // A broker may have stopped cleanly before it recovered this log.
   if (result_.report.clean) return absl::OkStatus();
   // A snapshot at the durable point may be newer than the last sync. No later
   // flush includes it, so a power cut would damage it.

@@ -36,10 +36,6 @@ TEST(QueueSimulationTest, AQueueContinuesAfterAnInterruptedTrim) {
   EXPECT_EQ(SimulateQueues(8331).broken, "");
 }
 
-TEST(QueueSimulationTest, ACleanStopBeforeRecoveryLeavesNoTornSnapshot) {
-  EXPECT_EQ(SimulateQueues(9270).broken, "");
-}
-
 TEST(QueueSimulationTest, TheSameSeedGivesTheSameRun) {
   EXPECT_EQ(SimulateQueues(1).fingerprint, SimulateQueues(1).fingerprint);
 }

@@ -6,6 +6,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <thread>
 #include <vector>
 
@@ -128,6 +129,24 @@ TEST_F(LogDirectoryTest, TheCleanStopMarkerIsRemovedAtTheStart) {
   }
   ASSERT_OK_AND_ASSIGN(const auto directory, Open());
   EXPECT_EQ(directory->clean_stop_epoch(), std::nullopt);
+}
+
+TEST_F(LogDirectoryTest, ACleanStopSyncsTheLogsThatWereNotRecovered) {
+  // A process was killed before it synced this file.
+  const std::string folder = "d/" + Partition(1, 3).ToString();
+  const std::string path = folder + "/00000000000000000004.snapshot";
+  ASSERT_OK(files_.CreateDirectory(folder));
+  ASSERT_OK_AND_ASSIGN(const auto file,
+                       files_.Open(path, env::OpenMode::kCreate));
+  ASSERT_OK(file->WriteAt(0, {std::string_view("producers")}));
+
+  ASSERT_OK_AND_ASSIGN(const auto directory, Open());
+  ASSERT_OK(directory->MarkCleanStop(BrokerEpoch(5)));
+  for (uint64_t seed = 0; seed < 20; ++seed) {
+    ASSERT_OK_AND_ASSIGN(const auto content,
+                         ReadSmallFile(files_.Crash(seed).get(), path));
+    EXPECT_EQ(content, "producers");
+  }
 }
 
 TEST_F(LogDirectoryTest, ADamagedMarkerCountsAsAnUncleanStop) {
