@@ -2,6 +2,8 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <map>
+#include <utility>
 #include <vector>
 
 #include "absl/status/statusor.h"
@@ -23,6 +25,36 @@ absl::Status CheckResultCount(int results, int items) {
                    absl::StrCat("the broker returned ", results,
                                 " results for ", items, " records"),
                    "report this");
+}
+
+bool IsRepeatable(const v1::Error& error) {
+  return IsRetriable(CodeOf(FromProto(error)));
+}
+
+// Replaces the temporary errors of `result` with the outcome of their retry.
+void MergeRetry(const v1::SettlementResult& retry,
+                v1::SettlementResult* result) {
+  if (IsRepeatable(result->error())) {
+    *result = retry;
+    return;
+  }
+  std::map<int64_t, const v1::UnsettledRecord*> remaining;
+  for (const v1::UnsettledRecord& record : retry.unsettled())
+    remaining[record.offset()] = &record;
+  v1::SettlementResult before = std::exchange(*result, {});
+  for (v1::UnsettledRecord& record : *before.mutable_unsettled()) {
+    if (IsRepeatable(record.error())) {
+      const auto found = remaining.find(record.offset());
+      if (found != remaining.end()) {
+        record = *found->second;
+      } else if (retry.has_error()) {
+        *record.mutable_error() = retry.error();
+      } else {
+        continue;
+      }
+    }
+    *result->add_unsettled() = std::move(record);
+  }
 }
 
 }  // namespace
@@ -137,8 +169,16 @@ absl::StatusOr<v1::SettleResponse> QueueAdmin::Settle(
     again.set_queue(request.queue());
     std::vector<int> positions;
     for (int i = 0; i < all.results_size(); ++i) {
-      if (!IsRetriable(CodeOf(FromProto(all.results(i).error())))) continue;
-      *again.add_settlements() = request.settlements(i);
+      const v1::SettlementResult& result = all.results(i);
+      v1::Settlement rest = request.settlements(i);
+      if (!IsRepeatable(result.error())) {
+        rest.clear_offsets();
+        for (const v1::UnsettledRecord& record : result.unsettled()) {
+          if (IsRepeatable(record.error())) rest.add_offsets(record.offset());
+        }
+        if (result.has_error() || rest.offsets().empty()) continue;
+      }
+      *again.add_settlements() = std::move(rest);
       positions.push_back(i);
     }
     const absl::Duration wait = BackoffDelay(
@@ -147,12 +187,13 @@ absl::StatusOr<v1::SettleResponse> QueueAdmin::Settle(
     NodeCaller::Pause(wait);
     const auto response = SettleOnce(again);
     for (size_t i = 0; i < positions.size(); ++i) {
-      v1::SettlementResult* result = all.mutable_results(positions[i]);
+      v1::SettlementResult retry;
       if (response.ok()) {
-        *result = response->results(static_cast<int>(i));
+        retry = response->results(static_cast<int>(i));
       } else {
-        *result->mutable_error() = ToProto(response.status());
+        *retry.mutable_error() = ToProto(response.status());
       }
+      MergeRetry(retry, all.mutable_results(positions[i]));
     }
   }
 }

@@ -36,6 +36,8 @@ struct QueueScript {
   std::string appended_bytes;
   // The error of each settlement. May be empty.
   std::function<absl::Status(const v1::Settlement&)> settle_error;
+  // The error of each record of a settlement. May be empty.
+  std::function<absl::Status(int64_t offset)> record_error;
   // The broker that gets the next Settle answers no call from then on.
   bool hang_at_settle = false;
   const void* silent_broker = nullptr;
@@ -96,6 +98,14 @@ class QueueScriptBroker final : public v1::Queues::Service {
           script_.settle_error ? script_.settle_error(one) : absl::OkStatus();
       if (!error.ok()) *result->mutable_error() = ToProto(error);
       for (const int64_t offset : one.offsets()) {
+        const absl::Status own = script_.record_error
+                                     ? script_.record_error(offset)
+                                     : absl::OkStatus();
+        if (!own.ok()) {
+          v1::UnsettledRecord* record = result->add_unsettled();
+          record->set_offset(offset);
+          *record->mutable_error() = ToProto(own);
+        }
         script_.settled.push_back(
             absl::StrCat(offset, " ",
                          v1::SettleAction_Name(one.action())

@@ -223,5 +223,25 @@ TEST_F(QueueTest, AdminRepeatsOnlyTheSettlementsWithTemporaryErrors) {
   });
 }
 
+TEST_F(QueueTest, AdminRepeatsOnlyTheRecordsWithTemporaryErrors) {
+  script_.record_error = [this](int64_t offset) {
+    if (offset == 0) return MakeError(ErrorCode::kLeaseLost, "scripted");
+    return offset == 2 && script_.settled.size() < 4
+               ? MakeError(ErrorCode::kNotLeader, "scripted")
+               : absl::OkStatus();
+  };
+  v1::SettleRequest request;
+  v1::Settlement* settlement = request.add_settlements();
+  settlement->set_action(v1::SETTLE_ACTION_ACCEPT);
+  for (int i = 0; i < 3; ++i) settlement->add_offsets(i);
+  ASSERT_OK_AND_ASSIGN(const auto reply, QueueAdmin(client_).Settle(request));
+  ASSERT_EQ(reply.results(0).unsettled_size(), 1);
+  EXPECT_EQ(reply.results(0).unsettled(0).offset(), 0);
+  Change([this] {
+    EXPECT_THAT(script_.settled, ElementsAre("0 ACCEPT", "1 ACCEPT", "2 ACCEPT",
+                                             "2 ACCEPT", "2 ACCEPT"));
+  });
+}
+
 }  // namespace
 }  // namespace barnabas::client
