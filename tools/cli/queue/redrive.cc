@@ -33,6 +33,8 @@ namespace {
 
 // The limit of Requeue, and the most letters between two commits.
 constexpr size_t kLettersPerStep = 1000;
+// A dry run recognizes repeated letters among this many records.
+constexpr size_t kPlannedRecordsMax = 1'000'000;
 constexpr absl::Duration kLetterPollTime = absl::Milliseconds(200);
 constexpr char kSkipHint[] =
     "to pass such letters: barnabas queue redrive QUEUE --skip";
@@ -281,6 +283,7 @@ class RedriveRun {
         if (options_.skip) step.kind = Step::Kind::kSkip;
       }
       if (!step.status.ok()) return i;
+      if (planned_.size() == kPlannedRecordsMax) planned_.clear();
       const bool repeats =
           options_.dry_run &&
           !planned_.emplace(first.topic, first.partition, step.letter.offset)
