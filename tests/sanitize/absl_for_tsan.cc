@@ -44,6 +44,11 @@ void Mutex::Lock() {
   __tsan_acquire(this);
 }
 
+void Mutex::LockWhen(const Condition& condition) {
+  Lock();
+  Await(condition);
+}
+
 void Mutex::Unlock() {
   static auto* const real =
       Real<void(Mutex*)>("_ZN4absl7debian35Mutex6UnlockEv");
