@@ -27,6 +27,9 @@ class ShareTest(KafkaTest):
     @classmethod
     def setUpClass(cls):
         super().setUpClass()
+        # Brokers with a sanitizer miss heartbeats, and a new leader refuses the
+        # acknowledgements for the former one.
+        run('barnabas config set cluster broker.session.timeout.ms=60s')
         cls.tls = f'{cls.data}/dev-tls/user'
         password = clients.new_folder('user') / 'password'
         password.write_text(PASSWORD)
