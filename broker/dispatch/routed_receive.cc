@@ -20,6 +20,8 @@ namespace {
 
 // A leader that hangs is fenced after this time.
 constexpr absl::Duration kTakeTimeout = absl::Seconds(3);
+// The records of a later answer are returned, so that they use no delivery.
+constexpr absl::Duration kLateAnswerMax = absl::Seconds(30);
 // For the topics of the queue, and for returning records.
 constexpr absl::Duration kReceivePatience = absl::Seconds(10);
 // The errors must leave room for the records in a response of 4 MiB.
@@ -191,22 +193,35 @@ void RoutedReceive::AskNext() {
   *call.mutable_take()->mutable_request() = request_;
   if (!image_.rules().quotas.empty())
     call.mutable_take()->set_caller(access::ToHeader(caller_));
+  const auto late = std::make_shared<bool>(false);
+  const env::TimerId timer = queue_->loop()->After(
+      kTakeTimeout, [self = shared_from_this(), asked, late] {
+        *late = true;
+        self->OnAnswer(
+            asked, MakeError(ErrorCode::kRequestTimedOut,
+                             "the leader did not answer in time", "try again"));
+      });
   // It outlasts a caller that gives up, so that the records can be returned.
   queue_->CallLeader(
-      std::move(call), queue_->context().Monotonic() + kTakeTimeout,
+      std::move(call), queue_->context().Monotonic() + kLateAnswerMax,
       /*once=*/true,
-      [self = shared_from_this(),
-       asked = std::move(asked)](absl::StatusOr<LeaderAnswer> answer) {
-        self->OnAnswer(asked, std::move(answer));
+      [self = shared_from_this(), asked = std::move(asked), late,
+       timer](absl::StatusOr<LeaderAnswer> answer) {
+        if (answer.ok() &&
+            (answer->place() < 0 || answer->place() >= std::ssize(asked) ||
+             answer->delivery_counts_size() != answer->offsets_size()))
+          answer = MalformedPeerMessage();
+        if (!*late) {
+          self->queue_->loop()->Cancel(timer);
+          self->OnAnswer(asked, std::move(answer));
+        } else if (answer.ok() && !answer->offsets().empty()) {
+          self->Return(asked[answer->place()], *answer);
+        }
       });
 }
 
 void RoutedReceive::OnAnswer(const std::vector<TopicPartition>& asked,
                              absl::StatusOr<LeaderAnswer> answer) {
-  if (answer.ok() &&
-      (answer->place() < 0 || answer->place() >= std::ssize(asked) ||
-       answer->delivery_counts_size() != answer->offsets_size()))
-    answer = MalformedPeerMessage();
   if (CodeOf(answer.status()) == ErrorCode::kQuotaExceeded) {
     throttled_ = answer.status();
     return AskNext();

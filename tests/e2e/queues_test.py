@@ -1,6 +1,8 @@
 """The service Queues on three brokers, together with other features."""
 
 import concurrent.futures
+import os
+import signal
 import unittest
 
 import grpc
@@ -207,11 +209,29 @@ class QueuesTest(unittest.TestCase):
         for _ in range(4):
             self.produce(*[b'x' * 400] * 2000)
         self.produce(b'y' * 900_000)
-        first = self.receive(10_000)
+        first = self.receive(10_000, wait_ms=20_000)
         self.assertTrue(5000 < len(first) < 8000, len(first))
         self.assertEqual(8000, len(first) + len(
-            self.receive(10_000, bytes_max=1_300_000)))
+            self.receive(10_000, bytes_max=1_300_000, wait_ms=20_000)))
         self.assertEqual([8000], offsets_of(self.receive(bytes_max=1)))
+
+    def test_a_late_answer_of_the_leader_uses_no_delivery(self):
+        self.change('config set cluster broker.session.timeout.ms=60s')
+        self.addCleanup(self.change,
+                        'config unset cluster broker.session.timeout.ms')
+        self.create(share_record_lock_duration_ms=3_600_000)
+        self.assertFalse(self.receive())
+        self.produce(b'job')
+        [pid] = [int(node['pid']) for node in ask('dev status')['nodes']
+                 if int(node['id']) == self.leader]
+        os.kill(pid, signal.SIGSTOP)
+        try:
+            reply = self.client.attempt('Receive', queue=self.name)
+        finally:
+            os.kill(pid, signal.SIGCONT)
+        self.assertEqual({'REQUEST_TIMED_OUT'}, reply.errors)
+        self.assertEqual([1], [each.delivery_count
+                               for each in self.receive(wait_ms=20_000)])
 
     def test_only_committed_records_are_delivered(self):
         self.create()
