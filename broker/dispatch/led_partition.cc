@@ -164,9 +164,19 @@ absl::StatusOr<Offset> LedPartition::FindStart(bool is_new_partition) const {
     const int64_t now_ms = context_->Now().wall_ms;
     position.set_timestamp_ms(now_ms - std::min(now_ms, settings.start.age_ms));
   }
+  if (!position.has_start()) RETURN_IF_ERROR(CheckEndCertain());
   return ResolvePosition(*partition_, position, position, ReadFrom::kLeader,
                          settings.read_committed ? Isolation::kCommitted
                                                  : Isolation::kUncommitted);
+}
+
+absl::Status LedPartition::CheckEndCertain() const {
+  ASSIGN_OR_RETURN(Partition::Positions positions, partition_->Serve(epoch_));
+  ASSIGN_OR_RETURN(const auto log, partition_->Log());
+  const auto earlier = log->EndOfEpoch(epoch_.Plus(-1));
+  if (earlier.has_value() && positions.high_watermark < earlier->second)
+    positions.end_known = false;
+  return CheckEndKnown(*partition_, positions);
 }
 
 void LedPartition::WhenLoaded(Done done) {

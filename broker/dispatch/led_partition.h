@@ -87,6 +87,9 @@ class LedPartition : public std::enable_shared_from_this<LedPartition> {
   // Whether the record is gone for good. LEADER_NOT_AVAILABLE if only this
   // replica is known to lack it.
   absl::StatusOr<bool> IsRemoved(Offset offset) const;
+  // Fails while an earlier leader may have committed more than this one knows.
+  // Unlike CheckEndKnown, it also does so with too few in-sync replicas.
+  absl::Status CheckEndCertain() const;
   // Why no new record goes out, or no letter is written.
   absl::Status Obstacle() const;
 

@@ -124,6 +124,7 @@ absl::Status DescribeProgress(LedPartition& led, int32_t records_max,
 absl::Status ResetProgress(LedPartition& led,
                            const internal::v1::ResetProgressCall& call,
                            v1::QueueReset* reset) {
+  RETURN_IF_ERROR(led.CheckEndCertain());
   const bool committed = led.progress().settings().read_committed;
   ASSIGN_OR_RETURN(
       Offset offset,
@@ -133,7 +134,6 @@ absl::Status ResetProgress(LedPartition& led,
   // Later records may still be replaced by others.
   ASSIGN_OR_RETURN(const Partition::Positions positions,
                    led.partition().Serve(led.epoch()));
-  RETURN_IF_ERROR(CheckEndKnown(led.partition(), positions));
   offset = std::min(offset, positions.high_watermark);
   reset->set_old_offset(led.progress().start().value());
   reset->set_new_offset(offset.value());

@@ -36,6 +36,10 @@ TEST(QueueSimulationTest, AQueueContinuesAfterAnInterruptedTrim) {
   EXPECT_EQ(SimulateQueues(8331).broken, "");
 }
 
+TEST(QueueSimulationTest, AResetWaitsForTheEndWithTooFewInSyncReplicas) {
+  EXPECT_EQ(SimulateQueues(31190).broken, "");
+}
+
 TEST(QueueSimulationTest, TheSameSeedGivesTheSameRun) {
   EXPECT_EQ(SimulateQueues(1).fingerprint, SimulateQueues(1).fingerprint);
 }
