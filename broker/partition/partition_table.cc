@@ -126,7 +126,8 @@ PartitionTable::PartitionTable(Deps deps)
               .workers = deps_.workers,
               .image = [this] { return image(); },
               .partitions = [this] { return All(); },
-              .boot_id = [this] { return BootIdToSave(); }}),
+              .boot_id =
+                  [this] { return PowerCutCounts() ? "" : deps_.boot_id; }}),
       retention_(
           {.control = deps_.control,
            .workers = deps_.workers,
@@ -167,6 +168,9 @@ PartitionTable::PartitionTable(Deps deps)
                }}) {
   if (journal_damaged_) deps_.metrics->corruptions()->Increment();
   if (high_watermarks_ != nullptr) earlier_marks_ = high_watermarks_->marks();
+  if (history_ == internal::v1::LogReport::HISTORY_POWER_CUT ||
+      history_ == internal::v1::LogReport::HISTORY_INCOMPLETE)
+    unelected_ = deps_.directory->Present();
 }
 
 image::ClusterImage PartitionTable::image() const {
@@ -372,6 +376,11 @@ void PartitionTable::RoundEnded(const image::ClusterImage& image) {
   {
     absl::MutexLock lock(&mutex_);
     image_ = image;
+    std::erase_if(unelected_, [&](const TopicPartition& key) {
+      const image::PartitionState* state = image.FindPartition(key);
+      return state == nullptr || state->HasLeader() || state->synced ||
+             !HasReplica(*state, deps_.self);
+    });
   }
   std::vector<env::Task> ready;
   std::erase_if(waiting_, [&](std::pair<LogIndex, env::Task>& entry) {
@@ -656,12 +665,9 @@ Leadership PartitionTable::LeadershipOf(const image::ClusterImage& image,
   return leadership;
 }
 
-std::string PartitionTable::BootIdToSave() const {
+bool PartitionTable::PowerCutCounts() const {
   absl::ReaderMutexLock lock(&mutex_);
-  // A power cut counts until the elections after it have taken place.
-  const bool cut = history_ == internal::v1::LogReport::HISTORY_POWER_CUT ||
-                   history_ == internal::v1::LogReport::HISTORY_INCOMPLETE;
-  return cut && !leaderless_.empty() ? "" : deps_.boot_id;
+  return !unelected_.empty();
 }
 
 void PartitionTable::ClearJournalDamage(const image::ClusterImage& image) {
@@ -686,8 +692,11 @@ void PartitionTable::Close(absl::AnyInvocable<void(bool complete)> done) {
   saver_.BeginClosing();
   const std::vector<std::shared_ptr<Partition>> partitions = All();
   const auto open = std::make_shared<std::atomic<size_t>>(partitions.size());
-  env::Task ended = [open, done = std::move(done)]() mutable {
-    done(open->load() == 0);
+  env::Task ended = [this, open, done = std::move(done)]() mutable {
+    const bool cut = PowerCutCounts();
+    LOG_IF(WARNING, cut) << "This stop does not count as clean, because a "
+                            "partition has had no leader since a power cut";
+    done(open->load() == 0 && !cut);
   };
   auto round = std::make_shared<Round>(
       deps_.control, [this, ended = std::move(ended)]() mutable {

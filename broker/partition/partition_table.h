@@ -155,8 +155,9 @@ class PartitionTable {
   void StartRetention() { retention_.Start(); }
 
   // Acknowledges the accepted batches, closes every log and calls `done`.
-  // `complete` is false if a log could not be closed. Its disk may then lack
-  // records, and the broker must not claim a clean stop (C3).
+  // `complete` is false if a log could not be closed, or an election has yet to
+  // learn of a power cut. The disk may then lack records, and the broker must
+  // not claim a clean stop (C3).
   void Close(absl::AnyInvocable<void(bool complete)> done);
 
  private:
@@ -194,7 +195,8 @@ class PartitionTable {
   void OnUnusable(const UnusableLog& log);
   void SetOffline(const TopicPartition& key, const absl::Status& why);
   void MoveUnknownLogsAside(const image::ClusterImage& image);
-  std::string BootIdToSave() const;
+  // Whether the next start must report the last power cut again.
+  bool PowerCutCounts() const;
   // Once no election needs to know of it.
   void ClearJournalDamage(const image::ClusterImage& image);
 
@@ -220,6 +222,8 @@ class PartitionTable {
       ABSL_GUARDED_BY(mutex_);
   image::ClusterImage image_ ABSL_GUARDED_BY(mutex_);
   std::set<TopicPartition> leaderless_ ABSL_GUARDED_BY(mutex_);
+  // The logs that a power cut may have shortened, until they have a leader.
+  std::vector<TopicPartition> unelected_ ABSL_GUARDED_BY(mutex_);
   // The partitions in which damage has been found.
   std::set<TopicPartition> once_damaged_ ABSL_GUARDED_BY(mutex_);
 

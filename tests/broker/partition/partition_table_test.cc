@@ -36,6 +36,15 @@ class PartitionTableTest : public testing::Test {
         &files_, "d",
         {log::kDirectoryFormatVersion, Uuid::FromRandom(1, 1), NodeId(100),
          "broker", Uuid::FromRandom(2, 2)}));
+    Start();
+    builder_.Broker(100).Topic("t", {{100}, {100}});
+    topic_ = builder_.image().FindTopic(std::string_view("t"))->id;
+  }
+
+  // Without a boot id and a marker, each start follows a power cut.
+  void Start() {
+    table_.reset();
+    directory_.reset();
     directory_ = *log::LogDirectory::Open({.files = &files_,
                                            .clock = scheduler_.clock(),
                                            .path = "d",
@@ -56,8 +65,6 @@ class PartitionTableTest : public testing::Test {
               return SettingsOf(image, topic, BrokerId(100));
             },
     });
-    builder_.Broker(100).Topic("t", {{100}, {100}});
-    topic_ = builder_.image().FindTopic(std::string_view("t"))->id;
   }
 
   TopicPartition Key(int32_t index) const {
@@ -273,6 +280,31 @@ TEST_F(PartitionTableTest, AStopIsIncompleteIfALogWasNotClosed) {
                        .path_part = Key(1).ToString(),
                        .times = support::FaultPlan::kForEver});
   EXPECT_EQ(Close(), false);
+}
+
+TEST_F(PartitionTableTest, AStopDoesNotHideAPowerCutFromTheElection) {
+  const auto set_leader = [&](BrokerId leader) {
+    builder_.Add([&](internal::v1::ClusterRecord& record) {
+      auto& change = *record.mutable_partition_change();
+      change.set_topic_id(topic_.ToString());
+      change.set_leader(leader.value());
+    });
+    Apply();
+  };
+  Apply();
+  set_leader(kNoBroker);
+  EXPECT_EQ(Close(), true);
+
+  Start();
+  EXPECT_EQ(Close(), false) << "before the first image";
+  Start();
+  Apply();
+  EXPECT_EQ(Close(), false) << "before the election";
+  Start();
+  Apply();
+  set_leader(BrokerId(100));
+  set_leader(kNoBroker);
+  EXPECT_EQ(Close(), true);
 }
 
 TEST(PartitionDecisionTest, DependsOnReplicasAndOnWhatIsThere) {
