@@ -20,7 +20,7 @@ namespace {
 
 // A leader that hangs is fenced after this time.
 constexpr absl::Duration kTakeTimeout = absl::Seconds(3);
-// The records of a later answer are returned, so that they use no delivery.
+// The records of a later answer are delivered, or returned to their leader.
 constexpr absl::Duration kLateAnswerMax = absl::Seconds(30);
 // For the topics of the queue, and for returning records.
 constexpr absl::Duration kReceivePatience = absl::Seconds(10);
@@ -215,7 +215,9 @@ void RoutedReceive::AskNext() {
           self->queue_->loop()->Cancel(timer);
           self->OnAnswer(asked, std::move(answer));
         } else if (answer.ok() && !answer->offsets().empty()) {
-          self->Return(asked[answer->place()], *answer);
+          for (const TopicPartition& key : asked) self->errors_.erase(key);
+          const TopicPartition& key = asked[answer->place()];
+          self->Deliver(key, *std::move(answer));
         }
       });
 }
@@ -238,14 +240,23 @@ void RoutedReceive::OnAnswer(const std::vector<TopicPartition>& asked,
   }
   if (answer->delivery_counts().empty()) return AskNext();
   const TopicPartition& key = asked[answer->place()];
-  if (done_ == nullptr) return Return(key, *answer);
+  Deliver(key, *std::move(answer));
+}
+
+void RoutedReceive::Deliver(const TopicPartition& key, LeaderAnswer answer) {
+  // A late answer may belong to an earlier pass, which had other topics.
+  const image::TopicState* const topic = image_.FindTopic(key.topic);
+  if (done_ == nullptr || topic == nullptr ||
+      std::count(topics_.begin(), topics_.end(), topic->name) == 0)
+    return Return(key, answer);
 
   v1::ReceiveResponse response = ResponseWithErrors();
-  const std::string& topic = image_.FindTopic(key.topic)->name;
   if (request_.packed()) {
-    *response.mutable_packed() = PackDeliveries(*std::move(answer), key, topic);
+    *response.mutable_packed() =
+        PackDeliveries(std::move(answer), key, topic->name);
   } else {
-    const absl::Status added = AddDeliveries(*answer, key, topic, &response);
+    const absl::Status added =
+        AddDeliveries(answer, key, topic->name, &response);
     if (!added.ok()) return Fail(added);
   }
   Finish(std::move(response));

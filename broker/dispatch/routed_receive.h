@@ -43,6 +43,8 @@ class RoutedReceive : public std::enable_shared_from_this<RoutedReceive> {
   void AskNext();
   void OnAnswer(const std::vector<TopicPartition>& asked,
                 absl::StatusOr<LeaderAnswer> answer);
+  // Ends the call with the records of `answer`, or returns them.
+  void Deliver(const TopicPartition& key, LeaderAnswer answer);
   void EndPass();
   void Return(const TopicPartition& partition, const LeaderAnswer& answer);
   v1::ReceiveResponse ResponseWithErrors() const;
