@@ -171,12 +171,17 @@ absl::StatusOr<Offset> LedPartition::FindStart(bool is_new_partition) const {
 }
 
 absl::Status LedPartition::CheckEndCertain() const {
-  ASSIGN_OR_RETURN(Partition::Positions positions, partition_->Serve(epoch_));
+  ASSIGN_OR_RETURN(const auto positions, partition_->Serve(epoch_));
+  RETURN_IF_ERROR(CheckEndKnown(*partition_, positions));
   ASSIGN_OR_RETURN(const auto log, partition_->Log());
   const auto earlier = log->EndOfEpoch(epoch_.Plus(-1));
-  if (earlier.has_value() && positions.high_watermark < earlier->second)
-    positions.end_known = false;
-  return CheckEndKnown(*partition_, positions);
+  if (!earlier.has_value() || positions.high_watermark >= earlier->second)
+    return absl::OkStatus();
+  return MakeError(
+      ErrorCode::kLeaderNotAvailable,
+      absl::StrCat("the end is not known for ", Name(),
+                   ", because its new leader has too few in-sync replicas"),
+      "start the other replicas of the partition");
 }
 
 void LedPartition::WhenLoaded(Done done) {

@@ -124,7 +124,7 @@ absl::Status DescribeProgress(LedPartition& led, int32_t records_max,
 absl::Status ResetProgress(LedPartition& led,
                            const internal::v1::ResetProgressCall& call,
                            v1::QueueReset* reset) {
-  RETURN_IF_ERROR(led.CheckEndCertain());
+  if (!call.position().has_start()) RETURN_IF_ERROR(led.CheckEndCertain());
   const bool committed = led.progress().settings().read_committed;
   ASSIGN_OR_RETURN(
       Offset offset,
