@@ -402,9 +402,15 @@ void LeaderFeed::TakeChanges() {
   Pump();
 }
 
+bool LeaderFeed::IsAwaited(const Session& session) const {
+  return session.at_end ||
+         session.next >= session.partition->high_watermark() ||
+         session.partition->IsInSync(follower_->broker);
+}
+
 void LeaderFeed::Queue(uint32_t id, Session& session) {
   if (!session.copying || std::exchange(session.queued, true)) return;
-  if (session.partition->IsInSync(follower_->broker)) {
+  if (IsAwaited(session)) {
     turns_.push_back(id);
     return;
   }
@@ -489,6 +495,7 @@ void LeaderFeed::TakeTurns() {
     const absl::StatusOr<bool> more = ReadTurn(id, found->second);
     if (more.ok()) {
       found->second.catching_up = *more;
+      found->second.at_end = !*more;
       if (*more) Queue(id, found->second);
       if (*more || !takes_parts_ || payload_bytes_ >= kTurnBytesMax)
         SendTurns();
@@ -556,7 +563,7 @@ absl::StatusOr<bool> LeaderFeed::ReadTurn(uint32_t id, Session& session) {
                      "compare the logs again");
   }
   if (turn.bytes == 0) return false;
-  if (deps_.limit != nullptr && !in_sync) {
+  if (deps_.limit != nullptr && !IsAwaited(session)) {
     deps_.limit->Spend(turn.bytes,
                        session.partition->settings().catch_up_bytes_per_second,
                        deps_.loop->clock().Monotonic());

@@ -16,11 +16,11 @@
 // Batches are sent right after the leader has appended them and before it syncs
 // them, so that all replicas sync at the same time. The credit of the follower
 // limits the bytes on the way; one batch may exceed it. Sessions take turns of
-// at most kTurnBytesMax, those of in-sync replicas first. The others may use
-// half of the credit, kCatchingUpMax partitions take turns at a time, and all
-// streams of the broker together stay below the rate of CatchUpLimit. So
-// replicas that come back do not slow down producers. Small turns share a
-// frame.
+// at most kTurnBytesMax, those of in-sync and joining replicas first. The
+// others may use half of the credit, kCatchingUpMax partitions take turns at a
+// time, and all streams of the broker together stay below the rate of
+// CatchUpLimit. So replicas that come back do not slow down producers. Small
+// turns share a frame.
 #ifndef BARNABAS_BROKER_REPLICATION_LEADER_FEED_H_
 #define BARNABAS_BROKER_REPLICATION_LEADER_FEED_H_
 
@@ -120,6 +120,8 @@ class LeaderFeed final : public FollowerStream,
     bool queued = false;
     // There was more to send than the last turn could hold.
     bool catching_up = false;
+    // The last turn has sent all that the log had.
+    bool at_end = false;
     Offset next;
     log::ReadCursor cursor;
     // That of the log when the logs were compared.
@@ -162,6 +164,9 @@ class LeaderFeed final : public FollowerStream,
   std::optional<uint32_t> NextTurn();
   // Whether the limit permits a frame for a replica that is not in sync. If
   // not, Pump is called later.
+  // Whether the high watermark may wait for the replica, as it does for one
+  // that is about to join the in-sync replicas.
+  bool IsAwaited(const Session& session) const;
   bool MayCatchUp(const Partition& partition);
   // Reads batches for queued sessions while there is credit and space.
   void Pump();

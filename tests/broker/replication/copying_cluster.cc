@@ -124,6 +124,7 @@ class CopyingCluster::Node {
   ReplicationMetrics metrics_;
   DiskGuard disk_;
   BufferPool buffers_;
+  CatchUpLimit limit_;
   Controller controller_;
   LeaderLinks links_;
   std::unique_ptr<log::LogDirectory> directory_;
@@ -169,6 +170,7 @@ class CopyingCluster::Stream final : public rpc::ByteStream {
                          .loop = state_->server->loop_.get(),
                          .table = state_->server->table_.get(),
                          .buffers = &state_->server->buffers_,
+                         .limit = &state_->server->limit_,
                          .wake = [weak = std::weak_ptr<State>(state_)] {
                            if (const auto state = weak.lock()) Deliver(state);
                          }});

@@ -251,6 +251,24 @@ TEST(FollowTest, ADeadFollowerLeavesTheIsrAndReturns) {
   EXPECT_EQ(cluster.BytesOf(3), cluster.BytesOf(1));
 }
 
+TEST(FollowTest, TheCatchUpLimitDoesNotDelayAReplicaThatIsJoining) {
+  CopyingCluster cluster(2);
+  cluster.builder().Set(image::ConfigScope::kCluster, "",
+                        "replica.catchup.max.bytes.per.second", "1");
+  cluster.Kill(3);
+  cluster.Elect(1, {1, 2});
+  cluster.Produce(1, 1);
+  cluster.RunFor(absl::Seconds(1));
+  cluster.SetControllerDelay(absl::Seconds(3));
+  cluster.Start(3);
+  cluster.RunFor(absl::Seconds(2));
+  ASSERT_EQ(cluster.BytesOf(3), cluster.BytesOf(1));
+  ASSERT_THAT(cluster.state().isr, ElementsAre(kFirst, kSecond));
+  cluster.Produce(1, 2);
+  cluster.RunFor(absl::Milliseconds(100));
+  EXPECT_TRUE(cluster.IsAnswered(2));
+}
+
 TEST(FollowTest, AnOldLeaderRemovesWhatWasNotCommitted) {
   CopyingCluster cluster(3);
   cluster.Produce(1, 1);
