@@ -3,6 +3,7 @@
 #include <memory>
 
 #include "metadata/config/effective.h"
+#include "metadata/view/topic_view.h"
 #include "proto/types/version.h"
 #include "storage/env/process_metrics.h"
 
@@ -51,7 +52,7 @@ ReplicaCounts CountReplicas(const PartitionTable& table, BrokerId self) {
     ++counts.all;
     const image::PartitionState& state = *image.FindPartition(key);
     if (state.leader != self) continue;
-    if (state.isr.size() < state.replicas.size()) ++counts.under_replicated;
+    if (view::IsUnderReplicated(state)) ++counts.under_replicated;
     const std::shared_ptr<Partition> partition = table.Find(key);
     if (partition == nullptr) continue;
     if (static_cast<int64_t>(state.isr.size()) <

@@ -137,6 +137,14 @@ absl::StatusOr<command::Planned<v1::UpdateFeaturesResponse>> PlanUpdateFeatures(
         update.level() >= image::kSafeguardsLevel) {
       MarkEarlierCompression(context.image, records);
     }
+    // An upgraded cluster moves nothing until its operator permits it.
+    if (result.previous_level() < image::kBalanceLevel &&
+        update.level() >= image::kBalanceLevel) {
+      auto& mode = *records.emplace_back().mutable_config();
+      mode.set_scope(std::string(image::NameOf(image::ConfigScope::kCluster)));
+      mode.set_key("balance.mode");
+      mode.set_value("off");
+    }
     internal::v1::FeatureLevelRecord* record =
         records.emplace_back().mutable_feature_level();
     record->set_name(update.name());

@@ -52,6 +52,8 @@ struct BrokerState {
   bool draining = false;
   // Only level 1 for features that are not listed.
   std::vector<FeatureRange> features;
+  // It drains, its replicas move away, and it is removed after it has stopped.
+  bool leaving = false;
 
   bool operator==(const BrokerState&) const = default;
 

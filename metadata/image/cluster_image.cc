@@ -103,6 +103,11 @@ std::vector<TopicPartition> ClusterImage::PartitionsOn(BrokerId broker) const {
   return found;
 }
 
+int64_t ClusterImage::CountPartitionsOn(BrokerId broker) const {
+  const int64_t* const count = parts_->hosted_counts.Find(broker);
+  return count == nullptr ? 0 : *count;
+}
+
 const SettingMap& ClusterImage::Settings(ConfigScope scope,
                                          std::string_view name) const {
   const SettingsState* found =

@@ -86,6 +86,7 @@ class ClusterImage {
   void ForEachBroker(absl::FunctionRef<void(const BrokerState&)> visit) const;
   // Partitions with a replica on `broker`.
   std::vector<TopicPartition> PartitionsOn(BrokerId broker) const;
+  int64_t CountPartitionsOn(BrokerId broker) const;
 
   // Overrides of one scope. `name` is the text of a topic id or broker id, the
   // name of a group, or empty for the cluster.

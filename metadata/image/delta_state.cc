@@ -1,50 +1,66 @@
 #include "metadata/image/delta_state.h"
 
 #include <algorithm>
+#include <iterator>
 #include <vector>
 
 namespace barnabas::image {
 namespace {
 
-using HostedMap = std::map<BrokerId, std::vector<PartitionIndex>>;
+// The partitions of one topic that a broker gets and loses, in order.
+struct HostedChange {
+  std::vector<PartitionIndex> added;
+  std::vector<PartitionIndex> removed;
+};
 
-HostedMap HostsOf(const TopicState* topic) {
-  HostedMap hosts;
-  if (topic == nullptr) return hosts;
-  for (size_t i = 0; i < topic->partitions.size(); ++i) {
-    for (BrokerId broker : topic->partitions[i].replicas) {
-      hosts[broker].push_back(PartitionIndex(static_cast<int32_t>(i)));
+std::map<BrokerId, HostedChange> HostChanges(const TopicState* before,
+                                             const TopicState* after) {
+  const size_t old_count = before == nullptr ? 0 : before->partitions.size();
+  const size_t new_count = after == nullptr ? 0 : after->partitions.size();
+  const std::vector<BrokerId> none;
+  std::map<BrokerId, HostedChange> changes;
+  for (size_t i = 0; i < std::max(old_count, new_count); ++i) {
+    const auto& had = i < old_count ? before->partitions[i].replicas : none;
+    const auto& has = i < new_count ? after->partitions[i].replicas : none;
+    if (had == has) continue;
+    const PartitionIndex index(static_cast<int32_t>(i));
+    for (const BrokerId id : had) {
+      if (std::count(has.begin(), has.end(), id) == 0)
+        changes[id].removed.push_back(index);
+    }
+    for (const BrokerId id : has) {
+      if (std::count(had.begin(), had.end(), id) == 0)
+        changes[id].added.push_back(index);
     }
   }
-  return hosts;
+  return changes;
 }
 
-bool SameHosts(const TopicState* before, const TopicState* after) {
-  if (before == nullptr || after == nullptr) return false;
-  return std::equal(before->partitions.begin(), before->partitions.end(),
-                    after->partitions.begin(), after->partitions.end(),
-                    [](const PartitionState& a, const PartitionState& b) {
-                      return a.replicas == b.replicas;
-                    });
+void CountHosted(BrokerId broker, int64_t change, ImageParts& parts) {
+  const int64_t* const before = parts.hosted_counts.Find(broker);
+  const int64_t count = change + (before == nullptr ? 0 : *before);
+  parts.hosted_counts = count == 0 ? parts.hosted_counts.Erase(broker)
+                                   : parts.hosted_counts.Set(broker, count);
 }
 
 // Updates the index of hosted partitions from one state of a topic to another.
 void ApplyHosts(const TopicId& id, const TopicState* before,
                 const TopicState* after, ImageParts& parts) {
-  if (SameHosts(before, after)) return;
-  const HostedMap old_hosts = HostsOf(before);
-  const HostedMap new_hosts = HostsOf(after);
-  for (const auto& [broker, partitions] : old_hosts) {
-    if (new_hosts.count(broker) == 0) {
-      parts.hosted = parts.hosted.Erase(HostedKey{broker, id});
+  for (const auto& [broker, change] : HostChanges(before, after)) {
+    const HostedKey key{broker, id};
+    auto hosted = std::make_shared<std::vector<PartitionIndex>>();
+    if (const HostedLink* const old = parts.hosted.Find(key)) {
+      std::set_difference((*old)->begin(), (*old)->end(),
+                          change.removed.begin(), change.removed.end(),
+                          std::back_inserter(*hosted));
     }
-  }
-  for (const auto& [broker, partitions] : new_hosts) {
-    const auto old = old_hosts.find(broker);
-    if (old != old_hosts.end() && old->second == partitions) continue;
-    parts.hosted = parts.hosted.Set(
-        HostedKey{broker, id},
-        std::make_shared<const std::vector<PartitionIndex>>(partitions));
+    const auto added =
+        hosted->insert(hosted->end(), change.added.begin(), change.added.end());
+    std::inplace_merge(hosted->begin(), added, hosted->end());
+    parts.hosted = hosted->empty() ? parts.hosted.Erase(key)
+                                   : parts.hosted.Set(key, hosted);
+    CountHosted(broker, std::ssize(change.added) - std::ssize(change.removed),
+                parts);
   }
 }
 
@@ -65,10 +81,8 @@ void ApplyTopic(const TopicId& id, const TopicState* before,
     return;
   }
   parts.partitions += static_cast<int32_t>(after->partitions.size());
-  // A copy, because the delta may change its own topic again.
-  const auto frozen = std::make_shared<const TopicState>(*after);
-  parts.topics_by_id = parts.topics_by_id.Set(id, frozen);
-  parts.topics_by_name = parts.topics_by_name.Set(after->name, frozen);
+  parts.topics_by_id = parts.topics_by_id.Set(id, after);
+  parts.topics_by_name = parts.topics_by_name.Set(after->name, after);
 }
 
 }  // namespace
@@ -141,6 +155,9 @@ TopicState& DeltaState::ChangeTopic(const TopicId& id) {
   std::shared_ptr<TopicState>& topic = topics_[id];
   if (topic == nullptr) {
     topic = std::make_shared<TopicState>(*base_.FindTopic(id));
+  } else if (topic.use_count() > 1) {
+    // An image from Apply shares it.
+    topic = std::make_shared<TopicState>(*topic);
   }
   return *topic;
 }

@@ -30,6 +30,7 @@
 //             14: settings of groups. Members with different protocols and
 //                 assignors share a group
 //             15: queues and their settings
+//             16: automatic moves, pinned partitions and leaving brokers
 //
 // A feature has level 1 until it is raised, and a node that lists no features
 // supports level 1.
@@ -76,8 +77,10 @@ inline constexpr int32_t kMirrorsLevel = 13;
 inline constexpr int32_t kMixedGroupsLevel = 14;
 // The level that queues require.
 inline constexpr int32_t kQueuesLevel = 15;
+// The level that automatic moves require.
+inline constexpr int32_t kBalanceLevel = 16;
 // The level of new clusters, and the highest one.
-inline constexpr int32_t kReleasedLevel = 15;
+inline constexpr int32_t kReleasedLevel = 16;
 
 using FeatureRanges = std::vector<FeatureRange>;
 using FeatureRangeList =
@@ -101,6 +104,10 @@ bool ServesKafka(const ClusterImage& image);
 bool HasJournals(const ClusterImage& image);
 // Whether brokers pass calls to the peer listeners of other brokers.
 bool HasAccessRules(const ClusterImage& image);
+// Whether replicas may move by themselves.
+inline bool Balances(const ClusterImage& image) {
+  return LevelOf(image, kMetadataFeature) >= kBalanceLevel;
+}
 // Returns UNSUPPORTED_FEATURE with the upgrade command if the feature
 // "metadata" is below `level`. `what` is the subject of the message.
 absl::Status RequireLevel(const ClusterImage& image, int32_t level,

@@ -93,6 +93,8 @@ struct ImageParts {
   PersistentMap<TopicId, TopicLink> topics_by_id;
   PersistentMap<BrokerId, BrokerLink> brokers;
   PersistentMap<HostedKey, HostedLink> hosted;
+  // The number of replicas in `hosted`, for each broker that has any.
+  PersistentMap<BrokerId, int64_t> hosted_counts;
   PersistentMap<SettingsKey, SettingsState> settings;
   std::shared_ptr<const access::Rules> rules = access::NoRules();
   SchemaState schemas;

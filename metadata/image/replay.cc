@@ -188,6 +188,7 @@ absl::Status Replay(const internal::v1::RegisterBrokerRecord& record,
   broker.features = RangesFrom(record.features());
   // Draining was requested by an operator and survives a restart of the broker.
   broker.draining = before != nullptr && before->draining;
+  broker.leaving = before != nullptr && before->leaving;
   state.SetBroker(std::move(broker));
   return absl::OkStatus();
 }
@@ -211,6 +212,7 @@ absl::Status Replay(const internal::v1::BrokerChangeRecord& record,
   if (record.has_fenced()) changed.fenced = record.fenced();
   if (record.has_stopping()) changed.stopping = record.stopping();
   if (record.has_draining()) changed.draining = record.draining();
+  if (record.has_leaving()) changed.leaving = record.leaving();
   state.SetBroker(std::move(changed));
   return absl::OkStatus();
 }
@@ -292,6 +294,7 @@ absl::Status Replay(const internal::v1::PartitionRecord& record,
   partition.log_start = Offset(record.log_start());
   partition.compared_epoch = LeaderEpoch(record.compared_epoch());
   partition.loss = RecordLoss::From(record.loss());
+  partition.placement = Placement::From(record.placement());
   RETURN_IF_ERROR(CheckShape(partition, where));
   TopicState& topic = state.ChangeTopic(id);
   topic.version = offset;
@@ -329,6 +332,8 @@ absl::Status Replay(const internal::v1::PartitionChangeRecord& record,
     partition.compared_epoch = LeaderEpoch(record.compared_epoch());
   }
   if (record.has_loss()) partition.loss = RecordLoss::From(record.loss());
+  if (record.has_placement())
+    partition.placement = Placement::From(record.placement());
   if (record.has_leader()) {
     partition.leader = BrokerId(record.leader());
     partition.leader_epoch = partition.leader_epoch.Next();
@@ -337,7 +342,7 @@ absl::Status Replay(const internal::v1::PartitionChangeRecord& record,
   TopicState& topic = state.ChangeTopic(id);
   // The version only counts changes by operators, so that a request with
   // `expected_version` does not fail when a leader or the ISR changes.
-  if (record.has_replicas()) topic.version = offset;
+  if (record.has_replicas() && !record.automatic()) topic.version = offset;
   topic.partitions[record.partition()] = std::move(partition);
   state.changes().partitions.insert(key);
   return absl::OkStatus();

@@ -107,6 +107,7 @@ void AddBroker(const BrokerState& broker, Entries& entries) {
   change->set_fenced(broker.fenced);
   change->set_stopping(broker.stopping);
   if (broker.draining) change->set_draining(true);
+  if (broker.leaving) change->set_leaving(true);
 }
 
 void AddTopic(const TopicState& topic, Entries& entries) {
@@ -137,6 +138,8 @@ void AddTopic(const TopicState& topic, Entries& entries) {
     partition->set_compared_epoch(state.compared_epoch.value());
     if (state.loss != RecordLoss())
       state.loss.WriteTo(partition->mutable_loss());
+    if (state.placement != Placement())
+      state.placement.WriteTo(partition->mutable_placement());
     partition->set_leader(state.leader.value());
     partition->set_leader_epoch(state.leader_epoch.value());
     partition->set_partition_epoch(state.partition_epoch.value());

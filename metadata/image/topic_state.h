@@ -44,6 +44,24 @@ struct RecordLoss {
   }
 };
 
+// See Placement in cluster_record.proto.
+struct Placement {
+  int32_t move_goal = 0;
+  bool pinned = false;
+  int32_t wanted_replicas = 0;
+
+  bool operator==(const Placement&) const = default;
+
+  static Placement From(const internal::v1::Placement& record) {
+    return {record.move_goal(), record.pinned(), record.wanted_replicas()};
+  }
+  void WriteTo(internal::v1::Placement* record) const {
+    record->set_move_goal(move_goal);
+    record->set_pinned(pinned);
+    record->set_wanted_replicas(wanted_replicas);
+  }
+};
+
 struct PartitionState {
   // The first replica is the preferred leader.
   std::vector<BrokerId> replicas;
@@ -68,9 +86,15 @@ struct PartitionState {
   // A user has trimmed the records below this offset.
   Offset log_start{0};
   RecordLoss loss;
+  Placement placement = {};
 
   bool operator==(const PartitionState&) const = default;
   bool HasLeader() const { return leader != kNoBroker; }
+  bool IsMoving() const { return !adding.empty() || !removing.empty(); }
+  // The number of replicas after a running move.
+  int32_t ReplicationFactor() const {
+    return static_cast<int32_t>(replicas.size() - removing.size());
+  }
 };
 
 inline bool IsUnpromoted(const v1::MirrorTopic* copy) {

@@ -249,7 +249,7 @@ void AddReplicaNotes(const image::ClusterImage& image,
     if (topic.IsInternal() || response.notes_size() == kItemsPerCallMax) return;
     std::vector<int32_t> fewer;
     for (int32_t i = 0; i < std::ssize(topic.partitions); ++i) {
-      const int64_t replicas = std::ssize(topic.partitions[i].replicas);
+      const int64_t replicas = topic.partitions[i].ReplicationFactor();
       if (replicas > 1 && replicas < usual) fewer.push_back(i);
     }
     if (fewer.empty()) return;
@@ -332,10 +332,26 @@ void AddKafkaListener(const image::ClusterImage& image, const char* name,
   }
 }
 
-void AddBroker(const image::BrokerState& broker, bool awaited,
+void AddLeavingBroker(const image::BrokerState& broker, int64_t replicas,
+                      Findings& findings) {
+  Add(v1::HEALTH_LEVEL_WARNING, v1::HEALTH_KIND_BROKER_DRAINING,
+      "broker " + broker.id.ToString(),
+      absl::StrCat("is leaving, and has ", replicas,
+                   replicas == 1 ? " replica" : " replicas"),
+      replicas > 0 ? "barnabas cluster balance"
+                   : "stop it, or keep it: barnabas broker undrain " +
+                         broker.id.ToString(),
+      findings);
+}
+
+void AddBroker(const image::ClusterImage& image,
+               const image::BrokerState& broker, bool awaited,
                Findings& findings) {
   const std::string id = broker.id.ToString();
   const std::string subject = absl::StrCat("broker ", id);
+  const int64_t replicas = image.CountPartitionsOn(broker.id);
+  // The controller is about to remove it.
+  if (broker.leaving && broker.fenced && replicas == 0) return;
   if (broker.fenced) {
     Add(awaited ? v1::HEALTH_LEVEL_CRITICAL : v1::HEALTH_LEVEL_WARNING,
         v1::HEALTH_KIND_BROKER_FENCED, subject,
@@ -344,14 +360,18 @@ void AddBroker(const image::BrokerState& broker, bool awaited,
             "controllers",
             awaited ? "; partitions are unavailable until it returns" : ""),
         awaited ? std::string("start it with its data directory")
-                : absl::StrCat("start it, or barnabas broker decommission ", id,
-                               "; if it runs, check its log and its disk"),
+                : absl::StrCat(
+                      "start it, or barnabas broker decommission ", id,
+                      replicas > 0 && image::Balances(image) ? " --move" : "",
+                      "; if it runs, check its log and its disk"),
         findings);
   } else if (broker.stopping) {
     Add(v1::HEALTH_LEVEL_WARNING, v1::HEALTH_KIND_BROKER_STOPPING, subject,
         "is stopping", "barnabas broker list", findings);
   }
-  if (broker.draining) {
+  if (broker.leaving) {
+    AddLeavingBroker(broker, replicas, findings);
+  } else if (broker.draining) {
     Add(v1::HEALTH_LEVEL_WARNING, v1::HEALTH_KIND_BROKER_DRAINING, subject,
         "is draining: it gets no new replicas",
         absl::StrCat("barnabas broker undrain ", id), findings);
@@ -544,7 +564,7 @@ v1::CheckHealthResponse CheckHealth(const image::ClusterImage& image,
     AddTopic(image, topic, inputs, awaited, findings);
   });
   image.ForEachBroker([&](const image::BrokerState& broker) {
-    AddBroker(broker, awaited.count(broker.id.value()) > 0, findings);
+    AddBroker(image, broker, awaited.count(broker.id.value()) > 0, findings);
   });
   for (const BrokerHealth& broker : inputs.brokers) {
     AddFaults(image, broker, findings);

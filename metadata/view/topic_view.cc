@@ -134,9 +134,7 @@ void DescribeAll(const image::ClusterImage& image,
 }
 
 int32_t FactorOf(const image::TopicState& topic) {
-  return topic.partitions.empty()
-             ? 0
-             : static_cast<int32_t>(topic.partitions[0].replicas.size());
+  return topic.partitions.empty() ? 0 : topic.partitions[0].ReplicationFactor();
 }
 
 // Returns the largest encoded batch that the leaders of `topic` accept.
@@ -205,6 +203,7 @@ v1::PartitionInfo DescribePartition(const image::ClusterImage& image,
   for (BrokerId id : partition.removing) {
     message.add_removing_replicas(id.value());
   }
+  message.set_pinned(partition.placement.pinned);
   return message;
 }
 
