@@ -63,6 +63,7 @@ void SetDraining(const image::BrokerState& broker, bool draining,
   change->set_broker_id(broker.id.value());
   change->set_broker_epoch(broker.epoch.value());
   change->set_draining(draining);
+  if (broker.leaving) change->set_leaving(false);
 }
 
 void Name(const image::ClusterImage& image, const TopicPartition& key,
@@ -124,11 +125,18 @@ absl::Status CheckRemovable(const image::ClusterImage& image,
                             const image::BrokerState& broker, bool connected,
                             v1::BrokerResult& result) {
   const std::string id = broker.id.ToString();
+  const std::string with_move =
+      absl::StrCat("barnabas broker decommission ", id, " --move");
   if (!broker.fenced || connected) {
+    if (broker.leaving && image.CountPartitionsOn(broker.id) == 0)
+      return MakeError(ErrorCode::kBrokerInUse, "it is still running",
+                       "stop its process");
     return MakeError(
         ErrorCode::kBrokerInUse, "it is still running",
-        absl::StrCat("barnabas broker drain ", id,
-                     ", then stop its process, then decommission it"));
+        image::Balances(image)
+            ? with_move
+            : absl::StrCat("barnabas broker drain ", id,
+                           ", then stop its process, then decommission it"));
   }
   const std::vector<TopicPartition> hosted = image.PartitionsOn(broker.id);
   if (hosted.empty()) return absl::OkStatus();
@@ -138,15 +146,56 @@ absl::Status CheckRemovable(const image::ClusterImage& image,
       ErrorCode::kBrokerInUse,
       absl::StrCat("it holds ", hosted.size(), " replica",
                    hosted.size() == 1 ? "" : "s", ": ", ListReplicas(result)),
-      image::Replicates(image)
+      image::Balances(image) ? with_move
+      : image::Replicates(image)
           ? absl::StrCat("barnabas partition reassign --off ", id)
           : std::string("delete those topics, or start the broker again and "
                         "keep it: replicas cannot be moved in this release"));
 }
 
-// Removes its registration and settings.
-void Forget(const image::ClusterImage& image, const image::BrokerState& broker,
-            Records& records) {
+// Marks a broker as leaving, if the brokers outside `named` can take its
+// replicas. Internal topics continue with fewer.
+absl::Status BeginLeaving(const image::ClusterImage& image,
+                          const image::BrokerState& broker, const IdList& named,
+                          Records& records, v1::BrokerResult& result) {
+  int32_t staying = 0;
+  image.ForEachBroker([&](const image::BrokerState& other) {
+    // The replicas of such a broker were replaced, because it is gone.
+    if (other.fenced && image.CountPartitionsOn(other.id) == 0) return;
+    if (!other.leaving &&
+        std::count(named.begin(), named.end(), other.id.value()) == 0)
+      ++staying;
+  });
+  const std::vector<TopicPartition> hosted = image.PartitionsOn(broker.id);
+  for (const TopicPartition& key : hosted) {
+    const image::TopicState& topic = *image.FindTopic(key.topic);
+    const int32_t needed =
+        topic.IsInternal() ? 1 : image.FindPartition(key)->ReplicationFactor();
+    if (needed <= staying) continue;
+    return MakeError(ErrorCode::kBrokerInUse,
+                     absl::StrCat("topic ", topic.name, " needs ", needed,
+                                  needed == 1 ? " broker" : " brokers",
+                                  ", and ", staying, " would remain"),
+                     "add a broker first, or give the topic fewer replicas "
+                     "with barnabas partition move");
+  }
+  result.clear_remaining();
+  result.set_replicas(static_cast<int32_t>(hosted.size()));
+  result.set_leaving(true);
+  result.set_changed(!broker.leaving);
+  if (broker.leaving) return absl::OkStatus();
+  auto& change = *records.emplace_back().mutable_broker_change();
+  change.set_broker_id(broker.id.value());
+  change.set_broker_epoch(broker.epoch.value());
+  change.set_draining(true);
+  change.set_leaving(true);
+  return absl::OkStatus();
+}
+
+}  // namespace
+
+void PlanRemoval(const image::ClusterImage& image,
+                 const image::BrokerState& broker, Records& records) {
   const std::string name = broker.id.ToString();
   for (const auto& [key, value] :
        image.Settings(image::ConfigScope::kBroker, name)) {
@@ -160,8 +209,6 @@ void Forget(const image::ClusterImage& image, const image::BrokerState& broker,
   gone->set_broker_id(broker.id.value());
   gone->set_broker_epoch(broker.epoch.value());
 }
-
-}  // namespace
 
 absl::StatusOr<command::Planned<v1::DrainBrokersResponse>> PlanDrain(
     const PlanContext& context, const v1::DrainBrokersRequest& request) {
@@ -219,6 +266,9 @@ PlanDecommission(const PlanContext& context,
                  const v1::DecommissionBrokersRequest& request,
                  absl::FunctionRef<bool(BrokerId)> connected) {
   RETURN_IF_ERROR(CheckItemCount("brokers", request.broker_ids_size()));
+  if (request.move())
+    RETURN_IF_ERROR(image::RequireLevel(context.image, image::kBalanceLevel,
+                                        "a decommission with moves"));
   v1::DecommissionBrokersResponse response;
   Records records;
   std::set<int32_t> seen;
@@ -231,12 +281,17 @@ PlanDecommission(const PlanContext& context,
       status = CheckRemovable(context.image, **broker, connected((*broker)->id),
                               result);
     }
+    if (broker.ok() && !status.ok() && request.move()) {
+      status = BeginLeaving(context.image, **broker, request.broker_ids(),
+                            records, result);
+      if (status.ok()) continue;
+    }
     if (!status.ok()) {
       FailDrain(id, "decommissioned", status, result);
       continue;
     }
     result.set_changed(true);
-    Forget(context.image, **broker, records);
+    PlanRemoval(context.image, **broker, records);
   }
   return FinishPlan(context, request.validate_only(), std::move(records),
                     std::move(response));

@@ -4,10 +4,11 @@
 //   |-----------------------------|--------------|--------------------------|
 //   | any                         | drain        | draining; other in-sync  |
 //   |                             |              | replicas lead instead    |
-//   | draining                    | undrain      | normal                   |
+//   | draining or leaving         | undrain      | normal                   |
 //   | running or connected        | decommission | refused                  |
 //   | fenced, has replicas        | decommission | refused, with their names|
 //   | fenced, has none            | decommission | removed, with settings   |
+//   | running, or has replicas    | with `move`  | leaving and draining     |
 //
 // Brokers that one request drains do not take over partitions from each other.
 // A partition never loses its leader because of draining. C2 and C4 hold after
@@ -24,6 +25,7 @@
 #include "absl/status/statusor.h"
 #include "barnabas/v1/cluster_admin.pb.h"
 #include "controller/planner/plan_context.h"
+#include "controller/planner/replica_rules.h"
 #include "metadata/command/planned.h"
 #include "proto/types/ids.h"
 
@@ -40,6 +42,10 @@ absl::StatusOr<command::Planned<v1::DecommissionBrokersResponse>>
 PlanDecommission(const PlanContext& context,
                  const v1::DecommissionBrokersRequest& request,
                  absl::FunctionRef<bool(BrokerId)> connected);
+
+// Removes the registration and the settings of a broker without replicas.
+void PlanRemoval(const image::ClusterImage& image,
+                 const image::BrokerState& broker, Records& records);
 
 }  // namespace barnabas::planner
 

@@ -87,7 +87,7 @@ void PlanTakeover(const PlanContext& context, BrokerId broker,
 
 absl::StatusOr<placement::Assignment> PlaceReplicas(
     const image::ClusterImage& image, int32_t partitions, int32_t factor,
-    uint64_t seed) {
+    uint64_t seed, absl::FunctionRef<placement::Rank(BrokerId)> rank_of) {
   placement::PlacementRequest request;
   int32_t draining = 0;
   image.ForEachBroker([&](const image::BrokerState& broker) {
@@ -95,7 +95,8 @@ absl::StatusOr<placement::Assignment> PlaceReplicas(
       if (broker.IsEligible()) ++draining;
       return;
     }
-    request.candidates.push_back({broker.id, broker.rack, broker.IsEligible()});
+    request.candidates.push_back(
+        {broker.id, broker.rack, broker.IsEligible(), rank_of(broker.id)});
   });
   const int32_t live = image::LiveBrokerCount(image);
   const int32_t down = static_cast<int32_t>(request.candidates.size()) - live;
@@ -124,6 +125,26 @@ absl::StatusOr<placement::Assignment> PlaceReplicas(
   request.factor = factor;
   request.seed = seed;
   return placement::StripedPlacer().Place(request);
+}
+
+absl::StatusOr<placement::Assignment> NewReplicas::Place(
+    const PlanContext& context, const image::TopicState* topic,
+    int32_t partitions, int32_t factor, uint64_t seed) {
+  std::map<BrokerId, int64_t> of_topic;
+  for (size_t i = 0; topic != nullptr && i < topic->partitions.size(); ++i) {
+    for (const BrokerId id : topic->partitions[i].replicas) ++of_topic[id];
+  }
+  auto assignment =
+      PlaceReplicas(context.image, partitions, factor, seed, [&](BrokerId id) {
+        return placement::Rank{
+            0, context.disk_of(id), of_topic[id],
+            context.image.CountPartitionsOn(id) + placed_[id]};
+      });
+  if (!assignment.ok()) return assignment;
+  for (const std::vector<BrokerId>& replicas : *assignment) {
+    for (const BrokerId id : replicas) ++placed_[id];
+  }
+  return assignment;
 }
 
 absl::StatusOr<placement::Assignment> CheckAssignment(
@@ -155,7 +176,8 @@ internal::v1::ClusterRecord NewPartition(const image::ClusterImage& image,
                                          PartitionIndex partition,
                                          const std::vector<BrokerId>& replicas,
                                          int32_t in_sync_max, bool synced,
-                                         LeaderEpoch epoch) {
+                                         LeaderEpoch epoch,
+                                         const image::Placement& placement) {
   internal::v1::ClusterRecord record;
   internal::v1::PartitionRecord* added = record.mutable_partition();
   added->set_topic_id(topic.ToString());
@@ -169,6 +191,8 @@ internal::v1::ClusterRecord NewPartition(const image::ClusterImage& image,
     added->add_isr(id.value());
   }
   if (image::Replicates(image)) added->set_synced(synced);
+  if (image::Balances(image) && placement != image::Placement())
+    placement.WriteTo(added->mutable_placement());
   return record;
 }
 

@@ -13,8 +13,10 @@
 #define BARNABAS_CONTROLLER_PLANNER_PARTITION_PLANNER_H_
 
 #include <cstdint>
+#include <map>
 #include <vector>
 
+#include "absl/functional/function_ref.h"
 #include "absl/status/statusor.h"
 #include "barnabas/internal/v1/cluster_record.pb.h"
 #include "barnabas/v1/topic_admin.pb.h"
@@ -36,7 +38,24 @@ using ManualAssignment =
 // the racks need it, and copies them when it returns.
 absl::StatusOr<placement::Assignment> PlaceReplicas(
     const image::ClusterImage& image, int32_t partitions, int32_t factor,
-    uint64_t seed);
+    uint64_t seed,
+    absl::FunctionRef<placement::Rank(BrokerId)> rank_of = [](BrokerId) {
+      return placement::Rank();
+    });
+
+// The new partitions of one call.
+class NewReplicas {
+ public:
+  // Calls PlaceReplicas with the ranks after the earlier items of the call.
+  // `topic` is null if it is new.
+  absl::StatusOr<placement::Assignment> Place(const PlanContext& context,
+                                              const image::TopicState* topic,
+                                              int32_t partitions,
+                                              int32_t factor, uint64_t seed);
+
+ private:
+  std::map<BrokerId, int64_t> placed_;
+};
 
 // Validates explicitly given lists of replicas.
 absl::StatusOr<placement::Assignment> CheckAssignment(
@@ -45,12 +64,11 @@ absl::StatusOr<placement::Assignment> CheckAssignment(
 // Returns the record of a new partition. Its first live replicas, at most
 // `in_sync_max`, are in sync, and the first of these leads. `synced`: its
 // batches are synced before they are acknowledged.
-internal::v1::ClusterRecord NewPartition(const image::ClusterImage& image,
-                                         const TopicId& topic,
-                                         PartitionIndex partition,
-                                         const std::vector<BrokerId>& replicas,
-                                         int32_t in_sync_max, bool synced,
-                                         LeaderEpoch epoch = LeaderEpoch(0));
+internal::v1::ClusterRecord NewPartition(
+    const image::ClusterImage& image, const TopicId& topic,
+    PartitionIndex partition, const std::vector<BrokerId>& replicas,
+    int32_t in_sync_max, bool synced, LeaderEpoch epoch = LeaderEpoch(0),
+    const image::Placement& placement = {});
 
 // What is known about the logs of a broker that has left.
 enum class LogState {

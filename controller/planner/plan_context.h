@@ -16,6 +16,7 @@
 #include "metadata/access/caller.h"
 #include "metadata/command/planned.h"
 #include "metadata/image/cluster_image.h"
+#include "metadata/placement/broker_ranking.h"
 #include "proto/types/ids.h"
 #include "proto/types/limits.h"
 #include "proto/types/offsets.h"
@@ -64,6 +65,10 @@ struct PlanContext {
       [](std::string_view) { return LeaderEpoch(0); };
   // Who has sent the request.
   access::Caller caller = {};
+  // Returns the standing of a broker's disk, as of its last heartbeat.
+  std::function<placement::Standing(BrokerId)> disk_of = [](BrokerId) {
+    return placement::Standing::kReady;
+  };
 };
 
 // Combines the records of a plan with the response that is valid once they are

@@ -6,17 +6,18 @@
 #include <map>
 #include <set>
 #include <string>
-#include <tuple>
 #include <utility>
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "controller/planner/image_layout.h"
 #include "controller/planner/item_error.h"
 #include "controller/planner/replica_rules.h"
 #include "controller/planner/yield_planner.h"
 #include "metadata/image/broker_state.h"
 #include "metadata/image/features.h"
 #include "metadata/image/topic_state.h"
+#include "metadata/placement/leveling.h"
 #include "metadata/view/topic_ref.h"
 #include "proto/types/error.h"
 #include "proto/types/error_proto.h"
@@ -28,6 +29,7 @@ namespace {
 
 using MoveBrokers = std::vector<BrokerId>;
 using image::PartitionState;
+using placement::kNobody;
 
 constexpr char kMoveHint[] = "barnabas broker list";
 
@@ -40,8 +42,8 @@ absl::Status TooFewBrokers(size_t replicas) {
   return MakeError(ErrorCode::kInvalidReplicaAssignment,
                    absl::StrCat("there are not enough live brokers for its ",
                                 replicas, " replicas"),
-                   "start another broker, or give the partition fewer replicas "
-                   "with barnabas partition move");
+                   "start another broker, free a full disk, or give the "
+                   "partition fewer replicas with barnabas partition move");
 }
 
 absl::Status CheckReplicas(const image::ClusterImage& image,
@@ -63,37 +65,15 @@ absl::Status CheckReplicas(const image::ClusterImage& image,
     return BadReplicas(absl::StrCat(who, " takes no new replicas: it ",
                                     broker->fenced     ? "is down"
                                     : broker->stopping ? "is stopping"
+                                    : broker->leaving  ? "is leaving"
                                                        : "drains"));
   }
   return absl::OkStatus();
 }
 
-// Gives the partition the replicas `wanted`, or begins the move to them.
-void Move(const MoveBrokers& wanted, int32_t min_in_sync,
-          PartitionState& partition) {
-  // The replicas without those that an unfinished move was about to add. The
-  // leader and the last in-sync replica stay until another one can replace
-  // them.
-  const PartitionState before = partition;
-  MoveBrokers present;
-  for (BrokerId id : before.replicas) {
-    if (!Contains(before.adding, id) || id == before.leader ||
-        before.isr == MoveBrokers{id}) {
-      present.push_back(id);
-    }
-  }
-  partition.adding = Without(wanted, present);
-  partition.removing = Without(present, wanted);
-  partition.replicas = wanted;
-  partition.replicas.insert(partition.replicas.end(),
-                            partition.removing.begin(),
-                            partition.removing.end());
-  const MoveBrokers dropped = Without(before.replicas, partition.replicas);
-  partition.elr = Without(before.elr, dropped);
-  if (!dropped.empty()) {
-    SetInSync(Without(before.isr, dropped), min_in_sync, partition);
-  }
-  TryFinishMove(partition);
+// The replicas that a partition keeps after an unfinished move.
+MoveBrokers TargetOf(const PartitionState& partition) {
+  return Without(partition.replicas, partition.removing);
 }
 
 // The moves of one call.
@@ -105,23 +85,53 @@ class Moves {
   // Adds a result if the partition changes or `wanted` is not valid, or in any
   // case if the request names the partition.
   void Add(const image::TopicState& topic, int32_t index,
-           const MoveBrokers& wanted, bool named) {
+           const MoveBrokers& wanted, bool named, bool pins = false) {
     const PartitionState& before = topic.partitions[index];
     const TopicPartition key{topic.id, PartitionIndex(index)};
     absl::Status status =
         CheckReplicas(context_.image, before.replicas, wanted);
     PartitionState after = before;
     if (status.ok()) {
-      Move(wanted, settings_.MinInSync(key.topic, before), after);
+      if (named || wanted != TargetOf(before)) after.placement.move_goal = 0;
+      if (pins && image::Balances(context_.image))
+        after.placement = {.pinned = true};
+      BeginMove(wanted, settings_.MinInSync(key.topic, before), after);
     }
     if (status.ok() && after == before && !named) return;
     v1::ReassignmentResult& result = AddResult(topic.name, index);
     for (BrokerId id : before.replicas) result.add_replicas_before(id.value());
     if (!status.ok()) return Fail(std::move(status), result);
     for (BrokerId id : wanted) result.add_replicas(id.value());
-    result.set_changed(after != before);
+    result.set_changed(after.replicas != before.replicas ||
+                       after.removing != before.removing);
     AddDifference(key, before, after, records_);
     PlanMoveYield(context_.image, key, after, yields_);
+  }
+
+  void Unpin(const image::TopicState& topic, int32_t index) {
+    const PartitionState& before = topic.partitions[index];
+    PartitionState after = before;
+    after.placement.pinned = false;
+    AddResult(topic.name, index).set_changed(after != before);
+    AddDifference({topic.id, PartitionIndex(index)}, before, after, records_);
+  }
+
+  // Adds the partitions that have changed in `layout`, or must change.
+  void AddAll(const ImageLayout& layout, bool pins = false) {
+    for (int i = 0; i < layout.size(); ++i) {
+      const MoveBrokers before = TargetOf(layout.StateOf(i));
+      MoveBrokers wanted = layout.IdsOf(i);
+      std::erase_if(wanted, [&](BrokerId id) {
+        return layout.brokers()[layout.NumberOf(id)].role ==
+               ImageLayout::Role::kDeparting;
+      });
+      if (wanted.size() < before.size()) {
+        AddWithFewer(layout.TopicOf(i), layout.IndexOf(i), before, wanted);
+      } else if (pins || wanted != before) {
+        Add(layout.TopicOf(i), layout.IndexOf(i), wanted, /*named=*/false,
+            pins);
+      }
+    }
   }
 
   // Only `found` remain for a partition whose replicas should be as many as
@@ -189,72 +199,6 @@ class Moves {
   v1::ReassignPartitionsResponse response_;
 };
 
-// Selects brokers for replicas by their rack and number of replicas.
-class Spread {
- public:
-  Spread(const image::ClusterImage& image, const std::set<BrokerId>& allowed) {
-    image.ForEachBroker([&](const image::BrokerState& broker) {
-      racks_[broker.id] = broker.rack;
-      if (allowed.count(broker.id) > 0 && broker.AcceptsNewReplicas()) {
-        loads_[broker.id] = 0;
-      }
-    });
-  }
-
-  const std::map<BrokerId, int64_t>& loads() const { return loads_; }
-
-  void Count(BrokerId broker, int64_t change) {
-    const auto found = loads_.find(broker);
-    if (found != loads_.end()) found->second += change;
-  }
-
-  int64_t racks() const {
-    std::set<std::string> racks;
-    for (const auto& [id, load] : loads_) racks.insert(racks_.at(id));
-    return static_cast<int64_t>(racks.size());
-  }
-
-  // Number of `others` in the rack of `broker`.
-  int64_t SameRack(BrokerId broker, const MoveBrokers& others) const {
-    const std::string& rack = racks_.at(broker);
-    return std::count_if(others.begin(), others.end(), [&](BrokerId id) {
-      const auto found = racks_.find(id);
-      return id != broker && found != racks_.end() && found->second == rack;
-    });
-  }
-
-  // Returns the best further broker for a partition on `others`, or kNoBroker.
-  // Prefers brokers below their quota, if there are quotas.
-  BrokerId Choose(const MoveBrokers& others,
-                  const std::map<BrokerId, int64_t>& quotas = {}) const {
-    using Rank = std::tuple<int64_t, bool, int64_t>;
-    BrokerId best = kNoBroker;
-    Rank best_rank;
-    for (const auto& [id, load] : loads_) {
-      if (Contains(others, id)) continue;
-      const auto quota = quotas.find(id);
-      const Rank rank(SameRack(id, others),
-                      quota != quotas.end() && load >= quota->second, load);
-      if (best != kNoBroker && rank >= best_rank) continue;
-      best = id;
-      best_rank = rank;
-    }
-    return best;
-  }
-
- private:
-  std::map<BrokerId, std::string> racks_;
-  // The brokers that may get replicas, and the number of those that they have.
-  std::map<BrokerId, int64_t> loads_;
-};
-
-// The replicas that a partition keeps after an unfinished move.
-MoveBrokers TargetOf(const PartitionState& partition) {
-  return Without(partition.replicas, partition.removing);
-}
-
-using Topics = std::vector<const image::TopicState*>;
-
 absl::StatusOr<Topics> SelectTopics(
     const image::ClusterImage& image,
     const v1::ReassignPartitionsRequest& request) {
@@ -265,11 +209,7 @@ absl::StatusOr<Topics> SelectTopics(
                      view::ResolveTopic(image, reference));
     if (seen.insert(topic->id).second) topics.push_back(topic);
   }
-  if (request.topics().empty()) {
-    image.ForEachTopic(
-        [&](const image::TopicState& topic) { topics.push_back(&topic); });
-  }
-  return topics;
+  return request.topics().empty() ? AllTopics(image) : topics;
 }
 
 absl::StatusOr<std::set<BrokerId>> SelectBrokers(
@@ -289,177 +229,88 @@ absl::StatusOr<std::set<BrokerId>> SelectBrokers(
   return brokers;
 }
 
-// Returns the brokers other than `off`, with the replicas of all topics.
-Spread SpreadWithout(const image::ClusterImage& image,
-                     const std::set<BrokerId>& off) {
-  std::set<BrokerId> others;
-  image.ForEachBroker([&](const image::BrokerState& broker) {
-    if (off.count(broker.id) == 0) others.insert(broker.id);
-  });
-  Spread spread(image, others);
-  image.ForEachTopic([&](const image::TopicState& topic) {
-    for (const PartitionState& partition : topic.partitions) {
-      for (BrokerId id : TargetOf(partition)) spread.Count(id, 1);
-    }
-  });
-  return spread;
-}
-
-// Adds replicas to the partitions of `topics` that have fewer than `replicas`.
-void AddReplicas(const image::ClusterImage& image, int32_t replicas,
-                 const Topics& topics, Moves& moves) {
-  Spread spread = SpreadWithout(image, {});
+// Returns a layout in which all brokers other than `off` take replicas.
+ImageLayout LayoutWithout(const PlanContext& context, const Topics& topics,
+                          const std::set<BrokerId>& off) {
+  std::map<BrokerId, int64_t> selected;
   for (const image::TopicState* topic : topics) {
-    for (int32_t i = 0; i < std::ssize(topic->partitions); ++i) {
-      MoveBrokers wanted = TargetOf(topic->partitions[i]);
-      if (std::ssize(wanted) >= replicas) continue;
-      while (std::ssize(wanted) < replicas) {
-        const BrokerId next = spread.Choose(wanted);
-        if (next == kNoBroker) break;
-        spread.Count(next, 1);
-        wanted.push_back(next);
-      }
-      if (std::ssize(wanted) < replicas) {
-        moves.AddFailure(topic->name, i, TooFewBrokers(replicas));
-      } else {
-        moves.Add(*topic, i, wanted, /*named=*/false);
-      }
+    for (const PartitionState& partition : topic->partitions) {
+      for (const BrokerId id : partition.replicas) ++selected[id];
+    }
+  }
+  return {context.image, topics, [&](const image::BrokerState& broker) {
+            using Role = ImageLayout::Role;
+            return ImageLayout::Broker{
+                .id = broker.id,
+                .role = off.contains(broker.id)       ? Role::kDeparting
+                        : broker.AcceptsNewReplicas() ? Role::kMember
+                                                      : Role::kPassive,
+                .standing = context.disk_of(broker.id),
+                .replicas = context.image.CountPartitionsOn(broker.id) -
+                            selected[broker.id]};
+          }};
+}
+
+// Replaces the replica `from`, or adds one. Returns its broker, or kNobody.
+int PlaceReplica(int partition, int from, ImageLayout& layout) {
+  // A move to a full disk would not end.
+  const int to =
+      layout.Choose(partition, from, placement::kAnyRank, [&](int broker) {
+        return layout.brokers()[broker].standing !=
+               placement::Standing::kFullDisk;
+      });
+  if (to != kNobody) layout.Apply({partition, from, to});
+  return to;
+}
+
+void ReplaceDeparting(ImageLayout& layout) {
+  for (int i = 0; i < layout.size(); ++i) {
+    for (const int broker : ImageLayout::Replicas(layout.ReplicasOf(i))) {
+      if (layout.brokers()[broker].role == ImageLayout::Role::kDeparting)
+        PlaceReplica(i, broker, layout);
     }
   }
 }
 
-// Moves all replicas that are on `off` to other brokers.
-void MoveOff(const image::ClusterImage& image, const std::set<BrokerId>& off,
-             const Topics& topics, Moves& moves) {
-  Spread spread = SpreadWithout(image, off);
-  for (const image::TopicState* topic : topics) {
-    for (size_t i = 0; i < topic->partitions.size(); ++i) {
-      const auto index = static_cast<int32_t>(i);
-      MoveBrokers wanted = TargetOf(topic->partitions[i]);
-      const bool concerned =
-          std::any_of(wanted.begin(), wanted.end(),
-                      [&](BrokerId id) { return off.count(id) > 0; });
-      if (!concerned) continue;
-      bool found = true;
-      for (BrokerId& id : wanted) {
-        if (off.count(id) == 0) continue;
-        // The brokers that the others replace do not count for the racks.
-        MoveBrokers rest;
-        for (BrokerId other : wanted) {
-          if (off.count(other) == 0) rest.push_back(other);
-        }
-        const BrokerId next = spread.Choose(rest);
-        found = found && next != kNoBroker;
-        if (!found) break;
-        spread.Count(next, 1);
-        id = next;
-      }
-      if (found) {
-        moves.Add(*topic, index, wanted, /*named=*/false);
-      } else {
-        moves.AddWithFewer(
-            *topic, index, TargetOf(topic->partitions[i]),
-            Without(wanted, MoveBrokers(off.begin(), off.end())));
-      }
+// Adds replicas to the partitions that have fewer than `replicas`.
+void AddReplicas(int32_t replicas, ImageLayout layout, Moves& moves) {
+  for (int i = 0; i < layout.size(); ++i) {
+    int64_t missing = replicas - std::ssize(layout.ReplicasOf(i));
+    if (missing <= 0) continue;
+    while (missing > 0 && PlaceReplica(i, kNobody, layout) != kNobody)
+      --missing;
+    if (missing > 0) {
+      moves.AddFailure(layout.TopicOf(i).name, layout.IndexOf(i),
+                       TooFewBrokers(replicas));
+    } else {
+      moves.Add(layout.TopicOf(i), layout.IndexOf(i), layout.IdsOf(i),
+                /*named=*/false);
     }
-  }
-}
-
-// Returns how many replicas each broker shall have. Brokers with the most
-// replicas keep the remainder, so that fewer move.
-std::map<BrokerId, int64_t> QuotasOf(const std::map<BrokerId, int64_t>& loads,
-                                     int64_t total) {
-  std::vector<std::pair<int64_t, BrokerId>> order;
-  order.reserve(loads.size());
-  for (const auto& [id, load] : loads) order.emplace_back(-load, id);
-  std::sort(order.begin(), order.end());
-  const auto count = static_cast<int64_t>(order.size());
-  std::map<BrokerId, int64_t> quotas;
-  for (int64_t i = 0; i < count; ++i) {
-    quotas[order[i].second] = total / count + (i < total % count ? 1 : 0);
-  }
-  return quotas;
-}
-
-// Replaces those of `replicas` that are above their quota with brokers below
-// theirs, unless more replicas would then share a rack.
-void ReplaceOverloaded(const std::map<BrokerId, int64_t>& quotas,
-                       Spread& spread, MoveBrokers& replicas) {
-  for (BrokerId& id : replicas) {
-    if (spread.loads().at(id) <= quotas.at(id)) continue;
-    const BrokerId next = spread.Choose(Without(replicas, {id}), quotas);
-    if (spread.loads().at(next) >= quotas.at(next)) continue;
-    spread.Count(id, -1);
-    spread.Count(next, 1);
-    id = next;
   }
 }
 
 // Distributes the partitions of `topics` over the brokers `over`.
-absl::Status MoveOver(const image::ClusterImage& image,
+absl::Status MoveOver(const PlanContext& context,
                       const std::set<BrokerId>& over, const Topics& topics,
-                      Moves& moves) {
-  Spread present(image, over);
-  int64_t total = 0;
-  for (const image::TopicState* topic : topics) {
-    for (const PartitionState& partition : topic->partitions) {
-      for (BrokerId id : TargetOf(partition)) present.Count(id, 1);
-      total += static_cast<int64_t>(TargetOf(partition).size());
-    }
-  }
-  if (present.loads().empty()) {
+                      bool names_topics, Moves& moves) {
+  int32_t named = 0;
+  ImageLayout layout(
+      context.image, topics, [&](const image::BrokerState& broker) {
+        using Role = ImageLayout::Role;
+        if (!over.contains(broker.id) || !broker.AcceptsNewReplicas())
+          return ImageLayout::Broker{broker.id, Role::kDeparting};
+        ++named;
+        return ImageLayout::Broker{broker.id, Role::kMember};
+      });
+  if (named == 0)
     return BadReplicas("none of the given brokers takes new replicas");
-  }
-  const std::map<BrokerId, int64_t> quotas = QuotasOf(present.loads(), total);
-  Spread spread(image, over);
-  const int64_t racks = spread.racks();
-  std::vector<std::tuple<const image::TopicState*, int32_t, MoveBrokers>>
-      placed;
-  for (const image::TopicState* topic : topics) {
-    for (size_t i = 0; i < topic->partitions.size(); ++i) {
-      const auto index = static_cast<int32_t>(i);
-      const MoveBrokers before = TargetOf(topic->partitions[i]);
-      MoveBrokers wanted;
-      for (BrokerId id : before) {
-        const auto load = spread.loads().find(id);
-        if (load == spread.loads().end() || load->second >= quotas.at(id)) {
-          continue;
-        }
-        // Another rack has no replica yet.
-        if (spread.SameRack(id, wanted) > 0 &&
-            static_cast<int64_t>(wanted.size()) < racks) {
-          continue;
-        }
-        wanted.push_back(id);
-        spread.Count(id, 1);
-      }
-      while (wanted.size() < before.size()) {
-        const BrokerId next = spread.Choose(wanted, quotas);
-        if (next == kNoBroker) break;
-        wanted.push_back(next);
-        spread.Count(next, 1);
-      }
-      placed.emplace_back(topic, index, std::move(wanted));
-    }
-  }
-  std::map<BrokerId, int64_t> preferred;
-  for (auto& [topic, index, wanted] : placed) {
-    const MoveBrokers before = TargetOf(topic->partitions[index]);
-    if (wanted.size() < before.size()) {
-      moves.AddWithFewer(*topic, index, before, wanted);
-      continue;
-    }
-    // The last partitions may have exceeded quotas, because a new broker takes
-    // only one replica of each.
-    ReplaceOverloaded(quotas, spread, wanted);
-    // The first replica is the preferred leader.
-    const auto first = std::min_element(
-        wanted.begin(), wanted.end(),
-        [&](BrokerId a, BrokerId b) { return preferred[a] < preferred[b]; });
-    std::rotate(wanted.begin(), first, first + 1);
-    ++preferred[wanted[0]];
-    moves.Add(*topic, index, wanted, /*named=*/false);
-  }
+  ReplaceDeparting(layout);
+  placement::StepRules rules(&layout);
+  placement::SpreadOverRacks(rules);
+  placement::LevelReplicas(rules);
+  placement::LevelLeaders(rules);
+  moves.AddAll(layout, /*pins=*/names_topics &&
+                           named < image::LiveBrokerCount(context.image));
   return absl::OkStatus();
 }
 
@@ -483,6 +334,14 @@ absl::Status MoveNamed(const image::ClusterImage& image,
   const PartitionState& partition = topic->partitions[index];
   MoveBrokers wanted;
   for (int32_t id : asked.replicas()) wanted.push_back(BrokerId(id));
+  if (asked.unpin()) {
+    if (asked.cancel() || !wanted.empty()) {
+      return MakeError(ErrorCode::kInvalidRequest, "unpin changes no replicas",
+                       "give only one of replicas, cancel and unpin");
+    }
+    moves.Unpin(*topic, index);
+    return absl::OkStatus();
+  }
   if (asked.cancel()) {
     if (!wanted.empty()) {
       return MakeError(ErrorCode::kInvalidRequest,
@@ -495,7 +354,7 @@ absl::Status MoveNamed(const image::ClusterImage& image,
     }
     wanted = Without(partition.replicas, partition.adding);
   }
-  moves.Add(*topic, index, wanted, /*named=*/true);
+  moves.Add(*topic, index, wanted, /*named=*/true, /*pins=*/!asked.cancel());
   return absl::OkStatus();
 }
 
@@ -547,11 +406,15 @@ PlanReassignment(const PlanContext& context,
     ASSIGN_OR_RETURN(const std::set<BrokerId> over,
                      SelectBrokers(image, request.over_brokers()));
     if (!off.empty()) {
-      MoveOff(image, off, topics, moves);
+      ImageLayout layout = LayoutWithout(context, topics, off);
+      ReplaceDeparting(layout);
+      moves.AddAll(layout);
     } else if (request.min_replicas() > 0) {
-      AddReplicas(image, request.min_replicas(), topics, moves);
+      AddReplicas(request.min_replicas(), LayoutWithout(context, topics, {}),
+                  moves);
     } else {
-      RETURN_IF_ERROR(MoveOver(image, over, topics, moves));
+      RETURN_IF_ERROR(
+          MoveOver(context, over, topics, !request.topics().empty(), moves));
     }
   }
   return moves.Finish(request.validate_only());
@@ -559,13 +422,7 @@ PlanReassignment(const PlanContext& context,
 
 Records PlanMoreReplicas(const PlanContext& context,
                          const image::TopicState& topic, int32_t replicas) {
-  std::set<BrokerId> all;
-  context.image.ForEachBroker(
-      [&](const image::BrokerState& broker) { all.insert(broker.id); });
-  Spread spread(context.image, all);
-  for (const PartitionState& partition : topic.partitions) {
-    for (BrokerId id : TargetOf(partition)) spread.Count(id, 1);
-  }
+  ImageLayout layout = LayoutWithout(context, {&topic}, {});
   ElectionSettings settings(context.image);
   Records records;
   for (int32_t i = 0; i < std::ssize(topic.partitions); ++i) {
@@ -574,9 +431,9 @@ Records PlanMoreReplicas(const PlanContext& context,
     if (!before.HasLeader() || !before.removing.empty()) continue;
     MoveBrokers wanted = before.replicas;
     while (std::ssize(wanted) < replicas) {
-      const BrokerId next = spread.Choose(wanted);
-      if (next == kNoBroker) break;
-      spread.Count(next, 1);
+      const int placed = PlaceReplica(i, kNobody, layout);
+      if (placed == kNobody) break;
+      const BrokerId next = layout.brokers()[placed].id;
       // The first replica is the preferred leader. Each new one becomes that
       // in an equal share of the partitions.
       const bool preferred = i % (std::ssize(wanted) + 1) == 0;
@@ -584,7 +441,9 @@ Records PlanMoreReplicas(const PlanContext& context,
     }
     if (wanted == before.replicas) continue;
     PartitionState after = before;
-    Move(wanted, settings.MinInSync(topic.id, before), after);
+    if (image::Balances(context.image))
+      after.placement.move_goal = v1::BALANCE_GOAL_REPLICAS;
+    BeginMove(wanted, settings.MinInSync(topic.id, before), after);
     AddDifference({topic.id, PartitionIndex(i)}, before, after, records);
   }
   return records;

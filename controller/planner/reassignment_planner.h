@@ -7,11 +7,11 @@
 //
 //   | request      | new replicas                                           |
 //   |--------------|--------------------------------------------------------|
-//   | partitions   | as given                                               |
+//   | partitions   | as given; they pin the partition                       |
 //   | off_brokers  | each replica on these brokers moves to another broker, |
 //   |              | in another rack than the rest if possible              |
-//   | over_brokers | all replicas are on these brokers, with equal numbers; |
-//   |              | as few as possible move                                |
+//   | over_brokers | all replicas are on these brokers, with equal numbers  |
+//   |              | of each topic; as few as possible move                 |
 //
 // New replicas go only to live brokers that are not draining. Results of
 // off_brokers and over_brokers contain only partitions that change or fail.

@@ -165,6 +165,34 @@ void ElectUnclean(const image::ClusterImage& image, MayLead may_lead,
   partition.synced = false;
 }
 
+void BeginMove(const Brokers& wanted, int32_t min_in_sync,
+               image::PartitionState& partition) {
+  // The replicas without those that an unfinished move was about to add. The
+  // leader and the last in-sync replica stay until another one can replace
+  // them.
+  const image::PartitionState before = partition;
+  Brokers present;
+  for (BrokerId id : before.replicas) {
+    const bool needed = id == before.leader || before.isr == Brokers{id};
+    if (!Contains(before.adding, id) || (needed && !Contains(wanted, id))) {
+      present.push_back(id);
+    }
+  }
+  partition.adding = Without(wanted, present);
+  partition.removing = Without(present, wanted);
+  partition.replicas = wanted;
+  partition.replicas.insert(partition.replicas.end(),
+                            partition.removing.begin(),
+                            partition.removing.end());
+  const Brokers dropped = Without(before.replicas, partition.replicas);
+  partition.elr = Without(before.elr, dropped);
+  if (!dropped.empty()) {
+    SetInSync(Without(before.isr, dropped), min_in_sync, partition);
+  }
+  if (!partition.IsMoving()) partition.placement.move_goal = 0;
+  TryFinishMove(partition);
+}
+
 void TryFinishMove(image::PartitionState& partition) {
   if (partition.adding.empty() && partition.removing.empty()) return;
   const Brokers kept = Without(partition.replicas, partition.removing);
@@ -177,6 +205,7 @@ void TryFinishMove(image::PartitionState& partition) {
   partition.replicas = kept;
   partition.adding.clear();
   partition.removing.clear();
+  partition.placement.move_goal = 0;
 }
 
 internal::v1::PartitionChangeRecord* AddPartitionChange(
@@ -205,6 +234,7 @@ void AddDifference(const TopicPartition& key,
   if (after.replicas != before.replicas) {
     change->set_has_replicas(true);
     Write(after.replicas, change->mutable_replicas());
+    change->set_automatic(before.placement.move_goal != 0 && !after.IsMoving());
   }
   if (after.elr != before.elr) {
     change->set_has_elr(true);
@@ -224,6 +254,8 @@ void AddDifference(const TopicPartition& key,
     change->set_compared_epoch(after.compared_epoch.value());
   }
   if (after.loss != before.loss) after.loss.WriteTo(change->mutable_loss());
+  if (after.placement != before.placement)
+    after.placement.WriteTo(change->mutable_placement());
 }
 
 }  // namespace barnabas::planner

@@ -107,6 +107,11 @@ void ElectLeader(const image::ClusterImage& image, MayLead may_lead,
 void ElectUnclean(const image::ClusterImage& image, MayLead may_lead,
                   image::PartitionState& partition);
 
+// Gives the partition the replicas `wanted`, or begins the move to them. This
+// replaces an unfinished move.
+void BeginMove(const std::vector<BrokerId>& wanted, int32_t min_in_sync,
+               image::PartitionState& partition);
+
 // Ends the move of a partition if all replicas that it keeps are in sync and
 // one of them leads.
 void TryFinishMove(image::PartitionState& partition);

@@ -136,7 +136,7 @@ absl::StatusOr<placement::Assignment> TopicCreation::Assign(
           ? topic.replication_factor()
           : std::min(config::DefaultReplicationFactor(context_.image),
                      context_.in_sync_max);
-  return PlaceReplicas(context_.image, partitions, factor, draw_.Next());
+  return replicas_.Place(context_, nullptr, partitions, factor, draw_.Next());
 }
 
 absl::StatusOr<std::vector<config::SettingChange>> TopicCreation::CheckSettings(
@@ -252,11 +252,15 @@ absl::Status TopicCreation::AddWithAnyName(const v1::CreateTopic& topic,
   }
   const bool synced = config::FlushModeOf(config::NewTopicConfigOf(
                           context_.image, settings)) == FlushMode::kDisk;
+  image::Placement placement{.pinned = topic.assignments_size() > 0};
+  if (!placement.pinned && !topic.has_replication_factor() &&
+      std::ssize(assignment[0]) < cluster_.default_replication_factor())
+    placement.wanted_replicas = cluster_.default_replication_factor();
   for (size_t i = 0; i < assignment.size(); ++i) {
-    records_.push_back(NewPartition(context_.image, id,
-                                    PartitionIndex(static_cast<int32_t>(i)),
-                                    assignment[i], context_.in_sync_max, synced,
-                                    context_.first_epoch_of(topic.name())));
+    records_.push_back(NewPartition(
+        context_.image, id, PartitionIndex(static_cast<int32_t>(i)),
+        assignment[i], context_.in_sync_max, synced,
+        context_.first_epoch_of(topic.name()), placement));
   }
   planned_.insert(topic.name());
   partitions_ += static_cast<int64_t>(assignment.size());

@@ -68,6 +68,7 @@ class TopicCreation {
   const v1::ClusterConfig cluster_;
 
   command::SeededRandom draw_;
+  NewReplicas replicas_;
   std::set<std::string> repeated_;
   std::set<std::string> planned_;
   int64_t partitions_;

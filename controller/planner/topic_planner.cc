@@ -90,11 +90,16 @@ class PlannedPartitions {
     int32_t next = static_cast<int32_t>(topic->partitions.size());
     const bool synced =
         ElectionSettings(context_.image).SyncsBatches(topic->id);
+    image::Placement placement{.pinned = item.assignments_size() > 0};
+    if (!placement.pinned)
+      placement.wanted_replicas =
+          topic->partitions[0].placement.wanted_replicas;
     std::set<BrokerId> brokers;
     for (const std::vector<BrokerId>& replicas : assignment) {
-      records_.push_back(NewPartition(
-          context_.image, topic->id, PartitionIndex(next++), replicas,
-          context_.in_sync_max, synced, context_.first_epoch_of(topic->name)));
+      records_.push_back(
+          NewPartition(context_.image, topic->id, PartitionIndex(next++),
+                       replicas, context_.in_sync_max, synced,
+                       context_.first_epoch_of(topic->name), placement));
       brokers.insert(replicas.begin(), replicas.end());
     }
     partitions_ += more;
@@ -141,10 +146,9 @@ class PlannedPartitions {
   absl::StatusOr<placement::Assignment> Assign(const image::TopicState& topic,
                                                const v1::AddPartitions& item,
                                                int32_t more) {
-    const int32_t factor =
-        static_cast<int32_t>(topic.partitions[0].replicas.size());
+    const int32_t factor = topic.partitions[0].ReplicationFactor();
     if (item.assignments_size() == 0) {
-      return PlaceReplicas(context_.image, more, factor, draw_.Next());
+      return replicas_.Place(context_, &topic, more, factor, draw_.Next());
     }
     if (item.assignments_size() != more ||
         item.assignments(0).brokers_size() != factor) {
@@ -161,6 +165,7 @@ class PlannedPartitions {
   const PlanContext context_;
   const bool of_mirror_;
   command::SeededRandom draw_;
+  NewReplicas replicas_;
   std::set<std::string> seen_;
   int64_t partitions_;
   Records records_;

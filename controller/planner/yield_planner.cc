@@ -128,6 +128,15 @@ Yields PlanBalance(const image::ClusterImage& image,
   return yields;
 }
 
+Yields PlanPeriodicYields(const image::ClusterImage& image,
+                          const std::set<BrokerId>& steady) {
+  Yields yields = PlanMoveYields(image);
+  const Yields preferred =
+      PlanBalance(image, [&](BrokerId id) { return steady.contains(id); });
+  yields.insert(yields.end(), preferred.begin(), preferred.end());
+  return yields;
+}
+
 bool IsCurrent(const image::ClusterImage& image,
                const internal::v1::YieldLeadership& yield) {
   const std::optional<TopicId> topic = TopicId::Parse(yield.topic_id());

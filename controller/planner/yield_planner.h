@@ -10,6 +10,7 @@
 #define BARNABAS_CONTROLLER_PLANNER_YIELD_PLANNER_H_
 
 #include <cstdint>
+#include <set>
 #include <vector>
 
 #include "absl/functional/function_ref.h"
@@ -58,6 +59,10 @@ Yields PlanMoveYields(const image::ClusterImage& image);
 // `is_steady`: the broker has been running for some time.
 Yields PlanBalance(const image::ClusterImage& image,
                    absl::FunctionRef<bool(BrokerId)> is_steady);
+
+// PlanMoveYields, and PlanBalance for the brokers `steady`.
+Yields PlanPeriodicYields(const image::ClusterImage& image,
+                          const std::set<BrokerId>& steady);
 
 // Whether the request still applies: the leader is the same, and the successor
 // is live and in sync.

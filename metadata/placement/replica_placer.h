@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
+#include "metadata/placement/broker_ranking.h"
 #include "proto/types/ids.h"
 
 namespace barnabas::placement {
@@ -23,6 +24,8 @@ struct Candidate {
   // Brokers with an empty rack count as one rack.
   std::string rack;
   bool live = true;
+  // Its present rank, with the standing of its disk.
+  Rank rank = {};
 };
 
 struct PlacementRequest {

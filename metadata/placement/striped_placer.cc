@@ -19,8 +19,13 @@ struct Slot {
   BrokerId id;
   size_t rack = 0;
   bool live = true;
-  // Number of replicas placed on it so far.
-  int64_t load = 0;
+  // It includes the replicas that are placed so far.
+  Rank rank;
+
+  void Count(int change = 1) {
+    rank.of_topic += change;
+    rank.total += change;
+  }
 };
 
 // Orders brokers so that neighbours are in different racks as long as possible,
@@ -42,7 +47,9 @@ std::vector<Slot> Interleave(const std::vector<Candidate>& candidates) {
     size_t rack = 0;
     for (const auto& [name, members] : racks) {
       if (round < members.size()) {
-        slots.push_back(Slot{members[round].id, rack, members[round].live, 0});
+        slots.push_back(Slot{members[round].id, rack, members[round].live,
+                             members[round].rank});
+        if (!slots.back().live) slots.back().rank.standing = Standing::kDown;
       }
       ++rack;
     }
@@ -55,35 +62,75 @@ std::vector<Slot> Interleave(const std::vector<Candidate>& candidates) {
 // The state of one placement.
 class Stripes {
  public:
-  Stripes(std::vector<Slot> slots, command::SeededRandom draw)
+  Stripes(std::vector<Slot> slots, const PlacementRequest& request)
       : slots_(std::move(slots)),
-        live_(std::count_if(slots_.begin(), slots_.end(),
-                            [](const Slot& slot) { return slot.live; })),
-        start_(draw.Next() % live_),
-        shift_(draw.Next() % slots_.size()) {}
+        has_choice_(request.factor < std::ssize(slots_)) {
+    // If every broker gets every partition, the present numbers do not matter.
+    for (Slot& slot : slots_) {
+      if (!has_choice_) slot.rank = {.standing = slot.rank.standing};
+    }
+    command::SeededRandom draw(request.seed);
+    OrderLeaders(draw.Next(), request.factor);
+    shift_ = draw.Next() % slots_.size();
+    // The followers then go to the brokers that lead the fewest.
+    for (int32_t i = 0; has_choice_ && i < request.partitions; ++i)
+      slots_[leaders_[i % leaders_.size()]].Count();
+  }
 
-  std::vector<BrokerId> Next(int32_t factor) {
-    const size_t leader = (start_ + placed_) % live_;
+  std::vector<size_t> Next(int32_t factor) {
+    const size_t leader = leaders_[placed_ % leaders_.size()];
     std::vector<size_t> chosen = {leader};
-    ++slots_[leader].load;
+    if (!has_choice_) slots_[leader].Count();
     while (chosen.size() < static_cast<size_t>(factor)) {
       const size_t follower = NextFollower(chosen);
-      ++slots_[follower].load;
+      slots_[follower].Count();
       chosen.push_back(follower);
     }
     ++placed_;
     // After every broker has led once, the leaders get different followers.
-    if (placed_ % live_ == 0) ++shift_;
+    if (placed_ % leaders_.size() == 0) ++shift_;
+    return chosen;
+  }
+
+  // The last partitions may have had no choice but a broker with many replicas.
+  // This chooses the followers of one again, after all have been placed.
+  std::vector<BrokerId> Finish(std::vector<size_t> chosen) {
+    for (size_t i = 1; has_choice_ && i < chosen.size(); ++i) {
+      std::vector<size_t> others = chosen;
+      std::erase(others, chosen[i]);
+      slots_[chosen[i]].Count(-1);
+      const size_t best = NextFollower(others);
+      if (slots_[best].rank < slots_[chosen[i]].rank) chosen[i] = best;
+      slots_[chosen[i]].Count();
+    }
     std::vector<BrokerId> brokers;
     for (size_t index : chosen) brokers.push_back(slots_[index].id);
     return brokers;
   }
 
  private:
+  void OrderLeaders(uint64_t random, size_t factor) {
+    const size_t live =
+        std::count_if(slots_.begin(), slots_.end(),
+                      [](const Slot& slot) { return slot.live; });
+    for (size_t i = 0; i < live; ++i)
+      leaders_.push_back((random % live + i) % live);
+    std::stable_sort(leaders_.begin(), leaders_.end(), [&](size_t a, size_t b) {
+      return slots_[a].rank < slots_[b].rank;
+    });
+    const auto standing = [&](size_t slot) {
+      return slots_[slot].rank.standing;
+    };
+    const Standing needed = standing(leaders_[std::min(factor, live) - 1]);
+    const Standing worst = std::max(standing(leaders_[0]),
+                                    std::min(needed, Standing::kLittleSpace));
+    std::erase_if(leaders_,
+                  [&](size_t slot) { return standing(slot) > worst; });
+  }
+
   size_t NextFollower(const std::vector<size_t>& chosen) const {
-    using Rank = std::tuple<int64_t, bool, int64_t, size_t>;
     size_t best = slots_.size();
-    Rank best_rank;
+    std::pair<Rank, size_t> best_rank;
     for (size_t i = 0; i < slots_.size(); ++i) {
       if (std::find(chosen.begin(), chosen.end(), i) != chosen.end()) continue;
       const auto same_rack = std::count_if(
@@ -92,7 +139,8 @@ class Stripes {
       const size_t turn =
           (i + 2 * slots_.size() - chosen[0] - shift_ % slots_.size()) %
           slots_.size();
-      const Rank rank(same_rack, !slots_[i].live, slots_[i].load, turn);
+      std::pair rank(slots_[i].rank, turn);
+      rank.first.same_rack = same_rack;
       if (best == slots_.size() || rank < best_rank) {
         best = i;
         best_rank = rank;
@@ -102,9 +150,9 @@ class Stripes {
   }
 
   std::vector<Slot> slots_;
-  const size_t live_;
-  const size_t start_;
-  size_t shift_;
+  const bool has_choice_;
+  std::vector<size_t> leaders_;
+  size_t shift_ = 0;
   size_t placed_ = 0;
 };
 
@@ -125,11 +173,12 @@ absl::StatusOr<Assignment> StripedPlacer::Place(
                                         " > ", candidates.size(), " brokers")),
                      "barnabas broker list");
   }
-  Stripes stripes(Interleave(candidates), command::SeededRandom(request.seed));
+  Stripes stripes(Interleave(candidates), request);
+  std::vector<std::vector<size_t>> chosen(request.partitions);
+  for (std::vector<size_t>& each : chosen) each = stripes.Next(request.factor);
   Assignment assignment;
-  for (int32_t i = 0; i < request.partitions; ++i) {
-    assignment.push_back(stripes.Next(request.factor));
-  }
+  for (std::vector<size_t>& each : chosen)
+    assignment.push_back(stripes.Finish(std::move(each)));
   return assignment;
 }
 

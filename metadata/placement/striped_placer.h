@@ -1,12 +1,12 @@
 // StripedPlacer: distributes leaders round robin and replicas over racks.
 //
-// Live brokers are ordered so that racks alternate. The seed selects the leader
-// of the first partition, and each further partition is led by the next broker,
-// so the numbers of leaders differ by at most one. Each further replica of a
-// partition goes to the rack with the fewest replicas of that partition; there
-// to a live broker before a fenced one, and then to the broker with the fewest
-// replicas. A rack therefore gets a second replica of a partition only if every
-// usable rack has one.
+// Live brokers are ordered by their rank (broker_ranking.h), and equal ones so
+// that racks alternate, beginning where the seed says. They lead the partitions
+// in turn, so the numbers of leaders differ by at most one. A broker with a
+// full disk leads only if all have one, and a broker with little space only if
+// the others are too few for the replicas. Each further replica goes to the
+// broker with the lowest rank. A rack therefore gets a second replica of a
+// partition only if every usable rack has one.
 //
 // The cost is proportional to partitions · factor · brokers.
 #ifndef BARNABAS_METADATA_PLACEMENT_STRIPED_PLACER_H_

@@ -122,6 +122,34 @@ TEST(ReassignmentPlanner, OneNewBrokerGetsAnEqualShare) {
   EXPECT_THAT(loads, ElementsAre(9, 9, 9, 9));
 }
 
+TEST(ReassignmentPlanner, ANewBrokerGetsAShareOfEachTopic) {
+  ImageBuilder builder(3);
+  v1::ReassignPartitionsRequest request;
+  for (int32_t id : {1, 2, 3, 4}) {
+    builder.Broker(id);
+    request.add_over_brokers(id);
+  }
+  for (const char* name : {"a", "b", "c", "d"})
+    builder.Topic(name, std::vector<std::vector<int32_t>>(12, {1, 2, 3}));
+  Plan(builder, request);
+  std::map<TopicId, int> shares;
+  for (const TopicPartition& key : builder.image().PartitionsOn(BrokerId(4)))
+    ++shares[key.topic];
+  EXPECT_EQ(shares.size(), 4);
+  for (const auto& [topic, share] : shares) EXPECT_EQ(share, 9);
+}
+
+TEST(ReassignmentPlanner, ANewReplicaThatLeadsStaysNewInALaterMove) {
+  image::PartitionState partition;
+  partition.replicas = Ids({3, 4, 1, 2});
+  partition.adding = Ids({3, 4});
+  partition.removing = Ids({1, 2});
+  partition.isr = Ids({3, 2});
+  partition.leader = BrokerId(3);
+  BeginMove(Ids({3, 5}), 1, partition);
+  EXPECT_EQ(partition.adding, Ids({3, 5}));
+}
+
 // Three racks with two brokers each, and a topic on the brokers 1, 2 and 3.
 ImageBuilder Racks() {
   ImageBuilder builder(3);
