@@ -8,7 +8,9 @@
 
 #include "absl/strings/str_cat.h"
 #include "barnabas/v1/cluster_admin.pb.h"
+#include "broker/partition/load_report.h"
 #include "glog/logging.h"
+#include "metadata/config/balance_settings.h"
 #include "metadata/config/effective.h"
 #include "metadata/image/features.h"
 #include "proto/types/error.h"
@@ -67,7 +69,10 @@ void DescribeTrouble(const ReplicaRepair::Trouble& trouble,
 
 }  // namespace
 
-void HeartbeatExchange::OnRegistered() { sent_.clear(); }
+void HeartbeatExchange::OnRegistered() {
+  sent_.clear();
+  load_sent_ = false;
+}
 
 absl::Duration HeartbeatExchange::DiskStall() const {
   const absl::Duration wait = deps_.disk_wait();
@@ -141,6 +146,21 @@ void HeartbeatExchange::AddLogs(internal::v1::BrokerHeartbeat& heartbeat) {
   sent_.swap(sent);
 }
 
+void HeartbeatExchange::AddLoad(internal::v1::BrokerHeartbeat& heartbeat) {
+  const image::ClusterImage image = deps_.table->image();
+  if (deps_.disk == nullptr || !image::Balances(image)) return;
+  const DiskGuard::Facts disk = deps_.disk->facts();
+  // The disk has not been measured yet.
+  if (disk.total_bytes == 0) return;
+  const absl::Duration now = deps_.clock->Monotonic();
+  const config::BalanceSettings settings(config::ClusterConfigOf(image));
+  if (load_sent_ && now - load_taken_ < settings.Period()) return;
+  heartbeat.set_load(TakeLoadReport(deps_.table->All(), disk, now - load_taken_)
+                         .SerializeAsString());
+  load_taken_ = now;
+  load_sent_ = true;
+}
+
 void HeartbeatExchange::Fill(internal::v1::BrokerHeartbeat& heartbeat) {
   internal::v1::BrokerFaults& faults = *heartbeat.mutable_faults();
   AddOffline(faults);
@@ -166,6 +186,7 @@ void HeartbeatExchange::Fill(internal::v1::BrokerHeartbeat& heartbeat) {
   for (const FindingSource& source : sources_) source(faults);
   heartbeat.set_wall_ms(deps_.clock->MachineMs());
   AddLogs(heartbeat);
+  AddLoad(heartbeat);
 }
 
 void HeartbeatExchange::OnReply(

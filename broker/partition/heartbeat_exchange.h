@@ -1,9 +1,9 @@
 // HeartbeatExchange: what the partitions of a broker and the active controller
 // tell each other in heartbeats.
 //
-// A heartbeat carries the wall time, the problems for `cluster health`, and the
-// logs of partitions without a leader. Its reply carries the comparison of the
-// clocks, and requests to hand leadership over.
+// A heartbeat carries the wall time, the problems for `cluster health`, the
+// load, and the logs of partitions without a leader. Its reply carries the
+// comparison of the clocks, and requests to hand leadership over.
 //
 // All methods are called on the loop that sends the heartbeats. None of them
 // waits for the disk or for the loop of a partition.
@@ -54,7 +54,7 @@ class HeartbeatExchange {
 
   // A session begins. Its controller knows nothing from earlier ones.
   void OnRegistered();
-  // Sets `faults`, `wall_ms`, `losses` and `logs`.
+  // Sets `faults`, `wall_ms`, `losses`, `logs` and `load`.
   void Fill(internal::v1::BrokerHeartbeat& heartbeat);
   void OnReply(const internal::v1::BrokerHeartbeatReply& reply);
 
@@ -70,6 +70,7 @@ class HeartbeatExchange {
   void AddTroubles(internal::v1::BrokerFaults& faults);
   // Adds the reports that this session has not sent yet.
   void AddLogs(internal::v1::BrokerHeartbeat& heartbeat);
+  void AddLoad(internal::v1::BrokerHeartbeat& heartbeat);
 
   const Deps deps_;
   std::vector<FindingSource> sources_;
@@ -80,6 +81,9 @@ class HeartbeatExchange {
   bool stalled_ = false;
   // The serialized reports that this session has sent and that still apply.
   absl::flat_hash_set<std::string> sent_;
+  // When the last load report was taken, and whether this session has sent it.
+  absl::Duration load_taken_ = -absl::InfiniteDuration();
+  bool load_sent_ = false;
 };
 
 }  // namespace barnabas::broker

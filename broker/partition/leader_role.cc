@@ -202,7 +202,7 @@ void LeaderRole::AppendMirrored(const ProducedBatch& batch) {
     counters_.produced_records->Add(each.header.record_count);
     bytes += each.header.SizeBytes();
   }
-  counters_.produced_bytes->Add(bytes);
+  counters_.AddProduced(bytes);
   status.ok() ? AcknowledgeEnd(batch) : acks_.Refuse(batch, status);
   if (bytes > 0) AfterAppend({}, bytes);
   if (!status.ok()) OnAppendFailed(status);
@@ -259,7 +259,7 @@ void LeaderRole::AppendOne(ProducedBatch batch) {
     deps_.recent->Add(outcome->header, batch, !followers_.empty());
   }
   counters_.produced_records->Add(batch.header.record_count);
-  counters_.produced_bytes->Add(batch.header.SizeBytes());
+  counters_.AddProduced(batch.header.SizeBytes());
   acks_.Add(batch, {outcome->base_offset, outcome->next_offset},
             state_->epoch(), *outcome);
   AfterAppend(*outcome, batch.header.SizeBytes());
@@ -280,7 +280,7 @@ void LeaderRole::AppendGathered(const GatheredBatch& gathered) {
     return OnAppendFailed(outcome.status());
   }
   counters_.produced_records->Add(header->record_count);
-  counters_.produced_bytes->Add(header->SizeBytes());
+  counters_.AddProduced(header->SizeBytes());
   for (const GatheredBatch::Part& part : gathered.parts) {
     const Offset begin = outcome->base_offset.Plus(part.first);
     acks_.Add(part.from, {begin, begin.Plus(part.count)}, state_->epoch(),

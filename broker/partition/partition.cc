@@ -331,7 +331,7 @@ absl::StatusOr<Outcome> Partition::ReadCommitted(Offset from, ReadFrom source,
   }
   absl::StatusOr<Outcome> outcome = read(*now->log, end);
   if (outcome.ok()) {
-    counters_.fetched_bytes->Add(outcome->size());
+    counters_.AddFetched(outcome->size());
   } else if (CodeOf(outcome.status()) == ErrorCode::kCorruptRecord) {
     deps_.metrics->corruptions()->Increment();
     ReportUnusable(outcome.status(), /*damaged=*/true);
@@ -413,7 +413,7 @@ CachedBatches Partition::ReadCache(std::optional<LeaderEpoch> epoch,
       from < VisibleStart(now->leadership, facts.log_start, high_watermark())) {
     return {};
   }
-  if (!epoch.has_value()) counters_.fetched_bytes->Add(read.bytes);
+  if (!epoch.has_value()) counters_.AddFetched(read.bytes);
   deps_.metrics->cached_bytes_sent()->Add(read.bytes);
   return read;
 }

@@ -179,6 +179,7 @@ class Partition : public std::enable_shared_from_this<Partition>,
   const TopicPartition& key() const { return key_; }
   const std::string& topic() const { return topic_; }
   env::EventLoop* loop() const { return deps_.loop; }
+  PartitionTraffic& traffic() const { return *counters_.traffic; }
   // Checks that this broker leads the partition, and the epoch if given.
   absl::StatusOr<Positions> Serve(std::optional<LeaderEpoch> epoch,
                                   ReadFrom from = ReadFrom::kLeader) const;

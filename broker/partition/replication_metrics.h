@@ -7,7 +7,10 @@
 #define BARNABAS_BROKER_PARTITION_REPLICATION_METRICS_H_
 
 #include <array>
+#include <atomic>
+#include <cstdint>
 #include <map>
+#include <memory>
 #include <string>
 
 #include "absl/time/time.h"
@@ -20,11 +23,29 @@
 
 namespace barnabas::broker {
 
-// The counters of a topic. Copies use the same instruments.
+// The bytes of clients in one partition since the last load report.
+struct PartitionTraffic {
+  std::atomic<int64_t> produced{0};
+  std::atomic<int64_t> fetched{0};
+};
+
+// The counters of a topic, as one partition uses them. Copies use the same
+// instruments.
 struct TopicCounters {
+  void AddProduced(int64_t bytes) const {
+    produced_bytes->Add(bytes);
+    traffic->produced.fetch_add(bytes, std::memory_order_relaxed);
+  }
+  void AddFetched(int64_t bytes) const {
+    fetched_bytes->Add(bytes);
+    traffic->fetched.fetch_add(bytes, std::memory_order_relaxed);
+  }
+
   env::Counter* produced_records = nullptr;
   env::Counter* produced_bytes = nullptr;
   env::Counter* fetched_bytes = nullptr;
+  std::shared_ptr<PartitionTraffic> traffic =
+      std::make_shared<PartitionTraffic>();
 };
 
 // What a produced batch waits for, in order. docs/monitoring.md describes each.

@@ -118,7 +118,7 @@ LAYERS = [
 
 PURE_FOLDERS = ('metadata/', 'broker/partition/core/', 'broker/group/',
                 'broker/queue/', 'broker/table/', 'broker/transaction/',
-                'controller/planner/')
+                'controller/balance/', 'controller/planner/')
 
 # Headers that pure functions do not need.
 _IMPURE = re.compile(

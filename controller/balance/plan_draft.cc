@@ -1,0 +1,134 @@
+#include "controller/balance/plan_draft.h"
+
+#include <algorithm>
+
+#include "controller/planner/replica_rules.h"
+
+namespace barnabas::balance {
+
+double LoadTolerance(double mean) {
+  return std::max(0.2 * mean, 5.0 * (1 << 20));
+}
+
+PlanDraft::PlanDraft(ClusterModel* model)
+    : StepRules(&model->layout()),
+      model_(*model),
+      change_of_(model->layout().size(), kNobody) {}
+
+void PlanDraft::Begin(v1::BalanceGoal goal) {
+  goal_ = goal;
+  kind_ = Kind::kOrdinary;
+  const auto [of_broker, of_replica] = model_.MeanLoads();
+  mean_load_ = of_broker;
+  load_min_ = of_replica / 10;
+}
+
+bool PlanDraft::MayMove(int partition, int from) {
+  if (const int earlier = change_of_[partition]; earlier != kNobody) {
+    if (changes_[earlier].goal != goal_ ||
+        changes_[earlier].kind == Kind::kCancellation)
+      return false;
+  }
+  const image::PartitionState& state = model_.layout().StateOf(partition);
+  const BrokerId source =
+      from == kNobody ? kNoBroker : layout().brokers()[from].id;
+  // A new preferred leader is not worth a note.
+  const auto refuse = [&](Obstacle obstacle) {
+    return from != kNobody && Refuse(obstacle, partition);
+  };
+  if (!state.HasLeader()) return refuse(Obstacle::kNoLeader);
+  if (state.IsMoving() && state.placement.move_goal == 0)
+    return refuse(Obstacle::kManualMove);
+  if (planner::Contains(state.adding, source)) return false;
+  if (!model_.partitions()[partition].sized) return refuse(Obstacle::kNoSize);
+  if (goal_ == v1::BALANCE_GOAL_REPLICAS) return true;
+  if (state.placement.pinned) return refuse(Obstacle::kPinned);
+  if (Rests(partition)) return refuse(Obstacle::kResting);
+  // The move would not end.
+  for (const BrokerId id : state.replicas) {
+    if (id != source && !planner::Contains(state.isr, id) && !state.IsMoving())
+      return refuse(Obstacle::kOutOfSync);
+  }
+  return true;
+}
+
+// Only moves for space and load can form cycles. Each of these goals waits for
+// its own growing pause, and later goals for its first length.
+bool PlanDraft::Rests(int partition) const {
+  const auto& rests = model_.earlier().rests;
+  const auto found = rests.find(model_.layout().KeyOf(partition));
+  if (found == rests.end() || goal_ == v1::BALANCE_GOAL_RACKS) return false;
+  const auto& [space, load] = found->second;
+  const absl::Duration now = model_.now();
+  const absl::Duration first = model_.settings().Rest();
+  if (goal_ == v1::BALANCE_GOAL_SPACE) return space.Lasts(now, first);
+  return space.BeganAfter(now - first) ||
+         (goal_ == v1::BALANCE_GOAL_LOAD ? load.Lasts(now, first)
+                                         : load.BeganAfter(now - first));
+}
+
+double PlanDraft::ShareAfter(const Step& step) const {
+  const ClusterModel::Broker& to = model_.brokers()[step.to];
+  return (to.peak + CostOf(step.partition)) / to.capacity;
+}
+
+std::optional<Obstacle> PlanDraft::CheckTarget(const Step& step) const {
+  const ClusterModel::Broker& to = model_.brokers()[step.to];
+  if (!to.reported) return Obstacle::kNoReport;
+  if (to.full) return Obstacle::kNoSpace;
+  if (layout().Has(step.partition, step.to)) return std::nullopt;
+  if (to.observed->failed.Lasts(model_.now(), model_.settings().Stall()))
+    return Obstacle::kFailedMove;
+  double limit = TargetShare();
+  if (goal_ == v1::BALANCE_GOAL_REPLICAS) {
+    limit = kRepairShare;
+  } else if (const auto& from = model_.brokers()[step.from];
+             from.reported && goal_ != v1::BALANCE_GOAL_SPACE) {
+    // Later goals do not fill a disk again that was relieved for space.
+    if (goal_ > v1::BALANCE_GOAL_SPACE) limit = RelievedShare();
+    // Replicas may move between equally full disks, and within a shared one.
+    limit = std::clamp(from.used / from.capacity + 0.01, limit, kRepairShare);
+  }
+  if (ShareAfter(step) > limit) return Obstacle::kNoSpace;
+  return std::nullopt;
+}
+
+bool PlanDraft::KeepsLoadEven(const Step& step) const {
+  const double load = model_.LoadOf(step);
+  const double from = model_.brokers()[step.from].load - load;
+  const double to = model_.brokers()[step.to].load + load;
+  // The goal "load" would undo a step that leaves its own, narrower margin.
+  const auto margin = [&](int broker) {
+    return (model_.brokers()[broker].observed->load.counts() ? 0.5 : 0.75) *
+           LoadTolerance(mean_load_);
+  };
+  // Several such steps together must not outweigh one for load.
+  return load <= load_min_ / 10 || to <= from ||
+         (from >= mean_load_ - margin(step.from) &&
+          to <= mean_load_ + margin(step.to));
+}
+
+bool PlanDraft::Allows(const Step& step) {
+  // This is no obstacle: numbers are only to be as equal as the load permits.
+  if (goal_ == v1::BALANCE_GOAL_COUNT && !KeepsLoadEven(step)) return false;
+  const std::optional<Obstacle> obstacle = CheckTarget(step);
+  if (!obstacle.has_value()) return true;
+  return !layout().Has(step.partition, step.to) &&
+         Refuse(*obstacle, step.partition, step.to);
+}
+
+void PlanDraft::Take(const Step& step) {
+  model_.Apply(step);
+  if (change_of_[step.partition] != kNobody) return;
+  change_of_[step.partition] = static_cast<int>(changes_.size());
+  changes_.push_back({step.partition, goal_, kind_});
+}
+
+bool PlanDraft::Refuse(Obstacle obstacle, int partition, int broker) {
+  const int subject =
+      broker == kNobody ? layout().partitions()[partition].topic : broker;
+  refusals_.try_emplace({goal_, obstacle, subject}, Example{partition, kind_});
+  return false;
+}
+
+}  // namespace barnabas::balance
