@@ -285,8 +285,12 @@ absl::Status RunningController::OpenQuorum() {
   }
   ASSIGN_OR_RETURN(quorum_, std::move(opened));
   driver_ = std::make_unique<ActiveDriver>(ActiveDriver::Deps{
-      loop_.get(), quorum_.get(), self, env::RandomSeed(),
-      [this](const absl::Status& status) { ending_->Ask(status); }});
+      .loop = loop_.get(),
+      .quorum = quorum_.get(),
+      .self = self,
+      .seed = env::RandomSeed(),
+      .on_failed = [this](const absl::Status& status) { ending_->Ask(status); },
+      .workers = &workers_});
   front_ = ControllerServices::Make(
       {loop_.get(), &workers_, driver_.get(), quorum_.get(), peers_.get(),
        raft::ReplicaKey{self, directory_->identity().directory_id},

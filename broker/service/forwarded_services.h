@@ -77,6 +77,11 @@ class ClusterAdminService final : public v1::ClusterAdmin::CallbackService {
                              v1::ListReassignmentsResponse* response) override {
     return forwarded_.Read(context, request, response);
   }
+  Reactor* DescribeBalance(Context* context,
+                           const v1::DescribeBalanceRequest* request,
+                           v1::DescribeBalanceResponse* response) override {
+    return forwarded_.Read(context, request, response);
+  }
   Reactor* CheckRestart(Context* context,
                         const v1::CheckRestartRequest* request,
                         v1::CheckRestartResponse* response) override {

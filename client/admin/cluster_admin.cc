@@ -82,6 +82,12 @@ class AnyNodeCluster final : public ClusterAdmin {
         caller_, CallKind::kWrite, request,
         &v1::ClusterAdmin::Stub::ConfirmLosses);
   }
+  absl::StatusOr<v1::DescribeBalanceResponse> DescribeBalance(
+      const v1::DescribeBalanceRequest& request) override {
+    return Ask<v1::ClusterAdmin, v1::DescribeBalanceResponse>(
+        caller_, CallKind::kRead, request,
+        &v1::ClusterAdmin::Stub::DescribeBalance);
+  }
 
  private:
   NodeCaller* const caller_;

@@ -43,10 +43,14 @@ class ClusterAdmin {
       const v1::DescribeFeaturesRequest& request) = 0;
   virtual absl::StatusOr<v1::UpdateFeaturesResponse> UpdateFeatures(
       const v1::UpdateFeaturesRequest& request) = 0;
-  // It has a default, so that earlier subclasses still compile.
+  // These have defaults, so that earlier subclasses still compile.
   virtual absl::StatusOr<v1::ConfirmLossesResponse> ConfirmLosses(
       const v1::ConfirmLossesRequest& /*request*/) {
     return absl::UnimplementedError("this client cannot confirm losses");
+  }
+  virtual absl::StatusOr<v1::DescribeBalanceResponse> DescribeBalance(
+      const v1::DescribeBalanceRequest& /*request*/) {
+    return absl::UnimplementedError("this client cannot describe the balance");
   }
 };
 

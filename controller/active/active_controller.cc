@@ -34,6 +34,8 @@ constexpr int64_t kRetryMs = 100;
 constexpr absl::Duration kBalancePeriod = absl::Seconds(60);
 // The least time between two elections because followers cannot reach a leader.
 constexpr absl::Duration kDeposePeriod = absl::Seconds(10);
+// Automatic moves wait while so many entries are uncommitted.
+constexpr size_t kPendingForMovesMax = 16;
 // Size of an entry besides its records, and for each record.
 constexpr int64_t kTimeBytesMax = 16;
 constexpr int64_t kTagBytesMax = 8;
@@ -46,7 +48,10 @@ ActiveController::ActiveController(const Options& options)
 Effects ActiveController::Step(const Event& event, const Instant& now) {
   Effects effects;
   CompensateStall(now);
-  if (std::exchange(resumes_, false)) liveness_.RestartTimeouts(now.monotonic);
+  if (std::exchange(resumes_, false)) {
+    liveness_.RestartTimeouts(now.monotonic);
+    auto_moves_ = AutoMoves(now.monotonic);
+  }
   wall_ms_ = now.wall_ms;
   std::visit([&](const auto& happened) { On(happened, now, effects); }, event);
   reported_deadline_ = std::nullopt;
@@ -57,6 +62,9 @@ Effects ActiveController::Step(const Event& event, const Instant& now) {
       BalanceLeaders(now);
       reported_deadline_ =
           std::min(reported_deadline_.value_or(balance_due_), balance_due_);
+      const bool idle = std::holds_alternative<Tick>(event);
+      reported_deadline_ =
+          std::min(*reported_deadline_, MoveReplicas(idle, now, effects));
     }
   }
   effects.next_deadline = reported_deadline_;
@@ -131,10 +139,8 @@ void ActiveController::On(const Request& event, const Instant& now,
   planner::PlanContext context = MakeContext(now);
   context.caller = event.caller;
   absl::StatusOr<command::Planned<AdminResponse>> plan =
-      PlanRequest(context, event.request, [this](BrokerId broker) {
-        const BrokerLiveness* life = liveness_.Find(broker);
-        return life != nullptr && life->open;
-      });
+      PlanRequest(context, event.request,
+                  [this](BrokerId broker) { return IsConnected(broker); });
   if (!plan.ok()) {
     // Even a refusal may depend on uncommitted changes.
     return AnswerAt(latest_.version(),
@@ -162,6 +168,9 @@ void ActiveController::On(const Request& event, const Instant& now,
     }
   }
   yields_.Add(latest_, plan->yields);
+  if (anew &&
+      std::holds_alternative<v1::ReassignPartitionsRequest>(event.request))
+    auto_moves_.OnManualMove(now.monotonic);
   if (const auto* proposals =
           std::get_if<internal::v1::AlterPartitionsRequest>(&event.request)) {
     NoteDeposed(before, *proposals, now.monotonic);
@@ -240,6 +249,7 @@ void ActiveController::On(const SessionHeartbeat& event, const Instant& now,
   const BrokerId broker = life->broker;
   liveness_.RecordHeartbeat(event.session, event.heartbeat, now.monotonic);
   elections_.Add(latest_, broker, event.heartbeat);
+  auto_moves_.OnHeartbeat(broker, event.heartbeat, now.monotonic);
   clocks_.Record(options_.id, now.wall_ms, now.monotonic);
   if (event.heartbeat.has_wall_ms()) {
     clocks_.Record(NodeId(broker.value()), event.heartbeat.wall_ms(),
@@ -306,6 +316,11 @@ void ActiveController::On(const VoterClock& event, const Instant& now,
   clocks_.Record(event.voter, event.wall_ms, now.monotonic);
 }
 
+void ActiveController::On(const MovesPlanned& event, const Instant& now,
+                          Effects& effects) {
+  auto_moves_.OnPlanned(event.input, event.plan, now.monotonic);
+}
+
 void ActiveController::On(const Tick& event, const Instant& now,
                           Effects& effects) {}
 
@@ -343,6 +358,7 @@ view::HealthInputs ActiveController::DescribeHealth() const {
   inputs.elections = elections_.Obstacles();
   inputs.clocks = clocks_.Wrong();
   inputs.now_ms = wall_ms_;
+  inputs.findings = auto_moves_.findings();
   return inputs;
 }
 
@@ -395,7 +411,9 @@ planner::PlanContext ActiveController::MakeContext(const Instant& now) {
       latest_.totals().next_producer_id == first_producer_id_,
       [this](std::string_view topic) {
         return deleted_topics_.FirstEpochOf(topic);
-      }};
+      },
+      /*caller=*/{},
+      [this](BrokerId broker) { return DiskOf(broker); }};
 }
 
 absl::StatusOr<LogIndex> ActiveController::AppendRecords(Records records,
@@ -495,6 +513,7 @@ bool ActiveController::OthersAppliedStop(BrokerId broker) {
 void ActiveController::BeginLeading(const Instant& now) {
   role_ = Role::kLeading;
   first_producer_id_ = latest_.totals().next_producer_id;
+  auto_moves_ = AutoMoves(now.monotonic);
   latest_.ForEachBroker([&](const image::BrokerState& broker) {
     if (broker.fenced) return;
     liveness_.Expect(broker.id, broker.epoch, now.monotonic);
@@ -542,14 +561,65 @@ void ActiveController::NoteDeposed(
 void ActiveController::BalanceLeaders(const Instant& now) {
   if (now.monotonic < balance_due_) return;
   balance_due_ = now.monotonic + kBalancePeriod;
-  yields_.Add(latest_, planner::PlanMoveYields(latest_));
-  const v1::ClusterConfig config = config::ClusterConfigOf(latest_);
-  if (config.auto_leader_rebalance_enable() != "true") return;
-  yields_.Add(latest_, planner::PlanBalance(latest_, [&](BrokerId broker) {
-                const BrokerLiveness* life = liveness_.Find(broker);
-                return life != nullptr && life->serving_since.has_value() &&
-                       now.monotonic - *life->serving_since >= kBalancePeriod;
-              }));
+  std::set<BrokerId> steady;
+  for (const auto& [id, life] : liveness_.lives()) {
+    if (life.serving_since.has_value() &&
+        now.monotonic - *life.serving_since >= kBalancePeriod)
+      steady.insert(id);
+  }
+  if (Settings().auto_leader_rebalance_enable() != "true") steady.clear();
+  // This reads all partitions, so a worker does it if there is one.
+  if (options_.plans_moves && image::Balances(latest_))
+    return auto_moves_.WantLeaders(std::move(steady));
+  yields_.Add(latest_, planner::PlanPeriodicYields(latest_, steady));
+}
+
+absl::Duration ActiveController::MoveReplicas(bool idle, const Instant& now,
+                                              Effects& effects) {
+  // A commit is an event, so it calls this function again.
+  if (!options_.plans_moves || !image::Balances(latest_) ||
+      pending_.size() >= kPendingForMovesMax)
+    return absl::InfiniteDuration();
+  if (auto_moves_.HasChanges()) {
+    if (!idle) return now.monotonic;
+    AutoMoves::Changes changes = auto_moves_.TakeChanges(
+        latest_, [this](BrokerId broker) { return IsConnected(broker); });
+    effects.failed.Update(
+        AppendRecords(std::move(changes.records), now, effects).status());
+    yields_.Add(latest_, changes.yields);
+    return now.monotonic;
+  }
+  const absl::Duration due =
+      auto_moves_.NextPlan(latest_, config::BalanceSettings(Settings()));
+  if (due > now.monotonic) return due;
+  effects.balance = auto_moves_.Ask(latest_, now.monotonic);
+  return absl::InfiniteDuration();
+}
+
+bool ActiveController::IsConnected(BrokerId broker) const {
+  const BrokerLiveness* life = liveness_.Find(broker);
+  return life != nullptr && life->open;
+}
+
+placement::Standing ActiveController::DiskOf(BrokerId broker) const {
+  const BrokerLiveness* life = liveness_.Find(broker);
+  if (life == nullptr) return placement::Standing::kReady;
+  if (life->faults.disk_full()) return placement::Standing::kFullDisk;
+  const auto used = static_cast<double>(life->disk_used_bytes);
+  const double total = used + static_cast<double>(life->disk_free_bytes);
+  return 100 * used > Settings().balance_disk_percent() * total
+             ? placement::Standing::kLittleSpace
+             : placement::Standing::kReady;
+}
+
+const v1::ClusterConfig& ActiveController::Settings() const {
+  const image::SettingMap& present =
+      latest_.Settings(image::ConfigScope::kCluster, "");
+  if (overrides_ != present) {
+    overrides_ = present;
+    settings_ = config::ClusterConfigOf(latest_);
+  }
+  return settings_;
 }
 
 void ActiveController::MaintainOffsetsTopic(const Instant& now,
@@ -584,11 +654,11 @@ void ActiveController::StepDown(Effects& effects) {
   elections_.Clear();
   clocks_.Clear();
   deposed_.clear();
+  auto_moves_ = AutoMoves();
 }
 
 absl::Duration ActiveController::SessionTimeout() const {
-  return absl::Milliseconds(
-      config::ClusterConfigOf(latest_).broker_session_timeout_ms());
+  return absl::Milliseconds(Settings().broker_session_timeout_ms());
 }
 
 std::vector<MetadataEntry> SplitIntoEntries(

@@ -25,7 +25,8 @@
 // While brokers replicate records, live leaders are not replaced but asked to
 // hand over (pending_yields.h), also to the preferred replicas once a minute.
 // Heartbeats also carry the logs for elections (pending_elections.h) and the
-// wall clocks (node_clocks.h).
+// wall clocks (node_clocks.h), and the reports for automatic moves
+// (auto_moves.h).
 #ifndef BARNABAS_CONTROLLER_ACTIVE_ACTIVE_CONTROLLER_H_
 #define BARNABAS_CONTROLLER_ACTIVE_ACTIVE_CONTROLLER_H_
 
@@ -76,6 +77,8 @@ struct Options {
   // Larger plans are split into several entries, each of which is valid by
   // itself.
   int64_t entry_bytes_max = kMetadataEntryBytesMax;
+  // Whether the driver answers Effects::balance.
+  bool plans_moves = false;
 };
 
 enum class Role { kStandby, kTakingOver, kLeading };
@@ -106,6 +109,7 @@ class ActiveController {
   const Liveness& liveness() const { return liveness_; }
   // What it knows for `cluster health`, apart from the other voters.
   view::HealthInputs DescribeHealth() const;
+  const AutoMoves& auto_moves() const { return auto_moves_; }
 
  private:
   struct PendingEntry {
@@ -123,6 +127,7 @@ class ActiveController {
   void On(const SessionHeartbeat& event, const Instant& now, Effects& effects);
   void On(const SessionClosed& event, const Instant& now, Effects& effects);
   void On(const VoterClock& event, const Instant& now, Effects& effects);
+  void On(const MovesPlanned& event, const Instant& now, Effects& effects);
   void On(const Tick& event, const Instant& now, Effects& effects);
 
   // Returns NOT_CONTROLLER with the address of the leader.
@@ -151,6 +156,13 @@ class ActiveController {
                    absl::Duration now);
   // Asks leaders to hand over to the preferred replicas, once a minute.
   void BalanceLeaders(const Instant& now);
+  // Asks for a plan of automatic moves, or applies a part of one if `idle`.
+  // Returns when to call it again.
+  absl::Duration MoveReplicas(bool idle, const Instant& now, Effects& effects);
+  bool IsConnected(BrokerId broker) const;
+  placement::Standing DiskOf(BrokerId broker) const;
+  // The settings in the latest image. Each event needs them.
+  const v1::ClusterConfig& Settings() const;
   // Adapts the replicas of __consumer_offsets to the live brokers.
   void MaintainOffsetsTopic(const Instant& now, Effects& effects);
   void StepDown(Effects& effects);
@@ -174,6 +186,10 @@ class ActiveController {
   PendingYields yields_;
   PendingElections elections_;
   NodeClocks clocks_;
+  AutoMoves auto_moves_;
+  // The result of Settings, and the overrides from which it was made.
+  mutable v1::ClusterConfig settings_;
+  mutable std::optional<image::SettingMap> overrides_;
   DeletedTopics deleted_topics_;
   // The wall-clock time of the last event.
   int64_t wall_ms_ = 0;

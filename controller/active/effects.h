@@ -58,6 +58,9 @@ struct Effects {
   std::vector<SessionEnd> ends;
   std::optional<absl::Duration> next_deadline;
   absl::Status failed;
+  // If set, a worker calls balance::PlanMoves with it, and MovesPlanned
+  // follows.
+  AutoMoves::Input balance = nullptr;
 };
 
 }  // namespace barnabas::active

@@ -14,6 +14,7 @@
 #include "absl/time/time.h"
 #include "barnabas/internal/v1/cluster_record.pb.h"
 #include "barnabas/internal/v1/controller.pb.h"
+#include "controller/active/auto_moves.h"
 #include "controller/active/request_plans.h"
 #include "metadata/access/caller.h"
 #include "metadata/image/cluster_image.h"
@@ -96,11 +97,18 @@ struct VoterClock {
   int64_t wall_ms = 0;
 };
 
+// The answer to Effects::balance. `plan` is null if no worker could make it.
+struct MovesPlanned {
+  AutoMoves::Input input;
+  AutoMoves::Plan plan;
+};
+
 struct Tick {};
 
-using Event = std::variant<GainedLeadership, LostLeadership, SnapshotLoaded,
-                           Committed, Request, SessionRegister,
-                           SessionHeartbeat, SessionClosed, VoterClock, Tick>;
+using Event =
+    std::variant<GainedLeadership, LostLeadership, SnapshotLoaded, Committed,
+                 Request, SessionRegister, SessionHeartbeat, SessionClosed,
+                 VoterClock, MovesPlanned, Tick>;
 
 }  // namespace barnabas::active
 

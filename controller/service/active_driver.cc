@@ -47,6 +47,7 @@ active::Options CoreOptions(const ActiveDriver::Deps& deps) {
   options.seed = deps.seed;
   options.in_sync_max = deps.in_sync_max;
   options.offsets_partitions = deps.offsets_partitions;
+  options.plans_moves = deps.workers != nullptr;
   return options;
 }
 
@@ -321,6 +322,19 @@ void ActiveDriver::CarryOut(active::Effects effects) {
   AnswerReads();
   NotifyDrained();
   SetTick(effects.next_deadline);
+  if (effects.balance != nullptr) PlanMoves(effects.balance);
+}
+
+void ActiveDriver::PlanMoves(const active::AutoMoves::Input& input) {
+  const auto answer = [this, input](const active::AutoMoves::Plan& plan) {
+    deps_.loop->PostAlways([this, input, plan] {
+      Step(active::MovesPlanned{input, plan});
+    });
+  };
+  const bool taken = deps_.workers->Run([input, answer] {
+    answer(std::make_shared<balance::BalancePlan>(balance::PlanMoves(*input)));
+  });
+  if (!taken) answer(nullptr);
 }
 
 void ActiveDriver::Answer(active::CorrelationId id,

@@ -70,6 +70,9 @@ class ActiveDriver final : private quorum::QuorumEvents {
     int32_t in_sync_max = kReplicasInSync;
     // Partitions of __consumer_offsets. Only simulations change it.
     int32_t offsets_partitions = kOffsetsPartitions;
+    // They plan automatic moves. Without them, there are none. Stop the loop
+    // and the workers before the driver is destroyed.
+    env::WorkerPool* workers = nullptr;
   };
   using Done = absl::AnyInvocable<void(absl::StatusOr<active::AdminResponse>)>;
 
@@ -150,6 +153,7 @@ class ActiveDriver final : private quorum::QuorumEvents {
   void Answer(active::CorrelationId id,
               absl::StatusOr<active::AdminResponse> response);
   void AnswerWhenConfirmed(active::Reply reply);
+  void PlanMoves(const active::AutoMoves::Input& input);
   void SetTick(const std::optional<absl::Duration>& deadline);
   void NotifyDrained();
   void Fail(const absl::Status& status);

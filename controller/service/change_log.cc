@@ -2,7 +2,11 @@
 
 #include <glog/logging.h>
 
+#include <algorithm>
+
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "controller/planner/replica_rules.h"
 #include "controller/service/lost_records.h"
 #include "metadata/image/features.h"
 
@@ -32,6 +36,23 @@ void AddBroker(const CommittedStep& step, BrokerId id,
     lines->push_back(absl::StrCat(
         who, after->draining ? " is draining." : " is no longer draining."));
   }
+  if (before != nullptr && !before->leaving && after->leaving)
+    lines->push_back(who + " is leaving.");
+}
+
+void AddAutomaticMove(const std::string& name,
+                      const image::PartitionState& before,
+                      const image::PartitionState& after,
+                      std::vector<std::string>* lines) {
+  const int32_t goal =
+      std::max(before.placement.move_goal, after.placement.move_goal);
+  if (goal == 0 || before.replicas == after.replicas) return;
+  lines->push_back(absl::StrCat(
+      "Partition ", name,
+      after.IsMoving() ? " moves to" : " has ended its move on", " brokers ",
+      absl::StrJoin(planner::Without(after.replicas, after.removing), ",",
+                    absl::StreamFormatter()),
+      " (", v1::BalanceGoal_Name(goal), ")."));
 }
 
 }  // namespace
@@ -56,10 +77,13 @@ std::vector<std::string> DescribeChanges(const CommittedStep& step) {
   for (const TopicPartition& key : changes.partitions) {
     const image::PartitionState* before = step.before.FindPartition(key);
     const image::PartitionState* partition = step.after.FindPartition(key);
-    if (before == nullptr || !WasUnclean(*before, *partition)) continue;
+    if (before == nullptr) continue;
+    const std::string name = absl::StrCat(step.after.FindTopic(key.topic)->name,
+                                          ":", key.partition.value());
+    AddAutomaticMove(name, *before, *partition, &lines);
+    if (!WasUnclean(*before, *partition)) continue;
     lines.push_back(absl::StrCat(
-        "Partition ", step.after.FindTopic(key.topic)->name, ":",
-        key.partition.value(), " may have lost acknowledged records: broker ",
+        "Partition ", name, " may have lost acknowledged records: broker ",
         partition->leader.value(), " leads it in epoch ",
         partition->leader_epoch.value(), " and was not in sync."));
   }

@@ -20,6 +20,8 @@
 namespace barnabas::controller {
 namespace {
 
+constexpr size_t kBalanceCallsMax = 256;
+
 absl::Status Overloaded() {
   return MakeError(ErrorCode::kOverloaded,
                    "too many requests wait for the controller",
@@ -149,6 +151,41 @@ ClusterAdminService::Reactor* ClusterAdminService::ListReassignments(
                           [request](const image::ClusterImage& image) {
                             return view::ListReassignments(image, *request);
                           });
+}
+
+ClusterAdminService::Reactor* ClusterAdminService::DescribeBalance(
+    Context* context, const v1::DescribeBalanceRequest*,
+    v1::DescribeBalanceResponse* response) {
+  return WhereLeading(context, [this, response](Reactor* reactor) {
+    absl::Status why = deps_.driver->suspension();
+    why.Update(image::RequireLevel(deps_.driver->image(), image::kBalanceLevel,
+                                   "balancing"));
+    if (balance_calls_.size() == kBalanceCallsMax) why.Update(Overloaded());
+    if (!why.ok()) return reactor->Finish(rpc::ToGrpc(why));
+    balance_calls_.emplace_back(reactor, response);
+    if (!planning_) PlanForCalls();
+  });
+}
+
+void ClusterAdminService::PlanForCalls() {
+  const auto calls = std::exchange(balance_calls_, {});
+  const active::ActiveController& core = deps_.driver->core();
+  absl::Status why = core.CheckReady();
+  planning_ = !calls.empty() && why.ok() &&
+              deps_.workers->Run(
+                  [this, calls,
+                   input = core.auto_moves().InputFor(
+                       core.committed(), deps_.loop->clock().Monotonic())] {
+                    const balance::BalancePlan plan = balance::PlanMoves(input);
+                    deps_.loop->PostAlways([this] { PlanForCalls(); });
+                    for (const auto& [reactor, response] : calls) {
+                      *response = plan.status;
+                      reactor->Finish(grpc::Status::OK);
+                    }
+                  });
+  if (planning_) return;
+  why.Update(Overloaded());
+  for (const auto& call : calls) call.first->Finish(rpc::ToGrpc(why));
 }
 
 ClusterAdminService::Reactor* ClusterAdminService::CheckRestart(

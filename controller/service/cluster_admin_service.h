@@ -10,6 +10,7 @@
 #define BARNABAS_CONTROLLER_SERVICE_CLUSTER_ADMIN_SERVICE_H_
 
 #include <functional>
+#include <utility>
 #include <vector>
 
 #include "barnabas/v1/cluster_admin.grpc.pb.h"
@@ -71,6 +72,9 @@ class ClusterAdminService final : public v1::ClusterAdmin::CallbackService {
   Reactor* ListReassignments(Context* context,
                              const v1::ListReassignmentsRequest* request,
                              v1::ListReassignmentsResponse* response) override;
+  Reactor* DescribeBalance(Context* context,
+                           const v1::DescribeBalanceRequest* request,
+                           v1::DescribeBalanceResponse* response) override;
   Reactor* CheckRestart(Context* context,
                         const v1::CheckRestartRequest* request,
                         v1::CheckRestartResponse* response) override;
@@ -100,8 +104,15 @@ class ClusterAdminService final : public v1::ClusterAdmin::CallbackService {
   template <typename Response, typename Read>
   Reactor* ReadWhereLeading(Context* context, Response* response, Read read);
   std::vector<view::VoterFeatures> VotersFeatures() const;
+  // Answers all of `balance_calls_` with one new plan.
+  void PlanForCalls();
 
   const Deps deps_;
+
+  // Calls share plans, so that they leave workers for the metadata log.
+  // Accessed on the loop only.
+  std::vector<std::pair<Reactor*, v1::DescribeBalanceResponse*>> balance_calls_;
+  bool planning_ = false;
 };
 
 }  // namespace barnabas::controller

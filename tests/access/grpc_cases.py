@@ -234,6 +234,7 @@ _TRANSACTIONS = [
 
 _CLUSTER = [
     Case('CheckHealth', 'describe cluster'),
+    Case('DescribeBalance', 'describe cluster'),
     Case('CheckRestart', 'describe cluster', lambda s: {'broker_id': HOME}),
     Case('ListReassignments', 'describe cluster',
          lambda s: {'topics': [s.ref]}),

@@ -19,6 +19,7 @@ import sys
 import insert
 
 _SIMULATORS = {
+    'balance': ['balance'],
     'groups': ['groups'],
     'journal': ['replication'],
     'mirror': ['mirror'],

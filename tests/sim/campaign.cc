@@ -18,6 +18,7 @@
 
 #include "absl/strings/numbers.h"
 #include "absl/synchronization/mutex.h"
+#include "tests/sim/balance_cluster.h"
 #include "tests/sim/controller_cluster.h"
 #include "tests/sim/mirror_cluster.h"
 #include "tests/sim/raft_cluster.h"
@@ -31,7 +32,7 @@ constexpr std::string_view kUsage =
     "usage: campaign test|soak|find SIMULATOR FIRST COUNT [EVENTS]\n"
     "       campaign fingerprints COUNT\n"
     "SIMULATOR is raft, controllers, replication, groups, transactions, "
-    "queues or mirror.\n";
+    "queues, mirror or balance.\n";
 
 constexpr uint64_t kSeedsPerSummary = 500;
 
@@ -62,7 +63,8 @@ class Campaign {
   using Outcome = decltype(std::declval<Cluster>().Run(0));
   static constexpr bool kHasLogs =
       std::is_same_v<Outcome, ReplicationOutcome> ||
-      std::is_same_v<Outcome, MirrorOutcome>;
+      std::is_same_v<Outcome, MirrorOutcome> ||
+      std::is_same_v<Outcome, BalanceOutcome>;
   static constexpr bool kHasCallers =
       std::is_same_v<Outcome, ControllerOutcome>;
 
@@ -185,6 +187,7 @@ constexpr Simulator kSimulators[] = {
     {"transactions", Campaign<TransactionCluster>::Run},
     {"queues", Campaign<QueueCluster>::Run},
     {"mirror", Campaign<MirrorCluster>::Run},
+    {"balance", Campaign<BalanceCluster>::Run},
 };
 
 int Run(const std::vector<std::string>& words) {
