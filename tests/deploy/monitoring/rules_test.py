@@ -197,6 +197,8 @@ CASES = {
     'QueueProgressUnknown': nonzero('barnabas_queue_report_failures', 15),
     'TransactionOld': [
         ('901 s', 1, {OLDEST: 901}), ('899 s', None, {OLDEST: 899})],
+    'RepairBlocked':
+        nonzero('barnabas_health_findings{kind="REPAIR_BLOCKED"}', 10),
     'MirrorBehind': [
         *nonzero('barnabas_health_findings{kind="MIRROR_BEHIND"}', 10),
         ('another controller becomes active', 10, {

@@ -16,9 +16,10 @@ std::string StateText(const v1::BrokerInfo& broker) {
   const std::string state =
       name.size() > kPrefix ? name.substr(kPrefix) : "UNKNOWN";
   if (!broker.draining()) return state;
+  const std::string mark = broker.leaving() ? "LEAVING" : "DRAINING";
   return broker.state() == v1::BROKER_STATE_RUNNING
-             ? "DRAINING"
-             : absl::StrCat(state, ",DRAINING");
+             ? mark
+             : absl::StrCat(state, ",", mark);
 }
 
 std::string EndpointOf(const v1::BrokerInfo& broker,

@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <functional>
 #include <memory>
+#include <set>
 #include <string>
 #include <utility>
 
@@ -15,6 +16,7 @@
 #include "tools/cli/frame/exit_code.h"
 #include "tools/cli/frame/outcomes.h"
 #include "tools/cli/frame/values.h"
+#include "tools/cli/output/progress.h"
 
 namespace barnabas::cli {
 namespace {
@@ -24,6 +26,7 @@ constexpr int kNamedMax = 3;
 // Timeout of --wait without --timeout.
 constexpr absl::Duration kDrainPatience = absl::Seconds(10);
 constexpr absl::Duration kDrainPoll = absl::Milliseconds(200);
+constexpr absl::Duration kLeavingPoll = absl::Seconds(1);
 
 using Ids = std::vector<int32_t>;
 
@@ -69,7 +72,10 @@ std::string UndrainedText(const v1::BrokerResult& result) {
                           : "was not draining";
 }
 
-std::string DecommissionedText(const v1::BrokerResult&) {
+std::string DecommissionedText(const v1::BrokerResult& result) {
+  if (result.leaving())
+    return absl::StrCat("is leaving; has ",
+                        Counted(result.replicas(), "replica"), " to move");
   return "removed; its id can be registered again";
 }
 
@@ -159,16 +165,92 @@ absl::Status RunUndrain(Session& session, const Ids& ids) {
   return PrintResults(session, reply, "undrained", UndrainedText);
 }
 
-absl::Status RunDecommission(Session& session, const Ids& ids) {
+// The replicas of the brokers `ids`, which must be leaving or removed.
+absl::StatusOr<int64_t> ReplicasToMove(
+    const v1::DescribeClusterResponse& cluster, const Ids& ids) {
+  int64_t replicas = 0;
+  for (const v1::BrokerInfo& broker : cluster.brokers()) {
+    if (std::count(ids.begin(), ids.end(), broker.id()) == 0) continue;
+    if (!broker.leaving()) {
+      return MakeError(ErrorCode::kBrokerInUse,
+                       absl::StrCat("broker ", broker.id(),
+                                    " was undrained, and no longer leaves"),
+                       "do not stop it, or repeat this command");
+    }
+    replicas += broker.replicas();
+  }
+  return replicas;
+}
+
+// Waits until the leaving brokers have no replicas, and says what blocks that.
+absl::Status AwaitEmpty(Session& session, client::Admin& admin, const Ids& ids,
+                        int64_t total, int64_t version) {
+  const absl::Duration until =
+      session.clock().Monotonic() +
+      session.flags().timeout.value_or(absl::InfiniteDuration());
+  const std::string who = absl::StrCat("broker ", absl::StrJoin(ids, ","));
+  Progress progress(session.world().err, session.world().terminal,
+                    "replicas moved", total);
+  std::set<std::string> said;
+  session.interrupt().Arm();
+  while (!session.interrupt().WaitFor(kLeavingPoll)) {
+    ASSIGN_OR_RETURN(const v1::CheckHealthResponse health,
+                     admin.cluster().CheckHealth({}));
+    ASSIGN_OR_RETURN(const auto cluster, admin.DescribeCluster());
+    ASSIGN_OR_RETURN(const int64_t left, cluster.metadata_version() < version
+                                             ? absl::StatusOr<int64_t>(total)
+                                             : ReplicasToMove(cluster, ids));
+    if (left == 0) {
+      progress.Done();
+      session.PrintLine(
+          "no replica is left on " + who +
+          "; the cluster removes a leaving broker after it has stopped");
+      return absl::OkStatus();
+    }
+    for (const v1::HealthFinding& finding : health.findings()) {
+      if (finding.kind() != v1::HEALTH_KIND_REPAIR_BLOCKED) continue;
+      if (!said.insert(finding.subject() + finding.hint()).second) continue;
+      progress.Done();
+      session.PrintLine(absl::StrCat("waiting: ", finding.subject(), ": ",
+                                     finding.message(),
+                                     "; try: ", finding.hint()));
+    }
+    progress.Update(session.clock().Monotonic(), total - left);
+    if (session.clock().Monotonic() < until) continue;
+    return WithExitCode(
+        MakeError(ErrorCode::kBrokerInUse,
+                  absl::StrCat(who, " still has ", Counted(left, "replica"),
+                               ", and stays marked as leaving"),
+                  "barnabas cluster balance"),
+        static_cast<int>(ExitCode::kConditionNotMet));
+  }
+  progress.Done();
+  session.PrintLine(
+      "the moves continue; see them with: barnabas cluster balance");
+  return SilentExit(static_cast<int>(ExitCode::kInterrupted));
+}
+
+absl::Status RunDecommission(Session& session, const Ids& ids, bool move) {
   RETURN_IF_ERROR(session.Confirm(absl::StrCat(
+      move ? "move the replicas and " : "",
       "remove the registration of broker ", absl::StrJoin(ids, ", "))));
   ASSIGN_OR_RETURN(const std::shared_ptr<client::Admin> admin,
                    Connect(session));
-  ASSIGN_OR_RETURN(
-      const v1::DecommissionBrokersResponse reply,
-      admin->cluster().DecommissionBrokers(
-          RequestFor<v1::DecommissionBrokersRequest>(session, ids)));
-  return PrintResults(session, reply, "decommissioned", DecommissionedText);
+  auto request = RequestFor<v1::DecommissionBrokersRequest>(session, ids);
+  request.set_move(move);
+  ASSIGN_OR_RETURN(const v1::DecommissionBrokersResponse reply,
+                   admin->cluster().DecommissionBrokers(request));
+  RETURN_IF_ERROR(
+      PrintResults(session, reply, "decommissioned", DecommissionedText));
+  Ids leaving;
+  int64_t replicas = 0;
+  for (const v1::BrokerResult& result : reply.results()) {
+    if (result.leaving()) leaving.push_back(result.broker_id());
+    replicas += result.replicas();
+  }
+  if (leaving.empty() || request.validate_only()) return absl::OkStatus();
+  return AwaitEmpty(session, *admin, leaving, replicas,
+                    reply.metadata_version());
 }
 
 Command Make(const char* name, const char* summary,
@@ -210,16 +292,23 @@ Command BrokerDrain() {
 }
 
 Command BrokerUndrain() {
-  return Make("undrain", "End the draining of a broker", RunUndrain);
+  return Make("undrain", "End the draining or leaving of a broker", RunUndrain);
 }
 
 Command BrokerDecommission() {
-  Command command =
-      Make("decommission", "Remove a stopped broker that has no replicas",
-           RunDecommission);
+  auto move = std::make_shared<bool>(false);
+  Command command = Make("decommission", "Remove a broker from the cluster",
+                         [move](Session& session, const Ids& ids) {
+                           return RunDecommission(session, ids, *move);
+                         });
+  command.flags = {{.names = "--move",
+                    .help = "Move its replicas away, and wait for that; exit "
+                            "code 7 after --timeout.",
+                    .set = SetSwitch(move.get())}};
   command.details =
-      "Before this, drain the broker, move its replicas away with\n"
-      "`barnabas partition reassign --off ID`, and stop its process.\n"
+      "With --move, stop the broker when this command has ended. The cluster\n"
+      "then removes it. Until then, `barnabas broker undrain ID` keeps it.\n"
+      "Without --move, it must have stopped and have no replicas.\n"
       "Its id can be registered again.";
   return command;
 }

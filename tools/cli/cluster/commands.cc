@@ -7,15 +7,9 @@ Command ClusterCommands() {
       .name = "cluster",
       .summary = "Show the cluster, its health and its feature levels"};
   cluster.details = "Example: barnabas cluster health";
-  cluster.children = {ClusterInformation(),
-                      ClusterHealth(),
-                      ClusterConfirmLoss(),
-                      ClusterFeatures(),
-                      ClusterId(),
-                      {.name = "balance",
-                       .summary = "Distribute replicas evenly",
-                       .refused = "barnabas broker list shows the load; "
-                                  "draining brokers get no new topics"}};
+  cluster.children = {ClusterInformation(), ClusterHealth(),
+                      ClusterConfirmLoss(), ClusterFeatures(),
+                      ClusterId(),          ClusterBalance()};
   return cluster;
 }
 

@@ -12,6 +12,7 @@ Command ClusterId();
 Command ClusterInformation();
 Command ClusterHealth();
 Command ClusterConfirmLoss();
+Command ClusterBalance();
 Command ClusterFeatures();
 
 // All subcommands.

@@ -26,6 +26,7 @@ namespace {
 constexpr absl::Duration kRedriveTimeMax = absl::Seconds(60);
 
 constexpr const char* kPageMethods[] = {"ClusterAdmin/CheckHealth",
+                                        "ClusterAdmin/DescribeBalance",
                                         "ConfigAdmin/AlterConfig",
                                         "ConfigAdmin/DescribeConfig",
                                         "Discovery/DescribeCluster",

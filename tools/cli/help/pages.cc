@@ -4,7 +4,7 @@ namespace barnabas::cli {
 namespace {
 
 constexpr char kKafka[] =
-    R"(Kafka's commands and their equivalents. * marks those not supported yet.
+    R"(Kafka's commands and their equivalents.
 
   kafka-storage.sh random-uuid
       storage random-id
@@ -40,7 +40,7 @@ constexpr char kKafka[] =
                    --add-config k=v
       config set topic/t k=v, or topic alter t -c k=v
   kafka-reassign-partitions.sh
-    * cluster balance plan, partition reassign --plan F
+      cluster balance, partition reassign, partition move
   kafka-leader-election.sh --election-type preferred
       partition elect --all
   kafka-get-offsets.sh

@@ -110,14 +110,15 @@ absl::StatusOr<Filter> ParseFilter(const Table& table,
 }
 
 Colour ColourOf(const std::string& cell) {
-  if (cell == "OK" || cell == "RUNNING" || cell == "SERVING") {
+  if (cell == "OK" || cell == "MET" || cell == "RUNNING" || cell == "SERVING") {
     return Colour::kGreen;
   }
   if (cell == "FAILED" || cell == "DEAD" || cell == "NOT_SERVING") {
     return Colour::kRed;
   }
   if (cell == "FENCED" || cell == "DRAINING" || cell == "STOPPING" ||
-      cell == "PAUSED" || cell == "STARTING") {
+      cell == "LEAVING" || cell == "BLOCKED" || cell == "PAUSED" ||
+      cell == "STARTING") {
     return Colour::kYellow;
   }
   return Colour::kNone;

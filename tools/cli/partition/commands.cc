@@ -7,11 +7,11 @@ Command PartitionCommands() {
                     .aliases = {"partitions"},
                     .summary = "Show and move partitions, elect their leaders"};
   partition.details = "Example: barnabas partition list --unavailable";
-  partition.children = {PartitionList(),   PartitionDescribe(),
-                        PartitionElect(),  PartitionTransferLeader(),
-                        PartitionMove(),   PartitionReassign(),
-                        PartitionStatus(), PartitionCancel(),
-                        PartitionVerify(), PartitionAcceptLoss()};
+  partition.children = {
+      PartitionList(),           PartitionDescribe(),  PartitionElect(),
+      PartitionTransferLeader(), PartitionMove(),      PartitionReassign(),
+      PartitionStatus(),         PartitionCancel(),    PartitionUnpin(),
+      PartitionVerify(),         PartitionAcceptLoss()};
   return partition;
 }
 

@@ -15,6 +15,7 @@ Command PartitionTransferLeader();
 Command PartitionMove();
 Command PartitionReassign();
 Command PartitionCancel();
+Command PartitionUnpin();
 Command PartitionStatus();
 Command PartitionVerify();
 Command PartitionAcceptLoss();

@@ -1,5 +1,5 @@
-// `partition move`, `partition reassign`, `partition cancel` and `partition
-// status`.
+// `partition move`, `partition reassign`, `partition cancel`, `partition unpin`
+// and `partition status`.
 #include <algorithm>
 #include <cstdint>
 #include <map>
@@ -13,6 +13,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "proto/types/error_proto.h"
+#include "proto/types/limits.h"
 #include "proto/types/offsets_topic.h"
 #include "proto/types/status_macros.h"
 #include "tools/cli/frame/connect.h"
@@ -104,8 +105,9 @@ absl::Status PrintCost(Session& session, client::Admin& admin,
   return absl::OkStatus();
 }
 
-std::string MessageOf(const v1::ReassignmentResult& result) {
+std::string MessageOf(const v1::ReassignmentResult& result, bool cancels) {
   const std::string now = absl::StrJoin(result.replicas(), ",");
+  if (cancels) return absl::StrCat("move cancelled; keeps brokers ", now);
   if (!result.changed()) return absl::StrCat("is on brokers ", now, " already");
   return absl::StrCat("moves to brokers ", now, ", was on ",
                       absl::StrJoin(result.replicas_before(), ","));
@@ -153,6 +155,8 @@ absl::Status Send(Session& session, v1::ReassignPartitionsRequest request,
   ASSIGN_OR_RETURN(const v1::ReassignPartitionsResponse reply,
                    admin->cluster().ReassignPartitions(request));
   std::vector<Outcome> outcomes;
+  const bool cancels =
+      !request.partitions().empty() && request.partitions(0).cancel();
   bool moves = false;
   for (const v1::ReassignmentResult& result : reply.results()) {
     Outcome outcome{absl::StrCat(result.partition().topic(), ":",
@@ -161,7 +165,7 @@ absl::Status Send(Session& session, v1::ReassignPartitionsRequest request,
       outcome.status = FromProto(result.error());
     } else {
       outcome.message =
-          absl::StrCat(MessageOf(result), dry ? " (dry run)" : "");
+          absl::StrCat(MessageOf(result, cancels), dry ? " (dry run)" : "");
       moves = moves || result.changed();
     }
     outcomes.push_back(std::move(outcome));
@@ -175,7 +179,7 @@ absl::Status Send(Session& session, v1::ReassignPartitionsRequest request,
   }
   if (dry) {
     RETURN_IF_ERROR(PrintCost(session, *admin, reply));
-  } else if (moves) {
+  } else if (moves && !cancels) {
     session.PrintLine("see the progress with: barnabas partition status");
   }
   return PrintOutcomes(session, "partition", verb, outcomes, TreeOf(reply),
@@ -216,6 +220,47 @@ absl::Status RunCancel(Session& session, const MoveFlags& flags) {
   ASSIGN_OR_RETURN(*request.add_partitions(), PartitionOf(flags));
   request.mutable_partitions(0)->set_cancel(true);
   return Send(session, std::move(request), "restored");
+}
+
+absl::Status RunUnpin(Session& session, const MoveFlags& flags) {
+  ASSIGN_OR_RETURN(const NamedPartition named, ParsePartition(flags.name));
+  ASSIGN_OR_RETURN(const std::shared_ptr<client::Admin> admin,
+                   Connect(session));
+  std::vector<int32_t> indexes = {named.partition};
+  if (named.partition < 0) {
+    ASSIGN_OR_RETURN(const auto listed,
+                     DescribePartitions(*admin, {named.topic}));
+    indexes.clear();
+    for (const ListedPartition& each : listed)
+      indexes.push_back(each.info.partition());
+  }
+  v1::ReassignPartitionsRequest request;
+  request.set_validate_only(session.dry_run());
+  request.set_request_id(session.RequestId());
+  v1::ReassignPartitionsResponse all;
+  for (const int32_t index : indexes) {
+    v1::PartitionReassignment& item = *request.add_partitions();
+    item.mutable_topic()->set_name(named.topic);
+    item.set_partition(index);
+    item.set_unpin(true);
+    if (request.partitions_size() < kItemsPerCallMax && index != indexes.back())
+      continue;
+    ASSIGN_OR_RETURN(const auto reply,
+                     admin->cluster().ReassignPartitions(request));
+    all.MergeFrom(reply);
+    request.clear_partitions();
+  }
+  std::vector<Outcome> outcomes;
+  for (const v1::ReassignmentResult& result : all.results()) {
+    outcomes.push_back(
+        {absl::StrCat(named.topic, ":", result.partition().partition()),
+         result.has_error() ? FromProto(result.error()) : absl::OkStatus(),
+         absl::StrCat(
+             result.changed() ? "may move by itself" : "was not pinned",
+             session.dry_run() ? " (dry run)" : "")});
+  }
+  return PrintOutcomes(session, "partition", "unpinned", outcomes, TreeOf(all),
+                       "results");
 }
 
 absl::Status RunStatus(Session& session, const MoveFlags& flags) {
@@ -269,6 +314,7 @@ Command PartitionMove() {
   command.details =
       "New replicas are copied first, then the others are removed. The first\n"
       "broker is the preferred leader. --dry-run prints how much is copied.\n"
+      "The partition is then pinned: it moves by itself only for a repair.\n"
       "Example: barnabas partition move orders:0 --replicas 101,102";
   command.writes = Writes{.dry_run = true, .columns = OutcomeColumns()};
   command.flags = {{.names = "--replicas",
@@ -288,9 +334,9 @@ Command PartitionReassign() {
   command.details =
       "--off moves all replicas off brokers, for example to decommission "
       "them.\n"
-      "--over gives each broker the same number of replicas, after brokers "
-      "were\n"
-      "added. Both spread replicas over racks and move as few as possible.\n"
+      "Drain them first, or automatic moves fill them again.\n"
+      "--over gives each broker the same share of each topic.\n"
+      "Both spread replicas over racks and move as few as possible.\n"
       "Example: barnabas partition reassign --off 101 --dry-run";
   command.writes = Writes{.dry_run = true, .columns = OutcomeColumns()};
   command.flags = {{.names = "--off",
@@ -327,6 +373,20 @@ Command PartitionCancel() {
   command.run = [flags](Session& session) {
     return RunCancel(session, *flags);
   };
+  return command;
+}
+
+Command PartitionUnpin() {
+  auto flags = std::make_shared<MoveFlags>();
+  Command command{
+      .name = "unpin",
+      .summary = "Let partitions with named replicas move by themselves"};
+  command.writes = Writes{.dry_run = true, .columns = OutcomeColumns()};
+  command.arguments = {{.name = "TOPIC[:PARTITION]",
+                        .help = "One partition, or all of a topic.",
+                        .set = SetText(&flags->name),
+                        .completes = CompletionKind::kTopic}};
+  command.run = [flags](Session& session) { return RunUnpin(session, *flags); };
   return command;
 }
 

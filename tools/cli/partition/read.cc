@@ -144,6 +144,7 @@ Table FactsOf(const std::string& topic, const v1::PartitionDetail& detail) {
   if (!info.has_leader()) {
     table.rows.push_back({"unavailable", AwaitedText(info)});
   }
+  if (info.pinned()) table.rows.push_back({"pinned", "yes"});
   return table;
 }
 

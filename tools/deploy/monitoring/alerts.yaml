@@ -134,7 +134,19 @@ groups:
           description: "Share of brokers that are fenced: {{ $value | humanizePercentage }} (cluster {{ $labels.barnabas_cluster }}). What users notice: Nothing, if its partitions have other in-sync replicas."
           runbook: |-
             1. Find the broker with `barnabas broker list`, read its log, and start it.
-            2. If it does not come back, run `barnabas partition reassign --off ID`, then `barnabas broker decommission ID`.
+            2. If it does not come back, run `barnabas broker decommission ID --move`.
+      - alert: BarnabasRepairBlocked
+        expr: |-
+          (max by (barnabas_cluster) (barnabas_health_findings{job="barnabas", kind="REPAIR_BLOCKED"})) > 0
+        for: 10m
+        labels:
+          severity: ticket
+        annotations:
+          summary: "The replicas of a broker that is gone or leaving cannot be replaced."
+          description: "Reports of blocked repairs: {{ $value | humanize }} (cluster {{ $labels.barnabas_cluster }}). What users notice: Partitions keep too few replicas, or a decommission does not end."
+          runbook: |-
+            1. `barnabas cluster balance` lists each obstacle with its remedy.
+            2. Most often the cluster needs another broker, or more disk space.
       - alert: BarnabasUnderReplicatedPartitions
         expr: |-
           (sum by (barnabas_cluster) (barnabas_under_replicated_partitions{job="barnabas"})) > 0
@@ -145,7 +157,7 @@ groups:
           summary: "Replicas are not in sync, because their brokers are down, slow or still copying."
           description: "Under-replicated partitions: {{ $value | humanize }} (cluster {{ $labels.barnabas_cluster }}). What users notice: Nothing yet. The next failure may stop producers."
           runbook: |-
-            1. `barnabas partition list --under-replicated` shows the replicas. If it shows none, a reassignment is copying new replicas, and the alert ends with it.
+            1. `barnabas partition list --under-replicated` shows the replicas.
             2. If the same broker is missing everywhere, check on its dashboard that it copies from leaders and that its disk syncs quickly.
       - alert: BarnabasNodeUnreachable
         expr: |-
@@ -200,7 +212,7 @@ groups:
           runbook: |-
             1. Find the slow stage in the panel "Stages of produce requests" of the broker dashboard.
             2. Compare the sync time and the CPU of all brokers on the cluster dashboard. With acks=all, one slow follower delays every leader.
-            3. If one broker leads too many partitions, run `barnabas partition elect --preferred --all`. If all are busy, add a broker and run `barnabas partition reassign --over ID,ID,...` with the ids of all brokers.
+            3. If one broker leads too many partitions, run `barnabas partition elect --preferred --all`. If all are busy, add a broker. `barnabas cluster balance` shows whether replicas move to it.
       - alert: BarnabasDiskSpaceLow
         expr: |-
           (barnabas_storage_used_bytes{job="barnabas"}
@@ -213,7 +225,7 @@ groups:
           description: "Share of the disk in use: {{ $value | humanizePercentage }} (cluster {{ $labels.barnabas_cluster }}, instance {{ $labels.instance }}). What users notice: Nothing yet."
           runbook: |-
             1. `barnabas broker log-dirs ID --partitions` shows which partitions use the space.
-            2. Enlarge the volume, shorten the retention, or add a broker and run `barnabas partition reassign --over ID,ID,...` with the ids of all brokers.
+            2. Enlarge the volume, shorten the retention, or add a broker. `barnabas cluster balance` shows whether replicas move to it.
       - alert: BarnabasLogReplaced
         expr: |-
           ((barnabas_storage_replaced_logs_total{job="barnabas"}
@@ -243,7 +255,7 @@ groups:
           runbook: |-
             1. The broker's log names the file, the offsets and the cause in a line with "cannot be used".
             2. `barnabas partition verify --all` checks all logs now, and compares the replicas. If one DIFFERS from the others, stop its broker, move the folder of the partition out of the data directory, and start the broker. If two differ from each other, `barnabas inspect segment` shows their records.
-            3. Look for disk errors in the kernel's log, and for programs that change the data directory. If the disk is failing, `barnabas partition reassign --off ID` moves the replicas away.
+            3. Look for disk errors in the kernel's log, and for programs that change the data directory. If the disk is failing, `barnabas broker decommission ID --move` moves the replicas away.
       - alert: BarnabasLogCheckOverdue
         expr: |-
           (barnabas_storage_verify_overdue_logs{job="barnabas"}) > 0

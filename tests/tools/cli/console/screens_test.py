@@ -33,6 +33,7 @@ SCREENS = {
     'access': ({'view': 'access'}, 'Permission'),
     'schemas': ({'view': 'schemas'}, 'Latest version'),
     'queues': ({'view': 'queues'}, 'Backlog'),
+    'balance': ({'view': 'balance'}, 'replicas per broker'),
     'cluster': ({'view': 'settings'}, 'num.partitions'),
     'broker': ({'view': 'settings', 'broker': 102}, 'disk.reserve.bytes'),
     'records': (ORDERS, '50 shown'),

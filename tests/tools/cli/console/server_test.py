@@ -15,7 +15,7 @@ READS = {'CheckAccess', 'CheckHealth', 'DescribeAccess', 'DescribeCluster',
          'DescribeConfig', 'DescribeGroup', 'DescribeTopic', 'GetSchema',
          'GetSchemaSettings', 'ListGroups', 'ListSchemas', 'ListTopics',
          'ListTransactions', 'WhoAmI', 'deletions', 'records', 'session', 'sql',
-         'DescribeMirrors', 'DescribeQueue', 'ListQueues'}
+         'DescribeMirrors', 'DescribeQueue', 'ListQueues', 'DescribeBalance'}
 ENDLESS = 'WITH r(n) AS (SELECT 1 UNION ALL SELECT n + 1 FROM r) '
 
 

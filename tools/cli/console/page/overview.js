@@ -20,7 +20,7 @@ function brokerCard(broker, scale) {
   const [used, free] = [Number(broker.diskUsedBytes), Number(broker.diskFreeBytes)];
   const [endpoint] = broker.endpoints;
   return el(runs(broker) ? 'section.card.broker' : 'section.card.broker.down', {},
-    el('header', {}, el('h2', {}, link({view: 'settings', broker: broker.id}, `Broker ${broker.id}`)), broker.draining && badge('draining', 'warn'),
+    el('header', {}, el('h2', {}, link({view: 'settings', broker: broker.id}, `Broker ${broker.id}`)), broker.draining && badge(broker.leaving ? 'leaving' : 'draining', 'warn'),
       badge(words(broker.state), runs(broker) ? 'good' : 'bad')),
     el('div.stack', {},
       el('p.dim', {}, [endpoint && `${endpoint.host}:${endpoint.port}`, broker.rack, broker.version].filter(Boolean).join(' · ')),
