@@ -30,7 +30,7 @@ RESERVE_PERCENT = 30
 # of a process without a timeout.
 SETTINGS = ('broker.session.timeout.ms=10s', 'disk.stall.timeout.ms=60s',
             'replica.lag.time.max.ms=30s', 'log.cleaner.backoff.ms=2s',
-            f'disk.reserve.percent={RESERVE_PERCENT}')
+            f'disk.reserve.percent={RESERVE_PERCENT}', 'balance.mode=off')
 
 
 class Need(enum.Flag):
@@ -58,6 +58,8 @@ class PairCluster(ReplicatedCluster):
         self.at_reserve, self.full = set(), set()
         # Set while a replica has failed that no controller could remove.
         self.awaits_controllers = False
+        # SPARE takes the place of such a broker.
+        self.leaving = set()
 
     # What must work.
 
@@ -68,7 +70,8 @@ class PairCluster(ReplicatedCluster):
         return [each for each in self.brokers if each not in self.away]
 
     def writable_brokers(self):
-        return sorted(set(self.brokers) - self.away - self.at_reserve)
+        return sorted(set(self.brokers) - self.away - self.at_reserve -
+                      self.leaving)
 
     def offers(self, needs):
         offered = Need.CONTROLLERS if self.has_quorum() else Need.NOTHING
@@ -207,7 +210,7 @@ class PairCluster(ReplicatedCluster):
             assert code == 0, f'node {node} has stopped with code {code}'
         else:
             self.kill(node)
-        if node in self.brokers:
+        if node in self.brokers and node not in self.leaving:
             self.await_finding('BROKER_FENCED', node)
 
     def bring_back(self, node):

@@ -128,6 +128,30 @@ class UnrelatedPartition(Condition):
         self.cluster.bring_back(SPARE)
 
 
+class AutomaticMoves(Condition):
+    """The controller moves all replicas of the broker, mostly to SPARE."""
+
+    ends_last = True
+
+    def _decommission(self, timeout):
+        self.cluster.leaving = {self.broker}
+        return self.cluster.admin(
+            'broker', 'decommission', str(self.broker), '--move', '--yes',
+            '--timeout', timeout, check=False)
+
+    def steps(self):
+        if self.cluster.has_quorum():
+            wait_for('a leaving broker', lambda: (
+                'is leaving' in self._decommission('1s').stdout), PATIENCE_S)
+        yield f'{self.broker} is leaving'
+
+    def end(self):
+        done = self._decommission('80s')
+        assert done.returncode == 0, done
+        self.cluster.admin('broker', 'undrain', str(self.broker))
+        self.cluster.leaving = set()
+
+
 class ClockStep(Condition):
     """It steps ahead and back. Certificates are not valid in the past."""
 
@@ -217,4 +241,4 @@ CONDITIONS = {
     'broker_down': BrokerDown, 'rolling_restart': RollingRestart,
     'full_disk': FullDisk, 'unrelated': UnrelatedPartition,
     'clock_step': ClockStep, 'old_copy': OldCopy, 'damaged_file': DamagedFile,
-    'controllers_down': ControllersDown}
+    'controllers_down': ControllersDown, 'automatic_moves': AutomaticMoves}

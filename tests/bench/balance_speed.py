@@ -1,0 +1,71 @@
+"""Compares the latency of produce during automatic moves with that at rest.
+
+    balance_speed.py BARNABAS BROKER CONTROLLER [--rounds N] [--limit BYTES]
+
+In each round a fourth broker gets its share of an idle topic and of the topic
+that is being written. Both topics have the default settings.
+"""
+
+import argparse
+import json
+import signal
+import statistics
+import subprocess
+import time
+
+from harness import commands, dev_cluster
+from harness.commands import ask, run
+
+PRODUCE = 'bench produce live --rate 2000 --size 1000 --callbacks'
+
+
+def p99_of(result: dict) -> float:
+    return float(result['latency']['p99Ms'])
+
+
+def measure_round() -> float:
+    run('barnabas config set cluster balance.mode=off && '
+        'barnabas broker undrain 103 && sync')
+    at_rest = p99_of(ask(PRODUCE + ' --duration 10s'))
+    copied = sum(int(each['remainingBytes'])
+                 for each in ask('cluster balance')['goals'])
+    run('barnabas config set cluster balance.mode=full')
+    begin = time.monotonic()
+    with subprocess.Popen(
+            f'barnabas {PRODUCE} --duration 5m --verify -o json'.split(),
+            stdout=subprocess.PIPE) as load:
+        try:
+            run('barnabas cluster balance --wait')
+        finally:
+            load.send_signal(signal.SIGINT)
+        seconds = time.monotonic() - begin
+        moving = p99_of(json.loads(load.communicate()[0]))
+    assert load.returncode == 0
+    print(f'{copied >> 20} MiB in {seconds:.0f} s; p99 {at_rest:.1f} ms at '
+          f'rest, {moving:.1f} ms during moves', flush=True)
+    run('barnabas broker decommission 103 --move --yes')
+    return moving / at_rest
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument('programs', nargs=3)
+    parser.add_argument('--rounds', type=int, default=3)
+    parser.add_argument('--limit', help='replica.catchup.max.bytes.per.second')
+    parser.add_argument('--megabytes', type=int, default=1500)
+    options = parser.parse_args()
+    commands.prepare(options.programs)
+    with dev_cluster.running('--brokers 4'):
+        run('barnabas broker drain 103 && barnabas topic create live -p 12 && '
+            'barnabas config set cluster balance.stable.ms=1s && '
+            'barnabas bench produce idle --create --partitions 12 --size 1000 '
+            f'--records {options.megabytes}000')
+        if options.limit:
+            run('barnabas config set cluster '
+                f'replica.catchup.max.bytes.per.second={options.limit}')
+        ratios = [measure_round() for _ in range(options.rounds)]
+    print(f'median ratio {statistics.median(ratios):.2f}')
+
+
+if __name__ == '__main__':
+    main()
