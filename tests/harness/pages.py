@@ -26,7 +26,8 @@ from harness import commands, dev_cluster
 # read are repeated for this time.
 PATIENCE = 30
 ONLY_READS = re.compile(
-    r'sqlite3 |barnabas (cluster (health|info)|consume(?!.* (-g|--group) )|sql'
+    r'sqlite3 |barnabas (cluster (health|info|balance)'
+    r'|consume(?!.* (-g|--group) )|sql'
     r'|(group|topic|broker|partition) (list|describe|lag|status))')
 EXAMPLE = re.compile(
     r'^```(?P<language>\w*)\n(?P<block>(?s:.*?))^```'

@@ -361,10 +361,22 @@ class Installation:
                          f'barnabas-controller-{leader % 3}')
 
     def scaling(self):
+        barnabas = self._namespace.barnabas
+        barnabas('topic', 'create', 'idle', '-p', '5', '-r', '2')
+        barnabas('config', 'set', 'cluster', 'balance.stable.ms=5s')
         self._follow('Add a broker')
-        moved = sum(103 in each['replicas'] for each in self._partitions())
-        assert moved == 9, f'the new broker has {moved} of 36 replicas'
+
+        def shares(topic):
+            partitions = barnabas('partition', 'list', topic)['partitions']
+            return sorted(sum(broker in each['isr'] for each in partitions)
+                          for broker in range(100, 105))
+        wait_for('equal shares', lambda: shares('load') == [7, 7, 7, 7, 8] and
+                 shares('idle') == [2] * 5, TIMEOUT_S)
         self._follow('Remove a broker')
+        wait_for('the removal of both brokers', lambda: len(
+            barnabas('broker', 'list')['brokers']) == 3, TIMEOUT_S)
+        barnabas('config', 'unset', 'cluster', 'balance.stable.ms')
+        barnabas('topic', 'delete', 'idle', '--yes')
         for partition in self._partitions():
             assert sorted(partition['replicas']) == [100, 101, 102], partition
 
