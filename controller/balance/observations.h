@@ -71,6 +71,8 @@ struct Observations {
     std::optional<absl::Duration> fenced_since;
     // When one of its new replicas has last grown.
     absl::Duration copied = -absl::InfiniteDuration();
+    // The last plan in which a copy to it had stalled.
+    absl::Duration stalled = -absl::InfiniteDuration();
     Excess space;
     Excess load;
     // It gets no moves, because one has failed.

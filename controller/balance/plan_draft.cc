@@ -77,7 +77,8 @@ std::optional<Obstacle> PlanDraft::CheckTarget(const Step& step) const {
   if (!to.reported) return Obstacle::kNoReport;
   if (to.full) return Obstacle::kNoSpace;
   if (layout().Has(step.partition, step.to)) return std::nullopt;
-  if (to.observed->failed.Lasts(model_.now(), model_.settings().Stall()))
+  if (to.observed->stalled == model_.now() ||
+      to.observed->failed.Lasts(model_.now(), model_.settings().Stall()))
     return Obstacle::kFailedMove;
   double limit = TargetShare();
   if (goal_ == v1::BALANCE_GOAL_REPLICAS) {
@@ -97,15 +98,16 @@ bool PlanDraft::KeepsLoadEven(const Step& step) const {
   const double load = model_.LoadOf(step);
   const double from = model_.brokers()[step.from].load - load;
   const double to = model_.brokers()[step.to].load + load;
-  // The goal "load" would undo a step that leaves its own, narrower margin.
-  const auto margin = [&](int broker) {
-    return (model_.brokers()[broker].observed->load.counts() ? 0.5 : 0.75) *
-           LoadTolerance(mean_load_);
+  const double tolerance = LoadTolerance(mean_load_);
+  const auto tolerates = [&](int broker, double distance) {
+    // The goal "load" would undo a step that leaves its own, narrower margin.
+    if (model_.brokers()[broker].observed->load.counts())
+      return distance <= 0.5 * tolerance;
+    return distance <= 0.75 * tolerance || to <= from;
   };
-  // Several such steps together must not outweigh one for load.
-  return load <= load_min_ / 10 || to <= from ||
-         (from >= mean_load_ - margin(step.from) &&
-          to <= mean_load_ + margin(step.to));
+  // Several small steps together must not outweigh one for load.
+  return load <= load_min_ / 10 || (tolerates(step.from, mean_load_ - from) &&
+                                    tolerates(step.to, to - mean_load_));
 }
 
 bool PlanDraft::Allows(const Step& step) {

@@ -57,6 +57,7 @@ void ReviseCopy(PlanDraft& draft, int partition, BrokerId id) {
   const bool repairs = state.placement.move_goal == v1::BALANCE_GOAL_REPLICAS;
   bool stalled = ObserveCopy(model, partition, id) ||
                  model.DownTime(target) >= model.settings().stable;
+  if (stalled) target.observed->stalled = model.now();
   // An eligible replica has all committed records.
   if (Contains(state.elr, id) && !Departs(target)) return;
   if (stalled && repairs &&

@@ -11,6 +11,7 @@
 
 #include "metadata/image/features.h"
 #include "metadata/image/snapshot_bytes.h"
+#include "tests/sim/balance_cluster.h"
 #include "tests/sim/balance_world.h"
 #include "tests/support/matchers.h"
 
@@ -364,6 +365,13 @@ TEST_F(BalanceTest, ASnapshotKeepsPinsGoalsAndLeavingBrokers) {
             (image::Placement{1, true, 0}));
   EXPECT_EQ(read.FindPartition(Key(1))->placement,
             (image::Placement{1, false, 3}));
+}
+
+// Load and count undid each other in the first four runs. In the last one, a
+// repair waited for a stalled target although another one was free.
+TEST(BalanceSimulationTest, MovesEndAndRepairsAvoidStalledTargets) {
+  for (const uint64_t seed : {99, 151, 284, 1870, 1433})
+    EXPECT_EQ(sim::BalanceCluster(seed).Run(20000).broken, "") << seed;
 }
 
 class UpgradedBalanceTest : public BalanceTest {
