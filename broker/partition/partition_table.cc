@@ -601,7 +601,17 @@ void PartitionTable::MoveUnknownLogsAside(const image::ClusterImage& image) {
     missing_.erase(key);
     const image::PartitionState* state = image.FindPartition(key);
     if (state != nullptr && HasReplica(*state, deps_.self)) continue;
-    const absl::StatusOr<std::string> path = deps_.directory->SetAside(key);
+    // A broker that returns after a repair must regain its disk space.
+    const bool replaced =
+        state != nullptr && state->HasLeader() &&
+        state->loss == image::RecordLoss() &&
+        std::ssize(state->isr) >= state->ReplicationFactor() &&
+        image::Balances(image);
+    const absl::StatusOr<std::string> path =
+        replaced
+            ? deps_.directory->Retire(
+                  key, "the replica was moved away while the broker was down")
+            : deps_.directory->SetAside(key);
     if (path.ok()) {
       LOG(WARNING) << "Partition directory " << key
                    << " belongs to no partition of this broker; it was set "

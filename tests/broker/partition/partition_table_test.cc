@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "broker/partition/settings_source.h"
+#include "metadata/image/features.h"
 #include "proto/types/error.h"
 #include "storage/env/metrics.h"
 #include "storage/log/identity.h"
@@ -267,6 +268,33 @@ TEST_F(PartitionTableTest, AMovedReplicaIsNotTakenForADeletedTopic) {
   EXPECT_EQ(table_->Find(Key(1)), nullptr);
   EXPECT_THAT(deleted->Serve(std::nullopt),
               HasErrorCode(ErrorCode::kUnknownTopic));
+}
+
+TEST_F(PartitionTableTest, OnlyAFullyReplacedLogMayBeDeletedAfterAReturn) {
+  Apply();
+  Close();
+  builder_.Broker(101).Broker(102).Add([](internal::v1::ClusterRecord& record) {
+    record.mutable_feature_level()->set_name(image::kMetadataFeature);
+    record.mutable_feature_level()->set_level(image::kBalanceLevel);
+  });
+  for (const int32_t index : {0, 1}) {
+    builder_.Add([&](internal::v1::ClusterRecord& record) {
+      auto& change = *record.mutable_partition_change();
+      change.set_topic_id(topic_.ToString());
+      change.set_partition(index);
+      change.set_leader(101);
+      change.set_has_isr(true);
+      change.add_isr(101);
+      change.set_has_replicas(true);
+      change.add_replicas(101);
+      if (index == 1) change.add_replicas(102);
+    });
+  }
+  Start();
+  Apply();
+  ASSERT_OK(directory_->LimitSetAside(0, {}));
+  EXPECT_FALSE(files_.Exists("d/set-aside/" + Key(0).ToString()));
+  EXPECT_TRUE(files_.Exists("d/set-aside/" + Key(1).ToString()));
 }
 
 TEST_F(PartitionTableTest, AStopIsCompleteIfAllLogsWereClosed) {
