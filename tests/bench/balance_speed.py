@@ -63,6 +63,9 @@ def main() -> None:
         if options.limit:
             run('barnabas config set cluster '
                 f'replica.catchup.max.bytes.per.second={options.limit}')
+        # The disk may still be slow after the idle topic was written.
+        for _ in range(3):
+            ask(PRODUCE + ' --duration 10s')
         ratios = [measure_round() for _ in range(options.rounds)]
     print(f'median ratio {statistics.median(ratios):.2f}')
 

@@ -29,7 +29,7 @@ CHANGES = {
     'mirror resume': 'm',
     'partition accept-loss': 'data', 'partition cancel': 't:0',
     'partition elect': '--all', 'partition move': 't:0 --replicas 100',
-    'partition reassign': '--over 100',
+    'partition reassign': '--over 100', 'partition unpin': 't',
     'partition transfer-leader': 't:0 --to 100', 'produce': 'new offsets.csv',
     'queue alter': 'q --add-topic dlq.other --deliveries 3',
     'queue create': 'new --topic t', 'queue delete': 'q',
