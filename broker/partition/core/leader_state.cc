@@ -65,7 +65,9 @@ void LeaderState::OnFollowerConnected(const Member& follower,
   const auto [found, added] = followers_.try_emplace(follower.broker);
   Follower& state = found->second;
   if (added) {
-    state.caught_up = IsInSync(follower.broker) ? begun_ : now;
+    // A new replica must catch up before the high watermark waits for it.
+    state.caught_up =
+        IsInSync(follower.broker) ? begun_ : now - 2 * kCaughtUpMax;
     state.progressed = now;
   }
   state.epoch = follower.epoch;

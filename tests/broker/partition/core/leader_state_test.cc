@@ -168,6 +168,15 @@ TEST_F(LeaderStateTest, AFollowerJoinsWhenItHasEverything) {
   EXPECT_EQ(HighWatermark(), 110);
 }
 
+TEST_F(LeaderStateTest, ANewReplicaDoesNotHoldTheHighWatermark) {
+  Lead({kLeader});
+  Connect(kSecond);
+  Report(kSecond, 0, 0);
+  EXPECT_EQ(Proposed(), Brokers());
+  Own(110, 110);
+  EXPECT_EQ(HighWatermark(), 110);
+}
+
 TEST_F(LeaderStateTest, AFollowerBelowTheStartOfTheEpochDoesNotJoin) {
   // The high watermark that this broker knew is lower than what earlier leaders
   // may have committed.
