@@ -282,6 +282,18 @@ TEST_F(BalanceTest, AFillingDiskIsRelievedToSeventyPercent) {
   EXPECT_EQ(copies(), 12);
 }
 
+TEST_F(BalanceTest, SeveralMovesTogetherDoNotFillADisk) {
+  world_.AddBroker("", 500 * kGigabyte);
+  Create("t", 4, 1, {30 * kGigabyte});
+  world_.Run();
+  AddBrokers(1);
+  world_.Decommission(100);
+  Settle();
+  EXPECT_EQ(copies(), 3);
+  EXPECT_THAT(world_.plan().findings.at(0).message(),
+              HasSubstr("too little space"));
+}
+
 TEST_F(BalanceTest, LoadMovesLeadersBeforeItCopies) {
   AddBrokers(3);
   Create("t", 18, 3);
