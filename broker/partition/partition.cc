@@ -429,7 +429,7 @@ void Partition::Open(absl::StatusOr<std::unique_ptr<log::PartitionLog>> log,
                      Offset high_watermark) {
   opening_ = false;
   Published next = *now_;
-  if (closing_ != nullptr) {
+  if (closing_) {
     // The partition was deleted while it was being opened.
     if (log.ok()) {
       next.log = *std::move(log);
@@ -723,7 +723,7 @@ void Partition::OnSynced(const absl::Status& result) {
   leader_.OnSynced(result);
   follower_.OnSynced(result);
   // Accepted batches are acknowledged before the log is closed.
-  if (closing_ != nullptr) {
+  if (closing_) {
     if (!syncer_.IsBusy()) CloseLog();
   } else if (now_->leadership.leading && !leader_.leading() && result.ok()) {
     ApplyLeadership();
@@ -773,7 +773,17 @@ void Partition::Yield(LeaderEpoch epoch, BrokerId successor) {
 
 void Partition::Close(const absl::Status& reason, LogSyncer::Done done,
                       env::WorkerPool* workers) {
-  closed_ = true;
+  absl::ReleasableMutexLock lock(&mutex_);
+  if (const std::optional<absl::Status> result = close_result_) {
+    lock.Release();
+    // `done` may use the disk.
+    return env::RunOnWorker(
+        deps_.loop, deps_.workers, absl::Milliseconds(5),
+        [done = std::move(done), result]() mutable { done(*result); });
+  }
+  closers_.push_back(std::move(done));
+  lock.Release();
+  if (std::exchange(closed_, true)) return;
   if (workers != nullptr) closing_workers_ = workers;
   Published next = *now_;
   next.closed = reason;
@@ -781,7 +791,7 @@ void Partition::Close(const absl::Status& reason, LogSyncer::Done done,
   Replace(std::move(next));
   leader_.DrainGathered();
   follower_.Stop();
-  closing_ = std::move(done);
+  closing_ = true;
   if (!syncer_.IsBusy() && !opening_) CloseLog();
 }
 
@@ -789,15 +799,18 @@ void Partition::CloseLog() {
   syncer_.Stop();
   leader_.Resign(now_->closed);
   readers_.Close();
-  auto work = [self = shared_from_this(), log = now_->log,
-               done = std::move(closing_)]() mutable {
+  auto work = [self = shared_from_this(), log = now_->log] {
     const absl::Status closed =
         log == nullptr ? absl::OkStatus() : log->Close();
     LOG_IF(WARNING, !closed.ok()) << "Closing the log of " << self->key_
                                   << " failed: " << closed.message();
-    done(closed);
+    absl::ReleasableMutexLock lock(&self->mutex_);
+    self->close_result_ = closed;
+    std::vector<LogSyncer::Done> closers = std::move(self->closers_);
+    lock.Release();
+    for (LogSyncer::Done& done : closers) done(closed);
   };
-  closing_ = nullptr;
+  closing_ = false;
   if (!closing_workers_->Run(std::move(work))) {
     LOG(WARNING) << "The log of " << key_
                  << " is left unclosed: the workers have stopped";

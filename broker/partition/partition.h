@@ -290,7 +290,7 @@ class Partition : public std::enable_shared_from_this<Partition>,
   // Refuses everything from now on with `reason`, closes the log when no flush
   // is running, and calls `done` with the result on any thread. After an error,
   // the disk may lack records. `workers` close the log; null means the usual
-  // ones.
+  // ones. Further callers get the result of the first.
   void Close(const absl::Status& reason, LogSyncer::Done done,
              env::WorkerPool* workers = nullptr);
 
@@ -390,6 +390,9 @@ class Partition : public std::enable_shared_from_this<Partition>,
 
   mutable absl::Mutex mutex_;
   std::shared_ptr<const Published> published_ ABSL_GUARDED_BY(mutex_);
+  // The callers of Close wait until there is a result.
+  std::vector<LogSyncer::Done> closers_ ABSL_GUARDED_BY(mutex_);
+  std::optional<absl::Status> close_result_ ABSL_GUARDED_BY(mutex_);
   // Twice the high watermark, plus 1 if the end is known. Readers need both as
   // one value.
   std::atomic<int64_t> visible_{1};
@@ -416,7 +419,8 @@ class Partition : public std::enable_shared_from_this<Partition>,
   // The log is being opened, and Open will be called.
   bool opening_ = true;
   bool closed_ = false;
-  LogSyncer::Done closing_;
+  // Close was called, and CloseLog is still to come.
+  bool closing_ = false;
   env::WorkerPool* closing_workers_ = deps_.workers;
 };
 

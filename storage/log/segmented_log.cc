@@ -625,18 +625,6 @@ std::optional<PartitionLog::LastProduced> SegmentedLog::FindProducer(
 }
 
 absl::Status SegmentedLog::Close() {
-  // The stop of the broker and the removal of the replica may both close it.
-  // The second must not wait, because the first may wait for a shared sync with
-  // it.
-  if (closing_.exchange(true))
-    return MakeError(ErrorCode::kStorageError,
-                     absl::StrCat(options_.directory, " is being closed"));
-  absl::Status closed = SealAndSync();
-  closing_ = false;
-  return closed;
-}
-
-absl::Status SegmentedLog::SealAndSync() {
   producer_budget_.SetProducers(0);
   // A failed log may be set aside, where no replay completes it. The caller
   // gets the first failure.

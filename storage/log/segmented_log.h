@@ -90,7 +90,6 @@ class SegmentedLog : public PartitionLog, private LogMaintenance {
   const RecoveryReport& recovery() const override { return report_; }
 
  private:
-  absl::Status SealAndSync();
   CompactionRange PreviewCompaction(Offset limit) const override;
   absl::StatusOr<std::unique_ptr<CompactionJob>> StartCompaction(
       const CompactionRequest& request) override;
@@ -179,9 +178,6 @@ class SegmentedLog : public PartitionLog, private LogMaintenance {
   // Held while compaction has renamed files of segments that are still
   // published. Taken after `cut_mutex_` and before the mutex of PublishedLog.
   mutable absl::Mutex swap_mutex_;
-
-  // Set while a thread closes the log.
-  std::atomic<bool> closing_{false};
 
   // State of the writer.
   LogConfig config_;

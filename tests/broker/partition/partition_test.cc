@@ -407,6 +407,23 @@ TEST_F(PartitionTest, ClosingAcknowledgesWhatWasAccepted) {
   EXPECT_THAT(AnswerTo(2), HasErrorCode(ErrorCode::kShuttingDown));
 }
 
+TEST_F(PartitionTest, AllCallersOfCloseGetTheResultOfTheFirst) {
+  Open();
+  Produce(1);
+  std::vector<absl::Status> results;
+  const auto close = [&] {
+    partition_->Close(
+        MakeError(ErrorCode::kShuttingDown, "stopping"),
+        [&](const absl::Status& closed) { results.push_back(closed); });
+  };
+  close();
+  close();
+  scheduler_.RunReady();
+  close();
+  scheduler_.RunReady();
+  EXPECT_EQ(results, std::vector<absl::Status>(3));
+}
+
 TEST_F(PartitionTest, NoSyncBeginsWhileTheLogIsBeingClosed) {
   PartitionSettings settings;
   settings.log.flush = FlushMode::kOs;

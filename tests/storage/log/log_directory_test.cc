@@ -2,7 +2,6 @@
 
 #include <gtest/gtest.h>
 
-#include <atomic>
 #include <cerrno>
 #include <memory>
 #include <optional>
@@ -254,25 +253,6 @@ TEST_F(LogDirectoryTest, LogsAreOpenedConcurrently) {
   }
   for (std::thread& thread : threads) thread.join();
   EXPECT_EQ(directory->Present().size(), 8);
-}
-
-TEST_F(LogDirectoryTest, OnlyOneOfTwoThreadsClosesALog) {
-  ASSERT_OK_AND_ASSIGN(const auto directory, Open());
-  for (int32_t i = 0; i < 100; ++i) {
-    ASSERT_OK_AND_ASSIGN(
-        const auto log,
-        directory->OpenLog(Partition(1, i), "t", SmallConfig()));
-    std::atomic<int> ready = 0;
-    const auto close = [&] {
-      for (++ready; ready < 2;) std::this_thread::yield();
-      return log->Close().ok();
-    };
-    bool first = false;
-    std::thread other([&] { first = close(); });
-    const bool second = close();
-    other.join();
-    ASSERT_NE(first, second);
-  }
 }
 
 // Fills the disk completely while there is a log with several segments.
