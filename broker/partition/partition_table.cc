@@ -47,18 +47,6 @@ absl::Status LogMissing(const Partition& partition,
                    " --unclean"));
 }
 
-internal::v1::LogReport::History HistoryOf(const PartitionTable::Deps& deps,
-                                           const HighWatermarkFile* file) {
-  using internal::v1::LogReport;
-  // Also in the same boot, because the directory may be a snapshot of a volume.
-  if (deps.directory->HasJournalDamage()) return LogReport::HISTORY_INCOMPLETE;
-  if (deps.directory->clean_stop_epoch().has_value())
-    return LogReport::HISTORY_CLEAN_STOP;
-  const bool same_boot = file != nullptr && !deps.boot_id.empty() &&
-                         file->boot_id() == deps.boot_id;
-  return same_boot ? LogReport::HISTORY_CRASH : LogReport::HISTORY_POWER_CUT;
-}
-
 // Tells the controller whether an unclean election has damage to give up.
 internal::v1::LogReport LeaderReport(const Partition& partition,
                                      LeaderEpoch epoch) {
@@ -120,14 +108,18 @@ PartitionTable::PartitionTable(Deps deps)
                            ? nullptr
                            : std::make_unique<HighWatermarkFile>(
                                  deps_.files, deps_.directory->path())),
-      history_(HistoryOf(deps_, high_watermarks_.get())),
+      last_stop_(deps_.self, deps_.directory, deps_.workers,
+                 high_watermarks_ != nullptr && !deps_.boot_id.empty() &&
+                     high_watermarks_->boot_id() == deps_.boot_id),
       saver_({.file = high_watermarks_.get(),
               .control = deps_.control,
               .workers = deps_.workers,
               .image = [this] { return image(); },
               .partitions = [this] { return All(); },
               .boot_id =
-                  [this] { return PowerCutCounts() ? "" : deps_.boot_id; }}),
+                  [this] {
+                    return last_stop_.PowerCutCounts() ? "" : deps_.boot_id;
+                  }}),
       retention_(
           {.control = deps_.control,
            .workers = deps_.workers,
@@ -166,11 +158,9 @@ PartitionTable::PartitionTable(Deps deps)
                .copy_again = [this](const UnusableLog& log) {
                  return CopyAgain(log);
                }}) {
-  if (journal_damaged_) deps_.metrics->corruptions()->Increment();
+  if (deps_.directory->HasJournalDamage())
+    deps_.metrics->corruptions()->Increment();
   if (high_watermarks_ != nullptr) earlier_marks_ = high_watermarks_->marks();
-  if (history_ == internal::v1::LogReport::HISTORY_POWER_CUT ||
-      history_ == internal::v1::LogReport::HISTORY_INCOMPLETE)
-    unelected_ = deps_.directory->Present();
 }
 
 image::ClusterImage PartitionTable::image() const {
@@ -203,7 +193,8 @@ std::vector<internal::v1::LogReport> PartitionTable::LogReports() const {
   for (const TopicPartition& key : keys) {
     const std::shared_ptr<Partition> partition = Find(key);
     if (partition == nullptr) continue;
-    std::optional<internal::v1::LogReport> report = partition->Report(history_);
+    std::optional<internal::v1::LogReport> report =
+        partition->Report(last_stop_.history());
     if (report.has_value()) reports.push_back(*std::move(report));
   }
   for (const TopicPartition& key : once_damaged) {
@@ -376,11 +367,6 @@ void PartitionTable::RoundEnded(const image::ClusterImage& image) {
   {
     absl::MutexLock lock(&mutex_);
     image_ = image;
-    std::erase_if(unelected_, [&](const TopicPartition& key) {
-      const image::PartitionState* state = image.FindPartition(key);
-      return state == nullptr || state->HasLeader() || state->synced ||
-             !HasReplica(*state, deps_.self);
-    });
   }
   std::vector<env::Task> ready;
   std::erase_if(waiting_, [&](std::pair<LogIndex, env::Task>& entry) {
@@ -393,7 +379,7 @@ void PartitionTable::RoundEnded(const image::ClusterImage& image) {
     OpenEmptied(key);
   }
   repair_.OnImage(image);
-  if (journal_damaged_) ClearJournalDamage(image);
+  last_stop_.OnImage(image);
   for (env::Task& done : ready) done();
   if (clock_changed_ && !next_.has_value()) next_ = image;
   if (next_.has_value() && !applying_) StartRound();
@@ -675,35 +661,12 @@ Leadership PartitionTable::LeadershipOf(const image::ClusterImage& image,
   return leadership;
 }
 
-bool PartitionTable::PowerCutCounts() const {
-  absl::ReaderMutexLock lock(&mutex_);
-  return !unelected_.empty();
-}
-
-void PartitionTable::ClearJournalDamage(const image::ClusterImage& image) {
-  for (const TopicPartition& key : image.PartitionsOn(deps_.self)) {
-    const image::PartitionState& state = *image.FindPartition(key);
-    // An election would trust an eligible replica.
-    if (!state.HasLeader() ||
-        std::count(state.elr.begin(), state.elr.end(), deps_.self) > 0) {
-      return;
-    }
-  }
-  // If the workers are busy, the next round tries again.
-  journal_damaged_ = !deps_.workers->Run([directory = deps_.directory] {
-    const absl::Status cleared = directory->ClearJournalDamage();
-    LOG_IF(WARNING, !cleared.ok())
-        << "The next start will assume a damaged journal again: "
-        << cleared.message();
-  });
-}
-
 void PartitionTable::Close(absl::AnyInvocable<void(bool complete)> done) {
   saver_.BeginClosing();
   const std::vector<std::shared_ptr<Partition>> partitions = All();
   const auto open = std::make_shared<std::atomic<size_t>>(partitions.size());
   env::Task ended = [this, open, done = std::move(done)]() mutable {
-    const bool cut = PowerCutCounts();
+    const bool cut = last_stop_.PowerCutCounts();
     LOG_IF(WARNING, cut) << "This stop does not count as clean, because a "
                             "partition has had no leader since a power cut";
     done(open->load() == 0 && !cut);

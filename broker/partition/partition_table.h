@@ -43,6 +43,7 @@
 #include "broker/partition/high_watermark_file.h"
 #include "broker/partition/high_watermark_saver.h"
 #include "broker/partition/journal_syncer.h"
+#include "broker/partition/last_stop.h"
 #include "broker/partition/log_opener.h"
 #include "broker/partition/partition.h"
 #include "broker/partition/partition_settings.h"
@@ -195,17 +196,12 @@ class PartitionTable {
   void OnUnusable(const UnusableLog& log);
   void SetOffline(const TopicPartition& key, const absl::Status& why);
   void MoveUnknownLogsAside(const image::ClusterImage& image);
-  // Whether the next start must report the last power cut again.
-  bool PowerCutCounts() const;
-  // Once no election needs to know of it.
-  void ClearJournalDamage(const image::ClusterImage& image);
 
   const Deps deps_;
   TransactionCalls* transactions_ = nullptr;
   // Null if there are no files.
   const std::unique_ptr<HighWatermarkFile> high_watermarks_;
-  // How the broker has stopped before this run.
-  const internal::v1::LogReport::History history_;
+  LastStop last_stop_;
   NodeContacts contacts_;
   SetAsideLimit set_aside_limit_{deps_.directory, deps_.workers};
   BulkWorkers bulk_{deps_.directory, deps_.workers};
@@ -222,15 +218,12 @@ class PartitionTable {
       ABSL_GUARDED_BY(mutex_);
   image::ClusterImage image_ ABSL_GUARDED_BY(mutex_);
   std::set<TopicPartition> leaderless_ ABSL_GUARDED_BY(mutex_);
-  // The logs that a power cut may have shortened, until they have a leader.
-  std::vector<TopicPartition> unelected_ ABSL_GUARDED_BY(mutex_);
   // The partitions in which damage has been found.
   std::set<TopicPartition> once_damaged_ ABSL_GUARDED_BY(mutex_);
 
   // Accessed on the control loop only.
   bool applying_ = false;
   bool unknown_logs_moved_ = false;
-  bool journal_damaged_ = deps_.directory->HasJournalDamage();
   // The next round updates the settings of all partitions.
   bool clock_changed_ = false;
   std::optional<image::ClusterImage> next_;
