@@ -155,8 +155,13 @@ void HeartbeatExchange::AddLoad(internal::v1::BrokerHeartbeat& heartbeat) {
   const absl::Duration now = deps_.clock->Monotonic();
   const config::BalanceSettings settings(config::ClusterConfigOf(image));
   if (load_sent_ && now - load_taken_ < settings.Period()) return;
-  heartbeat.set_load(TakeLoadReport(deps_.table->All(), disk, now - load_taken_)
-                         .SerializeAsString());
+  // Otherwise the planner would move further replicas for the same space.
+  DiskGuard::Facts freed = disk;
+  freed.free_bytes = std::min(
+      disk.total_bytes, disk.free_bytes + deps_.table->moved_logs().bytes());
+  heartbeat.set_load(
+      TakeLoadReport(deps_.table->All(), freed, now - load_taken_)
+          .SerializeAsString());
   load_taken_ = now;
   load_sent_ = true;
 }

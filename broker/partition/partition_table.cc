@@ -358,7 +358,7 @@ void PartitionTable::Update(const image::ClusterImage& image,
       missing_.erase(key);
       Remove(NotLedHere(LeadershipOf(image, *state), key.partition,
                         partition->topic()),
-             partition, round, state->loss.epoch);
+             partition, round, state);
       break;
   }
 }
@@ -388,11 +388,12 @@ void PartitionTable::RoundEnded(const image::ClusterImage& image) {
 void PartitionTable::Remove(const absl::Status& reason,
                             const std::shared_ptr<Partition>& partition,
                             const std::shared_ptr<Round>& round,
-                            LeaderEpoch loss_epoch) {
+                            const image::PartitionState* moved) {
   const TopicPartition key = partition->key();
   const auto log = partition->Log();
-  const bool keep = log.ok() && (*log)->facts().last_epoch != kNoLeaderEpoch &&
-                    (*log)->facts().last_epoch < loss_epoch;
+  const bool keep = moved != nullptr && log.ok() &&
+                    (*log)->facts().last_epoch != kNoLeaderEpoch &&
+                    (*log)->facts().last_epoch < moved->loss.epoch;
   {
     absl::MutexLock lock(&mutex_);
     partitions_.erase(key);
@@ -401,14 +402,15 @@ void PartitionTable::Remove(const absl::Status& reason,
   }
   LOG(INFO) << "Partition " << key << " (" << partition->topic()
             << ") is removed from this broker: " << reason.message();
-  env::Task remove = [this, key, round, keep] {
+  env::Task remove = [this, key, round, keep, gradually = moved != nullptr] {
     const absl::Status deleted =
         keep ? deps_.directory
                    ->Retire(key,
                             "the replica was moved away after an "
                             "election that may have lost records")
                    .status()
-             : deps_.directory->Delete(key);
+        : gradually ? moved_logs_.Delete(key)
+                    : deps_.directory->Delete(key);
     if (keep) set_aside_limit_.NoteGrowth();
     LOG_IF(ERROR, !deleted.ok())
         << "The directory of removed partition " << key

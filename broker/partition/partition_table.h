@@ -45,6 +45,7 @@
 #include "broker/partition/journal_syncer.h"
 #include "broker/partition/last_stop.h"
 #include "broker/partition/log_opener.h"
+#include "broker/partition/moved_logs.h"
 #include "broker/partition/partition.h"
 #include "broker/partition/partition_settings.h"
 #include "broker/partition/replica_repair.h"
@@ -142,6 +143,7 @@ class PartitionTable {
   // The logs that the controller needs for elections: those of partitions
   // without a leader, and lost ones.
   std::vector<internal::v1::LogReport> LogReports() const;
+  const MovedLogs& moved_logs() const { return moved_logs_; }
   NodeContacts& contacts() { return contacts_; }
   // ClockWatch::Differs has changed.
   void OnClockChanged();
@@ -172,12 +174,13 @@ class PartitionTable {
 
   void StartRound();
   void RoundEnded(const image::ClusterImage& image);
-  // Closes the partition with `reason` and deletes its directory. A log from
-  // before `loss_epoch` is set aside, because it may have the lost records.
+  // Closes the partition with `reason` and deletes its directory. `moved` is
+  // its state if it exists on other brokers. A log from before its last loss is
+  // set aside, because it may have the lost records.
   void Remove(const absl::Status& reason,
               const std::shared_ptr<Partition>& partition,
               const std::shared_ptr<Round>& round,
-              LeaderEpoch loss_epoch = LeaderEpoch(0));
+              const image::PartitionState* moved = nullptr);
   void Adopt(const TopicPartition& key, const std::string& topic,
              const Leadership& leadership, const PartitionSettings& settings,
              const std::shared_ptr<Round>& round);
@@ -204,6 +207,8 @@ class PartitionTable {
   LastStop last_stop_;
   NodeContacts contacts_;
   SetAsideLimit set_aside_limit_{deps_.directory, deps_.workers};
+  MovedLogs moved_logs_{
+      {deps_.directory, deps_.control, deps_.workers, deps_.disk}};
   BulkWorkers bulk_{deps_.directory, deps_.workers};
   HighWatermarkSaver saver_;
   RetentionTimer retention_;

@@ -1,5 +1,5 @@
-// Calls that spread the work of a disk over time. Both are thread-safe, and
-// neither changes what is durable.
+// Calls that spread the work of a disk over time. All are thread-safe, and
+// none changes what is durable.
 #ifndef BARNABAS_STORAGE_ENV_DISK_PACING_H_
 #define BARNABAS_STORAGE_ENV_DISK_PACING_H_
 
@@ -14,6 +14,10 @@ namespace barnabas::env {
 // Passes the changed pages of [begin, end) to the disk without waiting for it.
 // The next Sync reports a write that fails, whatever this function returns.
 absl::Status BeginWriteBack(const File& file, int64_t begin, int64_t end);
+
+// Whether the file is a symbolic link or has hard links, as some backups make
+// them. Its space must then not be freed by truncation. True in case of doubt.
+bool MayHaveOtherNames(const File& file);
 
 // Blocks a worker thread for `time`, if that is positive.
 void PauseWorker(absl::Duration time);

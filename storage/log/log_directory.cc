@@ -19,6 +19,7 @@
 #include "storage/log/checkpoint_file.h"
 #include "storage/log/durable_point.h"
 #include "storage/log/file_names.h"
+#include "storage/log/folder_removal.h"
 #include "storage/log/format.h"
 #include "storage/log/journal_replay.h"
 #include "storage/log/log_files.h"
@@ -39,9 +40,6 @@ constexpr std::string_view kDeletedName = "deleted";
 constexpr char kCreatingSuffix[] = ".creating.tmp";
 constexpr char kPartitionKey[] = "partition: ";
 constexpr char kBrokerEpochKey[] = "broker_epoch";
-// Levels of directories in a deleted partition. There are none, but limit the
-// recursion.
-constexpr int kDepthMax = 8;
 constexpr size_t kNamesTriedMax = 2 * kSetAsideEntriesMax;
 
 bool IsOurs(std::string_view name) {
@@ -52,25 +50,6 @@ bool IsOurs(std::string_view name) {
          name == kJournalSaltFileName || name == kDamagedJournalFileName ||
          name.starts_with(kIssuerKeysPrefix) ||
          name.ends_with(kTemporarySuffix);
-}
-
-absl::Status RemoveTree(env::FileSystem* files, const std::string& path,
-                        int depth) {
-  if (depth == 0) {
-    return MakeError(ErrorCode::kStorageError,
-                     absl::StrCat(path, " is nested too deeply to remove"),
-                     "remove it by hand");
-  }
-  ASSIGN_OR_RETURN(const std::vector<std::string> names, files->List(path));
-  for (const std::string& name : names) {
-    const std::string inner = JoinPath(path, name);
-    if (files->IsDirectory(inner)) {
-      RETURN_IF_ERROR(RemoveTree(files, inner, depth - 1));
-    } else {
-      RETURN_IF_ERROR(RemoveIfPresent(files, inner));
-    }
-  }
-  return files->RemoveDirectory(path);
 }
 
 // Returns the epoch in the clean-stop marker, or nullopt if it is missing or
@@ -151,7 +130,15 @@ class DiskLogDirectory final : public LogDirectory {
     return log::LimitSetAside(options_.files, PathOf(kSetAsideName), bytes_max,
                               needed);
   }
-  absl::Status Delete(const TopicPartition& partition) override;
+  absl::Status Delete(const TopicPartition& partition) override {
+    ASSIGN_OR_RETURN(const std::string moved, MoveToDeleted(partition));
+    return RemoveTree(options_.files, moved);
+  }
+  absl::Status DeleteGradually(const TopicPartition& partition) override {
+    ASSIGN_OR_RETURN(const std::string moved, MoveToDeleted(partition));
+    return removal_.Add(moved);
+  }
+  GradualRemoval& removal() override { return removal_; }
   absl::StatusOr<env::FileSystem::Space> Space() const override {
     return options_.files->SpaceOf(options_.path);
   }
@@ -169,6 +156,7 @@ class DiskLogDirectory final : public LogDirectory {
   // Moves the partition's directory to `folder`, durably. Returns the new path.
   absl::StatusOr<std::string> MoveInto(std::string_view folder,
                                        const TopicPartition& partition);
+  absl::StatusOr<std::string> MoveToDeleted(const TopicPartition& partition);
   // Creates the folder with a durable, empty log under another name, and then
   // renames it. This waits for two shared syncs, and recovery of an empty
   // folder for eight.
@@ -190,6 +178,7 @@ class DiskLogDirectory final : public LogDirectory {
 
   SharedSyncs log_files_;
   SpareSpace spare_;
+  GradualRemoval removal_{options_.files};
   const std::shared_ptr<ProducerUse> producer_use_ =
       std::make_shared<ProducerUse>();
   JournalReplay replay_;
@@ -220,13 +209,13 @@ absl::Status DiskLogDirectory::Start() {
   RETURN_IF_ERROR(files->SyncDirectory(options_.path));
   const std::string deleted = PathOf(kDeletedName);
   if (files->IsDirectory(deleted)) {
-    RETURN_IF_ERROR(RemoveTree(files, deleted, kDepthMax));
+    RETURN_IF_ERROR(RemoveTree(files, deleted));
   }
   ASSIGN_OR_RETURN(const std::vector<std::string> names,
                    files->List(options_.path));
   for (const std::string& name : names) {
     if (name.ends_with(kCreatingSuffix) && files->IsDirectory(PathOf(name))) {
-      RETURN_IF_ERROR(RemoveTree(files, PathOf(name), kDepthMax));
+      RETURN_IF_ERROR(RemoveTree(files, PathOf(name)));
     }
     const std::optional<TopicPartition> partition = TopicPartition::Parse(name);
     if (partition.has_value() && !clean_stop_epoch_.has_value()) {
@@ -475,7 +464,7 @@ absl::StatusOr<std::string> DiskLogDirectory::KeepBatches(
   if (status.ok()) status = files->SyncDirectory(PathOf(kSetAsideName));
   if (status.ok()) return path;
   // The caller keeps the batches and gets the first error.
-  RemoveTree(files, path, kDepthMax).IgnoreError();
+  RemoveTree(files, path).IgnoreError();
   return status;
 }
 
@@ -508,13 +497,14 @@ absl::StatusOr<std::string> DiskLogDirectory::SetAside(
   return MoveInto(kSetAsideName, partition);
 }
 
-absl::Status DiskLogDirectory::Delete(const TopicPartition& partition) {
+absl::StatusOr<std::string> DiskLogDirectory::MoveToDeleted(
+    const TopicPartition& partition) {
   std::string moved;
   RETURN_IF_ERROR(spare_.Run([&] {
     ASSIGN_OR_RETURN(moved, MoveInto(kDeletedName, partition));
     return absl::OkStatus();
   }));
-  return RemoveTree(options_.files, moved, kDepthMax);
+  return moved;
 }
 
 absl::Status DiskLogDirectory::SyncUnrecoveredLogs() {

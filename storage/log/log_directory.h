@@ -41,6 +41,7 @@
 
 namespace barnabas::log {
 
+class GradualRemoval;
 class SharedSyncs;
 
 class LogDirectory {
@@ -123,6 +124,9 @@ class LogDirectory {
   // be closed. The directory is renamed first, so a crash leaves all or
   // nothing.
   virtual absl::Status Delete(const TopicPartition& partition) = 0;
+  // The same, but the steps of removal() free the space.
+  virtual absl::Status DeleteGradually(const TopicPartition& partition) = 0;
+  virtual GradualRemoval& removal() = 0;
 
   virtual absl::StatusOr<env::FileSystem::Space> Space() const = 0;
   // Creates the spare space (spare_space.h) if the disk has `free_bytes` free.

@@ -1,0 +1,49 @@
+// Tests of brokers while a replica moves, in simulated time.
+#include <gtest/gtest.h>
+
+#include <string>
+
+#include "tests/broker/replication/copying_cluster.h"
+#include "tests/support/matchers.h"
+
+namespace barnabas::broker {
+namespace {
+
+class MoveTest : public testing::Test {
+ protected:
+  void Fill(int mebibytes) {
+    for (int i = 0; i < 4 * mebibytes; ++i) {
+      cluster_.ProduceKeyed(1, ++ticket_, "k", std::string(256 * kKiB, 'x'));
+      cluster_.RunFor(absl::Milliseconds(50));
+    }
+  }
+  void RemoveThird() {
+    cluster_.Elect(1, {1, 2});
+    cluster_.Reassign({1, 2});
+    cluster_.RunFor(absl::Milliseconds(100));
+  }
+  int64_t Unfreed() { return cluster_.TableOf(3).moved_logs().bytes(); }
+
+  CopyingCluster cluster_{1};
+  uint64_t ticket_ = 0;
+};
+
+TEST_F(MoveTest, MetadataDoesNotWaitUntilTheOldLogIsFreed) {
+  Fill(9);
+  RemoveThird();
+  EXPECT_EQ(cluster_.TableOf(3).image().version(), cluster_.image().version());
+  EXPECT_GT(Unfreed(), 9 * kMiB);
+  cluster_.RunFor(absl::Seconds(1));
+  EXPECT_EQ(Unfreed(), 0);
+  EXPECT_TRUE(cluster_.FilesOf(3)->List("d/deleted")->empty());
+}
+
+TEST_F(MoveTest, AFullDiskIsFreedWithoutPauses) {
+  Fill(9);
+  cluster_.SetDiskFull(3, true);
+  RemoveThird();
+  EXPECT_TRUE(cluster_.FilesOf(3)->List("d/deleted")->empty());
+}
+
+}  // namespace
+}  // namespace barnabas::broker
