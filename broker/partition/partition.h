@@ -81,6 +81,8 @@ struct Leadership {
   replica::RecordedCauses causes;
   // An unclean election has begun this epoch.
   bool unclean = false;
+  // A move replaces replicas, and all former ones are in sync.
+  bool moves_intact = false;
 };
 
 // Returns NOT_LEADER with the leader or, if there is none, LEADER_NOT_AVAILABLE
@@ -211,6 +213,8 @@ class Partition : public std::enable_shared_from_this<Partition>,
   // Whether the metadata that this broker has applied contains `broker` in the
   // in-sync replicas of a partition that it leads.
   bool IsInSync(BrokerId broker) const;
+  // See Leadership::moves_intact.
+  bool MovesIntact() const { return Snapshot()->leadership.moves_intact; }
   // The high watermark, whoever leads.
   Offset high_watermark() const {
     return Offset(visible_.load(std::memory_order_acquire) >> 1);

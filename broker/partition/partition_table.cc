@@ -639,6 +639,13 @@ Leadership PartitionTable::LeadershipOf(const image::ClusterImage& image,
   leadership.unclean =
       state.loss.epoch == state.leader_epoch &&
       state.loss.cause == internal::v1::RecordLoss::CAUSE_UNCLEAN_ELECTION;
+  leadership.moves_intact =
+      state.IsMoving() && state.adding.size() <= state.removing.size() &&
+      std::all_of(
+          state.replicas.begin(), state.replicas.end(), [&](BrokerId id) {
+            return HoldsRecords(state, id) ||
+                   std::count(state.adding.begin(), state.adding.end(), id) > 0;
+          });
   leadership.in_sync_here = HoldsRecords(state, deps_.self);
   leadership.causes = {.available = image::ComparesLogs(image),
                        .trimmed = state.log_start,

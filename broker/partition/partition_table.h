@@ -138,6 +138,7 @@ class PartitionTable {
   std::vector<ReplicaRepair::Trouble> Troubles() const {
     return repair_.Troubles();
   }
+  const ReplicationMetrics& metrics() const { return *deps_.metrics; }
   LossReports& losses() const { return deps_.metrics->losses(); }
   AbortedOrphans& orphans() const { return deps_.metrics->orphans(); }
   // The logs that the controller needs for elections: those of partitions

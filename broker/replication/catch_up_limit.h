@@ -11,6 +11,7 @@
 #include <cstdint>
 
 #include "absl/time/time.h"
+#include "broker/replication/move_pace.h"
 
 namespace barnabas::broker {
 
@@ -30,6 +31,9 @@ class CatchUpLimit {
     bytes_ = bytes;
   }
 
+  // The senders take the rate from it.
+  MovePace& pace() { return pace_; }
+
  private:
   // When the last frame has been paid for.
   absl::Duration End(int64_t bytes_per_second) const {
@@ -38,6 +42,7 @@ class CatchUpLimit {
                                   static_cast<double>(bytes_per_second));
   }
 
+  MovePace pace_;
   absl::Duration begin_;
   // Size of the last frame.
   int64_t bytes_ = 0;

@@ -162,6 +162,7 @@ absl::Status LeaderFeed::OnTick() {
                      "the follower was silent for too long",
                      "open a new stream");
   }
+  if (deps_.limit != nullptr) InformPace(now);
   if (CountControlFrames() > 0) return absl::OkStatus();
   FollowResponse response;
   response.mutable_heartbeat()->set_time_ms(deps_.loop->clock().WallMs());
@@ -411,6 +412,7 @@ bool LeaderFeed::IsAwaited(const Session& session) const {
 void LeaderFeed::Queue(uint32_t id, Session& session) {
   if (!session.copying || std::exchange(session.queued, true)) return;
   if (IsAwaited(session)) {
+    session.size_bytes.reset();
     turns_.push_back(id);
     return;
   }
@@ -441,11 +443,39 @@ std::optional<uint32_t> LeaderFeed::NextTurn() {
   return id;
 }
 
+void LeaderFeed::InformPace(absl::Duration now) {
+  MovePace& pace = deps_.limit->pace();
+  for (const uint32_t id : catching_up_) {
+    const auto found = sessions_.find(id);
+    if (found == sessions_.end()) continue;
+    Session& session = found->second;
+    const auto led = session.partition->Serve(session.epoch);
+    if (!led.ok()) continue;
+    const int64_t size = led->size_bytes;
+    const int64_t before =
+        std::exchange(session.size_bytes, size).value_or(size);
+    pace.NoteCopy(!session.partition->MovesIntact(),
+                  std::max<int64_t>(0, size - before), now);
+  }
+  if (!pace.IsDue(now)) return;
+  const ReplicationMetrics& metrics = deps_.table->metrics();
+  env::HistogramSnapshot all = metrics.ProduceLatency(v1::ACKS_ALL)->Snapshot();
+  all.Merge(metrics.ProduceLatency(v1::ACKS_LEADER)->Snapshot());
+  pace.EndInterval(
+      {static_cast<int64_t>(all.count()), absl::Nanoseconds(all.sum())}, now);
+}
+
+int64_t LeaderFeed::CatchUpRate(const Partition& partition) const {
+  const absl::Duration now = deps_.loop->clock().Monotonic();
+  MovePace& pace = deps_.limit->pace();
+  pace.NoteCopy(!partition.MovesIntact(), /*grown_bytes=*/0, now);
+  return pace.RateWithin(partition.settings().catch_up_bytes_per_second, now);
+}
+
 bool LeaderFeed::MayCatchUp(const Partition& partition) {
   if (deps_.limit == nullptr) return true;
-  const absl::Duration delay =
-      deps_.limit->DelayFrom(deps_.loop->clock().Monotonic(),
-                             partition.settings().catch_up_bytes_per_second);
+  const absl::Duration delay = deps_.limit->DelayFrom(
+      deps_.loop->clock().Monotonic(), CatchUpRate(partition));
   if (delay <= absl::ZeroDuration()) return true;
   if (std::exchange(limit_armed_, true)) return false;
   // Whole microseconds, because clocks have no fractions of a nanosecond. The
@@ -564,8 +594,7 @@ absl::StatusOr<bool> LeaderFeed::ReadTurn(uint32_t id, Session& session) {
   }
   if (turn.bytes == 0) return false;
   if (deps_.limit != nullptr && !IsAwaited(session)) {
-    deps_.limit->Spend(turn.bytes,
-                       session.partition->settings().catch_up_bytes_per_second,
+    deps_.limit->Spend(turn.bytes, CatchUpRate(*session.partition),
                        deps_.loop->clock().Monotonic());
   }
   session.high_watermark = now.high_watermark;

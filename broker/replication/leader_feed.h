@@ -122,6 +122,8 @@ class LeaderFeed final : public FollowerStream,
     bool catching_up = false;
     // The last turn has sent all that the log had.
     bool at_end = false;
+    // The size of the log at the last tick, while the replica catches up.
+    std::optional<int64_t> size_bytes = std::nullopt;
     Offset next;
     log::ReadCursor cursor;
     // That of the log when the logs were compared.
@@ -162,12 +164,15 @@ class LeaderFeed final : public FollowerStream,
   void Queue(uint32_t id, Session& session);
   // Returns the session whose turn it is, or nullopt if none may send now.
   std::optional<uint32_t> NextTurn();
-  // Whether the limit permits a frame for a replica that is not in sync. If
-  // not, Pump is called later.
   // Whether the high watermark may wait for the replica, as it does for one
   // that is about to join the in-sync replicas.
   bool IsAwaited(const Session& session) const;
+  // Whether the limit permits a frame for a replica that is not in sync. If
+  // not, Pump is called later.
   bool MayCatchUp(const Partition& partition);
+  int64_t CatchUpRate(const Partition& partition) const;
+  // Tells MovePace about the replicas that catch up, and about producers.
+  void InformPace(absl::Duration now);
   // Reads batches for queued sessions while there is credit and space.
   void Pump();
   void TakeTurns();

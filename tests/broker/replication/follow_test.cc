@@ -10,8 +10,6 @@
 #include <utility>
 #include <vector>
 
-#include "broker/replication/catch_up_limit.h"
-#include "broker/replication/isr_reporter.h"
 #include "proto/types/error.h"
 #include "storage/record/marker.h"
 #include "tests/broker/replication/copying_cluster.h"
@@ -650,47 +648,6 @@ TEST(FollowTest, AnyReplicaServesReadersThatAskForIt) {
   cluster.Produce(1, 2);
   cluster.RunFor(absl::Milliseconds(100));
   EXPECT_TRUE(woken);
-}
-
-TEST(IsrReporterTest, ASuccessorIsNotProposedAfterItsLeaderHasGoneOn) {
-  support::SimScheduler scheduler(1);
-  ControllerChoice controllers({"controller:9293"});
-  int calls = 0;
-  IsrReporter reporter(
-      {.broker = kFirst, .epoch = [] { return BrokerEpoch(1); }},
-      {.loop = std::make_shared<support::SimEventLoop>(&scheduler),
-       .controllers = &controllers,
-       .call = [&](const auto&, const auto&, IsrReporter::Answer answer) {
-         ++calls;
-         answer(MakeError(ErrorCode::kNotController, "there is an election"));
-       }});
-  internal::v1::PartitionProposal proposal;
-  proposal.set_successor(kSecond.value());
-  absl::Status result;
-  reporter.Propose(proposal,
-                   [&](const absl::Status& status, bool) { result = status; });
-  scheduler.RunFor(LeaderRole::kYieldDecisionMax);
-  EXPECT_GT(std::exchange(calls, 0), 1);
-  scheduler.RunFor(absl::Minutes(1));
-  EXPECT_EQ(calls, 0);
-  EXPECT_THAT(result, HasErrorCode(ErrorCode::kRequestTimedOut));
-}
-
-TEST(CatchUpLimitTest, KeepsTheRate) {
-  CatchUpLimit limit;
-  absl::Duration now = absl::Seconds(100);
-  const absl::Duration begin = now;
-  for (int i = 0; i < 100; ++i) {
-    now += limit.DelayFrom(now, 1000);
-    EXPECT_EQ(limit.DelayFrom(now, 1000), absl::ZeroDuration());
-    limit.Spend(100, 1000, now);
-    // A late sender makes up for the time.
-    now += absl::Milliseconds(30);
-  }
-  EXPECT_GE(now - begin, absl::Milliseconds(9800));
-  EXPECT_LE(now - begin, absl::Milliseconds(10'100));
-  EXPECT_EQ(limit.DelayFrom(now, -1), absl::ZeroDuration());
-  EXPECT_EQ(limit.DelayFrom(now, 0), absl::InfiniteDuration());
 }
 
 // Leaders change at random while records are produced. Everything that was

@@ -22,11 +22,40 @@ class MoveTest : public testing::Test {
     cluster_.Reassign({1, 2});
     cluster_.RunFor(absl::Milliseconds(100));
   }
+  // Returns what broker 3 has copied of 9 MiB soon after it began to replace
+  // broker 2.
+  int64_t CopiedSoon(bool second_is_down) {
+    RemoveThird();
+    Fill(9);
+    if (second_is_down) {
+      cluster_.Kill(2);
+      cluster_.Elect(1, {1});
+    }
+    cluster_.Change([](internal::v1::PartitionChangeRecord& change) {
+      change.set_has_replicas(true);
+      for (const int32_t id : {1, 3, 2}) change.add_replicas(id);
+      change.set_has_reassignment(true);
+      change.add_adding(3);
+      change.add_removing(2);
+    });
+    cluster_.RunFor(absl::Milliseconds(300));
+    return cluster_.FactsOf(3).size_bytes;
+  }
   int64_t Unfreed() { return cluster_.TableOf(3).moved_logs().bytes(); }
 
   CopyingCluster cluster_{1};
   uint64_t ticket_ = 0;
 };
+
+TEST_F(MoveTest, AMoveBeginsSlowlyBesideProducers) {
+  EXPECT_LT(CopiedSoon(/*second_is_down=*/false), 5 * kMiB);
+  cluster_.RunFor(absl::Seconds(1));
+  EXPECT_EQ(cluster_.FactsOf(3).log_end, cluster_.FactsOf(1).log_end);
+}
+
+TEST_F(MoveTest, ARepairGetsTheWholeLimit) {
+  EXPECT_GT(CopiedSoon(/*second_is_down=*/true), 9 * kMiB);
+}
 
 TEST_F(MoveTest, MetadataDoesNotWaitUntilTheOldLogIsFreed) {
   Fill(9);
