@@ -6,7 +6,6 @@
 #include "proto/types/error.h"
 #include "proto/types/status_macros.h"
 #include "storage/env/disk_pacing.h"
-#include "storage/log/checkpoint_file.h"
 #include "storage/log/file_names.h"
 #include "storage/log/log_files.h"
 
