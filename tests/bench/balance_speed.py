@@ -3,24 +3,34 @@
     balance_speed.py BARNABAS BROKER CONTROLLER [--rounds N] [--limit BYTES]
 
 In each round a fourth broker gets its share of an idle topic and of the topic
-that is being written. Both topics have the default settings.
+that is being written. Both topics have the default settings. The moves last
+until the space of the old replicas is free.
 """
 
 import argparse
 import json
+import pathlib
 import signal
 import statistics
 import subprocess
 import time
 
 from harness import commands, dev_cluster
-from harness.commands import ask, run
+from harness.commands import ask, run, wait_for
 
 PRODUCE = 'bench produce live --rate 2000 --size 1000 --callbacks'
 
 
 def p99_of(result: dict) -> float:
     return float(result['latency']['p99Ms'])
+
+
+def await_freed_space() -> None:
+    folders = [pathlib.Path(broker['dirs'][0]['path'])
+               for broker in ask('broker log-dirs')['brokers']]
+    assert len(folders) == 4 and all(each.is_dir() for each in folders)
+    wait_for('the removal of the old replicas',
+             lambda: not any(any(each.glob('deleted/*')) for each in folders))
 
 
 def measure_round() -> float:
@@ -36,6 +46,7 @@ def measure_round() -> float:
             stdout=subprocess.PIPE) as load:
         try:
             run('barnabas cluster balance --wait')
+            await_freed_space()
         finally:
             load.send_signal(signal.SIGINT)
         seconds = time.monotonic() - begin
@@ -44,6 +55,7 @@ def measure_round() -> float:
     print(f'{copied >> 20} MiB in {seconds:.0f} s; p99 {at_rest:.1f} ms at '
           f'rest, {moving:.1f} ms during moves', flush=True)
     run('barnabas broker decommission 103 --move --yes')
+    await_freed_space()
     return moving / at_rest
 
 
