@@ -256,7 +256,7 @@ void Partition::ReportDamage(const UnusableLog& log,
                              bool blocks_follower) const {
   absl::MutexLock lock(&damage_mutex_);
   damaged_ = true;
-  if (deps_.on_unusable == nullptr || Snapshot()->ended) return;
+  if (deps_.on_unusable == nullptr) return;
   deps_.on_unusable(log);
   deps_.loop->PostAlways(
       [weak = weak_from_this(), why = log.why, blocks_follower] {
@@ -333,8 +333,6 @@ absl::StatusOr<Outcome> Partition::ReadCommitted(Offset from, ReadFrom source,
   if (outcome.ok()) {
     counters_.AddFetched(outcome->size());
   } else if (CodeOf(outcome.status()) == ErrorCode::kCorruptRecord) {
-    // The files of a removed replica are shortened, also during a slow read.
-    RETURN_IF_ERROR(Log().status());
     deps_.metrics->corruptions()->Increment();
     ReportUnusable(outcome.status(), /*damaged=*/true);
   }
@@ -376,7 +374,6 @@ absl::StatusOr<log::ReadOutcome> Partition::ReadToEnd(
   if (from < damage && outcome.ok() && outcome->bytes.empty())
     outcome = now->log->Read(from, end, bytes_max, cursor, allocate);
   if (CodeOf(outcome.status()) == ErrorCode::kCorruptRecord) {
-    RETURN_IF_ERROR(Log().status());
     deps_.metrics->corruptions()->Increment();
     ReportBlockedFollower(outcome.status(), from);
   }

@@ -4,6 +4,7 @@
 #include <sys/stat.h>
 
 #include <cerrno>
+#include <csignal>
 
 #include "absl/time/clock.h"
 
@@ -19,14 +20,21 @@ absl::Status BeginWriteBack(const File& file, int64_t begin, int64_t end) {
   });
 }
 
-bool MayHaveOtherNames(const File& file) {
-  // A file without a descriptor is in memory, and has no links.
-  if (absl::IsUnimplemented(
-          file.WithDescriptor([](int) { return absl::OkStatus(); })))
-    return false;
-  struct stat facts = {};
-  return lstat(file.path().c_str(), &facts) != 0 || !S_ISREG(facts.st_mode) ||
-         facts.st_nlink != 1;
+bool MayHaveOtherUsers(const File& file) {
+  const absl::Status alone = file.WithDescriptor([&](int descriptor) {
+    struct stat facts = {};
+    // Only the sole opener gets a write lease. An open during the lease sends a
+    // signal: SIGIO would end the process, and SIGURG is ignored.
+    return lstat(file.path().c_str(), &facts) == 0 && S_ISREG(facts.st_mode) &&
+                   facts.st_nlink == 1 &&
+                   fcntl(descriptor, F_SETSIG, SIGURG) == 0 &&
+                   fcntl(descriptor, F_SETLEASE, F_WRLCK) == 0 &&
+                   fcntl(descriptor, F_SETLEASE, F_UNLCK) == 0
+               ? absl::OkStatus()
+               : absl::UnavailableError("it may be shared");
+  });
+  // A file without a descriptor is in memory.
+  return !alone.ok() && !absl::IsUnimplemented(alone);
 }
 
 void PauseWorker(absl::Duration time) { absl::SleepFor(time); }

@@ -15,9 +15,9 @@ namespace barnabas::env {
 // The next Sync reports a write that fails, whatever this function returns.
 absl::Status BeginWriteBack(const File& file, int64_t begin, int64_t end);
 
-// Whether the file is a symbolic link or has hard links, as some backups make
-// them. Its space must then not be freed by truncation. True in case of doubt.
-bool MayHaveOtherNames(const File& file);
+// Whether the file is open elsewhere, is a symbolic link or has hard links. A
+// truncation would then damage a backup or a read. True in case of doubt.
+bool MayHaveOtherUsers(const File& file);
 
 // Blocks a worker thread for `time`, if that is positive.
 void PauseWorker(absl::Duration time);

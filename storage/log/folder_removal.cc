@@ -64,7 +64,7 @@ absl::Status GradualRemoval::Shorten(const SizedFile& file) const {
   if (file.size == 0) return RemoveIfPresent(files_, file.path);
   ASSIGN_OR_RETURN(const auto open,
                    files_->Open(file.path, env::OpenMode::kReadWrite));
-  return env::MayHaveOtherNames(*open) ? absl::OkStatus()
+  return env::MayHaveOtherUsers(*open) ? absl::OkStatus()
                                        : open->Truncate(file.size);
 }
 

@@ -63,6 +63,14 @@ TEST_F(GradualRemovalTest, LinkedCopiesStayWhole) {
   EXPECT_EQ(std::filesystem::file_size(soft), 2 * kStep);
 }
 
+TEST_F(GradualRemovalTest, AnOpenFileStaysWholeForItsReader) {
+  std::ifstream reader(Make(folder_ + "/a", 2 * kStep));
+  ASSERT_OK(removal_.Add(folder_));
+  for (int step = 0; step < 2; ++step) ASSERT_OK(removal_.Step());
+  EXPECT_FALSE(files_.Exists(folder_));
+  EXPECT_EQ(reader.seekg(0, std::ios::end).tellg(), 2 * kStep);
+}
+
 TEST_F(GradualRemovalTest, AFileThatHasVanishedDoesNotKeepTheOthers) {
   Make(folder_ + "/a", 3 * kStep);
   const std::string path = Make(folder_ + "/b", 3 * kStep);
