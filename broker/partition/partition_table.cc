@@ -401,7 +401,8 @@ void PartitionTable::Remove(const absl::Status& reason,
     offline_.erase(key);
   }
   LOG(INFO) << "Partition " << key << " (" << partition->topic()
-            << ") is removed from this broker: " << reason.message();
+            << ") is removed from this broker: "
+            << (moved != nullptr ? "its replica has moved" : reason.message());
   env::Task remove = [this, key, round, keep, gradually = moved != nullptr] {
     const absl::Status deleted =
         keep ? deps_.directory
@@ -595,6 +596,8 @@ void PartitionTable::MoveUnknownLogsAside(const image::ClusterImage& image) {
         state->loss == image::RecordLoss() &&
         std::ssize(state->isr) >= state->ReplicationFactor() &&
         image::Balances(image);
+    // If the replica returns, its empty log is no sign of a loss.
+    if (replaced) earlier_marks_.erase(key);
     const absl::StatusOr<std::string> path =
         replaced
             ? deps_.directory->Retire(

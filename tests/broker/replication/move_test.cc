@@ -74,5 +74,21 @@ TEST_F(MoveTest, AFullDiskIsFreedWithoutPauses) {
   EXPECT_TRUE(cluster_.FilesOf(3)->List("d/deleted")->empty());
 }
 
+TEST(ReturningReplicaTest, ItsEmptyLogDoesNotCountAsShortened) {
+  CopyingCluster cluster(1, 3, {}, image::kBalanceLevel);
+  cluster.Produce(1, 1);
+  cluster.RunFor(absl::Seconds(11));
+  ASSERT_EQ(cluster.PartitionOn(3)->CommittedMark().end, Offset(5));
+  cluster.Kill(3);
+  cluster.Elect(1, {1, 2});
+  cluster.Reassign({1, 2});
+  cluster.Start(3);
+  cluster.RunFor(absl::Seconds(1));
+  cluster.Isolate(3, true);
+  cluster.Reassign({1, 2, 3});
+  cluster.RunFor(absl::Seconds(1));
+  EXPECT_EQ(cluster.PartitionOn(3)->CommittedMark().end, Offset(0));
+}
+
 }  // namespace
 }  // namespace barnabas::broker
