@@ -1,6 +1,7 @@
 """Tests damaged logs with a controller and three brokers."""
 
 import base64
+import fcntl
 import json
 import pathlib
 import shutil
@@ -165,6 +166,22 @@ class DamageTest(unittest.TestCase):
         done = run(f'barnabas storage verify {copy}', check=False)
         self.assertNotEqual(0, done.returncode)
         self.assertIn('journal is missing', done.stderr)
+
+    def test_verify_omits_a_replica_that_is_removed_meanwhile(self):
+        self.fill([100])
+        copy = pathlib.Path.home() / 'leaving' / self.folder
+        shutil.copytree(self.segment_of(100).parent, copy)
+        # A lease stops the command when it opens the first segment.
+        with (copy / f'{0:020}.log').open('r+b') as file:
+            fcntl.fcntl(file, fcntl.F_SETSIG, signal.SIGURG)
+            fcntl.fcntl(file, fcntl.F_SETLEASE, fcntl.F_WRLCK)
+            verify = self.start(f'barnabas storage verify {copy.parent}')
+            wait_for('the command opens the segment', lambda: fcntl.fcntl(
+                file, fcntl.F_GETLEASE) != fcntl.F_WRLCK)
+            shutil.rmtree(copy)
+        output, errors = verify.communicate()
+        self.assertEqual(0, verify.returncode, errors)
+        self.assertNotIn(self.folder, output)
 
     def test_a_group_gets_every_record_under_load(self):
         self.create()

@@ -202,8 +202,11 @@ absl::Status RunVerify(Session& session, const std::string& directory) {
     verifying.Add(directory, found);
   }
   for (const std::string& folder : folders) {
-    ASSIGN_OR_RETURN(log::Verification found,
-                     log::VerifyLog(&files, directory + "/" + folder));
+    const std::string path = absl::StrCat(directory, "/", folder);
+    absl::StatusOr<log::Verification> verified = log::VerifyLog(&files, path);
+    // A running broker has removed the replica in the meantime.
+    if (!files.Exists(path)) continue;
+    ASSIGN_OR_RETURN(log::Verification found, std::move(verified));
     if (journal.ok()) AddUnreplayed(*journal, directory, folder, &found);
     verifying.Add(folder, found);
   }
