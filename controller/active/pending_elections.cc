@@ -4,6 +4,19 @@
 #include <utility>
 
 namespace barnabas::active {
+namespace {
+
+// A log does not change by itself while its partition has no leader.
+bool IsReplaced(const internal::v1::LogReport& before,
+                const internal::v1::LogReport& now) {
+  const auto end_of = [](const internal::v1::LogReport& log) {
+    return std::pair(log.log_end(),
+                     log.epochs().empty() ? -1 : log.epochs(0).epoch());
+  };
+  return planner::IsUsable(now) && end_of(before) != end_of(now);
+}
+
+}  // namespace
 
 PendingElections::Election* PendingElections::Find(
     const image::ClusterImage& image, const TopicPartition& key,
@@ -26,8 +39,12 @@ void PendingElections::Add(const image::ClusterImage& image, BrokerId broker,
         Find(image, key, LeaderEpoch(log.leader_epoch()));
     if (election == nullptr) continue;
     // Machines that return together start within a short time of each other,
-    // however long the first of them has been waiting.
-    if (!election->reports.contains(broker)) election->since.reset();
+    // however long the first of them has been waiting. A replica that only
+    // restarts must not postpone the election, unless its log was replaced.
+    const auto earlier = election->reports.find(broker);
+    if (earlier == election->reports.end() ||
+        IsReplaced(earlier->second.log, log))
+      election->since.reset();
     election->reports[broker] = {BrokerEpoch(heartbeat.broker_epoch()), log};
     changed_.push_back(key);
   }

@@ -391,11 +391,11 @@ TEST_F(LogElectionTest, TheWaitBeginsAgainWithEachReplicaThatReturns) {
   const auto plan_at = [&](int64_t second) {
     return elections.Plan(ContextOf(builder_), absl::Seconds(second));
   };
-  const auto report = [&](int32_t broker) {
+  const auto report = [&](int32_t broker, int64_t end = 100) {
     internal::v1::BrokerHeartbeat heartbeat;
     heartbeat.set_broker_epoch(
         builder_.image().FindBroker(BrokerId(broker))->epoch.value());
-    LogReport& log = *heartbeat.add_logs() = Report(broker, {{0, 100}});
+    LogReport& log = *heartbeat.add_logs() = Report(broker, {{0, end}});
     log.set_topic_id(key_.topic.ToString());
     log.set_leader_epoch(FirstPartition(builder_).leader_epoch.value());
     elections.Add(builder_.image(), BrokerId(broker), heartbeat);
@@ -404,8 +404,10 @@ TEST_F(LogElectionTest, TheWaitBeginsAgainWithEachReplicaThatReturns) {
   EXPECT_THAT(plan_at(0), testing::IsEmpty());
   report(1);
   EXPECT_THAT(plan_at(20), testing::IsEmpty());
-  report(1);
-  EXPECT_THAT(plan_at(23), testing::SizeIs(1));
+  report(1, 90);
+  EXPECT_THAT(plan_at(23), testing::IsEmpty()) << "it has an older disk now";
+  report(1, 90);
+  EXPECT_THAT(plan_at(26), testing::SizeIs(1));
 }
 
 TEST_F(LogElectionTest, AReplicaWithoutSpaceForItsLogLeavesUnlessItIsTheLast) {
