@@ -3,6 +3,7 @@
 #include <glog/logging.h>
 
 #include <algorithm>
+#include <limits>
 #include <optional>
 
 #include "absl/strings/str_cat.h"
@@ -49,6 +50,14 @@ absl::Duration DeadLetterWriter::Continue() {
     if (!status.ok()) Fail(status);
   });
   return absl::InfiniteDuration();
+}
+
+void DeadLetterWriter::Disregard(OffsetRange range) {
+  for (auto& [offset, lease] : batch_) {
+    // No record has this lease.
+    if (range.begin <= offset && offset < range.end)
+      lease = std::numeric_limits<queue::LeaseId>::max();
+  }
 }
 
 absl::Status DeadLetterWriter::Append() {

@@ -34,6 +34,9 @@ class DeadLetterWriter {
   // needs another call, which may be infinite.
   absl::Duration Continue();
   void Stop();
+  // These records begin anew. A letter on its way must not finish them, because
+  // they may die again with the same lease, or without one.
+  void Disregard(OffsetRange range);
   // Why the last attempts have failed, or OK.
   const absl::Status& fault() const { return fault_; }
 

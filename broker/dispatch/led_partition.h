@@ -101,6 +101,7 @@ class LedPartition : public std::enable_shared_from_this<LedPartition> {
   LeaderEpoch epoch() const { return epoch_; }
   queue::QueuePartition& progress() { return progress_; }
   QueueReader& reader() { return reader_; }
+  DeadLetterWriter& letters() { return letters_; }
   // "queue NAME in partition 0 of TOPIC", for messages.
   std::string Name() const;
 

@@ -140,6 +140,7 @@ absl::Status ResetProgress(LedPartition& led,
   if (call.dry_run()) return absl::OkStatus();
   LOG(INFO) << "A caller resets " << led.Name() << " from offset "
             << reset->old_offset() << " to " << offset;
+  led.letters().Disregard({Offset(0), led.progress().end()});
   led.progress().Reset(offset);
   return absl::OkStatus();
 }
@@ -174,7 +175,9 @@ absl::StatusOr<bool> RequeueRecord(LedPartition& led, Offset offset,
         absl::StrCat(led.Name(), " has too many unfinished records"),
         "let workers finish some, and try again");
   }
-  if (!dry_run) progress.Requeue(offset, led.reader().KeyOf(*record));
+  if (dry_run) return false;
+  led.letters().Disregard({offset, offset.Next()});
+  progress.Requeue(offset, led.reader().KeyOf(*record));
   return false;
 }
 

@@ -40,6 +40,10 @@ TEST(QueueSimulationTest, AResetWaitsForTheEndWithTooFewInSyncReplicas) {
   EXPECT_EQ(SimulateQueues(31190).broken, "");
 }
 
+TEST(QueueSimulationTest, ALetterFromBeforeAResetFinishesNothing) {
+  EXPECT_EQ(SimulateQueues(76179).broken, "");
+}
+
 TEST(QueueSimulationTest, TheSameSeedGivesTheSameRun) {
   EXPECT_EQ(SimulateQueues(1).fingerprint, SimulateQueues(1).fingerprint);
 }
