@@ -814,6 +814,10 @@ void Partition::CloseLog() {
   if (!closing_workers_->Run(std::move(work))) {
     LOG(WARNING) << "The log of " << key_
                  << " is left unclosed: the workers have stopped";
+    // The table's round ends when these are destroyed, outside the lock.
+    std::vector<LogSyncer::Done> closers;
+    absl::MutexLock lock(&mutex_);
+    closers.swap(closers_);
   }
 }
 

@@ -302,6 +302,12 @@ TEST_F(PartitionTableTest, AStopIsCompleteIfAllLogsWereClosed) {
   EXPECT_EQ(Close(), true);
 }
 
+TEST_F(PartitionTableTest, AStopEndsIfTheWorkersRefuseToCloseLogs) {
+  Apply();
+  workers_.Stop();
+  EXPECT_EQ(Close(), false);
+}
+
 TEST_F(PartitionTableTest, AStopIsIncompleteIfALogWasNotClosed) {
   Apply();
   files_.plan()->Fail({.action = FileAction::kSync,
