@@ -138,6 +138,10 @@ class RecoveryTest(unittest.TestCase):
         run(f'barnabas topic create {topic} -p 1 -r 3')
         self.records[topic] = []
         self.produce(topic)
+        # Brokers save it in the background, and the tests kill them.
+        wait_for('the saved metadata', lambda: all(
+            path.exists() and topic.encode() in path.read_bytes() for path in
+            (node.data / 'cluster-metadata' for node in self.brokers)))
 
     def produce(self, topic, brokers=None):
         """Stores a record with a producer id from each broker."""
@@ -168,10 +172,6 @@ class RecoveryTest(unittest.TestCase):
         start(self.controllers)
         run('barnabas cluster health --exit-when-healthy --timeout 60s')
         self.create('late')
-        # Brokers write this file in the background, and a kill may follow.
-        wait_for('the saved metadata', lambda: all(
-            b'late' in (node.data / 'cluster-metadata').read_bytes()
-            for node in self.brokers))
 
     def check_outdated(self, brokers):
         for node in brokers:
