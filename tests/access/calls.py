@@ -17,6 +17,9 @@ from google.protobuf import descriptor_pb2, json_format, message_factory
 from kafka.answers import errors
 
 PATIENCE_S = 30
+# Without a call, grpcio 1.51 reads its connections only every 5 s. Several idle
+# channels then answer pings too late, and the servers close them.
+os.environ['GRPC_CLIENT_CHANNEL_BACKUP_POLL_INTERVAL_MS'] = '100'
 
 
 def _load_methods():
