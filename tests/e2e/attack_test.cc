@@ -311,16 +311,17 @@ TEST_F(Attack, NoFreeFileDescriptors) {
 
 TEST_F(Attack, CompressedMessages) {
   v1::ProduceRequest request;
-  request.add_batches()->set_encoded(std::string(256 * kMiB, '\0'));
+  request.add_batches()->set_encoded(std::string(64 * kMiB, '\0'));
   v1::ProduceResponse response;
   grpc::ClientContext context;
-  context.set_deadline(Deadline(absl::Seconds(30)));
+  // The deadline includes the compression in this process.
+  context.set_deadline(Deadline(absl::Minutes(5)));
   context.set_compression_algorithm(GRPC_COMPRESS_GZIP);
   const grpc::Status status = v1::Producer::NewStub(cluster_->Dial())
                                   ->Produce(&context, request, &response);
   EXPECT_EQ(status.error_code(), grpc::StatusCode::UNIMPLEMENTED)
       << status.error_message();
-  EXPECT_LT(Peak(), resident_ + 64 * kMiB);
+  EXPECT_LT(Peak(), resident_ + 32 * kMiB);
 }
 
 TEST_F(Attack, TooLargeMessages) {
