@@ -155,6 +155,8 @@ class SecureCluster(tls_cluster.Cluster):
         self.change('AlterConfig', changes=[{
             'scope': {'kind': 'SCOPE_KIND_CLUSTER'}, 'settings': [
                 {'key': 'group.initial.rebalance.delay.ms', 'value': '0'},
+                # Otherwise replicas would leave HOME after five minutes.
+                {'key': 'balance.mode', 'value': 'off'},
                 {'key': 'auto.create.topics.enable', 'value': 'true'},
                 {'key': 'broker.session.timeout.ms', 'value': '60000'}]}])
 

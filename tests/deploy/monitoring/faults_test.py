@@ -36,6 +36,8 @@ class FaultsTest(unittest.TestCase):
         barnabas('topic create orders -p 3')
         # It also applies to the topics with one replica.
         barnabas('config set cluster min.insync.replicas=2')
+        # The faults are aimed at the brokers that create_topic names.
+        barnabas('config set cluster balance.mode=off')
 
     def setUp(self):
         wait_until_healthy()

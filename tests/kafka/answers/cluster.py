@@ -14,9 +14,9 @@ from kafka.answers.script import BROKER_ID, wait_until_loaded
 
 
 def configure():
-    """Groups begin at once, and a busy machine does not fence a broker."""
+    """Groups begin at once. A slow run fences no broker and moves nothing."""
     run('barnabas config set cluster group.initial.rebalance.delay.ms=0 '
-        'broker.session.timeout.ms=60000')
+        'broker.session.timeout.ms=60000 balance.mode=off')
 
 
 class WireTest(dev_cluster.ClusterTest):
