@@ -77,6 +77,8 @@ struct Observations {
     Excess load;
     // It gets no moves, because one has failed.
     Pause failed;
+    // When a move has first found its disk full.
+    absl::Duration filled = -absl::InfiniteDuration();
   };
   // After moves for these two goals, which depend on reports.
   struct Rest {

@@ -13,6 +13,8 @@ namespace {
 using planner::Contains;
 using Kind = PlanDraft::Kind;
 
+constexpr absl::Duration kFullDiskMemory = absl::Hours(7 * 24);
+
 bool Departs(const ClusterModel::Broker& broker) {
   return broker.gone || broker.state->leaving;
 }
@@ -49,6 +51,20 @@ std::pair<int, bool> FormerReplica(const ClusterModel& model, int partition) {
   return {former, false};
 }
 
+// A full disk gets no moves anyway, and they should continue when it has space
+// again. Only a disk that fills repeatedly therefore needs a pause.
+void PauseTarget(const ClusterModel& model, bool stalled,
+                 Observations::Broker& target) {
+  const absl::Duration now = model.now();
+  const absl::Duration first = model.settings().Stall();
+  if (!stalled && target.failed.IsForgotten(now, first)) {
+    if (now - target.filled >= kFullDiskMemory) target.filled = now;
+    // Taking back all moves may need several plans.
+    if (now - target.filled <= 3 * model.settings().Period()) return;
+  }
+  if (!target.failed.Lasts(now, first)) target.failed.Begin(now, first);
+}
+
 void ReviseCopy(PlanDraft& draft, int partition, BrokerId id) {
   ClusterModel& model = draft.model();
   const image::PartitionState& state = model.layout().StateOf(partition);
@@ -72,10 +88,8 @@ void ReviseCopy(PlanDraft& draft, int partition, BrokerId id) {
       target.reported && (target.full || target.peak > target.capacity);
   const bool failed = stalled || fills || Departs(target);
   if (!failed && !(repairs && healthy)) return;
-  Pause& pause = target.observed->failed;
-  if (failed && target.state->AcceptsNewReplicas() &&
-      !pause.Lasts(model.now(), model.settings().Stall()))
-    pause.Begin(model.now(), model.settings().Stall());
+  if (failed && target.state->AcceptsNewReplicas())
+    PauseTarget(model, stalled, *target.observed);
   draft.Take({partition, number, former});
 }
 

@@ -294,6 +294,41 @@ TEST_F(BalanceTest, SeveralMovesTogetherDoNotFillADisk) {
               HasSubstr("too little space"));
 }
 
+class FilledTargetTest : public BalanceTest {
+ protected:
+  void SetUp() override {
+    AddBrokers(3);
+    Create("t", 4, 3, {kMegabyte});
+    AddBrokers(1);
+    target().copies_new_replicas = false;
+    world_.Decommission(100);
+    world_.Run(Minutes(1));
+    ASSERT_TRUE(IsMoving());
+  }
+  BalanceWorld::Broker& target() { return world_.brokers()[103]; }
+  bool IsMoving() { return Topic().partitions[0].IsMoving(); }
+  void FillAndFree() {
+    target().foreign_bytes = target().disk_bytes;
+    world_.Run(Minutes(1));
+    ASSERT_FALSE(IsMoving());
+    target().foreign_bytes = 0;
+    world_.Run(Minutes(1));
+  }
+};
+
+TEST_F(FilledTargetTest, MovesContinueWhenItHasSpaceAgain) {
+  FillAndFree();
+  EXPECT_TRUE(IsMoving()) << Status();
+}
+
+TEST_F(FilledTargetTest, ItGetsAPauseIfItFillsAgain) {
+  FillAndFree();
+  FillAndFree();
+  EXPECT_FALSE(IsMoving());
+  world_.Run(Minutes(9));
+  EXPECT_TRUE(IsMoving());
+}
+
 TEST_F(BalanceTest, LoadMovesLeadersBeforeItCopies) {
   AddBrokers(3);
   Create("t", 18, 3);
