@@ -172,6 +172,12 @@ def barnabas_repositories():
 
     _declare(
         system_library,
+        name = "com_github_libexpat",
+        targets = {":expat": "expat"},
+    )
+
+    _declare(
+        system_library,
         name = "org_sqlite",
         targets = {":sqlite3": "sqlite3"},
     )

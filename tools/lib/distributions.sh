@@ -1,5 +1,5 @@
 # The part of tools/setup that fetches the other systems on which
-# tests/deploy/packages runs the programs. It uses fetch_client of tools/setup.
+# tests/deploy/packages runs the programs. It uses functions of tools/setup.
 
 # The tests need these for their containers.
 DEBIAN_13_TOOLS=systemd,iproute2
@@ -31,9 +31,7 @@ fetch_debian_13() {
 }
 
 fetch_glibc() {
-  CONDA_PKGS_DIRS=$PWD/conda/packages micromamba create --quiet --yes --no-deps \
-    --root-prefix "$PWD/conda" --prefix "$PWD/conda/all" \
-    --override-channels --channel conda-forge "${GLIBC_PACKAGES[@]}" &&
+  fetch_conda "${GLIBC_PACKAGES[@]}" &&
     mkdir lib64 &&
     cp -L conda/all/lib/libgcc_s.so.1 \
       conda/all/x86_64-conda-linux-gnu/sysroot/lib64/{ld-linux*,lib[cm].so.6} lib64 &&

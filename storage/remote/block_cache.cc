@@ -1,0 +1,155 @@
+#include "storage/remote/block_cache.h"
+
+#include "absl/strings/str_cat.h"
+#include "proto/types/error.h"
+#include "storage/remote/object_ref.h"
+
+namespace barnabas::remote {
+
+void BlockCache::Get(Piece piece, const Done& done) {
+  if (Request(std::move(piece), done, /*ahead=*/false)) return;
+  done(MakeError(
+      ErrorCode::kOverloaded,
+      absl::StrCat(options_.waiters_max, " reads already wait for the store"),
+      "try again"));
+}
+
+int64_t BlockCache::bytes() const {
+  absl::MutexLock lock(&mutex_);
+  return bytes_;
+}
+
+bool BlockCache::HasRoomAhead(int64_t cost) const {
+  return queued_.empty() && downloads_ < options_.downloads_max &&
+         ahead_bytes_ + cost <= options_.bytes_max / 2 &&
+         bytes_ - idle_bytes_ + cost <= options_.bytes_max;
+}
+
+bool BlockCache::Request(Piece piece, const Done& done, bool ahead) {
+  Held held;
+  {
+    absl::MutexLock lock(&mutex_);
+    Key key(piece.name, piece.range.position);
+    const auto found = entries_.find(key);
+    Entry* entry = found == entries_.end() ? nullptr : &found->second;
+    if ((entry == nullptr || !entry->loaded) &&
+        waiters_ >= options_.waiters_max / (ahead ? 2 : 1))
+      return false;
+    if (entry == nullptr) {
+      if (ahead && !HasRoomAhead(piece.range.size + kOverheadBytes))
+        return false;
+      entry = &entries_[std::move(key)];
+      entry->piece = std::move(piece);
+      entry->ahead = ahead;
+      if (ahead) ahead_bytes_ += entry->Cost();
+      queued_.push_back(entry);
+    }
+    if (!ahead && std::exchange(entry->ahead, false))
+      ahead_bytes_ -= entry->Cost();
+    if (entry->loaded) {
+      held = Hold(entry);
+    } else if (done != nullptr) {
+      entry->waiters.push_back(done);
+      ++waiters_;
+    }
+  }
+  if (held == nullptr) {
+    BeginDownloads();
+  } else if (done != nullptr) {
+    done(held);
+  }
+  return true;
+}
+
+BlockCache::Held BlockCache::Hold(Entry* entry) {
+  if (entry->holders++ == 0 && entry->loaded) {
+    idle_.erase(entry->place);
+    idle_bytes_ -= entry->Cost();
+  }
+  return {&entry->bytes, [this, entry](const std::string*) { Release(entry); }};
+}
+
+void BlockCache::Release(Entry* entry) {
+  {
+    absl::MutexLock lock(&mutex_);
+    if (--entry->holders > 0) return;
+    entry->place = idle_.insert(idle_.end(), entry);
+    idle_bytes_ += entry->Cost();
+  }
+  BeginDownloads();
+}
+
+void BlockCache::Erase(Entry* entry) {
+  bytes_ -= entry->Cost();
+  if (entry->ahead) ahead_bytes_ -= entry->Cost();
+  entries_.erase({entry->piece.name, entry->piece.range.position});
+}
+
+BlockCache::Entry* BlockCache::Admit() {
+  if (queued_.empty() || downloads_ >= options_.downloads_max) return nullptr;
+  Entry* const next = queued_.front();
+  while (bytes_ > 0 && bytes_ + next->Cost() > options_.bytes_max) {
+    if (idle_.empty()) return nullptr;
+    idle_bytes_ -= idle_.front()->Cost();
+    Erase(idle_.front());
+    idle_.pop_front();
+  }
+  queued_.pop_front();
+  bytes_ += next->Cost();
+  ++downloads_;
+  return next;
+}
+
+// A store may fail at once. Only one call works at a time, so that the stack
+// does not grow with the queue.
+void BlockCache::BeginDownloads() {
+  absl::MutexLock lock(&mutex_);
+  if (std::exchange(beginning_, true)) return;
+  while (Entry* const entry = Admit()) {
+    mutex_.Unlock();
+    Download(entry);
+    mutex_.Lock();
+  }
+  beginning_ = false;
+}
+
+void BlockCache::Download(Entry* entry) {
+  // It is a copy, because the entry may be gone before Get returns.
+  const std::string name = entry->piece.name;
+  options_.store->Get(
+      name, entry->piece.range, [this, entry](object::Download found) {
+        if (!found.ok()) return Finish(entry, found.status());
+        const Piece& piece = entry->piece;
+        if (found->has_value() && std::ssize(**found) == piece.range.size &&
+            piece.is_intact(**found))
+          return Finish(entry, **std::move(found));
+        if (++entry->attempts < kAttemptsMax) return Download(entry);
+        Finish(entry, DamagedObject(absl::StrCat(
+                          "the object ", piece.name,
+                          found->has_value() ? " is damaged" : " is missing",
+                          " in the store")));
+      });
+}
+
+void BlockCache::Finish(Entry* entry, absl::StatusOr<std::string> bytes) {
+  absl::StatusOr<Held> result;
+  std::vector<Done> waiters;
+  {
+    absl::MutexLock lock(&mutex_);
+    waiters.swap(entry->waiters);
+    waiters_ -= static_cast<int>(waiters.size());
+    --downloads_;
+    if (bytes.ok()) {
+      entry->bytes = *std::move(bytes);
+      result = Hold(entry);
+      entry->loaded = true;
+    } else {
+      result = bytes.status();
+      Erase(entry);
+    }
+  }
+  BeginDownloads();
+  for (const Done& done : waiters) done(result);
+}
+
+}  // namespace barnabas::remote

@@ -1,0 +1,114 @@
+"""Runs a real S3 server on loopback, with the empty bucket "history".
+
+`tools/setup --full` installs SeaweedFS. For another server, S3_PROGRAM is the
+path of `minio` or `garage`.
+"""
+
+import contextlib
+import json
+import os
+import pathlib
+import subprocess
+import tempfile
+
+from harness.commands import output, run, wait_for
+from harness.dev_cluster import ATTEMPTS, free_base
+from storage.object.stores import KEY, SECRET
+
+PROGRAM = pathlib.Path(os.environ.get('S3_PROGRAM') or pathlib.Path(
+    os.environ['HOME'], '.cache/barnabas/clients/s3/weed'))
+HOST = '127.0.0.1'
+START_S = 300
+
+
+class Server(contextlib.ExitStack):
+
+    def __enter__(self):
+        self.folder = pathlib.Path(
+            self.enter_context(tempfile.TemporaryDirectory()))
+        self.port = next(filter(None, map(free_base, range(ATTEMPTS))))
+        self.endpoint = f'http://{HOST}:{self.port}'
+        self._launch()
+        self.callback(self.kill)
+        try:
+            if PROGRAM.name == 'garage':
+                self._configure_garage()
+            self._await('', '-X', 'PUT')
+            self._await_writes()
+        except BaseException:
+            self.close()
+            raise
+        return self
+
+    def kill(self):
+        self.process.kill()
+        self.process.wait()
+
+    def restart(self):
+        self._launch()
+        self._await_writes()
+
+    def curl(self, path, *words, check=True):
+        """Sends a request for the bucket without the product's code."""
+        return run(['curl', '-q', '-fsS', '--noproxy', '*', '-m', '120',
+                    '--aws-sigv4', 'aws:amz:us-east-1:s3', '-u',
+                    f'{KEY}:{SECRET}', '-H',
+                    'x-amz-content-sha256: UNSIGNED-PAYLOAD',
+                    f'{self.endpoint}/history{path}', *words], check=check)
+
+    def _await(self, *words):
+        def succeeds():
+            assert self.process.poll() is None, (
+                self.folder / 'log').read_text()[-3000:]
+            return self.curl(*words, check=False).returncode == 0
+        wait_for(PROGRAM.name, succeeds, START_S)
+
+    def _await_writes(self):
+        self._await('/probe', '-X', 'PUT', '-d', 'x' * 5000)
+
+    def _launch(self):
+        words = {'weed': self._weed, 'garage': self._garage, 'minio': lambda: [
+            'server', f'--address={HOST}:{self.port}', 'data']}[PROGRAM.name]()
+        with (self.folder / 'log').open('a') as log:
+            self.process = subprocess.Popen(
+                [PROGRAM, *words], cwd=self.folder, stdout=log, stderr=log,
+                env={'HOME': self.folder, 'AWS_EC2_METADATA_DISABLED': 'true',
+                     'MINIO_ROOT_USER': KEY, 'MINIO_ROOT_PASSWORD': SECRET,
+                     'MINIO_BROWSER': 'off', 'MINIO_UPDATE': 'off'})
+
+    def _weed(self):
+        (self.folder / 'users.json').write_text(json.dumps({'identities': [{
+            'name': 'broker', 'actions': ['Admin'],
+            'credentials': [{'accessKey': KEY, 'secretKey': SECRET}]}]}))
+        flags = {'dir': '.', 'ip': HOST, 'ip.bind': HOST, 's3': 'true',
+                 's3.config': 'users.json', 's3.port.iceberg': 0,
+                 's3.localSocket': 's3.sock', 'filer.localSocket': 'filer.sock',
+                 'master.peers': 'none', 'master.telemetry': 'false',
+                 'master.volumeSizeLimitMB': 500, 'volume.max': 100}
+        for i, role in enumerate(['s3', 'master', 'volume', 'filer']):
+            flags[f'{role}.port'] = self.port + i
+            flags[f'{role}.port.grpc'] = self.port + 4 + i
+        return ['-logtostderr', 'server',
+                *(f'-{name}={value}' for name, value in flags.items())]
+
+    def _garage(self):
+        rpc = f'{HOST}:{self.port + 1}'
+        settings = {'data_dir': f'{self.folder}/data', 'replication_factor': 1,
+                    'metadata_dir': f'{self.folder}/tables',
+                    'rpc_bind_addr': rpc, 'rpc_public_addr': rpc,
+                    'rpc_secret': SECRET, 's3_api.s3_region': 'us-east-1',
+                    's3_api.api_bind_addr': f'{HOST}:{self.port}'}
+        (self.folder / 'node.toml').write_text(''.join(
+            f'{name} = {value!r}\n' for name, value in settings.items()))
+        return ['-c', 'node.toml', 'server']
+
+    def _configure_garage(self):
+        garage = [str(PROGRAM), '-c', str(self.folder / 'node.toml')]
+        wait_for('garage', lambda: run([*garage, 'status'],
+                                       check=False).returncode == 0, START_S)
+        node = output(*garage, 'node', 'id', '-q').partition('@')[0]
+        for words in (f'layout assign --zone one --capacity 20G {node}',
+                      'layout apply --version 1',
+                      f'key import --yes {KEY} {SECRET}',
+                      f'key allow --create-bucket {KEY}'):
+            run([*garage, *words.split()])
