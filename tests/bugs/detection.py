@@ -25,6 +25,7 @@ _SIMULATORS = {
     'mirror': ['mirror'],
     'queues': ['queues'],
     'quorum': ['raft', 'controllers'],
+    'remote': ['remote'],
     'replication': ['replication'],
     'transactions': ['transactions'],
     'wrong_state': ['replication'],

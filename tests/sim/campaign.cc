@@ -22,6 +22,7 @@
 #include "tests/sim/controller_cluster.h"
 #include "tests/sim/mirror_cluster.h"
 #include "tests/sim/raft_cluster.h"
+#include "tests/sim/remote_cluster.h"
 #include "tests/sim/replicated_cluster.h"
 #include "tests/sim/shrinker.h"
 
@@ -32,7 +33,7 @@ constexpr std::string_view kUsage =
     "usage: campaign test|soak|find SIMULATOR FIRST COUNT [EVENTS]\n"
     "       campaign fingerprints COUNT\n"
     "SIMULATOR is raft, controllers, replication, groups, transactions, "
-    "queues, mirror or balance.\n";
+    "queues, mirror, balance or remote.\n";
 
 constexpr uint64_t kSeedsPerSummary = 500;
 
@@ -64,7 +65,8 @@ class Campaign {
   static constexpr bool kHasLogs =
       std::is_same_v<Outcome, ReplicationOutcome> ||
       std::is_same_v<Outcome, MirrorOutcome> ||
-      std::is_same_v<Outcome, BalanceOutcome>;
+      std::is_same_v<Outcome, BalanceOutcome> ||
+      std::is_same_v<Outcome, RemoteOutcome>;
   static constexpr bool kHasCallers =
       std::is_same_v<Outcome, ControllerOutcome>;
 
@@ -188,6 +190,7 @@ constexpr Simulator kSimulators[] = {
     {"queues", Campaign<QueueCluster>::Run},
     {"mirror", Campaign<MirrorCluster>::Run},
     {"balance", Campaign<BalanceCluster>::Run},
+    {"remote", Campaign<RemoteCluster>::Run},
 };
 
 int Run(const std::vector<std::string>& words) {
