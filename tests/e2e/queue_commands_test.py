@@ -95,8 +95,9 @@ class QueueCommandsTest(unittest.TestCase):
         self.fails('queue redrive $N', 1, 'no dead-letter topic')
         self.assertIn(self.name,
                       run('barnabas queue list -o name').stdout.split())
-        self.assertIn(self.name,
-                      run('barnabas __complete queue describe cr').stdout)
+        # A completion gives up after half a second.
+        wait_for('an offer', lambda: self.name in run(
+            'barnabas __complete queue describe cr').stdout)
         self.fails('queue delete $N', 2, '--yes')
         run('barnabas queue delete $N --yes')
         self.fails('queue work $N -- true', 4, self.name)
