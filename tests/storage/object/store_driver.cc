@@ -27,6 +27,7 @@
 #include "absl/strings/str_cat.h"
 #include "proto/types/error.h"
 #include "proto/types/status_macros.h"
+#include "storage/env/lock_checks.h"
 #include "storage/env/posix_file.h"
 #include "storage/env/random.h"
 #include "storage/env/system_clock.h"
@@ -241,6 +242,7 @@ class Driver {
 }  // namespace barnabas::object
 
 int main(int argc, char** argv) {
+  barnabas::env::StopLockChecks();
   std::signal(SIGPIPE, SIG_IGN);
   barnabas::object::Driver driver;
   const absl::Status opened = driver.Open({argv + 1, argv + argc});
