@@ -1,6 +1,6 @@
 """The build depends on the libraries that it uses, and on nothing else.
 
-    build_inputs_test.py USED-PACKAGES-AWK SETUP HEADER PRECOMPILED-HEADER
+    build_inputs_test.py USED-PACKAGES-AWK... SETUP HEADER PRECOMPILED-HEADER
 """
 
 import pathlib
@@ -10,13 +10,14 @@ import unittest
 
 from harness.commands import output
 
-AWK, SETUP, _, PRECOMPILED = map(pathlib.Path, sys.argv[1:])
+*AWKS, SETUP, _, PRECOMPILED = map(pathlib.Path, sys.argv[1:])
 
 
 def used(packages):
     status = ''.join(f'Package: {name}\nVersion: 1\n\n' for name in packages)
     status += 'Package: clang\nVersion: 1:19.0-63\n'
-    return sorted(output('awk', '-f', AWK, feed=status).split()[::2])
+    return sorted(name for awk in AWKS for name in
+                  output('awk', '-f', awk, feed=status).split()[::2])
 
 
 class BuildInputsTest(unittest.TestCase):
@@ -28,7 +29,7 @@ class BuildInputsTest(unittest.TestCase):
         libraries = sorted(['clang-19', *re.findall(r'\S+-dev\b', names)])
         self.assertIn('librocksdb-dev', libraries)
         self.assertEqual(libraries, used(libraries),
-                         f'add the missing package to {AWK.name}')
+                         f'add the missing package to {AWKS[0]}')
 
     def test_unrelated_packages_are_no_input(self):
         self.assertEqual([], used(['librdkafka-dev', 'python3-dev', 'dpkg-dev',
