@@ -100,6 +100,7 @@ kafka::Error KafkaErrorOf(ErrorCode code, const kafka::Api& api,
                                                      : Error::kRequestTimedOut);
     case ErrorCode::kDiskFull:
     case ErrorCode::kStorageError:
+    case ErrorCode::kRemoteUnavailable:
     case ErrorCode::kCorruptLog:
     case ErrorCode::kDirectoryUnusable: {
       const bool unknown = (kind == ApiKind::kProduce && version < 4) ||

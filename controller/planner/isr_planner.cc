@@ -11,6 +11,7 @@
 #include "absl/strings/str_cat.h"
 #include "controller/planner/broker_check.h"
 #include "controller/planner/item_error.h"
+#include "controller/planner/remote_planner.h"
 #include "controller/planner/replica_rules.h"
 #include "controller/planner/yield_planner.h"
 #include "metadata/image/broker_state.h"
@@ -68,6 +69,7 @@ class Proposals {
   Yields TakeYields() { return std::move(yields_); }
 
   absl::Status Add(const PartitionProposal& proposal) {
+    if (proposal.has_store()) return AddRemote({}, proposal);
     const std::optional<TopicId> topic = TopicId::Parse(proposal.topic_id());
     if (!topic.has_value() || image_.FindTopic(*topic) == nullptr) {
       return ProposalRefused(ErrorCode::kUnknownTopic, "no topic has this id");
@@ -78,6 +80,7 @@ class Proposals {
       return ProposalRefused(ErrorCode::kUnknownPartition,
                              "the topic has no such partition");
     }
+    if (proposal.has_remote()) return AddRemote(key, proposal);
     if (proposal.refuses_leader() || proposal.log_start() > 0) {
       return AddWithoutPartitionEpoch(key, proposal, *present);
     }
@@ -130,6 +133,18 @@ class Proposals {
     }
     PlanMoveYield(image_, key, after, yields_);
     changed_.insert_or_assign(key, std::move(after));
+  }
+
+  absl::Status AddRemote(const TopicPartition& key,
+                         const PartitionProposal& proposal) {
+    // The image lacks the earlier proposals of this call.
+    if (changed_.contains(key) || !remote_.insert(key).second)
+      return ProposalRefused(ErrorCode::kVersionMismatch,
+                             "the call has changed it already");
+    ASSIGN_OR_RETURN(auto record,
+                     PlanRemoteRecord(context_, caller_, proposal));
+    records_.push_back(std::move(record));
+    return absl::OkStatus();
   }
 
   // A trim or a refusal holds whatever the in-sync replicas are by now.
@@ -348,6 +363,7 @@ class Proposals {
   ElectionSettings settings_;
   // Partitions that earlier proposals changed.
   std::map<TopicPartition, PartitionState> changed_;
+  std::set<TopicPartition> remote_;
   Records records_;
   Yields yields_;
 };

@@ -129,7 +129,19 @@ class Comparison {
                    settings_.Compacts(key_.topic));
   }
 
+  // After a restore, the winner downloads what it lacks.
+  bool HasRemoteEnd(const ReplicaLog& log) const {
+    const image::RemotePartition& remote = image_.RemoteOf(key_);
+    EpochEnd mark;
+    mark.set_epoch(remote.last_epoch());
+    mark.set_end(remote.end());
+    return remote.end() <= std::max(remote.start(), state_.log_start.value()) ||
+           remote.version() == image_.remote_store().restored_at() ||
+           HasMark(*log.report, mark, /*compacted=*/false);
+  }
+
   bool IsComplete(const ReplicaLog& log) const {
+    if (!HasRemoteEnd(log)) return false;
     return std::all_of(marked_.begin(), marked_.end(),
                        [&](const ReplicaLog* each) { return Has(log, *each); });
   }

@@ -4,6 +4,7 @@
 #include <cstddef>
 #include <string>
 
+#include "controller/planner/remote_planner.h"
 #include "metadata/image/cluster_delta.h"
 #include "metadata/image/features.h"
 #include "proto/types/status_macros.h"
@@ -41,6 +42,7 @@ void PlanTopic(const image::ClusterImage& image, const image::TopicState& topic,
 absl::StatusOr<Records> PlanSettingEffects(const PlanContext& context,
                                            const Records& settings,
                                            const image::TopicState* topic) {
+  RETURN_IF_ERROR(CheckTieringChange(context, settings, topic));
   Records records;
   if (!image::Replicates(context.image) ||
       std::none_of(settings.begin(), settings.end(), AffectsPartitions)) {

@@ -136,6 +136,8 @@ std::optional<AuditedChange> AuditedRecord(
                    absl::StrJoin(record.bootstrap().administrators(), "; ")}};
     case Record::kRegisterBroker:
     case Record::kProducerIds:
+    case Record::kRemotePartition:
+    case Record::kRemoteStore:
     case Record::kLeader:
     case Record::kNoOp:
     case Record::KIND_NOT_SET:

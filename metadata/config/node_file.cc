@@ -323,6 +323,31 @@ absl::StatusOr<NodeClusterAccess> ParseNodeCluster(const NodeFile& file) {
              : of_controller.Finish("barnabas-controller");
 }
 
+namespace {
+
+void CheckRemote(const v1::NodeRemote& remote, Faults& faults) {
+  if (remote.url().starts_with("s3://")) {
+    if (remote.credentials().empty())
+      faults.Add(
+          "\"remote.credentials\" is missing: name file:PATH, environment, "
+          "web_identity, container or instance");
+  } else if (remote.url().find("://") != std::string::npos) {
+    faults.Add(
+        "\"remote.url\" must be s3://BUCKET/PREFIX or the path of a folder; "
+        "the URL of a server belongs in \"remote.endpoint\"");
+  } else if (!(remote.endpoint() + remote.region() + remote.credentials() +
+               remote.ca_file())
+                  .empty()) {
+    faults.Add(
+        "\"remote\" has settings of a bucket, but \"remote.url\" does not "
+        "begin with s3://");
+  } else if (!remote.url().empty()) {
+    CheckPath("remote.url", remote.url(), faults);
+  }
+}
+
+}  // namespace
+
 absl::StatusOr<v1::BrokerNodeConfig> ParseBrokerNode(const NodeFile& file) {
   v1::BrokerNodeConfig config;
   Faults faults(file.name);
@@ -386,6 +411,7 @@ absl::StatusOr<v1::BrokerNodeConfig> ParseBrokerNode(const NodeFile& file) {
   CheckHttpListener(listeners.client(), *listeners.mutable_http(), faults);
   CheckDistinctPorts(listeners, faults);
   CheckLog(config.log(), faults);
+  CheckRemote(config.remote(), faults);
   const absl::Status status = faults.Finish("barnabas-broker");
   if (!status.ok()) return status;
   return config;

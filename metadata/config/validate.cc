@@ -141,6 +141,8 @@ int32_t LevelOfValue(const Setting& setting, const std::string& value) {
   if (key == "compression.type" && value != "producer") {
     return image::kKafkaLevel;
   }
+  if (key == "remote.storage.enable" && value == "true")
+    return image::kRemoteLevel;
   return setting.level;
 }
 

@@ -158,4 +158,13 @@ int32_t PlacementBrokerCount(const ClusterImage& image) {
   return count;
 }
 
+const RemoteStore& ClusterImage::remote_store() const {
+  return *parts_->remote_store;
+}
+
+const RemotePartition& ClusterImage::RemoteOf(const TopicPartition& key) const {
+  const RemoteLink* const found = parts_->remote.Find(key);
+  return found == nullptr ? RemotePartition::default_instance() : **found;
+}
+
 }  // namespace barnabas::image

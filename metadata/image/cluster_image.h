@@ -50,6 +50,8 @@ enum class ConfigScope { kCluster, kBroker, kTopic, kGroup };
 using ReportedLosses = std::vector<internal::v1::LossReportRecord>;
 // By name.
 using Mirrors = std::map<std::string, v1::Mirror>;
+using RemotePartition = internal::v1::RemotePartitionRecord;
+using RemoteStore = internal::v1::RemoteStoreRecord;
 
 struct ImageParts;
 class SchemaState;
@@ -73,6 +75,9 @@ class ClusterImage {
   const access::Rules& rules() const;
   const SchemaState& schemas() const;
   const Mirrors& mirrors() const;
+  // Both have version 0 until a record sets them.
+  const RemoteStore& remote_store() const;
+  const RemotePartition& RemoteOf(const TopicPartition& key) const;
   // What brokers have reported and no operator has confirmed, oldest first.
   const ReportedLosses& reported_losses() const;
 

@@ -124,6 +124,8 @@ void DeltaState::SetBroker(BrokerState broker) {
 
 void DeltaState::RemoveTopic(const TopicId& id) {
   const std::string name = FindTopic(id)->name;
+  for (int32_t i = 0; i < std::ssize(FindTopic(id)->partitions); ++i)
+    next_.remote = next_.remote.Erase(TopicPartition{id, PartitionIndex(i)});
   names_[name] = std::nullopt;
   topics_[id] = nullptr;
   if (changes_.created_topics.erase(id) == 0) {

@@ -31,6 +31,7 @@
 //                 assignors share a group
 //             15: queues and their settings
 //             16: automatic moves, pinned partitions and leaving brokers
+//             17: manifests and points in an object store
 //
 // A feature has level 1 until it is raised, and a node that lists no features
 // supports level 1.
@@ -79,8 +80,10 @@ inline constexpr int32_t kMixedGroupsLevel = 14;
 inline constexpr int32_t kQueuesLevel = 15;
 // The level that automatic moves require.
 inline constexpr int32_t kBalanceLevel = 16;
+// The level that tiered storage requires.
+inline constexpr int32_t kRemoteLevel = 17;
 // The level of new clusters, and the highest one.
-inline constexpr int32_t kReleasedLevel = 16;
+inline constexpr int32_t kReleasedLevel = 17;
 
 using FeatureRanges = std::vector<FeatureRange>;
 using FeatureRangeList =

@@ -72,6 +72,7 @@ struct History {
 };
 
 using TopicLink = std::shared_ptr<const TopicState>;
+using RemoteLink = std::shared_ptr<const RemotePartition>;
 using BrokerLink = std::shared_ptr<const BrokerState>;
 using HostedLink = std::shared_ptr<const std::vector<PartitionIndex>>;
 
@@ -98,6 +99,10 @@ struct ImageParts {
   PersistentMap<SettingsKey, SettingsState> settings;
   std::shared_ptr<const access::Rules> rules = access::NoRules();
   SchemaState schemas;
+  // It is apart from the topics, so that a new manifest wakes no client.
+  PersistentMap<TopicPartition, RemoteLink> remote;
+  std::shared_ptr<const RemoteStore> remote_store =
+      std::make_shared<RemoteStore>();
   std::shared_ptr<const Mirrors> mirrors = std::make_shared<Mirrors>();
   std::shared_ptr<const ReportedLosses> reported_losses =
       std::make_shared<ReportedLosses>();

@@ -410,6 +410,26 @@ absl::Status Replay(const internal::v1::MirrorRecord& record, LogIndex offset,
   return absl::OkStatus();
 }
 
+absl::Status ReplayRemote(const ClusterRecord& record, DeltaState& state) {
+  ImageParts& next = state.next();
+  const auto level = next.features.find(kMetadataFeature);
+  if (level == next.features.end() || level->second < kRemoteLevel)
+    return Contradiction("the feature level permits no object store");
+  if (record.has_remote_store()) {
+    next.remote_store = std::make_shared<RemoteStore>(record.remote_store());
+    return absl::OkStatus();
+  }
+  const RemotePartition& remote = record.remote_partition();
+  const TopicState* const topic =
+      state.FindTopic(TopicId::Parse(remote.topic_id()).value_or(TopicId()));
+  if (topic == nullptr || remote.partition() < 0 ||
+      remote.partition() >= std::ssize(topic->partitions))
+    return Contradiction("a manifest belongs to no partition");
+  next.remote = next.remote.Set({topic->id, PartitionIndex(remote.partition())},
+                                std::make_shared<RemotePartition>(remote));
+  return absl::OkStatus();
+}
+
 absl::Status ReplayAccess(const ClusterRecord& record, LogIndex offset,
                           DeltaState& state) {
   const auto level = state.next().features.find(kMetadataFeature);
@@ -470,6 +490,9 @@ absl::Status ReplayRecord(const ClusterRecord& record, LogIndex offset,
       return Replay(record.producer_ids(), offset, state);
     case ClusterRecord::kLossReport:
       return Replay(record.loss_report(), offset, state);
+    case ClusterRecord::kRemotePartition:
+    case ClusterRecord::kRemoteStore:
+      return ReplayRemote(record, state);
     case ClusterRecord::kMirror:
       return Replay(record.mirror(), offset, state);
     case ClusterRecord::kSchema:

@@ -195,6 +195,11 @@ std::vector<CommittedEntry> SnapshotOf(const ClusterImage& image) {
       [&] { return entries.Add(parts.version)->mutable_schema(); });
   for (const auto& [name, mirror] : image.mirrors())
     *entries.Add(parts.version)->mutable_mirror()->mutable_mirror() = mirror;
+  parts.remote.ForEach([&](const TopicPartition&, const RemoteLink& remote) {
+    *entries.Add(parts.version)->mutable_remote_partition() = *remote;
+  });
+  if (image.remote_store().version() > 0)
+    *entries.Add(parts.version)->mutable_remote_store() = image.remote_store();
   return entries.Finish(image);
 }
 

@@ -274,6 +274,9 @@ constexpr ErrorAttributes kTable[] = {
      ErrorScope::kCall, RetryClass::kNever},
     {ErrorCode::kLeaseLost, "LEASE_LOST", absl::StatusCode::kAborted,
      ErrorScope::kRecord, RetryClass::kNever},
+    {ErrorCode::kRemoteUnavailable, "REMOTE_UNAVAILABLE",
+     absl::StatusCode::kUnavailable, ErrorScope::kPartition,
+     RetryClass::kAfterDelay},
 };
 
 }  // namespace

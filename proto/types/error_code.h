@@ -125,6 +125,7 @@ enum class ErrorCode : int32_t {
   kWrongMirrorState = 133,
   kUnknownQueue = 140,
   kLeaseLost = 141,
+  kRemoteUnavailable = 150,
 };
 
 // What an error affects.

@@ -112,6 +112,7 @@ class ErrorCode(enum.IntEnum):
     WRONG_MIRROR_STATE = 133
     UNKNOWN_QUEUE = 140
     LEASE_LOST = 141
+    REMOTE_UNAVAILABLE = 150
 
 
 # After these errors, the same request may succeed later or on another broker.
@@ -145,4 +146,5 @@ RETRIABLE = frozenset({
     ErrorCode.MEMBER_REPLACED,
     ErrorCode.TRANSACTION_BUSY,
     ErrorCode.UNSTABLE_OFFSET,
+    ErrorCode.REMOTE_UNAVAILABLE,
 })

@@ -86,12 +86,6 @@ TEST(Validate, ThrottledReplicasAreAListOfLimitedSize) {
   }
 }
 
-TEST(Validate, RemoteStorageCannotBeEnabled) {
-  EXPECT_THAT(
-      Validate(ConfigScope::kTopic, {{"remote.storage.enable", "true"}}),
-      HasErrorCode(ErrorCode::kInvalidSetting));
-}
-
 TEST(Validate, TheSearchForFaultsEndsAtItsLimit) {
   Asked asked;
   for (size_t i = 0; i < 2 * kFaultsMax; ++i) {
