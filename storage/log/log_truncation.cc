@@ -272,7 +272,18 @@ absl::Status SegmentedLog::Restart(Offset offset, Offset tombstone_floor) {
   return absl::OkStatus();
 }
 
+absl::Status SegmentedLog::RestartWith(
+    Offset offset, const std::vector<ProducerEntry>& producers) {
+  RETURN_IF_ERROR(TruncateSuffix(facts().log_start));
+  RETURN_IF_ERROR(WriteFirstProducers(options_.files, options_.directory,
+                                      offset, producers));
+  return RestartAt(offset);
+}
+
 absl::Status SegmentedLog::RestartAt(Offset offset) {
+  ASSIGN_OR_RETURN(
+      const auto first,
+      ReadFirstProducers(options_.files, options_.directory, offset));
   RETURN_IF_ERROR(LeaveJournal());
   // The start must be in an existing segment, unless there is none.
   const bool lower = offset < facts().log_start;
@@ -305,6 +316,7 @@ absl::Status SegmentedLog::RestartAt(Offset offset) {
       options_.files, options_.directory, offset, options_.clock->WallMs());
   if (!segment.ok()) return Fail(segment.status());
   producers_.Clear();
+  producers_.Restore(first, ProducerTimeMs(*options_.clock));
   indexed_end_ = offset;
   published_.SetTransactions(producers_, {}, {});
   published_.SetEpochs(EpochHistory());

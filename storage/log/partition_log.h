@@ -319,6 +319,13 @@ class PartitionLog {
   // Removes everything. The log begins again, empty, at `offset`, which may be
   // below its present start. Durable on return.
   virtual absl::Status Restart(Offset offset, Offset tombstone_floor) = 0;
+  // The same for a log whose records below `offset` are kept elsewhere. It
+  // begins with their producers, also after a crash.
+  virtual absl::Status RestartWith(
+      Offset offset, const std::vector<ProducerEntry>& producers) = 0;
+
+  // Returns the size of the batches from `offset` on. Thread-safe.
+  virtual absl::StatusOr<int64_t> SizeFrom(Offset offset) const = 0;
 
   // Returns the largest epoch up to `epoch` and its end offset, or nullopt if
   // all known epochs are newer. Followers and readers use it to compare logs.

@@ -23,6 +23,7 @@ namespace {
 // A marker has 78 bytes.
 constexpr int64_t kMarkerBytesMax = 1024;
 constexpr int64_t kCheckedOffsets = 1000;
+constexpr char kFirstProducersName[] = "first-producers";
 constexpr size_t kProducerReplayWindow = 4096;
 
 absl::StatusOr<record::Marker> MarkerAt(const Segment& segment,
@@ -236,6 +237,11 @@ absl::StatusOr<RestoredProducers> RestoreProducers(
     from = offset;
     break;
   }
+  if (restored.skipped_snapshots.size() == newest_first.size()) {
+    ASSIGN_OR_RETURN(const auto first,
+                     ReadFirstProducers(source.files, source.directory, from));
+    window.Restore(first, now_ms);
+  }
   restored.indexed_end = from;
   if (segments.empty()) return restored;
   ProducerReplay replay(source, now_ms, &restored);
@@ -256,6 +262,27 @@ absl::StatusOr<std::shared_ptr<env::File>> WriteSnapshot(
   const std::string_view parts[] = {bytes};
   RETURN_IF_ERROR(file->WriteAt(0, parts));
   return file;
+}
+
+absl::Status WriteFirstProducers(env::FileSystem* files,
+                                 const std::string& directory, Offset offset,
+                                 const std::vector<ProducerEntry>& producers) {
+  return ReplaceFile(files, directory, kFirstProducersName,
+                     EncodeProducers(producers, offset));
+}
+
+absl::StatusOr<std::vector<ProducerEntry>> ReadFirstProducers(
+    env::FileSystem* files, const std::string& directory, Offset offset) {
+  const std::string path = JoinPath(directory, kFirstProducersName);
+  if (offset == Offset(0) || !files->Exists(path))
+    return std::vector<ProducerEntry>();
+  ASSIGN_OR_RETURN(const auto bytes, ReadSmallFile(files, path));
+  std::optional<ProducerSnapshot> first = DecodeSnapshot(bytes.value_or(""));
+  if (!first.has_value())
+    return MakeError(ErrorCode::kCorruptLog, path + " is damaged",
+                     "check the disk");
+  if (first->offset != offset) first->entries.clear();
+  return std::move(first->entries);
 }
 
 }  // namespace barnabas::log

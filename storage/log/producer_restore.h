@@ -58,6 +58,16 @@ absl::StatusOr<std::shared_ptr<env::File>> WriteSnapshot(
     env::FileSystem* files, const std::string& directory, Offset offset,
     const ProducerWindow& window);
 
+// The producers of the records below the first offset of a log that began with
+// PartitionLog::RestartWith. Unlike a snapshot, their file can be written
+// before the log has that offset. The result of reading is empty for another
+// offset.
+absl::Status WriteFirstProducers(env::FileSystem* files,
+                                 const std::string& directory, Offset offset,
+                                 const std::vector<ProducerEntry>& producers);
+absl::StatusOr<std::vector<ProducerEntry>> ReadFirstProducers(
+    env::FileSystem* files, const std::string& directory, Offset offset);
+
 }  // namespace barnabas::log
 
 #endif  // BARNABAS_STORAGE_LOG_PRODUCER_RESTORE_H_

@@ -290,6 +290,10 @@ absl::Status Recovery::BeginEmpty() {
   plan_.segments.clear();
   plan_.epochs = EpochHistory();
   result_.producers.Clear();
+  ASSIGN_OR_RETURN(
+      const auto first,
+      ReadFirstProducers(files_, options_.directory, plan_.log_start));
+  result_.producers.Restore(first, ProducerTimeMs(*options_.clock));
   result_.aborted.clear();
   result_.closed.clear();
   result_.indexed_end = plan_.log_start;

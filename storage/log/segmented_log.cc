@@ -335,6 +335,18 @@ absl::StatusOr<CheckOutcome> SegmentedLog::Check(const CheckRequest& request,
   return LogReader(published_.WholeSnapshot()).CheckBatches(request, cursor);
 }
 
+absl::StatusOr<int64_t> SegmentedLog::SizeFrom(Offset offset) const {
+  absl::ReaderMutexLock cut_lock(&cut_mutex_);
+  if (offset >= facts().log_end) return 0;
+  const SegmentList segments = Segments();
+  if (offset <= segments.front()->base()) return SizeOf(segments);
+  size_t i = FindSegment(segments, offset);
+  ASSIGN_OR_RETURN(const int64_t position, segments[i]->Locate(offset));
+  int64_t size = -position;
+  for (; i < segments.size(); ++i) size += segments[i]->size();
+  return size;
+}
+
 absl::Status SegmentedLog::CheckFiles() const {
   const SegmentList segments = Segments();
   const absl::StatusOr<LogFiles> listing =

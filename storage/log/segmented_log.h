@@ -70,6 +70,9 @@ class SegmentedLog : public PartitionLog, private LogMaintenance {
   absl::StatusOr<Offset> ExpiredEnd(const KeptRange& kept,
                                     Offset wanted) const override;
   absl::Status Restart(Offset offset, Offset tombstone_floor) override;
+  absl::Status RestartWith(
+      Offset offset, const std::vector<ProducerEntry>& producers) override;
+  absl::StatusOr<int64_t> SizeFrom(Offset offset) const override;
   std::optional<std::pair<LeaderEpoch, Offset>> EndOfEpoch(
       LeaderEpoch epoch) const override {
     return published_.EndOfEpoch(epoch);

@@ -22,7 +22,7 @@ absl::Status UnlessAbsent(const absl::Status& status) {
 // DISK_FULL and the like would blame the disk of the logs.
 absl::Status AsStoreError(const absl::Status& status) {
   if (status.ok()) return status;
-  return MakeError(ErrorCode::kStorageError, AsStd(status.message()),
+  return MakeError(ErrorCode::kRemoteUnavailable, AsStd(status.message()),
                    "check that the folder of remote.url is mounted, is "
                    "writable and has space");
 }
@@ -64,7 +64,7 @@ absl::Status FolderStore::CheckMounted(const std::string& name) const {
   if (name == kIdentityName || options_.files->Exists(PathOf(kIdentityName)))
     return absl::OkStatus();
   return MakeError(
-      ErrorCode::kStorageError,
+      ErrorCode::kRemoteUnavailable,
       absl::StrCat(options_.path, " is not a store: it lacks the file ",
                    kIdentityName));
 }

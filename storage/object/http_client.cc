@@ -101,6 +101,11 @@ class Transfer {
     set(CURLOPT_HEADERFUNCTION, &OnHeader);
     set(CURLOPT_HEADERDATA, this);
     if (!options.ca_file.empty()) set(CURLOPT_CAINFO, options.ca_file.c_str());
+    // libcurl repeats a request by itself if a reused connection has died.
+    if (request_.method == "PUT") {
+      set(CURLOPT_FRESH_CONNECT, 1L);
+      set(CURLOPT_FORBID_REUSE, 1L);
+    }
     if (request_.body != nullptr) {
       set(CURLOPT_POSTFIELDSIZE_LARGE, std::ssize(*request_.body));
       set(CURLOPT_POSTFIELDS, request_.body->data());
@@ -163,7 +168,7 @@ class Transfer {
     } else if (code == CURLE_SSL_CONNECT_ERROR) {
       hint = "if the server has no TLS, begin its address with http://";
     }
-    return MakeError(ErrorCode::kStorageError,
+    return MakeError(ErrorCode::kRemoteUnavailable,
                      absl::StrCat(request_.origin, ": ", cause), hint);
   }
 

@@ -2,7 +2,7 @@
 //
 // Any thread may call Send. The callback runs once on the client's thread,
 // unless the client is destroyed first. It gets a response with any status, or
-// STORAGE_ERROR with the cause. The callers limit the number of requests.
+// REMOTE_UNAVAILABLE with the cause. The callers limit the number of requests.
 //
 // The client checks certificates and host names, follows no redirect and uses
 // no proxy. The process must ignore SIGPIPE.

@@ -19,7 +19,7 @@ namespace {
 absl::Status BadKey(
     std::string_view cause,
     std::string_view hint = "check the source that remote.credentials names") {
-  return MakeError(ErrorCode::kStorageError, cause, hint);
+  return MakeError(ErrorCode::kRemoteUnavailable, cause, hint);
 }
 
 // Removes quotes, or a comment after white space.

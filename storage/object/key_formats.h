@@ -1,7 +1,7 @@
 // Reads access keys from files and from the responses of services.
 //
 // A returned key is complete, and can be sent in a header. Errors are
-// STORAGE_ERROR, and contain no part of the input.
+// REMOTE_UNAVAILABLE, and contain no part of the input.
 #ifndef BARNABAS_STORAGE_OBJECT_KEY_FORMATS_H_
 #define BARNABAS_STORAGE_OBJECT_KEY_FORMATS_H_
 

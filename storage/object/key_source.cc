@@ -43,7 +43,7 @@ absl::StatusOr<std::string> ReadSecret(const SharedOptions& options,
   const auto size =
       file.ok() ? (*file)->ReadAt(0, text.size(), text.data()) : file.status();
   if (!size.ok() || *size > kKeyFileBytesMax) {
-    return MakeError(ErrorCode::kStorageError,
+    return MakeError(ErrorCode::kRemoteUnavailable,
                      size.ok() ? absl::StrCat(path, " has more than ",
                                               kKeyFileBytesMax, " bytes")
                                : std::string(size.status().message()),
@@ -58,7 +58,7 @@ void Ask(const SharedOptions& options, const HttpRequest& request,
          const std::function<void(const std::string&)>& next) {
   for (const auto& [name, value] : request.headers) {
     if (!IsHeaderValue(value))
-      return done(MakeError(ErrorCode::kStorageError,
+      return done(MakeError(ErrorCode::kRemoteUnavailable,
                             "the token is not one line of ASCII", hint));
   }
   options->http->Send(

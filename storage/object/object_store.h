@@ -8,8 +8,8 @@
 // take effect, at any later time. A store may also return wrong bytes, so
 // callers check what they read.
 //
-// Errors: STORAGE_ERROR with the cause, OVERLOADED, and INVALID_REQUEST for a
-// name that IsObjectName refuses.
+// Errors: REMOTE_UNAVAILABLE with the cause, OVERLOADED, and INVALID_REQUEST
+// for a name that IsObjectName refuses.
 #ifndef BARNABAS_STORAGE_OBJECT_OBJECT_STORE_H_
 #define BARNABAS_STORAGE_OBJECT_OBJECT_STORE_H_
 

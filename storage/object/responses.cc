@@ -74,7 +74,7 @@ std::string Printable(std::string_view text) {
 }
 
 absl::Status BadListing(const char* cause) {
-  return MakeError(ErrorCode::kStorageError,
+  return MakeError(ErrorCode::kRemoteUnavailable,
                    absl::StrCat("the listing is invalid: ", cause),
                    kCheckEndpoint);
 }
@@ -184,7 +184,7 @@ Refusal ParseRefusal(const HttpResponse& response) {
                          code == "InvalidAccessKeyId" ||
                          code == "SignatureDoesNotMatch";
   refusal.status = MakeError(
-      ErrorCode::kStorageError,
+      ErrorCode::kRemoteUnavailable,
       code.empty() ? absl::StrCat("unexpected response with the HTTP status ",
                                   response.status)
                    : absl::StrCat(code, " (HTTP ", response.status, ")",

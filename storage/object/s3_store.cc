@@ -86,7 +86,7 @@ void S3Store::Get(const std::string& name, ByteRange range, Downloaded done) {
       done(std::nullopt);
     } else if (response.status / 100 == 2) {
       return MakeError(
-          ErrorCode::kStorageError,
+          ErrorCode::kRemoteUnavailable,
           "the response does not have the requested range of an object",
           "check remote.endpoint, and that proxies pass on the header Range");
     } else {
@@ -121,7 +121,7 @@ void S3Store::List(const std::string& folder, const std::string& token,
         Listing listing,
         ParseListing(response.body, options_.address.prefix, below));
     if (!token.empty() && listing.next == token)
-      return MakeError(ErrorCode::kStorageError,
+      return MakeError(ErrorCode::kRemoteUnavailable,
                        "the server repeats a page of the listing",
                        "check that it supports ListObjectsV2");
     done(std::move(listing));

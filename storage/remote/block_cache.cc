@@ -21,8 +21,8 @@ int64_t BlockCache::bytes() const {
 
 bool BlockCache::HasRoomAhead(int64_t cost) const {
   return queued_.empty() && downloads_ < options_.downloads_max &&
-         ahead_bytes_ + cost <= options_.bytes_max / 2 &&
-         bytes_ - idle_bytes_ + cost <= options_.bytes_max;
+         ahead_bytes_ + cost <= bytes_max_ / 2 &&
+         bytes_ - idle_bytes_ + cost <= bytes_max_;
 }
 
 bool BlockCache::Request(Piece piece, const Done& done, bool ahead) {
@@ -88,7 +88,7 @@ void BlockCache::Erase(Entry* entry) {
 BlockCache::Entry* BlockCache::Admit() {
   if (queued_.empty() || downloads_ >= options_.downloads_max) return nullptr;
   Entry* const next = queued_.front();
-  while (bytes_ > 0 && bytes_ + next->Cost() > options_.bytes_max) {
+  while (bytes_ > 0 && bytes_ + next->Cost() > bytes_max_) {
     if (idle_.empty()) return nullptr;
     idle_bytes_ -= idle_.front()->Cost();
     Erase(idle_.front());
@@ -150,6 +150,11 @@ void BlockCache::Finish(Entry* entry, absl::StatusOr<std::string> bytes) {
   }
   BeginDownloads();
   for (const Done& done : waiters) done(result);
+}
+
+void BlockCache::SetBytesMax(int64_t bytes_max) {
+  const absl::MutexLock lock(&mutex_);
+  bytes_max_ = bytes_max;
 }
 
 }  // namespace barnabas::remote

@@ -65,6 +65,8 @@ class BlockCache {
   }
 
   int64_t bytes() const;
+  // A lower limit applies from the next download on.
+  void SetBytesMax(int64_t bytes_max);
 
  private:
   using Key = std::pair<std::string, int64_t>;
@@ -103,6 +105,7 @@ class BlockCache {
   std::deque<Entry*> queued_ ABSL_GUARDED_BY(mutex_);
   // The entries that may be evicted, least recently used first.
   std::list<Entry*> idle_ ABSL_GUARDED_BY(mutex_);
+  int64_t bytes_max_ ABSL_GUARDED_BY(mutex_) = options_.bytes_max;
   int64_t bytes_ ABSL_GUARDED_BY(mutex_) = 0;
   int64_t idle_bytes_ ABSL_GUARDED_BY(mutex_) = 0;
   int64_t ahead_bytes_ ABSL_GUARDED_BY(mutex_) = 0;

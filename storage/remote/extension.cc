@@ -7,6 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "proto/types/error.h"
 #include "proto/types/status_macros.h"
+#include "storage/log/segment.h"
 #include "storage/record/marker.h"
 
 namespace barnabas::remote {
@@ -42,7 +43,7 @@ absl::Status NoteBatch(const record::BatchView& batch, int64_t time_ms,
 
 absl::Status CopyBatches(const log::PartitionLog& log,
                          const ExtensionPlan& plan, ChunkBuilder* chunk,
-                         Manifest* next) {
+                         ManifestEntry* entry, Manifest* next) {
   log::ProducerWindow producers;
   producers.Restore(next->producers, 0);
   log::ReadCursor cursor;
@@ -60,6 +61,11 @@ absl::Status CopyBatches(const log::PartitionLog& log,
       ASSIGN_OR_RETURN(const auto batch, batches.Next());
       if (!batch.has_value()) break;
       RETURN_IF_ERROR(chunk->Add(*batch));
+      const int64_t time_ms = batch->header.max_timestamp_ms;
+      entry->dated_ms =
+          std::max(entry->dated_ms,
+                   time_ms < log::kWriteTimeMsMin ? plan.time_ms : time_ms);
+      entry->batch_bytes += batch->header.SizeBytes();
       RETURN_IF_ERROR(NoteBatch(*batch, plan.time_ms, &producers, next));
     }
   }
@@ -90,18 +96,23 @@ absl::StatusOr<Extension> Extend(const Manifest& previous,
     return ref;
   };
   ChunkBuilder builder(sizes);
-  RETURN_IF_ERROR(CopyBatches(log, plan, &builder, &next));
+  ManifestEntry sums;
+  RETURN_IF_ERROR(CopyBatches(log, plan, &builder, &sums, &next));
   next.epochs.TruncateStart(next.start);
   ExpireProducers(plan.time_ms - plan.producer_expiration_ms, &next);
   if (!builder.IsEmpty()) {
     ChunkBuilder::Built chunk = std::move(builder).Finish();
     next.chunks.push_back({chunk.end, chunk.newest_ms,
-                           add(std::move(chunk.bytes), chunk.index_position)});
+                           add(std::move(chunk.bytes), chunk.index_position),
+                           sums.dated_ms, sums.batch_bytes});
   }
   if (next.chunks.size() >= sizes.page_chunks) {
     ManifestEntry page{next.end, kAnyTime, add(EncodePage(next.chunks), 0)};
-    for (const ManifestEntry& each : std::exchange(next.chunks, {}))
+    for (const ManifestEntry& each : std::exchange(next.chunks, {})) {
       page.newest_ms = std::max(page.newest_ms, each.newest_ms);
+      page.dated_ms = std::max(page.dated_ms, each.dated_ms);
+      page.batch_bytes += each.batch_bytes;
+    }
     next.pages.push_back(page);
   }
   if (add(EncodeManifest(next), 0).size > kIndexBytesMax ||

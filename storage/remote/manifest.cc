@@ -1,5 +1,6 @@
 #include "storage/remote/manifest.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "proto/types/status_macros.h"
@@ -14,10 +15,10 @@ constexpr std::string_view kPageMagic = "BPG1";
 
 std::string EncodeEntries(const ManifestEntries& entries) {
   std::string bytes;
-  for (const auto& [end, newest_ms, ref] : entries) {
-    PutFields(&bytes, end.value(), newest_ms, ref.upload.stamp.value(),
-              ref.upload.attempt, ref.size, ref.index_size);
-    bytes.append(ref.hash.data(), ref.hash.size());
+  for (const ManifestEntry& each : entries) {
+    PutFields(&bytes, each.end.value(), each.newest_ms, each.dated_ms,
+              each.batch_bytes);
+    bytes += each.object.Encode();
   }
   return bytes;
 }
@@ -32,16 +33,16 @@ absl::StatusOr<ManifestEntries> DecodeEntries(std::string_view bytes,
   ManifestEntries entries;
   while (reader.HasMore()) {
     ManifestEntry entry;
-    ObjectRef& ref = entry.object;
     entry.end = Offset(reader.Take<int64_t>());
     entry.newest_ms = reader.Take<int64_t>();
-    ref.upload = {LogIndex(reader.Take<int64_t>()), reader.Take<uint64_t>()};
-    ref.size = reader.Take<int32_t>();
-    ref.index_size = reader.Take<int32_t>();
-    reader.TakeBytes(ref.hash.size()).copy(ref.hash.data(), ref.hash.size());
-    reader.Require(entry.end > EndOf(entries, begin) && ref.index_size > 0 &&
-                   ref.index_size <= kIndexBytesMax &&
-                   ref.index_size <= ref.size && ref.size <= kObjectBytesMax);
+    entry.dated_ms = reader.Take<int64_t>();
+    entry.batch_bytes = reader.Take<int64_t>();
+    const auto ref =
+        ObjectRef::Decode(reader.TakeBytes(ObjectRef::kEncodedBytes));
+    reader.Require(entry.end > EndOf(entries, begin) && ref.has_value() &&
+                   entry.batch_bytes >= 0 &&
+                   entry.batch_bytes <= 1024 * kObjectBytesMax);
+    entry.object = ref.value_or(ObjectRef());
     entries.push_back(entry);
   }
   if (!reader.IsComplete()) return DamagedObject("a list of chunks is invalid");
@@ -49,6 +50,33 @@ absl::StatusOr<ManifestEntries> DecodeEntries(std::string_view bytes,
 }
 
 }  // namespace
+
+int64_t SizeOf(const Manifest& manifest) {
+  int64_t size = 0;
+  for (const ManifestEntries* list : {&manifest.pages, &manifest.chunks})
+    for (const ManifestEntry& each : *list) size += each.batch_bytes;
+  return size;
+}
+
+Offset ExpiredEnd(const Manifest& manifest, const ManifestEntries& first_page,
+                  const log::KeptRange& kept, int64_t later_bytes) {
+  int64_t left = SizeOf(manifest) + later_bytes;
+  Offset end = kNoOffset;
+  for (const ManifestEntries* list :
+       {&first_page, &manifest.pages, &manifest.chunks}) {
+    for (const ManifestEntry& each : *list) {
+      if (each.end <= end) continue;
+      left -= each.batch_bytes;
+      const bool gone =
+          each.end <= manifest.start ||
+          each.dated_ms < kept.oldest_ms.value_or(each.dated_ms) ||
+          left >= kept.bytes_max.value_or(left + 1);
+      if (!gone) return std::max(end, manifest.start);
+      end = each.end;
+    }
+  }
+  return manifest.end;
+}
 
 std::string EncodeManifest(const Manifest& manifest) {
   std::string bytes(kManifestMagic);

@@ -8,8 +8,8 @@
 //             the chunks, the epochs (epoch_history.h), the producers
 //             (producer_snapshot_codec.h), and an i64 time for each producer
 //   page      "BPG1", the entries of its chunks
-//   entry     i64 end offset, i64 largest timestamp, i64 stamp, u64 attempt,
-//             i32 size, i32 size of the index, 32 bytes SHA-256
+//   entry     i64 end offset, i64 largest timestamp, i64 time for retention,
+//             i64 size of the batches, the reference (object_ref.h)
 //
 // Invalid input is CORRUPT_RECORD.
 #ifndef BARNABAS_STORAGE_REMOTE_MANIFEST_H_
@@ -23,6 +23,7 @@
 
 #include "absl/status/statusor.h"
 #include "storage/log/epoch_history.h"
+#include "storage/log/partition_log.h"
 #include "storage/log/producer_window.h"
 #include "storage/remote/object_ref.h"
 
@@ -36,6 +37,10 @@ struct ManifestEntry {
   Offset end;
   int64_t newest_ms = 0;
   ObjectRef object;
+  // The time by which its records expire. For a batch without a plausible
+  // timestamp, that of the upload counts.
+  int64_t dated_ms = 0;
+  int64_t batch_bytes = 0;
 
   bool operator==(const ManifestEntry&) const = default;
 };
@@ -56,6 +61,15 @@ struct Manifest {
   // When the last batch of each producer was uploaded.
   std::map<ProducerId, int64_t> active_ms = {};
 };
+
+// The size of the batches. It includes the dropped chunks of the first page.
+int64_t SizeOf(const Manifest& manifest);
+
+// Returns the offset below which `kept` keeps no chunk. `later_bytes` follow
+// the manifest. `first_page` may be empty, and that page then expires as a
+// whole.
+Offset ExpiredEnd(const Manifest& manifest, const ManifestEntries& first_page,
+                  const log::KeptRange& kept, int64_t later_bytes);
 
 std::string EncodeManifest(const Manifest& manifest);
 absl::StatusOr<Manifest> DecodeManifest(std::string_view bytes);

@@ -4,6 +4,7 @@
 #include "absl/strings/str_cat.h"
 #include "proto/types/error.h"
 #include "storage/env/credentials/scram.h"
+#include "storage/remote/fields.h"
 
 namespace barnabas::remote {
 
@@ -15,6 +16,23 @@ ObjectRef ObjectRef::Of(UploadId upload, std::string_view bytes,
   credentials::Digest(credentials::Hash::kSha256, index)
       .copy(ref.hash.data(), ref.hash.size());
   return ref;
+}
+
+std::optional<ObjectRef> ObjectRef::Decode(std::string_view bytes) {
+  FieldReader reader(bytes);
+  ObjectRef ref{{LogIndex(reader.Take<int64_t>()), reader.Take<uint64_t>()},
+                reader.Take<int32_t>(),
+                reader.Take<int32_t>()};
+  reader.TakeBytes(ref.hash.size()).copy(ref.hash.data(), ref.hash.size());
+  reader.Require(ref.index_size > 0 && ref.index_size <= kIndexBytesMax &&
+                 ref.index_size <= ref.size && ref.size <= kObjectBytesMax);
+  return reader.IsComplete() ? std::optional(ref) : std::nullopt;
+}
+
+std::string ObjectRef::Encode() const {
+  std::string bytes;
+  PutFields(&bytes, upload.stamp.value(), upload.attempt, size, index_size);
+  return bytes.append(hash.data(), hash.size());
 }
 
 std::string ObjectRef::NameIn(const TopicPartition& key) const {

@@ -12,6 +12,7 @@
 
 #include <array>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -40,6 +41,11 @@ struct ObjectRef {
   // The index is the part of `bytes` from `index_position` on.
   static ObjectRef Of(UploadId upload, std::string_view bytes,
                       size_t index_position = 0);
+
+  // i64 stamp, u64 attempt, i32 size, i32 size of the index, and the hash.
+  static constexpr size_t kEncodedBytes = 56;
+  static std::optional<ObjectRef> Decode(std::string_view bytes);
+  std::string Encode() const;
 
   std::string NameIn(const TopicPartition& key) const;
   object::ByteRange IndexRange() const {

@@ -80,6 +80,14 @@ void RemoteReader::LoadManifest(
   });
 }
 
+void RemoteReader::LoadPage(
+    const TopicPartition& key, const ObjectRef& ref,
+    const std::function<void(const absl::StatusOr<ManifestEntries>&)>& done) {
+  cache_->Get(IndexPiece(key, ref), [done](const HeldOrError& bytes) {
+    done(bytes.ok() ? DecodePage(**bytes) : bytes.status());
+  });
+}
+
 void RemoteReader::Locate(Search search) {
   const Manifest& manifest = *search.manifest;
   if (const ManifestEntry* page = Choose(manifest.pages, &search)) {
@@ -151,7 +159,8 @@ void RemoteReader::Read(
         MakeError(ErrorCode::kOffsetOutOfRange,
                   absl::StrCat("the store does not have offset ",
                                request.from.value(), " of ",
-                               manifest->key.ToString())),
+                               manifest->key.ToString()),
+                  "seek to an offset in the range"),
         range));
   }
   const auto read = [=, this](const absl::StatusOr<Located>& located) {

@@ -49,6 +49,10 @@ class RemoteReader {
       const TopicPartition& key, const ObjectRef& ref,
       const std::function<void(const absl::StatusOr<Manifest>&)>& done);
 
+  void LoadPage(
+      const TopicPartition& key, const ObjectRef& ref,
+      const std::function<void(const absl::StatusOr<ManifestEntries>&)>& done);
+
   // Returns batches of one block, as SliceBlock does.
   void Read(const SharedManifest& manifest, const Request& request,
             const std::function<void(const absl::StatusOr<Batches>&)>& done);

@@ -60,6 +60,8 @@ absl::Status Uploads::Build(const ReplicaView& view, const ExtensionPlan& plan,
   job->outcome = {proposal,
                   std::make_shared<Manifest>(std::move(extension.manifest))};
   job->objects = std::move(extension.objects);
+  for (const NewObject& each : job->objects)
+    job->outcome.bytes += each.ref.size;
   return absl::OkStatus();
 }
 
@@ -110,7 +112,7 @@ void Uploads::Check(const ReplicaView& witness, const Proposal& proposal,
                                     " differ in the offsets [",
                                     witness.manifest->end.value(), ", ",
                                     proposal.plan.end.value(), ")"),
-                       "barnabas storage verify");
+                       "barnabas partition verify --all");
     }
     CompareFrom(job, 0, 0);
     return absl::OkStatus();
@@ -131,7 +133,7 @@ void Uploads::CompareFrom(const std::shared_ptr<Job>& job, size_t index,
         if (!found.ok()) return job->done(found.status());
         if (*found != expected) {
           return job->done(
-              MakeError(ErrorCode::kStorageError,
+              MakeError(ErrorCode::kRemoteUnavailable,
                         absl::StrCat("the new object ", name,
                                      found->has_value() ? " has wrong bytes"
                                                         : " is missing"),

@@ -65,6 +65,8 @@ class Uploads {
   struct Outcome {
     Proposal proposal;
     std::shared_ptr<const Manifest> manifest;
+    // The size of the new objects.
+    int64_t bytes = 0;
   };
   using Done = std::function<void(const absl::StatusOr<Outcome>&)>;
 
@@ -74,8 +76,8 @@ class Uploads {
   // has passed the manifest.
   void Write(const ReplicaView& leader, uint64_t attempt, Done done);
   // Returns VERSION_MISMATCH if the witness cannot confirm the proposal at
-  // present, CORRUPT_LOG if the two logs differ, and STORAGE_ERROR if the store
-  // does not have the right bytes.
+  // present, CORRUPT_LOG if the two logs differ, and REMOTE_UNAVAILABLE if the
+  // store does not have the right bytes.
   void Check(const ReplicaView& witness, const Proposal& proposal, Done done);
 
  private:

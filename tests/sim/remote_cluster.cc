@@ -19,9 +19,10 @@ std::string RemoteOutcome::Text() const {
 }
 
 bool RemoteOutcome::IsBusy() const {
-  for (const char* event : {"page", "gap", "abort", "eviction", "late commit",
-                            "check CORRUPT_LOG", "check STORAGE_ERROR",
-                            "check VERSION_MISMATCH", "read STORAGE_ERROR"}) {
+  for (const char* event :
+       {"page", "gap", "abort", "eviction", "late commit", "check CORRUPT_LOG",
+        "check REMOTE_UNAVAILABLE", "check VERSION_MISMATCH",
+        "read REMOTE_UNAVAILABLE"}) {
     if (!counts.contains(event)) return false;
   }
   return true;
@@ -173,8 +174,8 @@ bool RemoteCluster::EndRead(const absl::Status& status) {
   const ErrorCode code = CodeOf(status);
   Count(status.ok() ? "read" : "read " + std::string(NameOf(code)));
   if (status.ok()) return true;
-  if (healed_ ||
-      (code != ErrorCode::kStorageError && code != ErrorCode::kCorruptRecord))
+  if (healed_ || (code != ErrorCode::kRemoteUnavailable &&
+                  code != ErrorCode::kCorruptRecord))
     Check(absl::StrCat("O1: a read fails: ", status.message()));
   return false;
 }

@@ -77,7 +77,7 @@ TEST_F(FolderStoreTest, AnEmptyMountPointIsNotAnEmptyStore) {
 TEST_F(FolderStoreTest, AFullFolderKeepsNoPartAndDoesNotBlameTheLogs) {
   files_->plan()->SetCapacity(20'000);
   EXPECT_THAT(Put("a", std::string(50'000, 'x')),
-              support::HasErrorCode(ErrorCode::kStorageError));
+              support::HasErrorCode(ErrorCode::kRemoteUnavailable));
   EXPECT_TRUE(files_->List("store/.incoming")->empty());
 }
 

@@ -13,21 +13,26 @@ import tempfile
 
 from harness.commands import output, run, wait_for
 from harness.dev_cluster import ATTEMPTS, free_base
-from storage.object.stores import KEY, SECRET
 
 PROGRAM = pathlib.Path(os.environ.get('S3_PROGRAM') or pathlib.Path(
     os.environ['HOME'], '.cache/barnabas/clients/s3/weed'))
-HOST = '127.0.0.1'
+# Garage requires "GK" and 24 hexadecimal digits, and 64 for the secret.
+KEY, SECRET = 'GK' + 'a1' * 12, 'b2' * 32
 START_S = 300
 
 
 class Server(contextlib.ExitStack):
+    """`prefix` is a command that enters the network namespace of `host`."""
+
+    def __init__(self, host='127.0.0.1', prefix=()):
+        super().__init__()
+        self.host, self._prefix = host, prefix
 
     def __enter__(self):
         self.folder = pathlib.Path(
             self.enter_context(tempfile.TemporaryDirectory()))
         self.port = next(filter(None, map(free_base, range(ATTEMPTS))))
-        self.endpoint = f'http://{HOST}:{self.port}'
+        self.endpoint = f'http://{self.host}:{self.port}'
         self._launch()
         self.callback(self.kill)
         try:
@@ -50,8 +55,8 @@ class Server(contextlib.ExitStack):
 
     def curl(self, path, *words, check=True):
         """Sends a request for the bucket without the product's code."""
-        return run(['curl', '-q', '-fsS', '--noproxy', '*', '-m', '120',
-                    '--aws-sigv4', 'aws:amz:us-east-1:s3', '-u',
+        return run([*self._prefix, 'curl', '-q', '-fsS', '--noproxy', '*',
+                    '-m', '120', '--aws-sigv4', 'aws:amz:us-east-1:s3', '-u',
                     f'{KEY}:{SECRET}', '-H',
                     'x-amz-content-sha256: UNSIGNED-PAYLOAD',
                     f'{self.endpoint}/history{path}', *words], check=check)
@@ -68,10 +73,12 @@ class Server(contextlib.ExitStack):
 
     def _launch(self):
         words = {'weed': self._weed, 'garage': self._garage, 'minio': lambda: [
-            'server', f'--address={HOST}:{self.port}', 'data']}[PROGRAM.name]()
+            'server', f'--address={self.host}:{self.port}', 'data'],
+        }[PROGRAM.name]()
         with (self.folder / 'log').open('a') as log:
             self.process = subprocess.Popen(
-                [PROGRAM, *words], cwd=self.folder, stdout=log, stderr=log,
+                [*self._prefix, PROGRAM, *words], cwd=self.folder,
+                stdout=log, stderr=log,
                 env={'HOME': self.folder, 'AWS_EC2_METADATA_DISABLED': 'true',
                      'MINIO_ROOT_USER': KEY, 'MINIO_ROOT_PASSWORD': SECRET,
                      'MINIO_BROWSER': 'off', 'MINIO_UPDATE': 'off'})
@@ -80,8 +87,8 @@ class Server(contextlib.ExitStack):
         (self.folder / 'users.json').write_text(json.dumps({'identities': [{
             'name': 'broker', 'actions': ['Admin'],
             'credentials': [{'accessKey': KEY, 'secretKey': SECRET}]}]}))
-        flags = {'dir': '.', 'ip': HOST, 'ip.bind': HOST, 's3': 'true',
-                 's3.config': 'users.json', 's3.port.iceberg': 0,
+        flags = {'dir': '.', 'ip': self.host, 'ip.bind': self.host,
+                 's3': 'true', 's3.config': 'users.json', 's3.port.iceberg': 0,
                  's3.localSocket': 's3.sock', 'filer.localSocket': 'filer.sock',
                  'master.peers': 'none', 'master.telemetry': 'false',
                  'master.volumeSizeLimitMB': 500, 'volume.max': 100}
@@ -92,18 +99,19 @@ class Server(contextlib.ExitStack):
                 *(f'-{name}={value}' for name, value in flags.items())]
 
     def _garage(self):
-        rpc = f'{HOST}:{self.port + 1}'
+        rpc = f'{self.host}:{self.port + 1}'
         settings = {'data_dir': f'{self.folder}/data', 'replication_factor': 1,
                     'metadata_dir': f'{self.folder}/tables',
                     'rpc_bind_addr': rpc, 'rpc_public_addr': rpc,
                     'rpc_secret': SECRET, 's3_api.s3_region': 'us-east-1',
-                    's3_api.api_bind_addr': f'{HOST}:{self.port}'}
+                    's3_api.api_bind_addr': f'{self.host}:{self.port}'}
         (self.folder / 'node.toml').write_text(''.join(
             f'{name} = {value!r}\n' for name, value in settings.items()))
         return ['-c', 'node.toml', 'server']
 
     def _configure_garage(self):
-        garage = [str(PROGRAM), '-c', str(self.folder / 'node.toml')]
+        garage = [*self._prefix, str(PROGRAM), '-c',
+                  str(self.folder / 'node.toml')]
         wait_for('garage', lambda: run([*garage, 'status'],
                                        check=False).returncode == 0, START_S)
         node = output(*garage, 'node', 'id', '-q').partition('@')[0]

@@ -16,10 +16,12 @@ void SimStore::Call(const std::function<void()>& change,
                     const std::function<void()>& answer, const Done& fail) {
   loop_->After(absl::Milliseconds(1 + random_() % 50), [=, this] {
     if (away)
-      return fail(MakeError(ErrorCode::kStorageError, "the store is away"));
+      return fail(
+          MakeError(ErrorCode::kRemoteUnavailable, "the store is away"));
     if (DrawFault()) {
-      loop_->After(absl::Milliseconds(random_() % 60'000), change);
-      return fail(MakeError(ErrorCode::kStorageError, "the call timed out"));
+      loop_->After(absl::Milliseconds(random_() % late_ms_max), change);
+      return fail(
+          MakeError(ErrorCode::kRemoteUnavailable, "the call timed out"));
     }
     change();
     answer();
@@ -27,6 +29,7 @@ void SimStore::Call(const std::function<void()>& change,
 }
 
 void SimStore::Put(const std::string& name, std::string bytes, Done done) {
+  if (on_put != nullptr) on_put(name);
   MaybeDamage(&bytes, 4);
   Call([=, this] { objects[name] = bytes; }, [=] { done(absl::OkStatus()); },
        done);

@@ -31,6 +31,9 @@ class SimStore final : public ObjectStore {
   bool away = false;
   int fault_percent = 0;
   int64_t gets = 0;
+  int64_t late_ms_max = 60'000;
+  // Called when an upload begins.
+  std::function<void(const std::string& name)> on_put;
 
  private:
   bool DrawFault() { return random_() % 100 < fault_percent; }

@@ -6,9 +6,9 @@ import subprocess
 import sys
 import tempfile
 
+from storage.object.s3_server import KEY, SECRET
+
 DRIVER = str(pathlib.Path(sys.argv.pop(1)).resolve())
-# Garage requires "GK" and 24 hexadecimal digits, and 64 for the secret.
-KEY, SECRET = 'GK' + 'a1' * 12, 'b2' * 32
 KEY_VARIABLES = {'AWS_ACCESS_KEY_ID': KEY, 'AWS_SECRET_ACCESS_KEY': SECRET}
 
 

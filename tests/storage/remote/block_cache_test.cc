@@ -91,7 +91,7 @@ TEST_F(BlockCacheTest, OnlyLastingDamageIsCorruption) {
   EXPECT_EQ(Collect(), std::vector{ErrorCode::kCorruptRecord});
   store_.away = true;
   Ask(0);
-  EXPECT_EQ(Collect(), std::vector{ErrorCode::kStorageError});
+  EXPECT_EQ(Collect(), std::vector{ErrorCode::kRemoteUnavailable});
   store_.away = false;
   store_.gets = 0;
   Ask(0);

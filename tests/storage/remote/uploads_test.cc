@@ -117,7 +117,7 @@ TEST_F(UploadsTest, TheWitnessFindsEveryFlippedBitInTheStore) {
     for (char& each : bytes) {
       each ^= 1;
       ASSERT_THAT(Check(written.proposal),
-                  HasErrorCode(ErrorCode::kStorageError));
+                  HasErrorCode(ErrorCode::kRemoteUnavailable));
       each ^= 1;
     }
   }
@@ -141,7 +141,7 @@ TEST_F(UploadsTest, ReadAheadContinuesInLaterChunksAndPages) {
   ASSERT_OK(Read(0, 12));
   store_.away = true;
   for (int from = 0; from < 130; from += 10) EXPECT_OK(Read(from));
-  EXPECT_THAT(Read(130), HasErrorCode(ErrorCode::kStorageError));
+  EXPECT_THAT(Read(130), HasErrorCode(ErrorCode::kRemoteUnavailable));
   EXPECT_THAT(Read(200), HasErrorCode(ErrorCode::kOffsetOutOfRange));
 }
 
