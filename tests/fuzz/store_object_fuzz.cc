@@ -5,6 +5,8 @@
 #include <string>
 #include <string_view>
 
+#include "broker/archive/catalog.h"
+#include "broker/archive/cuts.h"
 #include "proto/types/error.h"
 #include "storage/object/key_formats.h"
 #include "storage/object/responses.h"
@@ -65,6 +67,25 @@ void TryResponse(std::string_view body) {
     Die("an error is one short line");
 }
 
+void TryName(std::string_view text) {
+  const std::string name(text);
+  archive::Catalog catalog;
+  catalog.Add(name);
+  if (!catalog.points.empty() && catalog.points[0].ToString() != name)
+    Die("a point has one name");
+  if (!catalog.claim.empty() &&
+      archive::GarbageRule(INT64_MAX, {}, {}).IsGarbage(name))
+    Die("a claim is never garbage");
+}
+
+void TryPoint(std::string_view bytes) {
+  archive::Point point;
+  if (!point.ParseFromString(std::string(bytes)) || !archive::IsValid(point))
+    return;
+  archive::DropUnusedBundles(&point);
+  if (!archive::IsValid(point)) Die("each piece keeps its bundle");
+}
+
 void TryKey(std::string_view text) {
   for (const auto& key :
        {object::ParseKeyFile(text, "default"), object::ParseKeyJson(text),
@@ -81,8 +102,9 @@ void TryKey(std::string_view text) {
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   namespace fuzz = barnabas::fuzz;
   constexpr void (*kReaders[])(std::string_view) = {
-      fuzz::TryChunk, fuzz::TryManifest, fuzz::TryResponse, fuzz::TryKey};
+      fuzz::TryChunk, fuzz::TryManifest, fuzz::TryResponse,
+      fuzz::TryKey,   fuzz::TryName,     fuzz::TryPoint};
   if (size > 0)
-    kReaders[data[0] % 4]({reinterpret_cast<const char*>(data) + 1, size - 1});
+    kReaders[data[0] % 6]({reinterpret_cast<const char*>(data) + 1, size - 1});
   return 0;
 }

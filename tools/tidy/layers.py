@@ -57,6 +57,12 @@ LAYERS = [
            'broker/dispatch/', 'broker/group/', 'broker/partition/',
            'broker/queue/', 'broker/transaction/', 'metadata/', 'storage/') +
           _TYPES + _MESSAGES),
+    # The command line uses it too.
+    Layer('broker/archive/',
+          ('broker/archive/', 'metadata/', 'storage/') + _TYPES + _MESSAGES),
+    Layer('broker/remote/',
+          ('broker/remote/', 'broker/archive/', 'broker/coordinator/',
+           'broker/partition/', 'metadata/', 'storage/') + _TYPES + _MESSAGES),
     # Queues, without gRPC.
     Layer('broker/dispatch/',
           ('broker/dispatch/', 'broker/coordinator/', 'broker/group/',
@@ -106,8 +112,9 @@ LAYERS = [
            'metadata/image/image', 'storage/', 'controller/quorum/format') +
           _TYPES + _MESSAGES, grpc=True),
     # `quorum recover` computes an image, because no controller is active then.
+    # `cluster restore` also reads the object store.
     Layer('tools/cli/quorum/',
-          ('tools/',
+          ('tools/', 'broker/archive/',
            'metadata/access/', 'client/', 'metadata/config/', 'metadata/image/',
            'storage/') + _TYPES + _MESSAGES, grpc=True),
     # `partition accept-loss` reads the metadata of a stopped broker.

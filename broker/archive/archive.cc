@@ -1,0 +1,218 @@
+#include "broker/archive/archive.h"
+
+#include <algorithm>
+
+#include "absl/strings/str_cat.h"
+#include "proto/types/error.h"
+#include "proto/types/status_macros.h"
+#include "storage/record/crc32c.h"
+
+namespace barnabas::archive {
+namespace {
+
+constexpr int kPiecesAhead = 8;
+constexpr size_t kManifestsAtOnce = 16;
+
+struct Steps {
+  size_t count;
+  std::function<void(size_t, const Done&)> step;
+  Done done;
+  size_t next = 0;
+  size_t running = 0;
+  absl::Status status = {};
+};
+
+void BeginStep(const std::shared_ptr<Steps>& steps) {
+  ++steps->running;
+  steps->step(steps->next++, [steps](const absl::Status& status) {
+    --steps->running;
+    steps->status.Update(status);
+    if (steps->status.ok() && steps->next < steps->count)
+      return BeginStep(steps);
+    if (steps->running == 0) steps->done(steps->status);
+  });
+}
+
+remote::BlockCache::Piece PieceOf(const Point& point,
+                                  const internal::v1::Piece& piece) {
+  return {point.bundles(piece.bundle()).name(),
+          {piece.position(), piece.size()},
+          [crc = piece.crc()](std::string_view bytes) {
+            return record::Crc32c(bytes) == crc;
+          }};
+}
+
+// A task that waits in a loop must not hold a piece of the cache.
+remote::BlockCache::Done Copying(const Result<std::string>& done) {
+  return [done](const absl::StatusOr<remote::BlockCache::Held>& held) {
+    held.ok() ? done(**held) : done(held.status());
+  };
+}
+
+}  // namespace
+
+void RunSteps(size_t count, size_t width,
+              std::function<void(size_t, const Done&)> step, Done done) {
+  if (count == 0) return done(absl::OkStatus());
+  const auto steps =
+      std::make_shared<Steps>(Steps{count, std::move(step), std::move(done)});
+  while (steps->next < std::min(count, width)) BeginStep(steps);
+}
+
+void Archive::Put(const std::string& name, std::string bytes,
+                  const Done& done) {
+  const object::ByteRange all{0, std::ssize(bytes)};
+  const uint32_t crc = record::Crc32c(bytes);
+  const Done end = On(loop_, done);
+  store_->Put(name, std::move(bytes), [=, this](const absl::Status& put) {
+    if (!put.ok()) return end(put);
+    store_->Get(name, all, [=](const object::Download& found) {
+      if (!found.ok() || (found->has_value() && record::Crc32c(**found) == crc))
+        return end(found.status());
+      end(MakeError(
+          ErrorCode::kRemoteUnavailable,
+          absl::StrCat("the new object ", name,
+                       found->has_value() ? " has wrong bytes" : " is missing"),
+          "check the store and the network"));
+    });
+  });
+}
+
+void Archive::Mark(const std::string& name, const Done& done) {
+  store_->Put(name, "Barnabas\n", On(loop_, done));
+}
+
+void Archive::Delete(const std::string& name, const Done& done) {
+  store_->Delete(name, On(loop_, done));
+}
+
+void Archive::ListFrom(const std::string& folder, const std::string& token,
+                       int pages_left, const Visit& visit, const Done& done) {
+  if (pages_left == 0)
+    return done(
+        MakeError(ErrorCode::kLimitExceeded,
+                  absl::StrCat("the listing of the store has more than ",
+                               kPagesMax, " pages"),
+                  "give the cluster a prefix of its own"));
+  store_->List(
+      folder, token,
+      On(loop_, [=, this](const absl::StatusOr<object::Listing>& page) {
+        if (!page.ok()) return done(page.status());
+        for (const object::ListedObject& each : page->objects) visit(each);
+        if (page->next.empty()) return done(absl::OkStatus());
+        ListFrom(folder, page->next, pages_left - 1, visit, done);
+      }));
+}
+
+void Archive::ReadCatalog(bool whole, const Result<Catalog>& done) {
+  static constexpr const char* kFolders[] = {"claims", "floors", "points"};
+  const auto catalog = std::make_shared<Catalog>();
+  RunSteps(
+      whole ? std::size(kFolders) : 1, 1,
+      [=, this](size_t i, const Done& end) {
+        List(
+            kFolders[i],
+            [=](const object::ListedObject& each) { catalog->Add(each.name); },
+            end);
+      },
+      [=](const absl::Status& status) {
+        status.ok() ? done(std::move(*catalog)) : done(status);
+      });
+}
+
+void Archive::LoadPoint(const std::string& name,
+                        const Result<std::shared_ptr<const Point>>& done) {
+  const Result<std::string> parse =
+      On(loop_, [=](const absl::StatusOr<std::string>& bytes) {
+        if (!bytes.ok()) return done(bytes.status());
+        const auto point = std::make_shared<Point>();
+        if (point->ParseFromString(*bytes) && IsValid(*point))
+          return done(point);
+        done(MakeError(ErrorCode::kUnsupportedFormat,
+                       name + " has an unknown format",
+                       "use the version that wrote it, or a newer one"));
+      });
+  const std::optional<PointName> parsed = PointName::Parse(name);
+  if (!parsed.has_value()) return parse(std::string());
+  cache_.Get({name,
+              {0, parsed->size},
+              [hash = parsed->hash](std::string_view bytes) {
+                return HashOf(bytes) == hash;
+              }},
+             Copying(parse));
+}
+
+void Archive::LoadPiece(const Point& point, const Cut& cut, int index,
+                        const Result<std::string>& done) {
+  cache_.Get(PieceOf(point, cut.pieces(index)), Copying(On(loop_, done)));
+  for (int i = index + 1; i < std::min(cut.pieces_size(), index + kPiecesAhead);
+       ++i)
+    cache_.TryGetAhead(PieceOf(point, cut.pieces(i)), nullptr);
+}
+
+void Archive::CollectManifest(const remote::Manifest& manifest,
+                              const std::shared_ptr<Objects>& objects,
+                              const Done& done) {
+  const auto add = [objects, key = manifest.key, start = manifest.start](
+                       const remote::ManifestEntries& entries) {
+    for (const remote::ManifestEntry& each : entries) {
+      if (each.end > start)
+        (*objects)[each.object.NameIn(key)] = each.object.size;
+    }
+  };
+  add(manifest.chunks);
+  add(manifest.pages);
+  const auto load = [this, add, key = manifest.key, pages = manifest.pages](
+                        size_t i, const Done& end) {
+    reader_.LoadPage(
+        key, pages[i].object,
+        On(loop_, [=](const absl::StatusOr<remote::ManifestEntries>& chunks) {
+          if (chunks.ok()) add(*chunks);
+          end(chunks.status());
+        }));
+  };
+  RunSteps(manifest.pages.size(), 2, load, done);
+}
+
+void Archive::Collect(const std::shared_ptr<const Point>& point,
+                      const Result<Objects>& done) {
+  const auto objects = std::make_shared<Objects>();
+  for (const internal::v1::Bundle& each : point->bundles())
+    (*objects)[each.name()] = each.size();
+  const auto load = [=, this](size_t i, const Done& end) {
+    const Cut& cut = point->partitions(static_cast<int>(i));
+    const auto ref = remote::ObjectRef::Decode(cut.remote().manifest());
+    if (!ref.has_value()) return On(loop_, end)(absl::OkStatus());
+    (*objects)[ref->NameIn(KeyOf(cut))] = ref->size;
+    reader_.LoadManifest(
+        KeyOf(cut), *ref,
+        On(loop_, [=, this](const absl::StatusOr<remote::Manifest>& manifest) {
+          manifest.ok() ? CollectManifest(*manifest, objects, end)
+                        : end(manifest.status());
+        }));
+  };
+  RunSteps(point->partitions_size(), kManifestsAtOnce, load,
+           [=](const absl::Status& status) {
+             status.ok() ? done(std::move(*objects)) : done(status);
+           });
+}
+
+void Archive::Verify(const std::shared_ptr<const Point>& point,
+                     const Result<Verified>& done) {
+  Collect(point, [=, this](absl::StatusOr<Objects> named) {
+    if (!named.ok()) return done(named.status());
+    const auto result = std::make_shared<Verified>(
+        Verified{std::ssize(*named), 0, *std::move(named)});
+    const auto visit = [result](const object::ListedObject& each) {
+      const auto found = result->missing.find(each.name);
+      if (found == result->missing.end() || found->second != each.size) return;
+      result->bytes += each.size;
+      result->missing.erase(found);
+    };
+    List("", visit, [=](const absl::Status& status) {
+      status.ok() ? done(std::move(*result)) : done(status);
+    });
+  });
+}
+
+}  // namespace barnabas::archive

@@ -1,0 +1,113 @@
+// Archive: reads and writes the objects of a store that concern the whole
+// cluster.
+//
+// Call it on `loop`. Its callbacks run there, in tasks of their own. The loop
+// and the store must stop before it is destroyed. Errors are those of the store
+// and of BlockCache.
+#ifndef BARNABAS_BROKER_ARCHIVE_ARCHIVE_H_
+#define BARNABAS_BROKER_ARCHIVE_ARCHIVE_H_
+
+#include <functional>
+#include <memory>
+#include <string>
+#include <tuple>
+#include <utility>
+#include <vector>
+
+#include "broker/archive/catalog.h"
+#include "broker/archive/cuts.h"
+#include "storage/env/event_loop.h"
+#include "storage/object/object_store.h"
+#include "storage/remote/remote_reader.h"
+
+namespace barnabas::archive {
+
+using Done = std::function<void(absl::Status)>;
+template <typename T>
+using Result = std::function<void(absl::StatusOr<T>)>;
+
+// Returns a callback for any thread that calls `function` on `loop`.
+template <typename Function>
+auto On(const std::shared_ptr<env::EventLoop>& loop, Function function) {
+  return [loop, function = std::move(function)](auto... values) {
+    loop->PostAlways(
+        [function, all = std::tuple(std::move(values)...)]() mutable {
+          std::apply(function, std::move(all));
+        });
+  };
+}
+
+// Calls `step` for the numbers below `count`, for `width` of them at a time.
+// `done` gets the first error when no step runs any more. No step begins after
+// an error. A step must not end within its call.
+void RunSteps(size_t count, size_t width,
+              std::function<void(size_t, const Done&)> step, Done done);
+
+class Archive {
+ public:
+  // A page of S3 has up to 1,000 objects.
+  static constexpr int kPagesMax = 1'000'000;
+
+  struct Verified {
+    int64_t objects = 0;
+    int64_t bytes = 0;
+    // They are absent or have another size.
+    Objects missing;
+  };
+  using Visit = std::function<void(const object::ListedObject&)>;
+
+  Archive(object::ObjectStore* store, std::shared_ptr<env::EventLoop> loop)
+      : store_(store), loop_(std::move(loop)), cache_({.store = store}) {}
+
+  remote::BlockCache& cache() { return cache_; }
+  remote::RemoteReader& reader() { return reader_; }
+
+  // Writes an object, and compares it with a download.
+  void Put(const std::string& name, std::string bytes, const Done& done);
+  // Writes an object of which only the name matters.
+  void Mark(const std::string& name, const Done& done);
+  void Delete(const std::string& name, const Done& done);
+  void List(const std::string& folder, const Visit& visit, const Done& done) {
+    ListFrom(folder, "", kPagesMax, visit, done);
+  }
+
+  // Without `whole`, it reads only the claim.
+  void ReadCatalog(bool whole, const Result<Catalog>& done);
+  void LoadPoint(const std::string& name,
+                 const Result<std::shared_ptr<const Point>>& done);
+  // Also begins to download the next pieces.
+  void LoadPiece(const Point& point, const Cut& cut, int index,
+                 const Result<std::string>& done);
+  // Finds the bundles, manifests, pages and chunks of a point.
+  void Collect(const std::shared_ptr<const Point>& point,
+               const Result<Objects>& done);
+  // Compares them with a listing of the store.
+  void Verify(const std::shared_ptr<const Point>& point,
+              const Result<Verified>& done);
+
+ private:
+  // A lookup by time then ends at once if its block is cached.
+  struct CallingThread final : env::WorkerPool {
+    bool Run(env::Task work) override {
+      work();
+      return true;
+    }
+  };
+
+  void ListFrom(const std::string& folder, const std::string& token,
+                int pages_left, const Visit& visit, const Done& done);
+  void CollectManifest(const remote::Manifest& manifest,
+                       const std::shared_ptr<Objects>& objects,
+                       const Done& done);
+
+  object::ObjectStore* const store_;
+  const std::shared_ptr<env::EventLoop> loop_;
+
+  remote::BlockCache cache_;
+  CallingThread decoder_;
+  remote::RemoteReader reader_{&cache_, &decoder_};
+};
+
+}  // namespace barnabas::archive
+
+#endif  // BARNABAS_BROKER_ARCHIVE_ARCHIVE_H_

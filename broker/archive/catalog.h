@@ -1,0 +1,82 @@
+// Catalog: who owns a store, and from which points it can be restored.
+//
+// All of this is in the names of objects, so a listing is enough to read it:
+//
+//   claims/<version>.<cluster id>.<first start id>
+//   floors/<version>
+//   points/<version>-<previous>-<time>-<span>-<size>-<complete>-<SHA-256>
+//   bundles/<version>-<random number>
+//
+// A version is one of the metadata, with 20 digits. The functions are pure.
+#ifndef BARNABAS_BROKER_ARCHIVE_CATALOG_H_
+#define BARNABAS_BROKER_ARCHIVE_CATALOG_H_
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "metadata/image/cluster_image.h"
+
+namespace barnabas::archive {
+
+struct PointName {
+  static std::optional<PointName> Parse(std::string_view name);
+  std::string ToString() const;
+
+  int64_t version = 0;
+  // The committed point whose bundles it may name, or 0.
+  int64_t previous = 0;
+  int64_t time_ms = 0;
+  // See SpanAt.
+  uint64_t span = 0;
+  int64_t size = 0;
+  bool complete = false;
+  std::string hash = {};
+};
+
+std::string HashOf(std::string_view bytes);
+// The id of the span of the history that has `version`, or 0 if there is none.
+// It is nullopt if the history does not reach back so far.
+std::optional<uint64_t> SpanAt(const image::ClusterImage& image,
+                               int64_t version);
+
+std::string ClaimName(int64_t version, const Uuid& cluster,
+                      const Uuid& first_start);
+std::string ClaimOf(const image::ClusterImage& image);
+std::string FloorName(int64_t version);
+std::string BundleName(int64_t version, uint64_t random);
+// The version with which the last part of any name begins.
+std::optional<int64_t> StampOf(std::string_view name);
+
+struct Catalog {
+  // Notes a listed object, and ignores unknown names.
+  void Add(const std::string& name);
+  // The cluster of the claim, as text.
+  std::string ClusterId() const;
+
+  // Returns REMOTE_UNAVAILABLE without a claim, and WRONG_IDENTITY if the store
+  // belongs to another cluster or history. `image` must be newer than the
+  // listing.
+  absl::Status CheckOwner(const image::ClusterImage& image) const;
+  // Whether a sweep may keep only `root` and what came after it (O5).
+  bool PermitsRoot(const PointName& root, const image::ClusterImage& image,
+                   int64_t before_ms) const;
+  std::optional<PointName> ChooseRoot(const image::ClusterImage& image,
+                                      int64_t before_ms) const;
+  // Returns the newest point up to `at_ms`, or INVALID_REQUEST.
+  absl::StatusOr<PointName> ChoosePoint(int64_t at_ms, bool partial) const;
+
+  // The newest claim.
+  std::string claim;
+  // The objects of earlier points may be deleted.
+  int64_t floor = 0;
+  // Oldest first.
+  std::vector<PointName> points;
+};
+
+}  // namespace barnabas::archive
+
+#endif  // BARNABAS_BROKER_ARCHIVE_CATALOG_H_

@@ -1,0 +1,112 @@
+#include "broker/archive/cuts.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "broker/archive/catalog.h"
+#include "proto/types/units.h"
+#include "storage/remote/object_ref.h"
+
+namespace barnabas::archive {
+
+TopicPartition KeyOf(const Cut& cut) {
+  return {TopicId::Parse(cut.topic_id()).value_or(TopicId()),
+          PartitionIndex(cut.partition())};
+}
+
+std::map<TopicPartition, const Cut*> CutsOf(const Point& point) {
+  std::map<TopicPartition, const Cut*> cuts;
+  for (const Cut& cut : point.partitions()) cuts[KeyOf(cut)] = &cut;
+  return cuts;
+}
+
+bool IsValid(const Point& point) {
+  for (const Cut& cut : point.partitions()) {
+    const std::string& manifest = cut.remote().manifest();
+    if (cut.start() < 0 || cut.end() < cut.start() ||
+        !(manifest.empty() || remote::ObjectRef::Decode(manifest).has_value()))
+      return false;
+    for (const internal::v1::Piece& piece : cut.pieces()) {
+      if (piece.bundle() < 0 || piece.bundle() >= point.bundles_size() ||
+          piece.size() <= 0 || piece.position() < 0 ||
+          piece.position() > remote::kObjectBytesMax ||
+          piece.position() + piece.size() >
+              point.bundles(piece.bundle()).size())
+        return false;
+    }
+  }
+  return point.format() == 1;
+}
+
+void CarryPieces(const Cut& previous, Cut* cut) {
+  // The pieces would not reach back far enough, or have lost records.
+  if (cut->start() < previous.start() ||
+      cut->remote().end() < previous.remote().end() ||
+      cut->end() < previous.chain().end())
+    return;
+  int64_t bytes = 0;
+  for (const internal::v1::Piece& piece : previous.pieces()) {
+    if (piece.end() <= std::max(cut->start(), cut->remote().end())) continue;
+    *cut->add_pieces() = piece;
+    bytes += piece.size();
+  }
+  if (cut->pieces().empty()) return;
+  *cut->mutable_chain() = previous.chain();
+  cut->mutable_chain()->set_bytes(bytes);
+  cut->mutable_chain()->set_pieces(cut->pieces_size());
+}
+
+bool IsWasteful(const internal::v1::PieceChain& chain, int64_t log_bytes) {
+  constexpr int32_t kFewPieces = 16;
+  constexpr int64_t kSmallPieceBytes = 4 * kKiB;
+  return chain.bytes() > 2 * log_bytes ||
+         (chain.pieces() > kFewPieces &&
+          chain.bytes() < chain.pieces() * kSmallPieceBytes);
+}
+
+void AddPieces(const Cut& uploaded, int32_t first_bundle, Cut* cut) {
+  if (uploaded.chain().pieces() == uploaded.pieces_size()) cut->clear_pieces();
+  for (const internal::v1::Piece& piece : uploaded.pieces())
+    (*cut->add_pieces() = piece).set_bundle(first_bundle + piece.bundle());
+  *cut->mutable_chain() = uploaded.chain();
+  cut->set_coverage(uploaded.coverage());
+}
+
+void DropUnusedBundles(Point* point) {
+  const auto bundles = std::exchange(*point->mutable_bundles(), {});
+  std::map<int32_t, int32_t> places;
+  for (Cut& cut : *point->mutable_partitions()) {
+    for (internal::v1::Piece& piece : *cut.mutable_pieces()) {
+      const auto [place, added] =
+          places.emplace(piece.bundle(), point->bundles_size());
+      if (added) *point->add_bundles() = bundles.at(piece.bundle());
+      piece.set_bundle(place->second);
+    }
+  }
+}
+
+GarbageRule::GarbageRule(int64_t version, const Point& root, Objects named)
+    : version_(version),
+      base_version_(root.base_version()),
+      named_(std::move(named)) {
+  for (const Cut& cut : root.partitions()) {
+    committed_[KeyOf(cut)] = cut.remote().version();
+    topics_.insert(KeyOf(cut).topic);
+  }
+}
+
+bool GarbageRule::IsGarbage(const std::string& name) const {
+  const std::optional<int64_t> stamp = StampOf(name);
+  if (!stamp.has_value() || named_.contains(name)) return false;
+  std::string folder = name.substr(0, name.rfind('/'));
+  if (folder == "points" || folder == "bundles" || folder == "floors")
+    return *stamp < version_;
+  if (std::count(folder.begin(), folder.end(), '/') != 1) return false;
+  folder[folder.find('/')] = '-';
+  const std::optional<TopicPartition> key = TopicPartition::Parse(folder);
+  if (!key.has_value()) return false;
+  if (!topics_.contains(key->topic)) return *stamp < base_version_;
+  return committed_.contains(*key) && *stamp < committed_.at(*key);
+}
+
+}  // namespace barnabas::archive

@@ -1,0 +1,56 @@
+// The rules for the partitions of a point, and for the objects that it keeps.
+// The functions are pure.
+#ifndef BARNABAS_BROKER_ARCHIVE_CUTS_H_
+#define BARNABAS_BROKER_ARCHIVE_CUTS_H_
+
+#include <cstdint>
+#include <map>
+#include <set>
+#include <string>
+
+#include "barnabas/internal/v1/remote_state.pb.h"
+#include "proto/types/topic_partition.h"
+
+namespace barnabas::archive {
+
+using Point = internal::v1::Point;
+using Cut = internal::v1::PartitionCut;
+// Sizes by name.
+using Objects = std::map<std::string, int64_t>;
+
+TopicPartition KeyOf(const Cut& cut);
+// The result refers to `point`.
+std::map<TopicPartition, const Cut*> CutsOf(const Point& point);
+// Whether it has a known format, and all its pieces lie in its bundles.
+bool IsValid(const Point& point);
+
+// Gives `cut` the pieces of `previous` that it still needs.
+void CarryPieces(const Cut& previous, Cut* cut);
+// Whether the pieces should be replaced: they are many and small, or compaction
+// has halved the log.
+bool IsWasteful(const internal::v1::PieceChain& chain, int64_t log_bytes);
+// Adds what a leader has uploaded. Its bundles begin at `first_bundle` in the
+// point.
+void AddPieces(const Cut& uploaded, int32_t first_bundle, Cut* cut);
+void DropUnusedBundles(Point* point);
+
+// Tells the objects that neither a root nor any later manifest or point can
+// name (O5). It keeps all names that it does not know.
+class GarbageRule {
+ public:
+  GarbageRule(int64_t version, const Point& root, Objects named);
+
+  bool IsGarbage(const std::string& name) const;
+
+ private:
+  const int64_t version_;
+  const int64_t base_version_;
+  const Objects named_;
+  // The version of each partition's manifest.
+  std::map<TopicPartition, int64_t> committed_;
+  std::set<TopicId> topics_;
+};
+
+}  // namespace barnabas::archive
+
+#endif  // BARNABAS_BROKER_ARCHIVE_CUTS_H_

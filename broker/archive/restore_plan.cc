@@ -1,0 +1,107 @@
+#include "broker/archive/restore_plan.h"
+
+#include <algorithm>
+
+#include "absl/strings/str_cat.h"
+#include "metadata/image/delta_state.h"
+#include "metadata/image/recovery.h"
+#include "metadata/image/snapshot_bytes.h"
+#include "metadata/placement/striped_placer.h"
+#include "proto/types/error.h"
+#include "proto/types/status_macros.h"
+
+namespace barnabas::archive {
+namespace {
+
+absl::Status PlaceTopic(const RestoreInputs& inputs, uint64_t seed,
+                        image::TopicState& topic) {
+  int32_t wanted = 1;
+  for (const image::PartitionState& each : topic.partitions)
+    wanted = std::max(
+        {wanted, each.ReplicationFactor(), each.placement.wanted_replicas});
+  placement::PlacementRequest request;
+  for (const image::BrokerState& each : inputs.brokers)
+    request.candidates.push_back({each.id, each.rack});
+  request.partitions = static_cast<int32_t>(topic.partitions.size());
+  request.factor =
+      std::min(wanted, static_cast<int32_t>(inputs.brokers.size()));
+  request.seed = seed;
+  ASSIGN_OR_RETURN(const placement::Assignment assignment,
+                   placement::StripedPlacer().Place(request));
+  for (size_t i = 0; i < assignment.size(); ++i) {
+    image::PartitionState& state = topic.partitions[i];
+    const image::PartitionState former = std::exchange(state, {});
+    state.replicas = state.isr = assignment[i];
+    state.leader_epoch = former.leader_epoch;
+    state.partition_epoch = former.partition_epoch;
+    if (request.factor < wanted) state.placement.wanted_replicas = wanted;
+  }
+  return absl::OkStatus();
+}
+
+void RestoreCut(const Cut& cut, int64_t version, image::DeltaState& state) {
+  const TopicPartition key = KeyOf(cut);
+  const bool has_records = cut.coverage() != Cut::COVERAGE_UNSPECIFIED ||
+                           !cut.remote().manifest().empty();
+  state.ChangeTopic(key.topic).partitions[cut.partition()].log_start =
+      Offset(has_records ? cut.start() : cut.end());
+  if (!has_records && cut.remote().version() == 0) return;
+  const auto remote = std::make_shared<image::RemotePartition>(cut.remote());
+  remote->set_topic_id(cut.topic_id());
+  remote->set_partition(cut.partition());
+  // The sweep then deletes what the former cluster has uploaded later.
+  remote->set_version(version);
+  remote->set_restored_end(cut.end());
+  state.next().remote = state.next().remote.Set(key, remote);
+}
+
+}  // namespace
+
+int64_t NextClaim(const Catalog& catalog) {
+  const int64_t newest =
+      catalog.points.empty() ? 0 : catalog.points.back().version;
+  // The image of a point is later than its version, and gets a margin itself.
+  return std::max(newest, StampOf(catalog.claim).value_or(0)) +
+         2 * image::kRecoveryOffsetMargin;
+}
+
+absl::StatusOr<image::ClusterImage> PlanRestoredImage(
+    const Point& point, const RestoreInputs& inputs) {
+  ASSIGN_OR_RETURN(const image::ClusterImage source,
+                   image::ReadSnapshot(point.image()));
+  image::DeltaState state(source);
+  source.ForEachBroker([&](const image::BrokerState& former) {
+    if (std::none_of(inputs.brokers.begin(), inputs.brokers.end(),
+                     [&](const auto& each) { return each.id == former.id; }))
+      state.RemoveBroker(former.id);
+  });
+  for (const image::BrokerState& each : inputs.brokers) state.SetBroker(each);
+  absl::Status placed;
+  uint64_t seed = inputs.seed;
+  source.ForEachTopic([&](const image::TopicState& topic) {
+    placed.Update(PlaceTopic(inputs, seed++, state.ChangeTopic(topic.id)));
+  });
+  RETURN_IF_ERROR(placed);
+  image::ImageParts& next = state.next();
+  next.remote = {};
+  for (const Cut& cut : point.partitions()) {
+    if (source.FindPartition(KeyOf(cut)) == nullptr)
+      return MakeError(ErrorCode::kCorruptLog,
+                       "the point has a partition that its metadata lacks",
+                       "choose an earlier point");
+    RestoreCut(cut, inputs.version, state);
+  }
+  const auto store = std::make_shared<image::RemoteStore>();
+  store->set_version(inputs.version);
+  store->set_restored_at(inputs.version);
+  store->set_source(inputs.source);
+  store->set_read_only(inputs.read_only);
+  next.remote_store = store;
+  next.first_start_id = inputs.first_start_id;
+  next.version = LogIndex(inputs.version - image::kRecoveryOffsetMargin);
+  return image::PlanRecoveredImage({.source = state.Apply(),
+                                    .voters = inputs.voters,
+                                    .span_id = inputs.seed});
+}
+
+}  // namespace barnabas::archive

@@ -1,0 +1,101 @@
+#include "broker/archive/catalog.h"
+
+#include <gtest/gtest.h>
+
+#include "broker/archive/cuts.h"
+#include "metadata/image/features.h"
+#include "proto/types/error.h"
+#include "tests/metadata/image/image_builder.h"
+
+namespace barnabas::archive {
+namespace {
+
+class CatalogTest : public testing::Test {
+ protected:
+  // The time of a point equals its version.
+  void AddPoint(int64_t version, int64_t previous, bool complete = true) {
+    catalog_.Add(
+        PointName{version, previous, version, 7, 1, complete, "ab"}.ToString());
+  }
+  int64_t RootBefore(int64_t time_ms) const {
+    return catalog_.ChooseRoot(builder_.image(), time_ms)
+        .value_or(PointName())
+        .version;
+  }
+  ErrorCode Owner() const {
+    return CodeOf(catalog_.CheckOwner(builder_.image()));
+  }
+
+  image::ImageBuilder builder_{image::kRemoteLevel};
+  Catalog catalog_;
+};
+
+TEST_F(CatalogTest, NamesKeepTheirFormat) {
+  EXPECT_EQ((PointName{9, 7, 1000, 5, 20, true, "ab"}.ToString()),
+            "points/00000000000000000009-7-1000-5-20-complete-ab");
+  EXPECT_EQ(FloorName(9), "floors/00000000000000000009");
+  EXPECT_EQ(BundleName(9, 255),
+            "bundles/00000000000000000009-00000000000000ff");
+}
+
+TEST_F(CatalogTest, ARootIsCompleteCommittedAndOutsideTheWindow) {
+  AddPoint(10, 0);
+  AddPoint(20, 10);
+  AddPoint(30, 10, /*complete=*/false);
+  AddPoint(40, 30);
+  AddPoint(50, 40);
+  EXPECT_EQ(RootBefore(9), 0);
+  EXPECT_EQ(RootBefore(39), 10);
+  EXPECT_EQ(RootBefore(99), 40);
+}
+
+TEST_F(CatalogTest, RootsFollowTheClaim) {
+  AddPoint(10, 0);
+  AddPoint(20, 10);
+  builder_.Add(
+      [](auto& record) { record.mutable_remote_store()->set_restored_at(30); });
+  EXPECT_EQ(RootBefore(99), 0);
+}
+
+TEST_F(CatalogTest, ARestoreUsesNoPointBelowTheFloor) {
+  AddPoint(10, 0);
+  AddPoint(20, 10);
+  AddPoint(30, 20, /*complete=*/false);
+  catalog_.Add(FloorName(20));
+  EXPECT_FALSE(catalog_.ChoosePoint(19, /*partial=*/true).ok());
+  EXPECT_EQ(catalog_.ChoosePoint(99, /*partial=*/false)->version, 20);
+  EXPECT_EQ(catalog_.ChoosePoint(99, /*partial=*/true)->version, 30);
+}
+
+TEST_F(CatalogTest, OnlyTheNewestClaimOwnsTheStore) {
+  EXPECT_EQ(Owner(), ErrorCode::kRemoteUnavailable);
+  catalog_.Add(ClaimOf(builder_.image()));
+  EXPECT_TRUE(catalog_.CheckOwner(builder_.image()).ok());
+  catalog_.Add(ClaimName(5, builder_.image().cluster_id(), image::TestId(9)));
+  EXPECT_EQ(Owner(), ErrorCode::kWrongIdentity);
+}
+
+TEST(GarbageRule, KeepsAllThatALaterCommitCanName) {
+  Point root;
+  root.set_base_version(7);
+  Cut& cut = *root.add_partitions();
+  cut.set_topic_id(image::TestId(1).ToString());
+  cut.mutable_remote()->set_version(5);
+  const auto name = [](int topic, const char* partition, const char* stamp) {
+    return image::TestId(topic).ToString() + partition + std::string(19, '0') +
+           stamp;
+  };
+  const GarbageRule rule(8, root, {{name(1, "/0/", "3"), 1}});
+  for (const std::string& each :
+       {name(1, "/0/", "4"), name(2, "/0/", "6"), BundleName(7, 1)})
+    EXPECT_TRUE(rule.IsGarbage(each)) << each;
+  for (const std::string& each :
+       {name(1, "/0/", "3"), name(1, "/0/", "5"), name(1, "/1/", "1"),
+        name(2, "/0/", "7"), BundleName(8, 1), FloorName(8),
+        "other/" + BundleName(1, 1), "other/" + name(2, "/0/", "1"),
+        std::string("notes.txt")})
+    EXPECT_FALSE(rule.IsGarbage(each)) << each;
+}
+
+}  // namespace
+}  // namespace barnabas::archive
